@@ -4,15 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"log/slog"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
 
-// stream stores the primary's transactions and catalog observations in commit order.
-type stream struct{ *state }
+// stream stores the primary's transactions in commit order.
+type stream struct {
+	log     *slog.Logger
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	old     *oldTexts
+	gaps    *gapLog
+	pending *pendingChanges
+	tx      *transactor
+	merger  *merger
+	catalog *catalog
+
+	partsLost bool // the first parts of a large transaction were lost; Append fails until Abort
+}
 
 // relationCache caches the data that Append derives from a relation message.
 type relationCache struct {
@@ -28,223 +42,197 @@ type relationCache struct {
 // are already stored are skipped. A part without Last opens a transaction, which the part with Last commits or Abort
 // discards. When Append returns after a part with Last, everything up to that commit is durable. An error discards all
 // uncommitted changes. Append takes ownership of the changes and replaces their large values.
-func (d stream) Append(ctx context.Context, txs []change.Tx) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.partsLost {
+func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.partsLost {
 		return errors.New("the first parts of a transaction were lost when the shadow's file was opened again")
 	}
-	began := d.open
+	began := st.journal.open
 	for i := range txs {
 		tx := &txs[i]
-		if tx.CommitLSN <= d.pos.Last() {
-			d.skip(tx)
+		if tx.CommitLSN <= st.journal.pos.Last() {
+			st.skip(tx)
 			continue
 		}
 		if !began {
-			if err := d.w.Begin(); err != nil {
+			if err := st.file.w.Begin(); err != nil {
 				return err
 			}
 			began = true
 		}
-		if err := d.appendTx(ctx, txs[i:]); err != nil {
-			d.rollback()
+		if err := st.appendTx(ctx, txs[i:]); err != nil {
+			st.tx.rollback()
 			return fmt.Errorf("append transaction at %s: %w", tx.CommitLSN, err)
 		}
 	}
-	if !began || d.open {
+	if !began || st.journal.open {
 		return nil
 	}
-	return d.finish()
+	return st.finish()
 }
 
 // skip discards the large values of an already stored transaction, and marks its relation messages as adopted.
-func (d stream) skip(tx *change.Tx) {
+func (st *stream) skip(tx *change.Tx) {
 	for i := range tx.Changes {
 		if rel := tx.Changes[i].Relation; rel != nil {
-			d.adopted[rel.OID] = rel
+			st.tables.adopted[rel.OID] = rel
 		}
 		tx.Changes[i].RemoveFiles()
 	}
 }
 
-func (d stream) finish() error {
-	err := d.out.flush()
+func (st *stream) finish() error {
+	err := st.journal.out.flush()
 	if err == nil {
-		err = d.save()
+		err = st.tx.save()
 	}
 	if err != nil {
-		d.rollback()
+		st.tx.rollback()
 		return err
 	}
-	if err := d.commit(); err != nil {
+	if err := st.tx.commit(); err != nil {
 		return err
 	}
-	if d.full() {
-		select {
-		case d.kick <- struct{}{}:
-		default:
-		}
-	}
-	if d.pendingCount >= 400_000 {
-		return d.mergeAll() // backpressure: the background merge is behind
-	}
-	return nil
+	return st.merger.afterAppend()
 }
 
 // Abort discards a transaction whose last part has not arrived.
-func (d stream) Abort() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.partsLost = false
-	if d.open {
-		d.rollback()
+func (st *stream) Abort() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.partsLost = false
+	if st.journal.open {
+		st.tx.rollback()
 	}
 }
 
 // Passed is like Advance, but only in memory. It allows queries as of that LSN at no cost.
-func (d stream) Passed(to history.LSN) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.passed = max(d.passed, to)
+func (st *stream) Passed(to history.LSN) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.journal.passed = max(st.journal.passed, to)
 }
 
 // Advance records that the stream has reached an LSN without new changes. The LSN may be confirmed to the primary once
 // it is sealed; see Sealed.
-func (d stream) Advance(_ context.Context, to history.LSN) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
-		return errors.New("advance the position: a transaction is open")
-	}
-	if to <= d.pos.End {
-		return nil
-	}
-	d.pos.End = to
-	if err := d.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
-		uint64(d.polled.LSN), d.polled.Time); err != nil {
-		d.pos.End = d.stored.End
-		return err
-	}
-	d.stored.End = to
-	return nil
+func (st *stream) Advance(_ context.Context, to history.LSN) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.journal.advance(to)
 }
 
 // appendTx appends txs[0]. The other transactions are only used to prefetch the values that they will need.
-func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
+func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	tx := &txs[0]
-	if !tx.Last && !d.open {
-		if err := d.split(); err != nil {
+	if !tx.Last && !st.journal.open {
+		if err := st.split(); err != nil {
 			return err
 		}
 	}
-	if d.out == nil {
+	if st.journal.out == nil {
 		var err error
-		if d.out, err = openWriter(d.w); err != nil {
+		if st.journal.out, err = openWriter(st.file.w); err != nil {
 			return err
 		}
 	}
-	merged := d.pos.mergedN
+	merged := st.journal.pos.mergedN
 	for i := range tx.Changes {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if d.pendingBytes >= maxPendingBytes { // rows can grow far beyond their streamed size; see table.Writer.Complete
-			if err := d.mergePending(d.pos.Commit, nil); err != nil {
+		if st.pending.bytes >= maxPendingBytes { // rows can grow far beyond their streamed size; see table.Writer.Complete
+			if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
 				return err
 			}
 		}
-		if err := d.appendChange(txs, i); err != nil {
+		if err := st.appendChange(txs, i); err != nil {
 			return err
 		}
 	}
 	// A large transaction or a column change can leave a transaction partly merged. Merge the rest before the commit,
 	// or readers that already resolved a table would see part of the transaction.
-	if d.open && d.full() || tx.Last && (d.open || d.pos.mergedN != merged) {
-		if err := d.mergePending(tx.CommitLSN, nil); err != nil {
+	if st.journal.open && st.merger.full() || tx.Last && (st.journal.open || st.journal.pos.mergedN != merged) {
+		if err := st.pending.merge(tx.CommitLSN, nil); err != nil {
 			return err
 		}
 	}
 	if tx.Last {
-		d.open = false
-		d.pos.Commit, d.pos.End = tx.CommitLSN, tx.EndLSN
-		if !tx.CommitTime.IsZero() { // a non-transactional message has no time and may not be resent
-			d.pos.Proof, d.pos.Time, d.lastCommitAt = tx.CommitLSN, tx.CommitTime, time.Now()
-		}
-		d.pos.Transactions++
+		st.journal.complete(tx)
 	}
 	return nil
 }
 
 // split merges and commits everything before a large transaction, so that readers need no merge while it is open.
-func (d stream) split() error {
-	if err := d.mergePending(d.pos.Commit, nil); err != nil {
+func (st *stream) split() error {
+	if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
 		return err
 	}
-	if err := d.save(); err != nil {
+	if err := st.tx.save(); err != nil {
 		return err
 	}
-	if err := d.commit(); err != nil {
+	if err := st.tx.commit(); err != nil {
 		return err
 	}
-	if err := d.w.Begin(); err != nil {
+	if err := st.file.w.Begin(); err != nil {
 		return err
 	}
-	d.open, d.before = true, d.tables.Copy()
+	st.journal.open, st.tables.before = true, st.tables.all.Copy()
 	return nil
 }
 
 var errNoStorage = errors.New("table has not been loaded")
 
 // appendMessage appends a logical decoding message.
-func (d stream) appendMessage(tx *change.Tx, c *change.Change) error {
-	if _, kept := table.ReferenceIn(c.After[1].Text); !kept || !d.replaying {
+func (st *stream) appendMessage(tx *change.Tx, c *change.Change) error {
+	if _, kept := table.ReferenceIn(c.After[1].Text); !kept || !st.file.replaying {
 		c.Op = messageOp(c)
 	}
-	if !d.replaying {
-		if _, _, err := d.externalize(d.valueWriter(), nil, c.After, true); err != nil {
+	if !st.file.replaying {
+		if _, _, err := st.file.externalize(st.journal.valueWriter(), nil, c.After, true); err != nil {
 			return err
 		}
 	}
 	rows := pair{nil, c.After}
-	_, err := d.record(messages, tx, c, journalLogged, d.out.pack(rows), rows)
+	_, err := st.journal.record(messages, tx, c, journalLogged, st.journal.out.pack(rows), rows)
 	return err
 }
 
-func (d stream) appendChange(txs []change.Tx, i int) error {
+func (st *stream) appendChange(txs []change.Tx, i int) error {
 	tx := &txs[0]
 	c := &tx.Changes[i]
 	if c.Relation == nil {
-		return d.appendMessage(tx, c)
+		return st.appendMessage(tx, c)
 	}
-	k, err := d.resolve(c.Relation, tx)
+	k, err := st.resolve(c.Relation, tx)
 	if err != nil {
 		return fmt.Errorf("table %s.%s: %w", c.Relation.Schema, c.Relation.Name, err)
 	}
-	if err := errors.Join(d.externalizeChange(k, c.Relation, c.Before, true),
-		d.externalizeChange(k, c.Relation, c.After, true)); err != nil {
+	if err := errors.Join(st.externalizeChange(k, c.Relation, c.Before, true),
+		st.externalizeChange(k, c.Relation, c.After, true)); err != nil {
 		return err
 	}
 	after := c.After
 	if table.HasUnchanged(after) {
-		if after, _, err = k.t.Writer(d.w).Complete(d.pendingOf(k.t), txs, i); err != nil {
+		if after, _, err = k.t.Writer(st.file.w).Complete(st.pending.of(k.t), txs, i); err != nil {
 			return err
 		}
-		if err := d.externalizeChange(k, c.Relation, after, false); err != nil { // releases before format 4 stored large values inline
+		// Releases before format 4 stored large values inline.
+		if err := st.externalizeChange(k, c.Relation, after, false); err != nil {
 			return err
 		}
 	}
-	stored, sure := d.old.translate(k, tx, pair{c.Before, after})
-	applies, err := d.applies(k, tx, stored[1], sure)
+	stored, sure := st.old.translate(k, tx, pair{c.Before, after})
+	applies, err := st.applies(k, tx, stored[1], sure)
 	if err != nil {
 		return err
 	}
-	kind, rows := journalLogged, d.out.pack(stored)
+	kind, rows := journalLogged, st.journal.out.pack(stored)
 	if applies {
 		kind = journalApplied
-		d.addPending(k.t, table.Entry{N: d.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
+		st.pending.add(k.t, table.Entry{N: st.journal.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
 	}
-	octal, err := d.record(k.form, tx, c, kind, rows, stored)
+	octal, err := st.journal.record(k.form, tx, c, kind, rows, stored)
 	if octal {
 		noteOctal(k.t)
 	}
@@ -253,7 +241,7 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 
 // applies reports whether a change must be applied to its table. It is not applied if the table's copy already includes
 // it or is still pending. If the change's values are not sure, the table must be copied again.
-func (d stream) applies(k *relationCache, tx *change.Tx, after []change.Value, sure bool) (bool, error) {
+func (st *stream) applies(k *relationCache, tx *change.Tx, after []change.Value, sure bool) (bool, error) {
 	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // an unlogged or dropped table has reappeared in the stream
 		k.t.AwaitTx(tx)
 		k.t.Changed = true
@@ -264,9 +252,9 @@ func (d stream) applies(k *relationCache, tx *change.Tx, after []change.Value, s
 	}
 	if !sure {
 		k.t.AwaitTx(tx)
-		return false, d.journalAmbiguous(k.t)
+		return false, st.tables.journalAmbiguous(k.t)
 	}
-	if err := d.fit(k, tx, after); err != nil {
+	if err := st.fit(k, tx, after); err != nil {
 		return false, err
 	}
 	if k.t.Version != k.version {

@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,13 +46,25 @@ func (d *DB) Checkpoint(ctx context.Context) error { return d.archive.Checkpoint
 func (d *DB) CheckpointError() error { return d.archive.CheckpointError() }
 
 // archived implements archive.Source.
-type archived struct{ d *state }
+type archived struct {
+	mu       *writerLock
+	file     *dbFile
+	measured *measurements.Journal
+	journal  *journal
+	tables   *registry
+	tx       *transactor
+	merger   *merger
+}
 
 // Connect opens a connection.
-func (a archived) Connect() (*duckdb.Conn, error) { return a.d.connect() }
+func (ar *archived) Connect() (*duckdb.Conn, error) { return ar.file.connect() }
 
 // Place reads the shadow's position in the connection's transaction.
-func (a archived) Place(c *duckdb.Conn, aside int64) (p archive.Place, err error) {
+func (ar *archived) Place(c *duckdb.Conn, aside int64) (archive.Place, error) {
+	return readPlace(c, aside)
+}
+
+func readPlace(c *duckdb.Conn, aside int64) (p archive.Place, err error) {
 	rows, err := c.Rows("SELECT n, commit_lsn, end_lsn, commit_time, changes, transactions, looked_lsn, looked_time, "+
 		"proof_lsn, coalesce((SELECT max(n) FROM aside), $1), coalesce((SELECT value::BIGINT FROM meta WHERE key = "+
 		"'expired'), 0) FROM position", aside)
@@ -66,12 +79,12 @@ func (a archived) Place(c *duckdb.Conn, aside int64) (p archive.Place, err error
 }
 
 // Records returns a SELECT of the changes and journal records stored after a place.
-func (a archived) Records(after archive.Place) string {
+func (ar *archived) Records(after archive.Place) string {
 	return fmt.Sprintf(sealSQL, after.N, after.Aside)
 }
 
 // Named returns the copy files and large-value files that the journal references after a record number.
-func (a archived) Named(c *duckdb.Conn, after int64) (copies, values []archive.File, err error) {
+func (ar *archived) Named(c *duckdb.Conn, after int64) (copies, values []archive.File, err error) {
 	type named struct {
 		Load   struct{ File archive.File }
 		Values []archive.File
@@ -103,7 +116,7 @@ func (a archived) Named(c *duckdb.Conn, after int64) (copies, values []archive.F
 var logTables = []string{"changes", "older_log"}
 
 // Log lists the exports of the change log between two places. A non-transactional message may share a commit's LSN.
-func (a archived) Log(after, upTo archive.Place) (parts []table.Export) {
+func (ar *archived) Log(after, upTo archive.Place) (parts []table.Export) {
 	for _, name := range logTables {
 		sql := fmt.Sprintf("SELECT * FROM %s WHERE lsn <= %d", name, uint64(upTo.Commit))
 		if after.Commit > 0 {
@@ -123,14 +136,13 @@ func logTable(f archive.File) string {
 }
 
 // Snapshot merges all pending changes, begins a transaction on c, and lists its contents except for the change log.
-func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
-	d := a.d
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
+func (ar *archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
+	ar.mu.Lock()
+	defer ar.mu.Unlock()
+	if ar.journal.open {
 		return nil, nil
 	}
-	if err := d.mergeAll(); err != nil {
+	if err := ar.merger.mergeAll(); err != nil {
 		return nil, err
 	}
 	if err := c.Begin(); err != nil {
@@ -139,33 +151,48 @@ func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	if _, err := c.Rows("FROM position"); err != nil { // DuckDB takes the snapshot at the first statement
 		return nil, err
 	}
-	all := &archive.Snapshot{Values: d.archive.Values().List()}
+	all := &archive.Snapshot{Values: ar.file.archive.Values().List()}
 	for _, name := range plainTables {
 		all.Tables = append(all.Tables, table.Export{Name: name, SQL: "SELECT * FROM " + name})
 	}
-	for _, t := range d.tables {
+	for _, t := range ar.tables.all {
 		all.Tables = append(all.Tables, t.Exports()...)
 	}
 	var err error
-	all.References, err = d.references()
+	all.References, err = ar.tables.references()
 	return all, err
 }
 
 // Forget deletes the journal records that are both sealed and merged.
-func (a archived) Forget(p archive.Place) error {
-	d := a.d
-	if err := d.measured.Forget(p.Aside); err != nil {
+func (ar *archived) Forget(p archive.Place) error {
+	if err := ar.measured.Forget(p.Aside); err != nil {
 		return err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	upTo := min(p.N, d.pos.mergedN)
-	if d.open || upTo <= d.journalDeleted || d.events <= d.journalDeleted {
+	ar.mu.Lock()
+	defer ar.mu.Unlock()
+	upTo := min(p.N, ar.journal.pos.mergedN)
+	if ar.journal.open || upTo <= ar.journal.deleted || ar.journal.events <= ar.journal.deleted {
 		return nil // left for the next seal
 	}
-	if err := d.transact(func() error { return d.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
+	if err := ar.tx.run(func() error { return ar.file.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
 		return err
 	}
-	d.journalDeleted = upTo
+	ar.journal.deleted = upTo
 	return nil
+}
+
+// Away lists the table files that exist only in object storage. Files missing from the list are deleted there, so Away
+// fails if the state could not be read.
+func (ar *archived) Away() (files []archive.File, err error) {
+	ar.mu.Lock()
+	defer ar.mu.Unlock()
+	if ar.file.db.Load().Invalid() {
+		return nil, errors.New("the shadow's file must be opened again first")
+	}
+	for _, t := range ar.tables.all {
+		for i := range t.Away {
+			files = append(files, offloadedFile(&t.Away[i]))
+		}
+	}
+	return files, nil
 }

@@ -41,7 +41,7 @@ func versioned(b *testing.B, d *DB) {
 		b.Fatal(err)
 	}
 	d.mu.Lock()
-	err = errors.Join(d.w.Exec(versionsSQL), d.w.ExecAlone("CHECKPOINT"))
+	err = errors.Join(d.file.w.Exec(versionsSQL), d.file.w.ExecAlone("CHECKPOINT"))
 	d.mu.Unlock()
 	if err != nil {
 		b.Fatal(err)

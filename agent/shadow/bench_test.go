@@ -23,7 +23,7 @@ func BenchmarkMillionRowSelect(b *testing.B) {
 	sql := "SELECT i::INTEGER, i * 7, (i % 100)::SMALLINT, i::DOUBLE / 3, (i / 4)::DECIMAL(12,2), 'customer name ' || " +
 		"i, md5(i::VARCHAR), i % 3 = 0, " +
 		"TIMESTAMPTZ '2026-01-01' + to_seconds(i), DATE '2026-01-01' + (i % 365)::INTEGER FROM range(1000000) t(i)"
-	if err := d.w.Exec("CREATE TABLE million AS " + sql); err != nil {
+	if err := d.file.w.Exec("CREATE TABLE million AS " + sql); err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
@@ -119,10 +119,10 @@ func onDisk(b *testing.B, d *DB, dir string) (file, segments int) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.ExecAlone("CHECKPOINT"); err != nil {
+	if err := d.file.w.ExecAlone("CHECKPOINT"); err != nil {
 		b.Fatal(err)
 	}
-	used, _, err := duckdb.One[int64](d.w, "SELECT used_blocks * block_size FROM pragma_database_size()")
+	used, _, err := duckdb.One[int64](d.file.w, "SELECT used_blocks * block_size FROM pragma_database_size()")
 	if err != nil {
 		b.Fatal(err)
 	}

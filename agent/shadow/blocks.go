@@ -21,8 +21,8 @@ var errBlocks = errors.New("a table has too many columns for the blocks of the s
 // insertMemory returns the memory in bytes that DuckDB needs to insert into a table.
 func insertMemory(columns int, block int64) float64 { return 2 * float64(columns) * float64(block) }
 
-func (d *state) tooWide(columns int) bool {
-	return d.block > smallBlock && insertMemory(columns, d.block) > d.memory/4
+func (df *dbFile) tooWide(columns int) bool {
+	return df.block > smallBlock && insertMemory(columns, df.block) > df.memory/4
 }
 
 // TooWideError means that DuckDB cannot insert into a table within its memory limit.
@@ -38,13 +38,13 @@ func (e *TooWideError) Error() string {
 
 // checkWidth returns an error if a table needs too much memory even with small blocks, or if there is no disk space to
 // rewrite the file with them.
-func (d *state) checkWidth(rel *change.Relation) error {
+func (df *dbFile) checkWidth(rel *change.Relation) error {
 	e := &TooWideError{Table: rel.Schema + "." + rel.Name, Columns: len(rel.Columns)}
-	if need := 2 * insertMemory(e.Columns, smallBlock); need > d.memory {
+	if need := 2 * insertMemory(e.Columns, smallBlock); need > df.memory {
 		e.Do = fmt.Sprintf("set shadow.memory to %dMB or more", int(need/1e6)+1)
 		return e
 	}
-	if d.tooWide(e.Columns) && !d.hasRoom() {
+	if df.tooWide(e.Columns) && !df.hasRoom() {
 		e.Do = "free disk space and restart the agent, since the database file must be rewritten for this table"
 		return e
 	}
@@ -52,38 +52,38 @@ func (d *state) checkWidth(rel *change.Relation) error {
 }
 
 // hasRoom reports whether there is disk space to rewrite the file, and no earlier rewrite has failed.
-func (d *state) hasRoom() bool {
-	if d.options.keepBlockSize {
+func (df *dbFile) hasRoom() bool {
+	if df.options.keepBlockSize {
 		return false
 	}
-	free, err := d.Free()
-	file, missing := os.Stat(filepath.Join(d.options.Dir, fileName))
+	free, err := df.free()
+	file, missing := os.Stat(filepath.Join(df.options.Dir, fileName))
 	return err == nil && missing == nil && free > 2*file.Size()
 }
 
 // ensureBlockSize triggers a rewrite of the file if a table needs smaller blocks. Nothing can be stored until then.
-func (d *state) ensureBlockSize(rel *change.Relation) error {
-	if !d.tooWide(len(rel.Columns)) {
+func (df *dbFile) ensureBlockSize(rel *change.Relation) error {
+	if !df.tooWide(len(rel.Columns)) {
 		return nil
 	}
-	if d.replaying {
+	if df.replaying {
 		return errBlocks
 	}
-	if !d.hasRoom() {
+	if !df.hasRoom() {
 		return nil
 	}
-	d.options.small = true
-	d.db.Load().Invalidate()
+	df.options.small = true
+	df.db.Load().Invalidate()
 	return duckdb.ErrInvalid
 }
 
 // checkBlockSize fails if the file must be rewritten before anything is added to it.
-func (d *state) checkBlockSize() error {
-	needs := d.options.small && d.block > smallBlock
-	for _, t := range d.tables {
-		needs = needs || t.Dropped == 0 && len(t.Gens) > 0 && d.tooWide(len(t.Current().Types))
+func (reg *registry) checkBlockSize() error {
+	needs := reg.options.small && reg.file.block > smallBlock
+	for _, t := range reg.all {
+		needs = needs || t.Dropped == 0 && len(t.Gens) > 0 && reg.file.tooWide(len(t.Current().Types))
 	}
-	if needs && d.hasRoom() {
+	if needs && reg.file.hasRoom() {
 		return errBlocks
 	}
 	return nil

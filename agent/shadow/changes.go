@@ -11,6 +11,13 @@ import (
 	"foreshadow/sql/history"
 )
 
+// logReader reads the change log on separate connections.
+type logReader struct {
+	mu     *writerLock
+	file   *dbFile
+	tables *registry
+}
+
 // Changes describes a range of the change log in a Parquet file.
 type Changes struct {
 	Rows        int64
@@ -35,8 +42,8 @@ const changesParquetOptions = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_S
 // Changes writes the next complete transactions after a commit to a file in the segment directory, or no file if there
 // are none. from.Last, from.At and from.Stream identify the commit, and may come from another agent. from.At is zero if
 // only the LSN is known.
-func (d reader) Changes(ctx context.Context, from Changes, file string) (p Changes, err error) {
-	c, err := d.connect()
+func (lr *logReader) Changes(ctx context.Context, from Changes, file string) (p Changes, err error) {
+	c, err := lr.file.connect()
 	if err != nil {
 		return p, err
 	}
@@ -69,7 +76,7 @@ func (d reader) Changes(ctx context.Context, from Changes, file string) (p Chang
 		return p, fmt.Errorf("write changes to a file: %w", err)
 	}
 	if after > 0 && !p.Broken {
-		p.Broken, err = d.hasGap(c, after, p.Last)
+		p.Broken, err = lr.hasGap(c, after, p.Last)
 	}
 	return p, err
 }
@@ -86,8 +93,8 @@ func otherStream(c *duckdb.Conn, from Changes) (after history.LSN, broken bool, 
 }
 
 // Has reports whether the change log contains a commit.
-func (d reader) Has(ctx context.Context, at history.LSN, when time.Time) (bool, error) {
-	c, err := d.connect()
+func (lr *logReader) Has(ctx context.Context, at history.LSN, when time.Time) (bool, error) {
+	c, err := lr.file.connect()
 	if err != nil {
 		return false, err
 	}
@@ -102,7 +109,7 @@ func has(c *duckdb.Conn, at history.LSN, when time.Time) (bool, error) {
 }
 
 // hasGap reports whether changes between two commits were not captured, or have expired.
-func (d reader) hasGap(c *duckdb.Conn, after, last history.LSN) (bool, error) {
+func (lr *logReader) hasGap(c *duckdb.Conn, after, last history.LSN) (bool, error) {
 	gap, _, err := duckdb.One[bool](c, "SELECT count(*) > 0 FROM gaps WHERE relation IS NULL AND to_lsn > $1 AND "+
 		"from_lsn < $2", uint64(after), uint64(last))
 	if err != nil || gap {
@@ -112,13 +119,28 @@ func (d reader) hasGap(c *duckdb.Conn, after, last history.LSN) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, t := range d.tables {
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	for _, t := range lr.tables.all {
 		if t.Expired > after {
 			return true, nil
 		}
 		reaches = reaches || t.Expired > 0
 	}
 	return !reaches, nil
+}
+
+// CommitsFrom counts the stored commits at or after an LSN, and returns the LSN of the first one.
+func (lr *logReader) CommitsFrom(ctx context.Context, from history.LSN) (count int64, first history.LSN, err error) {
+	c, err := lr.file.connect()
+	if err != nil {
+		return 0, 0, err
+	}
+	defer c.Close()
+	defer c.Within(ctx)()
+	rows, err := c.Rows("SELECT count(DISTINCT lsn), coalesce(min(lsn), 0)::BIGINT FROM log WHERE lsn >= $1", uint64(from))
+	if err != nil {
+		return 0, 0, fmt.Errorf("count commits: %w", err)
+	}
+	return rows[0][0].(int64), history.LSN(rows[0][1].(int64)), nil
 }

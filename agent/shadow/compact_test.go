@@ -98,14 +98,14 @@ func (s *steps) take(t *testing.T, rows int64) {
 		}
 	}
 	if s.m == nil {
-		s.d.lastAsked.Store(time.Now().UnixNano()) // however slow the test is
+		s.d.merger.lastAsked.Store(time.Now().UnixNano()) // however slow the test is
 		var err error
-		memory := s.d.memory
+		memory := s.d.file.memory
 		if s.begun++; s.begun%2 == 0 { // it is enough for the first merges only
-			s.d.memory = float64(s.begun * rowMemory)
+			s.d.file.memory = float64(s.begun * rowMemory)
 		}
-		s.m, err = s.d.beginCompaction(t.Context())
-		if s.d.memory = memory; err != nil {
+		s.m, err = s.d.compactor.beginCompaction(t.Context())
+		if s.d.file.memory = memory; err != nil {
 			t.Fatal(err)
 		}
 		if s.m == nil {
@@ -165,7 +165,7 @@ func putPart(t *testing.T, d *DB, lsn history.LSN, changes []change.Change) {
 	err := d.Append(t.Context(), []change.Tx{{XID: uint32(lsn), CommitLSN: lsn, CommitTime: stamp(lsn), Changes: changes}})
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err = errors.Join(err, d.mergePending(lsn, nil)); err != nil {
+	if err = errors.Join(err, d.pending.merge(lsn, nil)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -174,7 +174,7 @@ func compactItems(t *testing.T, d *DB) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.transact(func() error { return d.tables[items().OID].Writer(d.w).Compact() }); err != nil {
+	if err := d.tx.run(func() error { return d.tables.all[items().OID].Writer(d.file.w).Compact() }); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -201,7 +201,7 @@ func compactAlong(ctx context.Context, d *DB, onStep func(string)) error {
 
 // compactOnce takes all steps of a compaction, if one is due.
 func compactOnce(ctx context.Context, d *DB, onStep func(string)) error {
-	m, err := d.beginCompaction(ctx)
+	m, err := d.compactor.beginCompaction(ctx)
 	if m == nil || err != nil {
 		return err
 	}
@@ -235,7 +235,7 @@ func TestKilledWhileCompacting(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		last := int(d.stored.Commit)
+		last := int(d.journal.stored.Commit)
 		for at := 10; at <= last; at += 10 {
 			want := fmt.Sprintf("%d|%d", at/10, -at)
 			if at == 10 {
@@ -256,7 +256,7 @@ func TestKilledWhileCompacting(t *testing.T) {
 func endStep(d *DB, m *table.Compaction, failed error) (next int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.endStep(m, 1, failed)
+	return d.compactor.endStep(m, 1, failed)
 }
 
 // TestCompactsWhatIsRead holds that a table with few changes beside it is compacted once statements read it, and not because they
@@ -267,13 +267,13 @@ func TestCompactsWhatIsRead(t *testing.T) {
 	load(t, d, items(), 10, row("1", "first", "0"))
 	load(t, d, &numbers, 10)
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
-	if err := d.mergeInTurn(); err != nil {
+	if err := d.merger.mergeInTurn(); err != nil {
 		t.Fatal(err)
 	}
 	for _, read := range []uint32{numbers.OID, items().OID} {
 		source(t, d, history.Ref{OID: read})
-		d.lastAsked.Store(time.Now().Add(time.Hour).UnixNano()) // however slow the test is
-		if due, err := d.nextToCompact(); err != nil || (due != nil) != (read == items().OID) {
+		d.merger.lastAsked.Store(time.Now().Add(time.Hour).UnixNano()) // however slow the test is
+		if due, err := d.compactor.nextToCompact(); err != nil || (due != nil) != (read == items().OID) {
 			t.Errorf("after table %d was read, %v is due: %v", read, due, err)
 		}
 	}
@@ -305,7 +305,7 @@ func TestOpenStep(t *testing.T) {
 	steps := &steps{d: d}
 	defer steps.leave()
 	steps.take(t, 10)
-	if err := d.w.ExecAlone("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
+	if err := d.file.w.ExecAlone("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
 		t.Errorf("a checkpoint within a step gives %v", err)
 	}
 	if err := d.Expire(t.Context(), stamp(65)); err != nil {
@@ -332,12 +332,12 @@ func TestBesideOfFormat5(t *testing.T) {
 		put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")},
 			change.Change{Op: change.Update, Relation: items(), After: row("2", "second", "0")})
 		d.mu.Lock()
-		err = d.transactMerged(func() (err error) {
-			items, rows := d.tables[items().OID], "FROM b10_1 ANTI JOIN e10_1 USING (c0) UNION ALL FROM n10_1"
+		err = d.merger.transactMerged(func() (err error) {
+			items, rows := d.tables.all[items().OID], "FROM b10_1 ANTI JOIN e10_1 USING (c0) UNION ALL FROM n10_1"
 			if items.Merges, items.Changed = 0, true; compacted {
-				rows, err = "FROM b10_1", items.Writer(d.w).Compact()
+				rows, err = "FROM b10_1", items.Writer(d.file.w).Compact()
 			}
-			return errors.Join(err, d.w.ExecAll("ALTER TABLE n10_1 DROP m", "ALTER TABLE e10_1 DROP m",
+			return errors.Join(err, d.file.w.ExecAll("ALTER TABLE n10_1 DROP m", "ALTER TABLE e10_1 DROP m",
 				"CREATE OR REPLACE VIEW v10_1 AS "+rows))
 		})
 		d.mu.Unlock()
@@ -364,7 +364,7 @@ func TestCopyOfFormat5(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(l.Row(row("1", "second", "0")), l.own.Commit(change.Extent{}),
-		d.w.ExecAll("ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
+		d.file.w.ExecAll("ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
 		t.Fatal(err)
 	}
 	d.shut()
@@ -416,7 +416,7 @@ func TestMigrationBetweenUpdates(t *testing.T) {
 func rollBack(d *DB) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_ = d.transact(func() error { return errors.New("on purpose") })
+	_ = d.tx.run(func() error { return errors.New("on purpose") })
 }
 
 // TestRollbackInStep holds that a step that was open during a rollback is not in the way of what comes next.
@@ -465,11 +465,11 @@ func TestCompactionInRounds(t *testing.T) {
 		put(t, d, lsn, change.Change{Op: change.Update, Relation: items(), After: row("1", "a", fmt.Sprint(uint64(lsn)))})
 		source(t, d, ref)
 	}
-	d.memory = 4 * rowMemory // two merges, each of an ended row and a newer one
+	d.file.memory = 4 * rowMemory // two merges, each of an ended row and a newer one
 	for _, left := range []int64{8, 4, 0} {
-		d.compactTook = 0
-		if err := compactOnce(t.Context(), d, func(string) {}); err != nil || d.tables[10].Delta != left {
-			t.Fatalf("%d rows wait, want %d: %v", d.tables[10].Delta, left, err)
+		d.compactor.took = 0
+		if err := compactOnce(t.Context(), d, func(string) {}); err != nil || d.tables.all[10].Delta != left {
+			t.Fatalf("%d rows wait, want %d: %v", d.tables.all[10].Delta, left, err)
 		}
 		shows(t, d, ref, "1|a|15", "2|b|0")
 		shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 12}}, "1|a|12", "2|b|0")

@@ -3,11 +3,29 @@ package shadow
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
 )
+
+// compactor compacts large tables and runs DuckDB checkpoints. The writer lock guards its fields.
+type compactor struct {
+	log     *slog.Logger
+	options *Options
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	tx      *transactor
+	merger  *merger
+
+	compactedAt       time.Time
+	took              time.Duration // duration of the last compaction
+	checkpointChecked int64         // the committed record number at the last successful checkpointIfDue
+}
 
 // stepTime is the target time for which a compaction step holds the lock to commit. The longer idleStepTime applies while
 // there are no readers, because each step has a fixed overhead.
@@ -26,14 +44,14 @@ const (
 // rowMemory is the DuckDB memory in bytes required per row of a compaction. It includes room for sealing and readers.
 const rowMemory = 100
 
-// compactLoop compacts large tables in the background, one at a time.
-func (d *state) compactLoop(ctx context.Context) {
+// run compacts large tables in the background, one at a time.
+func (cp *compactor) run(ctx context.Context) {
 	for range pace.Ticks(ctx, 500*time.Millisecond) {
-		err := d.compactDue(ctx)
+		err := cp.compactDue(ctx)
 		if errors.Is(err, table.ErrRenumbered) {
-			d.log.Debug("restarting the compaction of a table", "reason", err)
+			cp.log.Debug("restarting the compaction of a table", "reason", err)
 		} else if err != nil && ctx.Err() == nil {
-			d.log.Warn("could not compact a table; retrying", "error", err)
+			cp.log.Warn("could not compact a table; retrying", "error", err)
 		}
 	}
 }
@@ -41,17 +59,17 @@ func (d *state) compactLoop(ctx context.Context) {
 // nextToCompact returns the table to compact next, preferring the largest backlog. A table is due if many changes are waiting.
 // While compaction is cheap, it is also due if it is being read, or if its history must expire or be offloaded, which
 // requires compaction.
-func (d *state) nextToCompact() (*table.Table, error) {
-	cheap := !d.full() && (d.compactTook == 0 || time.Since(d.compactedAt) >= 2*time.Second+20*d.compactTook)
-	stays := d.options.Offsite == nil && d.options.Keep == (Limit{}) && len(d.options.KeepTables) == 0
+func (cp *compactor) nextToCompact() (*table.Table, error) {
+	cheap := !cp.merger.full() && (cp.took == 0 || time.Since(cp.compactedAt) >= 2*time.Second+20*cp.took)
+	stays := cp.options.Offsite == nil && cp.options.Keep == (Limit{}) && len(cp.options.KeepTables) == 0
 	var due *table.Table
-	for oid, t := range d.tables {
+	for oid, t := range cp.tables.all {
 		if t.Delta == 0 || due != nil && t.Delta <= due.Delta {
 			continue
 		}
-		if read := !d.idle() && time.Since(d.asked[oid]) < recentReadWindow; cheap && (read || !stays) {
+		if read := !cp.merger.idle() && time.Since(cp.merger.asked[oid]) < recentReadWindow; cheap && (read || !stays) {
 			due = t
-		} else if many, err := t.Writer(d.w).CompactDue(); err != nil {
+		} else if many, err := t.Writer(cp.file.w).CompactDue(); err != nil {
 			return nil, err
 		} else if many {
 			due = t
@@ -61,8 +79,8 @@ func (d *state) nextToCompact() (*table.Table, error) {
 }
 
 // compactDue compacts a table if one is due. Each step holds the lock only to commit.
-func (d *state) compactDue(ctx context.Context) error {
-	m, err := d.beginCompaction(ctx)
+func (cp *compactor) compactDue(ctx context.Context) error {
+	m, err := cp.beginCompaction(ctx)
 	if m == nil {
 		return err
 	}
@@ -74,8 +92,8 @@ func (d *state) compactDue(ctx context.Context) error {
 			err = m.Step(rows)
 		}
 		took += time.Since(began)
-		took += d.inTurn(func() {
-			if rows, err = d.endStep(m, rows, err); rows == 0 {
+		took += cp.merger.inTurn(func() {
+			if rows, err = cp.endStep(m, rows, err); rows == 0 {
 				m.Close() // roll back an open step before releasing the lock
 			}
 		})
@@ -83,34 +101,34 @@ func (d *state) compactDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.compactedAt, d.compactTook = time.Now(), took
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	cp.compactedAt, cp.took = time.Now(), took
 	return nil
 }
 
-func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open || d.db.Load().Invalid() {
+func (cp *compactor) beginCompaction(ctx context.Context) (*table.Compaction, error) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	if cp.journal.open || cp.file.db.Load().Invalid() {
 		return nil, nil
 	}
-	t, err := d.nextToCompact()
+	t, err := cp.nextToCompact()
 	if t == nil {
 		return nil, err
 	}
-	c, err := d.connect()
+	c, err := cp.file.connect()
 	if err != nil {
 		return nil, err
 	}
-	return t.Compaction(ctx, c, int64(d.memory/rowMemory)), nil
+	return t.Compaction(ctx, c, int64(cp.file.memory/rowMemory)), nil
 }
 
 // endStep commits a step unless it failed, and returns the size of the next step, or 0 if there is none. A large
 // transaction ends the compaction, because every deleted row would use memory until that transaction commits.
-func (d *state) endStep(m *table.Compaction, rows int64, failed error) (next int64, err error) {
-	began, t := time.Now(), d.tables[m.OID]
-	if d.open || t.Compacting() != m {
+func (cp *compactor) endStep(m *table.Compaction, rows int64, failed error) (next int64, err error) {
+	began, t := time.Now(), cp.tables.all[m.OID]
+	if cp.journal.open || t.Compacting() != m {
 		return 0, nil
 	}
 	if failed != nil {
@@ -121,16 +139,51 @@ func (d *state) endStep(m *table.Compaction, rows int64, failed error) (next int
 		return 0, err
 	}
 	if m.Finished() {
-		return 0, d.transact(func() error { return t.Writer(d.w).Finish() })
+		return 0, cp.tx.run(func() error { return t.Writer(cp.file.w).Finish() })
 	}
 	wanted := stepTime
-	if d.idle() {
+	if cp.merger.idle() {
 		wanted = idleStepTime
 	}
 	factor := float64(wanted) / float64(time.Since(began)+1)
-	d.checkpointIfDue() // the steps leave no other time for a checkpoint
+	cp.checkpointIfDue() // the steps leave no other time for a checkpoint
 	if staged {
 		return initialStepRows, nil
 	}
 	return min(max(minStepRows, int64(float64(rows)*min(2, factor))), maxStepRows), nil
+}
+
+// maxDuckDBWAL is the size in bytes of DuckDB's WAL that triggers a checkpoint. At twice this size, DuckDB runs an automatic
+// checkpoint, which blocks readers.
+const maxDuckDBWAL = 256e6
+
+// checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
+func (cp *compactor) checkpointIfDue() {
+	if cp.checkpointChecked == cp.journal.stored.N {
+		return
+	}
+	used, _, err := duckdb.One[float64](cp.file.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
+		"'IN_MEMORY_TABLE'")
+	if err == nil && (used > cp.file.memory/4 || cp.file.walSize() > maxDuckDBWAL) {
+		err = cp.withReaders((*duckdb.Conn).Checkpoint)
+	}
+	if err != nil {
+		cp.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
+		return
+	}
+	cp.checkpointChecked = cp.journal.stored.N
+}
+
+// withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
+func (cp *compactor) withReaders(f func(*duckdb.Conn) error) error {
+	if err := cp.merger.mergeFor(noTable); err != nil {
+		return err
+	}
+	c, err := cp.file.connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	cp.mu.whileReadOnly(func() { err = f(c) })
+	return err
 }

@@ -57,7 +57,7 @@ func TestFailures(t *testing.T) {
 		if got := e.Code + " " + e.Message; got != want {
 			t.Errorf("%s: %s %v", sql, got, e.Detail)
 		}
-		if d.db.Load().Invalid() {
+		if d.file.db.Load().Invalid() {
 			t.Fatalf("%s stopped the shadow", sql)
 		}
 	}
@@ -102,8 +102,8 @@ func TestPartsLostWithTheFile(t *testing.T) {
 	if err := part(0, false); err != nil {
 		t.Fatal(err)
 	}
-	d.db.Load().Invalidate()
-	for end := time.Now().Add(time.Minute); d.db.Load().Invalid() && time.Now().Before(end); {
+	d.file.db.Load().Invalidate()
+	for end := time.Now().Add(time.Minute); d.file.db.Load().Invalid() && time.Now().Before(end); {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if err := part(5, true); err == nil {

@@ -14,7 +14,7 @@ func TestExportIsBounded(t *testing.T) {
 	}
 	const rows = 48_000
 	d := opened("2GB")
-	c, err := d.connect()
+	c, err := d.file.connect()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestExportIsBounded(t *testing.T) {
 	}
 	d = opened("200MB")
 	defer d.Close()
-	if c, err = d.connect(); err != nil {
+	if c, err = d.file.connect(); err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()

@@ -5,9 +5,17 @@ import (
 	"path/filepath"
 	"time"
 
-	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
+
+// monitor provides monitoring data without taking the writer lock.
+type monitor struct {
+	options *Options
+	file    *dbFile
+	tables  *registry
+	gaps    *gapLog
+	merger  *merger
+}
 
 // Figures holds a shadow's monitoring data.
 type Figures struct {
@@ -34,30 +42,40 @@ func (g Gaps) LastLoss() (at time.Time) {
 }
 
 // Figures returns the monitoring data without waiting for statements or merges.
-func (d *DB) Figures() (f Figures) {
+func (mon *monitor) Figures() (f Figures) {
 	for _, name := range []string{fileName, fileName + ".wal"} {
-		if s, err := os.Stat(filepath.Join(d.options.Dir, name)); err == nil {
+		if s, err := os.Stat(filepath.Join(mon.options.Dir, name)); err == nil {
 			f.File += s.Size()
 		}
 	}
-	for _, s := range d.archive.Manifest().Files() {
+	for _, s := range mon.file.archive.Manifest().Files() {
 		f.Segments += s.Bytes
 	}
-	f.Free, _ = d.Free() // on error, 0 triggers an alert too
-	if g := d.gaps.Load(); g != nil {
+	f.Free, _ = mon.file.free() // on error, 0 triggers an alert too
+	if g := mon.gaps.summary.Load(); g != nil {
 		f.Gaps = *g
 	}
 	return f
 }
 
-func (d *state) countGaps() error {
-	rows, err := d.w.Rows("SELECT count(*), max(noticed_at) FROM gaps")
-	if err != nil {
-		return err
+// Free returns the free bytes on the shadow's disk.
+func (mon *monitor) Free() (int64, error) { return mon.file.free() }
+
+// Octal lists the tables that contain invalid UTF-8. Such bytes are preserved and shown as octal escapes.
+func (mon *monitor) Octal() []string {
+	if names := mon.tables.octal.Load(); names != nil {
+		return *names
 	}
-	forks, err := d.readForks()
-	if err == nil {
-		d.gaps.Store(&Gaps{rows[0][0].(int64), duckdb.Time(rows[0][1]), forks})
-	}
-	return err
+	return nil
 }
+
+// LostValues lists the large-value files that are partly or wholly unreadable.
+func (mon *monitor) LostValues() (names []string) {
+	for _, f := range mon.file.archive.Values().Lost() {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// LastRead returns when a statement last resolved a table.
+func (mon *monitor) LastRead() time.Time { return mon.merger.askedAt() }

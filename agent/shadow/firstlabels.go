@@ -13,13 +13,13 @@ import (
 type firstLabels change.Labels
 
 // NoteLabels records any new labels with which tables are about to be read. The next Relabel must use a later catalog.
-func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (lb *labels) NoteLabels(_ context.Context, now change.Labels) error {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
 	var known change.Labels
 	first := firstLabels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{}, Written: map[uint32]uint32{}}
 	for key, to := range map[string]any{"labels": &known.Texts, "composites": &known.Made, "first": &first} {
-		if _, err := d.readMeta(key, to); err != nil {
+		if _, err := lb.file.readMeta(key, to); err != nil {
 			return err
 		}
 	}
@@ -30,7 +30,7 @@ func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
 	if err != nil {
 		return err
 	}
-	return d.transact(func() error { return d.setMeta(map[string]string{"first": string(b)}) })
+	return lb.tx.run(func() error { return lb.journal.setMeta(map[string]string{"first": string(b)}) })
 }
 
 // add records the labels that are neither known nor recorded yet, and reports whether there were any.

@@ -121,18 +121,18 @@ func TestWrongClocks(t *testing.T) {
 		}
 	}
 	for n, want := range map[int]history.LSN{1: 20, 2: 40, 3: 60, 4: 70} { // the one at 60 came between day 3 and day 4
-		if m, err := table.LastCommit(d.read, day(n)); err != nil || m.LSN != want || !m.Time.Equal(day(n)) {
+		if m, err := table.LastCommit(d.file.read, day(n)); err != nil || m.LSN != want || !m.Time.Equal(day(n)) {
 			t.Errorf("on day %d the last commit is %d of %s (%v), want %d", n, m.LSN, m.Time, err, want)
 		}
 	}
-	if m, err := table.LastCommit(d.read, day(0)); err != nil || m.LSN != 0 {
+	if m, err := table.LastCommit(d.file.read, day(0)); err != nil || m.LSN != 0 {
 		t.Errorf("before all of them there is %d, %v", m.LSN, err)
 	}
-	if at := d.confirmed(); at.Before(day(4)) || at.After(day(5)) {
+	if at := d.retention.confirmed(); at.Before(day(4)) || at.After(day(5)) {
 		t.Errorf("the last commit was on day 4, and it counts as %s", at)
 	}
 	d.CatalogPolled(table.Mark{LSN: 71, Time: day(6)})
-	if at := d.confirmed(); !at.Equal(day(6)) {
+	if at := d.retention.confirmed(); !at.Equal(day(6)) {
 		t.Errorf("the catalog was seen on day 6, and it counts as %s", at)
 	}
 	if err := d.Expire(t.Context(), day(4)); err != nil {
@@ -164,8 +164,8 @@ func TestClockAheadForAMoment(t *testing.T) {
 		at         time.Time
 		last, sure history.LSN
 	}{{clock(9, 0), 0, 0}, {clock(10, 1), 20, 20}, {clock(11, 30), 50, 20}, {clock(12, 10), 50, 50}, {clock(13, 0), 60, 60}} {
-		last, err := table.LastCommit(d.read, c.at)
-		sure, err2 := table.SurelyCommitted(d.read, c.at)
+		last, err := table.LastCommit(d.file.read, c.at)
+		sure, err2 := table.SurelyCommitted(d.file.read, c.at)
 		if last.LSN != c.last || sure.LSN != c.sure || err != nil || err2 != nil {
 			t.Errorf("at %s the last commit is %d (%v), want %d; surely %d (%v), want %d", c.at, last.LSN, err, c.last, sure.LSN,
 				err2, c.sure)

@@ -164,3 +164,12 @@ func appendMessage(b []byte, op change.Op, row []change.Value) []byte {
 	}
 	return append(b, '}')
 }
+
+// escapeInvalidUTF8 escapes invalid UTF-8 in JSON strings, as the tables do. Such bytes can come from a "char" before PostgreSQL 16
+// or from an SQL_ASCII database.
+func escapeInvalidUTF8(b []byte) []byte {
+	if utf8.Valid(b) {
+		return b
+	}
+	return duckdb.Octal(b, `\\`)
+}

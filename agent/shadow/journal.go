@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,25 @@ import (
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
+
+// journal numbers changes and events, writes them in the writer's transaction, and tracks the position that they reach.
+// Callers hold the writer lock.
+type journal struct {
+	file *dbFile
+
+	pos          position
+	stored       position    // as committed
+	passed       history.LSN // see Passed
+	polled       table.Mark  // when the catalog was last seen unchanged
+	lastCommitAt time.Time   // when the last transaction arrived, or the process started
+	open         bool        // a large transaction is partly appended
+
+	out          *writer              // recreated after a rollback
+	values       *archive.ValueWriter // large values of the open transaction
+	queuedEvents []record             // events of the open transaction
+	events       int64                // record number of the last event
+	deleted      int64                // journal records up to this number are deleted
+}
 
 // The kinds of journal records. Segments store these numbers, so never reuse one. Package measurements uses higher
 // ones.
@@ -75,18 +95,18 @@ type expired struct {
 }
 
 // addEvent queues an event, which is written to the journal when the transaction ends.
-func (d *state) addEvent(e event) error {
-	d.pos.N++
-	if d.replaying {
+func (j *journal) addEvent(e event) error {
+	j.pos.N++
+	if j.file.replaying {
 		return nil
 	}
 	b, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	d.events = d.pos.N
-	d.archive.Grow(len(b))
-	d.queuedEvents = append(d.queuedEvents, record{d.pos.N, b})
+	j.events = j.pos.N
+	j.file.archive.Grow(len(b))
+	j.queuedEvents = append(j.queuedEvents, record{j.pos.N, b})
 	return nil
 }
 
@@ -96,26 +116,143 @@ type record struct {
 }
 
 // writeEvents inserts the queued events into the journal in one statement.
-func (d *state) writeEvents() error {
-	if len(d.queuedEvents) == 0 {
+func (j *journal) writeEvents() error {
+	if len(j.queuedEvents) == 0 {
 		return nil
 	}
-	w, err := d.w.Values([]string{"n", "text"}, []string{"BIGINT", "BLOB"})
+	w, err := j.file.w.Values([]string{"n", "text"}, []string{"BIGINT", "BLOB"})
 	if err != nil {
 		return err
 	}
 	defer w.Close()
-	for _, e := range d.queuedEvents {
+	for _, e := range j.queuedEvents {
 		duckdb.Set(w.Appender, 0, e.n)
 		w.Blob(1, e.text)
 		if err := w.Next(); err != nil {
 			return err
 		}
 	}
-	d.queuedEvents = nil
+	j.queuedEvents = nil
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	return d.w.Exec(fmt.Sprintf("INSERT INTO journal (n, kind, row_after) SELECT n, %d, text FROM %s", journalEvent,
+	return j.file.w.Exec(fmt.Sprintf("INSERT INTO journal (n, kind, row_after) SELECT n, %d, text FROM %s", journalEvent,
 		w.SQL("e")))
+}
+
+// position describes what is stored. The change log has all changes up to Commit, and all WAL before End was received.
+type position struct {
+	archive.Place
+	merged  history.LSN // all tables are merged up to this commit
+	mergedN int64       // the same as a journal record number
+}
+
+// load reads the committed position.
+func (j *journal) load() error {
+	p, err := readPlace(j.file.w, 0)
+	if err != nil {
+		return err
+	}
+	rows, err := j.file.w.Rows("SELECT folded_lsn, folded_n FROM position")
+	if err != nil {
+		return err
+	}
+	j.pos = position{Place: p, merged: lsn(rows[0][0]), mergedN: rows[0][1].(int64)}
+	j.stored = j.pos
+	if p.Looked.LSN > j.polled.LSN {
+		j.polled = p.Looked
+	}
+	j.events, _, err = duckdb.One[int64](j.file.w, "SELECT max(n) FROM journal")
+	return err
+}
+
+// saveEvents makes the large values of the open transaction durable and writes its events.
+func (j *journal) saveEvents() error {
+	if err := j.keepValues(j.values); err != nil {
+		return err
+	}
+	j.values = nil
+	return j.writeEvents()
+}
+
+func (j *journal) savePosition() error {
+	p := j.pos
+	return j.file.w.Exec("UPDATE position SET commit_lsn = $1, end_lsn = $2, commit_time = $3, folded_lsn = $4, changes = "+
+		"$5, transactions = $6, looked_lsn = $7, looked_time = $8, n = $9, folded_n = $10, proof_lsn = $11",
+		uint64(p.Commit), uint64(p.End), p.Time, uint64(p.merged), p.Changes, p.Transactions, uint64(j.polled.LSN),
+		j.polled.Time, p.N, p.mergedN, uint64(p.Proof))
+}
+
+func (j *journal) afterCommit() { j.open, j.stored = false, j.pos }
+
+func (j *journal) discard() {
+	j.closeWriter()
+	j.values.Abort()
+	j.values, j.queuedEvents, j.open = nil, nil, false
+}
+
+func (j *journal) closeWriter() {
+	j.out.close()
+	j.out = nil
+}
+
+// takeOver continues at the position that n has loaded from the reopened file.
+func (j *journal) takeOver(n *journal) {
+	j.pos, j.stored, j.events, j.deleted = n.pos, n.stored, n.events, 0
+}
+
+// advance stores an LSN that the stream has reached without new changes.
+func (j *journal) advance(to history.LSN) error {
+	if j.open {
+		return errors.New("advance the position: a transaction is open")
+	}
+	if to <= j.pos.End {
+		return nil
+	}
+	j.pos.End = to
+	if err := j.file.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
+		uint64(j.polled.LSN), j.polled.Time); err != nil {
+		j.pos.End = j.stored.End
+		return err
+	}
+	j.stored.End = to
+	return nil
+}
+
+// complete moves the position past a transaction whose last part has been appended.
+func (j *journal) complete(tx *change.Tx) {
+	j.open = false
+	j.pos.Commit, j.pos.End = tx.CommitLSN, tx.EndLSN
+	if !tx.CommitTime.IsZero() { // a non-transactional message has no time and may not be resent
+		j.pos.Proof, j.pos.Time, j.lastCommitAt = tx.CommitLSN, tx.CommitTime, time.Now()
+	}
+	j.pos.Transactions++
+}
+
+// restart moves the position to a new slot's first LSN.
+func (j *journal) restart(from history.LSN) {
+	// The first commit may be exactly at from.
+	j.pos.Commit, j.pos.Proof, j.pos.End, j.pos.merged, j.passed = from-1, from-1, from, from, 0
+}
+
+// lower limits the LSNs that were reached without changes.
+func (j *journal) lower(left history.LSN) {
+	j.pos.End, j.passed = min(j.pos.End, left), min(j.passed, left)
+	if j.polled.LSN > left {
+		j.polled.LSN = left
+	}
+}
+
+func (j *journal) last() table.Mark { return table.Mark{LSN: j.pos.Commit, Time: j.pos.Time} }
+
+func (j *journal) setMeta(words map[string]string) error {
+	for k, v := range words {
+		if err := j.file.w.Exec("DELETE FROM meta WHERE key = $1", k); err != nil {
+			return err
+		}
+		if err := j.file.w.Exec("INSERT INTO meta VALUES ($1, $2)", k, v); err != nil {
+			return err
+		}
+	}
+	return j.addEvent(event{Meta: words})
 }

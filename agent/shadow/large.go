@@ -25,7 +25,7 @@ import (
 // externalize writes the large values of a row to w, replaces them with references, and returns their columns. octal is true
 // if a text was not valid UTF-8. rel is nil for a message. Unless sent is set, the values came from the shadow and may
 // be references already.
-func (d *state) externalize(w *archive.ValueWriter, rel *change.Relation, row []change.Value, sent bool) (cols []int, octal bool,
+func (df *dbFile) externalize(w *archive.ValueWriter, rel *change.Relation, row []change.Value, sent bool) (cols []int, octal bool,
 	err error) {
 	for i := range row {
 		v := &row[i]
@@ -38,7 +38,7 @@ func (d *state) externalize(w *archive.ValueWriter, rel *change.Relation, row []
 			if bytea && v.State == change.Set {
 				size = hex.DecodedLen(size)
 			}
-			if size < d.options.Large && (!sent || !table.Marked(v.Text, bytea && v.State == change.Set)) ||
+			if size < df.options.Large && (!sent || !table.Marked(v.Text, bytea && v.State == change.Set)) ||
 				rel != nil && relabeled(&rel.Columns[i], v.Text) {
 				continue
 			}
@@ -105,16 +105,16 @@ func relabeled(c *change.Column, text []byte) bool {
 }
 
 // externalizeChange moves the large values of a changed row out of line.
-func (d stream) externalizeChange(k *relationCache, rel *change.Relation, row []change.Value, sent bool) error {
+func (st *stream) externalizeChange(k *relationCache, rel *change.Relation, row []change.Value, sent bool) error {
 	var cols []int
-	if d.replaying { // segments already contain references
+	if st.file.replaying { // segments already contain references
 		for i := range row {
 			if _, ok := table.ReferenceText(row[i].Text, rel.Columns[i].TypeOID == types.Bytea); ok {
 				cols = append(cols, i)
 			}
 		}
 	} else {
-		all, octal, err := d.externalize(d.valueWriter(), rel, row, sent)
+		all, octal, err := st.file.externalize(st.journal.valueWriter(), rel, row, sent)
 		if octal {
 			noteOctal(k.t)
 		}
@@ -128,42 +128,42 @@ func (d stream) externalizeChange(k *relationCache, rel *change.Relation, row []
 	}
 	// Releases before format 4 may have left large values inline in the pending changes. Merge first, because only the
 	// tables compare inline values with references.
-	if err := d.mergePending(d.pos.Commit, nil); err != nil {
+	if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
 		return err
 	}
-	return k.t.Writer(d.w).Refer(rel, cols)
+	return k.t.Writer(st.file.w).Refer(rel, cols)
 }
 
-func (d *state) valueWriter() *archive.ValueWriter {
-	if d.values == nil {
-		d.values = d.archive.Values().Writer()
+func (j *journal) valueWriter() *archive.ValueWriter {
+	if j.values == nil {
+		j.values = j.file.archive.Values().Writer()
 	}
-	return d.values
+	return j.values
 }
 
 // keepValues syncs the written values and records their file in the journal, in the open transaction.
-func (d *state) keepValues(w *archive.ValueWriter) error {
+func (j *journal) keepValues(w *archive.ValueWriter) error {
 	files, err := w.Finish()
 	if err != nil || files == nil {
 		return err
 	}
-	return d.addEvent(event{Values: files})
+	return j.addEvent(event{Values: files})
 }
 
 // defineValues registers the functions that resolve references to large values.
-func (d *state) defineValues(c *duckdb.Conn) error {
+func (df *dbFile) defineValues(c *duckdb.Conn) error {
 	for typ, name := range table.ValueFunctions {
 		whole := func(v []byte) (value []byte, lent bool, err error) {
 			if r, ok := table.ReferenceIn(v); ok {
-				value, err = d.archive.Values().Value(r)
+				value, err = df.archive.Values().Value(r)
 			}
 			return value, true, err
 		}
 		receipt := func(v []byte) ([]byte, bool, error) {
-			if len(v) < d.options.Large {
+			if len(v) < df.options.Large {
 				return nil, false, nil
 			}
-			return d.archive.Values().Receipt(v), false, nil
+			return df.archive.Values().Receipt(v), false, nil
 		}
 		if err := errors.Join(c.DefineReplacement(name, typ, whole), c.DefineReplacement(receiptOf+name, typ, receipt)); err != nil {
 			return err
@@ -177,8 +177,8 @@ const receiptOf = "receipt_of_"
 
 // withReceipts wraps a query so that it returns receipts for unmodified large values. DuckDB would otherwise copy the
 // values of a whole batch of rows.
-func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bool) {
-	shown := d.largeValueNames.Load()
+func (qs *queries) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bool) {
+	shown := qs.tables.largeValueNames.Load()
 	if shown == nil || !slices.ContainsFunc(*shown, func(name string) bool { return strings.Contains(sql, name) }) {
 		return sql, false
 	}
@@ -199,14 +199,14 @@ func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bo
 }
 
 // listLargeValueNames records the names of the functions and views through which queries read large values.
-func (d *state) listLargeValueNames() {
+func (reg *registry) listLargeValueNames() {
 	names := slices.Collect(maps.Values(table.ValueFunctions))
-	for _, t := range d.tables {
+	for _, t := range reg.all {
 		if len(t.Large) > 0 && len(t.Gens) > 0 {
 			names = append(names, t.Stored().View)
 		}
 	}
-	d.largeValueNames.Store(&names)
+	reg.largeValueNames.Store(&names)
 }
 
 // redeem replaces receipts with their large values.
@@ -272,13 +272,13 @@ func (f *form) references(b []byte, _ change.Op, row []change.Value) []byte {
 }
 
 // references returns SELECTs of all large-value references in the tables and the change log, or nil during a copy.
-func (d *state) references() (all []string, err error) {
-	copying, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM copies")
+func (reg *registry) references() (all []string, err error) {
+	copying, _, err := duckdb.One[bool](reg.file.w, "SELECT count(*) > 0 FROM copies")
 	if err != nil || copying {
 		return nil, err
 	}
 	logged := fmt.Sprint(noTable)
-	for _, t := range d.tables {
+	for _, t := range reg.all {
 		if len(t.Large) > 0 {
 			all = append(all, t.References()...)
 			logged += fmt.Sprintf(", %d", t.OID)

@@ -320,8 +320,8 @@ func TestManyUnchangedValues(t *testing.T) {
 		changes = append(changes, change.Change{Op: change.Update, Relation: rel, After: after})
 	}
 	put(t, d, 20, changes...)
-	if d.pendingBytes > maxPendingBytes {
-		t.Errorf("%d bytes are pending", d.pendingBytes)
+	if d.pending.bytes > maxPendingBytes {
+		t.Errorf("%d bytes are pending", d.pending.bytes)
 	}
 	if err := d.Seal(); err != nil {
 		t.Error(err)

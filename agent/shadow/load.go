@@ -18,7 +18,16 @@ import (
 )
 
 // loads stores rows read from the primary's tables: initial copies, and renewals of tables that are not fully streamed.
-type loads struct{ *state }
+type loads struct {
+	options *Options
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	gaps    *gapLog
+	tx      *transactor
+	merger  *merger
+}
 
 // ErrUnseen means that a copy's snapshot misses an already stored transaction. Retry with a new snapshot.
 var ErrUnseen = errors.New("the snapshot does not yet see a transaction that was captured")
@@ -39,7 +48,7 @@ type Load struct {
 	Member   string          // its publication membership
 	Gen      table.Generation
 	Stood    StreamPosition // the stream's position when the copy began
-	d        loads
+	loads    *loads
 	own      *Part
 }
 
@@ -48,35 +57,35 @@ type StreamPosition struct{ Commit, End history.LSN }
 
 // Load starts copying a table as of an LSN, and discards any copy in progress. filter identifies the transactions that
 // the copy includes; nil means exactly the commits up to lsn.
-func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
+func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
 	filter *table.Filter) (*Load, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if ld.journal.open {
 		return nil, errors.New("load a table: a transaction is open")
 	}
-	if err := d.checkWidth(rel); err != nil {
+	if err := ld.file.checkWidth(rel); err != nil {
 		return nil, err
 	}
-	if err := d.ensureBlockSize(rel); err != nil {
+	if err := ld.file.ensureBlockSize(rel); err != nil {
 		return nil, err
 	}
-	t := d.tableOf(rel.OID)
+	t := ld.tables.tableOf(rel.OID)
 	l := &Load{Relation: *rel, LSN: lsn, At: at, Filter: filter, Gen: t.NextGen(rel),
-		Stood: StreamPosition{d.pos.Commit, d.pos.End}, Member: d.members[rel.OID], d: d}
+		Stood: StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}, Member: ld.tables.members[rel.OID], loads: ld}
 	if l.unseen(t) {
 		return nil, ErrUnseen
 	}
-	err := d.transact(func() error {
-		d.tables[rel.OID] = t
+	err := ld.tx.run(func() error {
+		ld.tables.all[rel.OID] = t
 		t.Changed = true
-		if err := forgetCopies(d.w, rel.OID); err != nil {
+		if err := forgetCopies(ld.file.w, rel.OID); err != nil {
 			return err
 		}
-		if err := d.w.ExecAll(l.Gen.Create(rel.OID, table.Keys(rel))...); err != nil {
+		if err := ld.file.w.ExecAll(l.Gen.Create(rel.OID, table.Keys(rel))...); err != nil {
 			return err
 		}
-		return l.note(d.w)
+		return l.note(ld.file.w)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("load %s.%s: %w", rel.Schema, rel.Name, err)
@@ -85,10 +94,10 @@ func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at
 }
 
 // InterruptedCopies lists the tables that have an interrupted copy.
-func (d loads) InterruptedCopies() (oids []uint32, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	rows, err := d.w.Rows("SELECT oid FROM copies")
+func (ld *loads) InterruptedCopies() (oids []uint32, err error) {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	rows, err := ld.file.w.Rows("SELECT oid FROM copies")
 	for _, r := range rows {
 		oids = append(oids, uint32(r[0].(int64)))
 	}
@@ -96,22 +105,22 @@ func (d loads) InterruptedCopies() (oids []uint32, err error) {
 }
 
 // Unfinished returns a table's interrupted copy, or nil if there is none or the stream has advanced since it began.
-func (d loads) Unfinished(oid uint32) (*Load, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	state, ok, err := duckdb.One[string](d.w, "SELECT state FROM copies WHERE oid = $1", oid)
+func (ld *loads) Unfinished(oid uint32) (*Load, error) {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	state, ok, err := duckdb.One[string](ld.file.w, "SELECT state FROM copies WHERE oid = $1", oid)
 	if err != nil || !ok {
 		return nil, err
 	}
-	l := &Load{d: d}
+	l := &Load{loads: ld}
 	if err := json.Unmarshal([]byte(state), l); err != nil {
 		return nil, fmt.Errorf("read the state of a copy: %w", err)
 	}
-	if l.Stood != (StreamPosition{d.pos.Commit, d.pos.End}) {
+	if l.Stood != (StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}) {
 		return nil, nil
 	}
-	l.Lapsed = !stayedPublished(l.Member, d.members[oid])
-	rows, err := d.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid)
+	l.Lapsed = !stayedPublished(l.Member, ld.tables.members[oid])
+	rows, err := ld.file.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +128,7 @@ func (d loads) Unfinished(oid uint32) (*Load, error) {
 		l.Done = append(l.Done, change.Extent{File: uint32(r[0].(int64)), From: uint32(r[1].(int64)),
 			To: uint32(r[2].(int64))})
 	}
-	l.Rows, _, err = duckdb.One[int64](d.w, "SELECT count(*) FROM "+l.base())
+	l.Rows, _, err = duckdb.One[int64](ld.file.w, "SELECT count(*) FROM "+l.base())
 	return l, err
 }
 
@@ -176,8 +185,8 @@ type Part struct {
 
 // Part begins a part.
 func (l *Load) Part() (p *Part, err error) {
-	p = &Part{l: l, risky: table.Risky(&l.Gen), values: l.d.archive.Values().Writer()}
-	if p.c, err = l.d.connect(); err != nil {
+	p = &Part{l: l, risky: table.Risky(&l.Gen), values: l.loads.file.archive.Values().Writer()}
+	if p.c, err = l.loads.file.connect(); err != nil {
 		return nil, err
 	}
 	// By default, DuckDB buffers five row groups and compresses them during the commit, which blocks other
@@ -198,9 +207,9 @@ func (l *Load) Part() (p *Part, err error) {
 func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, filter *table.Filter) (*Part, error) {
 	next := *l
 	next.LSN, next.At, next.Filter = lsn, at, filter
-	l.d.mu.Lock()
-	unseen := next.unseen(l.d.tables[l.Relation.OID])
-	l.d.mu.Unlock()
+	l.loads.mu.Lock()
+	unseen := next.unseen(l.loads.tables.all[l.Relation.OID])
+	l.loads.mu.Unlock()
 	if unseen {
 		return nil, ErrUnseen
 	}
@@ -239,10 +248,10 @@ func (p *Part) remove(rows [][]change.Value) error {
 
 // asText marks a column to be stored as text in the next copy.
 func (p *Part) asText(col int) error {
-	d, oid := p.l.d, p.l.Relation.OID
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if t, name := d.tables[oid], p.l.Relation.Columns[col].Name; !slices.Contains(t.AsText, name) {
+	ld, oid := p.l.loads, p.l.Relation.OID
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if t, name := ld.tables.all[oid], p.l.Relation.Columns[col].Name; !slices.Contains(t.AsText, name) {
 		t.AsText = append(t.AsText, name)
 		t.Changed = true
 	}
@@ -250,7 +259,7 @@ func (p *Part) asText(col int) error {
 }
 
 func (p *Part) externalize(row []change.Value) error {
-	cols, octal, err := p.l.d.externalize(p.values, &p.l.Relation, row, true)
+	cols, octal, err := p.l.loads.file.externalize(p.values, &p.l.Relation, row, true)
 	for _, i := range cols {
 		if !slices.Contains(p.large, i) {
 			p.large = append(p.large, i)
@@ -262,18 +271,18 @@ func (p *Part) externalize(row []change.Value) error {
 
 // keep makes the large values durable, in the open transaction.
 func (p *Part) keep() error {
-	d := p.l.d
-	t := d.tables[p.l.Relation.OID]
+	ld := p.l.loads
+	t := ld.tables.all[p.l.Relation.OID]
 	if p.octal || p.w != nil && p.w.Octal() {
 		noteOctal(t)
 	}
 	if p.large == nil {
 		return nil
 	}
-	if err := t.Writer(d.w).Refer(&p.l.Relation, p.large); err != nil {
+	if err := t.Writer(ld.file.w).Refer(&p.l.Relation, p.large); err != nil {
 		return err
 	}
-	return d.keepValues(p.values)
+	return ld.journal.keepValues(p.values)
 }
 
 // Row adds one row.
@@ -308,9 +317,9 @@ func (p *Part) Commit(at change.Extent) error {
 	}
 	oid := p.l.Relation.OID
 	if p.large != nil || p.octal || p.w.Octal() {
-		p.l.d.mu.Lock()
-		err = p.l.d.transact(p.keep)
-		p.l.d.mu.Unlock()
+		p.l.loads.mu.Lock()
+		err = p.l.loads.tx.run(p.keep)
+		p.l.loads.mu.Unlock()
 	}
 	if err != nil {
 		return err
@@ -376,57 +385,57 @@ func (l *Load) Commit() error {
 			return err
 		}
 	}
-	d, oid := l.d, l.Relation.OID
+	ld, oid := l.loads, l.Relation.OID
 	file, err := l.export()
 	if err != nil {
 		return l.failed(err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if l.unseen(d.tables[oid]) {
-		d.archive.Discard(file)
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if l.unseen(ld.tables.all[oid]) {
+		ld.file.archive.Discard(file)
 		return ErrUnseen
 	}
 	// Even after an error the file may be needed. If not, the next startup removes it.
-	return l.adopt(d.tables[oid], file)
+	return l.adopt(ld.tables.all[oid], file)
 }
 
 // adopt replaces the table's rows with the copy. file is the export of the copy in the segment directory.
 func (l *Load) adopt(t *table.Table, file *archive.File) error {
-	d := l.d
-	return d.transactMerged(func() error {
-		d.tables[t.OID] = t
+	ld := l.loads
+	return ld.merger.transactMerged(func() error {
+		ld.tables.all[t.OID] = t
 		if err := l.install(t, loaded{File: *file}); err != nil {
 			return err
 		}
-		return forgetCopies(d.w, t.OID)
+		return forgetCopies(ld.file.w, t.OID)
 	})
 }
 
 // install performs adopt in the open transaction. rows tells the journal where the rows are.
 func (l *Load) install(t *table.Table, rows loaded) error {
-	d, at := l.d, table.Mark{LSN: l.LSN, Time: l.At}
+	ld, at := l.loads, table.Mark{LSN: l.LSN, Time: l.At}
 	reason := "the table was copied again; its changes are in the log"
 	if t.Lost != nil && t.Lost.Missed {
 		reason = "changes may have passed the log by, because the table was unlogged, the agent could not read it or its " +
 			"publication was changed; the table was copied again"
 	}
-	v, err := d.version(&l.Relation)
+	v, err := ld.tables.version(&l.Relation)
 	if err != nil {
 		return err
 	}
 	l.Gen.Version = v
-	clear(d.known)
-	g, err := t.Writer(d.w).Adopt(l.Gen, l.Filter, d.polled, at)
+	clear(ld.tables.known)
+	g, err := t.Writer(ld.file.w).Adopt(l.Gen, l.Filter, ld.journal.polled, at)
 	if err != nil {
 		return err
 	}
-	t.Trace, t.Member = l.Relation.Trace, d.members[t.OID]
+	t.Trace, t.Member = l.Relation.Trace, ld.tables.members[t.OID]
 	if l.Relation.Generated != nil { // nil for a resumed copy; the next catalog poll supplies it
 		t.Compute(l.Relation.Generated, at)
 	}
 	if g != nil {
-		_, interrupted, err := duckdb.One[bool](d.w, "SELECT true FROM gaps WHERE relation IS NULL AND to_lsn > $1",
+		_, interrupted, err := duckdb.One[bool](ld.file.w, "SELECT true FROM gaps WHERE relation IS NULL AND to_lsn > $1",
 			uint64(g.From.LSN))
 		if err != nil {
 			return err
@@ -434,23 +443,23 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 		if interrupted {
 			reason = "the table was copied again after a gap in capture; its changes in that gap are not in the change log"
 		}
-		if err := d.addGap(&Gap{Relation: table.QualifiedName(&l.Relation), From: g.From.LSN, To: l.LSN, At: l.At,
+		if err := ld.gaps.add(&Gap{Relation: table.QualifiedName(&l.Relation), From: g.From.LSN, To: l.LSN, At: l.At,
 			Reason: reason}); err != nil {
 			return err
 		}
 	}
 	rows.OID, rows.Version, rows.Gen, rows.LSN, rows.At = t.OID, t.Version, l.Gen, l.LSN, l.At
 	rows.Filter, rows.AsText, rows.Large = l.Filter, t.AsText, t.Large
-	return d.addEvent(event{Load: &rows})
+	return ld.journal.addEvent(event{Load: &rows})
 }
 
 // export writes the rows of a finished copy to a file before any change is applied to them.
 func (l *Load) export() (*archive.File, error) {
-	c, err := l.d.connect()
+	c, err := l.loads.file.connect()
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	return l.d.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
+	return l.loads.file.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
 		"SELECT "+l.Gen.ExportColumns("lo")+" FROM "+l.base())
 }

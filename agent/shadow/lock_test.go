@@ -14,7 +14,7 @@ import (
 func TestLockRests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var l lock
+		var l writerLock
 		changed := 0
 		l.Lock()
 		l.whileReadOnly(func() {
@@ -58,7 +58,7 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	d.mu.Lock()
 	var later sync.WaitGroup
 	defer later.Wait()
-	err := d.withReaders(func(c *duckdb.Conn) error {
+	err := d.compactor.withReaders(func(c *duckdb.Conn) error {
 		later.Go(func() {
 			if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {
 				t.Errorf("the last commit is %s: %v", at.LSN, err)

@@ -68,15 +68,15 @@ func (w *writer) set(col int, rows [2]table.Packed) {
 }
 
 // record appends a change to the change log under the next record number. octal is true if it contains invalid UTF-8.
-func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, packed [2]table.Packed, rows pair) (octal bool,
+func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, packed [2]table.Packed, rows pair) (octal bool,
 	err error) {
-	d.pos.N++
-	d.pos.Changes++
-	n := d.pos.N
-	if d.replaying {
+	j.pos.N++
+	j.pos.Changes++
+	n := j.pos.N
+	if j.file.replaying {
 		n = 0 // already sealed
 	}
-	w := d.out
+	w := j.out
 	duckdb.Set(w.Appender, 0, n)
 	duckdb.Set(w.Appender, 1, kind)
 	duckdb.Set(w.Appender, 2, uint64(tx.CommitLSN))
@@ -93,7 +93,7 @@ func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, pac
 	duckdb.Set(w.Appender, 8, uint8(c.Op))
 	w.set(9, packed)
 	w.set(11, [2]table.Packed{})
-	d.archive.Grow(len(packed[0]) + len(packed[1]))
+	j.file.archive.Grow(len(packed[0]) + len(packed[1]))
 	bytes := int64(0)
 	for _, row := range rows {
 		if row != nil {

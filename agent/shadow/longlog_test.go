@@ -42,7 +42,7 @@ func TestWithin(t *testing.T) {
 		}
 	}
 	d.mu.Lock() // the last row group has no rows left
-	err := d.w.ExecAlone("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
+	err := d.file.w.ExecAlone("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
 		"DELETE FROM changes WHERE lsn >= 500")
 	d.mu.Unlock()
 	profile := source(t, d, history.Ref{Name: "change_profile"})
@@ -62,7 +62,7 @@ func fillLog(t *testing.T, d *DB, commits string) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.Exec(fmt.Sprintf("INSERT INTO changes (lsn, seq, commit_time, oid, version, op, bytes) SELECT 100 + i, 0, "+
+	if err := d.file.w.Exec(fmt.Sprintf("INSERT INTO changes (lsn, seq, commit_time, oid, version, op, bytes) SELECT 100 + i, 0, "+
 		"make_timestamptz(t), %d, 1, 1, 0 FROM (%s) ORDER BY i", items().OID, commits)); err != nil {
 		t.Fatal(err)
 	}
@@ -81,13 +81,13 @@ func TestCommitOfLongLog(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 1))
 	for _, second := range []int{-100, 0, 122_880, 135_000, 250_000, commits + 100, rnd.IntN(commits), rnd.IntN(commits)} {
 		at := begin.Add(time.Duration(second) * time.Second)
-		rows, err := d.read("SELECT max(lsn), max(commit_time) FROM log WHERE commit_time <= $1 AND lsn < (SELECT "+
+		rows, err := d.file.read("SELECT max(lsn), max(commit_time) FROM log WHERE commit_time <= $1 AND lsn < (SELECT "+
 			"coalesce(min(lsn), 1e9) FROM log WHERE commit_time > $2)", at, at.Add(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
 		want := table.Mark{LSN: lsn(rows[0][0]), Time: duckdb.Time(rows[0][1])}
-		if got, err := table.SurelyCommitted(d.read, at); err != nil || got != want {
+		if got, err := table.SurelyCommitted(d.file.read, at); err != nil || got != want {
 			t.Errorf("second %d: %v, not %v: %v", second, got, want, err)
 		}
 	}

@@ -25,7 +25,7 @@ func TestManyTables(t *testing.T) {
 			change.Change{Op: change.Delete, Relation: &rel, Before: row("1", "-", "-")})
 	}
 	d.mu.Lock()
-	err := d.w.ExecAlone("FORCE CHECKPOINT") // waits for who writes beside
+	err := d.file.w.ExecAlone("FORCE CHECKPOINT") // waits for who writes beside
 	d.mu.Unlock()
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestManyTables(t *testing.T) {
 	if _, err := d.SaveRun(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}
-	rows, err := d.read("SELECT sum(memory_usage_bytes)::BIGINT >> 20 FROM duckdb_memory() WHERE tag = 'IN_MEMORY_TABLE'")
+	rows, err := d.file.read("SELECT sum(memory_usage_bytes)::BIGINT >> 20 FROM duckdb_memory() WHERE tag = 'IN_MEMORY_TABLE'")
 	if err != nil || rows[0][0].(int64) > 30 {
 		t.Errorf("rows that are not in the file yet take %v MB, %v", rows, err)
 	}

@@ -35,7 +35,7 @@ func TestMergesWhatIsRead(t *testing.T) {
 		defer d.mu.Unlock()
 		for i := range rels {
 			n := 0
-			if tl := d.pending[rels[i].OID]; tl != nil {
+			if tl := d.pending.byTable[rels[i].OID]; tl != nil {
 				n = len(tl.Entries)
 			}
 			if n != want[i] {
@@ -55,7 +55,7 @@ func TestMergesWhatIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.mu.Lock()
-	d.rollback()
+	d.tx.rollback()
 	d.mu.Unlock()
 	waiting(4, 2, 4)
 
@@ -99,22 +99,22 @@ func TestMergesInPortions(t *testing.T) {
 	}
 	waiting := func(want string) {
 		t.Helper()
-		if got := fmt.Sprint(len(d.pending[10].Entries), len(d.pending[11].Entries), d.pendingCount); got != want {
+		if got := fmt.Sprint(len(d.pending.byTable[10].Entries), len(d.pending.byTable[11].Entries), d.pending.count); got != want {
 			t.Errorf("%s changes wait to be merged instead of %s", got, want)
 		}
 	}
 	d.mu.Lock()
-	more, err := d.mergePortion(d.pos.N)
+	more, err := d.merger.mergePortion(d.journal.pos.N)
 	if err != nil || !more {
 		t.Fatal(more, err)
 	}
 	left := fmt.Sprint(each+1, 1, each+2)
 	waiting(left)
-	bytes := d.pendingBytes
-	d.rollback()
+	bytes := d.pending.bytes
+	d.tx.rollback()
 	waiting(left)
-	if d.pendingBytes != bytes {
-		t.Errorf("%d bytes wait to be merged, and %d once they are read again", bytes, d.pendingBytes)
+	if d.pending.bytes != bytes {
+		t.Errorf("%d bytes wait to be merged, and %d once they are read again", bytes, d.pending.bytes)
 	}
 	d.mu.Unlock()
 	for _, rel := range rels {

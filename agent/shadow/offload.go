@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/archive"
@@ -12,6 +13,19 @@ import (
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
+
+// offloader moves old row versions to object storage.
+type offloader struct {
+	options  *Options
+	mu       *writerLock
+	file     *dbFile
+	journal  *journal
+	tables   *registry
+	merger   *merger
+	readings *readings
+
+	moving sync.Mutex // held during Offload; taken before mu
+}
 
 // offloaded records that the older part of a table's history was offloaded to object storage.
 type offloaded struct {
@@ -27,55 +41,40 @@ func offloadedFile(a *table.OffloadedFile) archive.File {
 	return archive.File{Name: a.File, Rows: a.Rows, Bytes: a.Bytes, SHA256: a.SHA256}
 }
 
-// Away lists the table files that exist only in object storage. Files missing from the list are deleted there, so Away
-// fails if the state could not be read.
-func (a archived) Away() (files []archive.File, err error) {
-	a.d.mu.Lock()
-	defer a.d.mu.Unlock()
-	if a.d.db.Load().Invalid() {
-		return nil, errors.New("the shadow's file must be opened again first")
-	}
-	for _, t := range a.d.tables {
-		for i := range t.Away {
-			files = append(files, offloadedFile(&t.Away[i]))
-		}
-	}
-	return files, nil
-}
-
 // Offload offloads row versions that ended before the local retention period to object storage, and then deletes them
 // locally. If the upload fails, nothing changes.
-func (d retention) Offload(ctx context.Context, now time.Time) error {
-	local := d.options.Local
-	if d.options.Offsite == nil || local <= 0 {
+func (ol *offloader) Offload(ctx context.Context, now time.Time) error {
+	local := ol.options.Local
+	if ol.options.Offsite == nil || local <= 0 {
 		return nil
 	}
-	d.moving.Lock() // concurrent runs would export duplicate versions
-	defer d.moving.Unlock()
-	return d.archive.WithDiskReserve(ctx, d.options.MinFree/2, func(ctx context.Context) error { // half the reserve, because offloading frees space
-		return d.offload(ctx, local, d.cutoffs(now))
+	ol.moving.Lock() // concurrent runs would export duplicate versions
+	defer ol.moving.Unlock()
+	// Offloading frees space, so it may use half the reserve.
+	return ol.file.archive.WithDiskReserve(ctx, ol.options.MinFree/2, func(ctx context.Context) error {
+		return ol.offload(ctx, local, newCutoffs(ol.file, now))
 	})
 }
 
-func (d retention) offload(ctx context.Context, local time.Duration, all cutoffs) error {
+func (ol *offloader) offload(ctx context.Context, local time.Duration, all cutoffs) error {
 	late, err := all.aged(local + local/offloadShare)
 	if err != nil {
 		return err
 	}
-	d.mu.Lock()
-	due, kept, limits := map[uint32]history.LSN{}, map[uint32]time.Duration{}, d.retentionLimits()
-	for oid, t := range d.tables {
+	ol.mu.Lock()
+	due, kept, limits := map[uint32]history.LSN{}, map[uint32]time.Duration{}, ol.tables.retentionLimits(ol.options)
+	for oid, t := range ol.tables.all {
 		if t.Synced && t.Left < late.LSN && len(t.Large) == 0 { // large values must stay local while a version references them
 			due[oid], kept[oid] = t.Left, limits.of(t).Age
 		}
 	}
-	d.mu.Unlock()
+	ol.mu.Unlock()
 	for oid, left := range due {
 		for _, age := range offloadAges(local, kept[oid]) {
 			upTo, err := all.aged(age)
 			if err == nil && upTo.LSN > left {
 				left = upTo.LSN
-				err = d.offloadTable(ctx, oid, left)
+				err = ol.offloadTable(ctx, oid, left)
 			}
 			if err != nil {
 				return fmt.Errorf("move the history of table %d to object storage: %w", oid, err)
@@ -96,8 +95,8 @@ func offloadAges(local, keep time.Duration) (ages []time.Duration) {
 }
 
 // offloadTable offloads the versions that ended at or before upTo. It does nothing while a large transaction is open.
-func (d retention) offloadTable(ctx context.Context, oid uint32, upTo history.LSN) error {
-	c, gens, relabels, err := d.prepareOffload(oid, upTo)
+func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.LSN) error {
+	c, gens, relabels, err := ol.prepareOffload(oid, upTo)
 	if err != nil || c == nil {
 		return err
 	}
@@ -106,23 +105,23 @@ func (d retention) offloadTable(ctx context.Context, oid uint32, upTo history.LS
 	defer func() {
 		for i := range files {
 			f := offloadedFile(&files[i])
-			d.archive.Discard(&f)
+			ol.file.archive.Discard(&f)
 		}
 	}()
 	for i := range gens.Gens {
-		more, err := d.exportHistory(ctx, c, gens, &gens.Gens[i], upTo)
+		more, err := ol.exportHistory(ctx, c, gens, &gens.Gens[i], upTo)
 		if files = append(files, more...); err != nil {
 			return err
 		}
 	}
-	return d.options.Offsite.Add(ctx, d.archive.Dir, offloadedFiles(files), func() error {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		t := d.tables[oid]
-		if t == nil || d.open || d.relabels != relabels || d.held(upTo) || t.Expired > gens.Expired {
+	return ol.options.Offsite.Add(ctx, ol.file.archive.Dir, offloadedFiles(files), func() error {
+		ol.mu.Lock()
+		defer ol.mu.Unlock()
+		t := ol.tables.all[oid]
+		if t == nil || ol.journal.open || ol.tables.relabels != relabels || ol.readings.held(upTo) || t.Expired > gens.Expired {
 			return errChanged
 		}
-		return d.deleteOffloaded(t, files, upTo)
+		return ol.deleteOffloaded(t, files, upTo)
 	})
 }
 
@@ -138,17 +137,17 @@ func offloadedFiles(all []table.OffloadedFile) (files []archive.File) {
 
 // prepareOffload moves all versions that ended by upTo into the table's history, and opens a snapshot. c is nil if there is
 // nothing to do.
-func (d retention) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *table.Table, relabels int, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	now := d.tables[oid]
-	if now == nil || d.open || !now.Synced {
+func (ol *offloader) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *table.Table, relabels int, err error) {
+	ol.mu.Lock()
+	defer ol.mu.Unlock()
+	now := ol.tables.all[oid]
+	if now == nil || ol.journal.open || !now.Synced {
 		return nil, nil, 0, nil
 	}
-	if err := d.transactMerged(func() error { return now.Writer(d.w).CompactEnded(upTo) }); err != nil {
+	if err := ol.merger.transactMerged(func() error { return now.Writer(ol.file.w).CompactEnded(upTo) }); err != nil {
 		return nil, nil, 0, err
 	}
-	if c, err = d.connect(); err != nil {
+	if c, err = ol.file.connect(); err != nil {
 		return nil, nil, 0, err
 	}
 	err = c.Begin()
@@ -161,24 +160,24 @@ func (d retention) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Conn,
 	}
 	seen := *now
 	seen.Gens = slices.Clone(now.Gens)
-	return c, &seen, d.relabels, nil
+	return c, &seen, ol.tables.relabels, nil
 }
 
 // exportHistory exports a generation's history. A large one is split, so that statements fetch only the files they need.
-func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
+func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
 	upTo history.LSN) ([]table.OffloadedFile, error) {
 	defer c.Within(ctx)()
 	name := fmt.Sprintf("past-%d_%d-%d", t.OID, g.N, uint64(upTo))
-	whole, err := d.exportFile(c, name, g, t.OffloadSQL(g, 0, upTo))
+	whole, err := ol.exportFile(c, name, g, t.OffloadSQL(g, 0, upTo))
 	if err != nil || whole == nil {
 		return nil, err
 	}
-	if whole.Bytes <= d.options.Piece {
+	if whole.Bytes <= ol.options.Piece {
 		return []table.OffloadedFile{*whole}, nil
 	}
 	f := offloadedFile(whole)
-	d.archive.Discard(&f)
-	pieces := whole.Bytes/d.options.Piece + 1
+	ol.file.archive.Discard(&f)
+	pieces := whole.Bytes/ol.options.Piece + 1
 	ends, err := c.Rows(fmt.Sprintf("SELECT max(hi) FROM (SELECT hi, ntile(%d) OVER (ORDER BY hi) AS piece FROM (%s)) "+
 		"GROUP BY piece ORDER BY 1", pieces, t.OffloadSQL(g, 0, upTo)))
 	if err != nil {
@@ -187,7 +186,7 @@ func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.T
 	var files []table.OffloadedFile
 	after := history.LSN(0)
 	for i, end := range ends {
-		a, err := d.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, t.OffloadSQL(g, after, lsn(end[0])))
+		a, err := ol.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, t.OffloadSQL(g, after, lsn(end[0])))
 		if err != nil {
 			return files, err
 		}
@@ -200,12 +199,12 @@ func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.T
 }
 
 // exportFile writes row versions to a file. It returns nil if there are none.
-func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, sql string) (*table.OffloadedFile, error) {
+func (ol *offloader) exportFile(c *duckdb.Conn, name string, g *table.Generation, sql string) (*table.OffloadedFile, error) {
 	rows, err := c.Rows("SELECT count(*), min(lo), max(hi) FROM (" + sql + ")")
 	if err != nil || rows[0][0].(int64) == 0 {
 		return nil, err
 	}
-	f, err := d.archive.Export(c, name+".parquet", sql+" ORDER BY lo")
+	f, err := ol.file.archive.Export(c, name+".parquet", sql+" ORDER BY lo")
 	if err != nil {
 		return nil, err
 	}
@@ -214,11 +213,11 @@ func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, 
 }
 
 // deleteOffloaded deletes the local history that has been offloaded to files.
-func (d *state) deleteOffloaded(t *table.Table, files []table.OffloadedFile, upTo history.LSN) error {
-	return d.transactMerged(func() error {
-		if err := t.Writer(d.w).DeleteOffloaded(files, upTo); err != nil {
+func (ol *offloader) deleteOffloaded(t *table.Table, files []table.OffloadedFile, upTo history.LSN) error {
+	return ol.merger.transactMerged(func() error {
+		if err := t.Writer(ol.file.w).DeleteOffloaded(files, upTo); err != nil {
 			return err
 		}
-		return d.addEvent(event{Left: &offloaded{OID: t.OID, UpTo: upTo, Files: files}})
+		return ol.journal.addEvent(event{Left: &offloaded{OID: t.OID, UpTo: upTo, Files: files}})
 	})
 }

@@ -248,10 +248,10 @@ func TestKilledWhileStoring(t *testing.T) {
 	for _, step := range []string{"put:3", "stored:1", "added:0", "named:9", "added:1", "put:0"} {
 		stored = max(stored, killed(t, dir, step, env...))
 		d := restored(t, s)
-		if end := uint64(d.stored.End); end < stored {
+		if end := uint64(d.journal.stored.End); end < stored {
 			t.Fatalf("after %s: the storage has %d, and had said %d", step, end, stored)
 		}
-		last := int64(d.stored.Commit) / 10
+		last := int64(d.journal.stored.Commit) / 10
 		if got, want := ask(t, d, "SELECT (SELECT count(*) FROM b7_1), (SELECT count(*) FROM log)"),
 			fmt.Sprintf("%d|%d", last, last*2); got != want {
 			t.Fatalf("after %s: rows and changes are %s, want %s", step, got, want)
@@ -260,7 +260,7 @@ func TestKilledWhileStoring(t *testing.T) {
 			t.Fatal(err)
 		}
 		d = startWith(t, dir, s)
-		for at := history.LSN(10); at <= d.stored.Commit; at += 10 {
+		for at := history.LSN(10); at <= d.journal.stored.Commit; at += 10 {
 			if got, want := summed(t, d, at), sumAt(at); got != want {
 				t.Fatalf("after %s: as of %d there are %s, want %s", step, at, got, want)
 			}
@@ -513,7 +513,7 @@ func TestSamePast(t *testing.T) {
 	}
 	before := stored()
 	parted.mu.Lock()
-	parted.db.Load().Invalidate()
+	parted.file.db.Load().Invalidate()
 	parted.tables = nil
 	parted.mu.Unlock()
 	_ = parted.options.Offsite.Update(t.Context(), parted.archive) // it may fail

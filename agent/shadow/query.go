@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"foreshadow/agent/shadow/archive"
@@ -19,15 +21,24 @@ import (
 	"foreshadow/sql/types"
 )
 
+// queries runs statements, each on a separate connection and without the writer lock.
+type queries struct {
+	options  *Options
+	file     *dbFile
+	tables   *registry
+	readings *readings
+	reader   *reader
+}
+
 // Query runs a SELECT on a dedicated connection and streams its batches. Canceling ctx interrupts it at any time. A
 // column stored as text, because DuckDB's type cannot hold its values, has kind Text regardless of Fields.
-func (d reader) Query(ctx context.Context, q history.Query) (result.Rows, error) {
-	c, err := d.db.Load().Borrow()
+func (qs *queries) Query(ctx context.Context, q history.Query) (result.Rows, error) {
+	c, err := qs.file.db.Load().Borrow()
 	if err != nil {
 		return nil, err
 	}
-	done := d.readingOf(q.SQL)
-	r, err := d.startQuery(ctx, c, q)
+	done := qs.readingOf(q.SQL)
+	r, err := qs.startQuery(ctx, c, q)
 	if err != nil {
 		c.Close()
 		done()
@@ -38,14 +49,14 @@ func (d reader) Query(ctx context.Context, q history.Query) (result.Rows, error)
 }
 
 // readingOf retains the fetched files and large values that a query reads until done is called.
-func (d reader) readingOf(sql string) (done func()) {
-	fetched, values := d.options.offloadCache.Reading(sql), d.archive.Values().Reading()
+func (qs *queries) readingOf(sql string) (done func()) {
+	fetched, values := qs.options.offloadCache.Reading(sql), qs.file.archive.Values().Reading()
 	return func() { fetched(); values() }
 }
 
 // InSnapshot runs queries in one snapshot. Each query's rows must be closed before the next query starts.
-func (d reader) InSnapshot(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
-	c, err := d.connect()
+func (qs *queries) InSnapshot(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
+	c, err := qs.file.connect()
 	if err != nil {
 		return err
 	}
@@ -60,8 +71,8 @@ func (d reader) InSnapshot(ctx context.Context, do func(query func(history.Query
 		}
 	}()
 	return do(func(q history.Query) (result.Rows, error) {
-		read = append(read, d.readingOf(q.SQL))
-		r, err := d.startQuery(ctx, c, q)
+		read = append(read, qs.readingOf(q.SQL))
+		r, err := qs.startQuery(ctx, c, q)
 		if err != nil { // a nil *rows must not become a non-nil interface
 			return nil, err
 		}
@@ -70,16 +81,16 @@ func (d reader) InSnapshot(ctx context.Context, do func(query func(history.Query
 }
 
 // Rows streams all rows and columns of a table as of an LSN; 0 means now.
-func (d reader) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
-	return d.rowsWhere(ctx, oid, asOf, "true", nil)
+func (qs *queries) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
+	return qs.rowsWhere(ctx, oid, asOf, "true", nil)
 }
 
 // rowsWhere streams the rows, aliased t, that satisfy a condition.
-func (d reader) rowsWhere(
+func (qs *queries) rowsWhere(
 	ctx context.Context, oid uint32, asOf history.LSN, where string, params []*string,
 ) (result.Rows, error) {
-	q := history.Query{Params: params, Fields: d.fields(oid)}
-	rows, err := d.queryOf(ctx, oid, asOf, "FROM (", ") t WHERE "+where, q)
+	q := history.Query{Params: params, Fields: qs.reader.fields(oid)}
+	rows, err := qs.queryOf(ctx, oid, asOf, "FROM (", ") t WHERE "+where, q)
 	if err != nil || q.Fields != nil {
 		return rows, err
 	}
@@ -90,26 +101,26 @@ func (d reader) rowsWhere(
 }
 
 // queryOf runs the query before + table + after, with the table as of an LSN; 0 means now.
-func (d reader) queryOf(
+func (qs *queries) queryOf(
 	ctx context.Context, oid uint32, asOf history.LSN, before, after string, q history.Query,
 ) (result.Rows, error) {
-	ctx, done := d.Reading(ctx)
+	ctx, done := qs.readings.Reading(ctx)
 	defer done()
 	return history.RetryStale(func() (result.Rows, error) {
-		sql, err := d.Source(ctx, history.Ref{OID: oid, AsOf: history.AsOf{LSN: asOf}})
+		sql, err := qs.reader.Source(ctx, history.Ref{OID: oid, AsOf: history.AsOf{LSN: asOf}})
 		if err != nil {
 			return nil, err
 		}
 		q.SQL = before + sql + after
-		return d.Query(ctx, q)
+		return qs.Query(ctx, q)
 	})
 }
 
 // fields describes a captured table's columns as PostgreSQL would.
-func (d reader) fields(oid uint32) []result.Field {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	t := d.committed()[oid]
+func (rd *reader) fields(oid uint32) []result.Field {
+	rd.mu.Read()
+	defer rd.mu.Unlock()
+	t := rd.tables.committed()[oid]
 	if t == nil || t.Version == 0 {
 		return nil // partitioned table: the fields come from the result
 	}
@@ -123,7 +134,7 @@ func (d reader) fields(oid uint32) []result.Field {
 	return out
 }
 
-func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query) (*rows, error) {
+func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query) (*rows, error) {
 	if err := c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")); err != nil {
 		return nil, queryError(ctx, err)
 	}
@@ -136,14 +147,14 @@ func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query)
 	for i, p := range q.Params {
 		args[i] = p
 	}
-	sql, receipts := d.withReceipts(c, q.SQL, args)
-	r, err := c.QueryIf(ctx, sql, args, q.Fields, func() error { return d.fresh(ctx) })
+	sql, receipts := qs.withReceipts(c, q.SQL, args)
+	r, err := c.QueryIf(ctx, sql, args, q.Fields, func() error { return qs.reader.fresh(ctx) })
 	if err != nil {
 		return nil, queryError(ctx, err)
 	}
 	out := &rows{Rows: r}
 	if receipts {
-		out.large = d.archive.Values()
+		out.large = qs.file.archive.Values()
 	}
 	return out, nil
 }
@@ -182,25 +193,14 @@ func (r *rows) Close() error {
 	return err
 }
 
-// read runs a small query on a separate connection.
-func (d *state) read(sql string, args ...any) ([][]any, error) {
-	c, err := d.connect()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	defer d.archive.Values().Reading()()
-	return c.Rows(sql, args...)
-}
-
 // columns merges a table's pending changes and describes the table for package statistics.
-func (d reader) columns(oid uint32) (c statistics.Columns, err error) {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	if err := d.mergeFor(oid); err != nil {
+func (rd *reader) columns(oid uint32) (c statistics.Columns, err error) {
+	rd.mu.Read()
+	defer rd.mu.Unlock()
+	if err := rd.merger.mergeFor(oid); err != nil {
 		return c, err
 	}
-	t := d.committed()[oid]
+	t := rd.tables.committed()[oid]
 	if t == nil || len(t.Gens) == 0 || !t.Synced || t.Dropped != 0 {
 		return c, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
@@ -208,8 +208,8 @@ func (d reader) columns(oid uint32) (c statistics.Columns, err error) {
 }
 
 // Count counts the rows of a table as of an LSN; 0 means now.
-func (d reader) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error) {
-	rows, err := d.queryOf(ctx, oid, asOf, "SELECT count(*) FROM (", ")", history.Query{})
+func (qs *queries) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error) {
+	rows, err := qs.queryOf(ctx, oid, asOf, "SELECT count(*) FROM (", ")", history.Query{})
 	if err != nil {
 		return 0, err
 	}
@@ -222,23 +222,23 @@ func (d reader) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64,
 }
 
 // Subset is like Rows, for some of the rows.
-func (d reader) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
+func (qs *queries) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
 	var params []*string
 	var held map[string]string
 	if p.Keys != "" {
 		params = []*string{&p.Keys}
 		var err error
-		if held, err = d.storageTypes(ctx, oid, asOf); err != nil {
+		if held, err = qs.storageTypes(ctx, oid, asOf); err != nil {
 			return nil, err
 		}
 	}
-	return d.rowsWhere(ctx, oid, asOf, condition(p, held), params)
+	return qs.rowsWhere(ctx, oid, asOf, condition(p, held), params)
 }
 
 // storageTypes returns the DuckDB type of each column. For a column stored as text whose equal values can have different
 // texts, it returns the PostgreSQL type instead.
-func (d reader) storageTypes(ctx context.Context, oid uint32, asOf history.LSN) (map[string]string, error) {
-	rows, err := d.queryOf(ctx, oid, asOf, "SELECT column_name, column_type FROM (DESCRIBE ", ")", history.Query{})
+func (qs *queries) storageTypes(ctx context.Context, oid uint32, asOf history.LSN) (map[string]string, error) {
+	rows, err := qs.queryOf(ctx, oid, asOf, "SELECT column_name, column_type FROM (DESCRIBE ", ")", history.Query{})
 	if err != nil {
 		return nil, err
 	}
@@ -256,7 +256,7 @@ func (d reader) storageTypes(ctx context.Context, oid uint32, asOf history.LSN) 
 			held[types.ColumnName(string(batch.Columns[0].Bytes[i]))] = string(batch.Columns[1].Bytes[i])
 		}
 	}
-	for _, f := range d.fields(oid) {
+	for _, f := range qs.reader.fields(oid) {
 		if held[f.Name] == "VARCHAR" && (f.TypeOID == types.Numeric || f.TypeOID == types.BPChar) {
 			held[f.Name] = types.Of(f.TypeOID, -1).Name
 		}
@@ -310,4 +310,34 @@ func comparable(column, text, held string) (value, wanted string) {
 		return column, fmt.Sprintf("TRY_CAST(replace(%s, ' BC', ' (BC)') AS %s)", text, held)
 	}
 	return fmt.Sprintf(plain, column), fmt.Sprintf(plain, text)
+}
+
+// Write writes the result of a SELECT to a new Parquet file and returns the row count. DuckDB can only write to the
+// segment directory, so the file is moved from there and must be on the same file system.
+func (qs *queries) Write(ctx context.Context, sql, file string) (int64, error) {
+	c, err := qs.file.connect()
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	defer qs.readingOf(sql)()
+	made, err := os.CreateTemp(qs.file.archive.Dir, "export-*.parquet")
+	if err != nil {
+		return 0, fmt.Errorf("write rows: %w", err)
+	}
+	name := filepath.Base(made.Name())
+	defer os.Remove(made.Name())
+	if err := made.Close(); err != nil {
+		return 0, fmt.Errorf("write rows: %w", err)
+	}
+	stop := c.Within(ctx)
+	f, err := qs.file.archive.Export(c, name, sql)
+	stop()
+	if err != nil {
+		return 0, queryError(ctx, err)
+	}
+	if err := os.Rename(filepath.Join(qs.file.archive.Dir, name), file); err != nil {
+		return 0, fmt.Errorf("write rows: %w", err)
+	}
+	return f.Rows, nil
 }

@@ -24,7 +24,7 @@ type reading struct {
 type currentSource struct {
 	ref   history.Ref
 	sql   string
-	turns int64 // state.turns when sql was generated
+	turns int64 // registry.sourceChanges when sql was generated
 }
 
 type readingKey struct{}
@@ -85,25 +85,35 @@ func (s *readings) note(ctx context.Context, p currentSource) {
 	}
 }
 
-// fresh returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
-func (d reader) fresh(ctx context.Context) error {
+// sources returns the SELECTs of current rows in the context's reading.
+func (s *readings) sources(ctx context.Context) []currentSource {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {
 		return nil
 	}
-	d.readings.lock.Lock()
-	sources := r.sources
-	d.readings.lock.Unlock()
-	if len(sources) == 0 || sources[0].turns == d.sourceChanges.Load() {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	return r.sources
+}
+
+// forgetSources removes the SELECTs from the context's reading, which must exist.
+func (s *readings) forgetSources(ctx context.Context) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	ctx.Value(readingKey{}).(*reading).sources = nil
+}
+
+// fresh returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
+func (rd *reader) fresh(ctx context.Context) error {
+	sources := rd.readings.sources(ctx)
+	if len(sources) == 0 || sources[0].turns == rd.tables.sourceChanges.Load() {
 		return nil
 	}
-	d.mu.Read()
-	defer d.mu.Unlock()
+	rd.mu.Read()
+	defer rd.mu.Unlock()
 	for _, s := range sources {
-		if sql, err := d.committed().Rows(d.history(), s.ref); err != nil || sql != s.sql {
-			d.readings.lock.Lock()
-			defer d.readings.lock.Unlock()
-			r.sources = nil // the retry requests them again
+		if sql, err := rd.tables.committed().Rows(rd.tables.history(), s.ref); err != nil || sql != s.sql {
+			rd.readings.forgetSources(ctx) // the retry requests them again
 			return history.ErrStale
 		}
 	}

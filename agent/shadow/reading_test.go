@@ -78,7 +78,7 @@ func TestTimeBesideOpenTransaction(t *testing.T) {
 	put(t, d, 15, change.Change{Op: change.Update, Relation: items(), After: row("1", "b", "1")})
 	putPart(t, d, 20, []change.Change{{Op: change.Update, Relation: items(), After: row("1", "c", "1")}})
 	d.mu.Lock()
-	flushed := d.out.flush() // as when the parts are many
+	flushed := d.journal.out.flush() // as when the parts are many
 	d.mu.Unlock()
 	moment, err := d.Moment(t.Context(), history.AsOf{Time: stamp(25)})
 	at, _, failed := d.PositionAt(t.Context(), stamp(25))

@@ -98,7 +98,7 @@ func transient(err error) bool {
 
 // match validates the file against the manifest, which may be nil, and removes files that neither references.
 func (d *DB) match(m *archive.Manifest) error {
-	id, known, err := duckdb.One[string](d.w, "SELECT value FROM meta WHERE key = 'shadow'")
+	id, known, err := duckdb.One[string](d.file.w, "SELECT value FROM meta WHERE key = 'shadow'")
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (d *DB) match(m *archive.Manifest) error {
 	if known && id != m.Shadow {
 		return fmt.Errorf("%s: %w", d.archive.Dir, errForeign)
 	}
-	p := d.stored
+	p := d.journal.stored
 	if p.N < m.Place.N || p.Commit < m.Place.Commit {
 		return errStale
 	}
@@ -122,11 +122,11 @@ func (d *DB) match(m *archive.Manifest) error {
 		d.archive.Lower(p.End, true)
 	}
 	if !known {
-		if err := d.transact(func() error { return d.setMeta(map[string]string{"shadow": m.Shadow}) }); err != nil {
+		if err := d.tx.run(func() error { return d.journal.setMeta(map[string]string{"shadow": m.Shadow}) }); err != nil {
 			return err
 		}
 	}
-	last, err := archived{d.state}.Place(d.w, m.Place.Aside)
+	last, err := readPlace(d.file.w, m.Place.Aside)
 	if err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 		return err
 	}
 	defer d.shut()
-	d.replaying = true
+	d.file.replaying = true
 	d.archive.Start(m, false)
 	var from archive.Place
 	if m.Checkpoint != nil {
@@ -240,7 +240,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 	if err := d.setPlace(m.Place); err != nil {
 		return err
 	}
-	return d.w.ExecAlone("CHECKPOINT")
+	return d.file.w.ExecAlone("CHECKPOINT")
 }
 
 // restore fills the new file from a checkpoint.
@@ -250,7 +250,7 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 			return err
 		}
 		tell("rebuild", f.Bytes)
-		return d.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", table, columns, d.archive.Parquet(f)))
+		return d.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", table, columns, d.archive.Parquet(f)))
 	}
 	for _, name := range plainTables {
 		if name == "renewals" && c.Tables[name].Name == "" {
@@ -268,18 +268,18 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 	if err := d.setPlace(c.Place); err != nil {
 		return err
 	}
-	if err := d.reload(); err != nil {
+	if err := d.tx.reload(); err != nil {
 		return err
 	}
-	for _, t := range d.tables {
-		if slices.ContainsFunc(t.Gens, func(g table.Generation) bool { return d.tooWide(len(g.Types)) }) {
+	for _, t := range d.tables.all {
+		if slices.ContainsFunc(t.Gens, func(g table.Generation) bool { return d.file.tooWide(len(g.Types)) }) {
 			return errBlocks
 		}
-		err := t.Writer(d.w).Restore(func(name, columns string) error { return fill(name, columns, c.Tables[name]) })
+		err := t.Writer(d.file.w).Restore(func(name, columns string) error { return fill(name, columns, c.Tables[name]) })
 		if err != nil {
 			return err
 		}
-		if err := d.expireLog(t.OID, t.Expired); err != nil { // change log files may still contain expired rows
+		if err := d.retention.expireLog(t.OID, t.Expired); err != nil { // change log files may still contain expired rows
 			return err
 		}
 	}
@@ -288,9 +288,9 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 
 // setPlace merges all changes and stores the position.
 func (d *DB) setPlace(p archive.Place) error {
-	return d.transactMerged(func() error {
-		d.polled = p.Looked
-		d.pos = position{Place: p, merged: p.Commit, mergedN: p.N}
+	return d.merger.transactMerged(func() error {
+		d.journal.polled = p.Looked
+		d.journal.pos = position{Place: p, merged: p.Commit, mergedN: p.N}
 		return nil
 	})
 }

@@ -32,10 +32,10 @@ func rebuilt(t *testing.T, d *DB) *DB {
 	if err := errors.Join(d.Seal(), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Rebuild(t.Context(), d.options, nil); err != nil {
+	if _, err := Rebuild(t.Context(), *d.options, nil); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(t.Context(), d.options)
+	d, err := Open(t.Context(), *d.options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestRebuildLostWithin(t *testing.T) {
 		t.Errorf("%s of 6 changes", got)
 	}
 	shows(t, d, history.Ref{OID: 10}, "0|x|0", "1|x|0", "2|x|0")
-	if note := d.tables[7].Note; note != "not captured" {
+	if note := d.tables.all[7].Note; note != "not captured" {
 		t.Errorf("the table's note is %q", note)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -13,35 +14,44 @@ import (
 )
 
 // labels maintains stored values whose text depends on the primary's catalog.
-type labels struct{ *state }
+type labels struct {
+	log     *slog.Logger
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	old     *oldTexts
+	tx      *transactor
+	merger  *merger
+}
 
 // Relabel updates stored values, including history, to their current text: renamed enum labels, renamed tables in a
 // regclass, and changed attributes of composites. All changes up to the catalog poll must be stored. The change log
 // keeps its original texts.
-func (d labels) Relabel(_ context.Context, now change.Labels) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
+func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+	if lb.journal.open {
 		return nil
 	}
 	was := map[uint32]map[uint32]string{}
-	labels, same, err := remember(d, "labels", &was, now.Texts)
+	labels, same, err := remember(lb.file, "labels", &was, now.Texts)
 	if err != nil {
 		return err
 	}
 	composites, had := maps.Clone(now.Made), map[uint32]change.ContainerType{}
 	maps.DeleteFunc(composites, func(_ uint32, m change.ContainerType) bool { return m.Kind != 'c' })
-	made, alike, err := remember(d, "composites", &had, composites)
+	made, alike, err := remember(lb.file, "composites", &had, composites)
 	if err != nil {
 		return err
 	}
 	writers := map[uint32]uint32{}
-	written, untouched, err := remember(d, "written", &writers, now.Written)
+	written, untouched, err := remember(lb.file, "written", &writers, now.Written)
 	if err != nil {
 		return err
 	}
 	var first firstLabels
-	if _, err := d.readMeta("first", &first); err != nil || same && alike && untouched && first.Texts == nil {
+	if _, err := lb.file.readMeta("first", &first); err != nil || same && alike && untouched && first.Texts == nil {
 		return err
 	}
 	first.complete(change.Labels{Texts: was, Made: had, Written: writers}, now)
@@ -49,37 +59,38 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 		return now.Made[typ].Kind == 0 || slices.Equal(m.Atts, now.Made[typ].Atts)
 	})
 	e := &table.Relabeling{Texts: renames(was, now.Texts), Made: now.Made, Was: had}
-	return d.transactMerged(func() error {
+	return lb.merger.transactMerged(func() error {
 		if len(e.Texts)+len(e.Was) > 0 {
-			d.log.Info("updating stored values whose labels or names changed in the catalog", "types",
+			lb.log.Info("updating stored values whose labels or names changed in the catalog", "types",
 				len(e.Texts)+len(e.Was))
-			if err := d.addEvent(event{Relabel: e}); err != nil {
+			if err := lb.journal.addEvent(event{Relabel: e}); err != nil {
 				return err
 			}
-			if err := d.keepFormer(e); err != nil {
+			if err := lb.keepFormer(e); err != nil {
 				return err
 			}
-			if err := d.relabel(e); err != nil {
+			if err := lb.relabel(e); err != nil {
 				return err
 			}
 			// Rows of unfinished copies have the old texts.
-			if err := d.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
+			if err := lb.file.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
 				return err
 			}
 		}
 		rewritten := rewrittenLabels(was, writers, now)
-		doubtful, err := d.recordOldTexts(e, rewritten, was, now)
+		doubtful, err := lb.recordOldTexts(e, rewritten, was, now)
 		if err != nil {
 			return err
 		}
-		if err := d.invalidateAmbiguous(e, rewritten, doubtful, now); err != nil {
+		if err := lb.invalidateAmbiguous(e, rewritten, doubtful, now); err != nil {
 			return err
 		}
-		if err := d.setMeta(map[string]string{"labels": labels, "composites": made, "written": written,
+		if err := lb.journal.setMeta(map[string]string{"labels": labels, "composites": made, "written": written,
 			"first": "{}"}); err != nil {
 			return err
 		}
-		return d.readOld()
+		clear(lb.tables.known)
+		return lb.old.load(lb.file, lb.journal)
 	})
 }
 
@@ -90,12 +101,12 @@ type Former struct {
 }
 
 // keepFormer stores how to reverse a relabeling if any pin exists.
-func (d labels) keepFormer(e *table.Relabeling) error {
-	held, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM pins")
+func (lb *labels) keepFormer(e *table.Relabeling) error {
+	held, _, err := duckdb.One[bool](lb.file.w, "SELECT count(*) > 0 FROM pins")
 	all := []Former{}
 	if err == nil && held {
-		_, err = d.readMeta("former", &all)
-		all = append(all, Former{d.pos.N, e.Back()})
+		_, err = lb.file.readMeta("former", &all)
+		all = append(all, Former{lb.journal.pos.N, e.Back()})
 	}
 	if err != nil {
 		return err
@@ -104,27 +115,27 @@ func (d labels) keepFormer(e *table.Relabeling) error {
 	if err != nil {
 		return err
 	}
-	return d.setMeta(map[string]string{"former": string(b)})
+	return lb.journal.setMeta(map[string]string{"former": string(b)})
 }
 
 // Former returns the reversals of the relabelings after a record number, newest first. Those before the oldest pin may
 // be missing.
-func (d labels) Former(_ context.Context, since int64) (all []Former, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	_, err = d.readMeta("former", &all)
+func (lb *labels) Former(_ context.Context, since int64) (all []Former, err error) {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+	_, err = lb.file.readMeta("former", &all)
 	all = slices.DeleteFunc(all, func(f Former) bool { return f.N <= since })
 	slices.Reverse(all)
 	return all, err
 }
 
 // remember reads the value stored under key into was, and returns the JSON of now and whether it is unchanged.
-func remember[T any](d labels, key string, was *T, now T) (text string, same bool, err error) {
+func remember[T any](file *dbFile, key string, was *T, now T) (text string, same bool, err error) {
 	b, err := json.Marshal(now)
 	if err != nil {
 		return "", false, err
 	}
-	known, err := d.readMeta(key, was)
+	known, err := file.readMeta(key, was)
 	return string(b), known == string(b), err
 }
 
@@ -152,13 +163,13 @@ func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string
 	return out
 }
 
-func (d labels) relabel(e *table.Relabeling) error {
-	d.relabels++
-	if err := d.relabelShapes(e); err != nil {
+func (lb *labels) relabel(e *table.Relabeling) error {
+	lb.tables.relabels++
+	if err := lb.relabelShapes(e); err != nil {
 		return err
 	}
-	for _, t := range d.tables {
-		if err := t.Writer(d.w).Relabel(e); err != nil {
+	for _, t := range lb.tables.all {
+		if err := t.Writer(lb.file.w).Relabel(e); err != nil {
 			return err
 		}
 	}
@@ -166,8 +177,8 @@ func (d labels) relabel(e *table.Relabeling) error {
 }
 
 // relabelShapes relabels the values that older rows have in added columns.
-func (d labels) relabelShapes(r *table.Relabeling) error {
-	for oid, all := range d.shapes {
+func (lb *labels) relabelShapes(r *table.Relabeling) error {
+	for oid, all := range lb.tables.shapes {
 		shapes := *all
 		for v := range shapes {
 			changed := false
@@ -187,7 +198,7 @@ func (d labels) relabelShapes(r *table.Relabeling) error {
 			if err != nil {
 				return err
 			}
-			if err := d.w.Exec("UPDATE shapes SET columns = $1 WHERE oid = $2 AND version = $3", string(b), oid,
+			if err := lb.file.w.Exec("UPDATE shapes SET columns = $1 WHERE oid = $2 AND version = $3", string(b), oid,
 				int32(v+1)); err != nil {
 				return err
 			}

@@ -57,18 +57,18 @@ func (e *renewed) add(row []*string, times int64, memory float64) (full bool) {
 }
 
 // journalRenewed journals differences, split into several events.
-func (d loads) journalRenewed(e renewed) error {
+func (ld *loads) journalRenewed(e renewed) error {
 	for rows, times := e.Rows, e.Times; ; e.Version = 0 {
 		n := 0
 		for bytes := 0; n < len(rows) && bytes < eventBytes; n++ {
 			bytes += textBytes(rows[n])
 		}
 		e.Rows, e.Times, rows, times = rows[:n], times[:n], rows[n:], times[n:]
-		if err := d.addEvent(event{Renew: &e}); err != nil {
+		if err := ld.journal.addEvent(event{Renew: &e}); err != nil {
 			return err
 		}
 		if len(rows) == 0 {
-			return d.writeEvents()
+			return ld.journal.writeEvents()
 		}
 	}
 }
@@ -76,19 +76,19 @@ func (d loads) journalRenewed(e renewed) error {
 // Renew begins to reread a table. If logged is set, the table's inserts are streamed, and it must have the same columns
 // as in the shadow or Renew returns ErrMoved. Materialized views and unlogged tables may be new to the shadow. filled
 // is false for an unpopulated materialized view.
-func (d loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, error) {
-	d.mu.Lock()
-	l, begins, err := d.renewal(rel, logged)
-	relabels := d.relabels
-	d.mu.Unlock()
+func (ld *loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, error) {
+	ld.mu.Lock()
+	l, begins, err := ld.renewal(rel, logged)
+	relabels := ld.tables.relabels
+	ld.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	c, err := d.connect()
+	c, err := ld.file.connect()
 	if err != nil {
 		return nil, err
 	}
-	p := &Part{l: l, risky: table.Risky(&l.Gen), c: c, values: d.archive.Values().Writer()}
+	p := &Part{l: l, risky: table.Risky(&l.Gen), c: c, values: ld.file.archive.Values().Writer()}
 	r := &Renewal{p: p, begins: begins, filled: filled, relabels: relabels}
 	if err = c.Exec("CREATE TEMP TABLE again (" + l.Gen.Define(nil) + "lo UBIGINT)"); err == nil {
 		r.p.w, err = c.TempAppender("again", append(slices.Clone(l.Gen.Types), "UBIGINT"))
@@ -101,12 +101,12 @@ func (d loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, error
 }
 
 // renewal returns the generation to compare with: the current one, or a new one if begins is set. The caller holds mu.
-func (d loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool, err error) {
-	t := d.tables[rel.OID]
+func (ld *loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool, err error) {
+	t := ld.tables.all[rel.OID]
 	if t == nil && !logged {
-		t = d.newTable(rel.OID)
+		t = ld.tables.newTable(rel.OID)
 		t.Unlogged, t.Changed = true, true
-		d.tables[rel.OID] = t
+		ld.tables.all[rel.OID] = t
 	}
 	if t == nil || t.Dropped == 0 && t.Unlogged == logged { // the shadow has not yet seen SET LOGGED or UNLOGGED
 		return nil, false, table.ErrMoved
@@ -114,12 +114,12 @@ func (d loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool,
 	same := t.Synced && t.Dropped == 0 && table.SameShape(t.Shape(), rel)
 	next := t.NextGen(rel)
 	if !logged && (!same || !slices.Equal(next.Types, t.Current().Types)) {
-		return &Load{Relation: *rel, Gen: next, d: d}, true, nil
+		return &Load{Relation: *rel, Gen: next, loads: ld}, true, nil
 	}
 	if !same {
 		return nil, false, table.ErrMoved
 	}
-	l = &Load{Relation: *t.Shape(), Gen: *t.Current(), d: d}
+	l = &Load{Relation: *t.Shape(), Gen: *t.Current(), loads: ld}
 	l.Relation.Generated = rel.Generated
 	return l, false, nil
 }
@@ -130,16 +130,16 @@ func (r *Renewal) Row(row []change.Value) error {
 	if !errors.Is(err, ErrAsText) {
 		return err
 	}
-	d, oid := r.p.l.d, r.p.l.Relation.OID
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
+	ld, oid := r.p.l.loads, r.p.l.Relation.OID
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if ld.journal.open {
 		return table.ErrMoved
 	}
-	if r.begins || d.tables[oid].Unlogged {
+	if r.begins || ld.tables.all[oid].Unlogged {
 		return err
 	}
-	return errors.Join(err, d.transact(func() error { return d.journalLost(d.tables[oid]) }))
+	return errors.Join(err, ld.tx.run(func() error { return ld.tables.journalLost(ld.tables.all[oid]) }))
 }
 
 // Close ends a renewal, which has no effect unless it was committed.
@@ -148,31 +148,33 @@ func (r *Renewal) Close() { r.p.Abort() }
 // Commit makes the rows the table's current rows and returns how many differed. f is the snapshot in which they were
 // read. All streamed changes up to its LSN must be stored.
 func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n int64, err error) {
-	c, d, g, oid := r.p.c, r.p.l.d, &r.p.l.Gen, r.p.l.Relation.OID
+	c, ld, g, oid := r.p.c, r.p.l.loads, &r.p.l.Gen, r.p.l.Relation.OID
 	if err := errors.Join(r.p.w.Flush(), r.p.values.Sync()); err != nil {
 		return 0, err
 	}
-	hidden, err := d.invisible(oid, f)
+	hidden, err := ld.file.invisible(oid, f)
 	if err != nil {
 		return 0, err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	t := d.tables[oid]
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	t := ld.tables.all[oid]
 	if t == nil {
 		return 0, table.ErrMoved
 	}
 	last := len(t.Gens)
-	if d.open || r.relabels != d.relabels || !r.begins && (!t.Synced || t.Dropped != 0 || last != g.N) || r.begins &&
-		(last != g.N-1 || !t.Unlogged && t.Dropped == 0) || t.Renewed.LSN > f.LSN || t.Renewed.LSN == f.LSN && t.Synced {
+	if ld.journal.open || r.relabels != ld.tables.relabels ||
+		!r.begins && (!t.Synced || t.Dropped != 0 || last != g.N) ||
+		r.begins && (last != g.N-1 || !t.Unlogged && t.Dropped == 0) ||
+		t.Renewed.LSN > f.LSN || t.Renewed.LSN == f.LSN && t.Synced {
 		return 0, table.ErrMoved
 	}
 	rows := "SELECT *, 1 AS n FROM again"
 	if !r.begins {
-		if err := d.mergeFor(oid); err != nil {
+		if err := ld.merger.mergeFor(oid); err != nil {
 			return 0, err
 		}
-		emptied, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND op = $2 AND lsn > "+
+		emptied, _, err := duckdb.One[bool](ld.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND op = $2 AND lsn > "+
 			"$3", oid, int32(change.Truncate), uint64(f.LSN))
 		if err != nil || emptied {
 			return 0, errors.Join(err, table.ErrMoved)
@@ -188,24 +190,24 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 	}
 	if n == 0 && !r.begins && t.Unfilled != r.filled {
 		t.Used = table.Mark{LSN: f.LSN, Time: at}
-		return 0, d.compute(t, r.p.l.Relation.Generated, t.Used)
+		return 0, ld.tx.compute(t, r.p.l.Relation.Generated, t.Used)
 	}
-	return n, d.transact(func() error {
+	return n, ld.tx.run(func() error {
 		if err := r.p.keep(); err != nil {
 			return err
 		}
 		e := renewed{OID: oid, At: table.Mark{LSN: f.LSN, Time: at}, Unfilled: !r.filled}
 		if r.begins {
-			if e.Version, err = d.version(&r.p.l.Relation); err != nil {
+			if e.Version, err = ld.tables.version(&r.p.l.Relation); err != nil {
 				return err
 			}
 		}
 		flush := func() error {
-			if err := d.renew(&e); err != nil {
+			if err := ld.renew(&e); err != nil {
 				return err
 			}
 			defer func() { e.Rows, e.Times, e.Version, e.bytes = nil, nil, 0, 0 }()
-			return d.journalRenewed(e)
+			return ld.journalRenewed(e)
 		}
 		take := func(cols []result.Column, i int) error {
 			row := make([]*string, len(cols)-1)
@@ -215,7 +217,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 					row[k] = &s
 				}
 			}
-			if !e.add(row, cols[len(row)].Ints[i], d.memory) {
+			if !e.add(row, cols[len(row)].Ints[i], ld.file.memory) {
 				return nil
 			}
 			return flush()
@@ -232,15 +234,17 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 }
 
 // Unlogged lists the known materialized views and unlogged tables.
-func (d loads) Unlogged() []uint32 { return d.unlogged(func(*table.Table) bool { return true }) }
+func (ld *loads) Unlogged() []uint32 { return ld.unlogged(func(*table.Table) bool { return true }) }
 
 // Unread lists the materialized views and unlogged tables that must be read again.
-func (d loads) Unread() []uint32 { return d.unlogged(func(t *table.Table) bool { return !t.Synced }) }
+func (ld *loads) Unread() []uint32 {
+	return ld.unlogged(func(t *table.Table) bool { return !t.Synced })
+}
 
-func (d loads) unlogged(wanted func(*table.Table) bool) (oids []uint32) {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	for oid, t := range d.tables {
+func (ld *loads) unlogged(wanted func(*table.Table) bool) (oids []uint32) {
+	ld.mu.Read()
+	defer ld.mu.Unlock()
+	for oid, t := range ld.tables.all {
 		if t.Unlogged && t.Dropped == 0 && wanted(t) {
 			oids = append(oids, oid)
 		}
@@ -249,16 +253,16 @@ func (d loads) unlogged(wanted func(*table.Table) bool) (oids []uint32) {
 }
 
 // renew stores differences, in the open transaction.
-func (d loads) renew(e *renewed) error {
-	t := d.tables[e.OID]
+func (ld *loads) renew(e *renewed) error {
+	t := ld.tables.all[e.OID]
 	if e.Version > 0 {
 		if t == nil {
-			t = d.newTable(e.OID)
-			d.tables[e.OID] = t
+			t = ld.tables.newTable(e.OID)
+			ld.tables.all[e.OID] = t
 		}
-		g, err := t.Writer(d.w).BeginUnlogged(e.Version, d.polled, e.At)
+		g, err := t.Writer(ld.file.w).BeginUnlogged(e.Version, ld.journal.polled, e.At)
 		if err == nil && g != nil {
-			err = d.addGap(&Gap{Relation: table.QualifiedName(t.Shape()), From: g.From.LSN, To: e.At.LSN, At: e.At.Time,
+			err = ld.gaps.add(&Gap{Relation: table.QualifiedName(t.Shape()), From: g.From.LSN, To: e.At.LSN, At: e.At.Time,
 				Reason: "the table became unlogged, or a label in its values was renamed; it was read again"})
 		}
 		if err != nil {
@@ -266,10 +270,10 @@ func (d loads) renew(e *renewed) error {
 		}
 	}
 	if t.Renewed.LSN != e.At.LSN {
-		if err := d.w.Exec("INSERT INTO renewals VALUES ($1, $2, $3)", e.OID, uint64(e.At.LSN), e.At.Time); err != nil {
+		if err := ld.file.w.Exec("INSERT INTO renewals VALUES ($1, $2, $3)", e.OID, uint64(e.At.LSN), e.At.Time); err != nil {
 			return err
 		}
 	}
 	t.Renewed, t.Unfilled, t.Changed = e.At, e.Unfilled, true
-	return t.Writer(d.w).Correct(e.At.LSN, e.Rows, e.Times)
+	return t.Writer(ld.file.w).Correct(e.At.LSN, e.Rows, e.Times)
 }

@@ -42,7 +42,7 @@ const (
 )
 
 func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.Place) error {
-	c, err := r.d.connect()
+	c, err := r.d.file.connect()
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (r *replay) relation(key shapeKey) (*change.Relation, error) {
 	if rel := r.relations[key]; rel != nil {
 		return rel, nil
 	}
-	shapes := *r.d.shapesOf(key.oid)
+	shapes := *r.d.tables.shapesOf(key.oid)
 	if key.version < 1 || int(key.version) > len(shapes) {
 		return nil, fmt.Errorf("version %d of table %d is not known", key.version, key.oid)
 	}
@@ -221,47 +221,47 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	}
 	switch {
 	case e.Load != nil:
-		return d.replayLoad(e.Load)
+		return d.loads.replayLoad(e.Load)
 	case e.Drop != nil:
 		// A table dropped before its first copy finished has no state.
-		if t := d.tables[e.Drop.OID]; t != nil {
-			return d.drop(t, table.Mark{LSN: e.Drop.At}) // conclude restores the time
+		if t := d.tables.all[e.Drop.OID]; t != nil {
+			return d.catalog.drop(t, table.Mark{LSN: e.Drop.At}) // conclude restores the time
 		}
 		return nil
 	case e.Expire != nil:
 		if e.Expire.Gone {
 			clear(r.relations) // a table that reuses the OID restarts at version 1
 		}
-		return d.expire(d.tableOf(e.Expire.OID), *e.Expire)
+		return d.retention.expire(d.tables.tableOf(e.Expire.OID), *e.Expire)
 	case e.Left != nil:
-		return d.deleteOffloaded(d.tables[e.Left.OID], e.Left.Files, e.Left.UpTo)
+		return d.offloader.deleteOffloaded(d.tables.all[e.Left.OID], e.Left.Files, e.Left.UpTo)
 	case e.Pin != nil:
-		return d.setPin(*e.Pin)
+		return d.retention.setPin(*e.Pin)
 	case e.Follow != nil, e.Relabel != nil:
-		if err := d.mergeAll(); err != nil {
+		if err := d.merger.mergeAll(); err != nil {
 			return err
 		}
 	}
-	return d.transact(func() error { // joins the open transaction, if any
+	return d.tx.run(func() error { // joins the open transaction, if any
 		switch {
 		case e.Shape != nil:
-			_, err := d.version(e.Shape)
+			_, err := d.tables.version(e.Shape)
 			return err
 		case e.Meta != nil:
-			return d.setMeta(e.Meta)
+			return d.journal.setMeta(e.Meta)
 		case e.Gap != nil:
-			return d.insertGap(e.Gap)
+			return d.gaps.insert(e.Gap)
 		case e.Follow != nil:
-			d.restart(*e.Follow)
+			d.stream.restart(*e.Follow)
 			return nil
 		case e.Relabel != nil:
-			return d.relabel(e.Relabel)
+			return d.labels.relabel(e.Relabel)
 		case e.Lose != nil:
-			d.lose(d.tables[*e.Lose])
+			d.tables.lose(d.tables.all[*e.Lose])
 			return nil
 		case e.Reshape != nil:
-			t := d.tables[e.Reshape.OID]
-			return d.carryOver(t, e.Reshape.Version, e.Reshape.Lost, e.Reshape.In)
+			t := d.tables.all[e.Reshape.OID]
+			return d.catalog.carryOver(t, e.Reshape.Version, e.Reshape.Lost, e.Reshape.In)
 		}
 		return errors.New("the journal contains an event that this version does not support")
 	})
@@ -277,7 +277,7 @@ func (r *replay) gather(ctx context.Context, e *renewed) error {
 	}
 	full := false
 	for i, row := range e.Rows {
-		full = r.renewed.add(row, e.Times[i], r.d.memory)
+		full = r.renewed.add(row, e.Times[i], r.d.file.memory)
 	}
 	if !full {
 		return nil
@@ -291,23 +291,23 @@ func (r *replay) renew() error {
 		return nil
 	}
 	r.renewed = nil
-	return r.d.transactMerged(func() error { return r.d.renew(e) })
+	return r.d.merger.transactMerged(func() error { return r.d.loads.renew(e) })
 }
 
 // replayLoad replays a finished table copy.
-func (d loads) replayLoad(e *loaded) error {
-	t := d.tableOf(e.OID)
+func (ld *loads) replayLoad(e *loaded) error {
+	t := ld.tables.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
-	l := &Load{d: d, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}
+	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}
 	if e.File.Name == "" {
-		if _, err := l.fill(d.w, e.Rows); err != nil {
+		if _, err := l.fill(ld.file.w, e.Rows); err != nil {
 			return err
 		}
 		return l.adopt(t, &e.File)
 	}
-	if err := d.w.ExecAll(append(e.Gen.Create(e.OID, table.Keys(&l.Relation)),
+	if err := ld.file.w.ExecAll(append(e.Gen.Create(e.OID, table.Keys(&l.Relation)),
 		fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
-			d.archive.Parquet(e.File)))...); err != nil {
+			ld.file.archive.Parquet(e.File)))...); err != nil {
 		return err
 	}
 	return l.adopt(t, &e.File)
@@ -316,11 +316,11 @@ func (d loads) replayLoad(e *loaded) error {
 // conclude validates the tables against the segment's states, and adopts the state that a replay cannot derive.
 func (r *replay) conclude() error {
 	d := r.d
-	if err := d.mergeAll(); err != nil {
+	if err := d.merger.mergeAll(); err != nil {
 		return err
 	}
 	for _, t := range r.states {
-		now := d.tables[t.OID]
+		now := d.tables.all[t.OID]
 		if now == nil {
 			now = &table.Table{} // its first copy had only begun
 		}
@@ -329,10 +329,10 @@ func (r *replay) conclude() error {
 		}
 		// Merge and compaction progress is not part of the history.
 		t.Delta, t.Merges, t.MergedN = now.Delta, now.Merges, now.MergedN
-		t.Shapes, t.Changed = d.shapesOf(t.OID), true
-		d.tables[t.OID] = t
+		t.Shapes, t.Changed = d.tables.shapesOf(t.OID), true
+		d.tables.all[t.OID] = t
 	}
 	clear(r.states)
-	clear(d.known)
+	clear(d.tables.known)
 	return nil
 }

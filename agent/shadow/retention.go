@@ -4,33 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/table"
-	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
-	"foreshadow/sql/sqlerr"
 )
 
 // retention expires history, except what is pinned or being read.
 type retention struct {
-	*state
-	*readings
-}
-
-// lockBetweenTransactions acquires the lock at a time when no large transaction is open.
-func (d *state) lockBetweenTransactions(ctx context.Context) error {
-	for {
-		if d.mu.Lock(); !d.open {
-			return nil
-		}
-		d.mu.Unlock()
-		if !pace.Sleep(ctx, 100*time.Millisecond) {
-			return sqlerr.New(sqlerr.ObjectInUse, "a large transaction is being stored").WithHint("Try again in a moment.")
-		}
-	}
+	log      *slog.Logger
+	options  *Options
+	mu       *writerLock
+	file     *dbFile
+	measured *measurements.Journal
+	journal  *journal
+	tables   *registry
+	tx       *transactor
+	merger   *merger
+	readings *readings
 }
 
 // Pin keeps all history from an LSN onward from expiring.
@@ -41,7 +36,7 @@ type Pin struct {
 	Off  bool      `json:",omitempty"` // in the journal: the pin was removed
 }
 
-// expireEvery is the interval between expiry runs. Changes newer than youngest never expire, because a snapshot of the
+// expireEvery is the interval between expiry runs. Changes newer than minRetention never expire, because a snapshot of the
 // primary may not show them yet and VERIFY then needs them from the change log.
 const (
 	expireEvery  = time.Minute
@@ -49,27 +44,27 @@ const (
 )
 
 // Expire removes the history that exceeds its age or size limit at now, except for pinned history.
-func (d retention) Expire(ctx context.Context, now time.Time) error {
-	d.mu.Lock()
-	limits, kept := map[uint32]Limit{}, d.retentionLimits()
-	for oid, t := range d.tables {
+func (rt *retention) Expire(ctx context.Context, now time.Time) error {
+	rt.mu.Lock()
+	limits, kept := map[uint32]Limit{}, rt.tables.retentionLimits(rt.options)
+	for oid, t := range rt.tables.all {
 		if l := kept.of(t); l != (Limit{}) && !t.Forgotten() {
 			limits[oid] = l
 		}
 	}
-	d.mu.Unlock()
-	if d.options.Keep != (Limit{}) {
-		limits[noTable] = d.options.Keep
+	rt.mu.Unlock()
+	if rt.options.Keep != (Limit{}) {
+		limits[noTable] = rt.options.Keep
 	}
 	if len(limits) == 0 {
 		return nil
 	}
-	all := d.cutoffs(now)
+	all := newCutoffs(rt.file, now)
 	logged, err := all.logged(limits)
 	if err != nil {
 		return err
 	}
-	pin, err := d.pinned()
+	pin, err := rt.pinned()
 	if err != nil {
 		return err
 	}
@@ -83,16 +78,16 @@ func (d retention) Expire(ctx context.Context, now time.Time) error {
 		}
 		due := logged[oid].rows > 0 && logged[oid].first <= upTo.LSN
 		if err == nil && !due {
-			due, err = d.ended(oid, upTo.LSN)
+			due, err = rt.ended(oid, upTo.LSN)
 		}
 		if err == nil && due {
-			err = d.expireUpTo(oid, upTo)
+			err = rt.expireUpTo(oid, upTo)
 		}
 		if err != nil {
 			return fmt.Errorf("expire the history of table %d: %w", oid, err)
 		}
 	}
-	return d.expireExpectations(now)
+	return rt.expireExpectations(now)
 }
 
 // logged summarizes a table's rows in the change log.
@@ -115,7 +110,7 @@ func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 		}
 		upTo = max(upTo, m.LSN)
 	}
-	rows, err := c.read("SELECT oid, min(lsn), count(*), coalesce(sum(bytes), 0)::BIGINT FROM log WHERE lsn <= $1 GROUP BY oid",
+	rows, err := c.file.read("SELECT oid, min(lsn), count(*), coalesce(sum(bytes), 0)::BIGINT FROM log WHERE lsn <= $1 GROUP BY oid",
 		uint64(upTo))
 	all := make(map[uint32]logged, len(rows))
 	for _, r := range rows {
@@ -125,24 +120,24 @@ func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 }
 
 // ended reports whether a table has history outside the change log that ended by upTo.
-func (d retention) ended(oid uint32, upTo history.LSN) (bool, error) {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	t := d.tables[oid]
+func (rt *retention) ended(oid uint32, upTo history.LSN) (bool, error) {
+	rt.mu.Read()
+	defer rt.mu.Unlock()
+	t := rt.tables.all[oid]
 	if t == nil || upTo <= t.Expired {
 		return false, nil
 	}
-	return t.Writer(d.w).Expires(upTo)
+	return t.Writer(rt.file.w).Expires(upTo)
 }
 
 // expireExpectations removes forecast expectations from before the change log begins, since they only serve to score
 // changes. For history that is only in object storage, the age limit applies.
-func (d retention) expireExpectations(now time.Time) error {
-	keep := d.options.Keep
-	if keep == (Limit{}) || keep.Age == 0 && d.options.Local > 0 {
+func (rt *retention) expireExpectations(now time.Time) error {
+	keep := rt.options.Keep
+	if keep == (Limit{}) || keep.Age == 0 && rt.options.Local > 0 {
 		return nil
 	}
-	rows, err := d.read("SELECT commit_time FROM log WHERE commit_time IS NOT NULL ORDER BY 1 LIMIT 1")
+	rows, err := rt.file.read("SELECT commit_time FROM log WHERE commit_time IS NOT NULL ORDER BY 1 LIMIT 1")
 	if err != nil || len(rows) == 0 {
 		return err
 	}
@@ -150,12 +145,12 @@ func (d retention) expireExpectations(now time.Time) error {
 	if oldest := now.Add(-keep.Age); keep.Age > 0 && oldest.Before(first) {
 		first = oldest
 	}
-	return d.measured.ForgetExpectations(first)
+	return rt.measured.ForgetExpectations(first)
 }
 
 // pinned returns the last commit up to which history is unpinned, or nil if there are no pins.
-func (d retention) pinned() (*table.Mark, error) {
-	rows, err := d.read("SELECT min(p.lsn), coalesce((SELECT max(commit_time) FROM log WHERE lsn <= (SELECT min(lsn) " +
+func (rt *retention) pinned() (*table.Mark, error) {
+	rows, err := rt.file.read("SELECT min(p.lsn), coalesce((SELECT max(commit_time) FROM log WHERE lsn <= (SELECT min(lsn) " +
 		"FROM pins)), min(p.moment)) FROM pins p")
 	if err != nil || rows[0][0] == nil {
 		return nil, err
@@ -165,13 +160,13 @@ func (d retention) pinned() (*table.Mark, error) {
 
 // cutoffs computes and caches the commits up to which history exceeds its limits.
 type cutoffs struct {
-	retention
+	file *dbFile
 	now  time.Time
 	ages map[time.Duration]table.Mark
 }
 
-func (d retention) cutoffs(now time.Time) cutoffs {
-	return cutoffs{d, now, map[time.Duration]table.Mark{}}
+func newCutoffs(file *dbFile, now time.Time) cutoffs {
+	return cutoffs{file, now, map[time.Duration]table.Mark{}}
 }
 
 // aged returns the last commit that is at least age old, or zero.
@@ -180,7 +175,7 @@ func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 	if m, ok := c.ages[age]; ok {
 		return m, nil
 	}
-	conn, err := c.connect()
+	conn, err := c.file.connect()
 	if err != nil {
 		return table.Mark{}, err
 	}
@@ -205,7 +200,7 @@ func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err err
 	if l.Bytes == 0 || bytes <= l.Bytes {
 		return m, nil
 	}
-	rows, err := c.read("SELECT lsn, moment FROM (SELECT lsn, any_value(commit_time) AS moment, sum(sum(bytes)) OVER "+
+	rows, err := c.file.read("SELECT lsn, moment FROM (SELECT lsn, any_value(commit_time) AS moment, sum(sum(bytes)) OVER "+
 		"(ORDER BY lsn DESC) AS size FROM log WHERE oid = $1 GROUP BY lsn) "+
 		"WHERE size > $2 AND moment <= $3 ORDER BY lsn DESC LIMIT 1", oid, l.Bytes, c.now.Add(-minRetention))
 	if err == nil && len(rows) > 0 && lsn(rows[0][0]) > m.LSN {
@@ -216,75 +211,75 @@ func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err err
 
 // expireUpTo expires the history of a table, or of messages, up to a commit. It does nothing while a large transaction
 // is open, or while that history is being read or is not sealed.
-func (d retention) expireUpTo(oid uint32, upTo table.Mark) error {
-	if upTo.LSN > d.archive.Manifest().Place.Commit { // changes must be sealed before they expire
-		if err := d.archive.Seal(); err != nil {
+func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
+	if upTo.LSN > rt.file.archive.Manifest().Place.Commit { // changes must be sealed before they expire
+		if err := rt.file.archive.Seal(); err != nil {
 			return err
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	t := d.tables[oid]
-	if d.open || d.held(upTo.LSN) || oid != noTable && (t == nil || upTo.LSN <= t.Expired) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	t := rt.tables.all[oid]
+	if rt.journal.open || rt.readings.held(upTo.LSN) || oid != noTable && (t == nil || upTo.LSN <= t.Expired) {
 		return nil
 	}
-	pins, err := d.w.Rows("SELECT 1 FROM pins WHERE lsn < $1 LIMIT 1", uint64(upTo.LSN))
+	pins, err := rt.file.w.Rows("SELECT 1 FROM pins WHERE lsn < $1 LIMIT 1", uint64(upTo.LSN))
 	if err != nil || len(pins) > 0 { // pinned since the cutoff was computed
 		return err
 	}
-	last, _, err := duckdb.One[int64](d.w, "SELECT max(n) FROM changes WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo.LSN))
-	if err != nil || last > d.archive.Manifest().Place.N {
+	last, _, err := duckdb.One[int64](rt.file.w, "SELECT max(n) FROM changes WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo.LSN))
+	if err != nil || last > rt.file.archive.Manifest().Place.N {
 		return err
 	}
 	gone := false
 	if t != nil && t.Dropped != 0 && t.Dropped <= upTo.LSN { // later changes belong to a table that reused the OID
-		later, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND lsn > $2", oid, uint64(upTo.LSN))
+		later, _, err := duckdb.One[bool](rt.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND lsn > $2", oid, uint64(upTo.LSN))
 		if err != nil {
 			return err
 		}
 		gone = !later
 	}
 	if oid == noTable || len(t.Gens) == 0 && !gone { // not journaled: these rows expire again after a rebuild
-		return d.transact(func() error { return errors.Join(d.expireLog(oid, upTo.LSN), d.noteExpired()) })
+		return rt.tx.run(func() error { return errors.Join(rt.expireLog(oid, upTo.LSN), rt.noteExpired()) })
 	}
-	return d.expire(t, expired{OID: oid, UpTo: upTo, Gone: gone, Lost: t.LostBefore(upTo.LSN)})
+	return rt.expire(t, expired{OID: oid, UpTo: upTo, Gone: gone, Lost: t.LostBefore(upTo.LSN)})
 }
 
-func (d retention) expire(t *table.Table, e expired) error {
-	return d.transactMerged(func() error {
-		err := d.expireLog(t.OID, e.UpTo.LSN)
+func (rt *retention) expire(t *table.Table, e expired) error {
+	return rt.merger.transactMerged(func() error {
+		err := rt.expireLog(t.OID, e.UpTo.LSN)
 		if err == nil && e.Gone {
-			err = d.forget(t, e.UpTo.LSN)
+			err = rt.forget(t, e.UpTo.LSN)
 		} else if err == nil {
-			err = t.Writer(d.w).Expire(e.UpTo, e.Lost)
+			err = t.Writer(rt.file.w).Expire(e.UpTo, e.Lost)
 		}
 		if err != nil {
 			return err
 		}
-		return errors.Join(d.addEvent(event{Expire: &e}), d.noteExpired())
+		return errors.Join(rt.journal.addEvent(event{Expire: &e}), rt.noteExpired())
 	})
 }
 
 // noteExpired records that archive files from before this transaction contain expired data.
-func (d retention) noteExpired() error {
-	if d.replaying { // the journal has a separate record
+func (rt *retention) noteExpired() error {
+	if rt.file.replaying { // the journal has a separate record
 		return nil
 	}
-	return d.setMeta(map[string]string{"expired": fmt.Sprint(d.pos.N + 1)})
+	return rt.journal.setMeta(map[string]string{"expired": fmt.Sprint(rt.journal.pos.N + 1)})
 }
 
-func (d retention) forget(t *table.Table, upTo history.LSN) error {
-	clear(d.known)
-	delete(d.adopted, t.OID)
-	if err := t.Writer(d.w).Forget(upTo); err != nil {
+func (rt *retention) forget(t *table.Table, upTo history.LSN) error {
+	clear(rt.tables.known)
+	delete(rt.tables.adopted, t.OID)
+	if err := t.Writer(rt.file.w).Forget(upTo); err != nil {
 		return err
 	}
-	return d.w.Exec("DELETE FROM shapes WHERE oid = $1", t.OID)
+	return rt.file.w.Exec("DELETE FROM shapes WHERE oid = $1", t.OID)
 }
 
-func (d retention) expireLog(oid uint32, upTo history.LSN) error {
+func (rt *retention) expireLog(oid uint32, upTo history.LSN) error {
 	for _, log := range append([]string{"renewals"}, logTables...) {
-		if err := d.w.Exec("DELETE FROM "+log+" WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo)); err != nil {
+		if err := rt.file.w.Exec("DELETE FROM "+log+" WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo)); err != nil {
 			return err
 		}
 	}
@@ -292,48 +287,48 @@ func (d retention) expireLog(oid uint32, upTo history.LSN) error {
 }
 
 // Pin keeps all history from an LSN onward until Unpin, also across restarts. It fails if the LSN has expired.
-func (d retention) Pin(ctx context.Context, name string, at history.LSN) error {
-	return d.PinFor(ctx, name, at, nil)
+func (rt *retention) Pin(ctx context.Context, name string, at history.LSN) error {
+	return rt.PinFor(ctx, name, at, nil)
 }
 
 // PinFor is like Pin, but only fails if the history of one of the given tables has expired; nil means all tables.
-func (d retention) PinFor(ctx context.Context, name string, at history.LSN, tables []uint32) error {
-	if err := d.lockBetweenTransactions(ctx); err != nil {
+func (rt *retention) PinFor(ctx context.Context, name string, at history.LSN, tables []uint32) error {
+	if err := rt.tx.lockBetweenTransactions(ctx); err != nil {
 		return err
 	}
-	defer d.mu.Unlock()
-	for _, t := range d.tables {
+	defer rt.mu.Unlock()
+	for _, t := range rt.tables.all {
 		if t.Synced && t.Expired > at && (tables == nil || slices.Contains(tables, t.OID)) {
 			return t.TooOld()
 		}
 	}
-	return d.setPin(Pin{Name: name, LSN: at, At: time.Now().UTC()})
+	return rt.setPin(Pin{Name: name, LSN: at, At: time.Now().UTC()})
 }
 
 // Unpin removes a pin.
-func (d retention) Unpin(ctx context.Context, name string) error {
-	if err := d.lockBetweenTransactions(ctx); err != nil {
+func (rt *retention) Unpin(ctx context.Context, name string) error {
+	if err := rt.tx.lockBetweenTransactions(ctx); err != nil {
 		return err
 	}
-	defer d.mu.Unlock()
-	return d.setPin(Pin{Name: name, Off: true})
+	defer rt.mu.Unlock()
+	return rt.setPin(Pin{Name: name, Off: true})
 }
 
-func (d retention) setPin(p Pin) error {
-	return d.transact(func() error {
-		if err := d.w.Exec("DELETE FROM pins WHERE name = $1", p.Name); err != nil {
+func (rt *retention) setPin(p Pin) error {
+	return rt.tx.run(func() error {
+		if err := rt.file.w.Exec("DELETE FROM pins WHERE name = $1", p.Name); err != nil {
 			return err
 		}
-		if err := d.addEvent(event{Pin: &p}); err != nil || p.Off {
+		if err := rt.journal.addEvent(event{Pin: &p}); err != nil || p.Off {
 			return err
 		}
-		return d.w.Exec("INSERT INTO pins VALUES ($1, $2, $3)", p.Name, uint64(p.LSN), p.At)
+		return rt.file.w.Exec("INSERT INTO pins VALUES ($1, $2, $3)", p.Name, uint64(p.LSN), p.At)
 	})
 }
 
 // Pins lists the pins, sorted by name.
-func (d retention) Pins(context.Context) ([]Pin, error) {
-	rows, err := d.read("SELECT name, lsn, moment FROM pins ORDER BY name")
+func (rt *retention) Pins(context.Context) ([]Pin, error) {
+	rows, err := rt.file.read("SELECT name, lsn, moment FROM pins ORDER BY name")
 	if err != nil {
 		return nil, err
 	}
@@ -346,13 +341,13 @@ func (d retention) Pins(context.Context) ([]Pin, error) {
 
 // confirmed returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire
 // everything. The bound is the last catalog poll, or the last commit plus the time elapsed since it arrived.
-func (d retention) confirmed() time.Time {
-	d.mu.Read()
-	defer d.mu.Unlock()
+func (rt *retention) confirmed() time.Time {
+	rt.mu.Read()
+	defer rt.mu.Unlock()
 	now := time.Now()
-	at := d.stored.Time.Add(now.Sub(d.lastCommitAt))
-	if d.polled.Time.After(at) {
-		at = d.polled.Time
+	at := rt.journal.stored.Time.Add(now.Sub(rt.journal.lastCommitAt))
+	if rt.journal.polled.Time.After(at) {
+		at = rt.journal.polled.Time
 	}
 	if at.Before(now) {
 		return at
@@ -360,32 +355,16 @@ func (d retention) confirmed() time.Time {
 	return now
 }
 
-func (d retention) expireLoop(ctx context.Context) {
-	told := false
-	for range pace.Ticks(ctx, expireEvery) {
-		if err := d.boundSpill(); err != nil {
-			d.log.Debug("could not update the limit on temporary files", "error", err)
-		}
-		told = told || d.logUnknownKeepTables()
-		if err := d.Expire(ctx, d.confirmed()); err != nil && ctx.Err() == nil {
-			d.log.Warn("could not remove expired history; retrying", "error", err)
-		}
-		if err := d.Offload(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			d.log.Warn("could not move older history to object storage; keeping it locally and retrying", "error", err)
-		}
-	}
-}
-
 // logUnknownKeepTables logs the names in KeepTables that match no table. It returns false while some tables are still unknown.
-func (d retention) logUnknownKeepTables() bool {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	if d.placed == (table.Mark{}) {
+func (rt *retention) logUnknownKeepTables() bool {
+	rt.mu.Read()
+	defer rt.mu.Unlock()
+	if rt.tables.placed == (table.Mark{}) {
 		return false
 	}
-	kept := d.retentionLimits()
+	kept := rt.tables.retentionLimits(rt.options)
 	for _, name := range kept.unknown() {
-		d.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "folder", d.options.Dir)
+		rt.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "folder", rt.options.Dir)
 	}
 	return true
 }

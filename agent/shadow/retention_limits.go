@@ -1,13 +1,10 @@
 package shadow
 
 import (
-	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
-	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 )
 
@@ -41,12 +38,12 @@ type retentionLimits struct {
 	named map[string][]uint32 // for each name in KeepTables, the tables that ever had it
 }
 
-func (d *state) retentionLimits() retentionLimits {
-	k := retentionLimits{d.options, map[string][]uint32{}}
+func (reg *registry) retentionLimits(o *Options) retentionLimits {
+	k := retentionLimits{*o, map[string][]uint32{}}
 	for name := range k.KeepTables {
 		schema, relation, _ := strings.Cut(name, ".")
-		k.named[name] = d.parents.Had(schema, relation)
-		for oid, t := range d.tables {
+		k.named[name] = reg.parents.Had(schema, relation)
+		for oid, t := range reg.all {
 			if t.Had(schema, relation) {
 				k.named[name] = append(k.named[name], oid)
 			}
@@ -86,34 +83,4 @@ func (k *retentionLimits) of(t *table.Table) Limit {
 		}
 	}
 	return widest
-}
-
-// Partitioned records the names of the partitioned tables as of now. same is the last time at which the catalog showed
-// the previous state, or zero. Call it before Place.
-func (d stream) Partitioned(_ context.Context, all []change.Relation, now, same table.Mark) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
-		return nil // the next catalog poll retries
-	}
-	if d.placed.LSN > same.LSN {
-		same = d.placed
-	}
-	parents, news := d.parents.See(all, same, now)
-	if !news {
-		return nil
-	}
-	gone := map[uint32]bool{} // dropped tables with no remaining partitions
-	for _, p := range parents {
-		gone[p.OID] = p.Name == "" && len(d.tables.PartsOf(p.OID)) == 0
-	}
-	parents = slices.DeleteFunc(parents, func(p table.Parent) bool { return gone[p.OID] })
-	text, err := json.Marshal(parents)
-	if err == nil {
-		err = d.transact(func() error { return d.setMeta(map[string]string{"parents": string(text)}) })
-	}
-	if err == nil {
-		d.parents = parents
-	}
-	return err
 }

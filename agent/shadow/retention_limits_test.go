@@ -47,8 +47,8 @@ func TestKeptByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	got, kept := map[uint32]Limit{}, d.retentionLimits()
-	for oid, tl := range d.tables {
+	got, kept := map[uint32]Limit{}, d.tables.retentionLimits(d.options)
+	for oid, tl := range d.tables.all {
 		got[oid] = kept.of(tl)
 	}
 	if want := map[uint32]Limit{10: all, 11: day, 12: week, 13: day, 14: all}; !reflect.DeepEqual(got, want) {

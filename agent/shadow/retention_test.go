@@ -173,7 +173,7 @@ func TestPinnedMeanwhile(t *testing.T) {
 	if err := d.Pin(t.Context(), "instance", 15); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
+	if err := d.retention.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
 		t.Fatal(err)
 	}
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 15}}, "1|a|1")
@@ -203,7 +203,7 @@ func TestReadMeanwhile(t *testing.T) {
 		}
 		sql = "FROM (" + sql + ") ORDER BY ALL"
 		want := ask(t, d, sql)
-		if err := d.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
+		if err := d.retention.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
 			t.Fatal(err)
 		}
 		if got := ask(t, d, sql); got != want || want == "" {
@@ -216,7 +216,7 @@ func TestReadMeanwhile(t *testing.T) {
 	if _, err := d.Source(reading, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 28}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
+	if err := d.retention.expireUpTo(10, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10,

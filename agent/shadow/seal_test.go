@@ -92,7 +92,7 @@ func sealer(dir, step string) error {
 		d.parts.Wait()
 	}
 	ctx := context.Background()
-	if len(d.tables) == 0 {
+	if len(d.tables.all) == 0 {
 		l, err := d.Load(ctx, &numbers, 1, stamp(1), nil)
 		if err != nil {
 			return err
@@ -101,7 +101,7 @@ func sealer(dir, step string) error {
 			return err
 		}
 	}
-	for at := d.pos.Commit + 10; ; at += 10 {
+	for at := d.journal.pos.Commit + 10; ; at += 10 {
 		if err := d.AppendSamples(ctx, []forecast.Sample{{Series: forecast.Series{ID: "s", Step: time.Second},
 			At: stamp(at), Value: float64(at)}}); err != nil {
 			return err
@@ -233,20 +233,20 @@ func TestKilledWhileSealing(t *testing.T) {
 			}
 		}
 		d := start(t, dir)
-		if end := uint64(d.stored.End); end < confirmed {
+		if end := uint64(d.journal.stored.End); end < confirmed {
 			t.Fatalf("after %s: the shadow stands at %d, %d was confirmed", steps[i], end, confirmed)
 		}
-		if len(d.tables) == 0 { // nothing had been sealed when the file was lost
+		if len(d.tables.all) == 0 { // nothing had been sealed when the file was lost
 			if err := d.Close(); err != nil || confirmed > 0 {
 				t.Fatalf("after %s: nothing is left of what was confirmed up to %d (%v)", steps[i], confirmed, err)
 			}
 			continue
 		}
-		last := int64(d.stored.Commit) / 10
+		last := int64(d.journal.stored.Commit) / 10
 		want := fmt.Sprintf("%d|%d|%d|%d", last, last*2, last*2, last)
 		if got := ask(t, d, "SELECT (SELECT count(*) FROM b7_1), (SELECT count(*) FROM log), (SELECT count(DISTINCT "+
 			"(lsn, seq)) FROM log), (SELECT count(DISTINCT ts) FROM points WHERE epoch_us(ts) <= "+
-			fmt.Sprint(stamp(d.stored.Commit).UnixMicro())+")"); got != want {
+			fmt.Sprint(stamp(d.journal.stored.Commit).UnixMicro())+")"); got != want {
 			t.Fatalf("after %s: rows, changes, different changes and points are %s, want %s", steps[i], got, want)
 		}
 		if err := d.Close(); err != nil {
@@ -387,7 +387,7 @@ func TestDamagedFile(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if err := d.w.Exec("DELETE FROM meta"); err != nil {
+			if err := d.file.w.Exec("DELETE FROM meta"); err != nil {
 				return err
 			}
 			return errors.Join(d.Close(), os.Rename(filepath.Join(filepath.Dir(name), "other", fileName), name))

@@ -26,17 +26,17 @@ type Seen struct {
 // Seen returns the rows of a table that a snapshot of the primary shows. Everything up to f.LSN must be stored. Commits
 // need not become visible in WAL order, so the commits that created and ended a version are tested separately. This
 // also works without a key, where a deletion ends any one of several equal rows, because the sum is the same.
-func (d reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, error) {
-	hidden, err := d.invisible(oid, f)
+func (rd *reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, error) {
+	hidden, err := rd.file.invisible(oid, f)
 	if err != nil {
 		return Seen{}, err
 	}
-	d.mu.Read()
-	defer d.mu.Unlock()
-	if err := d.mergeFor(oid); err != nil {
+	rd.mu.Read()
+	defer rd.mu.Unlock()
+	if err := rd.merger.mergeFor(oid); err != nil {
 		return Seen{}, err
 	}
-	t := d.committed()[oid]
+	t := rd.tables.committed()[oid]
 	if t == nil || len(t.Gens) == 0 {
 		return Seen{}, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
@@ -49,12 +49,12 @@ func (d reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, error
 
 // invisible returns a table's commits up to f.LSN that the snapshot does not show. It searches the last hour, in which
 // XIDs do not repeat. A commit normally becomes visible within moments, unless it waits for a standby.
-func (d *state) invisible(oid uint32, f table.Filter) ([]history.LSN, error) {
+func (df *dbFile) invisible(oid uint32, f table.Filter) ([]history.LSN, error) {
 	running := make([]string, len(f.Xip))
 	for i, x := range f.Xip {
 		running[i] = fmt.Sprint(x)
 	}
-	rows, err := d.read(strings.Replace(hiddenSQL, "/*running*/", "["+strings.Join(running, ", ")+"]::BIGINT[]", 1),
+	rows, err := df.read(strings.Replace(hiddenSQL, "/*running*/", "["+strings.Join(running, ", ")+"]::BIGINT[]", 1),
 		oid, uint64(f.LSN), int64(f.Xmax))
 	if err != nil {
 		return nil, fmt.Errorf("find commits that are not visible yet: %w", err)

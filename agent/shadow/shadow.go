@@ -12,18 +12,15 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/offsite"
-	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"
-	"foreshadow/sql/history"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/quote"
-	"foreshadow/sql/units"
 )
 
 //go:embed schema.sql
@@ -54,30 +51,6 @@ type Options struct {
 	keepBlockSize bool           // keep the block size, because rewriting the file failed
 }
 
-// DB is an open shadow. It opens and closes the file and runs background maintenance. Its embedded parts share the
-// state and its lock.
-type DB struct {
-	*state
-	*readings
-	reader
-	stream
-	labels
-	loads
-	retention
-	*measurements.Store
-	*statistics.Statistics
-
-	stop  context.CancelFunc
-	parts sync.WaitGroup
-}
-
-// position describes what is stored. The change log has all changes up to Commit, and all WAL before End was received.
-type position struct {
-	archive.Place
-	merged  history.LSN // all tables are merged up to this commit
-	mergedN int64       // the same as a journal record number
-}
-
 const (
 	fileName    = "shadow.duckdb"
 	fetchedName = "fetched" // cache directory for offloaded history
@@ -99,9 +72,9 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	}
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.parts.Go(func() { d.background(ctx) })
-	d.parts.Go(func() { d.compactLoop(ctx) })
+	d.parts.Go(func() { d.compactor.run(ctx) })
 	d.parts.Go(func() { d.archive.Run(ctx) })
-	d.parts.Go(func() { d.expireLoop(ctx) })
+	d.parts.Go(func() { d.maintainHistory(ctx) })
 	if o.Offsite != nil {
 		d.parts.Go(func() { o.Offsite.Run(ctx, d.archive) })
 	}
@@ -135,20 +108,13 @@ func (o Options) withDefaults() Options {
 
 // openAt opens or creates a DuckDB file in the shadow's directory, without starting background work.
 func openAt(o Options, name string) (*DB, error) {
-	segments := filepath.Join(o.Dir, "segments")
-	st, reading := newState(o), &readings{all: map[*reading]bool{}}
-	d := &DB{state: st, readings: reading, reader: reader{st, reading}, stream: stream{st}, labels: labels{st},
-		loads: loads{st}, retention: retention{st, reading}, stop: func() {}}
-	d.archive = archive.Open(archive.Options{Dir: segments, Seal: o.Seal, Checkpoint: o.Checkpoint, MinFree: o.MinFree,
-		Log: o.Log}, archived{st})
-	for _, dir := range []string{filepath.Join(o.Dir, "tmp"), segments} {
+	d := newDB(o)
+	for _, dir := range []string{filepath.Join(o.Dir, "tmp"), d.archive.Dir} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return nil, fmt.Errorf("create shadow directory: %w", err)
 		}
 	}
-	d.Store, d.measured = measurements.New(d.connect)
-	d.Statistics = statistics.New(d.read, d.columns)
-	if err := d.openFile(o, name); err != nil {
+	if err := d.file.open(name); err != nil {
 		return nil, err
 	}
 	if err := d.prepare(); err != nil {
@@ -160,13 +126,10 @@ func openAt(o Options, name string) (*DB, error) {
 
 // shut closes the file without merging or sealing. It is idempotent.
 func (d *DB) shut() {
-	d.out.close()
-	d.out = nil
-	d.w.Close()
-	d.db.Load().Close()
+	d.journal.closeWriter()
+	d.file.w.Close()
+	d.file.db.Load().Close()
 }
-
-func (d *state) connect() (*duckdb.Conn, error) { return d.db.Load().Connect() }
 
 func (o *Options) settings() map[string]string {
 	settings := map[string]string{
@@ -186,71 +149,49 @@ func (o *Options) settings() map[string]string {
 	return settings
 }
 
-func (d *DB) openFile(o Options, name string) (err error) {
-	db, err := duckdb.Open(filepath.Join(o.Dir, name), o.settings())
-	if err != nil {
-		return err
-	}
-	if d.w, err = db.Connect(); err != nil {
-		db.Close()
-		return err
-	}
-	d.db.Store(db)
-	return nil
-}
-
 // prepare creates the schema, loads the state and merges the changes that an earlier process left pending.
 func (d *DB) prepare() (err error) {
 	// Restrict DuckDB's file access to its database, the segments and the fetched files.
-	if err := d.w.ExecAlone("SET allowed_directories = [" + quote.Standard(d.archive.Dir) + ", " +
+	if err := d.file.w.ExecAlone("SET allowed_directories = [" + quote.Standard(d.archive.Dir) + ", " +
 		quote.Standard(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
 		return err
 	}
-	if err := d.forms.define(d.w, func() *archive.Values { return d.archive.Values() }); err != nil {
+	if err := d.tables.forms.define(d.file.w, func() *archive.Values { return d.archive.Values() }); err != nil {
 		return err
 	}
-	if err := d.defineValues(d.w); err != nil {
+	if err := d.file.defineValues(d.file.w); err != nil {
 		return err
 	}
-	if err := d.renameOldLog(); err != nil {
+	if err := d.file.renameOldLog(); err != nil {
 		return err
 	}
-	if err := d.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
+	if err := d.file.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
 		return err
 	}
-	if err := errors.Join(d.readMemory(), d.boundSpill()); err != nil {
+	if err := errors.Join(d.file.readMemory(), d.file.boundSpill()); err != nil {
 		return err
 	}
-	if d.block, _, err = duckdb.One[int64](d.w, "SELECT block_size FROM pragma_database_size() WHERE "+
+	if d.file.block, _, err = duckdb.One[int64](d.file.w, "SELECT block_size FROM pragma_database_size() WHERE "+
 		"database_name = current_database()"); err != nil {
 		return err
 	}
-	if err := d.w.Exec("INSERT INTO position SELECT 0, 0, NULL, 0, 0, 0, 0, NULL, 0, 0, 0 WHERE NOT EXISTS (FROM " +
+	if err := d.file.w.Exec("INSERT INTO position SELECT 0, 0, NULL, 0, 0, 0, 0, NULL, 0, 0, 0 WHERE NOT EXISTS (FROM " +
 		"position)"); err != nil {
 		return err
 	}
-	if err := d.reload(); err != nil {
+	if err := d.tx.reload(); err != nil {
 		return err
 	}
-	if err := d.checkBlockSize(); err != nil {
+	if err := d.tables.checkBlockSize(); err != nil {
 		return err
 	}
-	for _, t := range d.tables {
-		w := t.Writer(d.w)
+	for _, t := range d.tables.all {
+		w := t.Writer(d.file.w)
 		if err := errors.Join(w.DropLeftovers(), w.Number(), w.ShowLarge()); err != nil {
 			return err
 		}
 	}
-	return d.mergeAll()
-}
-
-// renameOldLog renames the table log of releases before format 3. The view log replaces it and still shows its rows.
-func (d *DB) renameOldLog() error {
-	older, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM duckdb_tables() WHERE table_name = 'log'")
-	if err != nil || !older {
-		return err
-	}
-	return d.w.ExecAlone("ALTER TABLE log RENAME TO older_log; CHECKPOINT")
+	return d.merger.mergeAll()
 }
 
 // Close merges and seals the remaining changes if it can, and closes the file. All Rows must be closed first.
@@ -259,20 +200,19 @@ func (d *DB) Close() error {
 	d.parts.Wait()
 	d.mu.Lock()
 	var err error
-	if d.open {
-		d.rollback()
+	if d.journal.open {
+		d.tx.rollback()
 	} else {
-		err = d.mergeAll()
+		err = d.merger.mergeAll()
 	}
-	d.out.close()
-	d.out = nil
+	d.journal.closeWriter()
 	d.mu.Unlock()
 	if err == nil {
 		err = d.Seal()
 	}
 	if err == nil {
 		d.flushOffsite()
-		err = d.w.ExecAlone("CHECKPOINT")
+		err = d.file.w.ExecAlone("CHECKPOINT")
 	}
 	d.shut()
 	return err
@@ -291,14 +231,6 @@ func (d *DB) flushOffsite() {
 	}
 }
 
-// Position returns the LSN of the last stored commit and its time on the primary's clock.
-func (d reader) Position(context.Context) (history.LSN, time.Time, error) {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	m := d.reach()
-	return m.LSN, m.Time, nil
-}
-
 // background merges pending changes periodically, so that reads have little left to merge.
 func (d *DB) background(ctx context.Context) {
 	tick := time.NewTicker(500 * time.Millisecond)
@@ -308,113 +240,23 @@ func (d *DB) background(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-d.kick:
+		case <-d.merger.kick:
 		}
 		d.mu.Lock()
-		if d.db.Load().Invalid() {
+		if d.file.db.Load().Invalid() {
 			d.tryReopen()
-		} else if !d.open {
-			d.checkpointIfDue()
+		} else if !d.journal.open {
+			d.compactor.checkpointIfDue()
 		}
-		due := d.mergeDue()
+		due := d.merger.due()
 		d.mu.Unlock()
 		if !due {
 			continue
 		}
-		if err := d.mergeInTurn(); err != nil {
+		if err := d.merger.mergeInTurn(); err != nil {
 			d.log.Warn("could not merge pending changes; retrying", "error", err)
 		}
 	}
-}
-
-// maxDuckDBWAL is the size in bytes of DuckDB's WAL that triggers a checkpoint. At twice this size, DuckDB runs an automatic
-// checkpoint, which blocks readers.
-const maxDuckDBWAL = 256e6
-
-// checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
-func (d *state) checkpointIfDue() {
-	if d.checkpointChecked == d.stored.N {
-		return
-	}
-	used, _, err := duckdb.One[float64](d.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
-		"'IN_MEMORY_TABLE'")
-	if err == nil && (used > d.memory/4 || d.walSize() > maxDuckDBWAL) {
-		err = d.withReaders((*duckdb.Conn).Checkpoint)
-	}
-	if err != nil {
-		d.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
-		return
-	}
-	d.checkpointChecked = d.stored.N
-}
-
-func (d *state) walSize() int64 {
-	info, err := os.Stat(filepath.Join(d.options.Dir, fileName+".wal"))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
-}
-
-// withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
-func (d *state) withReaders(f func(*duckdb.Conn) error) error {
-	if err := d.mergeFor(noTable); err != nil {
-		return err
-	}
-	c, err := d.connect()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	d.mu.whileReadOnly(func() { err = f(c) })
-	return err
-}
-
-// memoryLimit returns DuckDB's memory limit in bytes, parsed from a text such as "953.6 MiB".
-func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
-	text, _, err := duckdb.One[string](c, "SELECT current_setting('memory_limit')")
-	if err != nil {
-		return 0, err
-	}
-	n, err := units.ParseSize(text)
-	if err != nil {
-		return 0, fmt.Errorf("read memory_limit: %w", err)
-	}
-	return float64(n), nil
-}
-
-const maxPendingBytes = 128 << 20
-
-// full reports whether the pending changes have reached their limit. The limit is low because readers wait for the
-// merge. It is higher if merges are expensive, as with thousands of tables or a large table without a key, and during a
-// large transaction, which blocks no reader.
-func (d *state) full() bool {
-	bound := 40_000
-	if d.open || d.mergeEach > 20*time.Microsecond {
-		bound = 100_000
-	}
-	return d.pendingCount >= bound || d.pendingBytes >= maxPendingBytes/2
-}
-
-// Free returns the free bytes on the shadow's disk.
-func (d *state) Free() (int64, error) { return archive.Free(d.archive.Dir) }
-
-// boundSpill limits DuckDB's temporary files. By default, they may use 90% of the space that was free at startup.
-func (d *state) boundSpill() error {
-	free, err := d.Free()
-	if err != nil || d.options.MinFree == 0 {
-		return err
-	}
-	c, err := d.connect()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	spilled, _, err := duckdb.One[int64](c, "SELECT coalesce(sum(size), 0)::BIGINT FROM duckdb_temporary_files()")
-	if err != nil {
-		return err
-	}
-	return c.ExecAlone(fmt.Sprintf("SET max_temp_directory_size = '%d bytes'", spilled+max(free-d.archive.Reserve(), 0)))
 }
 
 // reopenFree is the free disk space in bytes needed to reopen the file.
@@ -429,32 +271,29 @@ func (d *DB) tryReopen() {
 		d.log.Warn("could not reopen the shadow's file; retrying", "error", err)
 		return
 	}
-	d.log.Info("the shadow's file is open again", "position", d.stored.Commit.String())
+	d.log.Info("the shadow's file is open again", "position", d.journal.stored.Commit.String())
 }
 
 // reopen reopens the file. If other connections are still open, it interrupts their statements and fails.
 func (d *DB) reopen() error {
-	if n := d.db.Load().Interrupt(d.w); n > 0 {
+	if n := d.file.db.Load().Interrupt(d.file.w); n > 0 {
 		return fmt.Errorf("%d statements must end first", n)
 	}
-	d.partsLost, d.open, d.before = d.partsLost || d.open, false, nil
-	d.values.Abort()
-	d.values, d.queuedEvents, d.shaped = nil, nil, nil
+	d.stream.partsLost = d.stream.partsLost || d.journal.open
+	d.tx.discard()
 	d.shut()
-	n, err := openOrRebuild(context.Background(), d.options)
+	n, err := openOrRebuild(context.Background(), *d.options)
 	if err != nil {
 		return err
 	}
 	// The file, not the state in memory, determines whether the last commit happened.
-	d.w, d.pos, d.stored, d.events, d.journalDeleted = n.w, n.pos, n.stored, n.events, 0
-	d.forms, d.memory, d.block = n.forms, n.memory, n.block
-	d.tables, d.shapes, d.known, d.placed, d.parents = n.tables, n.shapes, n.known, n.placed, n.parents
-	d.options.keepBlockSize = n.options.keepBlockSize
-	d.pending, d.pendingCount, d.pendingBytes = n.pending, n.pendingCount, n.pendingBytes
+	d.journal.takeOver(n.journal)
+	d.tables.takeOver(n.tables)
+	d.pending.takeOver(n.pending)
 	d.archive.Follow(n.archive)
 	d.measured.Continue(n.measured.Last())
-	d.gaps.Store(n.gaps.Load())
-	d.db.Store(n.db.Load())
+	d.gaps.summary.Store(n.gaps.summary.Load())
+	d.file.takeOver(n.file) // last, because statements connect without the lock
 	return nil
 }
 
@@ -462,15 +301,26 @@ func (d *DB) reopen() error {
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
+	if err := d.file.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
 		return err
 	}
 	d.options.MemoryLimit = limit
-	return d.readMemory()
+	return d.file.readMemory()
 }
 
-func (d *DB) readMemory() (err error) {
-	d.memory, err = memoryLimit(d.w)
-	d.db.Load().LimitTexts(int64(d.memory / 2))
-	return err
+// maintainHistory periodically expires and offloads history.
+func (d *DB) maintainHistory(ctx context.Context) {
+	told := false
+	for range pace.Ticks(ctx, expireEvery) {
+		if err := d.file.boundSpill(); err != nil {
+			d.log.Debug("could not update the limit on temporary files", "error", err)
+		}
+		told = told || d.logUnknownKeepTables()
+		if err := d.Expire(ctx, d.retention.confirmed()); err != nil && ctx.Err() == nil {
+			d.log.Warn("could not remove expired history; retrying", "error", err)
+		}
+		if err := d.Offload(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			d.log.Warn("could not move older history to object storage; keeping it locally and retrying", "error", err)
+		}
+	}
 }

@@ -108,8 +108,8 @@ func (u *updates) finish(b *testing.B, d *DB) {
 func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 	b.Helper()
 	d.mu.Lock()
-	before := d.compactedAt
-	d.compactTook = 0 // as after a start: it is due at once
+	before := d.compactor.compactedAt
+	d.compactor.took = 0 // as after a start: it is due at once
 	d.mu.Unlock()
 	var done atomic.Bool
 	var reader sync.WaitGroup
@@ -121,7 +121,7 @@ func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 			source(b, d, history.Ref{OID: u.rel.OID})
 			all = append(all, time.Since(began))
 			d.mu.Read()
-			compacted = d.compactedAt.After(before)
+			compacted = d.compactor.compactedAt.After(before)
 			d.mu.Unlock()
 		}
 	})
@@ -161,10 +161,10 @@ func accounts(b *testing.B, rows, stride int, seed uint64) (*DB, *updates) {
 	defer d.mu.Unlock()
 	sql := "INSERT INTO %s SELECT i * %d %% %d, 0, 'account of customer ' || hash(i), TIMESTAMPTZ '2026-01-01' + to_seconds(i), " +
 		"1 FROM range(%[3]d) t(i)"
-	if err := d.w.Exec(fmt.Sprintf(sql, d.tables[10].Stored().Base, stride, rows)); err != nil {
+	if err := d.file.w.Exec(fmt.Sprintf(sql, d.tables.all[10].Stored().Base, stride, rows)); err != nil {
 		b.Fatal(err)
 	}
-	if err := d.w.ExecAlone("CHECKPOINT"); err != nil {
+	if err := d.file.w.ExecAlone("CHECKPOINT"); err != nil {
 		b.Fatal(err)
 	}
 	return d, &updates{rel: rel, rows: rows, rnd: rand.New(rand.NewPCG(seed, 0)), lsn: 10, got: map[int]int{}}

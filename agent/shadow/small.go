@@ -29,8 +29,8 @@ const maxSmall = 256 << 10
 var ErrNotSmall = errors.New("the table is not small")
 
 // Small returns an empty buffer for a table's rows.
-func (d loads) Small(rel *change.Relation) *Small {
-	return &Small{Relation: *rel, large: d.options.Large}
+func (ld *loads) Small(rel *change.Relation) *Small {
+	return &Small{Relation: *rel, large: ld.options.Large}
 }
 
 // Row adds a row in text format.
@@ -48,29 +48,29 @@ func (s *Small) Row(row []change.Value) error {
 }
 
 // LoadSmall atomically replaces the current rows of several small tables. lsn, at and filter are as for Load.
-func (d loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *table.Filter) error {
+func (ld *loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *table.Filter) error {
 	copies := make([]*Load, len(all))
 	for i, s := range all {
-		copies[i] = &Load{Relation: s.Relation, LSN: lsn, At: at, Filter: filter, d: d}
+		copies[i] = &Load{Relation: s.Relation, LSN: lsn, At: at, Filter: filter, loads: ld}
 	}
-	if err := d.shapeSmall(all, copies); err != nil {
+	if err := ld.shapeSmall(all, copies); err != nil {
 		return err
 	}
-	if err := d.storeSmall(all, copies); err != nil {
+	if err := ld.storeSmall(all, copies); err != nil {
 		return fmt.Errorf("load small tables: %w", err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.transactMerged(func() error {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	return ld.merger.transactMerged(func() error {
 		for i, l := range copies {
-			t := d.tableOf(l.Relation.OID)
+			t := ld.tables.tableOf(l.Relation.OID)
 			if l.unseen(t) {
 				return ErrUnseen
 			}
 			if all[i].octal {
 				noteOctal(t)
 			}
-			d.tables[t.OID], t.AsText = t, all[i].asText
+			ld.tables.all[t.OID], t.AsText = t, all[i].asText
 			if err := l.install(t, loaded{Rows: all[i].rows}); err != nil {
 				return l.failed(err)
 			}
@@ -80,26 +80,18 @@ func (d loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *ta
 	})
 }
 
-// tableOf returns the known table, or a new unregistered one.
-func (d *state) tableOf(oid uint32) *table.Table {
-	if t := d.tables[oid]; t != nil {
-		return t
-	}
-	return d.newTable(oid)
-}
-
 // shapeSmall chooses the types in which small tables are stored.
-func (d loads) shapeSmall(all []*Small, copies []*Load) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.open {
+func (ld *loads) shapeSmall(all []*Small, copies []*Load) error {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if ld.journal.open {
 		return errors.New("load small tables: a transaction is open")
 	}
 	for i, l := range copies {
-		if err := errors.Join(d.checkWidth(&l.Relation), d.ensureBlockSize(&l.Relation)); err != nil {
+		if err := errors.Join(ld.file.checkWidth(&l.Relation), ld.file.ensureBlockSize(&l.Relation)); err != nil {
 			return err
 		}
-		t := *d.tableOf(l.Relation.OID)
+		t := *ld.tables.tableOf(l.Relation.OID)
 		if err := l.fit(&t, all[i].rows); err != nil {
 			return err
 		}
@@ -131,8 +123,8 @@ func (l *Load) fit(t *table.Table, rows []byte) error {
 }
 
 // storeSmall stores the rows, which stay invisible until they are installed.
-func (d loads) storeSmall(all []*Small, copies []*Load) error {
-	c, err := d.connect()
+func (ld *loads) storeSmall(all []*Small, copies []*Load) error {
+	c, err := ld.file.connect()
 	if err != nil {
 		return err
 	}

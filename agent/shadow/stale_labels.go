@@ -51,9 +51,9 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 // recordOldTexts records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
 // all written labels of an enum in which several were written, texts that moved to another value along with the first
 // value's new text, and composites with more than one change.
-func (d labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
+func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
 	now change.Labels) (map[uint32]map[string]string, error) {
-	o, doubtful, changed := &d.old, map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
+	o, doubtful, changed := lb.old, map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
 	doubt := func(typ uint32, texts ...string) {
 		for _, text := range texts {
 			putText(doubtful, typ, text, text)
@@ -102,7 +102,7 @@ func (d labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[uin
 	if err != nil {
 		return nil, err
 	}
-	return doubtful, d.setMeta(map[string]string{"renamed": string(b)})
+	return doubtful, lb.journal.setMeta(map[string]string{"renamed": string(b)})
 }
 
 // anyText stands for all values of a composite whose attributes have changed.
@@ -123,29 +123,28 @@ func putText[K string | uint32, V any](byType map[uint32]map[K]V, typ uint32, ke
 	byType[typ][key] = v
 }
 
-// readOld loads the state saved by recordOldTexts, and the current labels.
-func (d *state) readOld() error {
-	clear(d.known)
-	d.old = oldTexts{Doubtful: map[uint32]map[string]history.LSN{},
+// load loads the state saved by recordOldTexts, and the current labels.
+func (o *oldTexts) load(file *dbFile, j *journal) error {
+	*o = oldTexts{Doubtful: map[uint32]map[string]history.LSN{},
 		Relabeling: table.Relabeling{Texts: map[uint32]map[string]string{}, Now: map[uint32]map[string]bool{}}}
-	if stored, err := d.readMeta("renamed", &d.old); err != nil || stored == "" {
+	if stored, err := file.readMeta("renamed", o); err != nil || stored == "" {
 		return err
 	}
-	d.old.Until = cmp.Or(d.old.Until, max(d.pos.End, d.polled.LSN)) // earlier releases did not store Until
+	o.Until = cmp.Or(o.Until, max(j.pos.End, j.polled.LSN)) // earlier releases did not store Until
 	var now map[uint32]map[uint32]string
-	_, err := d.readMeta("labels", &now)
-	for typ := range d.old.Texts {
+	_, err := file.readMeta("labels", &now)
+	for typ := range o.Texts {
 		for _, text := range now[typ] {
-			putText(d.old.Now, typ, text, true)
+			putText(o.Now, typ, text, true)
 		}
 	}
 	return err
 }
 
 // labeled returns the columns that may still receive an outdated text.
-func (d *state) labeled(rel *change.Relation) (cols []int) {
+func (st *stream) labeled(rel *change.Relation) (cols []int) {
 	for i, c := range rel.Columns {
-		if !d.replaying && d.old.Affects(c.TypeOID) {
+		if !st.file.replaying && st.old.Affects(c.TypeOID) {
 			cols = append(cols, i)
 		}
 	}
@@ -187,7 +186,7 @@ const visibleWithin = time.Minute
 //   - a changed text is part of the row identity, and rows may have been changed under the new text unnoticed;
 //   - the table has an ambiguous text that may have arrived since the last poll;
 //   - the table has an unknown label, renamed twice between two polls or before the first.
-func (d labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtful map[uint32]map[string]string,
+func (lb *labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtful map[uint32]map[string]string,
 	now change.Labels) error {
 	doubted := &table.Relabeling{Texts: doubtful, Made: e.Made}
 	known := &table.Relabeling{Texts: map[uint32]map[string]string{}, Made: e.Made}
@@ -198,20 +197,20 @@ func (d labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtf
 		}
 		again.Texts[typ] = w.old
 	}
-	for _, t := range d.tables {
+	for _, t := range lb.tables.all {
 		if !t.Synced || t.Dropped != 0 {
 			continue
 		}
-		lost, err := d.receivedAmbiguous(t, doubted, e, again)
+		lost, err := lb.receivedAmbiguous(t, doubted, e, again)
 		if err == nil && !lost {
-			lost, err = t.Writer(d.w).Has(known, d.polled.LSN, func(typ uint32, text string) bool {
+			lost, err = t.Writer(lb.file.w).Has(known, lb.journal.polled.LSN, func(typ uint32, text string) bool {
 				_, ok := known.Texts[typ][text]
 				return !ok && !structural(text)
 			})
 		}
 		if err == nil && lost {
-			err = d.journalAmbiguous(t)
-			t.BackdateLoss(d.polled)
+			err = lb.tables.journalAmbiguous(t)
+			t.BackdateLoss(lb.journal.polled)
 		}
 		if err != nil {
 			return err
@@ -222,7 +221,7 @@ func (d labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtf
 
 // receivedAmbiguous reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has
 // a changed text.
-func (d labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
+func (lb *labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
 	rel, affected, telling := t.Shape(), false, false
 	for _, c := range rel.Columns {
 		affected = affected || doubted.Affects(c.TypeOID)
@@ -233,8 +232,8 @@ func (d labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, cha
 	if !affected && !telling {
 		return false, nil
 	}
-	since := table.Mark{LSN: d.polled.LSN, Time: d.polled.Time.Add(-visibleWithin)}
-	came, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND (lsn > $2 OR commit_time > $3)", t.OID,
+	since := table.Mark{LSN: lb.journal.polled.LSN, Time: lb.journal.polled.Time.Add(-visibleWithin)}
+	came, _, err := duckdb.One[bool](lb.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND (lsn > $2 OR commit_time > $3)", t.OID,
 		uint64(since.LSN), since.Time)
 	if err != nil || came && telling {
 		return came, err
@@ -245,14 +244,8 @@ func (d labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, cha
 	if !came {
 		return false, nil
 	}
-	return t.Writer(d.w).Has(doubted, since.LSN, func(typ uint32, text string) bool {
+	return t.Writer(lb.file.w).Has(doubted, since.LSN, func(typ uint32, text string) bool {
 		_, ok := doubted.Texts[typ][text]
 		return ok || doubted.Made[typ].Kind == 'c'
 	})
-}
-
-func (d *state) journalAmbiguous(t *table.Table) error {
-	d.log.Warn("copying a table again because it changed while a label or name in its values was renamed", "table",
-		table.QualifiedName(t.Shape()))
-	return d.journalLost(t)
 }

@@ -62,7 +62,11 @@ func TestOldTexts(t *testing.T) {
 				var err error
 				switch words[0] {
 				case "upgrade": // from a release that noted less
-					err = errors.Join(d.Advance(t.Context(), at), d.w.Exec(`UPDATE meta SET value = '{"Texts":{"20000":{"a":"x"}}}' WHERE key = 'renamed'`), d.Close())
+					err = d.Advance(t.Context(), at)
+					d.mu.Lock() // the background also uses the writer connection
+					err = errors.Join(err, d.file.w.Exec(`UPDATE meta SET value = '{"Texts":{"20000":{"a":"x"}}}' WHERE key = 'renamed'`))
+					d.mu.Unlock()
+					err = errors.Join(err, d.Close())
 					d = start(t, dir)
 				case "look":
 					now := change.Labels{LSN: at, Texts: map[uint32]map[uint32]string{c.typ: {}}, Written: map[uint32]uint32{}}

@@ -49,7 +49,7 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 	must(l.Commit())
 	must(d.Advance(b.Context(), lastLSN))
 	d.mu.Lock()
-	must(d.w.ExecAlone(fmt.Sprintf("SET SESSION preserve_insertion_order = true; "+yearSQL, millions*1_000_000, begin.UnixMicro())))
+	must(d.file.w.ExecAlone(fmt.Sprintf("SET SESSION preserve_insertion_order = true; "+yearSQL, millions*1_000_000, begin.UnixMicro())))
 	d.options.Keep = Limit{Age: 400 * 24 * time.Hour}
 	d.mu.Unlock()
 	since := history.Within{Since: fmt.Sprintf("make_timestamptz(%d)", end.Add(-5*time.Minute).UnixMicro())}

@@ -1,0 +1,325 @@
+package shadow
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+)
+
+// catalog stores what polls of the primary's catalog show: changes of columns, parents and publications, and drops.
+type catalog struct {
+	log     *slog.Logger
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	pending *pendingChanges
+	tx      *transactor
+	merger  *merger
+}
+
+// Member describes a table's publication membership. Key changes whenever the stream may have missed changes or the
+// table moved to another publication. An empty Key means that the table is not published.
+type Member struct {
+	Key  string
+	From string // the key before a move, if any
+	Left bool   // the publication omitted changes
+}
+
+// stayedPublished reports whether a table stayed published between two observations of its key. The key consists of the
+// publication, its last change, the table's membership, the publication's owner and the partition's attachments.
+// Changing the owner also counts as a change of the publication. Keys from earlier releases lack the last two parts.
+func stayedPublished(was, now string) bool {
+	a, b := strings.Split(was, "/"), strings.Split(now, "/")
+	if len(a) < 3 || len(b) < 5 {
+		return was == now
+	}
+	owned := len(a) == 5 && a[3] != b[3]
+	return a[0] == b[0] && (a[1] == b[1] || owned) && a[2] == b[2] && (len(a) < 5 || a[4] == b[4])
+}
+
+// CatalogPolled records a time at which the catalog was certainly still unchanged.
+func (cat *catalog) CatalogPolled(m table.Mark) {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	if m.After(cat.journal.polled) {
+		cat.journal.polled = m
+	}
+}
+
+// Drop records that a table was dropped on the primary. Its history stays readable.
+func (cat *catalog) Drop(_ context.Context, oid uint32, at table.Mark) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	t := cat.tables.all[oid]
+	if t == nil || t.Dropped != 0 || cat.journal.open {
+		return nil
+	}
+	return cat.drop(t, at)
+}
+
+func (cat *catalog) drop(t *table.Table, at table.Mark) error {
+	return cat.merger.transactMerged(func() error {
+		clear(cat.tables.known)
+		if err := t.Writer(cat.file.w).Drop(cat.journal.polled, at); err != nil {
+			return err
+		}
+		if err := cat.journal.addEvent(event{Drop: &dropped{OID: t.OID, At: t.Dropped}}); err != nil {
+			return err
+		}
+		return forgetCopies(cat.file.w, t.OID)
+	})
+}
+
+// SetLogged records that a table became logged or unlogged. Its rows are unknown until they are read again; its history
+// is kept.
+func (cat *catalog) SetLogged(_ context.Context, oid uint32, logged bool) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	t := cat.tables.all[oid]
+	if t == nil || t.Dropped != 0 || cat.journal.open {
+		return nil
+	}
+	return cat.merger.transactMerged(func() error {
+		if t.SetLogged(logged, cat.journal.polled) {
+			if err := cat.journal.addEvent(event{Lose: &t.OID}); err != nil {
+				return err
+			}
+		}
+		return forgetCopies(cat.file.w, t.OID)
+	})
+}
+
+// DetectReusedOIDs detects relations that reuse the OID of an earlier table, which happens after OID wraparound or after the
+// primary was restored to an earlier state. Readers of the new relation must not see the earlier table's data, so the
+// relation starts a new history. A table that returns under one of its former names continues its history.
+//
+// copied lists the tables captured from WAL. back is true if the primary was restored, so that a different name is not
+// a rename. If an OID was reused, DetectReusedOIDs waits for any large transaction to end.
+func (cat *catalog) DetectReusedOIDs(ctx context.Context, copied, others []*change.Relation, back bool) error {
+	all := slices.Concat(copied, others)
+	var found []int
+	cat.mu.Read()
+	for i, rel := range all {
+		if cat.tables.reusesOID(rel, i < len(copied), back) {
+			found = append(found, i)
+		}
+	}
+	cat.mu.Unlock()
+	if found == nil {
+		return nil
+	}
+	if err := cat.tx.lockBetweenTransactions(ctx); err != nil {
+		return err
+	}
+	defer cat.mu.Unlock()
+	for _, i := range found {
+		t := cat.tables.all[all[i].OID]
+		if t.Dropped == 0 {
+			if err := cat.drop(t, cat.journal.last()); err != nil {
+				return err
+			}
+		}
+		clear(cat.tables.known)
+		if err := cat.tx.run(func() error { t.ReuseOID(i < len(copied)); return nil }); err != nil {
+			return err
+		}
+		cat.log.Warn("a table reuses the OID of an earlier table and starts a new history", "table",
+			table.QualifiedName(all[i]))
+	}
+	return nil
+}
+
+// Note sets the note that foreshadow.tables shows for a table.
+func (cat *catalog) Note(_ context.Context, oid uint32, note string) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	t := cat.tables.all[oid]
+	if t == nil || t.Note == note {
+		return nil
+	}
+	return cat.tx.run(func() error {
+		t.Note = note
+		t.Changed = true
+		return nil
+	})
+}
+
+// Unsynced lists the tables whose rows must be loaded, again or for the first time.
+func (cat *catalog) Unsynced() []uint32 {
+	cat.mu.Read()
+	defer cat.mu.Unlock()
+	var oids []uint32
+	for oid, t := range cat.tables.all {
+		if !t.Synced && t.Dropped == 0 && !t.Unlogged {
+			oids = append(oids, oid)
+		}
+	}
+	return oids
+}
+
+// Partitioned records the names of the partitioned tables as of now. same is the last time at which the catalog showed
+// the previous state, or zero. Call it before Place.
+func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, same table.Mark) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	if cat.journal.open {
+		return nil // the next catalog poll retries
+	}
+	if cat.tables.placed.LSN > same.LSN {
+		same = cat.tables.placed
+	}
+	parents, news := cat.tables.parents.See(all, same, now)
+	if !news {
+		return nil
+	}
+	gone := map[uint32]bool{} // dropped tables with no remaining partitions
+	for _, p := range parents {
+		gone[p.OID] = p.Name == "" && len(cat.tables.all.PartsOf(p.OID)) == 0
+	}
+	parents = slices.DeleteFunc(parents, func(p table.Parent) bool { return gone[p.OID] })
+	text, err := json.Marshal(parents)
+	if err == nil {
+		err = cat.tx.run(func() error { return cat.journal.setMeta(map[string]string{"parents": string(text)}) })
+	}
+	if err == nil {
+		cat.tables.parents = parents
+	}
+	return err
+}
+
+// Reshape alters a table to a definition from the catalog, for a column change that no row change has followed yet.
+// seen is the snapshot of the catalog poll. Reshape does nothing if the stream has delivered a newer definition.
+func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table.Filter, at table.Mark) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	t := cat.tables.all[rel.OID]
+	if cat.journal.open || t == nil || !t.Synced || t.Dropped != 0 {
+		return nil
+	}
+	if t.Shaped != nil && !seen.Holds(t.Shaped.LSN, t.Shaped.XID) {
+		return nil
+	}
+	if table.SameShape(t.Shape(), rel) && reflect.DeepEqual(t.Trace, rel.Trace) {
+		return cat.tx.compute(t, rel.Generated, at)
+	}
+	return cat.tx.run(func() error {
+		v, err := cat.tables.version(rel)
+		if err != nil {
+			return err
+		}
+		if t.Version != v || !table.RowsKept(t.Trace, rel.Trace, nil, rel) {
+			// Streamed rows may already have the new columns, because a commit reaches the WAL before it becomes
+			// visible.
+			err = cat.reshape(t, v, rel.Trace, !table.Twins(t.Shape(), rel), at)
+		}
+		t.Trace, t.Changed = rel.Trace, true
+		t.Compute(rel.Generated, at)
+		return err
+	})
+}
+
+// reshape merges all changes and moves a table's rows to storage for a new definition. It marks the table for a new
+// copy instead if the new rows cannot be derived from the old ones, or if sure is false because it is unknown which
+// changes preceded the new definition.
+func (cat *catalog) reshape(t *table.Table, v int32, trace *change.Trace, sure bool, in table.Mark) error {
+	lost := !sure || !t.Carries(v, trace)
+	if err := cat.journal.addEvent(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
+		return err
+	}
+	return cat.carryOver(t, v, lost, in)
+}
+
+// carryOver performs reshape once it is known whether the rows are lost.
+func (cat *catalog) carryOver(t *table.Table, v int32, lost bool, in table.Mark) error {
+	if err := cat.pending.merge(cat.journal.pos.Commit, nil); err != nil {
+		return err
+	}
+	clear(cat.tables.known)
+	return t.Writer(cat.file.w).Reshape(v, lost, cat.journal.last(), cat.journal.polled, in)
+}
+
+// Place records the parents of each table as of now. same is the last time at which the catalog showed the previous
+// parents, or zero. Tables that are not loaded yet are left to a later call.
+func (cat *catalog) Place(_ context.Context, parents map[uint32][]uint32, now, same table.Mark) error {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	if cat.journal.open {
+		return nil
+	}
+	return cat.tx.run(func() error {
+		before, whole := cat.tables.placed, true
+		if same.LSN > before.LSN {
+			before = same
+		}
+		for oid, of := range parents {
+			t := cat.tables.all[oid]
+			if t != nil && t.Unlogged { // an unlogged table can leave parents but not join any
+				of = slices.DeleteFunc(slices.Clone(of), func(parent uint32) bool { return !t.PartOf(parent) })
+			}
+			if t == nil || !t.Synced && !t.Unlogged {
+				whole = false
+			} else if t.Place(of, now, before) {
+				t.Changed = true
+			}
+		}
+		cat.tables.placed = before
+		words := map[string]string{}
+		if whole {
+			cat.tables.placed = now
+			words["whole"] = "true"
+		}
+		b, err := json.Marshal(cat.tables.placed)
+		if err != nil {
+			return err
+		}
+		words["placed"] = string(b)
+		return cat.journal.setMeta(words)
+	})
+}
+
+// Published compares the tables' publication memberships with the known ones, and returns the tables whose changes may
+// have been missed. Their rows are unknown from the last catalog poll until they are copied again.
+func (cat *catalog) Published(_ context.Context, members map[uint32]Member) (lapsed []uint32, err error) {
+	cat.mu.Lock()
+	defer cat.mu.Unlock()
+	err = cat.tx.run(func() error {
+		for oid, m := range members {
+			t := cat.tables.all[oid]
+			if t == nil {
+				continue // not loaded yet
+			}
+			was := t.Member
+			if was == "" {
+				was = cat.tables.members[oid]
+			}
+			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" &&
+				(m.Left || !stayedPublished(was, cmp.Or(m.From, m.Key))) {
+				if err := cat.tables.journalLost(t); err != nil {
+					return err
+				}
+				t.Lost.Missed = true
+				lapsed = append(lapsed, oid)
+			}
+			if t.Member != m.Key {
+				t.Member = m.Key
+				t.Changed = true
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for oid, m := range members {
+		cat.tables.members[oid] = m.Key
+	}
+	return lapsed, nil
+}

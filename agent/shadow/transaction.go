@@ -1,0 +1,129 @@
+package shadow
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+)
+
+// transactor runs the transactions of the writer connection. It saves the parts that it lists with each commit, and
+// reloads them after a rollback, so that they always agree with the file. Callers hold the writer lock.
+type transactor struct {
+	log     *slog.Logger
+	mu      *writerLock
+	file    *dbFile
+	journal *journal
+	tables  *registry
+	old     *oldTexts
+	gaps    *gapLog
+	pending *pendingChanges
+}
+
+// reload reads the committed state, at startup and after a rollback.
+func (tr *transactor) reload() error {
+	tr.tables.reset()
+	tr.pending.reset()
+	if err := tr.journal.load(); err != nil {
+		return err
+	}
+	if err := tr.tables.load(); err != nil {
+		return err
+	}
+	if err := tr.old.load(tr.file, tr.journal); err != nil {
+		return err
+	}
+	if err := tr.gaps.load(); err != nil {
+		return err
+	}
+	return tr.pending.load()
+}
+
+// save writes the position and the states of changed tables in the open transaction.
+func (tr *transactor) save() error {
+	if err := tr.journal.saveEvents(); err != nil {
+		return err
+	}
+	if err := tr.tables.save(); err != nil {
+		return err
+	}
+	return tr.journal.savePosition()
+}
+
+// run runs f in a new writer transaction, or in the open one. An error rolls back a new transaction, including the
+// state in memory.
+func (tr *transactor) run(f func() error) error {
+	if tr.journal.open {
+		return f()
+	}
+	if err := tr.file.w.Begin(); err != nil {
+		return err
+	}
+	err := f()
+	if err == nil {
+		err = tr.save()
+	}
+	if err != nil {
+		tr.rollback()
+		return err
+	}
+	return tr.commit()
+}
+
+// compute records a table's generated columns from the catalog when nothing else has changed.
+func (tr *transactor) compute(t *table.Table, all []change.Generated, at table.Mark) error {
+	if !t.Compute(all, at) {
+		return nil
+	}
+	return tr.run(func() error { return nil })
+}
+
+// commit commits the writer's transaction. After an error, only reopening the file reveals whether it is durable.
+func (tr *transactor) commit() error {
+	tr.tables.beforeCommit()
+	if err := tr.file.w.Commit(); err != nil {
+		tr.file.db.Load().Invalidate()
+		tr.rollback()
+		return err
+	}
+	tr.journal.afterCommit()
+	tr.tables.afterCommit()
+	return nil
+}
+
+func (tr *transactor) rollback() {
+	tr.discard()
+	if err := tr.file.w.Rollback(); err != nil {
+		tr.log.Debug("rolling back", "error", err)
+	}
+	if tr.file.db.Load().Invalid() {
+		return // reopen reads the state
+	}
+	if err := tr.reload(); err != nil {
+		tr.file.db.Load().Invalidate()
+		tr.log.Error("could not read the shadow's state after a rollback", "error", err)
+	}
+}
+
+// discard drops what the open transaction has not written yet.
+func (tr *transactor) discard() {
+	tr.journal.discard()
+	tr.tables.discard()
+}
+
+// lockBetweenTransactions acquires the lock at a time when no large transaction is open.
+func (tr *transactor) lockBetweenTransactions(ctx context.Context) error {
+	for {
+		if tr.mu.Lock(); !tr.journal.open {
+			return nil
+		}
+		tr.mu.Unlock()
+		if !pace.Sleep(ctx, 100*time.Millisecond) {
+			return sqlerr.New(sqlerr.ObjectInUse, "a large transaction is being stored").WithHint("Try again in a moment.")
+		}
+	}
+}
