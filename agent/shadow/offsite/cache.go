@@ -39,7 +39,13 @@ const (
 	keepAfterQuery = 10 * time.Second
 )
 
+// free reports whether the file may be evicted, which it never is during its download.
 func (f *cached) free() bool {
+	select {
+	case <-f.done:
+	default:
+		return false
+	}
 	if f.waiting > 0 {
 		return f.readers == 0 && time.Since(f.used) > keepForPlanned
 	}
@@ -110,11 +116,13 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 			err = sqlerr.New(sqlerr.ConnectionFailure, "this part of the history is in the object storage, which cannot be read").
 				WithHint("Try again when the storage is available, or query a later time.")
 		}
-		c.mu.Lock()
-		delete(c.files, object(f))
-		c.mu.Unlock()
 	}
-	one.err = err
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil {
+		delete(c.files, object(f))
+	}
+	one.used, one.err = time.Now(), err // a slow download must not shorten keepForPlanned
 	close(one.done)
 	return err
 }
