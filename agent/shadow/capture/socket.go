@@ -54,7 +54,9 @@ func newSocket(c net.Conn) (net.Conn, error) {
 		err = failed
 	}
 	if err == nil {
-		err = unix.SetNonblock(fd, false) // otherwise os.NewFile registers it with the poller
+		if err = unix.SetNonblock(fd, false); err != nil { // otherwise os.NewFile registers it with the poller
+			_ = unix.Close(fd)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("take over a connection: %w", err)
