@@ -57,6 +57,12 @@ func (g *Generation) Differing(rows string) string {
 		texts, list("k%d, ", g.columnIndexes()), whole, same, rows)
 }
 
+// An infinite interval has all three fields at their extremes. These are DuckDB's texts for them.
+const (
+	maxInterval = "178956970 years 7 months 2147483647 days 2562047788:00:54.775807"
+	minInterval = "-178956970 years -8 months -2147483648 days -2562047788:00:54.775808"
+)
+
 // pgText returns SQL that prints a DuckDB value as PostgreSQL does.
 func pgText(col, typ string) string {
 	switch typ {
@@ -71,8 +77,7 @@ func pgText(col, typ string) string {
 		return fmt.Sprintf("CASE WHEN NOT isinf(%[1]s) AND %[1]s::VARCHAR LIKE '%%(BC)' THEN replace(%[1]s::VARCHAR, "+
 			"' (BC)', ' BC') ELSE %[1]s::VARCHAR END", col)
 	case "INTERVAL":
-		return fmt.Sprintf("CASE WHEN %[1]s::VARCHAR LIKE '178956970 years%%' THEN 'infinity' WHEN %[1]s::VARCHAR "+
-			"LIKE '-178956970 years%%' THEN '-infinity' "+
+		return fmt.Sprintf("CASE %[1]s::VARCHAR WHEN '"+maxInterval+"' THEN 'infinity' WHEN '"+minInterval+"' THEN '-infinity' "+
 			`ELSE regexp_replace(regexp_replace(replace(%[1]s::VARCHAR, 'month', 'mon'), '-1 (year|mon|day)( |$)', '-1 \1s\2', 'g'), `+
 			`'(-\d+ [a-z]+) (\d)', '\1 +\2', 'g') END`, col)
 	case "UBIGINT": // pg_lsn
