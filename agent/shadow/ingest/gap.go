@@ -11,16 +11,16 @@ import (
 
 // sharedPosition returns the last LSN that the shadow is known to share with the primary's WAL, or zero. exact is true
 // if the point of divergence is known precisely.
-func (g *Ingest) sharedPosition(sys capture.System, slot capture.SlotState, st shadow.State, fork history.LSN) (
+func (c *continuity) sharedPosition(sys capture.System, slot capture.SlotState, st shadow.State, fork history.LSN) (
 	shared history.LSN, exact bool) {
 	switch {
 	case sys.ID != st.Identity.SystemID:
 		return 0, false
 	case sys.Timeline != st.Identity.Timeline:
 		return fork, fork > 0
-	case !g.rewound:
+	case !c.rewound:
 		return st.Commit, true
-	case g.restored || slot.Confirmed > min(sys.LSN, st.End): // the slot may have moved since the restore
+	case c.restored || slot.Confirmed > min(sys.LSN, st.End): // the slot may have moved since the restore
 		return 0, false
 	}
 	return slot.Confirmed, false // the slot was restored with the primary
@@ -28,23 +28,23 @@ func (g *Ingest) sharedPosition(sys capture.System, slot capture.SlotState, st s
 
 // describeGap returns the gap between the shadow's position and a new slot. If the primary lacks captured commits, the
 // gap begins before the first of them. The caller sets the end and the time.
-func (g *Ingest) describeGap(ctx context.Context, sys capture.System, st shadow.State, why string) (*shadow.Gap, error) {
-	gap := &shadow.Gap{Source: g.o.Name, From: st.Commit, Reason: why}
-	if !g.rewound || sys.ID != st.Identity.SystemID {
+func (c *continuity) describeGap(ctx context.Context, sys capture.System, st shadow.State, why string) (*shadow.Gap, error) {
+	gap := &shadow.Gap{Source: c.o.Name, From: st.Commit, Reason: why}
+	if !c.rewound || sys.ID != st.Identity.SystemID {
 		return gap, nil
 	}
-	lostFrom, bound := g.shared, ""
-	if !g.exact {
+	lostFrom, bound := c.shared, ""
+	if !c.exact {
 		lostFrom, bound = sys.LSN, "at least "
 		gap.Reason += "; no timeline history says where its WAL went back to, so the gap may also cover commits that it still has"
 	}
-	count, first, err := g.o.Store.CommitsFrom(ctx, lostFrom)
+	count, first, err := c.o.Store.CommitsFrom(ctx, lostFrom)
 	if err != nil {
 		return nil, err
 	}
 	gap.From, gap.Lost = min(gap.From, lostFrom), "may have lost captured commits"
-	if g.shared > 0 {
-		gap.From = min(gap.From, g.shared)
+	if c.shared > 0 {
+		gap.From = min(gap.From, c.shared)
 	} else {
 		gap.Reason += ", or miss earlier ones that it lost"
 	}
@@ -56,12 +56,12 @@ func (g *Ingest) describeGap(ctx context.Context, sys capture.System, st shadow.
 }
 
 // fork describes the branch of WAL that the primary has abandoned, if there is one. shift is the new offset.
-func (g *Ingest) fork(sys capture.System, st shadow.State, gap *shadow.Gap, shift history.LSN) *history.Fork {
+func (c *continuity) fork(sys capture.System, st shadow.State, gap *shadow.Gap, shift history.LSN) *history.Fork {
 	promoted := sys.ID == st.Identity.SystemID && sys.Timeline != st.Identity.Timeline
-	if shift == st.Identity.Shift && gap.Lost == "" && (!promoted || g.shared >= st.Reach) {
+	if shift == st.Identity.Shift && gap.Lost == "" && (!promoted || c.shared >= st.Reach) {
 		return nil
 	}
-	f := &history.Fork{Shared: g.shared, End: st.Reach, Before: st.Identity.Shift, After: shift}
+	f := &history.Fork{Shared: c.shared, End: st.Reach, Before: st.Identity.Shift, After: shift}
 	if gap.Lost != "" {
 		f.Shared, f.Lost = min(f.Shared, gap.From), gap.At
 	}

@@ -14,6 +14,35 @@ import (
 	"foreshadow/sql/history"
 )
 
+// continuity decides whether the stream can continue from the shadow's position, and otherwise replaces the slot and
+// records the gap. It needs no lock, because only Run uses it.
+type continuity struct {
+	o        *Options
+	progress *progress
+
+	broken       string      // why the stream cannot continue, until the gap is recorded
+	restored     bool        // the cause of broken is a restore of the primary
+	rewound      bool        // the primary lost captured WAL, and this session starts over
+	shared       history.LSN // see sharedPosition
+	exact        bool
+	sendFailures int // consecutive failures to send the next change
+}
+
+// maxSendFailures is how often the primary may fail to send the same change. capture varies its retries.
+const maxSendFailures = 4
+
+// countFailure abandons a stream that keeps failing at the same change. All readable tables are then copied again.
+func (c *continuity) countFailure(err error, received bool) {
+	var u *capture.DecodeError
+	if !errors.As(err, &u) || received {
+		c.sendFailures = 0
+		return
+	}
+	if c.sendFailures++; c.sendFailures == maxSendFailures {
+		c.sendFailures, c.broken = 0, "the primary cannot send a change: "+u.Message
+	}
+}
+
 // restartReason returns why the stream cannot continue from the shadow's position, or "" if it can. fork is the LSN at
 // which the primary left the shadow's timeline, or zero. handed is true if nothing was committed between the shadow's
 // position and the slot's.
@@ -50,17 +79,17 @@ func wentBack(sys capture.System, st shadow.State, fork history.LSN) bool {
 }
 
 // identify reads the primary's identity and checks whether the stream can continue; why is empty if it can.
-func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.State, why string, err error) {
-	if st, err = g.o.Store.State(ctx); err != nil {
+func (c *continuity) identify(ctx context.Context) (sys capture.System, st shadow.State, why string, err error) {
+	if st, err = c.o.Store.State(ctx); err != nil {
 		return sys, st, "", err
 	}
-	g.o.Source.Shift(st.Identity.Shift)
-	slot, err := g.o.Source.SlotState(ctx) // first, because it rejects a standby that could be promoted in between
+	c.o.Source.Shift(st.Identity.Shift)
+	slot, err := c.o.Source.SlotState(ctx) // first, because it rejects a standby that could be promoted in between
 	foreign := (*capture.ForeignSlot)(nil)
 	if err != nil && !errors.As(err, &foreign) {
 		return sys, st, "", err
 	}
-	if sys, err = g.o.Source.Identify(ctx); err != nil {
+	if sys, err = c.o.Source.Identify(ctx); err != nil {
 		return sys, st, "", err
 	}
 	if foreign != nil && !ownSlot(slot, sys, st) {
@@ -70,13 +99,13 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 	id := st.Identity
 	promoted := id.SystemID == sys.ID && sys.Timeline != id.Timeline
 	if promoted {
-		if fork, _, err = g.o.Source.TimelineFork(ctx, sys.Timeline, id.Timeline); err != nil {
+		if fork, _, err = c.o.Source.TimelineFork(ctx, sys.Timeline, id.Timeline); err != nil {
 			return sys, st, "", err
 		}
 	}
 	handed := false
 	if promoted || slot.Confirmed > st.End {
-		if handed, err = g.handedOver(ctx, sys, st, &slot); err != nil {
+		if handed, err = c.handedOver(ctx, sys, st, &slot); err != nil {
 			return sys, st, "", err
 		}
 	}
@@ -87,34 +116,34 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 	if why != "" && promoted && fork > 0 {
 		why += fmt.Sprintf("; the primary was promoted to timeline %d at %s", sys.Timeline, fork)
 	}
-	if st.Identity.SystemID != "" && g.broken != "" {
-		why = g.broken
+	if st.Identity.SystemID != "" && c.broken != "" {
+		why = c.broken
 	}
-	g.rewound = why != "" && (g.restored || wentBack(sys, st, fork))
-	g.shared, g.exact = g.sharedPosition(sys, slot, st, fork)
+	c.rewound = why != "" && (c.restored || wentBack(sys, st, fork))
+	c.shared, c.exact = c.sharedPosition(sys, slot, st, fork)
 	if why == "" && promoted {
-		g.o.Log.Warn("the primary was promoted and has all captured changes; capture continues", "timeline",
+		c.o.Log.Warn("the primary was promoted and has all captured changes; capture continues", "timeline",
 			sys.Timeline)
 		id.Timeline = sys.Timeline
-		if err = g.o.Store.Promoted(ctx, id, fork); err == nil {
-			g.progress.update(func(s *Status) { s.Received, s.Confirmed = min(s.Received, fork), min(s.Confirmed, fork) })
+		if err = c.o.Store.Promoted(ctx, id, fork); err == nil {
+			c.progress.update(func(s *Status) { s.Received, s.Confirmed = min(s.Received, fork), min(s.Confirmed, fork) })
 		}
 	}
 	if why == "" && handed && err == nil {
-		err = g.o.Store.Advance(ctx, slot.Confirmed)
+		err = c.o.Store.Advance(ctx, slot.Confirmed)
 	}
 	return sys, st, why, err
 }
 
 // handedOver reports whether a planned switchover proved that the slot on the new primary continues at the shadow's
 // position. It waits for a running switchover and rereads the slot, which may not have existed before.
-func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.State, slot *capture.SlotState) (bool,
+func (c *continuity) handedOver(ctx context.Context, sys capture.System, st shadow.State, slot *capture.SlotState) (bool,
 	error) {
-	h, ok := g.o.Handover(ctx, g.o.Source.Slot())
+	h, ok := c.o.Handover(ctx, c.o.Source.Slot())
 	if !ok {
 		return false, ctx.Err()
 	}
-	now, err := g.o.Source.SlotState(ctx)
+	now, err := c.o.Source.SlotState(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -126,45 +155,45 @@ func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.S
 
 // replaceSlot starts over with a new slot. History stays, and the gap is recorded. If the primary's WAL has gone
 // back, LSNs are shifted so that they still increase.
-func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
+func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
 	why string) (*capture.SlotSnapshot, error) {
 	// Do this first: creating the slot can take long, and a later session would not know about the restore.
-	if err := g.detectReusedOIDs(ctx, &cat, g.rewound); err != nil {
+	if err := detectReusedOIDs(ctx, c.o.Store, &cat, c.rewound); err != nil {
 		return nil, err
 	}
-	gap, err := g.describeGap(ctx, sys, st, why)
+	gap, err := c.describeGap(ctx, sys, st, why)
 	if err != nil {
 		return nil, err
 	}
-	snap, err := g.createSlot(ctx)
+	snap, err := c.createSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	id := shadow.Identity{SystemID: sys.ID, Timeline: sys.Timeline, Database: sys.Database, Slot: g.o.Source.Slot(),
-		Shift: g.o.Source.Raise(snap, st.Reach)}
+	id := shadow.Identity{SystemID: sys.ID, Timeline: sys.Timeline, Database: sys.Database, Slot: c.o.Source.Slot(),
+		Shift: c.o.Source.Raise(snap, st.Reach)}
 	if id.Shift != st.Identity.Shift {
 		gap.Reason += fmt.Sprintf("; its WAL had gone back, so the agent's positions are raised by %s from now on", id.Shift)
 	}
 	gap.To, gap.At = snap.LSN, cat.Time
-	gap.Fork = g.fork(sys, st, gap, id.Shift)
+	gap.Fork = c.fork(sys, st, gap, id.Shift)
 	if st.Identity.SystemID == "" { // the first start
 		gap = nil
 	}
-	if err := g.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
+	if err := c.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
 		snap.Close()
 		return nil, err
 	}
 	if gap != nil {
-		g.o.Log.Error("replication cannot continue; copying every table again and recording the gap", "reason", gap.Reason)
-		g.o.Gap(*gap)
+		c.o.Log.Error("replication cannot continue; copying every table again and recording the gap", "reason", gap.Reason)
+		c.o.Gap(*gap)
 	}
-	g.broken, g.restored = "", false
-	g.progress.update(func(s *Status) { s.Retained = 0 })
+	c.broken, c.restored = "", false
+	c.progress.update(func(s *Status) { s.Retained = 0 })
 	return snap, nil
 }
 
 // detectReusedOIDs starts a new history for relations that reuse the OID of an earlier table.
-func (g *Ingest) detectReusedOIDs(ctx context.Context, cat *capture.Catalog, back bool) error {
+func detectReusedOIDs(ctx context.Context, store *shadow.DB, cat *capture.Catalog, back bool) error {
 	var copied, others []*change.Relation
 	for i := range cat.Tables {
 		copied = append(copied, &cat.Tables[i].Relation)
@@ -175,23 +204,23 @@ func (g *Ingest) detectReusedOIDs(ctx context.Context, cat *capture.Catalog, bac
 	for i := range cat.Partitioned {
 		others = append(others, &cat.Partitioned[i])
 	}
-	return g.o.Store.DetectReusedOIDs(ctx, copied, others, back)
+	return store.DetectReusedOIDs(ctx, copied, others, back)
 }
 
 // createSlot creates the slot, and shows in the status which transaction it is waiting for.
-func (g *Ingest) createSlot(ctx context.Context) (*capture.SlotSnapshot, error) {
+func (c *continuity) createSlot(ctx context.Context) (*capture.SlotSnapshot, error) {
 	within, created := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		for pace.Sleep(within, time.Second) {
-			if what, err := g.o.Source.SlotWaits(within); err == nil && what != "" {
-				g.progress.update(func(s *Status) { s.Message = "the new replication slot waits for " + what })
+			if what, err := c.o.Source.SlotWaits(within); err == nil && what != "" {
+				c.progress.update(func(s *Status) { s.Message = "the new replication slot waits for " + what })
 			}
 		}
 	})
 	defer watch.Wait()
 	defer created()
-	return g.o.Source.CreateSlot(ctx)
+	return c.o.Source.CreateSlot(ctx)
 }
 
 // checkSameTables refuses another primary that uses a known table's OID for a different table: their histories must

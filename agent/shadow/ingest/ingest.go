@@ -65,19 +65,14 @@ type Ingest struct {
 	partitions *partitions
 	unstreamed *unstreamed
 	limits     *limits
+	continuity *continuity
 
 	catalog atomic.Pointer[capture.Catalog] // the latest catalog, until it is applied
 	current atomic.Int64                    // how often the applied catalog was found to be current
 
 	// Only Run uses these fields.
-	broken       string      // why the stream cannot continue, until the gap is recorded
-	restored     bool        // the cause of broken is a restore of the primary
-	rewound      bool        // the primary lost captured WAL, and this session starts over
-	shared       history.LSN // see sharedPosition
-	exact        bool
-	unsynced     []uint32 // tables that are to be copied
-	deferred     bool     // the WAL budget deferred some tables
-	sendFailures int      // consecutive failures to send the next change
+	unsynced []uint32 // tables that are to be copied
+	deferred bool     // the WAL budget deferred some tables
 }
 
 // DefaultCopies returns the default number of copy sessions: one per CPU, at most 4.
@@ -119,6 +114,7 @@ func New(o Options) (*Ingest, error) {
 		stored: inheritance{knownUntil: map[uint32]history.LSN{}}}
 	g.unstreamed = &unstreamed{o: &g.o, progress: g.progress, reading: make(chan struct{}, 1)}
 	g.limits = &limits{o: &g.o, progress: g.progress, soon: make(chan struct{}, 1)}
+	g.continuity = &continuity{o: &g.o, progress: g.progress}
 	if st.Whole && len(o.Store.Unsynced()) == 0 {
 		g.markReady()
 	}
@@ -151,7 +147,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 	for {
 		began := g.Status()
 		broken, err := g.limits.run(ctx, g.session)
-		g.broken = cmp.Or(broken, g.broken)
+		g.continuity.broken = cmp.Or(broken, g.continuity.broken)
 		g.o.Store.Abort()
 		if ctx.Err() != nil {
 			return nil
@@ -160,10 +156,10 @@ func (g *Ingest) Run(ctx context.Context) error {
 			continue
 		}
 		if broken := (*capture.BrokenStreamError)(nil); errors.As(err, &broken) {
-			g.broken, g.restored = broken.Reason, broken.Back
+			g.continuity.broken, g.continuity.restored = broken.Reason, broken.Back
 		}
 		now := g.Status()
-		g.countFailure(err, now.Received > began.Received)
+		g.continuity.countFailure(err, now.Received > began.Received)
 		if errors.Is(err, errCopyOverBudget) {
 			g.limits.pause(ctx)
 			continue
@@ -186,27 +182,12 @@ func (g *Ingest) Run(ctx context.Context) error {
 	}
 }
 
-// maxSendFailures is how often the primary may fail to send the same change. capture varies its retries.
-const maxSendFailures = 4
-
-// countFailure abandons a stream that keeps failing at the same change. All readable tables are then copied again.
-func (g *Ingest) countFailure(err error, received bool) {
-	var u *capture.DecodeError
-	if !errors.As(err, &u) || received {
-		g.sendFailures = 0
-		return
-	}
-	if g.sendFailures++; g.sendFailures == maxSendFailures {
-		g.sendFailures, g.broken = 0, "the primary cannot send a change: "+u.Message
-	}
-}
-
 // session makes sure that there is a valid slot and that every table is copied, then streams.
 func (g *Ingest) session(ctx context.Context) error {
 	g.catalog.Store(nil) // the coming copies outdate it
 	g.unsynced = nil
 	g.tables.forgetWriters()
-	sys, st, why, err := g.identify(ctx)
+	sys, st, why, err := g.continuity.identify(ctx)
 	if err != nil {
 		return err
 	}
@@ -223,7 +204,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	}
 	var snap *capture.SlotSnapshot
 	if why != "" {
-		if snap, err = g.replaceSlot(ctx, cat, sys, st, why); err != nil {
+		if snap, err = g.continuity.replaceSlot(ctx, cat, sys, st, why); err != nil {
 			return err
 		}
 		defer snap.Close()
@@ -234,7 +215,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if snap != nil {
 		g.tables.skipWriters()
 	}
-	if err := g.detectReusedOIDs(ctx, &cat, false); err != nil {
+	if err := detectReusedOIDs(ctx, g.o.Store, &cat, false); err != nil {
 		return err
 	}
 	if err := g.o.Store.NoteLabels(ctx, cat.Labels); err != nil {

@@ -280,7 +280,7 @@ func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
 // catalogChanged updates the publications immediately, because UPDATE fails on a published table that has lost its
 // replica identity. Column changes are applied when the stream reaches them.
 func (g *Ingest) catalogChanged(ctx context.Context, cat capture.Catalog) error {
-	if err := g.detectReusedOIDs(ctx, &cat, false); err != nil { // before the new privileges take effect
+	if err := detectReusedOIDs(ctx, g.o.Store, &cat, false); err != nil { // before the new privileges take effect
 		return err
 	}
 	g.o.Changed()
