@@ -262,11 +262,11 @@ func (cat *catalog) Place(_ context.Context, parents map[uint32][]uint32, now, s
 		for oid, of := range parents {
 			t := cat.tables.all[oid]
 			if t != nil && t.Unlogged { // an unlogged table can leave parents but not join any
-				of = slices.DeleteFunc(slices.Clone(of), func(parent uint32) bool { return !t.PartOf(parent) })
+				of = slices.DeleteFunc(slices.Clone(of), func(parent uint32) bool { return !t.Parts.Has(parent) })
 			}
 			if t == nil || !t.Synced && !t.Unlogged {
 				whole = false
-			} else if t.Place(of, now, before) {
+			} else if t.Parts.Place(of, now, before) {
 				t.Changed = true
 			}
 		}

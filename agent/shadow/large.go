@@ -280,7 +280,7 @@ func (reg *registry) references() (all []string, err error) {
 	logged := fmt.Sprint(noTable)
 	for _, t := range reg.all {
 		if len(t.Large) > 0 {
-			all = append(all, t.References()...)
+			all = append(all, t.Layout().References()...)
 			logged += fmt.Sprintf(", %d", t.OID)
 		}
 	}

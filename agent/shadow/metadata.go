@@ -36,7 +36,7 @@ func (md *metadata) Ahead(oids []uint32, of history.LSN) (name string, until his
 	tables, read := md.tables.committed(), table.Set{}
 	for _, oid := range oids {
 		for _, t := range append(tables.PartsOf(oid), tables[oid]) {
-			if t != nil && t.Synced && t.Dropped == 0 && (t.OID == oid || t.PartOf(oid)) {
+			if t != nil && t.Synced && t.Dropped == 0 && (t.OID == oid || t.Parts.Has(oid)) {
 				read[t.OID] = t
 			}
 		}
@@ -99,7 +99,7 @@ func (md *metadata) AsText(oid uint32) []string {
 	defer md.mu.Unlock()
 	found := map[string]bool{}
 	for _, t := range md.tables.committed() {
-		if t.OID == oid || t.WasPartOf(oid) {
+		if t.OID == oid || t.Parts.Had(oid) {
 			t.AddTextColumns(found)
 		}
 	}

@@ -179,7 +179,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 		if err != nil || emptied {
 			return 0, errors.Join(err, table.ErrMoved)
 		}
-		rows += fmt.Sprintf(" UNION ALL SELECT *, -1 AS n FROM %s WHERE %s = 1", t.Referring(),
+		rows += fmt.Sprintf(" UNION ALL SELECT *, -1 AS n FROM %s WHERE %s = 1", t.Layout().Referring(),
 			table.Snapshot{UpTo: f.LSN, Hidden: hidden}.Contains("lo"))
 	}
 	if err := c.Exec("CREATE TEMP TABLE differing AS " + g.Differing(rows)); err != nil {

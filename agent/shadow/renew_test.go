@@ -181,10 +181,10 @@ func TestSetLogged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := place(31, 99, 98); err != nil || !d.tables.all[events.OID].PartOf(99) || d.tables.all[events.OID].PartOf(98) {
+	if err := place(31, 99, 98); err != nil || !d.tables.all[events.OID].Parts.Has(99) || d.tables.all[events.OID].Parts.Has(98) {
 		t.Errorf("an unlogged table became another one's part, or is none any more: %v", err)
 	}
-	if err := place(32); err != nil || d.tables.all[events.OID].PartOf(99) {
+	if err := place(32); err != nil || d.tables.all[events.OID].Parts.Has(99) {
 		t.Errorf("a table that was detached is still a part: %v", err)
 	}
 	refused(sqlerr.ObjectNotInState, 0)

@@ -73,7 +73,7 @@ func (k *retentionLimits) of(t *table.Table) Limit {
 	}
 	widest, found := k.Keep, false
 	for name, oids := range k.named {
-		if !slices.ContainsFunc(oids, func(oid uint32) bool { return oid == t.OID || t.WasPartOf(oid) }) {
+		if !slices.ContainsFunc(oids, func(oid uint32) bool { return oid == t.OID || t.Parts.Had(oid) }) {
 			continue
 		}
 		if l := k.KeepTables[name]; found {

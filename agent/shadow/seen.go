@@ -40,7 +40,7 @@ func (rd *reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, err
 	if t == nil || len(t.Gens) == 0 {
 		return Seen{}, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
-	sql, err := t.InSnapshot(table.Snapshot{UpTo: f.LSN, Hidden: hidden})
+	sql, err := t.History(rd.tables.history()).InSnapshot(table.Snapshot{UpTo: f.LSN, Hidden: hidden})
 	if err != nil {
 		return Seen{}, err
 	}

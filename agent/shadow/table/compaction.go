@@ -72,11 +72,11 @@ func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Com
 	if t.Delta > most {
 		m.most, newer, ended = most, "first_newer", "first_ended"
 	}
-	rows, same := "SELECT b.rowid AS r, "+list("b.c%d, ", keys), "b.rowid = v.r AND "+t.match("b", "v", keys)
+	rows, same := "SELECT b.rowid AS r, "+list("b.c%d, ", keys), "b.rowid = v.r AND "+t.Layout().match("b", "v", keys)
 	m.victims[endBase] = victims{of: s.Base, same: same + " AND b.lo = v.lo", find: fmt.Sprintf("%sb.lo, min(e.hi) AS hi FROM "+
-		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended, t.sameKey())}
+		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended, t.Layout().sameKey())}
 	m.victims[endNewer] = victims{of: s.Newer, same: same + " AND b.m = v.m", find: fmt.Sprintf("%sb.m, e.hi FROM %s b JOIN %s",
-		rows, s.Newer, t.newerEnds(newer, ended))}
+		rows, s.Newer, t.Layout().newerEnds(newer, ended))}
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	t.compaction = m
 	return m
@@ -224,17 +224,17 @@ func (m *Compaction) drain(from, into string, rows int64) (more bool, err error)
 }
 
 // Finish records, in the open transaction, the delta rows that arrived during the compaction.
-func (t Writer) Finish() error {
-	s := t.Stored()
-	left, _, err := duckdb.One[int64](t.w, fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s)",
+func (w Writer) Finish() error {
+	s := w.t.Stored()
+	left, _, err := duckdb.One[int64](w.conn, fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s)",
 		s.Newer, s.Ended))
 	if err != nil {
 		return err
 	}
-	t.Delta, t.rows, t.Changed = left, t.compaction.rows, true
+	w.t.Delta, w.t.rows, w.t.Changed = left, w.t.compaction.rows, true
 	if left > 0 {
-		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows use memory until the next checkpoint
+		return rewriteSmall(w.conn, s.Newer, s.Ended) // deleted rows use memory until the next checkpoint
 	}
-	return t.w.ExecAll(append(t.Current().createDeltas(t.OID, Keys(t.Shape())),
-		t.createViewSQL("FROM "+s.Base))...)
+	return w.conn.ExecAll(append(w.t.Current().createDeltas(w.t.OID, Keys(w.t.Shape())),
+		w.t.Layout().createViewSQL("FROM "+s.Base))...)
 }

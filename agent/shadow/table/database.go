@@ -22,7 +22,7 @@ func (s Set) RelationsAt(at history.LSN) []change.Relation {
 	}
 	return s.relations(func(t *Table) bool {
 		isNew := len(then) > 0 && t.Since > at && t.Expired <= at && !then[QualifiedName(t.Shape())]
-		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && t.reason() == "")
+		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && reason(t.Note) == "")
 	})
 }
 
@@ -51,7 +51,7 @@ func (s Set) Lineages() []change.Lineage {
 	for _, t := range s {
 		l := change.Lineage{OID: t.OID, Shapes: slices.Clone(*t.Shapes)}
 		for _, p := range t.Parts {
-			if !t.PartOf(p.Of) {
+			if !t.Parts.Has(p.Of) {
 				l.FormerParents = append(l.FormerParents, p.Of)
 			}
 		}

@@ -12,12 +12,12 @@ import (
 )
 
 // Diff returns a SELECT of the differences between two points in time; see shadow.DB.Diff.
-func (t History) Diff(before, after history.AsOf) (string, error) {
-	a, err := t.sideOf(before)
+func (h History) Diff(before, after history.AsOf) (string, error) {
+	a, err := h.sideOf(before)
 	if err != nil {
 		return "", err
 	}
-	b, err := t.sideOf(after)
+	b, err := h.sideOf(after)
 	if err != nil {
 		return "", err
 	}
@@ -33,17 +33,17 @@ type side struct {
 	rel *change.Relation
 }
 
-func (t History) sideOf(a history.AsOf) (*side, error) {
-	if !t.Synced {
-		_, err := t.Rows(history.Ref{})
+func (h History) sideOf(a history.AsOf) (*side, error) {
+	if !h.t.Synced {
+		_, err := h.Rows(history.Ref{})
 		return nil, err
 	}
-	at, i, err := t.within(a)
+	at, i, err := h.within(a)
 	if err != nil {
 		return nil, err
 	}
-	r, err := t.asOf(i, at, true)
-	return &side{r, t.shapeOf(i)}, err
+	r, err := h.asOf(i, at, true)
+	return &side{r, h.t.shapeOf(i)}, err
 }
 
 func sameKey(a, b *change.Relation) bool {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/sql/history"
 )
 
 // Generated is a generated column. Its expression is known to be unchanged from Since on; zero means always.
@@ -56,12 +55,4 @@ func (t *Table) had(number int16, at Mark) Mark {
 		return e.In
 	}
 	return at
-}
-
-func (t *Table) generated() (all []history.Generated) {
-	for _, g := range t.Generated {
-		all = append(all, history.Generated{Name: g.Name, AttNum: g.AttNum,
-			Since: history.AsOf{LSN: g.Since.LSN, Time: g.Since.Time}})
-	}
-	return all
 }

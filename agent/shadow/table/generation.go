@@ -12,15 +12,15 @@ import (
 )
 
 // newGen creates the empty storage of a table's next generation.
-func (t Writer) newGen(version int32) error {
-	g := t.NextGen(t.ShapeVersion(version))
+func (w Writer) newGen(version int32) error {
+	g := w.t.NextGen(w.t.ShapeVersion(version))
 	g.Version = version
-	t.Gens, t.Version = append(t.Gens, g), version
-	t.Changed = true
-	if err := t.w.ExecAll(g.Create(t.OID, Keys(t.ShapeVersion(version)))...); err != nil {
+	w.t.Gens, w.t.Version = append(w.t.Gens, g), version
+	w.t.Changed = true
+	if err := w.conn.ExecAll(g.Create(w.t.OID, Keys(w.t.ShapeVersion(version)))...); err != nil {
 		return err
 	}
-	return t.ShowLarge()
+	return w.ShowLarge()
 }
 
 func (g *Generation) columnIndexes() []int {
@@ -92,7 +92,7 @@ func (g *Generation) converted(interval string, more []string) string {
 }
 
 // refill fills the current generation from the previous one.
-func (t Writer) refill(old string, plan []int, to *change.Relation) error {
+func (w Writer) refill(old string, plan []int, to *change.Relation) error {
 	row, cols := make([]change.Value, len(plan)), ""
 	for i, j := range plan {
 		if j >= 0 {
@@ -105,27 +105,27 @@ func (t Writer) refill(old string, plan []int, to *change.Relation) error {
 		}
 	}
 	// One row with the values that older rows have in the added columns.
-	added, err := sqlValues(t.w, t.Current(), t.Current().columnIndexes(), [][]change.Value{row}, nil)
+	added, err := sqlValues(w.conn, w.t.Current(), w.t.Current().columnIndexes(), [][]change.Value{row}, nil)
 	if err != nil {
 		return err
 	}
 	defer added.Close()
-	return t.w.Exec(fmt.Sprintf("INSERT INTO %s SELECT %so.lo FROM %s o, %s", t.Stored().Base, cols, old, added.SQL("x")))
+	return w.conn.Exec(fmt.Sprintf("INSERT INTO %s SELECT %so.lo FROM %s o, %s", w.t.Stored().Base, cols, old, added.SQL("x")))
 }
 
 // Widen starts a new generation in which a column is stored as text, from the commit in. last is the previous commit.
-func (t Writer) Widen(col int, last, in Mark) error {
-	if err := t.Compact(); err != nil {
+func (w Writer) Widen(col int, last, in Mark) error {
+	if err := w.Compact(); err != nil {
 		return err
 	}
-	t.AsText = append(t.AsText, t.Shape().Columns[col].Name)
-	old, types := t.Stored().Base, t.Current().Types
-	if err := t.newGen(t.Version); err != nil {
+	w.t.AsText = append(w.t.AsText, w.t.Shape().Columns[col].Name)
+	old, types := w.t.Stored().Base, w.t.Current().Types
+	if err := w.newGen(w.t.Version); err != nil {
 		return err
 	}
-	t.beginEpoch(last, in)
+	w.beginEpoch(last, in)
 	replaced := fmt.Sprintf("* REPLACE (%s AS c%d)", asText(fmt.Sprintf("c%d", col), types[col]), col)
-	return t.w.Exec("INSERT INTO " + t.Stored().Base + " SELECT " + replaced + " FROM " + old)
+	return w.conn.Exec("INSERT INTO " + w.t.Stored().Base + " SELECT " + replaced + " FROM " + old)
 }
 
 // Carries reports whether the rows for another version of the table can be derived from its current rows.
@@ -142,51 +142,51 @@ func (t *Table) Carries(version int32, trace *change.Trace) bool {
 // Reshape moves the table's rows to storage for another version or, if lost is set, marks the table for a new copy.
 // stored is the last commit, looked is the last catalog poll with the old definition, and in is the first sight of the
 // new one.
-func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error {
-	t.Changed = true
-	from, to := t.Shape(), t.ShapeVersion(version)
-	still := followRenames(t.AsText, from, to)
-	t.Large = union(t.Large, followRenames(t.Large, from, to))
-	last := t.lastSeen(looked)
+func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error {
+	w.t.Changed = true
+	from, to := w.t.Shape(), w.t.ShapeVersion(version)
+	still := followRenames(w.t.AsText, from, to)
+	w.t.Large = union(w.t.Large, followRenames(w.t.Large, from, to))
+	last := w.t.lastSeen(looked)
 	if lost {
-		t.AsText = union(t.AsText, still) // the old definition stays until the copy
-		t.Lose(stored, looked)
+		w.t.AsText = union(w.t.AsText, still) // the old definition stays until the copy
+		w.t.Lose(stored, looked)
 		// Only the catalog's trace showed the change, so it may have happened at any time since the last poll.
-		if version == t.Version {
-			t.Lost.Stored = t.Lost.Looked
+		if version == w.t.Version {
+			w.t.Lost.Stored = w.t.Lost.Looked
 		}
-		t.Lost.Looked = last // nothing was missed, so a poll after the last commit counts too
-		t.Note = "the table is copied again after a change of its columns"
+		w.t.Lost.Looked = last // nothing was missed, so a poll after the last commit counts too
+		w.t.Note = "the table is copied again after a change of its columns"
 		return nil
 	}
 	plan, _ := columnMapping(from, to)
 	sameKeys := slices.Equal(Keys(from), Keys(to))
 	if plan != nil || !sameKeys {
-		if err := t.Compact(); err != nil {
+		if err := w.Compact(); err != nil {
 			return err
 		}
 	}
-	t.AsText = still
+	w.t.AsText = still
 	if plan == nil {
-		t.Version, t.Current().Version = version, version
-		t.beginEpoch(last, in)
+		w.t.Version, w.t.Current().Version = version, version
+		w.beginEpoch(last, in)
 		if sameKeys {
 			return nil
 		}
 		// The table of ended keys needs the new key columns.
-		return t.w.ExecAll(append(t.Current().createDeltas(t.OID, Keys(to)), t.createViewSQL(t.current()))...)
+		return w.conn.ExecAll(append(w.t.Current().createDeltas(w.t.OID, Keys(to)), w.t.Layout().viewSQL())...)
 	}
 	for i, j := range plan {
 		if c := &to.Columns[i]; j < 0 && c.Missing != nil && !duckdb.Fits(FieldType(c).DuckDB, []byte(*c.Missing)) {
-			t.AsText = append(t.AsText, c.Name)
+			w.t.AsText = append(w.t.AsText, c.Name)
 		}
 	}
-	old := t.Stored().Base
-	if err := t.newGen(version); err != nil {
+	old := w.t.Stored().Base
+	if err := w.newGen(version); err != nil {
 		return err
 	}
-	t.beginEpoch(last, in)
-	return t.refill(old, plan, to)
+	w.beginEpoch(last, in)
+	return w.refill(old, plan, to)
 }
 
 // AddTextColumns adds the current and former columns that are or were stored as text instead of their DuckDB type.
@@ -202,42 +202,42 @@ func (t *Table) AddTextColumns(names map[string]bool) {
 
 // Adopt makes a newly copied generation current and ends all previous rows. It returns the gap that this closes, if
 // any.
-func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, err error) {
-	if err := t.endAll(at.LSN); err != nil {
+func (w Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, err error) {
+	if err := w.endAll(at.LSN); err != nil {
 		return nil, err
 	}
-	last, closed := t.knownUntil(g.Version, looked, at)
-	t.Gens, t.Version, t.Synced, t.Filter, t.Await, t.Note = append(t.Gens, g), g.Version, true, f, nil, ""
-	t.Shaped, t.Unlogged, t.Unfilled, t.Merges, t.Changed = nil, false, false, 0, true
-	t.beginEpoch(last, at)
-	return closed, t.ShowLarge()
+	last, closed := w.knownUntil(g.Version, looked, at)
+	w.t.Gens, w.t.Version, w.t.Synced, w.t.Filter, w.t.Await, w.t.Note = append(w.t.Gens, g), g.Version, true, f, nil, ""
+	w.t.Shaped, w.t.Unlogged, w.t.Unfilled, w.t.Merges, w.t.Changed = nil, false, false, 0, true
+	w.beginEpoch(last, at)
+	return closed, w.ShowLarge()
 }
 
 // knownUntil returns until when the stored rows were certain, now that they are replaced, and any gap that this closes.
-func (t *Table) knownUntil(version int32, looked, at Mark) (last Mark, closed *gap) {
-	if t.Version > 0 {
-		closed = t.closeLoss(t.Shape(), t.ShapeVersion(version), at)
+func (w Writer) knownUntil(version int32, looked, at Mark) (last Mark, closed *gap) {
+	if w.t.Version > 0 {
+		closed = w.closeLoss(w.t.Shape(), w.t.ShapeVersion(version), at)
 	}
 	if closed != nil {
 		return closed.From, closed
 	}
-	return t.lastSeen(looked), nil
+	return w.t.lastSeen(looked), nil
 }
 
 const unlogged = "its changes are not in the log: it is read again when they show"
 
 // BeginUnlogged ends the known rows of an unlogged table or materialized view, and starts a generation for a new
 // version. It returns the gap that this closes, if any.
-func (t Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err error) {
-	if err := t.endAll(at.LSN); err != nil {
+func (w Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err error) {
+	if err := w.endAll(at.LSN); err != nil {
 		return nil, err
 	}
-	last, closed := t.knownUntil(version, looked, at)
-	if err := t.newGen(version); err != nil {
+	last, closed := w.knownUntil(version, looked, at)
+	if err := w.newGen(version); err != nil {
 		return nil, err
 	}
-	t.beginEpoch(last, at)
-	t.Synced, t.Unlogged, t.Note = true, true, unlogged
+	w.beginEpoch(last, at)
+	w.t.Synced, w.t.Unlogged, w.t.Note = true, true, unlogged
 	return closed, nil
 }
 
@@ -250,23 +250,23 @@ func (t *Table) LostBefore(upTo history.LSN) bool {
 }
 
 // Expires reports whether anything outside the change log ended by upTo and can be removed.
-func (t Writer) Expires(upTo history.LSN) (bool, error) {
-	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
-		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
-		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.fullyExpired(&g) && t.Epochs.left(g.N) <= upTo }) {
+func (w Writer) Expires(upTo history.LSN) (bool, error) {
+	if w.t.Dropped != 0 && w.t.Dropped <= upTo || w.t.Before > w.t.Expired && w.t.Before <= upTo ||
+		slices.ContainsFunc(w.t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
+		slices.ContainsFunc(w.t.Gens, func(g Generation) bool { return !w.t.fullyExpired(&g) && w.t.Epochs.left(g.N) <= upTo }) {
 		return true, nil
 	}
 	var ended []string
-	if t.LostBefore(upTo) {
-		ended = append(ended, "("+t.uncompacted(t.Current())+")")
+	if w.t.LostBefore(upTo) {
+		ended = append(ended, "("+w.t.Layout().uncompacted(w.t.Current())+")")
 	}
-	if t.Renewed.LSN > 0 {
-		for _, g := range t.Gens {
-			ended = append(ended, fmt.Sprintf("%s WHERE hi <= %d", g.Stored(t.OID).Past, uint64(upTo)))
+	if w.t.Renewed.LSN > 0 {
+		for _, g := range w.t.Gens {
+			ended = append(ended, fmt.Sprintf("%s WHERE hi <= %d", g.Stored(w.t.OID).Past, uint64(upTo)))
 		}
 	}
 	for _, rows := range ended {
-		found, err := t.w.Rows("SELECT 1 FROM " + rows + " LIMIT 1")
+		found, err := w.conn.Rows("SELECT 1 FROM " + rows + " LIMIT 1")
 		if err != nil || len(found) > 0 {
 			return true, err
 		}
@@ -275,44 +275,44 @@ func (t Writer) Expires(upTo history.LSN) (bool, error) {
 }
 
 // Expire removes the versions that ended by upTo and, if lost is set, the last known rows.
-func (t Writer) Expire(upTo Mark, lost bool) error {
+func (w Writer) Expire(upTo Mark, lost bool) error {
 	if lost {
-		if err := t.Compact(); err != nil {
+		if err := w.Compact(); err != nil {
 			return err
 		}
 	}
-	for _, g := range t.Gens {
-		if t.fullyExpired(&g) {
+	for _, g := range w.t.Gens {
+		if w.t.fullyExpired(&g) {
 			continue
 		}
-		s := g.Stored(t.OID)
+		s := g.Stored(w.t.OID)
 		expired := []string{fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", s.Past, uint64(upTo.LSN))}
-		if lost || t.Epochs.left(g.N) <= upTo.LSN { // also rows that were current at a column change
+		if lost || w.t.Epochs.left(g.N) <= upTo.LSN { // also rows that were current at a column change
 			expired = append(expired, "DELETE FROM "+s.Base)
 		}
-		if err := t.w.ExecAll(expired...); err != nil {
+		if err := w.conn.ExecAll(expired...); err != nil {
 			return err
 		}
 	}
-	if upTo.LSN > t.Since && len(t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
-		t.Since, t.SinceTime = upTo.LSN, upTo.Time
+	if upTo.LSN > w.t.Since && len(w.t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
+		w.t.Since, w.t.SinceTime = upTo.LSN, upTo.Time
 	}
-	t.dropExpiredOffloads(upTo.LSN)
-	t.Expired, t.Changed = upTo.LSN, true
+	w.t.Away = slices.DeleteFunc(w.t.Away, func(a OffloadedFile) bool { return a.Last <= upTo.LSN })
+	w.t.Expired, w.t.Changed = upTo.LSN, true
 	return nil
 }
 
 // Forget removes a dropped table whose whole history has expired. Its OID stays, because older change log files use it.
-func (t Writer) Forget(upTo history.LSN) error {
-	for _, g := range t.Gens {
-		s := g.Stored(t.OID)
-		if err := t.w.ExecAll(append(s.dropDeltas(), "DROP TABLE "+s.Base, "DROP TABLE "+s.Past)...); err != nil {
+func (w Writer) Forget(upTo history.LSN) error {
+	for _, g := range w.t.Gens {
+		s := g.Stored(w.t.OID)
+		if err := w.conn.ExecAll(append(s.dropDeltas(), "DROP TABLE "+s.Base, "DROP TABLE "+s.Past)...); err != nil {
 			return err
 		}
 	}
-	*t.Shapes = nil
-	*t.Table = Table{OID: t.OID, Shapes: t.Shapes, Dropped: t.Dropped, DroppedTime: t.DroppedTime, Expired: upTo,
-		Parts: t.endedParts(), Changed: true}
+	*w.t.Shapes = nil
+	*w.t = Table{OID: w.t.OID, Shapes: w.t.Shapes, Dropped: w.t.Dropped, DroppedTime: w.t.DroppedTime, Expired: upTo,
+		Parts: w.t.endedParts(), Changed: true}
 	return nil
 }
 
@@ -334,28 +334,28 @@ func (t *Table) ReuseOID(copied bool) {
 func (t *Table) OIDReused() bool { return t.Dropped != 0 && t.Before == t.Dropped }
 
 // Drop ends the table. Its history can still be read.
-func (t Writer) Drop(looked, at Mark) error {
-	if e := t.Epochs.Last(); e != nil {
-		e.Last = t.lastSeen(looked)
+func (w Writer) Drop(looked, at Mark) error {
+	if e := w.t.Epochs.Last(); e != nil {
+		e.Last = w.t.lastSeen(looked)
 		at.LSN = max(at.LSN, e.Last.LSN)
 	}
-	t.Dropped, t.DroppedTime, t.Note, t.Changed = at.LSN, at.Time, "dropped on the primary", true
-	copied := (&Generation{N: len(t.Gens) + 1}).Stored(t.OID) // a copy in progress
-	if err := t.w.ExecAll(append(copied.dropDeltas(), "DROP TABLE IF EXISTS "+copied.Base,
-		"DROP TABLE IF EXISTS "+copied.Past)...); err != nil || len(t.Gens) == 0 {
+	w.t.Dropped, w.t.DroppedTime, w.t.Note, w.t.Changed = at.LSN, at.Time, "dropped on the primary", true
+	copied := (&Generation{N: len(w.t.Gens) + 1}).Stored(w.t.OID) // a copy in progress
+	if err := w.conn.ExecAll(append(copied.dropDeltas(), "DROP TABLE IF EXISTS "+copied.Base,
+		"DROP TABLE IF EXISTS "+copied.Past)...); err != nil || len(w.t.Gens) == 0 {
 		return err
 	}
-	t.Synced = true // the history is readable, except where its rows were unknown
-	if t.Lost != nil {
-		t.Gaps, t.Lost = append(t.Gaps, gap{From: t.Lost.Looked, To: at}), nil
+	w.t.Synced = true // the history is readable, except where its rows were unknown
+	if w.t.Lost != nil {
+		w.t.Gaps, w.t.Lost = append(w.t.Gaps, gap{From: w.t.Lost.Looked, To: at}), nil
 	}
-	return t.endAll(at.LSN)
+	return w.endAll(at.LSN)
 }
 
 // DropLeftovers drops the views and delta tables of earlier generations, which were kept for running statements.
-func (t Writer) DropLeftovers() error {
-	for _, g := range t.Gens[:max(len(t.Gens)-1, 0)] {
-		if err := t.w.ExecAll(g.Stored(t.OID).dropDeltas()...); err != nil {
+func (w Writer) DropLeftovers() error {
+	for _, g := range w.t.Gens[:max(len(w.t.Gens)-1, 0)] {
+		if err := w.conn.ExecAll(g.Stored(w.t.OID).dropDeltas()...); err != nil {
 			return err
 		}
 	}
@@ -379,8 +379,8 @@ func (t *Table) Exports() (all []Export) {
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.ExportColumns("lo")+" FROM "+s.Base, "SELECT "+g.ExportColumns("lo", "hi")+" FROM "+s.Past
 		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
-			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.currentWithDeltas() + ")"
-			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
+			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.Layout().currentWithDeltas() + ")"
+			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM (" + t.Layout().uncompacted(g) + ") WHERE " +
 				kept("lo", "hi", t.Expired)
 		}
 		all = append(all, Export{s.Base, now}, Export{s.Past, past})
@@ -389,12 +389,12 @@ func (t *Table) Exports() (all []Export) {
 }
 
 // Restore creates the generations' tables, and calls fill with each table and the select list that reads its export.
-func (t Writer) Restore(fill func(name, columns string) error) error {
-	t.Delta, t.Changed = 0, true
-	for i := range t.Gens {
-		g, s := &t.Gens[i], t.Gens[i].Stored(t.OID)
-		err := t.w.ExecAll(g.Create(t.OID, Keys(t.ShapeVersion(g.Version)))...)
-		if err == nil && t.fullyExpired(g) {
+func (w Writer) Restore(fill func(name, columns string) error) error {
+	w.t.Delta, w.t.Changed = 0, true
+	for i := range w.t.Gens {
+		g, s := &w.t.Gens[i], w.t.Gens[i].Stored(w.t.OID)
+		err := w.conn.ExecAll(g.Create(w.t.OID, Keys(w.t.ShapeVersion(g.Version)))...)
+		if err == nil && w.t.fullyExpired(g) {
 			continue
 		}
 		if err == nil {

@@ -14,10 +14,13 @@ type part struct {
 	NotYet, In, Last, Out Mark
 }
 
-// Place opens and closes the table's memberships, and reports whether any changed.
-func (t *Table) Place(of []uint32, now, before Mark) (changed bool) {
-	for i := range t.Parts {
-		p := &t.Parts[i]
+// Memberships lists a table's current and former parents, oldest first.
+type Memberships []part
+
+// Place opens and closes memberships, and reports whether any changed.
+func (all *Memberships) Place(of []uint32, now, before Mark) (changed bool) {
+	for i := range *all {
+		p := &(*all)[i]
 		if p.Out == (Mark{}) && !slices.Contains(of, p.Of) {
 			p.Last, p.Out, changed = before, now, true
 			if p.Last.LSN < p.In.LSN {
@@ -26,11 +29,21 @@ func (t *Table) Place(of []uint32, now, before Mark) (changed bool) {
 		}
 	}
 	for _, parent := range of {
-		if !t.PartOf(parent) {
-			t.Parts, changed = append(t.Parts, part{Of: parent, NotYet: before, In: now}), true
+		if !all.Has(parent) {
+			*all, changed = append(*all, part{Of: parent, NotYet: before, In: now}), true
 		}
 	}
 	return changed
+}
+
+// Has reports whether the table is a partition or child of another.
+func (all Memberships) Has(oid uint32) bool {
+	return slices.ContainsFunc(all, func(p part) bool { return p.Of == oid && p.Out == (Mark{}) })
+}
+
+// Had reports whether the table is or was a partition or child of another.
+func (all Memberships) Had(oid uint32) bool {
+	return slices.ContainsFunc(all, func(p part) bool { return p.Of == oid })
 }
 
 // ended closes a membership if the table was dropped.
@@ -76,31 +89,21 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 
 // stayedPart rejects an interval during which the table may have become a partition. An interval without a start begins
 // when the table is first known to be a partition and has history.
-func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
-	i := slices.IndexFunc(t.Parts, func(m part) bool {
+func (h History) stayedPart(p history.Ref) (history.Ref, error) {
+	i := slices.IndexFunc(h.t.Parts, func(m part) bool {
 		return m.Of == p.OID && (m.Out == (Mark{}) || p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, m.Last))
 	})
 	if i < 0 {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "it is not known whether table %q was a partition at this AS OF "+
-			"time", t.Shape().Name)
+			"time", h.t.Shape().Name)
 	}
-	in := t.Parts[i].In
+	in := h.t.Parts[i].In
 	if p.Since == (history.AsOf{}) {
-		p.Since.LSN = max(in.LSN, t.Since)
+		p.Since.LSN = max(in.LSN, h.t.Since)
 	}
 	if !notBefore(p.Since, in) {
-		return p, sqlerr.New(sqlerr.SnapshotTooOld, "table %q became a partition within the interval", t.Shape().Name).
+		return p, sqlerr.New(sqlerr.SnapshotTooOld, "table %q became a partition within the interval", h.t.Shape().Name).
 			WithHint("Use an interval that begins at %s or later, or query the partitions themselves.", formatTime(in.Time))
 	}
 	return p, nil
-}
-
-// PartOf reports whether the table is a partition or child of another.
-func (t *Table) PartOf(oid uint32) bool {
-	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Of == oid && p.Out == (Mark{}) })
-}
-
-// WasPartOf reports whether the table is or was a partition or child of another.
-func (t *Table) WasPartOf(oid uint32) bool {
-	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Of == oid })
 }

@@ -20,7 +20,8 @@ type version struct {
 // merger computes the net effect of a table's pending changes. made holds the versions that they created, in commit
 // order, and ended the stored rows that they replaced.
 type merger struct {
-	t         Writer
+	t         *Table
+	w         Writer
 	direct    int64 // see Direct
 	keys      []int
 	useDeltas bool // write to the delta tables
@@ -60,7 +61,7 @@ func (f *merger) apply(entries []Entry) error {
 	if err := f.write(); err != nil || f.t.Delta > 2*maxRewriteRows || f.t.Compacting() != nil {
 		return err
 	}
-	return rewriteSmall(f.t.w, f.added...)
+	return rewriteSmall(f.w.conn, f.added...)
 }
 
 // maxRewriteRows is the row count up to which a table is rewritten after an insert.
@@ -139,7 +140,7 @@ func (f *merger) truncate(lsn history.LSN) error {
 		return err
 	}
 	f.reset()
-	if err := f.t.endAll(lsn); err != nil {
+	if err := f.w.endAll(lsn); err != nil {
 		return err
 	}
 	f.adds(f.t.Stored().Past)
@@ -147,19 +148,19 @@ func (f *merger) truncate(lsn history.LSN) error {
 }
 
 // endAll moves all current rows into the history.
-func (t Writer) endAll(lsn history.LSN) error {
-	if len(t.Gens) == 0 {
+func (w Writer) endAll(lsn history.LSN) error {
+	if len(w.t.Gens) == 0 {
 		return nil
 	}
-	if err := t.Compact(); err != nil {
+	if err := w.Compact(); err != nil {
 		return err
 	}
-	if err := t.count(); err != nil {
+	if err := w.count(); err != nil {
 		return err
 	}
-	s, rows := t.Stored(), t.rows
-	t.rows = 0
-	return t.w.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base),
+	s, rows := w.t.Stored(), w.t.rows
+	w.t.rows = 0
+	return w.conn.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base),
 		rows), "DELETE FROM "+s.Base)
 }
 
@@ -191,7 +192,7 @@ func (f *merger) endOlderRows() error {
 	if cols == nil {
 		cols = f.t.Current().columnIndexes()
 	}
-	ended, err := sqlValuesFrom(f.t.w, f.t.Current(), cols, len(f.ended), func(k int) ([]change.Value, int64, error) {
+	ended, err := sqlValuesFrom(f.w.conn, f.t.Current(), cols, len(f.ended), func(k int) ([]change.Value, int64, error) {
 		row, err := f.unpack(f.ended[k].row)
 		return row, int64(f.ended[k].hi), err
 	})
@@ -203,14 +204,14 @@ func (f *merger) endOlderRows() error {
 	if f.useDeltas {
 		f.adds(s.Ended)
 		f.t.Delta += n
-		return f.t.w.Exec(duckdb.InsertSQL(s.Ended, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
+		return f.w.conn.Exec(duckdb.InsertSQL(s.Ended, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
 	}
 	f.adds(s.Past)
 	if f.keys == nil {
-		return f.t.endEqual(ended.SQL("w"), n, f.t.large(g))
+		return f.w.endEqual(ended.SQL("w"), n, f.t.Layout().large(g))
 	}
-	return f.t.w.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Base,
-		ended.SQL("w"), f.t.match("b", "w", cols)), n), g.deleteSQL(s.Base, ended, cols, f.t.large(g)))
+	return f.w.conn.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Base,
+		ended.SQL("w"), f.t.Layout().match("b", "w", cols)), n), g.deleteSQL(s.Base, ended, cols, f.t.Layout().large(g)))
 }
 
 // deleteSQL returns a DELETE of the rows with the given keys. It avoids DELETE ... USING, for which DuckDB builds a
@@ -222,9 +223,9 @@ func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []i
 
 // endEqual ends one equal row of a keyless table for each row of ended, at the commit in its column n. ended has at
 // most most rows. Columns in large may hold references.
-func (t Writer) endEqual(ended string, most int64, large []int) error {
-	s := t.Stored()
-	return t.w.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+findEqual(s.Base, ended, t.Current().Types, large),
+func (w Writer) endEqual(ended string, most int64, large []int) error {
+	s := w.t.Stored()
+	return w.conn.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+findEqual(s.Base, ended, w.t.Current().Types, large),
 		duckdb.InsertSQL(s.Past, "SELECT b.*, v.n FROM "+s.Base+" b JOIN victims v ON b.rowid = v.r WHERE b.lo < v.n", most),
 		"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM victims)", "DROP TABLE victims")
 }
@@ -273,7 +274,7 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 			if last != nil {
 				types = append(types, "UBIGINT")
 			}
-			if w, err = f.t.w.Appender(table, types); err != nil {
+			if w, err = f.w.conn.Appender(table, types); err != nil {
 				return 0, err
 			}
 			defer w.Close()
@@ -363,8 +364,8 @@ func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 }
 
 // Merge applies pending changes in the open transaction. If the table has more than direct rows, they go to its deltas.
-func (t Writer) Merge(p *Pending, direct int64) error {
-	f := &merger{t: t, direct: direct, keys: Keys(p.Shape)}
+func (w Writer) Merge(p *Pending, direct int64) error {
+	f := &merger{t: w.t, w: w, direct: direct, keys: Keys(p.Shape)}
 	if err := f.choose(); err != nil {
 		return err
 	}
@@ -373,11 +374,11 @@ func (t Writer) Merge(p *Pending, direct int64) error {
 
 // Correct inserts each row times[k] times, or ends that many equal rows if the count is negative. Values are in the
 // format of outText.
-func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
+func (w Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	g := t.Current()
+	g := w.t.Current()
 	texts, values := &Generation{Types: make([]string, len(g.Types))}, ""
 	for i, typ := range g.Types {
 		texts.Types[i] = "VARCHAR"
@@ -393,20 +394,20 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 			}
 		}
 	}
-	given, err := sqlValues(t.w, texts, texts.columnIndexes(), differing, times)
+	given, err := sqlValues(w.conn, texts, texts.columnIndexes(), differing, times)
 	if err != nil {
 		return err
 	}
 	defer given.Close()
 	adding := "SELECT " + values + "%d::%s AS %s FROM " + given.SQL("differing") + ", unnest(range(%s)) WHERE n %s 0"
 	if slices.Min(times) < 0 { // ending rows scans the table
-		if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", most, g.texts()); err != nil {
+		if err := w.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", most, g.texts()); err != nil {
 			return err
 		}
 	}
-	if err := t.w.Exec(duckdb.InsertSQL(t.Stored().Base, fmt.Sprintf(adding, uint64(at), "UBIGINT", "lo", "n", ">"),
+	if err := w.conn.Exec(duckdb.InsertSQL(w.t.Stored().Base, fmt.Sprintf(adding, uint64(at), "UBIGINT", "lo", "n", ">"),
 		most)); err != nil {
 		return err
 	}
-	return rewriteSmall(t.w, t.Stored().Base, t.Stored().Past)
+	return rewriteSmall(w.conn, w.t.Stored().Base, w.t.Stored().Past)
 }

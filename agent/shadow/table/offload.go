@@ -2,7 +2,6 @@ package table
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"foreshadow/sql/history"
@@ -18,38 +17,34 @@ type OffloadedFile struct {
 }
 
 // OffloadSQL returns a SELECT of the versions that ended between two commits, in export format.
-func (t *Table) OffloadSQL(g *Generation, after, upTo history.LSN) string {
-	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.ExportColumns("lo", "hi"), g.Stored(t.OID).Past,
+func (g *Generation) OffloadSQL(oid uint32, after, upTo history.LSN) string {
+	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.ExportColumns("lo", "hi"), g.Stored(oid).Past,
 		uint64(after), uint64(upTo))
 }
 
 // DeleteOffloaded deletes the versions that ended by upTo, and records the offloaded files that now hold them.
-func (t Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
-	if err := t.CompactEnded(upTo); err != nil {
+func (w Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
+	if err := w.CompactEnded(upTo); err != nil {
 		return err
 	}
-	for i := range t.Gens {
-		if err := t.w.Exec(fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", t.Gens[i].Stored(t.OID).Past,
+	for i := range w.t.Gens {
+		if err := w.conn.Exec(fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", w.t.Gens[i].Stored(w.t.OID).Past,
 			uint64(upTo))); err != nil {
 			return err
 		}
 	}
-	t.Away, t.Left, t.Changed = append(t.Away, files...), upTo, true
+	w.t.Away, w.t.Left, w.t.Changed = append(w.t.Away, files...), upTo, true
 	return nil
 }
 
-func (t *Table) dropExpiredOffloads(upTo history.LSN) {
-	t.Away = slices.DeleteFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo })
-}
-
 // historySource returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
-func (t History) historySource(g *Generation, from, to history.LSN) string {
-	here := g.Stored(t.OID).Past
+func (h History) historySource(g *Generation, from, to history.LSN) string {
+	here := g.Stored(h.t.OID).Past
 	parts := []string{"FROM " + here}
-	for i := range t.Away {
-		if a := &t.Away[i]; a.N == g.N && a.First <= to && a.Last > from {
+	for i := range h.t.Away {
+		if a := &h.t.Away[i]; a.N == g.N && a.First <= to && a.Last > from {
 			parts = append(parts, "SELECT "+g.typed("lo", "hi")+" FROM (SELECT "+g.ImportColumns("lo", "hi")+" FROM "+
-				t.log.Fetch(a)+")")
+				h.log.Fetch(a)+")")
 		}
 	}
 	if len(parts) == 1 {

@@ -108,13 +108,13 @@ func (s Set) parentAt(log Log, oid uint32, at history.AsOf) (*history.Shape, err
 	var shape *history.Shape
 	if len(show) == 0 {
 		part := model(parts)
-		shape = part.described(part.Shape())
+		shape = describe(part.Shape(), part.Generated)
 	} else if shape, err = model(show).History(log).at(at); err != nil {
 		return nil, err
 	}
 	// The OID may now belong to another table with other partitions.
 	shape.Parent = oid
-	shape.Dropped = !slices.ContainsFunc(show, func(t *Table) bool { return t.Dropped == 0 && t.PartOf(oid) })
+	shape.Dropped = !slices.ContainsFunc(show, func(t *Table) bool { return t.Dropped == 0 && t.Parts.Has(oid) })
 	return shape, nil
 }
 

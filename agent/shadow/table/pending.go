@@ -129,12 +129,12 @@ func (tl *Pending) Split(upTo history.LSN) *Pending {
 // Complete returns a change's new row with its unchanged TOAST values filled in. They come from the old row if it was
 // sent, else from the pending changes or the stored rows, by the old key. A copy that already includes the change is
 // not used, because its value may be newer. unknown lists the columns that were not found; they stay Unchanged.
-func (t Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Value, unknown []string, err error) {
+func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Value, unknown []string, err error) {
 	c := &txs[0].Changes[i]
 	row = append(row, c.After...)
 	old, key := c.Before, Keys(c.Relation)
-	if key != nil && t.Synced && !t.Filter.Holds(txs[0].CommitLSN, txs[0].XID) {
-		if old, err = tl.find(t, keyOf(replaced(c.Before, c.After), key), txs, i); err != nil {
+	if key != nil && w.t.Synced && !w.t.Filter.Holds(txs[0].CommitLSN, txs[0].XID) {
+		if old, err = tl.find(w, keyOf(replaced(c.Before, c.After), key), txs, i); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -149,8 +149,8 @@ func (t Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Valu
 			row[j] = old[j]
 		default:
 			unknown = append(unknown, c.Relation.Columns[j].Name)
-			t.Unknown++
-			t.Changed = true
+			w.t.Unknown++
+			w.t.Changed = true
 		}
 	}
 	return row, unknown, nil
@@ -178,7 +178,7 @@ func replaced[Row ~[]V, V any](before, after Row) Row {
 }
 
 // find returns the newest version of a row by its key, or nil.
-func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.Value, error) {
+func (tl *Pending) find(w Writer, key string, txs []change.Tx, i int) ([]change.Value, error) {
 	tl.index()
 	if row, ok := tl.latest[key]; ok {
 		return row.Values()
@@ -188,7 +188,7 @@ func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.
 	}
 	row, ok := tl.fetched[key]
 	if !ok {
-		if err := tl.fetch(t, txs, i); err != nil {
+		if err := tl.fetch(w, txs, i); err != nil {
 			return nil, fmt.Errorf("find unchanged values: %w", err)
 		}
 		row = tl.fetched[key]
@@ -204,9 +204,9 @@ const (
 )
 
 // fetch prefetches the unchanged TOAST values of the next changes in one query, replacing the previous ones.
-func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
+func (tl *Pending) fetch(w Writer, txs []change.Tx, from int) error {
 	tl.fetched = map[string][]change.Value{}
-	rel, most := txs[0].Changes[from].Relation, cmp.Or(t.fetchRows, firstFetch)
+	rel, most := txs[0].Changes[from].Relation, cmp.Or(w.t.fetchRows, firstFetch)
 	cols := Keys(rel)
 	want, names, numbers := [][]change.Value{}, []string{}, []int64{}
 	for n := 0; n < len(txs) && len(want) < most; n, from = n+1, 0 {
@@ -223,13 +223,14 @@ func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
 			}
 		}
 	}
-	wanted, err := sqlValues(t.w, t.Current(), cols, want, numbers)
+	wanted, err := sqlValues(w.conn, w.t.Current(), cols, want, numbers)
 	if err != nil {
 		return err
 	}
 	defer wanted.Close()
 	size := 1
-	err = t.w.Each(context.Background(), fetchSQL(t.Table, wanted.SQL("w"), cols), nil, func(cols []result.Column, i int) error {
+	sql := fetchSQL(w.t, wanted.SQL("w"), cols)
+	err = w.conn.Each(context.Background(), sql, nil, func(cols []result.Column, i int) error {
 		row := make([]change.Value, len(cols)-1)
 		for j := range row {
 			if c := &cols[j+1]; !c.Null(i) {
@@ -239,7 +240,7 @@ func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
 		tl.fetched[names[cols[0].Ints[i]]], size = row, size+Size(row)
 		return nil
 	})
-	t.fetchRows = max(1, min(fetchBytes*len(want)/size, max(most, 8*len(want))))
+	w.t.fetchRows = max(1, min(fetchBytes*len(want)/size, max(most, 8*len(want))))
 	return err
 }
 
@@ -259,5 +260,5 @@ func fetchSQL(t *Table, wanted string, keys []int) string {
 			b.WriteString(", NULL::VARCHAR")
 		}
 	}
-	return b.String() + " FROM " + wanted + " JOIN " + t.Referring() + " b ON " + t.match("b", "w", keys)
+	return b.String() + " FROM " + wanted + " JOIN " + t.Layout().Referring() + " b ON " + t.Layout().match("b", "w", keys)
 }

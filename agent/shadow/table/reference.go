@@ -121,10 +121,10 @@ func (g *Generation) keyed(alias string, cols, large []int) []string {
 }
 
 // match returns SQL that compares two relations on non-null columns of the current generation.
-func (t *Table) match(a, b string, cols []int) string {
-	g := t.Current()
-	parts := g.keyed(a, cols, t.large(g))
-	for i, other := range g.keyed(b, cols, t.large(g)) {
+func (l Layout) match(a, b string, cols []int) string {
+	g := l.generation()
+	parts := g.keyed(a, cols, l.large(g))
+	for i, other := range g.keyed(b, cols, l.large(g)) {
 		parts[i] += " = " + other
 	}
 	return strings.Join(parts, " AND ")
@@ -136,29 +136,29 @@ var sizeFunctions = map[string]string{"VARCHAR": "strlen", "BLOB": "octet_length
 var ValueFunctions = map[string]string{"VARCHAR": "large_text", "BLOB": "large_bytes"}
 
 // large lists the columns of a generation that may hold references.
-func (t *Table) large(g *Generation) (cols []int) {
-	for i, c := range t.ShapeVersion(g.Version).Columns {
-		if ValueFunctions[g.Types[i]] != "" && slices.Contains(t.Large, c.Name) {
+func (l Layout) large(g *Generation) (cols []int) {
+	for i, c := range (*l.shapes)[g.Version-1].Columns {
+		if ValueFunctions[g.Types[i]] != "" && slices.Contains(l.largeColumns, c.Name) {
 			cols = append(cols, i)
 		}
 	}
 	return cols
 }
 
-func (t *Table) column(g *Generation, i int) string {
+func (l Layout) column(g *Generation, i int) string {
 	c := fmt.Sprintf("c%d", i)
-	if slices.Contains(t.large(g), i) {
+	if slices.Contains(l.large(g), i) {
 		return reading(c, g.Types[i])
 	}
 	return c
 }
 
 // read wraps a SELECT of the current generation so that it resolves references.
-func (t *Table) read(rows string) string {
-	g := t.Current()
+func (l Layout) read(rows string) string {
+	g := l.generation()
 	var columns []string
-	for _, i := range t.large(g) {
-		columns = append(columns, fmt.Sprintf("%s AS c%d", t.column(g, i), i))
+	for _, i := range l.large(g) {
+		columns = append(columns, fmt.Sprintf("%s AS c%d", l.column(g, i), i))
 	}
 	if columns == nil {
 		return rows
@@ -167,16 +167,19 @@ func (t *Table) read(rows string) string {
 }
 
 // createViewSQL returns the statement that creates the view of the current rows.
-func (t *Table) createViewSQL(rows string) string {
-	return "CREATE OR REPLACE VIEW " + t.Stored().View + " AS " + t.read(rows)
+func (l Layout) createViewSQL(rows string) string {
+	return "CREATE OR REPLACE VIEW " + l.stored().View + " AS " + l.read(rows)
 }
 
+// viewSQL is createViewSQL for the rows that are current in this layout.
+func (l Layout) viewSQL() string { return l.createViewSQL(l.current()) }
+
 // Referring returns a FROM item for the current rows with unresolved references.
-func (t *Table) Referring() string {
-	if len(t.Large) == 0 {
-		return t.Stored().View
+func (l Layout) Referring() string {
+	if len(l.largeColumns) == 0 {
+		return l.stored().View
 	}
-	return "(" + t.current() + ")"
+	return "(" + l.current() + ")"
 }
 
 // Refers reports whether all the given columns are already marked as holding references.
@@ -185,35 +188,35 @@ func (t *Table) Refers(rel *change.Relation, cols []int) bool {
 }
 
 // Refer marks columns as holding references, in the open transaction.
-func (t Writer) Refer(rel *change.Relation, cols []int) error {
-	if t.Refers(rel, cols) {
+func (w Writer) Refer(rel *change.Relation, cols []int) error {
+	if w.t.Refers(rel, cols) {
 		return nil
 	}
 	for _, i := range cols {
-		t.Large = union(t.Large, []string{rel.Columns[i].Name})
+		w.t.Large = union(w.t.Large, []string{rel.Columns[i].Name})
 	}
-	t.Changed = true
-	return t.ShowLarge()
+	w.t.Changed = true
+	return w.ShowLarge()
 }
 
 // ShowLarge makes the view of the current rows resolve references.
-func (t Writer) ShowLarge() error {
-	if len(t.Large) == 0 || len(t.Gens) == 0 {
+func (w Writer) ShowLarge() error {
+	if len(w.t.Large) == 0 || len(w.t.Gens) == 0 {
 		return nil
 	}
-	return t.w.Exec(t.createViewSQL(t.current()))
+	return w.conn.Exec(w.t.Layout().viewSQL())
 }
 
 // References returns SELECTs of all references in the table's rows.
-func (t *Table) References() (all []string) {
-	for n := range t.Gens {
-		g := &t.Gens[n]
-		s := g.Stored(t.OID)
+func (l Layout) References() (all []string) {
+	for n := range l.gens {
+		g := &l.gens[n]
+		s := g.Stored(l.oid)
 		tables := []string{s.Base, s.Past}
-		if n == len(t.Gens)-1 && Keys(t.Shape()) != nil {
+		if n == len(l.gens)-1 && Keys(l.shape()) != nil {
 			tables = append(tables, s.Newer)
 		}
-		for _, i := range t.large(g) {
+		for _, i := range l.large(g) {
 			for _, name := range tables {
 				all = append(all, fmt.Sprintf("SELECT DISTINCT c%d FROM %s WHERE %s(c%[1]d) = %[4]d", i, name,
 					sizeFunctions[g.Types[i]], referenceSize))

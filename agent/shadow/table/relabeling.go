@@ -233,23 +233,23 @@ func quoteItem(s, structure string) string {
 }
 
 // Relabel changes the texts in every generation.
-func (t Writer) Relabel(r *Relabeling) error {
+func (w Writer) Relabel(r *Relabeling) error {
 	compacted := false
-	for i := range t.Gens {
-		g := &t.Gens[i]
-		for k, c := range t.ShapeVersion(g.Version).Columns {
+	for i := range w.t.Gens {
+		g := &w.t.Gens[i]
+		for k, c := range w.t.ShapeVersion(g.Version).Columns {
 			if g.Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {
 				continue
 			}
 			if !compacted {
-				if err := t.Compact(); err != nil {
+				if err := w.Compact(); err != nil {
 					return err
 				}
 				compacted = true
 			}
-			for _, name := range []string{g.Stored(t.OID).Base, g.Stored(t.OID).Past} {
-				if err := relabelColumn(t.w, name, k, c.TypeOID, r); err != nil {
-					return fmt.Errorf("relabel column %q of table %d: %w", c.Name, t.OID, err)
+			for _, name := range []string{g.Stored(w.t.OID).Base, g.Stored(w.t.OID).Past} {
+				if err := relabelColumn(w.conn, name, k, c.TypeOID, r); err != nil {
+					return fmt.Errorf("relabel column %q of table %d: %w", c.Name, w.t.OID, err)
 				}
 			}
 		}
@@ -291,13 +291,14 @@ func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabelin
 var errFound = errors.New("a text was found")
 
 // Has applies Relabeling.Has to the current rows and to the versions created after an LSN.
-func (t Writer) Has(r *Relabeling, after history.LSN, wanted func(typ uint32, text string) bool) (bool, error) {
-	for k, c := range t.Shape().Columns {
-		if t.Current().Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {
+func (w Writer) Has(r *Relabeling, after history.LSN, wanted func(typ uint32, text string) bool) (bool, error) {
+	for k, c := range w.t.Shape().Columns {
+		if w.t.Current().Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {
 			continue
 		}
-		err := t.w.Each(context.Background(), fmt.Sprintf("SELECT DISTINCT c%d FROM (%s UNION ALL FROM %s WHERE lo > %d) WHERE "+
-			"c%[1]d IS NOT NULL", k, t.uncompacted(t.Current()), t.Stored().Past, uint64(after)), nil, func(cols []result.Column, i int) error {
+		sql := fmt.Sprintf("SELECT DISTINCT c%d FROM (%s UNION ALL FROM %s WHERE lo > %d) WHERE "+
+			"c%[1]d IS NOT NULL", k, w.t.Layout().uncompacted(w.t.Current()), w.t.Stored().Past, uint64(after))
+		err := w.conn.Each(context.Background(), sql, nil, func(cols []result.Column, i int) error {
 			if r.Has(c.TypeOID, string(cols[0].Bytes[i]), wanted) {
 				return errFound
 			}

@@ -28,61 +28,61 @@ func (r *Rows) typeOf(column string) string {
 }
 
 // Rows returns the SELECT of the table's rows, excluding partitions and child tables.
-func (t History) Rows(p history.Ref) (Rows, error) {
-	lost := t.Lost != nil && p.AsOf != (history.AsOf{}) && !t.LostBefore(t.Expired)
-	if lost && !notAfter(p.AsOf, t.Lost.Looked) {
-		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", t.Shape().Name,
-			formatTime(t.Lost.Looked.Time), t.reason()).
+func (h History) Rows(p history.Ref) (Rows, error) {
+	lost := h.t.Lost != nil && p.AsOf != (history.AsOf{}) && !h.t.LostBefore(h.t.Expired)
+	if lost && !notAfter(p.AsOf, h.t.Lost.Looked) {
+		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", h.t.Shape().Name,
+			formatTime(h.t.Lost.Looked.Time), reason(h.t.Note)).
 			WithDetail("Its changes after position %s are not known, so it must be copied from the primary again.",
-				t.Lost.Looked.LSN).
+				h.t.Lost.Looked.LSN).
 			WithHint("Use an earlier AS OF time, or try again when foreshadow.operations shows the copy as done.")
 	}
-	if !t.Synced && !lost && t.Unlogged {
+	if !h.t.Synced && !lost && h.t.Unlogged {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "unlogged table %q has not been read from the primary yet",
-			t.Shape().Name).WithHint("Try again, or use an AS OF time at which it was logged.")
+			h.t.Shape().Name).WithHint("Try again, or use an AS OF time at which it was logged.")
 	}
-	if !t.Synced && !lost {
+	if !h.t.Synced && !lost {
 		state := "is being copied from the primary"
-		if why := t.reason(); why != "" {
+		if why := reason(h.t.Note); why != "" {
 			state = "cannot be read now" + why
 		}
-		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "table %q %s", t.Shape().Name, state).
+		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "table %q %s", h.t.Shape().Name, state).
 			WithHint("Try again when foreshadow.operations shows the copy as done.")
 	}
 	if p.Versions {
-		return t.versions(p)
+		return h.versions(p)
 	}
-	if t.Unfilled && p.AsOf == (history.AsOf{}) {
+	if h.t.Unfilled && p.AsOf == (history.AsOf{}) {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "materialized view \"%s\" has not been populated",
-			t.Shape().Name).WithHint("Use the REFRESH MATERIALIZED VIEW command.")
+			h.t.Shape().Name).WithHint("Use the REFRESH MATERIALIZED VIEW command.")
 	}
 	if p.AsOf == (history.AsOf{}) {
-		if t.Dropped != 0 {
-			return Rows{}, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped on the primary", t.Shape().Name).
+		if h.t.Dropped != 0 {
+			return Rows{}, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped on the primary", h.t.Shape().Name).
 				WithHint("Use AS OF a time before it was dropped.")
 		}
-		return t.present(p.Unread), nil
+		return h.t.Layout().present(p.Unread), nil
 	}
 	if p.Historic {
-		at, i, err := t.within(p.AsOf)
+		at, i, err := h.within(p.AsOf)
 		if err != nil {
 			return Rows{}, err
 		}
-		return t.asOf(i, at, true)
+		return h.asOf(i, at, true)
 	}
-	at, err := t.position(p.AsOf)
+	at, err := h.position(p.AsOf)
 	if err != nil {
 		return Rows{}, err
 	}
-	return t.asOf(t.Epochs.at(at), at, false)
+	return h.asOf(h.t.Epochs.at(at), at, false)
 }
 
-// reason returns a suffix for errors that explains why the table is not captured, or "".
-func (t *Table) reason() string {
-	if !strings.HasPrefix(t.Note, "not captured") {
+// reason returns a suffix for errors that explains from its note why a table is not captured, or "".
+func reason(note string) string {
+	if !strings.HasPrefix(note, "not captured") {
 		return ""
 	}
-	return " (" + t.Note + ")"
+	return " (" + note + ")"
 }
 
 func named(rel *change.Relation, g *Generation) Rows {
@@ -94,19 +94,19 @@ func named(rel *change.Relation, g *Generation) Rows {
 }
 
 // present selects the current rows without the unread columns, because each listed column costs planning time.
-func (t *Table) present(unread []string) (r Rows) {
+func (l Layout) present(unread []string) (r Rows) {
 	left := make(map[string]bool, len(unread))
 	for _, name := range unread {
 		left[name] = true
 	}
 	var cols []string
-	for i, c := range t.Shape().Columns {
+	for i, c := range l.shape().Columns {
 		if !left[c.Name] {
-			r.Names, r.Types = append(r.Names, c.Name), append(r.Types, t.Current().Types[i])
+			r.Names, r.Types = append(r.Names, c.Name), append(r.Types, l.generation().Types[i])
 			cols = append(cols, fmt.Sprintf("c%d AS %s", i, quote.Ident(types.Column(c.Name))))
 		}
 	}
-	r.SQL = "SELECT " + selected(cols) + " FROM " + t.Stored().View
+	r.SQL = "SELECT " + selected(cols) + " FROM " + l.stored().View
 	return r
 }
 
@@ -128,29 +128,30 @@ func list(form string, cols []int) string {
 
 // asOf selects the rows as of an LSN from the generation of epoch i. If then is set, they have the columns of that
 // time, and otherwise the current columns.
-func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
-	g := &t.Gens[t.Epochs[i].N-1]
-	from, to, now := t.shapeOf(i), t.Shape(), t.Current()
+func (h History) asOf(i int, at history.LSN, then bool) (Rows, error) {
+	g := &h.t.Gens[h.t.Epochs[i].N-1]
+	from, to, now := h.t.shapeOf(i), h.t.Shape(), h.t.Current()
 	if then {
 		to, now = from, g
 	}
 	r := named(to, now)
 	cols := make([]string, len(r.Names))
 	for k, name := range r.Names {
-		c, err := t.historic(from, to, g, now, k)
+		c, err := h.t.Layout().historic(from, to, g, now, k)
 		if err != nil {
 			return r, err
 		}
 		cols[k] = c + " AS " + quote.Ident(types.Column(name))
 	}
 	r.SQL = fmt.Sprintf("SELECT %[1]s FROM (%[2]s) WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
-		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.uncompacted(g), t.historySource(g, at, at), uint64(at))
+		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), h.t.Layout().uncompacted(g),
+		h.historySource(g, at, at), uint64(at))
 	return r, nil
 }
 
 // historic reads a current column from an older generation. An added column gets the value that the primary gave to
 // existing rows.
-func (t *Table) historic(from, to *change.Relation, g, now *Generation, k int) (string, error) {
+func (l Layout) historic(from, to *change.Relation, g, now *Generation, k int) (string, error) {
 	c := &to.Columns[k]
 	j := origin(from, c)
 	switch {
@@ -165,12 +166,12 @@ func (t *Table) historic(from, to *change.Relation, g, now *Generation, k int) (
 	case j < 0:
 		return "NULL::" + now.Types[k], nil
 	case g.Types[j] == now.Types[k]:
-		return t.column(g, j), nil
+		return l.column(g, j), nil
 	case now.Types[k] == "VARCHAR":
-		return pgText(t.column(g, j), g.Types[j]), nil
+		return pgText(l.column(g, j), g.Types[j]), nil
 	}
 	// A value that does not fit must fail, not become NULL.
-	return fmt.Sprintf("CAST(%s AS %s)", t.column(g, j), now.Types[k]), nil
+	return fmt.Sprintf("CAST(%s AS %s)", l.column(g, j), now.Types[k]), nil
 }
 
 // beforeChrist converts the BC suffix of PostgreSQL's date or timestamp text to DuckDB's "(BC)" after the date.
@@ -205,11 +206,11 @@ func (v Snapshot) Contains(column string) string {
 }
 
 // counted selects each version with its count in a snapshot. Older generations ended earlier and are not read.
-func (t *Table) counted(v Snapshot) string {
-	cols := list("c%d, ", t.Current().columnIndexes())
-	return t.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
+func (l Layout) counted(v Snapshot) string {
+	cols := list("c%d, ", l.generation().columnIndexes())
+	return l.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
 		"(%[4]s) WHERE lo <= %[5]d UNION ALL SELECT %[1]s%[2]s - %[3]s AS times FROM %[6]s WHERE lo <= %[5]d) WHERE times <> 0",
-		cols, v.Contains("lo"), v.Contains("hi"), t.uncompacted(t.Current()), uint64(v.UpTo), t.Stored().Past))
+		cols, v.Contains("lo"), v.Contains("hi"), l.uncompacted(l.generation()), uint64(v.UpTo), l.stored().Past))
 }
 
 // unite returns the union of tables' rows with the first table's columns. A column that any table stores as text is
@@ -236,19 +237,19 @@ func unite(sets []Rows, same bool) (string, error) {
 
 // InSnapshot returns a SELECT of the rows that a snapshot of the primary shows. Everything up to its LSN must be
 // stored. The columns are c0, c1, ... and times: the row's count, which can be negative.
-func (t *Table) InSnapshot(s Snapshot) (string, error) {
-	begun := t.Epochs.begun(t.Current().N)
+func (h History) InSnapshot(s Snapshot) (string, error) {
+	begun := h.t.Epochs.begun(h.t.Current().N)
 	switch {
-	case !t.Synced:
+	case !h.t.Synced:
 		return "", sqlerr.New(sqlerr.ObjectNotInState, "the table is being copied from the primary")
-	case t.Dropped != 0:
+	case h.t.Dropped != 0:
 		return "", sqlerr.New(sqlerr.UndefinedTable, "the table was dropped on the primary")
 	case s.UpTo < begun || len(s.Hidden) > 0 && s.Hidden[0] <= begun: // the columns changed after or just before the snapshot
 		return "", ErrMoved
-	case t.gapAt(history.AsOf{LSN: s.UpTo}) != nil || len(s.Hidden) > 0 && t.Filter != nil && s.Hidden[0] <= t.Filter.LSN:
+	case h.t.Gaps.at(history.AsOf{LSN: s.UpTo}) != nil || len(s.Hidden) > 0 && h.t.Filter != nil && s.Hidden[0] <= h.t.Filter.LSN:
 		return "", ErrMoved
 	}
-	return t.counted(s), nil
+	return h.t.Layout().counted(s), nil
 }
 
 // ErrMoved means that a table's rows in a snapshot can no longer be determined. Retry with a new snapshot.

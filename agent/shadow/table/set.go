@@ -64,7 +64,7 @@ func (s Set) partitioned(log Log, r history.Ref) (string, error) {
 		return "", err
 	}
 	if len(show) == 0 {
-		return model(parts).present(r.Unread).withOID(0, r).SQL + " WHERE false", nil
+		return model(parts).Layout().present(r.Unread).withOID(0, r).SQL + " WHERE false", nil
 	}
 	if r.Versions && r.Since != (history.AsOf{}) {
 		_, before, err := s.partsAt(r.OID, r.Since)
@@ -88,7 +88,7 @@ func (s Set) unite(log Log, tables []*Table, r history.Ref) (string, error) {
 		var err error
 		of := r
 		if r.Versions && t.OID != r.OID {
-			if of, err = t.stayedPart(r); err != nil {
+			if of, err = t.History(log).stayedPart(r); err != nil {
 				return "", err
 			}
 		}
@@ -104,7 +104,7 @@ func (s Set) unite(log Log, tables []*Table, r history.Ref) (string, error) {
 func (s Set) PartsOf(oid uint32) []*Table {
 	var parts []*Table
 	for _, t := range s {
-		if t.WasPartOf(oid) && !t.Forgotten() {
+		if t.Parts.Had(oid) && !t.Forgotten() {
 			parts = append(parts, t)
 		}
 	}
@@ -115,7 +115,7 @@ func (s Set) PartsOf(oid uint32) []*Table {
 // partsAt returns all current and former partitions of a table, and in show those at a point in time.
 func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
 	for _, t := range s {
-		if t.Forgotten() && t.WasPartOf(oid) && at != (history.AsOf{}) && !notBefore(at, t.droppedAt()) {
+		if t.Forgotten() && t.Parts.Had(oid) && at != (history.AsOf{}) && !notBefore(at, t.droppedAt()) {
 			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose history has "+
 				"expired", formatTime(t.DroppedTime)).WithHint("Use a later AS OF time.")
 		}
@@ -163,8 +163,12 @@ func (s Set) At(log Log, p Parents, n history.Named, a history.AsOf) (*history.S
 	return nil, nil
 }
 
-func (t *Table) described(rel *change.Relation) *history.Shape {
-	s := &history.Shape{OID: rel.OID, Schema: rel.Schema, Name: rel.Name, Generated: t.generated()}
+func describe(rel *change.Relation, generated []Generated) *history.Shape {
+	s := &history.Shape{OID: rel.OID, Schema: rel.Schema, Name: rel.Name}
+	for _, g := range generated {
+		s.Generated = append(s.Generated, history.Generated{Name: g.Name, AttNum: g.AttNum,
+			Since: history.AsOf{LSN: g.Since.LSN, Time: g.Since.Time}})
+	}
 	for _, c := range rel.Columns {
 		s.Columns = append(s.Columns, history.Column{Name: c.Name, TypeOID: c.TypeOID, TypMod: c.TypMod,
 			TypeName: c.TypeName, AttNum: c.AttNum})
@@ -172,13 +176,13 @@ func (t *Table) described(rel *change.Relation) *history.Shape {
 	return s
 }
 
-func (t History) at(a history.AsOf) (*history.Shape, error) {
-	_, i, err := t.within(a)
+func (h History) at(a history.AsOf) (*history.Shape, error) {
+	_, i, err := h.within(a)
 	if err != nil {
 		return nil, err
 	}
-	shape := t.described(t.shapeOf(i))
-	shape.Dropped = t.Dropped != 0
+	shape := describe(h.t.shapeOf(i), h.t.Generated)
+	shape.Dropped = h.t.Dropped != 0
 	return shape, nil
 }
 

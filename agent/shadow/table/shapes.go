@@ -3,6 +3,7 @@ package table
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
@@ -192,21 +193,11 @@ func origin(from *change.Relation, c *change.Column) int {
 	})
 }
 
-// epochEvents returns the schema events that began epoch i. first is when capture began.
-func (t *Table) epochEvents(i int, first Mark) []forecast.SchemaEvent {
-	to := t.shapeOf(i)
-	var out []forecast.SchemaEvent
+// alterEvents returns the schema events that lead from one definition to the next.
+func alterEvents(from, to *change.Relation, at time.Time) (out []forecast.SchemaEvent) {
 	add := func(kind, object string) {
-		out = append(out, forecast.SchemaEvent{At: t.Epochs[i].In.Time, Relation: QualifiedName(to), Kind: kind,
-			Object: object})
+		out = append(out, forecast.SchemaEvent{At: at, Relation: QualifiedName(to), Kind: kind, Object: object})
 	}
-	if i == 0 {
-		if t.Epochs[0].In.LSN > first.LSN {
-			add("create_table", "")
-		}
-		return out
-	}
-	from := t.shapeOf(i - 1)
 	if QualifiedName(from) != QualifiedName(to) {
 		add("rename_table", QualifiedName(from))
 	}
@@ -233,9 +224,14 @@ func (t *Table) epochEvents(i int, first Mark) []forecast.SchemaEvent {
 	return out
 }
 
+// events returns the table's schema events since capture began.
 func (t *Table) events(began Mark) (all []forecast.SchemaEvent) {
-	for i := range t.Epochs {
-		all = append(all, t.epochEvents(i, began)...)
+	for i, e := range t.Epochs {
+		if i > 0 {
+			all = append(all, alterEvents(t.shapeOf(i-1), t.shapeOf(i), e.In.Time)...)
+		} else if e.In.LSN > began.LSN {
+			all = append(all, forecast.SchemaEvent{At: e.In.Time, Relation: QualifiedName(t.shapeOf(0)), Kind: "create_table"})
+		}
 	}
 	if t.Dropped != 0 && len(t.Epochs) > 0 {
 		all = append(all, forecast.SchemaEvent{At: t.DroppedTime,

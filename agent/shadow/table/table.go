@@ -32,12 +32,12 @@ type Table struct {
 	Merges      int64  `json:",omitempty"`        // merges into the delta tables since the last copy
 	// MergedN is the last merged journal record, if this table is ahead of others.
 	MergedN  int64           `json:"FoldedN,omitempty"`
-	Parts    []part          `json:",omitempty"` // oldest first
+	Parts    Memberships     `json:",omitempty"`
 	Octal    bool            `json:",omitempty"` // contains invalid UTF-8
 	AsText   []string        `json:",omitempty"` // columns with a value that their DuckDB type cannot hold
 	Large    []string        `json:",omitempty"` // columns, of any version, with references to large values
 	Lost     *lost           `json:",omitempty"` // set while the rows are unknown
-	Gaps     []gap           `json:",omitempty"` // past periods in which the rows are unknown
+	Gaps     gaps            `json:",omitempty"` // past periods in which the rows are unknown
 	Member   string          `json:",omitempty"` // key of its publication membership
 	Expired  history.LSN     `json:",omitempty"` // changes up to this LSN have expired
 	Before   history.LSN     `json:",omitempty"` // changes up to this LSN belong to an earlier table with the same OID
@@ -119,6 +119,18 @@ type Xact struct {
 
 // gap is a period in which a table's rows are unknown: after From and before To.
 type gap struct{ From, To Mark }
+
+type gaps []gap
+
+// at returns the gap that contains a point in time, or nil.
+func (all gaps) at(a history.AsOf) *gap {
+	for i := range all {
+		if g := &all[i]; !notAfter(a, g.From) && !notBefore(a, g.To) {
+			return g
+		}
+	}
+	return nil
+}
 
 // lost records since when a table's rows are unknown. If the columns turn out to be unchanged, this is after Stored.
 // Otherwise it is after Looked, the last poll with the old columns, because they may have changed unnoticed before
@@ -205,15 +217,15 @@ func (t *Table) SetLogged(logged bool, looked Mark) (had bool) {
 }
 
 // closeLoss ends a loss with a new copy, and returns the resulting gap.
-func (t *Table) closeLoss(old, now *change.Relation, at Mark) *gap {
-	if t.Lost == nil {
+func (w Writer) closeLoss(old, now *change.Relation, at Mark) *gap {
+	if w.t.Lost == nil {
 		return nil
 	}
-	g := gap{From: t.Lost.Looked, To: at}
-	if SameShape(old, now) && !t.Lost.Missed {
-		g.From = t.Lost.Stored
+	g := gap{From: w.t.Lost.Looked, To: at}
+	if SameShape(old, now) && !w.t.Lost.Missed {
+		g.From = w.t.Lost.Stored
 	}
-	t.Lost, t.Gaps = nil, append(t.Gaps, g)
+	w.t.Lost, w.t.Gaps = nil, append(w.t.Gaps, g)
 	return &g
 }
 
@@ -246,16 +258,16 @@ func (t *Table) Stored() Stored { return t.Current().Stored(t.OID) }
 
 // Writer changes a table in the transaction that is open on its connection.
 type Writer struct {
-	*Table
-	w *duckdb.Conn
+	t    *Table
+	conn *duckdb.Conn
 }
 
-// Writer returns a Writer that uses the connection w.
-func (t *Table) Writer(w *duckdb.Conn) Writer { return Writer{t, w} }
+// Writer returns a Writer that uses a connection.
+func (t *Table) Writer(conn *duckdb.Conn) Writer { return Writer{t, conn} }
 
 // History reads a table as of a point in time.
 type History struct {
-	*Table
+	t   *Table
 	log Log
 }
 

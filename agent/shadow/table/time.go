@@ -180,36 +180,36 @@ func (t *Table) lastSeen(looked Mark) Mark {
 
 // beginEpoch ends the current epoch at last, and begins one for the current generation and version. It also revives a dropped
 // table, which can return after the primary was restored.
-func (t *Table) beginEpoch(last, in Mark) {
-	if e := t.Epochs.Last(); e != nil && t.Dropped != 0 {
-		t.Gaps = append(t.Gaps, gap{From: e.Last, To: in})
+func (w Writer) beginEpoch(last, in Mark) {
+	if e := w.t.Epochs.Last(); e != nil && w.t.Dropped != 0 {
+		w.t.Gaps = append(w.t.Gaps, gap{From: e.Last, To: in})
 	} else if e != nil {
 		e.Last = last
 	}
-	t.Dropped = 0
-	t.Epochs = append(t.Epochs, Epoch{Version: t.Version, N: t.Current().N, In: in})
-	if t.Since == 0 {
-		t.Since, t.SinceTime = in.LSN, in.Time
+	w.t.Dropped = 0
+	w.t.Epochs = append(w.t.Epochs, Epoch{Version: w.t.Version, N: w.t.Current().N, In: in})
+	if w.t.Since == 0 {
+		w.t.Since, w.t.SinceTime = in.LSN, in.Time
 	}
 }
 
 func (t *Table) shapeOf(i int) *change.Relation { return t.ShapeVersion(t.Epochs[i].Version) }
 
 // certain fails if epoch i's definition may no longer have applied at a point in time.
-func (t History) certain(i int, a history.AsOf) error {
-	e := &t.Epochs[i]
-	if a == (history.AsOf{}) || i == len(t.Epochs)-1 && t.Dropped == 0 || notAfter(a, e.Last) {
+func (h History) certain(i int, a history.AsOf) error {
+	e := &h.t.Epochs[i]
+	if a == (history.AsOf{}) || i == len(h.t.Epochs)-1 && h.t.Dropped == 0 || notAfter(a, e.Last) {
 		return nil
 	}
-	what, to := "dropped", t.droppedAt()
-	if i < len(t.Epochs)-1 {
-		if alike(t.shapeOf(i), t.shapeOf(i+1)) {
+	what, to := "dropped", h.t.droppedAt()
+	if i < len(h.t.Epochs)-1 {
+		if alike(h.t.shapeOf(i), h.t.shapeOf(i+1)) {
 			return nil
 		}
-		what, to = "altered", t.Epochs[i+1].In
+		what, to = "altered", h.t.Epochs[i+1].In
 	}
 	return sqlerr.New(sqlerr.SnapshotTooOld, "the columns of table %q at this AS OF time are not known",
-		t.shapeOf(i).Name).
+		h.t.shapeOf(i).Name).
 		WithDetail("The table was %s between %s (%s) and %s (%s).", what, formatTime(e.Last.Time), e.Last.LSN,
 			formatTime(to.Time), to.LSN).
 		WithHint("Use an AS OF time before or after.")
@@ -218,70 +218,60 @@ func (t History) certain(i int, a history.AsOf) error {
 // droppedAt returns when the table's drop was noticed.
 func (t *Table) droppedAt() Mark { return Mark{LSN: t.Dropped, Time: t.DroppedTime} }
 
-// gapAt returns the gap that contains a point in time, or nil.
-func (t *Table) gapAt(a history.AsOf) *gap {
-	for i := range t.Gaps {
-		if g := &t.Gaps[i]; !notAfter(a, g.From) && !notBefore(a, g.To) {
-			return g
-		}
-	}
-	return nil
-}
-
 // within returns the LSN and epoch of a point in time. It fails unless the table then existed with a known definition.
-func (t History) within(a history.AsOf) (at history.LSN, i int, err error) {
-	if at, err = t.position(a); err != nil {
+func (h History) within(a history.AsOf) (at history.LSN, i int, err error) {
+	if at, err = h.position(a); err != nil {
 		return 0, 0, err
 	}
-	if t.Dropped != 0 && (a == (history.AsOf{}) || notBefore(a, t.droppedAt())) {
-		return 0, 0, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped before this AS OF time", t.Shape().Name).
-			WithHint("Use an AS OF time before %s.", formatTime(t.DroppedTime))
+	if h.t.Dropped != 0 && (a == (history.AsOf{}) || notBefore(a, h.t.droppedAt())) {
+		return 0, 0, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped before this AS OF time", h.t.Shape().Name).
+			WithHint("Use an AS OF time before %s.", formatTime(h.t.DroppedTime))
 	}
-	i = t.Epochs.at(at)
-	return at, i, t.certain(i, a)
+	i = h.t.Epochs.at(at)
+	return at, i, h.certain(i, a)
 }
 
 // position resolves a point in time to an LSN, and checks that it lies within the table's history.
-func (t History) position(a history.AsOf) (history.LSN, error) {
-	if len(t.Epochs) == 0 { // any stored data belongs to an earlier table with this OID
-		return 0, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q", t.Shape().Name)
+func (h History) position(a history.AsOf) (history.LSN, error) {
+	if len(h.t.Epochs) == 0 { // any stored data belongs to an earlier table with this OID
+		return 0, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q", h.t.Shape().Name)
 	}
-	if g := t.gapAt(a); g != nil {
-		return 0, t.notKnown(g)
+	if g := h.t.Gaps.at(a); g != nil {
+		return 0, h.notKnown(g)
 	}
 	at := a.LSN
 	if a == (history.AsOf{}) { // now
-		return max(t.log.Commit, t.Epochs[len(t.Epochs)-1].In.LSN, t.Renewed.LSN), nil
+		return max(h.log.Commit, h.t.Epochs[len(h.t.Epochs)-1].In.LSN, h.t.Renewed.LSN), nil
 	}
 	if !a.Time.IsZero() {
 		if err := RefuseFuture(a); err != nil {
 			return 0, err
 		}
-		if a.Time.Before(t.SinceTime) {
-			return 0, t.TooOld()
+		if a.Time.Before(h.t.SinceTime) {
+			return 0, h.t.TooOld()
 		}
 		if at == 0 {
 			var err error
-			if at, err = t.log.LastCommit(a.Time); err != nil {
+			if at, err = h.log.LastCommit(a.Time); err != nil {
 				return 0, err
 			}
 		}
-		at = max(at, t.Since)
-		for _, e := range t.Epochs {
+		at = max(at, h.t.Since)
+		for _, e := range h.t.Epochs {
 			if notBefore(a, e.In) {
 				at = max(at, e.In.LSN) // a copy or column change counts even without a later commit
 			}
 		}
-		if notBefore(a, t.Renewed) {
-			return max(at, t.Renewed.LSN), nil
+		if notBefore(a, h.t.Renewed) {
+			return max(at, h.t.Renewed.LSN), nil
 		}
-		m, err := scanMark(t.log.Read(lastRenewalSQL+" AND oid = $2", a.Time, t.OID))
+		m, err := scanMark(h.log.Read(lastRenewalSQL+" AND oid = $2", a.Time, h.t.OID))
 		return max(at, m.LSN), err
 	}
-	if at < t.Since {
-		return 0, t.TooOld()
+	if at < h.t.Since {
+		return 0, h.t.TooOld()
 	}
-	if end := t.log.End(); at > end {
+	if end := h.log.End(); at > end {
 		return 0, sqlerr.New(sqlerr.SnapshotTooOld, "position %s has not been captured yet", at).
 			WithDetail("The last captured position is %s.", end)
 	}
@@ -297,8 +287,8 @@ func RefuseFuture(a history.AsOf) error {
 		WithHint("To query a forecast state, use CREATE PREDICTIVE INSTANCE.")
 }
 
-func (t History) notKnown(g *gap) error {
-	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q between %s and %s", t.Shape().Name,
+func (h History) notKnown(g *gap) error {
+	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q between %s and %s", h.t.Shape().Name,
 		formatTime(g.From.Time), formatTime(g.To.Time)).
 		WithDetail("Changes between positions %s and %s are not known, so the table was copied again.", g.From.LSN,
 			g.To.LSN).

@@ -20,42 +20,43 @@ var validity = Rows{
 
 // versions selects every row version that was valid during an interval, with its validity and the columns at the
 // interval's end. Current versions have no end. In an old definition, versions end when the columns changed.
-func (t History) versions(p history.Ref) (Rows, error) {
-	from, to, i, err := t.interval(p)
+func (h History) versions(p history.Ref) (Rows, error) {
+	from, to, i, err := h.interval(p)
 	if err != nil {
 		return Rows{}, err
 	}
-	shape := t.shapeOf(i)
-	last, ended := t.through(i)
-	now := &t.Gens[last-1]
+	shape := h.t.shapeOf(i)
+	last, ended := h.through(i)
+	now := &h.t.Gens[last-1]
 	r := named(shape, now)
 	parts := []string{fmt.Sprintf("SELECT %slo, coalesce(hi, %s)::UBIGINT AS hi FROM (%s) WHERE lo <= %d AND (hi IS "+
-		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.columnIndexes()), ended, t.uncompacted(now), uint64(to), uint64(from))}
+		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.columnIndexes()), ended,
+		h.t.Layout().uncompacted(now), uint64(to), uint64(from))}
 	for n := range last {
-		g := &t.Gens[n]
-		if t.Epochs.left(g.N) <= from {
+		g := &h.t.Gens[n]
+		if h.t.Epochs.left(g.N) <= from {
 			continue
 		}
-		cols, err := t.carried(g, shape, &r)
+		cols, err := h.carried(g, shape, &r)
 		if err != nil {
 			return r, err
 		}
-		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, t.historySource(g, from, to),
+		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, h.historySource(g, from, to),
 			uint64(to), uint64(from)))
 	}
 	cols := ""
 	for k, name := range r.Names {
 		value := fmt.Sprintf("v.c%d", k)
-		if slices.Contains(t.Large, name) && ValueFunctions[r.Types[k]] != "" {
+		if slices.Contains(h.t.Large, name) && ValueFunctions[r.Types[k]] != "" {
 			value = reading(value, r.Types[k])
 		}
 		cols += fmt.Sprintf("%s AS %s, ", value, quote.Ident(types.Column(name)))
 	}
-	begin := fmt.Sprintf("greatest(v.lo, %d)", uint64(t.Since))
+	begin := fmt.Sprintf("greatest(v.lo, %d)", uint64(h.t.Since))
 	r.SQL = fmt.Sprintf("WITH m AS (%s) SELECT %scoalesce(%s, f.at) AS valid_from, coalesce(%s, u.at) AS valid_to, "+
 		"v.lo AS valid_from_lsn, v.hi AS valid_to_lsn FROM (%s) v "+
-		"ASOF LEFT JOIN m f ON %s >= f.lsn ASOF LEFT JOIN m u ON v.hi >= u.lsn", t.times(), cols,
-		t.committed(begin), t.committed("v.hi"), strings.Join(parts, " UNION ALL "), begin)
+		"ASOF LEFT JOIN m f ON %s >= f.lsn ASOF LEFT JOIN m u ON v.hi >= u.lsn", h.times(), cols,
+		h.committed(begin), h.committed("v.hi"), strings.Join(parts, " UNION ALL "), begin)
 	if to < from {
 		r.SQL += " WHERE false"
 	}
@@ -65,26 +66,26 @@ func (t History) versions(p history.Ref) (Rows, error) {
 
 // interval returns an interval's LSNs and the epoch at its end. It fails unless the rows are known throughout. An
 // interval that ends before it begins is empty; a time and an LSN are compared by the commits between them.
-func (t History) interval(p history.Ref) (from, to history.LSN, i int, err error) {
-	if to, i, err = t.within(p.AsOf); err != nil {
+func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error) {
+	if to, i, err = h.within(p.AsOf); err != nil {
 		return 0, 0, 0, err
 	}
 	since := p.Since
 	if since == (history.AsOf{}) {
-		since.LSN = t.Since
+		since.LSN = h.t.Since
 	}
-	for k := range t.Gaps {
-		if g := &t.Gaps[k]; (p.AsOf == (history.AsOf{}) || !notAfter(p.AsOf, g.From)) && !notBefore(since, g.To) {
-			return 0, 0, 0, t.notKnown(g)
+	for k := range h.t.Gaps {
+		if g := &h.t.Gaps[k]; (p.AsOf == (history.AsOf{}) || !notAfter(p.AsOf, g.From)) && !notBefore(since, g.To) {
+			return 0, 0, 0, h.notKnown(g)
 		}
 	}
-	if from, err = t.position(since); err != nil || from <= to && !backwards(&p) {
+	if from, err = h.position(since); err != nil || from <= to && !backwards(&p) {
 		return from, to, i, err
 	}
 	if backwards(&p) {
 		return to + 1, to, i, nil
 	}
-	empty, err := t.log.empty(to, from)
+	empty, err := h.log.empty(to, from)
 	if empty {
 		from = to
 	}
@@ -100,11 +101,11 @@ func backwards(p *history.Ref) bool {
 }
 
 // through returns the last generation with epoch i's columns, and SQL for the LSN at which it was replaced, or NULL.
-func (t History) through(i int) (n int, ended string) {
-	n = t.Epochs[i].N
-	for k := i + 1; k < len(t.Epochs); k++ {
-		e := &t.Epochs[k]
-		if plan, ok := columnMapping(t.shapeOf(k-1), t.shapeOf(k)); e.N != n && (!ok || plan != nil) {
+func (h History) through(i int) (n int, ended string) {
+	n = h.t.Epochs[i].N
+	for k := i + 1; k < len(h.t.Epochs); k++ {
+		e := &h.t.Epochs[k]
+		if plan, ok := columnMapping(h.t.shapeOf(k-1), h.t.shapeOf(k)); e.N != n && (!ok || plan != nil) {
 			return n, fmt.Sprint(uint64(e.In.LSN))
 		}
 		n = e.N
@@ -113,8 +114,8 @@ func (t History) through(i int) (n int, ended string) {
 }
 
 // carried lists a definition's columns as read from another generation. Columns added later are NULL.
-func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols string, err error) {
-	from := t.ShapeVersion(g.Version)
+func (h History) carried(g *Generation, to *change.Relation, r *Rows) (cols string, err error) {
+	from := h.t.ShapeVersion(g.Version)
 	for k := range to.Columns {
 		c := &to.Columns[k]
 		j := origin(from, c)
@@ -125,7 +126,7 @@ func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 		case from.Columns[j].TypeOID != c.TypeOID:
 			return "", sqlerr.New(sqlerr.FeatureNotSupported,
 				"column %q of table %q had another type within the interval", c.Name, to.Name).
-				WithHint("Query the time before position %s and the time after it separately.", t.Epochs.left(g.N))
+				WithHint("Query the time before position %s and the time after it separately.", h.t.Epochs.left(g.N))
 		case g.Types[j] != r.Types[k] && r.Types[k] == "VARCHAR":
 			value = asText(value, g.Types[j])
 		}
@@ -136,24 +137,24 @@ func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 
 // committed returns SQL for the time of the table's commit at an LSN, or NULL. DuckDB evaluates it only for rows that
 // pass the statement's conditions.
-func (t History) committed(lsn string) string {
-	return fmt.Sprintf("(SELECT min(commit_time) FROM log WHERE oid = %d AND lsn = %s)", t.OID, lsn)
+func (h History) committed(lsn string) string {
+	return fmt.Sprintf("(SELECT min(commit_time) FROM log WHERE oid = %d AND lsn = %s)", h.t.OID, lsn)
 }
 
 // times returns a SELECT of the times of LSNs that are not commits: the table's copies, column changes and renewals.
 // For renewals by earlier releases, only the preceding commits are known.
-func (t History) times() string {
+func (h History) times() string {
 	var parts []string
-	if t.Renewed.LSN > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT lsn, min(commit_time) AS at FROM log WHERE oid = %d GROUP BY lsn", t.OID),
-			fmt.Sprintf("SELECT lsn, read_at FROM renewals WHERE oid = %d", t.OID))
+	if h.t.Renewed.LSN > 0 {
+		parts = append(parts, fmt.Sprintf("SELECT lsn, min(commit_time) AS at FROM log WHERE oid = %d GROUP BY lsn", h.t.OID),
+			fmt.Sprintf("SELECT lsn, read_at FROM renewals WHERE oid = %d", h.t.OID))
 	}
-	marks := []Mark{{LSN: t.Since, Time: t.SinceTime}}
-	for _, e := range t.Epochs {
+	marks := []Mark{{LSN: h.t.Since, Time: h.t.SinceTime}}
+	for _, e := range h.t.Epochs {
 		marks = append(marks, e.In)
 	}
-	if t.Dropped != 0 {
-		marks = append(marks, t.droppedAt())
+	if h.t.Dropped != 0 {
+		marks = append(marks, h.t.droppedAt())
 	}
 	for _, m := range marks {
 		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT AS lsn, TIMESTAMPTZ '%s' AS at", uint64(m.LSN), formatTime(m.Time)))
