@@ -219,14 +219,14 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 	defer d.shut()
 	d.file.replaying = true
 	d.archive.Start(m, false)
+	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}
 	var from archive.Place
 	if m.Checkpoint != nil {
 		from = m.Checkpoint.Place
-		if err := d.restore(ctx, m.Checkpoint, tell); err != nil {
+		if err := r.restore(ctx, m.Checkpoint, tell); err != nil {
 			return fmt.Errorf("restore the checkpoint: %w", err)
 		}
 	}
-	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}
 	for i := range m.Segments {
 		s := &m.Segments[i]
 		if err := r.segment(ctx, s, from); err != nil {
@@ -244,7 +244,8 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 }
 
 // restore fills the new file from a checkpoint.
-func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(string, int64)) error {
+func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, tell func(string, int64)) error {
+	d := r.d
 	fill := func(table, columns string, f archive.File) error {
 		if err := ctx.Err(); err != nil {
 			return err
