@@ -1,6 +1,7 @@
 package masking
 
 import (
+	"maps"
 	"slices"
 
 	"foreshadow/agent/shadow/change"
@@ -53,6 +54,7 @@ func Resolve(decisions []Decision, schema Schema, history []change.Lineage) []De
 		}), d)
 		if d.bound() {
 			r.byID[d.ID] = append(r.byID[d.ID], d)
+			r.record(d.ID, d.Column)
 		}
 	}
 	var out []Decision
@@ -97,16 +99,10 @@ func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 			own = d
 		}
 	}
-	names, ids := r.aliases(table, c)
-	var candidates []*Decision
-	for _, alias := range names {
-		candidates = append(candidates, r.byName[alias]...)
-	}
-	for _, alias := range ids {
-		candidates = append(candidates, r.byID[alias]...)
-	}
-	for _, d := range candidates {
+	for _, d := range r.candidates(table, c, nil) { // a detached table does not account for its former parent's values
 		r.used[d] = true
+	}
+	for _, d := range r.candidates(table, c, r.parents[table.OID]) {
 		overruled := own != nil && own.Request >= d.Request && (own.sameColumn(d) || own.bound() && own.Name == name)
 		if d.masks() && !overruled && (inherited == nil || d.Request > inherited.Request) {
 			inherited = d
@@ -118,6 +114,17 @@ func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 	return inherited
 }
 
+func (r resolver) candidates(table *Relation, c ColumnInfo, formerParents []uint32) (found []*Decision) {
+	names, ids := r.aliases(table, c, formerParents)
+	for _, alias := range names {
+		found = append(found, r.byName[alias]...)
+	}
+	for _, alias := range ids {
+		found = append(found, r.byID[alias]...)
+	}
+	return found
+}
+
 // lineage holds the former names of columns and the former parents of tables.
 type lineage struct {
 	tables  map[uint32]*Relation
@@ -125,11 +132,34 @@ type lineage struct {
 	names   map[ColumnID][]string // of existing columns
 	dropped map[string][]string   // all names of dropped columns, by their last name
 	parents map[uint32][]uint32
+	// bare holds every unqualified name that a column has had, also in the table's descendants, by table and number.
+	bare map[uint32]map[int16][]string
+}
+
+func (l *lineage) record(id ColumnID, names ...string) {
+	if l.bare[id.Table] == nil {
+		l.bare[id.Table] = map[int16][]string{}
+	}
+	all := slices.Concat(l.bare[id.Table][id.Number], names)
+	l.bare[id.Table][id.Number] = slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// withAncestors returns a table, which may have been dropped, and the tables above it.
+func (l *lineage) withAncestors(oid uint32) []uint32 {
+	oids := []uint32{oid}
+	if table := l.tables[oid]; table != nil {
+		for _, label := range table.Parents {
+			if parent := l.labels[label]; parent != nil {
+				oids = append(oids, l.withAncestors(parent.OID)...)
+			}
+		}
+	}
+	return oids
 }
 
 func newLineage(schema Schema, history []change.Lineage) *lineage {
 	l := &lineage{map[uint32]*Relation{}, map[string]*Relation{}, map[ColumnID][]string{}, map[string][]string{},
-		map[uint32][]uint32{}}
+		map[uint32][]uint32{}, map[uint32]map[int16][]string{}}
 	for i := range schema.Relations {
 		r := &schema.Relations[i]
 		l.tables[r.OID], l.labels[r.Label()] = r, r
@@ -144,6 +174,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 					number = l.tables[t.OID].column(name).Number
 				}
 				names[number] = append(names[number], shape.Schema+"."+shape.Name+"."+name)
+				l.record(ColumnID{t.OID, number}, name)
 			}
 		}
 		for number, all := range names {
@@ -156,24 +187,34 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 			}
 		}
 	}
+	for _, r := range schema.Relations { // capture knows a partitioned table's columns only from its partitions
+		for _, oid := range l.withAncestors(r.OID) {
+			for _, c := range r.Columns {
+				l.record(ColumnID{oid, l.tables[oid].column(c.Name).Number}, append(l.bare[r.OID][c.Number], c.Name)...)
+			}
+		}
+	}
 	return l
 }
 
 // aliases returns the names and IDs under which a rule for a column's values may have been recorded. A column that took
 // the name of a dropped column is treated as its copy.
-func (l *lineage) aliases(table *Relation, c ColumnInfo) (names []string, ids []ColumnID) {
-	add := func(table *Relation, c ColumnInfo) {
-		id := ColumnID{table.OID, c.Number}
-		ids = append(ids, id)
-		names = append(append(names, table.Label()+"."+c.Name), l.names[id]...)
-	}
-	add(table, c)
-	for _, oid := range l.parents[table.OID] {
-		for parents := []*Relation{l.tables[oid]}; len(parents) > 0; parents = parents[1:] {
-			if inParent := parents[0].column(c.Name); inParent.Name != "" {
-				add(parents[0], inParent)
-				for _, label := range parents[0].Parents {
-					parents = append(parents, l.labels[label])
+func (l *lineage) aliases(table *Relation, c ColumnInfo, formerParents []uint32) (names []string, ids []ColumnID) {
+	ids = []ColumnID{{table.OID, c.Number}}
+	names = append([]string{table.Label() + "." + c.Name}, l.names[ids[0]]...)
+	// Either table may have renamed the column since it was detached, so any name that both have had is a match.
+	shared := func(name string) bool { return slices.Contains(l.bare[table.OID][c.Number], name) }
+	for _, former := range formerParents {
+		for _, oid := range l.withAncestors(former) {
+			for _, number := range slices.Sorted(maps.Keys(l.bare[oid])) {
+				if number == 0 || !slices.ContainsFunc(l.bare[oid][number], shared) {
+					continue
+				}
+				ids, names = append(ids, ColumnID{oid, number}), append(names, l.names[ColumnID{oid, number}]...)
+				for _, name := range l.bare[oid][number] {
+					if parent := l.tables[oid]; parent != nil {
+						names = append(names, parent.Label()+"."+name)
+					}
 				}
 			}
 		}

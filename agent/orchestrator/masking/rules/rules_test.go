@@ -14,6 +14,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+const detached = "CREATE TABLE p (a text, b text) PARTITION BY LIST (b); MASK COLUMN p.a; " +
+	"ALTER TABLE p ATTACH PARTITION t DEFAULT; ALTER TABLE p DETACH PARTITION t; "
+
 // migrations are steps that start from the table t (a text, b text), with the columns that must be masked afterwards,
 // or the SQLSTATE of the refusal.
 var migrations = []struct{ name, steps, want string }{
@@ -36,6 +39,8 @@ var migrations = []struct{ name, steps, want string }{
 	{"kept column dropped", "MASK COLUMN t.a USING keep; ALTER TABLE t DROP a", ""},
 	{"partition detached", "CREATE TABLE p (a text, b text) PARTITION BY LIST (b); MASK COLUMN p.a; " +
 		"ALTER TABLE p ATTACH PARTITION t DEFAULT; ALTER TABLE p DETACH PARTITION t", "p.a t.a"},
+	{"renamed in a detached partition", detached + "ALTER TABLE t RENAME a TO c", "p.a t.c"},
+	{"dropped from the former parent", detached + "ALTER TABLE p DROP a", sqlerr.UndefinedColumn},
 	{"one column twice", "MASK COLUMN t.a, MASK COLUMN t.a USING keep", sqlerr.DuplicateObject},
 	{"no such column", "MASK COLUMN t.a, MASK COLUMN t.c USING keep", sqlerr.UndefinedColumn},
 }
@@ -75,7 +80,7 @@ func (m *migration) look() {
 		}
 		l.Shapes = append(l.Shapes, shape)
 		if len(r.Parents) > 0 {
-			m.parent[r.OID] = ids[r.Parents[0]+".a"].Table
+			m.parent[r.OID] = ids[r.Parents[0]+".b"].Table
 		} else if m.parent[r.OID] != 0 {
 			l.FormerParents = []uint32{m.parent[r.OID]}
 		}
@@ -156,5 +161,9 @@ func TestRulesFollowColumns(t *testing.T) {
 		"CREATE TABLE p (LIKE q) PARTITION BY LIST (b)"
 	check("partitioned table put aside", partitioned, false, masking.Rules, "p.a q.a")
 	check("partitioned table put aside", partitioned, true, masking.Rules, sqlerr.ObjectNotInState)
+	const renamed = detached + "CREATE TABLE u PARTITION OF p DEFAULT; ALTER TABLE p RENAME a TO c"
+	check("renamed in the former parent", renamed, false, masking.Rules, "p.c t.a")
+	check("renamed in the former parent", renamed, true, masking.Rules, sqlerr.UndefinedColumn)
+	check("former parent replaced", detached+"DROP TABLE p; CREATE TABLE p (LIKE t)", false, masking.Rules, "p.a t.a")
 	check("doubt removed", partitioned+"; MASK COLUMN q.a", true, masking.Rules, "p.a q.a")
 }
