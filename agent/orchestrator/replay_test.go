@@ -39,6 +39,8 @@ var replayed = map[string]string{
 	"only the newest issues are open":      "SELECT count(*) > 30 AND min(created_at) > ago(-84) FROM issues WHERE status = 'open'",
 	"rows lie in the order of their keys": `SELECT bool_and(ctid > before) FROM (SELECT ctid, lag(ctid) OVER (ORDER BY id) AS before
 		FROM journals) s`,
+	"the planner does not count dead rows": `SELECT round(reltuples / relpages * pg_relation_size(oid) / 8192) = 9000
+		FROM pg_class WHERE relname = 'tokens'`,
 	"fillfactors are the schema's": "SELECT count(*) = 0 FROM pg_class WHERE reloptions::text LIKE '%fillfactor%'",
 	"dead rows":                    "SELECT n_dead_tup BETWEEN 3500 AND 5500 FROM pg_stat_user_tables WHERE relname = 'tokens'",
 }

@@ -171,6 +171,10 @@ func (s *storage) finish(ctx context.Context) error {
 			s.report.Note(name, "has no dead rows: "+restore.Reason(e))
 			err = s.db.exec(ctx, "ROLLBACK")
 		}
+		if err == nil { // the planner would count the added pages as further live rows
+			_, err = s.db.admin.Exec(ctx, `UPDATE pg_class SET relpages = pg_relation_size(oid) / current_setting('block_size')::int
+				WHERE oid = `+quote.Literal(place.name.Sanitize())+"::regclass")
+		}
 		if err != nil {
 			return fmt.Errorf("add dead rows to %s: %w", name, err)
 		}
