@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -118,6 +119,20 @@ func (e *Encoder) pick(kind result.Kind, f result.Field, format int16) (appendFu
 		return pickBinary(kind, f)
 	}
 	return pickText(kind, f)
+}
+
+// ValueFunc appends the value in row i of a column, which must not be NULL. It is not safe for concurrent use.
+type ValueFunc func(dst []byte, i int) ([]byte, error)
+
+// Values returns the ValueFunc of a column, for use outside a session. Text has the default styles and is in UTC.
+func Values(c *result.Column, f result.Field, isBinary bool) (ValueFunc, error) {
+	e := &Encoder{set: &Settings{Location: time.UTC}, zone: zone{loc: time.UTC}}
+	var format int16
+	if isBinary {
+		format = 1
+	}
+	value, err := e.pick(c.Kind, f, format)
+	return func(dst []byte, i int) ([]byte, error) { return value(e, dst, c, i) }, err
 }
 
 // AppendRow appends row i of the batch as a DataRow message.

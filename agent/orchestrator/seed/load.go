@@ -275,11 +275,7 @@ func (e *encoder) fill() {
 		e.err = fmt.Errorf("read captured rows: %w", err)
 		return
 	}
-	if e.binary {
-		e.buf, e.err = appendBinary(e.buf, batch, e.take, e.fields)
-	} else {
-		e.buf, e.err = appendText(e.buf, batch, e.take, e.fields)
-	}
+	e.buf, e.err = appendCopy(e.buf, batch, e.take, e.fields, e.binary)
 	e.progress(batch.Len)
 }
 

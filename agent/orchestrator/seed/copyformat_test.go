@@ -1,10 +1,12 @@
 package seed
 
 import (
-	"bytes"
 	"encoding/hex"
+	"fmt"
 	"math"
 	"math/big"
+	"strconv"
+	"strings"
 	"testing"
 
 	"foreshadow/sql/result"
@@ -36,12 +38,12 @@ func TestTextForms(t *testing.T) {
 			"10000000000000000000000000000.00"},
 		{result.Column{Kind: result.Bytea, Bytes: [][]byte{{0, 255}}}, types.Bytea, `\\x00ff`},
 		{result.Column{Kind: result.Interval, Intervals: []result.Span{{Months: -1, Days: 2, Micros: -3}}},
-			types.Interval, "-1 mons 2 days -00:00:00.000003"},
+			types.Interval, "-1 mons +2 days -00:00:00.000003"},
 		{result.Column{Kind: result.Interval, Intervals: []result.Span{{Micros: 360000e6}}}, types.Interval,
-			"0 mons 0 days 100:00:00"},
+			"100:00:00"},
 	} {
-		got, err := appendTextValue(nil, &c.col, 0, c.oid)
-		if err != nil || string(got) != c.want {
+		got, err := copyValue(c.col, c.oid, false)
+		if err != nil || string(got) != c.want+"\n" {
 			t.Errorf("%+v is %q, %v; want %q", c.col, got, err, c.want)
 		}
 	}
@@ -59,9 +61,15 @@ func TestBinaryNumeric(t *testing.T) {
 		{"10000", "00010001000000000001", 0}, {"0.00001234", "0001fffe0000000804d2", 8},
 		{"-99.5", "000200004000000100631388", 1},
 	} {
-		want, err := hex.DecodeString(c.want)
-		if got := appendNumeric(nil, c.text, c.scale); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is %x, want %s", c.text, got, c.want)
+		unscaled, _ := strconv.ParseInt(strings.ReplaceAll(c.text, ".", ""), 10, 64)
+		got, err := copyValue(result.Column{Kind: result.Decimal, Scale: c.scale, Ints: []int64{unscaled}}, types.Numeric, true)
+		if want := fmt.Sprintf("0001%08x%s", len(c.want)/2, c.want); err != nil || hex.EncodeToString(got) != want {
+			t.Errorf("%s is %x, %v; want %s", c.text, got, err, want)
 		}
 	}
+}
+
+// copyValue returns the COPY row that holds the first value of a column.
+func copyValue(c result.Column, oid uint32, binary bool) ([]byte, error) {
+	return appendCopy(nil, &result.Batch{Len: 1, Columns: []result.Column{c}}, []int{0}, []result.Field{{TypeOID: oid}}, binary)
 }
