@@ -1,6 +1,37 @@
 package forecast
 
-import "math"
+import (
+	"math"
+	"time"
+)
+
+// Finite reports whether v is neither NaN nor infinite.
+func Finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
+
+// Mean returns the arithmetic mean, or NaN for no values.
+func Mean(values []float64) float64 {
+	var sum float64
+	for _, v := range values {
+		sum += v
+	}
+	return sum / float64(len(values))
+}
+
+// Ratio returns a/b, and 1 for 0/0.
+func Ratio(a, b float64) float64 {
+	if a == 0 && b == 0 {
+		return 1
+	}
+	return a / b
+}
+
+// CompareDates sorts earlier dates first. The zero time means never and sorts last.
+func CompareDates(a, b time.Time) int {
+	if a.IsZero() || b.IsZero() {
+		return b.Compare(a)
+	}
+	return a.Compare(b)
+}
 
 // Median returns the median, or NaN for no values. It does not modify values.
 func Median(values []float64) float64 {
@@ -94,16 +125,8 @@ func QuantileOfSorted(sorted []float64, p float64) float64 {
 	return sorted[i] + (at-float64(i))*(sorted[i+1]-sorted[i])
 }
 
-// ConformalOfSorted is the quantile that covers a new value with at least the given probability when it is
-// exchangeable with the sorted ones: the ceil((n+1)p)-th smallest, or the largest (Vovk et al., 2005).
-func ConformalOfSorted(sorted []float64, p float64) float64 {
-	if len(sorted) == 0 {
-		return math.NaN()
-	}
-	return sorted[ConformalRank(len(sorted), p)-1]
-}
-
-// ConformalRank returns the 1-based rank of ConformalOfSorted's value among n values.
+// ConformalRank returns the 1-based rank, among n sorted values, of the quantile that covers a new exchangeable value
+// with probability at least p: the ceil((n+1)p)-th smallest, or the largest (Vovk et al., 2005).
 func ConformalRank(n int, p float64) int {
 	return min(max(int(math.Ceil(float64(n+1)*p)), 1), n)
 }

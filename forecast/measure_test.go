@@ -84,3 +84,12 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+// ConformalOfSorted is the quantile that covers a new value with at least the given probability when it is
+// exchangeable with the sorted ones: the ceil((n+1)p)-th smallest, or the largest (Vovk et al., 2005).
+func ConformalOfSorted(sorted []float64, p float64) float64 {
+	if len(sorted) == 0 {
+		return math.NaN()
+	}
+	return sorted[ConformalRank(len(sorted), p)-1]
+}

@@ -68,9 +68,6 @@ func answer(w http.ResponseWriter, ok bool, text string) {
 	_, _ = w.Write([]byte(text + "\n"))
 }
 
-// Addr returns the listen address.
-func (s *Server) Addr() net.Addr { return s.listener.Addr() }
-
 // Close closes all connections and waits for the server to stop.
 func (s *Server) Close() error {
 	err := s.http.Close()

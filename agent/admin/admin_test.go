@@ -3,6 +3,7 @@ package admin
 import (
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -52,3 +53,6 @@ func TestEndpoints(t *testing.T) {
 		_ = r.Body.Close()
 	}
 }
+
+// Addr returns the listen address.
+func (s *Server) Addr() net.Addr { return s.listener.Addr() }

@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"time"
 
+	"golang.org/x/net/netutil"
+
 	"foreshadow/sql/session"
 )
 
@@ -62,7 +64,7 @@ func New(o Options) (*Server, error) {
 	if !s.loopback && o.TLS == nil {
 		return nil, errors.Join(errors.New("the console needs TLS on a non-loopback address"), listener.Close())
 	}
-	s.listener = bounded(listener, maxClients)
+	s.listener = netutil.LimitListener(listener, maxClients)
 	s.http = &http.Server{Handler: s.handler(), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 20 * time.Second,
 		WriteTimeout: pageTimeout + 20*time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug)}

@@ -178,7 +178,7 @@ var remedies = map[string]string{
 
 // combineChanges combines a forced change with the forecast of a table's next change of any kind.
 func combineChanges(any, forced forecast.SchemaChange) forecast.SchemaChange {
-	sooner := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, compareDates) }
+	sooner := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, forecast.CompareDates) }
 	any.Probability = 1 - (1-any.Probability)*(1-forced.Probability)
 	any.P10, any.P50, any.P90 = sooner(any.P10, forced.P10), sooner(any.P50, forced.P50), sooner(any.P90, forced.P90)
 	any.Because += "; " + forced.Because

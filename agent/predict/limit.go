@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
@@ -60,7 +59,7 @@ func (b *bounds) find(ctx context.Context, kind string, loads []forecast.Result)
 			return nil, fmt.Errorf("forecast %s: %w", part.what, err)
 		}
 	}
-	slices.SortStableFunc(b.found, func(a, b forecast.Limit) int { return compareDates(a.P50, b.P50) })
+	slices.SortStableFunc(b.found, func(a, b forecast.Limit) int { return forecast.CompareDates(a.P50, b.P50) })
 	return b.found, nil
 }
 
@@ -93,14 +92,6 @@ func (b *bounds) allColumns(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// compareDates sorts earlier dates first and missing ones last.
-func compareDates(a, b time.Time) int {
-	if a.IsZero() || b.IsZero() { // the zero time would otherwise sort first
-		return b.Compare(a)
-	}
-	return a.Compare(b)
 }
 
 // reach forecasts when a series will reach a maximum. With fewer than minDays known values, it reports only the current

@@ -8,7 +8,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -32,7 +31,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 		return nil, err
 	}
 	cert, key, err := sign(&x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: caSubject(cluster)},
+		Subject:   pkix.Name{CommonName: caSubject(cluster)},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}, nil)
@@ -66,7 +65,7 @@ func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error)
 		return nil, err
 	}
 	t := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: id},
+		Subject:   pkix.Name{CommonName: id},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(1, 0, 0), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:        []*url.URL{identity(c.cluster, id)},
@@ -112,9 +111,4 @@ func writePEM(dir string, files []pemFile) error {
 		}
 	}
 	return nil
-}
-
-func serial() *big.Int {
-	n, _ := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 126)) // crypto/rand never fails
-	return n
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/forecast"
 	"foreshadow/sql/units"
 )
 
@@ -21,7 +22,7 @@ func Scale(lo, hi float64, marks int, unit string) (from, to, step float64) {
 		from, to, step = Scale(lo/size, hi/size, marks, "")
 		return from * size, to * size, step * size
 	}
-	if !finite(lo) || !finite(hi) {
+	if !forecast.Finite(lo) || !forecast.Finite(hi) {
 		lo, hi = 0, 1
 	}
 	lo, hi = min(max(lo, -maxMagnitude), maxMagnitude), max(min(hi, maxMagnitude), -maxMagnitude)
@@ -37,7 +38,7 @@ func Scale(lo, hi float64, marks int, unit string) (from, to, step float64) {
 		}
 	}
 	step = round((hi - lo) / max(float64(marks), 1))
-	if from, to = math.Floor(lo/step)*step, math.Ceil(hi/step)*step; step > 0 && finite(from) && finite(to) && from < to {
+	if from, to = math.Floor(lo/step)*step, math.Ceil(hi/step)*step; step > 0 && forecast.Finite(from) && forecast.Finite(to) && from < to {
 		return from, to, step
 	}
 	return lo, hi, step

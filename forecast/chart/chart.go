@@ -103,7 +103,7 @@ func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 	c.label = valueWidth
 	room := c.width - c.label - 2
 	values := s.Values
-	first := slices.IndexFunc(values, finite)
+	first := slices.IndexFunc(values, forecast.Finite)
 	ahead := len(f.Points)
 	if first < 0 && ahead == 0 {
 		return nil
@@ -137,19 +137,17 @@ func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 func connect(columns []column) {
 	for i := len(columns) - 1; i > 0; i-- {
 		a, b := columns[i-1], &columns[i]
-		if a.past && b.past && finite(a.mean) && finite(b.mean) {
+		if a.past && b.past && forecast.Finite(a.mean) && forecast.Finite(b.mean) {
 			b.lo, b.hi = min(b.lo, a.mean), max(b.hi, a.mean)
 		}
 	}
 }
 
-func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
-
 func past(values []float64, from time.Time) column {
 	col := column{past: true, from: from, lo: math.NaN(), mean: math.NaN(), hi: math.NaN()}
 	n := 0
 	for _, v := range values {
-		if !finite(v) {
+		if !forecast.Finite(v) {
 			continue
 		}
 		if n == 0 {
@@ -168,7 +166,7 @@ func forward(points []forecast.Point, first bool) column {
 		col.lo, col.hi = min(col.lo, p.Lo), max(col.hi, p.Hi)
 		col.mean += (p.Mean - col.mean) / float64(i+1)
 	}
-	if !finite(col.lo) || !finite(col.hi) {
+	if !forecast.Finite(col.lo) || !forecast.Finite(col.hi) {
 		col.lo, col.hi = col.mean, col.mean
 	}
 	return col
@@ -179,7 +177,7 @@ func (c *canvas) frame(columns []column) {
 	c.rows = c.height - 4 // title, axis, dates, legend
 	c.lo, c.hi = math.Inf(1), math.Inf(-1)
 	for _, col := range columns {
-		if finite(col.lo) && finite(col.hi) {
+		if forecast.Finite(col.lo) && forecast.Finite(col.hi) {
 			c.lo, c.hi = min(c.lo, col.lo), max(c.hi, col.hi)
 		}
 	}
@@ -220,7 +218,7 @@ func (c *canvas) render(columns []column, f forecast.Result) string {
 }
 
 func (c *canvas) mark(grid [][]rune, x int, col column) {
-	if !finite(col.mean) {
+	if !forecast.Finite(col.mean) {
 		return
 	}
 	if col.firstOfForward {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"foreshadow/forecast"
 	"foreshadow/forecast/ols"
 )
 
@@ -32,7 +33,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	today := p.onScale[origin-m : origin]
 	for end := origin - m; end >= m && len(days) < maxDays; end -= m {
 		past := p.onScale[end-m : end]
-		d := day{end: end, move: (mean(today) - mean(past)) / 2}
+		d := day{end: end, move: (forecast.Mean(today) - forecast.Mean(past)) / 2}
 		for i, v := range past {
 			d.off += math.Abs(today[i] - v - d.move)
 		}

@@ -120,15 +120,6 @@ func (p *prepared) variability(t int) float64 {
 	return p.variabilities[t%len(p.variabilities)]
 }
 
-// mean is NaN for no values.
-func mean(values []float64) float64 {
-	var sum float64
-	for _, v := range values {
-		sum += v
-	}
-	return sum / float64(len(values))
-}
-
 // margin widens intervals, because the residuals come from a shorter history and from the same origins that chose the
 // weights.
 func (r *run) margin() float64 { return 1 + float64(r.p.cycle)/float64(len(r.p.filled)) }
@@ -144,7 +135,7 @@ func (r *run) changes(used int) []float64 {
 	own, reference, _ := r.compare()
 	out := r.rough()
 	for k := range out {
-		out[k] *= min(ratio(own, reference), 1)
+		out[k] *= min(forecast.Ratio(own, reference), 1)
 	}
 	return out
 }

@@ -161,13 +161,13 @@ func TestAnySeries(t *testing.T) {
 func holds(t *rapid.T, s forecast.Series, r forecast.Result, horizon int) {
 	positive := true
 	for _, v := range s.Values {
-		positive = positive && !(finite(v) && v < 0)
+		positive = positive && !(forecast.Finite(v) && v < 0)
 	}
 	if len(r.Points) != horizon {
 		t.Fatalf("%d points of %d", len(r.Points), horizon)
 	}
 	for k, p := range r.Points {
-		if !finite(p.Mean) || !finite(p.Lo) || !finite(p.Hi) || p.Lo > p.Mean || p.Mean > p.Hi {
+		if !forecast.Finite(p.Mean) || !forecast.Finite(p.Lo) || !forecast.Finite(p.Hi) || p.Lo > p.Mean || p.Mean > p.Hi {
 			t.Fatalf("step %d: %v [%v, %v] by %s", k, p.Mean, p.Lo, p.Hi, r.Model)
 		}
 		if positive && p.Lo < 0 {

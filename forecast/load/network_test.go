@@ -74,7 +74,7 @@ func examples(t testing.TB, series []float64) []example {
 		for k, v := range m.median {
 			e := example{make([]float64, widths[0]), (p.scale.to(series[end+k]) - v) / m.usual}
 			m.inputs(k, e.inputs)
-			if finite(e.off) {
+			if forecast.Finite(e.off) {
 				out = append(out, e)
 			}
 		}

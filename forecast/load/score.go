@@ -89,15 +89,7 @@ func (r *run) backtest() forecast.Backtest {
 	} else if scale == 0 {
 		b.MASE = math.NaN() // undefined for a constant history
 	}
-	b.Skill = 1 - ratio(own, reference)
+	b.Skill = 1 - forecast.Ratio(own, reference)
 	b.Coverage = r.covered()
 	return b
-}
-
-// ratio is a/b, and 1 for 0/0.
-func ratio(a, b float64) float64 {
-	if a == 0 && b == 0 {
-		return 1
-	}
-	return a / b
 }

@@ -59,13 +59,13 @@ func (s scale) back(v float64) float64 {
 func (s scale) clip(v float64) float64 { return min(max(v, s.lo), s.hi) }
 
 func prepare(s forecast.Series, opt Options) (*prepared, error) {
-	from := slices.IndexFunc(s.Values, finite)
+	from := slices.IndexFunc(s.Values, forecast.Finite)
 	if from < 0 {
 		return nil, forecast.ErrNoValues
 	}
 	if len(s.Values)-from > maxTraining {
 		from = len(s.Values) - maxTraining
-		next := slices.IndexFunc(s.Values[from:], finite)
+		next := slices.IndexFunc(s.Values[from:], forecast.Finite)
 		if next < 0 {
 			return nil, forecast.ErrNoValues
 		}
@@ -74,7 +74,7 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 	p := &prepared{first: from, values: slices.Clone(s.Values[from:]), nonNegative: !opt.raw}
 	p.missing = make([]bool, len(p.values))
 	for i, v := range p.values {
-		if !finite(v) {
+		if !forecast.Finite(v) {
 			p.values[i], p.missing[i] = math.NaN(), true
 			continue
 		}
@@ -101,8 +101,6 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 	p.findVariability()
 	return p, nil
 }
-
-func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
 func (p *prepared) fillAndScale(season int) {
 	p.filled = fill(p.values, season)

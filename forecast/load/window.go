@@ -94,7 +94,7 @@ func lowest(values []float64, width int) (at int, mean float64) {
 	at = -1
 	for i := range len(values) - width + 1 {
 		m := average(values[i : i+width])
-		if !finite(m) {
+		if !forecast.Finite(m) {
 			return -1, m
 		}
 		if at < 0 || m < mean {

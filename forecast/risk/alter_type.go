@@ -104,7 +104,7 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 
 // rewrites reports whether changing a column's type rewrites the rows.
 func (c *Catalog) rewrites(col Column, to Type, mod int32, def *pg.ColumnDef) bool {
-	if using := def.RawDefault; using != nil && pgquery.Last(bare(using).GetColumnRef().GetFields()) != col.Name {
+	if using := def.RawDefault; using != nil && pgquery.Last(pgquery.Uncast(using).GetColumnRef().GetFields()) != col.Name {
 		return true
 	}
 	from := c.typ(col.Type)

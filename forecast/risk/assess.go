@@ -313,7 +313,7 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	stall := held + f.Wait
 	if hours := o.conflicting(c, e); hours != nil {
 		grown := o.grown(day, point)
-		f.Conflicting = grown * mean(hours)
+		f.Conflicting = grown * forecast.Mean(hours)
 		f.Queued = f.Conflicting * stall
 		best := quietest(hours, wait, held)
 		f.BestHour, f.AtBest = o.Now.Truncate(time.Hour).Add(time.Duration(best+1)*time.Hour), grown*hours[best]

@@ -173,7 +173,7 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 			names = append(names, qualify(schema, name))
 		}
 	}
-	rows, err := query(ctx, CatalogSQL, array(names), array(types), array(functions))
+	rows, err := query(ctx, CatalogSQL, quote.Array(names), quote.Array(types), quote.Array(functions))
 	if err != nil {
 		return nil, fmt.Errorf("ask for the catalog: %w", err)
 	}
@@ -265,15 +265,6 @@ func (s *Script) searchPath() (out []string) {
 		}
 	}
 	return out
-}
-
-// array formats a text[] literal.
-func array(items []string) string {
-	quoted := make([]string, len(items))
-	for i, item := range items {
-		quoted[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(item) + `"`
-	}
-	return "{" + strings.Join(quoted, ",") + "}"
 }
 
 // ReadCatalog parses the result of CatalogSQL.

@@ -222,7 +222,7 @@ func (o *Outlook) broken(c *Catalog, b Break) (texts []string, calls float64) {
 		}
 		if concerned && slices.ContainsFunc(by, func(n string) bool { return slices.Contains(names, n) }) {
 			texts = append(texts, s.Text)
-			calls += mean(s.Hours)
+			calls += forecast.Mean(s.Hours)
 		}
 	}
 	return texts, calls
@@ -253,14 +253,6 @@ func (o *Outlook) used(c *Catalog, r *Relation, way func(*uses) []string) bool {
 		}
 	}
 	return false
-}
-
-func mean(values []float64) float64 {
-	var sum float64
-	for _, v := range values {
-		sum += v
-	}
-	return sum / float64(len(values))
 }
 
 // quietest returns the hour in which a lock of this duration blocks the fewest statements. Ties go to the shortest

@@ -51,12 +51,12 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 			}
 		}
 	case *pg.Node_NullTest:
-		if column := pgquery.Last(bare(e.NullTest.Arg).GetColumnRef().GetFields()); column != "" &&
+		if column := pgquery.Last(pgquery.Uncast(e.NullTest.Arg).GetColumnRef().GetFields()); column != "" &&
 			e.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL {
 			return []predicate{{column: column, notNull: true}}
 		}
 	case *pg.Node_AExpr:
-		column, op := pgquery.Last(bare(e.AExpr.Lexpr).GetColumnRef().GetFields()), pgquery.Last(e.AExpr.Name)
+		column, op := pgquery.Last(pgquery.Uncast(e.AExpr.Lexpr).GetColumnRef().GetFields()), pgquery.Last(e.AExpr.Name)
 		if e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_OP_ANY || e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_IN {
 			op = "IN"
 		}
@@ -67,17 +67,9 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 	return out
 }
 
-// bare strips casts from an expression.
-func bare(n *pg.Node) *pg.Node {
-	for n.GetTypeCast() != nil {
-		n = n.GetTypeCast().Arg
-	}
-	return n
-}
-
 // items returns the elements of a list or array, or else the expression itself.
 func items(n *pg.Node) []*pg.Node {
-	n = bare(n)
+	n = pgquery.Uncast(n)
 	if list := n.GetList().GetItems(); list != nil {
 		return list
 	}
@@ -90,7 +82,7 @@ func items(n *pg.Node) []*pg.Node {
 // constants returns constants as text. ok is false if any item is not a constant.
 func constants(list []*pg.Node) (out []string, ok bool) {
 	for _, n := range list {
-		v, ok := constant(bare(n))
+		v, ok := constant(pgquery.Uncast(n))
 		if !ok {
 			return nil, false
 		}

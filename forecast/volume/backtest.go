@@ -48,7 +48,7 @@ func backtest(values []float64, horizon, count int, level float64) forecast.Back
 			inside++
 		}
 	}
-	out.MASE, out.Skill = scaled/float64(out.Origins*len(at)), 1-ratio(own, naive)
+	out.MASE, out.Skill = scaled/float64(out.Origins*len(at)), 1-forecast.Ratio(own, naive)
 	if known {
 		out.Coverage = inside / float64(out.Origins)
 	}
@@ -61,12 +61,4 @@ func meanAbs(values []float64) float64 {
 		sum += math.Abs(v)
 	}
 	return sum / float64(max(len(values), 1))
-}
-
-// ratio is a/b, and 1 for 0/0.
-func ratio(a, b float64) float64 {
-	if a == 0 && b == 0 {
-		return 1
-	}
-	return a / b
 }

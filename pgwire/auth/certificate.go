@@ -8,7 +8,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"time"
 )
@@ -16,16 +15,8 @@ import (
 // SelfSigned returns a PEM certificate and key for trial use, valid for the given host names or addresses. It uses
 // ECDSA P-256 with SHA-256, because psql cannot use channel binding with Ed25519.
 func SelfSigned(hosts []string, from, until time.Time) (cert, key []byte, err error) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, fmt.Errorf("generate key: %w", err)
-	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, nil, fmt.Errorf("choose serial: %w", err)
-	}
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: "foreshadow"}, NotBefore: from, NotAfter: until,
+		Subject: pkix.Name{CommonName: "foreshadow"}, NotBefore: from, NotAfter: until,
 		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, BasicConstraintsValid: true, IsCA: true,
 		SignatureAlgorithm: x509.ECDSAWithSHA256,
@@ -36,6 +27,15 @@ func SelfSigned(hosts []string, from, until time.Time) (cert, key []byte, err er
 		} else {
 			template.DNSNames = append(template.DNSNames, h)
 		}
+	}
+	return SelfSign(template)
+}
+
+// SelfSign generates an ECDSA P-256 key and signs a certificate for it with itself. It returns both in PEM format.
+func SelfSign(template *x509.Certificate) (cert, key []byte, err error) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, fmt.Errorf("generate key: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {

@@ -142,8 +142,8 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 	if part.Relation != nil {
 		relation = part.Relation.OID
 	}
-	rows, err := st.s.mirror.Query(ctx, fallbackSQL, fmt.Sprint(relation), arrayOf(names), arrayOf(oids), arrayOf(mods),
-		arrayOf(numbers))
+	rows, err := st.s.mirror.Query(ctx, fallbackSQL, fmt.Sprint(relation), quote.Array(names), quote.Array(oids), quote.Array(mods),
+		quote.Array(numbers))
 	if err != nil {
 		return "", err
 	}
@@ -234,7 +234,7 @@ func (st *shadowStatement) nonScalarFunctions(ctx context.Context) (map[string]b
 	}
 	const asked = "SELECT proname, oid::text FROM pg_catalog.pg_proc " +
 		"WHERE proname = ANY ($1::text[]) AND (proretset OR prokind <> 'f')"
-	rows, err := st.s.mirror.Query(ctx, asked, arrayOf(names))
+	rows, err := st.s.mirror.Query(ctx, asked, quote.Array(names))
 	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // the name may be a column
 		var called []string
 		called, err = st.s.mirror.called(ctx, st.analyzed, st.params)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
@@ -66,7 +67,7 @@ func checkUserDefined(
 	if len(names) == 0 || mirror.TxStatus() == 'E' {
 		return nil
 	}
-	rows, err := mirror.Query(ctx, functionsSQL, arrayOf(schemas), arrayOf(names))
+	rows, err := mirror.Query(ctx, functionsSQL, quote.Array(schemas), quote.Array(names))
 	if err == nil && len(rows) > 0 && sql != "" {
 		var meant []string
 		meant, err = mirror.called(ctx, sql, params)
@@ -99,7 +100,7 @@ const maxInlined = 8
 func (s *resolver) inline(ctx context.Context, q *rewrite.Query, m *resolution) (err error) {
 	define := func(c rewrite.Call) (f *rewrite.Function) {
 		rows, failed := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
-			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), arrayOf(c.Columns), arrayOf(c.Types))
+			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), quote.Array(c.Columns), quote.Array(c.Types))
 		if len(rows) == 1 {
 			failed = json.Unmarshal([]byte(text(rows[0][0])), &f)
 		}

@@ -198,7 +198,7 @@ func (l timeline) replaced(ctx context.Context, now *resolvedRelation, at histor
 	for _, c := range then.Columns {
 		names, numbers = append(names, c.Name), append(numbers, c.AttNum)
 	}
-	rows, err := l.mirror.Query(ctx, replacedSQL, fmt.Sprint(then.OID), arrayOf(names), arrayOf(numbers))
+	rows, err := l.mirror.Query(ctx, replacedSQL, fmt.Sprint(then.OID), quote.Array(names), quote.Array(numbers))
 	if len(rows) == 0 || err != nil {
 		return nil, err
 	}
@@ -246,7 +246,7 @@ func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*hi
 	for _, c := range shape.Columns {
 		oids, names = append(oids, c.TypeOID), append(names, c.TypeName)
 	}
-	rows, err := l.mirror.Query(ctx, retypedSQL, arrayOf(oids), arrayOf(names), strconv.FormatBool(shape.Dropped))
+	rows, err := l.mirror.Query(ctx, retypedSQL, quote.Array(oids), quote.Array(names), strconv.FormatBool(shape.Dropped))
 	if err != nil {
 		return nil, err
 	}
@@ -345,8 +345,8 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 	for _, c := range shape.Columns {
 		names, numbers, oids = append(names, c.Name), append(numbers, c.AttNum), append(oids, c.TypeOID)
 	}
-	rows, err := mirror.Query(ctx, generatedSQL, fmt.Sprint(shape.OID), arrayOf(names), arrayOf(numbers),
-		arrayOf(oids))
+	rows, err := mirror.Query(ctx, generatedSQL, fmt.Sprint(shape.OID), quote.Array(names), quote.Array(numbers),
+		quote.Array(oids))
 	if err != nil {
 		return nil, err
 	}
@@ -395,8 +395,8 @@ func describe(
 		names, numbers = append(names, c.Name), append(numbers, uint16(c.AttNum))
 		oids, mods = append(oids, c.TypeOID), append(mods, c.TypMod)
 	}
-	rows, err := mirror.Query(ctx, historicalSQL, fmt.Sprint(shape.OID), arrayOf(names), arrayOf(numbers),
-		arrayOf(oids), arrayOf(mods))
+	rows, err := mirror.Query(ctx, historicalSQL, fmt.Sprint(shape.OID), quote.Array(names), quote.Array(numbers),
+		quote.Array(oids), quote.Array(mods))
 	if err != nil {
 		return nil, "", err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -61,7 +62,7 @@ func (st *shadowStatement) userOverloads(ctx context.Context) (map[string]bool, 
 
 // overloads returns the names of user-defined overloads among the given function OIDs, or among all functions.
 func (b *backend) overloads(ctx context.Context, among []string) (map[string]bool, error) {
-	rows, err := b.Query(ctx, versionsSQL, arrayOf(among))
+	rows, err := b.Query(ctx, versionsSQL, quote.Array(among))
 	if err != nil {
 		return nil, err
 	}

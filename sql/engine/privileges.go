@@ -14,6 +14,7 @@ import (
 	"foreshadow/forecast/series"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
@@ -57,7 +58,7 @@ func mayRead[T any](ctx context.Context, mirror *backend, oid uint32, name strin
 	if err != nil {
 		return err
 	}
-	rows, err := mirror.Query(ctx, grantedSQL, fmt.Sprint(oid), arrayOf(columns))
+	rows, err := mirror.Query(ctx, grantedSQL, fmt.Sprint(oid), quote.Array(columns))
 	switch {
 	case err != nil:
 		return err

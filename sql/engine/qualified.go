@@ -74,5 +74,5 @@ func (s *querySession) secured(tables []*rewrite.Relation) string {
 		oids[i] = r.OID
 	}
 	return s.mirror.PrepareLazily("SELECT pg_catalog.bool_or(pg_catalog.row_security_active(o))::pg_catalog.text "+
-		"FROM pg_catalog.unnest('"+arrayOf(oids)+"'::pg_catalog.oid[]) o", nil)
+		"FROM pg_catalog.unnest('"+quote.Array(oids)+"'::pg_catalog.oid[]) o", nil)
 }

@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -151,7 +151,7 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 	if len(keys) == 0 {
 		return nil
 	}
-	rows, err := mirror.Query(ctx, resolveSQL, arrayOf(keys))
+	rows, err := mirror.Query(ctx, resolveSQL, quote.Array(keys))
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (k *knownRelations) describe(
 	if len(unknown) == 0 {
 		return k.types, nil
 	}
-	rows, err := mirror.Query(ctx, typesSQL, arrayOf(unknown))
+	rows, err := mirror.Query(ctx, typesSQL, quote.Array(unknown))
 	if err != nil {
 		return nil, err
 	}
@@ -216,12 +216,3 @@ func text(p *string) string {
 
 // isTrue parses either of PostgreSQL's spellings of a boolean.
 func isTrue(p *string) bool { return text(p) == "true" || text(p) == "t" }
-
-// arrayOf formats items as an array literal.
-func arrayOf[T any](items []T) string {
-	quoted := make([]string, len(items))
-	for i, item := range items {
-		quoted[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(fmt.Sprint(item)) + `"`
-	}
-	return "{" + strings.Join(quoted, ",") + "}"
-}

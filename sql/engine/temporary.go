@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -80,7 +81,7 @@ func areTemporary(ctx context.Context, mirror *backend, names []rewrite.Relation
 		keys[i] = n.Key()
 	}
 	found, err := mirror.Query(ctx, `SELECT 1 FROM pg_catalog.unnest($1::text[]) n
-		JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n) WHERE c.relpersistence <> 't'`, arrayOf(keys))
+		JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n) WHERE c.relpersistence <> 't'`, quote.Array(keys))
 	return err == nil && len(found) == 0, err
 }
 
@@ -197,7 +198,7 @@ func (p *fillingPortal) insert(ctx context.Context) (name string, err error) {
 	for _, field := range query.fields {
 		typ, mod, oids = append(typ, field.TypeOID), append(mod, field.TypMod), append(oids, arrayType(field.TypeOID))
 	}
-	casts, err := mirror.Query(ctx, temporarySQL, c.Rows.Key(), arrayOf(typ), arrayOf(mod), arrayOf(c.Columns))
+	casts, err := mirror.Query(ctx, temporarySQL, c.Rows.Key(), quote.Array(typ), quote.Array(mod), quote.Array(c.Columns))
 	if err != nil {
 		return "", err
 	}

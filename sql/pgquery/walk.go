@@ -93,3 +93,11 @@ func Last(list []*pg.Node) string {
 	}
 	return list[len(list)-1].GetString_().GetSval()
 }
+
+// Uncast strips casts from an expression.
+func Uncast(n *pg.Node) *pg.Node {
+	for n.GetTypeCast() != nil {
+		n = n.GetTypeCast().Arg
+	}
+	return n
+}

@@ -3,6 +3,7 @@
 package quote
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -11,12 +12,25 @@ import (
 func Ident(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // Qualified quotes each part of a name such as schema.table.
-func Qualified(parts ...string) string {
-	quoted := make([]string, len(parts))
-	for i, part := range parts {
-		quoted[i] = Ident(part)
+func Qualified(parts ...string) string { return Join(parts, ".", Ident) }
+
+// List formats each item with text, which must quote it, and separates the results with commas.
+func List[T any](items []T, text func(T) string) string { return Join(items, ", ", text) }
+
+// Join is like List with another separator.
+func Join[T any](items []T, separator string, text func(T) string) string {
+	parts := make([]string, len(items))
+	for i, item := range items {
+		parts[i] = text(item)
 	}
-	return strings.Join(quoted, ".")
+	return strings.Join(parts, separator)
+}
+
+var inArray = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// Array returns the text form of a one-dimensional array, for use as a parameter.
+func Array[T any](items []T) string {
+	return "{" + Join(items, ",", func(item T) string { return `"` + inArray.Replace(fmt.Sprint(item)) + `"` }) + "}"
 }
 
 var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)

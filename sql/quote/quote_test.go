@@ -21,3 +21,16 @@ func TestQuoting(t *testing.T) {
 		}
 	}
 }
+
+func TestLists(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][2]string{
+		{List([]string{"a", `b"`}, Ident), `"a", "b"""`},
+		{Array([]string{`a\`, `"`, ""}), `{"a\\","\"",""}`},
+		{Array([]int{}), `{}`},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %s, want %s", c[0], c[1])
+		}
+	}
+}

@@ -32,8 +32,8 @@ func (t *translator) listsGroupedTwice(s *scope, n *pg.SelectStmt) bool {
 			for _, c := range s.star(item.GetColumnRef()) {
 				listed[c.sql]++
 			}
-		case uncast(item).GetColumnRef() != nil: // PostgreSQL drops a cast to the column's own type
-			listed[t.exprs.value(s, uncast(item)).sql]++
+		case pgquery.Uncast(item).GetColumnRef() != nil: // PostgreSQL drops a cast to the column's own type
+			listed[t.exprs.value(s, pgquery.Uncast(item)).sql]++
 		}
 	}
 	for sql := range s.groups.exprs {

@@ -129,7 +129,7 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 			from[""] = slices.Collect(maps.Values(from))[0]
 		}
 		for _, item := range sel.TargetList {
-			if t := item.GetResTarget(); t.GetName() == "" && pgquery.Last(uncast(t.GetVal()).GetColumnRef().GetFields()) == "tableoid" {
+			if t := item.GetResTarget(); t.GetName() == "" && pgquery.Last(pgquery.Uncast(t.GetVal()).GetColumnRef().GetFields()) == "tableoid" {
 				t.Name = "tableoid"
 			}
 		}
@@ -190,13 +190,6 @@ func joined(items []*pg.Node, relations map[string]*Relation, from map[string]*R
 		from[visibleName(rv)] = rel
 	}
 	return true
-}
-
-func uncast(n *pg.Node) *pg.Node {
-	for n.GetTypeCast() != nil {
-		n = n.GetTypeCast().Arg
-	}
-	return n
 }
 
 func oidOf(rel *Relation) *pg.Node {

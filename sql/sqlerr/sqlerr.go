@@ -58,8 +58,6 @@ const (
 	DataCorrupted          = "XX001"
 	ProgramLimitExceeded   = "54000"
 	StatementTooComplex    = "54001"
-	CannotCoerce           = "42846"
-	DuplicateTable         = "42P07"
 	InvalidTransactionTerm = "2D000"
 )
 

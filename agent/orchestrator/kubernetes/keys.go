@@ -1,19 +1,15 @@
 package kubernetes
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"math/big"
 	"time"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/pgwire/auth"
 )
 
 // keys is the content of an instance's secret: one certificate for the server and one for the agent. Each side trusts
@@ -58,24 +54,9 @@ func newKeys(now time.Time) (keys, error) {
 
 // selfSigned makes a certificate that outlives every instance.
 func selfSigned(now time.Time) (cert, key []byte, err error) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, err
-	}
-	number, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil {
-		return nil, nil, err
-	}
-	template := &x509.Certificate{SerialNumber: number, Subject: pkix.Name{CommonName: inside.ServerName},
+	return auth.SelfSign(&x509.Certificate{Subject: pkix.Name{CommonName: inside.ServerName},
 		DNSNames: []string{inside.ServerName}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(30, 0, 0), IsCA: true,
-		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
-	raw, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		return nil, nil, err
-	}
-	encoded, err := x509.MarshalPKCS8PrivateKey(private)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded}), err
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign})
 }
 
 func (k keys) client() (*tls.Config, error) {

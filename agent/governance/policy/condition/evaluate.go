@@ -135,8 +135,8 @@ func (c Condition) judge(t forecast.Threshold, p forecast.Prospect) (Finding, er
 		f.Value = "less than half of the capacity is used"
 		return f, c.checkCoverage(t, p)
 	}
-	median := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return compareDates(a.P50, b.P50) })
-	early := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return compareDates(a.P10, b.P10) })
+	median := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return forecast.CompareDates(a.P50, b.P50) })
+	early := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return forecast.CompareDates(a.P10, b.P10) })
 	f.Early, f.Median = early.P10, median.P50
 	if c.Holds(f) {
 		f.Object, f.Value = median.Object, describeLimit(median)
@@ -148,14 +148,6 @@ func (c Condition) judge(t forecast.Threshold, p forecast.Prospect) (Finding, er
 
 // Holds reports whether the median date is within the condition's horizon.
 func (c Condition) Holds(f Finding) bool { return !f.Median.IsZero() && f.Median.Sub(f.At) <= c.Within }
-
-// compareDates compares dates. The zero time means never and sorts last.
-func compareDates(a, b time.Time) int {
-	if a.IsZero() || b.IsZero() {
-		return b.Compare(a)
-	}
-	return a.Compare(b)
-}
 
 // checkCoverage fails if the data is insufficient to conclude that the condition is false.
 func (c Condition) checkCoverage(t forecast.Threshold, p forecast.Prospect) error {

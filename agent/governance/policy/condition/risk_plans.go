@@ -42,12 +42,12 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 			case c.met(v.Verdict):
 				f.Early, f.Median, f.Value = from, from, v.Verdict+": "+v.Because
 				return f, nil
-			case c.met(v.Becomes) && compareDates(v.ChangesOn, f.Median) < 0:
+			case c.met(v.Becomes) && forecast.CompareDates(v.ChangesOn, f.Median) < 0:
 				f.Early, f.Median, f.Value = v.ChangesOn, v.ChangesOn, "now "+v.Verdict+", then "+v.Becomes
-				if compareDates(v.ChangesEarly, f.Early) < 0 {
+				if forecast.CompareDates(v.ChangesEarly, f.Early) < 0 {
 					f.Early = v.ChangesEarly
 				}
-			case compareDates(v.ChangesOn, next) < 0:
+			case forecast.CompareDates(v.ChangesOn, next) < 0:
 				next = v.ChangesOn
 			}
 		}

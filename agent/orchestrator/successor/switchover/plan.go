@@ -45,12 +45,6 @@ func ParsePlan(text string) (p Plan, err error) {
 	return p, nil
 }
 
-// Text returns the JSON that is hashed and approved. Its field order is fixed.
-func (p *Plan) Text() string {
-	b, _ := json.Marshal(p) // cannot fail
-	return string(b)
-}
-
 type request struct {
 	take  bool
 	limit time.Duration

@@ -1,6 +1,7 @@
 package switchover
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,4 +140,10 @@ func TestSettings(t *testing.T) {
 	if got := mergeDirs("/a, /b", "/b,/c", ""); got != "/a, /b, /c" {
 		t.Error(got)
 	}
+}
+
+// Text returns the JSON that is hashed and approved. Its field order is fixed.
+func (p *Plan) Text() string {
+	b, _ := json.Marshal(p) // cannot fail
+	return string(b)
 }

@@ -1,0 +1,18 @@
+package orchestrator
+
+import "foreshadow/sql/sqlerr"
+
+// Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
+func (o *Orchestrator) Cancel(name string) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	i, ok := o.instances[name]
+	if !ok {
+		return errUnknownInstance(name)
+	}
+	if i.cancel == nil {
+		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q is not being built", name)
+	}
+	i.cancel(sqlerr.New(sqlerr.QueryCanceled, "canceling build due to user request"))
+	return nil
+}
