@@ -7,6 +7,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -71,9 +72,7 @@ func New(o Options) (*Node, error) {
 	if start := time.Now(); o.uptime == nil {
 		o.uptime = func() time.Duration { return time.Since(start) }
 	}
-	if o.version == 0 {
-		o.version = state.Version
-	}
+	o.version = cmp.Or(o.version, state.Version)
 	if len(o.Peers) == 0 {
 		o.Peers = []raftnode.Peer{{ID: o.ID}}
 	}

@@ -131,7 +131,6 @@ func ConformalRank(n int, p float64) int {
 	return min(max(int(math.Ceil(float64(n+1)*p)), 1), n)
 }
 
-// NormalQuantile is the p-quantile of the standard normal distribution.
 func NormalQuantile(p float64) float64 {
 	return math.Sqrt2 * math.Erfinv(2*p-1)
 }

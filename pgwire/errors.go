@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -50,10 +51,7 @@ func (c *client) sendNotices() {
 
 // errorResponse converts an error, whose position is already relative to the whole query string.
 func errorResponse(e *sqlerr.Error) *pgproto3.ErrorResponse {
-	severity := e.Severity
-	if severity == "" {
-		severity = "ERROR"
-	}
+	severity := cmp.Or(e.Severity, "ERROR")
 	return &pgproto3.ErrorResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: code(e.Code), Message: clean(e.Message),
 		Detail: clean(e.Detail), Hint: clean(e.Hint), Position: int32(e.Position), Where: clean(e.Where),

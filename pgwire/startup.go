@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"strings"
 
@@ -94,9 +95,7 @@ func (c *conn) admit(m *startupMessage) error {
 	if s.User == "" {
 		return sqlerr.New(sqlerr.InvalidAuthorization, "no PostgreSQL user name specified in startup packet")
 	}
-	if s.Database == "" {
-		s.Database = s.User
-	}
+	s.Database = cmp.Or(s.Database, s.User)
 	switch strings.ToLower(m.params["replication"]) {
 	case "", "false", "off", "no", "0":
 	default:

@@ -35,7 +35,6 @@ type devCommand struct {
 	Log      config.Log `embed:"" prefix:"log-"`
 }
 
-// Help returns the text for --help.
 func (devCommand) Help() string {
 	return `Creates a data directory, a certificate, two approving logins (alice of account data_owner, bob of platform_owner) and a
 read-only login (analyst). Their passwords are in DIR/pgpass, for PGPASSFILE. Prints "ready" when the initial copy is done

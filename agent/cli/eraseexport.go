@@ -14,7 +14,6 @@ type eraseExportCommand struct {
 	Where string `help:"Erase the rows in which the column's text equals the value." required:"" placeholder:"COLUMN=VALUE"`
 }
 
-// Help returns the text for --help.
 func (eraseExportCommand) Help() string {
 	return `Removes rows, such as those about a person, from the output of EXPORT SNAPSHOT. The remaining rows can be
 verified with verify-export --erased. Other copies of the export, and the agent's own history, keep the rows.`

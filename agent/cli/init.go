@@ -22,7 +22,6 @@ type initCommand struct {
 	Agents  []string `arg:"" name:"id=host" help:"Each agent's ID, and the host or host:port at which the other agents reach it."`
 }
 
-// Help returns the text for --help.
 func (initCommand) Help() string {
 	return `Creates the certificates with which agents authenticate each other, and prints the lines for each agent's settings file.
 

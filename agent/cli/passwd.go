@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +29,6 @@ type passwdCommand struct {
 	Certificate *string `help:"Name required in the client's certificate, in addition to the password." placeholder:"NAME"`
 }
 
-// Help returns the text for --help.
 func (passwdCommand) Help() string {
 	return `The file holds SCRAM-SHA-256 verifiers, never passwords. Logins without an account are read-only logins of this host;
 a running agent picks up changes to them. Account members are read from the file only at the first start;
@@ -119,9 +119,7 @@ func changeUser(name, login string, change func(*config.User)) error {
 		users = slices.Delete(users, i, i+1)
 	}
 	change(&user)
-	if user.Person == "" {
-		user.Person = user.Login
-	}
+	user.Person = cmp.Or(user.Person, user.Login)
 	if err := config.CheckPeople(append(users, user)); err != nil {
 		return err
 	}

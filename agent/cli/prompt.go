@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,9 +57,7 @@ func (a *prompter) line(ctx context.Context, question, usual string) (string, er
 			text, err := a.in.ReadString('\n')
 			return strings.TrimSpace(text), err
 		})
-		if answer == "" {
-			answer = usual
-		}
+		answer = cmp.Or(answer, usual)
 		if answer != "" || err != nil {
 			return answer, err
 		}

@@ -14,7 +14,6 @@ type recoverCommand struct {
 	Write   bool   `help:"Perform the recovery. Without this flag, the command only describes the copy."`
 }
 
-// Help returns the text for --help.
 func (recoverCommand) Help() string {
 	return `Use this only if a majority of the agents is permanently lost. Run it without
 --write on every remaining agent, and choose the copy with the highest last entry. The cluster then continues with

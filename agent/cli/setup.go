@@ -29,7 +29,6 @@ type setupCommand struct {
 	DryRun      bool `help:"Show the planned changes without making them."`
 }
 
-// Help returns the text for --help.
 func (setupCommand) Help() string {
 	return `Sets up an agent, starting from a connection string. It prompts for missing values, shows the planned changes, and
 asks for confirmation. You can run it again at any time to complete the remaining steps.
@@ -46,7 +45,6 @@ Exit status: 0 when the agent is ready, or only needs to be started; 1 when a st
 var errPassword = errors.New("the connection string must not hold a password, since others could read it: " +
 	"use --password-file, or enter it at the prompt")
 
-// setup holds the state of one run of the command.
 type setup struct {
 	setupCommand
 	terminal
@@ -110,7 +108,6 @@ func (s *setup) run(ctx context.Context) (err error) {
 	return s.start(ctx)
 }
 
-// show prints the planned changes.
 func (s *setup) show() {
 	if len(s.primary.steps) > 0 {
 		fmt.Fprintf(s.err, "\nOn the primary (%s):\n", conninfo.Where(s.primary.dsn))

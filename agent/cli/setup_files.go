@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -81,10 +82,7 @@ func (f *files) put(name, text, shown string) {
 
 // set plans changes to the settings, given as key-value pairs.
 func (f *files) set(pairs [][2]string) (err error) {
-	text := f.text
-	if text == "" {
-		text = "# Settings of the agent. `foreshadow run --help` explains every key.\n"
-	}
+	text := cmp.Or(f.text, "# Settings of the agent. `foreshadow run --help` explains every key.\n")
 	var shown []string
 	for _, p := range pairs {
 		if text, err = config.Change(text, p[0], p[1]); err != nil {

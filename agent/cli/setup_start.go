@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,10 +90,7 @@ func (s *setup) printConnection() error {
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	reader := s.reader
-	if reader == "" {
-		reader = "LOGIN"
-	}
+	reader := cmp.Or(s.reader, "LOGIN")
 	_, err = fmt.Fprintf(s.out, "  %s\n", psqlCommand(reachable(host), port, s.files.settings.Source.Database(), reader))
 	return err
 }

@@ -31,7 +31,6 @@ type statusCommand struct {
 	Watch  time.Duration `help:"Refresh at this interval until Ctrl-C." placeholder:"5s"`
 }
 
-// Help returns the text for --help.
 func (statusCommand) Help() string {
 	return `Connects to a running agent as a client; a read-only login is enough. The default address is 127.0.0.1:6543.
 The exit status is 0 when nothing needs attention, 1 when something does, and 2 when the agent does not answer.`
@@ -136,8 +135,7 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error
 
 // reportUnreachable explains why no status is available, using local information about the agent.
 func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settings *config.Settings, err error) int {
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) { // the agent responded with an error
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok { // the agent responded with an error
 		status(sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint), t.err)
 		return 2
 	}

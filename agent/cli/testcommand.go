@@ -33,7 +33,6 @@ type testCommand struct {
 	Format            string            `help:"Report format: text, json or markdown." enum:"text,json,markdown" default:"text"`
 }
 
-// Help returns the text for --help.
 func (testCommand) Help() string {
 	return `Asks a running agent to run migrations on a copy of a predictive instance, under its projected load, and prints their
 effects. The exit status is 0 when they pass, 1 when they fail, and 2 when the test was inconclusive.`
@@ -80,15 +79,13 @@ const (
 	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
 )
 
-// Run prints the report.
 func (c testCommand) Run(ctx context.Context, t terminal) error {
 	r, err := c.testWhenReady(ctx, t)
 	if err == nil {
 		err = r.print(t.out, c.Format)
 	}
 	if err != nil {
-		var pg *pgconn.PgError
-		if errors.As(err, &pg) {
+		if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 			err = sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
 		}
 		status(err, t.err)

@@ -30,7 +30,6 @@ type verifyCommand struct {
 	Table []string `help:"Only this table, as schema.table; may be repeated." short:"t" placeholder:"TABLE" sep:"none"`
 }
 
-// Help returns the text for --help.
 func (verifyCommand) Help() string {
 	return `Asks a running agent to compare the shadow with the primary by checksums, at a consistent point and without
 pausing either, and prints a line for each table.
@@ -42,8 +41,7 @@ func (c verifyCommand) Run(ctx context.Context, t terminal) error {
 	different, unverified, err := c.verify(ctx, t)
 	switch {
 	case err != nil:
-		var pg *pgconn.PgError
-		if errors.As(err, &pg) {
+		if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 			err = sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
 		}
 		status(err, t.err)

@@ -19,7 +19,6 @@ type verifyExportCommand struct {
 	Erased bool   `help:"Accept that rows were erased by erase-export, and verify the others."`
 }
 
-// Help returns the text for --help.
 func (verifyExportCommand) Help() string {
 	return `Verifies the output of EXPORT SNAPSHOT or EXPORT AUDIT offline, without an agent or a database.
 The exit status is 0 if the export is valid, 1 if it is not, and 2 if that cannot be determined, for example without a key.`

@@ -11,7 +11,6 @@ var version = "0.1.0-dev"
 
 type versionCommand struct{}
 
-// Run prints the version and build details.
 func (versionCommand) Run(t terminal) error {
 	revision := ""
 	if info, ok := debug.ReadBuildInfo(); ok {

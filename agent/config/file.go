@@ -113,7 +113,6 @@ func (f file) Validate(app *kong.Application) error {
 	return nil
 }
 
-// Resolve returns the file's value for a flag.
 func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	value, ok := f[flag.Name]
 	if !ok || fromEnvironment(flag) {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,9 +94,7 @@ func chartPage(v *view) (string, any, error) {
 	measure, object, of := strings.Cut(name, ":")
 	if !of {
 		object = map[string]string{series.HostCPU.Name: "host", series.HostMemoryUsed.Name: "host"}[name]
-		if object == "" {
-			object = "server"
-		}
+		object = cmp.Or(object, "server")
 	}
 	if kind := limitKinds[measure]; kind != "" {
 		c.Capacity = v.read("capacity", kind, object)

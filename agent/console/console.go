@@ -43,7 +43,6 @@ const MaxPages = 8
 // maxClients limits open connections. Further ones wait to be accepted.
 const maxClients = 100
 
-// Server is the console's HTTP server.
 type Server struct {
 	o        Options
 	listener net.Listener

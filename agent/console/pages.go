@@ -25,7 +25,6 @@ var pages = map[string]page{
 	"GET /db/{database}/audit":            auditPage,
 }
 
-// view is one page request with its data source.
 type view struct {
 	*reader
 	request  *http.Request

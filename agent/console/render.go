@@ -51,7 +51,6 @@ func (s *Server) render(w http.ResponseWriter, r *http.Request, status int, name
 	}
 }
 
-// fail renders the error page.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, around frame, err error) {
 	around.Data = sqlerr.From(err)
 	s.render(w, r, statusOf(err), "error", around)

@@ -54,7 +54,6 @@ type Set struct {
 	all []*Database
 }
 
-// New returns an empty set.
 func New(o Options) *Set {
 	return &Set{o: o, slots: orphanSlots{o.Settings, o.Log, unlisted(o.Settings)}, present: make(chan mirror.Found, 1),
 		copying: make(chan struct{}, cmp.Or(o.Settings.Source.Copies, ingest.DefaultCopies()))}

@@ -18,7 +18,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// ExecutorOptions configures an Executor.
 type ExecutorOptions struct {
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
@@ -30,7 +29,6 @@ type ExecutorOptions struct {
 // Executor carries out approved requests. Executing a request is idempotent.
 type Executor struct{ o ExecutorOptions }
 
-// NewExecutor returns an Executor.
 func NewExecutor(o ExecutorOptions) *Executor { return &Executor{o: o} }
 
 // Execute returns a receipt. If it returns an error, the work has been undone.

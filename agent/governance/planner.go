@@ -28,7 +28,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// PlannerOptions configures a Planner.
 type PlannerOptions struct {
 	Cluster    *cluster.Node
 	Databases  *database.Set
@@ -48,7 +47,6 @@ type Planner struct {
 	dryRun bool // dry run; nothing is built
 }
 
-// NewPlanner returns a Planner.
 func NewPlanner(o PlannerOptions) Planner { return Planner{o: o} }
 
 // Plan turns a governed statement into a proposal. It fails if the statement could not be executed.

@@ -21,7 +21,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// PolicyRuntimeOptions configures a PolicyRuntime.
 type PolicyRuntimeOptions struct {
 	Cluster          *cluster.Node
 	Databases        *database.Set
@@ -34,10 +33,8 @@ type PolicyRuntimeOptions struct {
 // PolicyRuntime evaluates the conditions of policies and runs their statements, with the privileges of a login.
 type PolicyRuntime struct{ o PolicyRuntimeOptions }
 
-// NewPolicyRuntime returns a PolicyRuntime.
 func NewPolicyRuntime(o PolicyRuntimeOptions) PolicyRuntime { return PolicyRuntime{o: o} }
 
-// Evaluate evaluates the condition of a policy.
 func (rt PolicyRuntime) Evaluate(
 	ctx context.Context, p state.Policy, d policy.Definition,
 ) (f condition.Finding, err error) {

@@ -22,7 +22,6 @@ import (
 // reconcileInterval is how often decisions and instances are reconciled in the absence of events.
 const reconcileInterval = 5 * time.Second
 
-// ReconcilerOptions configures a Reconciler.
 type ReconcilerOptions struct {
 	Cluster           *cluster.Node
 	Databases         *database.Set
@@ -35,7 +34,6 @@ type ReconcilerOptions struct {
 // Reconciler reconciles this agent with the replicated governance state.
 type Reconciler struct{ o ReconcilerOptions }
 
-// NewReconciler returns a Reconciler.
 func NewReconciler(o ReconcilerOptions) Reconciler { return Reconciler{o: o} }
 
 // Bootstrap registers the first members. Every agent may call it at every start. Only the first call in the cluster's

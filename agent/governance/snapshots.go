@@ -119,7 +119,6 @@ func (p Planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.I
 	return p.o.Snapshots.Plan(ctx, in.Source, in.AsOf, in.Tables)
 }
 
-// planDrop plans DROP SNAPSHOT.
 func (p Planner) planDrop(q *state.Propose, name string) (any, error) {
 	q.Kind, q.Target.Name = state.DropSnapshot, name
 	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
@@ -145,7 +144,6 @@ type Snapshotter struct {
 	node *cluster.Node
 }
 
-// NewSnapshotter returns a Snapshotter.
 func NewSnapshotter(k *snapshots.Keeper, node *cluster.Node) Snapshotter { return Snapshotter{k, node} }
 
 // Prove runs VERIFY SNAPSHOT or EXPORT. Only account members may export. Other logins may verify a snapshot if they can

@@ -179,9 +179,7 @@ func growth(state forecast.PredictedState, q float64, ahead bool) []TableGrowth 
 			g.Rows = roundCount(v.Rows.At(q))
 		}
 		g.Bytes = roundCount(v.Heap.At(q) + v.Index.At(q) + v.Toast.At(q))
-		if g.Bytes == 0 {
-			g.Bytes = g.Rows * bytesPerRow
-		}
+		g.Bytes = cmp.Or(g.Bytes, g.Rows*bytesPerRow)
 		out = append(out, g)
 	}
 	slices.SortFunc(out, func(a, b TableGrowth) int { return strings.Compare(a.Relation, b.Relation) })

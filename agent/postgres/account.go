@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -27,9 +28,7 @@ func lookupAccount(name string) (*account, error) {
 	if os.Geteuid() != 0 {
 		return &account{uid: os.Geteuid(), gid: os.Getegid()}, nil
 	}
-	if name == "" {
-		name = "postgres"
-	}
+	name = cmp.Or(name, "postgres")
 	u, err := user.Lookup(name)
 	if err != nil {
 		return nil, fmt.Errorf("PostgreSQL cannot run as root, and OS user %q does not exist: "+

@@ -3,6 +3,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,9 +111,7 @@ func newServer(o Options) (*Server, error) {
 	if o.SocketDir, err = filepath.Abs(o.SocketDir); err != nil {
 		return nil, err
 	}
-	if o.HBA == "" {
-		o.HBA = "local all all trust\nlocal replication all trust\n"
-	}
+	o.HBA = cmp.Or(o.HBA, "local all all trust\nlocal replication all trust\n")
 	s := &Server{opts: o}
 	if n := len(s.socketFile()); n >= 100 {
 		return nil, fmt.Errorf("socket path %q has %d bytes, but must have fewer than 100", s.socketFile(), n)

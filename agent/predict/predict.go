@@ -137,7 +137,6 @@ func (r *Runner) SetModel(m Model) error {
 	return nil
 }
 
-// Params returns the effective parameters.
 func (r *Runner) Params() Params {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,7 +18,6 @@ type Tables struct{ r *Runner }
 // Tables returns the runner's results as tables.
 func (r *Runner) Tables() Tables { return Tables{r} }
 
-// Function evaluates a function of schema foreshadow.
 func (t Tables) Function(ctx context.Context, name string, args catalog.Args) ([][]any, error) {
 	series, horizon := args.Texts["series"], args.Intervals["horizon"]
 	switch name {

@@ -200,7 +200,6 @@ func withoutValues(s forecast.Series) forecast.Series {
 	return s
 }
 
-// each applies f to every quantile.
 func each(q forecast.Quantiles, f func(float64) float64) forecast.Quantiles {
 	return forecast.Quantiles{P10: f(q.P10), P50: f(q.P50), P90: f(q.P90)}
 }

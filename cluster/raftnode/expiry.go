@@ -43,8 +43,7 @@ func (n *Node) Expired() bool {
 // run, because queries need no other agent. Certificates are read at each handshake, so the agent rejoins as soon as
 // they are renewed.
 func (t *TLS) isExpired(refusal error) bool {
-	var invalid x509.CertificateInvalidError
-	if errors.As(refusal, &invalid) {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](refusal); ok {
 		return invalid.Reason == x509.Expired
 	}
 	var unknown x509.UnknownAuthorityError

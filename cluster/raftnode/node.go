@@ -4,6 +4,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -106,9 +107,7 @@ func (o *Options) check() error {
 			o.Heartbeat = 100 * time.Millisecond
 		}
 	}
-	if o.SnapshotEvery == 0 {
-		o.SnapshotEvery = 1024
-	}
+	o.SnapshotEvery = cmp.Or(o.SnapshotEvery, 1024)
 	if len(o.Peers) == 0 {
 		o.Peers = []Peer{{ID: o.ID}}
 	}

@@ -113,8 +113,7 @@ func openStore(path string, fatal func(error)) (s *guardedStore, err error) {
 
 // abstain durably forbids voting in terms up to upTo. It does not wait for disk space.
 func (g *guardedStore) abstain(upTo uint64) error {
-	err := g.write("write a raft term", func() error { return g.logStore.SetUint64(keyMute, upTo) })
-	if err != nil {
+	if err := g.write("write a raft term", func() error { return g.logStore.SetUint64(keyMute, upTo) }); err != nil {
 		return err
 	}
 	g.noVoteUntil.Store(upTo)

@@ -1,6 +1,9 @@
 package state
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // checkAddMember requires an existing account, a login without one, and a person who is not in the other account.
 func checkAddMember(d *data, r *Request) *Refusal {
@@ -48,9 +51,7 @@ func addMember(x *step, r *Request) string {
 			m.Role = old.Role
 		}
 	}
-	if m.Role == "" {
-		m.Role = login
-	}
+	m.Role = cmp.Or(m.Role, login)
 	m.Account, m.Person = r.Args[ArgAccount], x.d.personOf(r)
 	x.d.Members[login] = &m
 	x.newEpoch(m.Account)

@@ -1,5 +1,7 @@
 package state
 
+import "maps"
+
 // modelOrDefault returns a source's model without creating it.
 func (d *data) modelOrDefault(t Target) Model {
 	if m, ok := d.Models[modelKey(t)]; ok {
@@ -42,9 +44,7 @@ func setParams(x *step, r *Request) string {
 	if m.Params == nil && len(r.Args) > 0 {
 		m.Params = map[string]string{}
 	}
-	for k, v := range r.Args {
-		m.Params[k] = v
-	}
+	maps.Copy(m.Params, r.Args)
 	x.bump(modelKey(r.Target))
 	return ""
 }

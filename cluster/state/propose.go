@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"unicode/utf8"
@@ -80,10 +81,7 @@ func (r *Request) describe() string {
 }
 
 func (c *Propose) request(x *step) *Request {
-	ttl := c.TTL
-	if ttl == 0 {
-		ttl = defaultTTL
-	}
+	ttl := cmp.Or(c.TTL, defaultTTL)
 	return &Request{
 		ID: x.d.proposed() + 1, Kind: c.Kind, Target: c.Target, Statement: c.Statement, Args: maps.Clone(c.Args),
 		Plan: c.Plan, Proposer: c.By, ProposedAt: x.d.Clock, ExpiresAt: x.d.Clock + ttl, Nonce: c.Nonce, Phase: Pending,

@@ -3,6 +3,7 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -43,10 +44,7 @@ func Draw(history forecast.Series, f forecast.Result, width, height int) string 
 }
 
 func title(s forecast.Series, f forecast.Result) string {
-	name := s.ID
-	if name == "" {
-		name = f.Series.ID
-	}
+	name := cmp.Or(s.ID, f.Series.ID)
 	var words []string
 	if name != "" {
 		words = append(words, clean(name))

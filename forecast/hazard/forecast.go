@@ -11,7 +11,6 @@ import (
 	"foreshadow/forecast"
 )
 
-// Name is the name of this model.
 const Name = "logistic hazard"
 
 // AnyChange marks a table's next change of any kind.

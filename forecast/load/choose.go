@@ -37,10 +37,7 @@ type run struct {
 
 func newRun(p *prepared, horizon int, opt Options) *run {
 	r := &run{p: p, horizon: horizon, level: cmp.Or(opt.Level, 95)}
-	count := opt.Origins
-	if count == 0 {
-		count = DefaultOrigins
-	}
+	count := cmp.Or(opt.Origins, DefaultOrigins)
 	r.origins, r.tested = origins(len(p.filled), horizon, p.cycle, count)
 	r.runPool()
 	r.choose()

@@ -11,7 +11,6 @@ import (
 	"foreshadow/forecast"
 )
 
-// DefaultOrigins is the default number of earlier origins.
 const DefaultOrigins = 9
 
 // Options configures a forecast. The zero value is usable.

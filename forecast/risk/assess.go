@@ -180,9 +180,7 @@ func (o *scriptCosts) assess(i int, c *Catalog, day, point int) Assessment {
 		a.Notes = append(slices.Clone(a.Notes),
 			"the lock is kept until COMMIT, including the later statements: run each statement in a separate transaction")
 	}
-	if a.Because == "" {
-		a.Because = "nothing that clients do waits for more than a moment"
-	}
+	a.Because = cmp.Or(a.Because, "nothing that clients do waits for more than a moment")
 	return a
 }
 

@@ -267,7 +267,6 @@ func (s *Script) searchPath() (out []string) {
 	return out
 }
 
-// ReadCatalog parses the result of CatalogSQL.
 func ReadCatalog(text string) (*Catalog, error) {
 	var c Catalog
 	if err := json.Unmarshal([]byte(text), &c); err != nil {

@@ -39,7 +39,6 @@ func (s *Script) Classify(c *Catalog) ([]Step, error) {
 	return steps, nil
 }
 
-// classify dispatches on the statement type.
 func (k *classifier) classify(st *statement, step *Step) error {
 	k.st, k.step, k.err = st, step, nil
 	step.Command = commandOf(st.node)

@@ -151,11 +151,7 @@ func (r *Relation) has(columns []string) bool {
 
 // perColumn formats each quoted column and joins the results.
 func perColumn(columns []string, format, between string) string {
-	var out []string
-	for _, c := range columns {
-		out = append(out, fmt.Sprintf(format, quote.Ident(c)))
-	}
-	return strings.Join(out, between)
+	return quote.Join(columns, between, func(c string) string { return fmt.Sprintf(format, quote.Ident(c)) })
 }
 
 func null(r *Relation, columns []string) []string {

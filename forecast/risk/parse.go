@@ -14,7 +14,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Script is a parsed migration.
 type Script struct {
 	statements []*statement
 	psql       bool // written for psql, which sends statements one at a time
@@ -149,14 +148,12 @@ func isAuxiliary(n *pg.Node) bool {
 	return false
 }
 
-// syntaxError converts an error from PostgreSQL's parser.
 func syntaxError(text string, offset int, err error) error {
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 		return err
 	}
 	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
-	var pe *parser.Error
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*parser.Error](err); ok {
 		e = sqlerr.New(sqlerr.SyntaxError, "%s", pe.Message)
 		if at := pe.Cursorpos - 1; at >= 0 && at <= len(text) {
 			return e.At(offset + utf8.RuneCountInString(text[:at]) + 1)

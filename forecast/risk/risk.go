@@ -14,7 +14,6 @@ import (
 // Lock is a PostgreSQL table lock mode, ordered by strength as in the manual ("Explicit Locking").
 type Lock int
 
-// The lock modes.
 const (
 	NoLock Lock = iota
 	AccessShare

@@ -31,7 +31,6 @@ func age(name, measure, unit, text string) Measure {
 	return add("limit", time.Hour, name, measure, unit, text)
 }
 
-// All measures.
 var (
 	VolumeRows        = volume("volume.rows", "rows", "rows", "rows of a table")
 	VolumeRowsCreated = volume("volume.rows_created", "rows_created", "rows",

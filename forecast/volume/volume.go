@@ -14,10 +14,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// Model is the name of this model.
 const Model = "anchored-growth"
 
-// DefaultOrigins is the default number of earlier origins.
 const DefaultOrigins = 12
 
 // Options configures a forecast. The zero value is usable.

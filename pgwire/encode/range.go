@@ -1,8 +1,6 @@
 package encode
 
-import (
-	"github.com/jackc/pgx/v5/pgtype"
-)
+import "github.com/jackc/pgx/v5/pgtype"
 
 // The flags of PostgreSQL's binary ranges.
 const (

@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -165,11 +166,8 @@ func (st *shadowStatement) typed(ctx context.Context, sql []string) ([]rewrite.C
 		asked = append(asked, i)
 	}
 	for some := range slices.Chunk(asked, maxItems) {
-		items := make([]string, len(some))
-		for i, at := range some {
-			items[i] = sql[at]
-		}
-		fields, err := st.s.mirror.fieldsOf(ctx, "SELECT "+strings.Join(items, ", "), st.params)
+		items := quote.List(some, func(at int) string { return sql[at] })
+		fields, err := st.s.mirror.fieldsOf(ctx, "SELECT "+items, st.params)
 		if err != nil {
 			return nil, err
 		}

@@ -57,11 +57,7 @@ func verifiable(ctx context.Context, mirror *backend, tables [][]string) ([]uint
 func capturedTables(ctx context.Context, mirror *backend, tables [][]string, readable []uint32) ([]uint32, error) {
 	keys := make([]string, len(tables))
 	for i, parts := range tables {
-		quoted := make([]string, len(parts))
-		for k, p := range parts {
-			quoted[k] = quote.Ident(p)
-		}
-		keys[i] = strings.Join(quoted, ".")
+		keys[i] = quote.Qualified(parts...)
 	}
 	rels := map[string]*resolvedRelation{}
 	if err := lookUp(ctx, mirror, keys, rels); err != nil {

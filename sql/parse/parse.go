@@ -2,9 +2,7 @@
 // PostgreSQL's. Syntax errors have PostgreSQL's wording and positions. The package does no semantic analysis.
 package parse
 
-import (
-	"foreshadow/sql/ast"
-)
+import "foreshadow/sql/ast"
 
 // rule parses the text after a statement's leading keywords. It returns nil if the text belongs to another rule or to
 // PostgreSQL.

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"cmp"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -79,9 +80,7 @@ func altered(s *pg.AlterTableStmt) []SchemaChange {
 	for _, n := range s.Cmds {
 		c := n.GetAlterTableCmd()
 		kind, object := alterations[c.Subtype], c.Name
-		if kind == "" {
-			kind = "alter_other"
-		}
+		kind = cmp.Or(kind, "alter_other")
 		if d := c.Def.GetColumnDef(); d != nil && object == "" {
 			object = d.Colname
 		}

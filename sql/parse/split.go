@@ -65,8 +65,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 
 // Shift adds a statement's character offset to an error's position.
 func Shift(err error, offset int) error {
-	var e *sqlerr.Error
-	if errors.As(err, &e) && e.Position > 0 {
+	if e, ok := errors.AsType[*sqlerr.Error](err); ok && e.Position > 0 {
 		return e.At(e.Position + offset)
 	}
 	return err
@@ -78,8 +77,7 @@ func syntaxError(err error) error {
 		return err
 	}
 	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
-	var pe *parser.Error
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*parser.Error](err); ok {
 		e = sqlerr.New(sqlerr.SyntaxError, "%s", pe.Message)
 		if strings.HasPrefix(pe.Message, "frame ") {
 			e.Code = sqlerr.WindowingError

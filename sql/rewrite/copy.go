@@ -114,9 +114,5 @@ func optionText(n *pg.Node) string {
 
 // SelectOf prints a SELECT of the relation's columns that excludes its child tables.
 func (c *CopyOut) SelectOf(columns []string) string {
-	items := make([]string, len(columns))
-	for i, name := range columns {
-		items[i] = quote.Ident(name)
-	}
-	return "SELECT " + strings.Join(items, ", ") + " FROM ONLY " + c.Relation.Key()
+	return "SELECT " + quote.List(columns, quote.Ident) + " FROM ONLY " + c.Relation.Key()
 }

@@ -26,12 +26,9 @@ type sources struct {
 
 // list translates the items of FROM in order; a later LATERAL item sees the earlier ones.
 func (f *sources) list(s *scope, items []*pg.Node) string {
-	out := make([]string, len(items))
-	for i, n := range items {
-		out[i] = f.item(s, n)
-	}
+	out := quote.List(items, func(n *pg.Node) string { return f.item(s, n) })
 	f.exprs.shape.joins += innerJoin * max(len(items)-1, 0)
-	return strings.Join(out, ", ")
+	return out
 }
 
 // item adds an item's tables to the scope and prints it.

@@ -1,11 +1,10 @@
 package rewrite
 
 import (
-	"strings"
-
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 )
 
 // groupBy sets the scope's grouping and prints the clause.
@@ -45,11 +44,7 @@ func (t *translator) listsGroupedTwice(s *scope, n *pg.SelectStmt) bool {
 }
 
 func (t *translator) groupItems(s *scope, n *pg.SelectStmt, items []*pg.Node) string {
-	texts := make([]string, len(items))
-	for i, item := range items {
-		texts[i] = t.groupItem(s, n, item)
-	}
-	return strings.Join(texts, ", ")
+	return quote.List(items, func(item *pg.Node) string { return t.groupItem(s, n, item) })
 }
 
 func (t *translator) groupItem(s *scope, n *pg.SelectStmt, item *pg.Node) string {

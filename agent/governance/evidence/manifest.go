@@ -38,7 +38,6 @@ const (
 	KindAudit    = "audit"
 )
 
-// Manifest lists the contents of an export.
 type Manifest struct {
 	Format     int               `json:"format"`
 	Kind       string            `json:"kind"`

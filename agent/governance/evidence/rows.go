@@ -61,7 +61,6 @@ func escaped(name string) string {
 	return b.String()
 }
 
-// Describe reads a file and returns its manifest entry.
 func Describe(name, as string) (File, error) {
 	f, err := os.Open(name)
 	if err != nil {

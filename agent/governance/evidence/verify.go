@@ -37,7 +37,6 @@ type Requirements struct {
 	Remaining func(folder string) (int64, error)
 }
 
-// export holds the state of one verification.
 type export struct {
 	dir      string
 	wanted   Requirements

@@ -118,7 +118,6 @@ func (s *Sender) begin(k *storedNotice, receiver string) (m *message, tries int)
 	return k.forChats(), d.Tries
 }
 
-// tried records the result of an attempt.
 func (s *Sender) tried(k *storedNotice, receiver string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,17 +36,14 @@ type Options struct {
 	Log        *slog.Logger
 }
 
-// State is the state of a delivery.
 type State string
 
-// The states of a delivery.
 const (
 	Sent    State = "sent"
 	Waiting State = "waiting" // being retried
 	Dead    State = "dead"    // given up after a day
 )
 
-// Delivery is the status of a notice for one receiver.
 type Delivery struct {
 	Notice
 	ID       uint64

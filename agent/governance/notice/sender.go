@@ -29,7 +29,6 @@ const (
 	maxReviveAge = 7 * day
 )
 
-// Sender stores notices and delivers them.
 type Sender struct {
 	agent      string
 	log        *slog.Logger

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"strings"
 	"time"
 	"unicode"
@@ -69,9 +70,7 @@ func checkName(name string) error {
 func (d *Definition) onCondition(in Intent, l limits) error {
 	c, err := condition.Parse(*in.Statement.When, in.Within)
 	d.When, d.Runs, d.PauseSeconds = &c, l.runs, int64(l.pause/time.Second)
-	if d.Runs == 0 {
-		d.Runs = defaultRuns
-	}
+	d.Runs = cmp.Or(d.Runs, defaultRuns)
 	return err
 }
 

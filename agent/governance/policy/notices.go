@@ -12,7 +12,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// sendNotice sends a notice about a policy.
 func (r *Runner) sendNotice(name, what, why, statement string) {
 	r.o.Tell(notice.Notice{Topic: "policy", Object: name, Subject: fmt.Sprintf("policy %s %s", name, what), Text: why,
 		Statement: statement, At: time.Now()})
@@ -39,7 +38,6 @@ func notifies(do string) bool {
 	return err == nil && st == nil
 }
 
-// describe describes a finding.
 func describe(f condition.Finding) string {
 	when := "It is not in sight."
 	if !f.Median.IsZero() {

@@ -15,14 +15,12 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Causes of a run.
 const (
 	ByCondition = "condition"
 	BySchedule  = "schedule"
 	Missed      = "missed" // a late scheduled run, executed once
 )
 
-// Outcomes of a run.
 const (
 	Running   = "running"
 	Done      = "done"

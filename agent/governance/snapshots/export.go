@@ -283,7 +283,6 @@ type writer struct {
 	versions map[string]string
 }
 
-// spillDir returns the writer's spill directory.
 func spillDir(dir string) string { return dir + ".sorting" }
 
 func (w *writer) close() {

@@ -148,7 +148,6 @@ func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN)
 	return t, err
 }
 
-// DropPlan is the plan of DROP SNAPSHOT.
 type DropPlan struct {
 	Drop     string `json:"drop"`
 	Database string `json:"database"`
@@ -230,7 +229,6 @@ func (k *Keeper) checkedRecord(r state.Request, plan evidence.Plan) (record, err
 	return made, nil
 }
 
-// ignoreEOF maps io.EOF to nil.
 func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil

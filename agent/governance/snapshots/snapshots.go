@@ -41,7 +41,6 @@ type Source struct {
 	LeftOut func() string
 }
 
-// Options configures a Keeper.
 type Options struct {
 	Dir     string // stores the key and the snapshot records
 	Exports string // parent of export directories; on the shadow's file system

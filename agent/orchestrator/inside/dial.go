@@ -1,6 +1,7 @@
 package inside
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -11,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"foreshadow/sql/sqlerr"
 )
 
 // Client is a connection after startup. Start holds ParameterStatus and ReadyForQuery messages for the client.
@@ -73,9 +74,7 @@ func start(status map[string]string, tx byte) []byte {
 		out = binary.BigEndian.AppendUint32(out, uint32(4+len(name)+1+len(status[name])+1))
 		out = append(append(append(append(out, name...), 0), status[name]...), 0)
 	}
-	if tx == 0 {
-		tx = 'I'
-	}
+	tx = cmp.Or(tx, 'I')
 	return append(out, 'Z', 0, 0, 0, 5, tx)
 }
 

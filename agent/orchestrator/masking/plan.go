@@ -96,9 +96,7 @@ func (p Plan) JSON() (json.RawMessage, error) { return json.Marshal(p) }
 // Make plans the masking of a database. If a column cannot be masked as requested, Make returns an error with the
 // column, the reason and a hint, so that the build does not fail later.
 func Make(schema Schema, rules []Rule, o Options) (Plan, error) {
-	if o.Mode == "" {
-		o.Mode = Rules
-	}
+	o.Mode = cmp.Or(o.Mode, Rules)
 	switch {
 	case !slices.Contains([]Mode{Rules, Strict, Off}, o.Mode):
 		return Plan{}, sqlerr.New(sqlerr.InvalidParameterValue, "invalid value for parameter \"masking\": \"%s\"", o.Mode).

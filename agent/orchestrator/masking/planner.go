@@ -141,12 +141,8 @@ func (p *planner) join(a, b *columnState, link string) {
 	if a == nil || b == nil || a.lead() == b.lead() {
 		return
 	}
-	if a.link == "" {
-		a.link = link
-	}
-	if b.link == "" {
-		b.link = link
-	}
+	a.link = cmp.Or(a.link, link)
+	b.link = cmp.Or(b.link, link)
 	a.lead().leader = b.lead()
 }
 
@@ -207,10 +203,7 @@ func alike(a, b Rule) bool {
 }
 
 func (p *planner) set(c *columnState, r Rule, from string) {
-	using := r.usingClause()
-	if using == "" {
-		using = "default"
-	}
+	using := cmp.Or(r.usingClause(), "default")
 	c.decision = &Column{Name: c.info.Name, Type: c.info.Type, Limit: c.info.Limit, Using: using, From: from,
 		Domains: c.info.Domains}
 	if r.Method == Default {

@@ -192,8 +192,7 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 }
 
 func reason(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return restore.Reason(e)
 	}
 	return err.Error()
@@ -203,10 +202,7 @@ func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, explainSQL); err != nil {
 		return err
 	}
-	path := c.server.SearchPath
-	if path == "" {
-		path = `"$user", public`
-	}
+	path := cmp.Or(c.server.SearchPath, `"$user", public`)
 	if _, err := tx.Exec(ctx, "SET LOCAL search_path = "+path); err != nil {
 		return err
 	}

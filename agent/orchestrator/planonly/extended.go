@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/sql/quote"
 )
 
 var (
@@ -113,11 +115,7 @@ func (x Extended) project(now, then *Table, rows float64) Extended {
 	}
 	parts := make([]string, len(all))
 	for i, c := range all {
-		numbers := make([]string, len(c.columns))
-		for j, n := range c.columns {
-			numbers[j] = strconv.Itoa(n)
-		}
-		parts[i] = fmt.Sprintf(`"%s": %.0f`, strings.Join(numbers, ", "), math.Min(c.value*factor, rows))
+		parts[i] = fmt.Sprintf(`"%s": %.0f`, quote.List(c.columns, strconv.Itoa), math.Min(c.value*factor, rows))
 	}
 	x.Distinct = "{" + strings.Join(parts, ", ") + "}"
 	return x

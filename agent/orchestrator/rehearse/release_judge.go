@@ -3,6 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -232,9 +233,7 @@ func (t *release) lines() (out []Statement) {
 
 func errorCodes(q workload.Result) string {
 	var out []string
-	for code := range q.Errors {
-		out = append(out, code)
-	}
+	out = slices.AppendSeq(out, maps.Keys(q.Errors))
 	slices.Sort(out)
 	return strings.Join(out, ", ")
 }

@@ -236,13 +236,10 @@ func (p inspector) sampleParents(ctx context.Context, child *table, f *foreignKe
 			values = append(values, "extract(epoch FROM min("+c.at("p")+"))")
 		}
 	}
-	keys := make([]string, len(f.columns))
-	for i, name := range f.columns {
-		keys[i] = "t." + quote.Ident(name)
-	}
+	keys := quote.List(f.columns, func(name string) string { return "t." + quote.Ident(name) })
 	var row []*float64
 	all := slices.Concat(stored, computed)
-	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, strings.Join(keys, ", "), p.opts.sample(child), f.tagged("t"),
+	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, keys, p.opts.sample(child), f.tagged("t"),
 		f.parent.from(), f.untagged().on("p", "k"), s.from(child),
 		f.on("p", "c"), strings.Join(append(values, aggregates...), ", ")), []any{&row}, func() {
 		for i, v := range row {

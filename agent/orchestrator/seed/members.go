@@ -49,12 +49,8 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 func (r copies) movedMembers(c *column) string {
 	out := "d." + quote.Ident(c.name) + "::text"
 	for _, m := range r.t.members[c.name] {
-		path := make([]string, len(m.path))
-		for i, p := range m.path {
-			path[i] = quote.Literal(p)
-		}
 		out = fmt.Sprintf("foreshadow_seed.replace_member(%s, ARRAY[%s], d.%s::text, (%s)::text)", out,
-			strings.Join(path, ", "), quote.Ident(m.column.name), r.value(m.column))
+			quote.List(m.path, quote.Literal), quote.Ident(m.column.name), r.value(m.column))
 	}
 	return out + "::" + c.typeName
 }

@@ -88,12 +88,9 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 
 // writePlan replaces a table's plan. If fixed is set, needed rows keep their copy counts even when other rows get more.
 func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
-	list := make([]string, len(shares))
-	for i, share := range shares {
-		list[i] = strconv.FormatFloat(share, 'g', 6, 64)
-	}
+	list := quote.Join(shares, ",", func(share float64) string { return strconv.FormatFloat(share, 'g', 6, 64) })
 	_, name, _ := strings.Cut(t.planName, ".")
-	return p.db.exec(ctx, fmt.Sprintf(planSQL, name, candidates, t.m, strings.Join(list, ","), p.opts.RandomSeed, fixed,
+	return p.db.exec(ctx, fmt.Sprintf(planSQL, name, candidates, t.m, list, p.opts.RandomSeed, fixed,
 		t.exposedList(func(name string) string { return t.exposed(name) })))
 }
 
@@ -129,13 +126,9 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	case t.shifts != nil:
 		t.dated, t.periods = true, len(t.shifts)
 		period, shift, at = "s.period", "s.shift", "("+t.time.at("t")+" + s.shift)"
-		shifts := make([]string, len(t.shifts))
-		for i, s := range t.shifts {
-			shifts[i] = interval(s)
-		}
 		// Candidates beyond the horizon get no copies, but stay in the plan so that references to them can be cleared.
 		from = fmt.Sprintf("%s t JOIN unnest(ARRAY[%s]) WITH ORDINALITY s(shift, period) ON %s > %s AND (%[3]s <= %[5]s "+
-			"OR %[3]s > %[6]s)%[7]s WHERE %[8]s", t.from(), strings.Join(shifts, ", "), at, timestamp(t.since),
+			"OR %[3]s > %[6]s)%[7]s WHERE %[8]s", t.from(), quote.List(t.shifts, interval), at, timestamp(t.since),
 			timestamp(t.until), timestamp(p.opts.To), joins.String(), t.inWindow())
 		if all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t)); t.rows*int64(t.periods) >= 5*int64(len(all)) {
 			shares = all

@@ -196,11 +196,7 @@ func (p *validator) deleteNewRows(ctx context.Context, t *table) error {
 
 // row returns a ROW expression of the foreign key's columns. It IS NOT NULL if the key references a row.
 func (f *foreignKey) row(table string) string {
-	parts := make([]string, len(f.columns))
-	for i, c := range f.columns {
-		parts[i] = table + "." + quote.Ident(c)
-	}
-	return "ROW(" + strings.Join(parts, ", ") + ")"
+	return "ROW(" + quote.List(f.columns, func(c string) string { return table + "." + quote.Ident(c) }) + ")"
 }
 
 // accept reports the constraints that the source's rows violate. Such foreign keys and check constraints are created as

@@ -222,8 +222,7 @@ func kind(node *pg.Node) (Kind, string) {
 // truncated reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte
 // limit, which could leave an UPDATE without its WHERE.
 func truncated(text string, err error) bool {
-	var e *parser.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*parser.Error](err); ok {
 		return strings.HasSuffix(e.Message, "at end of input") || strings.HasPrefix(e.Message, "unterminated ")
 	}
 	const smallest = 1024 // default of track_activity_query_size, including the terminator

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -52,9 +53,7 @@ const (
 // FindHeadroom raises the load, starting at Options.Factor, until the goal is missed, and then bisects. Each step runs
 // for Options.Duration. If ctx ends, it returns the partial result with ctx's error.
 func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
-	if s.Most == 0 {
-		s.Most = 64
-	}
+	s.Most = cmp.Or(s.Most, 64)
 	if s.Precision <= 1 {
 		s.Precision = 1.1
 	}

@@ -129,7 +129,6 @@ type retryableError struct {
 	large bool
 }
 
-// Unwrap returns the server's error.
 func (a retryableError) Unwrap() error { return a.error }
 
 // read queries one source in chunks. It retries with smaller chunks, and backs off if the server is busy or
@@ -195,7 +194,6 @@ type value struct {
 	v  float64
 }
 
-// UnmarshalJSON decodes a point.
 func (v *value) UnmarshalJSON(b []byte) error {
 	var seconds float64
 	var text string
@@ -222,7 +220,6 @@ type answer struct {
 	} `json:"data"`
 }
 
-// query runs a range query.
 func (c *client) query(ctx context.Context, query string, from, to time.Time, step time.Duration) ([]timeSeries, error) {
 	values := url.Values{"query": {query}, "start": {from.Format(time.RFC3339)}, "end": {to.Format(time.RFC3339)},
 		"step": {strconv.Itoa(int(step.Seconds()))}}
@@ -235,8 +232,7 @@ func (c *client) query(ctx context.Context, query string, from, to time.Time, st
 	}
 	response, err := c.o.Client.Do(request)
 	if err != nil {
-		var u *url.Error
-		if errors.As(err, &u) { // url.Error would include the whole query
+		if u, ok := errors.AsType[*url.Error](err); ok { // url.Error would include the whole query
 			err = u.Err
 		}
 		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "could not connect to Prometheus: %s", err)}

@@ -4,6 +4,7 @@
 package rates
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,9 +40,7 @@ var settings = map[string]string{"shared_buffers": "256MB", "max_wal_size": "8GB
 
 // Measure creates a server, times one change of each class, and removes the server. It calls each with every rate.
 func Measure(ctx context.Context, o Options, each func(name string, perSecond float64)) (r risk.Rates, err error) {
-	if o.Rows == 0 {
-		o.Rows = 500_000
-	}
+	o.Rows = cmp.Or(o.Rows, 500_000)
 	s, err := postgres.Create(ctx, postgres.Options{Dir: o.Dir, BinDir: o.BinDir, OSUser: o.OSUser, Settings: settings})
 	if err != nil {
 		return r, fmt.Errorf("create the calibration server: %w", err)
@@ -122,7 +121,6 @@ func timed(ctx context.Context, conn *pgx.Conn, sql string) (time.Duration, erro
 
 func file(dir string) string { return filepath.Join(dir, "rates.json") }
 
-// Write stores rates in a data directory.
 func Write(dir string, r risk.Rates) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

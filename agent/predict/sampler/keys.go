@@ -159,8 +159,7 @@ func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *f
 		args = args[:2]
 	}
 	err = s.conn.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) {
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {
 		case "55P03", "57014", "42501", "42P01", "42703":
 			return nil, nil

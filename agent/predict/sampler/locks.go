@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -58,9 +59,7 @@ func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
 		}
 	}
 	var names []string
-	for name := range s.locks.seen {
-		names = append(names, name)
-	}
+	names = slices.AppendSeq(names, maps.Keys(s.locks.seen))
 	slices.Sort(names)
 	for _, name := range names {
 		b.add(series.LockReaders, name, held[name].Readers)

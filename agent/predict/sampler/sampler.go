@@ -4,6 +4,7 @@
 package sampler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"foreshadow/forecast"
 )
 
-// Store stores samples.
 type Store interface {
 	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 }
@@ -96,12 +96,8 @@ func New(o Options) (*Sampler, error) {
 	if o.MaxObjects <= 0 {
 		o.MaxObjects = 2000
 	}
-	if o.DiskPath == "" {
-		o.DiskPath = "/"
-	}
-	if o.Proc == "" {
-		o.Proc = "/proc"
-	}
+	o.DiskPath = cmp.Or(o.DiskPath, "/")
+	o.Proc = cmp.Or(o.Proc, "/proc")
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}

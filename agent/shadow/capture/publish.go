@@ -191,8 +191,7 @@ func (m *move) run(ctx context.Context, c *pgx.Conn, wait time.Duration) error {
 	if err != nil && !errors.Is(err, errLocked) && !errors.Is(err, errAltered) && m.had.key != "" && !m.has.complete {
 		_ = alterPublications(ctx, c, m.t, changePublication(m.out, "DROP", m.t), wait)
 	}
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return errors.New(pg.Message)
 	}
 	return err

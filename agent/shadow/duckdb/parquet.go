@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"fmt"
-	"strings"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
@@ -13,11 +12,7 @@ import (
 // ReadParquet returns the table function call that reads Parquet files as one table. Hive partitioning is off, because
 // a directory named year=2026 would add a column.
 func ReadParquet(files ...string) string {
-	quoted := make([]string, len(files))
-	for i, f := range files {
-		quoted[i] = quote.Standard(f)
-	}
-	return "read_parquet([" + strings.Join(quoted, ", ") + "], hive_partitioning = false)"
+	return "read_parquet([" + quote.List(files, quote.Standard) + "], hive_partitioning = false)"
 }
 
 // WriteParquet splits each chunk into pieces. pieceColumn is too long to collide with a PostgreSQL column name.

@@ -59,9 +59,7 @@ func New(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Endpoint == "" {
-		o.Endpoint = "https://s3.amazonaws.com"
-	}
+	o.Endpoint = cmp.Or(o.Endpoint, "https://s3.amazonaws.com")
 	u, err := url.Parse(o.Endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" {
 		return nil, errors.New("the endpoint is not of the form https://HOST:PORT")

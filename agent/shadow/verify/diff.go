@@ -204,12 +204,9 @@ func (d *differences) add(rel *change.Relation, key, shown []int, rows map[uint6
 }
 
 func describe(p []*rowCount, columns []string, shown []int) string {
-	key := make([]string, len(shown))
-	for i, c := range shown {
-		key[i] = columns[c]
-	}
+	key := quote.List(shown, func(c int) string { return columns[c] })
 	f := p[0]
-	row := fmt.Sprintf("(%s)=(%s): ", strings.Join(key, ", "), strings.Join(f.shown, ", "))
+	row := fmt.Sprintf("(%s)=(%s): ", key, strings.Join(f.shown, ", "))
 	switch last := p[len(p)-1]; {
 	case len(p) > 1 && f.primary > f.shadow && last.shadow > last.primary:
 		var differ []string

@@ -9,7 +9,6 @@ import (
 	"foreshadow/forecast"
 )
 
-// Outcomes of a firing.
 const (
 	Right      = "right"
 	Early      = "early"    // the event came after the horizon, but the warning was still useful

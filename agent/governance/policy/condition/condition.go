@@ -161,7 +161,6 @@ func (c Condition) MarshalJSON() ([]byte, error) {
 	}{plain(c), c.within()})
 }
 
-// UnmarshalJSON is the inverse of MarshalJSON.
 func (c *Condition) UnmarshalJSON(text []byte) (err error) {
 	var in struct {
 		plain

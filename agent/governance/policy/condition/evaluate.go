@@ -52,7 +52,6 @@ type Finding struct {
 // Evaluator evaluates conditions for one database. It is safe for concurrent use.
 type Evaluator struct{ o Options }
 
-// New returns an Evaluator.
 func New(o Options) *Evaluator {
 	if o.Interval <= 0 {
 		o.Interval = 15 * time.Minute

@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,9 +57,7 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 		}
 		from = next
 	}
-	if f.Value == "" {
-		f.Value = "not " + c.Value + " as far as forecasts reach"
-	}
+	f.Value = cmp.Or(f.Value, "not "+c.Value+" as far as forecasts reach")
 	if f.Median.IsZero() && now.Add(c.Within).After(p.Until) {
 		return f, errBeyondHorizon(p)
 	}

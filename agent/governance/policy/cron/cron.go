@@ -2,9 +2,7 @@
 // the clock.
 package cron
 
-import (
-	"time"
-)
+import "time"
 
 // Schedule is a parsed schedule in a time zone. Each field is a bit set.
 type Schedule struct {
