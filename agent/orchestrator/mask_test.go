@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
@@ -26,8 +27,9 @@ func maskedBy(t *testing.T, rule string) masking.Plan {
 		}
 		rules = append(rules, r)
 	}
-	p, err := masking.Make(masking.Schema{Encoding: "UTF8", Relations: []masking.Relation{{Schema: "public", Name: "people",
-		Columns: []masking.ColumnInfo{{Name: "email", Type: "text"}, {Name: "id", Type: "int4"}}}}}, rules, masking.Options{})
+	p, err := masking.Make(masking.Schema{Encoding: "UTF8", Relations: []catalog.Table{{Schema: "public", Name: "people",
+		Columns: []catalog.Column{{Name: "email", BaseSchema: "pg_catalog", BaseName: "text"},
+			{Name: "id", BaseSchema: "pg_catalog", BaseName: "int4"}}}}}, rules, masking.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

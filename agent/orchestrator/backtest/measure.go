@@ -6,15 +6,16 @@ package backtest
 import (
 	"cmp"
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -68,35 +69,46 @@ type figure struct {
 	value               float64
 }
 
-//go:embed figures.sql
-var figuresSQL string
+// fanOutSQL measures the children per parent of a foreign key.
+const fanOutSQL = `SELECT coalesce(avg(n), 0)::float8, coalesce(percentile_disc(0.99) WITHIN GROUP (ORDER BY n), 0)::float8
+FROM (SELECT count(*) AS n FROM %s WHERE (%s) IS NOT NULL GROUP BY %[2]s) s`
 
 // Count measures the tables and foreign keys of a server. It changes the settings of the session.
 func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
 	s := &Snapshot{Rows: map[string]int64{}}
-	type query struct{ Measure, Table, Key, SQL string }
 	if _, err := conn.Exec(ctx, "SET statement_timeout = 0; SET search_path = pg_catalog"); err != nil {
 		return nil, err
 	}
-	rows, _ := conn.Query(ctx, figuresSQL) // CollectRows returns its error
-	queries, err := pgx.CollectRows(rows, pgx.RowToStructByPos[query])
+	tables, err := catalog.Tables(ctx, catalog.On(conn))
 	if err != nil {
-		return nil, fmt.Errorf("list tables and foreign keys: %w", err)
+		return nil, err
 	}
-	for _, q := range queries {
-		var value, p99 float64
-		if err := conn.QueryRow(ctx, q.SQL).Scan(&value, &p99); err != nil {
-			return nil, fmt.Errorf("measure %s of %s: %w", q.Measure, q.Table, err)
+	var fanOuts []figure
+	for _, t := range tables {
+		from := quote.Qualified(t.Schema, t.Name)
+		if t.Kind == "r" {
+			from = "ONLY " + from
 		}
-		switch q.Measure {
-		case FanOut:
-			s.figures = append(s.figures, figure{FanOut, q.Table, q.Key, value}, figure{FanOutP99, q.Table, q.Key, p99})
-		case Rows:
-			s.figures = append(s.figures, figure{Rows, q.Table, "", value})
-			fallthrough
-		default:
-			s.Rows[q.Table] = int64(value)
+		var rows int64
+		if err := conn.QueryRow(ctx, "SELECT count(*) FROM "+from).Scan(&rows); err != nil {
+			return nil, fmt.Errorf("count the rows of %s: %w", t.Label(), err)
+		}
+		s.Rows[t.Label()] = rows
+		if t.OID == t.Root { // a partition is counted for the forecast, but only its root is compared
+			s.figures = append(s.figures, figure{Rows, t.Label(), "", float64(rows)})
+		}
+		for _, k := range t.ForeignKeys {
+			for i, name := range k.Columns {
+				k.Columns[i] = quote.Ident(name)
+			}
+			var mean, p99 float64
+			sql := fmt.Sprintf(fanOutSQL, from, strings.Join(k.Columns, ", "))
+			if err := conn.QueryRow(ctx, sql).Scan(&mean, &p99); err != nil {
+				return nil, fmt.Errorf("measure %s of %s: %w", FanOut, t.Label(), err)
+			}
+			fanOuts = append(fanOuts, figure{FanOut, t.Label(), k.Name, mean}, figure{FanOutP99, t.Label(), k.Name, p99})
 		}
 	}
+	s.figures = append(s.figures, fanOuts...)
 	return s, nil
 }

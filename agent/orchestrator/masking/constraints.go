@@ -5,11 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
-func (p *planner) firstMasked(r *Relation, c condition, tokens []lexer.Token) *columnState {
+func (p *planner) firstMasked(r *catalog.Table, c condition, tokens []lexer.Token) *columnState {
 	for _, t := range tokens {
 		if c.column(t) != nil {
 			return p.cells[columnKey{r.Label(), t.Value}]
@@ -46,8 +47,8 @@ func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 }
 
 // verifyKeys verifies that unique indexes and exclusion constraints remain valid.
-func (p *planner) verifyKeys(r *Relation, c condition) {
-	for _, k := range r.Keys {
+func (p *planner) verifyKeys(r *catalog.Table, c condition) {
+	for _, k := range keysOf(r) {
 		code, what := uniqueViolation, fmt.Sprintf("unique index \"%s\"", k.Name)
 		if k.Exclusion {
 			code, what = exclusionViolation, fmt.Sprintf("exclusion constraint \"%s\"", k.Name)
@@ -80,10 +81,10 @@ func (p *planner) verifyKeys(r *Relation, c condition) {
 	}
 }
 
-func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
+func (p *planner) expand(r *catalog.Table, tokens []lexer.Token) []lexer.Token {
 	var out []lexer.Token
 	for _, t := range tokens {
-		i := slices.IndexFunc(r.Columns, func(c ColumnInfo) bool { return c.Generated && t.Name() && c.Name == t.Value })
+		i := slices.IndexFunc(r.Columns, func(c catalog.Column) bool { return c.Generated && t.Name() && c.Name == t.Value })
 		if i < 0 {
 			out = append(out, t)
 			continue
@@ -93,11 +94,11 @@ func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
 	return out
 }
 
-func (p *planner) verifyChecks(r *Relation, table condition) {
+func (p *planner) verifyChecks(r *catalog.Table, table condition) {
 	for _, check := range r.Checks {
 		c, name := table, ""
-		if check.Domain != "" {
-			name = check.Domain
+		if check.DomainColumn != "" {
+			name = check.DomainColumn
 			c = condition{masked: map[string]*Column{"value": table.masked[name]}}
 			if table.masked[name] == nil {
 				continue
@@ -121,18 +122,18 @@ func (p *planner) verifyChecks(r *Relation, table condition) {
 	}
 }
 
-func (p *planner) verifyPartitions(r *Relation, c condition) {
+func (p *planner) verifyPartitions(r *catalog.Table, c condition) {
 	if at := p.firstMasked(r, c, parse(r.PartitionKey)); at != nil {
 		p.refuse(at, sqlerr.FeatureNotSupported, "The column is part of the partition key, and masked rows could belong to other partitions.",
 			"", keepHint(at))
 	}
 }
 
-func (p *planner) verifyReferences(r *Relation, c condition) {
-	for _, f := range r.References {
+func (p *planner) verifyReferences(r *catalog.Table, c condition) {
+	for _, f := range r.ForeignKeys {
 		for _, name := range f.Columns {
 			d := c.masked[name]
-			if d == nil || d.injective() || d.method == Null && !f.Full {
+			if d == nil || d.injective() || d.method == Null && !f.MatchFull {
 				continue
 			}
 			p.refuse(p.cells[columnKey{r.Label(), name}], foreignKeyViolation,

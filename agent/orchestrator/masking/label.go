@@ -3,18 +3,14 @@ package masking
 import (
 	"context"
 	_ "embed" // for go:embed
-	"encoding/json"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
-
-// Query runs a statement on the primary's catalog and returns the rows of its only column, which is text.
-type Query func(ctx context.Context, sql string) ([]string, error)
 
 // Label is a security label of PostgreSQL Anonymizer on a column.
 type Label struct {
@@ -27,22 +23,29 @@ var labelsSQL string
 
 // ReadLabels reads the security labels of provider anon. It must query the primary, because the agent's copies of the
 // schema lack the extension and its labels.
-func ReadLabels(ctx context.Context, query Query) ([]Label, error) {
-	return readJSON[Label](ctx, query, labelsSQL)
-}
-
-func readJSON[T any](ctx context.Context, query Query, sql string) ([]T, error) {
-	rows, err := query(ctx, sql)
-	if err != nil {
-		return nil, fmt.Errorf("read catalog for masking: %w", err)
+func ReadLabels(ctx context.Context, query catalog.Query) ([]Label, error) {
+	type label struct {
+		ColumnID
+		Text string
 	}
-	out := make([]T, len(rows))
-	for i, row := range rows {
-		if err := json.Unmarshal([]byte(row), &out[i]); err != nil {
-			return nil, fmt.Errorf("read catalog for masking: %w", err)
+	found, err := catalog.Decode[label](ctx, query, labelsSQL)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	texts, oids := map[ColumnID]string{}, []uint32{}
+	for _, l := range found {
+		texts[l.ColumnID], oids = l.Text, append(oids, l.Table)
+	}
+	tables, err := catalog.Relations(ctx, query, oids)
+	var labels []Label
+	for _, t := range tables {
+		for _, c := range t.Columns {
+			if text, ok := texts[ColumnID{t.OID, c.Number}]; ok && (t.Kind == "r" || t.Kind == "p") {
+				labels = append(labels, Label{t.Schema, t.Name, c.Name, text})
+			}
 		}
 	}
-	return out, nil
+	return labels, err
 }
 
 var (

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -128,13 +129,13 @@ func decided(schema Schema, rules []Rule, mode Mode) *planner {
 
 // computed derives the rule for a generated column from its input columns. Generated values are never loaded, but they
 // appear in planner statistics and in the constants of statements.
-func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
+func (p *planner) computed(r *catalog.Table, info catalog.Column) Rule {
 	for _, t := range parse(info.Expression) {
 		c := p.cells[columnKey{r.Label(), t.Value}]
 		if !t.Name() || c == nil || c.decision == nil || c.decision.method == Keep {
 			continue
 		}
-		f, _ := familyOf(info.Type)
+		f, _ := familyOf(typeName(info))
 		switch method := c.decision.method; {
 		case f == harmless:
 			return Rule{Method: Keep}
@@ -150,7 +151,7 @@ func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 
 func (p *planner) plan() Plan {
 	out := Plan{Mode: p.mode, ids: p.schema.IDs()}
-	partitions := map[*Relation][]string{}
+	partitions := map[*catalog.Table][]string{}
 	for i := range p.schema.Relations {
 		r := &p.schema.Relations[i]
 		if root := p.root(r); root != r {
@@ -170,7 +171,7 @@ func (p *planner) plan() Plan {
 				p.set(c, p.computed(r, info), "computed from other columns")
 			}
 			if c.decision == nil {
-				t.Open, t.types[info.Name] = append(t.Open, info.Name), info.Type
+				t.Open, t.types[info.Name] = append(t.Open, info.Name), typeName(info)
 				continue
 			}
 			t.Columns = append(t.Columns, *c.decision)

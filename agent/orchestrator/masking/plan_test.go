@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
 )
 
 // ask runs catalog queries on a server.
-func ask(t testing.TB, s *pgtest.Server, db string) Query {
+func ask(t testing.TB, s *pgtest.Server, db string) catalog.Query {
 	return func(_ context.Context, sql string) ([]string, error) {
 		var out []string
 		for _, row := range s.Query(t, db, sql) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
@@ -15,8 +16,8 @@ type columnKey struct{ relation, column string }
 // columnState is the planner's state for one column. Columns that must be masked alike form a group, such as both sides
 // of a foreign key, or a table and its partitions.
 type columnState struct {
-	relation *Relation
-	info     ColumnInfo
+	relation *catalog.Table
+	info     catalog.Column
 	rule     *Rule
 	decision *Column
 
@@ -35,15 +36,15 @@ func (c *columnState) lead() *columnState {
 type planner struct {
 	schema     Schema
 	mode       Mode
-	relations  map[string]*Relation
-	composites map[string]*Relation // composite types and the row types of tables
+	relations  map[string]*catalog.Table
+	composites map[string]*catalog.Table // composite types and the row types of tables
 	cells      map[columnKey]*columnState
 	order      []*columnState // in schema order, for deterministic decisions
 	refusals   []*sqlerr.Error
 }
 
 func newPlanner(schema Schema, mode Mode) *planner {
-	p := &planner{schema: schema, mode: mode, relations: map[string]*Relation{}, composites: map[string]*Relation{},
+	p := &planner{schema: schema, mode: mode, relations: map[string]*catalog.Table{}, composites: map[string]*catalog.Table{},
 		cells: map[columnKey]*columnState{}}
 	for i := range schema.Composites {
 		p.composites[schema.Composites[i].Label()] = &schema.Composites[i]
@@ -61,7 +62,7 @@ func newPlanner(schema Schema, mode Mode) *planner {
 }
 
 // root returns the root table of a partition. Tables that use plain inheritance are their own roots.
-func (p *planner) root(r *Relation) *Relation {
+func (p *planner) root(r *catalog.Table) *catalog.Table {
 	for r.Bound != "" && len(r.Parents) > 0 && p.relations[r.Parents[0]] != nil {
 		r = p.relations[r.Parents[0]]
 	}
@@ -107,7 +108,7 @@ func (p *planner) groupAndDecide() {
 	}
 	for i := range p.schema.Relations {
 		r := &p.schema.Relations[i]
-		for _, f := range r.References {
+		for _, f := range r.ForeignKeys {
 			p.joinReference(r, f)
 		}
 	}
@@ -123,15 +124,15 @@ func (p *planner) groupAndDecide() {
 }
 
 // joinReference groups both sides of a foreign key, unless the referencing side is set to NULL.
-func (p *planner) joinReference(r *Relation, f Reference) {
+func (p *planner) joinReference(r *catalog.Table, f catalog.ForeignKey) {
 	for _, name := range f.Columns {
-		if p.cells[columnKey{r.Label(), name}].nulled && !f.Full {
+		if p.cells[columnKey{r.Label(), name}].nulled && !f.MatchFull {
 			return
 		}
 	}
 	for i, name := range f.Columns {
-		if i < len(f.To) {
-			p.join(p.cells[columnKey{r.Label(), name}], p.cells[columnKey{f.Relation, f.To[i]}],
+		if i < len(f.ParentColumns) {
+			p.join(p.cells[columnKey{r.Label(), name}], p.cells[columnKey{f.ParentName, f.ParentColumns[i]}],
 				fmt.Sprintf("foreign key \"%s\"", f.Name))
 		}
 	}
@@ -204,7 +205,7 @@ func alike(a, b Rule) bool {
 
 func (p *planner) set(c *columnState, r Rule, from string) {
 	using := cmp.Or(r.usingClause(), "default")
-	c.decision = &Column{Name: c.info.Name, Type: c.info.Type, Limit: c.info.Limit, Using: using, From: from,
+	c.decision = &Column{Name: c.info.Name, Type: typeName(c.info), Limit: lengthLimit(c.info), Using: using, From: from,
 		Domains: c.info.Domains}
 	if r.Method == Default {
 		p.describeFields(c.decision, from != "strict")
@@ -219,8 +220,8 @@ func (p *planner) set(c *columnState, r Rule, from string) {
 func (p *planner) listedBy(c *columnState) string {
 	for _, check := range c.relation.Checks {
 		name := c.info.Name
-		if check.Domain != "" {
-			if check.Domain != name {
+		if check.DomainColumn != "" {
+			if check.DomainColumn != name {
 				continue
 			}
 			name = "value"
@@ -238,7 +239,7 @@ func (p *planner) listedBy(c *columnState) string {
 }
 
 // allListed reports whether r has no default partition.
-func (p *planner) allListed(r *Relation) bool {
+func (p *planner) allListed(r *catalog.Table) bool {
 	for i := range p.schema.Relations {
 		if child := &p.schema.Relations[i]; child.Bound == "DEFAULT" && slices.Contains(child.Parents, r.Label()) {
 			return false

@@ -40,7 +40,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 			return
 		}
 		p := Proposal{Rule: c.ruleUsing(Keep), Reason: codes(c, values)}
-		if s, ok := detect(name, c.info.Type, values); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
+		if s, ok := detect(name, typeName(c.info), values); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
 			if c.decision == nil && c.link != "" { // a key that only resembles personal data
 				return
 			}
@@ -95,7 +95,7 @@ func builtIn(c *columnState, values columnSample) (names []string) {
 // codes explains why a column seems to hold codes that the application interprets, such as class names or time zones.
 // It returns "" if it does not.
 func codes(c *columnState, values columnSample) string {
-	if f, array := familyOf(c.info.Type); f != textual || array {
+	if f, array := familyOf(typeName(c.info)); f != textual || array {
 		return ""
 	}
 	counts, total := map[string]int{}, len(values.values)
@@ -109,7 +109,7 @@ func codes(c *columnState, values columnSample) string {
 	if codeName.MatchString(snakeCase(c.info.Name)) || codeColumn.MatchString(c.relation.Name+"."+c.info.Name) {
 		return "looks like codes of the application (its name; " + evidence + ")"
 	}
-	if d := parse(c.info.Default); len(d) == 1 && total > 0 && counts[d[0].Value] == total {
+	if d := parse(c.info.Expression); !c.info.Generated && len(d) == 1 && total > 0 && counts[d[0].Value] == total {
 		return "looks like codes of the application (every value is its default; " + evidence + ")"
 	}
 	return ""
@@ -155,7 +155,7 @@ func (p *planner) relax(c *columnState, e *sqlerr.Error, proposed map[columnKey]
 			return // never replace an existing rule
 		}
 		guessed, nulled = guessed || ok && !old.forced, nulled || ok && old.forced
-		private = private || looksPersonal[at] || personal(member.info.Name, member.info.Type) != ""
+		private = private || looksPersonal[at] || personal(member.info.Name, typeName(member.info)) != ""
 		delete(proposed, at)
 	}
 	reason, _, _ := strings.Cut(e.Detail, " Its rule comes from")

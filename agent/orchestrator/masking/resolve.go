@@ -4,14 +4,15 @@ import (
 	"maps"
 	"slices"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/sqlerr"
 )
 
 // ColumnID identifies a column on the primary across renames. The zero value means that the column is not known.
 type ColumnID struct {
-	Table  uint32 // pg_class.oid
-	Number int16  // pg_attribute.attnum
+	Table  uint32 // the OID of the table
+	Number int16  // the attribute number
 }
 
 // Decision is an approved MASK COLUMN or UNMASK COLUMN.
@@ -91,7 +92,7 @@ func Latest(decisions []Decision) []Decision {
 	return slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Removed || d.Request < last[d.Name] })
 }
 
-func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
+func (r resolver) decide(table *catalog.Table, c catalog.Column) *Decision {
 	name, id := table.Label()+"."+c.Name, ColumnID{table.OID, c.Number}
 	var own, inherited *Decision
 	for _, d := range slices.Concat(r.byID[id], r.byName[name]) {
@@ -114,7 +115,7 @@ func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 	return inherited
 }
 
-func (r resolver) candidates(table *Relation, c ColumnInfo, formerParents []uint32) (found []*Decision) {
+func (r resolver) candidates(table *catalog.Table, c catalog.Column, formerParents []uint32) (found []*Decision) {
 	names, ids := r.aliases(table, c, formerParents)
 	for _, alias := range names {
 		found = append(found, r.byName[alias]...)
@@ -127,8 +128,8 @@ func (r resolver) candidates(table *Relation, c ColumnInfo, formerParents []uint
 
 // lineage holds the former names of columns and the former parents of tables.
 type lineage struct {
-	tables  map[uint32]*Relation
-	labels  map[string]*Relation
+	tables  map[uint32]*catalog.Table
+	labels  map[string]*catalog.Table
 	names   map[ColumnID][]string // of existing columns
 	dropped map[string][]string   // all names of dropped columns, by their last name
 	parents map[uint32][]uint32
@@ -158,7 +159,7 @@ func (l *lineage) withAncestors(oid uint32) []uint32 {
 }
 
 func newLineage(schema Schema, history []change.Lineage) *lineage {
-	l := &lineage{map[uint32]*Relation{}, map[string]*Relation{}, map[ColumnID][]string{}, map[string][]string{},
+	l := &lineage{map[uint32]*catalog.Table{}, map[string]*catalog.Table{}, map[ColumnID][]string{}, map[string][]string{},
 		map[uint32][]uint32{}, map[uint32]map[int16][]string{}}
 	for i := range schema.Relations {
 		r := &schema.Relations[i]
@@ -171,7 +172,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 			for i := range shape.Columns {
 				name, number := shape.Columns[i].Name, shape.Columns[i].AttNum
 				if number == 0 { // capture could not look it up in time
-					number = l.tables[t.OID].column(name).Number
+					number = l.tables[t.OID].Column(name).Number
 				}
 				names[number] = append(names[number], shape.Schema+"."+shape.Name+"."+name)
 				l.record(ColumnID{t.OID, number}, name)
@@ -180,7 +181,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 		for number, all := range names {
 			all = slices.Compact(all)
 			table := l.tables[t.OID]
-			if table != nil && slices.ContainsFunc(table.Columns, func(c ColumnInfo) bool { return c.Number == number }) {
+			if table != nil && slices.ContainsFunc(table.Columns, func(c catalog.Column) bool { return c.Number == number }) {
 				l.names[ColumnID{t.OID, number}] = all
 			} else if last := all[len(all)-1]; number != 0 {
 				l.dropped[last] = append(l.dropped[last], all...)
@@ -190,7 +191,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 	for _, r := range schema.Relations { // capture knows a partitioned table's columns only from its partitions
 		for _, oid := range l.withAncestors(r.OID) {
 			for _, c := range r.Columns {
-				l.record(ColumnID{oid, l.tables[oid].column(c.Name).Number}, append(l.bare[r.OID][c.Number], c.Name)...)
+				l.record(ColumnID{oid, l.tables[oid].Column(c.Name).Number}, append(l.bare[r.OID][c.Number], c.Name)...)
 			}
 		}
 	}
@@ -199,7 +200,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 
 // aliases returns the names and IDs under which a rule for a column's values may have been recorded. A column that took
 // the name of a dropped column is treated as its copy.
-func (l *lineage) aliases(table *Relation, c ColumnInfo, formerParents []uint32) (names []string, ids []ColumnID) {
+func (l *lineage) aliases(table *catalog.Table, c catalog.Column, formerParents []uint32) (names []string, ids []ColumnID) {
 	ids = []ColumnID{{table.OID, c.Number}}
 	names = append([]string{table.Label() + "." + c.Name}, l.names[ids[0]]...)
 	// Either table may have renamed the column since it was detached, so any name that both have had is a match.
@@ -245,8 +246,8 @@ func CheckReplaced(rules []Decision, schema Schema) error {
 		for _, older := range schema.Relations {
 			other := Rule{Schema: older.Schema, Table: older.Name, Column: d.Column}
 			if older.PartitionKey == "" || older.Bound != "" || older.OID >= table.OID || ruled[other.QualifiedColumn()] ||
-				older.column(d.Column).Name == "" ||
-				slices.ContainsFunc(older.Columns, func(c ColumnInfo) bool { return table.column(c.Name).Name == "" }) {
+				older.Column(d.Column).Name == "" ||
+				slices.ContainsFunc(older.Columns, func(c catalog.Column) bool { return table.Column(c.Name).Name == "" }) {
 				continue
 			}
 			return sqlerr.New(sqlerr.ObjectNotInState, "cannot tell which table the masking rule for %s was made for", d.Name).

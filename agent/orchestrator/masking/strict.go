@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 )
 
@@ -56,17 +57,17 @@ func personal(name, typeName string) string {
 }
 
 // sensitive reports whether strict mode masks a column or composite field that has no rule.
-func (p *planner) sensitive(c ColumnInfo) bool {
-	if composite, _ := p.composite(c.Type); composite != nil {
+func (p *planner) sensitive(c catalog.Column) bool {
+	if composite, _ := p.composite(typeName(c)); composite != nil {
 		return slices.ContainsFunc(composite.Columns, p.sensitive)
 	}
-	return textLike(c.Type) || personal(c.Name, c.Type) != ""
+	return textLike(typeName(c)) || personal(c.Name, typeName(c)) != ""
 }
 
 // maskedWhenStrict is like sensitive, but exempts foreign keys such as tax_id, which are not identity numbers.
 func (p *planner) maskedWhenStrict(c *columnState) bool {
 	reference := strings.HasPrefix(c.link, "foreign key") && strings.HasSuffix(c.info.Name, "_id")
-	return p.sensitive(c.info) && (textLike(c.info.Type) || !reference)
+	return p.sensitive(c.info) && (textLike(typeName(c.info)) || !reference)
 }
 
 // inLedger reports whether a column belongs to a migration history table. If it were masked, the application would
@@ -74,7 +75,7 @@ func (p *planner) maskedWhenStrict(c *columnState) bool {
 func inLedger(c *columnState) bool {
 	var texts []string
 	for _, other := range c.relation.Columns {
-		if textLike(other.Type) {
+		if textLike(typeName(other)) {
 			texts = append(texts, other.Name)
 		}
 	}
@@ -82,7 +83,7 @@ func inLedger(c *columnState) bool {
 }
 
 // composite returns the definition of a composite type, or of an array's composite element type.
-func (p *planner) composite(typeName string) (r *Relation, array bool) {
+func (p *planner) composite(typeName string) (r *catalog.Table, array bool) {
 	if r := p.composites[typeName]; r != nil {
 		return r, false
 	}
@@ -100,13 +101,13 @@ func (p *planner) describeFields(c *Column, all bool) {
 	}
 	var fields []Column
 	for _, info := range composite.Columns {
-		field := Column{Name: info.Name, Type: info.Type, Using: string(Keep)}
-		if f, _ := familyOf(info.Type); p.sensitive(info) || all && f != harmless {
+		field := Column{Name: info.Name, Type: typeName(info), Using: string(Keep)}
+		if f, _ := familyOf(typeName(info)); p.sensitive(info) || all && f != harmless {
 			field.Using = "default"
 			p.describeFields(&field, all)
 			if field.compile() != nil || field.family == unknown ||
-				slices.ContainsFunc(composite.Checks, func(check Check) bool {
-					return check.Domain == info.Name &&
+				slices.ContainsFunc(composite.Checks, func(check catalog.Check) bool {
+					return check.DomainColumn == info.Name &&
 						!condition{masked: map[string]*Column{"value": &field}}.preserved(parse(check.Expression))
 				}) {
 				return

@@ -8,17 +8,14 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	//go:embed sql/drill_tables.sql
-	tablesSQL string
-	//go:embed sql/drill_sequences.sql
-	sequencesSQL string
-)
+//go:embed sql/drill_tables.sql
+var tablesSQL string
 
 // inventory records the contents of a database for comparison after a recovery.
 type inventory struct {
@@ -34,8 +31,6 @@ type table struct {
 	writes   int64 // from the server's statistics
 	written  bool  // modified during the drill
 }
-
-type sequence struct{ Name, Table, Column string }
 
 func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory, error) {
 	conn, err := server.Connect(ctx, server.Name)
@@ -69,24 +64,23 @@ func tablesOf(ctx context.Context, conn *pgx.Conn) ([]table, error) {
 
 // laggingSequences returns the sequences whose next value is not above the highest key.
 func laggingSequences(ctx context.Context, conn *pgx.Conn) (out []string, err error) {
-	rows, err := conn.Query(ctx, sequencesSQL)
-	if err != nil {
-		return nil, fmt.Errorf("list sequences: %w", err)
-	}
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[sequence])
+	all, err := catalog.SequenceUses(ctx, catalog.On(conn))
 	if err != nil {
 		return nil, fmt.Errorf("list sequences: %w", err)
 	}
 	for _, s := range all {
+		if !s.Default || s.Increment < 0 || !s.Integer() {
+			continue
+		}
 		var low bool
 		sql := fmt.Sprintf("SELECT coalesce((SELECT max(%s) FROM %s) > "+
 			"(SELECT last_value - (NOT is_called)::int FROM %s), false)",
-			s.Column, s.Table, s.Name)
+			s.Column, s.Table, s.Sequence)
 		if err := conn.QueryRow(ctx, sql).Scan(&low); err != nil {
-			return nil, fmt.Errorf("compare sequence %s with its column: %w", s.Name, err)
+			return nil, fmt.Errorf("compare sequence %s with its column: %w", s.Sequence, err)
 		}
 		if low {
-			out = append(out, s.Name)
+			out = append(out, s.Sequence)
 		}
 	}
 	return out, nil

@@ -9,15 +9,12 @@ import (
 	"maps"
 	"slices"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
-
-//go:embed sql/sequences.sql
-var sequencesSQL string
 
 //go:embed sql/sizes.sql
 var sizesSQL string
@@ -100,18 +97,26 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 		Factor float64 `json:"factor"`
 	}
 	var scales []scale
-	keys := []parents{}
+	byRoot := map[uint32][]parents{}
 	for _, t := range f.tables {
 		if t.sampled && t.actual > 0 && t.all > t.actual {
 			scales = append(scales, scale{t.oid, float64(t.all) / float64(t.actual)})
-			for _, p := range t.parents {
-				p.OID = t.oid
-				keys = append(keys, p)
-			}
+			byRoot[t.oid] = t.parents
 		}
 	}
 	if scales == nil {
 		return nil
+	}
+	tables, err := catalog.Tables(ctx, catalog.On(f.db.admin))
+	if err != nil {
+		return err
+	}
+	keys := []parents{}
+	for _, t := range tables {
+		for _, p := range byRoot[t.Root] {
+			p.OID, p.Number = t.OID, t.Column(p.Name).Number
+			keys = append(keys, p)
+		}
 	}
 	given, err := json.Marshal(scales)
 	known, failed := json.Marshal(keys)
@@ -126,19 +131,17 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 
 // setSequences advances each sequence to the highest value in the columns that use it.
 func (f *finisher) setSequences(ctx context.Context) error {
-	type line struct {
-		Sequence, Table, Column string
-		Low, High, Step         int64
-	}
-	rows, _ := f.db.admin.Query(ctx, sequencesSQL) // CollectRows returns the error
-	lines, err := pgx.CollectRows(rows, pgx.RowToStructByPos[line])
+	uses, err := catalog.SequenceUses(ctx, catalog.On(f.db.admin))
 	if err != nil {
 		return err
 	}
 	filled := map[string]bool{}
-	for _, l := range lines {
+	for _, l := range uses {
+		if l.Partition {
+			continue
+		}
 		edge, further := "max", ">"
-		if l.Step < 0 {
+		if l.Increment < 0 {
 			edge, further = "min", "<"
 		}
 		other := ""
@@ -148,7 +151,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 		tag, err := f.db.Exec(ctx,
 			fmt.Sprintf("SELECT setval(%s, least(greatest(v, %d), %d)) FROM (SELECT %s(%s)::bigint AS v FROM %s) s "+
 				"WHERE v IS NOT NULL%s",
-				quote.Literal(l.Sequence), l.Low, l.High, edge, l.Column, l.Table, other))
+				quote.Literal(l.Sequence), l.Min, l.Max, edge, l.Column, l.Table, other))
 		var e *pgconn.PgError
 		if err != nil && !(errors.As(err, &e) && e.Code[:2] == "42") { // the column is not numeric
 			return err

@@ -10,8 +10,9 @@ import (
 // parents holds the ratio of distinct parents in the full table to those in the sample, for one foreign key. It is used
 // to scale the planner statistics.
 type parents struct {
-	OID    uint32  `json:"oid"` // the referencing table
-	Name   string  `json:"name"`
+	OID    uint32  `json:"oid"` // the referencing table or one of its partitions
+	Name   string  `json:"-"`
+	Number int16   `json:"number"` // of the column Name
 	Factor float64 `json:"factor"`
 	Rows   float64 `json:"rows"`
 	Whole  bool    `json:"whole"` // the sample has all children of these parents

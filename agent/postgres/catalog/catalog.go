@@ -1,6 +1,6 @@
-// Package catalog reads the definitions of tables from PostgreSQL's system catalogs: columns, indexes, foreign keys and
-// checks. Packages that need the structure of a database call it instead of querying pg_attribute themselves. It reads
-// no rows of a table and changes nothing.
+// Package catalog reads the definitions of tables from PostgreSQL's system catalogs: columns, indexes, foreign keys, checks
+// and sequences. Packages that need the structure of a database call it instead of querying pg_attribute themselves. It
+// reads no rows of a table and changes nothing, but PostgreSQL briefly locks a table to print its expressions.
 package catalog
 
 import (
@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // Table is a relation with columns. Expressions and type names are written for the session's search_path.
@@ -46,6 +47,7 @@ type Column struct {
 	BaseName   string
 	BaseMod    int32
 	Enum       bool     // the base type is an enum or an array of an enum
+	Composite  string   // the name of the base type or its element type, if that is a composite type
 	Domains    []string // as schema.name
 	NotNull    bool     // by the column or by a domain
 	Generated  bool
@@ -59,7 +61,7 @@ type Index struct {
 	Name, Method               string
 	Constraint                 string // the constraint that owns the index, if any
 	Unique, Primary, Exclusion bool
-	NullsEqual                 bool
+	NullsEqual, Valid          bool
 	Predicate                  string
 	Terms                      []string // the key columns and expressions as SQL
 	KeyColumns                 []string // for each term the column's name, or "" for an expression
@@ -101,9 +103,15 @@ var tablesSQL string
 
 // Tables returns the ordinary tables, partitioned tables and partitions outside the system schemas, ordered by name.
 func Tables(ctx context.Context, query Query) ([]Table, error) {
-	return read(ctx, query,
-		`c.relkind IN ('r', 'p') AND n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\_%'`)
+	return read(ctx, query, "c.relkind IN ('r', 'p') AND "+userSchemas)
 }
+
+// TablesAndTypes is like Tables, but also returns the composite types, whose Kind is "c".
+func TablesAndTypes(ctx context.Context, query Query) ([]Table, error) {
+	return read(ctx, query, "c.relkind IN ('r', 'p', 'c') AND "+userSchemas)
+}
+
+const userSchemas = `n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\_%'`
 
 // Relations returns the given relations, which may be of any kind, ordered by name. Unknown OIDs are ignored.
 func Relations(ctx context.Context, query Query, oids []uint32) ([]Table, error) {
@@ -115,17 +123,39 @@ func Relations(ctx context.Context, query Query, oids []uint32) ([]Table, error)
 }
 
 func read(ctx context.Context, query Query, condition string) ([]Table, error) {
-	rows, err := query(ctx, fmt.Sprintf(tablesSQL, condition))
+	return Decode[Table](ctx, query, fmt.Sprintf(tablesSQL, condition))
+}
+
+// Decode runs a catalog query that returns one JSON value in each row.
+func Decode[T any](ctx context.Context, query Query, sql string) ([]T, error) {
+	rows, err := query(ctx, sql)
 	if err != nil {
-		return nil, fmt.Errorf("read table definitions: %w", err)
+		return nil, fmt.Errorf("read catalog: %w", err)
 	}
-	tables := make([]Table, len(rows))
+	out := make([]T, len(rows))
 	for i, row := range rows {
-		if err := json.Unmarshal([]byte(row), &tables[i]); err != nil {
-			return nil, fmt.Errorf("decode table definition: %w", err)
+		if err := json.Unmarshal([]byte(row), &out[i]); err != nil {
+			return nil, fmt.Errorf("decode catalog: %w", err)
 		}
 	}
-	return tables, nil
+	return out, nil
+}
+
+// Column returns the column with the given name, or the zero value if there is none or t is nil.
+func (t *Table) Column(name string) Column {
+	if t != nil {
+		if i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name }); i >= 0 {
+			return t.Columns[i]
+		}
+	}
+	return Column{}
+}
+
+// Integer reports whether the column's declared type is smallint, integer or bigint.
+func (c Column) Integer() bool { return isInteger(c.TypeOID) }
+
+func isInteger(oid uint32) bool {
+	return oid == pgtype.Int2OID || oid == pgtype.Int4OID || oid == pgtype.Int8OID
 }
 
 // Label returns the table's name as schema.table, without quotes.

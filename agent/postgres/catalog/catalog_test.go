@@ -46,10 +46,12 @@ func TestTables(t *testing.T) {
 				BaseMod: -1, Enum: true},
 			twice},
 		Indexes: []catalog.Index{
-			{Name: "A_pkey", Method: "btree", Constraint: "A_pkey", Unique: true, Primary: true, Terms: []string{"id"},
+			{Name: "A_pkey", Method: "btree", Constraint: "A_pkey", Unique: true, Primary: true, Valid: true,
+				Terms:      []string{"id"},
 				KeyColumns: []string{"id"}, Columns: []string{"id"}},
-			{Name: "by_name", Method: "btree", Unique: true, Predicate: "(id > 0)", Options: []string{"fillfactor=50"},
-				Terms: []string{"lower((name)::text)", "id"}, KeyColumns: []string{"", "id"}, Columns: []string{"id", "name"}}},
+			{Name: "by_name", Method: "btree", Unique: true, Valid: true, Predicate: "(id > 0)",
+				Options: []string{"fillfactor=50"},
+				Terms:   []string{"lower((name)::text)", "id"}, KeyColumns: []string{"", "id"}, Columns: []string{"id", "name"}}},
 		Checks: []catalog.Check{{Name: "filled", DomainColumn: "name", Expression: "((VALUE)::text <> ''::text)", Valid: true}},
 	}, {OID: b, Root: b, Schema: "public", Name: "b", Kind: "p", PartitionKey: "RANGE (a)",
 		Columns: []catalog.Column{integer("a", 1)},
@@ -71,5 +73,30 @@ func TestTables(t *testing.T) {
 	got, err = catalog.Relations(t.Context(), catalog.On(conn), []uint32{view, 7})
 	if err != nil || len(got) != 1 || got[0].Kind != "v" || len(got[0].Columns) != 1 {
 		t.Errorf("the view is %+v, error %v", got, err)
+	}
+}
+
+func TestSequenceUsesAndComposites(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", `CREATE TYPE pair AS (a int);
+		CREATE TABLE "T" (id serial, "N" int2 GENERATED ALWAYS AS IDENTITY, owner text, pairs pair[]);
+		CREATE SEQUENCE down INCREMENT -1 MINVALUE -9 OWNED BY "T".owner`)
+	query := catalog.On(server.Conn(t, "postgres"))
+	got, err := catalog.SequenceUses(t.Context(), query)
+	want := []catalog.SequenceUse{
+		{Sequence: `"T_N_seq"`, Column: `"N"`, TypeOID: 21, Default: true, Min: 1, Max: 1<<15 - 1, Increment: 1},
+		{Sequence: `"T_id_seq"`, Column: "id", TypeOID: 23, Default: true, Min: 1, Max: 1<<31 - 1, Increment: 1},
+		{Sequence: "down", Column: "owner", TypeOID: 25, Min: -9, Max: -1, Increment: -1}}
+	for i := range want {
+		want[i].Table = `public."T"`
+	}
+	byColumn := cmpopts.SortSlices(func(a, b catalog.SequenceUse) bool { return a.Column < b.Column })
+	if diff := cmp.Diff(want, got, byColumn); err != nil || diff != "" {
+		t.Errorf("error %v, difference %s", err, diff)
+	}
+	all, err := catalog.TablesAndTypes(t.Context(), query)
+	if err != nil || len(all) != 2 || all[0].Column("pairs").Composite != "pair" || all[1].Kind != "c" {
+		t.Errorf("got %+v, error %v", all, err)
 	}
 }

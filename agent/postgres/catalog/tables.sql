@@ -21,7 +21,8 @@ WITH RECURSIVE relations AS (
   SELECT b.attrelid, json_agg(json_build_object(
     'Name', b.attname, 'Number', b.attnum, 'TypeOID', a.atttypid::bigint, 'Type', format_type(a.atttypid, a.atttypmod),
     'Category', t.typcategory, 'BaseOID', t.oid::bigint, 'BaseSchema', n.nspname, 'BaseName', t.typname,
-    'BaseMod', b.typmod, 'Enum', 'e' IN (t.typtype, e.typtype), 'Domains', nullif(b.domains, '{}'),
+    'BaseMod', b.typmod, 'Composite', CASE WHEN 'c' IN (t.typtype, e.typtype) THEN coalesce(e.typname, t.typname) END,
+    'Enum', 'e' IN (t.typtype, e.typtype), 'Domains', nullif(b.domains, '{}'),
     'NotNull', b.notnull, 'Generated', a.attgenerated <> '', 'Expression', pg_get_expr(d.adbin, d.adrelid),
     'InPolicy', u.policy, 'InView', u.rule)
     ORDER BY b.attnum) AS list
@@ -35,7 +36,7 @@ WITH RECURSIVE relations AS (
 ), indexes AS (
   SELECT i.indrelid, json_agg(json_build_object(
     'Name', x.relname, 'Method', m.amname, 'Constraint', k.conname, 'Options', x.reloptions,
-    'Unique', i.indisunique, 'Primary', i.indisprimary, 'Exclusion', i.indisexclusion,
+    'Unique', i.indisunique, 'Primary', i.indisprimary, 'Exclusion', i.indisexclusion, 'Valid', i.indisvalid,
     'NullsEqual', (to_jsonb(i) ->> 'indnullsnotdistinct')::boolean, -- from version 15 on
     'Predicate', pg_get_expr(i.indpred, i.indrelid),
     'Terms', ARRAY(SELECT pg_get_indexdef(i.indexrelid, n, false) FROM generate_series(1, i.indnkeyatts) n ORDER BY n),

@@ -1,18 +1,16 @@
 package verify
 
 import (
+	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/quote"
 )
-
-//go:embed pieces.sql
-var piecesSQL string
 
 // piece is the range of rows whose value in an integer column is greater than after and at most upTo. An empty bound is
 // open, and without a column the piece is the whole table. Both sides order integers alike, so the pieces cover the
@@ -49,11 +47,8 @@ func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *j
 	if !j.alone {
 		return whole, nil
 	}
-	column := ""
-	if err := l.Rows(ctx, fmt.Sprintf(piecesSQL, j.table.Relation.OID), func(r [][]byte) error {
-		column = string(r[0])
-		return nil
-	}); err != nil || column == "" {
+	column, err := pieceColumn(ctx, l, j.table.Relation.OID)
+	if err != nil || column == "" {
 		return whole, err
 	}
 	p := piece{after: j.comparedTo, column: slices.IndexFunc(j.table.Relation.Columns,
@@ -64,9 +59,34 @@ func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *j
 	name := quote.Ident(column)
 	sql := fmt.Sprintf("SELECT %s FROM ONLY %s%s ORDER BY 1 OFFSET %d LIMIT 1", name, j.table.SQLName(),
 		p.onPrimary(&j.table), v.o.Piece)
-	err := l.Rows(ctx, sql, func(r [][]byte) error {
+	err = l.Rows(ctx, sql, func(r [][]byte) error {
 		p.upTo = string(r[0])
 		return nil
 	})
 	return p, err
+}
+
+// pieceColumn returns a NOT NULL integer column that begins a B-tree index, or "". It prefers the primary key, then a
+// unique index.
+func pieceColumn(ctx context.Context, l *capture.TableSnapshot, oid uint32) (column string, err error) {
+	tables, err := catalog.Relations(ctx, func(ctx context.Context, sql string) (rows []string, err error) {
+		err = l.Rows(ctx, sql, func(r [][]byte) error {
+			rows = append(rows, string(r[0]))
+			return nil
+		})
+		return rows, err
+	}, []uint32{oid})
+	if len(tables) == 0 {
+		return "", err
+	}
+	for _, x := range tables[0].Indexes {
+		c := tables[0].Column(x.KeyColumns[0])
+		if x.Method == "btree" && x.Valid && x.Predicate == "" && c.NotNull && c.Integer() {
+			if x.Unique {
+				return c.Name, nil
+			}
+			column = cmp.Or(column, c.Name)
+		}
+	}
+	return column, nil
 }

@@ -16,10 +16,8 @@ WITH given AS (
     stanumbers1 = CASE WHEN stakind1 <> 1 THEN stanumbers1 -- kind 1 is the most common values
                        ELSE (SELECT array_agg(greatest(f / k.factor, CASE WHEN NOT k.whole THEN f - sqrt(f / k.rows) END) ORDER BY n)
                              FROM unnest(stanumbers1) WITH ORDINALITY u(f, n)) END
-  FROM tables t JOIN pg_attribute a ON a.attrelid = t.oid
-  JOIN json_to_recordset($2) k(oid oid, name text, factor float8, rows float8, whole bool)
-    ON k.oid = coalesce(pg_partition_root(t.oid)::oid, t.oid) AND k.name = a.attname
-  WHERE s.starelid = t.oid AND s.staattnum = a.attnum
+  FROM tables t JOIN json_to_recordset($2) k(oid oid, number int2, factor float8, rows float8, whole bool) USING (oid)
+  WHERE s.starelid = t.oid AND s.staattnum = k.number
 )
 UPDATE pg_class c SET reltuples = c.reltuples * factor, relpages = pages,
   relallvisible = CASE WHEN m.amname = 'heap' THEN pages ELSE c.relallvisible END
