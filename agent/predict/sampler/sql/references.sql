@@ -9,6 +9,7 @@ nouns AS MATERIALIZED (
     FROM tables c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND a.attname ~ '.(_id|Id|ID)$',
          lower(replace(left(a.attname, -2), '_', '')) noun
    WHERE NOT EXISTS (SELECT FROM keys WHERE conrelid = c.oid AND a.attnum = ANY (conkey))
+     AND (SELECT count(*) FROM tables) <= 2000 -- with more, guessing would take too much of the primary's time
 )
 SELECT child, parent, bool_and(guessed)
   FROM (SELECT c.name, p.name, false FROM keys JOIN tables c ON c.oid = conrelid JOIN tables p ON p.oid = confrelid
