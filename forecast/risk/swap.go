@@ -29,7 +29,7 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	}
 	value := def.RawDefault
 	if value == nil { // assignment rejects a value that a cast would truncate
-		value = columnRef(col.Name)
+		value = pgquery.ColumnRef(col.Name)
 	}
 	// Triggers fire in name order, and this one must run last.
 	trigger := ident("zz_" + next)
@@ -133,19 +133,11 @@ func (i Index) over(column, next, name string) []string {
 			}
 		case *pg.ColumnRef:
 			if pgquery.Last(m.Fields) == column {
-				m.Fields = columnRef(next).GetColumnRef().Fields
+				m.Fields = pgquery.ColumnRef(next).GetColumnRef().Fields
 			}
 		}
 	})
 	return deparsed(tree.Stmts[0].Stmt)
-}
-
-func columnRef(names ...string) *pg.Node {
-	ref := &pg.ColumnRef{}
-	for _, name := range names {
-		ref.Fields = append(ref.Fields, pg.MakeStrNode(name))
-	}
-	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
 }
 
 // ofNew rewrites an expression's columns to refer to a trigger's NEW row.
@@ -153,7 +145,7 @@ func ofNew(expr *pg.Node) *pg.Node {
 	expr = proto.Clone(expr).(*pg.Node)
 	pgquery.Each(expr, func(m any) {
 		if c, ok := m.(*pg.ColumnRef); ok {
-			c.Fields = columnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
+			c.Fields = pgquery.ColumnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
 		}
 	})
 	return expr

@@ -20,13 +20,18 @@ const (
 )
 
 func textDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+	return AppendDecimal(dst, c, i), nil
+}
+
+// AppendDecimal appends the text of row i of a Decimal column.
+func AppendDecimal(dst []byte, c *result.Column, i int) []byte {
 	at := len(dst)
 	if c.Bigs != nil {
 		dst = c.Bigs[i].Append(dst, 10)
 	} else {
 		dst = strconv.AppendInt(dst, c.Ints[i], 10)
 	}
-	return placePoint(dst, at, c.Scale), nil
+	return placePoint(dst, at, c.Scale)
 }
 
 // placePoint puts a decimal point before the last scale digits of the integer that starts at dst[at].
@@ -49,13 +54,9 @@ func placePoint(dst []byte, at, scale int) []byte {
 	return dst
 }
 
-func binaryDecimal(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+func binaryDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	var buf [64]byte
-	text, err := textDecimal(e, buf[:0], c, i)
-	if err != nil {
-		return dst, err
-	}
-	return appendNumeric(dst, text)
+	return appendNumeric(dst, AppendDecimal(buf[:0], c, i))
 }
 
 func binaryIntNumeric(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {

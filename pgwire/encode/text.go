@@ -89,10 +89,11 @@ func textUUID(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	if len(u) != 16 {
 		return dst, sqlerr.New(sqlerr.Internal, "a uuid has %d bytes", len(u))
 	}
-	return appendUUID(dst, u), nil
+	return AppendUUID(dst, u), nil
 }
 
-func appendUUID(dst, u []byte) []byte {
+// AppendUUID appends the text of a UUID of 16 bytes.
+func AppendUUID(dst, u []byte) []byte {
 	for k, end := range [...]int{4, 6, 8, 10, 16} {
 		if k > 0 {
 			dst = append(dst, '-')

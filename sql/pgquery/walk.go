@@ -101,3 +101,12 @@ func Uncast(n *pg.Node) *pg.Node {
 	}
 	return n
 }
+
+// ColumnRef returns a reference to a column, given the parts of its name.
+func ColumnRef(names ...string) *pg.Node {
+	ref := &pg.ColumnRef{}
+	for _, name := range names {
+		ref.Fields = append(ref.Fields, pg.MakeStrNode(name))
+	}
+	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
+}

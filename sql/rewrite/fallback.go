@@ -187,7 +187,7 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 		}
 		part.Columns = append(part.Columns, c)
 		if !c.Generated {
-			values = append(values, column(name))
+			values = append(values, pgquery.ColumnRef(name))
 		}
 	}
 	if len(part.Columns) == 0 { // only the row count matters
@@ -281,7 +281,7 @@ func addDependent(sel *pg.SelectStmt, rv *pg.RangeVar, part Part) {
 			return
 		}
 		if !some && slices.Contains(part.Columns, c) {
-			dependent = append(dependent, column(visibleName(rv), name))
+			dependent = append(dependent, pgquery.ColumnRef(visibleName(rv), name))
 		}
 	}
 	sel.GroupClause = append(sel.GroupClause, dependent...)

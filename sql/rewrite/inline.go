@@ -52,7 +52,7 @@ func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 		c.WholeRow = whole[c.Alias]
 		for _, item := range slices.Concat(from.Coldeflist, items[1].GetList().GetItems()) {
 			d := item.GetColumnDef()
-			cast, err := deparse(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: column("c"), TypeName: d.TypeName}}})
+			cast, err := deparse(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: pgquery.ColumnRef("c"), TypeName: d.TypeName}}})
 			if err != nil || d.CollClause != nil {
 				return true
 			}
@@ -90,7 +90,7 @@ func (f *Function) query(call *pg.FuncCall) *pg.Node {
 	}
 	pgquery.Each(body.stmt, func(n *pg.Node) {
 		if p := n.GetParamRef(); p != nil {
-			n.Node = column(fmt.Sprint("$", p.Number)).Node
+			n.Node = pgquery.ColumnRef(fmt.Sprint("$", p.Number)).Node
 		}
 	})
 	tables(body.stmt, nil, func(rv *pg.RangeVar) { rv.Schemaname = cmp.Or(rv.Schemaname, f.Schemas[rv.Relname]) })

@@ -90,7 +90,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 		switch {
 		case isStar(r.Val):
 			for _, name := range columns {
-				targets = append(targets, &pg.ResTarget{Val: column(name)})
+				targets = append(targets, &pg.ResTarget{Val: pgquery.ColumnRef(name)})
 			}
 		case (hasSubquery(r.Val) || r.Val.GetAIndirection() != nil) && len(by.SortClause) > 0: // its output names or column count are unknown
 			return nil

@@ -93,7 +93,7 @@ func deparseWithFixes(stmt *pg.Node) (string, error) {
 			return n
 		}
 		operands = append(operands, n)
-		return column(fmt.Sprintf("operand %d", len(operands)))
+		return pgquery.ColumnRef(fmt.Sprintf("operand %d", len(operands)))
 	}
 	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch test := n.(type) {

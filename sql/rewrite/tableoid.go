@@ -93,7 +93,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 			return
 		}
 		for i, c := range rel.Columns {
-			values = append(values, pg.MakeResTargetNodeWithVal(column(table, columnName(rv, i, c)), -1))
+			values = append(values, pg.MakeResTargetNodeWithVal(pgquery.ColumnRef(table, columnName(rv, i, c)), -1))
 		}
 	}
 	for _, target := range sel.TargetList {

@@ -106,14 +106,6 @@ func put(n, body *pg.Node) {
 		Lateral: n.GetRangeFunction().GetLateral()}}
 }
 
-func column(name ...string) *pg.Node {
-	ref := &pg.ColumnRef{}
-	for _, n := range name {
-		ref.Fields = append(ref.Fields, pg.MakeStrNode(n))
-	}
-	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
-}
-
 func selecting(values []*pg.Node, from ...*pg.Node) *pg.Node {
 	sel := &pg.SelectStmt{FromClause: from, LimitOption: pg.LimitOption_LIMIT_OPTION_DEFAULT,
 		Op: pg.SetOperation_SETOP_NONE}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/pgwire/encode"
 	"foreshadow/sql/result"
 )
 
@@ -33,16 +34,6 @@ func (c *Column) maskAsText(p *permuter, in *result.Column, n int) (result.Colum
 	return out, nil
 }
 
-func appendUUID(dst, v []byte) []byte {
-	for i, b := range v {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
-			dst = append(dst, '-')
-		}
-		dst = hex.AppendEncode(dst, []byte{b})
-	}
-	return dst
-}
-
 func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
 	switch c.Kind {
 	case result.Bool:
@@ -52,11 +43,11 @@ func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
 	case result.Float:
 		return strconv.AppendFloat(dst, c.Floats[i], 'g', -1, 64), nil
 	case result.Decimal:
-		return appendDecimal(dst, c, i), nil
+		return encode.AppendDecimal(dst, c, i), nil
 	case result.Bytea:
 		return hex.AppendEncode(append(dst, `\x`...), c.Bytes[i]), nil
 	case result.UUID:
-		return appendUUID(dst, c.Bytes[i]), nil
+		return encode.AppendUUID(dst, c.Bytes[i]), nil
 	case result.Date:
 		if c.Ints[i] != math.MaxInt64 && c.Ints[i] != math.MinInt64 {
 			return epoch.AddDate(0, 0, int(c.Ints[i])).AppendFormat(dst, time.DateOnly), nil
@@ -76,27 +67,6 @@ func appendInfinity(dst []byte, v int64) []byte {
 		dst = append(dst, '-')
 	}
 	return append(dst, "infinity"...)
-}
-
-func appendDecimal(dst []byte, c *result.Column, i int) []byte {
-	v := big.NewInt(0)
-	if c.Ints != nil {
-		v.SetInt64(c.Ints[i])
-	} else {
-		v = c.Bigs[i]
-	}
-	digits := new(big.Int).Abs(v).String()
-	if pad := c.Scale + 1 - len(digits); pad > 0 {
-		digits = strings.Repeat("0", pad) + digits
-	}
-	if v.Sign() < 0 {
-		dst = append(dst, '-')
-	}
-	dst = append(dst, digits[:len(digits)-c.Scale]...)
-	if c.Scale > 0 {
-		dst = append(append(dst, '.'), digits[len(digits)-c.Scale:]...)
-	}
-	return dst
 }
 
 func addValue(c *result.Column, v string, null, bigs bool) error {

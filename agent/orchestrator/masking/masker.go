@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/pgwire/encode"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -227,7 +228,7 @@ func (c *Column) hash(p *permuter, dst, v []byte) []byte {
 	digest := hex.AppendEncode(nil, p.cipher.hash(v)[:16])
 	switch c.Type {
 	case "uuid":
-		return appendUUID(dst, p.cipher.hash(v)[:16])
+		return encode.AppendUUID(dst, p.cipher.hash(v)[:16])
 	case "macaddr":
 		digest = digest[:12]
 	case "macaddr8":

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/pgwire/encode"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
@@ -202,7 +203,7 @@ func (c *Column) raw(p *permuter, dst, v []byte, kind result.Kind) []byte {
 	}
 	var text [36]byte
 	start := len(dst)
-	dst = p.text(dst, appendUUID(text[:0], v))
+	dst = p.text(dst, encode.AppendUUID(text[:0], v))
 	digits := slices.DeleteFunc(dst[start:], func(b byte) bool { return b == '-' })
 	n, _ := hex.Decode(dst[start:], digits)
 	return dst[:start+n]

@@ -197,11 +197,7 @@ func (r *Rule) checkArguments() error {
 }
 
 func list[T ~string](values []T) string {
-	out := make([]string, len(values))
-	for i, v := range values {
-		out[i] = string(v)
-	}
-	return strings.Join(out, ", ")
+	return quote.List(values, func(v T) string { return string(v) })
 }
 
 // noise is a ratio for numbers, or a maximum shift in seconds for times.
