@@ -276,7 +276,8 @@ func TestRarerKindsAreNoticed(t *testing.T) {
 	if pgtest.Major(t) >= 15 {
 		conn := f.primary.Conn(t, "shop")
 		for _, sql := range []string{"SET allow_in_place_tablespaces = on", "CREATE TABLESPACE elsewhere LOCATION ''",
-			"ALTER TABLE orders SET TABLESPACE elsewhere", "ALTER INDEX customers_pkey SET TABLESPACE elsewhere"} {
+			"ALTER TABLE orders SET TABLESPACE elsewhere", "ALTER INDEX customers_pkey SET TABLESPACE elsewhere",
+			`CREATE TABLE "it's $do$ $$" () TABLESPACE elsewhere`} {
 			if _, err := conn.Exec(t.Context(), sql); err != nil {
 				t.Fatal(err)
 			}

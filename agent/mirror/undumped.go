@@ -66,9 +66,10 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	}
 	for _, p := range all { // an old server version may have failed to create the tablespace
 		writeEntryHeader(&b, p.Name, "TABLESPACE", p.Schema)
-		fmt.Fprintf(&b, "DO $do$ BEGIN\n  IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN\n"+
-			"    ALTER TABLE %s.%s SET TABLESPACE %s;\n  END IF;\nEND $do$;\n\n", quote.Literal(p.Tablespace), quote.Ident(p.Schema),
-			quote.Ident(p.Name), quote.Ident(p.Tablespace))
+		body := fmt.Sprintf("BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN "+
+			"ALTER TABLE %s SET TABLESPACE %s; END IF; END", quote.Literal(p.Tablespace), quote.Qualified(p.Schema, p.Name),
+			quote.Ident(p.Tablespace))
+		fmt.Fprintf(&b, "DO %s;\n\n", quote.Literal(body))
 	}
 	return b.String(), nil
 }

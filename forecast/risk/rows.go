@@ -84,7 +84,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	for _, r := range c.Relations {
 		if r.Kind == "m" && r.Name != hidden {
 			after = append(after,
-				"DO $$ BEGIN REFRESH MATERIALIZED VIEW "+r.quoted()+"; EXCEPTION WHEN OTHERS THEN NULL; END $$")
+				"DO "+quote.Literal("BEGIN REFRESH MATERIALIZED VIEW "+r.quoted()+"; EXCEPTION WHEN OTHERS THEN NULL; END"))
 		}
 	}
 	return db.Fill(ctx, copies, after)
