@@ -56,6 +56,9 @@ func first(s *config.Settings) string {
 
 // rememberFirst records the first database, so that a changed connection string does not mix up histories.
 func rememberFirst(s *config.Settings) error {
+	if FirstDatabase(s.Server.DataDir) == first(s) { // a restart must succeed on a full disk
+		return nil
+	}
 	if err := durable.WriteFile(filepath.Join(s.Server.DataDir, firstFile), []byte(first(s)), 0o600); err != nil {
 		return fmt.Errorf("record the first database: %w", err)
 	}

@@ -90,7 +90,13 @@ func (s *Server) includeSettings() error {
 }
 
 func (s *Server) writeFile(name, content string) error {
-	return s.account.writeFile(filepath.Join(s.opts.Dir, name), []byte(content))
+	path := filepath.Join(s.opts.Dir, name)
+	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
+		if old, err := os.ReadFile(path); err == nil && string(old) == content { // a restart must succeed on a full disk
+			return nil
+		}
+	}
+	return s.account.writeFile(path, []byte(content))
 }
 
 func randomName() string {

@@ -179,7 +179,7 @@ func (d *drill) phases(log recoveryLog, took time.Duration) {
 func (d *drill) recoveryTime() Step {
 	s := phase("recovery time", d.rto)
 	if d.goal > 0 {
-		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", units.Duration(d.rto), units.Duration(d.goal))
+		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", d.rto.Round(10*time.Millisecond), d.goal)
 		if d.rto > d.goal {
 			s.Verdict = Fail
 		}

@@ -9,7 +9,6 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
-	"foreshadow/sql/units"
 )
 
 // estimateDates estimates the date from which recovery will take longer than the goal.
@@ -18,7 +17,7 @@ func (d *drill) estimateDates(ctx context.Context) {
 	if p.P50 = goalExceededAt(*p, d.Reports(), d.goal); p.P50.IsZero() {
 		return
 	}
-	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", units.Duration(d.goal),
+	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", d.goal,
 		p.P50.Format(time.DateOnly))
 	source, err := d.opts.Source(p.Source)
 	if err == nil {
