@@ -129,8 +129,8 @@ func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Se
 	}
 	recent[past-first] = rows
 	older := slices.Clone(s.Values[:max(0, len(s.Values)-len(recent))])
-	for i := range older {
-		older[i] = max(0, older[i]+recent[0]-s.Values[len(older)])
+	for i := range older { // in this order of operations, rounding cannot introduce a decrease
+		older[i] = max(0, recent[0]-(s.Values[len(older)]-older[i]))
 	}
 	return until(now, s, append(older, recent...))
 }

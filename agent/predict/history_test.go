@@ -2,6 +2,7 @@ package predict
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -114,5 +115,37 @@ func TestHistoryIsKeptOnce(t *testing.T) {
 	}
 	if h := r.last.in.volumes.tables[0].history.Values; len(h) < 100 || h[len(h)-1] != 1010 || h[0] < 0 {
 		t.Errorf("%d values, the last %v", len(h), h[len(h)-1])
+	}
+}
+
+func TestRoundingIntroducesNoDecrease(t *testing.T) {
+	t.Parallel()
+	for n := 1.0; n < 500; n++ {
+		derived := until(noon, forecast.Series{}, slices.Repeat([]float64{1000 + n/7}, 6))
+		stored := forecast.Series{Start: noon.Truncate(day).Add(-2 * day), Step: day, Values: []float64{1214, 1214}}
+		if got := overlay(derived, stored, 1214, noon).Values; !slices.IsSorted(got) {
+			t.Fatalf("overlay: %v", got)
+		}
+		if got := new(table).rescale([]float64{n}, n, 1214); got[0] != 1214 {
+			t.Fatalf("rescale from %v: %v", n, got)
+		}
+	}
+}
+
+func TestInsertOnlyChildOfShrinkingParent(t *testing.T) {
+	t.Parallel()
+	parent := &table{rows: 901, history: until(noon, forecast.Series{},
+		days(100, func(d int) float64 { return float64(1000 - d) }))}
+	child := &table{rows: 5000, insertOnly: true, parent: parent}
+	fan := followParent(child, forecast.Fan{Quantiles: []forecast.Quantiles{{P10: 700, P50: 800, P90: 1802}}})
+	if got := fan.Quantiles[0]; got != (forecast.Quantiles{P10: 5000, P50: 5000, P90: 10000}) {
+		t.Errorf("forecast: %+v", got)
+	}
+	if got := child.past().Values; len(got) != 100 || !slices.IsSorted(got) {
+		t.Errorf("inherited history: %v", got)
+	}
+	child.history = until(noon, forecast.Series{}, days(20, func(d int) float64 { return float64(4981 + d) }))
+	if child.extendHistory(); len(child.history.Values) != 100 || !slices.IsSorted(child.history.Values) {
+		t.Errorf("extended history: %v", child.history.Values)
 	}
 }

@@ -197,7 +197,7 @@ func (v *volumes) spanOf(g *group, ranges []forecast.PartitionRange) (keySpan, b
 }
 
 // route returns the daily rows of a group's members, given the group's growth. Lost rows are taken from all members in
-// proportion.
+// proportion, except that time ranges lose their part from the oldest partition on.
 func (v *volumes) route(g *group, routes []*route, growth []float64, overflow bool) map[int][]float64 {
 	rows := map[int][]float64{}
 	for _, i := range g.members {
@@ -218,6 +218,9 @@ func (v *volumes) route(g *group, routes []*route, growth []float64, overflow bo
 			rest = r.spans[spans[len(spans)-1]]
 		}
 		for k, grown := range growth {
+			if r.timed && grown < 0 {
+				v.expire(r, spans, -grown/max(g.rows, 1), rows, k)
+			}
 			left := max(grown, 0)
 			for _, s := range spans {
 				amount := min(max(r.below(s.until, growth[:k+1])-r.below(s.from, growth[:k+1]), 0), left)
@@ -228,6 +231,24 @@ func (v *volumes) route(g *group, routes []*route, growth []float64, overflow bo
 		}
 	}
 	return rows
+}
+
+// expire sets the rows on day k of a route's partitions, which lose a share of their total in the order of spans.
+func (v *volumes) expire(r *route, spans []keySpan, share float64, rows map[int][]float64, k int) {
+	held, lost := make([]float64, len(spans)), 0.0
+	for n, s := range spans {
+		for _, i := range r.spans[s] {
+			held[n] += v.tables[i].rows
+		}
+		lost += share * held[n]
+	}
+	for n, s := range spans {
+		taken := min(lost, held[n])
+		for _, i := range r.spans[s] {
+			rows[i][k] = v.tables[i].rows * (1 - taken/max(held[n], 1))
+		}
+		lost -= taken
+	}
 }
 
 // below returns the part of the total growth whose keys are below a distance from the present.

@@ -132,3 +132,15 @@ func TestRangesThatRowsDoNotFollow(t *testing.T) {
 	}
 	p.check(t, map[string]float64{"born_0": 19_050, "born_1": 19_050})
 }
+
+func TestOldestPartitionsLoseRowsFirst(t *testing.T) {
+	t.Parallel()
+	v := &volumes{tables: []table{{rows: 100}, {rows: 100}, {rows: 200}}}
+	g := &group{table{rows: 400}, []int{0, 1, 2}}
+	for timed, want := range map[bool]string{true: "map[0:[0] 1:[0] 2:[200]]", false: "map[0:[50] 1:[50] 2:[100]]"} {
+		r := &route{share: 1, timed: timed, spans: map[keySpan][]int{{-60, -30}: {0}, {-30, -5}: {1}, {-5, 25}: {2}}}
+		if got := fmt.Sprint(v.route(g, []*route{r}, []float64{-200}, false)); got != want {
+			t.Errorf("timed %v: %s, want %s", timed, got, want)
+		}
+	}
+}

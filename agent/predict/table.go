@@ -34,8 +34,21 @@ func (t *table) past() forecast.Series {
 		return t.history
 	}
 	s := t.parent.history
-	s.Values = scale(s.Values, t.rows/t.parent.rows)
+	s.Values = t.rescale(s.Values, t.parent.rows, t.rows)
 	return s
+}
+
+// rescale converts the parent's history up to a day on which the parent had parentRows and the table had rows. It
+// divides first, so that rounding cannot introduce a decrease. An insert-only table does not inherit decreases.
+func (t *table) rescale(values []float64, parentRows, rows float64) []float64 {
+	out, least := make([]float64, len(values)), rows
+	for i, v := range slices.Backward(values) {
+		if out[i] = v / parentRows * rows; t.insertOnly && measured(v) {
+			least = min(least, out[i])
+			out[i] = least
+		}
+	}
+	return out
 }
 
 // amounts are a table's rows and sizes in bytes.

@@ -81,7 +81,7 @@ func (t *table) extendHistory() {
 	own, parent := t.history.Values, t.parent.history.Values
 	if n := len(parent) - len(own); t.hasHistory() && n > 0 && own[0] < t.rows && parent[n] > 0 {
 		t.history.Start = t.history.Start.Add(-time.Duration(n) * day)
-		t.history.Values = append(scale(parent[:n], own[0]/parent[n]), own...)
+		t.history.Values = append(t.rescale(parent[:n], parent[n], own[0]), own...)
 	}
 }
 
@@ -160,14 +160,19 @@ func (t *table) widen(fan *forecast.Fan) {
 	}
 }
 
-// followParent scales the parent's forecast by the current rows per parent row.
+// followParent scales the parent's forecast by the current rows per parent row. An insert-only table never shrinks.
 func followParent(t *table, fan forecast.Fan) forecast.Fan {
 	fan.Series, fan.Model = withoutValues(t.history), modelParent
 	fan.Series.Source = "created_at"
 	fan.Series.Text = "rows of a table that grows with " + t.parent.relation
 	fan.Quantiles = slices.Clone(fan.Quantiles)
+	least := forecast.Quantiles{P10: t.rows, P50: t.rows, P90: t.rows}
 	for k, q := range fan.Quantiles {
-		fan.Quantiles[k] = each(q, func(rows float64) float64 { return rows * t.rows / t.parent.rows })
+		q = each(q, func(rows float64) float64 { return rows / t.parent.rows * t.rows })
+		if t.insertOnly {
+			q = forecast.Quantiles{P10: max(q.P10, least.P10), P50: max(q.P50, least.P50), P90: max(q.P90, least.P90)}
+		}
+		fan.Quantiles[k], least = q, q
 	}
 	return fan
 }
