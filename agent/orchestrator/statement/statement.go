@@ -109,7 +109,11 @@ type Statement struct {
 	Parameters []Parameter // sorted by number
 	Upsert     bool        // INSERT ... ON CONFLICT
 	Aggregate  bool        // always returns one row of aggregates
+	// SessionLock is set if the statement takes or releases a session-level advisory lock.
+	SessionLock bool
 }
+
+var sessionLock = regexp.MustCompile(`^pg_(try_)?advisory_(un)?lock(_shared|_all)?$`)
 
 // ErrTruncated is returned for a truncated text.
 var ErrTruncated = errors.New("the statement's text was cut off (track_activity_query_size limits it)")

@@ -110,6 +110,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	r.sql.extract(f)
 	function := pgquery.Last(f.Funcname)
 	r.sql.typeArguments(f, function)
+	r.out.SessionLock = r.out.SessionLock || sessionLock.MatchString(function)
 	if function == "concat" && u.place == Pattern {
 		r.wildcards(f.Args)
 	}

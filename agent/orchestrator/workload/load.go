@@ -98,6 +98,10 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 			l.skipped = append(l.skipped, Skipped{parsed[i].Text, i,
 				"it is not a query but a " + parsed[i].Kind.String() + " statement", true})
 			parsed[i] = statement.Statement{}
+		case parsed[i].SessionLock: // the matching unlock would run in another session
+			l.skipped = append(l.skipped, Skipped{parsed[i].Text, i,
+				"it takes or releases a session-level advisory lock", true})
+			parsed[i] = statement.Statement{}
 		}
 	}
 	var err error

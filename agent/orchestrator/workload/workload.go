@@ -108,7 +108,7 @@ type Skipped struct {
 	Text    string // empty if it could not be parsed
 	Index   int    // in Options.Statements
 	Reason  string
-	Utility bool // a utility statement, which never has a plan
+	Utility bool // a utility statement or a session-level advisory lock, which no load runs
 }
 
 // ErrNotAnInstance is returned for a connection to a server that is not a predictive instance.

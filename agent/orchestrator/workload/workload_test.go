@@ -129,6 +129,9 @@ func TestRun(t *testing.T) {
 		o.Statements = append(o.Statements, Statement{Text: text, Rate: 40})
 	}
 	o.Statements = append(o.Statements, Statement{Text: "BEGIN", Rate: 100},
+		Statement{Text: "SELECT pg_advisory_lock($1)", Rate: 40},
+		Statement{Text: "SELECT * FROM pg_catalog.pg_try_advisory_lock_shared($1, $2)", Rate: 40},
+		Statement{Text: "SELECT pg_advisory_unlock_all()", Rate: 40},
 		Statement{Text: "SELECT * FROM missing", Rate: 1},
 		Statement{Text: "SELECT * FROM orders WHERE", Rate: 1})
 	o.Groups = []Group{{Statements: []int{4, 18, 19}, Rate: 5}}
@@ -152,7 +155,7 @@ func TestRun(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 	}
-	if len(r.Skipped) != 3 || r.Server.WAL == 0 || r.Server.Hits == 0 || r.Server.CPU <= 0 || told.Elapsed == 0 {
+	if len(r.Skipped) != 6 || r.Server.WAL == 0 || r.Server.Hits == 0 || r.Server.CPU <= 0 || told.Elapsed == 0 {
 		t.Errorf("%+v %+v %+v", r.Skipped, r.Server, told)
 	}
 	t.Logf("%+v", r.Server)
