@@ -59,7 +59,7 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 		return nil, fmt.Errorf("compare plans: %w", err)
 	}
 	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)),
-		prepared: make([]string, len(o.Statements)), now: make([]statement.Plan, len(o.Statements)), used: map[string]bool{}}
+		now: make([]statement.Plan, len(o.Statements)), used: map[string]bool{}}
 	all := c.parseStatements()
 	now, err := c.plans(ctx, o.From.At, all)
 	var then map[int]statement.Plan
@@ -105,14 +105,13 @@ func Coverage(changes []Change) string {
 
 type comparison struct {
 	Outlook
-	server   *Server
-	prepared []string // SQL for PREPARE, by statement
-	now      []statement.Plan
-	changes  []Change
-	used     map[string]bool // tables that occur in plans; empty until all are known
+	server  *Server
+	now     []statement.Plan
+	changes []Change
+	used    map[string]bool // tables that occur in plans; empty until all are known
 }
 
-// parseStatements rewrites the statements for PREPARE and returns the indexes of the usable ones.
+// parseStatements returns the indexes of the statements that can be planned.
 func (c *comparison) parseStatements() []int {
 	var all []int
 	for i, s := range c.Statements {
@@ -124,7 +123,6 @@ func (c *comparison) parseStatements() []int {
 		case parsed.Kind != statement.Read && parsed.Kind != statement.Write:
 			c.changes[i].Skipped, c.changes[i].Utility = parsed.Command+" has no plan", true
 		default:
-			c.prepared[i] = parsed.SQL
 			all = append(all, i)
 		}
 	}
@@ -161,7 +159,7 @@ func (c *comparison) bisect(ctx context.Context, from, until time.Time, statemen
 	return c.bisect(ctx, middle, until, late)
 }
 
-// plans explains statements with the statistics projected to a time. A statement that fails is marked as skipped.
+// plans explains statements with the statistics and now() of a given time. A statement that fails is marked as skipped.
 func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) (map[int]statement.Plan, error) {
 	to := c.From
 	if at.After(c.From.At) {
@@ -175,8 +173,12 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 		if err := c.session(ctx, tx); err != nil {
 			return err
 		}
+		var clock time.Time
+		if err := tx.QueryRow(ctx, "SELECT pg_catalog.now()").Scan(&clock); err != nil {
+			return err
+		}
 		for _, i := range statements {
-			plan, err := explain(ctx, tx, c.prepared[i])
+			plan, err := explain(ctx, tx, c.Statements[i].Text, at.Sub(clock))
 			if err != nil && tx.Conn().IsClosed() {
 				return err
 			}
@@ -215,15 +217,20 @@ func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// explain returns a statement's generic plan. It uses a savepoint, so an error does not abort the transaction.
-func explain(ctx context.Context, tx pgx.Tx, sql string) (statement.Plan, error) {
+// explain returns a statement's generic plan, with ahead added to now(). It uses a savepoint, so an error does not
+// abort the transaction.
+func explain(ctx context.Context, tx pgx.Tx, text string, ahead time.Duration) (statement.Plan, error) {
+	parsed, err := statement.ParseAhead(text, ahead)
+	if err != nil {
+		return statement.Plan{}, err
+	}
 	inner, err := tx.Begin(ctx)
 	if err != nil {
 		return statement.Plan{}, err
 	}
 	defer func() { _ = inner.Rollback(ctx) }()
 	var answer []byte
-	if err := inner.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", sql).Scan(&answer); err != nil {
+	if err := inner.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", parsed.SQL).Scan(&answer); err != nil {
 		return statement.Plan{}, err
 	}
 	return parsePlan(answer)

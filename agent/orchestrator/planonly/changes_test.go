@@ -75,3 +75,25 @@ func TestChanges(t *testing.T) {
 		t.Errorf("the server was changed: %s", got)
 	}
 }
+
+// Each date is planned with its own now(), whatever the server's clock shows.
+func TestChangesShiftClock(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", `CREATE TABLE log (at date) PARTITION BY RANGE (at);
+		CREATE TABLE old PARTITION OF log FOR VALUES FROM (MINVALUE) TO ('2001-02-01');
+		CREATE TABLE new PARTITION OF log FOR VALUES FROM ('2001-02-01') TO (MAXVALUE)`)
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+	bound := time.Date(2001, 2, 1, 0, 0, 0, 0, time.UTC)
+	if old := from.Tables[2]; old.TimeKey != "at" || old.Until != float64(bound.Unix()) || from.Tables[1].Until != 0 {
+		t.Errorf("bounds: %+v", from.Tables)
+	}
+	from.At = bound.AddDate(0, 0, -3)
+	changes, err := s.Changes(within(t), planonly.Outlook{From: from, Until: bound.AddDate(0, 0, 3),
+		Rows:       func(time.Time) map[string]float64 { return nil },
+		Statements: []planonly.Statement{{Text: "SELECT * FROM log WHERE at > current_date"}}})
+	if err != nil || !strings.Contains(changes[0].PlanNow, "on old") || strings.Contains(changes[0].PlanThen, "on old") {
+		t.Errorf("%+v, %v", changes, err)
+	}
+}

@@ -72,7 +72,8 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 }
 
 // clock returns the trend of an advancing timestamp, whose maximum is near or after the present. If rows keep arriving
-// at the past rate but the row count grows less, the new rows replace the oldest.
+// at the past rate but the row count grows less, the new rows replace the oldest. A partition by time instead keeps
+// its rows, and receives new ones only until its range ends.
 func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if scales[c.Type].layout == "" {
 		return nil
@@ -92,14 +93,35 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if now == 0 || then == 0 || ahead <= 0 {
 		return nil
 	}
-	added := math.Max(then-now, math.Min(now*ahead/span, then))
-	m := &columnTrend{old: 1 - added/then, kept: math.Min(1, (then-added)/now), from: high, to: math.Max(high, at) + ahead}
+	added, to := math.Max(then-now, math.Min(now*ahead/span, then)), math.Max(high, at)+ahead
+	if bounded := p.timePartition(t); bounded != nil {
+		if then <= now {
+			return &columnTrend{distinct: then / now, old: 1, kept: then / now, from: high, to: high}
+		}
+		last := bounded.Until - 1
+		if c.Name != bounded.TimeKey {
+			last += max(high-at, 0) // a column such as expires_at stays ahead of the key
+		}
+		added, to = then-now, max(high, min(to, last))
+		ahead = to - high
+	}
+	m := &columnTrend{old: 1 - added/then, kept: math.Min(1, (then-added)/now), from: high, to: to}
 	m.days = c.Type == "date"
 	m.distinct = m.kept + ahead/span
 	if c.Distinct < 0 && !m.days {
 		m.distinct = then / now
 	}
 	return m
+}
+
+// timePartition returns the table or its nearest ancestor that has an upper bound in time, or nil.
+func (p *projector) timePartition(t *Table) *Table {
+	for ; t != nil && t.Parent != nil; t = p.tables[[2]string{t.Parent.Schema, t.Parent.Table}] {
+		if t.Until != 0 {
+			return t
+		}
+	}
+	return nil
 }
 
 // key returns the trend of a unique column. Integers continue after the maximum. For other types only the distinct count

@@ -173,6 +173,10 @@ func indexSize(t *Table, x *Index, then *Table, xThen *Index) Size {
 	out := Size{Rows: x.Size.Rows}
 	if now > 0 {
 		out.Rows = x.Size.Rows * then.Size.Rows / now
+	} else if rows := then.Size.Rows; rows > 0 && x.Method != "brin" {
+		// An empty table has no statistics, so assume a B-tree of distinct keys with 8 bytes per column.
+		bytes := rows * leafBytes(8*float64(len(x.Columns)), 1, false)
+		return Size{Rows: rows, Pages: max(x.Size.Pages, 1+int64(math.Ceil(bytes/(0.9*pageSize))))}
 	}
 	if out.Rows == x.Size.Rows {
 		return x.Size

@@ -79,3 +79,23 @@ func TestProjectColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestProjectTimePartitions(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2026, 4, 11, 0, 0, 0, 0, time.UTC)
+	parent := &planonly.Reference{Schema: "public", Table: "log"}
+	s := planonly.Statistics{At: at, Tables: []planonly.Table{
+		{Schema: "public", Name: "april", Parent: parent, TimeKey: "at", Until: float64(at.AddDate(0, 0, 20).Unix()),
+			Size: planonly.Size{Pages: 10, Rows: 1000}, Columns: []planonly.Column{{Name: "at", Distinct: -1,
+				Type: "timestamp with time zone", Histogram: []string{"2026-04-01 00:00:00+00", "2026-04-11 00:00:00+00"}}}},
+		{Schema: "public", Name: "may", Parent: parent,
+			Indexes: []planonly.Index{{Method: "btree", Columns: []string{"id"}, Size: planonly.Size{Pages: 1}}}}}}
+	then := s.Project(planonly.Projection{At: at.AddDate(0, 0, 90),
+		Rows: map[string]float64{"public.april": 3000, "public.may": 100_000}})
+	if h := then.Tables[0].Columns[0].Histogram; h[0] != "2026-04-01 00:00:00+00" || h[len(h)-1][:13] != "2026-04-30 23" {
+		t.Errorf("the histogram runs from %s to %s", h[0], h[len(h)-1])
+	}
+	if size := then.Tables[1].Indexes[0].Size; size.Rows != 100_000 || size.Pages < 250 || size.Pages > 300 {
+		t.Errorf("the index of the future partition has %+v", size)
+	}
+}

@@ -29,7 +29,9 @@ type Table struct {
 	Schema      string      `json:"schema"`
 	Name        string      `json:"name"`
 	Partitioned bool        `json:"partitioned,omitempty"`
-	Parent      *Reference  `json:"parent,omitempty"` // partition or inheritance parent; without columns
+	Parent      *Reference  `json:"parent,omitempty"`   // partition or inheritance parent; without columns
+	TimeKey     string      `json:"time_key,omitempty"` // the parent's key, if this is a partition by time
+	Until       float64     `json:"until,omitempty"`    // upper bound of TimeKey in Unix seconds; 0 if there is none
 	Size        Size        `json:"size"`
 	ToastPages  int64       `json:"toast_pages,omitempty"` // as of the last VACUUM; the planner does not use them
 	Columns     []Column    `json:"columns,omitempty"`

@@ -1,7 +1,7 @@
 -- Returns the planner statistics of each table as a JSON object. It reads only catalogs, so it waits for no table lock.
 -- The views show a role only the columns that it may read and the extended statistics of tables that it owns.
 WITH relations AS (
-  SELECT c.oid, n.nspname, c.relname, c.relkind, c.reltoastrelid,
+  SELECT c.oid, n.nspname, c.relname, c.relkind, c.reltoastrelid, c.relpartbound,
          -- PostgreSQL 18 can have infinite counts and NaN there.
          json_build_object('pages', c.relpages, 'all_visible', c.relallvisible,
            'rows', CASE WHEN c.reltuples BETWEEN 0 AND 1e13 THEN c.reltuples ELSE 0 END) AS size
@@ -78,9 +78,17 @@ SELECT json_build_object('schema', r.nspname, 'name', r.relname, 'partitioned', 
          'toast_pages', coalesce(t.relpages, 0),
          'parent', (SELECT json_build_object('schema', p.nspname, 'table', p.relname) FROM pg_inherits h
                       JOIN relations p ON p.oid = h.inhparent WHERE h.inhrelid = r.oid ORDER BY h.inhseqno LIMIT 1),
+         'time_key', time_key.attname,
+         -- Without a relation OID, pg_get_expr takes no lock.
+         'until', CASE WHEN time_key.attname IS NOT NULL THEN extract(epoch FROM
+                    substring(pg_get_expr(r.relpartbound, 0) FROM ' TO [(]''([0-9][^'']*)')::timestamptz) END,
          'columns', columns.list, 'indexes', indexes.list, 'references', keys.list, 'extended', extended.list)
   FROM relations r
   LEFT JOIN pg_class t ON t.oid = r.reltoastrelid
+  LEFT JOIN (SELECT h.inhrelid, a.attname FROM pg_inherits h
+               JOIN pg_partitioned_table p ON p.partrelid = h.inhparent AND p.partstrat = 'r' AND p.partnatts = 1
+               JOIN pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = p.partattrs[0]
+              WHERE a.atttypid = ANY ('{date,timestamp,timestamptz}'::regtype[])) time_key ON time_key.inhrelid = r.oid
   LEFT JOIN columns ON columns.oid = r.oid
   LEFT JOIN indexes ON indexes.oid = r.oid
   LEFT JOIN keys ON keys.oid = r.oid
