@@ -80,7 +80,7 @@ func TestDocsTables(t *testing.T) {
 	block(t, "../../docs/commands.md", "commands", strings.TrimSuffix(text.String(), "\n"))
 }
 
-// schemaWords are the parts of the definition of schema foreshadow that the reference shows.
+// These patterns match the parts of the definition of schema foreshadow that the reference shows.
 var (
 	relation = regexp.MustCompile(`(?s)CREATE TABLE foreshadow\.(\w+) \((.*?)\);`)
 	function = regexp.MustCompile(`(?s)CREATE FUNCTION foreshadow\.(\w+)\((.*?)\)\s+RETURNS TABLE \((.*?)\)\s+LANGUAGE`)

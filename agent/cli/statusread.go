@@ -89,8 +89,8 @@ type measurement struct {
 	Value  float64
 }
 
-// metricSet looks up metrics by label. A metric that lacks a requested label matches, because a single database has no
-// label.
+// metricSet looks up metrics by label. A metric that lacks a requested label still matches, because an agent with one
+// database omits the database label.
 type metricSet []measurement
 
 func (f metricSet) find(name string, labels ...string) (value float64, ok bool) {

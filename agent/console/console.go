@@ -20,7 +20,7 @@ import (
 
 // Authenticator authenticates logins and opens sessions, as for wire protocol clients.
 type Authenticator interface {
-	// SignIn checks a password. Failures are delayed and audited. On success it returns the same value as ByPassword.
+	// SignIn checks a password. Failures are delayed and audited. On success it returns the result of PasswordVerifier.
 	SignIn(ctx context.Context, user, password, remote string) (verifier string, err error)
 	// PasswordVerifier returns a string that changes with the login's password, or "" if a password alone is not sufficient.
 	PasswordVerifier(ctx context.Context, user string) (verifier string, err error)

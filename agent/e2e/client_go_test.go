@@ -18,7 +18,7 @@ func goClient(script func() error) func() {
 // typed shows a value with its Go type.
 func typed(v any) string { return fmt.Sprintf("%T %v", v, v) }
 
-// readEveryType and the like are asked by both Go clients.
+// Both Go clients run these queries.
 const (
 	readKinds  = "SELECT * FROM kinds ORDER BY id"
 	readOrder  = "SELECT id, status, total FROM orders WHERE id = $1 AND total < $2"

@@ -152,7 +152,7 @@ func (d Reconciler) dropUnknown(ctx context.Context) {
 	if _, frozen := d.o.Cluster.Local.Frozen(); frozen || len(unknown(d.o.Cluster, built)) == 0 {
 		return
 	}
-	if known, err := d.o.Cluster.Bootstrapped(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
+	if known, err := d.o.Cluster.Bootstrapped(ctx); err != nil || !known { // the local state may lag until Bootstrapped succeeds
 		return
 	}
 	for _, name := range unknown(d.o.Cluster, built) {

@@ -42,7 +42,7 @@ type generation struct {
 	defaults atomic.Pointer[[]*defaults] // per existing database; nil until first read
 	changes  atomic.Int64                // counts changes of the default settings
 
-	configured map[string]configured // info.Configured of the running server; only Mirror.follow uses it
+	configured map[string]configured // like info.Configured, but for the running server; used only by Mirror.follow
 
 	scratch scratchServer
 }
@@ -68,7 +68,7 @@ type info struct {
 	Locked [][]string `json:"Taken"`
 	// PublicationTriggers lists the databases whose event triggers allow schema changes of published tables.
 	PublicationTriggers []string `json:"Released"`
-	// Configured holds, per database, the versions of the extension configuration tables in the base.
+	// Configured holds, per database, the version of each extension configuration table in the generation's base copy.
 	Configured map[string]configured `json:",omitempty"`
 }
 
@@ -95,7 +95,7 @@ func settings(o Options, build bool) map[string]string {
 const sessionMemory = 1536 << 20
 
 func serverOptions(o Options, dir string, build bool) postgres.Options {
-	if o.BinDir == "" { // use the newest; a generation from before a major upgrade is then rebuilt
+	if o.BinDir == "" { // use the newest PostgreSQL; a generation from an older major version is then rebuilt
 		o.BinDir, _ = postgres.FindBinDir()
 	}
 	so := postgres.Options{

@@ -306,7 +306,7 @@ type batch struct {
 	guess   int // expected number of rows
 }
 
-// newBatch preallocates the size of the last batch, which keeps small results cheap and avoids regrowing large ones.
+// newBatch sizes its buffer from the previous batch, so small results allocate little and large ones rarely reallocate.
 func (r *rows) newBatch() *batch {
 	return &batch{arena: make([]byte, 0, min(r.lastBytes+r.lastBytes/8+256, 2*batchBytes)), guess: r.lastLen}
 }

@@ -33,8 +33,8 @@ func (t Tables) Function(ctx context.Context, name string, args catalog.Args) ([
 	return nil, sqlerr.New(sqlerr.Internal, "function foreshadow.%s is not implemented", name)
 }
 
-// predictedState is foreshadow.predicted_state(horizon): rows and bytes of every table, now and at the horizon, and
-// for how many seconds likely schema changes would block clients.
+// predictedState implements foreshadow.predicted_state(horizon). It returns each table's rows and bytes, now and at the
+// horizon. For each likely schema change, it also returns the seconds for which clients would be blocked.
 func (t Tables) predictedState(ctx context.Context, horizon time.Duration) (rows [][]any, err error) {
 	if err := checkHorizon(horizon); err != nil {
 		return nil, err
@@ -57,8 +57,8 @@ func (t Tables) predictedState(ctx context.Context, horizon time.Duration) (rows
 	return rows, nil
 }
 
-// stateRows returns the rows of predicted_state about sizes. A partition has only the rows within its bounds; its table
-// has all of them.
+// stateRows returns the table sizes for predicted_state. Rows that fit no partition's bounds are counted only in the
+// partitioned table.
 func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]any, err error) {
 	fans, err := v.forecast(ctx, wholeDays(ahead))
 	if err != nil {

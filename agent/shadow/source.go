@@ -30,7 +30,7 @@ type reader struct {
 }
 
 // Source returns the DuckDB SELECT for a relation, with the relation's column names. It first merges pending changes,
-// so that all relations show the same, latest point in time. Call it and start its query within a Reading.
+// so that all relations show the same, latest point in time. Call it and start the query in one Reading context.
 func (rd *reader) Source(ctx context.Context, ref history.Ref) (sql string, err error) {
 	return rd.fetched(ctx, readsHistory(ref), func(log table.Log) (string, error) { return rd.source(ctx, ref, log) })
 }
@@ -58,9 +58,9 @@ func (rd *reader) source(ctx context.Context, ref history.Ref, log table.Log) (s
 	return sql, err
 }
 
-// Diff returns a SELECT of a table's differences between two points in time: one row per key or, without a key, per
-// surplus row. Its columns are change, primary_key, before, after (jsonb) and changed_columns (text[]), in text format.
-// Only columns that exist at both times are compared, matched by attribute number.
+// Diff returns a SELECT that compares a table at two times. It yields one row per changed key or, if there is no key,
+// per unmatched row. Its columns are change, primary_key, before, after (jsonb) and changed_columns (text[]), in text
+// format. Only columns that exist at both times are compared, matched by attribute number.
 func (rd *reader) Diff(ctx context.Context, oid uint32, before, after history.AsOf) (string, error) {
 	return rd.fetched(ctx, true, func(log table.Log) (string, error) { return rd.diff(ctx, oid, before, after, log) })
 }
@@ -109,17 +109,17 @@ var viewFiles embed.FS
 // readableMark is the placeholder in a view for the tables whose changes may be shown.
 const readableMark = "/*readable*/"
 
-// shownMark is the placeholder for whether a change may be shown. Hidden values must be NULL, because a user's
-// condition may be evaluated on filtered rows and reveal their values in an error.
+// shownMark is the placeholder for whether a change may be shown. Hidden values must be NULL, because DuckDB may
+// evaluate a user's condition before it filters out hidden rows, and an error could then reveal their values.
 const shownMark = "/*shown*/"
 
-// keysMark is the placeholder for the tables whose keys may be shown. As in pg_sequences, a sequence's value is data.
+// keysMark is the placeholder for the tables whose key values may be shown. As in pg_sequences, they need privileges.
 const keysMark = "/*keys*/"
 
 // withinMark is the placeholder for a range condition on the time expression that precedes it.
 const withinMark = "/*within*/"
 
-// within returns the condition for withinMark. It covers each requested minute completely.
+// within returns the condition for withinMark. It widens the range by a minute so that no minute is cut off.
 func within(ref history.Ref, view string) string {
 	if view == "change_log" && slices.Contains(ref.Unread, "forecast_run") && slices.Contains(ref.Unread, "surprise") {
 		return "IS NULL AND false"
@@ -163,7 +163,7 @@ func (rd *reader) view(ref history.Ref) (string, error) {
 		b = bytes.Replace(b, []byte(mark), included, 1)
 	}
 	b = []byte(rd.requestMarks(ref, name).Replace(string(b)))
-	// A user who may read all tables also sees messages.
+	// A user who may read all tables also sees logical decoding messages, which belong to no table.
 	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", "['*']"
 	if ref.Readable != nil {
 		list, keys = "NULL", "['']"

@@ -90,7 +90,7 @@ type data struct {
 	Keys        []Key             `json:"keys,omitempty"`
 	SignedSince uint64            `json:"signed_since,omitempty"` // log index; 0 if signatures are optional
 
-	Limited  bool                `json:"limited,omitempty"`  // by LimitLogins
+	Limited  bool                `json:"limited,omitempty"`  // LimitLogins has been applied
 	Spent    map[string]spending `json:"spent,omitempty"`    // by login
 	Archived *Mark               `json:"archived,omitempty"` // end of the archive; nil if it is empty
 
@@ -202,8 +202,8 @@ func (x *step) advance(stamp Millis) {
 	d.forgetOps()
 }
 
-// sweepStale ends open requests whose base has changed. It runs after every command, so a stale request is never
-// approved or claimed.
+// sweepStale ends each open request if a version that it depends on (Request.Base) has changed. It runs after every
+// command, so a stale request is never approved or claimed.
 func (x *step) sweepStale() {
 	for _, r := range x.d.Requests {
 		if !r.Phase.Open() {

@@ -20,7 +20,7 @@ func host(name, measure, unit, text string) Measure {
 	return add("host", time.Hour, name, measure, unit, text)
 }
 
-// Volumes and limits are levels, for which the last value in a step is kept. Transaction ages are hourly limits.
+// Volumes and limits keep the last value of each day. Transaction ages keep the last value of each hour.
 func volume(name, measure, unit, text string) Measure {
 	return add("volume", day, name, measure, unit, text)
 }

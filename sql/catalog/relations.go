@@ -7,8 +7,8 @@ import (
 )
 
 // Relations lists the relations of schema foreshadow. Each implementation (agent/shadow/views/NAME.sql, tablesView in
-// agent/shadow/views.go, or a function in agent/frontend) returns these columns in this order. Add a new column in both
-// places, then run make golden to update the manual.
+// agent/shadow/source.go, or a function in agent/frontend) returns these columns in this order. Add a new column in
+// both places, then run make golden to update the manual.
 var Relations = []Relation{
 	// The temporal shadow.
 

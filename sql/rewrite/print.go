@@ -19,7 +19,7 @@ import (
 // SQL printed for the mirror is parsed again and compared with the original tree, because pg_query's deparser drops
 // parentheses.
 
-// printed returns a statement's verified text. It clears the tree's locations.
+// printed deparses a statement and checks that the text parses to the same tree. It clears the tree's locations.
 func printed(stmt *pg.Node) (string, error) {
 	refused := sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow")
 	text, err := deparseVerified(stmt)
@@ -44,8 +44,8 @@ func deparse(n *pg.Node) (string, error) {
 	return strings.TrimPrefix(text, "SELECT "), nil
 }
 
-// parameter is the fast path for a parameter with optional simple casts, of which a statement may have tens of
-// thousands. It returns "" for any other node.
+// parameter prints a parameter and any simple casts on it, or returns "" for any other node. It bypasses the deparser
+// because a statement may have tens of thousands of parameters.
 func parameter(n *pg.Node) string {
 	if p := n.GetParamRef(); p != nil {
 		return "$" + strconv.Itoa(int(p.Number))

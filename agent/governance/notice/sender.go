@@ -22,10 +22,10 @@ const (
 	// duplicateWindow is how long duplicates of a notice are counted instead of sent.
 	duplicateWindow = time.Hour
 
-	// maxPerHour limits the notices sent per object in that period. Of any further ones, only the last is sent, later.
+	// maxPerHour limits the notices sent per object and hour. Only the newest excess notice is sent, after a delay.
 	maxPerHour = 10
 
-	// maxReviveAge is the maximum age of a dead notice that is retried at startup, when the settings may have changed.
+	// maxReviveAge is the age up to which undelivered notices are retried at startup, in case the settings changed.
 	maxReviveAge = 7 * day
 )
 
@@ -180,7 +180,7 @@ func (s *Sender) Watch(ctx context.Context) <-chan string {
 	return c
 }
 
-// publish requires the lock, so that no other sender fills the slot that it frees.
+// publish drops the oldest text from a full channel. The caller must hold mu, so that the send cannot block.
 func (s *Sender) publish(text string) {
 	for _, c := range s.watching {
 		if len(c) == cap(c) {

@@ -68,8 +68,8 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 	return out, nil
 }
 
-// textOIDs lists text-like types. Under strict masking, every such column has a decision unless its type changed after
-// planning.
+// textOIDs lists text-like types. Under strict masking, the plan covers every column of these types, unless the
+// column's type changed after planning.
 var textOIDs = []uint32{types.Text, types.Varchar, types.BPChar, types.Name, types.JSON, types.JSONB, types.Bytea,
 	types.TextArray}
 

@@ -11,7 +11,7 @@ type columnTrend struct {
 	old      float64 // fraction of the future rows that have today's values
 	kept     float64 // fraction of today's rows that remain; the oldest are deleted first
 	from, to float64 // range of the new values; NaN if they follow today's distribution
-	parents  bool    // foreign key; new parents get as many children as today's
+	parents  bool    // foreign key; new parents get as many children as existing parents have
 	lasting  bool    // old parents keep gaining children, so common values keep their frequencies
 	days     bool    // the column has type date
 }
@@ -58,7 +58,7 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 		m := *p.trend(parent, pc)
 		m.old, m.parents = math.Min(1, 1/m.distinct), true
 		m.lasting = c.Correlation != nil && math.Abs(*c.Correlation) < 0.8
-		// The more children there are for each parent, the more parents have any.
+		// As the number of children per parent grows, fewer parents have no children.
 		now, then := p.rows(t)
 		parents := pc.count(parent.Size.Rows)
 		if with := c.count(now); with < parents && with > 0 && now > 0 {
@@ -71,9 +71,9 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 	return nil
 }
 
-// clock returns the trend of an advancing timestamp, whose maximum is near or after the present. If rows keep arriving
-// at the past rate but the row count grows less, the new rows replace the oldest. A partition by time instead keeps
-// its rows, and receives new ones only until its range ends.
+// clock returns the trend of a timestamp column whose maximum is near or after the present. Rows are assumed to arrive
+// at the past rate. If the forecast row count grows more slowly than that, the oldest rows are assumed to be deleted.
+// A partition by time instead keeps its rows, and receives new ones only until its range ends.
 func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if scales[c.Type].layout == "" {
 		return nil
@@ -169,8 +169,8 @@ func (p *projector) sampledTrend(t *Table, c *Column) *columnTrend {
 	return m
 }
 
-// draws returns the number of random draws per possible value at which the given share of the draws is distinct. It
-// solves (1 - exp(-x)) / x = share for x.
+// draws estimates x, the number of random draws per possible value, from share, the ratio of distinct values to draws.
+// It solves (1 - exp(-x)) / x = share.
 func draws(share float64) float64 {
 	low, high := 1e-9, 1e3
 	for range 60 {

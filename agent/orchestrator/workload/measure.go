@@ -30,9 +30,9 @@ type Measurement struct {
 // Measure runs the statements sequentially under EXPLAIN ANALYZE and rolls back every call. It returns a Measurement
 // for each statement.
 //
-// Parameter values come from the server's own rows. If like holds the measurements of another server, its time ranges
-// are reused, offset by shift. Otherwise every server would get ranges that fit its own rows, which would hide the
-// differences between the servers.
+// Parameter values come from the server's own rows. If the argument like is not nil, Measure reuses the time ranges of
+// those measurements from another server, offset by shift. Otherwise every server would get ranges that fit its own
+// rows, which would hide the differences between the servers.
 func Measure(ctx context.Context, o Options, like []Measurement, shift time.Duration) ([]Measurement, error) {
 	o.Duration = measureTime
 	l, err := open(ctx, o)
@@ -66,8 +66,8 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 var timeTypes = map[uint32]string{pgtype.TimestamptzOID: "timestamptz", pgtype.TimestampOID: "timestamp",
 	pgtype.DateOID: "date", pgtype.IntervalOID: "interval"}
 
-// timeBounds draws the time ranges of a statement's calls. They are independent of the other parameters, as they will
-// be on the servers that reuse them.
+// timeBounds draws the time ranges of a statement's calls. It draws them separately from the other parameters, because
+// the servers that reuse the ranges will do so too.
 func (l *load) timeBounds(i int) map[int][][]byte {
 	out := map[int][][]byte{}
 	for call := range measuredCalls {

@@ -33,8 +33,8 @@ type Manifest struct {
 	Values     []File `json:",omitempty"` // sealed files of large values
 	Place      Place  // everything up to this place is sealed
 	SealedAt   time.Time
-	// Common is the last place known to be shared with the copy in object storage. Copied is the seal time of the last
-	// state whose upload began; the upload may have failed.
+	// Common is the last Place known to be in both the local archive and object storage. Copied is the SealedAt of the
+	// last manifest whose upload was started, whether or not the upload succeeded.
 	Common *Place    `json:",omitempty"`
 	Copied time.Time `json:",omitzero"`
 }
@@ -44,7 +44,7 @@ func (m *Manifest) Has(stored *Manifest) bool {
 	return !stored.Place.Beyond(m.Common) || stored.SealedAt.Equal(m.Copied)
 }
 
-// Place is a position of the shadow. N and Aside are the last record numbers of the main and measurement journals.
+// Place is a point in the shadow's history. N and Aside number the last main and measurement journal records.
 type Place struct {
 	N, Aside              int64
 	Commit, Proof, End    history.LSN
@@ -54,8 +54,8 @@ type Place struct {
 	Expired               int64 `json:",omitempty"` // record number of the last expiry
 }
 
-// Last returns the LSN of the last stored transaction or message. Older directories may store a message's end LSN, a
-// multiple of eight, at which the next commit may begin.
+// Last returns the LSN of the last stored transaction or message. For a message, older releases stored its end LSN (a
+// multiple of eight). The next commit may begin there, so Last subtracts one.
 func (p *Place) Last() history.LSN {
 	if p.Commit > p.Proof && p.Commit%8 == 0 {
 		return p.Commit - 1
@@ -105,8 +105,8 @@ func (m *Manifest) purgeDue(now time.Time) bool {
 	return m.Place.Expired > purged && now.Sub(at).Abs() >= purgeAfter // the clock may have been ahead
 }
 
-// checkpointSizes returns the bytes added since the last checkpoint, and the size at which a new one pays off: half of what it
-// would write. This bounds write amplification.
+// checkpointSizes returns the bytes added since the last checkpoint, and the threshold for writing a new checkpoint.
+// The threshold is half the size of the new checkpoint, which bounds write amplification.
 func (m *Manifest) checkpointSizes() (segments, base int64) {
 	for i := range m.Segments {
 		segments += m.Segments[i].Bytes
@@ -222,7 +222,7 @@ func (m *Manifest) Encode() ([]byte, error) {
 	return json.Marshal(signedManifest{SHA256: hex.EncodeToString(sum[:]), Manifest: inner})
 }
 
-// Upgrade sets the current format, so that earlier releases reject the directory. Call it before writing new formats.
+// Upgrade sets the current format, so that earlier releases reject the directory. Call it before writing newer files.
 func (m *Manifest) Upgrade(dir string) error {
 	if m.Format == format {
 		return nil

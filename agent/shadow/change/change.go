@@ -21,8 +21,8 @@ const (
 	IdentityIndex   Identity = 'i'
 )
 
-// Column is a column of a relation. Key columns identify a row in the stream. Under IdentityFull the whole row does,
-// and Key marks the primary key only if the catalog showed it in time, so correctness must not depend on it.
+// Column is a column of a relation. Key columns identify a row in the stream. Under IdentityFull, all columns do. Key
+// then marks the primary key only if the catalog was read in time, so treat it as a hint.
 type Column struct {
 	Name     string
 	TypeOID  uint32
@@ -31,7 +31,7 @@ type Column struct {
 	Key      bool
 	AttNum   int16   // attribute number, which survives a rename; 0 if unknown
 	Missing  *string // value in rows that predate ADD COLUMN ... DEFAULT; nil is NULL
-	Rewrite  bool    // older rows may hold values that are in neither the stream nor the catalog
+	Rewrite  bool    // the values of older rows cannot be derived from the stream or the catalog
 }
 
 // Relation is one version of a table's definition, also called its shape. Version counts from 1 for each OID.
@@ -43,7 +43,7 @@ type Relation struct {
 	Columns  []Column
 	Version  int32
 	Trace    *Trace  // nil if the catalog could not be read in time
-	Later    []int16 // if AttNum is unknown, the attribute numbers from a later catalog
+	Later    []int16 // attribute numbers from a later read of the catalog; set if the columns' AttNum is unknown
 	// Generated lists the generated columns. They come only from the catalog, not from the stream.
 	Generated []Generated `json:"-"`
 }
@@ -96,7 +96,7 @@ const (
 // Op is the kind of a change.
 type Op uint8
 
-// The operations. Message is a logical message, and DDL is one from the event trigger. After holds prefix and content.
+// Message is a logical message, and DDL is one from the event trigger. For both, Change.After holds prefix and content.
 const (
 	Insert Op = iota + 1
 	Update
@@ -149,8 +149,8 @@ type Extent struct{ File, From, To uint32 }
 // Tx is a committed transaction or a part of one. Last is set on the part with the commit. A non-transactional message
 // is a separate Tx without XID and CommitTime.
 //
-// CommitLSN lies within the commit record, and EndLSN just after it. No two transactions have the same CommitLSN, and
-// the WAL contains a transaction if it ends after its CommitLSN.
+// CommitLSN lies within the commit record, and EndLSN just after it. CommitLSN is unique. A server has the transaction
+// if the end of its WAL is beyond CommitLSN.
 type Tx struct {
 	XID        uint32
 	FirstLSN   history.LSN // LSN of the first change
@@ -158,7 +158,7 @@ type Tx struct {
 	EndLSN     history.LSN // the LSN to confirm once the transaction is durable
 	CommitTime time.Time
 	Replicated bool // originated on another server; CommitTime approximates its arrival
-	Stale      bool // its values may have labels from before FirstLSN
+	Stale      bool // its values may use Labels that were renamed before FirstLSN
 	Changes    []Change
 	Last       bool
 }
@@ -166,10 +166,10 @@ type Tx struct {
 // Labels holds the value texts that come from the primary's catalog: enum labels, and object names in regclass and
 // similar types. The stream does not report their changes.
 type Labels struct {
-	LSN   history.LSN                  // no later change has an older text
+	LSN   history.LSN                  // changes after this LSN use these texts or newer ones
 	Texts map[uint32]map[uint32]string // by type OID and value OID
 	Made  map[uint32]ContainerType     // container types, by OID
-	// Written holds, by OID, the transaction that wrote each enum label. It reveals a label that was renamed and back.
+	// Written holds, by OID, the transaction that wrote each enum label. It reveals a rename that was later undone.
 	Written map[uint32]uint32
 }
 

@@ -8,7 +8,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// binaries holds a converter for each DuckDB type that accepts PostgreSQL's binary format. Results match putters.
+// binaries holds converters from PostgreSQL's binary format, by DuckDB type. They store the same values as putters.
 var binaries = map[string]func(c *cell, i int, v []byte) error{
 	"BOOLEAN":  sized(1, func(c *cell, i int, v []byte) error { at(c, i, v[0] != 0); return nil }),
 	"SMALLINT": sized(2, func(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint16(v)); return nil }),

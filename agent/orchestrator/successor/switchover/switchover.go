@@ -18,13 +18,13 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// Standby is a successor as provided by its keeper.
+// Standby is the interface to a successor that successor.Keeper manages.
 type Standby interface {
 	Control() *postgres.Control
 	Address() (host string, port int) // client address before the switchover
 	DSN(database string) string       // for the agent's role, over the server's socket
 	Slot() string                     // its slot on the primary
-	Begin() error                     // suspends the keeper until Abandon or TookOver, even across a crash
+	Begin() error                     // suspends the keeper until Abandon or MarkPromoted, even across a crash
 	Abandon() error                   // returns it to the keeper as a standby
 	MarkPromoted() error              // marks it as the primary; idempotent
 }
@@ -82,7 +82,7 @@ type Switcher struct {
 
 	mu      sync.Mutex
 	journal *journal      // of the last switchover; nil before the first
-	over    chan struct{} // closed unless a switchover may have left no primary
+	over    chan struct{} // open while a switchover may have stopped the primary; otherwise closed
 
 	unready time.Duration     // how long to wait for the successor to become ready
 	at      func(step string) // fault injection hook for tests
@@ -111,8 +111,8 @@ func New(o Options) (*Switcher, error) {
 	return s, nil
 }
 
-// Handover implements the hook in ingest.Options. It waits while a switchover may have left no primary, and returns the
-// last switchover's verified handover for a capture slot.
+// Handover implements the hook in ingest.Options. It blocks while a switchover may have stopped the primary. It then
+// returns the verified handover of a capture slot from the last switchover.
 func (s *Switcher) Handover(ctx context.Context, slot string) (capture.Handover, bool) {
 	s.mu.Lock()
 	over := s.over
