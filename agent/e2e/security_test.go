@@ -88,6 +88,7 @@ var attacks = []attack{
 	{"analyst", "SELECT * FROM salaries_above(0)", "42501"},
 	{"analyst", "SELECT * FROM secret_of(1)", "42501"},
 	{"analyst", "SELECT * FROM owners()", "42501"},
+	{"analyst", "SELECT * FROM private_ids()", "0A000"},
 	{"analyst", "SELECT * FROM order_above(NULL, (SELECT secret::int FROM partly))", "42501"},
 	{"analyst", "SELECT query_to_xml('SELECT * FROM orders', true, true, '')", "0A000"},
 	{"analyst", "SELECT pg_catalog.table_to_xml('orders', true, true, '')", "0A000"},

@@ -235,7 +235,8 @@ func (st *shadowStatement) nonScalarFunctions(ctx context.Context) (map[string]b
 	const asked = "SELECT proname, oid::text FROM pg_catalog.pg_proc " +
 		"WHERE proname = ANY ($1::text[]) AND (proretset OR prokind <> 'f')"
 	rows, err := st.s.mirror.Query(ctx, asked, quote.Array(names))
-	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // the name may be a column
+	// A name may be that of a column. The analyzed statement tells, except for the names in inlined bodies.
+	if err == nil && !st.q.Inlined() && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) {
 		var called []string
 		called, err = st.s.mirror.called(ctx, st.analyzed, st.params)
 		rows = slices.DeleteFunc(rows, func(r []*string) bool { return !slices.Contains(called, text(r[1])) })

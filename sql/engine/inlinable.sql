@@ -54,6 +54,14 @@ WHERE (SELECT pg_catalog.count(*) FROM candidates) = 1 AND l.lanname = 'sql' AND
   AND p.pronamespace::pg_catalog.regnamespace::text <> 'foreshadow' AND pg_catalog.has_function_privilege(p.oid, 'EXECUTE')
   AND pg_catalog.current_setting('standard_conforming_strings')::boolean
   AND NOT EXISTS (SELECT FROM parameters a JOIN pg_catalog.pg_type t ON t.oid = a.type WHERE t.typtype = 'p')
+  AND pg_catalog.has_schema_privilege(p.pronamespace, 'USAGE')
+  -- PostgreSQL reads such a literal again for each call, whereas an inlined body is cached.
+  AND body !~* '[''$][^''$]*\m(now\s*[''$]|(today|tomorrow|yesterday)\M)'
+  -- In name.field, a table of the calling query would take precedence over the parameter.
+  AND NOT EXISTS (SELECT FROM inputs a JOIN pg_catalog.pg_type t ON t.oid = a.type WHERE a.name <> '' AND t.typcategory = 'C')
+  -- The collation of one argument would also apply to the other arguments and to a scalar result.
+  AND (r.typcollation <> 0)::int
+    + (SELECT pg_catalog.count(*) FROM inputs a JOIN pg_catalog.pg_type t ON t.oid = a.type WHERE t.typcollation <> 0) < 2
   -- The body may return a row as one value. With one field, that could be mistaken for the field's value.
   AND CASE r.typtype WHEN 'c' THEN (SELECT pg_catalog.count(*) FROM columns) > 1
     WHEN 'p' THEN r.typname = 'record' WHEN 'd' THEN false ELSE true END

@@ -126,6 +126,10 @@ CREATE FUNCTION tally_json() RETURNS SETOF json LANGUAGE sql AS 'SELECT to_json(
 CREATE FUNCTION tally_codes() RETURNS SETOF text LANGUAGE sql AS 'SELECT first_code() FROM tallies';
 CREATE FUNCTION tally_forever(n int) RETURNS SETOF int LANGUAGE sql
   AS 'SELECT f FROM tallies, tally_forever(n - 1) f WHERE false';
+CREATE FUNCTION tally_sum() RETURNS SETOF numeric LANGUAGE sql AS 'SELECT sum(t.count)::numeric FROM tallies t LIMIT 1';
+CREATE FUNCTION tally_after(c tallies) RETURNS SETOF int LANGUAGE sql AS 'SELECT id FROM tallies WHERE id > c.id';
+CREATE FUNCTION tally_today() RETURNS SETOF date LANGUAGE sql AS $$SELECT date 'today' FROM tallies$$;
+CREATE FUNCTION tally_names(text) RETURNS SETOF text LANGUAGE sql AS 'SELECT $1 || id FROM tallies';
 CREATE VIEW tallied AS SELECT * FROM tally_labels(2);
 GRANT SELECT ON edges, walk, dated_walk, walked, tallied TO reader;
 CREATE TABLE unknowns (b boolean, n int);

@@ -23,6 +23,8 @@ CREATE FUNCTION order_count() RETURNS bigint LANGUAGE sql STABLE AS 'SELECT coun
 CREATE FUNCTION salary_total() RETURNS numeric LANGUAGE sql SECURITY DEFINER AS 'SELECT sum(amount) FROM salaries';
 CREATE FUNCTION salaries_above(numeric) RETURNS SETOF numeric LANGUAGE sql AS 'SELECT amount FROM salary_view WHERE amount > $1';
 CREATE FUNCTION secret_of(int) RETURNS text LANGUAGE sql AS 'SELECT secret FROM partly WHERE id = $1';
+CREATE FUNCTION private.order_ids() RETURNS SETOF bigint LANGUAGE sql AS 'SELECT id::bigint FROM public.orders';
+CREATE FUNCTION private_ids() RETURNS SETOF bigint LANGUAGE sql AS 'SELECT * FROM private.order_ids()';
 CREATE FUNCTION owners() RETURNS SETOF text LANGUAGE sql AS 'SELECT owner FROM guarded';
 CREATE FUNCTION order_above(int, int) RETURNS bigint LANGUAGE sql STRICT AS 'SELECT min(id) FROM orders WHERE id > $1 + $2';
 CREATE FUNCTION twice(integer) RETURNS integer LANGUAGE sql IMMUTABLE AS 'SELECT 2 * $1';

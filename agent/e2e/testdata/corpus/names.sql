@@ -146,3 +146,14 @@ SELECT * FROM tally_codes();
 
 -- refused
 SELECT * FROM tally_forever(1);
+
+SELECT * FROM tally_sum();
+
+-- refused
+SELECT * FROM tallies c, tallies m, tally_after(m);
+
+-- refused
+SELECT * FROM tally_today();
+
+-- refused
+SELECT * FROM tally_names('a' COLLATE "C") ORDER BY 1;
