@@ -1,5 +1,5 @@
-# Runs PostgreSQL with the settings given as arguments. The first run does not sync its files, so each later start syncs
-# them first.
+# Runs PostgreSQL with the settings that are given as arguments. The first time nothing is flushed, so each later start
+# does that before all else.
 set -e
 PATH="$PATH:/usr/lib/postgresql/$MAJOR/bin"
 if [ -d "$PGDATA" ]; then

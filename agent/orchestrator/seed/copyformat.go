@@ -30,6 +30,9 @@ func binaryOK(f result.Field, c *column) bool {
 
 // appendCopy appends the columns take of a batch as rows in COPY's text or binary format.
 func appendCopy(buf []byte, b *result.Batch, take []int, fields []result.Field, isBinary bool) ([]byte, error) {
+	if b.Len == 0 { // an empty batch may have no columns
+		return buf, nil
+	}
 	values := make([]encode.ValueFunc, len(take))
 	var err error
 	for n, i := range take {
