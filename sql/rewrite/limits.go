@@ -117,10 +117,11 @@ func (s *shape) addJoin(inner bool) {
 	}
 }
 
-// addSubquery counts a subquery in an expression. DuckDB joins with it, and aggregates a scalar one first.
+// addSubquery counts a subquery in an expression. DuckDB joins with it, and aggregates it first unless it is IN.
 func (s *shape) addSubquery(query shape, scalar bool) {
+	s.stacked = max(s.stacked, query.stacked+1)
 	if s.addJoin(!scalar); scalar {
-		s.stacked, s.joins = max(s.stacked, query.stacked+1), s.joins-query.joins
+		s.joins -= query.joins
 	}
 }
 
