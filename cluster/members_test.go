@@ -386,7 +386,7 @@ func TestMovedAndDropped(t *testing.T) {
 			return strings.Contains(err.Message, message) && strings.Contains(err.Hint, hint)
 		}
 	}
-	eventually(t, says("the other agents do not reach this one at \"localhost:", "ALTER CLUSTER ALTER AGENT"))
+	eventually(t, says("the other agents do not reach this one at its registered address \"localhost:", "ALTER CLUSTER ALTER AGENT"))
 	decide(t, n, state.Propose{By: "alice", Kind: state.MoveAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
 	eventually(t, func() bool { return c.nodes[lost].Leader() != "" })

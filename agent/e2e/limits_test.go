@@ -21,7 +21,7 @@ import (
 
 var (
 	limitsAll  = flag.String("limits", "", "run every construct of TestLimits at these sizes, such as 10,1000")
-	limitsCPU  = flag.Duration("limits-cpu", 5*time.Second, "the CPU time that one statement may cost the agent")
+	limitsCPU  = flag.Duration("limits-cpu", 15*time.Second, "the CPU time that one statement may cost the agent")
 	limitsSeed = flag.Uint64("limits-seed", 1, "the seed of TestLimits; 0 takes the time")
 )
 

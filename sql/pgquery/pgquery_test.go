@@ -102,6 +102,7 @@ func TestCostlyPlansAreRefused(t *testing.T) {
 		shape
 	}{
 		{maxWindows, shape{"", "1", ", rank() over (order by a)"}},
+		{maxOperators, shape{"", "1", ", -a::int + 1"}},
 		{maxWithQueries, shape{"(with q as (select 1) ", "select 1", ")"}},
 		{maxNestedTests, shape{"(", "a", ") between b and c"}},
 		{maxNestedTests, shape{"(", "a", ")::int not in (b, c)"}},

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -41,7 +42,11 @@ func switcher(t *testing.T, dsn string, next *pgtest.Detached, slots ...switchov
 		if err != nil {
 			t.Fatal(err)
 		}
-		receipt, err := s.Execute(t.Context(), state.Request{ID: 1, Plan: plan.Text()})
+		text, err := json.Marshal(plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		receipt, err := s.Execute(t.Context(), state.Request{ID: 1, Plan: string(text)})
 		if err != nil {
 			t.Fatal(err)
 		}
