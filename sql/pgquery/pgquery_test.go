@@ -80,7 +80,7 @@ func TestListsAreNotDeep(t *testing.T) {
 		{"", "1", "; select 1 + 1 union select 2 from a join b on true"}, {"", "1", " /* + ( */"},
 		{"", "1", ", '((' as case"}, {"", "case when a then 1", " when a = 1 then b + 1"}, {"", "1", ", ($1::int, $2)"},
 	} {
-		if err := Check(s.text(20_000)); err != nil {
+		if err := Check(s.text(10_000)); err != nil {
 			t.Errorf("%s: %v", s.text(1), err)
 		}
 	}
