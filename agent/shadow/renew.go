@@ -145,6 +145,17 @@ func (r *Renewal) Row(row []change.Value) error {
 // Close ends a renewal, which has no effect unless it was committed.
 func (r *Renewal) Close() { r.p.Abort() }
 
+// textRow returns row i of text columns, with nil for NULL.
+func textRow(cols []result.Column, i int) []*string {
+	row := make([]*string, len(cols))
+	for k := range row {
+		if !cols[k].Null(i) {
+			row[k] = new(string(cols[k].Bytes[i]))
+		}
+	}
+	return row
+}
+
 // Commit makes the rows the table's current rows and returns how many differed. f is the snapshot in which they were
 // read. All streamed changes up to its LSN must be stored.
 func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n int64, err error) {
@@ -210,13 +221,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 			return ld.journalRenewed(e)
 		}
 		take := func(cols []result.Column, i int) error {
-			row := make([]*string, len(cols)-1)
-			for k := range row {
-				if !cols[k].Null(i) {
-					s := string(cols[k].Bytes[i])
-					row[k] = &s
-				}
-			}
+			row := textRow(cols[:len(cols)-1], i)
 			if !e.add(row, cols[len(row)].Ints[i], ld.file.memory) {
 				return nil
 			}

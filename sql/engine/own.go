@@ -100,14 +100,12 @@ func handlerOf(st ast.Statement) handler {
 		return verifyAudit()
 	case ast.VerifyShadow:
 		return verifyShadow(st)
-	case ast.AlterAccount:
+	case ast.AlterAccount, ast.AlterKey:
 		return governed("ALTER ACCOUNT", st, "", nil)
 	case ast.AlterCluster, ast.RequireSignatures:
 		return governed("ALTER CLUSTER", st, "", nil)
 	case ast.ResolveRequest:
 		return governed("RESOLVE REQUEST", st, "", nil)
-	case ast.AlterKey:
-		return governed("ALTER ACCOUNT", st, "", nil)
 	case ast.SetPassword:
 		return setPassword(st)
 	case ast.RunLoad:
@@ -120,10 +118,7 @@ func handlerOf(st ast.Statement) handler {
 		}
 		return releaseInstance(st)
 	case ast.GrantTest:
-		if st.Revoke {
-			return governed("REVOKE", st, "", nil)
-		}
-		return governed("GRANT", st, "", nil)
+		return grantTest(st)
 	case ast.MaskColumn:
 		return maskColumn(st)
 	case ast.CreateSnapshot:
@@ -143,6 +138,13 @@ func handlerOf(st ast.Statement) handler {
 	case ast.Empty, ast.Postgres:
 	}
 	return handler{}
+}
+
+func grantTest(st ast.GrantTest) handler {
+	if st.Revoke {
+		return governed("REVOKE", st, "", nil)
+	}
+	return governed("GRANT", st, "", nil)
 }
 
 // foreshadowStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.

@@ -82,7 +82,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 		if r == nil {
 			continue
 		}
-		known := false
+		var known bool
 		if r.pool, known = c.pools[i]; !known && slices.ContainsFunc(r.choices, adjustable) {
 			order = append(order, i)
 		}

@@ -102,7 +102,7 @@ func readAvro[T any](ctx context.Context, t *Table, path string) (records []T, e
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
-	defer r.Close()
+	defer func() { _ = r.Close() }() // it reads from memory
 	for {
 		var record T
 		if err := r.Decode(&record); errors.Is(err, io.EOF) {
