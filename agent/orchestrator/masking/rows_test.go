@@ -107,7 +107,9 @@ func TestKinds(t *testing.T) {
 					want := m.Mask("public.t", "c", text)
 					if b.Columns[0].Null(i) != (using == "null") {
 						t.Errorf("%s %s: %s is NULL or not", k.typ, using, text)
-					} else if got := textOf(t, &b.Columns[0], i); using != "null" && got != want {
+					} else if using == "null" {
+						continue
+					} else if got := textOf(t, &b.Columns[0], i); got != want {
 						t.Errorf("%s %s: %s became %s in a batch, %s by itself", k.typ, using, text, got, want)
 					}
 				}
