@@ -135,6 +135,7 @@ func texts(values []value) []string {
 }
 
 func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
+	refuseIf(n.Boolop == pg.BoolExprType_OR_EXPR && alternations(n) > maxAlternations, n.Location, tooComplex)
 	parts := make([]string, len(n.Args))
 	for i, a := range n.Args {
 		parts[i] = e.boolean(s, a)

@@ -92,6 +92,8 @@ const (
 	// maxJoins limits the joins that are ordered together. An outer join counts as 1, and an inner join as innerJoin.
 	maxJoins  = 150
 	innerJoin = 3
+	// maxAlternations bounds the levels at which AND and OR alternate within one condition.
+	maxAlternations = 48
 	// maxGroupingSets bounds the hash tables of one GROUP BY, each of which takes megabytes.
 	maxGroupingSets = 256
 	// maxOperators bounds queries and joins; a window or DISTINCT counts as three.
@@ -135,6 +137,18 @@ func (s shape) closed(n *pg.SelectStmt) shape {
 		return shape{stacked: s.stacked + 1}
 	}
 	return s
+}
+
+// alternations returns how often the operator changes on the deepest path through a condition.
+func alternations(n *pg.BoolExpr) (most int) {
+	for _, arg := range n.Args {
+		if inner := arg.GetBoolExpr(); inner != nil && inner.Boolop == n.Boolop {
+			most = max(most, alternations(inner))
+		} else if inner != nil {
+			most = max(most, alternations(inner)+1)
+		}
+	}
+	return most
 }
 
 // groupingSets counts the sets of a GROUP BY. PostgreSQL has checked that there are at most 4,096.

@@ -46,6 +46,7 @@ func TestPlannerLimits(t *testing.T) {
 	}{
 		{"SELECT %s FROM orders", "(SELECT @)", "id", 10, 22, fallback},
 		{"SELECT %s FROM orders", "EXISTS (SELECT FROM orders WHERE @)", "paid", 10, 22, fallback},
+		{"SELECT %s FROM orders", "((@) AND id > 0 OR id < 0)", "paid", 24, 30, fallback},
 		{"%s", "SELECT max(id) AS id FROM (@) o", "SELECT id FROM orders", 10, 22, fallback},
 		{"%s", "WITH q AS (@) SELECT max(id) AS id FROM q", "SELECT id FROM orders", 10, 22, fallback},
 		{"%s", "SELECT id + id AS id FROM (@) o", "SELECT id FROM orders", 10, 22, refused},
