@@ -72,10 +72,6 @@ func (c Column) OID() uint32 { return oids[c.Type] }
 // OID returns the OID of the parameter's type, or 0 for AnyTime.
 func (p Param) OID() uint32 { return oids[p.Type] }
 
-func relation(name, comment string, lines ...string) Relation {
-	return Relation{name, comment, columns(lines...)}
-}
-
 // columns parses lines of the form "name type, name type" or "name type -- comment".
 func columns(lines ...string) (out []Column) {
 	for _, line := range lines {
