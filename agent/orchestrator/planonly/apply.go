@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"slices"
 	"strings"
@@ -170,6 +171,7 @@ type size struct {
 type column struct {
 	Relation uint32 `json:"relation"`
 	Column
+	Attribute *catalog.Attribute `json:"attribute"` // nil if this server lacks the column
 }
 
 func match(all []storage, to Statistics) (sizes []size, columns []column) {
@@ -190,7 +192,7 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 		sizes = append(sizes, size{OID: s.OID, File: s.File, Pages: z.Pages, Rows: z.Rows, AllVisible: z.AllVisible,
 			levels: levels, from: s})
 		for _, c := range list {
-			columns = append(columns, column{s.OID, c})
+			columns = append(columns, column{Relation: s.OID, Column: c})
 		}
 	}
 	for _, t := range to.Tables {
@@ -207,6 +209,9 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 }
 
 func store(ctx context.Context, tx pgx.Tx, sizes []size, columns []column) error {
+	if err := findAttributes(ctx, tx, columns); err != nil {
+		return err
+	}
 	for _, step := range []struct {
 		sql  string
 		rows any
@@ -224,4 +229,25 @@ func store(ctx context.Context, tx pgx.Tx, sizes []size, columns []column) error
 		}
 	}
 	return nil
+}
+
+// findAttributes looks up table columns by name, and index columns by position.
+func findAttributes(ctx context.Context, tx pgx.Tx, columns []column) error {
+	relations := make([]uint32, len(columns))
+	for i, c := range columns {
+		relations[i] = c.Relation
+	}
+	attributes, err := catalog.Attributes(ctx, tx, slices.Compact(relations))
+	of := map[uint32][]*catalog.Attribute{}
+	for i, a := range attributes {
+		of[a.Relation] = append(of[a.Relation], &attributes[i])
+	}
+	for i, c := range columns {
+		for _, a := range of[c.Relation] {
+			if a.Number == c.Number || c.Number == 0 && a.Name == c.Name {
+				columns[i].Attribute = a
+			}
+		}
+	}
+	return err
 }

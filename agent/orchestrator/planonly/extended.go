@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"math"
 	"slices"
 	"strconv"
@@ -171,16 +172,17 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 // row converts x to this server's attribute numbers, which differ from the primary's if columns were dropped there.
 func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error) {
 	out := extended{Schema: x.Schema, Name: x.Name, Inherited: x.Inherited}
-	rows, err := tx.Query(ctx, `SELECT a.attname::text, a.attnum FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid
-		JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = $2`, t.Schema, t.Name)
+	relation, err := catalog.Values[uint32](ctx, tx, "SELECT coalesce(to_regclass($1)::oid, 0)", quote.Qualified(t.Schema, t.Name))
+	if err != nil {
+		return out, err
+	}
+	attributes, err := catalog.Attributes(ctx, tx, relation)
 	if err != nil {
 		return out, err
 	}
 	here := map[string]int{}
-	var name string
-	var n int
-	if _, err := pgx.ForEachRow(rows, []any{&name, &n}, func() error { here[name] = n; return nil }); err != nil {
-		return out, err
+	for _, a := range attributes {
+		here[a.Name] = a.Number
 	}
 	numbers := map[int]int{}
 	for i, n := range x.Numbers {

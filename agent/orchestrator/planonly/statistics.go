@@ -7,12 +7,12 @@ package planonly
 import (
 	"context"
 	_ "embed" // for go:embed
-	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/catalog"
 )
 
 // Statistics holds the planner statistics of a database. The JSON format is stable, because they are cached for use
@@ -98,12 +98,8 @@ type Reference struct {
 // that the index uses.
 type Mask func(relation, column, value string) string
 
-var (
-	//go:embed sql/read.sql
-	readSQL string
-	//go:embed sql/settings.sql
-	settingsSQL string
-)
+//go:embed sql/settings.sql
+var settingsSQL string
 
 // portableOutputSQL selects portable output formats, and a search_path that excludes functions created by the primary's
 // users.
@@ -116,16 +112,8 @@ SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL sear
 func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 	var s Statistics
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		settings, err := tx.Query(ctx, settingsSQL)
-		if err != nil {
-			return err
-		}
-		s.Settings = map[string]string{}
-		var name, value string
-		if _, err := pgx.ForEachRow(settings, []any{&name, &value}, func() error {
-			s.Settings[name] = value
-			return nil
-		}); err != nil {
+		var err error
+		if s.Settings, err = catalog.Map[string, string](ctx, tx, settingsSQL); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, portableOutputSQL); err != nil {
@@ -135,14 +123,7 @@ func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 			return err
 		}
 		s.At = s.At.UTC()
-		tables, err := tx.Query(ctx, statisticsSQL(tx.Conn()))
-		if err != nil {
-			return err
-		}
-		s.Tables, err = pgx.CollectRows(tables, func(row pgx.CollectableRow) (Table, error) {
-			var t Table
-			return t, json.Unmarshal(row.RawValues()[0], &t)
-		})
+		s.Tables, err = catalog.Statistics[Table](ctx, tx, major(conn))
 		if err != nil || mask == nil {
 			return err
 		}
@@ -169,15 +150,6 @@ func (s *Statistics) Mask(ctx context.Context, conn *pgx.Conn, mask Mask) error 
 		return fmt.Errorf("mask the planner's statistics: %w", err)
 	}
 	return nil
-}
-
-// statisticsSQL returns readSQL without the pg_stats columns that older servers lack.
-func statisticsSQL(conn *pgx.Conn) string {
-	if major(conn) >= 17 {
-		return readSQL
-	}
-	return strings.NewReplacer("s.range_length_histogram", "NULL", "s.range_empty_frac", "NULL",
-		"s.range_bounds_histogram", "NULL").Replace(readSQL)
 }
 
 func major(conn *pgx.Conn) int {

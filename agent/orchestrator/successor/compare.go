@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 			if err := conn.QueryRow(ctx, "SELECT $1::int8 + pg_database_size(current_database())", t.size).Scan(&t.size); err != nil {
 				return err
 			}
-			theirs, err := readVersions(ctx, conn, usedSQL)
+			theirs, err := versionsOf(catalog.Dependencies(ctx, conn))
 			if err != nil {
 				return err
 			}
@@ -38,7 +39,7 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 				return err
 			}
 			defer own.Close(context.WithoutCancel(ctx))
-			ours, err := readVersions(ctx, own, usedSQL)
+			ours, err := versionsOf(catalog.Dependencies(ctx, own))
 			for _, n := range theirs.sorted() {
 				if ours[n] == theirs[n] {
 					continue

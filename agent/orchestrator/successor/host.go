@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -23,27 +24,17 @@ type dependency struct{ kind, name string }
 // versions maps dependencies to their versions. A dependency that a host lacks is absent or has an empty version.
 type versions map[dependency]string
 
-//go:embed used.sql
-var usedSQL string
-
 //go:embed host.sql
 var hostSQL string
 
 //go:embed layout.sql
 var layoutSQL string
 
-func readVersions(ctx context.Context, conn *pgx.Conn, sql string) (versions, error) {
-	rows, err := conn.Query(ctx, sql)
-	if err != nil {
-		return nil, err
-	}
+func versionsOf(list []catalog.Dependency, err error) (versions, error) {
 	all := versions{}
-	var n dependency
-	var version string
-	_, err = pgx.ForEachRow(rows, []any{&n.kind, &n.name, &version}, func() error {
-		all[n] = version
-		return nil
-	})
+	for _, d := range list {
+		all[dependency{d.Kind, d.Name}] = d.Version
+	}
 	return all, err
 }
 
@@ -55,7 +46,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if err := conn.QueryRow(ctx, layoutSQL).Scan(&cpu, &layout); err != nil {
 		return err
 	}
-	used, err := readVersions(ctx, conn, usedSQL)
+	used, err := versionsOf(catalog.Dependencies(ctx, conn))
 	if err != nil {
 		return fmt.Errorf("read extensions and collations: %w", err)
 	}
@@ -83,7 +74,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if _, err := own.Exec(ctx, "SELECT pg_import_system_collations('pg_catalog')"); err != nil { // locales installed since initdb
 		return err
 	}
-	has, err := readVersions(ctx, own, hostSQL)
+	has, err := versionsOf(catalog.Rows[catalog.Dependency](ctx, own, hostSQL))
 	if err != nil {
 		return err
 	}

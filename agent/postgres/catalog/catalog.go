@@ -93,8 +93,7 @@ type Query func(ctx context.Context, sql string) ([]string, error)
 // On returns a Query that runs on a connection.
 func On(conn *pgx.Conn) Query {
 	return func(ctx context.Context, sql string) ([]string, error) {
-		rows, _ := conn.Query(ctx, sql) // CollectRows returns the error
-		return pgx.CollectRows(rows, pgx.RowTo[string])
+		return Values[string](ctx, conn, sql)
 	}
 }
 

@@ -2,18 +2,13 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"math"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast/series"
 )
-
-//go:embed sql/bloat.sql
-var bloatSQL string
 
 // Heaps below bloatFloor are skipped, because their estimates would be noise.
 const (
@@ -45,25 +40,16 @@ type heap struct {
 
 // readBloat estimates the unused space in the heaps of large tables. Indexes and TOAST are not estimated.
 func (s *Sampler) readBloat(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, bloatSQL, s.o.MaxObjects, bloatFloor)
+	heaps, err := catalog.Heaps(ctx, s.conn, s.o.MaxObjects, bloatFloor)
 	if err != nil {
 		return fmt.Errorf("read statistics of columns: %w", err)
 	}
-	var name string
-	var h heap
-	var lengths, alignments []int
-	var nulls, widths []float64
-	fields := []any{&name, &h.block, &h.pages, &h.tuples, &h.natts, &h.fillfactor, &lengths, &alignments, &nulls, &widths}
-	_, err = pgx.ForEachRow(rows, fields, func() error {
-		h.columns = h.columns[:0]
-		for i := range lengths {
-			h.columns = append(h.columns, column{lengths[i], alignments[i], nulls[i], widths[i]})
+	for _, t := range heaps {
+		h := heap{block: t.BlockSize, pages: t.Pages, tuples: t.Tuples, fillfactor: t.FillFactor, natts: t.Attributes}
+		for i := range t.Lengths {
+			h.columns = append(h.columns, column{t.Lengths[i], t.Alignments[i], t.Nulls[i], t.Widths[i]})
 		}
-		b.add(series.VolumeBloatBytes, name, h.bloat())
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("read statistics of columns: %w", err)
+		b.add(series.VolumeBloatBytes, t.Table, h.bloat())
 	}
 	return nil
 }

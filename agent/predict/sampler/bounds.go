@@ -10,20 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
-	"foreshadow/forecast"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast/series"
 )
 
 //go:embed sql/gauges.sql
 var gaugesSQL string
-
-//go:embed sql/partitions.sql
-var partitionsSQL string
-
-//go:embed sql/checks.sql
-var checksSQL string
 
 // readBounds reads limits set by the schema and the server: last partitions, check constraints, forced freezing.
 func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
@@ -39,24 +31,19 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	if err := s.readPartitions(ctx, b); err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}
-	enforced := "true"
-	if s.major() >= 18 {
-		enforced = "k.conenforced"
-	}
-	rows, err := s.conn.Query(ctx, strings.Replace(checksSQL, "{enforced}", enforced, 1), s.o.MaxObjects)
+	constraints, err := catalog.ColumnChecks(ctx, s.conn, s.major(), s.o.MaxObjects)
 	if err != nil {
 		return fmt.Errorf("read check constraints: %w", err)
 	}
-	var table, column, expr string
 	type key struct {
 		measure series.Measure
 		column  string
 	}
 	bounds := map[key]float64{}
 	var order []key
-	_, err = pgx.ForEachRow(rows, []any{&table, &column, &expr}, func() error {
-		for _, c := range checks(expr, column) {
-			k := key{c.measure, table + "." + column}
+	for _, on := range constraints {
+		for _, c := range checks(on.Expression, on.Column) {
+			k := key{c.measure, on.Table + "." + on.Column}
 			before, again := bounds[k]
 			if !again {
 				order = append(order, k)
@@ -65,10 +52,6 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 				bounds[k] = c.bound
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("read check constraints: %w", err)
 	}
 	for _, k := range order {
 		b.add(k.measure, k.column, bounds[k])
@@ -78,11 +61,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 
 // readPartitions reads the ranges of partitions, and samples where the last one of each table ends.
 func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, partitionsSQL)
-	if err != nil {
-		return err
-	}
-	ranges, err := pgx.CollectRows(rows, pgx.RowToStructByPos[forecast.PartitionRange])
+	ranges, err := catalog.PartitionRanges(ctx, s.conn)
 	if err != nil {
 		return err
 	}

@@ -2,36 +2,29 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/quote"
 )
 
-//go:embed sql/keys.sql
-var keysSQL string
-
-// key is an integer key or a sequence. Column is empty for a sequence that fills no column.
+// key is an integer key or a sequence, with its last value if that is known.
 type key struct {
-	schema, table, column string
-	last, limit, first    *float64
-	indexed               bool
-	sequence              uint32
-	increment             int64 // negative for a descending sequence
+	catalog.IntegerKey
+	last *float64
 }
 
 func (k *key) name() string {
-	if k.column == "" {
-		return k.schema + "." + k.table
+	if k.Column == "" {
+		return k.Schema + "." + k.Table
 	}
-	return k.schema + "." + k.table + "." + k.column
+	return k.Schema + "." + k.Table + "." + k.Column
 }
 
 // lookUp is the result of querying a table: the largest key, if no sequence provides it, or the next sequence value
@@ -50,19 +43,13 @@ const (
 // readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
 // already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, keysSQL, s.o.MaxObjects)
+	all, err := catalog.IntegerKeys(ctx, s.conn, s.o.MaxObjects)
 	if err != nil {
 		return fmt.Errorf("read keys: %w", err)
 	}
-	var keys []key
-	var k key
-	fields := []any{&k.schema, &k.table, &k.column, &k.limit, &k.first, &k.indexed, &k.sequence, &k.increment}
-	_, err = pgx.ForEachRow(rows, fields, func() error {
-		keys = append(keys, k)
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("read keys: %w", err)
+	keys := make([]key, len(all))
+	for i, k := range all {
+		keys[i].IntegerKey = k
 	}
 	if err := s.readSequences(ctx, keys); err != nil {
 		return fmt.Errorf("read sequences: %w", err)
@@ -72,7 +59,7 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	for _, k := range keys {
 		name := k.name()
 		found := s.found[name]
-		if k.indexed && (k.last == nil || k.sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
+		if k.Primary && (k.last == nil || k.Sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
 			failed == nil && left > 0 && time.Since(start) < slow {
 			left--
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
@@ -83,13 +70,13 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 		if k.last == nil {
 			k.last = found.last
 		}
-		if k.last == nil || k.limit == nil {
+		if k.last == nil || k.Limit == nil {
 			continue
 		}
 		b.add(series.KeyLast, name, *k.last)
-		b.add(series.KeyMax, name, *k.limit)
-		if k.first != nil {
-			b.add(series.KeyFirst, name, *k.first)
+		b.add(series.KeyMax, name, *k.Limit)
+		if k.First != nil {
+			b.add(series.KeyFirst, name, *k.First)
 		}
 		if found.taken != nil {
 			b.add(series.KeyTaken, name, *found.taken)
@@ -106,23 +93,18 @@ const sequenceBatchSize = 100
 // looked up in the index.
 func (s *Sampler) readSequences(ctx context.Context, keys []key) error {
 	for part := range slices.Chunk(keys, sequenceBatchSize) {
-		oids, last := make([]uint32, len(part)), map[uint32]*float64{}
+		oids := make([]uint32, len(part))
 		for i, k := range part {
-			oids[i] = k.sequence
+			oids[i] = k.Sequence
 		}
-		rows, err := s.conn.Query(ctx, "SELECT seqrelid, pg_sequence_last_value(seqrelid)::float8 FROM pg_sequence "+
-			"WHERE seqrelid = ANY ($1) AND has_sequence_privilege(seqrelid, 'USAGE, SELECT')", oids)
-		if err != nil {
-			return err
-		}
-		var oid uint32
-		var value *float64
-		_, err = pgx.ForEachRow(rows, []any{&oid, &value}, func() error { last[oid] = value; return nil })
+		const sql = `SELECT seqrelid, pg_sequence_last_value(seqrelid)::float8 FROM pg_sequence
+			WHERE seqrelid = ANY ($1) AND has_sequence_privilege(seqrelid, 'USAGE, SELECT')`
+		last, err := catalog.Map[uint32, *float64](ctx, s.conn, sql, oids)
 		if err != nil {
 			return err
 		}
 		for i := range part {
-			part[i].last = last[part[i].sequence]
+			part[i].last = last[part[i].Sequence]
 		}
 	}
 	return nil
@@ -144,18 +126,18 @@ func (s *Sampler) lookUp(ctx context.Context, k *key, at time.Time) (lookUp, err
 // assigned keys are not mistaken for collisions.
 func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 	first, beyond := "min", ">"
-	if k.increment < 0 {
+	if k.Increment < 0 {
 		first, beyond = "max", "<"
 	}
 	const last = "(SELECT pg_sequence_last_value(%[3]d))"
 	return s.queryKey(ctx, k, fmt.Sprint("SELECT ", first, "(%[1]s)::float8 FROM %[2]s WHERE %[1]s ", beyond, " ", last,
-		" AND (%[1]s::numeric - ", last, ") %% ", k.increment, " = 0"))
+		" AND (%[1]s::numeric - ", last, ") %% ", k.Increment, " = 0"))
 }
 
 // queryKey queries a key's column. It returns nil for a table that is locked, dropped or not readable.
 func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *float64, err error) {
-	args := []any{quote.Ident(k.column), quote.Qualified(k.schema, k.table), k.sequence}
-	if k.sequence == 0 || k.last == nil {
+	args := []any{quote.Ident(k.Column), quote.Qualified(k.Schema, k.Table), k.Sequence}
+	if k.Sequence == 0 || k.last == nil {
 		args = args[:2]
 	}
 	err = s.conn.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)

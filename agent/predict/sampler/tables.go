@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -13,9 +14,6 @@ import (
 
 //go:embed sql/tables.sql
 var tablesSQL string
-
-//go:embed sql/references.sql
-var referencesSQL string
 
 //go:embed sql/partitioned.sql
 var partitionedSQL string
@@ -49,11 +47,11 @@ func (s *Sampler) readTables(ctx context.Context, b *batch) error {
 
 // readReferences reads foreign keys, which are used to forecast tables without a creation time, and partitions.
 func (s *Sampler) readReferences(ctx context.Context, _ *batch) error {
-	references, err := s.pairs(ctx, referencesSQL)
+	references, err := catalog.References(ctx, s.conn)
 	if err != nil {
 		return fmt.Errorf("read foreign keys: %w", err)
 	}
-	partitions, err := s.pairs(ctx, partitionedSQL)
+	partitions, err := catalog.Rows[forecast.Reference](ctx, s.conn, partitionedSQL)
 	if err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}
@@ -61,12 +59,4 @@ func (s *Sampler) readReferences(ctx context.Context, _ *batch) error {
 	s.references, s.partitions = references, partitions
 	s.mu.Unlock()
 	return nil
-}
-
-func (s *Sampler) pairs(ctx context.Context, sql string) ([]forecast.Reference, error) {
-	rows, err := s.conn.Query(ctx, sql)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[forecast.Reference])
 }

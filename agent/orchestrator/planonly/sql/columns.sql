@@ -5,15 +5,14 @@
 -- Such values are stored as the base type, which is equivalent for the planner. Composite types, and arrays or ranges
 -- of domains, keep only their counts.
 WITH given AS (
-  SELECT r.*, a.attnum, b.oid AS type, a.attcollation AS collation, e.oid AS element,
+  SELECT r.*, a."Number" AS attnum, b.oid AS type, a."Collation" AS collation, e.oid AS element,
          b.oid = 'tsvector'::regtype AS search,
          b.typtype IN ('b', 'e', 'r', 'm') AND coalesce(e.typtype, s.typtype, 'b') IN ('b', 'e') AS readable
-    FROM json_to_recordset($1) r(relation oid, name name, number int2, inherited bool, null_frac real, width int,
+    FROM json_to_recordset($1) r(relation oid, attribute json, inherited bool, null_frac real, width int,
            "distinct" real, correlation real, common text[], common_freqs real[], histogram text[], elements text[],
            element_freqs real[], element_counts real[], range_lengths float8[], range_empty real, range_bounds text[])
-    JOIN pg_attribute a ON a.attrelid = r.relation
-                       AND CASE r.number WHEN 0 THEN a.attname = r.name ELSE a.attnum = r.number END
-    JOIN pg_type t ON t.oid = a.atttypid
+   CROSS JOIN json_to_record(r.attribute) a("Number" int2, "TypeOID" oid, "Collation" oid)
+    JOIN pg_type t ON t.oid = a."TypeOID"
     JOIN pg_type b ON b.oid = CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END
     LEFT JOIN pg_type e ON e.oid = b.typelem AND b.typcategory = 'A'
     LEFT JOIN pg_range g ON b.oid IN (g.rngtypid, g.rngmultitypid)
