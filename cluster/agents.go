@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -47,12 +48,12 @@ func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 }
 
 func (l *link) member(id string) (raftnode.Member, bool) {
-	members := l.raft.Members()
-	i := slices.IndexFunc(members, func(m raftnode.Member) bool { return m.ID == id })
-	if i < 0 {
-		return raftnode.Member{}, false
+	for _, m := range l.raft.Members() {
+		if m.ID == id {
+			return m, true
+		}
 	}
-	return members[i], true
+	return raftnode.Member{}, false
 }
 
 // others returns the other cluster members or, if none are known yet, the other configured peers.
@@ -92,31 +93,27 @@ func (n *Node) checkAgents(p state.Propose) error {
 	return nil
 }
 
-func (l *link) voters() (n int) {
-	for _, m := range l.raft.Members() {
-		if m.Voter {
-			n++
-		}
-	}
-	return n
+func (l *link) voters() int {
+	return len(slices.DeleteFunc(l.raft.Members(), func(m raftnode.Member) bool { return !m.Voter }))
 }
+
+// pollLeader is how often the leader's background loops look for work.
+const pollLeader = 250 * time.Millisecond
 
 // maintainMembership applies approved membership changes while this agent is the leader, until ctx ends.
 func (l *link) maintainMembership(ctx context.Context) {
-	said := ""
-	every(ctx, 250*time.Millisecond, func() {
+	logged := ""
+	for range pace.Ticks(ctx, pollLeader) {
 		if !l.raft.IsLeader() {
-			return
+			continue
 		}
-		problem := ""
-		if err := l.applyMembership(ctx); err != nil {
-			problem = err.Error()
+		if err := l.applyMembership(ctx); err == nil {
+			logged = ""
+		} else if err.Error() != logged && ctx.Err() == nil {
+			logged = err.Error()
+			l.log.Info("a membership change is postponed", "error", logged)
 		}
-		if problem != "" && problem != said && ctx.Err() == nil {
-			l.log.Info("a membership change is postponed", "error", problem)
-		}
-		said = problem
-	})
+	}
 }
 
 // applyMembership applies the approved membership changes that are possible now. A sole voter also adds its configured
@@ -125,13 +122,11 @@ func (l *link) applyMembership(ctx context.Context) error {
 	decided := readState(l.fsm, (*state.State).Agents)
 	var errs []error
 	for _, a := range decided {
-		var err error
 		if _, in := l.member(a.ID); !a.Dropped {
-			err = l.raft.Place(ctx, raftnode.Peer{ID: a.ID, Addr: a.Address})
+			errs = append(errs, l.raft.Place(ctx, raftnode.Peer{ID: a.ID, Addr: a.Address}))
 		} else if in {
-			err = l.drop(ctx, a.ID)
+			errs = append(errs, l.drop(ctx, a.ID))
 		}
-		errs = append(errs, err)
 	}
 	if l.voters() > 1 {
 		return errors.Join(errs...)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/archive"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -30,7 +31,7 @@ const snapshotEvery = 10 * time.Minute
 func (k *archiver) run(ctx context.Context) {
 	next := time.Now().Add(snapshotEvery)
 	defer k.snapshot()
-	every(ctx, 250*time.Millisecond, func() {
+	for range pace.Ticks(ctx, pollLeader) {
 		if k.link.raft.IsLeader() && time.Now().After(k.write) {
 			if err := k.shrink(ctx); err != nil && ctx.Err() == nil {
 				k.write = time.Now().Add(archiveRetryDelay)
@@ -42,13 +43,13 @@ func (k *archiver) run(ctx context.Context) {
 			k.snapshot()
 		}
 		if time.Now().Before(k.copy) {
-			return
+			continue
 		}
 		if err := k.fill(ctx); err != nil && ctx.Err() == nil {
 			k.copy = time.Now().Add(archiveRetryDelay)
 			k.link.log.Debug("the archive is still incomplete", "error", err)
 		}
-	})
+	}
 }
 
 // snapshot writes a snapshot if the state has changed. A duplicate would make Raft discard an older snapshot.
@@ -126,8 +127,7 @@ func (k *archiver) copyFrom(ctx context.Context, id string, n uint64) (*state.Pa
 		if a.Problem != "" {
 			return nil, errors.New(a.Text)
 		}
-		text = append(text, a.Piece...)
-		if len(a.Piece) < pageChunkSize {
+		if text = append(text, a.Piece...); len(a.Piece) < pageChunkSize {
 			return state.DecodePage(text)
 		}
 	}

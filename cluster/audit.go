@@ -63,11 +63,16 @@ func (n *Node) sameHistory(s *state.State, a rpcReply) bool {
 	if a.Seq == 0 {
 		return a.Hash == ""
 	}
-	hash, known := s.EntryHash(a.Seq)
-	if !known {
-		hash, _ = n.fsm.pages.EntryHash(a.Seq)
-	}
+	hash, _ := n.fsm.entryHash(s, a.Seq)
 	return hash == a.Hash && hash != ""
+}
+
+// entryHash returns the hash of an audit entry from s or from the archive.
+func (r *replica) entryHash(s *state.State, seq uint64) (string, error) {
+	if hash, known := s.EntryHash(seq); known {
+		return hash, nil
+	}
+	return r.pages.EntryHash(seq)
 }
 
 // auditAt returns the hash of audit entry seq, or of the last entry if the log is shorter. It first verifies the
@@ -82,12 +87,9 @@ func (l *link) auditAt(seq uint64) rpcReply {
 	if seq == 0 {
 		return rpcReply{}
 	}
-	hash, known := s.EntryHash(seq)
-	if !known {
-		var err error
-		if hash, err = l.fsm.pages.EntryHash(seq); err != nil {
-			return rpcReply{Problem: problemBad, Text: err.Error()}
-		}
+	hash, err := l.fsm.entryHash(s, seq)
+	if err != nil {
+		return rpcReply{Problem: problemBad, Text: err.Error()}
 	}
 	return rpcReply{Seq: seq, Hash: hash}
 }

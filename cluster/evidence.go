@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -20,15 +19,8 @@ func (v Views) All(ctx context.Context) (requests []state.Request, log []state.A
 		return nil, nil, sqlerr.New(sqlerr.ObjectNotInState, "the archive of decisions cannot be read: %s", err).
 			WithHint("Try again later, or on another agent.")
 	}
-	for _, p := range slices.Backward(pages) {
-		for _, r := range p.Requests {
-			requests = append(requests, *r)
-		}
-		log = append(log, p.Entries...)
-	}
-	requests = append(requests, s.Requests()...)
-	slices.SortFunc(requests, func(a, b state.Request) int { return cmp.Compare(a.ID, b.ID) })
-	return requests, append(log, s.Audit(0)...), nil
+	slices.Reverse(pages)
+	return requestsOf(pages, s.Requests()), append(entriesOf(pages), s.Audit(0)...), nil
 }
 
 // AuditEntries is the number of the last audit entry.
@@ -60,15 +52,14 @@ func (n *Node) Attest(ctx context.Context, c state.Attest, log []state.AuditEntr
 		if err != nil {
 			return nil, err
 		}
+		if len(next) == 0 {
+			return nil, sqlerr.New(sqlerr.Internal, "the audit log has no entry of the export")
+		}
 		for _, e := range next {
 			log = append(log, e)
 			if e.Actor == c.By && e.Request == c.Request && e.Detail == c.Detail() {
 				return log, nil
 			}
 		}
-		if len(next) == 0 {
-			break
-		}
 	}
-	return nil, sqlerr.New(sqlerr.Internal, "the audit log has no entry of the export")
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -59,6 +60,10 @@ const (
 	problemFull      = "full"       // not applied: the leader's disk is full
 	problemBad       = "bad"        // not applied; do not retry
 )
+
+// problems maps the Problem of a reply to its error. All other problems are errBad.
+var problems = map[string]error{"": nil, problemNotLeader: raftnode.ErrNotLeader, problemUnknown: raftnode.ErrUnknown,
+	problemFull: raftnode.ErrFull}
 
 // errBad marks a command that must not be retried.
 var errBad = errors.New("the command was refused")
@@ -202,15 +207,8 @@ func (l *link) askOnce(ctx context.Context, q rpcRequest) (rpcReply, error) {
 			return a, err
 		}
 	}
-	switch a.Problem {
-	case "":
-		return a, nil
-	case problemNotLeader:
-		return a, raftnode.ErrNotLeader
-	case problemFull:
-		return a, raftnode.ErrFull
-	case problemUnknown:
-		return a, raftnode.ErrUnknown
+	if err, known := problems[a.Problem]; known {
+		return a, err
 	}
 	return a, fmt.Errorf("%w: %s", errBad, a.Text)
 }
@@ -253,12 +251,8 @@ func (l *link) relay(ctx context.Context, q rpcRequest) rpcReply {
 	return a
 }
 
-func (l *link) ask(ctx context.Context, id string, q rpcRequest) (rpcReply, error) {
-	var a rpcReply
-	b, err := json.Marshal(q)
-	if err != nil {
-		return a, fmt.Errorf("ask agent %q: %w", id, err)
-	}
+func (l *link) ask(ctx context.Context, id string, q rpcRequest) (a rpcReply, err error) {
+	b, _ := json.Marshal(q) // cannot fail for these field types
 	if b, err = l.raft.Call(ctx, id, b); err != nil {
 		return a, err
 	}
@@ -280,10 +274,7 @@ func (l *link) serveRPC(ctx context.Context, from string, b []byte) []byte {
 	case <-ctx.Done():
 		a = rpcReply{Problem: problemNotLeader}
 	}
-	out, err := json.Marshal(a)
-	if err != nil {
-		return nil
-	}
+	out, _ := json.Marshal(a) // cannot fail for these field types
 	return out
 }
 
@@ -380,17 +371,17 @@ func (l *link) write(ctx context.Context, e state.Envelope) (state.Result, uint6
 // commitTicks commits a Tick whenever an expiry is due and this agent is the leader, until ctx ends.
 func (l *link) commitTicks(ctx context.Context) {
 	due := func(now state.Millis) bool { return readState(l.fsm, func(s *state.State) bool { return s.Due(now) }) }
-	every(ctx, 250*time.Millisecond, func() {
+	for range pace.Ticks(ctx, pollLeader) {
 		if !l.raft.IsLeader() || !due(l.now()) {
-			return
+			continue
 		}
 		if now, err := l.stamp(ctx); err != nil || !due(now) { // confirm with the other agents' clocks
-			return
+			continue
 		}
 		if _, _, err := l.commit(ctx, state.Envelope{Command: &state.Tick{}}); err != nil && ctx.Err() == nil {
 			l.log.Debug("the time could not be written", "error", err)
 		}
-	})
+	}
 }
 
 // askAll sends an RPC to all agents in parallel, including this one, and returns the replies that arrive in time.

@@ -95,15 +95,10 @@ func (n *Node) approve(ctx context.Context, a state.Approve, signature *string) 
 // fails once the build has been cleaned up.
 func (n *Node) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := n.decide(ctx, id, &state.Reject{By: by, ID: id, Reason: reason})
-	if sqlerr.Code(err) == sqlerr.ObjectNotInState && n.working(id) {
+	if now, _ := n.Local.Request(id); sqlerr.Code(err) == sqlerr.ObjectNotInState && now.Phase.Claimed() {
 		return n.decide(ctx, id, &state.Stop{By: by, ID: id, Reason: reason})
 	}
 	return r, err
-}
-
-func (n *Node) working(id uint64) bool {
-	r, err := n.Local.Request(id)
-	return err == nil && (r.Phase == state.Executing || r.Phase == state.Indeterminate)
 }
 
 // Revoke withdraws the caller's approval, unless execution has begun.
@@ -152,15 +147,12 @@ func (n *Node) EndInstance(ctx context.Context, name, reason string) error {
 // Bootstrap initializes the cluster with two accounts, their members (at least one each, and different people) and the
 // read-only logins. It reports whether this call did the initialization; any agent may call it at every start.
 func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {
-	if err := n.link.barrier(ctx); err != nil {
+	if done, err := n.Bootstrapped(ctx); err != nil || done {
 		return false, err
-	}
-	if n.Local.ClusterID() != "" {
-		return false, nil
 	}
 	c.Cluster = randomID()
 	_, err := n.link.submit(ctx, &c)
-	if err != nil && sqlerr.Code(err) == sqlerr.DuplicateObject && n.Local.ClusterID() != "" {
+	if sqlerr.Code(err) == sqlerr.DuplicateObject && n.Local.ClusterID() != "" {
 		return false, nil // another agent was first
 	}
 	return err == nil, err
@@ -205,10 +197,6 @@ func (n *Node) Leader() string { return n.link.raft.Leader() }
 
 // Retryable reports whether err is a failure to reach the other agents, which can be retried.
 func Retryable(err error) bool {
-	switch sqlerr.Code(err) {
-	case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
-		return true
-	default:
-		return false
-	}
+	code := sqlerr.Code(err)
+	return code == sqlerr.CannotConnectNow || code == sqlerr.TransactionUnknown || code == sqlerr.QueryCanceled
 }

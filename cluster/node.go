@@ -103,8 +103,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.link.maintainMembership(ctx) })
 	work.Go(func() { n.link.logMissingLeader(ctx) })
 	if n.opts.Executor != nil {
-		w := &worker{node: n, next: map[uint64]time.Time{}}
-		w.run(ctx)
+		(&worker{node: n, next: map[uint64]time.Time{}}).run(ctx)
 	}
 	work.Wait()
 	return nil

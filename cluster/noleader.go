@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"foreshadow/sql/sqlerr"
+
+	"foreshadow/cluster/pace"
 )
 
 // noLeaderError returns the error for a command that reached no leader. It queries the other agents to find the cause.
@@ -19,9 +21,7 @@ func (l *link) noLeaderError() error {
 	case l.raft.DiskFull():
 		return fail("Free space in that agent's data-dir. Queries are not affected.", "the disk of this agent is full")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, time.Second)
+	answers := l.askAll(context.Background(), rpcRequest{Ask: askIndex}, time.Second)
 	leader := answers[l.id].Leader
 	led := leader != ""
 	delete(answers, l.id)
@@ -51,19 +51,16 @@ func (l *link) noLeaderError() error {
 
 // logMissingLeader logs the cause, once, when this agent has had no leader for some time.
 func (l *link) logMissingLeader(ctx context.Context) {
-	said, since := "", l.pace.uptime()
-	every(ctx, time.Second, func() {
+	logged, since := "", l.pace.uptime()
+	for range pace.Ticks(ctx, time.Second) {
 		if l.raft.Leader() != "" || l.raft.Joining() { // a joining agent logs its own status
-			said, since = "", l.pace.uptime()
-			return
+			logged, since = "", l.pace.uptime()
+		} else if l.pace.uptime()-since >= leaderTimeout {
+			since = l.pace.uptime()
+			if err := sqlerr.From(l.noLeaderError()); err.Message != logged && ctx.Err() == nil {
+				logged = err.Message
+				l.log.Warn("this agent has no leader", "problem", err.Message, "hint", err.Hint)
+			}
 		}
-		if l.pace.uptime()-since < leaderTimeout {
-			return
-		}
-		since = l.pace.uptime()
-		if err := sqlerr.From(l.noLeaderError()); err.Message != said && ctx.Err() == nil {
-			said = err.Message
-			l.log.Warn("this agent has no leader", "problem", err.Message, "hint", err.Hint)
-		}
-	})
+	}
 }

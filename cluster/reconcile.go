@@ -79,7 +79,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 		}
 	}
 	r, err := n.Show(ctx, r.ID)
-	if err != nil || (r.Phase != state.Executing && r.Phase != state.Indeterminate) {
+	if err != nil || !r.Phase.Claimed() {
 		return
 	}
 	if refusal := readState(n.fsm, func(s *state.State) *state.Refusal { return s.VerifyApprovals(&r) }); refusal != nil {
@@ -119,41 +119,30 @@ func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) 
 	defer renewing.Wait()
 	defer cancel()
 	renewing.Go(func() {
-		every(alive, state.LeaseTTL.Duration()/4, func() {
+		for range pace.Ticks(alive, state.LeaseTTL.Duration()/4) {
 			_, _ = w.node.link.submit(alive, &state.Renew{Hold: hold}) // retried at the next tick
-		})
+		}
 	})
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	renewing.Go(func() {
-		every(alive, stopPollInterval, func() {
+		for range pace.Ticks(alive, stopPollInterval) {
 			if w.node.stopped(r.ID) != "" {
 				stop()
 			}
-		})
+		}
 	})
 	return w.node.opts.Executor.Execute(working, r)
 }
 
-// every calls do periodically until ctx ends.
-func every(ctx context.Context, pause time.Duration, do func()) {
-	for range pace.Ticks(ctx, pause) {
-		do()
-	}
-}
-
 // report submits the result of a request, retrying transient errors.
 func (w *worker) report(ctx context.Context, c state.Command) {
-	for ctx.Err() == nil {
-		_, err := w.node.link.submit(ctx, c)
-		switch sqlerr.Code(err) {
-		case "":
-			return
-		case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
-			w.node.opts.Log.Warn("retrying to record the result of a request", "error", err)
-		default:
-			w.node.opts.Log.Error("could not record the result of a request", "error", err)
-			return
-		}
+	_, err := w.node.link.submit(ctx, c)
+	for Retryable(err) && ctx.Err() == nil {
+		w.node.opts.Log.Warn("retrying to record the result of a request", "error", err)
+		_, err = w.node.link.submit(ctx, c)
+	}
+	if err != nil && !Retryable(err) {
+		w.node.opts.Log.Error("could not record the result of a request", "error", err)
 	}
 }

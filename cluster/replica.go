@@ -38,8 +38,7 @@ func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 		}
 	}
 	for _, id := range res.Changed {
-		req, refusal := r.s.Request(id)
-		if refusal == nil {
+		if req, refusal := r.s.Request(id); refusal == nil {
 			r.notifyWatchers(req)
 		}
 	}
@@ -95,11 +94,7 @@ func (r *replica) Restore(b []byte) error {
 }
 
 // Index is the index of the last entry applied.
-func (r *replica) Index() uint64 {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return r.s.Index()
-}
+func (r *replica) Index() uint64 { return readState(r, (*state.State).Index) }
 
 // History returns the ID of the history that the state belongs to.
 func (r *replica) History() string { return readState(r, (*state.State).History) }

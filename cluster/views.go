@@ -44,15 +44,18 @@ func (v Views) Requests() []state.Request {
 	var recent []state.Request
 	var old state.Mark
 	v.fsm.read(func(s *state.State) { recent, old = s.Requests(), s.Archived() })
-	var out []state.Request
-	for _, p := range v.fsm.pages.Latest(old, viewedPages) {
+	return requestsOf(v.fsm.pages.Latest(old, viewedPages), recent)
+}
+
+// requestsOf adds the requests of archive pages to all, and sorts the result by ID.
+func requestsOf(pages []*state.Page, all []state.Request) []state.Request {
+	for _, p := range pages {
 		for _, r := range p.Requests {
-			out = append(out, *r)
+			all = append(all, *r)
 		}
 	}
-	out = append(out, recent...)
-	slices.SortFunc(out, func(a, b state.Request) int { return cmp.Compare(a.ID, b.ID) })
-	return out
+	slices.SortFunc(all, func(a, b state.Request) int { return cmp.Compare(a.ID, b.ID) })
+	return all
 }
 
 // Missing names the accounts that have yet to approve a request, or returns "".
@@ -141,14 +144,18 @@ func (v Views) Decider(login string) (m state.Member, ok bool) {
 }
 
 // Audit returns the audit entries, including the most recent archive pages.
-func (v Views) Audit() (out []state.AuditEntry) {
+func (v Views) Audit() []state.AuditEntry {
 	var recent []state.AuditEntry
 	var old state.Mark
 	v.fsm.read(func(s *state.State) { recent, old = s.Audit(0), s.Archived() })
-	for _, p := range v.fsm.pages.Latest(old, viewedPages) {
-		out = append(out, p.Entries...)
+	return append(entriesOf(v.fsm.pages.Latest(old, viewedPages)), recent...)
+}
+
+func entriesOf(pages []*state.Page) (log []state.AuditEntry) {
+	for _, p := range pages {
+		log = append(log, p.Entries...)
 	}
-	return append(out, recent...)
+	return log
 }
 
 // Model returns the replicated model of one of this agent's sources.
@@ -181,15 +188,13 @@ func (v Views) Instances() []state.Instance { return readState(v.fsm, (*state.St
 func (v Views) Policies() []state.Policy { return readState(v.fsm, (*state.State).Policies) }
 
 // Policy returns a policy of this agent.
-func (v Views) Policy(name string) (p state.Policy, ok bool) {
-	all := v.Policies()
-	i := slices.IndexFunc(all, func(p state.Policy) bool {
-		return p.Request.Target.Agent == v.id && p.Request.Target.Name == name
-	})
-	if i < 0 {
-		return p, false
+func (v Views) Policy(name string) (state.Policy, bool) {
+	for _, p := range v.Policies() {
+		if p.Request.Target.Agent == v.id && p.Request.Target.Name == name {
+			return p, true
+		}
 	}
-	return all[i], true
+	return state.Policy{}, false
 }
 
 // Versions returns the current versions of the objects that a request of this agent would depend on.

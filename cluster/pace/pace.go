@@ -4,6 +4,7 @@ package pace
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"time"
 )
@@ -51,5 +52,17 @@ func Backoff(ctx context.Context, first, longest time.Duration) func(yield func(
 		for pause := first; yield() && Sleep(ctx, pause); {
 			pause = min(2*pause, longest)
 		}
+	}
+}
+
+// RunAll runs the components until ctx is canceled. An earlier error is prefixed with the component's name.
+func RunAll(ctx context.Context, parts interface{ Go(func() error) }, runs map[string]func(context.Context) error) {
+	for name, run := range runs {
+		parts.Go(func() error {
+			if err := run(ctx); err != nil && ctx.Err() == nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			return nil
+		})
 	}
 }

@@ -16,8 +16,7 @@ func (n *network) call(ctx context.Context, id string, kind byte, request []byte
 		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	defer stop()
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if err := writeMessage(c, request); err != nil {
 		return nil, fmt.Errorf("%w: ask agent %q: %w", ErrUnknown, id, err)
 	}

@@ -35,10 +35,6 @@ type fsmAdapter struct {
 	applied notifier // signaled when the applied index advances
 }
 
-func newFSMAdapter(f FSM, fatal func(error), learn func(history string)) *fsmAdapter {
-	return &fsmAdapter{fsm: f, fatal: fatal, learn: learn}
-}
-
 func (a *fsmAdapter) notifyApplied() {
 	if h := a.fsm.History(); h != a.history {
 		a.history = h
@@ -86,10 +82,10 @@ func (a *fsmAdapter) Restore(r io.ReadCloser) error {
 // notifier broadcasts a change to all waiting goroutines.
 type notifier struct {
 	mu   sync.Mutex
-	next chan struct{} // closed by the next ring; nil without waiters
+	next chan struct{} // closed by the next broadcast; nil without waiters
 }
 
-// changed returns a channel that the next ring closes. Call it before checking the condition.
+// changed returns a channel that the next broadcast closes. Call it before checking the condition.
 func (b *notifier) changed() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -124,10 +126,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 			n.opts.Log.Info("could not serve a joining agent; it will retry", "agent", from, "ask", ask, "error", err)
 		}
 	}
-	b, err := json.Marshal(s)
-	if err != nil {
-		return nil
-	}
+	b, _ := json.Marshal(s) // cannot fail for these field types
 	return b
 }
 
@@ -141,20 +140,10 @@ func (n *Node) promote(ctx context.Context, id string) error {
 }
 
 // configuredPeers returns the sorted IDs of the configured peers.
-func (n *Node) configuredPeers() (ids []string) {
-	for _, p := range n.opts.Peers {
-		ids = append(ids, p.ID)
-	}
-	slices.Sort(ids)
-	return ids
-}
+func (n *Node) configuredPeers() []string { return slices.Sorted(maps.Keys(n.net.peers)) }
 
 func (n *Node) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err error) {
-	q, err := json.Marshal(ask)
-	if err != nil {
-		return s, err
-	}
-	b, err := n.net.call(ctx, id, streamGroup, q)
+	b, err := n.net.call(ctx, id, streamGroup, strconv.AppendQuote(nil, ask)) // a JSON string
 	if err != nil {
 		return s, err
 	}
@@ -170,7 +159,7 @@ func (n *Node) survey(ctx context.Context) (map[string]nodeStatus, map[string]er
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	heard, silent := map[string]nodeStatus{}, map[string]error{}
+	replies, failed := map[string]nodeStatus{}, map[string]error{}
 	for _, id := range n.net.agents() {
 		if id == n.opts.ID {
 			continue
@@ -180,12 +169,12 @@ func (n *Node) survey(ctx context.Context) (map[string]nodeStatus, map[string]er
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				silent[id] = err
-				return
+				failed[id] = err
+			} else {
+				replies[id] = s
 			}
-			heard[id] = s
 		})
 	}
 	wg.Wait()
-	return heard, silent
+	return replies, failed
 }

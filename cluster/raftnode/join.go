@@ -24,8 +24,13 @@ func (n *Node) maintainVoter(ctx context.Context) {
 			n.catchUp(ctx)
 		}
 	}
+	votes := func(nodeStatus) bool {
+		return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Self && m.Voter })
+	}
 	for ctx.Err() == nil {
-		n.becomeVoter(ctx)
+		if !votes(nodeStatus{}) {
+			n.retryWithLeader(ctx, askVote, votes)
+		}
 		pace.Sleep(ctx, n.opts.Heartbeat)
 	}
 }
@@ -38,39 +43,39 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 	if alone && !pace.Sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
-	said := ""
+	logged := ""
 	for {
-		heard, silent := n.survey(ctx)
-		if founders := n.foundedWithUs(heard); founders != nil {
+		replies, failed := n.survey(ctx)
+		if founders := n.foundedWithUs(replies); founders != nil {
 			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
 		}
 		var waiting []string
-		for _, id := range slices.Sorted(maps.Keys(heard)) {
+		for _, id := range slices.Sorted(maps.Keys(replies)) {
 			switch {
-			case heard[id].hasHistory(group):
+			case replies[id].hasHistory(group):
 				n.opts.Log.Info("this agent has no history and joins the others", "history", id)
 				return false
-			case !heard[id].isNewGroup(group):
-				waiting = append(waiting, id+" (its settings name "+strings.Join(heard[id].Group, ", ")+")")
+			case !replies[id].isNewGroup(group):
+				waiting = append(waiting, id+" (its settings name "+strings.Join(replies[id].Group, ", ")+")")
 			}
 		}
-		for _, id := range slices.Sorted(maps.Keys(silent)) {
-			waiting = append(waiting, fmt.Sprintf("%s (%v)", id, silent[id]))
+		for _, id := range slices.Sorted(maps.Keys(failed)) {
+			waiting = append(waiting, fmt.Sprintf("%s (%v)", id, failed[id]))
 		}
 		if id := n.net.unnamed.Load(); alone && id != nil {
 			waiting = append(waiting, *id+" (this agent is a member of its cluster: list that cluster's agents in cluster.peers)")
 		}
 		if len(waiting) == 0 && ctx.Err() == nil {
 			founders := map[string]string{n.opts.ID: n.run}
-			for id, s := range heard {
+			for id, s := range replies {
 				founders[id] = s.Run
 			}
 			n.founders.Store(&founders)
 			return n.bootstrap(ctx)
 		}
-		if now := strings.Join(waiting, "; "); now != said && ctx.Err() == nil {
-			said = now
+		if now := strings.Join(waiting, "; "); now != logged && ctx.Err() == nil {
+			logged = now
 			n.opts.Log.Info("a new cluster begins when all its agents have met", "missing", now)
 		}
 		if !pace.Sleep(ctx, n.opts.Heartbeat/4) {
@@ -82,8 +87,8 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 // foundedWithUs returns the founders if another node has already bootstrapped the group with this very process. This
 // node has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first
 // seconds.
-func (n *Node) foundedWithUs(heard map[string]nodeStatus) map[string]string {
-	for _, s := range heard {
+func (n *Node) foundedWithUs(replies map[string]nodeStatus) map[string]string {
+	for _, s := range replies {
 		if s.Founders[n.opts.ID] == n.run {
 			return s.Founders
 		}
@@ -141,23 +146,13 @@ func (n *Node) catchUp(ctx context.Context) {
 	}
 }
 
-// becomeVoter asks the leader for promotion until this node is a voter.
-func (n *Node) becomeVoter(ctx context.Context) {
-	votes := func() bool {
-		return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Self && m.Voter })
-	}
-	if !votes() {
-		n.retryWithLeader(ctx, askVote, func(nodeStatus) bool { return votes() })
-	}
-}
-
 // retryWithLeader repeats an RPC to the current leader until enough accepts the reply or ctx ends.
 func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
-	said := ""
+	logged := ""
 	for range pace.Backoff(ctx, n.opts.Heartbeat/8, 5*time.Second) {
-		heard, silent := n.survey(ctx)
+		replies, failed := n.survey(ctx)
 		leader := ""
-		for _, s := range heard {
+		for _, s := range replies {
 			if s.Leader != "" && s.Leader != n.opts.ID {
 				leader = s.Leader
 			}
@@ -176,13 +171,13 @@ func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(node
 				problem = "" // just wait
 			}
 		}
-		for _, err := range silent {
+		for _, err := range failed {
 			if errors.Is(err, ErrOtherHistory) {
 				problem = err.Error() + ": move this agent's cluster directory away so that it copies the other history"
 			}
 		}
-		if problem != "" && problem != said && ctx.Err() == nil {
-			said = problem
+		if problem != "" && problem != logged && ctx.Err() == nil {
+			logged = problem
 			n.opts.Log.Warn("this agent waits to take part in decisions", "problem", problem)
 		}
 	}

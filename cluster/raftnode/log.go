@@ -56,5 +56,3 @@ func libraryLog(log *slog.Logger) hclog.Logger {
 	l.RegisterSink(&sink{log: log, lastLogged: map[string]time.Time{}})
 	return l
 }
-
-var discard = slog.New(slog.DiscardHandler)

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -57,8 +58,6 @@ type network struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	mu     sync.Mutex // guards conns
-	conns  map[net.Conn]struct{}
 }
 
 // idAddr is an agent ID as a net.Addr.
@@ -72,7 +71,7 @@ func (a idAddr) String() string { return string(a) }
 func listen(o Options) (*network, error) {
 	n := &network{
 		id: o.ID, peers: map[string]string{}, tls: o.TLS, handlers: map[byte]Handler{streamCall: o.Handler}, log: o.Log,
-		raft: make(chan net.Conn), conns: map[net.Conn]struct{}{},
+		raft: make(chan net.Conn),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	for _, p := range o.Peers {
@@ -86,11 +85,7 @@ func listen(o Options) (*network, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	addr := o.Listen
-	if addr == "" {
-		addr = n.peers[o.ID]
-	}
-	ln, err := net.Listen("tcp", addr)
+	ln, err := net.Listen("tcp", cmp.Or(o.Listen, n.peers[o.ID]))
 	if err != nil {
 		return nil, fmt.Errorf("listen for other agents: %w", err)
 	}
@@ -178,15 +173,15 @@ func (n *network) dispatch(raw net.Conn, release func()) {
 // handshake authenticates the peer and reads the stream type.
 func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 	c := n.track(raw)
-	agents := n.agents()
+	agents, from := n.agents(), ""
 	anyPeer := func(uri string) bool {
-		if n.tls.peerOf(uri, agents) != "" {
-			return true
-		}
-		if id, ok := strings.CutPrefix(uri, identity(n.tls.Cluster, "").String()); ok {
+		id, ofCluster := strings.CutPrefix(uri, identity(n.tls.Cluster, "").String())
+		if ofCluster && slices.Contains(agents, id) {
+			from = id
+		} else if ofCluster {
 			n.unnamed.Store(&id)
 		}
-		return false
+		return from != ""
 	}
 	conf, err := n.tls.config(x509.ExtKeyUsageClientAuth, anyPeer, n.history.Load())
 	if err != nil {
@@ -203,12 +198,6 @@ func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 	}
 	_ = c.SetDeadline(time.Time{})
 	c.closeAtExpiry(conf.Certificates[0].Leaf, t.ConnectionState().PeerCertificates[0])
-	from := ""
-	for _, u := range t.ConnectionState().PeerCertificates[0].URIs {
-		if id := n.tls.peerOf(u.String(), agents); id != "" {
-			from = id
-		}
-	}
 	return t, from, first[0], nil
 }
 
@@ -298,17 +287,10 @@ func (n *network) Addr() net.Addr { return idAddr(n.id) }
 // Close stops listening and closes all connections.
 func (n *network) Close() error {
 	n.cancel()
-	var err error
-	if n.ln != nil {
-		err = n.ln.Close()
+	if n.ln == nil {
+		return nil
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for c := range n.conns {
-		_ = c.Close()
-	}
-	clear(n.conns)
-	return err
+	return n.ln.Close()
 }
 
 // stop closes the network and waits for its goroutines.
@@ -320,37 +302,25 @@ func (n *network) stop() {
 // tracked is a connection that is closed together with the network.
 type tracked struct {
 	net.Conn
-	n     *network
-	ended *time.Timer // nil until the handshake completes
+	ctx    context.Context // ends when the connection or the network is closed
+	cancel context.CancelFunc
+}
+
+func (n *network) track(c net.Conn) *tracked {
+	ctx, cancel := context.WithCancel(n.ctx)
+	context.AfterFunc(ctx, func() { _ = c.Close() })
+	return &tracked{c, ctx, cancel}
 }
 
 // closeAtExpiry closes the connection when the first of the certificates expires. Otherwise a leader with an expired
 // certificate would keep its followers, but be unable to open the connections it needs to read their clocks.
 func (t *tracked) closeAtExpiry(certificates ...*x509.Certificate) {
 	first := slices.MinFunc(certificates, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-	t.n.mu.Lock()
-	defer t.n.mu.Unlock()
-	t.ended = time.AfterFunc(time.Until(first.NotAfter), func() { _ = t.Close() })
+	timer := time.AfterFunc(time.Until(first.NotAfter), t.cancel)
+	context.AfterFunc(t.ctx, func() { timer.Stop() })
 }
 
 func (t *tracked) Close() error {
-	t.n.mu.Lock()
-	delete(t.n.conns, t.Conn)
-	if t.ended != nil {
-		t.ended.Stop()
-	}
-	t.n.mu.Unlock()
+	defer t.cancel()
 	return t.Conn.Close()
-}
-
-// track registers a connection, or closes it if the network is closed.
-func (n *network) track(c net.Conn) *tracked {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ctx.Err() != nil {
-		_ = c.Close()
-	} else {
-		n.conns[c] = struct{}{}
-	}
-	return &tracked{Conn: c, n: n}
 }

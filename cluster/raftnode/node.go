@@ -60,7 +60,7 @@ type Node struct {
 
 	founders atomic.Pointer[map[string]string] // process ID by node, if this process co-founded the group
 	stop     context.CancelFunc
-	work     sync.WaitGroup // runs settle
+	work     sync.WaitGroup // runs maintainVoter
 	close    sync.Once
 	done     error
 }
@@ -167,9 +167,9 @@ func (n *Node) open() error {
 		return fmt.Errorf("write the raft log: %w", err)
 	}
 	if h, err := store.Get(keyHistory); err == nil {
-		n.setHistory(string(h))
+		n.net.history.Store(new(string(h)))
 	}
-	n.fsm = newFSMAdapter(o.FSM, o.Fatal, n.storeHistory)
+	n.fsm = &fsmAdapter{fsm: o.FSM, fatal: o.Fatal, learn: n.storeHistory}
 	if n.raft, err = raft.NewRaft(o.raftConfig(logger), n.fsm, store, store, snaps, n.trans); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -179,11 +179,6 @@ func (n *Node) open() error {
 		}
 		return false
 	}))
-	return n.startServing()
-}
-
-// startServing starts accepting connections from other agents.
-func (n *Node) startServing() error {
 	n.net.group.Store(n.raft)
 	n.net.handlers[streamGroup] = n.answerGroup
 	if err := n.checkGroup(); err != nil {
@@ -230,11 +225,9 @@ func (n *Node) checkGroup() error {
 // storeHistory stores the history ID of the local log.
 func (n *Node) storeHistory(history string) {
 	if n.store.Set(keyHistory, []byte(history)) == nil { // otherwise the process ends
-		n.setHistory(history)
+		n.net.history.Store(&history)
 	}
 }
-
-func (n *Node) setHistory(history string) { n.net.history.Store(&history) }
 
 // raftConfig overrides Raft's defaults. Pre-vote is on by default.
 //
@@ -263,11 +256,12 @@ func claimDir(dir, id string) error {
 		return fmt.Errorf("protect the cluster directory: %w", err)
 	}
 	owner, err := ownerOf(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		owner, err = id, durable.WriteFile(filepath.Join(dir, idFile), []byte(id+"\n"), 0o600)
+	}
 	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return writeOwner(dir, id)
 	case err != nil:
-		return fmt.Errorf("read the agent's id: %w", err)
+		return fmt.Errorf("record the agent's id: %w", err)
 	case owner != id:
 		return fmt.Errorf("the cluster directory %q belongs to agent %q, not %q", dir, owner, id)
 	}
@@ -283,14 +277,6 @@ func ownerOf(dir string) (id string, err error) {
 		err = os.ErrNotExist
 	}
 	return id, err
-}
-
-// writeOwner writes the ID file atomically and durably.
-func writeOwner(dir, id string) error {
-	if err := durable.WriteFile(filepath.Join(dir, idFile), []byte(id+"\n"), 0o600); err != nil {
-		return fmt.Errorf("write the agent's id: %w", err)
-	}
-	return nil
 }
 
 // Close transfers leadership, waiting at most 3 seconds, and stops the node. It may be called more than once.

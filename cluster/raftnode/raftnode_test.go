@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -246,7 +245,6 @@ func checkStrangers(t *testing.T, g *group) {
 		"the address of another":    {peers: map[string]string{"b": g.peers[2].Addr}, tls: &swapped},
 		"an agent that is not peer": {peers: map[string]string{"b": g.peers[1].Addr}, tls: stranger(t, g)},
 	} {
-		n.conns = map[net.Conn]struct{}{}
 		n.ctx, n.cancel = context.WithCancel(context.Background())
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		if b, err := n.call(ctx, "b", streamCall, []byte("hello")); err == nil {

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
@@ -16,9 +17,9 @@ type Copy struct {
 }
 
 // Recover makes a stopped agent the only member of its group. It applies all log entries, even uncommitted ones,
-// followed by the entry that lastWord returns. If write is false, only the FSM changes. The other agents must rejoin
+// followed by the entry that finalEntry returns. If write is false, only the FSM changes. The other agents must rejoin
 // with empty directories.
-func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write bool) (c Copy, err error) {
+func Recover(dir string, f FSM, finalEntry func(c Copy) ([]byte, error), write bool) (c Copy, err error) {
 	if c.ID, err = ownerOf(dir); err != nil {
 		return c, fmt.Errorf("read the cluster directory: %w", err)
 	}
@@ -29,7 +30,7 @@ func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write boo
 		return c, fmt.Errorf("%w (is the agent still running?)", err)
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	logger := libraryLog(discard)
+	logger := libraryLog(slog.New(slog.DiscardHandler))
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 3, logger)
 	if err != nil {
 		return c, fmt.Errorf("open the snapshots in %q: %w", dir, err)
@@ -38,13 +39,13 @@ func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write boo
 	if err := over.survey(&c); err != nil {
 		return c, err
 	}
-	if over.last.Data, err = lastWord(c); err != nil {
+	if over.last.Data, err = finalEntry(c); err != nil {
 		return c, err
 	}
 	o := Options{ID: c.ID, Heartbeat: enqueueTimeout}
 	_, trans := raft.NewInmemTransport(raft.ServerAddress(c.ID)) // only encodes server names in the snapshot
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(c.ID), Address: raft.ServerAddress(c.ID)}}}
-	adapter := newFSMAdapter(f, fatal, func(string) {})
+	adapter := &fsmAdapter{fsm: f, fatal: fatal, learn: func(string) {}}
 	err = raft.RecoverCluster(o.raftConfig(logger), adapter, over, store, over, trans, alone)
 	if err = errors.Join(halted, err); err != nil || !write {
 		return c, err

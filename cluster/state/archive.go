@@ -122,37 +122,27 @@ func (p *Page) Check(to Mark) error {
 // and the outcome.
 func (r *Request) outcomeSum(prev string) string {
 	var c canon
-	c.text("foreshadow/outcome/v1")
-	c.text(prev)
+	c.text("foreshadow/outcome/v1", prev)
 	c.number(r.ID)
-	c.text(r.Hash)
-	c.text(string(r.Phase))
+	c.text(r.Hash, string(r.Phase))
 	c.number(uint64(len(r.Approvals)))
 	for _, a := range r.Approvals {
-		for _, s := range []string{a.Account, a.Login, a.Person, a.Hash} {
-			c.text(s)
-		}
-		c.number(uint64(a.At))
-		c.number(a.Index)
+		c.text(a.Account, a.Login, a.Person, a.Hash)
+		c.number(uint64(a.At), a.Index)
 		if a.Revoked {
 			c.text("revoked")
 		}
 		if a.Signature != "" { // the signed text is derived from the fields hashed here
-			for _, s := range []string{"signed", a.Key, a.Signature} {
-				c.text(s)
-			}
+			c.text("signed", a.Key, a.Signature)
 		}
 	}
-	for _, n := range []uint64{r.Fence, r.Changes, uint64(r.ChangedAt)} {
-		c.number(n)
-	}
+	c.number(r.Fence, r.Changes, uint64(r.ChangedAt))
 	c.text(r.Message)
 	if r.Stopped != "" {
 		c.text(r.Stopped)
 	}
 	if r.Code != "" {
-		c.text("first password")
-		c.text(r.Code)
+		c.text("first password", r.Code)
 	}
 	if r.Policy != 0 {
 		c.text("policy")
@@ -184,13 +174,8 @@ func (s *State) NextMaintenance() Command {
 // excess returns the command that archives the oldest page, or the zero value if the state is small enough.
 func (s *State) excess() (c Archive) {
 	over := s.d.archivable()
-	var decided []*Request
-	for _, r := range s.d.Requests {
-		if over(r) {
-			decided = append(decided, r)
-		}
-	}
-	if n := excess(decided, func(r *Request) int { return r.size() }); n > 0 {
+	decided := slices.DeleteFunc(slices.Clone(s.d.Requests), func(r *Request) bool { return !over(r) })
+	if n := excess(decided, (*Request).size); n > 0 {
 		c.Requests = decided[n-1].ID
 	}
 	if n := excess(s.d.Audit, func(e AuditEntry) int { return 350 + len(e.Detail) }); n > 0 {
@@ -219,11 +204,7 @@ func excess[T any](items []T, size func(T) int) int {
 
 // size estimates a request's size in bytes.
 func (r *Request) size() int {
-	n := 600 + len(r.Statement) + len(r.Plan) + 300*len(r.Approvals) + len(r.Message)
-	for k, v := range r.Args {
-		n += len(k) + len(v)
-	}
-	return n
+	return 600 + textSize(r.Statement, r.Plan, r.Args) + 300*len(r.Approvals) + len(r.Message)
 }
 
 // Open returns the number of requests waiting for approval or execution, and the earliest proposal time.

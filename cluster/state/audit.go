@@ -29,27 +29,28 @@ type AuditReport struct {
 func (e *AuditEntry) sum() string {
 	var c canon
 	c.text("foreshadow/audit/v1")
-	c.number(e.Seq)
-	c.number(e.Index)
-	c.number(uint64(e.At))
-	c.text(e.Actor)
-	c.text(e.Action)
+	c.number(e.Seq, e.Index, uint64(e.At))
+	c.text(e.Actor, e.Action)
 	c.number(e.Request)
-	c.text(e.Detail)
-	c.text(e.Prev)
+	c.text(e.Detail, e.Prev)
 	return c.sum()
 }
 
 func (x *step) audit(actor, action string, request uint64, detail string) {
-	e := AuditEntry{
-		Seq: x.d.archived().Entries + uint64(len(x.d.Audit)) + 1, Index: x.index, At: x.d.Clock, Actor: actor,
-		Action: action, Request: request, Detail: detail, Prev: x.d.archived().Audited,
-	}
-	if n := len(x.d.Audit); n > 0 {
-		e.Prev = x.d.Audit[n-1].Hash
-	}
+	e := AuditEntry{Seq: x.d.entries() + 1, Index: x.index, At: x.d.Clock, Actor: actor, Action: action,
+		Request: request, Detail: detail, Prev: x.d.auditHead()}
 	e.Hash = e.sum()
 	x.d.Audit = append(x.d.Audit, e)
+}
+
+func (d *data) entries() uint64 { return d.archived().Entries + uint64(len(d.Audit)) }
+
+// auditHead returns the hash of the last entry.
+func (d *data) auditHead() string {
+	if n := len(d.Audit); n > 0 {
+		return d.Audit[n-1].Hash
+	}
+	return d.archived().Audited
 }
 
 // VerifyChain checks the numbering, hashes and links of an audit log that starts at entry 1. It returns the number of
@@ -75,7 +76,7 @@ func verifyAfter(seq uint64, prev string, entries []AuditEntry) (uint64, error) 
 }
 
 // Entries is the number of the last entry.
-func (s *State) Entries() uint64 { return s.d.archived().Entries + uint64(len(s.d.Audit)) }
+func (s *State) Entries() uint64 { return s.d.entries() }
 
 // EntryHash returns the hash of an unarchived entry or of the last archived one.
 func (s *State) EntryHash(seq uint64) (hash string, known bool) {

@@ -14,10 +14,9 @@ func (c *Claim) Caller() string { return c.Agent }
 
 func (c *Claim) apply(x *step) (uint64, *Refusal) {
 	r, refusal := x.request(c.ID)
-	if refusal != nil {
-		return c.ID, refusal
-	}
 	switch {
+	case refusal != nil:
+		return c.ID, refusal
 	case r.Phase != Approved:
 		return c.ID, notPending(r)
 	case r.Target.Agent != c.Agent || c.Agent == "":
@@ -32,7 +31,7 @@ func (c *Claim) apply(x *step) (uint64, *Refusal) {
 		return c.ID, refusal
 	}
 	for _, o := range x.d.Requests {
-		if (o.Phase == Executing || o.Phase == Indeterminate) && o.sharesObject(r) {
+		if o.Phase.Claimed() && o.sharesObject(r) {
 			return c.ID, refuse(codeNotInState, "request %d is still at work on %s", o.ID, r.Target)
 		}
 	}
@@ -47,10 +46,9 @@ func (r *Request) sharesObject(o *Request) bool {
 	return slices.ContainsFunc(r.objects(), func(key string) bool { return slices.Contains(o.objects(), key) })
 }
 
-func (r *Request) objects() []string {
-	rule := kinds[r.Kind]
-	if rule.also == nil {
-		return []string{rule.object(r.Target)}
+func (r *Request) objects() (keys []string) {
+	for _, key := range kinds[r.Kind].locks {
+		keys = append(keys, key(r.Target))
 	}
-	return []string{rule.object(r.Target), rule.also(r.Target)}
+	return keys
 }

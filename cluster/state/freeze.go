@@ -13,12 +13,8 @@ func (c *Freeze) apply(x *step) (uint64, *Refusal) {
 	if refusal != nil {
 		return 0, refusal
 	}
-	reason := "by " + c.By + " of " + m.Account
-	if c.Reason != "" {
-		reason += ": " + truncate(c.Reason)
-	}
-	x.d.Frozen = true
-	x.d.FreezeReason = reason
+	reason := withReason("by "+c.By+" of "+m.Account, c.Reason)
+	x.d.Frozen, x.d.FreezeReason = true, reason
 	x.bump(freezeKey)
 	x.audit(c.By, "FREEZE", 0, reason)
 	return 0, nil

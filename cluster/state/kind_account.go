@@ -8,11 +8,8 @@ import (
 // checkAddMember requires an existing account, a login without one, and a person who is not in the other account.
 func checkAddMember(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
-	if refusal := d.checkAccount(account); refusal != nil {
-		return refusal
-	}
 	person := d.personOf(r)
-	if refusal := checkLogin(login, person); refusal != nil {
+	if refusal := cmp.Or(d.checkAccount(account), checkLogin(login, person)); refusal != nil {
 		return refusal
 	}
 	if m, ok := d.Members[login]; ok && m.Account != "" {
@@ -46,10 +43,7 @@ func addMember(x *step, r *Request) string {
 	login := r.Args[ArgLogin]
 	m := Member{Login: login, Role: r.Args[ArgRole]}
 	if old, ok := x.d.Members[login]; ok {
-		m.Verifier = old.Verifier
-		if m.Role == "" {
-			m.Role = old.Role
-		}
+		m.Verifier, m.Role = old.Verifier, cmp.Or(m.Role, old.Role)
 	}
 	m.Role = cmp.Or(m.Role, login)
 	m.Account, m.Person = r.Args[ArgAccount], x.d.personOf(r)
@@ -58,7 +52,8 @@ func addMember(x *step, r *Request) string {
 	return "login " + login + " is a member of account " + m.Account
 }
 
-func checkDropMember(d *data, r *Request) *Refusal {
+// checkMember requires that the request's login is a member of the request's account.
+func checkMember(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if refusal := d.checkAccount(account); refusal != nil {
 		return refusal
@@ -66,6 +61,14 @@ func checkDropMember(d *data, r *Request) *Refusal {
 	if m, ok := d.Members[login]; !ok || m.Account != account {
 		return refuse(codeUndefined, "login %q is not a member of account %s", login, account)
 	}
+	return nil
+}
+
+func checkDropMember(d *data, r *Request) *Refusal {
+	if refusal := checkMember(d, r); refusal != nil {
+		return refusal
+	}
+	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if d.membersOf(account) == 1 {
 		return refuse(codeNotInState, "login %q is the last member of account %s", login, account).
 			hint("Add another member first.")

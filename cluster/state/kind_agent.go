@@ -12,8 +12,6 @@ type Agent struct {
 
 const agentsKey = "agents"
 
-func onAgents(*Request) []string { return []string{agentsKey} }
-
 // checkAgent requires a name and, except for a drop, an address. Membership is checked before the proposal, because the
 // state does not contain the initially configured agents.
 func checkAgent(_ *data, r *Request) *Refusal {

@@ -7,8 +7,7 @@ func checkCreate(d *data, r *Request) *Refusal {
 	if in, ok := d.Instances[instanceKey(r.Target)]; ok && in.Exists {
 		return refuse(codeDuplicate, "predictive instance %q already exists", r.Target.Name)
 	}
-	a := d.modelOrDefault(r.Target).Activation
-	if a == inactive || (a == "" && d.RequireActivation) {
+	if !d.modelOrDefault(r.Target).Active(d.RequireActivation) {
 		return refuse(codeNotInState, "predictive instances of source %q are not active", r.Target.Source).
 			hint("ACTIVATE PREDICTIVE INSTANCES asks both accounts for it.")
 	}

@@ -27,8 +27,6 @@ func (k *Key) Fingerprint() string {
 // keysKey versions the keys and the requirement to sign.
 const keysKey = "keys"
 
-func onKeys(*Request) []string { return []string{keysKey} }
-
 // Keys returns all keys, including dropped ones, in order of registration.
 func (s *State) Keys() []Key { return append([]Key(nil), s.d.Keys...) }
 
@@ -49,20 +47,9 @@ func (d *data) keyList() string {
 	return strings.Join(out, ", ")
 }
 
-func (d *data) checkHolder(r *Request) *Refusal {
-	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
-	if refusal := d.checkAccount(account); refusal != nil {
-		return refusal
-	}
-	if m, ok := d.Members[login]; !ok || m.Account != account {
-		return refuse(codeUndefined, "login %q is not a member of account %s", login, account)
-	}
-	return nil
-}
-
 // checkAddKey requires a supported key that has never belonged to another person.
 func checkAddKey(d *data, r *Request) *Refusal {
-	if refusal := d.checkHolder(r); refusal != nil {
+	if refusal := checkMember(d, r); refusal != nil {
 		return refusal
 	}
 	key, err := signature.ParseKey(r.Args[ArgKey])
@@ -105,7 +92,7 @@ func (d *data) key(login, name string) *Key {
 }
 
 func checkDropKey(d *data, r *Request) *Refusal {
-	if refusal := d.checkHolder(r); refusal != nil {
+	if refusal := checkMember(d, r); refusal != nil {
 		return refusal
 	}
 	k := d.key(r.Args[ArgLogin], r.Args[ArgKey])

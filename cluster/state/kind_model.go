@@ -1,6 +1,9 @@
 package state
 
-import "maps"
+import (
+	"cmp"
+	"maps"
+)
 
 // modelOrDefault returns a source's model without creating it.
 func (d *data) modelOrDefault(t Target) Model {
@@ -12,11 +15,8 @@ func (d *data) modelOrDefault(t Target) Model {
 
 // model returns a source's model, creating it if necessary.
 func (x *step) model(t Target) *Model {
-	m, ok := x.d.Models[modelKey(t)]
-	if !ok {
-		m = &Model{Agent: t.Agent, Source: t.Source}
-		x.d.Models[modelKey(t)] = m
-	}
+	m := cmp.Or(x.d.Models[modelKey(t)], &Model{Agent: t.Agent, Source: t.Source})
+	x.d.Models[modelKey(t)] = m
 	return m
 }
 

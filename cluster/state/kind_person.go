@@ -1,6 +1,9 @@
 package state
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 const firstPasswordTTL Millis = 7 * 24 * 3600_000
 
@@ -12,10 +15,7 @@ func (k Kind) FirstPassword() bool { return k == AddPerson || k == ResetPassword
 // a later membership change makes the request stale.
 func checkAddPerson(d *data, r *Request) *Refusal {
 	account, login, person := r.Args[ArgAccount], r.Args[ArgLogin], r.Args[ArgPerson]
-	if refusal := d.checkAccount(account); refusal != nil {
-		return refusal
-	}
-	if refusal := checkLogin(login, person); refusal != nil {
+	if refusal := cmp.Or(d.checkAccount(account), checkLogin(login, person)); refusal != nil {
 		return refusal
 	}
 	if strings.Contains(login, " ") { // in read-only logins, a space precedes the agent's name
@@ -54,17 +54,6 @@ func addPerson(x *step, r *Request) string {
 	x.d.Members[m.Login] = m
 	x.giveFirstPassword(m, r)
 	return "login " + m.Login + " of " + m.Person + " is a member of account " + m.Account
-}
-
-func checkResetPassword(d *data, r *Request) *Refusal {
-	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
-	if refusal := d.checkAccount(account); refusal != nil {
-		return refusal
-	}
-	if m, ok := d.Members[login]; !ok || m.Account != account {
-		return refuse(codeUndefined, "login %q is not a member of account %s", login, account)
-	}
-	return nil
 }
 
 func resetPassword(x *step, r *Request) string {

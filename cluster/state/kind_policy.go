@@ -1,10 +1,9 @@
 package state
 
+import "cmp"
+
 // pauseKey is incremented by every PAUSE.
 func pauseKey(t Target) string { return "pause/" + t.Agent + "/" + t.Name }
-
-func onPolicy(r *Request) []string { return []string{policyKey(r.Target)} }
-func onPause(r *Request) []string  { return []string{policyKey(r.Target), pauseKey(r.Target)} }
 
 func noPolicy(name string) *Refusal {
 	return refuse(codeUndefined, "predictive policy %q does not exist", name).
@@ -30,24 +29,18 @@ func checkPolicy(d *data, r *Request) *Refusal {
 
 // checkAlterPolicy requires the complete envelope, including unchanged limits.
 func checkAlterPolicy(d *data, r *Request) *Refusal {
-	if refusal := checkPolicy(d, r); refusal != nil {
-		return refusal
-	}
-	return checkEnvelope(r, d.Clock)
+	return cmp.Or(checkPolicy(d, r), checkEnvelope(r, d.Clock))
 }
 
 // setPolicy installs a policy's definition and resets its run count. A paused policy stays paused.
 func setPolicy(x *step, r *Request) string {
 	key := policyKey(r.Target)
-	p := x.d.Policies[key]
-	if p == nil {
-		p = &policy{}
-		if x.d.Policies == nil {
-			x.d.Policies = map[string]*policy{}
-		}
-		x.d.Policies[key] = p
+	if x.d.Policies == nil {
+		x.d.Policies = map[string]*policy{}
 	}
+	p := cmp.Or(x.d.Policies[key], &policy{})
 	p.Request, p.Runs = r.ID, 0
+	x.d.Policies[key] = p
 	x.bump(key)
 	if p.Paused {
 		return "policy " + r.Target.String() + " is altered, and still paused"

@@ -3,8 +3,7 @@ package state
 // Retained snapshots are derived from the executed requests, not stored separately, so older agents can read the state
 // until the first snapshot is created. The request of a retained snapshot is never archived.
 
-func snapshotKey(t Target) string    { return "snapshot/" + t.Agent + "/" + t.Name }
-func onSnapshot(r *Request) []string { return []string{snapshotKey(r.Target)} }
+func snapshotKey(t Target) string { return "snapshot/" + t.Agent + "/" + t.Name }
 
 // retainedSnapshots returns the creating requests of the retained snapshots, by snapshot key.
 func (d *data) retainedSnapshots() map[string]*Request {

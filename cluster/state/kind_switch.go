@@ -9,8 +9,6 @@ const ArgManager = "manager"
 // primaryKey versions the identity of an agent's primary.
 func primaryKey(t Target) string { return "primary/" + t.Agent }
 
-func onSwitch(r *Request) []string { return []string{instanceKey(r.Target), primaryKey(r.Target)} }
-
 // checkSwitchOver requires an existing successor and a free name for the old primary, which may take the successor's
 // name. An external manager's servers are not checked.
 func checkSwitchOver(d *data, r *Request) *Refusal {

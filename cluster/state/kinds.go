@@ -61,51 +61,56 @@ const (
 type kindRule struct {
 	internal bool // affects only the replicated state; no agent claims it
 	signed   bool // always needs signed approvals
-	object   func(Target) string
-	also     func(Target) string // a second object that the request locks
-	base     func(*Request) []string
+	locks    keys // the objects that no other claimed request may be working on
+	base     keys // the versions that the request depends on
 	check    func(*data, *Request) *Refusal
 	effect   func(*step, *Request) string // returns the receipt of an internal kind
 	// within checks a request against a policy's envelope. It is nil if policies cannot approve the kind.
 	within func(e envelope, policy, r *Request) *Refusal
 }
 
+// keys lists functions that derive the key of an object from a request's target.
+type keys []func(Target) string
+
+// global returns the key of an object that does not depend on the target.
+func global(key string) keys { return keys{func(Target) string { return key }} }
+
 var kinds map[Kind]kindRule
 
 func init() { // not a literal: the effects refer back to the table
+	model, activation, instance := keys{modelKey}, keys{activationKey}, keys{instanceKey}
+	snapshot, policy, agents := keys{snapshotKey}, keys{policyKey}, global(agentsKey)
 	kinds = map[Kind]kindRule{
-		InitializeModel:   {object: modelKey, base: onModel, check: checkInitialize, effect: setParams},
-		AlterModel:        {object: modelKey, base: onModel, check: checkAlterModel, effect: setParams},
-		ActivateInstances: {object: activationKey, base: onActivation, check: checkActivate, effect: activate},
-		CreateInstance: {object: instanceKey, base: onCreate, check: checkCreate, effect: createInstance,
-			within: withinInstance},
-		AlterInstance:  {object: instanceKey, base: onInstance, check: checkInstance, effect: alterInstance},
-		DropInstance:   {object: instanceKey, base: onInstance, check: checkInstance, effect: dropInstance},
-		Unfreeze:       {internal: true, object: noObject, base: onFreeze, check: checkUnfreeze, effect: unfreeze},
-		AddMember:      {internal: true, object: noObject, base: onNothing, check: checkAddMember, effect: addMember},
-		DropMember:     {internal: true, object: noObject, base: onNothing, check: checkDropMember, effect: dropMember},
-		ResolveRequest: {internal: true, object: noObject, base: onNothing, check: checkResolve, effect: resolve},
-		AddAgent:       {internal: true, object: noObject, base: onAgents, check: checkAgent, effect: placeAgent},
-		DropAgent:      {internal: true, object: noObject, base: onAgents, check: checkAgent, effect: placeAgent},
-		MoveAgent:      {internal: true, object: noObject, base: onAgents, check: checkAgent, effect: placeAgent},
-		ResetTime:      {internal: true, object: noObject, base: onNothing, check: checkTime, effect: resetTime},
-		AddPerson:      {internal: true, object: noObject, base: onNothing, check: checkAddPerson, effect: addPerson},
-		ResetPassword: {internal: true, object: noObject, base: onNothing, check: checkResetPassword,
-			effect: resetPassword},
-		AddKey:  {internal: true, object: noObject, base: onNothing, check: checkAddKey, effect: addKey},
-		DropKey: {internal: true, object: noObject, base: onNothing, check: checkDropKey, effect: dropKey},
-		RequireSignatures: {internal: true, signed: true, object: noObject, base: onKeys, check: checkRequireSignatures,
+		InitializeModel:   {locks: model, base: model, check: checkInitialize, effect: setParams},
+		AlterModel:        {locks: model, base: model, check: checkAlterModel, effect: setParams},
+		ActivateInstances: {locks: activation, base: activation, check: checkActivate, effect: activate},
+		CreateInstance: {locks: instance, base: keys{instanceKey, modelKey, activationKey}, check: checkCreate,
+			effect: createInstance, within: withinInstance},
+		AlterInstance:  {locks: instance, base: instance, check: checkInstance, effect: alterInstance},
+		DropInstance:   {locks: instance, base: instance, check: checkInstance, effect: dropInstance},
+		Unfreeze:       {internal: true, base: global(freezeKey), check: checkUnfreeze, effect: unfreeze},
+		AddMember:      {internal: true, check: checkAddMember, effect: addMember},
+		DropMember:     {internal: true, check: checkDropMember, effect: dropMember},
+		ResolveRequest: {internal: true, check: checkResolve, effect: resolve},
+		AddAgent:       {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		DropAgent:      {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		MoveAgent:      {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		ResetTime:      {internal: true, check: checkTime, effect: resetTime},
+		AddPerson:      {internal: true, check: checkAddPerson, effect: addPerson},
+		ResetPassword:  {internal: true, check: checkMember, effect: resetPassword},
+		AddKey:         {internal: true, check: checkAddKey, effect: addKey},
+		DropKey:        {internal: true, check: checkDropKey, effect: dropKey},
+		RequireSignatures: {internal: true, signed: true, base: global(keysKey), check: checkRequireSignatures,
 			effect: requireSignatures},
-		WaiveSignatures: {internal: true, signed: true, object: noObject, base: onNothing, check: checkWaiveSignatures,
-			effect: waiveSignatures},
-		CreateSnapshot: {object: snapshotKey, base: onSnapshot, check: checkCreateSnapshot, effect: changeSnapshot,
+		WaiveSignatures: {internal: true, signed: true, check: checkWaiveSignatures, effect: waiveSignatures},
+		CreateSnapshot: {locks: snapshot, base: snapshot, check: checkCreateSnapshot, effect: changeSnapshot,
 			within: withinSnapshot},
-		DropSnapshot: {object: snapshotKey, base: onSnapshot, check: checkSnapshot, effect: changeSnapshot},
-		CreatePolicy: {internal: true, object: noObject, base: onPolicy, check: checkCreatePolicy, effect: setPolicy},
-		AlterPolicy:  {internal: true, object: noObject, base: onPolicy, check: checkAlterPolicy, effect: setPolicy},
-		DropPolicy:   {internal: true, object: noObject, base: onPolicy, check: checkPolicy, effect: dropPolicy},
-		ResumePolicy: {internal: true, object: noObject, base: onPause, check: checkResumePolicy, effect: resumePolicy},
-		SwitchOver: {object: primaryKey, also: instanceKey, base: onSwitch, check: checkSwitchOver,
+		DropSnapshot: {locks: snapshot, base: snapshot, check: checkSnapshot, effect: changeSnapshot},
+		CreatePolicy: {internal: true, base: policy, check: checkCreatePolicy, effect: setPolicy},
+		AlterPolicy:  {internal: true, base: policy, check: checkAlterPolicy, effect: setPolicy},
+		DropPolicy:   {internal: true, base: policy, check: checkPolicy, effect: dropPolicy},
+		ResumePolicy: {internal: true, base: keys{policyKey, pauseKey}, check: checkResumePolicy, effect: resumePolicy},
+		SwitchOver: {locks: keys{primaryKey, instanceKey}, base: keys{instanceKey, primaryKey}, check: checkSwitchOver,
 			effect: switchOver},
 	}
 }
@@ -125,7 +130,6 @@ func modelKey(t Target) string      { return "model/" + t.Agent + "/" + t.Source
 func activationKey(t Target) string { return "activation/" + t.Agent + "/" + t.Source }
 func instanceKey(t Target) string   { return "instance/" + t.Agent + "/" + t.Name }
 func accountKey(name string) string { return "account/" + name }
-func noObject(Target) string        { return "" }
 
 // freezeKey is incremented by every FREEZE and UNFREEZE.
 const freezeKey = "freeze"
@@ -147,14 +151,4 @@ func describeBase(key string) string {
 		return words + rest
 	}
 	return key
-}
-
-// The base versions that each kind depends on.
-func onModel(r *Request) []string      { return []string{modelKey(r.Target)} }
-func onActivation(r *Request) []string { return []string{activationKey(r.Target)} }
-func onInstance(r *Request) []string   { return []string{instanceKey(r.Target)} }
-func onFreeze(*Request) []string       { return []string{freezeKey} }
-func onNothing(*Request) []string      { return nil }
-func onCreate(r *Request) []string {
-	return []string{instanceKey(r.Target), modelKey(r.Target), activationKey(r.Target)}
 }

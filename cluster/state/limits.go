@@ -1,9 +1,9 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // LimitLogins enables per-login limits on open requests and bytes written per day. They replace global limits, which
@@ -87,8 +87,7 @@ func (x *step) checkLoginLimits(c *Propose) *Refusal {
 	}
 	switch {
 	case own >= maxPerProposer && !x.isPolicyRun(c):
-		return refuse(codeLimit, "login %q has %d open requests, the most allowed", c.By, own).
-			hint("Withdraw one with WITHDRAW REQUEST.")
+		return tooManyOpen(c.By, own)
 	case reader && readers >= maxOpen && !x.isPolicyRun(c):
 		return refuse(codeLimit, "reading logins have %d open requests, the most allowed", readers).
 			hint("A member of an account can still propose it.")
@@ -156,12 +155,7 @@ func (d *data) orderOps() {
 	for id, o := range d.Ops {
 		d.recent = append(d.recent, recentOp{o.At, id})
 	}
-	slices.SortFunc(d.recent, func(a, b recentOp) int {
-		if a.at != b.at {
-			return int(a.at - b.at)
-		}
-		return strings.Compare(a.id, b.id)
-	})
+	slices.SortFunc(d.recent, func(a, b recentOp) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.id, b.id)) })
 }
 
 // forgetOps drops expired operation IDs. IDs with the same timestamp expire together, because snapshots do not preserve

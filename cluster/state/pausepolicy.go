@@ -21,10 +21,6 @@ func (c *PausePolicy) apply(x *step) (uint64, *Refusal) {
 	}
 	p.Paused, p.PausedBy, p.Reason = true, c.By, truncate(c.Reason)
 	x.bump(pauseKey(t))
-	detail := "policy " + t.String() + " by account " + m.Account
-	if p.Reason != "" {
-		detail += ": " + p.Reason
-	}
-	x.audit(c.By, "PAUSE POLICY", 0, detail)
+	x.audit(c.By, "PAUSE POLICY", 0, withReason("policy "+t.String()+" by account "+m.Account, p.Reason))
 	return 0, nil
 }

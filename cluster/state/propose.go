@@ -55,12 +55,14 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 	if refusal := rule.check(x.d, r); refusal != nil {
 		return nil, refusal
 	}
-	return r, x.pinBase(r, rule, c.Base)
+	return r, x.pinBase(r, c.Base)
 }
 
-func (c *Propose) size() int {
-	n := len(c.Statement) + len(c.Plan)
-	for k, v := range c.Args {
+func (c *Propose) size() int { return textSize(c.Statement, c.Plan, c.Args) }
+
+func textSize(statement, plan string, args map[string]string) int {
+	n := len(statement) + len(plan)
+	for k, v := range args {
 		n += len(k) + len(v)
 	}
 	return n
@@ -127,20 +129,21 @@ func (x *step) checkLimits(c *Propose) *Refusal {
 	case own < maxPerProposer && open < maxOpen || x.isPolicyRun(c):
 		return nil
 	case own >= maxPerProposer:
-		return refuse(codeLimit, "login %q has %d open requests, the most allowed", c.By, own).
-			hint("Withdraw one with WITHDRAW REQUEST.")
+		return tooManyOpen(c.By, own)
 	}
 	return refuse(codeLimit, "there are %d open requests, the most allowed", open).
 		hint("Decide or withdraw some of them first.")
 }
 
+func tooManyOpen(login string, open int) *Refusal {
+	return refuse(codeLimit, "login %q has %d open requests, the most allowed", login, open).
+		hint("Withdraw one with WITHDRAW REQUEST.")
+}
+
 // pinBase records the versions that the request depends on: those of its kind, both accounts' epochs, and those given
 // with the plan.
-func (x *step) pinBase(r *Request, rule kindRule, given map[string]uint64) *Refusal {
-	r.Base = map[string]uint64{}
-	for _, key := range rule.base(r) {
-		r.Base[key] = x.d.Versions[key]
-	}
+func (x *step) pinBase(r *Request, given map[string]uint64) *Refusal {
+	r.Base = x.d.versions(r.Kind, r.Target)
 	for _, a := range x.d.Accounts {
 		r.Base[accountKey(a.Name)] = x.d.Versions[accountKey(a.Name)]
 	}

@@ -15,10 +15,6 @@ func (c *Reject) apply(x *step) (uint64, *Refusal) {
 	if !r.Phase.Open() {
 		return c.ID, notPending(r)
 	}
-	detail := "by account " + m.Account
-	if c.Reason != "" {
-		detail += ": " + truncate(c.Reason)
-	}
-	x.move(r, Rejected, c.By, "REJECT", detail)
+	x.move(r, Rejected, c.By, "REJECT", withReason("by account "+m.Account, c.Reason))
 	return r.ID, nil
 }

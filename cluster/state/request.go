@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -43,12 +44,11 @@ const (
 
 // Final reports whether the request has ended.
 func (p Phase) Final() bool {
-	switch p {
-	case Executed, Failed, Rejected, Withdrawn, Expired, Stale:
-		return true
-	}
-	return false
+	return slices.Contains([]Phase{Executed, Failed, Rejected, Withdrawn, Expired, Stale}, p)
 }
+
+// Claimed reports whether an agent has claimed the request and has not reported a result.
+func (p Phase) Claimed() bool { return p == Executing || p == Indeterminate }
 
 // Open reports whether the request is waiting for approval or for its claim.
 func (p Phase) Open() bool { return p == Pending || p == Approved }
@@ -64,15 +64,9 @@ type Target struct {
 
 // String returns the instance or source name, followed by @agent.
 func (t Target) String() string {
-	what := t.Source
-	if t.Name != "" {
-		what = t.Name
-	}
-	switch {
-	case t.Agent == "":
-		return what
-	case what == "":
-		return t.Agent
+	what := cmp.Or(t.Name, t.Source)
+	if what == "" || t.Agent == "" {
+		return what + t.Agent
 	}
 	return what + "@" + t.Agent
 }
@@ -130,13 +124,7 @@ type Event struct {
 
 // ActiveApprovals returns the approvals that are not revoked.
 func (r *Request) ActiveApprovals() []Approval {
-	var out []Approval
-	for _, a := range r.Approvals {
-		if !a.Revoked {
-			out = append(out, a)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(r.Approvals), func(a Approval) bool { return a.Revoked })
 }
 
 // clone returns a deep copy, so that readers share no memory with the state machine.

@@ -25,14 +25,11 @@ func (c *SetReader) apply(x *step) (uint64, *Refusal) {
 	if refusal := checkLogin(c.Login, c.Person); refusal != nil {
 		return 0, refusal
 	}
-	if c.Verifier != "" {
-		if refusal := checkVerifier(c.Verifier); refusal != nil {
-			return 0, refusal
-		}
-	}
 	verifier := c.Verifier
 	if verifier == "" && exists {
 		verifier = m.Verifier
+	} else if refusal := checkVerifier(verifier); verifier != "" && refusal != nil {
+		return 0, refusal
 	}
 	x.d.Members[c.Login] = &Member{Login: c.Login, Person: c.Person, Role: c.Role, Verifier: verifier}
 	x.audit("operator", "SET LOGIN", 0, "login "+c.Login+" role "+c.Role)

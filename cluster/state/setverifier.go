@@ -1,6 +1,9 @@
 package state
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // SetVerifier changes a login's password verifier. A login may change its own. The operator may set that of a read-only
 // login, but only the first one of a member; otherwise the operator could act as both accounts.
@@ -36,7 +39,7 @@ func (c *SetVerifier) apply(x *step) (uint64, *Refusal) {
 		x.spend(c.By, len(c.Verifier))
 	}
 	m.Verifier, m.Until = c.Verifier, 0
-	x.audit(actorName(c.By), "SET PASSWORD", 0, "login "+c.Login)
+	x.audit(cmp.Or(c.By, "operator"), "SET PASSWORD", 0, "login "+c.Login)
 	return 0, nil
 }
 
@@ -46,11 +49,4 @@ func checkVerifier(v string) *Refusal {
 			"SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey")
 	}
 	return nil
-}
-
-func actorName(login string) string {
-	if login == "" {
-		return "operator"
-	}
-	return login
 }

@@ -32,8 +32,7 @@ func (s *State) Copy() *State {
 func copied[V any](m map[string]*V) map[string]*V {
 	out := make(map[string]*V, len(m))
 	for k, v := range m {
-		c := *v
-		out[k] = &c
+		out[k] = new(*v)
 	}
 	return out
 }
@@ -79,30 +78,26 @@ type Verification struct {
 // still needed is present.
 func (s *State) Verify() Verification {
 	from := s.d.archived()
-	v := Verification{Entries: s.Entries(), Head: from.Audited}
-	if n := len(s.d.Audit); n > 0 {
-		v.Head = s.d.Audit[n-1].Hash
-	}
+	v := Verification{Entries: s.Entries(), Head: s.d.auditHead()}
 	if v.BrokenAt, v.Err = verifyAfter(from.Entries, from.Audited, s.d.Audit); v.Err != nil {
 		return v
 	}
 	last := uint64(0)
 	for _, r := range s.d.Requests {
-		if r.ID <= last || r.ID > s.d.proposed() || s.d.Archived == nil && r.ID != last+1 ||
-			HashOf(r, s.d.Cluster) != r.Hash {
+		switch {
+		case r.ID <= last || r.ID > s.d.proposed() || s.d.Archived == nil && r.ID != last+1 ||
+			HashOf(r, s.d.Cluster) != r.Hash:
 			v.Err = fmt.Errorf("request %d does not match its hash", r.ID)
+		case !r.Kind.Known():
+			v.Err = fmt.Errorf("request %d has the unknown kind %q: this agent is older than the one that wrote it", r.ID,
+				string(r.Kind))
+		case r.Policy != 0 && !r.Phase.Final() && s.d.find(r.Policy) == nil:
+			v.Err = fmt.Errorf("request %d lacks the policy that has approved it", r.ID)
+		}
+		if v.Err != nil {
 			return v
 		}
 		last = r.ID
-		if !r.Kind.Known() {
-			v.Err = fmt.Errorf("request %d has the unknown kind %q: this agent is older than the one that wrote it", r.ID,
-				string(r.Kind))
-			return v
-		}
-		if r.Policy != 0 && !r.Phase.Final() && s.d.find(r.Policy) == nil {
-			v.Err = fmt.Errorf("request %d lacks the policy that has approved it", r.ID)
-			return v
-		}
 	}
 	for _, key := range sortedKeys(s.d.Policies) {
 		if s.d.find(s.d.Policies[key].Request) == nil {

@@ -1,6 +1,10 @@
 package state
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"unicode/utf8"
+)
 
 // These limits are part of the replicated behavior. Changing one requires a new command, not a per-node setting.
 const (
@@ -158,11 +162,7 @@ func (s *State) Apply(index uint64, entry []byte) (Result, error) {
 	}
 	x.sweepStale()
 	x.sweepPolicies()
-	res.Page = x.page
-	for id := range x.changed {
-		res.Changed = append(res.Changed, id)
-	}
-	slices.Sort(res.Changed)
+	res.Page, res.Changed = x.page, slices.Sorted(maps.Keys(x.changed))
 	return res, nil
 }
 
@@ -209,20 +209,13 @@ func (x *step) sweepStale() {
 		if !r.Phase.Open() {
 			continue
 		}
-		if key := x.d.changedBase(r); key != "" {
-			x.move(r, Stale, "cluster", "STALE", describeBase(key)+" has changed since it was proposed")
+		for _, key := range sortedKeys(r.Base) {
+			if x.d.Versions[key] != r.Base[key] {
+				x.move(r, Stale, "cluster", "STALE", describeBase(key)+" has changed since it was proposed")
+				break
+			}
 		}
 	}
-}
-
-// changedBase returns the key of the first outdated base version, or "".
-func (d *data) changedBase(r *Request) string {
-	for _, key := range sortedKeys(r.Base) {
-		if d.Versions[key] != r.Base[key] {
-			return key
-		}
-	}
-	return ""
 }
 
 // move is the only function that changes a request's phase. It writes the audit entry.
@@ -293,13 +286,21 @@ func (x *step) deciding(login, what string, id uint64) (*Member, *Request, *Refu
 	return m, r, refusal
 }
 
+// withReason appends the reason that a user gave, if any.
+func withReason(text, reason string) string {
+	if reason == "" {
+		return text
+	}
+	return text + ": " + truncate(reason)
+}
+
 // truncate truncates a text to maxReason bytes.
 func truncate(s string) string {
 	if len(s) <= maxReason {
 		return s
 	}
 	end := maxReason
-	for end > 0 && s[end]&0xC0 == 0x80 { // stay on a UTF-8 boundary
+	for end > 0 && !utf8.RuneStart(s[end]) {
 		end--
 	}
 	return s[:end]

@@ -13,7 +13,7 @@ func (c *Stop) apply(x *step) (uint64, *Refusal) {
 	if refusal != nil {
 		return c.ID, refusal
 	}
-	if r.Phase != Executing && r.Phase != Indeterminate {
+	if !r.Phase.Claimed() {
 		return c.ID, notPending(r)
 	}
 	if r.Kind != CreateInstance {
@@ -21,10 +21,7 @@ func (c *Stop) apply(x *step) (uint64, *Refusal) {
 			hint("Undo it by a request of its own.")
 	}
 	if r.Stopped == "" {
-		r.Stopped = "stopped by " + c.By + " of account " + m.Account
-		if c.Reason != "" {
-			r.Stopped += ": " + truncate(c.Reason)
-		}
+		r.Stopped = withReason("stopped by "+c.By+" of account "+m.Account, c.Reason)
 		x.touch(r, c.By, "STOP", r.Stopped)
 	}
 	return r.ID, nil

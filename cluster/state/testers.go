@@ -1,9 +1,6 @@
 package state
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // The right to test is stored like a masking rule, as the parameters of a model whose source does not exist. Agents of
 // earlier versions replicate it and ignore it.
@@ -38,12 +35,12 @@ func (s *State) TestGrants(agent string) []TestGrant {
 	return out
 }
 
+// FindTestGrant returns the grant for the source, instance and login of wanted.
 func FindTestGrant(grants []TestGrant, wanted TestGrant) (TestGrant, bool) {
-	i := slices.IndexFunc(grants, func(g TestGrant) bool {
-		return g.Source == wanted.Source && g.Instance == wanted.Instance && g.Login == wanted.Login
-	})
-	if i < 0 {
-		return TestGrant{}, false
+	for _, g := range grants {
+		if g.Source == wanted.Source && g.Instance == wanted.Instance && g.Login == wanted.Login {
+			return g, true
+		}
 	}
-	return grants[i], true
+	return TestGrant{}, false
 }

@@ -20,8 +20,7 @@ func (s *State) Frozen() (reason string, frozen bool) { return s.d.FreezeReason,
 
 // Request returns an unarchived request; see InArchive.
 func (s *State) Request(id uint64) (Request, *Refusal) {
-	x := step{d: &s.d}
-	r, refusal := x.request(id)
+	r, refusal := (&step{d: &s.d}).request(id)
 	if refusal != nil {
 		return Request{}, refusal
 	}
@@ -46,10 +45,7 @@ func (s *State) Requests() []Request {
 func (s *State) Work(agent string) []Request {
 	var out []Request
 	for _, r := range s.d.Requests {
-		if r.Target.Agent != agent || kinds[r.Kind].internal {
-			continue
-		}
-		if r.Phase == Executing || r.Phase == Indeterminate || (r.Phase == Approved && !s.d.Frozen) {
+		if r.Target.Agent == agent && !r.Kind.Internal() && (r.Phase.Claimed() || r.Phase == Approved && !s.d.Frozen) {
 			out = append(out, r.clone())
 		}
 	}
@@ -91,10 +87,7 @@ func (s *State) Member(login string) (Member, bool) {
 // Audit returns the unarchived entries after a sequence number.
 func (s *State) Audit(after uint64) []AuditEntry {
 	after -= min(after, s.d.archived().Entries)
-	if after >= uint64(len(s.d.Audit)) {
-		return nil
-	}
-	return slices.Clone(s.d.Audit[after:])
+	return append([]AuditEntry(nil), s.d.Audit[min(after, uint64(len(s.d.Audit))):]...)
 }
 
 // Model returns the replicated model of a source, or an uninitialized model if there is none.
@@ -121,9 +114,13 @@ func (s *State) Versions(k Kind, t Target) map[string]uint64 {
 	if k.Internal() && t.Name == "" {
 		return nil
 	}
+	return s.d.versions(k, t)
+}
+
+func (d *data) versions(k Kind, t Target) map[string]uint64 {
 	versions := map[string]uint64{}
-	for _, key := range kinds[k].base(&Request{Target: t}) {
-		versions[key] = s.d.Versions[key]
+	for _, key := range kinds[k].base {
+		versions[key(t)] = d.Versions[key(t)]
 	}
 	return versions
 }
@@ -135,10 +132,7 @@ func (m Model) Active(required bool) bool {
 
 // Due reports whether a request or lease expires by now, so that the leader must commit a Tick.
 func (s *State) Due(now Millis) bool {
-	for _, r := range s.d.Requests {
-		if (r.Phase.Open() && now >= r.ExpiresAt) || (r.Phase == Executing && now >= r.Lease) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.d.Requests, func(r *Request) bool {
+		return r.Phase.Open() && now >= r.ExpiresAt || r.Phase == Executing && now >= r.Lease
+	})
 }
