@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -21,21 +22,25 @@ type AuthFailureObserver interface {
 	Refused(user, remote string)
 }
 
-func (c *conn) refused() { c.server.refused(c.startup.User, c.startup.Remote) }
-
 // authenticate runs a SCRAM exchange. A wrong password and an unknown user produce identical messages.
 func (c *conn) authenticate(ctx context.Context) error {
 	user, source := c.startup.User, auth.Source(c.startup.Remote)
-	if err := c.slowDown(ctx, source); err != nil {
+	a := attempt{c.server, c.log, user, c.startup.Remote, source}
+	if waited, err := a.slowDown(ctx); err != nil {
+		return err
+	} else if waited {
+		c.setReadDeadline(time.Now().Add(c.server.o.StartupTimeout))
+	}
+	verifier, err := c.server.verifier(ctx, c.log, user)
+	if err != nil {
 		return err
 	}
-	verifier, err := c.server.o.Handler.Verifier(ctx, user)
-	if err != nil {
-		c.log.Error("cannot look up a login", "error", err)
-		return sqlerr.New(sqlerr.CannotConnectNow, "logins cannot be checked at the moment")
-	}
-	by, verifier := c.certified(user, verifier)
-	if by {
+	switch name, alone := c.server.certificate(user); {
+	case name == "":
+	case !slices.Contains(c.names, name):
+		c.log.Warn("the client has no certificate of the login's name", "certificate", name)
+		verifier = "" // the failure then looks like a wrong password
+	case alone:
 		c.out.send(&pgproto3.AuthenticationOk{})
 		return nil
 	}
@@ -43,12 +48,8 @@ func (c *conn) authenticate(ctx context.Context) error {
 	switch {
 	case err == nil:
 		c.server.throttle.Succeeded(source, user)
-		return nil
 	case errors.Is(err, auth.ErrPassword):
-		c.server.throttle.Failed(source, user, time.Now())
-		c.log.Warn("password authentication failed", "known", verifier != "")
-		c.refused()
-		return sqlerr.New(sqlerr.InvalidPassword, "password authentication failed for user %q", user)
+		return a.failed(verifier)
 	case errors.Is(err, auth.ErrProtocol):
 		c.log.Warn("malformed authentication", "error", err)
 		return sqlerr.New(sqlerr.ProtocolViolation, "%s", err.Error())
@@ -56,37 +57,21 @@ func (c *conn) authenticate(ctx context.Context) error {
 	return err
 }
 
-// slowDown applies the throttling delay for earlier failures from the same source.
-func (c *conn) slowDown(ctx context.Context, source string) error {
-	wait, ok := c.server.throttle.Wait(source, c.startup.User, time.Now())
-	if !ok {
-		c.log.Warn("too many failed passwords")
-		c.refused()
-		return errTooManyFailed
-	}
-	if wait == 0 {
-		return nil
-	}
-	select {
-	case <-time.After(wait):
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	c.setReadDeadline(time.Now().Add(c.server.o.StartupTimeout))
-	return nil
-}
-
 func (c *conn) exchange(user, verifier string) error {
 	c.out.send(&pgproto3.AuthenticationSASL{AuthMechanisms: auth.Mechanisms(c.binding)})
-	mechanism, data, err := c.saslInitial()
+	body, err := c.saslBody()
 	if err != nil {
 		return err
 	}
-	x, err := c.server.auth.Start(mechanism, user, verifier, c.binding)
+	mechanism, data, ok := bytes.Cut(body, []byte{0})
+	if !ok || len(data) < 4 || int(int32(binary.BigEndian.Uint32(data))) != len(data)-4 {
+		return malformed("SASLInitialResponse")
+	}
+	x, err := c.server.auth.Start(string(mechanism), user, verifier, c.binding)
 	if err != nil {
 		return err
 	}
-	first, err := x.First(data)
+	first, err := x.First(data[4:])
 	if err != nil {
 		return err
 	}
@@ -120,16 +105,4 @@ func (c *conn) saslBody() ([]byte, error) {
 		return nil, sqlerr.New(sqlerr.ProtocolViolation, "expected SASL response, got message type %d", kind)
 	}
 	return body, nil
-}
-
-func (c *conn) saslInitial() (mechanism string, data []byte, err error) {
-	body, err := c.saslBody()
-	if err != nil {
-		return "", nil, err
-	}
-	name, rest, ok := bytes.Cut(body, []byte{0})
-	if !ok || len(rest) < 4 || int(int32(binary.BigEndian.Uint32(rest))) != len(rest)-4 {
-		return "", nil, malformed("SASLInitialResponse")
-	}
-	return string(name), rest[4:], nil
 }

@@ -79,15 +79,10 @@ func bindParams(m *pgproto3.Bind, want int) ([]session.Param, error) {
 		return nil, sqlerr.New(sqlerr.ProtocolViolation,
 			"bind message supplies %d parameters, but prepared statement %q requires %d", n, m.PreparedStatement, want)
 	}
-	params := make([]session.Param, n)
-	for i, v := range m.Parameters {
-		params[i].Value = v
-		if len(formats) > 0 {
-			params[i].Format = formats[min(i, len(formats)-1)] // a single format applies to all
-		}
-		if f := params[i].Format; f != 0 && f != 1 {
-			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unsupported format code: %d", f)
-		}
+	formats, err := encode.Formats(formats, n)
+	params := make([]session.Param, len(formats))
+	for i, format := range formats {
+		params[i] = session.Param{Format: format, Value: m.Parameters[i]}
 	}
-	return params, nil
+	return params, err
 }

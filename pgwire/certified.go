@@ -13,20 +13,11 @@ type Certifier interface {
 
 // certified reports whether the client's certificate is sufficient, and returns the verifier to use otherwise. If a
 // required certificate is missing, the verifier is empty, so that the failure looks like a wrong password.
-func (c *conn) certified(user, verifier string) (enough bool, left string) {
-	h, ok := c.server.o.Handler.(Certifier)
-	if !ok {
-		return false, verifier
+func (s *Server) certificate(user string) (name string, alone bool) {
+	if h, ok := s.o.Handler.(Certifier); ok {
+		return h.Certificate(user)
 	}
-	name, alone := h.Certificate(user)
-	switch {
-	case name == "":
-		return false, verifier
-	case !slices.Contains(c.names, name):
-		c.log.Warn("the client has no certificate of the login's name", "certificate", name)
-		return false, ""
-	}
-	return alone, verifier
+	return "", false
 }
 
 // namesOf returns the common name and alternative names of a verified chain's leaf.

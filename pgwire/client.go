@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -169,8 +170,16 @@ func (c *client) close() {
 	_ = c.setIdle(false)
 	c.dropPortals()
 	c.dropStatements()
-	if err := c.sess.Close(); err != nil {
-		c.log.Debug("closing a session", "error", err)
+	c.release("session", c.sess)
+}
+
+// release closes an object of the session. An error no longer matters to the client.
+func (c *client) release(what string, object io.Closer) {
+	if object == nil {
+		return
+	}
+	if err := object.Close(); err != nil {
+		c.log.Debug("could not close an object", "object", what, "error", err)
 	}
 }
 

@@ -3,8 +3,7 @@ package pgwire
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"io"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -17,21 +16,13 @@ import (
 func (p *portal) copyOut(ctx context.Context, out *writer) error {
 	head := &pgproto3.CopyOutResponse{ColumnFormatCodes: make([]uint16, len(p.fields))}
 	if len(p.fields) > 0 && p.fields[0].TypeOID == types.Bytea {
-		head.OverallFormat = 1
-		for i := range head.ColumnFormatCodes {
-			head.ColumnFormatCodes[i] = 1
-		}
+		head.OverallFormat, head.ColumnFormatCodes = 1, slices.Repeat([]uint16{1}, len(p.fields))
 	}
 	if out.charset != nil && head.OverallFormat == 1 {
 		return errBinaryText
 	}
 	out.send(head)
-	for {
-		b, err := p.rows.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			out.send(&pgproto3.CopyDone{})
-			return nil
-		}
+	for b, err := range result.Batches(ctx, p.rows) {
 		if err == nil {
 			err = out.copyData(b)
 		}
@@ -39,6 +30,8 @@ func (p *portal) copyOut(ctx context.Context, out *writer) error {
 			return err
 		}
 	}
+	out.send(&pgproto3.CopyDone{})
+	return nil
 }
 
 func (w *writer) copyData(b *result.Batch) error {

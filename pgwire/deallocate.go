@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"regexp"
@@ -8,7 +9,6 @@ import (
 
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
-	"foreshadow/sql/sqlerr"
 )
 
 // deallocation matches DEALLOCATE of one name. As in PostgreSQL, it must also close statements created by a Parse
@@ -18,10 +18,7 @@ var deallocation = regexp.MustCompile(`(?i)^DEALLOCATE\s+(?:PREPARE\s+)?(?:"((?:
 // prepare passes a statement to the session, unless it deallocates a statement created by a Parse message.
 func (c *client) prepare(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
 	if m := deallocation.FindStringSubmatch(strings.TrimSpace(t.SQL)); m != nil && c.sess.TxStatus() != 'E' {
-		name := strings.ReplaceAll(m[1], `""`, `"`)
-		if name == "" {
-			name = strings.ToLower(m[2])
-		}
+		name := cmp.Or(strings.ReplaceAll(m[1], `""`, `"`), strings.ToLower(m[2]))
 		if _, known := c.statements[name]; known {
 			return &deallocate{c, name}, nil
 		}
@@ -48,8 +45,7 @@ func (d *deallocate) Next(context.Context) (*result.Batch, error) { return nil, 
 
 func (d *deallocate) Rows(context.Context) (result.Rows, error) {
 	if d.c.sess.TxStatus() == 'E' {
-		return nil, sqlerr.New(sqlerr.InFailedTransaction,
-			"current transaction is aborted, commands ignored until end of transaction block")
+		return nil, errAborted
 	}
 	if _, known := d.c.statements[d.name]; !known {
 		return nil, unprepared(d.name)

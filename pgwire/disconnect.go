@@ -1,12 +1,15 @@
 package pgwire
 
 import (
+	"context"
 	"net"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"foreshadow/cluster/pace"
 )
 
 const disconnectPollInterval = time.Second
@@ -21,23 +24,16 @@ func onDisconnect(nc net.Conn, f func()) (stop func()) {
 	if err != nil {
 		return func() {}
 	}
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		tick := time.NewTicker(disconnectPollInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				if hungUp(raw) {
-					f()
-				}
+		for range pace.Ticks(ctx, disconnectPollInterval) {
+			if hungUp(raw) {
+				f()
 			}
 		}
 	})
-	return func() { close(done); watch.Wait() }
+	return func() { cancel(); watch.Wait() }
 }
 
 // hungUp polls for a disconnect, even with unread input, like PostgreSQL's client_connection_check_interval.

@@ -18,36 +18,19 @@ var setEncoding = regexp.MustCompile(
 
 var resetEncoding = regexp.MustCompile(`(?i)^\s*RESET\s+(?:client_encoding|ALL)\s*$`)
 
-// recoding is the change of client encoding that takes effect once a statement has run.
-type recoding struct {
-	to    *charset.Charset
-	asked bool
-}
-
-func (c *client) recode(r recoding) {
-	if r.asked {
-		c.out.charset = r.to
+// recodes returns the change of client encoding that takes effect once a statement has run. If the encoding needs
+// conversion, it rewrites the statement to set UTF8.
+func (c *client) recodes(t *session.Text) (apply func()) {
+	to := c.charset
+	switch m := setEncoding.FindStringSubmatch(t.SQL); {
+	case m == nil && !resetEncoding.MatchString(t.SQL):
+		return func() {}
+	case m != nil && !strings.EqualFold(m[2], "default"):
+		if to = charset.Find(m[1] + m[2]); to != nil {
+			*t = session.Text{SQL: "SET client_encoding = 'UTF8'", Offset: t.Offset}
+		}
 	}
-}
-
-// recodes returns a statement's effect on the client encoding. If the encoding needs conversion, it rewrites the
-// statement to set UTF8.
-func (c *client) recodes(t *session.Text) recoding {
-	if resetEncoding.MatchString(t.SQL) {
-		return recoding{c.charset, true}
-	}
-	m := setEncoding.FindStringSubmatch(t.SQL)
-	if m == nil {
-		return recoding{}
-	}
-	if strings.EqualFold(m[2], "default") {
-		return recoding{c.charset, true}
-	}
-	to := charset.Find(m[1] + m[2])
-	if to != nil {
-		*t = session.Text{SQL: "SET client_encoding = 'UTF8'", Offset: t.Offset}
-	}
-	return recoding{to, true}
+	return func() { c.out.charset = to }
 }
 
 // encodingName returns the client_encoding to report, given the session's value.

@@ -51,20 +51,16 @@ func (c *client) sendNotices() {
 
 // errorResponse converts an error, whose position is already relative to the whole query string.
 func errorResponse(e *sqlerr.Error) *pgproto3.ErrorResponse {
-	severity := cmp.Or(e.Severity, "ERROR")
+	severity, code := cmp.Or(e.Severity, "ERROR"), e.Code
+	if len(code) != 5 {
+		code = sqlerr.Internal
+	}
 	return &pgproto3.ErrorResponse{
-		Severity: severity, SeverityUnlocalized: severity, Code: code(e.Code), Message: clean(e.Message),
+		Severity: severity, SeverityUnlocalized: severity, Code: code, Message: clean(e.Message),
 		Detail: clean(e.Detail), Hint: clean(e.Hint), Position: int32(e.Position), Where: clean(e.Where),
 		SchemaName: clean(e.Schema), TableName: clean(e.Table), ColumnName: clean(e.Column), DataTypeName: clean(e.DataType),
 		ConstraintName: clean(e.Constraint), Routine: clean(e.Routine),
 	}
-}
-
-func code(s string) string {
-	if len(s) != 5 {
-		return sqlerr.Internal
-	}
-	return s
 }
 
 // clean removes zero bytes, which would end a field early.

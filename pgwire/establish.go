@@ -45,32 +45,24 @@ func (c *conn) establish(ctx context.Context) error {
 
 // negotiate handles encryption and cancel requests until a startup message arrives.
 func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
-	b, err := c.in.first()
+	first, err := c.in.r.Peek(1)
 	if err != nil {
 		return nil, errDone // a port scan or a health check
 	}
-	if b == 0x16 { // direct TLS handshake, without SSLRequest
-		if err := c.startTLS(ctx, true); err != nil {
-			return nil, err
-		}
+	askedSSL, askedGSS := first[0] == 0x16, false
+	if askedSSL { // direct TLS handshake, without SSLRequest
+		err = c.startTLS(ctx, true)
 	}
-	askedSSL, askedGSS := b == 0x16, false
-	for {
-		body, err := c.in.startup()
-		if err != nil {
-			return nil, err
+	for err == nil {
+		var body []byte
+		if body, err = c.in.startup(); err != nil {
+			break
 		}
 		switch code := binary.BigEndian.Uint32(body); {
 		case code == codeSSL && !askedSSL && len(body) == 4:
-			askedSSL = true
-			if err := c.sslRequest(ctx); err != nil {
-				return nil, err
-			}
+			askedSSL, err = true, c.sslRequest(ctx)
 		case code == codeGSSENC && !askedGSS && len(body) == 4:
-			askedGSS = true
-			if err := c.answer("GSSAPI", 'N'); err != nil {
-				return nil, err
-			}
+			askedGSS, err = true, c.answer("GSSAPI", 'N')
 		case code == codeCancel:
 			c.cancelRequest(body)
 			return nil, errDone
@@ -78,6 +70,7 @@ func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
 			return parseStartup(body)
 		}
 	}
+	return nil, err
 }
 
 // answer responds to an encryption request. It rejects already buffered input, which an attacker could have injected.
@@ -94,13 +87,9 @@ func (c *conn) answer(request string, with byte) error {
 
 // checkPlain allows unencrypted connections only on Unix sockets and, with AllowPlain, on loopback.
 func (c *conn) checkPlain() error {
-	if c.startup.TLS || c.server.unix {
+	a, tcp := c.raw.RemoteAddr().(*net.TCPAddr)
+	if c.startup.TLS || c.server.unix || c.server.o.AllowPlain && tcp && a.IP.IsLoopback() {
 		return nil
-	}
-	if c.server.o.AllowPlain {
-		if a, ok := c.raw.RemoteAddr().(*net.TCPAddr); ok && a.IP.IsLoopback() {
-			return nil
-		}
 	}
 	return sqlerr.New(sqlerr.InvalidAuthorization, "connections without TLS are not allowed").
 		WithHint("Connect with sslmode=require.")

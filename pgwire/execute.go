@@ -8,6 +8,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+var errAborted = sqlerr.New(sqlerr.InFailedTransaction,
+	"current transaction is aborted, commands ignored until end of transaction block")
+
 // execute runs or resumes a portal. It never sends a RowDescription.
 func (c *client) execute(ctx context.Context, body []byte) error {
 	var m pgproto3.Execute
@@ -22,8 +25,7 @@ func (c *client) execute(ctx context.Context, body []byte) error {
 		c.out.send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	case p.aborted:
-		return sqlerr.New(sqlerr.InFailedTransaction, "current transaction is aborted, commands ignored until end of "+
-			"transaction block")
+		return errAborted
 	case p.done && (p.fields == nil || p.copies()):
 		return sqlerr.New(sqlerr.ObjectNotInState, "portal \"%s\" cannot be run", m.Portal)
 	case p.done:
@@ -38,8 +40,8 @@ func (c *client) execute(ctx context.Context, body []byte) error {
 		c.sendNotices()
 		c.out.send(&pgproto3.PortalSuspended{})
 	}
-	if err == nil && p.statement != nil {
-		c.recode(p.statement.recoding)
+	if err == nil && p.statement != nil && p.statement.recode != nil {
+		p.statement.recode()
 	}
 	if err == nil {
 		c.measure(sqlerr.Success)

@@ -29,7 +29,7 @@ func (c *client) parse(ctx context.Context, body []byte) error {
 	}
 	s := &statement{refs: 1, trace: c.trace}
 	if len(texts) == 1 {
-		s.recoding = c.recodes(&texts[0])
+		s.recode = c.recodes(&texts[0])
 		if s.session, err = c.prepare(ctx, texts[0], m.ParameterOIDs); err != nil {
 			return err
 		}

@@ -36,23 +36,14 @@ func (p *portal) copies() bool { return p.session != nil && p.session.Copy() }
 
 func (p *portal) close(c *client) {
 	p.stop(c)
-	if p.session != nil {
-		if err := p.session.Close(); err != nil {
-			c.log.Debug("closing a portal", "error", err)
-		}
-	}
+	c.release("portal", p.session)
 	if p.statement != nil {
 		p.statement.release(c)
 	}
 }
 
 func (p *portal) stop(c *client) {
-	if p.rows == nil {
-		return
-	}
-	if err := p.rows.Close(); err != nil {
-		c.log.Debug("closing rows", "error", err)
-	}
+	c.release("rows", p.rows)
 	p.rows, p.batch = nil, nil
 }
 
@@ -159,10 +150,8 @@ func (p *portal) sendRows(ctx context.Context, out *writer, limit int64) (sent i
 				return sent, err
 			}
 			sent++
-			if len(out.buf) >= flushSize {
-				if err := out.write(); err != nil {
-					return sent, err
-				}
+			if err := out.writeIfFull(); err != nil {
+				return sent, err
 			}
 		}
 	}

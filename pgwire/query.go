@@ -58,7 +58,7 @@ func (c *client) runAll(ctx context.Context, query string) error {
 
 // simple prepares, binds and runs one statement. Results are text, except from a binary cursor.
 func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
-	recoding := c.recodes(&t)
+	recode := c.recodes(&t)
 	prepared, err := c.prepare(ctx, t, nil)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 		c.out.send(rowDescription(p.fields, p.formats))
 	}
 	if _, err = c.run(ctx, p, 0); err == nil {
-		c.recode(recoding)
+		recode()
 	}
 	return err
 }

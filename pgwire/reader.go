@@ -24,15 +24,6 @@ func newReader(nc net.Conn) *reader { return &reader{r: bufio.NewReaderSize(nc, 
 
 func (r *reader) buffered() int { return r.r.Buffered() }
 
-// first peeks at the connection's first byte.
-func (r *reader) first() (byte, error) {
-	b, err := r.r.Peek(1)
-	if err != nil {
-		return 0, err
-	}
-	return b[0], nil
-}
-
 // startup reads a message that has no type byte.
 func (r *reader) startup() ([]byte, error) {
 	var head [4]byte

@@ -110,24 +110,21 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) accept(ctx context.Context) error {
 	for {
 		nc, err := s.listener.Accept()
-		if err != nil {
-			if errors.Is(err, net.ErrClosed) {
-				return fmt.Errorf("accept: %w", err)
-			}
+		if errors.Is(err, net.ErrClosed) {
+			return fmt.Errorf("accept: %w", err)
+		} else if err != nil {
 			s.o.Log.Warn("cannot accept a connection", "error", err)
 			time.Sleep(50 * time.Millisecond) // out of file descriptors: wait for some to close
 			continue
 		}
-		c := newConn(s, nc)
-		if !s.add(c) {
+		if c := newConn(s, nc); s.add(c) {
+			s.done.Go(func() {
+				defer s.remove(c)
+				c.serve(ctx)
+			})
+		} else {
 			_ = nc.Close()
-			continue
 		}
-		go func() {
-			defer s.done.Done()
-			defer s.remove(c)
-			c.serve(ctx)
-		}()
 	}
 }
 
@@ -136,11 +133,10 @@ func (s *Server) accept(ctx context.Context) error {
 func (s *Server) add(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.draining.Load() || len(s.conns) >= 2*s.o.MaxConnections+16 {
+	if len(s.conns) >= 2*s.o.MaxConnections+16 {
 		return false
 	}
 	s.conns[c] = struct{}{}
-	s.done.Add(1)
 	return true
 }
 

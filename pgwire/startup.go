@@ -91,11 +91,10 @@ func (c *conn) admit(m *startupMessage) error {
 			UnrecognizedOptions: m.unknown})
 	}
 	s := &c.startup
-	s.User, s.Database = m.params["user"], m.params["database"]
+	s.User, s.Database = m.params["user"], cmp.Or(m.params["database"], m.params["user"])
 	if s.User == "" {
 		return sqlerr.New(sqlerr.InvalidAuthorization, "no PostgreSQL user name specified in startup packet")
 	}
-	s.Database = cmp.Or(s.Database, s.User)
 	switch strings.ToLower(m.params["replication"]) {
 	case "", "false", "off", "no", "0":
 	default:

@@ -12,17 +12,12 @@ type statement struct {
 	session session.Statement // nil for an empty query
 	refs    int               // references: its name, its portals and current callers
 	trace   trace
-
-	recoding recoding
+	recode  func() // see recodes; may be nil
 }
 
 func (s *statement) release(c *client) {
-	s.refs--
-	if s.refs > 0 || s.session == nil {
-		return
-	}
-	if err := s.session.Close(); err != nil {
-		c.log.Debug("closing a statement", "error", err)
+	if s.refs--; s.refs <= 0 {
+		c.release("statement", s.session)
 	}
 }
 

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -34,10 +33,7 @@ type Server struct {
 // would reveal which users exist; 0 means Iterations.
 func NewServer(secret []byte, iterations int) *Server {
 	if len(secret) == 0 {
-		secret = make([]byte, keySize)
-		if _, err := rand.Read(secret); err != nil {
-			panic(err) // as in Verifier
-		}
+		secret = random(keySize)
 	}
 	if iterations <= 0 {
 		iterations = Iterations

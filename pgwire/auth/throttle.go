@@ -45,10 +45,8 @@ func Source(remote string) string {
 		return remote
 	}
 	addr := ap.Addr().Unmap()
-	if addr.Is6() {
-		if p, err := addr.Prefix(64); err == nil {
-			return p.String()
-		}
+	if p, err := addr.Prefix(64); err == nil { // an IPv4 address has only 32 bits
+		return p.String()
 	}
 	return addr.String()
 }
@@ -68,10 +66,7 @@ func (t *Throttle) Wait(source, user string, now time.Time) (d time.Duration, ok
 		free int
 	}{{byUser, freeForUser}, {bySource, freeForSource}} {
 		f := t.keys[k.key]
-		if k.key == bySource && t.proved[byUser] {
-			continue
-		}
-		if f == nil || f.count < k.free || now.Sub(f.last) > forgetAfter {
+		if k.key == bySource && t.proved[byUser] || f == nil || f.count < k.free || now.Sub(f.last) > forgetAfter {
 			continue
 		}
 		at := now
@@ -81,18 +76,10 @@ func (t *Throttle) Wait(source, user string, now time.Time) (d time.Duration, ok
 		if at.Sub(now) > longestDelay {
 			return 0, false
 		}
-		f.free = at.Add(delay(f.count - k.free))
+		f.free = at.Add(firstDelay << min(f.count-k.free, 3)) // doubles with each failure, up to longestDelay
 		d = max(d, f.free.Sub(now))
 	}
 	return min(d, longestDelay), true
-}
-
-// delay doubles with each failure.
-func delay(over int) time.Duration {
-	if over >= 3 {
-		return longestDelay
-	}
-	return firstDelay << over
 }
 
 // Failed counts a wrong password.

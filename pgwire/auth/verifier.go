@@ -8,8 +8,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
-	"strings"
 
 	"github.com/xdg-go/scram"
 	"github.com/xdg-go/stringprep"
@@ -32,19 +32,17 @@ const (
 )
 
 // Verifier returns a password's verifier in PostgreSQL's format, with a new salt.
-func Verifier(password string) string { return VerifierWith(password, newSalt(), Iterations) }
+func Verifier(password string) string { return VerifierWith(password, random(saltSize), Iterations) }
 
 // VerifierOfRandom is Verifier for a password of at least 128 random bits, which needs fewer iterations.
 func VerifierOfRandom(password string) string {
-	return VerifierWith(password, newSalt(), fewIterations)
+	return VerifierWith(password, random(saltSize), fewIterations)
 }
 
-func newSalt() []byte {
-	salt := make([]byte, saltSize)
-	if _, err := rand.Read(salt); err != nil {
-		panic(err) // crypto/rand never fails
-	}
-	return salt
+func random(size int) []byte {
+	b := make([]byte, size)
+	_, _ = rand.Read(b) // crypto/rand never returns an error
+	return b
 }
 
 // VerifierWith returns a verifier with the given salt and iteration count.
@@ -99,30 +97,22 @@ func format(c scram.StoredCredentials) string {
 // errVerifier omits the verifier, which is a secret.
 var errVerifier = errors.New("a stored verifier is not of the form SCRAM-SHA-256$iterations:salt$key:key")
 
-func parse(verifier string) (scram.StoredCredentials, error) {
-	var c scram.StoredCredentials
-	parts := strings.Split(verifier, "$")
-	if len(parts) != 3 || parts[0] != "SCRAM-SHA-256" {
+var verifierParts = regexp.MustCompile(`^SCRAM-SHA-256\$([^:$]+):([^:$]+)\$([^:$]+):([^:$]+)$`)
+
+func parse(verifier string) (c scram.StoredCredentials, _ error) {
+	parts := verifierParts.FindStringSubmatch(verifier)
+	if parts == nil {
 		return c, errVerifier
 	}
-	count, salt, ok1 := strings.Cut(parts[1], ":")
-	stored, server, ok2 := strings.Cut(parts[2], ":")
-	if !ok1 || !ok2 {
+	iterations, err := strconv.Atoi(parts[1])
+	salt, err1 := base64.StdEncoding.DecodeString(parts[2])
+	stored, err2 := base64.StdEncoding.DecodeString(parts[3])
+	server, err3 := base64.StdEncoding.DecodeString(parts[4])
+	if errors.Join(err, err1, err2, err3) != nil || iterations < minIterations || iterations > maxIterations ||
+		len(stored) != keySize || len(server) != keySize || len(salt) == 0 {
 		return c, errVerifier
 	}
-	iterations, err := strconv.Atoi(count)
-	if err != nil || iterations < minIterations || iterations > maxIterations {
-		return c, errVerifier
-	}
-	rawSalt, err1 := base64.StdEncoding.DecodeString(salt)
-	storedKey, err2 := base64.StdEncoding.DecodeString(stored)
-	serverKey, err3 := base64.StdEncoding.DecodeString(server)
-	if errors.Join(err1, err2, err3) != nil || len(storedKey) != keySize || len(serverKey) != keySize ||
-		len(rawSalt) == 0 {
-		return c, errVerifier
-	}
-	c.KeyFactors = scram.KeyFactors{Salt: string(rawSalt), Iters: iterations}
-	c.StoredKey, c.ServerKey = storedKey, serverKey
+	c.Salt, c.Iters, c.StoredKey, c.ServerKey = string(salt), iterations, stored, server
 	return c, nil
 }
 

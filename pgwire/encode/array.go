@@ -13,49 +13,53 @@ import (
 // maxDimensions is PostgreSQL's limit.
 const maxDimensions = 6
 
-type dimension struct{ length, lower int32 }
-
-// arrayReader parses PostgreSQL's text format of an array.
-type arrayReader struct {
-	text   []byte
-	pos    int
-	dims   []dimension
-	values [][]byte
-}
-
 func malformedText(what string) error {
 	return sqlerr.New(sqlerr.Internal, "a %s is not written as PostgreSQL writes it", what)
 }
 
 // appendArray converts an array from text to binary format, keeping dimensions and lower bounds.
-func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte, error) {
-	r := &arrayReader{text: text}
-	if err := r.read(); err != nil {
-		return dst, err
+func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) (_ []byte, err error) {
+	var bounds [][]byte // "lower:upper" of each dimension, if a lower bound is not 1
+	if bytes.HasPrefix(text, []byte("[")) {
+		var all []byte
+		all, text, _ = bytes.Cut(text, []byte("="))
+		bounds = bytes.Split(bytes.Trim(all, "[]"), []byte("]["))
 	}
-	if len(r.values) == 0 {
-		r.dims = nil
+	values, lengths, ok := readArray(text)
+	if !ok || bounds != nil && len(bounds) != len(lengths) {
+		return dst, malformedText("array")
 	}
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(r.dims)))
-	flagAt := len(dst)
-	dst = binary.BigEndian.AppendUint32(dst, 0)
-	dst = binary.BigEndian.AppendUint32(dst, element)
-	for _, d := range r.dims {
-		dst = binary.BigEndian.AppendUint32(dst, uint32(d.length))
-		dst = binary.BigEndian.AppendUint32(dst, uint32(d.lower))
+	if len(values) == 0 {
+		lengths = nil
 	}
-	for _, v := range r.values {
-		if v == nil {
-			dst[flagAt+3] = 1
-			dst = append(dst, 0xff, 0xff, 0xff, 0xff)
-			continue
+	dst = appendWords(dst, uint32(len(lengths)), 0, element)
+	hasNullAt := len(dst) - 5
+	for i, length := range lengths {
+		lower := int64(1)
+		if bounds != nil {
+			digits, _, _ := bytes.Cut(bounds[i], []byte(":"))
+			if lower, err = strconv.ParseInt(string(digits), 10, 32); err != nil {
+				return dst, malformedText("array")
+			}
 		}
-		var err error
-		if dst, err = appendSized(m, dst, element, v); err != nil {
+		dst = appendWords(dst, length, uint32(lower))
+	}
+	for _, v := range values {
+		if v == nil {
+			dst[hasNullAt] = 1
+			dst = append(dst, 0xff, 0xff, 0xff, 0xff)
+		} else if dst, err = appendSized(m, dst, element, v); err != nil {
 			return dst, err
 		}
 	}
 	return dst, nil
+}
+
+func appendWords(dst []byte, words ...uint32) []byte {
+	for _, w := range words {
+		dst = binary.BigEndian.AppendUint32(dst, w)
+	}
+	return dst
 }
 
 func appendSized(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, error) {
@@ -68,127 +72,51 @@ func appendSized(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, er
 	return out, nil
 }
 
-// read parses the optional bounds and the elements.
-func (r *arrayReader) read() error {
-	var lowers []int32
-	if len(r.text) > 0 && r.text[0] == '[' {
-		bounds, rest, ok := bytes.Cut(r.text, []byte{'='})
-		if !ok {
-			return malformedText("array")
+// readArray returns the elements between an array's braces, with nil for NULL, and the length of each dimension.
+func readArray(text []byte) (values [][]byte, lengths []uint32, ok bool) {
+	depth := 0
+	for len(text) > 0 {
+		c, size := text[0], 1
+		if depth == 0 && (c != '{' || lengths != nil) || depth == maxDimensions && c == '{' {
+			return nil, nil, false
 		}
-		for b := range bytes.SplitSeq(bytes.Trim(bounds, "[]"), []byte("][")) {
-			low, _, _ := bytes.Cut(b, []byte{':'})
-			v, err := strconv.ParseInt(string(low), 10, 32)
-			if err != nil {
-				return malformedText("array")
-			}
-			lowers = append(lowers, int32(v))
+		if depth > 0 && c != ',' && c != '}' {
+			lengths[depth-1]++
 		}
-		r.text = rest
-	}
-	if err := r.level(0); err != nil {
-		return err
-	}
-	if r.pos != len(r.text) || lowers != nil && len(lowers) != len(r.dims) {
-		return malformedText("array")
-	}
-	for i := range r.dims {
-		r.dims[i].lower = 1
-		if lowers != nil {
-			r.dims[i].lower = lowers[i]
-		}
-	}
-	return nil
-}
-
-func (r *arrayReader) next() byte {
-	if r.pos >= len(r.text) {
-		return 0
-	}
-	r.pos++
-	return r.text[r.pos-1]
-}
-
-func (r *arrayReader) peek() byte {
-	if r.pos >= len(r.text) {
-		return 0
-	}
-	return r.text[r.pos]
-}
-
-// level reads one pair of braces.
-func (r *arrayReader) level(depth int) error {
-	if r.next() != '{' || depth >= maxDimensions {
-		return malformedText("array")
-	}
-	if depth == len(r.dims) {
-		r.dims = append(r.dims, dimension{})
-	}
-	count := int32(0)
-	if r.peek() == '}' {
-		r.pos++
-		return nil
-	}
-	for {
-		var err error
-		if r.peek() == '{' {
-			err = r.level(depth + 1)
-		} else {
-			err = r.element()
-		}
-		if err != nil {
-			return err
-		}
-		count++
-		switch r.next() {
-		case ',':
+		switch c {
+		case '{':
+			lengths = append(lengths[:depth], 0)
+			depth++
 		case '}':
-			r.dims[depth].length = count
-			return nil
+			depth--
+		case ',':
 		default:
-			return malformedText("array")
+			var v []byte
+			v, size = readElement(text)
+			values = append(values, v)
 		}
+		text = text[size:]
 	}
+	return values, lengths, depth == 0 && lengths != nil
 }
 
-func (r *arrayReader) element() error {
-	if r.peek() == '"' {
-		v, err := r.quoted()
-		r.values = append(r.values, v)
-		return err
-	}
-	v := []byte{}
-	for c := r.peek(); c != ',' && c != '}'; c = r.peek() {
-		if c == '\\' {
-			r.pos++
+// readElement returns the element at the start of text and its size. An unterminated element takes all of text.
+func readElement(text []byte) (value []byte, size int) {
+	if text[0] != '"' {
+		if size = bytes.IndexAny(text, ",}"); size < 0 {
+			return nil, len(text)
 		}
-		if r.pos >= len(r.text) {
-			return malformedText("array")
+		if string(text[:size]) == "NULL" {
+			return nil, size
 		}
-		v = append(v, r.next())
+		return text[:size], size
 	}
-	if string(v) == "NULL" {
-		v = nil
-	}
-	r.values = append(r.values, v)
-	return nil
-}
-
-// quoted reads a value in quotation marks; backslashes and doubled quotation marks escape.
-func (r *arrayReader) quoted() ([]byte, error) {
-	v := []byte{}
-	r.pos++
-	for r.pos < len(r.text) {
-		c := r.next()
-		switch {
-		case c == '"' && r.peek() == '"':
-			r.pos++
-		case c == '"':
-			return v, nil
-		case c == '\\':
-			c = r.next()
+	value = []byte{}
+	for size = 1; size < len(text)-1 && text[size] != '"'; size++ {
+		if text[size] == '\\' {
+			size++
 		}
-		v = append(v, c)
+		value = append(value, text[size])
 	}
-	return nil, malformedText("quoted value")
+	return value, min(size+1, len(text))
 }

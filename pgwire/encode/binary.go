@@ -14,6 +14,8 @@ const (
 	oidChar       = 18
 	oidXID        = 28
 	oidCID        = 29
+	oidCIDR       = 650
+	oidInet       = 869
 	oidTimeTZ     = 1266
 	oidRefCursor  = 1790
 	oidCString    = 2275
@@ -22,71 +24,51 @@ const (
 	oidPgNodeTree = 194
 )
 
-// pickBinary selects the binary encoder for a column kind and declared type.
-func pickBinary(kind result.Kind, f result.Field) (appendFunc, error) {
+// representation is a column kind together with the type that it holds.
+type representation struct {
+	kind result.Kind
+	oid  uint32
+}
+
+var binaryFuncs = map[representation]appendFunc{
+	{result.Bool, types.Bool}:             binaryBool,
+	{result.Int, types.Int2}:              binaryInt2,
+	{result.Int, types.Int4}:              binaryInt4,
+	{result.Int, types.Int8}:              binaryInt8,
+	{result.Int, types.LSN}:               binaryInt8,
+	{result.Int, oidXID8}:                 binaryInt8,
+	{result.Int, types.OID}:               binaryUint4,
+	{result.Int, oidXID}:                  binaryUint4,
+	{result.Int, oidCID}:                  binaryUint4,
+	{result.Int, types.Numeric}:           binaryDecimal,
+	{result.Decimal, types.Numeric}:       binaryDecimal,
+	{result.Float, types.Float4}:          binaryFloat4,
+	{result.Float, types.Float8}:          binaryFloat8,
+	{result.Bytea, types.Bytea}:           encoded,
+	{result.UUID, types.UUID}:             encoded,
+	{result.Date, types.Date}:             binaryDate,
+	{result.Time, types.Time}:             binaryInt8,
+	{result.Timestamp, types.Timestamp}:   binaryInt8,
+	{result.Timestamp, types.TimestampTZ}: binaryInt8,
+	{result.Interval, types.Interval}:     binaryInterval,
+}
+
+// pickBinary returns the binary encoder for a column kind and declared type, or nil.
+func pickBinary(kind result.Kind, f result.Field) appendFunc {
 	if kind == result.Text {
 		return pickBinaryText(f)
 	}
-	if kind == result.Decimal && f.TypeOID == types.Numeric {
-		return binaryDecimal, nil
-	}
-	if kind == result.Int {
-		if fn := pickBinaryInt(f.TypeOID); fn != nil {
-			return fn, nil
-		}
-	}
-	switch [2]uint32{uint32(kind), f.TypeOID} {
-	case [2]uint32{uint32(result.Bool), types.Bool}:
-		return binaryBool, nil
-	case [2]uint32{uint32(result.Float), types.Float4}:
-		return binaryFloat4, nil
-	case [2]uint32{uint32(result.Float), types.Float8}:
-		return binaryFloat8, nil
-	case [2]uint32{uint32(result.Bytea), types.Bytea}:
-		return encoded, nil
-	case [2]uint32{uint32(result.Date), types.Date}:
-		return binaryDate, nil
-	case [2]uint32{uint32(result.Time), types.Time}, [2]uint32{uint32(result.Timestamp), types.Timestamp},
-		[2]uint32{uint32(result.Timestamp), types.TimestampTZ}:
-		return binaryInt8, nil
-	case [2]uint32{uint32(result.Interval), types.Interval}:
-		return binaryInterval, nil
-	case [2]uint32{uint32(result.UUID), types.UUID}:
-		return encoded, nil
-	}
-	return nil, noBinary(f)
+	return binaryFuncs[representation{kind, f.TypeOID}]
 }
 
 // Binary reports whether a column's type can be written in binary format from some kind.
 func Binary(f result.Field) bool {
 	for kind := result.Text; kind < result.Encoded; kind++ {
-		if _, err := pickBinary(kind, f); err == nil {
+		if pickBinary(kind, f) != nil {
 			return true
 		}
 	}
 	return false
-}
-
-func noBinary(f result.Field) error {
-	return sqlerr.New(sqlerr.FeatureNotSupported, "column %q of type %d cannot be sent in binary format",
-		f.Name, f.TypeOID).
-		WithHint("Ask for this column in text format, or cast it to text.")
-}
-
-func pickBinaryInt(oid uint32) appendFunc {
-	switch oid {
-	case types.Int8, types.LSN, oidXID8:
-		return binaryInt8
-	case types.Int4:
-		return binaryInt4
-	case types.Int2:
-		return binaryInt2
-	case types.OID, oidXID, oidCID:
-		return binaryUint4
-	case types.Numeric:
-		return binaryIntNumeric
-	}
-	return nil
 }
 
 func binaryBool(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -140,7 +122,5 @@ func binaryDate(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error)
 
 func binaryInterval(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	v := c.Intervals[i]
-	dst = binary.BigEndian.AppendUint64(dst, uint64(v.Micros))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(v.Days))
-	return binary.BigEndian.AppendUint32(dst, uint32(v.Months)), nil
+	return appendWords(binary.BigEndian.AppendUint64(dst, uint64(v.Micros)), uint32(v.Days), uint32(v.Months)), nil
 }

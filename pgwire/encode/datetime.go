@@ -3,6 +3,7 @@ package encode
 import (
 	"math"
 	"strconv"
+	"time"
 
 	"foreshadow/sql/result"
 )
@@ -11,29 +12,7 @@ const (
 	microsPerSecond = 1_000_000
 	microsPerDay    = 86_400 * microsPerSecond
 	epochUnix       = 946_684_800 // PostgreSQL's epoch, 2000-01-01, in Unix seconds
-	epochDays       = 10_957      // the same in days
 )
-
-// civil turns days since 2000-01-01 into a date of the proleptic Gregorian calendar; year 0 is 1 BC.
-// The method is Howard Hinnant's civil_from_days.
-func civil(days int64) (year int64, month, day int) {
-	z := days + epochDays + 719_468
-	era := floorDiv(z, 146_097)
-	doe := z - era*146_097
-	yoe := (doe - doe/1460 + doe/36_524 - doe/146_096) / 365
-	doy := doe - (365*yoe + yoe/4 - yoe/100)
-	mp := (5*doy + 2) / 153
-	day = int(doy - (153*mp+2)/5 + 1)
-	month = int(mp + 3)
-	if month > 12 {
-		month -= 12
-	}
-	year = yoe + era*400
-	if month <= 2 {
-		year++
-	}
-	return year, month, day
-}
 
 func floorDiv(a, b int64) int64 {
 	q := a / b
@@ -44,18 +23,10 @@ func floorDiv(a, b int64) int64 {
 }
 
 func appendPadded(dst []byte, v, width int) []byte {
-	for limit := pow10(width - 1); limit > v && limit > 1; limit /= 10 {
+	for limit := [...]int{1, 10, 100, 1000, 10_000, 100_000}[width-1]; limit > v && limit > 1; limit /= 10 {
 		dst = append(dst, '0')
 	}
 	return strconv.AppendInt(dst, int64(v), 10)
-}
-
-func pow10(n int) int {
-	p := 1
-	for range n {
-		p *= 10
-	}
-	return p
 }
 
 func append2(dst []byte, v int) []byte { return append(dst, byte('0'+v/10), byte('0'+v%10)) }
@@ -74,56 +45,28 @@ func textDate(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	if out, ok := appendInfinity(dst, c.Ints[i]); ok {
 		return out, nil
 	}
-	year, month, day := civil(c.Ints[i])
-	return e.set.appendDate(dst, year, month, day), nil
+	dst, era := e.set.appendDate(dst, c.Ints[i])
+	return append(dst, era...), nil
 }
 
-func (s *Settings) appendDate(dst []byte, year int64, month, day int) []byte {
-	shown, bc := displayYear(year)
-	switch s.style {
-	case styleISO:
-		dst = appendISODate(dst, shown, month, day)
-	case styleGerman:
-		dst = appendParts(dst, day, month, shown, '.')
-	default:
-		sep := byte('/')
-		if s.style == stylePostgres {
-			sep = '-'
-		}
-		if s.dayFirst {
-			dst = appendParts(dst, day, month, shown, sep)
-		} else {
-			dst = appendParts(dst, month, day, shown, sep)
-		}
+// calendar returns a day since 2000-01-01, and its year in the era AD ("") or BC, which have no year 0.
+func calendar(days int64) (t time.Time, year int, era string) {
+	t = time.Unix(days*86_400+epochUnix, 0).UTC()
+	if year = t.Year(); year <= 0 {
+		return t, 1 - year, " BC"
 	}
-	return appendBC(dst, bc)
+	return t, year, ""
 }
 
-func appendISODate(dst []byte, year, month, day int) []byte {
+// appendDate writes a date in the session's DateStyle. The era goes at the very end of a value.
+func (s *Settings) appendDate(dst []byte, days int64) (_ []byte, era string) {
+	t, year, era := calendar(days)
+	if s.style != styleISO {
+		return appendPadded(t.AppendFormat(dst, dayLayouts[s.style][s.order]), year, 4), era
+	}
+	_, month, day := t.Date()
 	dst = append(appendPadded(dst, year, 4), '-')
-	dst = append(append2(dst, month), '-')
-	return append2(dst, day)
-}
-
-func appendParts(dst []byte, first, second, year int, sep byte) []byte {
-	dst = append(append2(dst, first), sep)
-	dst = append(append2(dst, second), sep)
-	return appendPadded(dst, year, 4)
-}
-
-// displayYear converts an astronomical year to AD or BC, which have no year 0.
-func displayYear(year int64) (shown int, bc bool) {
-	if year > 0 {
-		return int(year), false
-	}
-	return int(1 - year), true
-}
-
-func appendBC(dst []byte, bc bool) []byte {
-	if bc {
-		return append(dst, " BC"...)
-	}
-	return dst
+	return append2(append(append2(dst, int(month)), '-'), day), era
 }
 
 func textTime(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -171,52 +114,21 @@ func textTimestampTZ(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, e
 func (s *Settings) appendTimestamp(dst []byte, micros int64, zoned bool, offset int, abbrev string) []byte {
 	days := floorDiv(micros, microsPerDay)
 	clock := micros - days*microsPerDay
-	year, month, day := civil(days)
-	shown, bc := displayYear(year)
-	switch s.style {
-	case styleISO:
-		dst = append(appendISODate(dst, shown, month, day), ' ')
-		dst = appendClock(dst, clock)
-		if zoned {
-			dst = appendOffset(dst, offset)
-		}
-		return appendBC(dst, bc)
-	case stylePostgres:
-		return appendBC(s.appendPostgres(dst, days, clock, zoned, abbrev), bc)
-	case styleGerman:
-		dst = appendParts(dst, day, month, shown, '.')
-	case styleSQL:
-		if s.dayFirst {
-			dst = appendParts(dst, day, month, shown, '/')
-		} else {
-			dst = appendParts(dst, month, day, shown, '/')
-		}
-	}
-	dst = appendClock(append(dst, ' '), clock)
-	if zoned {
-		dst = append(append(dst, ' '), abbrev...)
-	}
-	return appendBC(dst, bc)
-}
-
-// appendPostgres writes the Postgres DateStyle: Wed Dec 17 07:37:16 1997 PST.
-func (s *Settings) appendPostgres(dst []byte, days, clock int64, zoned bool, abbrev string) []byte {
-	year, month, day := civil(days)
-	shown, _ := displayYear(year)
-	weekday := int((days%7+7+6)%7) * 3 // 2000-01-01 was a Saturday
-	dst = append(append(dst, "SunMonTueWedThuFriSat"[weekday:weekday+3]...), ' ')
-	name := "JanFebMarAprMayJunJulAugSepOctNovDec"[month*3-3 : month*3]
-	if s.dayFirst {
-		dst = append(append(append2(dst, day), ' '), name...)
+	var era string
+	if s.style == "POSTGRES" { // Wed Dec 17 07:37:16 1997 PST
+		t, year, bc := calendar(days)
+		dst = appendClock(t.AppendFormat(dst, [...]string{"Mon Jan 02 ", "Mon 02 Jan "}[s.order]), clock)
+		dst, era = appendPadded(append(dst, ' '), year, 4), bc
 	} else {
-		dst = append2(append(append(dst, name...), ' '), day)
+		dst, era = s.appendDate(dst, days)
+		dst = appendClock(append(dst, ' '), clock)
 	}
-	dst = append(appendClock(append(dst, ' '), clock), ' ')
-	dst = appendPadded(dst, shown, 4)
-	if zoned {
+	if zoned && s.style == styleISO {
+		dst = appendOffset(dst, offset)
+	} else if zoned {
 		dst = append(append(dst, ' '), abbrev...)
 	}
-	return dst
+	return append(dst, era...)
 }
 
 // appendOffset writes seconds east of UTC as +HH, with minutes and seconds when there are any.

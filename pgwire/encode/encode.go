@@ -1,5 +1,5 @@
-// Package encode converts columnar batches to DataRow messages in text and binary format, and bound parameters to text.
-// It does no I/O. A value that cannot be written exactly is an error.
+// Package encode converts columnar batches to DataRow messages in text and binary format. It does no I/O.
+// A value that cannot be written exactly is an error.
 package encode
 
 import (
@@ -38,6 +38,8 @@ type Encoder struct {
 	size     int             // their encoded size
 }
 
+const hintText = "Ask for this column in text format, or cast it to text."
+
 // huge is the size from which a value is streamed instead of buffered.
 const huge = 1 << 20
 
@@ -70,14 +72,10 @@ func Formats(formats []int16, n int) ([]int16, error) {
 		}
 	}
 	all := make([]int16, n)
-	switch {
-	case len(formats) == 1:
-		for i := range all {
-			all[i] = formats[0]
-		}
-	case len(formats) > 1:
-		copy(all, formats)
+	if len(formats) == 1 {
+		return slices.Repeat(formats, n), nil
 	}
+	copy(all, formats)
 	return all, nil
 }
 
@@ -115,10 +113,14 @@ func (e *Encoder) pick(kind result.Kind, f result.Field, format int16) (appendFu
 		}
 		e.set, e.zone = set, zone{loc: set.Location}
 	}
-	if format == 1 {
-		return pickBinary(kind, f)
+	if format == 0 {
+		return pickText(kind, f)
 	}
-	return pickText(kind, f)
+	if fn := pickBinary(kind, f); fn != nil {
+		return fn, nil
+	}
+	return nil, sqlerr.New(sqlerr.FeatureNotSupported, "column %q of type %d cannot be sent in binary format",
+		f.Name, f.TypeOID).WithHint(hintText)
 }
 
 // ValueFunc appends the value in row i of a column, which must not be NULL. It is not safe for concurrent use.

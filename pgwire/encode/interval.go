@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 
@@ -27,18 +28,18 @@ func textInterval(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, erro
 }
 
 // appendInterval writes a finite interval as PostgreSQL's EncodeInterval does.
-func appendInterval(dst []byte, v result.Span, style intervalStyle) []byte {
+func appendInterval(dst []byte, v result.Span, style string) []byte {
 	seconds := v.Micros / microsPerSecond
 	s := &span{
 		year: int64(v.Months / 12), mon: int64(v.Months % 12), day: int64(v.Days),
 		hour: seconds / 3600, min: seconds / 60 % 60, sec: seconds % 60, fraction: v.Micros % microsPerSecond,
 	}
 	switch style {
-	case intervalVerbose:
+	case "postgres_verbose":
 		return s.verbose(dst)
-	case intervalStandard:
+	case "sql_standard":
 		return s.standard(dst)
-	case intervalISO:
+	case "iso_8601":
 		return s.iso(dst)
 	}
 	return s.postgres(dst)
@@ -47,13 +48,15 @@ func appendInterval(dst []byte, v result.Span, style intervalStyle) []byte {
 func (s *span) timeIsZero() bool     { return s.hour == 0 && s.min == 0 && s.sec == 0 && s.fraction == 0 }
 func (s *span) timeIsNegative() bool { return s.hour < 0 || s.min < 0 || s.sec < 0 || s.fraction < 0 }
 
-// seconds writes the unsigned seconds, padded to two digits if fill is set.
-func (s *span) seconds(dst []byte, fill bool) []byte {
-	width := 1
-	if fill {
-		width = 2
-	}
+// seconds writes the unsigned seconds with at least width digits before the point.
+func (s *span) seconds(dst []byte, width int) []byte {
 	return appendFraction(appendPadded(dst, int(abs(s.sec)), width), abs(s.fraction))
+}
+
+// clock writes the unsigned time with at least width digits for the hours.
+func (s *span) clock(dst []byte, width int) []byte {
+	dst = append(appendPadded(dst, int(abs(s.hour)), width), ':')
+	return s.seconds(append(append2(dst, int(abs(s.min))), ':'), 2)
 }
 
 func (s *span) postgres(dst []byte) []byte {
@@ -71,9 +74,7 @@ func (s *span) postgres(dst []byte) []byte {
 	} else if s.negative {
 		dst = append(dst, '+')
 	}
-	dst = append(appendPadded(dst, int(abs(s.hour)), 2), ':')
-	dst = append(appendPadded(dst, int(abs(s.min)), 2), ':')
-	return s.seconds(dst, true)
+	return s.clock(dst, 2)
 }
 
 // postgresPart writes one field. A positive field after a negative one gets a plus sign.
@@ -114,7 +115,7 @@ func (s *span) verbose(dst []byte) []byte {
 		case minus != s.negative:
 			dst = append(dst, '-')
 		}
-		dst = append(s.seconds(dst, false), " sec"...)
+		dst = append(s.seconds(dst, 1), " sec"...)
 		if abs(s.sec) != 1 || s.fraction != 0 {
 			dst = append(dst, 's')
 		}
@@ -164,7 +165,7 @@ func (s *span) iso(dst []byte) []byte {
 	if s.sec < 0 || s.fraction < 0 {
 		dst = append(dst, '-')
 	}
-	return append(s.seconds(dst, false), 'S')
+	return append(s.seconds(dst, 1), 'S')
 }
 
 func isoPart(dst []byte, v int64, unit byte) []byte {
@@ -183,34 +184,19 @@ func (s *span) standard(dst []byte) []byte {
 	case !negative && !positive:
 		return append(dst, '0')
 	case negative && positive || months && days:
-		return s.standardMixed(dst)
+		// There is no SQL-standard literal, so each of the three parts gets a sign.
+		return s.clock(fmt.Appendf(dst, "%c%d-%d %+d %c", signOf(s.year < 0 || s.mon < 0), abs(s.year), abs(s.mon), s.day,
+			signOf(s.timeIsNegative())), 1)
 	case negative:
 		dst = append(dst, '-')
 	}
 	if months {
-		dst = append(strconv.AppendInt(dst, abs(s.year), 10), '-')
-		return strconv.AppendInt(dst, abs(s.mon), 10)
+		return fmt.Appendf(dst, "%d-%d", abs(s.year), abs(s.mon))
 	}
 	if s.day != 0 {
-		dst = append(strconv.AppendInt(dst, abs(s.day), 10), ' ')
+		dst = fmt.Appendf(dst, "%d ", abs(s.day))
 	}
-	return s.standardClock(dst)
-}
-
-// standardMixed writes all three signed parts, for intervals that have no SQL-standard literal.
-func (s *span) standardMixed(dst []byte) []byte {
-	dst = append(dst, signOf(s.year < 0 || s.mon < 0))
-	dst = append(strconv.AppendInt(dst, abs(s.year), 10), '-')
-	dst = append(strconv.AppendInt(dst, abs(s.mon), 10), ' ')
-	dst = append(dst, signOf(s.day < 0))
-	dst = append(strconv.AppendInt(dst, abs(s.day), 10), ' ')
-	return s.standardClock(append(dst, signOf(s.timeIsNegative())))
-}
-
-func (s *span) standardClock(dst []byte) []byte {
-	dst = append(strconv.AppendInt(dst, abs(s.hour), 10), ':')
-	dst = append(appendPadded(dst, int(abs(s.min)), 2), ':')
-	return s.seconds(dst, true)
+	return s.clock(dst, 1)
 }
 
 func signOf(negative bool) byte {
@@ -220,9 +206,4 @@ func signOf(negative bool) byte {
 	return '+'
 }
 
-func abs(v int64) int64 {
-	if v < 0 {
-		return -v
-	}
-	return v
-}
+func abs(v int64) int64 { return max(v, -v) }

@@ -3,6 +3,7 @@ package encode
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"foreshadow/sql/result"
@@ -59,11 +60,6 @@ func binaryDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, err
 	return appendNumeric(dst, AppendDecimal(buf[:0], c, i))
 }
 
-func binaryIntNumeric(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	var buf [24]byte
-	return appendNumeric(dst, strconv.AppendInt(buf[:0], c.Ints[i], 10))
-}
-
 // appendNumeric converts a numeric from text to binary format, which uses base-10000 digits.
 func appendNumeric(dst, text []byte) ([]byte, error) {
 	switch string(text) {
@@ -79,7 +75,7 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 		sign, text = numericNegative, text[1:]
 	}
 	whole, frac, _ := bytes.Cut(text, []byte{'.'})
-	if len(whole)+len(frac) == 0 || !allDigits(whole) || !allDigits(frac) {
+	if len(whole)+len(frac) == 0 || slices.ContainsFunc(whole, notDigit) || slices.ContainsFunc(frac, notDigit) {
 		return dst, malformedText("numeric")
 	}
 	whole = bytes.TrimLeft(whole, "0")
@@ -91,9 +87,7 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	for ; skip < len(dst) && dst[skip] == 0 && dst[skip+1] == 0; skip += 2 {
 		weight--
 	}
-	if skip > body {
-		dst = append(dst[:body], dst[skip:]...)
-	}
+	dst = append(dst[:body], dst[skip:]...)
 	for len(dst) > body && dst[len(dst)-1] == 0 && dst[len(dst)-2] == 0 {
 		dst = dst[:len(dst)-2]
 	}
@@ -137,11 +131,4 @@ func appendNumericHead(dst []byte, groups, weight int, sign uint16, scale int) [
 	return binary.BigEndian.AppendUint16(dst, uint16(scale))
 }
 
-func allDigits(s []byte) bool {
-	for _, c := range s {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
-}
+func notDigit(c byte) bool { return c < '0' || c > '9' }

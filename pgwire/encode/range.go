@@ -1,76 +1,39 @@
 package encode
 
-import "github.com/jackc/pgx/v5/pgtype"
+import (
+	"bytes"
 
-// The flags of PostgreSQL's binary ranges.
-const (
-	rangeEmpty   = 0x01
-	rangeLowInc  = 0x02
-	rangeHighInc = 0x04
-	rangeLowInf  = 0x08
-	rangeHighInf = 0x10
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
-func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte, error) {
+// The flags of PostgreSQL's binary ranges. Those of the lower bound are shifted left by one for the upper bound.
+const (
+	rangeEmpty     = 0x01
+	rangeInclusive = 0x02
+	rangeInfinite  = 0x08
+)
+
+// appendRange converts a built-in range from text to binary format. Its bounds are numbers or times, which may be
+// quoted but contain no comma or escape.
+func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) (_ []byte, err error) {
 	if string(text) == "empty" {
 		return append(dst, rangeEmpty), nil
 	}
-	if len(text) < 3 {
+	low, high, ok := bytes.Cut(bytes.Trim(text, "[()]"), []byte(","))
+	if !ok {
 		return dst, malformedText("range")
 	}
-	flags := byte(0)
-	if text[0] == '[' {
-		flags |= rangeLowInc
-	}
-	if text[len(text)-1] == ']' {
-		flags |= rangeHighInc
-	}
-	r := &arrayReader{text: text[1 : len(text)-1]}
-	low, err := r.bound()
-	if err != nil || r.next() != ',' {
-		return dst, malformedText("range")
-	}
-	high, err := r.bound()
-	if err != nil || r.pos != len(r.text) {
-		return dst, malformedText("range")
-	}
-	if low == nil {
-		flags |= rangeLowInf
-	}
-	if high == nil {
-		flags |= rangeHighInf
-	}
-	dst = append(dst, flags)
-	for _, b := range [][]byte{low, high} {
-		if b == nil {
-			continue
-		}
-		if dst, err = appendSized(m, dst, element, b); err != nil {
+	flagsAt := len(dst)
+	dst = append(dst, 0)
+	for side, bound := range [][]byte{low, high} {
+		if len(bound) == 0 {
+			dst[flagsAt] |= rangeInfinite << side
+		} else if dst, err = appendSized(m, dst, element, bytes.Trim(bound, `"`)); err != nil {
 			return dst, err
+		}
+		if side == 0 && text[0] == '[' || side == 1 && text[len(text)-1] == ']' {
+			dst[flagsAt] |= rangeInclusive << side
 		}
 	}
 	return dst, nil
-}
-
-// bound parses one bound, and returns nil if it is omitted.
-func (r *arrayReader) bound() ([]byte, error) {
-	var v []byte
-	for r.pos < len(r.text) && r.peek() != ',' {
-		switch r.peek() {
-		case '"':
-			part, err := r.quoted()
-			if err != nil {
-				return nil, err
-			}
-			v = append(v, part...)
-			if v == nil {
-				v = []byte{}
-			}
-			continue
-		case '\\':
-			r.pos++
-		}
-		v = append(v, r.next())
-	}
-	return v, nil
 }

@@ -1,120 +1,71 @@
 package encode
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"math"
+	"net/netip"
 	"strconv"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgtype"
+	"time"
 
 	"foreshadow/sql/types"
 )
 
-// appendBinary converts a scalar, array or range from text to binary format.
-func appendBinary(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, error) {
-	if fn := textFunc(oid); fn != nil {
-		return fn(dst, text)
-	}
-	if t, ok := m.TypeForOID(oid); ok {
-		switch codec := t.Codec.(type) {
-		case *pgtype.ArrayCodec:
-			return appendArray(m, dst, codec.ElementType.OID, text)
-		case *pgtype.RangeCodec:
-			return appendRange(m, dst, codec.ElementType.OID, text)
-		}
-	}
-	return recode(m, oid, pgtype.TextFormatCode, pgtype.BinaryFormatCode, text, dst)
+// sameBytes lists the types whose binary and text formats are identical.
+var sameBytes = []uint32{types.Text, types.Varchar, types.BPChar, types.Name, types.Unknown, types.JSON, types.XML,
+	oidChar, oidCString, oidRefCursor}
+
+// converter appends the binary format of a value that is given in text format.
+type converter func(dst, text []byte) ([]byte, error)
+
+// converters holds the conversions that pgtype lacks, or performs slowly or with a loss.
+var converters = map[uint32]converter{
+	types.JSONB: appendVersioned, oidJSONPath: appendVersioned,
+	types.Int2: integer(2, strconv.ParseInt), types.Int4: integer(4, strconv.ParseInt), types.Int8: appendInt8,
+	types.OID: integer(4, strconv.ParseUint), oidXID8: integer(8, strconv.ParseUint),
+	oidXID: integer(4, strconv.ParseUint), oidCID: integer(4, strconv.ParseUint),
+	types.Float4: floatBits(32), types.Float8: floatBits(64), types.Numeric: appendNumeric, types.Money: appendMoney,
+	types.Bool: appendBool, types.Bytea: appendBytea, oidTimeTZ: appendTimeTZ,
+	oidInet: address(0), oidCIDR: address(1),
 }
 
-// textFunc returns the converter of a type that does not need pgtype, or nil.
-func textFunc(oid uint32) func(dst, text []byte) ([]byte, error) {
-	switch {
-	case sameBytes(oid):
-		return func(dst, text []byte) ([]byte, error) { return append(dst, text...), nil }
-	case versioned(oid):
-		return func(dst, text []byte) ([]byte, error) { return append(append(dst, 1), text...), nil }
+// appendVersioned writes a version byte of 1, followed by the text.
+func appendVersioned(dst, text []byte) ([]byte, error) { return append(append(dst, 1), text...), nil }
+
+// integer converts an integer of size bytes.
+func integer[T int64 | uint64](size int, parse func(s string, base, bits int) (T, error)) converter {
+	return func(dst, text []byte) ([]byte, error) {
+		v, err := parse(string(text), 10, 8*size)
+		if err != nil {
+			return dst, malformedText("number")
+		}
+		return binary.BigEndian.AppendUint64(dst, uint64(v)<<(64-8*size))[:len(dst)+size], nil
 	}
-	switch oid {
-	case types.Numeric:
-		return appendNumeric
-	case oidTimeTZ:
-		return appendTimeTZ
-	case types.Money:
-		return appendMoney
-	case oidInet:
-		return func(dst, text []byte) ([]byte, error) { return appendInet(dst, text, 0) }
-	case oidCIDR:
-		return func(dst, text []byte) ([]byte, error) { return appendInet(dst, text, 1) }
-	case types.Int8, types.Int4, types.Int2, types.OID, oidXID, oidCID, oidXID8:
-		return func(dst, text []byte) ([]byte, error) { return appendDigits(dst, text, oid) }
-	case types.Float4, types.Float8:
-		return func(dst, text []byte) ([]byte, error) { return appendFloatBits(dst, text, oid) }
-	case types.Bool:
-		return appendBool
-	case types.Bytea:
-		return appendBytea
-	}
-	return nil
 }
+
+var appendInt8 = integer(8, strconv.ParseInt)
 
 // appendMoney converts money from the format of lc_monetary = C to a count of cents.
 func appendMoney(dst, text []byte) ([]byte, error) {
-	digits := strings.NewReplacer("$", "", ",", "", ".", "").Replace(string(text))
-	return appendDigits(dst, []byte(digits), types.Int8)
+	return appendInt8(dst, []byte(strings.NewReplacer("$", "", ",", "", ".", "").Replace(string(text))))
 }
 
-func appendDigits(dst, text []byte, oid uint32) ([]byte, error) {
-	switch oid {
-	case oidXID8:
-		v, err := strconv.ParseUint(string(text), 10, 64)
+func floatBits(bits int) converter {
+	return func(dst, text []byte) ([]byte, error) {
+		v, err := strconv.ParseFloat(string(text), bits)
 		if err != nil {
-			return dst, malformedText("number")
+			return dst, malformedText("float")
 		}
-		return binary.BigEndian.AppendUint64(dst, v), nil
-	case types.OID, oidXID, oidCID:
-		v, err := strconv.ParseUint(string(text), 10, 32)
-		if err != nil {
-			return dst, malformedText("number")
-		}
-		return binary.BigEndian.AppendUint32(dst, uint32(v)), nil
-	}
-	size := map[uint32]int{types.Int8: 64, types.Int4: 32, types.Int2: 16}[oid]
-	v, err := strconv.ParseInt(string(text), 10, size)
-	if err != nil {
-		return dst, malformedText("number")
-	}
-	switch size {
-	case 64:
-		return binary.BigEndian.AppendUint64(dst, uint64(v)), nil
-	case 32:
-		return binary.BigEndian.AppendUint32(dst, uint32(v)), nil
-	}
-	return binary.BigEndian.AppendUint16(dst, uint16(v)), nil
-}
-
-func appendFloatBits(dst, text []byte, oid uint32) ([]byte, error) {
-	size := 64
-	if oid == types.Float4 {
-		size = 32
-	}
-	v, err := strconv.ParseFloat(string(text), size)
-	if err != nil {
-		return dst, malformedText("float")
-	}
-	if size == 32 {
-		bits := math.Float32bits(float32(v))
 		if math.IsNaN(v) {
-			bits = 0x7fc00000
+			v = math.Float64frombits(0x7ff8000000000000) // Go's NaN has an extra bit set
 		}
-		return binary.BigEndian.AppendUint32(dst, bits), nil
+		if bits == 32 {
+			return binary.BigEndian.AppendUint32(dst, math.Float32bits(float32(v))), nil
+		}
+		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v)), nil
 	}
-	bits := math.Float64bits(v)
-	if math.IsNaN(v) {
-		bits = 0x7ff8000000000000 // Go's NaN has an extra bit set
-	}
-	return binary.BigEndian.AppendUint64(dst, bits), nil
 }
 
 func appendBool(dst, text []byte) ([]byte, error) {
@@ -129,12 +80,44 @@ func appendBool(dst, text []byte) ([]byte, error) {
 
 // appendBytea accepts only the hex format.
 func appendBytea(dst, text []byte) ([]byte, error) {
-	if len(text) < 2 || text[0] != '\\' || text[1] != 'x' {
-		return dst, malformedText("bytea")
-	}
-	out, err := hex.AppendDecode(dst, text[2:])
-	if err != nil {
+	digits, isHex := bytes.CutPrefix(text, []byte(`\x`))
+	out, err := hex.AppendDecode(dst, digits)
+	if !isHex || err != nil {
 		return dst, malformedText("bytea")
 	}
 	return out, nil
+}
+
+// appendTimeTZ converts HH:MM:SS[.ffffff]±HH[:MM[:SS]]. PostgreSQL stores the offset as seconds west of UTC.
+func appendTimeTZ(dst, text []byte) ([]byte, error) {
+	at := max(bytes.LastIndexAny(text, "+-"), 0)
+	clock, badClock := parseClock(text[:at])
+	east, badOffset := parseClock(text[at:])
+	if badClock != nil || badOffset != nil {
+		return dst, malformedText("time with time zone")
+	}
+	return appendWords(binary.BigEndian.AppendUint64(dst, uint64(clock.Microseconds())), uint32(-east/time.Second)), nil
+}
+
+// parseClock reads [±]HH[:MM[:SS[.ffffff]]].
+func parseClock(text []byte) (time.Duration, error) {
+	parts := append(strings.Split(string(text), ":"), "0", "0")
+	return time.ParseDuration(parts[0] + "h" + parts[1] + "m" + parts[2] + "s")
+}
+
+// address converts a network address to its family, mask length, cidr flag, length and bytes.
+func address(cidr byte) converter {
+	return func(dst, text []byte) ([]byte, error) {
+		p, err := netip.ParsePrefix(string(text))
+		if host, bad := netip.ParseAddr(string(text)); bad == nil {
+			p = netip.PrefixFrom(host, host.BitLen())
+		} else if err != nil {
+			return dst, malformedText("network address")
+		}
+		family, raw := byte(2), p.Addr().AsSlice()
+		if p.Addr().Is6() {
+			family = 3
+		}
+		return append(append(dst, family, byte(p.Bits()), cidr, byte(len(raw))), raw...), nil
+	}
 }

@@ -3,6 +3,7 @@ package encode
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,30 +12,19 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-type dateStyle uint8
+const styleISO = ""
 
-const (
-	styleISO dateStyle = iota
-	styleSQL
-	styleGerman
-	stylePostgres
-)
-
-type intervalStyle uint8
-
-const (
-	intervalPostgres intervalStyle = iota
-	intervalVerbose
-	intervalStandard
-	intervalISO
-)
+// dayLayouts holds the start of a date, up to the year, in the other styles: with the month first and the day first.
+var dayLayouts = map[string][2]string{
+	"SQL": {"01/02/", "02/01/"}, "GERMAN": {"02.01.", "02.01."}, "POSTGRES": {"01-02-", "02-01-"},
+}
 
 // Settings holds the session parameters that affect text output.
 type Settings struct {
 	Location *time.Location
-	style    dateStyle
-	dayFirst bool
-	interval intervalStyle
+	style    string // styleISO or a key of dayLayouts
+	order    int    // 1 if the day precedes the month, otherwise 0
+	interval string // IntervalStyle in lower case
 	// Before PostgreSQL 17, the smallest and largest intervals are ordinary values.
 	finiteIntervals bool
 }
@@ -42,7 +32,7 @@ type Settings struct {
 // ParseSettings reads TimeZone, DateStyle and IntervalStyle from a session's reported parameters. Missing ones get
 // PostgreSQL's defaults, and UTC. An unknown value is an error, since guessing could display wrong times.
 func ParseSettings(status map[string]string) (*Settings, error) {
-	s := &Settings{Location: time.UTC}
+	s := &Settings{Location: time.UTC, interval: strings.ToLower(status["IntervalStyle"])}
 	var major int
 	if _, err := fmt.Sscanf(status["server_version"], "%d", &major); err == nil {
 		s.finiteIntervals = major < 17
@@ -54,40 +44,21 @@ func ParseSettings(status map[string]string) (*Settings, error) {
 		}
 		s.Location = loc
 	}
-	if err := s.parseDateStyle(status["DateStyle"]); err != nil {
-		return nil, err
+	for word := range strings.SplitSeq(strings.ToUpper(status["DateStyle"]), ",") {
+		switch word = strings.TrimSpace(word); word {
+		case "", "ISO", "MDY", "YMD":
+		case "DMY":
+			s.order = 1
+		case "SQL", "GERMAN", "POSTGRES":
+			s.style = word
+		default:
+			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unknown DateStyle %q", status["DateStyle"])
+		}
 	}
-	switch strings.ToLower(status["IntervalStyle"]) {
-	case "", "postgres":
-	case "postgres_verbose":
-		s.interval = intervalVerbose
-	case "sql_standard":
-		s.interval = intervalStandard
-	case "iso_8601":
-		s.interval = intervalISO
-	default:
+	if !slices.Contains([]string{"", "postgres", "postgres_verbose", "sql_standard", "iso_8601"}, s.interval) {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unknown IntervalStyle %q", status["IntervalStyle"])
 	}
 	return s, nil
-}
-
-func (s *Settings) parseDateStyle(v string) error {
-	for word := range strings.SplitSeq(v, ",") {
-		switch strings.ToUpper(strings.TrimSpace(word)) {
-		case "", "ISO", "MDY", "YMD":
-		case "DMY":
-			s.dayFirst = true
-		case "SQL":
-			s.style = styleSQL
-		case "GERMAN":
-			s.style = styleGerman
-		case "POSTGRES":
-			s.style = stylePostgres
-		default:
-			return sqlerr.New(sqlerr.InvalidParameterValue, "unknown DateStyle %q", v)
-		}
-	}
-	return nil
 }
 
 // location resolves a zone database name or a fixed offset.
@@ -142,14 +113,12 @@ func (z *zone) at(unix int64) (int, string) {
 	t := time.Unix(unix, 0).In(z.loc)
 	z.abbrev, z.offset = t.Zone()
 	start, end := t.ZoneBounds()
-	z.lo, z.hi = unix, unix+1
+	z.lo, z.hi = unix, 1<<62
 	if !start.IsZero() {
 		z.lo = start.Unix()
 	}
 	if !end.IsZero() {
 		z.hi = end.Unix()
-	} else {
-		z.hi = 1 << 62
 	}
 	return z.offset, z.abbrev
 }

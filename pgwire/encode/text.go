@@ -2,6 +2,7 @@ package encode
 
 import (
 	"encoding/hex"
+	"fmt"
 	"strconv"
 
 	"foreshadow/sql/result"
@@ -9,39 +10,20 @@ import (
 	"foreshadow/sql/types"
 )
 
+var textFuncs = [...]appendFunc{result.Text: encoded, result.Bool: textBool, result.Int: textInt,
+	result.Float: textFloat8, result.Decimal: textDecimal, result.Bytea: textBytea, result.Date: textDate,
+	result.Time: textTime, result.Timestamp: textTimestamp, result.Interval: textInterval, result.UUID: textUUID}
+
 func pickText(kind result.Kind, f result.Field) (appendFunc, error) {
-	switch kind {
-	case result.Text:
-		return encoded, nil
-	case result.Bool:
-		return textBool, nil
-	case result.Int:
-		if f.TypeOID == types.LSN {
-			return textLSN, nil
-		}
-		return textInt, nil
-	case result.Float:
-		if f.TypeOID == types.Float4 {
-			return textFloat4, nil
-		}
-		return textFloat8, nil
-	case result.Decimal:
-		return textDecimal, nil
-	case result.Bytea:
-		return textBytea, nil
-	case result.Date:
-		return textDate, nil
-	case result.Time:
-		return textTime, nil
-	case result.Timestamp:
-		if f.TypeOID == types.TimestampTZ {
-			return textTimestampTZ, nil
-		}
-		return textTimestamp, nil
-	case result.Interval:
-		return textInterval, nil
-	case result.UUID:
-		return textUUID, nil
+	switch {
+	case kind == result.Int && f.TypeOID == types.LSN:
+		return textLSN, nil
+	case kind == result.Float && f.TypeOID == types.Float4:
+		return textFloat4, nil
+	case kind == result.Timestamp && f.TypeOID == types.TimestampTZ:
+		return textTimestampTZ, nil
+	case int(kind) < len(textFuncs):
+		return textFuncs[kind], nil
 	}
 	return nil, sqlerr.New(sqlerr.Internal, "column %q has an unknown kind %d", f.Name, kind)
 }
@@ -58,23 +40,7 @@ func textInt(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 }
 
 func textLSN(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	return appendLSN(dst, uint64(c.Ints[i])), nil
-}
-
-func appendLSN(dst []byte, v uint64) []byte {
-	dst = append(appendUpperHex(dst, uint32(v>>32)), '/')
-	return appendUpperHex(dst, uint32(v))
-}
-
-func appendUpperHex(dst []byte, v uint32) []byte {
-	at := len(dst)
-	dst = strconv.AppendUint(dst, uint64(v), 16)
-	for i := at; i < len(dst); i++ {
-		if dst[i] >= 'a' {
-			dst[i] -= 'a' - 'A'
-		}
-	}
-	return dst
+	return fmt.Appendf(dst, "%X/%X", uint32(c.Ints[i]>>32), uint32(c.Ints[i])), nil
 }
 
 func textBytea(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -94,12 +60,8 @@ func textUUID(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 
 // AppendUUID appends the text of a UUID of 16 bytes.
 func AppendUUID(dst, u []byte) []byte {
-	for k, end := range [...]int{4, 6, 8, 10, 16} {
-		if k > 0 {
-			dst = append(dst, '-')
-		}
-		start := [...]int{0, 4, 6, 8, 10}[k]
-		dst = hex.AppendEncode(dst, u[start:end])
+	for _, group := range [...][]byte{u[:4], u[4:6], u[6:8], u[8:10]} {
+		dst = append(hex.AppendEncode(dst, group), '-')
 	}
-	return dst
+	return hex.AppendEncode(dst, u[10:16])
 }

@@ -2,6 +2,7 @@
 package wiretest
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -37,11 +38,9 @@ func NewClient(nc net.Conn) *Client {
 
 // AskTLS sends an SSLRequest and does the handshake.
 func AskTLS(nc net.Conn) (*Client, error) {
-	request, err := (&pgproto3.SSLRequest{}).Encode(nil)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := nc.Write(request); err != nil {
+	request := pgproto3.NewFrontend(nc, nc)
+	request.Send(&pgproto3.SSLRequest{})
+	if err := request.Flush(); err != nil {
 		return nil, err
 	}
 	answer := make([]byte, 1)
@@ -68,32 +67,23 @@ func (c *Client) Start(l Login) ([]string, error) {
 	}
 	conversation := client.WithMinIterations(1).NewConversation()
 	return c.Read(func(m pgproto3.BackendMessage) (bool, error) {
-		var reply pgproto3.FrontendMessage
+		var err error
+		var step string
 		switch m := m.(type) {
 		case *pgproto3.AuthenticationSASL:
-			first, err := conversation.Step("")
-			if err != nil {
-				return true, err
-			}
-			reply = &pgproto3.SASLInitialResponse{AuthMechanism: "SCRAM-SHA-256", Data: []byte(first)}
+			step, err = conversation.Step("")
+			c.Frontend.Send(&pgproto3.SASLInitialResponse{AuthMechanism: "SCRAM-SHA-256", Data: []byte(step)})
 		case *pgproto3.AuthenticationSASLContinue:
-			final, err := conversation.Step(string(m.Data))
-			if err != nil {
-				return true, err
-			}
-			reply = &pgproto3.SASLResponse{Data: []byte(final)}
+			step, err = conversation.Step(string(m.Data))
+			c.Frontend.Send(&pgproto3.SASLResponse{Data: []byte(step)})
 		case *pgproto3.AuthenticationSASLFinal:
-			_, err := conversation.Step(string(m.Data))
-			return false, err
+			_, err = conversation.Step(string(m.Data))
 		case *pgproto3.BackendKeyData:
-			c.Key = &pgproto3.BackendKeyData{ProcessID: m.ProcessID, SecretKey: append([]byte{}, m.SecretKey...)}
-			return false, nil
-		default:
-			_, ready := m.(*pgproto3.ReadyForQuery)
-			return ready, nil
+			c.Key = &pgproto3.BackendKeyData{ProcessID: m.ProcessID, SecretKey: bytes.Clone(m.SecretKey)}
+		case *pgproto3.ReadyForQuery:
+			return true, nil
 		}
-		c.Frontend.Send(reply)
-		return false, c.Frontend.Flush()
+		return false, errors.Join(err, c.Frontend.Flush())
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"foreshadow/sql/quote"
 )
 
 // Encode reads one client message in text form; a name of - is the empty name.
@@ -31,9 +33,10 @@ func Encode(line string) ([]byte, error) {
 	case "Query":
 		m = &pgproto3.Query{String: rest}
 	case "Parse":
-		m = &pgproto3.Parse{Name: word(0), ParameterOIDs: oids(word(1)), Query: strings.Join(words[min(2, len(words)):], " ")}
+		m = &pgproto3.Parse{Name: word(0), ParameterOIDs: numbers[uint32](word(1)),
+			Query: strings.Join(words[min(2, len(words)):], " ")}
 	case "Bind":
-		return encodeBind(words)
+		m = withValues(&pgproto3.Bind{DestinationPortal: word(0), PreparedStatement: word(1)}, words)
 	case "Describe":
 		m = &pgproto3.Describe{ObjectType: words[0][0], Name: word(1)}
 	case "Close":
@@ -61,39 +64,21 @@ func Encode(line string) ([]byte, error) {
 	return m.Encode(nil)
 }
 
-func oids(list string) []uint32 {
-	var out []uint32
-	for _, v := range formats(list) {
-		out = append(out, uint32(v))
-	}
-	return out
-}
-
-func formats(list string) []int16 {
-	if list == "" {
-		return nil
-	}
-	var out []int16
-	for w := range strings.SplitSeq(list, ",") {
+func numbers[T int16 | uint32](list string) (out []T) {
+	for w := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
 		v, _ := strconv.Atoi(w)
-		out = append(out, int16(v))
+		out = append(out, T(v))
 	}
 	return out
 }
 
-func encodeBind(words []string) ([]byte, error) {
-	m := &pgproto3.Bind{}
-	for i, w := range words {
-		key, value, ok := strings.Cut(w, "=")
-		switch {
-		case i == 0 && w != "-":
-			m.DestinationPortal = w
-		case i == 1 && w != "-":
-			m.PreparedStatement = w
+func withValues(m *pgproto3.Bind, words []string) *pgproto3.Bind {
+	for _, w := range words {
+		switch key, value, ok := strings.Cut(w, "="); {
 		case ok && key == "pf":
-			m.ParameterFormatCodes = formats(value)
+			m.ParameterFormatCodes = numbers[int16](value)
 		case ok && key == "rf":
-			m.ResultFormatCodes = formats(value)
+			m.ResultFormatCodes = numbers[int16](value)
 		case ok && key == "p":
 			v := []byte(value)
 			if raw, isHex := strings.CutPrefix(value, `\x`); isHex {
@@ -104,7 +89,7 @@ func encodeBind(words []string) ([]byte, error) {
 			m.Parameters = append(m.Parameters, v)
 		}
 	}
-	return m.Encode(nil)
+	return m
 }
 
 // Format renders a server message as one line, omitting random values.
@@ -122,11 +107,13 @@ func Format(m pgproto3.BackendMessage) string {
 	case *pgproto3.CommandComplete:
 		return fmt.Sprintf("%s %s", name, m.CommandTag)
 	case *pgproto3.RowDescription:
-		return name + describeFields(m.Fields)
+		return name + quote.Join(m.Fields, "", func(f pgproto3.FieldDescription) string {
+			return fmt.Sprintf(" %s:%d:%d:%d", f.Name, f.DataTypeOID, f.DataTypeSize, f.Format)
+		})
 	case *pgproto3.ParameterDescription:
 		return fmt.Sprintf("%s %v", name, m.ParameterOIDs)
 	case *pgproto3.DataRow:
-		return name + describeValues(m.Values)
+		return name + quote.Join(m.Values, "", describeValue)
 	case *pgproto3.CopyOutResponse:
 		return fmt.Sprintf("%s %d %v", name, m.OverallFormat, m.ColumnFormatCodes)
 	case *pgproto3.CopyData:
@@ -134,8 +121,7 @@ func Format(m pgproto3.BackendMessage) string {
 	case *pgproto3.ErrorResponse:
 		return name + describeError(m)
 	case *pgproto3.NoticeResponse:
-		e := pgproto3.ErrorResponse(*m)
-		return name + describeError(&e)
+		return name + describeError((*pgproto3.ErrorResponse)(m))
 	case *pgproto3.NotificationResponse:
 		return fmt.Sprintf("%s %s %q", name, m.Channel, m.Payload)
 	case *pgproto3.NegotiateProtocolVersion: // sorted, because the client sends options in any order
@@ -145,28 +131,14 @@ func Format(m pgproto3.BackendMessage) string {
 	return name
 }
 
-func describeFields(fields []pgproto3.FieldDescription) string {
-	var b strings.Builder
-	for _, f := range fields {
-		fmt.Fprintf(&b, " %s:%d:%d:%d", f.Name, f.DataTypeOID, f.DataTypeSize, f.Format)
+func describeValue(v []byte) string {
+	switch {
+	case v == nil:
+		return " NULL"
+	case strings.ContainsFunc(string(v), func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }):
+		return " 0x" + hex.EncodeToString(v)
 	}
-	return b.String()
-}
-
-func describeValues(values [][]byte) string {
-	var b strings.Builder
-	for _, v := range values {
-		switch {
-		case v == nil:
-			b.WriteString(" NULL")
-		case strings.ContainsFunc(string(v),
-			func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }):
-			b.WriteString(` 0x` + hex.EncodeToString(v))
-		default:
-			b.WriteString(" " + strconv.Quote(string(v)))
-		}
-	}
-	return b.String()
+	return " " + strconv.Quote(string(v))
 }
 
 func describeError(e *pgproto3.ErrorResponse) string {
