@@ -2,11 +2,11 @@ package engine
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"foreshadow/cluster/pace"
@@ -127,12 +127,17 @@ func (b *backend) conforming(sql string) string {
 // run executes an internal statement in the client's transaction. It must not return rows or change settings.
 func (b *backend) run(ctx context.Context, sql string) error {
 	defer func(ran bool) { b.ran = ran }(b.ran)
-	name, _, _, err := b.Prepare(ctx, sql, nil)
+	return b.runOnce(ctx, sql, nil, nil, nil)
+}
+
+// runOnce prepares, executes and deallocates a statement that returns no rows.
+func (b *backend) runOnce(ctx context.Context, sql string, oids []uint32, values [][]byte, formats []int16) error {
+	name, _, _, err := b.Prepare(ctx, sql, oids)
 	if err != nil {
 		return withoutPosition(err)
 	}
 	defer b.Deallocate(name)
-	return b.runPrepared(ctx, name, nil, nil)
+	return b.runPrepared(ctx, name, values, formats)
 }
 
 func (b *backend) runPrepared(ctx context.Context, name string, values [][]byte, formats []int16) error {
@@ -188,15 +193,12 @@ func (b *backend) writable(ctx context.Context) error {
 
 // bounded runs do and cancels it if the session's temporary tables exceed limit bytes.
 func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Context) error) error {
-	schema, err := b.Query(ctx,
+	schema, err := b.value(ctx,
 		"SELECT nspname FROM pg_catalog.pg_namespace WHERE oid = pg_catalog.pg_my_temp_schema()")
 	if err != nil {
 		return err
 	}
-	name := ""
-	if len(schema) > 0 {
-		name = text(schema[0][0])
-	}
+	name := text(schema)
 	_, before, err := b.TemporarySize(name)
 	if err != nil {
 		return err
@@ -211,26 +213,22 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 	tooLarge := sqlerr.New("53400", "temporary tables of this session exceed %d MB", limit>>20).
 		WithHint("DROP those that are not needed, or leave out rows and columns.")
 	running, end := context.WithCancelCause(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
+	var watch sync.WaitGroup
+	watch.Go(func() {
 		for range pace.Ticks(running, 200*time.Millisecond) {
 			if exceeded() {
 				end(tooLarge)
 			}
 		}
-	}()
+	})
 	err = do(running)
 	if err != nil && errors.Is(context.Cause(running), tooLarge) || err == nil && exceeded() {
 		err = tooLarge
 	}
 	end(nil)
-	<-watched
+	watch.Wait()
 	return err
 }
-
-//go:embed misread.sql
-var misreadSQL string
 
 // checkEmptyTableReads fails if the mirror has scanned one of the primary's tables, which are empty there. Statements
 // that name such a table are routed elsewhere, but a function body can read one, as can a prepared statement whose view

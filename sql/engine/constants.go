@@ -12,7 +12,6 @@ import (
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/history"
-	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -90,10 +89,7 @@ func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Cons
 		}
 		return fold{name: st.s.settings}, nil
 	}
-	items := slices.Concat(settings, times)
-	for _, c := range constants {
-		items = append(items, c.Text())
-	}
+	items := slices.Concat(settings, times, collect(constants, rewrite.Constant.Text))
 	return fold{st.s.mirror.PrepareLazily(listOf(items), st.params), constants}, nil
 }
 
@@ -206,23 +202,4 @@ func (st *shadowStatement) checkAndCompute(
 		return nil, err
 	}
 	return firstColumn(ctx, rows)
-}
-
-func firstColumn(ctx context.Context, rows result.Rows) ([]*string, error) {
-	defer rows.Close()
-	var out []*string
-	for b, err := range result.Batches(ctx, rows) {
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range b.Columns[0].Bytes {
-			var value *string
-			if v != nil {
-				text := string(v)
-				value = &text
-			}
-			out = append(out, value)
-		}
-	}
-	return out, nil
 }

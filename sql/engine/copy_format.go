@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/rewrite"
 )
 
-// lineWriter writes lines as PostgreSQL's COPY TO does, in its text and csv formats.
+// lineWriter writes rows as PostgreSQL's COPY TO does.
 type lineWriter struct {
 	format rewrite.CopyOut
 	force  []bool // columns that FORCE_QUOTE names
@@ -17,7 +17,11 @@ type lineWriter struct {
 // rowHead is the size of a DataRow header: type, length and column count.
 const rowHead = 1 + 4 + 2
 
+// row converts a DataRow message. In the binary format, it only strips the type and length.
 func (w *lineWriter) row(message []byte) []byte {
+	if w.format.Binary {
+		return bytes.Clone(message[1+4:])
+	}
 	line := make([]byte, 0, len(message))
 	rest := message[rowHead:]
 	for i := range w.force {
@@ -36,11 +40,8 @@ func (w *lineWriter) row(message []byte) []byte {
 	return append(line, '\n')
 }
 
-// head returns the header line, or nil without HEADER.
+// head returns the header line.
 func (w *lineWriter) head() []byte {
-	if !w.format.Header {
-		return nil
-	}
 	var line []byte
 	for i, name := range w.names {
 		if i > 0 {
@@ -51,18 +52,12 @@ func (w *lineWriter) head() []byte {
 	return append(line, '\n')
 }
 
-func (w *lineWriter) tail() []byte { return nil }
+var controls = map[byte]byte{'\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't', '\v': 'v'}
 
 func (w *lineWriter) value(line, v []byte, force bool) []byte {
 	if w.format.CSV {
 		return w.quoted(line, v, force)
 	}
-	return w.escaped(line, v)
-}
-
-var controls = map[byte]byte{'\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't', '\v': 'v'}
-
-func (w *lineWriter) escaped(line, v []byte) []byte {
 	for _, c := range v {
 		if letter, ok := controls[c]; ok {
 			line = append(line, '\\', letter)
@@ -93,23 +88,8 @@ func (w *lineWriter) quoted(line, v []byte, force bool) []byte {
 	return append(line, f.Quote[0])
 }
 
-// binaryWriter writes COPY's binary format, in the same messages as PostgreSQL.
-type binaryWriter struct{ header string }
-
-// binaryHead is the signature followed by empty flags and header extension.
-const binaryHead = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
-
-// write prepends the header to the first payload.
-func (w *binaryWriter) write(payload []byte) []byte {
-	out := append([]byte(w.header), payload...)
-	w.header = ""
-	return out
-}
-
-func (w *binaryWriter) head() []byte { return nil }
-
-// row strips the DataRow type and length.
-func (w *binaryWriter) row(message []byte) []byte { return w.write(message[1+4:]) }
-
-// tail returns the trailer, a column count of -1.
-func (w *binaryWriter) tail() []byte { return w.write([]byte{0xff, 0xff}) }
+// The binary format begins with a signature and empty flags and header extension, and ends with a column count of -1.
+const (
+	binaryHead = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
+	binaryTail = "\xff\xff"
+)

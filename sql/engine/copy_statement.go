@@ -19,22 +19,25 @@ import (
 func (s *querySession) prepareCopy(
 	ctx context.Context, p *parsed, c rewrite.CopyOut, m *resolution,
 ) (session.Statement, error) {
+	query, err := s.copiedQuery(ctx, p, c, m)
+	if err != nil {
+		return nil, err
+	}
+	return &copyStatement{query, s.mirror, c}, nil
+}
+
+func (s *querySession) copiedQuery(
+	ctx context.Context, p *parsed, c rewrite.CopyOut, m *resolution,
+) (session.Statement, error) {
 	if c.Relation == nil {
-		st, err := s.prepareInner(ctx, p, p.inner())
-		if err != nil {
-			return nil, err
-		}
-		return &copyStatement{st, s.mirror, c}, nil
+		return s.prepareInner(ctx, p, p.inner())
 	}
 	columns, err := copyColumns(c, m)
 	if err != nil {
 		return nil, err
 	}
 	st, err := s.prepareRouted(ctx, session.Text{SQL: c.SelectOf(columns), Offset: p.text.Offset}, nil, nil)
-	if err != nil {
-		return nil, withoutPosition(err)
-	}
-	return &copyStatement{st, s.mirror, c}, nil
+	return st, withoutPosition(err)
 }
 
 // copyColumns returns the columns that COPY of a table writes: those named, or all except generated ones.
@@ -116,11 +119,7 @@ func (p *copyPortal) Fields() []result.Field {
 	if p.st.format.Binary {
 		oid = types.Bytea
 	}
-	out := make([]result.Field, len(p.Portal.Fields()))
-	for i, f := range p.Portal.Fields() {
-		out[i] = column(f.Name, oid, -1)
-	}
-	return out
+	return collect(p.Portal.Fields(), func(f result.Field) result.Field { return column(f.Name, oid, -1) })
 }
 
 func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
@@ -140,9 +139,6 @@ func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.st.format.Binary {
-		return &copyRows{Rows: rows, enc: enc, w: &binaryWriter{binaryHead}}, nil
-	}
 	w := &lineWriter{format: p.st.format}
 	for _, f := range fields {
 		w.force = append(w.force, p.st.format.ForceAll || p.st.format.Force[f.Name])
@@ -151,17 +147,12 @@ func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
 	return &copyRows{Rows: rows, enc: enc, w: w}, nil
 }
 
-// copyWriter produces COPY payloads: one per row, and an optional header and trailer.
-type copyWriter interface {
-	head() []byte
-	row(message []byte) []byte
-	tail() []byte
-}
-
+// copyRows returns COPY's payloads in the same messages as PostgreSQL: one per row, and one for a header line or the
+// binary trailer. The binary header precedes the first payload in its message.
 type copyRows struct {
 	result.Rows
 	enc    *encode.Encoder
-	w      copyWriter
+	w      *lineWriter
 	count  int64
 	begun  bool
 	ended  bool
@@ -171,42 +162,41 @@ type copyRows struct {
 func (r *copyRows) Tag() string { return "COPY " + strconv.FormatInt(r.count, 10) }
 
 func (r *copyRows) Next(ctx context.Context) (*result.Batch, error) {
-	var out [][]byte
-	add := func(payload []byte) {
-		if payload != nil {
-			out = append(out, payload)
-		}
-	}
 	if r.ended {
 		return nil, io.EOF
 	}
-	if !r.begun {
-		r.begun = true
-		add(r.w.head())
-	}
-	b, err := r.Rows.Next(ctx)
-	if errors.Is(err, io.EOF) {
-		r.ended = true
-		if add(r.w.tail()); len(out) > 0 {
-			return payloads(out), nil
-		}
-	}
-	if err != nil {
+	out, err := r.payloads(ctx)
+	r.ended = errors.Is(err, io.EOF)
+	if err != nil && !r.ended {
 		return nil, err
 	}
-	if err := r.enc.Batch(b); err != nil {
-		return nil, err
+	if r.ended && r.w.format.Binary {
+		out = [][]byte{[]byte(binaryTail)}
 	}
-	for i := range b.Len {
-		if r.values, err = r.enc.AppendRow(r.values[:0], b, i); err != nil {
-			return nil, err
-		}
-		add(r.w.row(r.values))
-		r.count++
+	switch {
+	case r.begun:
+	case r.w.format.Header:
+		out, r.begun = slices.Insert(out, 0, r.w.head()), true
+	case r.w.format.Binary && len(out) > 0:
+		out[0], r.begun = append([]byte(binaryHead), out[0]...), true
 	}
-	return payloads(out), nil
+	if r.ended && len(out) == 0 {
+		return nil, io.EOF
+	}
+	return &result.Batch{Len: len(out), Columns: []result.Column{{Kind: result.Encoded, Bytes: out}}}, nil
 }
 
-func payloads(p [][]byte) *result.Batch {
-	return &result.Batch{Len: len(p), Columns: []result.Column{{Kind: result.Encoded, Bytes: p}}}
+// payloads converts the next batch.
+func (r *copyRows) payloads(ctx context.Context) (out [][]byte, err error) {
+	b, err := r.Rows.Next(ctx)
+	if err == nil {
+		err = r.enc.Batch(b)
+	}
+	for i := 0; err == nil && i < b.Len; i++ {
+		if r.values, err = r.enc.AppendRow(r.values[:0], b, i); err == nil {
+			out = append(out, r.w.row(r.values))
+			r.count++
+		}
+	}
+	return out, err
 }

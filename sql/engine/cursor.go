@@ -75,11 +75,8 @@ func (c *cursor) pull(ctx context.Context) error {
 		return io.EOF
 	}
 	b, err := c.rows.Next(ctx)
-	switch {
-	case errors.Is(err, io.EOF):
-		c.exhausted = true
-		return io.EOF
-	case err != nil:
+	if err != nil {
+		c.exhausted = errors.Is(err, io.EOF)
 		return err
 	}
 	if !c.scroll {
@@ -170,26 +167,6 @@ func (s *scan) step(n int64) {
 	}
 }
 
-// skip advances over the remaining rows without returning them.
-func (s *scan) skip(ctx context.Context) error {
-	if !s.forward {
-		s.step(min(s.left, max(s.next+1, 0)))
-		return nil
-	}
-	for s.left > 0 {
-		if n := min(s.left, s.c.read-s.next); n > 0 {
-			s.step(n)
-			continue
-		}
-		if err := s.c.pull(ctx); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // finish positions the cursor at the end of the move, or outside the result if the rows ran out.
 func (s *scan) finish() {
 	c := s.c
@@ -206,9 +183,19 @@ func (s *scan) finish() {
 	}
 }
 
+// run advances over the remaining rows without returning them, and finishes the move.
 func (s *scan) run(ctx context.Context) (int64, error) {
-	if err := s.skip(ctx); err != nil {
-		return 0, err
+	if !s.forward {
+		s.step(min(s.left, max(s.next+1, 0)))
+	}
+	for s.forward && s.left > 0 {
+		if n := min(s.left, s.c.read-s.next); n > 0 {
+			s.step(n)
+		} else if err := s.c.pull(ctx); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return 0, err
+		}
 	}
 	s.finish()
 	return s.done, nil
@@ -220,15 +207,6 @@ func (c *cursor) move(ctx context.Context, forward bool, count int64) (int64, er
 		return 0, err
 	}
 	return s.run(ctx)
-}
-
-// settle skips the unread rows of an abandoned FETCH.
-func (c *cursor) settle(ctx context.Context) error {
-	if c.busy == nil {
-		return nil
-	}
-	_, err := c.busy.run(ctx)
-	return err
 }
 
 // fail makes the cursor unusable, as any error does in PostgreSQL.

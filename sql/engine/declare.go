@@ -81,14 +81,8 @@ func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 func (d *declareStatement) overCopies(
 	ctx context.Context, l *fallbackQuery, values [][]byte, formats, _ []int16,
 ) error {
-	mirror := d.s.mirror
-	mirror.Drop(d.declared.Cursor)
-	name, _, _, err := mirror.Prepare(ctx, d.s.names.placeholder(d.head+" "+l.text, d.text), l.oids)
-	if err != nil {
-		return err
-	}
-	defer mirror.Deallocate(name)
-	return mirror.runPrepared(ctx, name, values, formats)
+	d.s.mirror.Drop(d.declared.Cursor)
+	return d.s.mirror.runOnce(ctx, d.s.names.placeholder(d.head+" "+l.text, d.text), l.oids, values, formats)
 }
 
 // Close closes the query unless a cursor has taken it over.

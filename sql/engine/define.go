@@ -136,11 +136,7 @@ func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	columns := make([]rewrite.Column, len(f.Columns))
-	for i, c := range f.Columns {
-		columns[i] = rewrite.Column{Name: c.Name, OID: c.OID(), TypMod: -1}
-	}
-	return d.table(columns, rows), nil
+	return d.table(rewrite.ColumnsOf(f), rows), nil
 }
 
 // arguments parses a function's arguments as evaluated by the mirror.

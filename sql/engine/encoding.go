@@ -37,13 +37,15 @@ func checkASCII(b *result.Batch, only []bool) error {
 		if c.Kind != result.Text && (c.Kind != result.Encoded || only != nil && !only[i]) {
 			continue
 		}
-		for _, v := range c.Bytes[:b.Len] {
-			if slices.ContainsFunc(v, func(char byte) bool { return char >= 0x80 }) {
-				return errNotASCII
-			}
+		if slices.ContainsFunc(c.Bytes[:b.Len], notASCII) {
+			return errNotASCII
 		}
 	}
 	return nil
+}
+
+func notASCII(v []byte) bool {
+	return slices.ContainsFunc(v, func(char byte) bool { return char >= 0x80 })
 }
 
 var errNotASCII = sqlerr.New(sqlerr.FeatureNotSupported, "text that is not ASCII can be read in UTF8 only").

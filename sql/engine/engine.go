@@ -150,27 +150,21 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 		}
 		return &proxySession{p}, nil
 	}
-	databases := e.databases()
-	if name == maintenance && len(databases) == 1 {
-		if src, err := e.source(databases[0]); err == nil {
-			return e.open(ctx, src, login, s)
-		}
+	var databases []string
+	var only *Source
+	for name, src := range e.sources.Range {
+		databases, only = append(databases, name.(string)), src.(*Source)
 	}
+	if name == maintenance && len(databases) == 1 {
+		return e.open(ctx, only, login, s)
+	}
+	slices.Sort(databases)
 	return nil, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", name).
 		WithHint("Connect to %s or to a predictive instance by its name.", strings.Join(databases, ", "))
 }
 
 // maintenance is the database that psql -l and pgAdmin connect to in order to list the others.
 const maintenance = "postgres"
-
-func (e *Engine) databases() (out []string) {
-	e.sources.Range(func(name, _ any) bool {
-		out = append(out, name.(string))
-		return true
-	})
-	slices.Sort(out)
-	return out
-}
 
 func (e *Engine) open(ctx context.Context, src *Source, login Login, s session.Startup) (session.Session, error) {
 	m, err := src.Mirror.Session(ctx, login.Role, s.Params)

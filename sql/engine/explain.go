@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -24,12 +25,12 @@ type explainStatement struct {
 
 // prepareExplain prepares the query inside an EXPLAIN, which is never executed.
 func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.Statement, error) {
-	options, ok := p.q.ExplainOptions()
-	if !ok {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s of captured tables is not supported", p.q.Command)
-	}
-	if err := explainable(options); err != nil {
-		return nil, err
+	options := p.q.ExplainOptions()
+	for name, value := range options {
+		if !acceptedExplainOptions[name] && !off(value) && (name != "format" || value != "text" && value != "json") {
+			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN option \"%s\" is not supported for captured tables",
+				strings.ToUpper(name)).WithHint(explainHint)
+		}
 	}
 	st, err := s.prepareInner(ctx, p, p.inner())
 	if err != nil {
@@ -38,8 +39,7 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 	shadow, ok := st.(*shadowStatement)
 	if !ok {
 		_ = st.Close() // the error below takes precedence
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").
-			WithHint("%s", explainHint)
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").WithHint(explainHint)
 	}
 	return &explainStatement{shadow, !off(options["costs"]), options["format"] == "json"}, nil
 }
@@ -47,18 +47,6 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 const explainHint = "For PostgreSQL's own plan, use EXPLAIN in a predictive instance."
 
 func off(value string) bool { return value == "false" || value == "off" || value == "0" }
-
-func explainable(options map[string]string) error {
-	for name, value := range options {
-		if acceptedExplainOptions[name] || off(value) || name == "format" && (value == "text" || value == "json") {
-			continue
-		}
-		return sqlerr.New(sqlerr.FeatureNotSupported,
-			"EXPLAIN option \"%s\" is not supported for captured tables", strings.ToUpper(name)).
-			WithHint("%s", explainHint)
-	}
-	return nil
-}
 
 func (e *explainStatement) Fields() []result.Field {
 	if e.json {
@@ -154,21 +142,8 @@ func (p *explainPortal) plans(
 // explain returns the text of DuckDB's EXPLAIN output.
 func (p *explainPortal) explain(ctx context.Context, how string, q history.Query) (string, error) {
 	q.SQL, q.Fields = how+q.SQL, nil
-	rows, err := p.st.s.source.Shadow.Query(ctx, q)
-	if err != nil {
-		return "", err
-	}
-	defer rows.Close()
-	var plans strings.Builder
-	for b, err := range result.Batches(ctx, rows) {
-		if err != nil {
-			return "", err
-		}
-		for _, plan := range b.Columns[len(b.Columns)-1].Bytes {
-			plans.Write(plan)
-		}
-	}
-	return plans.String(), nil
+	rows, err := queryShadow(ctx, p.st.s.source.Shadow, q)
+	return quote.Join(rows, "", func(row []*string) string { return text(row[len(row)-1]) }), err
 }
 
 // tupleCost is PostgreSQL's cpu_tuple_cost, charged per row in each plan node.

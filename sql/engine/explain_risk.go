@@ -12,6 +12,7 @@ import (
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -204,11 +205,8 @@ func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duratio
 	var rows [][]any
 	for i := range found {
 		a := &found[i]
-		var breaks []string
-		for _, b := range a.Breaks {
-			breaks = append(breaks, broken(b))
-		}
-		tail := []any{a.Disk, a.WAL, a.ReplicaLag, orNull(strings.Join(breaks, "; ")), string(a.Verdict), a.Because,
+		breaks := quote.Join(a.Breaks, "; ", broken)
+		tail := []any{a.Disk, a.WAL, a.ReplicaLag, orNull(breaks), string(a.Verdict), a.Because,
 			orNull(a.ChangesOn), orNull(a.EarlyOn), orNull(string(a.Becomes))}
 		safer := orNull(strings.Join(a.Safer, "\n"))
 		if len(a.Findings) == 0 {

@@ -1,8 +1,8 @@
 package engine
 
 import (
+	"cmp"
 	"context"
-	_ "embed"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -17,9 +17,6 @@ import (
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
-
-//go:embed fallback.sql
-var fallbackSQL string
 
 // fallbackQuery is a statement that the translator rejects. The mirror runs it in the client's transaction, with the
 // shadow's rows passed as array parameters.
@@ -129,29 +126,24 @@ func sameField(a, b result.Field) bool {
 // body returns the query that replaces a relation. It casts the array elements to the primary's column types and
 // computes the generated columns. It also sets part.fields.
 func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params int) (string, error) {
-	var names []string
-	var oids []uint32
-	var mods []int32
-	var numbers []uint16
-	generated := false
-	for _, c := range part.Columns {
-		names, oids, mods = append(names, c.Name), append(oids, c.OID), append(mods, c.TypMod)
-		numbers, generated = append(numbers, st.history.number(part.Relation, c.Name)), generated || c.Generated
-	}
+	a := arraysOf(collect(part.Columns, func(c rewrite.Column) history.Column {
+		number := st.history.number(part.Relation, c.Name)
+		return history.Column{Name: c.Name, TypeOID: c.OID, TypMod: c.TypMod, AttNum: int16(number)}
+	}))
+	generated := slices.ContainsFunc(part.Columns, func(c rewrite.Column) bool { return c.Generated })
 	relation := uint32(0)
 	if part.Relation != nil {
 		relation = part.Relation.OID
 	}
-	rows, err := st.s.mirror.Query(ctx, fallbackSQL, fmt.Sprint(relation), quote.Array(names), quote.Array(oids), quote.Array(mods),
-		quote.Array(numbers))
+	rows, err := st.s.mirror.Query(ctx, fallbackSQL, fmt.Sprint(relation), a.names, a.types, a.typMods, a.numbers)
 	if err != nil {
 		return "", err
 	}
-	if len(rows) != len(names) {
-		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(names))
+	if len(rows) != len(part.Columns) {
+		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(part.Columns))
 	}
 	if i := slices.IndexFunc(rows, func(r []*string) bool { return isTrue(r[7]) }); i >= 0 {
-		part.fromPrimary, generated = "generated column "+quote.Ident(names[i]), false
+		part.fromPrimary, generated = "generated column "+quote.Ident(part.Columns[i].Name), false
 	} else if part.Query == nil {
 		part.fromPrimary = "sequence " + quote.Ident(part.Relation.Name)
 	}
@@ -225,10 +217,7 @@ const decodeOctalSQL = `pg_catalog.convert_from(pg_catalog.decode(` +
 
 // nonScalarFunctions returns the statement's aggregate, window and set-returning functions.
 func (st *shadowStatement) nonScalarFunctions(ctx context.Context) (map[string]bool, error) {
-	var names []string
-	for _, f := range st.q.MayCall() {
-		names = append(names, f.Name)
-	}
+	names := collect(st.q.MayCall(), func(f rewrite.FunctionName) string { return f.Name })
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -241,11 +230,7 @@ func (st *shadowStatement) nonScalarFunctions(ctx context.Context) (map[string]b
 		called, err = st.s.mirror.called(ctx, st.analyzed, st.params)
 		rows = slices.DeleteFunc(rows, func(r []*string) bool { return !slices.Contains(called, text(r[1])) })
 	}
-	gathering := map[string]bool{}
-	for _, r := range rows {
-		gathering[text(r[0])] = true
-	}
-	return gathering, err
+	return nameSet(rows), err
 }
 
 func (st *shadowStatement) calls(names ...string) bool {
@@ -281,11 +266,8 @@ func (p *shadowPortal) runFallback(ctx context.Context, k *runValues, refusal er
 
 // copyNeeded copies only the rows that the statement needs, or all rows if DuckDB cannot evaluate the filters.
 func (p *shadowPortal) copyNeeded(ctx context.Context, k *runValues) ([][]byte, error) {
-	if k.failed != nil {
-		return p.copyRows(ctx, k, false)
-	}
-	arrays, err := p.copyRows(ctx, k, true)
-	filtered := slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Filtered != nil })
+	arrays, err := p.copyRows(ctx, k, k.failed == nil)
+	filtered := k.failed == nil && slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Filtered != nil })
 	if err != nil && filtered && fallsBack(withCause(ctx, err)) {
 		return p.copyRows(ctx, k, false)
 	}
@@ -447,12 +429,7 @@ const arrayHeader = 5 * 4
 var arrayTypes = map[uint32]uint32{types.Bool: 1000, types.Bytea: 1001, types.Int2: 1005, types.Int4: 1007,
 	types.Int8: 1016, types.OID: 1028, types.Float4: 1021, types.Float8: 1022, types.Money: 791, types.UUID: 2951}
 
-func arrayType(oid uint32) uint32 {
-	if a, ok := arrayTypes[oid]; ok {
-		return a
-	}
-	return types.TextArray
-}
+func arrayType(oid uint32) uint32 { return cmp.Or(arrayTypes[oid], types.TextArray) }
 
 func elementFormats(fields []result.Field) []int16 {
 	formats := make([]int16, len(fields))

@@ -40,11 +40,11 @@ func (s *querySession) prepareFetch(ctx context.Context, p *parsed, f rewrite.Fe
 		return nil, err
 	}
 	if st.fields = st.Statement.Fields(); st.fields != nil {
-		found, err := s.mirror.Query(ctx, "SELECT is_binary FROM pg_catalog.pg_cursor() WHERE name = $1", f.Cursor)
+		binary, err := s.mirror.value(ctx, "SELECT is_binary FROM pg_catalog.pg_cursor() WHERE name = $1", f.Cursor)
 		if err != nil {
 			return nil, err
 		}
-		st.binary = len(found) > 0 && isTrue(found[0][0])
+		st.binary = isTrue(binary)
 	}
 	return st, nil
 }
@@ -123,8 +123,10 @@ func errClosed(cursor string) error {
 // start executes a MOVE, or positions the cursor for a FETCH.
 func (p *fetchPortal) start(ctx context.Context) (result.Rows, error) {
 	c := p.c
-	if err := c.settle(ctx); err != nil {
-		return nil, err
+	if c.busy != nil { // skip the unread rows of an abandoned FETCH
+		if _, err := c.busy.run(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if p.fetch.Move {
 		n, err := c.moved(ctx, p.fetch)

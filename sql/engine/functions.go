@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,12 +14,6 @@ import (
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
-
-//go:embed functions.sql
-var functionsSQL string
-
-//go:embed inlinable.sql
-var inlinableSQL string
 
 // writingFunctions lists built-in functions that write even in a read-only transaction, or once it is made READ WRITE.
 var writingFunctions = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo_put lo_open lowrite lo_unlink " +

@@ -176,8 +176,8 @@ func (l Login) knows(ctx context.Context, t state.Target) (bool, error) {
 	case t.Source == s.source.Name:
 		return true, nil
 	}
-	rows, err := s.mirror.Query(ctx, connectSQL, t.Source)
-	return len(rows) == 1 && isTrue(rows[0][0]), err
+	may, err := s.mirror.value(ctx, connectSQL, t.Source)
+	return isTrue(may), err
 }
 
 func (l Login) mayKnow(ctx context.Context, t state.Target) error {
@@ -218,44 +218,28 @@ func decision(tag string, decide func(ctx context.Context, s *querySession) (sta
 		}}
 }
 
-// approveRequest approves the given hash or, by default, the one shown to this session.
-func approveRequest(st ast.ApproveRequest) handler {
-	return decision("APPROVE REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
-		hash := cmp.Or(st.Hash, s.proposer.shown[st.ID])
-		if hash == "" {
-			if r, err := s.e.o.Governance.Show(ctx, st.ID); err != nil {
-				return r, err
-			}
-			return state.Request{}, sqlerr.New(sqlerr.ObjectNotInState,
-				"request %d has not been shown in this session", st.ID).
-				WithHint("Read it with SHOW REQUEST %d first, or name what you approve: APPROVE REQUEST %d HASH '...'.",
-					st.ID, st.ID)
-		}
-		r, err := approve(ctx, s, st, hash)
-		if err == nil && r.Half != "" {
-			s.mirror.notice(firstPassword(r, s.login.Account))
-		}
-		return r, err
-	})
+// immediate returns the handler of a statement that stops something. It needs one account and makes no request.
+func immediate(tag string, stop func(ctx context.Context, s *querySession) error) handler {
+	return handler{outsideBlock: true, governance: true,
+		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
+			return outcome{tag: tag}, stop(ctx, s)
+		}}
 }
 
 func deactivateInstances(st ast.ActivateInstances) handler {
-	return handler{outsideBlock: true, governance: true,
-		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
-			source, err := s.e.source(cmp.Or(st.Source, s.source.Name))
-			if err != nil {
-				return outcome{}, err
-			}
-			return outcome{tag: "DEACTIVATE PREDICTIVE INSTANCES"},
-				s.e.o.Governance.Deactivate(ctx, s.login.Name, source.Name)
-		}}
+	return immediate("DEACTIVATE PREDICTIVE INSTANCES", func(ctx context.Context, s *querySession) error {
+		source, err := s.e.source(cmp.Or(st.Source, s.source.Name))
+		if err != nil {
+			return err
+		}
+		return s.e.o.Governance.Deactivate(ctx, s.login.Name, source.Name)
+	})
 }
 
 func freeze(st ast.Freeze) handler {
-	return handler{outsideBlock: true, governance: true,
-		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
-			return outcome{tag: "FREEZE"}, s.e.o.Governance.Freeze(ctx, s.login.Name, st.Reason)
-		}}
+	return immediate("FREEZE", func(ctx context.Context, s *querySession) error {
+		return s.e.o.Governance.Freeze(ctx, s.login.Name, st.Reason)
+	})
 }
 
 func verifyAudit() handler {
@@ -321,13 +305,10 @@ func maskColumn(st ast.MaskColumn) handler {
 
 // schemaOf returns a table's schema according to the session's search path, or "" if it is not found.
 func schemaOf(ctx context.Context, mirror *backend, table string) (string, error) {
-	rows, err := mirror.Query(ctx, `SELECT n.nspname FROM pg_catalog.pg_class c
+	schema, err := mirror.value(ctx, `SELECT n.nspname FROM pg_catalog.pg_class c
 		JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = pg_catalog.to_regclass($1)`,
 		quote.Ident(table))
-	if err != nil || len(rows) != 1 {
-		return "", err
-	}
-	return text(rows[0][0]), nil
+	return text(schema), err
 }
 
 var showFields = slices.Concat(requestFields, []result.Field{
@@ -356,13 +337,13 @@ func showRequest(st ast.ShowRequest) handler {
 				return outcome{tag: "SHOW", rows: planLines(told[0].Plan)}, s.login.mayKnow(ctx, databaseOf(&r))
 			}
 			r = told[0]
-			expires, err := s.mirror.Query(ctx, "SELECT $1::timestamptz::text", // in the session's time zone
+			expires, err := s.mirror.value(ctx, "SELECT $1::timestamptz::text", // in the session's time zone
 				r.ExpiresAt.Time().Format("2006-01-02 15:04:05+00"))
 			if err != nil {
 				return outcome{}, err
 			}
 			row := append(requestRow(s.e.o.Governance, r), r.Title(), r.Target.String(), orNull(r.Statement), r.Proposer,
-				text(expires[0][0]), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
+				text(expires), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
 			return outcome{tag: "SHOW", rows: [][]any{row}}, nil
 		}}
 }

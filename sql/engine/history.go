@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"math"
 	"slices"
@@ -17,18 +16,6 @@ import (
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
-
-//go:embed historical.sql
-var historicalSQL string
-
-//go:embed generated.sql
-var generatedSQL string
-
-//go:embed replaced.sql
-var replacedSQL string
-
-//go:embed retyped.sql
-var retypedSQL string
 
 // tableHistory describes a statement's tables at the times at which it reads them.
 type tableHistory struct {
@@ -156,7 +143,7 @@ func (l timeline) relationAt(
 	tr.changedGenerated = append(tr.changedGenerated, unlike...)
 	rel := &rewrite.Relation{OID: shape.OID, Schema: shape.Schema, Name: shape.Name,
 		Parent: shape.Parent != 0, Historical: true}
-	numbers, body, err := describe(ctx, l.mirror, rel, shape)
+	numbers, items, err := describe(ctx, l.mirror, rel, shape)
 	if err != nil {
 		return nil, "", err
 	}
@@ -174,15 +161,18 @@ func (l timeline) relationAt(
 		}
 	}
 	if p.Kind != ast.AsOf {
-		if body, err = withValidity(rel, body); err != nil {
-			return nil, "", err
-		}
-		for len(numbers) < len(rel.Columns) {
-			numbers = append(numbers, ungranted)
+		for _, v := range validity {
+			if slices.ContainsFunc(rel.Columns, func(c rewrite.Column) bool { return c.Name == v.Name }) {
+				return nil, "", sqlerr.New(sqlerr.DuplicateColumn, "table \"%s\" has a column named \"%s\"", rel.Name, v.Name).
+					WithDetail("Versions of a table are shown with a column of that name.").
+					WithHint("Query the table AS OF a time, or see foreshadow.change_log.")
+			}
+			rel.Columns, numbers = append(rel.Columns, v), append(numbers, ungranted)
+			items = append(items, "NULL::"+types.Of(v.OID, -1).Name+" AS "+v.Name)
 		}
 	}
 	tr.numbers[rel], tr.dropped[rel] = numbers, shape.Dropped && !same
-	return rel, "SELECT " + body + " WHERE false", nil
+	return rel, "SELECT " + strings.Join(items, ", ") + " WHERE false", nil
 }
 
 // replaced detects columns that were dropped and re-created with the same name and type since the given time.
@@ -193,18 +183,14 @@ func (l timeline) replaced(ctx context.Context, now *resolvedRelation, at histor
 	if then == nil || err != nil {
 		return nil, err
 	}
-	var names []string
-	var numbers []int16
-	for _, c := range then.Columns {
-		names, numbers = append(names, c.Name), append(numbers, c.AttNum)
-	}
-	rows, err := l.mirror.Query(ctx, replacedSQL, fmt.Sprint(then.OID), quote.Array(names), quote.Array(numbers))
+	a := arraysOf(then.Columns)
+	rows, err := l.mirror.Query(ctx, replacedSQL, fmt.Sprint(then.OID), a.names, a.numbers)
 	if len(rows) == 0 || err != nil {
 		return nil, err
 	}
-	checked := make([]uint16, len(now.Columns))
+	checked, replaced := make([]uint16, len(now.Columns)), nameSet(rows)
 	for i, c := range now.Columns {
-		if !slices.ContainsFunc(rows, func(r []*string) bool { return text(r[0]) == c.Name }) {
+		if !replaced[c.Name] {
 			checked[i] = ungranted
 		}
 	}
@@ -241,12 +227,8 @@ func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*hi
 		!slices.ContainsFunc(shape.Columns, func(c history.Column) bool { return c.TypeOID >= firstUnstableOID }) {
 		return shape, err
 	}
-	var oids []uint32
-	var names []string
-	for _, c := range shape.Columns {
-		oids, names = append(oids, c.TypeOID), append(names, c.TypeName)
-	}
-	rows, err := l.mirror.Query(ctx, retypedSQL, quote.Array(oids), quote.Array(names), strconv.FormatBool(shape.Dropped))
+	a := arraysOf(shape.Columns)
+	rows, err := l.mirror.Query(ctx, retypedSQL, a.types, a.typeNames, strconv.FormatBool(shape.Dropped))
 	if err != nil {
 		return nil, err
 	}
@@ -339,14 +321,8 @@ func (l timeline) partitionedAt(ctx context.Context, now *resolvedRelation, shap
 // since the given time and whose inputs existed, and returns the names of the others.
 func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, since history.AsOf) (
 	unlike []string, err error) {
-	var names []string
-	var numbers []int16
-	var oids []uint32
-	for _, c := range shape.Columns {
-		names, numbers, oids = append(names, c.Name), append(numbers, c.AttNum), append(oids, c.TypeOID)
-	}
-	rows, err := mirror.Query(ctx, generatedSQL, fmt.Sprint(shape.OID), quote.Array(names), quote.Array(numbers),
-		quote.Array(oids))
+	a := arraysOf(shape.Columns)
+	rows, err := mirror.Query(ctx, generatedSQL, fmt.Sprint(shape.OID), a.names, a.numbers, a.types)
 	if err != nil {
 		return nil, err
 	}
@@ -361,8 +337,8 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 			continue
 		}
 		c := history.Column{Name: text(r[0]), Generated: true}
-		if _, err := fmt.Sscan(text(r[1])+" "+text(r[2])+" "+text(r[3]), &c.AttNum, &c.TypeOID, &c.TypMod); err != nil {
-			return nil, sqlerr.New(sqlerr.Internal, "the mirror gave no generated column")
+		if err := decode(r, map[int]any{1: &c.AttNum, 2: &c.TypeOID, 3: &c.TypMod}); err != nil {
+			return nil, err
 		}
 		at := slices.IndexFunc(shape.Columns, func(o history.Column) bool { return o.AttNum > c.AttNum })
 		if at < 0 {
@@ -387,21 +363,14 @@ func notAfter(since, at history.AsOf) bool {
 // describe fills in a table's historical columns, and returns their numbers and a select list of typed NULLs.
 func describe(
 	ctx context.Context, mirror *backend, rel *rewrite.Relation, shape *history.Shape,
-) (numbers []uint16, list string, err error) {
-	var names, items []string
-	var oids []uint32
-	var mods []int32
-	for _, c := range shape.Columns {
-		names, numbers = append(names, c.Name), append(numbers, uint16(c.AttNum))
-		oids, mods = append(oids, c.TypeOID), append(mods, c.TypMod)
-	}
-	rows, err := mirror.Query(ctx, historicalSQL, fmt.Sprint(shape.OID), quote.Array(names), quote.Array(numbers),
-		quote.Array(oids), quote.Array(mods))
+) (numbers []uint16, items []string, err error) {
+	a := arraysOf(shape.Columns)
+	rows, err := mirror.Query(ctx, historicalSQL, fmt.Sprint(shape.OID), a.names, a.numbers, a.types, a.typMods)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
-	if len(rows) != len(names) {
-		return nil, "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(names))
+	if len(rows) != len(shape.Columns) {
+		return nil, nil, sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(shape.Columns))
 	}
 	for i, c := range shape.Columns {
 		r := rows[i]
@@ -409,9 +378,22 @@ func describe(
 		rel.Columns = append(rel.Columns, rewrite.Column{Name: c.Name, OID: c.TypeOID, TypMod: c.TypMod,
 			Generated: c.Generated, Collation: rewrite.Collation{Own: uint32(collation), Collated: isTrue(r[1]),
 				Cased: isTrue(r[2]), Nondeterministic: isTrue(r[3])}})
-		items = append(items, "NULL::"+text(r[0])+" AS "+quote.Ident(c.Name))
+		numbers, items = append(numbers, uint16(c.AttNum)), append(items, "NULL::"+text(r[0])+" AS "+quote.Ident(c.Name))
 	}
-	return numbers, strings.Join(items, ", "), nil
+	return numbers, items, nil
+}
+
+// columnArrays holds the properties of columns as array parameters.
+type columnArrays struct{ names, numbers, types, typMods, typeNames string }
+
+func arraysOf(columns []history.Column) columnArrays {
+	return columnArrays{
+		quote.Array(collect(columns, func(c history.Column) string { return c.Name })),
+		quote.Array(collect(columns, func(c history.Column) int16 { return c.AttNum })),
+		quote.Array(collect(columns, func(c history.Column) uint32 { return c.TypeOID })),
+		quote.Array(collect(columns, func(c history.Column) int32 { return c.TypMod })),
+		quote.Array(collect(columns, func(c history.Column) string { return c.TypeName })),
+	}
 }
 
 // validity lists the columns appended to a table that is queried over an interval.
@@ -422,20 +404,3 @@ var validity = []rewrite.Column{
 
 // ungranted is the pseudo-number of a column that needs no check beyond PostgreSQL's.
 const ungranted = 1 << 15
-
-func withValidity(rel *rewrite.Relation, list string) (string, error) {
-	rel.Columns = slices.Clone(rel.Columns)
-	for _, v := range validity {
-		if slices.ContainsFunc(rel.Columns, func(c rewrite.Column) bool { return c.Name == v.Name }) {
-			return "", sqlerr.New(sqlerr.DuplicateColumn, "table \"%s\" has a column named \"%s\"", rel.Name, v.Name).
-				WithDetail("Versions of a table are shown with a column of that name.").
-				WithHint("Query the table AS OF a time, or see foreshadow.change_log.")
-		}
-		rel.Columns = append(rel.Columns, v)
-		if list != "" {
-			list += ", "
-		}
-		list += "NULL::" + types.Of(v.OID, -1).Name + " AS " + v.Name
-	}
-	return list, nil
-}

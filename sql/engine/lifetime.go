@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -21,18 +22,15 @@ const (
 
 // lifetime returns a request's expiry (0 means the default) and removes the parameter from the statement.
 func (s *proposer) lifetime(ctx context.Context, in *Intent) (state.Millis, error) {
-	var text string
-	if in.Statement, text = withoutExpires(in.Statement); text == "" {
-		rows, err := s.mirror.Query(ctx, "SELECT pg_catalog.current_setting($1, true)", expiresSetting)
+	var value string
+	if in.Statement, value = withoutExpires(in.Statement); value == "" {
+		setting, err := s.mirror.value(ctx, "SELECT pg_catalog.current_setting($1, true)", expiresSetting)
 		if err != nil {
 			return 0, err
 		}
-		if len(rows) != 1 || rows[0][0] == nil {
-			return 0, nil
-		}
-		text = *rows[0][0]
+		value = text(setting)
 	}
-	return readLifetime(ctx, s.mirror, text)
+	return readLifetime(ctx, s.mirror, value)
 }
 
 func readLifetime(ctx context.Context, mirror *backend, text string) (state.Millis, error) {
@@ -50,43 +48,21 @@ func readLifetime(ctx context.Context, mirror *backend, text string) (state.Mill
 	return state.Millis(d.Milliseconds()), nil
 }
 
-// withoutExpires removes the expires parameter from a statement and returns its value.
+// withoutExpires removes the expires parameter from a statement's field Params, if it has one, and returns its value.
 func withoutExpires(st ast.Statement) (ast.Statement, string) {
-	var text string
-	take := func(params ast.Params) ast.Params {
-		return slices.DeleteFunc(slices.Clone(params), func(p ast.Param) bool {
-			if p.Name == expiresParameter {
-				text = p.Value
-			}
-			return p.Name == expiresParameter
-		})
-	}
-	switch s := st.(type) {
-	case ast.CreateInstance:
-		s.Params = take(s.Params)
-		st = s
-	case ast.AlterInstance:
-		s.Params = take(s.Params)
-		st = s
-	case ast.InitializeModel:
-		s.Params = take(s.Params)
-		st = s
-	case ast.AlterModel:
-		s.Params = take(s.Params)
-		st = s
-	case ast.TestRelease:
-		s.Params = take(s.Params)
-		st = s
-	case ast.SwitchOver:
-		s.Params = take(s.Params)
-		st = s
-	case ast.CreatePolicy:
-		s.Params = take(s.Params)
-		st = s
-	case ast.AlterPolicy:
-		s.Params = take(s.Params)
-		st = s
+	switch st.(type) {
+	case ast.RunLoad, ast.RunDrill: // they make no request, so the parameter is an error
+		return st, ""
 	default:
 	}
-	return st, text
+	copied := reflect.New(reflect.TypeOf(st)).Elem()
+	copied.Set(reflect.ValueOf(st))
+	field := copied.FieldByName("Params")
+	if !field.IsValid() || field.Type() != reflect.TypeFor[ast.Params]() {
+		return st, ""
+	}
+	params := field.Interface().(ast.Params)
+	isExpires := func(p ast.Param) bool { return p.Name == expiresParameter }
+	field.Set(reflect.ValueOf(slices.DeleteFunc(slices.Clone(params), isExpires)))
+	return copied.Interface().(ast.Statement), params.Map()[expiresParameter]
 }

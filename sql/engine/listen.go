@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 	"encoding/json"
-	"iter"
+	"strings"
 	"sync"
 
 	"foreshadow/cluster/state"
@@ -26,33 +26,18 @@ type Notices interface {
 	Watch(ctx context.Context) <-chan string
 }
 
-// feed yields a channel's payloads until ctx ends.
-type feed func(ctx context.Context) iter.Seq[string]
-
-// feeds returns the agent's channels that a login may listen to. Notices are restricted to account members, because
-// failure reasons can contain row values.
-func feeds(o Options, login Login) map[string]feed {
-	out := map[string]feed{}
-	if o.Governance != nil {
-		out[requestChannel] = func(ctx context.Context) iter.Seq[string] {
-			return mapEvents(o.Governance.Watch(ctx), func(e state.Event) string { return requestPayload(e, login.Account != "") })
-		}
+// feeds returns, for each of the agent's channels that the login may listen to, the function that subscribes to it.
+// Notices are restricted to account members, because failure reasons can contain row values.
+func (l *listener) feeds() map[string]func() (stop func()) {
+	out := map[string]func() func(){}
+	if l.o.Governance != nil {
+		payload := func(e state.Event) string { return requestPayload(e, l.mirror.member) }
+		out[requestChannel] = func() func() { return follow(l, requestChannel, l.o.Governance.Watch, payload) }
 	}
-	if o.Notices != nil && login.Account != "" {
-		asIs := func(notice string) string { return notice }
-		out[noticeChannel] = func(ctx context.Context) iter.Seq[string] { return mapEvents(o.Notices.Watch(ctx), asIs) }
+	if l.o.Notices != nil && l.mirror.member {
+		out[noticeChannel] = func() func() { return follow(l, noticeChannel, l.o.Notices.Watch, strings.Clone) }
 	}
 	return out
-}
-
-func mapEvents[T any](events <-chan T, word func(T) string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for e := range events {
-			if !yield(word(e)) {
-				return
-			}
-		}
-	}
 }
 
 // requestPayload returns the JSON payload for a request change, redacted for non-members.
@@ -78,8 +63,7 @@ const maxPendingNotifications = 1000
 // their transactional behavior.
 type listener struct {
 	mirror  *backend
-	member  bool // of one of the two accounts
-	feeds   map[string]feed
+	o       *Options
 	stops   map[string]func() // by subscribed channel
 	touched bool              // LISTEN or UNLISTEN has run since the last sync
 
@@ -111,11 +95,11 @@ func (l *listener) Notifications() []session.Notification {
 // check rejects NOTIFY on reserved channels and LISTEN to notices by non-members. It also records that the list of
 // channels may change.
 func (l *listener) check(q *rewrite.Query) error {
-	if channel, _ := q.Notified(); reserved(channel) {
+	if channel := q.Notified(); reserved(channel) {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied for channel \"%s\"", channel).
 			WithDetail("Only the agent sends notifications there.")
 	}
-	if q.Listened() == noticeChannel && !l.member {
+	if q.Listened() == noticeChannel && !l.mirror.member {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied for channel \"%s\"", noticeChannel).
 			WithDetail("Only members of the two accounts receive notices.")
 	}
@@ -125,7 +109,7 @@ func (l *listener) check(q *rewrite.Query) error {
 
 // sync updates the subscriptions after LISTEN or UNLISTEN has committed.
 func (l *listener) sync(ctx context.Context) error {
-	if !l.touched || l.mirror.TxStatus() != 'I' || len(l.feeds) == 0 {
+	if !l.touched || l.mirror.TxStatus() != 'I' || len(l.feeds()) == 0 {
 		return nil
 	}
 	l.touched = false
@@ -133,33 +117,33 @@ func (l *listener) sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listened := map[string]bool{}
-	for _, row := range found {
-		listened[text(row[0])] = true
-	}
-	for channel, feed := range l.feeds {
+	listened := nameSet(found)
+	for channel, subscribe := range l.feeds() {
 		stop := l.stops[channel]
 		switch {
 		case !listened[channel] && stop != nil:
 			stop()
 			delete(l.stops, channel)
 		case listened[channel] && stop == nil:
-			l.stops[channel] = l.follow(channel, feed)
+			l.stops[channel] = subscribe()
 		}
 	}
 	return l.mirror.Sync(ctx)
 }
 
-func (l *listener) follow(channel string, feed feed) (stop func()) {
+// follow queues the events of watch as notifications until stop is called.
+func follow[T any](
+	l *listener, channel string, watch func(context.Context) <-chan T, payload func(T) string,
+) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	heard, done := feed(ctx), make(chan struct{})
-	go func() {
-		defer close(done)
-		for p := range heard {
-			l.enqueue(session.Notification{Channel: channel, Payload: p})
+	events := watch(ctx)
+	var following sync.WaitGroup
+	following.Go(func() {
+		for e := range events {
+			l.enqueue(session.Notification{Channel: channel, Payload: payload(e)})
 		}
-	}()
-	return func() { cancel(); <-done }
+	})
+	return func() { cancel(); following.Wait() }
 }
 
 func (l *listener) close() {

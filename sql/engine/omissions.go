@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"foreshadow/sql/history"
-	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
@@ -28,35 +27,19 @@ func (d *definer) reportOmissions(ctx context.Context, u rewrite.Use) error {
 	if source.Views[u.Relation.Name] == nil {
 		ref := d.rights.ref(u.Relation.Name)
 		ref.Omissions, ref.Within = true, u.Within()
-		stored, err := storedOmissions(ctx, source.Shadow, ref)
+		sql, err := source.Shadow.Source(ctx, ref)
 		if err != nil {
 			return err
 		}
-		notices = append(notices, stored...)
+		omitted, err := queryShadow(ctx, source.Shadow, history.Query{SQL: sql})
+		if err != nil {
+			return err
+		}
+		for _, row := range omitted {
+			notices = append(notices, sqlerr.Notice("%s", text(row[0])).WithHint("%s", text(row[1])))
+		}
 	}
 	return d.s.mirror.noticeOnce(ctx, notices...)
-}
-
-// storedOmissions returns notices for the rows that the shadow omits from a relation.
-func storedOmissions(ctx context.Context, shadow Shadow, ref history.Ref) (notices []*sqlerr.Error, err error) {
-	sql, err := shadow.Source(ctx, ref)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := shadow.Query(ctx, history.Query{SQL: sql})
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for b, err := range result.Batches(ctx, rows) {
-		if err != nil {
-			return nil, err
-		}
-		for i := range b.Len {
-			notices = append(notices, sqlerr.Notice("%s", b.Columns[0].Bytes[i]).WithHint("%s", b.Columns[1].Bytes[i]))
-		}
-	}
-	return notices, nil
 }
 
 // noticeOnce queues the notices that the statement has not yet raised, unless client_min_messages excludes them.
@@ -64,8 +47,8 @@ func (b *backend) noticeOnce(ctx context.Context, notices ...*sqlerr.Error) erro
 	if len(notices) == 0 {
 		return nil
 	}
-	rows, err := b.Query(ctx, "SELECT (pg_catalog.current_setting('client_min_messages') IN ('warning', 'error'))::text")
-	if err != nil || len(rows) == 1 && isTrue(rows[0][0]) {
+	quiet, err := b.value(ctx, "SELECT (pg_catalog.current_setting('client_min_messages') IN ('warning', 'error'))::text")
+	if err != nil || isTrue(quiet) {
 		return err
 	}
 	for _, n := range notices {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,9 +14,6 @@ import (
 // Users can define overloads of built-in functions, operators and casts, such as round(float8, int) or concat(text,
 // text). Which one a statement calls depends on argument types and the search path, so PostgreSQL is asked whenever
 // such overloads exist.
-
-//go:embed versions.sql
-var versionsSQL string
 
 // overloadKey identifies the database and search path that overloads depend on.
 type overloadKey struct {
@@ -63,14 +59,7 @@ func (st *shadowStatement) userOverloads(ctx context.Context) (map[string]bool, 
 // overloads returns the names of user-defined overloads among the given function OIDs, or among all functions.
 func (b *backend) overloads(ctx context.Context, among []string) (map[string]bool, error) {
 	rows, err := b.Query(ctx, versionsSQL, quote.Array(among))
-	if err != nil {
-		return nil, err
-	}
-	names := map[string]bool{}
-	for _, r := range rows {
-		names[text(r[0])] = true
-	}
-	return names, nil
+	return nameSet(rows), err
 }
 
 // callee matches function OIDs in a query tree dump. Client text cannot match, because its spaces are escaped.

@@ -20,7 +20,7 @@ import (
 type outcome struct {
 	tag    string
 	rows   [][]any
-	stream result.Rows
+	stream *streamedRows
 }
 
 // handler executes a Foreshadow statement. text is the client's text.
@@ -118,7 +118,10 @@ func handlerOf(st ast.Statement) handler {
 		}
 		return releaseInstance(st)
 	case ast.GrantTest:
-		return grantTest(st)
+		if st.Revoke {
+			return governed("REVOKE", st, "", nil)
+		}
+		return governed("GRANT", st, "", nil)
 	case ast.MaskColumn:
 		return maskColumn(st)
 	case ast.CreateSnapshot:
@@ -131,20 +134,21 @@ func handlerOf(st ast.Statement) handler {
 		return prove("EXPORT SNAPSHOT", st)
 	case ast.ExportAudit:
 		return prove("EXPORT AUDIT", st)
-	case ast.CreatePolicy, ast.AlterPolicy, ast.DropPolicy, ast.PausePolicy, ast.ResumePolicy:
-		return policyStatement(st)
+	case ast.CreatePolicy:
+		return createPolicy(st)
+	case ast.AlterPolicy:
+		return alterPolicy(st)
+	case ast.DropPolicy:
+		return dropPolicy(st)
+	case ast.PausePolicy:
+		return pausePolicy(st)
+	case ast.ResumePolicy:
+		return resumePolicy(st)
 	case ast.SwitchOver:
 		return governed("SWITCH OVER", st, "", nil)
 	case ast.Empty, ast.Postgres:
 	}
 	return handler{}
-}
-
-func grantTest(st ast.GrantTest) handler {
-	if st.Revoke {
-		return governed("REVOKE", st, "", nil)
-	}
-	return governed("GRANT", st, "", nil)
 }
 
 // foreshadowStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.
@@ -176,33 +180,40 @@ func errParams(given, wanted int) error {
 }
 
 func (o *foreshadowStatement) Rows(ctx context.Context) (result.Rows, error) {
+	out, err := o.execute(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case out.stream != nil:
+		return out.stream, nil
+	}
+	return newMemoryRows(o.fields, out), nil
+}
+
+func (o *foreshadowStatement) execute(ctx context.Context) (out outcome, err error) {
 	switch tx := o.s.mirror.TxStatus(); {
 	case o.run == nil:
-		return &memoryRows{}, nil
+		return out, nil
 	case tx == 'E':
-		return nil, errAborted
+		return out, errAborted
 	case tx == 'T' && o.outsideBlock && !o.s.mirror.implicit:
-		return nil, sqlerr.New(sqlerr.ActiveTransaction, "this statement cannot run inside a transaction block").
+		return out, sqlerr.New(sqlerr.ActiveTransaction, "this statement cannot run inside a transaction block").
 			WithDetail("ROLLBACK would not undo it.").WithHint("Run it outside a transaction block.")
 	case o.governance && o.s.e.o.Governance == nil:
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "this agent runs without governance")
+		return out, sqlerr.New(sqlerr.ObjectNotInState, "this agent runs without governance")
 	}
 	ctx, cancel, err := o.timeout.apply(ctx, o.s.mirror)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	out, err := o.run(ctx, o.s, o.text)
-	if err == nil && out.stream != nil { // the stream keeps ctx, until the timeout at most
-		return out.stream, nil
+	if out, err = o.run(ctx, o.s, o.text); err == nil && out.stream != nil { // it keeps ctx, until the timeout at most
+		return out, nil
 	}
 	defer cancel()
-	switch {
-	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, sqlerr.From(ctx.Err())
-	case err != nil:
-		return nil, parse.Shift(err, o.offset)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return out, sqlerr.From(ctx.Err())
 	}
-	return newMemoryRows(o.fields, out), nil
+	return out, parse.Shift(err, o.offset)
 }
 
 // memoryRows is a small, materialized result.

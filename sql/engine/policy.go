@@ -12,23 +12,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-func policyStatement(st ast.Statement) handler {
-	switch st := st.(type) {
-	case ast.CreatePolicy:
-		return createPolicy(st)
-	case ast.AlterPolicy:
-		return alterPolicy(st)
-	case ast.DropPolicy:
-		return dropPolicy(st)
-	case ast.PausePolicy:
-		return pausePolicy(st)
-	case ast.ResumePolicy:
-		return resumePolicy(st)
-	default:
-		return handler{}
-	}
-}
-
 func createPolicy(st ast.CreatePolicy) handler {
 	return governed("CREATE PREDICTIVE POLICY", st, "",
 		func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error) {
@@ -98,11 +81,9 @@ func resumePolicy(st ast.ResumePolicy) handler {
 
 // pausePolicy takes effect immediately, without approval.
 func pausePolicy(st ast.PausePolicy) handler {
-	return handler{outsideBlock: true, governance: true,
-		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
-			return outcome{tag: "PAUSE PREDICTIVE POLICY"},
-				s.e.o.Governance.PausePolicy(ctx, s.login.Name, st.Name, st.Reason)
-		}}
+	return immediate("PAUSE PREDICTIVE POLICY", func(ctx context.Context, s *querySession) error {
+		return s.e.o.Governance.PausePolicy(ctx, s.login.Name, st.Name, st.Reason)
+	})
 }
 
 // policy sets the intent's source to the policy's database. It skips or fails the statement if the policy does not

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -38,9 +37,7 @@ func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler
 			if err != nil {
 				return out, err
 			}
-			for _, f := range fields {
-				oids = append(oids, f.TypeOID)
-			}
+			oids = collect(fields, typeOf)
 		}
 		st, err := s.prepareRouted(ctx, query, oids, nil)
 		if err != nil {
@@ -80,11 +77,11 @@ func (n *names) echo(ctx context.Context, name, original string, params []uint32
 func (n *names) typeNames(ctx context.Context, oids []uint32) ([]string, error) {
 	out := make([]string, len(oids))
 	for i, oid := range oids {
-		found, err := n.mirror.Query(ctx, "SELECT pg_catalog.format_type($1::pg_catalog.oid, -1)", fmt.Sprint(oid))
+		name, err := n.mirror.value(ctx, "SELECT pg_catalog.format_type($1::pg_catalog.oid, -1)", fmt.Sprint(oid))
 		if err != nil {
 			return nil, err
 		}
-		out[i] = text(found[0][0])
+		out[i] = text(name)
 	}
 	return out, nil
 }
@@ -122,8 +119,8 @@ func (s *querySession) Prepared(ctx context.Context, name string) (session.State
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal([]byte(text(found[0][1])), &p.oids); err != nil {
-		return nil, fmt.Errorf("read parameter types: %w", err)
+	if err := decode(found[0], map[int]any{1: &p.oids}); err != nil {
+		return nil, err
 	}
 	return s.prepareInner(ctx, p, p.inner())
 }
@@ -135,14 +132,9 @@ func (borrowedStatement) Close() error { return nil }
 
 // statement returns a named query from a Parse message, or from PREPARE if its placeholder still exists.
 func (n *names) statement(ctx context.Context, name string) (*prepared, error) {
-	if name == "" {
-		return nil, nil
-	}
 	p := n.statements[name]
-	if p == nil && n.sent != nil {
-		if st := n.sent(name); st != nil {
-			return &prepared{query: st}, nil
-		}
+	if p == nil && name != "" && n.sent != nil && n.sent(name) != nil {
+		return &prepared{query: n.sent(name)}, nil
 	}
 	if p == nil {
 		return nil, nil

@@ -11,6 +11,7 @@ import (
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
+	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -34,10 +35,8 @@ func (part *copiedPart) lookupKey() (key []int) {
 
 // primaryQuery selects all columns of a part. Its parameters are taken from the arrays that the shadow has returned.
 func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]byte, oids []uint32) {
-	var columns, key, values []string
-	for _, c := range part.Columns {
-		columns = append(columns, quote.Ident(c.Name))
-	}
+	var key, values []string
+	columns := quote.List(part.Columns, func(c rewrite.Column) string { return quote.Ident(c.Name) })
 	for n, i := range part.lookupKey() {
 		f := part.fields[i]
 		key, values = append(key, quote.Ident(f.Name)), append(values,
@@ -48,7 +47,7 @@ func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]by
 	// and another relation causes a division by zero while the statement is planned.
 	name := quote.Qualified(part.Relation.Schema, part.Relation.Name)
 	sql = fmt.Sprintf("SELECT %s FROM %s%s WHERE tableoid IS NOT NULL AND 1 / (%s::regclass::oid = %d)::integer = 1",
-		strings.Join(columns, ", "), map[bool]string{true: "ONLY "}[part.Only], name, quote.Literal(name), part.Relation.OID)
+		columns, map[bool]string{true: "ONLY "}[part.Only], name, quote.Literal(name), part.Relation.OID)
 	if key != nil {
 		sql += " AND (" + strings.Join(key, ", ") + ") IN (" + fromArrays(values, 0) + ")"
 	}
@@ -80,7 +79,7 @@ func (st *shadowStatement) readPrimary(ctx context.Context, k *runValues, part c
 			if row[i] == nil {
 				length = ^uint32(0)
 			}
-			if !st.s.inUTF8() && slices.ContainsFunc(row[i], func(char byte) bool { return char >= 0x80 }) {
+			if !st.s.inUTF8() && notASCII(row[i]) {
 				return nil, errNotASCII
 			}
 			arrays[i] = append(binary.BigEndian.AppendUint32(arrays[i], length), row[i]...)

@@ -2,14 +2,10 @@ package engine
 
 import (
 	"context"
-	_ "embed"
-	"errors"
+	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"foreshadow/forecast/series"
 	"foreshadow/sql/catalog"
@@ -18,12 +14,6 @@ import (
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
-
-//go:embed granted.sql
-var grantedSQL string
-
-//go:embed rights.sql
-var rightsSQL string
 
 // PostgreSQL decides what a login may read: the statement is bound on the mirror under the login's role, with the
 // primary's grants. This file covers only what the mirror cannot know: historical tables and the agent's own relations.
@@ -58,14 +48,11 @@ func mayRead[T any](ctx context.Context, mirror *backend, oid uint32, name strin
 	if err != nil {
 		return err
 	}
-	rows, err := mirror.Query(ctx, grantedSQL, fmt.Sprint(oid), quote.Array(columns))
-	switch {
-	case err != nil:
-		return err
-	case outside || len(rows) != 1 || !isTrue(rows[0][0]):
+	granted, err := mirror.value(ctx, grantedSQL, fmt.Sprint(oid), quote.Array(columns))
+	if err == nil && (outside || !isTrue(granted)) {
 		return denied(name)
 	}
-	return nil
+	return err
 }
 
 func denied(table string) error {
@@ -81,8 +68,8 @@ func (b *backend) lacksConnect(ctx context.Context) (bool, error) {
 	if !b.approver {
 		return false, nil
 	}
-	rows, err := b.Query(ctx, outsideSQL)
-	return len(rows) != 1 || isTrue(rows[0][0]), err
+	outside, err := b.value(ctx, outsideSQL)
+	return outside == nil || isTrue(outside), err
 }
 
 // rights describes what a login may see in the agent's relations. A nil readable means all tables.
@@ -124,12 +111,8 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 		return r, nil
 	}
 	r.readable, r.partial = []uint32{}, isTrue(rows[0][3])
-	for _, o := range strings.Split(text(rows[0][2]), ",") {
-		if n, err := strconv.ParseUint(o, 10, 32); err == nil {
-			r.readable = append(r.readable, uint32(n))
-		}
-	}
-	return r, nil
+	err = json.Unmarshal([]byte("["+text(rows[0][2])+"]"), &r.readable)
+	return r, err
 }
 
 // hide marks the columns that the login may not see. It looks up the rights only if the agent's relations are used.
@@ -182,14 +165,7 @@ func maySee(ctx context.Context, mirror *backend, shadow Shadow, id string) erro
 		return err
 	}
 	one := "SELECT s.series FROM (" + from + ") s WHERE s.series = $1"
-	rows, err := shadow.Query(ctx, history.Query{SQL: one, Params: []*string{&id}})
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	if b, err := rows.Next(ctx); err == nil && b.Len > 0 {
-		return nil
-	} else if err != nil && !errors.Is(err, io.EOF) {
+	if rows, err := queryShadow(ctx, shadow, history.Query{SQL: one, Params: []*string{&id}}); err != nil || len(rows) > 0 {
 		return err
 	}
 	return sqlerr.New(sqlerr.UndefinedObject, "series \"%s\" does not exist", id).

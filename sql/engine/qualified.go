@@ -69,10 +69,7 @@ func (s *querySession) secured(tables []*rewrite.Relation) string {
 	if len(tables) == 0 {
 		return ""
 	}
-	oids := make([]uint32, len(tables))
-	for i, r := range tables {
-		oids[i] = r.OID
-	}
+	oids := collect(tables, func(r *rewrite.Relation) uint32 { return r.OID })
 	return s.mirror.PrepareLazily("SELECT pg_catalog.bool_or(pg_catalog.row_security_active(o))::pg_catalog.text "+
 		"FROM pg_catalog.unnest('"+quote.Array(oids)+"'::pg_catalog.oid[]) o", nil)
 }

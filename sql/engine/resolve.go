@@ -2,9 +2,7 @@ package engine
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,15 +11,6 @@ import (
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
-
-//go:embed resolve.sql
-var resolveSQL string
-
-//go:embed surroundings.sql
-var surroundingsSQL string
-
-//go:embed types.sql
-var typesSQL string
 
 // sessionContext is the session state that a statement's meaning depends on. path is the search path. key also covers
 // the role, the mirror's server (replaced after any schema or privilege change) and the settings that affect literals.
@@ -34,16 +23,24 @@ type sessionContext struct {
 	names string
 }
 
-func sessionContextOf(ctx context.Context, mirror *backend) (sessionContext, error) {
+func sessionContextOf(ctx context.Context, mirror *backend) (now sessionContext, _ error) {
 	at := moment{mirror.Schema(ctx), time.Now().Truncate(offsetsChange)}
 	if mirror.last != nil && mirror.lastAt == at && mirror.steady() {
 		return *mirror.last, nil
 	}
-	now, err := querySessionContext(ctx, mirror)
-	if mirror.last = nil; err == nil && mirror.steady() {
+	mirror.last = nil
+	rows, err := mirror.Query(ctx, surroundingsSQL)
+	if err != nil {
+		return now, err
+	}
+	if len(rows) != 1 || json.Unmarshal([]byte(text(rows[0][1])), &now.path) != nil {
+		return now, sqlerr.New(sqlerr.Internal, "the mirror gave no search path")
+	}
+	now.asOf, now.key, now.names = rows[0][0], text(rows[0][2]), text(rows[0][3])
+	if mirror.steady() {
 		mirror.last, mirror.lastAt = &now, at
 	}
-	return now, err
+	return now, nil
 }
 
 // offsetsChange is the granularity of time zone offset changes.
@@ -53,18 +50,6 @@ const offsetsChange = 15 * time.Minute
 type moment struct {
 	schema int
 	since  time.Time
-}
-
-func querySessionContext(ctx context.Context, mirror *backend) (sessionContext, error) {
-	rows, err := mirror.Query(ctx, surroundingsSQL)
-	if err != nil {
-		return sessionContext{}, err
-	}
-	var path []string
-	if len(rows) != 1 || json.Unmarshal([]byte(text(rows[0][1])), &path) != nil {
-		return sessionContext{}, sqlerr.New(sqlerr.Internal, "the mirror gave no search path")
-	}
-	return sessionContext{rows[0][0], path, text(rows[0][2]), text(rows[0][3])}, nil
 }
 
 // resolvedRelation is a relation as the mirror resolved its name with the session's search_path.
@@ -167,10 +152,8 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 		n.Sequence = n.kind == "S"
 		n.Default = rewrite.Collation{Collated: isTrue(r[11]), Cased: isTrue(r[12]), Recoded: text(r[13]) != "UTF8",
 			Bytewise: text(r[13]) == "SQL_ASCII"}
-		for at, part := range map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas} {
-			if r[at] != nil && json.Unmarshal([]byte(*r[at]), part) != nil {
-				return sqlerr.New(sqlerr.Internal, "the mirror does not describe relations as expected")
-			}
+		if err := decode(r, map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas}); err != nil {
+			return err
 		}
 		n.denied = outside && n.Schema != "foreshadow"
 		rels[text(r[0])] = n
@@ -196,23 +179,10 @@ func (k *knownRelations) describe(
 	for _, r := range rows {
 		var oid uint32
 		t := rewrite.Type{Name: text(r[1]), Enum: isTrue(r[2]), Styled: isTrue(r[4]), Monetary: isTrue(r[6])}
-		if _, err := fmt.Sscan(text(r[0])+" "+text(r[3]), &oid, &t.Equal); err != nil {
-			return nil, sqlerr.New(sqlerr.Internal, "the mirror gave no types")
-		}
-		if r[5] != nil && json.Unmarshal([]byte(*r[5]), &t.Labels) != nil {
-			return nil, sqlerr.New(sqlerr.Internal, "the mirror gave no labels")
+		if err := decode(r, map[int]any{0: &oid, 3: &t.Equal, 5: &t.Labels}); err != nil {
+			return nil, err
 		}
 		k.types[oid] = t
 	}
 	return k.types, nil
 }
-
-func text(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
-}
-
-// isTrue parses either of PostgreSQL's spellings of a boolean.
-func isTrue(p *string) bool { return text(p) == "true" || text(p) == "t" }

@@ -33,42 +33,18 @@ func (e *Engine) Run(ctx context.Context, as session.Startup, st ast.Statement, 
 	if own.run == nil {
 		return a, sqlerr.New(sqlerr.FeatureNotSupported, "%T is not a statement of Foreshadow's", st)
 	}
-	rows, err := own.Rows(ctx)
+	out, err := own.execute(ctx)
 	if err != nil {
 		return a, err
 	}
-	defer rows.Close()
-	for _, f := range own.fields {
-		a.Columns = append(a.Columns, f.Name)
+	a.Columns, a.Rows = collect(own.fields, func(f result.Field) string { return f.Name }), out.rows
+	if out.stream == nil {
+		return a, nil
 	}
-	for b, err := range result.Batches(ctx, rows) {
-		if err != nil {
-			return a, err
-		}
-		for i := range b.Len {
-			row := make([]any, len(b.Columns))
-			for c := range b.Columns {
-				row[c] = valueOf(&b.Columns[c], i)
-			}
-			a.Rows = append(a.Rows, row)
-		}
+	for row := range out.stream.next {
+		a.Rows = append(a.Rows, row)
 	}
-	return a, nil
-}
-
-func valueOf(c *result.Column, i int) any {
-	switch {
-	case c.Null(i):
-		return nil
-	case c.Kind == result.Bool:
-		return c.Ints[i] != 0
-	case c.Kind == result.Int:
-		return c.Ints[i]
-	case c.Kind == result.Float:
-		return c.Floats[i]
-	default:
-		return string(c.Bytes[i])
-	}
+	return a, out.stream.finish()
 }
 
 // Assess evaluates a script's schema changes at a horizon, like EXPLAIN RISK; zero means now.

@@ -43,7 +43,7 @@ var (
 func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *querySession {
 	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
-	l := &listener{mirror: mirror, member: login.Account != "", feeds: feeds(e.o, login), stops: map[string]func(){}}
+	l := &listener{mirror: mirror, o: &e.o, stops: map[string]func(){}}
 	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow}
 	s := &querySession{Cursors: n, Notifier: l, e: e, source: src, login: login, mirror: mirror, names: n, listener: l,
 		schema: schema, times: times, resolver: resolver{mirror: mirror, times: times},
@@ -200,3 +200,5 @@ func (s *querySession) read(t session.Text) (*parse.Plain, error) {
 func column(name string, oid uint32, size int16) result.Field {
 	return result.Field{Name: name, TypeOID: oid, TypeSize: size, TypMod: -1}
 }
+
+func typeOf(f result.Field) uint32 { return f.TypeOID }

@@ -86,8 +86,11 @@ func (p *shadowPortal) answer(ctx context.Context, k *runValues, duckDB byDuckDB
 	refusal := p.st.refusal
 	if k.failed != nil {
 		refusal = k.failed
-		if err := p.fallBackBare(ctx, refusal); err != nil {
+		if err := p.st.needFallback(ctx, refusal); err != nil {
 			return nil, err
+		}
+		if slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Relation == nil }) {
+			return nil, refusal // table functions need their constants
 		}
 	}
 	if refusal == nil {
@@ -123,36 +126,22 @@ func (p *shadowPortal) known(ctx context.Context) (*runValues, error) {
 	if err != nil {
 		return nil, err
 	}
-	if again, err := st.revalidateTimes(ctx, k.spans); err != nil {
+	again, err := st.revalidateTimes(ctx, k.spans)
+	if err == nil && again {
+		k, err = ask()
+	}
+	if err != nil {
 		return nil, err
-	} else if again {
-		if k, err = ask(); err != nil {
-			return nil, err
-		}
 	}
 	if k.namesChanged {
-		return nil, errNamesChanged()
+		return nil, errNamesChanged
 	}
 	k.rights, err = hide(ctx, st.s.mirror, st.relations)
 	return k, err
 }
 
 // errNamesChanged rejects a statement whose names may no longer refer to the tables whose privileges were checked.
-func errNamesChanged() error {
-	return sqlerr.New(sqlerr.ObjectNotInState, "the search path or the role changed while the statement began")
-}
-
-// fallBackBare prepares the fallback after a constant failed. Table functions need their constants, so it then returns
-// that error.
-func (p *shadowPortal) fallBackBare(ctx context.Context, failed error) error {
-	if err := p.st.needFallback(ctx, failed); err != nil {
-		return err
-	}
-	if slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Relation == nil }) {
-		return failed
-	}
-	return nil
-}
+var errNamesChanged = sqlerr.New(sqlerr.ObjectNotInState, "the search path or the role changed while the statement began")
 
 // turnToFallback switches to the fallback for this execution only. With other values, the translation may succeed.
 func (p *shadowPortal) turnToFallback(ctx context.Context, k *runValues, refusal error) error {
@@ -167,7 +156,7 @@ func (p *shadowPortal) turnToFallback(ctx context.Context, k *runValues, refusal
 		return err
 	}
 	if fresh.namesChanged {
-		return errNamesChanged()
+		return errNamesChanged
 	}
 	k.fold, k.answer, k.failed = fresh.fold, fresh.answer, fresh.failed
 	return nil

@@ -87,10 +87,7 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *resoluti
 
 // complete resolves column and constant types, tries the translation, and prepares the fold query.
 func (st *shadowStatement) complete(ctx context.Context) error {
-	var oids []uint32
-	for _, f := range st.fields {
-		oids = append(oids, f.TypeOID)
-	}
+	oids := collect(st.fields, typeOf)
 	for _, rel := range st.tables() {
 		for _, c := range rel.Columns {
 			oids = append(oids, c.OID)
@@ -207,9 +204,9 @@ func (st *shadowStatement) Fields() []result.Field { return st.fields }
 func (st *shadowStatement) Close() error {
 	if st.key == "" {
 		st.forget()
-		return nil
+	} else {
+		st.s.cache.add(st)
 	}
-	st.s.cache.add(st)
 	return nil
 }
 

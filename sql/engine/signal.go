@@ -87,47 +87,38 @@ func (r *signalled) Next(ctx context.Context) (*result.Batch, error) {
 			if *value == nil {
 				continue
 			}
-			inBinary := r.p.formats[column.Column] == 1
-			pid := string(*value)
-			if inBinary {
+			format, pid := r.p.formats[column.Column], string(*value)
+			if format == 1 {
 				pid = strconv.Itoa(int(int32(binary.BigEndian.Uint32(*value))))
 			}
 			done, err := r.p.st.s.signal(ctx, pid, column.Ends)
 			if err != nil {
 				return nil, withoutPosition(err)
 			}
-			*value = answerOf(done, inBinary)
+			*value = []byte(booleans[done][format])
 		}
 	}
 	return b, nil
 }
 
-func answerOf(yes, inBinary bool) []byte {
-	switch {
-	case yes && inBinary:
-		return []byte{1}
-	case inBinary:
-		return []byte{0}
-	case yes:
-		return []byte("t")
-	}
-	return []byte("f")
-}
+// booleans holds the encodings of a boolean by format code.
+var booleans = map[bool][2]string{false: {"f", "\x00"}, true: {"t", "\x01"}}
 
 // signal cancels another session's statement or terminates the session, following the primary's privilege rules. The
 // mirror handles process IDs that belong to no client.
 func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool, error) {
 	other := s.e.connected(pid)
 	if other == nil {
-		if rows, err := s.mirror.Query(ctx, "SELECT current_user"); err != nil || s.source.Mirror.MaySignal(text(rows[0][0]), "", false) {
+		role, err := s.mirror.value(ctx, "SELECT current_user")
+		if err != nil || s.source.Mirror.MaySignal(text(role), "", false) {
 			return false, err // privileged roles must not reach the mirror's own processes
 		}
 		function := "pg_cancel_backend"
 		if ends {
 			function = "pg_terminate_backend"
 		}
-		rows, err := s.mirror.Query(ctx, "SELECT pg_catalog."+function+"($1)", pid)
-		return err == nil && isTrue(rows[0][0]), err
+		done, err := s.mirror.value(ctx, "SELECT pg_catalog."+function+"($1)", pid)
+		return isTrue(done), err
 	}
 	rows, err := s.mirror.Query(ctx, "SELECT current_user, pg_catalog.pg_has_role($1, 'USAGE')", other.login.Role)
 	if err != nil {
@@ -152,13 +143,11 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 
 // connected finds a session by the process ID sent at startup, or by that of its mirror backend, which pg_backend_pid()
 // and pg_stat_activity show.
-func (e *Engine) connected(pid string) (found *querySession) {
-	e.clients.Range(func(key, _ any) bool {
-		s := key.(*querySession)
-		if pid != "0" && (fmt.Sprint(s.client.PID) == pid || fmt.Sprint(s.mirror.PID()) == pid) {
-			found = s
+func (e *Engine) connected(pid string) *querySession {
+	for key := range e.clients.Range {
+		if s := key.(*querySession); pid != "0" && (fmt.Sprint(s.client.PID) == pid || fmt.Sprint(s.mirror.PID()) == pid) {
+			return s
 		}
-		return found == nil
-	})
-	return found
+	}
+	return nil
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 
 	"foreshadow/sql/result"
@@ -22,7 +21,7 @@ func streamRows(
 	r := &streamedRows{tag: tag, fields: fields, mirror: mirror, cancel: cancel, next: make(chan []any)}
 	go func() {
 		defer close(r.next)
-		r.err = cmp.Or(produce(ctx, func(row []any, notice *sqlerr.Error) error {
+		r.err = produce(ctx, func(row []any, notice *sqlerr.Error) error {
 			select {
 			case r.next <- row:
 				r.notice = cmp.Or(notice, r.notice)
@@ -30,7 +29,7 @@ func streamRows(
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-		}), io.EOF)
+		})
 	}()
 	return outcome{stream: r}
 }
@@ -54,11 +53,16 @@ func (r *streamedRows) Next(context.Context) (*result.Batch, error) {
 	if row, ok := <-r.next; ok {
 		return newMemoryRows(r.fields, outcome{rows: [][]any{row}}).batch, nil
 	}
-	if errors.Is(r.err, io.EOF) && r.notice != nil {
+	return nil, cmp.Or(r.finish(), io.EOF)
+}
+
+// finish queues the notice after the last row, and returns the statement's error.
+func (r *streamedRows) finish() error {
+	if r.err == nil && r.notice != nil {
 		r.mirror.notice(r.notice)
 		r.notice = nil
 	}
-	return nil, r.err
+	return r.err
 }
 
 func (r *streamedRows) Close() error {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -19,9 +18,6 @@ import (
 
 // Temporary tables live on the mirror, so PostgreSQL determines their names, visibility and lifetime. The engine only
 // feeds shadow rows into them.
-
-//go:embed temporary.sql
-var temporarySQL string
 
 // prepareTemporary prepares a statement that writes only temporary tables. filled means that its rows come from
 // captured tables.
@@ -76,10 +72,7 @@ func (s *querySession) fromShadow(
 
 // areTemporary reports whether no name refers to a permanent relation. PostgreSQL reports unknown names later.
 func areTemporary(ctx context.Context, mirror *backend, names []rewrite.RelationName) (bool, error) {
-	keys := make([]string, len(names))
-	for i, n := range names {
-		keys[i] = n.Key()
-	}
+	keys := collect(names, rewrite.RelationName.Key)
 	found, err := mirror.Query(ctx, `SELECT 1 FROM pg_catalog.unnest($1::text[]) n
 		JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n) WHERE c.relpersistence <> 't'`, quote.Array(keys))
 	return err == nil && len(found) == 0, err
@@ -156,12 +149,9 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 				return "CREATE TABLE AS", errors.Join(err, p.execute(ctx, f.name))
 			}
 		}
-		name, _, _, err := mirror.Prepare(ctx, c.Head+" "+f.query.analyzed+"\nWITH NO DATA", f.query.params)
-		if err != nil {
-			return "", withoutPosition(err)
-		}
-		defer mirror.Deallocate(name)
-		if err := p.execute(ctx, name); err != nil || c.NoData {
+		values, formats := split(p.params)
+		create := c.Head + " " + f.query.analyzed + "\nWITH NO DATA"
+		if err := mirror.runOnce(ctx, create, f.query.params, values, formats); err != nil || c.NoData {
 			return "CREATE TABLE AS", err
 		}
 	}
@@ -192,12 +182,8 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 
 func (p *fillingPortal) insert(ctx context.Context) (name string, err error) {
 	query, mirror, c := p.f.query, p.f.s.mirror, p.f.change
-	oids := slices.Clone(query.params)
-	var typ []uint32
-	var mod []int32
-	for _, field := range query.fields {
-		typ, mod, oids = append(typ, field.TypeOID), append(mod, field.TypMod), append(oids, arrayType(field.TypeOID))
-	}
+	typ, mod := collect(query.fields, typeOf), collect(query.fields, func(f result.Field) int32 { return f.TypMod })
+	oids := slices.Concat(query.params, collect(typ, arrayType))
 	casts, err := mirror.Query(ctx, temporarySQL, c.Rows.Key(), quote.Array(typ), quote.Array(mod), quote.Array(c.Columns))
 	if err != nil {
 		return "", err

@@ -21,14 +21,11 @@ func pointInTime(ctx context.Context, mirror *backend, value string) (history.As
 	if lsn, err := history.ParseLSN(value); err == nil {
 		return history.AsOf{LSN: lsn}, nil
 	}
-	rows, err := mirror.Query(ctx, "SELECT trunc(extract(epoch FROM $1::timestamptz) * 1000000)", value)
+	micros, err := mirror.value(ctx, "SELECT trunc(extract(epoch FROM $1::timestamptz) * 1000000)", value)
 	if err != nil {
 		return history.AsOf{}, timeError(err)
 	}
-	if len(rows) != 1 || rows[0][0] == nil {
-		return history.AsOf{}, sqlerr.New(sqlerr.InvalidDatetime, "time must not be null").WithHint(hintTime)
-	}
-	us, err := strconv.ParseInt(*rows[0][0], 10, 64)
+	us, err := strconv.ParseInt(text(micros), 10, 64)
 	if err != nil {
 		return history.AsOf{}, sqlerr.New(sqlerr.InvalidDatetime, "time must be finite").WithHint(hintTime)
 	}
@@ -185,19 +182,16 @@ func timeError(err error) error {
 }
 
 // horizon parses an interval with PostgreSQL's rules and returns its length from now, in UTC. "" returns 0.
-func horizon(ctx context.Context, mirror *backend, text string) (time.Duration, error) {
-	if text == "" {
+func horizon(ctx context.Context, mirror *backend, interval string) (time.Duration, error) {
+	if interval == "" {
 		return 0, nil
 	}
-	rows, err := mirror.Query(ctx, "SELECT trunc(extract(epoch FROM utc + $1::interval - utc) * 1000000) "+
-		"FROM (SELECT now() AT TIME ZONE 'UTC') AS t (utc)", text)
+	micros, err := mirror.value(ctx, "SELECT trunc(extract(epoch FROM utc + $1::interval - utc) * 1000000) "+
+		"FROM (SELECT now() AT TIME ZONE 'UTC') AS t (utc)", interval)
 	if err != nil {
 		return 0, err
 	}
-	if len(rows) != 1 || rows[0][0] == nil {
-		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "horizon must not be null")
-	}
-	us, err := strconv.ParseInt(*rows[0][0], 10, 64)
+	us, err := strconv.ParseInt(text(micros), 10, 64)
 	const most = 100 * 366 * 24 * time.Hour // fits in a time.Duration
 	switch {
 	case err != nil:
@@ -241,9 +235,7 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 			return "", sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist", name.Name).
 				WithHint("SELECT relation FROM foreshadow.tables lists the captured tables.")
 		}
-		for _, c := range shapes[i].Columns {
-			columns = append(columns, c.AttNum)
-		}
+		columns = append(columns, collect(shapes[i].Columns, func(c history.Column) int16 { return c.AttNum })...)
 	}
 	if shapes[0].OID != shapes[1].OID {
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" was not the same table at both times", name.Name).
@@ -257,13 +249,13 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 
 // tableNamed parses a possibly qualified table name.
 func tableNamed(ctx context.Context, mirror *backend, given string) (rewrite.RelationName, error) {
-	rows, err := mirror.Query(ctx, "SELECT pg_catalog.to_json(pg_catalog.parse_ident($1))::text", given)
+	var parts []string
+	parsed, err := mirror.value(ctx, "SELECT pg_catalog.to_json(pg_catalog.parse_ident($1))::text", given)
+	if err == nil {
+		err = json.Unmarshal([]byte(text(parsed)), &parts)
+	}
 	if err != nil {
 		return rewrite.RelationName{}, err
-	}
-	var parts []string
-	if len(rows) != 1 || json.Unmarshal([]byte(text(rows[0][0])), &parts) != nil {
-		return rewrite.RelationName{}, sqlerr.New(sqlerr.Internal, "the mirror could not read a name")
 	}
 	switch len(parts) {
 	case 1:

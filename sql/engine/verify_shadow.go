@@ -55,10 +55,7 @@ func verifiable(ctx context.Context, mirror *backend, tables [][]string) ([]uint
 
 // capturedTables resolves table names to OIDs, which must be in readable unless that is nil.
 func capturedTables(ctx context.Context, mirror *backend, tables [][]string, readable []uint32) ([]uint32, error) {
-	keys := make([]string, len(tables))
-	for i, parts := range tables {
-		keys[i] = quote.Qualified(parts...)
-	}
+	keys := collect(tables, func(parts []string) string { return quote.Qualified(parts...) })
 	rels := map[string]*resolvedRelation{}
 	if err := lookUp(ctx, mirror, keys, rels); err != nil {
 		return nil, err
@@ -72,7 +69,7 @@ func capturedTables(ctx context.Context, mirror *backend, tables [][]string, rea
 		case r.system || r.Schema == "foreshadow" || r.kind != "r" && r.kind != "p":
 			return nil, sqlerr.New(sqlerr.WrongObjectType, "\"%s\" is not a captured table", name)
 		case readable != nil && !slices.Contains(readable, r.OID):
-			return nil, sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied for table %s", r.Name)
+			return nil, denied(r.Name)
 		default:
 			oids = append(oids, r.OID)
 		}

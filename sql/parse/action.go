@@ -21,11 +21,8 @@ func Action(do string) (st ast.Statement, notice string, err error) {
 	sql := "DO " + do
 	p := &reader{sql: sql, tokens: unterminated(lex(sql))}
 	_, st, notice = p.action()
-	if p.err == nil && p.peek().kind != end {
-		p.fail()
-	}
-	if p.err != nil {
-		return nil, "", p.err
+	if err := p.finish(); err != nil {
+		return nil, "", err
 	}
 	return st, notice, nil
 }
@@ -48,7 +45,7 @@ func (p *reader) action() (do string, st ast.Statement, notice string) {
 	}
 	var allowed []string
 	for _, a := range actions {
-		if p.accept(keywords(a.lead)...) {
+		if p.accept(strings.Fields(a.lead)...) {
 			return do, a.rule(p), ""
 		}
 		allowed = append(allowed, strings.ToUpper(a.lead))

@@ -16,18 +16,10 @@ func alterCluster(p *reader) ast.Statement {
 		p.expect("add")
 	}
 	p.expect("agent")
-	s.Agent = p.agent()
+	s.Agent = p.valueOf(word, quotedWord, text) // a string allows dashes, as in shop-1
 	if s.Change != ast.DropAgent {
 		p.expect("address")
 		s.Address = p.text()
 	}
 	return s
-}
-
-// agent reads an agent ID as an identifier or a string, to allow dashes as in shop-1.
-func (p *reader) agent() string {
-	if t := p.peek(); p.err == nil && t.kind == text {
-		return p.text()
-	}
-	return p.name()
 }

@@ -61,9 +61,4 @@ func (p *reader) object() string {
 }
 
 // quantity takes a number, or a string that may have a unit.
-func (p *reader) quantity() string {
-	if t := p.peek(); p.err == nil && t.kind == number {
-		return p.take().value
-	}
-	return p.text()
-}
+func (p *reader) quantity() string { return p.valueOf(number, text) }

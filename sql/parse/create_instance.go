@@ -10,8 +10,6 @@ func createInstance(p *reader) ast.Statement {
 	case p.accept("as", "of"):
 		s.AsOf = p.typed("timestamptz", "timestamp", "pg_lsn")
 	}
-	if p.accept("with") {
-		s.Params = p.params()
-	}
+	s.Params = p.with()
 	return s
 }

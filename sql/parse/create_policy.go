@@ -7,9 +7,7 @@ func createPolicy(p *reader) ast.Statement {
 	if s.When, s.Every, s.TimeZone = p.trigger(); s.When == nil && s.Every == "" {
 		p.fail()
 	}
-	if p.accept("with") {
-		s.Params = p.params()
-	}
+	s.Params = p.with()
 	s.Do, s.Action, s.Notice = p.action()
 	return s
 }

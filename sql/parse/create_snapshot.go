@@ -6,13 +6,9 @@ func createSnapshot(p *reader) ast.Statement {
 	s := ast.CreateSnapshot{Name: p.name()}
 	p.expect("as", "of")
 	s.AsOf = p.typed("timestamptz", "timestamp", "pg_lsn")
-	if !p.accept("for") {
-		return s
+	if p.accept("for") {
+		p.expect("tables")
+		s.Tables = p.tables()
 	}
-	p.expect("tables")
-	for {
-		if s.Tables = append(s.Tables, p.qualified(1, 2)); !p.accept(",") {
-			return s
-		}
-	}
+	return s
 }

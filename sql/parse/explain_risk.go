@@ -22,7 +22,7 @@ func explainRisk(p *reader) ast.Statement {
 			continue
 		}
 		s.Horizon = tail.typed("interval")
-		if tail.err == nil && tail.peek().kind != end {
+		if tail.peek().kind != end {
 			tail.fail()
 		}
 		p.err, last = tail.err, i

@@ -2,7 +2,11 @@
 // PostgreSQL's. Syntax errors have PostgreSQL's wording and positions. The package does no semantic analysis.
 package parse
 
-import "foreshadow/sql/ast"
+import (
+	"strings"
+
+	"foreshadow/sql/ast"
+)
 
 // rule parses the text after a statement's leading keywords. It returns nil if the text belongs to another rule or to
 // PostgreSQL.
@@ -83,18 +87,15 @@ func Statement(sql string) (ast.Statement, error) {
 	}
 	for _, s := range statements {
 		p := &reader{sql: sql, tokens: tokens}
-		if !p.accept(keywords(s.lead)...) {
+		if !p.accept(strings.Fields(s.lead)...) {
 			continue
 		}
 		st := s.rule(p)
 		if st == nil {
 			continue
 		}
-		if p.err == nil && p.peek().kind != end {
-			p.fail()
-		}
-		if p.err != nil {
-			return nil, p.err
+		if err := p.finish(); err != nil {
+			return nil, err
 		}
 		return st, nil
 	}
@@ -104,17 +105,14 @@ func Statement(sql string) (ast.Statement, error) {
 // foreign handles a statement that matches no row. If it starts like a Foreshadow statement, the error points at the
 // token where the longest match ends.
 func foreign(sql string, tokens []token) (ast.Statement, error) {
-	ours := tokens[0].kind == word && leads[tokens[0].value]
-	if len(tokens) > 1 && tokens[1].kind == word && tokens[1].value == "predictive" {
-		ours = true
-	}
+	ours := tokens[0].kind == word && leads[tokens[0].value] || tokens[1].kind == word && tokens[1].value == "predictive"
 	if !ours {
 		return ast.Postgres{Text: sql}, nil
 	}
 	longest := 0
 	for _, s := range statements {
 		n := 0
-		for _, k := range keywords(s.lead) {
+		for _, k := range strings.Fields(s.lead) {
 			if tokens[n].kind != word || tokens[n].value != k {
 				break
 			}

@@ -1,8 +1,8 @@
 package parse
 
 import (
+	"slices"
 	"strconv"
-	"strings"
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/sqlerr"
@@ -63,13 +63,17 @@ func (p *reader) expect(keywords ...string) {
 }
 
 // name takes an identifier, folded to lower case unless it was quoted.
-func (p *reader) name() string {
-	if t := p.peek(); p.err == nil && (t.kind == word || t.kind == quotedWord) {
-		p.take()
-		return t.value
+func (p *reader) name() string { return p.valueOf(word, quotedWord) }
+
+func (p *reader) text() string { return p.valueOf(text) }
+
+// valueOf takes a token of one of the kinds, and fails at any other.
+func (p *reader) valueOf(kinds ...kind) string {
+	if p.err != nil || !slices.Contains(kinds, p.peek().kind) {
+		p.fail()
+		return ""
 	}
-	p.fail()
-	return ""
+	return p.take().value
 }
 
 // qualified reads a dotted name with least to most parts.
@@ -84,13 +88,12 @@ func (p *reader) qualified(least, most int) []string {
 	return out
 }
 
-func (p *reader) text() string {
-	if t := p.peek(); p.err == nil && t.kind == text {
-		p.take()
-		return t.value
+// tables reads a list of optionally qualified table names.
+func (p *reader) tables() (names [][]string) {
+	for more := true; more; more = p.accept(",") {
+		names = append(names, p.qualified(1, 2))
 	}
-	p.fail()
-	return ""
+	return names
 }
 
 // nonEmptyText reads a non-empty string constant, for clauses where "" means omitted.
@@ -112,13 +115,11 @@ func (p *reader) typed(typeNames ...string) string {
 }
 
 func (p *reader) id() uint64 {
-	t := p.peek()
-	n, err := strconv.ParseUint(t.value, 10, 63)
-	if p.err != nil || t.kind != number || err != nil {
+	n, err := strconv.ParseUint(p.peek().value, 10, 63)
+	if err != nil {
 		p.fail()
-		return 0
 	}
-	p.take()
+	p.valueOf(number)
 	return n
 }
 
@@ -128,7 +129,7 @@ func (p *reader) ifClause(words ...string) bool { return p.accept(append([]strin
 func (p *reader) params() ast.Params {
 	var out ast.Params
 	p.expect("(")
-	for p.err == nil {
+	for more := true; more; more = p.accept(",") {
 		at := p.peek()
 		n := p.name()
 		p.expect("=")
@@ -139,34 +140,27 @@ func (p *reader) params() ast.Params {
 			}
 		}
 		out = append(out, ast.Param{Name: n, Value: v})
-		if !p.accept(",") {
-			break
-		}
 	}
 	p.expect(")")
 	return out
 }
 
+// with reads an optional WITH (name = value, ...).
+func (p *reader) with() ast.Params {
+	if !p.accept("with") {
+		return nil
+	}
+	return p.params()
+}
+
 // value takes a string, a number, a word such as on, or interval '...'.
 func (p *reader) value() string {
 	p.accept("interval")
-	sign := ""
 	if p.accept("-") {
-		sign = "-"
-	} else {
-		p.accept("+")
+		return "-" + p.valueOf(number)
 	}
-	t := p.peek()
-	if p.err != nil || t.kind == end || t.kind == symbol {
-		p.fail()
-		return ""
-	}
-	if sign != "" && t.kind != number {
-		p.fail()
-		return ""
-	}
-	p.take()
-	return sign + t.value
+	p.accept("+")
+	return p.valueOf(word, quotedWord, text, number)
 }
 
 func (p *reader) source(preposition string) string {
@@ -183,4 +177,13 @@ func (p *reader) reason() string {
 	return p.text()
 }
 
-func keywords(lead string) []string { return strings.Fields(lead) }
+// finish fails if tokens remain, and returns the first error.
+func (p *reader) finish() error {
+	if p.peek().kind != end {
+		p.fail()
+	}
+	if p.err != nil {
+		return p.err
+	}
+	return nil
+}

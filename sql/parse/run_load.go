@@ -5,9 +5,6 @@ import "foreshadow/sql/ast"
 func runLoad(p *reader) ast.Statement {
 	s := ast.RunLoad{Name: p.name()}
 	p.expect("for")
-	s.Duration = p.typed("interval")
-	if p.accept("with") {
-		s.Params = p.params()
-	}
+	s.Duration, s.Params = p.typed("interval"), p.with()
 	return s
 }

@@ -79,11 +79,7 @@ func altered(s *pg.AlterTableStmt) []SchemaChange {
 	var out []SchemaChange
 	for _, n := range s.Cmds {
 		c := n.GetAlterTableCmd()
-		kind, object := alterations[c.Subtype], c.Name
-		kind = cmp.Or(kind, "alter_other")
-		if d := c.Def.GetColumnDef(); d != nil && object == "" {
-			object = d.Colname
-		}
+		kind, object := cmp.Or(alterations[c.Subtype], "alter_other"), cmp.Or(c.Name, c.Def.GetColumnDef().GetColname())
 		if d := c.Def.GetConstraint(); d != nil {
 			object = d.Conname
 		}
@@ -105,29 +101,15 @@ func renamed(s *pg.RenameStmt) []SchemaChange {
 }
 
 // dropped handles tables and triggers. DROP INDEX does not name its table.
-func dropped(s *pg.DropStmt) []SchemaChange {
-	kind, after := "drop_table", 0
-	switch s.RemoveType {
-	case pg.ObjectType_OBJECT_TABLE:
-	case pg.ObjectType_OBJECT_TRIGGER:
-		kind, after = "drop_trigger", 1
-	default:
-		return nil
-	}
-	var out []SchemaChange
+func dropped(s *pg.DropStmt) (out []SchemaChange) {
 	for _, n := range s.Objects {
-		var name []string
-		for _, part := range n.GetList().GetItems() {
-			name = append(name, part.GetString_().GetSval())
+		c, name := SchemaChange{Kind: "drop_table"}, n.GetList().GetItems()
+		if s.RemoveType == pg.ObjectType_OBJECT_TRIGGER {
+			c.Kind, c.Object, name = "drop_trigger", pgquery.Last(name), name[:len(name)-1]
+		} else if s.RemoveType != pg.ObjectType_OBJECT_TABLE {
+			return nil
 		}
-		c := SchemaChange{Kind: kind}
-		if after > 0 && len(name) > after {
-			c.Object, name = name[len(name)-1], name[:len(name)-1]
-		}
-		c.Table = name[len(name)-1]
-		if len(name) > 1 {
-			c.Schema = name[len(name)-2]
-		}
+		c.Schema, c.Table = pgquery.Last(name[:len(name)-1]), pgquery.Last(name)
 		out = append(out, c)
 	}
 	return out

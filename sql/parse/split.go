@@ -76,18 +76,15 @@ func syntaxError(err error) error {
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 		return err
 	}
-	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
-	if pe, ok := errors.AsType[*parser.Error](err); ok {
-		e = sqlerr.New(sqlerr.SyntaxError, "%s", pe.Message)
-		if strings.HasPrefix(pe.Message, "frame ") {
-			e.Code = sqlerr.WindowingError
-		}
-		if strings.HasPrefix(pe.Message, "invalid byte sequence ") {
-			e.Code = sqlerr.InvalidEncoding
-		}
-		if pe.Cursorpos > 0 {
-			return e.At(pe.Cursorpos)
-		}
+	pe, ok := errors.AsType[*parser.Error](err)
+	if !ok {
+		return sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
 	}
-	return e
+	code := sqlerr.SyntaxError
+	if strings.HasPrefix(pe.Message, "frame ") {
+		code = sqlerr.WindowingError
+	} else if strings.HasPrefix(pe.Message, "invalid byte sequence ") {
+		code = sqlerr.InvalidEncoding
+	}
+	return sqlerr.New(code, "%s", pe.Message).At(max(pe.Cursorpos, 0))
 }

@@ -2,10 +2,4 @@ package parse
 
 import "foreshadow/sql/ast"
 
-func switchOver(p *reader) ast.Statement {
-	s := ast.SwitchOver{Name: p.name()}
-	if p.accept("with") {
-		s.Params = p.params()
-	}
-	return s
-}
+func switchOver(p *reader) ast.Statement { return ast.SwitchOver{Name: p.name(), Params: p.with()} }

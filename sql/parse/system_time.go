@@ -7,7 +7,6 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/pgquery"
-	"foreshadow/sql/sqlerr"
 )
 
 // Plain is a parsed statement: a Foreshadow statement, or a PostgreSQL statement with its time clauses replaced by
@@ -89,6 +88,13 @@ func (c *clause) raw(i int) string {
 	return c.sql[c.tokens[i].Start:c.tokens[i].End]
 }
 
+func (c *clause) kind(i int) pg.Token {
+	if i >= len(c.tokens) {
+		return pg.Token_NUL
+	}
+	return c.tokens[i].Token
+}
+
 func (c *clause) is(i int, w string) bool { return strings.EqualFold(c.raw(i), w) }
 
 // name finds the first token of the table's name that ends before token i.
@@ -108,35 +114,18 @@ func (c *clause) fromItem(i int) bool {
 
 // starts reports whether token i begins a time. OF can be an alias, but none of these tokens can follow an alias.
 func (c *clause) starts(i int) bool {
-	if i >= len(c.tokens) {
-		return false
-	}
-	switch c.tokens[i].Token {
+	switch c.kind(i) {
 	case pg.Token_SCONST, pg.Token_PARAM, pg.Token_TIMESTAMP, pg.Token_CURRENT_TIMESTAMP, pg.Token_CURRENT_DATE:
 		return true
 	case pg.Token_IDENT:
-		return c.is(i+1, "(") || c.is(i, "lsn") || i+1 < len(c.tokens) && c.tokens[i+1].Token == pg.Token_SCONST
+		return c.is(i+1, "(") || c.is(i, "lsn") || c.kind(i+1) == pg.Token_SCONST
 	}
 	return false
 }
 
 // take parses and blanks the clause that begins at token i. Token at determines its kind.
 func (c *clause) take(i, at int) error {
-	var p ast.Period
-	var last int
-	var err error
-	switch {
-	case c.is(at, "as") && c.is(at+1, "of"):
-		p.To, last, err = c.time(at+2, "")
-	case c.is(at, "between"):
-		p.Kind = ast.Between
-		last, err = c.interval(&p, at+1, "and")
-	case c.is(at, "from"):
-		p.Kind = ast.FromTo
-		last, err = c.interval(&p, at+1, "to")
-	default:
-		return c.unexpected(at)
-	}
+	p, last, err := c.period(at)
 	if err != nil {
 		return err
 	}
@@ -151,16 +140,28 @@ func (c *clause) take(i, at int) error {
 	return nil
 }
 
-// interval parses two times separated by word, and returns the last token.
-func (c *clause) interval(p *ast.Period, i int, word string) (last int, err error) {
-	if p.From, last, err = c.time(i, "minvalue"); err != nil {
-		return last, err
+// period parses the times that begin at token i, and returns their last token.
+func (c *clause) period(i int) (p ast.Period, last int, err error) {
+	separator := "and"
+	switch {
+	case c.is(i, "as") && c.is(i+1, "of"):
+		p.To, last, err = c.time(i+2, "")
+		return p, last, err
+	case c.is(i, "between"):
+		p.Kind = ast.Between
+	case c.is(i, "from"):
+		p.Kind, separator = ast.FromTo, "to"
+	default:
+		return p, i, c.unexpected(i)
 	}
-	if !c.is(last+1, word) {
-		return last, c.unexpected(last + 1)
+	if p.From, last, err = c.time(i+1, "minvalue"); err != nil {
+		return p, last, err
+	}
+	if !c.is(last+1, separator) {
+		return p, last, c.unexpected(last + 1)
 	}
 	p.To, last, err = c.time(last+2, "maxvalue")
-	return last, err
+	return p, last, err
 }
 
 // time parses a point in time and returns its text and last token. It ignores a TIMESTAMP [WITH TIME ZONE] or LSN
@@ -192,21 +193,16 @@ func (c *clause) expression(i int) (int, error) {
 }
 
 func (c *clause) operand(i int) (int, error) {
-	if i >= len(c.tokens) {
-		return i, c.unexpected(i)
-	}
-	var last int
-	switch t := c.tokens[i].Token; {
+	last := i
+	switch t := c.kind(i); {
 	case t == pg.Token_SCONST, t == pg.Token_PARAM, t == pg.Token_ICONST, t == pg.Token_FCONST:
-		last = i
 	case t == pg.Token_ASCII_40:
 		last = c.closing(i)
-	case i+1 < len(c.tokens) && c.tokens[i+1].Token == pg.Token_SCONST: // timestamptz '...'
+	case c.kind(i+1) == pg.Token_SCONST: // timestamptz '...'
 		last = i + 1
 	case c.is(i+1, "("):
 		last = c.closing(i + 1)
 	case c.is(i, "current_timestamp"), c.is(i, "current_date"):
-		last = i
 	default:
 		return i, c.unexpected(i)
 	}
@@ -236,8 +232,7 @@ func (c *clause) closing(i int) int {
 
 func (c *clause) unexpected(i int) error {
 	if i >= len(c.tokens) {
-		return sqlerr.New(sqlerr.SyntaxError, "syntax error at end of input").At(position(c.sql, len(c.sql)))
+		return unexpected(c.sql, token{kind: end, at: len(c.sql)})
 	}
-	return sqlerr.New(sqlerr.SyntaxError, "syntax error at or near \"%s\"",
-		c.raw(i)).At(position(c.sql, int(c.tokens[i].Start)))
+	return unexpected(c.sql, token{kind: word, raw: c.raw(i), at: int(c.tokens[i].Start)})
 }

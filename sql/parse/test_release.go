@@ -10,8 +10,6 @@ func testRelease(p *reader) ast.Statement {
 		p.expect("at", "horizon")
 		s.Horizon = p.typed("interval")
 	}
-	if p.accept("with") {
-		s.Params = p.params()
-	}
+	s.Params = p.with()
 	return s
 }

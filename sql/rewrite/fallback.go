@@ -337,11 +337,8 @@ func (l *Fallback) function(n *pg.Node) (err error) {
 	if f.Alias == nil {
 		f.Alias = &pg.Alias{Aliasname: name}
 	}
-	part := Part{}
 	defined, _ := catalog.FunctionNamed(name) // Translate rejects unknown functions
-	for _, c := range defined.Columns {
-		part.Columns = append(part.Columns, Column{Name: c.Name, OID: c.OID(), TypMod: -1})
-	}
+	part := Part{Columns: ColumnsOf(defined)}
 	if len(part.Columns) == 1 && len(f.Alias.Colnames) == 0 {
 		part.Columns[0].Name = f.Alias.Aliasname
 	}

@@ -10,6 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/catalog"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
@@ -22,6 +23,14 @@ type Column struct {
 	TypMod          int32
 	Generated, Kept bool
 	Collation
+}
+
+// ColumnsOf returns the result columns of a function of schema foreshadow.
+func ColumnsOf(f catalog.Function) (columns []Column) {
+	for _, c := range f.Columns {
+		columns = append(columns, Column{Name: c.Name, OID: c.OID(), TypMod: -1})
+	}
+	return columns
 }
 
 // Relation is a resolved relation.

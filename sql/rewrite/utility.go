@@ -71,11 +71,8 @@ func (q *Query) MayCloseCursors() bool {
 	return q.stmt.GetTransactionStmt() != nil || q.stmt.GetDiscardStmt() != nil || q.stmt.GetClosePortalStmt() != nil
 }
 
-// Notified returns the channel of a NOTIFY; ok is false for any other statement.
-func (q *Query) Notified() (channel string, ok bool) {
-	n := q.stmt.GetNotifyStmt()
-	return n.GetConditionname(), n != nil
-}
+// Notified returns the channel of a NOTIFY, or "" for any other statement.
+func (q *Query) Notified() string { return q.stmt.GetNotifyStmt().GetConditionname() }
 
 // Listened returns the channel of a LISTEN, or "" for any other statement.
 func (q *Query) Listened() string { return q.stmt.GetListenStmt().GetConditionname() }
@@ -133,18 +130,13 @@ func (q *Query) Executed() (name string, explained, ok bool) {
 	return "", false, false
 }
 
-// ExplainOptions returns an EXPLAIN's options by name; ok is false for any other statement.
-func (q *Query) ExplainOptions() (options map[string]string, ok bool) {
-	n := q.stmt.GetExplainStmt()
-	if n == nil {
-		return nil, false
+// ExplainOptions returns an EXPLAIN's options by name.
+func (q *Query) ExplainOptions() map[string]string {
+	options := map[string]string{}
+	for _, o := range q.stmt.GetExplainStmt().GetOptions() {
+		options[o.GetDefElem().Defname] = optionText(o.GetDefElem().Arg)
 	}
-	options = map[string]string{}
-	for _, o := range n.Options {
-		e := o.GetDefElem()
-		options[e.Defname] = optionText(e.Arg)
-	}
-	return options, true
+	return options
 }
 
 // Inner returns the query inside a COPY, DECLARE, PREPARE or EXPLAIN, and its byte range. It rebases the tree's
