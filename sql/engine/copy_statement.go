@@ -141,7 +141,7 @@ func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
 	}
 	w := &lineWriter{format: p.st.format}
 	for _, f := range fields {
-		w.force = append(w.force, p.st.format.ForceAll || p.st.format.Force[f.Name])
+		w.force = append(w.force, p.st.format.ForceAll || slices.Contains(p.st.format.Force, f.Name))
 		w.names = append(w.names, []byte(f.Name))
 	}
 	return &copyRows{Rows: rows, enc: enc, w: w}, nil

@@ -47,7 +47,7 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	case n.AggStar:
 		return of(types.Int8, "count(*)"+suffix)
 	case agg == nil || len(n.Args) != 1 || n.AggWithinGroup || n.Over != nil && !plain:
-		refuse(n.Location, "this form of %s is not supported by the shadow", name)
+		unsupported(n.Location, "this form of %s", name)
 	}
 	v := e.value(s, n.Args[0]).orText()
 	v.at = n.Location
@@ -83,7 +83,7 @@ func sum(c *converter, v value, run aggregateCall) value {
 	case v.oid == types.Interval:
 		return sumIntervals(v, run)
 	}
-	return refuse(v.at, "sum of this type is not supported by the shadow")
+	return unsupported(v.at, "sum of this type")
 }
 
 // sumScale is the scale at which variable-scale numerics are summed. It leaves 14 integer digits.
@@ -122,7 +122,7 @@ func average(c *converter, v value, run aggregateCall) value {
 	case v.oid == types.Interval:
 		return averageInterval(v, run)
 	case !isNumber(v.oid):
-		refuse(v.at, "avg of this type is not supported by the shadow")
+		unsupported(v.at, "avg of this type")
 	case v.amount().dyn:
 		counted = "(" + v.sql + ").v"
 	}
@@ -150,7 +150,7 @@ func extreme(f string) aggregate {
 			}
 			return v
 		}
-		refuseIf(v.oid == types.Bool, v.at, "%s of this type is not supported by the shadow", f)
+		unsupportedIf(v.oid == types.Bool, v.at, "%s of this type", f)
 		v.sql = run(f, v.sql)
 		if v.oid == types.Varchar || v.oid == types.Name {
 			v.oid = types.Text
@@ -187,17 +187,14 @@ func variance(f string) aggregate {
 }
 
 // dependsOnInputOrder reports whether a statement has a string_agg that depends on input order.
-func dependsOnInputOrder(stmt *pg.SelectStmt) (found bool) {
-	pgquery.Each(stmt, func(n *pg.FuncCall) {
-		found = found || pgquery.Last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
+func dependsOnInputOrder(stmt *pg.SelectStmt) bool {
+	return anywhere(stmt, func(n *pg.FuncCall) bool {
+		return pgquery.Last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
 	})
-	return found
 }
 
 func (e *expressions) stringAgg(s *scope, n *pg.FuncCall, suffix string) value {
-	if len(n.Args) != 2 || n.AggDistinct && len(n.AggOrder) > 0 {
-		refuse(n.Location, "this form of string_agg is not supported by the shadow")
-	}
+	unsupportedIf(len(n.Args) != 2 || n.AggDistinct && len(n.AggOrder) > 0, n.Location, "this form of string_agg")
 	args := e.list(s, n.Args)
 	text, distinct, order := e.convert.textual(args[0]), "", e.orderBy(s, n.AggOrder, nil, false)
 	if len(n.AggOrder) == 0 && s.order != "" {

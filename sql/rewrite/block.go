@@ -23,7 +23,7 @@ func (q *Query) Local() bool {
 	return (q.Kind != Select || slices.Contains(q.funcs, FunctionName{Name: "set_config"})) && local(q.stmt)
 }
 
-func local(stmt *pg.Node) (found bool) {
+func local(stmt *pg.Node) bool {
 	switch n := pgquery.Content(stmt).(type) {
 	case *pg.VariableSetStmt:
 		return n.IsLocal || n.Kind == pg.VariableSetKind_VAR_SET_MULTI && n.Name == "TRANSACTION"
@@ -32,9 +32,9 @@ func local(stmt *pg.Node) (found bool) {
 	case *pg.LockStmt, *pg.ConstraintsSetStmt:
 		return true
 	case *pg.SelectStmt:
-		pgquery.Each(stmt, func(f *pg.FuncCall) { found = found || setsLocally(f) })
+		return anywhere(stmt, setsLocally)
 	}
-	return found
+	return false
 }
 
 // setsLocally reports whether f is a set_config call that may act as SET LOCAL.

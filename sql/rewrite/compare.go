@@ -65,9 +65,9 @@ func (c *converter) enumRank(v value) value {
 func (c *converter) checkGroupable(v value) {
 	switch {
 	case v.dyn:
-		refuse(v.at, "grouping by a numeric of varying scale is not supported by the shadow")
+		unsupported(v.at, "grouping by a numeric of varying scale")
 	case v.oid == types.Interval, v.equal == ByLowerCase: // 1 day and 24 hours are equal but print differently
-		refuse(v.at, "grouping by values that are equal and look different is not supported by the shadow")
+		unsupported(v.at, "grouping by values that are equal and look different")
 	}
 	c.checkComparable(v, false)
 	oneCollation(v)

@@ -163,7 +163,7 @@ func (c *constants) computed(n *pg.Node) (oid uint32, text *string) {
 		sql, _ = deparse(n) // on failure, the lookup below fails
 	}
 	i, ok := c.places[sql]
-	refuseIf(!ok, location(n), "this expression is not supported by the shadow")
+	unsupportedIf(!ok, location(n), "this expression")
 	return c.list[i].OID, c.value(i)
 }
 
@@ -185,11 +185,11 @@ func (c *constants) value(i int) *string {
 	return nil
 }
 
-// wholeNumber reads a constant integer; ok is false for NULL.
+// wholeNumber reads a constant integer; ok is false for NULL or no expression.
 func (c *constants) wholeNumber(n *pg.Node) (number int64, ok bool) {
 	text := new(string)
 	switch a := n.GetAConst(); {
-	case a.GetIsnull():
+	case n == nil || a.GetIsnull():
 		return 0, false
 	case a != nil && (a.GetIval() != nil || a.GetVal() == nil): // pg_query omits the value 0
 		return int64(a.GetIval().GetIval()), true

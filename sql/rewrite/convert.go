@@ -1,9 +1,9 @@
 package rewrite
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
@@ -53,9 +53,7 @@ func (c *converter) read(v value, oid uint32) value {
 	default: // stored as text: normalize the literal with the input function
 		text := v.lit
 		if made.Equal == ByText && !made.Enum {
-			if read := c.coerced(*v.lit, oid); read != nil {
-				text = read
-			}
+			text = cmp.Or(c.coerced(*v.lit, oid), text)
 		}
 		return value{oid: oid, sql: quote.Standard(*text), konst: true, at: v.at, opaque: true, equal: made.Equal}
 	}
@@ -212,20 +210,17 @@ func (c *converter) outermost(rel *table, fields []result.Field) string {
 			fields = append(fields, result.Field{Name: col.name, TypeOID: col.oid, TypMod: -1})
 		}
 	}
-	if len(fields) == 0 || len(rel.cols) != len(fields) {
-		refuse(0, "a statement without columns is not supported by the shadow")
-	}
-	items := make([]string, len(fields))
-	for i, f := range fields {
-		v := rel.cols[i].value
+	unsupportedIf(len(fields) == 0 || len(rel.cols) != len(fields), 0, "a statement without columns")
+	items := numbered(len(fields), func(i int) string {
+		v, f := rel.cols[i].value, fields[i]
 		binary := i < len(c.in.Formats) && c.in.Formats[i] == 1 // binary output ignores settings
 		if v.opaque && !v.kept && !binary && !c.in.Fallback && c.styled(v.oid) {
 			refuse(0, "column \"%s\" is kept as text, which another DateStyle, TimeZone, lc_monetary or format of output "+
 				"would change", f.Name)
 		}
-		items[i] = fmt.Sprintf("%s AS c%d", c.castToField(v, f), i+1)
-	}
-	return "SELECT " + strings.Join(items, ", ") + " FROM (" + rel.sql + ") AS " + rel.alias
+		return c.castToField(v, f)
+	})
+	return "SELECT " + items + " FROM (" + rel.sql + ") AS " + rel.alias
 }
 
 // castToField checks the inferred type against PostgreSQL's, and casts to its DuckDB representation.
@@ -268,7 +263,7 @@ func (c *converter) settled(values []value) value {
 	v := c.common(values)
 	// DuckDB treats the constants 1 month and 30 days as identical.
 	if v.oid == types.Interval && slices.ContainsFunc(values, func(v value) bool { return v.konst && !v.null }) {
-		refuse(v.at, "a choice of constant intervals is not supported by the shadow")
+		unsupported(v.at, "a choice of constant intervals")
 	}
 	v = v.orText()
 	v.konst = false

@@ -20,7 +20,7 @@ type CopyOut struct {
 	Delimiter, Null string
 	Quote, Escape   string
 	ForceAll        bool
-	Force           map[string]bool
+	Force           []string // the columns of FORCE_QUOTE
 }
 
 // Copy parses a COPY TO; ok is false for any other statement.
@@ -41,10 +41,7 @@ func (q *Query) Copy() (c CopyOut, ok bool, err error) {
 			values[e.Defname] = optionText(e.Arg)
 			continue
 		}
-		c.ForceAll, c.Force = e.Arg.GetAStar() != nil, map[string]bool{}
-		for _, column := range pgquery.Strings(e.Arg.GetList().GetItems()) {
-			c.Force[column] = true
-		}
+		c.ForceAll, c.Force = e.Arg.GetAStar() != nil, pgquery.Strings(e.Arg.GetList().GetItems())
 	}
 	return c, true, c.options(values)
 }

@@ -14,9 +14,9 @@ var truncUnits = set("microseconds milliseconds second minute hour day week mont
 // dateTrunc keeps the type, except that a date becomes a timestamptz.
 func dateTrunc(c *converter, args []value, at int32) value {
 	unit := strings.ToLower(args[0].text("the unit"))
-	refuseIf(!truncUnits[unit], at, "date_trunc to %s is not supported by the shadow", unit)
+	unsupportedIf(!truncUnits[unit], at, "date_trunc to %s", unit)
 	v := args[1]
-	refuseIf(!isDateTime(v.oid), at, "date_trunc of this type is not supported by the shadow")
+	unsupportedIf(!isDateTime(v.oid), at, "date_trunc of this type")
 	if v.oid != types.Timestamp {
 		v = c.explicit(v, types.TimestampTZ)
 		c.checkZone("", at)
@@ -52,7 +52,7 @@ func extract(c *converter, args []value, at int32) value {
 	if v.oid == types.Interval && !intervalFields[field] || v.oid == types.Date && clock ||
 		v.oid == types.Time && !clock && field != "second" ||
 		!isDateTime(v.oid) && v.oid != types.Interval && v.oid != types.Time {
-		refuse(at, "extract of %s from %s is not supported by the shadow", field, v.typeName())
+		unsupported(at, "extract of %s from %s", field, v.typeName())
 	}
 	if v.oid == types.TimestampTZ && field != "epoch" { // DuckDB would ignore the era of the year
 		v = c.explicit(v, types.Timestamp)
@@ -74,11 +74,11 @@ func extract(c *converter, args []value, at int32) value {
 	case field == "epoch":
 		return finiteOnly(v, micros("epoch_us("+v.sql+")"))
 	}
-	return refuse(at, "extract of %s is not supported by the shadow", field)
+	return unsupported(at, "extract of %s", field)
 }
 
 func isFinite(_ *converter, args []value, at int32) value {
-	refuseIf(!isDateTime(args[0].oid), at, "isfinite of this type is not supported by the shadow")
+	unsupportedIf(!isDateTime(args[0].oid), at, "isfinite of this type")
 	return of(types.Bool, call("isfinite", args[0].sql))
 }
 
@@ -106,15 +106,15 @@ func datePart(c *converter, args []value, at int32) value {
 
 // timezone translates AT TIME ZONE between timestamp and timestamptz.
 func timezone(c *converter, args []value, at int32) value {
-	refuseIf(args[0].oid == types.Interval, at, "AT TIME ZONE with an interval is not supported by the shadow")
+	unsupportedIf(args[0].oid == types.Interval, at, "AT TIME ZONE with an interval")
 	zone := args[0].text("the time zone")
 	// A single word may be an abbreviation, which has a fixed offset.
 	if !strings.Contains(zone, "/") && zone != "UTC" || strings.ContainsAny(zone, "+-<>0123456789") {
-		refuse(at, "this time zone is not supported by the shadow")
+		unsupported(at, "this time zone")
 	}
 	c.checkZone(zone, at)
 	oid, ok := map[uint32]uint32{types.Timestamp: types.TimestampTZ, types.TimestampTZ: types.Timestamp}[args[1].oid]
-	refuseIf(!ok, at, "AT TIME ZONE of this type is not supported by the shadow")
+	unsupportedIf(!ok, at, "AT TIME ZONE of this type")
 	if zone == "UTC" {
 		return of(oid, inUTC(args[1].sql, oid))
 	}
@@ -122,7 +122,7 @@ func timezone(c *converter, args []value, at int32) value {
 }
 
 func toTimestamp(c *converter, args []value, at int32) value {
-	refuseIf(!isNumber(args[0].oid), at, "to_timestamp of this type is not supported by the shadow")
+	unsupportedIf(!isNumber(args[0].oid), at, "to_timestamp of this type")
 	// The cast rounds half to even, as PostgreSQL does.
 	since2000 := cast("("+c.explicit(args[0], types.Float8).sql+" - 946684800) * 1000000", "BIGINT")
 	return of(types.TimestampTZ, call("make_timestamptz", since2000+" + 946684800000000"))
@@ -139,10 +139,10 @@ var charToken = regexp.MustCompile(`YYYY|HH24|HH12|IYYY|FMMonth|FMDay|Mon|DDD|MM
 
 // toChar supports the common patterns and rejects all others.
 func toChar(c *converter, args []value, at int32) value {
-	refuseIf(!isDateTime(args[0].oid), at, "to_char of this type is not supported by the shadow")
+	unsupportedIf(!isDateTime(args[0].oid), at, "to_char of this type")
 	format := args[1].text("the format")
 	if charToken.ReplaceAllString(format, "") != "" || strings.Contains(format, "SSSS") { // seconds since midnight
-		refuse(at, "this format of to_char is not supported by the shadow")
+		unsupported(at, "this format of to_char")
 	}
 	format = charToken.ReplaceAllStringFunc(format, func(token string) string {
 		if duck, ok := charTokens[token]; ok {

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"cmp"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -61,8 +60,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 				Collname: []*pg.Node{pg.MakeStrNode("C")}}}}
 		}
 		if v.oid == types.TimestampTZ { // local times sort differently around a DST change
-			inner = &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: inner,
-				TypeName: &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("timestamptz")}}}}}
+			inner = castNode(inner, builtInType("timestamptz"))
 		}
 		var tests []*pg.Node
 		for _, f := range decidingAggregates[op] {
@@ -81,12 +79,10 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 
 // filtersOnly reports whether a SELECT returns one row for each input row that passes WHERE.
 func filtersOnly(n *pg.SelectStmt) bool {
-	plain := n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
-		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0
-	for _, target := range n.TargetList {
-		pgquery.Each(target, func(*pg.FuncCall) { plain = false })
-	}
-	return plain
+	calls := func(target *pg.Node) bool { return anywhere(target, func(*pg.FuncCall) bool { return true }) }
+	return n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
+		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0 &&
+		!slices.ContainsFunc(n.TargetList, calls)
 }
 
 // itemNames returns the visible names of the tables and subqueries in FROM. plain is false if there are other items.
@@ -94,7 +90,7 @@ func itemNames(items []*pg.Node) (names []string, plain bool) {
 	for _, item := range items {
 		switch x := pgquery.Content(item).(type) {
 		case *pg.RangeVar:
-			names = append(names, cmp.Or(x.Alias.GetAliasname(), x.Relname))
+			names = append(names, visibleName(x))
 		case *pg.RangeSubselect:
 			names = append(names, x.Alias.GetAliasname())
 		case *pg.JoinExpr:

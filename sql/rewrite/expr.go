@@ -110,7 +110,7 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 	case *pg.CollateClause:
 		v = e.collate(s, x)
 	default:
-		refuse(location(n), "this expression is not supported by the shadow")
+		unsupported(location(n), "this expression")
 	}
 	e.convert.spend(v.sql)
 	if v.at == 0 {
@@ -254,12 +254,12 @@ func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 	}
 	v := e.variadic(f, args)
 	e.convert.checkComparable(v, true)
-	refuseIf(v.oid == types.Interval, n.Location, "%s of intervals is not supported by the shadow", f)
+	unsupportedIf(v.oid == types.Interval, n.Location, "%s of intervals", f)
 	if !v.dyn {
 		return v
 	}
 	number, scale, ok := v.split()
-	refuseIf(!ok, n.Location, "%s of numerics of varying scale is not supported by the shadow", f)
+	unsupportedIf(!ok, n.Location, "%s of numerics of varying scale", f)
 	return withDisplayScale(number, scale)
 }
 
@@ -267,7 +267,7 @@ func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 	schema, name := qualified(n.Collname)
 	if schema != "" || name != "C" && name != "POSIX" && name != "ucs_basic" {
-		refuse(n.Location, "collation \"%s\" is not supported by the shadow", name)
+		unsupported(n.Location, "collation \"%s\"", name)
 	}
 	v := e.value(s, n.Arg).orText()
 	v.opaque = v.opaque && !v.Nondeterministic
@@ -288,7 +288,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	case pg.SubLinkType_EXISTS_SUBLINK:
 		return of(types.Bool, "EXISTS ("+rel.sql+")")
 	case pg.SubLinkType_EXPR_SUBLINK:
-		refuseIf(len(rel.cols) != 1, n.Location, "a subquery without one column is not supported by the shadow")
+		unsupportedIf(len(rel.cols) != 1, n.Location, "a subquery without one column")
 		v := rel.decided().cols[0].value
 		v.sql = "(" + rel.sql + ")"
 		return v
@@ -296,7 +296,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	case pg.SubLinkType_ALL_SUBLINK:
 		word = " ALL "
 	default:
-		refuse(n.Location, "this kind of subquery is not supported by the shadow")
+		unsupported(n.Location, "this kind of subquery")
 	}
 	if n.Testexpr.GetRowExpr() != nil || len(rel.cols) != 1 {
 		refuse(n.Location, "row comparisons are not supported by the shadow")
@@ -348,13 +348,11 @@ func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 		if len(mods) > 1 {
 			scale = mods[1]
 		}
-		if scale < 0 || mods[0] > 38 || scale > mods[0] {
-			refuse(n.Location, "numeric of this precision is not supported by the shadow")
-		}
+		unsupportedIf(scale < 0 || mods[0] > 38 || scale > mods[0], n.Location, "numeric of this precision")
 		return inDecimal(round(out, scale, false).sql, mods[0], scale)
 	case oid == types.Varchar:
 		e.convert.checkCharacters(n.Location)
 		return of(oid, call("substr", out.sql, "1", strconv.Itoa(mods[0])))
 	}
-	return refuse(n.Location, "this cast is not supported by the shadow")
+	return unsupported(n.Location, "this cast")
 }

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -61,8 +62,7 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	maps.Copy(read.last, l.whole)
 	var failed error
 	pgquery.Walk(stmt, func(c proto.Message) bool {
-		n, ok := c.(*pg.Node)
-		switch {
+		switch n, ok := c.(*pg.Node); {
 		case !ok || failed != nil:
 		case ours[n.GetRangeVar()] != nil:
 			failed = l.relation(n, ours[n.GetRangeVar()], read, filters[n.GetRangeVar()])
@@ -128,7 +128,7 @@ func documentAsText(stmt *pg.Node, tables map[*pg.RangeVar]*Relation) (column st
 		var of *pg.Node
 		switch n := n.(type) {
 		case *pg.TypeCast:
-			if _, name := qualified(n.TypeName.GetNames()); textual[name] && len(n.TypeName.ArrayBounds) == 0 {
+			if _, name := qualified(n.TypeName.GetNames()); textTypes[name] && len(n.TypeName.ArrayBounds) == 0 {
 				of = n.Arg
 			}
 		case *pg.XmlSerialize:
@@ -161,8 +161,6 @@ func isDocument(fields []*pg.Node, tables map[*pg.RangeVar]*Relation) (found boo
 	}
 	return found
 }
-
-var textual = set("text varchar bpchar")
 
 // relation adds the Part for a table.
 func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters []*pg.Node) (err error) {
@@ -257,16 +255,9 @@ func (l *Fallback) regroup() {
 	for i, n := range l.places {
 		parts[n.GetRangeVar()] = l.Parts[i]
 	}
-	pgquery.Each(l.stmt, func(sel *pg.SelectStmt) {
-		for _, item := range sel.FromClause {
-			pgquery.Walk(item, func(n proto.Message) bool {
-				rv, _ := n.(*pg.RangeVar)
-				if part := parts[rv]; rv != nil && part.Relation != nil && len(part.Relation.Key) > 0 {
-					addDependent(sel, rv, part)
-				}
-				_, inner := n.(*pg.SelectStmt)
-				return !inner
-			})
+	fromTables(l.stmt, func(sel *pg.SelectStmt, rv *pg.RangeVar) {
+		if part := parts[rv]; part.Relation != nil && len(part.Relation.Key) > 0 {
+			addDependent(sel, rv, part)
 		}
 	})
 }
@@ -334,9 +325,7 @@ func (l *Fallback) function(n *pg.Node) (err error) {
 	if schema != "foreshadow" {
 		return nil
 	}
-	if f.Alias == nil {
-		f.Alias = &pg.Alias{Aliasname: name}
-	}
+	f.Alias = cmp.Or(f.Alias, &pg.Alias{Aliasname: name})
 	defined, _ := catalog.FunctionNamed(name) // Translate rejects unknown functions
 	part := Part{Columns: ColumnsOf(defined)}
 	if len(part.Columns) == 1 && len(f.Alias.Colnames) == 0 {
@@ -362,14 +351,8 @@ func readColumns(stmt *pg.Node) columnsRead {
 	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.ColumnRef:
-			switch name := pgquery.Last(n.Fields); {
-			case name != "":
-				r.last[name] = true
-			case len(n.Fields) == 1:
-				r.all = true
-			default:
-				r.last[pgquery.Last(n.Fields[:len(n.Fields)-1])] = true
-			}
+			table, name := dotted(n)
+			r.all, r.last[cmp.Or(name, table)] = r.all || table == "" && name == "", true
 		case *pg.JoinExpr:
 			r.all = r.all || n.IsNatural || n.Alias != nil
 			for _, name := range pgquery.Strings(n.UsingClause) {
@@ -411,10 +394,7 @@ func conjuncts(n *pg.Node) []*pg.Node {
 }
 
 // hasSubquery reports whether an expression contains a subquery.
-func hasSubquery(n *pg.Node) (found bool) {
-	pgquery.Each(n, func(*pg.SubLink) { found = true })
-	return found
-}
+func hasSubquery(n *pg.Node) bool { return anywhere(n, func(*pg.SubLink) bool { return true }) }
 
 // inner calls f for the tables of a FROM item that are not on the nullable side of an outer join. It skips joins that
 // merge or rename columns.
@@ -443,10 +423,8 @@ func wholeRows(stmt *pg.Node) map[string]bool {
 		case *pg.ResTarget:
 			listed[n.Val.GetColumnRef()] = true
 		case *pg.ColumnRef:
-			if name := pgquery.Last(n.Fields); name != "" {
-				out[name] = true
-			} else if len(n.Fields) > 1 && !listed[n] {
-				out[pgquery.Last(n.Fields[:len(n.Fields)-1])] = true
+			if table, name := dotted(n); name != "" || table != "" && !listed[n] {
+				out[cmp.Or(name, table)] = true
 			}
 		}
 		return true

@@ -44,13 +44,8 @@ func fieldsOfValues(stmt *pg.Node) (names []string) {
 }
 
 // fieldNames returns the field names of an indirection, without subscripts and *.
-func fieldNames(n *pg.A_Indirection) (names []string) {
-	for _, item := range n.Indirection {
-		if name := item.GetString_().GetSval(); name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
+func fieldNames(n *pg.A_Indirection) []string {
+	return slices.DeleteFunc(pgquery.Strings(n.Indirection), func(name string) bool { return name == "" })
 }
 
 // withFields appends distinct field names to a function list. It skips a foreshadow function's column of the same name.
@@ -81,29 +76,22 @@ func (q *Query) MayCall() []FunctionName {
 // calledOn finds the tables whose rows are passed to a function in column notation.
 func calledOn(stmt *pg.Node, ours map[*pg.RangeVar]*Relation) map[*pg.RangeVar]bool {
 	called := map[*pg.RangeVar]bool{}
-	pgquery.Each(stmt, func(sel *pg.SelectStmt) {
-		for _, item := range sel.FromClause {
-			pgquery.Walk(item, func(n proto.Message) bool {
-				if rv, _ := n.(*pg.RangeVar); ours[rv] != nil && namesOthers(sel, rv, ours[rv]) {
-					called[rv] = true
-				}
-				_, inner := n.(*pg.SelectStmt)
-				return !inner
-			})
+	fromTables(stmt, func(sel *pg.SelectStmt, rv *pg.RangeVar) {
+		if ours[rv] != nil && namesOthers(sel, rv, ours[rv]) {
+			called[rv] = true
 		}
 	})
 	return called
 }
 
 // namesOthers reports whether a SELECT qualifies a name with the table that is not one of its columns.
-func namesOthers(sel *pg.SelectStmt, rv *pg.RangeVar, rel *Relation) (found bool) {
+func namesOthers(sel *pg.SelectStmt, rv *pg.RangeVar, rel *Relation) bool {
 	columns := map[string]bool{tableOID: true}
 	for i, c := range rel.Columns {
 		columns[columnName(rv, i, c)] = true
 	}
-	pgquery.Each(sel, func(n *pg.ColumnRef) {
+	return anywhere(sel, func(n *pg.ColumnRef) bool {
 		table, name := dotted(n)
-		found = found || table == visibleName(rv) && name != "" && !columns[name]
+		return table == visibleName(rv) && name != "" && !columns[name]
 	})
-	return found
 }

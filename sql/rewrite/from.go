@@ -45,7 +45,7 @@ func (f *sources) item(s *scope, n *pg.Node) string {
 	case *pg.RangeTableSample:
 		return f.sample(s, x)
 	}
-	return refuse(location(n), "this item of FROM is not supported by the shadow").sql
+	return unsupported(location(n), "this item of FROM").sql
 }
 
 // relation translates a reference to a WITH query or a shadow relation.
@@ -191,7 +191,7 @@ var joins = map[pg.JoinType]string{pg.JoinType_JOIN_INNER: " JOIN ", pg.JoinType
 // join translates both sides and then the condition, which cannot see earlier FROM items.
 func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	word, ok := joins[n.Jointype]
-	refuseIf(!ok || n.Alias != nil, 0, "this kind of join is not supported by the shadow")
+	unsupportedIf(!ok || n.Alias != nil, 0, "this kind of join")
 	f.exprs.shape.addJoin(n.Jointype == pg.JoinType_JOIN_INNER)
 	before := len(s.visible)
 	left, right, both := f.side(s, n.Larg), f.side(s, n.Rarg), s.nonLateral()

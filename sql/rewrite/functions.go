@@ -114,21 +114,21 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	agg, aggregates := aggregates[name]
 	switch {
 	case schema != "":
-		refuse(n.Location, "function %s.%s is not supported by the shadow", schema, name)
+		unsupported(n.Location, "function %s.%s", schema, name)
 	case e.convert.in.Own[name]:
-		refuse(n.Location, "the primary's own function %s is not supported by the shadow", name)
+		unsupported(n.Location, "the primary's own function %s", name)
 	case n.FuncVariadic:
-		refuse(n.Location, "VARIADIC is not supported by the shadow")
+		unsupported(n.Location, "VARIADIC")
 	case aggregates:
 		all, own := len(e.named), s.references
 		v := e.aggregate(s, n, name, agg)
-		refuseIf(n.Over == nil && *s.correlated && len(e.named) > all && s.references == own, n.Location,
-			"an aggregate of nothing but an outer query's columns is not supported by the shadow")
+		unsupportedIf(n.Over == nil && *s.correlated && len(e.named) > all && s.references == own, n.Location,
+			"an aggregate of nothing but an outer query's columns")
 		return v
 	case n.Over != nil:
 		return e.windowCall(s, n, name)
 	case !known:
-		refuse(n.Location, "function %s is not supported by the shadow", name)
+		unsupported(n.Location, "function %s", name)
 	}
 	i := slices.IndexFunc(forms, func(f function) bool { return f.args == len(n.Args) || f.args < 0 })
 	refuseIf(i < 0, n.Location, noForm)
@@ -148,7 +148,7 @@ func splitPart(c *converter, args []value, at int32) value {
 		raise("22023", "field position must not be zero")
 	}
 	d := args[1].text("the delimiter")
-	refuseIf(d == "", at, "an empty delimiter is not supported by the shadow")
+	unsupportedIf(d == "", at, "an empty delimiter")
 	// DuckDB's split_part is a macro that repeats its argument unseen, which would double the plan with each nested
 	// call.
 	return of(types.Text, fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN coalesce(string_split(%[1]s, %s)[%d], '') END",
@@ -173,11 +173,11 @@ func pad(f string) []function {
 		fill := " "
 		if len(args) == 3 {
 			if fill = args[2].text("the padding"); fill == "" {
-				refuse(at, "empty padding is not supported by the shadow")
+				unsupported(at, "empty padding")
 			}
 		}
 		n := c.constInt(args[1], "the length")
-		refuseIf(n > maxPad, at, "a length above %d is not supported by the shadow", maxPad)
+		unsupportedIf(n > maxPad, at, "a length above %d", maxPad)
 		return of(types.Text, call(f, c.textual(args[0]), strconv.Itoa(max(n, 0)), quote.Standard(fill)))
 	}
 	return []function{{2, padded}, {3, padded}}
@@ -187,7 +187,7 @@ func pad(f string) []function {
 func concatAll(c *converter, args []value, at int32) value {
 	parts := make([]string, len(args))
 	for i, a := range args {
-		refuseIf(a.oid == types.Bool, at, "concat of boolean is not supported by the shadow")
+		unsupportedIf(a.oid == types.Bool, at, "concat of boolean")
 		parts[i] = c.text(padded(a.orText()))
 	}
 	return of(types.Text, call("concat", parts...))
@@ -199,7 +199,7 @@ func absolute(_ *converter, args []value, at int32) value {
 	case v.dyn:
 		return dynamic(let(v.sql, "CASE WHEN x.v IS NOT NULL THEN {s: x.s, v: abs(x.v)} END"))
 	case !isNumber(v.oid):
-		refuse(at, "this form of abs is not supported by the shadow")
+		unsupported(at, "this form of abs")
 	}
 	v.sql = cast("abs("+v.sql+")", v.duck())
 	return v
@@ -223,7 +223,7 @@ func rounding(name string) []function {
 			}
 			return of(types.Float8, fmt.Sprintf(text, toNumber(v, types.Float8).sql))
 		case v.oid != types.Numeric && !isInt(v.oid):
-			refuse(at, "%s of this type is not supported by the shadow", name)
+			unsupported(at, "%s of this type", name)
 		}
 		return round(v, digits, name == "trunc")
 	}
@@ -238,7 +238,7 @@ func ceilOrFloor(f string) func(*converter, []value, int32) value {
 		case isFloat(v.oid), isInt(v.oid):
 			return of(types.Float8, call(f, toNumber(v, types.Float8).sql))
 		case v.oid != types.Numeric:
-			refuse(at, "%s of this type is not supported by the shadow", f)
+			unsupported(at, "%s of this type", f)
 		case v.dyn:
 			return rounded(f, v, 0)
 		}
@@ -247,7 +247,7 @@ func ceilOrFloor(f string) func(*converter, []value, int32) value {
 }
 
 func modulo(c *converter, args []value, at int32) value {
-	refuseIf(!isNumber(args[0].oid) || !isNumber(args[1].oid), at, "this form of mod is not supported by the shadow")
+	unsupportedIf(!isNumber(args[0].oid) || !isNumber(args[1].oid), at, "this form of mod")
 	return c.numerics.number("%", args[0], args[1], at)
 }
 
@@ -258,9 +258,7 @@ func floats(f string) func(*converter, []value, int32) value {
 		given := make([]string, len(args))
 		float := slices.ContainsFunc(args, func(a value) bool { return isFloat(a.oid) })
 		for i, a := range args {
-			if !isNumber(a.oid) || a.oid == types.Numeric && !float {
-				refuse(at, "%s of numeric is not supported by the shadow", f)
-			}
+			unsupportedIf(!isNumber(a.oid) || a.oid == types.Numeric && !float, at, "%s of numeric", f)
 			given[i] = toNumber(a, types.Float8).sql
 		}
 		if f == "exp" || f == "pow" {
@@ -288,7 +286,7 @@ func sign(_ *converter, args []value, at int32) value {
 	v := args[0]
 	switch {
 	case v.dyn || !isNumber(v.oid):
-		refuse(at, "sign of this value is not supported by the shadow")
+		unsupported(at, "sign of this value")
 	case v.oid == types.Numeric:
 		return inDecimal("sign("+v.sql+")", 1, 0)
 	}

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,16 +20,14 @@ func (f *sources) function(s *scope, n *pg.RangeFunction) string {
 	if len(n.Functions) == 1 {
 		called = n.Functions[0].GetList().Items[0].GetFuncCall()
 	}
-	if called == nil || n.Ordinality || n.IsRowsfrom || len(n.Coldeflist) > 0 {
-		refuse(0, "this function in FROM is not supported by the shadow")
-	}
+	unsupportedIf(called == nil || n.Ordinality || n.IsRowsfrom || len(n.Coldeflist) > 0, 0, "this function in FROM")
 	schema, name := qualified(called.Funcname)
 	defined, ours := catalog.FunctionNamed(name)
 	switch {
 	case ours && schema == "foreshadow":
 		return f.own(s, n, called, defined)
 	case schema != "" || name != "generate_series" || f.exprs.convert.in.Own[name]:
-		refuse(called.Location, "function %s in FROM is not supported by the shadow", name)
+		unsupported(called.Location, "function %s in FROM", name)
 	}
 	return f.series(s, n, called)
 }
@@ -58,9 +57,7 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 		}
 	}
 	f.uses = append(f.uses, u)
-	if n.Alias == nil {
-		n.Alias = &pg.Alias{Aliasname: defined.Name}
-	}
+	n.Alias = cmp.Or(n.Alias, &pg.Alias{Aliasname: defined.Name})
 	if len(cols) == 1 {
 		cols[0].name = n.Alias.Aliasname
 	}
@@ -75,7 +72,7 @@ func (c *constants) argument(n *pg.Node, p catalog.Param) *string {
 		refuseIf(!constant(n), location(n), "arguments of this function must be constant")
 		var err error
 		if text, err = deparse(n); err != nil {
-			refuse(location(n), "this argument is not supported by the shadow")
+			unsupported(location(n), "this argument")
 		}
 	}
 	sql, oid := "CAST("+text+" AS "+p.Type+")", p.OID()
@@ -94,9 +91,7 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 		inner, lateral = s, "LATERAL "
 	}
 	c, args := f.exprs.convert, f.exprs.list(inner, called.Args)
-	if len(args) < 2 || len(args) > 3 || args[0].untyped() {
-		refuse(called.Location, "this form of generate_series is not supported by the shadow")
-	}
+	unsupportedIf(len(args) < 2 || len(args) > 3 || args[0].untyped(), called.Location, "this form of generate_series")
 	if args[1].untyped() {
 		args[1] = c.as(args[1], args[0].oid)
 	}
@@ -117,12 +112,9 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 			args[1].sql = seriesEnd(args[0].sql, args[1].sql, args[2].sql)
 		}
 	default:
-		refuse(called.Location, "this form of generate_series is not supported by the shadow")
+		unsupported(called.Location, "this form of generate_series")
 	}
-	name := "generate_series"
-	if n.Alias != nil {
-		name = n.Alias.Aliasname
-	}
+	name := cmp.Or(n.Alias.GetAliasname(), "generate_series")
 	source := "(SELECT " + cast("g", types.Of(oid, -1).DuckDB) + " AS c1 FROM " +
 		call("generate_series", texts(args)...) + " AS g(g))"
 	return lateral + f.add(s, name, n.Alias, source, []col{{name, of(oid, "c1")}})
@@ -139,13 +131,11 @@ func seriesEnd(from, to, step string) string {
 func (f *sources) sample(s *scope, n *pg.RangeTableSample) string {
 	method := pgquery.Last(n.Method)
 	share, ok := percentage(n)
-	if method != "system" && method != "bernoulli" || !ok {
-		refuse(n.Location, "this TABLESAMPLE is not supported by the shadow")
-	}
+	unsupportedIf(method != "system" && method != "bernoulli" || !ok, n.Location, "this TABLESAMPLE")
 	text := f.item(s, n.Relation) + " TABLESAMPLE BERNOULLI(" + strconv.FormatFloat(share, 'f', -1, 64) + " PERCENT)"
 	if n.Repeatable != nil {
 		seed := n.Repeatable.GetAConst().GetIval()
-		refuseIf(seed == nil || seed.Ival < 0, n.Location, "this REPEATABLE is not supported by the shadow")
+		unsupportedIf(seed == nil || seed.Ival < 0, n.Location, "this REPEATABLE")
 		text += fmt.Sprintf(" REPEATABLE (%d)", seed.Ival)
 	}
 	return text

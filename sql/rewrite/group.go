@@ -12,12 +12,11 @@ func (t *translator) groupBy(s *scope, n *pg.SelectStmt) string {
 	if len(n.GroupClause) == 0 {
 		return ""
 	}
-	refuseIf(n.GroupDistinct, 0, "GROUP BY DISTINCT is not supported by the shadow")
+	unsupportedIf(n.GroupDistinct, 0, "GROUP BY DISTINCT")
 	s.groups = &grouping{exprs: map[string]bool{}, raw: 1}
 	items := t.groupItems(s, n, n.GroupClause)
 	// PostgreSQL groups by entries of the select list, so a grouping set can leave out one of two equal entries.
-	refuseIf(s.groups.sets && t.listsGroupedTwice(s, n), 0,
-		"a column of grouping sets that is selected twice is not supported by the shadow")
+	unsupportedIf(s.groups.sets && t.listsGroupedTwice(s, n), 0, "a column of grouping sets that is selected twice")
 	s.groups.raw = 0
 	return " GROUP BY " + items
 }

@@ -52,7 +52,7 @@ func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 		c.WholeRow = whole[c.Alias]
 		for _, item := range slices.Concat(from.Coldeflist, items[1].GetList().GetItems()) {
 			d := item.GetColumnDef()
-			cast, err := deparse(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: pgquery.ColumnRef("c"), TypeName: d.TypeName}}})
+			cast, err := deparse(castNode(pgquery.ColumnRef("c"), d.TypeName))
 			if err != nil || d.CollClause != nil {
 				return true
 			}
@@ -82,10 +82,9 @@ func (f *Function) query(call *pg.FuncCall) *pg.Node {
 		return nil
 	}
 	// For the name of a whole row, PostgreSQL would prefer a column of the calling query.
-	whole, ambiguous := wholeRows(body.stmt), false
-	pgquery.Each(body.stmt, func(rv *pg.RangeVar) { ambiguous = ambiguous || whole[visibleName(rv)] })
-	pgquery.Each(body.stmt, func(a *pg.Alias) { ambiguous = ambiguous || whole[a.Aliasname] })
-	if ambiguous {
+	whole := wholeRows(body.stmt)
+	if anywhere(body.stmt, func(rv *pg.RangeVar) bool { return whole[visibleName(rv)] }) ||
+		anywhere(body.stmt, func(a *pg.Alias) bool { return whole[a.Aliasname] }) {
 		return nil
 	}
 	pgquery.Each(body.stmt, func(n *pg.Node) {

@@ -54,10 +54,7 @@ func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 }
 
 // asNumeric casts to numeric, so that any two numbers can be added without overflow.
-func asNumeric(n *pg.Node) *pg.Node {
-	name := &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode("numeric")}, Typemod: -1}
-	return &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: n, TypeName: name}}}
-}
+func asNumeric(n *pg.Node) *pg.Node { return castNode(n, builtInType("numeric")) }
 
 // changesRowCount reports whether a SELECT may return anything other than one row per row that passes WHERE.
 func (in *Input) changesRowCount(n *pg.SelectStmt) bool {

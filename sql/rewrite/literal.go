@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -37,7 +38,7 @@ func plainLiteral(c *pg.A_Const) value {
 		}
 		v.oid, v.null = types.Unknown, true
 	default:
-		refuse(c.Location, "this literal is not supported by the shadow")
+		unsupported(c.Location, "this literal")
 	}
 	return v
 }
@@ -69,9 +70,7 @@ func (c *converter) literal(oid uint32, text *string, at int32) value {
 	case types.Bool:
 		v.sql = strings.ToUpper(*text)
 	default:
-		if isDateTime(oid) && strings.HasSuffix(*text, "BC") {
-			refuse(at, "BC dates are not supported by the shadow")
-		}
+		refuseIf(isDateTime(oid) && strings.HasSuffix(*text, "BC"), at, "BC dates are not supported by the shadow")
 		return v.from(quote.Standard(*text))
 	}
 	return v
@@ -94,7 +93,7 @@ func numericLiteral(text *string, at int32) value {
 		digits := strings.TrimLeft(strings.ReplaceAll(strings.TrimLeft(s, "+-"), ".", ""), "0")
 		_, frac, _ := strings.Cut(s, ".")
 		p := max(len(digits), len(frac), 1)
-		refuseIf(s == "" || p > 38, at, "this number is not supported by the shadow")
+		unsupportedIf(s == "" || p > 38, at, "this number")
 		v = fixed("", p, len(frac)).from(quote.Standard(s))
 		v.at = at
 	}
@@ -117,9 +116,7 @@ func plainDecimal(s string) string {
 	digits := strings.Repeat("0", max(-point, 0)) + whole + frac
 	digits += strings.Repeat("0", max(point-len(digits), 0))
 	point = max(point, 0)
-	if whole = strings.TrimLeft(digits[:point], "0"); whole == "" {
-		whole = "0"
-	}
+	whole = cmp.Or(strings.TrimLeft(digits[:point], "0"), "0")
 	if frac = digits[point:]; frac != "" {
 		whole += "." + frac
 	}
@@ -161,9 +158,5 @@ func Number(text string) (float64, error) {
 	if len(text) == 16 {
 		text = floatText(text)
 	}
-	v, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return 0, fmt.Errorf("read number: %w", err)
-	}
-	return v, nil
+	return strconv.ParseFloat(text, 64)
 }

@@ -131,7 +131,7 @@ type numerics struct {
 
 // number translates arithmetic in the wider operand type, with PostgreSQL's overflow and division errors.
 func (c *numerics) number(op string, l, r value, at int32) value {
-	refuseIf(!strings.Contains("+-*/%", op), at, "operator %s is not supported by the shadow", op)
+	unsupportedIf(!strings.Contains("+-*/%", op), at, "operator %s", op)
 	oid := wider(l.oid, r.oid)
 	if isFloat(oid) && l.oid != r.oid {
 		oid = types.Float8
@@ -145,7 +145,7 @@ func (c *numerics) number(op string, l, r value, at int32) value {
 	l, r = toNumber(l, oid), toNumber(r, oid)
 	switch {
 	case isFloat(oid) && op == "%":
-		refuse(at, "operator %% of floats is not supported by the shadow")
+		unsupported(at, "operator %% of floats")
 	case isFloat(oid):
 		return of(oid, floatOperator(op, l, r))
 	case op == "/" || op == "%":
@@ -195,7 +195,7 @@ func (c *numerics) arithmetic(op string, l, r value) value {
 	if !l.dyn && !r.dyn {
 		return c.decimals(op, l, r)
 	}
-	refuseIf(op == "%", l.at, "operator %s of numerics of varying scale is not supported by the shadow", op)
+	unsupportedIf(op == "%", l.at, "operator %s of numerics of varying scale", op)
 	f, scales := map[string]string{"+": "add", "-": "sub", "*": "mul"}[op], "greatest(%s, %s)"
 	if op == "*" {
 		scales = "(%s + %s)"
@@ -246,7 +246,7 @@ func sameDecimal(l, r value) (value, value) {
 
 // round rounds half away from zero, or truncates, to a fixed scale.
 func round(v value, scale int, truncate bool) value {
-	refuseIf(scale < 0 || scale > 37, v.at, "rounding to this many digits is not supported by the shadow")
+	unsupportedIf(scale < 0 || scale > 37, v.at, "rounding to this many digits")
 	v = toNumeric(v.amount())
 	switch {
 	case !v.dyn && scale >= v.s:

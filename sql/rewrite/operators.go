@@ -42,7 +42,7 @@ func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 				n.Kind == pg.A_Expr_Kind_AEXPR_NOT_BETWEEN)
 		}, e.list(s, append([]*pg.Node{n.Lexpr}, n.Rexpr.GetList().Items...))...)
 	}
-	return refuse(n.Location, "this operator is not supported by the shadow")
+	return unsupported(n.Location, "this operator")
 }
 
 // rowIn translates (a, b) IN ((1, 2), ...).
@@ -50,7 +50,7 @@ func (e *expressions) rowIn(s *scope, l *pg.RowExpr, items []*pg.Node, not bool)
 	tests := make([]string, len(items))
 	for i, item := range items {
 		r := item.GetRowExpr()
-		refuseIf(len(r.GetArgs()) != len(l.Args), l.Location, "this comparison of rows is not supported by the shadow")
+		unsupportedIf(len(r.GetArgs()) != len(l.Args), l.Location, "this comparison of rows")
 		pairs := make([]string, len(l.Args))
 		for j := range l.Args {
 			pairs[j] = e.convert.compare("=", e.value(s, l.Args[j]), e.value(s, r.Args[j])).sql
@@ -75,7 +75,7 @@ func (c *converter) nullIf(l, r value) value {
 			l.oid = types.Text
 		}
 	case l.oid != compared.oid && !isDateTime(l.oid):
-		refuse(l.at, "NULLIF of these types is not supported by the shadow")
+		unsupported(l.at, "NULLIF of these types")
 	}
 	l.konst, l.sql = false, "CASE WHEN "+equal+" THEN NULL ELSE "+l.sql+" END"
 	return l
@@ -147,13 +147,13 @@ func (c *converter) operands(op string, l, r value, at int32) (value, value) {
 		case known.oid == types.Interval && (op == "*" || op == "/"):
 			return types.Float8
 		case op == "+" && known.oid == types.Date:
-			refuse(at, "this operator is not supported by the shadow")
+			unsupported(at, "this operator")
 		}
 		return known.oid
 	}
 	switch {
 	case l.untyped() && r.untyped():
-		refuse(at, "operator %s of untyped constants is not supported by the shadow", op)
+		unsupported(at, "operator %s of untyped constants", op)
 	case l.untyped():
 		l = c.as(l, other(r))
 	case r.untyped():
@@ -166,7 +166,7 @@ func unary(op string, v value, at int32) value {
 	v = parseNumericText(v)
 	switch {
 	case v.opaque || !isNumber(v.oid) && v.oid != types.Interval || op != "-" && op != "+":
-		refuse(at, "operator %s is not supported by the shadow", op)
+		unsupported(at, "operator %s", op)
 	case op == "+":
 	case v.dyn:
 		return dynamic(numeric("sub", "0", v.operand()))
@@ -180,7 +180,7 @@ func unary(op string, v value, at int32) value {
 func (e *expressions) anyArray(s *scope, n *pg.A_Expr, op string) value {
 	all, literal := n.Kind == pg.A_Expr_Kind_AEXPR_OP_ALL, n.Rexpr.GetAConst().GetSval()
 	if !folds(n.Rexpr) && literal == nil || op != "=" && op != "<>" || (op == "=") == all {
-		refuse(n.Location, "this comparison with an array is not supported by the shadow")
+		unsupported(n.Location, "this comparison with an array")
 	}
 	l := e.value(s, n.Lexpr)
 	var oid uint32
@@ -223,7 +223,7 @@ func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 		escape = ""
 	}
 	word := map[string]string{"~~": " LIKE ", "!~~": " NOT LIKE ", "~~*": " ILIKE ", "!~~*": " NOT ILIKE "}[op]
-	refuseIf(word == "", n.Location, "this operator is not supported by the shadow")
+	unsupportedIf(word == "", n.Location, "this operator")
 	l := padded(e.value(s, n.Lexpr))
 	oneCollation(l, r)
 	if strings.HasSuffix(op, "*") {
@@ -236,9 +236,7 @@ func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 func (c *converter) concat(l, r value, at int32) value {
 	l, r = l.orText(), r.orText()
 	textual := func(v value) bool { return isText(v.oid) || v.oid == types.BPChar }
-	if !textual(l) && !textual(r) || l.opaque || r.opaque {
-		refuse(at, "operator || of these types is not supported by the shadow")
-	}
+	unsupportedIf(!textual(l) && !textual(r) || l.opaque || r.opaque, at, "operator || of these types")
 	return of(types.Text, "("+c.text(l)+" || "+c.text(r)+")")
 }
 
@@ -269,7 +267,7 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 	if err != nil || !safePattern.MatchString(pattern) || misplaced.MatchString(pattern) ||
 		strings.Contains(pattern, "[:") ||
 		blind && strings.ContainsFunc(pattern, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		refuse(at, "this regular expression is not supported by the shadow")
+		unsupported(at, "this regular expression")
 	}
 	// DuckDB 1.5.6 converts a pattern without captures to LIKE, ignoring empty groups and inner anchors.
 	pattern = opening.ReplaceAllStringFunc(pattern, func(s string) string { return strings.TrimSuffix(s, "?:") })
@@ -295,7 +293,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 		base = x.Lexpr
 	}
 	v := e.value(s, base)
-	refuseIf(v.oid != types.JSONB, n.Location, "operator ->> of this type is not supported by the shadow")
+	unsupportedIf(v.oid != types.JSONB, n.Location, "operator ->> of this type")
 	place := quote.Standard("$" + strings.Join(path, ""))
 	plain := call("json_extract_string", "x", place)
 	if len(path) > 1 {
@@ -322,6 +320,6 @@ func (e *expressions) jsonKey(s *scope, n *pg.Node) string {
 	v := e.value(s, n)
 	refuseIf(v.lit == nil && !isText(v.oid), location(n), "JSON array elements are not supported by the shadow")
 	k := v.text("a JSON key")
-	refuseIf(k == "" || strings.ContainsAny(k, "\"\\"), location(n), "this JSON key is not supported by the shadow")
+	unsupportedIf(k == "" || strings.ContainsAny(k, "\"\\"), location(n), "this JSON key")
 	return `."` + k + `"`
 }

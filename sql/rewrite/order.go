@@ -25,7 +25,7 @@ func (e *expressions) sortExpr(s *scope, n *pg.Node, targets []col) value {
 			}
 		}
 	}
-	refuseIf(s == nil, location(n), "this ORDER BY is not supported by the shadow")
+	unsupportedIf(s == nil, location(n), "this ORDER BY")
 	return e.value(s, n)
 }
 
@@ -68,7 +68,7 @@ func (e *expressions) orderAfterDistinct(s *scope, n *pg.SelectStmt, targets []c
 			d := c.orText()
 			return d.sql == v.sql && d.oid == v.oid && d.Collation == v.Collation
 		})
-		refuseIf(at < 0, v.at, "this ORDER BY after DISTINCT is not supported by the shadow")
+		unsupportedIf(at < 0, v.at, "this ORDER BY after DISTINCT")
 		by.Node = pg.MakeAConstIntNode(int64(at+1), -1)
 		out.SortClause = append(out.SortClause, item)
 	}
@@ -76,7 +76,7 @@ func (e *expressions) orderAfterDistinct(s *scope, n *pg.SelectStmt, targets []c
 }
 
 func direction(by *pg.SortBy) string {
-	refuseIf(by.SortbyDir == pg.SortByDir_SORTBY_USING, by.Location, "ORDER BY USING is not supported by the shadow")
+	unsupportedIf(by.SortbyDir == pg.SortByDir_SORTBY_USING, by.Location, "ORDER BY USING")
 	descending := by.SortbyDir == pg.SortByDir_SORTBY_DESC
 	first := by.SortbyNulls == pg.SortByNulls_SORTBY_NULLS_FIRST ||
 		descending && by.SortbyNulls != pg.SortByNulls_SORTBY_NULLS_LAST

@@ -21,15 +21,12 @@ import (
 
 // printed deparses a statement and checks that the text parses to the same tree. It clears the tree's locations.
 func printed(stmt *pg.Node) (string, error) {
-	refused := sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow")
 	text, err := deparseVerified(stmt)
-	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
-		return "", err
+	if err == nil || sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		return text, err
 	}
-	if err != nil {
-		return "", refused.WithDetail("%s", err.Error())
-	}
-	return text, nil
+	return "", sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow").
+		WithDetail("%s", err.Error())
 }
 
 // deparse prints an expression in PostgreSQL's syntax.
@@ -58,11 +55,7 @@ func parameter(n *pg.Node) string {
 	if text == "" {
 		return ""
 	}
-	names := pgquery.Strings(c.TypeName.Names)
-	for i, name := range names {
-		names[i] = quote.Ident(name)
-	}
-	return text + "::" + strings.Join(names, ".")
+	return text + "::" + quote.Qualified(pgquery.Strings(c.TypeName.Names)...)
 }
 
 // deparseVerified prints a statement and verifies that the text parses to the same tree.

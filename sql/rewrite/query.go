@@ -155,14 +155,9 @@ func prune(stmt *pg.Node) {
 	}
 }
 
-// named counts the unqualified references to a table name below a node.
-func named(in proto.Message, name string) (count int) {
-	pgquery.Each(in, func(r *pg.RangeVar) {
-		if r.Schemaname == "" && r.Relname == name {
-			count++
-		}
-	})
-	return count
+// refersTo reports whether a tree has an unqualified reference to a table name.
+func refersTo(in proto.Message, name string) bool {
+	return anywhere(in, func(r *pg.RangeVar) bool { return r.Schemaname == "" && r.Relname == name })
 }
 
 // Relations returns the tables that the statement references, excluding its CTEs.
@@ -213,7 +208,7 @@ const accessShare = 1
 
 // classify uses an allow list: any statement not named here is a write.
 func (q *Query) classify() {
-	q.Command, q.Kind = command(q.sql), Write
+	q.Command, q.Kind = q.command(), Write
 	switch n := pgquery.Content(q.stmt).(type) {
 	case *pg.SelectStmt:
 		q.Kind = Select
@@ -259,16 +254,11 @@ func (q *Query) wrapped(inner *pg.Node) {
 var untagged = set("OR REPLACE TEMP TEMPORARY LOCAL UNLOGGED UNIQUE")
 
 // command returns a statement's command tag.
-func command(sql string) string {
-	scan, err := pgquery.Scan(sql)
-	if err != nil {
-		return ""
-	}
-	words := []string{}
-	for i := 0; i < len(scan.Tokens) && len(words) < 3; i++ {
-		t := scan.Tokens[i]
-		w := strings.ToUpper(sql[t.Start:t.End])
-		if t.Token != pg.Token_SQL_COMMENT && t.Token != pg.Token_C_COMMENT && !untagged[w] {
+func (q *Query) command() string {
+	var words []string
+	tokens, _ := q.tokens()
+	for i := 0; i < len(tokens) && len(words) < 3; i++ {
+		if w := strings.ToUpper(q.sql[tokens[i].Start:tokens[i].End]); !untagged[w] {
 			words = append(words, w)
 		}
 	}

@@ -102,10 +102,11 @@ func (s *scope) column(n *pg.ColumnRef) value {
 func (s *scope) find(parts []string) (value, bool) {
 	cols := s.visible
 	if len(parts) > 1 {
-		of := func(t *table) bool { return len(parts) == 2 && t.name == parts[0] }
-		if cols = nil; slices.ContainsFunc(s.tables, of) {
-			cols = s.tables[slices.IndexFunc(s.tables, of)].cols
+		i := slices.IndexFunc(s.tables, func(t *table) bool { return t.name == parts[0] })
+		if i < 0 || len(parts) > 2 {
+			return value{}, false
 		}
+		cols = s.tables[i].cols
 	}
 	i := slices.IndexFunc(cols, func(c col) bool { return c.name == parts[len(parts)-1] })
 	if i < 0 {

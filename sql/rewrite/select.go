@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 )
 
 // translator prints the queries of one statement. It delegates FROM items, expressions and casts.
@@ -150,7 +152,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 		name := t.aliases.next("q")
 		body := e.Ctequery.GetSelectStmt()
 		var rel *table
-		if w.Recursive && body.Op == pg.SetOperation_SETOP_UNION && named(body.Rarg, e.Ctename) > 0 {
+		if w.Recursive && body.Op == pg.SetOperation_SETOP_UNION && refersTo(body.Rarg, e.Ctename) {
 			recursive = "RECURSIVE "
 			rel = t.recursive(s, body, e, name)
 		} else {
@@ -180,11 +182,11 @@ func cteTable(rel *table, e *pg.CommonTableExpr, name string) *table {
 // recursive takes the types from the first term, as PostgreSQL does.
 func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr, name string) *table {
 	if len(n.SortClause) > 0 || n.LimitCount != nil || n.LimitOffset != nil || n.WithClause != nil {
-		refuse(e.Location, "this form of recursive query is not supported by the shadow")
+		unsupported(e.Location, "this form of recursive query")
 	}
-	pgquery.Each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner query to completion, whereas PostgreSQL stops at a LIMIT
-		refuseIf(w.Recursive, e.Location, "a recursive query within a recursive term is not supported by the shadow")
-	})
+	// DuckDB runs an inner recursive query to completion, whereas PostgreSQL stops at a LIMIT.
+	unsupportedIf(anywhere(n.Rarg, (*pg.WithClause).GetRecursive), e.Location,
+		"a recursive query within a recursive term")
 	left := t.query(n.Larg, s).decided()
 	mixed(left.cols)
 	for _, c := range left.cols {
@@ -193,11 +195,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	inner := newScope(s)
 	inner.ctes[e.Ctename] = cteTable(left, e, name)
 	right := t.query(n.Rarg, inner)
-	op := " UNION "
-	if n.All {
-		op = " UNION ALL "
-	}
-	rel := t.finish(t.branch(left, left.cols)+op+t.branch(right, left.cols), left.cols)
+	rel := t.finish(t.branch(left, left.cols)+setOperator(n)+t.branch(right, left.cols), left.cols)
 	rel.shape.stacked = max(left.shape.stacked, right.shape.stacked)
 	return rel
 }
@@ -225,8 +223,8 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	targets := t.targets(s, n)
 	correlated := s.innerReferences > before
 	one := oneRow(n)
-	refuseIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
-		"an aggregate in nothing but ORDER BY is not supported by the shadow")
+	unsupportedIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
+		"an aggregate in nothing but ORDER BY")
 	var having []string
 	if n.HavingClause != nil {
 		having = append(having, t.exprs.boolean(s, n.HavingClause))
@@ -244,14 +242,8 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if len(n.DistinctClause) > 0 && !one {
 		distinct = t.distinct(s, n, targets)
 	}
-	items := make([]string, len(targets))
-	for i, c := range targets {
-		items[i] = fmt.Sprintf("%s AS c%d", c.sql, i+1)
-	}
-	if len(items) == 0 {
-		items = []string{"NULL AS c0"}
-	}
-	sel := "SELECT " + distinct + strings.Join(items, ", ") + clauses
+	items := numbered(len(targets), func(i int) string { return targets[i].sql })
+	sel := "SELECT " + distinct + cmp.Or(items, "NULL AS c0") + clauses
 	if distinct == distinctRows {
 		return t.sorted(t.exprs.orderAfterDistinct(s, n, targets), t.finish(sel, targets))
 	}
@@ -270,6 +262,15 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	rel := t.finish(sel+t.limit(n), targets)
 	rel.ordered = passes
 	return rel
+}
+
+// numbered prints a select list whose n columns are named c1, c2, ...
+func numbered(n int, item func(i int) string) string {
+	items := make([]string, n)
+	for i := range items {
+		items[i] = fmt.Sprintf("%s AS c%d", item(i), i+1)
+	}
+	return strings.Join(items, ", ")
 }
 
 // targets translates the select list, expanding *.
@@ -348,14 +349,11 @@ func impliedName(n *pg.Node) (name string, weak bool) {
 
 // onlyName returns the name of a query's only column.
 func onlyName(n *pg.SelectStmt) string {
-	for n.Op != pg.SetOperation_SETOP_NONE {
-		n = n.Larg
-	}
-	switch {
+	switch n = first(n); {
 	case len(n.ValuesLists) > 0:
 		return "column1"
 	case len(n.TargetList) != 1 || isStar(n.TargetList[0].GetResTarget().Val):
-		refuse(0, "a subquery whose column has no name is not supported by the shadow")
+		unsupported(0, "a subquery whose column has no name")
 	}
 	return outputName(n.TargetList[0].GetResTarget())
 }
@@ -369,11 +367,9 @@ func (t *translator) distinct(s *scope, n *pg.SelectStmt, targets []col) string 
 		}
 		return distinctRows
 	}
-	on := make([]string, len(n.DistinctClause))
-	for i, d := range n.DistinctClause {
+	return "DISTINCT ON (" + quote.List(n.DistinctClause, func(d *pg.Node) string {
 		v := t.exprs.sortExpr(s, d, targets)
 		t.convert.checkGroupable(v)
-		on[i] = v.sql
-	}
-	return "DISTINCT ON (" + strings.Join(on, ", ") + ") "
+		return v.sql
+	}) + ") "
 }

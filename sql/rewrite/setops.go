@@ -15,12 +15,7 @@ func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 	t.setops++
 	refuseIf(t.setops > maxSetOperations, 0, tooComplex)
 	left, right := t.query(n.Larg, s), t.query(n.Rarg, s)
-	word := map[pg.SetOperation]string{pg.SetOperation_SETOP_UNION: " UNION ",
-		pg.SetOperation_SETOP_INTERSECT: " INTERSECT ", pg.SetOperation_SETOP_EXCEPT: " EXCEPT "}[n.Op]
-	if n.All {
-		word += "ALL "
-	}
-	refuseIf(len(left.cols) != len(right.cols), 0, "this set operation is not supported by the shadow")
+	unsupportedIf(len(left.cols) != len(right.cols), 0, "this set operation")
 	cols := make([]col, len(left.cols))
 	for i, l := range left.cols {
 		v, _ := t.convert.unify(l.value, right.cols[i].value, 0)
@@ -29,16 +24,21 @@ func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 			t.convert.checkGroupable(v)
 		}
 	}
-	return t.finish(t.branch(left, cols)+word+t.branch(right, cols), mixed(cols))
+	return t.finish(t.branch(left, cols)+setOperator(n)+t.branch(right, cols), mixed(cols))
+}
+
+func setOperator(n *pg.SelectStmt) string {
+	word := " " + strings.TrimPrefix(n.Op.String(), "SETOP_") + " "
+	if n.All {
+		return word + "ALL "
+	}
+	return word
 }
 
 // branch prints one side of a set operation with the columns cast to the common types.
 func (t *translator) branch(rel *table, cols []col) string {
-	items := make([]string, len(cols))
-	for i, c := range cols {
-		items[i] = fmt.Sprintf("%s AS c%d", t.convert.castLike(rel.cols[i].value, c.value), i+1)
-	}
-	return "(SELECT " + strings.Join(items, ", ") + " FROM (" + rel.sql + ") AS " + rel.alias + ")"
+	items := numbered(len(cols), func(i int) string { return t.convert.castLike(rel.cols[i].value, cols[i].value) })
+	return "(SELECT " + items + " FROM (" + rel.sql + ") AS " + rel.alias + ")"
 }
 
 // lists translates VALUES (...), (...).

@@ -41,9 +41,7 @@ func (q *Query) Signals() (columns []Signal, sql string) {
 			continue
 		}
 		columns = append(columns, Signal{i, ends})
-		to.Name = cmp.Or(to.Name, name)
-		to.Val = &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: call.Args[0],
-			TypeName: &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode("int4")}, Typemod: -1}}}}
+		to.Name, to.Val = cmp.Or(to.Name, name), castNode(call.Args[0], builtInType("int4"))
 	}
 	if len(columns) == 0 {
 		return nil, ""

@@ -26,12 +26,11 @@ func (q *Query) ProvideTableOID(relations map[string]*Relation) {
 }
 
 // namesTableOID reports whether a tree may refer to the tableoid of a table; "" stands for any table.
-func namesTableOID(tree proto.Message, table string) (found bool) {
-	pgquery.Each(tree, func(n *pg.ColumnRef) {
+func namesTableOID(tree proto.Message, table string) bool {
+	return anywhere(tree, func(n *pg.ColumnRef) bool {
 		of, name := dotted(n)
-		found = found || name == tableOID && (table == "" || of == "" || of == table)
+		return name == tableOID && (table == "" || of == "" || of == table)
 	})
-	return found
 }
 
 // readTableOIDs gives tables an ordinary column tableoid, which the shadow fills for each partition or child table.
@@ -55,9 +54,7 @@ func (q *Query) readTableOIDs(relations map[string]*Relation) {
 		return
 	}
 	for rv, rel := range extended {
-		if rv.Alias == nil {
-			rv.Alias = &pg.Alias{Aliasname: rv.Relname}
-		}
+		rv.Alias = cmp.Or(rv.Alias, &pg.Alias{Aliasname: rv.Relname})
 		with := *rel
 		with.Columns = append(slices.Clip(rel.Columns), Column{Name: tableOID, OID: types.OID, TypMod: -1})
 		rv.Relname += "\x00" + tableOID // no other relation can have this name
@@ -110,11 +107,10 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 		}
 	}
 	sel.TargetList = values
-	pgquery.Each(sel, func(n *pg.ColumnRef) {
+	return ok && !anywhere(sel, func(n *pg.ColumnRef) bool {
 		of, name := dotted(n)
-		ok = ok && !(of == table && name == "" || of == "" && name == table)
+		return of == table && name == "" || of == "" && name == table
 	})
-	return ok
 }
 
 // inlineTableOIDs replaces tableoid with a constant where possible. It skips outer joins, which can make it NULL, and
@@ -134,13 +130,10 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 			}
 		}
 		pgquery.Walk(sel, func(below proto.Message) bool {
-			n, ok := below.(*pg.Node)
-			if !ok {
-				return true
-			}
+			n, _ := below.(*pg.Node)
 			if f := n.GetColumnRef().GetFields(); len(f) <= 2 && pgquery.Last(f) == "tableoid" {
 				if rel := from[pgquery.Last(f[:len(f)-1])]; rel != nil {
-					n.Node = oidOf(rel).Node
+					n.Node = parseUnlocated(fmt.Sprintf("'%d'::pg_catalog.oid", rel.OID)).Node
 				}
 			}
 			return n.GetSelectStmt() == nil // subqueries have their own tables
@@ -158,13 +151,9 @@ func (q *Query) OmitCTID() (omitted bool) {
 	}
 	for _, item := range sel.TargetList {
 		t := item.GetResTarget()
-		if pgquery.Last(t.GetVal().GetColumnRef().GetFields()) != "ctid" {
-			continue
+		if pgquery.Last(t.GetVal().GetColumnRef().GetFields()) == "ctid" {
+			t.Name, t.Val, omitted = cmp.Or(t.Name, "ctid"), parseUnlocated("NULL::pg_catalog.tid"), true
 		}
-		if t.Name == "" {
-			t.Name = "ctid"
-		}
-		t.Val, omitted = parseUnlocated("NULL::pg_catalog.tid"), true
 	}
 	return omitted
 }
@@ -180,20 +169,13 @@ func joined(items []*pg.Node, relations map[string]*Relation, from map[string]*R
 			continue
 		}
 		rv := item.GetRangeVar()
-		if rv == nil {
-			return false
-		}
 		rel := relations[nameOf(rv).Key()]
-		if rel == nil || rel.Parent || rel.Schema == "foreshadow" || from[visibleName(rv)] != nil {
+		if rv == nil || rel == nil || rel.Parent || rel.Schema == "foreshadow" || from[visibleName(rv)] != nil {
 			return false
 		}
 		from[visibleName(rv)] = rel
 	}
 	return true
-}
-
-func oidOf(rel *Relation) *pg.Node {
-	return parseUnlocated(fmt.Sprintf("'%d'::pg_catalog.oid", rel.OID))
 }
 
 // parseUnlocated parses an expression and clears its locations.

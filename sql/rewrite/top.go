@@ -6,36 +6,29 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
-
-	"foreshadow/sql/pgquery"
 )
 
 // This file translates LIMIT and top-N queries.
 
 // limit prints LIMIT and OFFSET, which must be constant.
 func (t *translator) limit(n *pg.SelectStmt) string {
-	refuseIf(n.LimitOption == pg.LimitOption_LIMIT_OPTION_WITH_TIES, 0, "FETCH WITH TIES is not supported by the shadow")
+	unsupportedIf(n.LimitOption == pg.LimitOption_LIMIT_OPTION_WITH_TIES, 0, "FETCH WITH TIES")
 	if hasBarrier(n) && !t.mayFail() {
 		return ""
 	}
-	out := ""
-	for _, part := range []struct {
-		word, code string
-		node       *pg.Node
-	}{{"LIMIT", "2201W", n.LimitCount}, {"OFFSET", "2201X", n.LimitOffset}} {
-		if part.node == nil {
-			continue
-		}
-		count, ok := t.convert.constants.wholeNumber(part.node)
-		if count < 0 {
-			raise(part.code, part.word+" must not be negative")
-		}
-		if ok {
-			out += " " + part.word + " " + strconv.FormatInt(count, 10)
-		}
+	return t.count("LIMIT", "2201W", n.LimitCount) + t.count("OFFSET", "2201X", n.LimitOffset)
+}
+
+// count prints one of these clauses, unless it is absent or NULL. code is the SQLSTATE for a negative count.
+func (t *translator) count(word, code string, n *pg.Node) string {
+	count, ok := t.convert.constants.wholeNumber(n)
+	if count < 0 {
+		raise(code, word+" must not be negative")
 	}
-	return out
+	if !ok {
+		return ""
+	}
+	return " " + word + " " + strconv.FormatInt(count, 10)
 }
 
 // top reports whether DuckDB may apply its top-N optimization to a SELECT.
@@ -47,26 +40,17 @@ func (t *translator) top(n *pg.SelectStmt) bool {
 // skips row groups by min/max statistics that include deleted rows, and returns wrong rows. An opaque always-true
 // condition prevents that, while DuckDB still scans the most promising groups first.
 func (t *translator) where(n *pg.SelectStmt, condition string) string {
-	var all []string
-	if condition != "" {
-		all = append(all, condition)
-	}
 	if t.top(n) {
-		all = append(all, "random() < 2")
+		condition = strings.TrimPrefix(condition+" AND random() < 2", " AND ")
 	}
-	if len(all) == 0 {
+	if condition == "" {
 		return ""
 	}
-	return " WHERE " + strings.Join(all, " AND ")
+	return " WHERE " + condition
 }
 
-func hasLimit(n *pg.SelectStmt) (found bool) {
-	pgquery.Walk(n, func(m proto.Message) bool {
-		sel, _ := m.(*pg.SelectStmt)
-		found = found || sel.GetLimitCount() != nil || sel.GetLimitOffset() != nil
-		return !found
-	})
-	return found
+func hasLimit(stmt *pg.SelectStmt) bool {
+	return anywhere(stmt, func(n *pg.SelectStmt) bool { return n.LimitCount != nil || n.LimitOffset != nil })
 }
 
 // page applies LIMIT before the select list's subqueries, which DuckDB would otherwise evaluate for all rows.
@@ -74,11 +58,8 @@ func (t *translator) page(n *pg.SelectStmt, order string) string {
 	if n.LimitCount == nil || strings.Contains(order, " OVER (") || strings.Contains(order, "(SELECT ") {
 		return ""
 	}
-	var offset int64
 	count, limited := t.convert.constants.wholeNumber(n.LimitCount)
-	if n.LimitOffset != nil {
-		offset, _ = t.convert.constants.wholeNumber(n.LimitOffset)
-	}
+	offset, _ := t.convert.constants.wholeNumber(n.LimitOffset)
 	if !limited || max(count, offset) > maxPage {
 		return ""
 	}

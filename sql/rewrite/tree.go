@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -46,11 +47,40 @@ func qualified(names []*pg.Node) (schema, name string) {
 	return schema, pgquery.Last(names)
 }
 
-func visibleName(rv *pg.RangeVar) string {
-	if rv.Alias != nil {
-		return rv.Alias.Aliasname
-	}
-	return rv.Relname
+func visibleName(rv *pg.RangeVar) string { return cmp.Or(rv.Alias.GetAliasname(), rv.Relname) }
+
+// anywhere reports whether a tree has a node of type N that passes test.
+func anywhere[N any](in proto.Message, test func(N) bool) (found bool) {
+	pgquery.Walk(in, func(m proto.Message) bool {
+		n, ok := m.(N)
+		found = found || ok && test(n)
+		return !found
+	})
+	return found
+}
+
+// fromTables calls f for each table in the FROM clause of each SELECT.
+func fromTables(stmt *pg.Node, f func(*pg.SelectStmt, *pg.RangeVar)) {
+	pgquery.Each(stmt, func(sel *pg.SelectStmt) {
+		for _, item := range sel.FromClause {
+			pgquery.Walk(item, func(n proto.Message) bool {
+				if rv, ok := n.(*pg.RangeVar); ok {
+					f(sel, rv)
+				}
+				_, inner := n.(*pg.SelectStmt)
+				return !inner
+			})
+		}
+	})
+}
+
+// castNode returns a cast of an expression to a type.
+func castNode(arg *pg.Node, to *pg.TypeName) *pg.Node {
+	return &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: arg, TypeName: to}}}
+}
+
+func builtInType(name string) *pg.TypeName {
+	return &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode(name)}, Typemod: -1}
 }
 
 // tables calls f for each table reference that is not a visible CTE. A CTE sees the earlier CTEs of its WITH clause, or
@@ -63,9 +93,7 @@ func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
 				f(n)
 			}
 			return false
-		case *pg.LockingClause: // refers to FROM items
-			return false
-		case *pg.WithClause: // handled with its statement
+		case *pg.LockingClause, *pg.WithClause: // the first refers to FROM items; the second is handled with its statement
 			return false
 		case interface{ GetWithClause() *pg.WithClause }:
 			with := n.GetWithClause()
@@ -94,9 +122,7 @@ func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
 func put(n, body *pg.Node) {
 	alias := n.GetRangeFunction().GetAlias()
 	if rv := n.GetRangeVar(); rv != nil {
-		if alias = rv.Alias; alias == nil {
-			alias = &pg.Alias{Aliasname: rv.Relname}
-		}
+		alias = cmp.Or(rv.Alias, &pg.Alias{Aliasname: rv.Relname})
 	}
 	if f := body.GetRangeFunction(); f != nil {
 		f.Alias, n.Node = alias, body.Node
@@ -126,11 +152,8 @@ func parse(sql string) *pg.Node {
 
 // parserVersion is the version that pg_query requires in the trees that it deparses.
 var parserVersion = func() int32 {
-	tree, err := pgquery.Parse("")
-	if err != nil {
-		return 0
-	}
-	return tree.Version
+	tree, _ := pgquery.Parse("") // cannot fail
+	return tree.GetVersion()
 }()
 
 func tree(stmt *pg.Node) *pg.ParseResult {

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -8,19 +9,12 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Direction is the direction of FETCH and MOVE.
-type Direction uint8
-
-// The directions of FETCH and MOVE.
+// The directions of FETCH and MOVE. Any other is forward.
 const (
-	Forward Direction = iota
-	Backward
-	Absolute
-	Relative
+	Backward = pg.FetchDirection_FETCH_BACKWARD
+	Absolute = pg.FetchDirection_FETCH_ABSOLUTE
+	Relative = pg.FetchDirection_FETCH_RELATIVE
 )
-
-var directions = map[pg.FetchDirection]Direction{pg.FetchDirection_FETCH_BACKWARD: Backward,
-	pg.FetchDirection_FETCH_ABSOLUTE: Absolute, pg.FetchDirection_FETCH_RELATIVE: Relative}
 
 // All is the count of FETCH ALL.
 const All = int64(1<<63 - 1)
@@ -29,17 +23,14 @@ const All = int64(1<<63 - 1)
 type Fetch struct {
 	Cursor    string
 	Move      bool
-	Direction Direction
+	Direction pg.FetchDirection
 	Count     int64
 }
 
 // Fetch reads a FETCH or MOVE; ok is false for any other statement.
 func (q *Query) Fetch() (f Fetch, ok bool) {
 	n := q.stmt.GetFetchStmt()
-	if n == nil {
-		return f, false
-	}
-	return Fetch{Cursor: n.Portalname, Move: n.Ismove, Direction: directions[n.Direction], Count: n.HowMany}, true
+	return Fetch{n.GetPortalname(), n.GetIsmove(), n.GetDirection(), n.GetHowMany()}, n != nil
 }
 
 // Declared is a DECLARE CURSOR.
@@ -59,11 +50,8 @@ const (
 // Declared reads a DECLARE CURSOR; ok is false for any other statement.
 func (q *Query) Declared() (d Declared, ok bool) {
 	n := q.stmt.GetDeclareCursorStmt()
-	if n == nil {
-		return d, false
-	}
-	is := func(option int32) bool { return n.Options&option != 0 }
-	return Declared{n.Portalname, is(optionBinary), is(optionScroll), is(optionNoScroll)}, true
+	is := func(option int32) bool { return n.GetOptions()&option != 0 }
+	return Declared{n.GetPortalname(), is(optionBinary), is(optionScroll), is(optionNoScroll)}, n != nil
 }
 
 // MayCloseCursors reports whether the statement may close cursors.
@@ -97,7 +85,7 @@ func (q *Query) Prepared() (p Prepared, ok bool, err error) {
 	p.Name = n.Name
 	null := &pg.Node{Node: &pg.Node_AConst{AConst: &pg.A_Const{Isnull: true}}}
 	for _, t := range n.Argtypes {
-		text, err := deparse(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: null, TypeName: t.GetTypeName()}}})
+		text, err := deparse(castNode(null, t.GetTypeName()))
 		if err != nil {
 			return p, true, err
 		}
@@ -121,13 +109,9 @@ func (q *Query) Arguments() ([]string, error) {
 
 // Executed returns the statement name of an EXECUTE or EXPLAIN EXECUTE; ok is false for any other statement.
 func (q *Query) Executed() (name string, explained, ok bool) {
-	if n := q.stmt.GetExecuteStmt(); n != nil {
-		return n.Name, false, true
-	}
-	if n := q.stmt.GetExplainStmt().GetQuery().GetExecuteStmt(); n != nil {
-		return n.Name, true, true
-	}
-	return "", false, false
+	inner := q.stmt.GetExplainStmt().GetQuery().GetExecuteStmt()
+	n := cmp.Or(inner, q.stmt.GetExecuteStmt())
+	return n.GetName(), inner != nil, n != nil
 }
 
 // ExplainOptions returns an EXPLAIN's options by name.
@@ -175,18 +159,11 @@ func explainPrefixLength(tokens []*pg.ScanToken) int {
 		i++
 	}
 	if i == 1 && len(tokens) > 2 && tokens[1].Token == pg.Token_ASCII_40 && !beginsQuery(tokens[2].Token) {
-		for i < len(tokens) && tokens[i].Token != pg.Token_ASCII_41 {
-			i++
-		}
-		i++
+		return index(tokens, pg.Token_ASCII_41) + 1
 	}
-	return min(i, len(tokens))
+	return i
 }
 
 func beginsQuery(t pg.Token) bool {
-	switch t {
-	case pg.Token_SELECT, pg.Token_WITH, pg.Token_VALUES, pg.Token_TABLE, pg.Token_ASCII_40:
-		return true
-	}
-	return false
+	return slices.Contains([]pg.Token{pg.Token_SELECT, pg.Token_WITH, pg.Token_VALUES, pg.Token_TABLE, pg.Token_ASCII_40}, t)
 }

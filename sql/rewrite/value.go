@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -57,6 +58,17 @@ func refuseIf(condition bool, at int32, format string, args ...any) {
 	}
 }
 
+// unsupported is refuse for the most common message. subject is a format that yields a noun in the singular.
+func unsupported(at int32, subject string, args ...any) value {
+	return refuse(at, subject+" is not supported by the shadow", args...)
+}
+
+func unsupportedIf(condition bool, at int32, subject string, args ...any) {
+	if condition {
+		unsupported(at, subject, args...)
+	}
+}
+
 // raise aborts the translation with an error that PostgreSQL would raise too.
 func raise(code, message string) { panic(refusal{err: sqlerr.New(code, "%s", message)}) }
 
@@ -105,10 +117,7 @@ func (v value) duck() string {
 }
 
 func (v value) typeName() string {
-	if n := types.Of(v.oid, -1).Name; n != "" {
-		return n
-	}
-	return fmt.Sprintf("type %d", v.oid)
+	return cmp.Or(types.Of(v.oid, -1).Name, fmt.Sprintf("type %d", v.oid))
 }
 
 func cast(sql, duckType string) string { return "CAST(" + sql + " AS " + duckType + ")" }

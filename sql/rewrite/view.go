@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -41,19 +42,16 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 	}
 	for _, read := range []*pg.Node{body, typed} {
 		tables(read, nil, func(rv *pg.RangeVar) {
-			if rv.Schemaname == "" {
-				rv.Schemaname = schemas[rv.Relname]
-			}
+			rv.Schemaname = cmp.Or(rv.Schemaname, schemas[rv.Relname])
 		})
 	}
 	whole := wholeRows(q.stmt)
 	meant := map[*pg.RangeVar]bool{} // false for other relations
-	tables(q.stmt, nil, func(rv *pg.RangeVar) { meant[rv] = nameOf(rv).Key() == key && (rv.Inh || !inherited) })
-	for _, expanded := range meant {
-		if expanded {
+	tables(q.stmt, nil, func(rv *pg.RangeVar) {
+		if meant[rv] = nameOf(rv).Key() == key && (rv.Inh || !inherited); meant[rv] {
 			q.expanded += len(definition)
 		}
-	}
+	})
 	if q.expanded > maxExpanded {
 		return sqlerr.New(sqlerr.StatementTooComplex, "the views in the statement expand to more than %d bytes", maxExpanded).
 			WithHint("Read each view once, in a WITH query.")
@@ -92,8 +90,7 @@ func (q *Query) replace(by func(*pg.RangeVar) *pg.Node) {
 		if !ok || n.GetRangeVar() == nil {
 			return true
 		}
-		body := by(n.GetRangeVar())
-		if body != nil {
+		if body := by(n.GetRangeVar()); body != nil {
 			put(n, body)
 		}
 		return false
@@ -111,9 +108,7 @@ func Replaced(sql string, bodies, schemas map[int]string) (string, error) {
 	q.replace(func(rv *pg.RangeVar) *pg.Node {
 		body, ok := bodies[int(rv.Location)]
 		if !ok {
-			if schema := schemas[int(rv.Location)]; schema != "" {
-				rv.Schemaname = schema
-			}
+			rv.Schemaname = cmp.Or(schemas[int(rv.Location)], rv.Schemaname)
 			return nil
 		}
 		stmt := parse(body)

@@ -59,8 +59,8 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 	}
 	text += e.orderBy(s, order, nil, false)
 	// DuckDB's first_value would ignore the frame.
-	refuseIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0, w.Location,
-		"a moving frame without an order is not supported by the shadow")
+	unsupportedIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0, w.Location,
+		"a moving frame without an order")
 	return " OVER (" + strings.TrimSpace(text+e.frame(w)) + ")"
 }
 
@@ -70,7 +70,7 @@ func (e *expressions) frame(w *pg.WindowDef) string {
 		return ""
 	}
 	if o&(frameGroups|frameExclusion) != 0 || o&frameRange != 0 && o&frameOffsets != 0 {
-		refuse(w.Location, "this window frame is not supported by the shadow")
+		unsupported(w.Location, "this window frame")
 	}
 	unit := " ROWS"
 	if o&frameRange != 0 {
@@ -79,7 +79,7 @@ func (e *expressions) frame(w *pg.WindowDef) string {
 	start, first := e.bound(o, w.StartOffset)
 	end, last := e.bound(o>>1, w.EndOffset)
 	// DuckDB 1.5.6 computes a negative row count for such a frame.
-	refuseIf(first > last, w.Location, "a window frame that ends before it begins is not supported by the shadow")
+	unsupportedIf(first > last, w.Location, "a window frame that ends before it begins")
 	return unit + " BETWEEN " + start + " AND " + end
 }
 
@@ -97,22 +97,21 @@ func (e *expressions) bound(options int32, offset *pg.Node) (string, int64) {
 		return "UNBOUNDED PRECEDING", math.MinInt64
 	}
 	i, ok := e.convert.constants.wholeNumber(offset)
-	refuseIf(!ok || i < 0 || i > math.MaxInt32, location(offset), "this window frame is not supported by the shadow")
+	unsupportedIf(!ok || i < 0 || i > math.MaxInt32, location(offset), "this window frame")
 	return strconv.FormatInt(i, 10) + word, sign * i
 }
 
 func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 	over := e.over(s, n.Over)
 	oid, ok := windowFunctions[name]
-	refuseIf(!ok || n.AggFilter != nil, n.Location, "window function %s is not supported by the shadow", name)
+	unsupportedIf(!ok || n.AggFilter != nil, n.Location, "window function %s", name)
 	args := e.list(s, n.Args)
 	if name == "nth_value" && len(args) == 2 {
-		if place, ok := e.convert.constants.wholeNumber(n.Args[1]); !ok || place < 1 {
-			refuse(n.Location, "this form of nth_value is not supported by the shadow")
-		}
+		place, _ := e.convert.constants.wholeNumber(n.Args[1])
+		unsupportedIf(place < 1, n.Location, "this form of nth_value")
 	}
 	// PostgreSQL uses the first row's argument, whereas DuckDB uses each row's.
-	refuseIf(name == "ntile" && !args[0].konst, n.Location, "this form of ntile is not supported by the shadow")
+	unsupportedIf(name == "ntile" && !args[0].konst, n.Location, "this form of ntile")
 	if len(args) > 0 {
 		args[0] = e.convert.settled(args[:1])
 	}
