@@ -75,7 +75,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 			err = errors.Join(err, d.Shadow.Close())
 		}
 	}()
-	if d.Iceberg, err = lake(ds.o.Settings, d, dir, ds.SystemID, ds.o.Log); err != nil {
+	if d.Iceberg, err = icebergTable(ds.o.Settings, d, dir, ds.SystemID, ds.o.Log); err != nil {
 		return nil, err
 	}
 	source, err := CaptureOptions(ds.o.Settings, name)
@@ -96,15 +96,9 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	s := ds.o.Settings
 	source, err := capture.New(o)
-	if err != nil {
-		return err
-	}
-	budget, err := config.ParseSize(s.Source.WALBudget)
-	if err != nil {
-		return err
-	}
-	free, err := config.ParseSize(s.Shadow.MinFree)
-	if err != nil {
+	budget, budgetErr := config.ParseSize(s.Source.WALBudget)
+	free, freeErr := config.ParseSize(s.Shadow.MinFree)
+	if err := cmp.Or(err, budgetErr, freeErr); err != nil {
 		return err
 	}
 	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,

@@ -110,12 +110,7 @@ func Connect(ctx context.Context, s *config.Settings, database string, with conn
 	if err != nil {
 		return nil, err
 	}
-	c, err := conninfo.Session(source.DSN, with)
-	if err != nil {
-		return nil, err
-	}
-	c.ConnectTimeout = 10 * time.Second
-	return pgx.ConnectConfig(ctx, c)
+	return conninfo.Connect(ctx, source.DSN, with)
 }
 
 // CaptureOptions returns the capture options for a database.
@@ -138,11 +133,11 @@ func SlotName(s *config.Settings, name string) string {
 	}
 	const longest = 63
 	plain := notInSlots.ReplaceAllString(strings.ToLower(name), "_")
-	if slot := s.Source.Slot + "_" + plain; plain == name && len(slot) <= longest {
+	slot := s.Source.Slot + "_" + plain
+	if plain == name && len(slot) <= longest {
 		return slot
 	}
 	sum := fmt.Sprintf("_%08x", crc32.ChecksumIEEE([]byte(name)))
-	slot := s.Source.Slot + "_" + plain
 	return slot[:min(len(slot), longest-len(sum))] + sum
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,16 +23,19 @@ import (
 
 // storage returns this agent's prefix in object storage, or nil if none is configured.
 func storage(s *config.Settings) (*objectstore.Store, error) {
-	o := s.Storage
-	if o.URL == "" {
+	if s.Storage.URL == "" {
 		return nil, nil
 	}
-	store, err := objectstore.New(objectstore.Options{URL: o.URL, Endpoint: o.Endpoint, Region: o.Region,
-		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
+	store, err := openStore(s.Storage, s.Storage.URL)
 	if err != nil {
 		return nil, fmt.Errorf("settings of the object storage: %w", err)
 	}
 	return store.Below(s.Cluster.Name, s.Cluster.ID), nil
+}
+
+func openStore(o config.Storage, url string) (*objectstore.Store, error) {
+	return objectstore.New(objectstore.Options{URL: url, Endpoint: o.Endpoint, Region: o.Region,
+		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
 }
 
 // offsiteCopy returns the offsite copy of a database's history, or nil if none is configured. system returns the
@@ -127,8 +129,7 @@ func storedDatabases(ctx context.Context, store *objectstore.Store) (names []str
 	}
 	for _, object := range all {
 		place, _, below := strings.Cut(object, "/") // an interrupted check can leave a top-level object
-		escaped, named := strings.CutPrefix(place, "=")
-		if name, err := url.PathUnescape(escaped); below && named && err == nil && !slices.Contains(names, name) {
+		if name := databaseOf(place); below && name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -147,9 +148,9 @@ func querySystemID(ctx context.Context, s *config.Settings, log *slog.Logger) (i
 	return id
 }
 
-// lake returns the Iceberg table for a database's change log, or nil if none is configured. Files are staged in the
+// icebergTable returns the Iceberg table for a database's change log, or nil if none is configured. Files are staged in the
 // segment directory, the only one that the shadow may write to.
-func lake(s *config.Settings, d *Database, dir string, system func() string, log *slog.Logger) (*iceberg.Table, error) {
+func icebergTable(s *config.Settings, d *Database, dir string, system func() string, log *slog.Logger) (*iceberg.Table, error) {
 	o := s.Storage
 	if o.Iceberg == "" {
 		return nil, nil
@@ -157,13 +158,12 @@ func lake(s *config.Settings, d *Database, dir string, system func() string, log
 	if o.IcebergInterval <= 0 {
 		return nil, fmt.Errorf("storage.iceberg-interval must be above 0")
 	}
-	store, err := objectstore.New(objectstore.Options{Endpoint: o.Endpoint, Region: o.Region,
-		URL:             strings.TrimRight(o.Iceberg, "/") + "/" + escapeName(d.Name) + "/change_log",
-		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
+	store, err := openStore(o, strings.TrimRight(o.Iceberg, "/")+"/"+escapeName(d.Name)+"/change_log")
 	if err != nil {
 		return nil, fmt.Errorf("settings of the Iceberg table: %w", err)
 	}
-	return iceberg.New(iceberg.Options{Store: store, Interval: o.IcebergInterval, Dir: filepath.Join(dir, "shadow", "segments"), System: system, Log: log,
+	return iceberg.New(iceberg.Options{Store: store, Interval: o.IcebergInterval, System: system, Log: log,
+		Dir: filepath.Join(dir, "shadow", "segments"),
 		Changes: func(ctx context.Context, from iceberg.Changes, file string) (iceberg.Changes, error) {
 			c, err := d.Shadow.Changes(ctx, shadow.Changes(from), file)
 			return iceberg.Changes(c), err

@@ -34,7 +34,7 @@ type backend struct {
 
 // cancel sends a cancel request and returns after the server has signaled the backend.
 func (b *backend) cancel() {
-	conn, err := net.DialTimeout("unix", b.server.server.socket(), time.Second)
+	conn, err := net.DialTimeout("unix", b.server.server.SocketFile(), time.Second)
 	if err != nil {
 		return
 	}

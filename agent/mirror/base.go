@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,23 +16,31 @@ import (
 // baseOptions returns the server options of the generation's base. The base is a copy of the data directory, taken
 // before schema foreshadow was created and host access was removed. The next generation and the scratch server start as
 // copies of the base. After an incremental update, dumps are also taken from it. scratchServer.mu guards the base.
-
 func (d directory) baseOptions(o Options) postgres.Options {
 	so := serverOptions(o, string(d), true)
 	so.Dir = d.file("base")
 	return so
 }
 
-// cloneBase atomically copies the data directory of a stopped server.
-func cloneBase(from *postgres.Server, to string) error {
+// cloneDataDir atomically copies the data directory of a stopped server.
+func cloneDataDir(from postgres.Options, to string) error {
+	server, err := postgres.Open(from)
+	if err != nil {
+		return err
+	}
 	unfinished := to + ".new"
 	if err := os.RemoveAll(unfinished); err != nil {
 		return err
 	}
-	if err := from.Clone(unfinished); err != nil {
+	if err := server.Clone(unfinished); err != nil {
 		return err
 	}
 	return os.Rename(unfinished, to)
+}
+
+// saveBase makes the generation's base from its stopped server.
+func (d directory) saveBase(o Options) error {
+	return cloneDataDir(serverOptions(o, string(d), true), d.file("base"))
 }
 
 // reopenBase ensures that a generation from an earlier run has a base; its server must be stopped. A generation from an
@@ -43,7 +52,7 @@ func (g *generation) reopenBase(o Options) error {
 		return nil
 	}
 	g.info.Exact, g.info.Fingerprint = false, ""
-	return cloneBase(g.server.Server, g.dir.file("base"))
+	return g.dir.saveBase(o)
 }
 
 // copyAhead copies the base in advance, to speed up the next update.
@@ -53,39 +62,27 @@ func (g *generation) copyAhead(o Options) {
 	if !g.info.Exact || exists(g.dir.file("next")) || !exists(g.dir.file("base")) {
 		return
 	}
-	base, err := postgres.Open(g.dir.baseOptions(o))
-	if err == nil {
-		err = cloneBase(base, g.dir.file("next"))
-	}
-	if err != nil {
+	if err := cloneDataDir(g.dir.baseOptions(o), g.dir.file("next")); err != nil {
 		o.Log.Warn("could not prepare the next schema copy in advance; the next update will take longer", "error", err)
 	}
 }
 
-// onBase runs do while the base's server is running.
-func (g *generation) onBase(ctx context.Context, so postgres.Options, do func(*generation) error) error {
-	base, err := g.startBase(ctx, so)
+// onBase runs do while the server of a base is running.
+func onBase(ctx context.Context, so postgres.Options, do func(catalogServer) error) error {
+	base, err := startServer(ctx, so)
 	if err != nil {
 		return err
 	}
-	return base.use(ctx, do)
+	err = do(catalogServer{base})
+	return cmp.Or(err, base.Stop(ctx, true))
 }
 
-func (g *generation) startBase(ctx context.Context, so postgres.Options) (*generation, error) {
+func startServer(ctx context.Context, so postgres.Options) (*postgres.Server, error) {
 	server, err := postgres.Open(so)
 	if err != nil {
 		return nil, err
 	}
-	return &generation{dir: g.dir, server: catalogServer{server}, info: g.info}, server.Start(ctx)
-}
-
-// use calls do and then stops the base's server.
-func (g *generation) use(ctx context.Context, do func(*generation) error) error {
-	err := do(g)
-	if stopErr := g.server.Stop(ctx, true); err == nil {
-		err = stopErr
-	}
-	return err
+	return server, server.Start(ctx)
 }
 
 // dumpBase dumps a database from the base instead of the primary. It writes the files for predictive instances or, if
@@ -100,9 +97,9 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	if exists(wanted) {
 		return nil
 	}
-	return g.onBase(ctx, g.dir.baseOptions(o), func(base *generation) error {
+	return onBase(ctx, g.dir.baseOptions(o), func(base catalogServer) error {
 		from := o
-		from.SourceDSN = base.server.DSN(adminRole, g.info.Databases[i])
+		from.SourceDSN = base.DSN(adminRole, g.info.Databases[i])
 		db := database{Name: g.info.Databases[i]}
 		conn, err := connect(ctx, from, db.Name)
 		if err != nil {
@@ -131,18 +128,23 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	})
 }
 
-// saveProperties saves the database's properties for a later dumpBase.
-func (d directory) saveProperties(i int, db database) error {
-	return durable.WriteJSON(d.updatedFile(i), db)
-}
-
+// updatedFile holds a database's properties for a later dumpBase.
 func (d directory) updatedFile(i int) string { return d.file(fmt.Sprintf("%d.updated.json", i)) }
 
 // query returns the first column of the query's result.
-func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...[]byte) (all []string, err error) {
-	r := conn.ExecParams(ctx, sql, args, nil, nil, nil).Read()
+func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...string) (all []string, err error) {
+	r := conn.ExecParams(ctx, sql, parameters(args), nil, nil, nil).Read()
 	for _, row := range r.Rows {
 		all = append(all, string(row[0]))
 	}
 	return all, r.Err
+}
+
+// query runs a query in a new superuser session and returns the first column of its result.
+func (s catalogServer) query(ctx context.Context, database, sql string, args ...string) (all []string, err error) {
+	err = s.administer(ctx, database, func(conn *pgconn.PgConn) error {
+		all, err = query(ctx, conn, sql, args...)
+		return err
+	})
+	return all, err
 }

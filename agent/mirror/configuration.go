@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"slices"
 	"strings"
@@ -94,8 +95,7 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 	if err != nil {
 		return err
 	}
-	rows, _ := primary.Query(ctx, configurationSQL, maxConfiguration) // CollectRows returns the error
-	tables, err := pgx.CollectRows(rows, pgx.RowToStructByPos[configurationTable])
+	tables, err := catalog.Rows[configurationTable](ctx, primary, configurationSQL, maxConfiguration)
 	if err != nil {
 		return fmt.Errorf("list the configuration tables of extensions: %w", err)
 	}
@@ -140,12 +140,12 @@ func (t configurationTable) copy(
 		return err
 	}
 	return g.server.administer(ctx, database, func(conn *pgconn.PgConn) error {
-		owner, err := query(ctx, conn, "SELECT max(relowner::regrole::text) FROM pg_class WHERE oid = $1", []byte(t.OID))
+		owner, err := query(ctx, conn, "SELECT max(relowner::regrole::text) FROM pg_class WHERE oid = $1", t.OID)
 		if err == nil {
 			err = restore.Exec(ctx, conn, configureSQL+"ALTER FUNCTION pg_temp.replace_rows OWNER TO "+owner[0])
 		}
 		if err == nil {
-			_, err = query(ctx, conn, "SELECT pg_temp.replace_rows($1, $2, $3)", []byte(t.Name), []byte(t.Columns), rows[0][0])
+			_, err = query(ctx, conn, "SELECT pg_temp.replace_rows($1, $2, $3)", t.Name, t.Columns, string(rows[0][0]))
 		}
 		if err == nil {
 			have[t.OID] = version

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"os"
 	"reflect"
 	"slices"
@@ -114,21 +115,17 @@ func (w *watcher) listDatabases(ctx context.Context, o Options) (names []string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
-	closed = map[string]string{}
-	rows, err := conn.Query(ctx, databasesSQL, o.All, o.wanted)
-	if err == nil {
-		var name, why string
-		_, err = pgx.ForEachRow(rows, []any{&name, &why}, func() error {
-			if why == "" {
-				names = append(names, name)
-			} else {
-				closed[name] = why
-			}
-			return nil
-		})
-	}
+	all, err := catalog.Rows[struct{ Name, Closed string }](ctx, conn, databasesSQL, o.All, o.wanted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the primary's databases: %w", err)
+	}
+	closed = map[string]string{}
+	for _, d := range all {
+		if d.Closed == "" {
+			names = append(names, d.Name)
+		} else {
+			closed[d.Name] = d.Closed
+		}
 	}
 	return names, closed, nil
 }

@@ -1,12 +1,14 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,12 +74,14 @@ func withLockRetry(ctx context.Context, o Options, read func(dumping context.Con
 func (in *info) describe(o Options, src *source) {
 	*in = info{Number: in.Number, Fingerprint: joinFingerprints(o, src.fingerprints)}
 	for _, r := range src.roles {
-		if r.super {
-			in.Superusers = append(in.Superusers, r.name)
-		} else if r.signals {
-			in.Signallers = append(in.Signallers, r.name)
+		in.Roles = append(in.Roles, r.Name)
+		if r.Super {
+			in.Superusers = append(in.Superusers, r.Name)
+		} else if r.Signals {
+			in.Signallers = append(in.Signallers, r.Name)
 		}
 	}
+	slices.Sort(in.Roles)
 	for _, db := range src.databases {
 		in.Databases = append(in.Databases, db.Name)
 		if db.dropped != nil {
@@ -116,7 +120,7 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 		var all []string
 		switch {
 		case db.dropped == nil && g.info.Exact:
-			err = g.dir.saveProperties(i, db)
+			err = durable.WriteJSON(g.dir.updatedFile(i), db)
 		case db.dropped == nil:
 			err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) (err error) {
 				all, err = instanceSections(dumping, dumper, old, db)
@@ -175,10 +179,7 @@ func dumpSections(ctx context.Context, o Options, dump *exec.Cmd) (all []string,
 		return nil, err
 	}
 	for _, section := range sections {
-		cmd, err := tool(ctx, o, "pg_restore", "--section="+section+"-data", "-f", "-")
-		if err != nil {
-			return nil, err
-		}
+		cmd := tool(ctx, o, "pg_restore", "--section="+section+"-data", "-f", "-")
 		cmd.Stdin = strings.NewReader(archive)
 		sql, err := runTool(cmd)
 		if err != nil {
@@ -211,21 +212,19 @@ func dumpWithLocked(ctx context.Context, o Options, old *generation, db database
 	return all, nil
 }
 
-// tool returns the command for a PostgreSQL program, from the server's directory or else from PATH.
-func tool(ctx context.Context, o Options, name string, args ...string) (*exec.Cmd, error) {
-	bin := o.BinDir
-	if bin == "" {
-		var err error
-		if bin, err = postgres.FindBinDir(); err != nil {
-			return nil, err
-		}
+// tool returns the command for a PostgreSQL program, from the server's directory or else from PATH. If no server is
+// installed, running the command returns that error.
+func tool(ctx context.Context, o Options, name string, args ...string) *exec.Cmd {
+	var err error
+	if o.BinDir == "" {
+		o.BinDir, err = postgres.FindBinDir()
 	}
-	if path := filepath.Join(bin, name); exists(path) {
+	if path := filepath.Join(o.BinDir, name); exists(path) {
 		name = path
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir = "/"
-	return cmd, nil
+	cmd.Dir, cmd.Err = "/", cmp.Or(err, cmd.Err)
+	return cmd
 }
 
 func exists(path string) bool {

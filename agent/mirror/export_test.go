@@ -32,7 +32,7 @@ func (m *Mirror) Refresh(ctx context.Context) error {
 
 func (w *watcher) readAll(ctx context.Context) (all []fingerprint, err error) {
 	for _, conn := range w.conns {
-		f, err := readFingerprint(ctx, conn)
+		f, err := readFingerprint(ctx, conn, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -55,7 +55,7 @@ func (m *Mirror) Looks(ctx context.Context) func() error {
 		if err != nil {
 			return err
 		}
-		all, err := readFingerprint(ctx, w.conns[0])
+		all, err := readFingerprint(ctx, w.conns[0], nil)
 		if err == nil && !reflect.DeepEqual(w.fingerprints[0], all) {
 			err = fmt.Errorf("parts %v differ", w.fingerprints[0].changed(all))
 		}

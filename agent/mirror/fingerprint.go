@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,14 +25,10 @@ const (
 	existsPart int64 = 2 // changes when relations or their parts are added or dropped
 )
 
-func readFingerprint(ctx context.Context, conn *pgx.Conn) (fingerprint, error) {
-	return queryFingerprint(ctx, conn, nil)
-}
-
 // readChanges rereads only the parts changed by transaction since or later, and takes the rest from last. It returns
 // nil if relations or their parts were added or dropped; the caller must then read the whole fingerprint.
 func readChanges(ctx context.Context, conn *pgx.Conn, last fingerprint, since string) (fingerprint, error) {
-	now, err := queryFingerprint(ctx, conn, since)
+	now, err := readFingerprint(ctx, conn, since)
 	if err != nil || now[existsPart] != last[existsPart] {
 		return nil, err
 	}
@@ -43,16 +40,10 @@ func readChanges(ctx context.Context, conn *pgx.Conn, last fingerprint, since st
 	return now, nil
 }
 
-func queryFingerprint(ctx context.Context, conn *pgx.Conn, since any) (fingerprint, error) {
+// readFingerprint reads all parts if since is nil.
+func readFingerprint(ctx context.Context, conn *pgx.Conn, since any) (fingerprint, error) {
 	sql := strings.ReplaceAll(fingerprintSQL, ":all", strconv.FormatBool(since == nil)) // each variant needs a different plan
-	rows, err := conn.Query(ctx, sql, since)
-	if err != nil {
-		return nil, err
-	}
-	f := fingerprint{}
-	var part, hash int64
-	_, err = pgx.ForEachRow(rows, []any{&part, &hash}, func() error { f[part] = hash; return nil })
-	return f, err
+	return catalog.Map[int64, int64](ctx, conn, sql, since)
 }
 
 // changed returns the parts that differ. It omits existsPart, which never changes alone.

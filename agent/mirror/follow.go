@@ -184,10 +184,9 @@ func (m *Mirror) switchTo(g *generation) {
 	m.dropSpares()
 	m.mu.Unlock()
 	m.once.Do(func() { close(m.ready) })
-	if old == nil {
-		return
+	if old != nil {
+		m.retired.Go(func() { m.retire(old) })
 	}
-	m.retired.Go(func() { m.retire(old) })
 }
 
 // retire removes an old server once its sessions have moved, or after retireAfter.

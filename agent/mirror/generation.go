@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -172,7 +171,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err := g.server.Stop(ctx, true); err != nil {
 		return err
 	}
-	if err := cloneBase(g.server.Server, g.dir.file("base")); err != nil {
+	if err := g.dir.saveBase(o); err != nil {
 		return err
 	}
 	g.info.Exact = g.info.OIDsKept && len(g.info.Warnings) == warnings
@@ -209,7 +208,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 	g.info.Catalog, g.info.Boot = catalogHash(o), machine.BootID()
 	slices.Sort(g.info.Warnings)
 	g.info.Warnings = slices.Compact(g.info.Warnings)
-	if err := g.dir.saveFingerprints(src.fingerprints); err != nil {
+	if err := durable.WriteJSON(g.dir.file(fingerprintsFile), src.fingerprints); err != nil {
 		return err
 	}
 	return g.save()
@@ -224,13 +223,7 @@ func reserve(ctx context.Context, s *postgres.Server, which string, next int) er
 	return nil
 }
 
-func (g *generation) save() error {
-	b, err := json.MarshalIndent(g.info, "", "  ")
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(g.dir.file("info.json"), append(b, '\n'), 0o600)
-}
+func (g *generation) save() error { return durable.WriteIndentedJSON(g.dir.file("info.json"), g.info) }
 
 // restrictFiles makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
 // data directory.
@@ -268,9 +261,6 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 			return nil, err
 		}
 	}
-	if g.server.Server, err = postgres.Open(serverOptions(o, dir, false)); err != nil {
-		return nil, err
-	}
 	g.configured = map[string]configured{}
 	for database, have := range g.info.Configured { // the server may have newer rows than its base
 		g.configured[database] = configured{}
@@ -281,7 +271,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 	if err := g.reopenBase(o); err != nil {
 		return nil, err
 	}
-	if err := g.server.Start(ctx); err != nil {
+	if g.server.Server, err = startServer(ctx, serverOptions(o, dir, false)); err != nil {
 		return nil, err
 	}
 	if err := g.updateCatalog(ctx, o); err != nil {
@@ -297,9 +287,7 @@ func (g *generation) updateCatalog(ctx context.Context, o Options) error {
 		return nil
 	}
 	for _, name := range g.info.Databases {
-		if err := g.server.administer(ctx, name, func(conn *pgconn.PgConn) error {
-			return restore.Exec(ctx, conn, "DROP SCHEMA foreshadow CASCADE;\n"+o.CatalogSQL)
-		}); err != nil {
+		if err := g.server.exec(ctx, name, "DROP SCHEMA foreshadow CASCADE;\n"+o.CatalogSQL); err != nil {
 			return fmt.Errorf("recreate schema foreshadow in %q: %w", name, err)
 		}
 	}
@@ -344,10 +332,6 @@ func (g *generation) destroy() {
 type directory string
 
 func (d directory) file(name string) string { return filepath.Join(string(d), name) }
-
-func (s catalogServer) socket() string {
-	return filepath.Join(s.SocketDir(), fmt.Sprintf(".s.PGSQL.%d", s.Port()))
-}
 
 // sourceTimeout bounds one step on the primary.
 const sourceTimeout = 2 * time.Minute

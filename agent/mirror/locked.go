@@ -4,6 +4,8 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/quote"
 	"os/exec"
 	"slices"
 	"strings"
@@ -42,11 +44,11 @@ func readLocked(ctx context.Context, conn *pgx.Conn) ([]lockedTable, error) {
 }
 
 func queryLocked(ctx context.Context, conn *pgx.Conn) ([]lockedTable, error) {
-	rows, err := conn.Query(ctx, lockedSQL)
+	all, err := catalog.Rows[lockedTable](ctx, conn, lockedSQL)
 	if err != nil {
 		return nil, fmt.Errorf("list locked tables: %w", err)
 	}
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[lockedTable])
+	return all, nil
 }
 
 func containsTable(all []lockedTable, name string) bool {
@@ -81,24 +83,21 @@ func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args
 		return nil, err
 	}
 	defer conn.Close(ctx)
-	const findTable = "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid"
-	known := false
+	var tables []string
 	for _, t := range d.Locked {
-		r := conn.ExecParams(ctx, findTable, [][]byte{[]byte(t.Name)}, nil, nil, nil).Read()
-		if r.Err != nil {
-			return nil, r.Err
+		oid, err := query(ctx, conn, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid", t.Name)
+		if err != nil {
+			return nil, err
 		}
-		if oid := r.Rows[0][0]; oid == nil || g.info.OIDsKept && string(oid) != t.OID { // another table of the same name
-			continue
+		if oid[0] != "" && (!g.info.OIDsKept || oid[0] == t.OID) { // not another table of the same name
+			tables = append(tables, "-t", t.Name)
 		}
-		known = true
-		args = append(args, "-t", t.Name)
 	}
-	if !known {
+	if tables == nil {
 		return nil, nil
 	}
-	return tool(ctx, o, "pg_dump", append(args, "--schema-only", "--encoding=UTF8", "--no-tablespaces", "-d",
-		g.server.DSN(adminRole, d.Name))...)
+	args = append(args, "--schema-only", "--encoding=UTF8", "--no-tablespaces", "-d", g.server.DSN(adminRole, d.Name))
+	return tool(ctx, o, "pg_dump", append(args, tables...)...), nil
 }
 
 // addMissing appends the entries of locked tables that dump lacks. dump may have some, such as an unlocked sequence.
@@ -118,10 +117,5 @@ func addMissing(dump, locked string) string {
 
 // lockedPrivileges writes the current privileges of locked tables as entries of a dump.
 func (d database) lockedPrivileges() string {
-	var b strings.Builder
-	for _, t := range d.Locked {
-		name := strings.NewReplacer("\n", " ", "\r", " ").Replace(t.Name) // a line break would end the SQL comment
-		fmt.Fprintf(&b, "--\n-- Name: %s; Type: ACL; Schema: -; Owner: -\n--\n\n%s\n", name, t.Privileges)
-	}
-	return b.String()
+	return quote.Join(d.Locked, "", func(t lockedTable) string { return entryHeader(t.Name, "ACL", "-") + t.Privileges + "\n" })
 }

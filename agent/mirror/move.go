@@ -109,6 +109,7 @@ func (s *Session) reapply(item setting) (err error) {
 		_, err = s.query("SELECT pg_catalog.set_config($1, $2, false)", item.name, item.value)
 	} else {
 		_, err = s.query(item.value)
+		s.deallocate(s.own[item.value])
 		delete(s.own, item.value)
 	}
 	if err != nil {

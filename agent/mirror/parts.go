@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"os/exec"
 	"slices"
 
@@ -26,12 +27,8 @@ var (
 const maxDumpNames = 10_000
 
 // readParts determines whether the database must be dumped in parts.
-func (d *database) readParts(ctx context.Context, conn *pgx.Conn) error {
-	rows, err := conn.Query(ctx, partsSQL)
-	if err != nil {
-		return err
-	}
-	if d.Parts, err = pgx.CollectRows(rows, pgx.RowTo[[]string]); err != nil || len(d.Parts) < 2 {
+func (d *database) readParts(ctx context.Context, conn *pgx.Conn) (err error) {
+	if d.Parts, err = catalog.Values[[]string](ctx, conn, partsSQL); err != nil || len(d.Parts) < 2 {
 		return err
 	}
 	return conn.QueryRow(ctx, statisticsSQL).Scan(&d.Statistics)
@@ -42,11 +39,7 @@ func (d *database) readParts(ctx context.Context, conn *pgx.Conn) error {
 func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec.Cmd) ([]string, error),
 	args ...string) ([]string, error) {
 	dump := func(more ...string) ([]string, error) {
-		cmd, err := dumpCommand(ctx, o, db, slices.Concat(args, more)...)
-		if err != nil {
-			return nil, err
-		}
-		all, err := read(cmd)
+		all, err := read(dumpCommand(ctx, o, db, slices.Concat(args, more)...))
 		if err != nil {
 			return nil, fmt.Errorf("dump the schema of %q: %w", db.Name, err)
 		}

@@ -76,10 +76,6 @@ func (g *generation) restore(ctx context.Context, o Options, src *source, dumps 
 
 // restoreRoles runs one statement at a time, so that one failing role does not affect the others.
 func (g *generation) restoreRoles(ctx context.Context, admin *pgconn.PgConn, src *source) {
-	for _, r := range src.roles {
-		g.info.Roles = append(g.info.Roles, r.name)
-	}
-	slices.Sort(g.info.Roles)
 	for _, sql := range lexer.Statements(rolesSQL(src, g.info.OIDsKept)) {
 		if err := restore.Exec(ctx, admin, sql); err != nil {
 			g.info.warn("could not create a role or membership: %s: %v", sql, err)
@@ -94,12 +90,7 @@ func (g *generation) createTablespace(ctx context.Context, admin *pgconn.PgConn,
 		statements = slices.Insert(statements, 1,
 			"SELECT pg_catalog.binary_upgrade_set_next_pg_tablespace_oid('"+t.OID+"'::pg_catalog.oid)")
 	}
-	for _, sql := range statements { // CREATE TABLESPACE cannot run in a transaction
-		if err := restore.Exec(ctx, admin, sql); err != nil {
-			return err
-		}
-	}
-	return nil
+	return restore.Exec(ctx, admin, statements...)
 }
 
 // createDatabase creates an empty database with the primary's collation. If this host lacks the collation, the database
@@ -212,4 +203,9 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 		return fmt.Errorf("store the settings of %q: %w", d.Name, err)
 	}
 	return g.applySizes(ctx, conn, d.Sizes)
+}
+
+// exec runs statements in a new superuser session, each in its own transaction.
+func (s catalogServer) exec(ctx context.Context, database string, statements ...string) error {
+	return s.administer(ctx, database, func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, statements...) })
 }

@@ -58,7 +58,7 @@ func TestNamesStayNames(t *testing.T) {
 	p := pgtest.Start(t)
 	const name = "a;\nCREATE TABLE made_by_a_role ();\n$$\\--"
 	g := &generation{server: catalogServer{p.Server}}
-	g.restoreRoles(t.Context(), p.Conn(t, "postgres").PgConn(), &source{roles: []role{{name: name, oid: "20000"}}})
+	g.restoreRoles(t.Context(), p.Conn(t, "postgres").PgConn(), &source{roles: []role{{Name: name, OID: "20000"}}})
 	if len(g.info.Warnings) > 0 {
 		t.Errorf("warnings: %q", g.info.Warnings)
 	}

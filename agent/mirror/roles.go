@@ -25,31 +25,31 @@ func rolesSQL(src *source, oids bool) string {
 		if oids {
 			fmt.Fprintf(&b, "SELECT pg_catalog.binary_upgrade_set_next_pg_authid_oid('%s'::pg_catalog.oid);\n", roleOID(r))
 		}
-		fmt.Fprintf(&b, "CREATE ROLE %s%s;\n", quote.Ident(r.name), r.options())
+		fmt.Fprintf(&b, "CREATE ROLE %s%s;\n", quote.Ident(r.Name), r.options())
 	}
 	return b.String() + membershipsSQL(src)
 }
 
 func (r role) options() string {
-	return " NOSUPERUSER NOCREATEROLE NOCREATEDB NOREPLICATION LOGIN" + roleOption(r.inherit, "INHERIT") +
-		roleOption(r.bypass || r.super, "BYPASSRLS")
+	return " NOSUPERUSER NOCREATEROLE NOCREATEDB NOREPLICATION LOGIN" + roleOption(r.Inherit, "INHERIT") +
+		roleOption(r.Bypass || r.Super, "BYPASSRLS")
 }
 
 func membershipsSQL(src *source) string {
 	var b strings.Builder
 	itself := map[string]bool{}
 	for _, r := range src.roles {
-		if itself[r.name] = r.super; r.super {
-			fmt.Fprintf(&b, "GRANT pg_read_all_data, pg_read_all_settings, pg_read_all_stats TO %s;\n", quote.Ident(r.name))
+		if itself[r.Name] = r.Super; r.Super {
+			fmt.Fprintf(&b, "GRANT pg_read_all_data, pg_read_all_settings, pg_read_all_stats TO %s;\n", quote.Ident(r.Name))
 		}
 	}
 	super := superusers(src)
 	for _, m := range src.members {
-		if hostRoles[m.group] {
+		if hostRoles[m.Group] {
 			continue
 		}
-		m.admin = m.admin && !itself[m.group] // on the primary, only a superuser may grant a superuser role
-		fmt.Fprintf(&b, "GRANT %s TO %s%s;\n", quote.Ident(m.group), quote.Ident(m.member), m.options(super[m.group]))
+		m.Admin = m.Admin && !itself[m.Group] // on the primary, only a superuser may grant a superuser role
+		fmt.Fprintf(&b, "GRANT %s TO %s%s;\n", quote.Ident(m.Group), quote.Ident(m.Member), m.options(super[m.Group]))
 	}
 	return b.String()
 }
@@ -65,10 +65,10 @@ func updateRolesSQL(have map[string]string, src *source) (create, drop string, e
 		switch {
 		case !exists:
 			b.WriteString(rolesSQL(&source{roles: []role{r}}, true))
-		case name != r.name:
+		case name != r.Name:
 			return "", "", fmt.Errorf("role %q was renamed", name)
 		default:
-			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", quote.Ident(r.name), r.options())
+			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", quote.Ident(r.Name), r.options())
 		}
 	}
 	// keep the built-in memberships
@@ -88,13 +88,13 @@ func instanceRolesSQL(src *source) string {
 	b.WriteString(rolesSQL(src, false))
 	super := superusers(src)
 	for _, r := range src.roles {
-		if !r.super {
+		if !r.Super {
 			continue
 		}
-		fmt.Fprintf(&b, "GRANT pg_write_all_data, pg_monitor TO %s;\n", quote.Ident(r.name))
+		fmt.Fprintf(&b, "GRANT pg_write_all_data, pg_monitor TO %s;\n", quote.Ident(r.Name))
 		for _, owner := range src.roles { // separate grants, because a circular membership fails
-			if !super[owner.name] {
-				fmt.Fprintf(&b, "GRANT %s TO %s;\n", quote.Ident(owner.name), quote.Ident(r.name))
+			if !super[owner.Name] {
+				fmt.Fprintf(&b, "GRANT %s TO %s;\n", quote.Ident(owner.Name), quote.Ident(r.Name))
 			}
 		}
 	}
@@ -104,27 +104,27 @@ func instanceRolesSQL(src *source) string {
 // options returns the WITH clause of a membership. A superuser's read access is an inheritable membership here, so a
 // member that cannot SET ROLE to the superuser on the primary must not inherit from it.
 func (m member) options(super bool) string {
-	admin := m.admin && !strings.HasPrefix(m.group, "pg_")
-	if m.inherit == nil || m.set == nil {
+	admin := m.Admin && !strings.HasPrefix(m.Group, "pg_")
+	if m.Inherit == nil || m.Set == nil {
 		if admin {
 			return " WITH ADMIN OPTION"
 		}
 		return ""
 	}
-	return fmt.Sprintf(" WITH ADMIN %t, INHERIT %t, SET %t", admin, *m.inherit && (*m.set || !super), *m.set)
+	return fmt.Sprintf(" WITH ADMIN %t, INHERIT %t, SET %t", admin, *m.Inherit && (*m.Set || !super), *m.Set)
 }
 
 // superusers returns the superusers and all roles that inherit from them.
 func superusers(src *source) map[string]bool {
 	super := map[string]bool{}
 	for _, r := range src.roles {
-		super[r.name] = r.super
+		super[r.Name] = r.Super
 	}
 	for added := true; added; {
 		added = false
 		for _, m := range src.members {
-			if super[m.group] && !super[m.member] && m.inherit != nil && *m.inherit {
-				super[m.member], added = true, true
+			if super[m.Group] && !super[m.Member] && m.Inherit != nil && *m.Inherit {
+				super[m.Member], added = true, true
 			}
 		}
 	}
@@ -133,10 +133,10 @@ func superusers(src *source) map[string]bool {
 
 // roleOID returns the role's OID on the primary, except for the bootstrap superuser, whose OID 10 adminRole has here.
 func roleOID(r role) string {
-	if r.oid == "10" {
+	if r.OID == "10" {
 		return fmt.Sprint(firstOID - 10)
 	}
-	return r.oid
+	return r.OID
 }
 
 func roleOption(on bool, word string) string {

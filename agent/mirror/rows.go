@@ -240,8 +240,7 @@ func asText(row [][]byte) []*string {
 	out := make([]*string, len(row))
 	for i, v := range row {
 		if v != nil {
-			text := string(v)
-			out[i] = &text
+			out[i] = new(string(v))
 		}
 	}
 	return out

@@ -25,7 +25,7 @@ var scratchSQL string
 
 // Scratch is a disposable copy of a database that a script may change freely. Close drops it, even if it is in use.
 type Scratch struct {
-	server      *postgres.Server
+	server      catalogServer
 	admin, name string
 	settings    map[string]string
 	conn        *pgconn.PgConn // runs the script; nil before its first statement
@@ -38,7 +38,7 @@ type Scratch struct {
 // server's superuser. triggers is true if the primary has the event triggers that allow schema changes of published
 // tables.
 func PrepareScratch(ctx context.Context, server *postgres.Server, admin, database string, triggers bool) error {
-	conn, err := pgconn.Connect(ctx, server.DSN(admin, database)+" search_path=pg_catalog,pg_temp")
+	conn, err := catalogServer{server}.connectAdmin(ctx, admin, database)
 	if err != nil {
 		return err
 	}
@@ -52,18 +52,13 @@ func PrepareScratch(ctx context.Context, server *postgres.Server, admin, databas
 // Publish publishes every table of a database, as the agent does on the primary. Unless triggers is set, some schema
 // changes of published tables then fail, as they would on the primary.
 func Publish(ctx context.Context, conn *pgconn.PgConn, triggers bool) error {
-	for query := range strings.SplitSeq(strings.TrimSpace(deployed.Publication), `\gexec`) {
-		if query == "" {
-			continue
+	for sql := range strings.SplitSeq(strings.TrimSpace(deployed.Publication), `\gexec`) {
+		statements, err := query(ctx, conn, sql)
+		if err == nil {
+			err = restore.Exec(ctx, conn, statements...)
 		}
-		rows := conn.ExecParams(ctx, query, nil, nil, nil, nil).Read()
-		for _, row := range rows.Rows {
-			if rows.Err = restore.Exec(ctx, conn, string(row[0])); rows.Err != nil {
-				break
-			}
-		}
-		if rows.Err != nil {
-			return fmt.Errorf("publish the tables of a scratch database: %w", rows.Err)
+		if err != nil {
+			return fmt.Errorf("publish the tables of a scratch database: %w", err)
 		}
 	}
 	if triggers {
@@ -76,7 +71,7 @@ func Publish(ctx context.Context, conn *pgconn.PgConn, triggers bool) error {
 func OpenScratch(
 	ctx context.Context, server *postgres.Server, admin, template, name string, settings map[string]string,
 ) (*Scratch, error) {
-	s := &Scratch{server: server, admin: admin, name: name, settings: settings, release: func() {}}
+	s := &Scratch{server: catalogServer{server}, admin: admin, name: name, settings: settings, release: func() {}}
 	create := "CREATE DATABASE " + quote.Ident(name) + " TEMPLATE " + quote.Ident(template) + " OWNER " + scratchRole
 	if err := s.asAdmin(ctx, create, s.replicationRole("SET", " = replica")); err != nil {
 		s.Close()
@@ -129,15 +124,12 @@ var scratchChecksSQL string
 
 // load copies rows through conn, with the constraints disabled that the primary's rows may violate.
 func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]string) error {
-	admin, err := s.connectAdmin(ctx, s.name)
+	admin, err := s.server.connectAdmin(ctx, s.admin, s.name)
 	if err != nil {
 		return err
 	}
 	defer admin.Close(ctx)
-	enforce := func(on string) error {
-		return admin.ExecParams(ctx, scratchChecksSQL, [][]byte{[]byte(on)}, nil, nil, nil).Read().Err
-	}
-	if err := enforce("false"); err != nil {
+	if _, err := query(ctx, admin, scratchChecksSQL, "false"); err != nil {
 		return err
 	}
 	for _, c := range copies {
@@ -145,7 +137,8 @@ func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]str
 			return fmt.Errorf("%s: %w", c[0], err)
 		}
 	}
-	return enforce("true")
+	_, err = query(ctx, admin, scratchChecksSQL, "true")
+	return err
 }
 
 func (s *Scratch) session(ctx context.Context) (*pgconn.PgConn, error) {
@@ -162,25 +155,14 @@ func (s *Scratch) session(ctx context.Context) (*pgconn.PgConn, error) {
 	return s.conn, nil
 }
 
-func (s *Scratch) connectAdmin(ctx context.Context, database string) (*pgconn.PgConn, error) {
-	dsn := s.server.DSN(s.admin, database) + " search_path=pg_catalog,pg_temp" +
-		" options='-c default_transaction_read_only=off -c statement_timeout=0'"
-	return pgconn.Connect(ctx, dsn)
-}
-
 // asAdmin runs statements as superuser, each in its own transaction.
 func (s *Scratch) asAdmin(ctx context.Context, statements ...string) error {
-	conn, err := s.connectAdmin(ctx, "template1")
+	conn, err := s.server.connectAdmin(ctx, s.admin, "template1")
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
-	for _, sql := range statements {
-		if err := restore.Exec(ctx, conn, sql); err != nil {
-			return err
-		}
-	}
-	return nil
+	return restore.Exec(ctx, conn, statements...)
 }
 
 func (s *Scratch) Exec(ctx context.Context, sql string) error {
@@ -218,7 +200,7 @@ func (s *Scratch) Copy(ctx context.Context, sql, data string) error {
 // Role creates an unprivileged role that exists until Close. Other scripts that create roles wait until then.
 func (s *Scratch) Role(ctx context.Context, name string) error {
 	if s.roleLock == nil {
-		conn, err := s.connectAdmin(ctx, "template1")
+		conn, err := s.server.connectAdmin(ctx, s.admin, "template1")
 		if err != nil {
 			return err
 		}
@@ -254,8 +236,8 @@ func (s *Scratch) Close() {
 }
 
 func fromPgError(err error) error {
-	var e *pgconn.PgError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
 		return err
 	}
 	out := fromPostgres(e)

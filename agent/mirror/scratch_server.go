@@ -49,11 +49,7 @@ func (r *scratchServer) create(ctx context.Context) error {
 	if exists(r.options.Dir) {
 		return nil
 	}
-	base, err := postgres.Open(r.base)
-	if err != nil {
-		return err
-	}
-	if err := cloneBase(base, r.options.Dir); err != nil {
+	if err := cloneDataDir(r.base, r.options.Dir); err != nil {
 		return err
 	}
 	server, err := postgres.Open(r.options)
@@ -111,14 +107,10 @@ func (r *scratchServer) acquire(ctx context.Context, database string, triggers b
 		r.idle.Stop()
 	}
 	if r.server == nil {
-		err := r.create(ctx)
-		var server *postgres.Server
-		if err == nil {
-			server, err = postgres.Open(r.options)
+		if err := r.create(ctx); err != nil {
+			return "", fmt.Errorf("create the scratch server: %w", err)
 		}
-		if err == nil {
-			err = server.Start(ctx)
-		}
+		server, err := startServer(ctx, r.options)
 		if err != nil {
 			return "", fmt.Errorf("start the scratch server: %w", err)
 		}

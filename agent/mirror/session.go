@@ -2,19 +2,18 @@ package mirror
 
 import (
 	"context"
-	"fmt"
+	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgproto3"
+
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // Session is one client's connection to the catalog server. It keeps the client's statements and settings when a newer
@@ -183,6 +182,10 @@ func (s *Session) Check(
 func (s *Session) Deallocate(name string) {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
+	s.deallocate(name)
+}
+
+func (s *Session) deallocate(name string) {
 	st := s.stmts[name]
 	delete(s.stmts, name)
 	if st != nil && s.wire.open() && (st.epoch == s.wire.epoch || st.later) {
@@ -316,9 +319,6 @@ func (s *Session) PID() uint32 {
 	return 0
 }
 
-// temporaryFile matches the files of temporary tables: t<N of pg_temp_N>_<relfilenode>.
-var temporaryFile = regexp.MustCompile(`^t(\d+)_\d+`)
-
 // TemporarySize returns the size in bytes of the temporary tables in one pg_temp_N schema, and of all temporary tables
 // on the session's server. It may be called while a statement runs.
 func (s *Session) TemporarySize(schema string) (own, all int64, err error) {
@@ -326,28 +326,15 @@ func (s *Session) TemporarySize(schema string) (own, all int64, err error) {
 	if b == nil {
 		return 0, 0, nil
 	}
-	base := filepath.Join(b.server.server.Dir(), "base")
-	databases, err := os.ReadDir(base)
-	if err != nil {
-		return 0, 0, fmt.Errorf("measure temporary tables: %w", err)
-	}
-	for _, d := range databases {
-		files, err := os.ReadDir(filepath.Join(base, d.Name()))
-		if err != nil {
-			continue // dropped concurrently
-		}
-		for _, f := range files {
-			m := temporaryFile.FindStringSubmatch(f.Name())
-			if m == nil {
-				continue
-			}
-			if info, err := f.Info(); err == nil { // the file may have been removed
-				all += info.Size()
-				if m[1] == strings.TrimPrefix(schema, "pg_temp_") {
-					own += info.Size()
-				}
+	dir := os.DirFS(b.server.server.Dir())
+	paths, err := fs.Glob(dir, "base/*/t[0-9]*_[0-9]*") // t<N of pg_temp_N>_<relfilenode>
+	for _, name := range paths {
+		if info, err := fs.Stat(dir, name); err == nil { // the file may have been removed
+			all += info.Size()
+			if strings.HasPrefix(info.Name(), "t"+strings.TrimPrefix(schema, "pg_temp_")+"_") {
+				own += info.Size()
 			}
 		}
 	}
-	return own, all, nil
+	return own, all, err
 }

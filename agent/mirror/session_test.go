@@ -3,6 +3,7 @@ package mirror_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -31,6 +32,7 @@ func TestSession(t *testing.T) {
 		"questions": questions, "copy": copies,
 		"discard": discards, "privileges": privileges, "lockdown": lockdown, "startup": startup, "status": statuses,
 		"close": closes, "portals": portals, "after failures": afterFailures, "timeout": timesOut,
+		"eviction": evictsInternalStatements,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -523,4 +525,15 @@ func timesOut(t *testing.T, f *fixture) {
 	eventually(t, func() bool { return len(must(t, watcher, "SELECT FROM pg_stat_activity WHERE pid = "+pid)) == 0 })
 	fails(t, s, "57P05", "SELECT 1")
 	fails(t, s, "57P05", "SELECT 1")
+}
+
+// evictsInternalStatements checks that the backend closes the internal queries that the session no longer caches.
+func evictsInternalStatements(t *testing.T, f *fixture) {
+	s, ctx := f.session(t, "clerk"), deadline(t)
+	for i := range 200 {
+		rows, err := s.Query(ctx, fmt.Sprintf("SELECT count(*) <= 64, %d FROM pg_prepared_statements", i))
+		if err != nil || *rows[0][0] != "t" {
+			t.Fatalf("query %d found too many prepared statements, error %v", i, err)
+		}
+	}
 }

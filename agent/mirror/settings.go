@@ -143,17 +143,12 @@ var (
 	sizesSQL string // runs before the restore, so that objects refer to the new functions
 	//go:embed source_sizes.sql
 	sourceSizes string
+	//go:embed apply_sizes.sql
+	applySizesSQL string
 )
 
 // sizesEvery is the number of schema checks between reads of the sizes.
 const sizesEvery = 60
-
-const applySizesSQL = `UPDATE pg_catalog.pg_class c
-   SET relpages = n.relpages, reltuples = n.reltuples, relallvisible = n.relallvisible
-    FROM pg_catalog.json_to_recordset($1)
-         AS n(oid pg_catalog.oid, relpages pg_catalog.int4, reltuples pg_catalog.float4, relallvisible pg_catalog.int4)
-  WHERE c.oid = n.oid
-    AND (c.relpages, c.reltuples, c.relallvisible) IS DISTINCT FROM (n.relpages, n.reltuples, n.relallvisible)`
 
 // copySizes copies relation sizes from the primary, rate-limited by checkShare.
 func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/restore"
 )
@@ -41,17 +41,17 @@ type tablespace struct{ OID, Name string }
 
 // role is a role of the primary, without password and settings.
 type role struct {
-	oid, name              string
-	super, inherit, bypass bool
-	signals                bool // has the privileges of pg_signal_backend
+	OID, Name              string
+	Super, Inherit, Bypass bool
+	Signals                bool // has the privileges of pg_signal_backend
 }
 
 // member is a role membership. Before PostgreSQL 16, inherit and set are nil, because inheritance is a property of the
 // role and every member may SET ROLE.
 type member struct {
-	group, member string
-	admin         bool
-	inherit, set  *bool
+	Group, Member string
+	Admin         bool
+	Inherit, Set  *bool
 }
 
 // database holds the properties that pg_dump omits. It is stored as JSON for use after the primary drops the database.
@@ -81,13 +81,7 @@ func connect(ctx context.Context, o Options, db string) (*pgx.Conn, error) {
 }
 
 func connectWith(ctx context.Context, o Options, db string, settings conninfo.Settings) (*pgx.Conn, error) {
-	cfg, err := conninfo.Session(o.SourceDSN, settings)
-	if err != nil {
-		return nil, err
-	}
-	cfg.Database = db
-	cfg.ConnectTimeout = 10 * time.Second
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := conninfo.Connect(ctx, conninfo.With(o.SourceDSN, "dbname", db), settings)
 	if err != nil {
 		return nil, fmt.Errorf("connect to the primary: %w", err)
 	}
@@ -120,7 +114,7 @@ func readSource(ctx context.Context, o Options, old *generation, known []fingerp
 		}
 		if known == nil {
 			var f fingerprint
-			f, err = readFingerprint(ctx, conn)
+			f, err = readFingerprint(ctx, conn, nil)
 			src.fingerprints = append(src.fingerprints, f)
 		}
 		if err == nil && i == 0 {
@@ -147,34 +141,21 @@ func readSource(ctx context.Context, o Options, old *generation, known []fingerp
 }
 
 // readShared reads the cluster-wide objects: roles and tablespaces.
-func (src *source) readShared(ctx context.Context, conn *pgx.Conn) error {
-	rows, err := conn.Query(ctx, sourceRoles)
-	if err != nil {
+func (src *source) readShared(ctx context.Context, conn *pgx.Conn) (err error) {
+	if src.roles, err = catalog.Rows[role](ctx, conn, sourceRoles); err != nil {
 		return err
 	}
-	src.roles, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (r role, err error) {
-		err = row.Scan(&r.oid, &r.name, &r.super, &r.inherit, &r.bypass, &r.signals)
-		r.name = restore.Role(r.name)
-		return r, err
-	})
-	if err != nil {
+	for i, r := range src.roles {
+		src.roles[i].Name = restore.Role(r.Name)
+	}
+	if src.members, err = catalog.Rows[member](ctx, conn, sourceMembers); err != nil {
 		return err
 	}
-	if rows, err = conn.Query(ctx, sourceMembers); err != nil {
-		return err
+	for i, m := range src.members {
+		src.members[i].Group, src.members[i].Member = restore.Role(m.Group), restore.Role(m.Member)
 	}
-	src.members, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (m member, err error) {
-		err = row.Scan(&m.group, &m.member, &m.admin, &m.inherit, &m.set)
-		m.group, m.member = restore.Role(m.group), restore.Role(m.member)
-		return m, err
-	})
-	if err != nil {
-		return err
-	}
-	rows, err = conn.Query(ctx, "SELECT oid::text, spcname::text FROM pg_catalog.pg_tablespace WHERE oid >= 16384 ORDER BY oid")
-	if err == nil {
-		src.tablespaces, err = pgx.CollectRows(rows, pgx.RowToStructByPos[tablespace])
-	}
+	src.tablespaces, err = catalog.Rows[tablespace](ctx, conn,
+		"SELECT oid::text, spcname::text FROM pg_catalog.pg_tablespace WHERE oid >= 16384 ORDER BY oid")
 	return err
 }
 
@@ -205,10 +186,10 @@ func (src *source) readDatabase(ctx context.Context, conn *pgx.Conn, name string
 // dumpCommand returns the pg_dump command for one database. It excludes any schema foreshadow on the primary, which the
 // agent's own schema replaces. The password is passed in the environment. So are the settings that reduce the load on
 // the primary, unless the connection string has options, to which they are then appended.
-func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*exec.Cmd, error) {
+func dumpCommand(ctx context.Context, o Options, db database, args ...string) *exec.Cmd {
 	cfg, err := conninfo.Parse(o.SourceDSN)
 	if err != nil {
-		return nil, err
+		return &exec.Cmd{Err: err}
 	}
 	dsn := conninfo.With(conninfo.WithoutPassword(o.SourceDSN), "dbname", db.Name)
 	options := conninfo.Options(o.superuser != nil && o.superuser.Load())
@@ -223,15 +204,12 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*
 	for _, t := range db.Locked {
 		args = append(args, "-T", t.Name)
 	}
-	cmd, err := tool(ctx, o, "pg_dump", args...)
-	if err != nil {
-		return nil, err
-	}
+	cmd := tool(ctx, o, "pg_dump", args...)
 	// with several hosts, an unreachable one must not block the others
 	cmd.Env = append([]string{"PGCONNECT_TIMEOUT=10"}, cmd.Environ()...)
 	cmd.Env = append(cmd.Env, "PGOPTIONS="+os.Getenv("PGOPTIONS")+options)
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Env, "PGPASSWORD="+cfg.Password)
 	}
-	return cmd, nil
+	return cmd
 }

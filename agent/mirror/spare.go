@@ -62,14 +62,12 @@ func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 	}
 	if len(m.spares) == maxSpares {
 		m.discard(m.spares[0])
-		m.spares = slices.Delete(m.spares, 0, 1)
 	}
 	s := &spare{server: g, startup: startup, changes: g.changes.Load(), begun: make(chan struct{})}
 	s.expiry = time.AfterFunc(spareIdle, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if i := slices.Index(m.spares, s); i >= 0 {
-			m.spares = slices.Delete(m.spares, i, i+1)
+		if slices.Contains(m.spares, s) {
 			m.discard(s)
 		}
 	})
@@ -88,14 +86,14 @@ func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 
 // dropSpares closes all spares. The caller holds m.mu.
 func (m *Mirror) dropSpares() {
-	for _, s := range m.spares {
-		m.discard(s)
+	for len(m.spares) > 0 {
+		m.discard(m.spares[0])
 	}
-	m.spares = nil
 }
 
-// discard closes a spare once it has opened. The caller holds m.mu.
+// discard removes a spare and closes it once it has opened. The caller holds m.mu.
 func (m *Mirror) discard(s *spare) {
+	m.spares = slices.DeleteFunc(m.spares, func(other *spare) bool { return other == s })
 	s.expiry.Stop()
 	m.retired.Go(func() {
 		if <-s.begun; s.session != nil {

@@ -145,10 +145,10 @@ func (s *Session) prepareOwn(sql string) (string, error) {
 		return name, nil
 	}
 	if len(s.own) >= maxOwnStatements {
-		for text, name := range s.own {
-			delete(s.own, text)
-			delete(s.stmts, name) // a small leak in the backend until the session ends
+		for _, name := range s.own {
+			s.deallocate(name)
 		}
+		clear(s.own)
 	}
 	st := &statement{sql: sql, name: s.nextName("q")}
 	if err := s.wire.prepare(st); err != nil {

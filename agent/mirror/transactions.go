@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Clients such as DataGrip record a transaction ID when they read the catalog, and later ask for newer objects. A new
@@ -20,15 +18,13 @@ const xidMargin = 1000
 // maxStartXID is the highest starting transaction ID. Soon above it, autovacuum would freeze every new catalog.
 const maxStartXID = 150_000_000
 
-// nextXID returns a transaction ID that g has not assigned and will not assign soon.
-func (s catalogServer) nextXID(ctx context.Context) (next int, err error) {
-	err = s.administer(ctx, "template1", func(conn *pgconn.PgConn) error {
-		rows, err := query(ctx, conn, "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
-		if err == nil {
-			next, err = strconv.Atoi(rows[0])
-		}
-		return err
-	})
+// nextXID returns a transaction ID that the server has not assigned and will not assign soon.
+func (s catalogServer) nextXID(ctx context.Context) (int, error) {
+	rows, err := s.query(ctx, "template1", "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
+	if err != nil {
+		return 0, err
+	}
+	next, err := strconv.Atoi(rows[0])
 	return next + xidMargin, err
 }
 
@@ -42,13 +38,13 @@ func (g *generation) continueXIDs(ctx context.Context, o Options, old *generatio
 	return reserve(ctx, g.server.Server, "-x", (next/xidsPerPage+1)*xidsPerPage)
 }
 
-// maxConsumedXIDs limits how many transaction IDs spend consumes. This many take about two seconds.
+// maxConsumedXIDs limits how many transaction IDs an update consumes. This many take about two seconds.
 const maxConsumedXIDs = 200_000
 
 // consumeXIDsSQL returns a statement that consumes the transaction IDs below next, and fails if there are too many.
 func consumeXIDsSQL(next int) string {
 	return fmt.Sprintf(`DO $$BEGIN
-		IF pg_catalog.txid_current() < %d THEN RAISE 'too many transactions to spend'; END IF;
+		IF pg_catalog.txid_current() < %d THEN RAISE 'too many transactions to skip'; END IF;
 		WHILE pg_catalog.txid_current() < %d LOOP COMMIT; END LOOP;
 	END$$`, next-maxConsumedXIDs, next)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -31,19 +32,9 @@ type placed struct{ Name, Schema, Tablespace string }
 func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []string) (string, error) {
 	var invalid []invalidIndex
 	var all []placed
-	if err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SET LOCAL search_path = ''"); err != nil { // makes definitions schema-qualified
-			return err
-		}
-		rows, err := tx.Query(ctx, invalidSQL, tables)
-		if err == nil {
-			invalid, err = pgx.CollectRows(rows, pgx.RowToStructByPos[invalidIndex])
-		}
-		if err != nil {
-			return err
-		}
-		if rows, err = tx.Query(ctx, placedSQL, tables); err == nil {
-			all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[placed])
+	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {
+		if invalid, err = catalog.Rows[invalidIndex](ctx, tx, invalidSQL, tables); err == nil {
+			all, err = catalog.Rows[placed](ctx, tx, placedSQL, tables)
 		}
 		return err
 	}); err != nil {
@@ -52,12 +43,12 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	var b strings.Builder
 	b.WriteString(dump)
 	for _, i := range invalid {
-		writeEntryHeader(&b, i.Name, "INDEX", i.Schema)
-		for _, set := range []struct{ told, function, value string }{
+		b.WriteString(entryHeader(i.Name, "INDEX", i.Schema))
+		for _, set := range []struct{ present, function, value string }{
 			{"set_next_heap_pg_class_oid(", "set_next_index_pg_class_oid", i.OID},
 			{"set_next_heap_relfilenode(", "set_next_index_relfilenode", i.File}, // since version 15
 		} {
-			if strings.Contains(dump, "binary_upgrade_"+set.told) {
+			if strings.Contains(dump, "binary_upgrade_"+set.present) {
 				fmt.Fprintf(&b, "SELECT pg_catalog.binary_upgrade_%s('%s'::pg_catalog.oid);\n", set.function, set.value)
 			}
 		}
@@ -65,7 +56,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, quote.Literal(quote.Qualified(i.Schema, i.Name)))
 	}
 	for _, p := range all { // an old server version may have failed to create the tablespace
-		writeEntryHeader(&b, p.Name, "TABLESPACE", p.Schema)
+		b.WriteString(entryHeader(p.Name, "TABLESPACE", p.Schema))
 		body := fmt.Sprintf("BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN "+
 			"ALTER TABLE %s SET TABLESPACE %s; END IF; END", quote.Literal(p.Tablespace), quote.Qualified(p.Schema, p.Name),
 			quote.Ident(p.Tablespace))
@@ -74,8 +65,13 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	return b.String(), nil
 }
 
-// writeEntryHeader writes the header of a dump entry.
-func writeEntryHeader(b *strings.Builder, name, kind, schema string) {
-	line := strings.NewReplacer("\n", " ", "\r", " ")
-	fmt.Fprintf(b, "--\n-- Name: %s; Type: %s; Schema: %s; Owner: -\n--\n\n", line.Replace(name), kind, line.Replace(schema))
+// entryHeader returns the header of a dump entry.
+func entryHeader(name, kind, schema string) string {
+	line := strings.NewReplacer("\n", " ", "\r", " ") // a line break would end the SQL comment
+	return fmt.Sprintf("--\n-- Name: %s; Type: %s; Schema: %s; Owner: -\n--\n\n", line.Replace(name), kind, line.Replace(schema))
+}
+
+// withQualifiedNames runs read in a transaction in which PostgreSQL prints all names with their schema.
+func withQualifiedNames(ctx context.Context, conn *pgx.Conn, read func(pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: "BEGIN; SET LOCAL search_path = ''"}, read)
 }

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -28,6 +29,9 @@ var (
 	//go:embed drop.sql
 	dropSQL string
 )
+
+// fingerprintsFile holds the fingerprints of the schema that a generation has.
+const fingerprintsFile = "fingerprints.json"
 
 var errFullCopy = errors.New("the schema has to be copied as a whole")
 
@@ -63,7 +67,8 @@ func updateGeneration(ctx context.Context, o Options, old *generation, now []fin
 		slices.ContainsFunc(old.info.Locked, func(names []string) bool { return len(names) > 0 }) {
 		return nil, nil, errFullCopy
 	}
-	before, err := old.dir.loadFingerprints()
+	var before []fingerprint
+	err := durable.ReadJSON(old.dir.file(fingerprintsFile), &before)
 	if err != nil || len(before) != len(now) {
 		return nil, nil, errors.Join(errFullCopy, err)
 	}
@@ -91,7 +96,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 	*update, error) {
 	var u *update
 	var src *source
-	var base *generation
+	var base *postgres.Server
 	group, within := errgroup.WithContext(ctx)
 	group.Go(func() (err error) {
 		if err := old.copyBase(o, g.dir.file("data")); err != nil {
@@ -99,7 +104,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		}
 		so := serverOptions(o, string(g.dir), true)
 		so.Args = binaryUpgrade
-		base, err = g.startBase(ctx, so)
+		base, err = startServer(ctx, so)
 		return err
 	})
 	group.Go(func() (err error) {
@@ -118,15 +123,13 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 	if base == nil {
 		return nil, err
 	}
-	if err := base.use(ctx, func(base *generation) error {
-		if err == nil {
-			err = g.describeUpdate(ctx, o, old, src, u, changed)
-		}
-		if err == nil {
-			err = base.server.apply(ctx, u)
-		}
-		return err
-	}); err != nil {
+	if err == nil {
+		err = g.describeUpdate(ctx, o, old, src, u, changed)
+	}
+	if err == nil {
+		err = catalogServer{base}.apply(ctx, u)
+	}
+	if err := cmp.Or(err, base.Stop(ctx, true)); err != nil {
 		return nil, err
 	}
 	parts := 0
@@ -134,7 +137,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		parts += len(f)
 	}
 	if parts < o.large {
-		if err := cloneBase(base.server.Server, g.dir.file("base")); err != nil {
+		if err := g.dir.saveBase(o); err != nil {
 			return nil, err
 		}
 	}
@@ -151,11 +154,7 @@ func (g *generation) copyBase(o Options, to string) error {
 	if exists(g.dir.file("next")) {
 		return os.Rename(g.dir.file("next"), to)
 	}
-	base, err := postgres.Open(g.dir.baseOptions(o))
-	if err != nil {
-		return err
-	}
-	return base.Clone(to)
+	return cloneDataDir(g.dir.baseOptions(o), to)
 }
 
 // describeUpdate completes u and writes the new generation's files. It fails if a full copy is needed.
@@ -176,15 +175,11 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 		}
 	}
 	g.info.OIDsKept, g.info.Configured = true, old.info.Configured
-	for _, r := range src.roles {
-		g.info.Roles = append(g.info.Roles, r.name)
-	}
-	slices.Sort(g.info.Roles)
 	if err := durable.WriteFile(g.dir.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
 	for i, db := range src.databases {
-		if err := g.dir.saveProperties(i, db); err != nil {
+		if err := durable.WriteJSON(g.dir.updatedFile(i), db); err != nil {
 			return err
 		}
 	}
@@ -197,10 +192,10 @@ func (s catalogServer) apply(ctx context.Context, u *update) error {
 		if sql == "" {
 			return nil
 		}
-		return s.administer(ctx, "template1", func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, sql) })
+		return s.exec(ctx, "template1", sql)
 	}
 	if err := alter(consumeXIDsSQL(u.after)); err != nil {
-		return fmt.Errorf("spend transactions: %w", err)
+		return fmt.Errorf("skip transaction IDs: %w", err)
 	}
 	if err := alter(u.roles); err != nil {
 		return fmt.Errorf("update roles: %w", err)
@@ -220,7 +215,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 		return err
 	}
 	list := "{" + strings.Join(d.relations, ",") + "}"
-	keys, err := query(ctx, conn, foreignKeysSQL, []byte(list))
+	keys, err := query(ctx, conn, foreignKeysSQL, list)
 	if err != nil {
 		return err
 	}
@@ -259,11 +254,8 @@ func textArray(all []string) string {
 	if len(all) == 0 {
 		return "'{}'"
 	}
-	quoted := make([]string, len(all))
-	for i, text := range all {
-		quoted[i] = "E" + strings.NewReplacer(`\`, `\\`, "$", `\x24`).Replace(quote.Standard(text))
-	}
-	return "ARRAY[" + strings.Join(quoted, ", ") + "]"
+	escape := strings.NewReplacer(`\`, `\\`, "$", `\x24`).Replace
+	return "ARRAY[" + quote.List(all, func(text string) string { return "E" + escape(quote.Standard(text)) }) + "]"
 }
 
 // finishUpdate ensures that g has a base, deriving it from old's base if necessary, and marks g as exact. If it fails,
@@ -288,17 +280,8 @@ func (g *generation) takeBase(ctx context.Context, o Options, old *generation, u
 	}
 	so := g.dir.baseOptions(o)
 	so.Dir, so.Args = g.dir.file("base.new"), binaryUpgrade
-	if err := g.onBase(ctx, so, func(base *generation) error { return base.server.apply(ctx, u) }); err != nil {
+	if err := onBase(ctx, so, func(base catalogServer) error { return base.apply(ctx, u) }); err != nil {
 		return err
 	}
 	return os.Rename(so.Dir, g.dir.file("base"))
-}
-
-func (d directory) saveFingerprints(all []fingerprint) error {
-	return durable.WriteJSON(d.file("fingerprints.json"), all)
-}
-
-func (d directory) loadFingerprints() (all []fingerprint, err error) {
-	err = durable.ReadJSON(d.file("fingerprints.json"), &all)
-	return all, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ var (
 	functionsSQL string
 )
 
-// readUpdate finds all affected objects in g, the last generation, and dumps them from the primary.
+// readUpdate finds all affected objects on the server of the last generation, and dumps them from the primary.
 func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
 	after, err := s.nextXID(ctx)
 	if err != nil {
@@ -50,40 +51,34 @@ func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]in
 	return u, nil
 }
 
-// readSizes copies the relation sizes of g, the last generation, into src. The next copySizes refreshes them.
+// readSizes copies the relation sizes of the last generation into src. The next copySizes refreshes them.
 func (s catalogServer) readSizes(ctx context.Context, src *source) error {
 	for i := range src.databases {
 		d := &src.databases[i]
 		d.Locked = nil // the base already has their last definitions
-		if err := s.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
-			sizes, err := query(ctx, conn, sourceSizes)
-			if err == nil {
-				d.Sizes = []byte(sizes[0])
-			}
-			return err
-		}); err != nil {
+		sizes, err := s.query(ctx, d.Name, sourceSizes)
+		if err != nil {
 			return err
 		}
+		d.Sizes = []byte(sizes[0])
 	}
 	return nil
 }
 
 func (g *generation) readRolesUpdate(ctx context.Context, src *source, u *update) error {
-	return g.server.administer(ctx, g.info.Databases[0], func(conn *pgconn.PgConn) error {
-		const sql = "SELECT oid::pg_catalog.text || ' ' || rolname FROM pg_catalog.pg_authid WHERE oid >= 16384"
-		rows, err := query(ctx, conn, sql)
-		if err != nil {
-			return err
-		}
-		have := map[string]string{}
-		for _, row := range rows {
-			if oid, name, _ := strings.Cut(row, " "); slices.Contains(g.info.Roles, name) {
-				have[oid] = name
-			}
-		}
-		u.roles, u.droppedRoles, err = updateRolesSQL(have, src)
+	const sql = "SELECT oid::pg_catalog.text || ' ' || rolname FROM pg_catalog.pg_authid WHERE oid >= 16384"
+	rows, err := g.server.query(ctx, g.info.Databases[0], sql)
+	if err != nil {
 		return err
-	})
+	}
+	have := map[string]string{}
+	for _, row := range rows {
+		if oid, name, _ := strings.Cut(row, " "); slices.Contains(g.info.Roles, name) {
+			have[oid] = name
+		}
+	}
+	u.roles, u.droppedRoles, err = updateRolesSQL(have, src)
+	return err
 }
 
 func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *pgx.Conn, name string, changed []int64) (
@@ -106,19 +101,12 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 	if len(u.relations) == 0 {
 		return u, nil
 	}
-	rows, err := conn.Query(ctx, ownersSQL, u.relations)
+	owners, err := catalog.Values[string](ctx, conn, ownersSQL, u.relations)
 	if err != nil {
 		return u, err
 	}
-	owners, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return u, err
-	}
-	u.relations = append(u.relations, owners...)
-	if err := s.administer(ctx, name, func(conn *pgconn.PgConn) error {
-		u.relations, err = query(ctx, conn, affectedSQL, []byte("{"+strings.Join(u.relations, ",")+"}"))
-		return err
-	}); err != nil {
+	list := "{" + strings.Join(append(u.relations, owners...), ",") + "}"
+	if u.relations, err = s.query(ctx, name, affectedSQL, list); err != nil {
 		return u, err
 	}
 	if len(u.relations) > max(smallUpdate, len(changed)/updateShare) {
@@ -134,11 +122,7 @@ func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database stri
 	[]restore.Entry, error) {
 	const names = `SELECT pg_catalog.format('%I.%I', nspname, relname) FROM pg_catalog.pg_class c
 		JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY ($1::pg_catalog.text[]::pg_catalog.oid[])`
-	rows, err := conn.Query(ctx, names, oids)
-	if err != nil {
-		return nil, err
-	}
-	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	found, err := catalog.Values[string](ctx, conn, names, oids)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -163,11 +147,7 @@ func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database stri
 }
 
 func dumpPart(ctx context.Context, o Options, name string, args []string) (string, error) {
-	cmd, err := dumpCommand(ctx, o, database{Name: name}, args...)
-	if err != nil {
-		return "", err
-	}
-	sql, err := runTool(cmd)
+	sql, err := runTool(dumpCommand(ctx, o, database{Name: name}, args...))
 	if err != nil {
 		return "", fmt.Errorf("dump a part of the schema of %q: %w", name, err)
 	}
@@ -206,14 +186,8 @@ func (f function) owns(e restore.Entry) bool {
 func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, database string,
 	changed []int64, u *databaseUpdate) error {
 	var all []function
-	if err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SET LOCAL search_path = ''"); err != nil {
-			return err
-		}
-		rows, err := tx.Query(ctx, functionsSQL)
-		if err == nil {
-			all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[function])
-		}
+	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {
+		all, err = catalog.Rows[function](ctx, tx, functionsSQL)
 		return err
 	}); err != nil {
 		return err

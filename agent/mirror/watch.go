@@ -72,9 +72,11 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 		w.hinted = false
 		return false, time.Since(began), nil
 	}
-	counters, err := w.readCounters(ctx)
-	if err != nil {
-		return false, 0, err
+	counters := make([]int64, len(w.conns))
+	for i, conn := range w.conns {
+		if err := queryQuickly(ctx, conn, activitySQL, &counters[i]); err != nil {
+			return false, 0, err
+		}
 	}
 	spent := time.Since(began)
 	prompted := w.hinted || !slices.Equal(counters, w.counters)
@@ -89,7 +91,7 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 	return joinFingerprints(o, w.fingerprints) != known, spent, nil
 }
 
-// refresh refreshes the fingerprints.
+// refresh rereads the fingerprints, where possible only their changed parts.
 func (w *watcher) refresh(ctx context.Context) (err error) {
 	since, _, _ := strings.Cut(w.snapshot, ":") // the oldest transaction that the last read may have missed
 	last := w.fingerprints
@@ -103,7 +105,7 @@ func (w *watcher) refresh(ctx context.Context) (err error) {
 			w.checkCost += time.Since(began)
 		}
 		if w.fingerprints[i] == nil {
-			if w.fingerprints[i], err = readFingerprint(ctx, conn); err != nil {
+			if w.fingerprints[i], err = readFingerprint(ctx, conn, nil); err != nil {
 				return err
 			}
 		}
@@ -122,16 +124,6 @@ func (w *watcher) connect(ctx context.Context, o Options) (Options, error) {
 	}
 	o.conns = w.conns
 	return o, nil
-}
-
-func (w *watcher) readCounters(ctx context.Context) ([]int64, error) {
-	out := make([]int64, len(w.conns))
-	for i, conn := range w.conns {
-		if err := queryQuickly(ctx, conn, activitySQL, &out[i]); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }
 
 // readSnapshot returns the primary's transaction snapshot and configuration load time. While the result is unchanged,

@@ -39,7 +39,7 @@ type wire struct {
 // connect opens a backend. The server rejects invalid startup parameters as the primary would.
 func (w *wire) connect(ctx context.Context, g *generation, startup map[string]string) error {
 	var d net.Dialer
-	conn, err := d.DialContext(ctx, "unix", g.server.socket())
+	conn, err := d.DialContext(ctx, "unix", g.server.SocketFile())
 	if err != nil {
 		return unavailable(err)
 	}

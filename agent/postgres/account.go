@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -58,17 +59,8 @@ func (a *account) attributes() *syscall.SysProcAttr {
 
 // environ returns the environment without libpq's variables, which could point tools at another server.
 func (a *account) environ() []string {
-	var env []string
-	for _, kv := range os.Environ() {
-		switch {
-		case strings.HasPrefix(kv, "PG"):
-		case a.otherUser && (strings.HasPrefix(kv, "HOME=") || strings.HasPrefix(kv, "USER=") ||
-			strings.HasPrefix(kv, "LOGNAME=")):
-		default:
-			env = append(env, kv)
-		}
-	}
-	if a.otherUser {
+	env := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "PG") })
+	if a.otherUser { // the last value of a variable applies
 		env = append(env, "HOME="+a.home, "USER="+a.name, "LOGNAME="+a.name)
 	}
 	return env

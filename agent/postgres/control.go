@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -57,15 +59,15 @@ func (c *Control) Start(ctx context.Context) error {
 	if c.Running() {
 		return nil
 	}
-	said := filepath.Join(c.dir, logFile)
+	output := filepath.Join(c.dir, logFile)
 	if err := c.WriteFile(logFile, nil); err != nil { // keep only this start's output
 		return err
 	}
-	err := c.StartAgain(ctx, said)
+	err := c.StartAgain(ctx, output)
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %s | %s", err, tail(said, 0, 5), c.LogTail(5))
+	return fmt.Errorf("%w: %s | %s", err, tail(output, 0, 5), c.LogTail(5))
 }
 
 // Stop performs a fast shutdown. If ctx ends first, the server may keep running or stop later.
@@ -75,9 +77,6 @@ func (c *Control) Stop(ctx context.Context) error {
 	}
 	return c.ctl(ctx, "stop", "--mode=fast")
 }
-
-// Promote makes a standby a primary, and returns when it accepts writes.
-func (c *Control) Promote(ctx context.Context) error { return c.ctl(ctx, "promote") }
 
 // Reload makes the server reload its configuration.
 func (c *Control) Reload() error {
@@ -126,12 +125,12 @@ func (c *Control) Kill() error {
 
 // ctl runs pg_ctl, which waits for the server as long as ctx allows.
 func (c *Control) ctl(ctx context.Context, action string, args ...string) error {
-	patience := 24 * time.Hour // crash recovery can be long
+	timeout := 24 * time.Hour // crash recovery can be long
 	if end, ok := ctx.Deadline(); ok {
-		patience = max(time.Until(end), time.Second)
+		timeout = max(time.Until(end), time.Second)
 	}
 	args = append([]string{action, "--pgdata=" + c.dir, "--wait", "--silent",
-		"--timeout=" + strconv.Itoa(int(patience/time.Second))}, args...)
+		"--timeout=" + strconv.Itoa(int(timeout/time.Second))}, args...)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer defaultTimerSlack()()
@@ -149,27 +148,14 @@ func (c *Control) Command(ctx context.Context, tool string, args ...string) *exe
 
 // Run runs a tool, which is killed with its children when ctx ends, and also when the agent dies. An error includes the
 // end of its output. The working directory is dir, so that KillProcessesIn finds leftover processes after a crash.
-func (c *Control) Run(ctx context.Context, dir, tool string, env []string, args ...string) error {
-	cmd := command(context.Background(), c.BinDir(), c.account, tool, args)
-	cmd.Dir, cmd.Env = dir, append(cmd.Env, env...)
-	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
-	var said strings.Builder
-	cmd.Stdout, cmd.Stderr = &said, &said
-	p, err := launch(cmd)
-	if err != nil {
-		return fmt.Errorf("run %s: %w", tool, err)
+func (c *Control) Run(ctx context.Context, dir, tool string, args ...string) error {
+	cmd := c.Command(context.Background(), tool, args...)
+	cmd.Dir = dir
+	output, err := runGroup(ctx, cmd)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%s: %w: %s", tool, err, lastLines(output, 5))
 	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		<-p.done
-		return context.Cause(ctx)
-	}
-	if p.err != nil {
-		return fmt.Errorf("%s: %w: %s", tool, p.err, lastLines(strings.ToValidUTF8(said.String(), "?"), 5))
-	}
-	return nil
+	return err
 }
 
 // MakeDir creates a directory that only the server's OS user and the agent can enter.
@@ -209,4 +195,34 @@ func (c *Control) path(name string) string {
 // MayRead reports whether the server's OS user can read a file.
 func (c *Control) MayRead(ctx context.Context, path string) bool {
 	return c.Command(ctx, "test", "-r", path).Run() == nil
+}
+
+// StartAgain starts a stopped server with its last options. The server's standard error goes to the file log.
+func (c *Control) StartAgain(ctx context.Context, log string) error {
+	if err := closeFilesOnExec(); err != nil {
+		return err
+	}
+	restrictPermissions(c.dir)
+	return c.ctl(ctx, "start", "--log="+log, "--options="+c.options())
+}
+
+// options returns the options of the server's last start, quoted for pg_ctl. They may name a configuration file outside
+// the data directory, as on Debian. `pg_ctl restart` would reuse them too, but would first stop any process that has
+// reused the PID in a stale postmaster.pid.
+func (c *Control) options() string {
+	text, _ := c.ReadFile("postmaster.opts") // missing before the first start
+	_, options, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	return dataDirOption.ReplaceAllString(options, "")
+}
+
+// dataDirOption matches -D, which may still name the directory that this one was copied from.
+var dataDirOption = regexp.MustCompile(`"-D" "[^"]*"`)
+
+// Status returns the server's status (starting, ready, standby or stopping), or "" if it is not running.
+func (c *Control) Status() string {
+	if !c.Running() {
+		return ""
+	}
+	_, _, status := readLock(c.dir)
+	return cmp.Or(status, "starting")
 }

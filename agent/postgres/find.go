@@ -80,11 +80,6 @@ func hasBinaries(dir string) bool {
 // versionPattern matches "postgres (PostgreSQL) 15.18 (Debian ...)", also of betas.
 var versionPattern = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
 
-type release struct {
-	major int
-	full  string
-}
-
 // releases caches versions by the binary's path, size and modification time, because running the binary is slow.
 var releases sync.Map
 
@@ -96,22 +91,20 @@ func version(binDir string) (major int, full string, err error) {
 		return 0, "", fmt.Errorf("read the version of PostgreSQL in %s: %w", binDir, err)
 	}
 	key := fmt.Sprint(path, st.Size(), st.ModTime())
-	if known, ok := releases.Load(key); ok {
-		r := known.(release)
-		return r.major, r.full, nil
+	known, ok := releases.Load(key)
+	if !ok {
+		out, err := exec.Command(path, "--version").Output()
+		if err != nil {
+			return 0, "", fmt.Errorf("read the version of PostgreSQL in %s: %w", binDir, err)
+		}
+		known, _ = releases.LoadOrStore(key, strings.TrimSpace(string(out)))
 	}
-	out, err := exec.Command(path, "--version").Output()
-	if err != nil {
-		return 0, "", fmt.Errorf("read the version of PostgreSQL in %s: %w", binDir, err)
-	}
-	full = strings.TrimSpace(string(out))
+	full = known.(string)
 	m := versionPattern.FindStringSubmatch(full)
 	if m == nil {
 		return 0, "", fmt.Errorf("unknown version of PostgreSQL: %q", full)
 	}
-	if major, err = strconv.Atoi(m[1]); err == nil {
-		releases.Store(key, release{major, full})
-	}
+	major, err = strconv.Atoi(m[1])
 	return major, full, err
 }
 

@@ -7,12 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // Superuser is the only role of a new server.
@@ -102,19 +103,14 @@ func newServer(o Options) (*Server, error) {
 			return nil, err
 		}
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(io.Discard, nil))
-	}
-	if o.SocketDir == "" {
-		o.SocketDir = socketDir(o.Dir)
-	}
-	if o.SocketDir, err = filepath.Abs(o.SocketDir); err != nil {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if o.SocketDir, err = filepath.Abs(cmp.Or(o.SocketDir, socketDir(o.Dir))); err != nil {
 		return nil, err
 	}
 	o.HBA = cmp.Or(o.HBA, "local all all trust\nlocal replication all trust\n")
 	s := &Server{opts: o}
-	if n := len(s.socketFile()); n >= 100 {
-		return nil, fmt.Errorf("socket path %q has %d bytes, but must have fewer than 100", s.socketFile(), n)
+	if n := len(s.SocketFile()); n >= 100 {
+		return nil, fmt.Errorf("socket path %q has %d bytes, but must have fewer than 100", s.SocketFile(), n)
 	}
 	if s.account, err = lookupAccount(o.OSUser); err != nil {
 		return nil, err
@@ -143,25 +139,19 @@ func (s *Server) Port() int {
 
 // DSN returns the connection string for a role and database over the Unix socket.
 func (s *Server) DSN(user, db string) string {
-	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", quote(s.opts.SocketDir), s.Port(), quote(user), quote(db))
+	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", conninfo.Quote(s.opts.SocketDir), s.Port(),
+		conninfo.Quote(user), conninfo.Quote(db))
 }
 
 // Destroy stops the server and removes its data and socket directories.
 func (s *Server) Destroy(ctx context.Context) error {
 	if s.Running() {
-		if err := s.Quit(ctx); err != nil {
-			if err := s.Kill(); err != nil {
-				return err
-			}
-		}
+		_ = s.Quit(ctx) // kills the server if ctx ends first
 	}
 	return errors.Join(os.RemoveAll(s.opts.Dir), os.RemoveAll(s.opts.SocketDir))
 }
 
-func (s *Server) socketFile() string {
+// SocketFile returns the path of the server's Unix socket.
+func (s *Server) SocketFile() string {
 	return filepath.Join(s.opts.SocketDir, fmt.Sprintf(".s.PGSQL.%d", s.Port()))
-}
-
-func quote(v string) string {
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(v) + "'"
 }

@@ -62,10 +62,7 @@ func (s *Server) StopOrphan(ctx context.Context) error {
 	_ = syscall.Kill(pid, syscall.SIGINT)
 	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if waitGone(soon, pid) {
-		return nil
-	}
-	if !killTree(ctx, pid) {
+	if !waitGone(soon, pid) && !killTree(ctx, pid) {
 		return fmt.Errorf("stop the earlier server %d: %w", pid, ctx.Err())
 	}
 	return nil
@@ -86,55 +83,80 @@ func stopAndListChildren(pid int) []int {
 	_ = syscall.Kill(pid, syscall.SIGSTOP)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	poll(ctx, func() bool {
-		_, ppid, state := readStat(fmt.Sprintf("/proc/%d/stat", pid))
-		return ppid < 0 || state == 'T' || state == 'Z' || state == 'X'
-	})
+	waitForState(ctx, pid, "TZX")
 	return childrenOf(pid)
 }
 
 // childrenOf lists direct children. PostgreSQL has no grandchildren that hold its shared memory.
 func childrenOf(parent int) []int {
-	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
-	var out []int
-	for _, path := range stats {
-		pid, ppid, _ := readStat(path)
-		if ppid == parent {
-			out = append(out, pid)
-		}
-	}
-	return out
+	return slices.DeleteFunc(allPIDs(), func(pid int) bool { return Parent(pid) != parent })
 }
 
-// readStat parses /proc/N/stat, whose command name may contain spaces and parentheses.
-func readStat(path string) (pid, ppid int, state byte) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return 0, -1, 'X'
+func allPIDs() (pids []int) {
+	entries, _ := os.ReadDir("/proc")
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil {
+			pids = append(pids, pid)
+		}
 	}
-	end := bytes.LastIndexByte(b, ')')
-	fields := strings.Fields(string(b[end+1:]))
-	if end < 0 || len(fields) < 2 {
-		return 0, -1, 'X'
+	return pids
+}
+
+// Parent returns the ID of a process's parent, or 0 if the process does not exist.
+func Parent(pid int) int {
+	_, parent := readStat(pid)
+	return parent
+}
+
+// readStat parses /proc/N/stat, whose command name may contain spaces and parentheses. A missing process has state X.
+func readStat(pid int) (state string, parent int) {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if _, err := fmt.Sscan(string(b[bytes.LastIndexByte(b, ')')+1:]), &state, &parent); err != nil {
+		return "X", 0
 	}
-	pid, _ = strconv.Atoi(strings.SplitN(string(b), " ", 2)[0])
-	ppid, _ = strconv.Atoi(fields[1])
-	return pid, ppid, fields[0][0]
+	return state, parent
 }
 
 // waitGone waits until a process has ended or is a zombie, and returns false when the context ends first.
-func waitGone(ctx context.Context, pid int) bool {
-	return poll(ctx, func() bool {
-		_, ppid, state := readStat(fmt.Sprintf("/proc/%d/stat", pid))
-		return ppid < 0 || state == 'Z' || state == 'X'
-	})
-}
+func waitGone(ctx context.Context, pid int) bool { return waitForState(ctx, pid, "ZX") }
 
-func poll(ctx context.Context, done func() bool) bool {
+func waitForState(ctx context.Context, pid int, states string) bool {
 	for range pace.Every(ctx, 5*time.Millisecond) {
-		if done() {
+		if state, _ := readStat(pid); strings.Contains(states, state) {
 			return true
 		}
 	}
 	return false
+}
+
+// Freeze suspends all processes of a running server except the one with PID but, which can then report a state that no
+// longer changes. That process may block on a lock held by a suspended one, so use a short timeout, then thaw and
+// retry. Kill also works on a frozen server.
+func (s *Server) Freeze(but int) (thaw func()) {
+	postmaster := s.PID()
+	if postmaster == 0 {
+		return func() {}
+	}
+	stopped := []int{postmaster}
+	for _, child := range stopAndListChildren(postmaster) {
+		if child != but {
+			_ = syscall.Kill(child, syscall.SIGSTOP)
+			stopped = append(stopped, child)
+		}
+	}
+	return func() {
+		for _, pid := range stopped {
+			_ = syscall.Kill(pid, syscall.SIGCONT)
+		}
+	}
+}
+
+// KillProcessesIn kills leftover processes, such as a restore command, whose working directory is dir.
+func KillProcessesIn(dir string) {
+	for _, pid := range allPIDs() {
+		if cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); err == nil && cwd == dir && pid != os.Getpid() {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+			waitGone(context.Background(), pid)
+		}
+	}
 }

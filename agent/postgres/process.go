@@ -123,6 +123,26 @@ func launch(cmd *exec.Cmd) (*process, error) {
 	return p, <-started
 }
 
+// runGroup runs a command and returns its output. The command is killed with its children when ctx ends, and also when
+// the agent dies.
+func runGroup(ctx context.Context, cmd *exec.Cmd) (string, error) {
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
+	p, err := launch(cmd)
+	if err != nil {
+		return "", err
+	}
+	select {
+	case <-p.done:
+		return strings.ToValidUTF8(output.String(), "?"), p.err
+	case <-ctx.Done():
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		<-p.done
+		return "", context.Cause(ctx)
+	}
+}
+
 func (p *process) running() bool {
 	select {
 	case <-p.done:

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
-	"syscall"
 )
 
 // ErrRestore means that a restore command failed or produced no usable data directory.
@@ -32,23 +29,11 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	}
 	cmd := exec.Command("/bin/sh", "-c", strings.NewReplacer("%d", s.opts.Dir, "%%", "%").Replace(command))
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.opts.Dir, s.account.environ(), s.account.attributes()
-	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	p, err := launch(cmd)
-	if err != nil {
-		return nil, fmt.Errorf("run restore command: %w", err)
-	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		<-p.done
+	if output, err := runGroup(ctx, cmd); ctx.Err() != nil {
 		return nil, ctx.Err()
-	}
-	if p.err != nil { // the output may contain secrets, so it is only logged
-		s.opts.Log.Warn("a restore command failed", "error", p.err, "output", lastLines(strings.ToValidUTF8(out.String(), "?"), 20))
-		return nil, fmt.Errorf("%w: %w", ErrRestore, p.err)
+	} else if err != nil { // the output may contain secrets, so it is only logged
+		s.opts.Log.Warn("a restore command failed", "error", err, "output", lastLines(output, 20))
+		return nil, fmt.Errorf("%w: %w", ErrRestore, err)
 	}
 	if _, err := os.Stat(filepath.Join(s.opts.Dir, "PG_VERSION")); err != nil {
 		return nil, fmt.Errorf("%w: it left no data directory in %%d", ErrRestore)
@@ -57,20 +42,6 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 		return nil, err
 	}
 	return Open(o)
-}
-
-// KillProcessesIn kills leftover processes, such as a restore command, whose working directory is dir.
-func KillProcessesIn(dir string) {
-	links, _ := filepath.Glob("/proc/[0-9]*/cwd")
-	for _, link := range links {
-		if cwd, err := os.Readlink(link); err != nil || cwd != dir {
-			continue
-		}
-		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(link))); err == nil && pid != os.Getpid() {
-			_ = syscall.Kill(pid, syscall.SIGKILL)
-			waitGone(context.Background(), pid)
-		}
-	}
 }
 
 // recoverySettings matches the settings of a backup that recovery needs.

@@ -1,8 +1,6 @@
 package postgres
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"os"
@@ -23,13 +21,10 @@ func (s *Server) writeSettings() error {
 	all := map[string]string{
 		"unix_socket_directories": s.opts.SocketDir,
 		"port":                    strconv.Itoa(s.Port()),
-		"listen_addresses":        "",
+		"listen_addresses":        "127.0.0.1",
 		"logging_collector":       "off",
 		"log_destination":         "stderr",
 		"lc_messages":             "C", // drills read the log
-	}
-	if s.opts.Port != 0 {
-		all["listen_addresses"] = "127.0.0.1"
 	}
 	maps.Copy(all, s.opts.Settings)
 	if s.opts.Port == 0 {
@@ -97,10 +92,4 @@ func (s *Server) writeFile(name, content string) error {
 		}
 	}
 	return s.account.writeFile(path, []byte(content))
-}
-
-func randomName() string {
-	var b [6]byte
-	rand.Read(b[:])
-	return hex.EncodeToString(b[:])
 }

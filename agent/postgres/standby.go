@@ -2,9 +2,12 @@ package postgres
 
 import (
 	"context"
-	"strings"
+	"os"
+	"path/filepath"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/catalog"
 )
 
 // StandbySignal is the file that makes a server start as a standby. PostgreSQL removes it on promotion.
@@ -17,18 +20,22 @@ var StandbyMinimums = []string{"max_connections", "max_worker_processes", "max_w
 
 // ReadStandbyMinimums reads a server's values of StandbyMinimums.
 func ReadStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
-	return QuerySettings(ctx, conn,
-		"SELECT name, setting FROM pg_settings WHERE name IN ('"+strings.Join(StandbyMinimums, "', '")+"')")
+	return catalog.Map[string, string](ctx, conn, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", StandbyMinimums)
 }
 
-// QuerySettings runs a query that returns names and values.
-func QuerySettings(ctx context.Context, conn *pgx.Conn, sql string) (map[string]string, error) {
-	rows, err := conn.Query(ctx, sql)
+// AllowTablespaces sets whether a server may create tablespace links. A standby on the primary's host must not: WAL
+// records contain tablespace paths, so both servers would write to the same files. Such a standby stops when it replays
+// CREATE TABLESPACE.
+func (c *Control) AllowTablespaces(may bool) error {
+	dir := filepath.Join(c.dir, "pg_tblspc")
+	st, err := os.Stat(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	all := map[string]string{}
-	var name, value string
-	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
-	return all, err
+	const write = 0o200
+	mode := st.Mode().Perm() &^ write
+	if may {
+		mode |= write
+	}
+	return os.Chmod(dir, mode)
 }

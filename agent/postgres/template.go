@@ -3,10 +3,10 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -93,11 +93,7 @@ func sparsifyWAL(dir string) error {
 func (s *Server) initdb(ctx context.Context, dir string) error {
 	args := []string{"-D", dir, "-U", Superuser, "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync",
 		"--no-instructions"}
-	cmd := exec.CommandContext(ctx, filepath.Join(s.opts.BinDir, "initdb"), args...)
-	cmd.Dir = "/"
-	cmd.Env = s.account.environ()
-	cmd.SysProcAttr = s.account.attributes()
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := command(ctx, s.opts.BinDir, s.account, "initdb", args).CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, lastLines(string(out), 10))
 	}
 	return nil
@@ -147,7 +143,7 @@ func shortDir() string {
 	if len(base) > 60 {
 		base = "/tmp"
 	}
-	return filepath.Join(base, "fspg-"+randomName())
+	return filepath.Join(base, "fspg-"+rand.Text()[:12])
 }
 
 // makePrivateDir creates a directory that only the account can enter, or checks who owns an existing one.
@@ -180,8 +176,5 @@ func (s *Server) makePrivateDir(dir string) error {
 // lastLines returns the end of a log as one line.
 func lastLines(log string, lines int) string {
 	all := strings.Split(strings.TrimSpace(log), "\n")
-	if len(all) > lines {
-		all = all[len(all)-lines:]
-	}
-	return strings.Join(all, " | ")
+	return strings.Join(all[max(len(all)-lines, 0):], " | ")
 }

@@ -162,7 +162,7 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // pg_basebackup accepts no higher limit
 		args = append(args, fmt.Sprintf("--max-rate=%d", max(rate, 32)))
 	}
-	if err := s.control.Run(ctx, s.dir, "pg_basebackup", nil, args...); err != nil {
+	if err := s.control.Run(ctx, s.dir, "pg_basebackup", args...); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(s.control.Dir() + "/log"); err != nil { // the primary's server logs

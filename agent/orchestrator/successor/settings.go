@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/units"
 )
@@ -87,7 +87,7 @@ func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) erro
 	if err != nil || !may {
 		return err
 	}
-	custom, err := postgres.QuerySettings(ctx, conn, customSQL)
+	custom, err := catalog.Map[string, string](ctx, conn, customSQL)
 	maps.Copy(all, custom)
 	return err
 }

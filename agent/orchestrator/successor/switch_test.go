@@ -49,7 +49,7 @@ func TestTakesOver(t *testing.T) {
 	if err := s.pg.Stop(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
-	if err := next.Control().Promote(t.Context()); err != nil {
+	if err := next.Control().Command(t.Context(), "pg_ctl", "promote", "--wait", "--pgdata="+next.Control().Dir()).Run(); err != nil {
 		t.Fatal(err)
 	}
 	if err := next.MarkPromoted(); err != nil {
@@ -140,7 +140,7 @@ func TestPartsFromPrimary(t *testing.T) {
 		err = next.Begin()
 	}
 	if err == nil {
-		err = next.Control().Promote(t.Context())
+		err = next.Control().Command(t.Context(), "pg_ctl", "promote", "--wait", "--pgdata="+next.Control().Dir()).Run()
 	}
 	if err == nil {
 		err = next.Control().Stop(t.Context())

@@ -1,5 +1,5 @@
 // Package conninfo parses connection strings and URIs as libpq does, so that a string for psql or pg_dump works here
-// too. All connections to a primary or an agent use it. It opens no connections itself.
+// too. All connections to a primary or an agent use it.
 package conninfo
 
 import (
@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -199,9 +200,6 @@ func shuffle(cfg *pgconn.Config) {
 		}
 	}
 	rand.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
-	cfg.Host, cfg.Port, cfg.TLSConfig = hosts[0][0].Host, hosts[0][0].Port, hosts[0][0].TLSConfig
-	cfg.Fallbacks = hosts[0][1:]
-	for _, h := range hosts[1:] {
-		cfg.Fallbacks = append(cfg.Fallbacks, h...)
-	}
+	all := slices.Concat(hosts...)
+	cfg.Host, cfg.Port, cfg.TLSConfig, cfg.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
 }

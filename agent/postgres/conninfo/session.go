@@ -69,6 +69,16 @@ func Session(dsn string, settings Settings) (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
+// Connect opens a session as described for Session. It waits for each host at most connectTimeout.
+func Connect(ctx context.Context, dsn string, settings Settings) (*pgx.Conn, error) {
+	cfg, err := Session(dsn, settings)
+	if err != nil {
+		return nil, err
+	}
+	cfg.ConnectTimeout = connectTimeout
+	return pgx.ConnectConfig(ctx, cfg)
+}
+
 // sql returns a single statement, because a replication session accepts only one before PostgreSQL 15. Such a session
 // has wal_sender_timeout instead of tcp_user_timeout, since it may leave changes unread for longer.
 func (s Settings) sql(replication bool) string {
@@ -94,3 +104,6 @@ func (s Settings) sql(replication bool) string {
 		") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL" +
 		" AND (name OPERATOR(pg_catalog.<>) '" + track + "' OR pg_catalog.current_setting('is_superuser')::pg_catalog.bool)"
 }
+
+// Own marks the agent's statements on the primary's tables, to tell them apart from clients' in pg_stat_statements.
+const Own = "/* foreshadow */"

@@ -1,6 +1,7 @@
 package conninfo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -33,23 +34,14 @@ func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
 	if !found {
 		return nil
 	}
-	system := func(n int) int { // the system's default is 0 for libpq, -1 for Go
-		if n <= 0 {
-			return -1
-		}
-		return n
-	}
-	seconds := func(name string) time.Duration {
-		if n := system(numbers[name]); n > 0 {
-			return time.Duration(n) * time.Second
-		}
-		return -1
-	}
+	// The system's default is 0 or less for libpq, and negative for Go.
+	value := func(name string) int { return cmp.Or(numbers[name], -1) }
+	seconds := func(name string) time.Duration { return time.Duration(value(name)) * time.Second }
 	d := net.Dialer{Timeout: cfg.ConnectTimeout, KeepAlive: -1}
 	if numbers["keepalives"] != 0 {
 		d.KeepAliveConfig = net.KeepAliveConfig{
 			Enable: true, Idle: seconds("keepalives_idle"), Interval: seconds("keepalives_interval"),
-			Count: system(numbers["keepalives_count"]),
+			Count: value("keepalives_count"),
 		}
 	}
 	if ms := numbers["tcp_user_timeout"]; ms > 0 && runtime.GOOS == "linux" {

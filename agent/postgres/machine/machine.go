@@ -4,7 +4,6 @@
 package machine
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -32,33 +31,22 @@ func Memory(root string) (u Usage, limited bool, err error) {
 			continue
 		}
 		used, _ := g.number(g.used)
-		u, limited = Usage{Total: limit, Used: max(used-g.reclaimable(), 0)}, true
+		stat, _ := readCounters(filepath.Join(g.dir, "memory.stat"))
+		u, limited = Usage{Total: limit, Used: max(used-stat[g.freeable], 0)}, true
 	}
 	return u, limited, nil
 }
 
 // Host reads meminfo from a directory like /proc, which a container shares with its host.
 func Host(proc string) (u Usage, err error) {
-	f, err := os.Open(filepath.Join(proc, "meminfo"))
+	found, err := readCounters(filepath.Join(proc, "meminfo"))
 	if err != nil {
 		return u, fmt.Errorf("read memory: %w", err)
 	}
-	defer f.Close()
-	found := map[string]int64{}
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		name, rest, _ := strings.Cut(lines.Text(), ":")
-		if name == "MemTotal" || name == "MemAvailable" {
-			kb, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
-			if err != nil {
-				return u, fmt.Errorf("read memory: %w", err)
-			}
-			found[name] = kb << 10
-		}
-	}
-	if found["MemTotal"] == 0 {
+	if found["MemTotal:"] == 0 {
 		return u, errors.New("read memory: meminfo has no total")
 	}
-	return Usage{Total: found["MemTotal"], Used: found["MemTotal"] - found["MemAvailable"]}, nil
+	return Usage{Total: found["MemTotal:"] << 10, Used: (found["MemTotal:"] - found["MemAvailable:"]) << 10}, nil
 }
 
 // group is a cgroup's directory and the names of its files.
@@ -105,16 +93,16 @@ func (g group) number(name string) (int64, bool) {
 	return n, err == nil
 }
 
-// reclaimable returns the size of the inactive file cache.
-func (g group) reclaimable() int64 {
-	text, _ := os.ReadFile(filepath.Join(g.dir, "memory.stat"))
+// readCounters reads a file whose lines begin with a name and a number.
+func readCounters(path string) (map[string]int64, error) {
+	text, err := os.ReadFile(path)
+	all := map[string]int64{}
 	for line := range strings.Lines(string(text)) {
-		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); name == g.freeable {
-			n, _ := strconv.ParseInt(value, 10, 64)
-			return n
+		if f := strings.Fields(line); len(f) > 1 {
+			all[f[0]], _ = strconv.ParseInt(f[1], 10, 64)
 		}
 	}
-	return 0
+	return all, err
 }
 
 // Disk returns the free and the total bytes of the file system that holds dir.

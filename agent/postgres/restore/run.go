@@ -30,7 +30,7 @@ func (f Failure) Note() Note { return Note{Object: f.Title(), Text: "not restore
 
 // Reason returns the error message without row data.
 func (f Failure) Reason() string {
-	if e := f.postgres(); e != nil {
+	if e := f.postgres(); e.Code != "" {
 		return Reason(e)
 	}
 	return f.Err.Error()
@@ -38,30 +38,19 @@ func (f Failure) Reason() string {
 
 // Table returns the table that the error names, if any.
 func (f Failure) Table() (schema, name string) {
-	if e := f.postgres(); e != nil {
-		return e.SchemaName, e.TableName
-	}
-	return "", ""
+	return f.postgres().SchemaName, f.postgres().TableName
 }
 
 // Constraint returns the violated constraint, if any.
-func (f Failure) Constraint() string {
-	if e := f.postgres(); e != nil {
-		return e.ConstraintName
-	}
-	return ""
-}
+func (f Failure) Constraint() string { return f.postgres().ConstraintName }
 
 // Violation reports whether existing rows violate the constraint that the entry creates.
-func (f Failure) Violation() bool {
-	e := f.postgres()
-	return e != nil && strings.HasPrefix(e.Code, "23")
-}
+func (f Failure) Violation() bool { return strings.HasPrefix(f.postgres().Code, "23") }
 
+// postgres returns the server's error, which is empty if the failure has another cause.
 func (f Failure) postgres() *pgconn.PgError {
-	var e *pgconn.PgError
-	errors.As(f.Err, &e)
-	return e
+	e, _ := errors.AsType[*pgconn.PgError](f.Err)
+	return cmp.Or(e, &pgconn.PgError{})
 }
 
 type Run struct {
@@ -96,10 +85,7 @@ func (r *Run) Do(ctx context.Context, entries []Entry) ([]Failure, error) {
 			}
 		}
 	}
-	for slices.ContainsFunc(left, func(f Failure) bool { return !f.Violation() }) {
-		if r.closed() {
-			return nil, errors.Join(ctx.Err(), left[0].Err)
-		}
+	for !r.closed() && slices.ContainsFunc(left, func(f Failure) bool { return !f.Violation() }) {
 		var again []Entry
 		var violated []Failure // retrying would not help
 		for _, f := range left {
@@ -154,14 +140,14 @@ func (r *Run) attempt(ctx context.Context, entries []Entry) (left []Failure) {
 			r.Each(batch[0])
 		}
 		err := r.exec(ctx, conn, Text(batch))
-		if err != nil && len(batch) == 1 {
-			left = append(left, Failure{batch[0], err})
-		}
-		if err == nil || len(batch) == 1 {
+		if err == nil {
 			continue
 		}
 		for _, e := range batch {
-			if err := r.exec(ctx, conn, e.SQL); err != nil {
+			if len(batch) > 1 {
+				err = r.exec(ctx, conn, e.SQL)
+			}
+			if err != nil {
 				left = append(left, Failure{e, err})
 			}
 		}
@@ -171,10 +157,7 @@ func (r *Run) attempt(ctx context.Context, entries []Entry) (left []Failure) {
 
 // exec resets standard_conforming_strings, which an earlier function may have changed, and runs sql.
 func (r *Run) exec(ctx context.Context, conn *pgconn.PgConn, sql string) error {
-	err := Exec(ctx, conn, "SET standard_conforming_strings = on")
-	if err == nil {
-		err = Exec(ctx, conn, sql)
-	}
+	err := Exec(ctx, conn, "SET standard_conforming_strings = on", sql)
 	if err != nil && r.Failed != nil {
 		r.Failed(ctx)
 	}
@@ -192,7 +175,7 @@ func (r *Run) replaceMissing(ctx context.Context, left []Failure) bool {
 	done := map[string]bool{}
 	for _, f := range left {
 		e := f.postgres()
-		if e == nil || e.Code != "42704" && e.Code != "42809" {
+		if e.Code != "42704" && e.Code != "42809" {
 			continue
 		}
 		if m := missingCollation.FindStringSubmatch(e.Message); m != nil && !done[m[0]] {
@@ -290,8 +273,12 @@ func SetSearchPath(ctx context.Context, conn *pgconn.PgConn, own string) error {
 	return nil
 }
 
-// Exec runs SQL and ignores its results.
-func Exec(ctx context.Context, conn *pgconn.PgConn, sql string) error {
-	_, err := conn.Exec(ctx, sql).ReadAll()
-	return err
+// Exec sends each script as a separate query, until one fails, and ignores the results.
+func Exec(ctx context.Context, conn *pgconn.PgConn, scripts ...string) error {
+	for _, sql := range scripts {
+		if _, err := conn.Exec(ctx, sql).ReadAll(); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"net"
 	"slices"
@@ -67,11 +68,11 @@ func (p *Plan) noteLogins(before, after []string) {
 
 // noteSettings reports the settings that will differ. It omits their values, because a command may contain a password.
 func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error {
-	old, err := postgres.QuerySettings(ctx, before, comparedSQL)
+	old, err := catalog.Map[string, string](ctx, before, comparedSQL)
 	if err != nil {
 		return err
 	}
-	now, err := postgres.QuerySettings(ctx, after, comparedSQL)
+	now, err := catalog.Map[string, string](ctx, after, comparedSQL)
 	if err != nil {
 		return err
 	}
