@@ -36,8 +36,8 @@ type server interface {
 
 type backend interface {
 	// create starts a server that is configured for bulk loading. After a failure the caller must call remove. The
-	// backend may call tell to report why it is waiting.
-	create(ctx context.Context, c *InstanceConfig, tell func(string)) (server, error)
+	// backend may call onWait to report why it is waiting.
+	create(ctx context.Context, c *InstanceConfig, onWait func(string)) (server, error)
 	// open starts the server of a ready instance if it is not running.
 	open(ctx context.Context, c *InstanceConfig) (server, error)
 	// remove deletes an instance's server and all its resources, in any state. running is nil unless this process
@@ -129,18 +129,16 @@ func (k *kubernetesBackend) place(ctx context.Context, c *InstanceConfig) error 
 	return err
 }
 
-func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, tell func(string)) (server, error) {
+func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, onWait func(string)) (server, error) {
 	in, err := k.client(c)
 	if err != nil {
 		return nil, err
 	}
 	size := c.InstanceSize
-	made, err := func() (*kubernetes.Server, error) {
-		k.changing.Lock()
-		defer k.changing.Unlock()
-		return in.Create(ctx, kubernetes.Instance{Name: c.Name, Place: *c.Kubernetes, CPU: size.CPU,
-			Memory: size.Memory, Settings: size.Settings, Tell: tell})
-	}()
+	k.changing.Lock()
+	made, err := in.Create(ctx, kubernetes.Instance{Name: c.Name, Place: *c.Kubernetes, CPU: size.CPU,
+		Memory: size.Memory, Settings: size.Settings, OnWait: onWait})
+	k.changing.Unlock()
 	if err != nil {
 		return nil, err
 	}
@@ -172,16 +170,14 @@ func (o *Orchestrator) sweep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	namespaces := map[string]*InstanceConfig{}
-	o.mu.Lock()
 	if o.opts.Backend == onKubernetes {
 		namespaces[""] = &InstanceConfig{}
 	}
-	for _, i := range o.instances {
-		if c := &i.record.Config; c.Kubernetes != nil {
-			namespaces[c.Kubernetes.Namespace] = c
+	for _, i := range o.all() {
+		if c := o.recordOf(i).Config; c.Kubernetes != nil {
+			namespaces[c.Kubernetes.Namespace] = &c
 		}
 	}
-	o.mu.Unlock()
 	var errs []error
 	for _, c := range namespaces {
 		errs = append(errs, o.sweepNamespace(ctx, c))

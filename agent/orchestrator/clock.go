@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
-	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -24,13 +22,6 @@ const (
 )
 
 const noClockLibrary = "the package datefudge is not installed on the agent's host"
-
-func readClock(w *requestParams, v string) error {
-	if w.clock = strings.ToLower(v); w.clock != clockHorizon && w.clock != clockReal {
-		return parameter.Invalid("clock", v, "Valid values are horizon and real.")
-	}
-	return nil
-}
 
 // planClock chooses the clock of an instance. If the horizon's clock is not available, the plan states the reason, or
 // the request fails if it asked for that clock explicitly.
@@ -94,10 +85,8 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 		entries = append(entries, restore.Entries(string(dump))...)
 	}
 	for _, e := range entries {
-		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
-			name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
-			bodies[name] += entryBody(e)
-		} else if name, ok := strings.CutPrefix(e.Name, "TABLE "); ok && e.Kind == "ACL" {
+		addBody(bodies, e)
+		if name, ok := strings.CutPrefix(e.Name, "TABLE "); ok && e.Kind == "ACL" {
 			granted[strings.Trim(name, `"`)] = true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"foreshadow/cluster/pace"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -57,10 +58,8 @@ func (o *Orchestrator) claim(c InstanceConfig, hash string, requestID int64, can
 		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
 			ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max}}
 	o.instances[c.Name] = i
-	select {
-	case <-o.closed:
+	if o.open.Err() != nil {
 		cancel(errStopping)
-	default:
 	}
 	return i, true, nil
 }
@@ -88,9 +87,7 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 		o.opts.Log.Debug("could not measure the size of an instance", "instance", name, "error", err)
 		return nil
 	}
-	err := withWatchdog(ctx, tooLarge, func(ctx context.Context) error {
-		return o.build(ctx, i, op)
-	})
+	err := pace.Watch(ctx, watchEvery, tooLarge, func(ctx context.Context) error { return o.build(ctx, i, op) })
 	if err != nil {
 		err = fmt.Errorf("build predictive instance %q: %w", name, restore.Explain(err))
 		err = errors.Join(err, o.discard(i, err))

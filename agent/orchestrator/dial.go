@@ -130,10 +130,7 @@ func lease(c *InstanceConfig, running server) *inside.Lease {
 // useLocal is like Use for a local instance, and also gives access to its files, processes and record. The lease does not
 // prevent the instance from being dropped.
 func (o *Orchestrator) useLocal(ctx context.Context, name string) (*local.Lease, *instance, error) {
-	i, err := o.lookup(name)
-	if err == nil {
-		err = requireLocal(i)
-	}
+	i, err := o.lookupLocal(name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -152,13 +149,14 @@ func (o *Orchestrator) useLocal(ctx context.Context, name string) (*local.Lease,
 		Release: l.Release}, i, nil
 }
 
-// requireLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
-func requireLocal(i *instance) error {
-	if i.record.Config.Backend != onKubernetes {
-		return nil
+// lookupLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
+func (o *Orchestrator) lookupLocal(name string) (*instance, error) {
+	i, err := o.lookup(name)
+	if err == nil && i.record.Config.Backend == onKubernetes {
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes and cannot be copied",
+			name).WithHint("Create one with backend = local.")
 	}
-	return sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes and cannot be copied",
-		i.record.Config.Name).WithHint("Create one with backend = local.")
+	return i, err
 }
 
 // Copy copies a ready instance to a separate server, which Release removes. Run Copy and all work on the copy under
@@ -181,34 +179,21 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
 			name).WithDetail("The copy needs about %s, and %s is available.", units.Size(size+size/4), units.Size(room)))
 	}
-	c := *original
-	c.Server, c.Release, err = o.auxiliaryServer(ctx, i, "copy", original.Server.Copy)
-	if err != nil {
-		return nil, err
-	}
-	return &c, nil
+	return o.auxiliaryServer(ctx, i, "copy", *original, original.Server.Copy)
 }
 
 // Restore runs a shell command that restores a backup, and returns a stopped server with the settings of the named
 // instance. Release removes the server.
 func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*local.Lease, error) {
-	i, err := o.lookup(name)
-	if err == nil {
-		err = requireLocal(i)
-	}
+	i, err := o.lookupLocal(name)
 	if err != nil {
 		return nil, err
 	}
 	source := i.record.Config.Source
-	l := &local.Lease{Name: source, Source: source}
-	l.Server, l.Release, err = o.auxiliaryServer(ctx, i, "restored", func(ctx context.Context, to local.Options) (
-		*local.Server, error) {
-		return local.Restore(ctx, to, command)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return l, nil
+	return o.auxiliaryServer(ctx, i, "restored", local.Lease{Name: source, Source: source},
+		func(ctx context.Context, to local.Options) (*local.Server, error) {
+			return local.Restore(ctx, to, command)
+		})
 }
 
 // Rebuild builds a private server from the agent's history of the instance's source, with the settings of the instance,
@@ -216,10 +201,7 @@ func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*loca
 // Release removes the server.
 func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(phase string)) (
 	l *local.Lease, at history.LSN, err error) {
-	i, err := o.lookup(name)
-	if err == nil {
-		err = requireLocal(i)
-	}
+	i, err := o.lookupLocal(name)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -238,31 +220,28 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	}
 	op := o.operations.begin("rebuild", source)
 	op.entered = entered
-	l = &local.Lease{Name: c.Name, Source: source}
-	l.Server, l.Release, err = o.auxiliaryServer(ctx, i, "rebuilt", func(ctx context.Context, to local.Options) (
-		*local.Server, error) {
+	rebuild := func(ctx context.Context, to local.Options) (*local.Server, error) {
 		c.InstanceSize.Settings = to.Settings
 		b := &build{opts: &o.opts, config: c, op: op}
 		_, err := b.run(ctx, func(ctx context.Context) (server, error) { return createLocal(ctx, &c, to) }, func() {})
 		made, _ := b.server.(*local.Server)
 		return made, err
-	})
-	op.end(err)
-	if err != nil {
-		return nil, 0, err
 	}
-	return l, at, nil
+	l, err = o.auxiliaryServer(ctx, i, "rebuilt", local.Lease{Name: c.Name, Source: source}, rebuild)
+	op.end(err)
+	return l, at, err
 }
 
 var auxiliaryCount atomic.Int64
 
-// auxiliaryServer creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process
-// are removed at startup.
-func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string,
-	create func(context.Context, local.Options) (*local.Server, error)) (server *local.Server, release func(), err error) {
+// auxiliaryServer creates an auxiliary server with an instance's settings, and returns l with that server. Auxiliary
+// servers left by an earlier process are removed at startup.
+func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string, l local.Lease,
+	create func(context.Context, local.Options) (*local.Server, error)) (*local.Lease, error) {
 	c := &i.record.Config
 	options := o.opts.server(fmt.Sprintf("%s.%s%d", c.Name, kind, auxiliaryCount.Add(1)), c.InstanceSize.Settings)
-	release = func() {
+	server, err := create(ctx, options)
+	l.Server, l.Release = server, func() {
 		if server != nil {
 			_ = server.Kill()
 		}
@@ -273,11 +252,11 @@ func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind st
 				"kind", kind, "error", err)
 		}
 	}
-	if server, err = create(ctx, options); err != nil {
-		release()
-		return nil, nil, err
+	if err != nil {
+		l.Release()
+		return nil, err
 	}
-	return server, release, nil
+	return &l, nil
 }
 
 func (c *InstanceConfig) approvers() inside.Approvers {

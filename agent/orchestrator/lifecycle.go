@@ -134,11 +134,9 @@ func (o *Orchestrator) List() []Instance {
 
 // Reports returns the fidelity reports of all instances, sorted by name.
 func (o *Orchestrator) Reports() []ReportRow {
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	var out []ReportRow
-	for _, i := range o.instances {
-		out = append(out, i.record.Report...)
+	for _, i := range o.all() {
+		out = append(out, o.recordOf(i).Report...)
 	}
 	slices.SortStableFunc(out, func(a, b ReportRow) int { return strings.Compare(a.Name, b.Name) })
 	return out

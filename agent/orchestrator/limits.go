@@ -2,11 +2,10 @@ package orchestrator
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"sync"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -15,39 +14,6 @@ const (
 	watchEvery      = 300 * time.Millisecond
 	failedRetention = 24 * time.Hour // how long failed builds are listed
 )
-
-// withWatchdog runs do while calling check periodically, and cancels do's context if check fails. If do then fails,
-// withWatchdog returns the error from check, or the cause with which the caller canceled ctx.
-func withWatchdog(ctx context.Context, check func() error, do func(context.Context) error) error {
-	checked, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stop, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(watchEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-stop:
-				return
-			case <-checked.Done():
-				return
-			case <-tick.C:
-			}
-			if err := check(); err != nil {
-				cancel(err)
-				return
-			}
-		}
-	}()
-	err := do(checked)
-	close(stop)
-	<-ended
-	if cause := context.Cause(checked); err != nil && cause != nil && !errors.Is(cause, context.Canceled) {
-		return cause // err is only a consequence of the cancellation
-	}
-	return err
-}
 
 // checkSize measures an instance and returns an error if it exceeds max_size or disk space is low.
 func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
@@ -99,30 +65,18 @@ func (o *Options) requireDiskSpace(least int64) error {
 
 // WithDiskGuard runs do and cancels its context when disk space runs low.
 func (o *Orchestrator) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return withWatchdog(ctx, func() error { return o.opts.requireDiskSpace(0) }, do)
+	return pace.Watch(ctx, watchEvery, func() error { return o.opts.requireDiskSpace(0) }, do)
 }
 
 // guardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is
-// available. All other writers are guarded by withWatchdog.
+// available. All other writers are guarded by pace.Watch.
 func (o *Orchestrator) guardDisk(ctx context.Context) {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-o.closed:
-			return
-		case <-tick.C:
-		}
+	for range pace.Ticks(ctx, watchEvery) {
 		if sqlerr.Code(o.opts.requireDiskSpace(0)) != sqlerr.DiskFull {
 			continue
 		}
-		o.mu.Lock()
-		all := maps.Clone(o.instances)
-		o.mu.Unlock()
 		var stopping sync.WaitGroup
-		for _, i := range all {
+		for _, i := range o.all() {
 			if i.record.Config.Backend != onKubernetes {
 				stopping.Go(func() { o.stopForDiskSpace(ctx, i) })
 			}
@@ -134,10 +88,7 @@ func (o *Orchestrator) guardDisk(ctx context.Context) {
 func (o *Orchestrator) stopForDiskSpace(ctx context.Context, i *instance) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	o.mu.Lock()
-	state := i.record.State
-	o.mu.Unlock()
-	if state != Ready || i.server == nil || !i.server.Running() {
+	if o.recordOf(i).State != Ready || i.server == nil || !i.server.Running() {
 		return
 	}
 	within, cancel := context.WithTimeout(ctx, 5*time.Second) // then the server is killed
@@ -150,10 +101,7 @@ func (o *Orchestrator) check(ctx context.Context) {
 	if err := o.sweep(ctx); err != nil && ctx.Err() == nil {
 		o.opts.Log.Warn("could not check for orphaned Kubernetes objects", "error", err)
 	}
-	o.mu.Lock()
-	all := maps.Clone(o.instances)
-	o.mu.Unlock()
-	for name, i := range all {
+	for name, i := range o.all() {
 		if ctx.Err() != nil {
 			return
 		}
@@ -168,10 +116,7 @@ func (o *Orchestrator) check(ctx context.Context) {
 
 // checkOne drops an expired instance, restarts a stopped one and enforces the size limit.
 func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) error {
-	o.mu.Lock()
-	r := i.record
-	o.mu.Unlock()
-	now := o.opts.Now()
+	r, now := o.recordOf(i), o.opts.Now()
 	switch {
 	case r.State == Failed && now.Sub(r.CreatedAt) > failedRetention:
 		return o.forget(name, i)
@@ -194,10 +139,7 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	o.mu.Lock()
-	state := i.record.State
-	o.mu.Unlock()
-	if state != Ready {
+	if o.recordOf(i).State != Ready {
 		return nil, nil
 	}
 	if i.server != nil && i.server.Running() {
@@ -223,10 +165,7 @@ func (o *Orchestrator) enforceMaxSize(ctx context.Context, i *instance) error {
 	if over {
 		message = "read-only: above max_size"
 	}
-	o.mu.Lock()
-	known := i.record.Message
-	o.mu.Unlock()
-	if message == known {
+	if message == o.recordOf(i).Message {
 		return nil
 	}
 	i.mu.Lock()

@@ -1,6 +1,8 @@
 package orchestrator
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,9 +16,9 @@ import (
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/lexer"
-	"foreshadow/sql/parameter"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
@@ -24,14 +26,6 @@ import (
 // Masking plans the masking of a source's columns from the current rules and schema. It fails if either cannot be read
 // completely. An empty mode selects the default.
 type Masking func(ctx context.Context, source string, o masking.Options) (masking.Plan, error)
-
-func readMasking(w *requestParams, v string) error {
-	w.masking.Mode = masking.Mode(strings.ToLower(v))
-	if !slices.Contains([]masking.Mode{masking.Rules, masking.Strict, masking.Off}, w.masking.Mode) {
-		return parameter.Invalid("masking", v, "Valid values are rules, strict and off.")
-	}
-	return nil
-}
 
 func (m Masking) plan(ctx context.Context, source string, wanted masking.Options) (*masking.Plan, error) {
 	if wanted.Reason != "" && wanted.Mode != masking.Off {
@@ -79,12 +73,10 @@ func (m Masking) masker(ctx context.Context, c InstanceConfig) (*masking.Masker,
 		options := masking.Options{Mode: approved.Mode, Reason: approved.Reason}
 		now, err := m.plan(ctx, c.Source, options)
 		for pause := time.Second; sqlerr.Code(err) == sqlerr.CannotConnectNow && pause < time.Minute; pause *= 2 {
-			select {
-			case <-time.After(pause):
-				now, err = m.plan(ctx, c.Source, options)
-			case <-ctx.Done():
+			if !pace.Sleep(ctx, pause) {
 				return nil, ctx.Err()
 			}
+			now, err = m.plan(ctx, c.Source, options)
 		}
 		if err != nil {
 			return nil, err
@@ -109,12 +101,9 @@ func newMasker(c InstanceConfig) (*masking.Masker, error) {
 
 // checkMaskingUnchanged returns an error if the current masking plan differs from the approved one.
 func checkMaskingUnchanged(approved, now masking.Plan) error {
-	before, err := approved.JSON()
-	if err != nil {
-		return err
-	}
-	after, err := now.JSON()
-	if err != nil || string(before) == string(after) {
+	before, beforeErr := approved.JSON()
+	after, afterErr := now.JSON()
+	if err := cmp.Or(beforeErr, afterErr); err != nil || bytes.Equal(before, after) {
 		return err
 	}
 	was, is := decisions(approved), decisions(now)
@@ -155,16 +144,21 @@ func entryBody(e restore.Entry) (out string) {
 	return out
 }
 
+// addBody adds the body of a function or view to the SQL known under its name.
+func addBody(code map[string]string, e restore.Entry) {
+	if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
+		name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
+		code[name] += entryBody(e)
+	}
+}
+
 // maskDump masks the values of masked columns in a schema dump, for example in defaults and comments. A row security
 // policy that would expose additional rows after masking is changed to deny all rows. Plan-only instances keep their
 // policies: they have no rows to hide, and their plans must match the primary's.
 func (b *build) maskDump(dump []byte) []byte {
 	entries := restore.Entries(string(dump))
 	for _, e := range entries {
-		name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
-		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
-			b.code[name] += entryBody(e)
-		}
+		addBody(b.code, e)
 		if e.Kind == "POLICY" { // every read of the table evaluates the policy
 			b.code[masking.PolicyTable(e.SQL)] += e.SQL
 			b.policies = append(b.policies, e.SQL)

@@ -44,28 +44,24 @@ func (o *operations) begin(kind, object string) *operation {
 
 func (op *operation) enter(phase string) { op.step(phase, 0, 0, "", "") }
 
-func (op *operation) step(phase string, done, total int64, unit, message string) {
-	if op.update(phase, done, total, unit, message) && op.entered != nil {
-		op.entered(phase)
-	}
-}
-
 func (op *operation) setMessage(message string) {
 	op.of.mu.Lock()
 	defer op.of.mu.Unlock()
 	op.Message, op.UpdatedAt = message, op.of.now()
 }
 
-func (op *operation) update(phase string, done, total int64, unit, message string) (entered bool) {
+func (op *operation) step(phase string, done, total int64, unit, message string) {
 	op.of.mu.Lock()
-	defer op.of.mu.Unlock()
-	now := op.of.now()
-	if entered = op.Phase != phase; entered {
+	now, entered := op.of.now(), op.Phase != phase
+	if entered {
 		op.of.log.Debug("operation entered a new phase", "operation", op.Operation.Operation, "object", op.Object,
 			"phase", phase, "elapsed", now.Sub(op.StartedAt))
 	}
 	op.Phase, op.Done, op.Total, op.Unit, op.Message, op.UpdatedAt = phase, done, max(done, total), unit, message, now
-	return entered
+	op.of.mu.Unlock()
+	if entered && op.entered != nil {
+		op.entered(phase)
+	}
 }
 
 func (op *operation) end(err error) {

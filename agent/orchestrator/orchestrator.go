@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -20,6 +19,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -53,7 +53,8 @@ type Orchestrator struct {
 	records    records
 	backtests  records
 	cluster    kubernetesBackend
-	closed     chan struct{}
+	open       context.Context // ends with Close
+	close      context.CancelFunc
 
 	mu        sync.Mutex
 	instances map[string]*instance
@@ -82,16 +83,16 @@ func New(o Options) (*Orchestrator, error) {
 	if err := defaults(&o); err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{o.Dir, filepath.Join(o.Dir, "records"), filepath.Join(o.Dir, "data"),
-		filepath.Join(o.Dir, "backtests")} {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+	for _, name := range []string{"records", "data", "backtests"} {
+		if err := os.MkdirAll(filepath.Join(o.Dir, name), 0o755); err != nil {
 			return nil, err
 		}
 	}
-	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log}, closed: make(chan struct{}),
+	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log},
 		records: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
 		backtests: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}
 	orch.cluster.opts = &orch.opts
+	orch.open, orch.close = context.WithCancel(context.Background())
 	if err := errors.Join(orch.recover(), orch.loadBacktests()); err != nil {
 		return nil, fmt.Errorf("recover predictive instances: %w", err)
 	}
@@ -128,9 +129,7 @@ func defaults(o *Options) error {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(io.Discard, nil))
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Disk == nil {
 		o.Disk = func() (free, all int64, err error) { return machine.Disk(dir) }
 	}
@@ -145,7 +144,7 @@ func (o *Options) schemaDir(name string) string { return o.dataDir(name) + ".sch
 // socketDir returns an instance's socket directory. It is stable across restarts and short enough for a socket path.
 func (o *Options) socketDir(name string) string {
 	dir := filepath.Join(o.Dir, "run", name)
-	if len(dir) <= local.MaxSocketDirLength {
+	if len(dir) <= postgres.LongestSocketDir {
 		return dir
 	}
 	return filepath.Join("/tmp", fmt.Sprintf("fspi-%x", sha256.Sum256([]byte(o.dataDir(name))))[:24])
@@ -182,6 +181,18 @@ func (o *Orchestrator) Request(name string) int64 {
 	return 0
 }
 
+func (o *Orchestrator) all() map[string]*instance {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return maps.Clone(o.instances)
+}
+
+func (o *Orchestrator) recordOf(i *instance) record {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return i.record
+}
+
 // Source returns the name of an instance's source database.
 func (o *Orchestrator) Source(name string) (string, error) {
 	i, err := o.lookup(name)
@@ -193,34 +204,22 @@ func (o *Orchestrator) Source(name string) (string, error) {
 
 // Run starts the ready instances, then periodically checks their age, size and health. It returns nil when ctx ends.
 func (o *Orchestrator) Run(ctx context.Context) error {
+	ticking, stop := context.WithCancel(ctx)
+	defer stop()
+	defer context.AfterFunc(o.open, stop)()
 	var guard sync.WaitGroup
-	defer guard.Wait()
-	guard.Go(func() { o.guardDisk(ctx) })
-	o.check(ctx)
-	tick := time.NewTicker(o.opts.CheckEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-o.closed:
-			return nil
-		case <-tick.C:
-			o.check(ctx)
-		}
+	guard.Go(func() { o.guardDisk(ticking) })
+	for range pace.Every(ticking, o.opts.CheckEvery) {
+		o.check(ctx)
 	}
+	guard.Wait()
+	return nil
 }
 
 // Close cancels and cleans up running builds and stops all servers. The next Run restarts the ready instances.
 func (o *Orchestrator) Close() error {
 	o.mu.Lock()
-	select {
-	case <-o.closed:
-		o.mu.Unlock()
-		return nil
-	default:
-		close(o.closed)
-	}
+	o.close()
 	all := maps.Clone(o.instances)
 	for _, i := range all {
 		if i.cancel != nil {

@@ -43,11 +43,7 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	if err := o.opts.chooseBackend(&w, r.Apply != nil); err != nil {
 		return c, err
 	}
-	now := r.Now
-	if now.IsZero() {
-		now = o.opts.Now()
-	}
-	now = now.UTC().Truncate(time.Second)
+	now := cmp.Or(r.Now, o.opts.Now()).UTC().Truncate(time.Second)
 	c = InstanceConfig{Name: r.Name, Source: r.Source, Backend: w.backend, PlannedAt: now,
 		TTLSeconds: int64(o.opts.TTL / time.Second), Volume: w.volume, Load: w.load}
 	if w.ttlSet {
@@ -114,6 +110,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 		if horizon, err = horizonEnd(r.Horizon, now); err != nil {
 			return err
 		}
+		c.Horizon = horizon
 	}
 	state, err := source.Predictor.PredictedState(ctx, horizon)
 	switch {
@@ -123,9 +120,6 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 		state = forecast.PredictedState{}
 	}
 	c.ForecastRun = state.RunID
-	if r.Horizon != 0 {
-		c.Horizon = horizon
-	}
 	c.DataSeed.Growth = growth(state, c.DataSeed.Quantile, r.Horizon != 0)
 	if r.Horizon != 0 && len(c.DataSeed.Growth) == 0 {
 		return sqlerr.New(sqlerr.ObjectNotInState, "no volume forecast is available yet").

@@ -1,11 +1,14 @@
 package orchestrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
@@ -15,8 +18,6 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // plannerStatistics returns the primary's planner statistics, masked if m is not nil. Masking casts values to column
@@ -121,10 +122,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	server := planonly.Server{Conn: conn, Dir: lease.DataDir(), SearchPath: o.opts.properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := server.Changes(ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
-	if err == nil {
-		err = *failed
-	}
-	if err != nil {
+	if err := cmp.Or(err, *failed); err != nil {
 		return nil, fmt.Errorf("compare plans of predictive instance %q: %w", name, err)
 	}
 	return all, nil

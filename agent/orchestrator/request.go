@@ -38,26 +38,36 @@ type requestParams struct {
 
 // parameters lists the parameters of CREATE and ALTER PREDICTIVE INSTANCE, in the order shown in hints.
 var parameters = parameter.List[requestParams]{
-	{Name: "fidelity", Read: readFidelity},
+	{Name: "fidelity", Read: func(w *requestParams, v string) error {
+		return parameter.Choice(v, "fidelity", &w.fidelity, fidelityPlan, fidelitySample, fidelityFull)
+	}},
 	{Name: "share", Read: readShare},
 	{Name: "quantile", Read: func(w *requestParams, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
 	{Name: "ttl", Alter: true, Read: readTTL},
 	{Name: "max_size", Alter: true, Read: func(w *requestParams, v string) error {
-		return readSize(v, "max_size", "1MB", "20GB", &w.maxSize)
+		return parameter.Size(v, "max_size", "1MB", "20GB", &w.maxSize)
 	}},
 	{Name: "cpu", Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
-	{Name: "memory", Read: func(w *requestParams, v string) error { return readSize(v, "memory", "64MB", "1GB", &w.memory) }},
+	{Name: "memory", Read: func(w *requestParams, v string) error {
+		return parameter.Size(v, "memory", "64MB", "1GB", &w.memory)
+	}},
 	{Name: "connections", Read: func(w *requestParams, v string) error {
 		return parameter.Int(v, "connections", 1, 1000, &w.connections)
 	}},
 	{Name: "seed", Read: readSeed},
-	{Name: "backend", Read: readBackend},
-	{Name: "masking", Read: readMasking},
+	{Name: "backend", Read: func(w *requestParams, v string) error {
+		return parameter.Choice(v, "backend", &w.backend, onHost, onKubernetes)
+	}},
+	{Name: "masking", Read: func(w *requestParams, v string) error {
+		return parameter.Choice(v, "masking", &w.masking.Mode, masking.Rules, masking.Strict, masking.Off)
+	}},
 	{Name: "reason", Read: func(w *requestParams, v string) error { w.masking.Reason = v; return nil }},
 	{Name: "apply", Read: func(w *requestParams, v string) error { w.apply = v; return nil }},
 	{Name: "volume", Read: func(w *requestParams, v string) error { w.volume = v; return nil }}, // parsed once the tables are known
 	{Name: "load", Read: readLoad},
-	{Name: "clock", Read: readClock},
+	{Name: "clock", Read: func(w *requestParams, v string) error {
+		return parameter.Choice(v, "clock", &w.clock, clockHorizon, clockReal)
+	}},
 	{Name: "backtest", Read: readBacktest},
 }
 
@@ -84,14 +94,6 @@ func readParameters(params map[string]string, altering bool, largest int64) (req
 	return w, nil
 }
 
-func readFidelity(w *requestParams, v string) error {
-	w.fidelity = strings.ToLower(v)
-	if !slices.Contains([]string{fidelityPlan, fidelitySample, fidelityFull}, w.fidelity) {
-		return parameter.Invalid("fidelity", v, "Valid values are plan, sample and full.")
-	}
-	return nil
-}
-
 func readShare(w *requestParams, v string) error {
 	share, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(share >= 0.001 && share <= 0.9) {
@@ -111,28 +113,9 @@ func readTTL(w *requestParams, v string) error {
 	return nil
 }
 
-func readSize(v, name, least, example string, to *int64) error {
-	n, err := units.ParseSize(v)
-	if from, _ := units.ParseSize(least); err != nil || n < from {
-		return parameter.Invalid(name, v, "Give a size of at least "+least+", such as '"+example+"'.")
-	}
-	*to = n
-	return nil
-}
-
-func readSeed(w *requestParams, v string) error {
-	n, err := strconv.ParseInt(v, 10, 64)
-	if err != nil {
+func readSeed(w *requestParams, v string) (err error) {
+	if w.seed, err = strconv.ParseInt(v, 10, 64); err != nil {
 		return parameter.Invalid("seed", v, "Give a whole number.")
-	}
-	w.seed = n
-	return nil
-}
-
-func readBackend(w *requestParams, v string) error {
-	w.backend = strings.ToLower(v)
-	if w.backend != onHost && w.backend != onKubernetes {
-		return parameter.Invalid("backend", v, "Valid values are local and kubernetes.")
 	}
 	return nil
 }

@@ -2,6 +2,8 @@
 package parameter
 
 import (
+	"foreshadow/sql/quote"
+	"foreshadow/sql/units"
 	"maps"
 	"math"
 	"slices"
@@ -73,6 +75,24 @@ func Int(value, name string, low, high int, to *int) error {
 		return Invalid(name, value, "Give a whole number from "+strconv.Itoa(low)+" to "+strconv.Itoa(high)+".")
 	}
 	*to = n
+	return nil
+}
+
+// Choice reads one of at least two lower-case words, in any case.
+func Choice[T ~string](value, name string, to *T, valid ...T) error {
+	if *to = T(strings.ToLower(value)); slices.Contains(valid, *to) {
+		return nil
+	}
+	others := quote.List(valid[:len(valid)-1], func(v T) string { return string(v) })
+	return Invalid(name, value, "Valid values are "+others+" and "+string(valid[len(valid)-1])+".")
+}
+
+// Size reads a size in bytes that is not below least.
+func Size(value, name, least, example string, to *int64) (err error) {
+	low, _ := units.ParseSize(least)
+	if *to, err = units.ParseSize(value); err != nil || *to < low {
+		return Invalid(name, value, "Give a size of at least "+least+", such as '"+example+"'.")
+	}
 	return nil
 }
 

@@ -26,8 +26,8 @@ func maskRule(p *reader, remove bool) ast.MaskRule {
 		return r
 	}
 	r.Method = p.name()
-	for k := p.peek().kind; k == text || k == number; k = p.peek().kind {
-		r.Arguments = append(r.Arguments, p.take().value)
+	for k := p.peek().kind; k == text || k == number || p.next("-"); k = p.peek().kind {
+		r.Arguments = append(r.Arguments, p.value())
 		if p.next(",", "mask") || p.next(",", "unmask") || !p.accept(",") {
 			return r
 		}

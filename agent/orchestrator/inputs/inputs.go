@@ -6,9 +6,7 @@ import (
 	"context"
 	_ "embed" // for behind.sql
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -28,6 +26,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/sql/history"
+	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -182,11 +181,7 @@ func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b 
 		return b, fmt.Errorf("read the change log: %w", err)
 	}
 	defer rows.Close()
-	for {
-		batch, err := rows.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return b, nil
-		}
+	for batch, err := range result.Batches(ctx, rows) {
 		if err != nil {
 			return b, fmt.Errorf("read the change log: %w", err)
 		}
@@ -206,6 +201,7 @@ func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b 
 			}
 		}
 	}
+	return b, nil
 }
 
 // Counts returns the row count of each table at an LSN, by OID. It omits tables without a replica identity.

@@ -5,10 +5,9 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 
-	"foreshadow/agent/postgres/restore"
-	"foreshadow/sql/quote"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/sql/quote"
 )
 
 // approverSQL makes Approver a member of all roles of the primary.
@@ -35,12 +34,7 @@ func (a Approvers) grants(database string) string {
 
 // AddApprover creates Approver in an instance built by release 1, which did not have the role.
 func (s *Server) AddApprover(ctx context.Context, database string, a Approvers) error {
-	c, err := s.Connect(ctx, database)
-	if err != nil {
-		return err
-	}
-	defer c.Close(context.WithoutCancel(ctx))
-	return restore.Exec(ctx, c.PgConn(), "CREATE ROLE "+Approver+" LOGIN;"+a.grants(database))
+	return s.Exec(ctx, Owner, database, "CREATE ROLE "+Approver+" LOGIN;"+a.grants(database))
 }
 
 // ConnectForLoad opens a session whose search_path contains all schemas, because the application's search_path may

@@ -3,8 +3,6 @@ package inside
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"maps"
 	"net"
@@ -52,14 +50,16 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 	if err != nil {
 		return nil, err
 	}
-	pid, secret := h.PID, slices.Clone(h.SecretKey)
-	return &Client{Conn: h.Conn, Start: start(h.ParameterStatuses, h.TxStatus),
-		Cancel: func() { cancel(cfg, pid, secret) }}, nil
+	return &Client{Conn: h.Conn, Start: start(h.ParameterStatuses, h.TxStatus), Cancel: func() {
+		ctx, stop := context.WithTimeout(context.Background(), 4*time.Second)
+		defer stop()
+		_ = conn.CancelRequest(ctx) // opens its own connection
+	}}, nil
 }
 
 func connectError(err error) error {
-	var e *pgconn.PgError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
 		return sqlerr.New(sqlerr.CannotConnectNow, "could not connect to the predictive instance")
 	}
 	out := sqlerr.New(e.Code, "%s", e.Message)
@@ -70,12 +70,10 @@ func connectError(err error) error {
 func start(status map[string]string, tx byte) []byte {
 	var out []byte
 	for _, name := range slices.Sorted(maps.Keys(status)) {
-		out = append(out, 'S')
-		out = binary.BigEndian.AppendUint32(out, uint32(4+len(name)+1+len(status[name])+1))
-		out = append(append(append(append(out, name...), 0), status[name]...), 0)
+		out, _ = (&pgproto3.ParameterStatus{Name: name, Value: status[name]}).Encode(out) // fails only above a gigabyte
 	}
-	tx = cmp.Or(tx, 'I')
-	return append(out, 'Z', 0, 0, 0, 5, tx)
+	out, _ = (&pgproto3.ReadyForQuery{TxStatus: cmp.Or(tx, 'I')}).Encode(out)
+	return out
 }
 
 // Notice encodes a notice for a client.
@@ -83,31 +81,4 @@ func Notice(text string) []byte {
 	n := pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE", Code: "00000", Message: text}
 	out, _ := n.Encode(nil) // fails only above a gigabyte
 	return out
-}
-
-func cancel(cfg *pgconn.Config, pid uint32, secret []byte) {
-	ctx, stop := context.WithTimeout(context.Background(), 2*time.Second)
-	defer stop()
-	network, address := pgconn.NetworkAddress(cfg.Host, cfg.Port)
-	c, err := cfg.DialFunc(ctx, network, address)
-	if err != nil {
-		return
-	}
-	defer func() { _ = c.Close() }()
-	_ = c.SetDeadline(time.Now().Add(2 * time.Second))
-	if cfg.TLSConfig != nil {
-		if _, err := c.Write([]byte{0, 0, 0, 8, 4, 210, 22, 47}); err != nil { // an SSLRequest
-			return
-		}
-		if _, err := c.Read(make([]byte, 1)); err != nil {
-			return
-		}
-		c = tls.Client(c, cfg.TLSConfig)
-	}
-	msg := binary.BigEndian.AppendUint32(nil, uint32(12+len(secret)))
-	msg = binary.BigEndian.AppendUint32(msg, 80877102)
-	msg = binary.BigEndian.AppendUint32(msg, pid)
-	if _, err := c.Write(append(msg, secret...)); err == nil {
-		_, _ = c.Read(make([]byte, 1)) // the server closes the connection when it is done
-	}
 }

@@ -6,7 +6,9 @@ package inside
 import (
 	"context"
 	"fmt"
+	"foreshadow/agent/postgres/restore"
 	"log/slog"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -44,7 +46,7 @@ func (s *Server) Connect(ctx context.Context, database string) (*pgx.Conn, error
 	return s.connectAs(ctx, Owner, database)
 }
 
-// ConnectToFill opens a connection as the role that loads the tables. Lock drops that role.
+// ConnectToFill opens a connection as the role that loads the tables. LockDown drops that role.
 func (s *Server) ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error) {
 	return s.connectAs(ctx, filler, database)
 }
@@ -66,15 +68,14 @@ func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Con
 	return c, nil
 }
 
-// Exec runs statements on a new connection.
-func (s *Server) Exec(ctx context.Context, role, database, sql string) error {
+// Exec runs scripts on a new connection, each as a separate query.
+func (s *Server) Exec(ctx context.Context, role, database string, scripts ...string) error {
 	c, err := s.connectAs(ctx, role, database)
 	if err != nil {
 		return err
 	}
 	defer c.Close(context.WithoutCancel(ctx))
-	_, err = c.PgConn().Exec(ctx, sql).ReadAll()
-	return err
+	return restore.Exec(ctx, c.PgConn(), scripts...)
 }
 
 // ReadOnly sets or resets the database's default_transaction_read_only. Setting it terminates open sessions, which
@@ -90,4 +91,16 @@ func (s *Server) ReadOnly(ctx context.Context, database string, on bool) error {
 	}
 	return s.Exec(ctx, Owner, database, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "+
 		"WHERE datname = current_database() AND pid <> pg_backend_pid()")
+}
+
+// Lease gives the agent access to an instance on any backend. The holder must call Release.
+type Lease struct {
+	*Server
+	Name, Source string    // instance (and database) name; source database
+	Horizon      time.Time // zero unless the instance is of a future time
+	Load         float64   // factor on the forecast load
+	Empty        bool      // plan-only instance without rows
+	SocketDir    string    // local servers only
+	PID          int       // postmaster; local servers only
+	Release      func()
 }

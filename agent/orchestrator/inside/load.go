@@ -4,6 +4,8 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
+	"foreshadow/sql/lexer"
+	"maps"
 	"os"
 
 	"foreshadow/agent/postgres/restore"
@@ -133,4 +135,46 @@ func disarm(ctx context.Context, conn *pgconn.PgConn) ([]restore.Note, error) {
 			" because its rows are on another server"})
 	}
 	return notes, nil
+}
+
+// loadRoles runs the output of pg_dumpall. It ignores errors from existing roles and from memberships in roles that a
+// managed service hides.
+func (s *Server) loadRoles(ctx context.Context, path string) error {
+	if path == "" {
+		return nil
+	}
+	script, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	c, err := s.Connect(ctx, "postgres")
+	if err != nil {
+		return err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	for _, sql := range lexer.Statements(string(script)) {
+		if err := restore.Exec(ctx, c.PgConn(), sql); c.IsClosed() {
+			return err
+		} else if err != nil {
+			s.Log.Debug("could not create a role or membership", "error", err)
+		}
+	}
+	return nil
+}
+
+// BulkLoadSettings returns settings with additions for bulk loading. An instance needs no durability before it is ready.
+// Parallel query is disabled because workers return rows in arbitrary order and the same seed must produce the same
+// rows; index builds remain parallel. The memory limits allow for two sessions and for shared buffers, which take a
+// quarter.
+func BulkLoadSettings(settings map[string]string, memory int64) map[string]string {
+	most := func(mb, part int64) string { return fmt.Sprintf("%dMB", min(mb, max(part>>20, 4))) }
+	out := map[string]string{}
+	maps.Copy(out, settings)
+	maps.Copy(out, map[string]string{
+		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "wal_level": "minimal",
+		"max_wal_senders": "0", "autovacuum": "off", "max_wal_size": "4GB", "checkpoint_timeout": "1h", "jit": "off",
+		"max_parallel_workers_per_gather": "0", "work_mem": most(256, memory/8), "maintenance_work_mem": most(512, memory/4),
+		"hash_mem_multiplier": "2",
+	})
+	return out
 }

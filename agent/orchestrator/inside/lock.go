@@ -5,9 +5,8 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
-
-	"github.com/jackc/pgx/v5"
 )
 
 var (
@@ -68,9 +67,5 @@ func (s *Server) databases(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	defer c.Close(context.WithoutCancel(ctx))
-	rows, err := c.Query(ctx, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1")
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowTo[string])
+	return catalog.Values[string](ctx, c, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1")
 }

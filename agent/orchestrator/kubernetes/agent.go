@@ -71,7 +71,7 @@ func (p *agentPod) container() container {
 // owners returns the owner references that delete an instance when the agent's workload is uninstalled. A ReplicaSet is
 // not used, because each upgrade of a Deployment replaces it. An owner must be in the same namespace.
 func (p *agentPod) owners(namespace string) []ownerReference {
-	if p == nil || p.Metadata.Namespace != namespace {
+	if p.Metadata.Namespace != namespace {
 		return nil
 	}
 	for _, o := range p.Metadata.OwnerReferences {
@@ -84,12 +84,8 @@ func (p *agentPod) owners(namespace string) []ownerReference {
 
 var perUpgrade = []string{"pod-template-hash", "controller-revision-hash"}
 
-// peers returns the network policy peers that select the agent's pod. An agent outside the cluster has no known
-// address, so only its certificate restricts access.
+// peers returns the network policy peers that select the agent's pod.
 func (p *agentPod) peers() []api.Object {
-	if p == nil {
-		return nil
-	}
 	labels := maps.Clone(p.Metadata.Labels)
 	for _, l := range perUpgrade {
 		delete(labels, l)

@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"strconv"
-	"strings"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes/api"
-
-	"github.com/jackc/pgx/v5"
+	"foreshadow/agent/postgres/restore"
 )
 
 // CloudNativePG names the operator that can manage instances, each as a Cluster with one pod.
@@ -22,13 +21,10 @@ const CloudNativePG = "cloudnativepg"
 const (
 	operatorAnnotation = "foreshadow/operator" // the operator that manages the pod
 	operatorUser       = 26                    // runs PostgreSQL in the operator's images
-	statusPort         = 8000                  // port of the operator's instance manager
 	// superuser is the operator's role in each instance. The primary's role with the same name is renamed in the
 	// instance.
 	superuser        = "postgres"
 	renamedSuperuser = "foreshadow_postgres"
-	// placeholderName names the role and the database that the operator always creates.
-	placeholderName = "foreshadow_unused"
 	// startSetting identifies a set of settings, as startAnnotation does for pods.
 	startSetting = "foreshadow.start"
 )
@@ -48,9 +44,7 @@ func (c *Cluster) clusters() api.Resource { return c.resource("postgresql.cnpg.i
 // operated reports whether CloudNativePG manages an instance, regardless of the current settings. It reads the network
 // policy, which is created first and deleted last.
 func (c *Cluster) operated(ctx context.Context, name string) (bool, error) {
-	var policy struct {
-		Metadata struct{ Annotations map[string]string }
-	}
+	var policy annotated
 	err := c.opts.Client.Get(ctx, c.policies(), name, &policy)
 	if api.Is(err, "NotFound") {
 		err = nil
@@ -88,30 +82,11 @@ func (c *Cluster) apiServer(ctx context.Context) (api.Object, error) {
 	return api.Object{"to": to, "ports": ports}, nil
 }
 
-// cluster returns the Cluster object. The operator restarts PostgreSQL when a setting requires it.
-func (o *objects) cluster(s size, settings map[string]string, start string) api.Object {
-	parameters := maps.Clone(settings)
-	maps.Copy(parameters, map[string]string{startSetting: start, "min_wal_size": "32MB", "wal_keep_size": "0"})
-	storage := api.Object{"size": strconv.FormatInt(o.place.Volume, 10)}
-	if o.place.StorageClass != "" {
-		storage["storageClass"] = o.place.StorageClass
-	}
-	spec := api.Object{
-		"instances": 1, "imageName": o.place.Image, "storage": storage, "resources": s.resources(),
-		"enableSuperuserAccess": false, "enablePDB": false, "smartShutdownTimeout": 1,
-		"bootstrap": api.Object{"initdb": api.Object{"database": placeholderName, "owner": placeholderName, "encoding": "UTF8",
-			"localeCollate": "C.UTF-8", "localeCType": "C.UTF-8"}},
-		"certificates": api.Object{"serverCASecret": o.name, "serverTLSSecret": o.name, "clientCASecret": o.name,
-			"replicationTLSSecret": o.name},
-		"postgresql": api.Object{"parameters": parameters, "pg_hba": []string{strings.TrimSpace(hba), "host all all all reject"}},
-	}
-	if o.agentPod != nil && o.agentPod.Spec.ImagePullSecrets != nil {
-		spec["imagePullSecrets"] = o.agentPod.Spec.ImagePullSecrets
-	}
-	if o.place.PriorityClass != "" {
-		spec["priorityClassName"] = o.place.PriorityClass
-	}
-	return o.object("postgresql.cnpg.io/v1", "Cluster", api.Object{"spec": spec})
+// Parameters returns the settings for the Cluster object.
+func (o *objects) Parameters() map[string]string {
+	all := maps.Clone(o.Settings)
+	maps.Copy(all, map[string]string{startSetting: o.Start, "min_wal_size": "32MB", "wal_keep_size": "0"})
+	return all
 }
 
 // operatorLoading removes the bulk-load settings that do not work under the operator: its instance manager needs WAL,
@@ -128,11 +103,7 @@ func (s *Server) loaded(ctx context.Context, start string) (ok bool, err error) 
 	if start == loadingStart { // adopt has not run yet
 		role = superuser
 	}
-	cfg, err := s.config(role, "postgres")
-	if err != nil {
-		return false, err
-	}
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := s.connect(ctx, role)
 	if err != nil {
 		return false, err
 	}
@@ -145,17 +116,17 @@ func (s *Server) loaded(ctx context.Context, start string) (ok bool, err error) 
 // adopt makes a new operator-managed server match other instances: the bootstrap superuser becomes inside.Owner, and
 // "postgres" becomes a role that the primary's schema may use.
 func (s *Server) adopt(ctx context.Context) error {
-	cfg, err := s.config(superuser, "postgres")
-	if err != nil {
-		return err
-	}
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := s.connect(ctx, superuser)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	_, err = conn.PgConn().Exec(ctx, adoptSQL).ReadAll()
-	return err
+	return restore.Exec(ctx, conn.PgConn(), adoptSQL)
+}
+
+// connect opens a session without renaming the operator's role.
+func (s *Server) connect(ctx context.Context, role string) (*pgx.Conn, error) {
+	return (&inside.Server{Config: s.config}).ConnectAs(ctx, role, "postgres")
 }
 
 // phase returns the operator's status text for an instance that has no pod yet.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/pgwire/auth"
 )
 
@@ -25,14 +24,6 @@ const (
 	hbaFile    = "pg_hba.conf"
 )
 
-func serverKeys() []api.Object {
-	var out []api.Object
-	for _, name := range []string{serverCert, serverKey, agentCert, hbaFile} {
-		out = append(out, api.Object{"key": name, "path": name})
-	}
-	return out
-}
-
 // operatorKeys returns the secret in the form that CloudNativePG requires: one CA must sign both the agent's
 // certificate and the pod's. The pod could therefore log in like the agent, but it is already a superuser, so both use
 // the same key.
@@ -42,7 +33,7 @@ func operatorKeys(now time.Time) (keys, error) {
 }
 
 func newKeys(now time.Time) (keys, error) {
-	k := keys{hbaFile: []byte(hba)}
+	k := keys{hbaFile: []byte(hba + "\n")}
 	for _, pair := range [][2]string{{serverCert, serverKey}, {agentCert, agentKey}} {
 		var err error
 		if k[pair[0]], k[pair[1]], err = selfSigned(now); err != nil {

@@ -41,9 +41,7 @@ type Cluster struct{ opts Options }
 // New returns a Cluster without contacting the API server.
 func New(o Options) *Cluster {
 	o.Namespace = cmp.Or(o.Namespace, o.Client.Namespace())
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Cluster{o}
 }
 
@@ -147,19 +145,15 @@ func (c *Cluster) policies() api.Resource {
 	return c.resource("networking.k8s.io/v1", "networkpolicies")
 }
 
-type list struct {
-	Items []struct {
-		Metadata struct {
-			Name        string
-			Annotations map[string]string
-		}
-	}
+// annotated is any object, of which only the annotations are read.
+type annotated struct {
+	Metadata struct{ Annotations map[string]string }
 }
 
 // Instances lists this agent's instances that still have any objects. It reads the network policies, which are created
 // first and deleted last.
 func (c *Cluster) Instances(ctx context.Context) ([]string, error) {
-	var found list
+	var found struct{ Items []annotated }
 	if err := c.opts.Client.List(ctx, c.policies(), agentLabel+"="+c.opts.Agent, &found); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"foreshadow/agent/orchestrator/inside"
@@ -37,12 +38,7 @@ func (p *pod) runs(start string) bool {
 	if p.Metadata.DeletionTimestamp != "" || start != "" && p.Metadata.Annotations[startAnnotation] != start {
 		return false
 	}
-	for _, c := range p.Status.Conditions {
-		if c.Type == "Ready" {
-			return c.Status == "True"
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Status.Conditions, func(c condition) bool { return c.Type == "Ready" && c.Status == "True" })
 }
 
 // waitReason returns the reason, as Kubernetes reports it, why the pod is not ready.

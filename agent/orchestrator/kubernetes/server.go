@@ -27,7 +27,7 @@ type Instance struct {
 	CPU      int
 	Memory   int64 // bytes
 	Settings map[string]string
-	Tell     func(text string) // receives the reason why the pod is waiting; may be nil
+	OnWait   func(text string) // receives the reason why the pod is waiting
 }
 
 // Server is one instance's PostgreSQL.
@@ -38,7 +38,6 @@ type Server struct {
 	operated  bool // managed by CloudNativePG
 	identity  *tls.Config
 	objects   *objects // nil after Open
-	size      size
 	onWait    func(string)
 	address   atomic.Pointer[string] // last known pod IP
 
@@ -59,20 +58,24 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err := c.Remove(ctx, i.Name); err != nil {
 		return nil, err
 	}
-	agent, err := c.agent(ctx)
+	o, err := c.describe(ctx, i)
 	if err != nil {
 		return nil, err
 	}
-	o := &objects{name: c.object(i.Name), instance: i.Name, agent: c.opts.Agent, place: i.Place, agentPod: agent}
-	k, err := c.prepare(ctx, o)
+	kinds := []api.Resource{c.policies(), c.secrets()}
+	if !o.Operated() { // the operator creates the claim itself
+		kinds = append(kinds, c.claims())
+	}
+	for _, kind := range kinds {
+		if err := c.apply(ctx, kind, o); err != nil {
+			return nil, err
+		}
+	}
+	s, err := c.server(o.Name, o.Operated(), o.Keys)
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.server(o.name, o.operated(), k)
-	if err != nil {
-		return nil, err
-	}
-	s.objects, s.size, s.onWait = o, size{i.CPU, i.Memory}, i.Tell
+	s.objects, s.onWait = o, i.OnWait
 	loading := inside.BulkLoadSettings(i.Settings, i.Memory)
 	loading["maintenance_work_mem"] = loading["work_mem"] // more could exceed the pod's memory limit
 	loading["max_wal_size"] = i.Place.maxWALSize(4 << 30)
@@ -82,32 +85,25 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	return s, s.apply(ctx, loadingStart, loading)
 }
 
-func (c *Cluster) prepare(ctx context.Context, o *objects) (k keys, err error) {
-	if o.operated() {
-		if o.egress, err = c.apiServer(ctx); err != nil {
-			return nil, err
-		}
-		k, err = operatorKeys(time.Now())
-	} else {
-		k, err = newKeys(time.Now())
-	}
+// describe returns the values for a new instance's objects, with new keys.
+func (c *Cluster) describe(ctx context.Context, i Instance) (*objects, error) {
+	name := c.object(i.Name)
+	o := &objects{Place: i.Place, Name: name, Instance: i.Name, Major: c.opts.Major, CPU: i.CPU, Memory: i.Memory,
+		Labels: map[string]string{"app.kubernetes.io/managed-by": "foreshadow", agentLabel: c.opts.Agent,
+			"app.kubernetes.io/component": "predictive-instance", objectLabel: name}}
+	agent, err := c.agent(ctx)
 	if err != nil {
 		return nil, err
 	}
-	type step struct {
-		kind   api.Resource
-		object api.Object
+	if agent != nil { // an agent outside the cluster has no known address, so only its certificate restricts access
+		o.Owners, o.Peers, o.PullSecrets = agent.owners(o.Namespace), agent.peers(), agent.Spec.ImagePullSecrets
 	}
-	steps := []step{{c.policies(), o.policy()}, {c.secrets(), o.secret(k)}}
-	if !o.operated() { // the operator creates the claim itself
-		steps = append(steps, step{c.claims(), o.claim()})
+	if !o.Operated() {
+		o.Keys, err = newKeys(time.Now())
+	} else if o.Egress, err = c.apiServer(ctx); err == nil {
+		o.Keys, err = operatorKeys(time.Now())
 	}
-	for _, step := range steps {
-		if err := c.apply(ctx, step.kind, o.name, step.object); err != nil {
-			return nil, err
-		}
-	}
-	return k, nil
+	return o, err
 }
 
 // Wait returns when a new instance accepts connections.
@@ -120,11 +116,15 @@ func (s *Server) Wait(ctx context.Context) error {
 
 // apply creates or updates an object. It retries transient errors, so that an API server outage does not abort a long
 // build.
-func (c *Cluster) apply(ctx context.Context, kind api.Resource, name string, object api.Object) error {
+func (c *Cluster) apply(ctx context.Context, kind api.Resource, o *objects) error {
+	object, err := o.render(kind)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	err := poll(ctx, func() (bool, error) {
-		err := c.opts.Client.Apply(ctx, kind, name, object)
+	err = poll(ctx, func() (bool, error) {
+		err := c.opts.Client.Apply(ctx, kind, o.Name, object)
 		return err == nil, err
 	})
 	return rejectionError(kind, err)
@@ -132,8 +132,8 @@ func (c *Cluster) apply(ctx context.Context, kind api.Resource, name string, obj
 
 // rejectionError converts a rejection by the API server, such as an exceeded quota, to an error for the user.
 func rejectionError(kind api.Resource, err error) error {
-	var e *api.Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok {
 		return err
 	}
 	return sqlerr.New(sqlerr.ObjectNotInState, "Kubernetes refused to create %s in namespace %q", kind.Plural, kind.Namespace).
@@ -213,13 +213,8 @@ func (s *Server) kind() api.Resource {
 }
 
 func (s *Server) apply(ctx context.Context, start string, settings map[string]string) error {
-	var object api.Object
-	if s.operated {
-		object = s.objects.cluster(s.size, settings, start)
-	} else {
-		object = s.objects.statefulSet(s.cluster.opts.Major, s.size, settings, start)
-	}
-	return s.cluster.apply(ctx, s.kind(), s.name, object)
+	s.objects.Start, s.objects.Settings = start, settings
+	return s.cluster.apply(ctx, s.kind(), s.objects)
 }
 
 // Finish locks the instance down, and gives it its final settings.
@@ -237,8 +232,8 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 		}
 	}
 	settings = maps.Clone(settings)
-	settings["max_wal_size"] = s.objects.place.maxWALSize(1 << 30) // PostgreSQL's default
-	s.mu.Lock()                                                    // blocks Size during the restart
+	settings["max_wal_size"] = s.objects.maxWALSize(1 << 30) // PostgreSQL's default
+	s.mu.Lock()                                              // blocks Size during the restart
 	defer s.mu.Unlock()
 	if err := s.apply(ctx, "ready", settings); err != nil {
 		return err

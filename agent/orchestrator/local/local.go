@@ -3,6 +3,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,9 +23,6 @@ import (
 	"foreshadow/cluster/durable"
 )
 
-// MaxSocketDirLength is the maximum length of a socket directory's path.
-const MaxSocketDirLength = postgres.LongestSocketDir
-
 type Options struct {
 	Dir, SocketDir, BinDir, OSUser string
 	Settings                       map[string]string
@@ -43,12 +41,8 @@ type Server struct {
 
 func newServer(o Options, pg *postgres.Server) *Server {
 	s := &Server{opts: o, pg: pg}
-	s.Server = &inside.Server{Log: o.Log, Config: func(role, database string) (*pgx.ConnConfig, error) {
-		return pgx.ParseConfig(s.pg.DSN(role, database))
-	}}
-	if o.Log == nil {
-		s.Log = slog.New(slog.DiscardHandler)
-	}
+	config := func(role, database string) (*pgx.ConnConfig, error) { return pgx.ParseConfig(s.pg.DSN(role, database)) }
+	s.Server = &inside.Server{Config: config, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	return s
 }
 
@@ -200,9 +194,7 @@ func syncTree(dir string) error {
 }
 
 // syncFile calls fsync on a file or directory. It ignores files that the running server has removed.
-func syncFile(path string) error {
-	return ignoreMissing(durable.Sync(path))
-}
+func syncFile(path string) error { return ignoreMissing(durable.Sync(path)) }
 
 func ignoreMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {

@@ -113,8 +113,7 @@ func maskArray(dst, v []byte, element func(dst, v []byte) []byte) []byte {
 		dst, v = append(dst, v[:n]...), v[n:]
 	}
 	for i := 0; i < len(v); {
-		switch b := v[i]; {
-		case b == '{' || b == '}' || b == ',':
+		if b := v[i]; b == '{' || b == '}' || b == ',' {
 			dst = append(dst, b)
 			i++
 			continue

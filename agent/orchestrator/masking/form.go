@@ -111,11 +111,7 @@ func isEmail(v []byte) bool {
 }
 
 func isDay(v []byte) bool {
-	if v[4] != '-' || v[7] != '-' {
-		return false
-	}
-	_, err := time.Parse(time.DateOnly, string(v))
-	return err == nil
+	return v[4] == '-' && v[7] == '-' && valid(time.Parse(time.DateOnly, string(v)))
 }
 
 func isTimeOfDay(v []byte) bool {
@@ -130,10 +126,7 @@ func isTimeOfDay(v []byte) bool {
 // isClock reports whether v is the time part of a PostgreSQL or ISO 8601 timestamp: a separator, hours, minutes and
 // seconds, with an optional fraction and time zone.
 func isClock(v []byte) bool {
-	if len(v) < 9 || v[0] != ' ' && v[0]|0x20 != 't' {
-		return false
-	}
-	if _, err := time.Parse(time.TimeOnly, string(v[1:9])); err != nil {
+	if len(v) < 9 || v[0] != ' ' && v[0]|0x20 != 't' || !valid(time.Parse(time.TimeOnly, string(v[1:9]))) {
 		return false
 	}
 	for i, b := range v[9:] {

@@ -3,6 +3,7 @@ package masking
 import (
 	"context"
 	_ "embed" // for go:embed
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -185,10 +186,5 @@ func Merge(own []Rule, labels []Label) ([]Rule, error) {
 			rules[at] = r
 		}
 	}
-	out := make([]Rule, 0, len(rules))
-	for _, r := range rules {
-		out = append(out, r)
-	}
-	slices.SortFunc(out, func(a, b Rule) int { return strings.Compare(a.String(), b.String()) })
-	return out, nil
+	return slices.SortedFunc(maps.Values(rules), func(a, b Rule) int { return strings.Compare(a.String(), b.String()) }), nil
 }

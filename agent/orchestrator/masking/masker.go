@@ -1,3 +1,13 @@
+// Package masking replaces personal data before it enters a predictive instance, so that no original value is ever
+// written there: not in rows, planner statistics, query texts, workload parameters or the schema. Rules come from MASK
+// COLUMN statements and from PostgreSQL Anonymizer labels. Masking preserves equality, inequality, lengths, formats and
+// character classes, so keys, joins, check constraints, query plans and sizes remain valid.
+//
+// To plan an instance, call ReadSchema, ReadLabels, Merge and Make, and Plan.Suggest for the approvers. To build it,
+// call New with a fresh key. Then use Masker.Store for rows, Definition for each entry of the schema dump, Mask for
+// statistics and Statement for query texts.
+//
+// The package reads the catalog through its caller and opens no connections. It must not log or return original values.
 package masking
 
 import (
@@ -194,11 +204,14 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 	case c.family == records:
 		return c.record(p, dst, v)
 	}
-	size := 64
+	return p.value(c.family, c.floatSize(), dst, v)
+}
+
+func (c *Column) floatSize() int {
 	if c.Type == "float4" || c.Type == "_float4" {
-		size = 32
+		return 32
 	}
-	return p.value(c.family, size, dst, v)
+	return 64
 }
 
 // except masks a text unless the rule lists it. If the result is a listed value, it is masked again to avoid a

@@ -133,7 +133,7 @@ func (c *Column) column(p *permuter, in *result.Column, n int, m *columnBuffers)
 		return cleared(in, m.nulls), nil
 	}
 	if in.Kind == result.Text {
-		out.Bytes = c.texts(p, in, n, m)
+		out.Bytes = m.maskBytes(in, n, func(dst, v []byte) []byte { return c.mask(p, dst, v) })
 		return out, nil
 	}
 	if c.keepsForm() && !c.array {
@@ -145,23 +145,15 @@ func (c *Column) column(p *permuter, in *result.Column, n int, m *columnBuffers)
 				return out, nil
 			}
 		case in.Kind == result.Float:
-			size := 64
-			if c.Type == "float4" {
-				size = 32
-			}
+			size := c.floatSize()
 			m.floats = masked(m.floats, in.Floats, n, in, func(v float64) float64 { return p.float(v, size) })
 			out.Floats = m.floats
 			return out, nil
-		case in.Kind == result.Bytea, in.Kind == result.UUID:
-			m.text, m.bytes = m.text[:0], m.bytes[:0]
-			for i, v := range in.Bytes[:n] {
-				start := len(m.text)
-				if !in.Null(i) {
-					m.text = c.raw(p, m.text, v, in.Kind)
-				}
-				m.bytes = append(m.bytes, m.text[start:len(m.text):len(m.text)])
-			}
-			out.Bytes = m.bytes
+		case in.Kind == result.Bytea:
+			out.Bytes = m.maskBytes(in, n, p.bytes)
+			return out, nil
+		case in.Kind == result.UUID:
+			out.Bytes = m.maskBytes(in, n, p.binaryUUID)
 			return out, nil
 		}
 	}
@@ -185,22 +177,20 @@ func cleared(in *result.Column, nulls []bool) result.Column {
 	return out
 }
 
-func (c *Column) texts(p *permuter, in *result.Column, n int, m *columnBuffers) [][]byte {
+// maskBytes masks the first n values of a column into the buffers.
+func (m *columnBuffers) maskBytes(in *result.Column, n int, mask func(dst, v []byte) []byte) [][]byte {
 	m.text, m.bytes = m.text[:0], m.bytes[:0]
 	for i, v := range in.Bytes[:n] {
 		start := len(m.text)
 		if !in.Null(i) {
-			m.text = c.mask(p, m.text, v)
+			m.text = mask(m.text, v)
 		}
 		m.bytes = append(m.bytes, m.text[start:len(m.text):len(m.text)])
 	}
 	return m.bytes
 }
 
-func (c *Column) raw(p *permuter, dst, v []byte, kind result.Kind) []byte {
-	if kind == result.Bytea {
-		return p.bytes(dst, v)
-	}
+func (p *permuter) binaryUUID(dst, v []byte) []byte {
 	var text [36]byte
 	start := len(dst)
 	dst = p.text(dst, encode.AppendUUID(text[:0], v))

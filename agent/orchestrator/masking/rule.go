@@ -1,11 +1,13 @@
 package masking
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"foreshadow/sql/lexer"
+	"foreshadow/sql/ast"
+	sqlparse "foreshadow/sql/parse"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -70,97 +72,22 @@ func (r Rule) usingClause() string {
 // ParseRule parses MASK COLUMN [schema.]table.column [USING method]. The schema defaults to public. Make checks later
 // whether the column exists and supports the method.
 func ParseRule(statement string) (Rule, error) {
-	tokens := slices.DeleteFunc(lexer.Scan(statement), func(t lexer.Token) bool { return t.Kind == lexer.Comment })
-	if n := len(tokens); n > 0 && tokens[n-1].Is(";") {
-		tokens = tokens[:n-1]
+	st, err := sqlparse.Statement(statement)
+	m, _ := st.(ast.MaskColumn)
+	if len(m.Rules) != 1 || m.Rules[0].Remove {
+		return Rule{}, cmp.Or(err, error(sqlerr.New(sqlerr.SyntaxError, "expected one MASK COLUMN rule")))
 	}
-	p := ruleParser{statement: statement, tokens: tokens}
-	if !p.accept("mask") || !p.accept("column") {
-		return Rule{}, p.unexpected()
-	}
-	var names []string
-	for {
-		if p.end() || !p.tokens[p.at].Name() || p.tokens[p.at].Value == "" {
-			return Rule{}, p.unexpected()
-		}
-		names = append(names, p.tokens[p.at].Value)
-		p.at++
-		if !p.accept(".") {
-			break
-		}
-	}
-	switch len(names) {
-	case 2:
+	names := m.Rules[0].Column
+	if len(names) == 2 {
 		names = append([]string{"public"}, names...)
-	case 3:
-	default:
-		return Rule{}, sqlerr.New(sqlerr.SyntaxError, "column name must be qualified").
-			WithHint("Write MASK COLUMN schema.table.column.")
 	}
-	r := Rule{Schema: names[0], Table: names[1], Column: names[2]}
-	if p.end() {
-		return r, nil
+	r := Rule{Schema: names[0], Table: names[1], Column: names[2], Method: Method(m.Rules[0].Method),
+		Arguments: m.Rules[0].Arguments}
+	if r.Method != Default && !slices.Contains(methods, r.Method) {
+		return Rule{}, sqlerr.New(sqlerr.UndefinedObject, "masking method \"%s\" does not exist", r.Method).
+			WithHint("Methods are %s.", quote.List(methods, func(m Method) string { return string(m) }))
 	}
-	if !p.accept("using") {
-		return Rule{}, p.unexpected()
-	}
-	return r, p.method(&r)
-}
-
-type ruleParser struct {
-	statement string
-	tokens    []lexer.Token
-	at        int
-}
-
-func (p *ruleParser) end() bool { return p.at == len(p.tokens) }
-
-func (p *ruleParser) accept(value string) bool {
-	if p.end() || !p.tokens[p.at].Is(value) {
-		return false
-	}
-	p.at++
-	return true
-}
-
-func (p *ruleParser) unexpected() error {
-	if p.end() {
-		return sqlerr.New(sqlerr.SyntaxError, "syntax error at end of input")
-	}
-	t := p.tokens[p.at]
-	return sqlerr.New(sqlerr.SyntaxError, "syntax error at or near \"%s\"", p.statement[t.From:t.To]).
-		At(len([]rune(p.statement[:t.From])) + 1)
-}
-
-func (p *ruleParser) method(r *Rule) error {
-	if p.end() {
-		return p.unexpected()
-	}
-	i := slices.Index(methods, Method(p.tokens[p.at].Value))
-	if i < 0 || p.tokens[p.at].Kind != lexer.Word {
-		return sqlerr.New(sqlerr.UndefinedObject, "masking method \"%s\" does not exist", p.tokens[p.at].Value).
-			WithHint("Methods are %s.", list(methods))
-	}
-	r.Method = methods[i]
-	p.at++
-	for !p.end() {
-		t := p.tokens[p.at]
-		value, sign := t.Value, ""
-		if t.Is("-") && p.at+1 < len(p.tokens) {
-			p.at++
-			t = p.tokens[p.at]
-			value, sign = "-"+t.Value, "-"
-		}
-		if t.Kind != lexer.Numeral && (t.Kind != lexer.Literal || sign != "") {
-			return p.unexpected()
-		}
-		r.Arguments = append(r.Arguments, value)
-		p.at++
-		if !p.end() && !p.accept(",") {
-			return p.unexpected()
-		}
-	}
-	return r.checkArguments()
+	return r, r.checkArguments()
 }
 
 func (r *Rule) checkArguments() error {
@@ -194,10 +121,6 @@ func (r *Rule) checkArguments() error {
 		}
 	}
 	return nil
-}
-
-func list[T ~string](values []T) string {
-	return quote.List(values, func(v T) string { return string(v) })
 }
 
 // noise is a ratio for numbers, or a maximum shift in seconds for times.

@@ -128,58 +128,45 @@ func (p *planner) verifyMethod(c *columnState) {
 
 func (p *planner) verifyConstant(c *columnState, v string) {
 	d := c.decision
-	var err error
-	switch d.family {
-	case textual:
-		if d.Limit > 0 && utf8.RuneCountInString(v) > d.Limit && !d.array {
-			p.refuse(c, stringTooLong, fmt.Sprintf("The constant is longer than %d characters.", d.Limit), "",
-				"Give a shorter one.")
-			return
-		}
-	case integers:
-		_, err = strconv.ParseInt(v, 10, map[string]int{"int2": 16, "int4": 32}[d.Type])
-	case numerics, floats:
-		_, err = strconv.ParseFloat(v, 64)
-		if whole, _, _ := strings.Cut(strings.TrimPrefix(v, "-"), "."); d.Limit > 0 && len(whole) > d.Limit {
-			err = strconv.ErrRange
-		}
-	case days:
-		_, err = time.Parse(time.DateOnly, v)
-	case moments:
-		if _, err = time.Parse(time.DateTime, v); err != nil {
-			_, err = time.Parse(time.DateOnly, v)
-		}
-	case uuids:
-		if formOf([]byte(v)) != uuid {
-			err = strconv.ErrSyntax
-		}
-	case addresses:
-		_, err = netip.ParseAddr(v)
-	case documents:
-		if !json.Valid([]byte(v)) {
-			err = strconv.ErrSyntax
-		}
-	case blobs:
-		if !regexp.MustCompile(`^\\x([0-9a-f]{2})*$`).MatchString(v) {
-			err = strconv.ErrSyntax
-		}
-	default:
-		err = strconv.ErrSyntax
-		if d.Type == "bool" && (v == "true" || v == "false") {
-			err = nil
-		}
-	}
-	if d.array {
-		err = nil
-		if v != "{}" {
-			err = strconv.ErrSyntax
-		}
-	}
-	if err != nil {
+	if d.family == textual && d.Limit > 0 && utf8.RuneCountInString(v) > d.Limit && !d.array {
+		p.refuse(c, stringTooLong, fmt.Sprintf("The constant is longer than %d characters.", d.Limit), "", "Give a shorter one.")
+	} else if !d.accepts(v) {
 		p.refuse(c, sqlerr.InvalidText, fmt.Sprintf("The constant is not known to be a value of type %s.", d.Type), "",
 			"Write it as PostgreSQL does, or use method null.")
 	}
 }
+
+var hexBytea = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
+
+// accepts reports whether a text is known to be a value of the column's type.
+func (c *Column) accepts(v string) bool {
+	if c.array {
+		return v == "{}"
+	}
+	switch c.family {
+	case textual:
+		return true
+	case integers:
+		return valid(strconv.ParseInt(v, 10, map[string]int{"int2": 16, "int4": 32}[c.Type]))
+	case numerics, floats:
+		whole, _, _ := strings.Cut(strings.TrimPrefix(v, "-"), ".")
+		return valid(strconv.ParseFloat(v, 64)) && (c.Limit <= 0 || len(whole) <= c.Limit)
+	case days, moments:
+		return valid(time.Parse(time.DateOnly, v)) || c.family == moments && valid(time.Parse(time.DateTime, v))
+	case uuids:
+		return formOf([]byte(v)) == uuid
+	case addresses:
+		return valid(netip.ParseAddr(v))
+	case documents:
+		return json.Valid([]byte(v))
+	case blobs:
+		return hexBytea.MatchString(v)
+	}
+	return c.Type == "bool" && (v == "true" || v == "false")
+}
+
+// valid reports whether a parser succeeded.
+func valid[T any](_ T, err error) bool { return err == nil }
 
 func (c *Column) injective() bool {
 	if c.method == Hash {

@@ -34,8 +34,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{Keeper: keeper, log: o.Switcher.Log}
-	o.Switcher.Standby, o.Switcher.Ready = s.standby, s.items
-	o.Switcher.Follow = func(f switchover.Follower) error { return s.Adopt(successor.Follower(f)) }
+	o.Switcher.Standby, o.Switcher.Ready, o.Switcher.Follow = s.standby, s.items, s.Adopt
 	if s.Switcher, err = switchover.New(o.Switcher); err != nil {
 		return nil, errors.Join(err, keeper.Close())
 	}

@@ -1,6 +1,7 @@
 package successor
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -85,11 +86,7 @@ func readReplicationState(ctx context.Context, conn *pgx.Conn, slot string) (v r
 	if conn == nil {
 		return v, errors.New("the primary cannot be reached")
 	}
-	var end string
-	if err = conn.QueryRow(ctx, watchSQL, slot).Scan(&v.timeline, &end, &v.slot, &v.kept, &v.state); err == nil {
-		v.end, err = history.ParseLSN(end)
-	}
-	if err != nil {
+	if err := conn.QueryRow(ctx, watchSQL, slot).Scan(&v.timeline, &v.end, &v.slot, &v.kept, &v.state); err != nil {
 		return v, fmt.Errorf("read replication state from the primary: %w", err)
 	}
 	return v, nil
@@ -234,12 +231,9 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 
 // compareSettings checks the settings that a hot standby must not set lower than the primary.
 func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *checklist) error {
-	theirs, err := postgres.ReadStandbyMinimums(ctx, conn)
-	if err != nil {
-		return err
-	}
-	ours, err := postgres.ReadStandbyMinimums(ctx, own)
-	if err != nil {
+	theirs, theirErr := postgres.ReadStandbyMinimums(ctx, conn)
+	ours, ourErr := postgres.ReadStandbyMinimums(ctx, own)
+	if err := cmp.Or(theirErr, ourErr); err != nil {
 		return err
 	}
 	var low, want []string

@@ -16,7 +16,7 @@ const compareEvery = 10 * time.Minute
 
 type comparison struct {
 	at                     time.Time
-	extensions, collations Status
+	extensions, collations []string // the differences
 	hot                    []pages
 	size                   int64 // of the primary's databases
 }
@@ -25,7 +25,6 @@ type comparison struct {
 func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error {
 	if now := k.opts.Now(); now.Sub(s.comparison.at) >= compareEvery {
 		t := comparison{at: now}
-		var missing, versions []string
 		err := k.source.eachDatabase(ctx, func(name string, conn *pgx.Conn) error {
 			if err := conn.QueryRow(ctx, "SELECT $1::int8 + pg_database_size(current_database())", t.size).Scan(&t.size); err != nil {
 				return err
@@ -46,9 +45,9 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 				}
 				text := fmt.Sprintf("%s in %s: %s instead of %s", n.name, name, cmp.Or(ours[n], "none"), cmp.Or(theirs[n], "none"))
 				if n.kind == "extension" {
-					missing = append(missing, text)
+					t.extensions = append(t.extensions, text)
 				} else {
-					versions = append(versions, text)
+					t.collations = append(t.collations, text)
 				}
 			}
 			return err
@@ -60,20 +59,12 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 			k.opts.Log.Warn("could not read the primary's hot pages", "successor", s.record.Config.Name, "error", err)
 			t.hot = s.comparison.hot
 		}
-		t.extensions = same("extensions", missing, "the primary's extensions in its versions")
-		t.collations = same("collations", versions, "the primary's collation versions")
 		s.comparison = t
 	}
-	for _, i := range []Status{s.comparison.extensions, s.comparison.collations} {
-		l.add(i.Item, i.OK, i.Found, i.Needed)
+	same := func(item string, differences []string, needed string) {
+		l.add(item, len(differences) == 0, cmp.Or(strings.Join(differences, "; "), "the same"), needed)
 	}
+	same("extensions", s.comparison.extensions, "the primary's extensions in its versions")
+	same("collations", s.comparison.collations, "the primary's collation versions")
 	return nil
-}
-
-func same(item string, differences []string, needed string) Status {
-	found := "the same"
-	if len(differences) > 0 {
-		found = strings.Join(differences, "; ")
-	}
-	return Status{Item: item, OK: len(differences) == 0, Found: found, Needed: needed}
 }

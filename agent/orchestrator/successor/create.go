@@ -187,46 +187,26 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	working, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	result := make(chan error, 1)
-	go func() { result <- work(working) }()
-	tick := time.NewTicker(k.buildPollInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case err := <-result:
-			return err
-		case <-tick.C:
-		}
+	check := func() error {
 		var phase string
 		var done, total, kept int64
-		if err := conn.QueryRow(working, progressSQL, c.Burden.Slot).Scan(&phase, &done, &total, &kept); err != nil {
-			cancel(fmt.Errorf("watch the slot: %w", err))
-			return cancelCause(<-result, working)
+		if err := conn.QueryRow(ctx, progressSQL, c.Burden.Slot).Scan(&phase, &done, &total, &kept); err != nil {
+			return fmt.Errorf("watch the slot: %w", err)
 		}
 		if phase != "" {
 			step(phase, done, total, "bytes")
 		}
 		if free, _, err := machine.Disk(k.opts.Dir); err == nil && free < k.reserve {
-			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", units.Size(free), k.opts.Dir).
-				WithHint("Set successor.dir to a directory on a larger disk."))
-			return cancelCause(<-result, working)
+			return sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", units.Size(free), k.opts.Dir).
+				WithHint("Set successor.dir to a directory on a larger disk.")
 		}
 		if kept > c.Burden.WALKeep {
-			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", units.Size(c.Burden.WALKeep)).
-				WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time."))
-			return cancelCause(<-result, working)
+			return sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor",
+				units.Size(c.Burden.WALKeep)).WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time.")
 		}
+		return nil
 	}
-}
-
-// cancelCause returns the cause of the cancellation if canceled work failed, and err otherwise.
-func cancelCause(err error, ctx context.Context) error {
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
+	return pace.Watch(ctx, k.buildPollInterval, check, work)
 }
 
 // catchUp waits until the standby has replayed the primary's WAL up to the position at the time of the call.
@@ -236,7 +216,7 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 		return err
 	}
 	var first history.LSN
-	for {
+	for range pace.Every(ctx, k.buildPollInterval) {
 		if !s.control.Running() {
 			return fmt.Errorf("the successor's server ended: %s", s.control.LogTail(10))
 		}
@@ -252,8 +232,6 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 			first = cmp.Or(first, at)
 			step("catch up", int64(at-first), int64(goal.end-first), "bytes")
 		}
-		if !pace.Sleep(ctx, k.buildPollInterval) {
-			return context.Cause(ctx)
-		}
 	}
+	return context.Cause(ctx)
 }

@@ -146,8 +146,8 @@ const probePrefix = "probe-"
 
 // findBackup returns an error unless pg_basebackup of the same or a newer major version is installed.
 func findBackup(ctx context.Context, server *postgres.Server) error {
-	said, _ := server.Command(ctx, "pg_basebackup", "--version").Output() // empty if it is not installed
-	_, version, _ := strings.Cut(string(said), "(PostgreSQL) ")
+	output, _ := server.Command(ctx, "pg_basebackup", "--version").Output() // empty if it is not installed
+	_, version, _ := strings.Cut(string(output), "(PostgreSQL) ")
 	major := 0
 	_, _ = fmt.Sscan(version, &major) // also 18beta1
 	if major < server.Version() {

@@ -1,6 +1,7 @@
 package successor
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"strings"
@@ -35,11 +36,7 @@ var parameters = parameter.List[requestParams]{
 		return parameter.Invalid("role", v, "The only valid value is successor.")
 	}},
 	{Name: "memory", Read: func(w *requestParams, v string) error {
-		n, err := units.ParseSize(v)
-		if w.memory = n; err != nil || n < 64<<20 {
-			return parameter.Invalid("memory", v, "Give a size of at least 64MB, such as '32GB'.")
-		}
-		return nil
+		return parameter.Size(v, "memory", "64MB", "32GB", &w.memory)
 	}},
 	{Name: "cpu", Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
 	{Name: "connections", Read: func(w *requestParams, v string) error {
@@ -64,10 +61,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if err := k.checkName(r.Name); err != nil {
 		return Config{}, err
 	}
-	if r.Now.IsZero() {
-		r.Now = k.opts.Now()
-	}
-	now := r.Now.UTC().Truncate(time.Second)
+	now := cmp.Or(r.Now, k.opts.Now()).UTC().Truncate(time.Second)
 	c := Config{Role: "successor", Name: r.Name, Source: r.Source, PlannedAt: now, Horizon: now.Add(r.Horizon.Truncate(time.Second)),
 		Burden: PrimaryLimits{Slot: slotName(r.Name), WALKeep: k.opts.WALKeep, Rate: k.opts.Rate, Connections: 5},
 		Access: "It has every row and login of the primary, unmasked. Nobody can log in to it through the agent.",

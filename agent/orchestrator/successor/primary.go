@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"log/slog"
 	"os"
 	"slices"
@@ -86,38 +87,37 @@ func isBackend(pid int, role, database string) bool {
 
 func (p *primary) validate(role, slot string) error {
 	name := quote.Ident(role)
-	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }
 	switch {
 	case p.managed != "":
-		return unfit(sqlerr.FeatureNotSupported, "a managed service does not let its data directory be copied").
+		return sqlerr.New(sqlerr.FeatureNotSupported, "a managed service does not let its data directory be copied").
 			WithDetail("Role %q exists on the primary.", p.managed).
 			WithHint("Let the service make a larger replica, and use foreshadow.volume_forecast for its size.")
 	case p.standby:
-		return unfit(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
+		return sqlerr.New(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
 			WithHint("Name the primary, or all servers: host=a,b target_session_attrs=read-write.")
 	case !p.replicates:
-		return unfit(sqlerr.InsufficientPrivilege, "role %q lacks the REPLICATION attribute", role).
+		return sqlerr.New(sqlerr.InsufficientPrivilege, "role %q lacks the REPLICATION attribute", role).
 			WithHint("On the primary: ALTER ROLE %s REPLICATION;", name)
 	case !p.reads:
-		return unfit(sqlerr.InsufficientPrivilege, "role %q may not read all settings and statistics", role).
+		return sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read all settings and statistics", role).
 			WithHint("On the primary: GRANT pg_monitor TO %s;", name)
 	case p.walLevel == "minimal":
-		return unfit(sqlerr.ObjectNotInState, "wal_level is minimal, which does not support standbys").
+		return sqlerr.New(sqlerr.ObjectNotInState, "wal_level is minimal, which does not support standbys").
 			WithHint("On the primary: ALTER SYSTEM SET wal_level = 'logical'; then restart it.")
 	case p.senders < 2:
-		return unfit(sqlerr.ConfigurationLimit, "the primary has %d free WAL senders; a build needs 2", p.senders).
+		return sqlerr.New(sqlerr.ConfigurationLimit, "the primary has %d free WAL senders; a build needs 2", p.senders).
 			WithHint("Raise max_wal_senders on the primary and restart it.")
 	case p.slotTaken:
-		return unfit(sqlerr.DuplicateObject, "replication slot %q exists already on the primary", slot).
+		return sqlerr.New(sqlerr.DuplicateObject, "replication slot %q exists already on the primary", slot).
 			WithHint("Choose another name, or, if the slot is unused: SELECT pg_drop_replication_slot('%s');", slot)
 	case p.slots < 1:
-		return unfit(sqlerr.ConfigurationLimit, "all replication slots of the primary are in use").
+		return sqlerr.New(sqlerr.ConfigurationLimit, "all replication slots of the primary are in use").
 			WithHint("Raise max_replication_slots on the primary and restart it.")
 	case p.tablespaces != "":
 		return p.refuseTablespaces()
 	case slices.ContainsFunc(strings.FieldsFunc(p.synchronous, func(r rune) bool { return strings.ContainsRune("(), ", r) }),
 		func(s string) bool { s = strings.Trim(s, `"`); return s == "*" || strings.EqualFold(s, slot) }):
-		return unfit(sqlerr.ObjectNotInState, "synchronous_standby_names includes the successor, so commits would wait for it "+
+		return sqlerr.New(sqlerr.ObjectNotInState, "synchronous_standby_names includes the successor, so commits would wait for it "+
 			"whenever it restarts").WithHint("Name your other standbys in synchronous_standby_names, and not *.")
 	}
 	return nil
@@ -184,4 +184,35 @@ func (src source) identify(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return rows[0][0], nil
+}
+
+// eachDatabase visits the primary's databases that the agent may connect to. It skips templates, because a connection
+// to one blocks CREATE DATABASE. It also skips databases that reject the connection or were just dropped.
+func (src source) eachDatabase(ctx context.Context, visit func(name string, conn *pgx.Conn) error) error {
+	conn, err := src.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	names, err := catalog.Values[string](ctx, conn, "SELECT datname::text FROM pg_database WHERE datallowconn "+
+		"AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1")
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		conn, err := session(ctx, conninfo.With(src.dsn, "dbname", name))
+		if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
+			src.log.Warn("could not connect to a database; it is not compared with the successor", "database", name,
+				"error", refusal.Message)
+			continue
+		}
+		if err == nil {
+			err = visit(name, conn)
+			_ = conn.Close(context.WithoutCancel(ctx))
+		}
+		if err != nil {
+			return fmt.Errorf("database %q: %w", name, err)
+		}
+	}
+	return nil
 }

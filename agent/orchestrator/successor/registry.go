@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -65,7 +66,7 @@ func (g *registry) load() error {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if folder := filepath.Base(filepath.Dir(path)); err == nil && r.Config.Name != folder {
+		if name := filepath.Base(filepath.Dir(path)); err == nil && r.Config.Name != name {
 			err = fmt.Errorf("it is of successor %q", r.Config.Name)
 		}
 		if err != nil {
@@ -132,13 +133,10 @@ func (g *registry) lookup(name string) (*successor, error) {
 	return s, nil
 }
 
-func (g *registry) all() (out []*successor) {
+func (g *registry) all() []*successor {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, s := range g.successors {
-		out = append(out, s)
-	}
-	return out
+	return slices.Collect(maps.Values(g.successors))
 }
 
 func (g *registry) recordOf(s *successor) record {

@@ -125,21 +125,19 @@ func (src source) dropSlot(ctx context.Context, slot string) error {
 		return fmt.Errorf("drop slot %q: %w", slot, err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	for {
+	for range pace.Every(ctx, 50*time.Millisecond) {
 		_, err := conn.Exec(ctx, `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots
 			WHERE slot_name = $1 AND slot_type = 'physical'`, slot)
-		if pg := (*pgconn.PgError)(nil); !errors.As(err, &pg) || pg.Code != sqlerr.ObjectInUse {
-			if err != nil {
-				return fmt.Errorf("drop slot %q: %w", slot, err)
-			}
+		if err == nil {
 			return nil
 		}
-		if _, err := conn.Exec(ctx, `SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots
-			WHERE slot_name = $1 AND active`, slot); err != nil {
+		if pg, ok := errors.AsType[*pgconn.PgError](err); ok && pg.Code == sqlerr.ObjectInUse {
+			_, err = conn.Exec(ctx, `SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots
+				WHERE slot_name = $1 AND active`, slot)
+		}
+		if err != nil {
 			return fmt.Errorf("drop slot %q: %w", slot, err)
 		}
-		if !pace.Sleep(ctx, 50*time.Millisecond) {
-			return context.Cause(ctx)
-		}
 	}
+	return context.Cause(ctx)
 }

@@ -241,10 +241,8 @@ func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 // giveUp drops a successor's slot and schedules a rebuild. A former primary is not rebuilt.
 func (k *Keeper) giveUp(ctx context.Context, s *successor, why string) error {
 	c := s.record.Config
-	if s.record.Follower != nil {
-		return k.source.dropSlot(ctx, c.Burden.Slot)
-	}
-	if err := k.source.dropSlot(ctx, c.Burden.Slot); err != nil { // first, because the successor may hang
+	// The slot is dropped first, because the successor may hang.
+	if err := k.source.dropSlot(ctx, c.Burden.Slot); err != nil || s.record.Follower != nil {
 		return err
 	}
 	k.opts.Log.Warn("rebuilding a successor", "successor", c.Name, "reason", why)

@@ -122,11 +122,8 @@ func (k *Keeper) dsn(s *successor, database string) string {
 	if f := s.record.Follower; f != nil {
 		dsn, host, port = k.opts.DSN, f.Host, f.Port
 	}
-	for _, p := range [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"user", k.source.role}, {"dbname", database},
-		{"target_session_attrs", "any"}} {
-		dsn = conninfo.With(dsn, p[0], p[1])
-	}
-	return dsn
+	return conninfo.With(dsn, "host", host, "port", strconv.Itoa(port), "user", k.source.role, "dbname", database,
+		"target_session_attrs", "any")
 }
 
 func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
@@ -140,20 +137,12 @@ func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
 // session opens an agent session with a short lock timeout. A waiting session would hold a snapshot and make others
 // queue behind it.
 func session(ctx context.Context, dsn string) (*pgx.Conn, error) {
-	cfg, err := conninfo.Session(dsn, conninfo.Settings{"application_name": "foreshadow successor", "lock_timeout": "1s"})
-	if err != nil {
-		return nil, err
-	}
-	cfg.ConnectTimeout = 10 * time.Second
-	return pgx.ConnectConfig(ctx, cfg)
+	return conninfo.Connect(ctx, dsn, conninfo.Settings{"application_name": "foreshadow successor", "lock_timeout": "1s"})
 }
 
-func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
-	var end string
-	if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_wal_replay_lsn(), '0/0')::text").Scan(&end); err != nil {
-		return 0, err
-	}
-	return history.ParseLSN(end)
+func replayed(ctx context.Context, conn *pgx.Conn) (at history.LSN, err error) {
+	err = conn.QueryRow(ctx, "SELECT coalesce(pg_last_wal_replay_lsn() - '0/0', 0)::int8").Scan(&at)
+	return at, err
 }
 
 // start starts a successor's server unless it is running.

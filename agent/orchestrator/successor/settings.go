@@ -48,24 +48,21 @@ func (src source) readSettings(ctx context.Context) (map[string]string, error) {
 		return nil, fmt.Errorf("connect to the primary: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	rows, err := conn.Query(ctx, settingsSQL)
-	if err != nil {
-		return nil, err
-	}
+	rows, err := catalog.Rows[struct {
+		Name, Scope, Value string
+		Overridden         bool
+	}](ctx, conn, settingsSQL)
 	all := map[string]string{}
 	var hidden, ask []string
-	var name, scope, value string
-	var overridden bool
-	_, err = pgx.ForEachRow(rows, []any{&name, &scope, &value, &overridden}, func() error {
+	for _, r := range rows {
 		switch {
-		case slices.Contains(uncopiedSettings, name) || strings.HasPrefix(name, "recovery_target"):
-		case overridden:
-			hidden, ask = append(hidden, name), append(ask, "SHOW "+name)
+		case slices.Contains(uncopiedSettings, r.Name) || strings.HasPrefix(r.Name, "recovery_target"):
+		case r.Overridden:
+			hidden, ask = append(hidden, r.Name), append(ask, "SHOW "+r.Name)
 		default:
-			all[name] = value
+			all[r.Name] = r.Value
 		}
-		return nil
-	})
+	}
 	if err == nil {
 		err = readCustom(ctx, conn, all)
 	}
@@ -167,11 +164,9 @@ func (s *successor) passwordFile() string { return filepath.Join(s.dir, "pgpass"
 func (src source) primaryConnInfo(s *successor) string {
 	dsn := conninfo.WithoutPassword(src.dsn)
 	if cfg, err := conninfo.Parse(src.dsn); err == nil && len(cfg.Fallbacks) == 0 { // libpq's defaults differ from pgx's
-		dsn = conninfo.With(conninfo.With(dsn, "host", cfg.Host), "port", strconv.Itoa(int(cfg.Port)))
+		dsn = conninfo.With(dsn, "host", cfg.Host, "port", strconv.Itoa(int(cfg.Port)))
 	}
-	dsn = conninfo.With(dsn, "user", src.role)
-	dsn = conninfo.With(dsn, "passfile", s.passwordFile())
-	return conninfo.With(dsn, "application_name", s.record.Config.Burden.Slot)
+	return conninfo.With(dsn, "user", src.role, "passfile", s.passwordFile(), "application_name", s.record.Config.Burden.Slot)
 }
 
 func (src source) password() []byte {

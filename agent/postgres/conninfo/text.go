@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -17,16 +18,21 @@ func splitURI(dsn string) (scheme, rest string, ok bool) {
 	return "", dsn, false
 }
 
-// With appends a parameter to a connection string, where it overrides earlier ones.
-func With(dsn, name, value string) string {
-	if _, _, ok := splitURI(dsn); !ok {
-		return strings.TrimSpace(dsn + " " + name + "='" + escapes.Replace(value) + "'")
+// With appends parameters, given as names and values, to a connection string, where they override earlier ones.
+func With(dsn string, parameters ...string) string {
+	_, _, uri := splitURI(dsn)
+	for p := range slices.Chunk(parameters, 2) {
+		separator := "?"
+		if strings.Contains(dsn, "?") {
+			separator = "&"
+		}
+		if uri {
+			dsn += separator + p[0] + "=" + strings.ReplaceAll(url.QueryEscape(p[1]), "+", "%20")
+		} else {
+			dsn = strings.TrimSpace(dsn + " " + p[0] + "='" + escapes.Replace(p[1]) + "'")
+		}
 	}
-	separator := "?"
-	if strings.Contains(dsn, "?") {
-		separator = "&"
-	}
-	return dsn + separator + name + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
+	return dsn
 }
 
 // Default adds a parameter to a connection string unless the string already sets it.

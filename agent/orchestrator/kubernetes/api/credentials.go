@@ -35,12 +35,9 @@ func inCluster(host, port, dir string) (*Client, error) {
 	if host == "" {
 		return nil, errors.New("the agent does not run in a pod, and no kubeconfig is set")
 	}
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
-	if err != nil {
-		return nil, fmt.Errorf("read the pod's service account: %w", err)
-	}
+	ca, caErr := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	namespace, err := os.ReadFile(filepath.Join(dir, "namespace"))
-	if err != nil {
+	if err := cmp.Or(caErr, err); err != nil {
 		return nil, fmt.Errorf("read the pod's service account: %w", err)
 	}
 	roots, err := pool(ca)
@@ -159,12 +156,9 @@ func (u user) login(dir string, settings *tls.Config) (token func() (string, err
 	case u.Cert == "" && u.CertData == "":
 		return nil, errors.New("the user has neither a token nor a certificate; credential plugins are not supported")
 	}
-	cert, err := content(dir, u.Cert, u.CertData)
-	if err != nil {
-		return nil, err
-	}
-	key, err := content(dir, u.Key, u.KeyData)
-	if err != nil {
+	cert, certErr := content(dir, u.Cert, u.CertData)
+	key, keyErr := content(dir, u.Key, u.KeyData)
+	if err := cmp.Or(certErr, keyErr); err != nil {
 		return nil, err
 	}
 	pair, err := tls.X509KeyPair(cert, key)

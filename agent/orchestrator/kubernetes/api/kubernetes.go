@@ -36,14 +36,14 @@ func (e *Error) Error() string { return e.Message }
 
 // Is reports whether err is an Error with the given reason, such as "NotFound".
 func Is(err error, reason string) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Reason == reason
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Reason == reason
 }
 
 // IsTransient reports whether err is transient: the server is unreachable or overloaded, or asks for a retry.
 func IsTransient(err error) bool {
-	var e *Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
 		return err != nil
 	}
 	// The server also returns 500 during an etcd leader election.
@@ -130,11 +130,18 @@ func (r Resource) path(name string) string {
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answer, err := c.send(ctx, method, path, query, body)
+	r, err := c.request(ctx, method, path+"?"+query.Encode(), body)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = answer.Body.Close() }()
+	answer, err := c.http.Do(r)
+	if err != nil {
+		return fmt.Errorf("call the Kubernetes API: %w", err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode >= 300 {
+		return readError(answer)
+	}
 	if into == nil {
 		_, err = io.Copy(io.Discard, answer.Body) // so that the connection can be reused
 		return err
@@ -145,7 +152,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	return nil
 }
 
-func (c *Client) send(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
+func (c *Client) request(ctx context.Context, method, path string, body any) (*http.Request, error) {
 	var content io.Reader
 	if o, ok := body.(Object); body != nil && (!ok || o != nil) {
 		raw, err := json.Marshal(body)
@@ -154,7 +161,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		}
 		content = bytes.NewReader(raw)
 	}
-	r, err := http.NewRequestWithContext(ctx, method, c.server+path+"?"+query.Encode(), content)
+	r, err := http.NewRequestWithContext(ctx, method, c.server+path, content)
 	if err != nil {
 		return nil, err
 	}
@@ -170,25 +177,14 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		}
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
-	answer, err := c.http.Do(r)
-	if err != nil {
-		return nil, fmt.Errorf("call the Kubernetes API: %w", err)
-	}
-	if answer.StatusCode < 300 {
-		return answer, nil
-	}
-	defer func() { _ = answer.Body.Close() }()
-	raw, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<20)) // a partial body is sufficient
-	return nil, readError(answer.StatusCode, raw)
+	return r, nil
 }
 
 // readError parses a Status object. For other responses, such as a proxy's, it uses the HTTP status.
-func readError(code int, raw []byte) error {
-	var status struct {
-		Code            int
-		Reason, Message string
-	}
-	if json.Unmarshal(raw, &status) != nil || status.Message == "" {
+func readError(answer *http.Response) error {
+	var status Error
+	code := answer.StatusCode
+	if json.NewDecoder(io.LimitReader(answer.Body, 1<<20)).Decode(&status) != nil || status.Message == "" {
 		return &Error{Code: code, Reason: http.StatusText(code), Message: "the Kubernetes API returned " + http.StatusText(code)}
 	}
 	return &Error{Code: cmp.Or(status.Code, code), Reason: status.Reason, Message: status.Message}

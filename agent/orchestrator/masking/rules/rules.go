@@ -5,6 +5,7 @@ package rules
 import (
 	"cmp"
 	"context"
+	"foreshadow/agent/postgres/catalog"
 	"log/slog"
 	"math"
 	"slices"
@@ -139,11 +140,7 @@ func (m Masker) read(ctx context.Context, name string) (s masking.Schema, labels
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	ask := func(ctx context.Context, sql string) ([]string, error) {
-		rows, err := conn.Query(ctx, sql, pgx.QueryExecModeExec)
-		if err != nil {
-			return nil, err
-		}
-		return pgx.CollectRows(rows, pgx.RowTo[string])
+		return catalog.Values[string](ctx, conn, sql, pgx.QueryExecModeExec)
 	}
 	if s, err = masking.ReadSchema(ctx, ask); err == nil {
 		labels, err = masking.ReadLabels(ctx, ask)

@@ -1,18 +1,22 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
-	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"net"
 	"slices"
 	"strings"
 
-	"foreshadow/agent/postgres"
-
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 //go:embed compared.sql
@@ -41,12 +45,9 @@ func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *pri
 	if err != nil {
 		return err
 	}
-	before, err := hbaLines(ctx, conn, control)
-	if err != nil {
-		return err
-	}
-	after, err := hbaLines(ctx, own, standby.Control())
-	if err != nil {
+	before, oldErr := hbaLines(ctx, conn, control)
+	after, newErr := hbaLines(ctx, own, standby.Control())
+	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
 	p.noteLogins(before, after)
@@ -68,12 +69,9 @@ func (p *Plan) noteLogins(before, after []string) {
 
 // noteSettings reports the settings that will differ. It omits their values, because a command may contain a password.
 func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error {
-	old, err := catalog.Map[string, string](ctx, before, comparedSQL)
-	if err != nil {
-		return err
-	}
-	now, err := catalog.Map[string, string](ctx, after, comparedSQL)
-	if err != nil {
+	old, oldErr := catalog.Map[string, string](ctx, before, comparedSQL)
+	now, newErr := catalog.Map[string, string](ctx, after, comparedSQL)
+	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
 	var differ []string
@@ -125,4 +123,40 @@ func hbaLines(ctx context.Context, conn *pgx.Conn, server *postgres.Control) (li
 		}
 	}
 	return lines, nil
+}
+
+//go:embed unlogged.sql
+var unloggedSQL string
+
+// noteUnlogged reports the unlogged tables of every database, which are empty on a standby.
+func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) error {
+	databases, err := catalog.Values[string](ctx, conn,
+		"SELECT datname::text FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
+	if err != nil {
+		return err
+	}
+	for _, database := range databases {
+		tables, err := s.unlogged(ctx, database)
+		refusal := (*pgconn.PgError)(nil)
+		switch {
+		case errors.As(err, &refusal):
+			p.Notes = append(p.Notes, fmt.Sprintf("unlogged tables of database %s, where the agent may not look for any, will be empty",
+				database))
+		case err != nil:
+			return fmt.Errorf("look for unlogged tables in database %q: %w", database, err)
+		case tables != "":
+			p.Notes = append(p.Notes, fmt.Sprintf("unlogged tables of database %s will be empty: %s", database, tables))
+		}
+	}
+	return nil
+}
+
+func (s *Switcher) unlogged(ctx context.Context, database string) (tables string, err error) {
+	conn, err := connect(ctx, conninfo.With(s.o.DSN, "dbname", database))
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	err = conn.QueryRow(ctx, unloggedSQL).Scan(&tables)
+	return tables, err
 }

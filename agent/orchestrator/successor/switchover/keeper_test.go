@@ -77,7 +77,7 @@ func TestKeeper(t *testing.T) {
 			}
 			return items
 		},
-		Follow: func(f Follower) error { return k.Adopt(successor.Follower(f)) }})
+		Follow: k.Adopt})
 	if err != nil {
 		t.Fatal(err)
 	}

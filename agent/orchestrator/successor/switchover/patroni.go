@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,22 +30,18 @@ type member struct {
 	Timeline                int32
 }
 
-func (c *cluster) leader() (m member) {
-	for _, m := range c.Members {
-		if m.Role == "leader" {
-			return m
-		}
+// find returns the first member that matches, or the zero value.
+func (c *cluster) find(match func(member) bool) member {
+	if i := slices.IndexFunc(c.Members, match); i >= 0 {
+		return c.Members[i]
 	}
 	return member{}
 }
 
-func (c *cluster) find(name string) (member, bool) {
-	for _, m := range c.Members {
-		if m.Name == name {
-			return m, true
-		}
-	}
-	return member{}, false
+func (c *cluster) leader() member { return c.find(func(m member) bool { return m.Role == "leader" }) }
+
+func (c *cluster) named(name string) member {
+	return c.find(func(m member) bool { return m.Name == name })
 }
 
 // TLSFiles are PEM files for connections to Patroni's REST API. Each may be empty.
@@ -116,17 +113,17 @@ func (s *Switcher) patroniRequest(ctx context.Context, method, path string, body
 	}
 	defer answer.Body.Close()
 	const longest = 1 << 20
-	said, err := io.ReadAll(io.LimitReader(answer.Body, longest))
-	return answer.StatusCode, said, err
+	response, err := io.ReadAll(io.LimitReader(answer.Body, longest))
+	return answer.StatusCode, response, err
 }
 
 func (s *Switcher) cluster(ctx context.Context) (c cluster, err error) {
-	status, said, err := s.patroniRequest(ctx, http.MethodGet, "/cluster", nil)
+	status, response, err := s.patroniRequest(ctx, http.MethodGet, "/cluster", nil)
 	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("ask Patroni for its cluster: status %d: %s", status, oneLine(string(said)))
+		err = fmt.Errorf("ask Patroni for its cluster: status %d: %s", status, oneLine(string(response)))
 	}
 	if err == nil {
-		err = json.Unmarshal(said, &c)
+		err = json.Unmarshal(response, &c)
 	}
 	return c, err
 }
@@ -145,12 +142,11 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 			replicas = append(replicas, m.Name)
 		}
 	}
-	to, there := c.find(name)
-	from := c.leader()
+	from, to := c.leader(), c.named(name)
 	switch {
 	case from.Name == "":
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "Patroni's cluster has no leader")
-	case !there:
+	case to.Name == "":
 		return Plan{}, sqlerr.New(sqlerr.UndefinedObject, "%q is not a member of Patroni's cluster", name).
 			WithHint("Patroni runs this primary and switches to its own replicas: %s.", strings.Join(replicas, ", "))
 	case to.Name == from.Name:
@@ -179,19 +175,18 @@ func (s *Switcher) executePatroni(ctx context.Context, p Plan) (string, error) {
 		if formatAddress(from.Host, from.Port) != p.From || p.Timeline != 0 && from.Timeline != p.Timeline {
 			return "", otherPrimary(p.Name)
 		}
-		to, _ := c.find(p.Name)
-		if item := s.streaming(ctx, to); !item.OK {
+		if item := s.streaming(ctx, c.named(p.Name)); !item.OK {
 			return "", sqlerr.New(sqlerr.ObjectNotInState, "replica %q is not ready: it is %s", p.Name,
 				cmp.Or(item.Found, "no longer a member")).WithHint("Look at patronictl list.")
 		}
-		status, said, err := s.patroniRequest(ctx, http.MethodPost, "/switchover",
+		status, response, err := s.patroniRequest(ctx, http.MethodPost, "/switchover",
 			map[string]string{"leader": from.Name, "candidate": p.Name})
 		switch {
-		case err != nil || status == http.StatusServiceUnavailable && bytes.Contains(said, []byte("status unknown")):
-			s.o.Log.Warn("Patroni did not confirm the switchover; checking its cluster state", "answer", oneLine(string(said)),
+		case err != nil || status == http.StatusServiceUnavailable && bytes.Contains(response, []byte("status unknown")):
+			s.o.Log.Warn("Patroni did not confirm the switchover; checking its cluster state", "answer", oneLine(string(response)),
 				"error", err)
 		case status != http.StatusOK:
-			return "", sqlerr.New(sqlerr.ObjectNotInState, "Patroni did not switch: %s", oneLine(string(said)))
+			return "", sqlerr.New(sqlerr.ObjectNotInState, "Patroni did not switch: %s", oneLine(string(response)))
 		}
 	}
 	for {

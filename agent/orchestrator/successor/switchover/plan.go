@@ -1,22 +1,26 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Plan is the switchover plan that approvers review.
@@ -120,10 +124,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if p.Checked, err = s.check(ctx, conn, name, standby.Slot()); err != nil {
 		return p, err
 	}
-	rows, err := conn.Query(ctx, notesSQL, s.slotNames(), standby.Slot(), r.take)
-	if err == nil {
-		p.Notes, err = pgx.CollectRows(rows, pgx.RowTo[string])
-	}
+	p.Notes, err = catalog.Values[string](ctx, conn, notesSQL, s.slotNames(), standby.Slot(), r.take)
 	if err == nil {
 		err = s.noteUnlogged(ctx, conn, &p)
 	}
@@ -146,12 +147,9 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 	if err != nil {
 		return err
 	}
-	a, err := control.ControlFile(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := standby.Control().ControlFile(ctx)
-	if err != nil {
+	a, oldErr := control.ControlFile(ctx)
+	b, newErr := standby.Control().ControlFile(ctx)
+	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
 	if a.SystemID != b.SystemID || control.Dir() == standby.Control().Dir() {
@@ -178,11 +176,7 @@ func (s *Switcher) describeClientRouting(take bool) string {
 }
 
 func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, name, slot string) ([]Item, error) {
-	rows, err := conn.Query(ctx, checkSQL, s.slotNames(), slot)
-	if err != nil {
-		return nil, err
-	}
-	own, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Item])
+	own, err := catalog.Rows[Item](ctx, conn, checkSQL, s.slotNames(), slot)
 	if err != nil {
 		return nil, fmt.Errorf("check the primary: %w", err)
 	}
@@ -203,11 +197,8 @@ func (s *Switcher) dsnIncludes(standby Standby) bool {
 		return false
 	}
 	host, port := standby.Address()
-	there := cfg.Host == host && int(cfg.Port) == port
-	for _, f := range cfg.Fallbacks {
-		there = there || f.Host == host && int(f.Port) == port
-	}
-	return there
+	return cfg.Host == host && int(cfg.Port) == port ||
+		slices.ContainsFunc(cfg.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host == host && int(f.Port) == port })
 }
 
 func formatAddress(host string, port int) string {

@@ -12,12 +12,11 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // primary describes the server to be replaced: its location on this host and its client addresses.
@@ -72,7 +71,7 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
 			WithHint("Name the primary, or all servers: host=a,b target_session_attrs=read-write.")
 	}
-	postmaster := parent(backend)
+	postmaster := postgres.Parent(backend)
 	cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", postmaster))
 	if err != nil || !sameFile(cwd, p.Dir) {
 		return p, notHere(p.Dir)
@@ -112,17 +111,6 @@ func notHere(dir string) error {
 		WithHint("Run the agent on the primary's host, as root or as the OS user that runs PostgreSQL.")
 }
 
-func parent(pid int) int {
-	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	for line := range strings.Lines(string(b)) {
-		if text, ok := strings.CutPrefix(line, "PPid:"); ok {
-			n, _ := strconv.Atoi(strings.TrimSpace(text))
-			return n
-		}
-	}
-	return 0
-}
-
 // owner returns the OS user that owns a data directory and therefore runs its server.
 func owner(dir string) (string, error) {
 	st, err := os.Stat(dir)
@@ -153,16 +141,4 @@ func (p *primary) address() (host string, port int) {
 		host, _, _ = strings.Cut(p.Sockets, ",")
 	}
 	return strings.TrimSpace(host), p.Port
-}
-
-func flushLSN(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
-	return scanLSN(conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text"))
-}
-
-func scanLSN(row pgx.Row) (history.LSN, error) {
-	var text string
-	if err := row.Scan(&text); err != nil {
-		return 0, err
-	}
-	return history.ParseLSN(text)
 }

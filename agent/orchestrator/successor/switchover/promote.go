@@ -275,8 +275,8 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 	if w.j.Plan.TakeAddress {
 		host, port = w.host(cfg), w.j.Old.Port
 	}
-	set := [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"application_name", followerSlot},
-		{"target_session_attrs", "any"}}
+	dsn := conninfo.With(conninfo.WithoutPassword(w.s.o.DSN), "host", host, "port", strconv.Itoa(port),
+		"application_name", followerSlot, "target_session_attrs", "any")
 	if cfg.Password != "" {
 		dir := filepath.Join(w.s.o.Dir, "follower")
 		if err := w.old.MakeDir(dir); err != nil {
@@ -286,11 +286,7 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 		if err := w.old.WriteFile(f.Pass, conninfo.Pgpass(cfg.Password)); err != nil {
 			return "", err
 		}
-		set = append(set, [2]string{"passfile", f.Pass})
-	}
-	dsn := conninfo.WithoutPassword(w.s.o.DSN)
-	for _, p := range set {
-		dsn = conninfo.With(dsn, p[0], p[1])
+		dsn = conninfo.With(dsn, "passfile", f.Pass)
 	}
 	return dsn, nil
 }

@@ -23,8 +23,8 @@ func run(ctx context.Context, command string, env ...string) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second // background processes may keep the output open
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
@@ -32,7 +32,7 @@ func run(ctx context.Context, command string, env ...string) error {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 		return nil
 	}
-	return fmt.Errorf("%w: %s", err, oneLine(said.String()))
+	return fmt.Errorf("%w: %s", err, oneLine(output.String()))
 }
 
 // execPooler runs a command on PgBouncer's console, which supports only the simple query protocol.

@@ -112,9 +112,9 @@ func (w *attempt) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, 
 	if err != nil {
 		return 0, err
 	}
-	at, err := scanLSN(conn.QueryRow(ctx, "SELECT lsn::text FROM pg_create_logical_replication_slot($1, 'pgoutput')",
-		slot.Name))
-	if err != nil {
+	var at history.LSN
+	const create = "SELECT (lsn - '0/0')::int8 FROM pg_create_logical_replication_slot($1, 'pgoutput')"
+	if err := conn.QueryRow(ctx, create, slot.Name).Scan(&at); err != nil {
 		return 0, fmt.Errorf("create slot %q: %w", slot.Name, err)
 	}
 	return at, nil
@@ -134,10 +134,10 @@ func (p oldPrimary) lastCommit(ctx context.Context) (history.LSN, error) {
 	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", p.j.Last.Timeline),
 		"--start="+p.j.Mark.String(), "--end="+(p.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
-	var out, said strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &said
+	var out, messages strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &messages
 	if err := cmd.Run(); err != nil {
-		return 0, fmt.Errorf("read the end of the old primary's WAL: %w: %s", err, oneLine(said.String()))
+		return 0, fmt.Errorf("read the end of the old primary's WAL: %w: %s", err, oneLine(messages.String()))
 	}
 	for line := range strings.Lines(out.String()) {
 		if m := commit.FindStringSubmatch(line); m != nil {

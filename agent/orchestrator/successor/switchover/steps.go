@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
+	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -67,8 +69,8 @@ func (w *attempt) holdClients(ctx context.Context, _ *pgx.Conn) error {
 
 // stop shuts the old primary down cleanly, which sends all WAL to its standbys and subscribers.
 func (w *attempt) stop(ctx context.Context, conn *pgx.Conn) error {
-	mark, err := flushLSN(ctx, conn)
-	if err != nil {
+	var mark history.LSN
+	if err := conn.QueryRow(ctx, "SELECT (pg_current_wal_flush_lsn() - '0/0')::int8").Scan(&mark); err != nil {
 		return err
 	}
 	if err := w.s.write(w.j, func(j *journal) { j.Mark, j.Stopped = mark, time.Now() }); err != nil {
@@ -183,10 +185,9 @@ func (w *attempt) planSettings(sockets string) error {
 
 func mergeDirs(lists ...string) string {
 	var all []string
-	seen := map[string]bool{"": true}
 	for dir := range strings.SplitSeq(strings.Join(lists, ","), ",") {
-		if dir = strings.TrimSpace(dir); !seen[dir] {
-			all, seen[dir] = append(all, dir), true
+		if dir = strings.TrimSpace(dir); dir != "" && !slices.Contains(all, dir) {
+			all = append(all, dir)
 		}
 	}
 	return strings.Join(all, ", ")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/catalog"
 	"os"
 	"slices"
 	"strings"
@@ -209,12 +210,8 @@ func (w *attempt) remember(ctx context.Context, conn *pgx.Conn) error {
 	if err := successor.QueryRow(ctx, "SHOW unix_socket_directories").Scan(&sockets); err != nil {
 		return err
 	}
-	rows, err := conn.Query(ctx, "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary"+
-		" AND slot_name <> $1", w.new.Slot())
-	if err == nil {
-		w.j.Standbys, err = pgx.CollectRows(rows, pgx.RowTo[string])
-	}
-	if err != nil {
+	const others = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary AND slot_name <> $1"
+	if w.j.Standbys, err = catalog.Values[string](ctx, conn, others, w.new.Slot()); err != nil {
 		return err
 	}
 	return w.planSettings(sockets)

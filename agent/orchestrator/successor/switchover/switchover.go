@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"foreshadow/agent/orchestrator/successor"
 	"log/slog"
 	"os"
 	"sync"
@@ -30,16 +31,7 @@ type Standby interface {
 }
 
 // Follower is the old primary after a switchover, now a standby of the new one.
-type Follower struct {
-	Of     string // the successor that took over
-	Dir    string // data directory
-	BinDir string
-	OSUser string
-	Host   string // current listen address
-	Port   int
-	Slot   string // its slot on the new primary
-	Pass   string // replication password file; "" if none is needed
-}
+type Follower = successor.Follower
 
 // Item is one precondition of a switchover.
 type Item struct {
