@@ -25,6 +25,9 @@ func TestArchive(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	n := c.nodes[c.leader()]
+	if none, _, err := n.Local.All(wait(t)); err != nil || none == nil { // verify_export.py needs [], not null
+		t.Errorf("all of a new cluster: %#v, %v", none, err)
+	}
 	var last state.Request
 	for _, name := range []string{"one", "two", "three"} {
 		last = propose(t, n, createRequest("analyst", name, "agent-1"))

@@ -122,9 +122,7 @@ func (p Planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 	if key, err := signature.ParseKey(st.Key); err == nil { // strip the key's comment
 		q.Args[state.ArgKey], plan["fingerprint"] = key.String(), key.Fingerprint()
 	}
-	for name, value := range q.Args {
-		plan[name] = value
-	}
+	maps.Copy(plan, q.Args)
 	return plan
 }
 

@@ -112,22 +112,18 @@ func (d Reconciler) Run(ctx context.Context) error {
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	gone := map[string]bool{}
-	for {
+	for ctx.Err() == nil {
 		for _, source := range d.o.Databases.List() {
 			d.followModel(source)
 		}
 		gone = d.followInstances(ctx, gone)
 		d.dropUnknown(ctx)
 		select {
-		case _, ok := <-events:
-			if !ok {
-				return nil
-			}
+		case <-events: // closed when ctx ends
 		case <-tick.C:
-		case <-ctx.Done():
-			return nil
 		}
 	}
+	return nil
 }
 
 func (d Reconciler) followModel(source *database.Database) {
@@ -206,8 +202,7 @@ func (d Reconciler) ended(name string) bool {
 func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 	known := map[string]uint64{}
 	for _, r := range node.Local.Recent() { // read before the instances, so a request that finishes now is not missed
-		if r.Kind == state.CreateInstance && r.Target.Agent == node.Local.ID() &&
-			(r.Phase == state.Executing || r.Phase == state.Indeterminate) {
+		if r.Kind == state.CreateInstance && r.Target.Agent == node.Local.ID() && r.Phase.Claimed() {
 			known[r.Target.Name] = r.ID
 		}
 	}

@@ -152,8 +152,14 @@ func (n Snapshotter) Prove(
 	ctx context.Context, login engine.Login, source string, readable []uint32, st ast.Statement,
 	each func(engine.Proof) error,
 ) error {
-	tell := func(l snapshots.Line) error {
-		return each(engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail})
+	var key string
+	report := func(l snapshots.Line) error {
+		p := engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail}
+		if l.State == "signed" {
+			p.Notice = sqlerr.Notice("the export was signed with the key %s", key).
+				WithHint("Send the key to the verifier separately from the export.")
+		}
+		return each(p)
 	}
 	if login.Account != "" { // both accounts approved the snapshot's tables
 		readable = nil
@@ -163,7 +169,7 @@ func (n Snapshotter) Prove(
 		if err != nil {
 			return err
 		}
-		return n.Verify(ctx, r, tell)
+		return n.Verify(ctx, r, report)
 	}
 	if login.Account == "" {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to export evidence").
@@ -173,23 +179,15 @@ func (n Snapshotter) Prove(
 	if err != nil {
 		return err
 	}
-	signed := func(l snapshots.Line) error {
-		p := engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail}
-		if l.State == "signed" {
-			p.Notice = sqlerr.Notice("the export was signed with the key %s", key).
-				WithHint("Send the key to the verifier separately from the export.")
-		}
-		return each(p)
-	}
 	switch st := st.(type) {
 	case ast.ExportSnapshot:
 		r, err := n.readable(source, st.Name, readable)
 		if err != nil {
 			return err
 		}
-		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Folder, signed)
+		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Folder, report)
 	case ast.ExportAudit:
-		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Folder, signed)
+		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Folder, report)
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%T proves nothing", st)
 }

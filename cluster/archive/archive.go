@@ -23,7 +23,7 @@ var ErrMissing = errors.New("this agent is still copying the archive from the ot
 type Store struct {
 	dir string
 
-	syncing  sync.Mutex // serializes Sync, which trims loose only after syncing
+	syncing  sync.Mutex // serializes Sync, which trims unsynced only after syncing
 	mu       sync.Mutex
 	heads    map[uint64]state.PageHead
 	waiting  map[uint64][]byte // pages not yet written because the disk is full
@@ -105,13 +105,13 @@ func (s *Store) Sync() error {
 			return err
 		}
 	}
-	loose := slices.Clone(s.unsynced)
+	written := slices.Clone(s.unsynced)
 	s.mu.Unlock()
-	if len(loose) == 0 {
+	if len(written) == 0 {
 		return nil
 	}
 	var err error
-	for _, n := range loose {
+	for _, n := range written {
 		err = errors.Join(err, durable.Sync(s.path(n)))
 	}
 	if err = errors.Join(err, durable.Sync(s.dir)); err != nil {
@@ -119,7 +119,7 @@ func (s *Store) Sync() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unsynced = s.unsynced[len(loose):]
+	s.unsynced = s.unsynced[len(written):]
 	return nil
 }
 

@@ -5,13 +5,16 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -60,11 +63,11 @@ func Open(o Options) (*Trail, error) {
 		if err != nil {
 			return nil, fmt.Errorf("audit.%s: %w", kind.name, err)
 		}
-		s := &sender{to: to, logs: []source{decisions{o.Decisions, o.Agent}, refusals{r, o.Agent}},
+		s := &sender{to: to, logs: []source{decisions(o.Decisions, o.Agent), refusals(r, o.Agent)},
 			file: filepath.Join(o.Dir, kind.name+".json"), log: o.Log.With("receiver", kind.name),
-			pollInterval: time.Second, pauses: post.Pauses()}
-		if err := s.read(); err != nil {
-			return nil, err
+			pollInterval: time.Second, pauses: post.Pauses(), sent: map[string]uint64{}}
+		if err := durable.ReadJSON(s.file, &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("read the audit trail offsets: %w", err)
 		}
 		t.senders = append(t.senders, s)
 	}

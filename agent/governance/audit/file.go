@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 )
@@ -36,7 +35,7 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 		text = append(text, '\n')
 	}
 	for _, r := range records {
-		text = append(slices.Concat(text, r.text), '\n')
+		text = append(append(text, r.text...), '\n')
 	}
 	_, err = to.Write(text)
 	if err == nil {

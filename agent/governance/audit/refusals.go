@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -126,12 +127,7 @@ func (r *Refusals) write(x Refusal) error {
 func (r *Refusals) List(after uint64) []Refusal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i, _ := slices.BinarySearchFunc(r.all, after, func(x Refusal, after uint64) int {
-		if x.Seq > after {
-			return 1
-		}
-		return -1
-	})
+	i := sort.Search(len(r.all), func(i int) bool { return r.all[i].Seq > after })
 	return slices.Clone(r.all[i:])
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
 )
 
 // receiver delivers records in order and returns how many were delivered. The rest are sent again.
@@ -32,19 +32,11 @@ type sender struct {
 	file string // stores the offsets
 	log  *slog.Logger
 
-	pollInterval time.Duration // poll interval
+	pollInterval time.Duration
 	pauses       backoff.BackOff
 
 	mu   sync.Mutex
 	sent map[string]uint64 // last delivered entry of each log, by offset key
-}
-
-func (s *sender) read() error {
-	s.sent = map[string]uint64{}
-	if err := durable.ReadJSON(s.file, &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("read the audit trail offsets: %w", err)
-	}
-	return nil
 }
 
 // run polls for entries and sends them, retrying with exponential backoff.
@@ -97,9 +89,9 @@ func (s *sender) offset(l source) uint64 {
 // migrateOffset migrates an offset that an earlier version saved without a cluster ID to the current cluster.
 func (s *sender) migrateOffset(l source) error {
 	s.mu.Lock()
-	n, old := s.sent[l.name()]
-	if old = old && l.place() != l.name() && l.last() > 0; old {
-		delete(s.sent, l.name())
+	n, old := s.sent[l.name]
+	if old = old && l.place() != l.name && l.last() > 0; old {
+		delete(s.sent, l.name)
 	}
 	s.mu.Unlock()
 	if !old {
@@ -127,4 +119,62 @@ func (s *sender) behind() (n uint64) {
 		}
 	}
 	return n
+}
+
+// record is an entry to send. text is one line of JSON without the newline.
+type record struct {
+	seq     uint64
+	at      time.Time
+	refused bool
+	text    []byte
+}
+
+// origin starts every line. The log name and sequence number identify an entry. Decisions have the same numbers on all
+// agents.
+type origin struct {
+	Log   string `json:"log"`
+	Agent string `json:"agent"`
+	Time  string `json:"time"`
+}
+
+func originOf(log, agent string, at state.Millis) origin {
+	return origin{log, agent, at.Time().UTC().Format("2006-01-02T15:04:05.000Z")}
+}
+
+// source is the log of decisions or the log of refusals.
+type source struct {
+	name  string
+	place func() string // key for a receiver's saved offset
+	last  func() uint64
+	after func(seq uint64) ([]record, error)
+}
+
+func decisions(d Decisions, agent string) source {
+	const name = "decisions"
+	after := func(seq uint64) (out []record, err error) {
+		entries, err := d.AuditAfter(seq)
+		for _, e := range entries {
+			out = append(out, record{e.Seq, e.At.Time(), false, post.Line(struct {
+				origin
+				Cluster string `json:"cluster"`
+				state.AuditEntry
+			}{originOf(name, agent, e.At), d.ClusterID(), e})})
+		}
+		return out, err
+	}
+	return source{name, func() string { return name + " of " + d.ClusterID() }, d.AuditEntries, after}
+}
+
+func refusals(r *Refusals, agent string) source {
+	const name = "refusals"
+	after := func(seq uint64) (out []record, _ error) {
+		for _, x := range r.List(seq) {
+			out = append(out, record{x.Seq, x.At.Time(), true, post.Line(struct {
+				origin
+				Refusal
+			}{originOf(name, agent, x.At), x})})
+		}
+		return out, nil
+	}
+	return source{name, func() string { return name }, r.last, after}
 }

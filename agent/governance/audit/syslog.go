@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -38,11 +39,8 @@ type syslog struct {
 }
 
 func newSyslog(to string) (receiver, error) {
-	host, err := os.Hostname()
-	if err != nil || host == "" {
-		host = "-"
-	}
-	s := syslog{network: "unixgram", address: to, host: host, timeoutsLeft: &atomic.Int32{}}
+	host, _ := os.Hostname()
+	s := syslog{network: "unixgram", address: to, host: cmp.Or(host, "-"), timeoutsLeft: &atomic.Int32{}}
 	if strings.HasPrefix(to, "/") {
 		return s, nil
 	}

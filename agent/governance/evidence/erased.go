@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -9,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"foreshadow/cluster/durable"
 )
 
 // ErasedFile lists the table directories from which rows were erased after the export. It is unsigned, so the person
@@ -38,11 +35,7 @@ func RecordErased(dir, folder string) error {
 	}
 	all := append(e.erased.Folders, folder)
 	slices.Sort(all)
-	text, err := Canonical(erased{all})
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dir, ErasedFile), text, 0o600)
+	return WriteCanonical(dir, ErasedFile, erased{all})
 }
 
 func (e *export) readErased() error {
@@ -50,13 +43,10 @@ func (e *export) readErased() error {
 		return nil
 	}
 	raw, err := e.read(ErasedFile, &e.erased)
-	if err != nil {
-		return err
-	}
-	if again, err := Canonical(e.erased); err != nil || !bytes.Equal(raw, again) || len(e.erased.Folders) == 0 {
+	if err == nil && (!isCanonical(raw, e.erased) || len(e.erased.Folders) == 0) {
 		return invalid(ErasedFile, "it is not in canonical form")
 	}
-	return nil
+	return err
 }
 
 // wasErased reports whether a file may differ from the manifest because rows were erased from it.
@@ -67,20 +57,12 @@ func (e *export) wasErased(file string) bool {
 
 // checkErased verifies the remaining rows of tables with erasures.
 func (e *export) checkErased() error {
-	if len(e.erased.Folders) == 0 {
-		return nil
-	}
-	if e.wanted.Remaining == nil {
+	if len(e.erased.Folders) > 0 && e.wanted.Remaining == nil {
 		return invalid(ErasedFile, "rows were erased from %s; --erased accepts that",
 			strings.Join(e.erased.Folders, ", "))
 	}
 	for _, folder := range e.erased.Folders {
-		var t *Table
-		for i := 0; e.manifest.Snapshot != nil && i < len(e.manifest.Snapshot.Tables); i++ {
-			if e.manifest.Snapshot.Tables[i].Folder == folder {
-				t = &e.manifest.Snapshot.Tables[i]
-			}
-		}
+		t := e.manifest.FindTable(func(t Table) bool { return t.Folder == folder })
 		if t == nil {
 			return invalid(ErasedFile, "there is no table in %s", folder)
 		}

@@ -463,3 +463,16 @@ func TestFolder(t *testing.T) {
 		t.Error(f)
 	}
 }
+
+func TestCanonicalEscapes(t *testing.T) {
+	t.Parallel()
+	got, err := Canonical(struct {
+		Z string `json:"z"`
+		A []any  `json:"a"`
+	}{"\b\f\n\r\t\x01\x7f\"<&>é\u2028\u2029\\u2028\\\u2028", []any{nil, true, uint64(1 << 63)}})
+	want := `{"a":[null,true,9223372036854775808],"z":"\b\f\n\r\t\u0001` + "\x7f" + `\"<&>é` + "\u2028\u2029" +
+		`\\u2028\\` + "\u2028" + `"}`
+	if err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}

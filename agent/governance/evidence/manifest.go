@@ -82,6 +82,16 @@ func (m *Manifest) contents() string {
 	return text
 }
 
+// FindTable returns the last table of the snapshot that matches, or nil.
+func (m *Manifest) FindTable(matches func(Table) bool) (found *Table) {
+	for i := 0; m.Snapshot != nil && i < len(m.Snapshot.Tables); i++ {
+		if matches(m.Snapshot.Tables[i]) {
+			found = &m.Snapshot.Tables[i]
+		}
+	}
+	return found
+}
+
 // Audit lists the audit log entries that prove the export, other than the export's own entry.
 type Audit struct {
 	Cluster string   `json:"cluster"`
@@ -149,20 +159,12 @@ type Gap struct {
 	Reason string `json:"reason"`
 }
 
-// tableDigest is the part of a Table that a snapshot's digest covers.
-type tableDigest struct {
-	Schema string `json:"schema"`
-	Name   string `json:"name"`
-	Rows   int64  `json:"rows"`
-	Hash   string `json:"hash"`
-}
-
 // Receipt returns the digest of all rows, which the audit log records when a snapshot is created. An export must match
 // it.
 func Receipt(tables []Table) (string, error) {
-	all := make([]tableDigest, len(tables))
+	all := make([]map[string]any, len(tables))
 	for i, t := range tables {
-		all[i] = tableDigest{t.Schema, t.Name, t.Rows, t.Hash}
+		all[i] = map[string]any{"schema": t.Schema, "name": t.Name, "rows": t.Rows, "hash": t.Hash}
 	}
 	b, err := Canonical(all)
 	return "digest " + hashOf(b), err
@@ -171,4 +173,54 @@ func Receipt(tables []Table) (string, error) {
 func hashOf(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
+}
+
+// Files in a table's directory.
+const (
+	RowsFile   = "rows.parquet"
+	SaltsFile  = "salts.parquet" // one salt per row, in row order
+	HashesFile = "hashes"
+)
+
+// HashLine is the length in bytes of one line of HashesFile.
+const HashLine = 65
+
+// Plan is the approved content of a snapshot.
+type Plan struct {
+	Source   Source     `json:"source"`
+	Tables   []Planned  `json:"tables"`
+	Excluded []Excluded `json:"excluded"`
+}
+
+// Planned is a table to include in a snapshot. Only excludes the rows of child tables.
+type Planned struct {
+	OID    uint32 `json:"oid"`
+	Schema string `json:"schema"`
+	Name   string `json:"name"`
+	Only   bool   `json:"only,omitempty"`
+}
+
+// TableDir returns a table's directory in an export. Bytes other than lowercase letters, digits, _ and - are escaped as
+// %XX, which prevents path traversal and collisions on case-insensitive file systems. A long name is truncated and ends
+// in a hash.
+func TableDir(schema, name string) string {
+	folder := escaped(schema) + "." + escaped(name)
+	const longest = 200
+	if len(folder) > longest {
+		folder = folder[:longest-17] + "~" + hashOf([]byte(folder))[:16]
+	}
+	return "data/" + folder
+}
+
+func escaped(name string) string {
+	var b strings.Builder
+	for i := range len(name) {
+		c := name[i]
+		if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '_' || c == '-' {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, "%%%02X", c)
+		}
+	}
+	return b.String()
 }

@@ -1,9 +1,18 @@
 package evidence
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
@@ -19,10 +28,7 @@ const VerifierFile = "verify_export.py"
 func Seal(
 	dir string, m *Manifest, requests []state.Request, k *Key, attest func(hash string) ([]state.AuditEntry, error),
 ) (string, error) {
-	text, err := Canonical(requests)
-	if err == nil {
-		err = durable.WriteFile(filepath.Join(dir, RequestsFile), text, 0o600)
-	}
+	err := WriteCanonical(dir, RequestsFile, requests)
 	if err == nil {
 		err = durable.WriteFile(filepath.Join(dir, VerifierFile), verifier.Verifier, 0o600)
 	}
@@ -36,7 +42,8 @@ func Seal(
 	if m.Files, err = describeAll(dir); err != nil {
 		return "", fmt.Errorf("read the files of an export: %w", err)
 	}
-	if text, err = Canonical(m); err != nil {
+	text, err := Canonical(m)
+	if err != nil {
 		return "", err
 	}
 	hash := hashOf(text)
@@ -57,18 +64,64 @@ func Seal(
 }
 
 func describeAll(dir string) (files []File, err error) {
-	err = filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		short, err := filepath.Rel(dir, name)
-		if err != nil {
-			return err
-		}
-		f, err := Describe(name, filepath.ToSlash(short))
+		f, err := describe(dir, name)
 		files = append(files, f)
 		return err
 	})
-	Sort(files)
+	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Path, b.Path) })
 	return files, err
 }
+
+// describe returns the size and hash of a file of the export in dir.
+func describe(dir, name string) (File, error) {
+	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(name)))
+	if err != nil {
+		return File{}, err
+	}
+	h := sha256.New()
+	n, err := io.Copy(h, f)
+	return File{name, n, hex.EncodeToString(h.Sum(nil))}, errors.Join(err, f.Close())
+}
+
+// WriteCanonical writes a value as canonical JSON to a file of an export.
+func WriteCanonical(dir, name string, v any) error {
+	text, err := Canonical(v)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(dir, name), text, 0o600)
+}
+
+// isCanonical reports whether text is the canonical encoding of v.
+func isCanonical(text []byte, v any) bool {
+	again, err := Canonical(v)
+	return err == nil && bytes.Equal(text, again)
+}
+
+// Canonical encodes a value as canonical JSON (RFC 8785), so decoding and re-encoding yields the same bytes. Numbers
+// must be integers and keys must be ASCII.
+func Canonical(v any) ([]byte, error) {
+	plain, err := json.Marshal(v)
+	if err != nil {
+		return nil, fmt.Errorf("write canonical JSON: %w", err)
+	}
+	d := json.NewDecoder(bytes.NewReader(plain))
+	d.UseNumber()
+	var tree any
+	if err := d.Decode(&tree); err != nil {
+		return nil, fmt.Errorf("write canonical JSON: %w", err)
+	}
+	var text strings.Builder
+	e := json.NewEncoder(&text) // sorts the keys of maps
+	e.SetEscapeHTML(false)
+	err = e.Encode(tree)
+	return []byte(separators.Replace(strings.TrimSuffix(text.String(), "\n"))), err
+}
+
+// separators undoes the only escapes that encoding/json writes and RFC 8785 forbids. The first pair skips an escaped
+// backslash.
+var separators = strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029")

@@ -27,14 +27,6 @@ func (t signedTree) has(e *state.AuditEntry, proof tlog.RecordProof) bool {
 		tlog.CheckRecord(proof, t.size, t.root, int64(e.Seq)-1, leaf(e)) == nil
 }
 
-func (e *export) checkpoint() (signedTree, error) {
-	raw, err := e.read(CheckpointFile, nil)
-	if err != nil {
-		return signedTree{}, err
-	}
-	return e.readTree(CheckpointFile, raw)
-}
-
 // readTree parses a checkpoint of the export's audit log.
 func (e *export) readTree(file string, raw []byte) (t signedTree, err error) {
 	text, _, _ := strings.Cut(string(raw), "\n\n")
@@ -65,11 +57,7 @@ func (e *export) checkSignatures() error {
 		}
 		verifiers[i] = v
 	}
-	raw, err := e.read(CheckpointFile, nil)
-	if err != nil {
-		return err
-	}
-	n, err := note.Open(raw, note.VerifierList(verifiers...))
+	n, err := note.Open(e.checkpoint, note.VerifierList(verifiers...))
 	var unknown *note.UnverifiedNoteError
 	var wrong *note.InvalidSignatureError
 	switch {
@@ -93,7 +81,7 @@ func (e *export) checkSignatures() error {
 		b, _ := base64.StdEncoding.DecodeString(s.Base64) // already validated by note.Open
 		again += "— " + s.Name + " " + base64.StdEncoding.EncodeToString(b) + "\n"
 	}
-	if again != string(raw) {
+	if again != string(e.checkpoint) {
 		return invalid(CheckpointFile, "its signatures are not in canonical form")
 	}
 	if !slices.Contains(keys, e.madeWith) {

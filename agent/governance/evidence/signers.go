@@ -68,17 +68,13 @@ func (e *export) checkSigners() error {
 		e.manifest.Unjudged = len(e.signed)
 		return nil
 	}
-	checkpoint, err := e.read(CheckpointFile, nil)
-	if err != nil {
-		return err
-	}
 	signed := map[string]bool{}
 	for _, file := range e.signed {
 		text, err := e.read(file, nil)
 		if err != nil {
 			return err
 		}
-		key, err := signature.Verify(string(text), signatureNamespace, string(checkpoint))
+		key, err := signature.Verify(string(text), signatureNamespace, string(e.checkpoint))
 		if err != nil {
 			return invalid(file, "%v", err)
 		}
@@ -106,15 +102,11 @@ func (e *export) checkAfter() error {
 	if err != nil {
 		return err
 	}
-	now, err := e.checkpoint()
-	if err != nil {
-		return err
+	if old.size > e.tree.size {
+		return invalid(CheckpointFile, "the audit log has %d entries, fewer than %d at the older checkpoint",
+			e.tree.size, old.size)
 	}
-	if old.size > now.size {
-		return invalid(CheckpointFile, "the audit log has %d entries, fewer than %d at the older checkpoint", now.size,
-			old.size)
-	}
-	root, err := e.rootAt(old.size, now.size)
+	root, err := e.rootAt(old.size)
 	if err == nil && root != old.root {
 		err = invalid(CheckpointFile, "the audit log does not continue the older checkpoint: it was rewritten")
 	}
@@ -122,7 +114,7 @@ func (e *export) checkAfter() error {
 }
 
 // rootAt returns the root that the log had at the given size.
-func (e *export) rootAt(size, now int64) (tlog.Hash, error) {
+func (e *export) rootAt(size int64) (tlog.Hash, error) {
 	if size <= int64(len(e.log)) {
 		read, err := hashesOf(e.log[:size])
 		if err != nil {
@@ -132,7 +124,7 @@ func (e *export) rootAt(size, now int64) (tlog.Hash, error) {
 	}
 	for i := range e.entries {
 		if one := e.entries[i].audit(); one.Seq == uint64(size) {
-			return rootBefore(leaf(&one), size-1, now, e.entries[i].Proof), nil
+			return rootBefore(leaf(&one), size-1, e.tree.size, e.entries[i].Proof), nil
 		}
 	}
 	return tlog.Hash{}, &Inconclusive{"it has no proof that its audit log continues the older checkpoint; EXPORT AUDIT has"}

@@ -1,12 +1,14 @@
 package evidence
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/sumdb/note"
@@ -16,7 +18,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Entry is an exported audit log entry. Proof is its inclusion proof, if one is needed.
+// Entry is an exported audit log entry. Unlike state.AuditEntry, it also encodes empty fields.
 type Entry struct {
 	Seq     uint64       `json:"seq"`
 	Index   uint64       `json:"index"`
@@ -27,10 +29,9 @@ type Entry struct {
 	Detail  string       `json:"detail"`
 	Prev    string       `json:"prev"`
 	Hash    string       `json:"hash"`
-	Proof   []tlog.Hash  `json:"proof,omitempty"`
 }
 
-// proven is an Entry whose proof is encoded even if empty.
+// proven is an Entry with its inclusion proof.
 type proven struct {
 	Entry
 	Proof []tlog.Hash `json:"proof"`
@@ -45,15 +46,12 @@ type proofs struct {
 func Entries(log []state.AuditEntry) []Entry {
 	out := make([]Entry, len(log))
 	for i, e := range log {
-		out[i] = Entry{e.Seq, e.Index, e.At, e.Actor, e.Action, e.Request, e.Detail, e.Prev, e.Hash, nil}
+		out[i] = Entry(e)
 	}
 	return out
 }
 
-func (e *Entry) audit() state.AuditEntry {
-	return state.AuditEntry{Seq: e.Seq, Index: e.Index, At: e.At, Actor: e.Actor, Action: e.Action, Request: e.Request,
-		Detail: e.Detail, Prev: e.Prev, Hash: e.Hash}
-}
+func (e Entry) audit() state.AuditEntry { return state.AuditEntry(e) }
 
 // Key is an agent's signing key. Public is the verification key.
 type Key struct {
@@ -86,13 +84,10 @@ func newKey(file, name string) ([]byte, error) {
 		return r
 	}, name)
 	secret, public, err := note.GenerateKey(rand.Reader, plain)
-	if err != nil {
+	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 		return nil, err
 	}
 	text := []byte(secret + "\n" + public + "\n")
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return nil, err
-	}
 	return text, durable.WriteFile(file, text, 0o600)
 }
 
@@ -134,12 +129,12 @@ func (k *Key) Prove(cluster string, log []state.AuditEntry, which []uint64) (inL
 		return nil, nil, fmt.Errorf("hash the audit log: %w", err)
 	}
 	p := proofs{}
-	for _, seq := range append(which[:len(which):len(which)], uint64(size)) {
+	for _, seq := range append(slices.Clip(which), uint64(size)) {
 		path, err := tlog.ProveRecord(size, int64(seq)-1, read)
 		if err != nil {
 			return nil, nil, fmt.Errorf("prove entry %d of the audit log: %w", seq, err)
 		}
-		p.Entries = append(p.Entries, proven{Entries(log[seq-1 : seq])[0], append([]tlog.Hash{}, path...)})
+		p.Entries = append(p.Entries, proven{Entry(log[seq-1]), append([]tlog.Hash{}, path...)})
 	}
 	if inLog, err = Canonical(p); err != nil {
 		return nil, nil, err

@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -38,23 +37,25 @@ type Requirements struct {
 }
 
 type export struct {
-	dir      string
-	wanted   Requirements
-	manifest Manifest
-	raw      []byte // the manifest file's bytes
-	entries  []proven
-	log      []state.AuditEntry // the whole audit log; only for audit exports
-	madeWith string             // the signing key recorded in the audit log
-	requests []state.Request
-	erased   erased
-	signed   []string // signature files
+	dir        string
+	wanted     Requirements
+	manifest   Manifest
+	raw        []byte // the manifest file's bytes
+	entries    []proven
+	checkpoint []byte // the checkpoint file's bytes
+	tree       signedTree
+	log        []state.AuditEntry // the whole audit log; only for audit exports
+	madeWith   string             // the signing key recorded in the audit log
+	requests   []state.Request
+	erased     erased
+	signed     []string // signature files
 }
 
-// Verify verifies an export. The error is nil, an *Invalid or an *Unjudged.
+// Verify verifies an export. The error is nil, an *Invalid or an *Inconclusive.
 func Verify(dir string, w Requirements) (*Manifest, error) {
 	e := &export{dir: dir, wanted: w}
-	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		e.dir = real
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		e.dir = resolved
 	}
 	if info, err := os.Stat(e.dir); err != nil || !info.IsDir() {
 		return nil, &Inconclusive{dir + " is not a readable directory"}
@@ -75,10 +76,8 @@ func (e *export) read(name string, into any) ([]byte, error) {
 	if err != nil {
 		return nil, invalid(name, "it is missing or cannot be read")
 	}
-	if into != nil {
-		if err := json.Unmarshal(b, into); err != nil {
-			return nil, invalid(name, "it is not JSON as it was exported")
-		}
+	if into != nil && json.Unmarshal(b, into) != nil {
+		return nil, invalid(name, "it is not JSON as it was exported")
 	}
 	return b, nil
 }
@@ -108,12 +107,10 @@ func (e *export) checkFiles() error {
 			folders[dir] = true
 		}
 	}
-	err := filepath.WalkDir(e.dir, func(name string, entry fs.DirEntry, err error) error {
-		short, relErr := filepath.Rel(e.dir, name)
-		short = filepath.ToSlash(short)
+	err := fs.WalkDir(os.DirFS(e.dir), ".", func(short string, entry fs.DirEntry, err error) error {
 		f, known := listed[short]
 		switch {
-		case err != nil || relErr != nil:
+		case err != nil:
 			return invalid(short, "it cannot be read")
 		case entry.IsDir() && folders[short]:
 			return nil
@@ -122,7 +119,7 @@ func (e *export) checkFiles() error {
 			return nil
 		case !known || !entry.Type().IsRegular():
 			return invalid(short, "the manifest does not name it")
-		case f != nil && !e.wasErased(short) && !f.matches(name):
+		case f != nil && !e.wasErased(short) && !f.matches(e.dir):
 			return invalid(short, "it is not as it was exported")
 		}
 		delete(listed, short)
@@ -138,8 +135,8 @@ func (e *export) checkFiles() error {
 }
 
 // matches reports whether a file has the recorded size and hash.
-func (f *File) matches(name string) bool {
-	now, err := Describe(name, f.Path)
+func (f *File) matches(dir string) bool {
+	now, err := describe(dir, f.Path)
 	return err == nil && now == *f
 }
 
@@ -151,15 +148,17 @@ func (e *export) checkProofs() error {
 	if err != nil {
 		return err
 	}
-	if again, err := Canonical(p); err != nil || !bytes.Equal(again, raw) || len(p.Entries) == 0 {
+	if !isCanonical(raw, p) || len(p.Entries) == 0 {
 		return invalid(ProofsFile, "it is not in canonical form")
 	}
 	if e.entries = p.Entries; !slices.EqualFunc(e.entries[:len(e.entries)-1], e.manifest.Audit.Entries,
 		func(p proven, seq uint64) bool { return p.Seq == seq }) {
 		return invalid(ProofsFile, "it has other entries")
 	}
-	tree, err := e.checkpoint()
-	if err != nil {
+	if e.checkpoint, err = e.read(CheckpointFile, nil); err != nil {
+		return err
+	}
+	if e.tree, err = e.readTree(CheckpointFile, e.checkpoint); err != nil {
 		return err
 	}
 	for i := range e.entries {
@@ -167,7 +166,7 @@ func (e *export) checkProofs() error {
 		if !one.Intact() {
 			return invalid(fmt.Sprintf("entry %d of the audit log", one.Seq), "it was altered")
 		}
-		if !tree.has(&one, e.entries[i].Proof) {
+		if !e.tree.has(&one, e.entries[i].Proof) {
 			return invalid(fmt.Sprintf("entry %d of the audit log", one.Seq), "it is not in the signed log")
 		}
 	}

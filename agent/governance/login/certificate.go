@@ -90,7 +90,7 @@ func WatchCertificates(ctx context.Context, s *config.Settings, log *slog.Logger
 
 // makeCertificate writes a self-signed certificate unless certFile exists.
 func makeCertificate(certFile, keyFile, listen string) error {
-	if _, err := os.Stat(certFile); err == nil || !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(certFile); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	host, _, err := net.SplitHostPort(listen)

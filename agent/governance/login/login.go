@@ -261,19 +261,16 @@ func (d AuditedGovernance) note(by, action string, request uint64, err error) er
 	return err
 }
 
-// Propose submits a proposal.
 func (d AuditedGovernance) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	r, err := d.Logins.Propose(ctx, p)
 	return r, d.note(p.By, "PROPOSE", 0, err)
 }
 
-// Approve approves a request.
 func (d AuditedGovernance) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
 	r, err := d.Logins.Approve(ctx, by, id, hash)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
-// ApproveSigned approves with a signature.
 func (d AuditedGovernance) ApproveSigned(
 	ctx context.Context, by string, id uint64, hash, signature string,
 ) (state.Request, error) {
@@ -281,35 +278,29 @@ func (d AuditedGovernance) ApproveSigned(
 	return r, d.note(by, "APPROVE", id, err)
 }
 
-// PausePolicy pauses a policy.
 func (d AuditedGovernance) PausePolicy(ctx context.Context, by, name, reason string) error {
 	return d.note(by, "PAUSE POLICY", 0, d.Logins.PausePolicy(ctx, by, name, reason))
 }
 
-// Reject rejects a request.
 func (d AuditedGovernance) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := d.Logins.Reject(ctx, by, id, reason)
 	return r, d.note(by, "REJECT", id, err)
 }
 
-// Revoke revokes an approval.
 func (d AuditedGovernance) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.Logins.Revoke(ctx, by, id)
 	return r, d.note(by, "REVOKE", id, err)
 }
 
-// Withdraw withdraws the caller's own request.
 func (d AuditedGovernance) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.Logins.Withdraw(ctx, by, id)
 	return r, d.note(by, "WITHDRAW", id, err)
 }
 
-// Freeze stops all decisions.
 func (d AuditedGovernance) Freeze(ctx context.Context, by, reason string) error {
 	return d.note(by, "FREEZE", 0, d.Logins.Freeze(ctx, by, reason))
 }
 
-// Deactivate forbids new instances.
 func (d AuditedGovernance) Deactivate(ctx context.Context, by, source string) error {
 	return d.note(by, "DEACTIVATE", 0, d.Logins.Deactivate(ctx, by, source))
 }

@@ -1,10 +1,8 @@
 package login
 
 import (
-	"bufio"
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,21 +38,16 @@ type choice struct{ instead, verifier string }
 
 func openReaders(file, own string, users []config.User, log *slog.Logger) (*readers, error) {
 	r := &readers{file: file, passwordFile: own, log: log, lines: byLogin(users), chosen: map[string]choice{}}
-	f, err := os.Open(own)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err != nil {
+	text, err := os.ReadFile(own)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read passwords of read-only logins: %w", err)
 	}
-	defer f.Close()
-	scanner := bufio.NewScanner(f)
-	for scanner.Scan() {
-		if word := strings.Fields(scanner.Text()); len(word) == 3 {
+	for line := range strings.Lines(string(text)) {
+		if word := strings.Fields(line); len(word) == 3 {
 			r.chosen[word[0]] = choice{word[1], word[2]}
 		}
 	}
-	return r, scanner.Err()
+	return r, nil
 }
 
 func byLogin(users []config.User) map[string]config.User {
@@ -83,10 +76,7 @@ func (r *readers) find(login string) (config.User, bool) {
 	return u, ok && u.Account == ""
 }
 
-func hashed(verifier string) string {
-	h := sha256.Sum256([]byte(verifier))
-	return hex.EncodeToString(h[:])
-}
+func hashed(verifier string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(verifier))) }
 
 // list returns the read-only logins as they appear in the users file.
 func (r *readers) list() map[string]config.User {

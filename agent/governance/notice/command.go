@@ -45,7 +45,7 @@ type failure struct {
 func (f failure) LogValue() slog.Value { return slog.StringValue(f.Error() + ": " + f.output) }
 
 // run runs a command with the given input. It kills the process group on timeout and on exit.
-func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duration) error {
+func run(ctx context.Context, cmd *exec.Cmd, input []byte, timeout time.Duration) error {
 	// Pdeathsig fires when the starting thread exits, not only when the process does.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -57,7 +57,7 @@ func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duratio
 		return err
 	}
 	end := func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	late := time.AfterFunc(patience, end)
+	late := time.AfterFunc(timeout, end)
 	stop := context.AfterFunc(ctx, end)
 	err := cmd.Wait()
 	inTime := late.Stop()
@@ -67,7 +67,7 @@ func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duratio
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 		return nil
 	case !inTime:
-		err = fmt.Errorf("it took longer than %v", patience)
+		err = fmt.Errorf("it took longer than %v", timeout)
 	}
 	return failure{err, strings.ToValidUTF8(string(out.text), "?")}
 }

@@ -2,6 +2,8 @@ package policy
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -10,6 +12,7 @@ import (
 	"foreshadow/agent/governance/policy/cron"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
+	"foreshadow/sql/parse"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -69,8 +72,7 @@ func checkName(name string) error {
 
 func (d *Definition) onCondition(in Intent, l limits) error {
 	c, err := condition.Parse(*in.Statement.When, in.Within)
-	d.When, d.Runs, d.PauseSeconds = &c, l.runs, int64(l.pause/time.Second)
-	d.Runs = cmp.Or(d.Runs, defaultRuns)
+	d.When, d.Runs, d.PauseSeconds = &c, cmp.Or(l.runs, defaultRuns), int64(l.pause/time.Second)
 	return err
 }
 
@@ -131,7 +133,7 @@ func (d *Definition) fitTTL(in Intent, shortGap, longGap time.Duration) error {
 	if !builds || d.Runs == 1 || ttl < shortGap {
 		return nil
 	}
-	said := isSuccessor(st) || d.With["ttl"] != "" || param(st.Params, "ttl") != ""
+	said := isSuccessor(st) || d.With["ttl"] != "" || st.Params.Map()["ttl"] != ""
 	if said || shortGap-expiryMargin(shortGap) < minTTL {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
 			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl.")
@@ -172,4 +174,40 @@ func location(name string) (*time.Location, error) {
 	}
 	return nil, sqlerr.New(sqlerr.InvalidParameterValue, "time zone \"%s\" not recognized", name).
 		WithHint("Give a name such as 'Europe/Berlin'. SELECT name FROM pg_timezone_names lists them.")
+}
+
+// Merge returns the complete policy statement that results from an ALTER. Omitted clauses keep their values, and limits
+// that no longer apply are dropped.
+func Merge(d Definition, st ast.AlterPolicy) (ast.CreatePolicy, error) {
+	out := ast.CreatePolicy{Name: d.Name, When: st.When, Every: st.Every, TimeZone: st.TimeZone,
+		Do: st.Do, Action: st.Action, Notice: st.Notice}
+	if out.Every != "" {
+		out.TimeZone = cmp.Or(st.TimeZone, d.TimeZone)
+	}
+	if st.When == nil && st.Every == "" {
+		out.Every, out.TimeZone = d.Every, d.TimeZone
+		if c := d.When; c != nil {
+			out.When = &ast.Condition{Kind: c.Kind, Object: c.Object, Measure: c.Measure, Value: c.Value,
+				Within: span(c.Within)}
+		}
+	}
+	if st.Do == "" {
+		var err error
+		out.Do = d.Do
+		if out.Action, out.Notice, err = parse.Action(d.Do); err != nil {
+			return out, err
+		}
+	}
+	limits := maps.Clone(d.With)
+	if out.When == nil {
+		delete(limits, "pause")
+	}
+	if kind, _ := kindOf(out.Action); kind != state.CreateInstance || isSuccessor(out.Action) {
+		maps.DeleteFunc(limits, func(name, _ string) bool { return slices.Contains(instanceLimits, name) })
+	}
+	maps.Copy(limits, st.Params.Map())
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		out.Params = append(out.Params, ast.Param{Name: name, Value: limits[name]})
+	}
+	return out, nil
 }

@@ -129,12 +129,3 @@ func (d Definition) asOf(text string, at time.Time) string {
 		return at.AddDate(0, 0, n).Format(time.DateOnly)
 	})
 }
-
-func param(params ast.Params, name string) string {
-	for _, p := range params {
-		if p.Name == name {
-			return p.Value
-		}
-	}
-	return ""
-}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -133,7 +134,7 @@ func (r *Runner) check(ctx context.Context, run Run) {
 // manual approval.
 func (r *Runner) approve(ctx context.Context, run Run, q state.Request) {
 	_, err := r.o.Approve(ctx, q.ID, q.Hash, run.Made)
-	if outcomeUnknown(err) || ctx.Err() != nil {
+	if cluster.Retryable(err) || ctx.Err() != nil {
 		return // retried later
 	}
 	run = r.change(run.ID, func(run *Run) { run.Asked = true })

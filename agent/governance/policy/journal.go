@@ -56,7 +56,7 @@ type progress struct {
 	checked time.Time // last evaluation since startup or resumption
 	finding condition.Finding
 	evalErr error
-	since   time.Time // when trouble began
+	since   time.Time // when evaluation began to fail
 
 	writeErr error // why the next run could not be stored
 }
@@ -133,7 +133,7 @@ func (j *journal) adoptCluster(cluster string) {
 		}
 		j.runs, j.progress = nil, map[string]*progress{}
 		j.save()
-		j.log.Info("governance was reinitialized; archived earlier policy runs", "folder", away)
+		j.log.Info("governance was reinitialized; archived earlier policy runs", "directory", away)
 	}
 	if err = errors.Join(err, durable.WriteFile(file, []byte(cluster), 0o600)); err != nil {
 		j.log.Error("earlier runs of policies may count again after the next start", "error", err)

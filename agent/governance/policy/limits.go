@@ -31,10 +31,7 @@ var parameters = parameter.List[limits]{
 }
 
 func readLimits(params ast.Params, now time.Time) (limits, error) {
-	l := limits{now: now, ends: now.Add(maxLifetime), pause: defaultPause, given: map[string]string{}}
-	for _, p := range params {
-		l.given[p.Name] = p.Value
-	}
+	l := limits{now: now, ends: now.Add(maxLifetime), pause: defaultPause, given: params.Map()}
 	err := parameters.Read(&l, "predictive policy", l.given)
 	l.ends = l.ends.UTC().Truncate(time.Second)
 	l.given["ends"] = l.ends.Format(time.RFC3339) // so that ALTER keeps the date, not the interval
@@ -130,7 +127,7 @@ func (d *Definition) limitAction(in Intent, l limits) error {
 // isSuccessor reports whether a statement creates a successor, which has no lifetime limit.
 func isSuccessor(st ast.Statement) bool {
 	create, ok := st.(ast.CreateInstance)
-	return ok && strings.EqualFold(param(create.Params, "role"), "successor")
+	return ok && strings.EqualFold(create.Params.Map()["role"], "successor")
 }
 
 // instanceLimits lists the limits that apply only to instances.
@@ -143,12 +140,12 @@ func (d *Definition) limitInstances(in Intent, l limits) error {
 	create, named := in.Statement.Action.(ast.CreateInstance)
 	if named {
 		own.ttl = 0
-		if v := param(create.Params, "ttl"); v != "" {
+		if v := create.Params.Map()["ttl"]; v != "" {
 			if err := readSpan(v, "ttl", time.Second, &own.ttl); err != nil {
 				return err
 			}
 		}
-		if v := param(create.Params, "max_size"); v != "" {
+		if v := create.Params.Map()["max_size"]; v != "" {
 			if err := readSize(v, &own.maxSize); err != nil {
 				return err
 			}

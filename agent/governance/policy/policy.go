@@ -4,8 +4,8 @@
 package policy
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy/condition"
 	"foreshadow/agent/governance/policy/cron"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -54,7 +55,7 @@ type Outcome struct {
 // Runner runs policies and records their runs. It is safe for concurrent use.
 type Runner struct {
 	o            Options
-	pollInterval time.Duration // poll interval
+	pollInterval time.Duration
 	acting       sync.WaitGroup
 
 	mu      sync.Mutex
@@ -65,20 +66,8 @@ type Runner struct {
 
 // New loads the stored runs.
 func New(o Options) (*Runner, error) {
-	if o.Dir == "" || o.Agent == "" || o.Policies == nil || o.Evaluate == nil || o.Act == nil || o.Approve == nil ||
-		o.Request == nil || o.Requests == nil || o.Instances == nil || o.Frozen == nil || o.Cluster == nil ||
-		o.Tell == nil {
-		return nil, errors.New("policy: an option is missing")
-	}
-	if o.Look <= 0 {
-		o.Look = 15 * time.Minute
-	}
-	if o.Hold <= 0 {
-		o.Hold = day
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Look, o.Hold = cmp.Or(max(o.Look, 0), 15*time.Minute), cmp.Or(max(o.Hold, 0), day)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Runner{o: o, pollInterval: 5 * time.Second, busy: map[int64]bool{},
 		journal: journal{dir: o.Dir, log: o.Log, progress: map[string]*progress{}}}
 	return r, r.journal.load()
@@ -88,18 +77,23 @@ func New(o Options) (*Runner, error) {
 // start. Missed runs start immediately, so call Run only once the agent can execute statements.
 func (r *Runner) Run(ctx context.Context) error {
 	defer r.acting.Wait()
-	r.every(ctx, func() bool { return !r.catchUp(ctx) })
+	for range pace.Every(ctx, r.pollInterval) {
+		if ctx.Err() != nil || r.catchUp(ctx) {
+			break
+		}
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
 	r.acting.Go(func() { // evaluation can be slow and must not delay schedules
-		r.every(ctx, func() bool {
+		for range pace.Every(ctx, r.pollInterval) {
 			r.each(ctx, r.evaluate)
-			return true
-		})
+		}
 	})
-	r.every(ctx, func() bool {
+	for range pace.Every(ctx, r.pollInterval) {
 		r.follow(ctx)
 		r.each(ctx, r.start)
-		return true
-	})
+	}
 	return nil
 }
 
@@ -112,18 +106,6 @@ func (r *Runner) catchUp(ctx context.Context) bool {
 		r.journal.adoptCluster(r.o.Cluster())
 	}
 	return r.current
-}
-
-// every calls f immediately and then periodically, until f returns false or ctx is canceled.
-func (r *Runner) every(ctx context.Context, f func() (more bool)) {
-	tick := time.NewTicker(r.pollInterval)
-	defer tick.Stop()
-	for ctx.Err() == nil && f() {
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
-	}
 }
 
 // activePolicy is one of this agent's policies with its parsed plan and runtime state.

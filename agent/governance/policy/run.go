@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/governance/policy/condition"
+	"foreshadow/cluster"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/parse"
@@ -194,7 +195,7 @@ func (r *Runner) act(ctx context.Context, k activePolicy, run Run) {
 			r.check(ctx, r.change(run.ID, func(run *Run) { run.Request = out.Request }))
 		case err == nil:
 			r.end(run.ID, Done, out.Text)
-		case ctx.Err() != nil || run.Kind != "" && outcomeUnknown(err): // follow determines the outcome
+		case ctx.Err() != nil || run.Kind != "" && cluster.Retryable(err): // follow determines the outcome
 		default:
 			r.end(run.ID, Failed, sqlerr.From(err).Message)
 		}
@@ -207,10 +208,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	run := r.change(id, func(run *Run) { run.Outcome, run.Detail, run.EndedAt = outcome, detail, time.Now().UTC() })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p := r.journal.progress[run.Policy]
-	if p == nil {
-		p = &progress{} // the policy was dropped
-	}
+	p := cmp.Or(r.journal.progress[run.Policy], &progress{}) // nil if the policy was dropped
 	before := p.record
 	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
 		p.Holding = condition.Debouncer{}
@@ -235,9 +233,3 @@ func (r *Runner) end(id int64, outcome, detail string) {
 
 // verdictPattern extracts the verdict from a rehearsal's or request's message.
 var verdictPattern = regexp.MustCompile(`\brehearsal \d+: (pass|fail|unknown)\b`)
-
-// outcomeUnknown reports whether err leaves it unknown if a request was created.
-func outcomeUnknown(err error) bool {
-	code := sqlerr.Code(err)
-	return code == sqlerr.CannotConnectNow || code == sqlerr.TransactionUnknown || code == sqlerr.QueryCanceled
-}

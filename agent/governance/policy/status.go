@@ -36,8 +36,7 @@ type Status struct {
 }
 
 // Status returns this agent's policies, ordered by name.
-func (r *Runner) Status() []Status {
-	var out []Status
+func (r *Runner) Status() (out []Status) {
 	for _, k := range r.policies() {
 		out = append(out, r.status(k, time.Now()))
 	}

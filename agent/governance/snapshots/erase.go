@@ -17,20 +17,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// scratch opens an in-memory DuckDB that can read export files and spills to temp.
-func scratch(temp string) (*duckdb.DB, error) {
-	return duckdb.Open(":memory:", map[string]string{"memory_limit": "256MB", "threads": "2", "temp_directory": temp,
-		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false"})
-}
-
-// withScratch runs do on a scratch DuckDB.
-func withScratch(ctx context.Context, do func(c *duckdb.Conn) error) error {
-	temp, err := os.MkdirTemp("", "foreshadow-")
+// withScratch runs do on an in-memory DuckDB that can read export files. It spills to a temporary directory whose path
+// begins with prefix, which is in the system's temporary directory if it has no slash.
+func withScratch(ctx context.Context, prefix string, do func(c *duckdb.Conn) error) error {
+	temp, err := os.MkdirTemp(filepath.Split(prefix))
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(temp)
-	db, err := scratch(temp)
+	db, err := duckdb.Open(":memory:", map[string]string{"memory_limit": "256MB", "threads": "2", "temp_directory": temp,
+		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false"})
 	if err != nil {
 		return err
 	}
@@ -53,7 +49,7 @@ func numbered(file string) string {
 // Remaining counts the rows in a table's directory after an erasure, and verifies that each row's hash is among the
 // exported hashes.
 func Remaining(ctx context.Context, folder string) (left int64, err error) {
-	err = withScratch(ctx, func(c *duckdb.Conn) error {
+	err = withScratch(ctx, "foreshadow-", func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(folder, evidence.RowsFile)), numbered(filepath.Join(folder, evidence.SaltsFile))
 		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
 		if err != nil {
@@ -84,12 +80,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if err != nil {
 		return 0, err
 	}
-	var t *evidence.Table
-	for i := 0; m.Snapshot != nil && i < len(m.Snapshot.Tables); i++ {
-		if one := &m.Snapshot.Tables[i]; one.Schema+"."+one.Name == name {
-			t = one
-		}
-	}
+	t := m.FindTable(func(t evidence.Table) bool { return t.Schema+"."+t.Name == name })
 	if t == nil {
 		return 0, sqlerr.New(sqlerr.UndefinedTable, "the export has no table \"%s\"", name).
 			WithHint("Give it with its schema, such as public.orders.")
@@ -125,7 +116,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 
 // remove copies a table's files to another directory without the matching rows.
 func remove(ctx context.Context, from, to string, column int, value string) (n int64, err error) {
-	err = withScratch(ctx, func(c *duckdb.Conn) error {
+	err = withScratch(ctx, "foreshadow-", func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(from, evidence.RowsFile)), numbered(filepath.Join(from, evidence.SaltsFile))
 		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
 		if err != nil {

@@ -38,27 +38,13 @@ const unfinishedPrefix = ".unfinished-"
 func (k *Keeper) Snapshot(
 	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
 ) error {
-	return k.o.Sparing(ctx, func(ctx context.Context) error { return k.snapshot(ctx, trail, by, r, folder, each) })
-}
-
-func (k *Keeper) snapshot(
-	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
-) error {
-	plan, at, err := PlanOf(r)
+	s, err := k.openChecked(r)
 	if err != nil {
 		return err
 	}
-	s, err := k.o.Source(plan.Source.Database)
-	if err != nil {
-		return err
-	}
-	held, err := k.checkedRecord(r, plan)
-	if err != nil {
-		return err
-	}
-	m := &evidence.Manifest{Kind: evidence.KindSnapshot, Snapshot: &evidence.Snapshot{Name: r.Target.Name, Request: r.ID,
-		Source: plan.Source, Tables: held.Tables, Excluded: plan.Excluded}}
-	if m.Snapshot.Gaps, err = gapsOf(ctx, s); err != nil {
+	m := &evidence.Manifest{Kind: evidence.KindSnapshot, Versions: versions(), Snapshot: &evidence.Snapshot{
+		Name: r.Target.Name, Request: r.ID, Source: s.plan.Source, Tables: s.Tables, Excluded: s.plan.Excluded}}
+	if m.Snapshot.Gaps, err = gapsOf(ctx, s.Source); err != nil {
 		return err
 	}
 	all, log, err := trail.All(ctx)
@@ -68,31 +54,38 @@ func (k *Keeper) snapshot(
 	requests := slices.DeleteFunc(all, func(o state.Request) bool { return o.ID != r.ID && o.ID != r.Policy })
 	m.Audit.Entries = provenEntries(log, requests)
 	total := int64(0)
-	return k.export(folder, func(dir string) error {
-		w, err := newWriter(dir)
+	path, err := k.export(ctx, folder, func(ctx context.Context, dir string) error {
+		err := withScratch(ctx, dir+".sorting", func(c *duckdb.Conn) (err error) {
+			if m.Versions["duckdb"], _, err = duckdb.One[string](c, "SELECT version()"); err != nil {
+				return err
+			}
+			for i, t := range s.Tables {
+				if err := s.writeTable(ctx, c, dir, i); err != nil {
+					return err
+				}
+				total += t.Rows
+				if err := each(Line{t.Schema + "." + t.Name, "written", t.Rows, t.Folder}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
 		if err != nil {
 			return err
-		}
-		defer w.close()
-		m.Versions = w.versions
-		for i, p := range plan.Tables {
-			t := &held.Tables[i]
-			if err := w.table(ctx, s, p, at, t, &held); err != nil {
-				return err
-			}
-			total += t.Rows
-			if err := each(Line{t.Schema + "." + t.Name, "written", t.Rows, t.Folder}); err != nil {
-				return err
-			}
 		}
 		schema, err := s.Schema(ctx)
 		if err == nil {
 			err = durable.WriteFile(filepath.Join(dir, "schema.sql"), []byte(schema), 0o600)
 		}
-		return err
-	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
-		return each(Line{"", "signed", total, path})
+		if err != nil {
+			return err
+		}
+		return k.seal(ctx, trail, by, dir, m, requests, log)
 	})
+	if err != nil {
+		return err
+	}
+	return each(Line{"", "signed", total, path})
 }
 
 // maxProvenExports is the number of earlier exports for which a snapshot export proves that the audit log extends their
@@ -125,62 +118,57 @@ func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uin
 
 // Trail exports the audit log and all requests to a new directory.
 func (k *Keeper) Trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
-	return k.o.Sparing(ctx, func(ctx context.Context) error { return k.trail(ctx, trail, by, folder, each) })
-}
-
-func (k *Keeper) trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
 	requests, log, err := trail.All(ctx)
 	if err != nil {
 		return err
 	}
 	m := &evidence.Manifest{Kind: evidence.KindAudit, Versions: versions(),
 		Audit: evidence.Audit{Entries: []uint64{uint64(len(log))}}}
-	return k.export(folder, func(dir string) error {
-		text, err := evidence.Canonical(evidence.Entries(log))
-		if err == nil {
-			err = durable.WriteFile(filepath.Join(dir, evidence.AuditFile), text, 0o600)
+	path, err := k.export(ctx, folder, func(ctx context.Context, dir string) error {
+		if err := errors.Join(evidence.WriteCanonical(dir, evidence.AuditFile, evidence.Entries(log)),
+			evidence.WriteCanonical(dir, evidence.RefusalsFile, k.o.Refusals(0))); err != nil {
+			return err
 		}
-		if err == nil {
-			text, err = evidence.Canonical(k.o.Refusals(0))
-		}
-		if err == nil {
-			err = durable.WriteFile(filepath.Join(dir, evidence.RefusalsFile), text, 0o600)
-		}
-		return err
-	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
-		return each(Line{"", "signed", int64(len(log)), path})
+		return k.seal(ctx, trail, by, dir, m, requests, log)
 	})
+	if err != nil {
+		return err
+	}
+	return each(Line{"", "signed", int64(len(log)), path})
 }
 
-// export writes and seals a temporary directory and then renames it, so that a partial export never looks complete.
-func (k *Keeper) export(folder string, write, seal, done func(dir string) error) (err error) {
-	to := filepath.Join(k.o.Exports, folder)
+// export fills a temporary directory and then renames it, so that a partial export never looks complete. It returns
+// the new path.
+func (k *Keeper) export(
+	ctx context.Context, folder string, fill func(ctx context.Context, dir string) error,
+) (to string, err error) {
+	to = filepath.Join(k.o.Exports, folder)
 	const longest = 200
 	if folder != filepath.Base(to) || folder[0] == '.' || len(folder) > longest || strings.ContainsFunc(folder, control) {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not a valid directory name", folder).
+		return "", sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not a valid directory name", folder).
 			WithHint("Exports are written to %s. Give the name of a new directory there, without slashes.", k.o.Exports)
 	}
 	if _, err := os.Lstat(to); err == nil {
-		return sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", folder).
+		return "", sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", folder).
 			WithHint("Choose another name, or remove %s first.", to)
 	}
-	if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
-		return fmt.Errorf("create the exports directory: %w", err)
-	}
-	dir, err := os.MkdirTemp(k.o.Exports, unfinishedPrefix)
-	if err != nil {
-		return fmt.Errorf("create the directory of an export: %w", err)
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // no effect after the rename
-	for _, step := range []func(string) error{write, seal, syncTree} {
-		if err := step(dir); err != nil {
-			return err
+	return to, k.o.Sparing(ctx, func(ctx context.Context) (err error) {
+		if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
+			return fmt.Errorf("create the exports directory: %w", err)
 		}
-	}
-	if err := durable.Rename(dir, to); err != nil {
-		return fmt.Errorf("rename an export: %w", err)
-	}
-	return done(to)
+		dir, err := os.MkdirTemp(k.o.Exports, unfinishedPrefix)
+		if err != nil {
+			return fmt.Errorf("create the directory of an export: %w", err)
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // no effect after the rename
+		if err = fill(ctx, dir); err == nil {
+			err = syncTree(dir)
+		}
+		if err == nil {
+			err = durable.Rename(dir, to)
+		}
+		return err
+	})
 }
 
 func control(r rune) bool { return r < ' ' || r == 0x7f }
@@ -276,49 +264,17 @@ func versions() map[string]string {
 	return v
 }
 
-// writer writes tables. It uses a separate DuckDB, which is allowed to read the export's files.
-type writer struct {
-	dir      string
-	db       *duckdb.DB
-	versions map[string]string
-}
-
-func spillDir(dir string) string { return dir + ".sorting" }
-
-func (w *writer) close() {
-	w.db.Close()
-	_ = os.RemoveAll(spillDir(w.dir)) // otherwise removed at the next start
-}
-
-func newWriter(dir string) (*writer, error) {
-	db, err := scratch(spillDir(dir))
-	if err != nil {
-		return nil, err
-	}
-	w := &writer{dir, db, versions()}
-	c, err := db.Connect()
-	if err == nil {
-		w.versions["duckdb"], _, err = duckdb.One[string](c, "SELECT version()")
-		c.Close()
-	}
-	if err != nil {
-		db.Close()
-		return nil, err
-	}
-	return w, nil
-}
-
-// table writes a table's files, and fails if its rows have changed since the snapshot was created.
-func (w *writer) table(
-	ctx context.Context, s Source, p evidence.Planned, at history.LSN, t *evidence.Table, of *record,
-) error {
-	folder := filepath.Join(w.dir, filepath.FromSlash(t.Folder))
+// writeTable writes the files of table i, and fails if its rows have changed since the snapshot was created. c is a
+// separate DuckDB, which is allowed to read the export's files.
+func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i int) error {
+	t := s.Tables[i]
+	folder := filepath.Join(dir, filepath.FromSlash(t.Folder))
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return fmt.Errorf("create the directory of a table: %w", err)
 	}
 	ctx, done := s.Shadow.Reading(ctx)
 	defer done()
-	sql, n, err := exportQuery(ctx, s.Shadow, p, at, of.Labeled)
+	sql, n, err := s.exportQuery(ctx, s.plan.Tables[i])
 	if err != nil {
 		return err
 	}
@@ -326,13 +282,8 @@ func (w *writer) table(
 	if _, err := s.Shadow.Write(ctx, sql, file); err != nil {
 		return err
 	}
-	c, err := w.db.Connect()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
 	defer c.Within(ctx)()
-	rows := hashed(rowTexts(numbered(file), n, "n"), of.Secret, "n")
+	rows := hashed(rowTexts(numbered(file), n, "n"), s.Secret, "n")
 	if err := c.Exec("COPY (SELECT salt FROM (" + rows + ") ORDER BY n) TO " +
 		quote.Standard(filepath.Join(folder, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -39,8 +38,7 @@ func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64,
 		return 0, err
 	}
 	for _, p := range all {
-		known := slices.ContainsFunc(requests, func(id uint64) bool { return pin(id) == p.Name })
-		if known {
+		if slices.ContainsFunc(requests, func(id uint64) bool { return pin(id) == p.Name }) {
 			continue
 		}
 		if err := db.Unpin(ctx, p.Name); err != nil {
@@ -56,37 +54,28 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 	if done, err := k.readRecord(r.ID); err == nil && done.Request == r.Hash { // completed before a crash
 		return evidence.Receipt(done.Tables)
 	}
-	plan, at, err := PlanOf(r)
+	s, err := k.open(r)
 	if err != nil {
 		return "", err
 	}
-	s, err := k.o.Source(plan.Source.Database)
-	if err != nil {
-		return "", err
-	}
-	tables := make([]uint32, len(plan.Tables))
-	for i, t := range plan.Tables {
+	tables := make([]uint32, len(s.plan.Tables))
+	for i, t := range s.plan.Tables {
 		tables[i] = t.OID
 	}
-	if err := s.Shadow.PinFor(ctx, pin(r.ID), at, tables); err != nil {
+	if err := s.Shadow.PinFor(ctx, pin(r.ID), s.at.LSN, tables); err != nil {
 		return "", err
 	}
-	var made record
-	err = k.o.Sparing(ctx, func(ctx context.Context) (err error) {
-		made, err = create(ctx, s, plan, at)
-		return err
-	})
-	made.Request = r.Hash
-	if err == nil {
+	s.Request = r.Hash
+	if err = k.o.Sparing(ctx, s.create); err == nil {
 		err = os.MkdirAll(k.o.Dir, 0o700)
 	}
 	if err == nil {
-		err = durable.WriteJSON(k.file(r.ID), made)
+		err = durable.WriteJSON(k.file(r.ID), s.record)
 	}
 	if err != nil {
 		return "", errors.Join(err, s.Shadow.Unpin(context.WithoutCancel(ctx), pin(r.ID)))
 	}
-	return evidence.Receipt(made.Tables)
+	return evidence.Receipt(s.Tables)
 }
 
 // PlanOf returns a snapshot's approved plan and its LSN.
@@ -100,32 +89,49 @@ func PlanOf(r state.Request) (p evidence.Plan, at history.LSN, err error) {
 	return p, at, err
 }
 
-// create hashes every table.
-func create(ctx context.Context, s Source, plan evidence.Plan, at history.LSN) (record, error) {
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	made := record{Secret: hex.EncodeToString(secret), Tables: make([]evidence.Table, len(plan.Tables))}
-	if changes, err := s.Shadow.Former(ctx, 0); err != nil {
-		return made, err
-	} else if len(changes) > 0 {
-		made.Labeled = changes[0].N
-	}
-	for i, p := range plan.Tables {
-		t, err := describe(ctx, s, p, at)
-		if err == nil {
-			t.Rows, t.Hash, err = hashAsOf(ctx, s.Shadow, p, at, &made)
-		}
-		if err != nil {
-			return made, err
-		}
-		made.Tables[i] = t
-	}
-	return made, nil
+// snapshot is an approved snapshot with its database.
+type snapshot struct {
+	Source
+	record
+	plan evidence.Plan
+	at   history.AsOf
 }
 
-// describe returns a table's definition at an LSN.
-func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN) (t evidence.Table, err error) {
-	shape, err := s.Shadow.At(ctx, history.Named{OID: p.OID}, history.AsOf{LSN: at})
+// open returns the snapshot that a request creates, without its record.
+func (k *Keeper) open(r state.Request) (s *snapshot, err error) {
+	s = &snapshot{}
+	if s.plan, s.at.LSN, err = PlanOf(r); err == nil {
+		s.Source, err = k.o.Source(s.plan.Source.Database)
+	}
+	return s, err
+}
+
+// create fills the record by hashing every table.
+func (s *snapshot) create(ctx context.Context) error {
+	secret := make([]byte, 32)
+	_, _ = rand.Read(secret) // never fails
+	s.Secret, s.Tables = hex.EncodeToString(secret), make([]evidence.Table, len(s.plan.Tables))
+	if changes, err := s.Shadow.Former(ctx, 0); err != nil {
+		return err
+	} else if len(changes) > 0 {
+		s.Labeled = changes[0].N
+	}
+	for i, p := range s.plan.Tables {
+		t, err := s.describe(ctx, p)
+		if err == nil {
+			t.Rows, t.Hash, err = s.hash(ctx, p)
+		}
+		if err != nil {
+			return err
+		}
+		s.Tables[i] = t
+	}
+	return nil
+}
+
+// describe returns a table's definition.
+func (s *snapshot) describe(ctx context.Context, p evidence.Planned) (t evidence.Table, err error) {
+	shape, err := s.Shadow.At(ctx, history.Named{OID: p.OID}, s.at)
 	if err != nil {
 		return t, err
 	}
@@ -167,10 +173,7 @@ func (k *Keeper) Drop(ctx context.Context, r state.Request) error {
 	if err := s.Shadow.Unpin(ctx, pin(d.Request)); err != nil {
 		return err
 	}
-	if err := os.Remove(k.file(d.Request)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the record of a snapshot: %w", err)
-	}
-	return nil
+	return durable.Remove(k.file(d.Request))
 }
 
 // Line is the result for one table of a snapshot, or for a whole export.
@@ -183,24 +186,15 @@ type Line struct {
 
 // Verify rehashes a snapshot's rows and compares them with the hashes that the audit log recorded at its creation.
 func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) error) error {
-	plan, at, err := PlanOf(r)
-	if err != nil {
-		return err
-	}
-	s, err := k.o.Source(plan.Source.Database)
-	if err != nil {
-		return err
-	}
-	made, err := k.checkedRecord(r, plan)
+	s, err := k.openChecked(r)
 	if err != nil {
 		return err
 	}
 	return k.o.Sparing(ctx, func(ctx context.Context) error {
-		for i, p := range plan.Tables {
-			t := made.Tables[i]
+		for i, t := range s.Tables {
 			line := Line{t.Schema + "." + t.Name, "equal", 0, ""}
 			var hash string
-			if line.Rows, hash, err = hashAsOf(ctx, s.Shadow, p, at, &made); err != nil {
+			if line.Rows, hash, err = s.hash(ctx, s.plan.Tables[i]); err != nil {
 				return err
 			}
 			if hash != t.Hash {
@@ -214,19 +208,22 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 	})
 }
 
-// checkedRecord loads a snapshot's record and checks it against the audit log.
-func (k *Keeper) checkedRecord(r state.Request, plan evidence.Plan) (record, error) {
-	made, err := k.readRecord(r.ID)
-	if err != nil || len(made.Tables) != len(plan.Tables) {
-		return made, sqlerr.New(sqlerr.ObjectNotInState, "the agent's record of snapshot \"%s\" is lost",
+// openChecked is like open, but also loads the record and checks it against the audit log.
+func (k *Keeper) openChecked(r state.Request) (*snapshot, error) {
+	s, err := k.open(r)
+	if err != nil {
+		return nil, err
+	}
+	if s.record, err = k.readRecord(r.ID); err != nil || len(s.Tables) != len(s.plan.Tables) {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "the agent's record of snapshot \"%s\" is lost",
 			r.Target.Name).WithHint("Restore %s from a backup, or drop the snapshot and create it again.", k.o.Dir)
 	}
-	if receipt, err := evidence.Receipt(made.Tables); err != nil || receipt != r.Message {
-		return made, sqlerr.New(sqlerr.ObjectNotInState,
+	if receipt, err := evidence.Receipt(s.Tables); err != nil || receipt != r.Message {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState,
 			"the agent's record of snapshot \"%s\" does not match the audit log", r.Target.Name).
 			WithHint("A file in the agent's data directory has been modified.")
 	}
-	return made, nil
+	return s, nil
 }
 
 func ignoreEOF(err error) error {

@@ -21,18 +21,16 @@ import (
 // exportQuery returns a SELECT of a table's rows at an LSN, in types that Parquet can store, and the number of columns.
 // Intervals would lose information, so they are cast to text. Text that the primary's catalog has changed since the
 // snapshot was created, such as enum labels, is mapped back.
-func exportQuery(
-	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64,
-) (sql string, n int, err error) {
-	sql, err = db.Source(ctx, history.Ref{OID: p.OID, AsOf: history.AsOf{LSN: at}, Historic: true, Only: p.Only})
+func (s *snapshot) exportQuery(ctx context.Context, p evidence.Planned) (sql string, n int, err error) {
+	sql, err = s.Shadow.Source(ctx, history.Ref{OID: p.OID, AsOf: s.at, Historic: true, Only: p.Only})
 	if err != nil {
 		return "", 0, err
 	}
-	columns, err := readAll(ctx, db, "SELECT column_name, column_type FROM (DESCRIBE "+sql+")")
+	columns, err := readAll(ctx, s.Shadow, "SELECT column_name, column_type FROM (DESCRIBE "+sql+")")
 	if err != nil {
 		return "", 0, err
 	}
-	former, err := formerTexts(ctx, db, p, at, labeled, sql)
+	former, err := s.formerTexts(ctx, p, sql)
 	if err != nil {
 		return "", 0, err
 	}
@@ -59,16 +57,14 @@ func exportQuery(
 	return "SELECT " + strings.Join(list, ", ") + " FROM " + from, len(columns), nil
 }
 
-// formerTexts finds the values that catalog changes after number labeled have rewritten. It returns (current, former)
-// pairs in VALUES syntax, by column index.
-func formerTexts(
-	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64, sql string,
-) (map[int][]string, error) {
-	changes, err := db.Former(ctx, labeled)
+// formerTexts finds the values that catalog changes have rewritten since the snapshot was created. It returns
+// (current, former) pairs in VALUES syntax, by column index.
+func (s *snapshot) formerTexts(ctx context.Context, p evidence.Planned, sql string) (map[int][]string, error) {
+	changes, err := s.Shadow.Former(ctx, s.Labeled)
 	if err != nil || len(changes) == 0 {
 		return nil, err
 	}
-	shape, err := db.At(ctx, history.Named{OID: p.OID}, history.AsOf{LSN: at})
+	shape, err := s.Shadow.At(ctx, history.Named{OID: p.OID}, s.at)
 	if err != nil || shape == nil {
 		return nil, err
 	}
@@ -77,17 +73,18 @@ func formerTexts(
 		if !slices.ContainsFunc(changes, func(f shadow.Former) bool { return f.Affects(c.TypeOID) }) {
 			continue
 		}
-		rows, err := readAll(ctx, db, fmt.Sprintf("SELECT DISTINCT #%d::VARCHAR FROM (%s)", i+1, sql))
+		rows, err := readAll(ctx, s.Shadow, fmt.Sprintf("SELECT DISTINCT #%d::VARCHAR FROM (%s)", i+1, sql))
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range rows {
 			now, ok := r[0].(string)
+			if !ok {
+				continue
+			}
 			was := now
 			for _, f := range changes {
-				if ok {
-					was = f.Value(c.TypeOID, was)
-				}
+				was = f.Value(c.TypeOID, was)
 			}
 			if was != now {
 				out[i] = append(out[i], "("+quote.Standard(now)+", "+quote.Standard(was)+")")
@@ -120,32 +117,31 @@ func hashed(texts, secret string, more ...string) string {
 		"left(sha256('%[2]s' || sha256(row_text)), 32) AS salt%[1]s FROM (%[3]s))", also, secret, texts)
 }
 
-// hashAsOf computes the hash of a table's rows at an LSN.
-func hashAsOf(
-	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, of *record,
-) (rows int64, hash string, err error) {
+// hash computes the hash of a table's rows.
+func (s *snapshot) hash(ctx context.Context, p evidence.Planned) (rows int64, hash string, err error) {
+	db := s.Shadow
 	reading, done := db.Reading(ctx)
 	defer done()
-	before, err := db.Former(ctx, of.Labeled)
+	before, err := db.Former(ctx, s.Labeled)
 	if err != nil {
 		return 0, "", err
 	}
-	sql, n, err := exportQuery(reading, db, p, at, of.Labeled)
+	sql, n, err := s.exportQuery(reading, p)
 	if err != nil {
 		return 0, "", err
 	}
-	sql = "SELECT hash FROM (" + hashed(rowTexts("("+sql+")", n), of.Secret) + ") ORDER BY hash"
+	sql = "SELECT hash FROM (" + hashed(rowTexts("("+sql+")", n), s.Secret) + ") ORDER BY hash"
 	found, err := db.Query(ctx, history.Query{SQL: sql})
 	if err != nil {
 		return 0, "", err
 	}
 	defer found.Close()
-	now, err := db.Former(ctx, of.Labeled)
+	now, err := db.Former(ctx, s.Labeled)
 	if err != nil {
 		return 0, "", err
 	}
 	if len(now) != len(before) { // the catalog changed after the SELECT was built
-		return hashAsOf(ctx, db, p, at, of)
+		return s.hash(ctx, p)
 	}
 	return writeHashes(ctx, found, io.Discard)
 }

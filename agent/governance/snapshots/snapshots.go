@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -128,9 +129,7 @@ func (k *Keeper) Plan(
 				p.Excluded = append(p.Excluded, evidence.Excluded{Schema: r.Schema, Name: r.Name, Reason: "it has not been read yet"})
 			}
 		}
-		for oid := range known {
-			tables = append(tables, oid)
-		}
+		tables = slices.Collect(maps.Keys(known))
 	}
 	for _, oid := range tables {
 		t, err := planned(ctx, s.Shadow, evidence.Planned{OID: oid, Only: !named}, position, at.Time)

@@ -45,7 +45,7 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 	r.Header.Set("Content-Type", "application/json")
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := client.Do(r)
-	if hidden := (*url.Error)(nil); errors.As(err, &hidden) {
+	if hidden, ok := errors.AsType[*url.Error](err); ok {
 		return hidden.Err
 	} else if err != nil {
 		return err

@@ -153,19 +153,16 @@ func (c Condition) within() string {
 // plain is a Condition without its methods.
 type plain Condition
 
-// MarshalJSON encodes Within as text, such as "30 days".
-func (c Condition) MarshalJSON() ([]byte, error) {
-	return json.Marshal(struct {
-		plain
-		Within string `json:"within"`
-	}{plain(c), c.within()})
+// encoded is the JSON form of a Condition, with Within as text such as "30 days".
+type encoded struct {
+	plain
+	Within string `json:"within"`
 }
 
-func (c *Condition) UnmarshalJSON(text []byte) (err error) {
-	var in struct {
-		plain
-		Within string `json:"within"`
-	}
+func (c Condition) MarshalJSON() ([]byte, error) { return json.Marshal(encoded{plain(c), c.within()}) }
+
+func (c *Condition) UnmarshalJSON(text []byte) error {
+	var in encoded
 	if err := json.Unmarshal(text, &in); err != nil {
 		return err
 	}

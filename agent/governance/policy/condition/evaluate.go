@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -53,9 +54,7 @@ type Finding struct {
 type Evaluator struct{ o Options }
 
 func New(o Options) *Evaluator {
-	if o.Interval <= 0 {
-		o.Interval = 15 * time.Minute
-	}
+	o.Interval = cmp.Or(max(o.Interval, 0), 15*time.Minute)
 	return &Evaluator{o}
 }
 
