@@ -34,9 +34,7 @@ func CompareDates(a, b time.Time) int {
 }
 
 // Median returns the median, or NaN for no values. It does not modify values.
-func Median(values []float64) float64 {
-	return Quantile(values, 0.5)
-}
+func Median(values []float64) float64 { return Quantile(values, 0.5) }
 
 // Quantile returns the p-quantile, interpolating linearly between order statistics (type 7 of Hyndman and Fan, 1996),
 // or NaN for no values. values must not contain NaN and is not modified.
@@ -114,11 +112,8 @@ func QuantileOfSorted(sorted []float64, p float64) float64 {
 	if len(sorted) == 0 {
 		return math.NaN()
 	}
-	at := p * float64(len(sorted)-1)
-	i := int(math.Floor(at))
-	if i < 0 {
-		return sorted[0]
-	}
+	at := max(p, 0) * float64(len(sorted)-1)
+	i := int(at)
 	if i >= len(sorted)-1 {
 		return sorted[len(sorted)-1]
 	}
@@ -131,9 +126,8 @@ func ConformalRank(n int, p float64) int {
 	return min(max(int(math.Ceil(float64(n+1)*p)), 1), n)
 }
 
-func NormalQuantile(p float64) float64 {
-	return math.Sqrt2 * math.Erfinv(2*p-1)
-}
+// NormalQuantile returns the p-quantile of the standard normal distribution.
+func NormalQuantile(p float64) float64 { return math.Sqrt2 * math.Erfinv(2*p-1) }
 
 // SeasonalScale is the mean absolute difference between values one season apart: the denominator of MASE and MSIS.
 // It falls back to a season of one, and is NaN when nothing can be compared.

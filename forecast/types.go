@@ -3,7 +3,12 @@
 // and their random seeds are fixed.
 package forecast
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+)
 
 // Series is an equally spaced time series. Values[i] is at Start + i*Step, and NaN marks a missing value.
 type Series struct {
@@ -170,4 +175,50 @@ type ChangeRisk struct {
 	Probability                float64 // that the change occurs by the horizon
 	Hold                       Quantiles
 	Verdict, Because           string
+}
+
+// Event is a known cause of a changed load, such as a sale, a batch or a deployment. Events of one name have the same
+// effect.
+type Event struct {
+	Name  string
+	From  time.Time
+	To    time.Time     // exclusive end; zero for a permanent change, such as a deployment
+	Every time.Duration // recurrence interval; 0 for a single event
+}
+
+// Covers reports whether a time lies within the event.
+func (e Event) Covers(at time.Time) bool {
+	since := at.Sub(e.From)
+	switch {
+	case since < 0:
+		return false
+	case e.To.IsZero():
+		return true
+	case e.Every > 0:
+		since %= e.Every
+	}
+	return since < e.To.Sub(e.From)
+}
+
+// MaxHorizon is the maximum number of steps ahead.
+const MaxHorizon = 100_000
+
+// ErrNoValues means that a series has no values.
+var ErrNoValues = errors.New("the series holds no values")
+
+// Check validates the arguments of a forecast: horizon in steps, and level in percent, where 0 is the default.
+func Check(s Series, horizon int, level float64) error {
+	if horizon < 1 || horizon > MaxHorizon {
+		return fmt.Errorf("horizon of %d steps is not between 1 and %d", horizon, MaxHorizon)
+	}
+	if level != 0 && !(level > 0 && level < 100) {
+		return fmt.Errorf("level %v is not between 0 and 100", level)
+	}
+	if s.Step < 0 {
+		return fmt.Errorf("step %v is negative", s.Step)
+	}
+	if s.Step > 0 && int64(len(s.Values)+horizon) > math.MaxInt64/int64(s.Step) {
+		return fmt.Errorf("%d steps of %v are beyond what dates can hold", len(s.Values)+horizon, s.Step)
+	}
+	return nil
 }

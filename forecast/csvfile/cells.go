@@ -137,8 +137,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 		text = text[:10] + " " + text[11:]
 	}
 	if compact.MatchString(text) {
-		at, err := time.Parse("20060102", text)
-		return at, err
+		return time.Parse("20060102", text)
 	}
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(seconds) < 1e14 {
 		if !t.counted {

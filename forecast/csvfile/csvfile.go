@@ -62,15 +62,7 @@ func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 
 func eachWide(t *Table, take func(forecast.Series) error) error {
 	seen := map[string]int{}
-	for {
-		row, err := t.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		line := t.Line()
+	err := t.eachRow(func(row []string, line int) error {
 		id := strings.Clone(strings.TrimSpace(row[0]))
 		if before, dup := seen[id]; dup {
 			return fmt.Errorf("line %d: series %q already appears on line %d", line, id, before)
@@ -91,28 +83,21 @@ func eachWide(t *Table, take func(forecast.Series) error) error {
 		if len(values) == 0 {
 			return fmt.Errorf("line %d: series %q holds no values", line, id)
 		}
-		if err := take(forecast.Series{ID: id, Source: "import", Step: WideStep, Values: values}); err != nil {
-			return err
-		}
-	}
-	if len(seen) == 0 {
+		return take(forecast.Series{ID: id, Source: "import", Step: WideStep, Values: values})
+	})
+	if err == nil && len(seen) == 0 {
 		return errors.New("the file holds a header and no series")
 	}
-	return nil
+	return err
 }
 
 // Write writes forecasts as id,h,mean,lo,hi, with h counted from 1.
 func Write(out io.Writer, results []*forecast.Result) error {
 	w := csv.NewWriter(out)
-	if err := w.Write([]string{"id", "h", "mean", "lo", "hi"}); err != nil {
-		return fmt.Errorf("write the header: %w", err)
-	}
+	_ = w.Write([]string{"id", "h", "mean", "lo", "hi"}) // Error reports the first failed write
 	for _, r := range results {
 		for k, p := range r.Points {
-			if err := w.Write([]string{r.Series.ID, strconv.Itoa(k + 1), text(p.Mean), text(p.Lo),
-				text(p.Hi)}); err != nil {
-				return fmt.Errorf("write series %q: %w", r.Series.ID, err)
-			}
+			_ = w.Write([]string{r.Series.ID, strconv.Itoa(k + 1), text(p.Mean), text(p.Lo), text(p.Hi)})
 		}
 	}
 	w.Flush()

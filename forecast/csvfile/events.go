@@ -27,30 +27,25 @@ func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 			strings.Join(t.Header, ","))
 	}
 	var out []forecast.Event
-	for {
-		row, err := t.Read()
-		if errors.Is(err, io.EOF) {
-			return out, nil
-		}
-		if err != nil {
-			return nil, err
-		}
+	err = t.eachRow(func(row []string, line int) error {
 		cells := make([]string, len(columns))
 		for i, at := range columns {
 			if at >= len(row) {
-				return nil, fmt.Errorf("line %d: %d cells where the header has %d", t.Line(), len(row), len(t.Header))
+				return fmt.Errorf("line %d: %d cells where the header has %d", line, len(row), len(t.Header))
 			}
 			cells[i] = strings.TrimSpace(row[at])
 		}
 		e, err := t.event(cells)
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", t.Line(), err)
+			return fmt.Errorf("line %d: %w", line, err)
 		}
 		if i := slices.IndexFunc(out, func(o forecast.Event) bool { return strings.EqualFold(o.Name, e.Name) }); i >= 0 {
 			e.Name = out[i].Name
 		}
 		out = append(out, e)
-	}
+		return nil
+	})
+	return out, err
 }
 
 // eventColumns returns the indexes of name, start, end and, if present, every. It returns nil for any other header.

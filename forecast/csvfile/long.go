@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"regexp"
 	"slices"
@@ -67,15 +66,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 	byID := map[string][]measured{}
 	var order []string
 	need := max(c.id, c.time, c.values[0]) + 1
-	for {
-		row, err := t.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		line := t.Line()
+	err := t.eachRow(func(row []string, line int) error {
 		if len(row) < need {
 			return fmt.Errorf("line %d: %d cells where the header has %d or more", line, len(row), need)
 		}
@@ -105,6 +96,10 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 			}
 			byID[id] = append(byID[id], measured{at, v, line})
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if len(order) == 0 {
 		return errors.New("the file holds a header and no values")
@@ -144,14 +139,12 @@ func resample(id string, rows []measured) (forecast.Series, error) {
 			values[i] += (row.value - values[i]) / float64(counts[i])
 		}
 	}
-	any := false
 	for i, n := range counts {
 		if n == 0 {
 			values[i] = math.NaN()
 		}
-		any = any || n > 0
 	}
-	if !any {
+	if slices.Max(counts) == 0 {
 		return forecast.Series{}, fmt.Errorf("line %d: series %q holds no values", rows[0].line, id)
 	}
 	return forecast.Series{ID: id, Source: "import", Start: start, Step: step, Values: values}, nil

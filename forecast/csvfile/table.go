@@ -65,9 +65,7 @@ func Open(in io.Reader, f Format, known func(header []string) bool) (*Table, err
 	separator, above := layout(sample, known)
 	t := &Table{csv: reader(buffered, separator)}
 	for range above + 1 {
-		if t.Header, err = t.Read(); errors.Is(err, io.EOF) {
-			return nil, io.EOF
-		} else if err != nil {
+		if t.Header, err = t.Read(); err != nil {
 			return nil, err
 		}
 	}
@@ -134,11 +132,10 @@ func (t *Table) Read() ([]string, error) {
 	}
 	for {
 		row, err := t.csv.Read()
-		if err != nil {
-			if !errors.Is(err, io.EOF) {
-				err = fmt.Errorf("read CSV: %w", err)
-			}
-			return nil, err
+		if errors.Is(err, io.EOF) {
+			return nil, io.EOF
+		} else if err != nil {
+			return nil, fmt.Errorf("read CSV: %w", err)
 		}
 		for _, cell := range row {
 			if !utf8.ValidString(cell) {
@@ -148,6 +145,22 @@ func (t *Table) Read() ([]string, error) {
 		}
 		if filled(row) > 0 {
 			return row, nil
+		}
+	}
+}
+
+// eachRow passes the remaining rows to take, with their line numbers, until take fails.
+func (t *Table) eachRow(take func(row []string, line int) error) error {
+	for {
+		row, err := t.Read()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = take(row, t.Line())
+		}
+		if err != nil {
+			return err
 		}
 	}
 }

@@ -62,9 +62,9 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 			continue
 		}
 		l := h.life(name)
-		any := l.next(AnyChange, chances[name], o)
-		any.Because, any.Basis = l.because(at), basis
-		out = append(out, any)
+		change := l.next(AnyChange, chances[name], o)
+		change.Because, change.Basis = l.because(at), basis
+		out = append(out, change)
 		for _, k := range l.likeliest(shares) {
 			kind := l.next(k.name, 1-math.Pow(1-chances[name], k.share), o)
 			if kind.Probability < minProbability {
@@ -141,8 +141,7 @@ func (l *tableHistory) likeliest(schema map[string]float64) []share {
 	for k, v := range schema {
 		out = append(out, share{k, (prior*v + l.kinds[k]) / total})
 	}
-	slices.SortFunc(out, func(a,
-		b share) int {
+	slices.SortFunc(out, func(a, b share) int {
 		return cmp.Or(cmp.Compare(b.share, a.share), cmp.Compare(a.name, b.name))
 	})
 	return out

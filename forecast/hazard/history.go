@@ -1,6 +1,7 @@
 package hazard
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -71,23 +72,17 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 		}
 		if e.Kind != CreateTable {
 			l.kinds[e.Kind]++
-		}
-		if n := len(l.changes); e.Kind != CreateTable && (n == 0 || math.Floor(l.changes[n-1]) < math.Floor(at)) {
-			l.changes = append(l.changes, at)
+			if n := len(l.changes); n == 0 || math.Floor(l.changes[n-1]) < math.Floor(at) {
+				l.changes = append(l.changes, at)
+			}
 		}
 	}
 	for _, t := range tables {
 		byName[t.Name].gone = math.Inf(1)
 	}
-	for _, l := range byName {
-		h.tables = append(h.tables, *l)
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		h.tables = append(h.tables, *byName[name])
 	}
-	slices.SortFunc(h.tables, func(a, b tableHistory) int {
-		if a.name < b.name {
-			return -1
-		}
-		return 1
-	})
 	return h
 }
 

@@ -32,24 +32,17 @@ func (c *coefficients) chance(x *[size]float64) float64 {
 func fit(prior coefficients, precision [size]float64, examples []example) coefficients {
 	c := prior
 	best := loss(&c, &prior, &precision, examples)
-	for range 50 {
+	for i, improved := 0, true; i < 50 && improved; i++ {
 		step, ok := newton(&c, &prior, &precision, examples)
-		if !ok {
-			return c
-		}
-		improved := false
-		for scale := 1.0; scale > 1e-4; scale /= 2 {
+		improved = false
+		for scale := 1.0; ok && !improved && scale > 1e-4; scale /= 2 {
 			next := c
-			for i := range next {
-				next[i] -= scale * step[i]
+			for j := range next {
+				next[j] -= scale * step[j]
 			}
 			if l := loss(&next, &prior, &precision, examples); l < best-1e-9 {
 				c, best, improved = next, l, true
-				break
 			}
-		}
-		if !improved {
-			return c
 		}
 	}
 	return c
@@ -94,12 +87,7 @@ func newton(c, prior *coefficients, precision *[size]float64, examples []example
 		}
 	}
 	var chol mat.Cholesky
-	if !chol.Factorize(hessian) {
-		return nil, false
-	}
 	step := mat.NewVecDense(size, nil)
-	if err := chol.SolveVecTo(step, gradient); err != nil {
-		return nil, false
-	}
-	return step.RawVector().Data, true
+	ok := chol.Factorize(hessian) && chol.SolveVecTo(step, gradient) == nil
+	return step.RawVector().Data, ok
 }

@@ -37,8 +37,7 @@ type run struct {
 
 func newRun(p *prepared, horizon int, opt Options) *run {
 	r := &run{p: p, horizon: horizon, level: cmp.Or(opt.Level, 95)}
-	count := cmp.Or(opt.Origins, DefaultOrigins)
-	r.origins, r.tested = origins(len(p.filled), horizon, p.cycle, count)
+	r.origins, r.tested = origins(len(p.filled), horizon, p.cycle, cmp.Or(opt.Origins, DefaultOrigins))
 	r.runPool()
 	r.choose()
 	return r
@@ -112,7 +111,8 @@ func (r *run) choose() {
 	case n < 24 || n < minSeasons*m:
 		r.take("seasonal-naive")
 	default:
-		r.mix()
+		r.model = mixed
+		r.correct(r.medians())
 	}
 }
 
@@ -121,12 +121,6 @@ func (r *run) take(name string) {
 	for _, paths := range r.paths {
 		r.chosen = append(r.chosen, paths[row(name)])
 	}
-}
-
-// mix selects the weighted median, corrected by the neural network.
-func (r *run) mix() {
-	r.model = mixed
-	r.correct(r.medians())
 }
 
 // medians computes the weighted medians and returns the weights.

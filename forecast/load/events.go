@@ -58,17 +58,22 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 		m = long
 	}
 	out := make([]float64, len(s.Values)+horizon)
+	var rows []int // the steps at which the difference over m steps is known
+	for t := m; t < len(p.onScale); t++ {
+		if !p.missing[t] && !p.missing[t-m] {
+			rows = append(rows, t)
+		}
+	}
 	var columns [][]float64
 	for _, name := range names(events) {
 		x := during(events, name, s, len(out))
-		if slices.ContainsFunc(p.rows(m), func(t int) bool { return x[p.first+t] != x[p.first+t-m] }) {
+		if slices.ContainsFunc(rows, func(t int) bool { return x[p.first+t] != x[p.first+t-m] }) {
 			columns = append(columns, x)
 		}
 	}
 	if len(columns) == 0 {
 		return out
 	}
-	rows := p.rows(m)
 	changes := func(v []float64) []float64 {
 		out := make([]float64, len(rows))
 		for i, t := range rows {
@@ -89,17 +94,6 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 	for j, x := range columns {
 		for i := range out {
 			out[i] += fit.Slopes[j] * x[i]
-		}
-	}
-	return out
-}
-
-// rows returns the steps at which the difference over m steps is known.
-func (p *prepared) rows(m int) []int {
-	var out []int
-	for t := m; t < len(p.onScale); t++ {
-		if !p.missing[t] && !p.missing[t-m] {
-			out = append(out, t)
 		}
 	}
 	return out

@@ -49,15 +49,11 @@ func (r *run) bounds() (lo, hi []float64) {
 	for k := range half {
 		half[k] *= r.p.variability(len(r.p.onScale) + k)
 	}
-	out := make([]float64, r.horizon)
-	for k := range out {
-		if k < len(half) {
-			out[k] = half[k]
-		} else { // beyond the tested steps, widen like a random walk
-			out[k] = half[len(half)-1] * math.Sqrt(float64(k+1)/float64(len(half)))
-		}
+	tested := len(half)
+	for k := tested; k < r.horizon; k++ { // beyond the tested steps, widen like a random walk
+		half = append(half, half[tested-1]*math.Sqrt(float64(k+1)/float64(tested)))
 	}
-	return r.ends(len(r.p.onScale), r.chosen[len(r.origins)], out, meanError)
+	return r.ends(len(r.p.onScale), r.chosen[len(r.origins)], half, meanError)
 }
 
 // extent is the range and count of some values.
@@ -77,7 +73,8 @@ func (e extent) after(steps int) (least, most float64) {
 	return e.least - beyond, e.most + beyond
 }
 
-// Variability is modeled per seasonal phase if its 90th percentile over phases is at least restless times its 10th.
+// Variability is modeled per seasonal phase if its 90th percentile over phases is at least variabilityRatio times its
+// 10th.
 // Each phase is shrunk toward the overall mean with a weight of steadySeasons.
 const (
 	variabilityRatio = 5

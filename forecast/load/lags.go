@@ -68,20 +68,14 @@ func (g regressors) count() int { return len(g.lags) + len(g.profile) }
 
 // first is the first step for which all regressors exist.
 func (g regressors) first(deviation bool) int {
-	if first := g.lags[len(g.lags)-1]; deviation {
+	first := g.lags[len(g.lags)-1]
+	if deviation {
 		return first + g.season
-	} else if g.season > 0 {
-		return max(first, g.season+last(g.profile))
-	} else {
-		return first
 	}
-}
-
-func last(lags []int) int {
-	if len(lags) == 0 {
-		return 0
+	if len(g.profile) > 0 {
+		return max(first, g.season+g.profile[len(g.profile)-1])
 	}
-	return lags[len(lags)-1]
+	return max(first, g.season)
 }
 
 // at returns the regressors that can be estimated from the values before origin. It uses the profile of the longest

@@ -1,6 +1,10 @@
 package load
 
-import "slices"
+import (
+	"slices"
+
+	"foreshadow/forecast"
+)
 
 // model is a member of the pool: either a lag regression or a rule.
 type model struct {
@@ -47,4 +51,56 @@ func (p *prepared) season(s season) int {
 		return 0
 	}
 	return p.seasons[len(p.seasons)-1]
+}
+
+// seasonalNaive repeats the last season, or the last value if there is no season.
+func seasonalNaive(s season) func(*prepared, int, int) []float64 {
+	return func(p *prepared, origin, horizon int) []float64 {
+		m := p.season(s)
+		if m == 0 || origin < m {
+			return nil
+		}
+		out := make([]float64, horizon)
+		for k := range out {
+			out[k] = p.onScale[origin-m+k%m]
+		}
+		return out
+	}
+}
+
+// phaseMedian returns the median at the same phase of the last seasons, such as the hour of the day.
+func phaseMedian(s season, seasons int) func(*prepared, int, int) []float64 {
+	return func(p *prepared, origin, horizon int) []float64 {
+		m := p.season(s)
+		if m == 0 || origin < 2*m {
+			return nil
+		}
+		out := make([]float64, horizon)
+		same := make([]float64, 0, seasons)
+		for k := range out {
+			if k >= m {
+				out[k] = out[k-m]
+				continue
+			}
+			same = same[:0]
+			for i := origin - m + k; i >= 0 && len(same) < seasons; i -= m {
+				same = append(same, p.onScale[i])
+			}
+			out[k] = forecast.Median(same)
+		}
+		return out
+	}
+}
+
+func naive(p *prepared, origin, horizon int) []float64 {
+	return slices.Repeat(p.onScale[origin-1:origin], horizon)
+}
+
+// seasonMedian repeats the median of the last cycle.
+func seasonMedian(p *prepared, origin, horizon int) []float64 {
+	m := max(p.cycle, min(7, origin))
+	if origin < m {
+		return nil
+	}
+	return slices.Repeat([]float64{forecast.Median(p.onScale[origin-m : origin])}, horizon)
 }

@@ -12,16 +12,9 @@ func (r *run) relative(at int) float64 {
 	var own, reference float64
 	n := 0
 	for i := range r.origins {
-		if r.paths[i][at] == nil {
-			continue
+		if e, ok := r.err(i, r.paths[i][at]); ok {
+			own, reference, n = own+e, reference+r.references[i], n+1
 		}
-		e, ok := r.err(i, r.paths[i][at])
-		if !ok {
-			continue
-		}
-		own += e
-		reference += r.references[i]
-		n++
 	}
 	switch {
 	case n == 0 || 2*n < len(r.origins):
@@ -43,8 +36,8 @@ func (r *run) reference(i int) []float64 {
 // rounding is the relative error below which a forecast counts as exact.
 const rounding = 1e-9
 
-// err returns the mean absolute error after an earlier origin, in the series' unit. It reports false if no values were
-// measured there.
+// err returns the mean absolute error after an earlier origin, in the series' unit. It reports false if the path is nil
+// or no values were measured there.
 func (r *run) err(i int, path []float64) (float64, bool) {
 	var sum float64
 	n := 0
@@ -65,9 +58,6 @@ func (r *run) err(i int, path []float64) (float64, bool) {
 // compare sums the errors of the chosen path and of the reference, over the earlier origins with measured values.
 func (r *run) compare() (own, reference float64, origins int) {
 	for i, path := range r.chosen[:len(r.origins)] {
-		if path == nil {
-			continue
-		}
 		if e, ok := r.err(i, path); ok {
 			own, reference, origins = own+e, reference+r.references[i], origins+1
 		}

@@ -255,17 +255,10 @@ func calendar(step time.Duration) []int {
 
 // usable sorts season lengths and drops those longer than n. If none remain, it returns {1}, which means no season.
 func usable(seasons []int, n int) []int {
-	var out []int
-	for _, m := range seasons {
-		if m > 1 && m <= n && !slices.Contains(out, m) {
-			out = append(out, m)
-		}
+	if out := slices.DeleteFunc(join(seasons), func(m int) bool { return m <= 1 || m > n }); len(out) > 0 {
+		return out
 	}
-	if len(out) == 0 {
-		return []int{1}
-	}
-	slices.Sort(out)
-	return out
+	return []int{1}
 }
 
 // cycle returns the distance between origins: as many short seasons as cover a day, or one season if n values are too

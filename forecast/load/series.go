@@ -59,18 +59,12 @@ func (s scale) back(v float64) float64 {
 func (s scale) clip(v float64) float64 { return min(max(v, s.lo), s.hi) }
 
 func prepare(s forecast.Series, opt Options) (*prepared, error) {
-	from := slices.IndexFunc(s.Values, forecast.Finite)
-	if from < 0 {
+	from := max(len(s.Values)-maxTraining, 0)
+	gap := slices.IndexFunc(s.Values[from:], forecast.Finite)
+	if gap < 0 {
 		return nil, forecast.ErrNoValues
 	}
-	if len(s.Values)-from > maxTraining {
-		from = len(s.Values) - maxTraining
-		next := slices.IndexFunc(s.Values[from:], forecast.Finite)
-		if next < 0 {
-			return nil, forecast.ErrNoValues
-		}
-		from += next
-	}
+	from += gap
 	p := &prepared{first: from, values: slices.Clone(s.Values[from:]), nonNegative: !opt.raw}
 	p.missing = make([]bool, len(p.values))
 	for i, v := range p.values {

@@ -125,10 +125,6 @@ func notNullSteps(table, column string) []string {
 
 // isVolatile reports whether an expression can return a different value for each row.
 func (c *Catalog) isVolatile(expr *pg.Node) (found bool) {
-	pgquery.Each(expr, func(m any) {
-		if f, ok := m.(*pg.FuncCall); ok && slices.Contains(c.Volatile, pgquery.Last(f.Funcname)) {
-			found = true
-		}
-	})
+	pgquery.Each(expr, func(f *pg.FuncCall) { found = found || slices.Contains(c.Volatile, pgquery.Last(f.Funcname)) })
 	return found
 }

@@ -89,11 +89,8 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 	case "varchar", "bpchar":
 		return typ, mods[0] + 4
 	case "numeric":
-		scale := int32(0)
-		if len(mods) > 1 {
-			scale = mods[1]
-		}
-		return typ, mods[0]<<16 | scale&0x7ff + 4
+		mods = append(mods, 0) // the default scale
+		return typ, mods[0]<<16 | mods[1]&0x7ff + 4
 	case "timestamp", "timestamptz", "time", "timetz":
 		if mods[0] == microseconds { // equivalent to no typmod
 			return typ, -1

@@ -107,6 +107,10 @@ const (
 	high
 )
 
+func quantile(q forecast.Quantiles, point int) float64 {
+	return [...]float64{low: q.P10, median: q.P50, high: q.P90}[point]
+}
+
 // stride is the number of days between sampled verdicts. A verdict that lasts for less time can be missed.
 const stride = 28
 
@@ -211,14 +215,13 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 			continue
 		}
 		a.Breaks = append(a.Breaks, b)
-		switch {
-		case len(texts) > 0 && (b.Certain || b.Omitted != ""):
+		if len(texts) > 0 && (b.Certain || b.Omitted != "") {
 			a.worse(Dangerous, fmt.Sprintf("%d statements seen use %s, which is %s", len(texts), b.What(), b.How))
-		default:
+		} else {
 			a.worse(Careful, fmt.Sprintf("clients that use %s find it %s", b.What(), b.How))
 		}
 	}
-	if a.Reshaped != nil && o.used(c, a.Reshaped, (*uses).readWhole) {
+	if a.Reshaped != nil && o.used(c, a.Reshaped, (*uses).readsWhole) {
 		a.Notes = append(slices.Clone(a.Notes), "SELECT * from "+a.Reshaped.Name+" fails where it was prepared before "+
 			"(\"cached plan must not change result type\"), until it is prepared again")
 	}
@@ -238,7 +241,7 @@ func (o *Outlook) advise(a *Assessment, c *Catalog) {
 	}
 	var notes []string
 	if a.Last != nil && len(a.Safer) > 0 {
-		if o.used(c, a.Last, (*uses).filledWhole) {
+		if o.used(c, a.Last, (*uses).fillsWhole) {
 			a.Safer = nil
 			notes = append(notes, "a new column in the place of the old one would be the last of "+a.Last.Name+
 				", and statements seen INSERT without a list of columns: give them one, then ask again for the safer way")
@@ -253,14 +256,16 @@ func (o *Outlook) advise(a *Assessment, c *Catalog) {
 	a.Notes = slices.Concat(a.Notes, notes)
 }
 
-// costs sums a step's costs over its relations.
+// costs sums a step's costs over its relations for each size quantile, without the uncertainty of the rates.
 func (o *Outlook) costs(s Step, day int) (sum [3]cost) {
 	for _, e := range s.Effects {
 		if e.Relation.Table != nil {
 			continue
 		}
-		for k, c := range o.Rates.quantiles(e, o.Tables[e.Relation.Name], day) {
-			sum[k] = sum[k].add(c)
+		t := o.Tables[e.Relation.Name]
+		rows, factor := t.at(day)
+		for k := range sum {
+			sum[k] = sum[k].add(o.Rates.costOf(e, t, quantile(rows, k), quantile(factor, k)))
 		}
 	}
 	return sum
@@ -293,7 +298,8 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	t, ok := o.Tables[e.Relation.Name]
 	wait, held := o.waitFor(e, givesUp), h.seconds[point]
 	f := Finding{Effect: e, Known: ok && !t.Unsized || !e.Relation.stored(), Kept: held > 2*h.own[point].seconds,
-		Hold: o.Rates.spread(h.seconds[low], h.seconds[median], h.seconds[high]),
+		Hold: forecast.Quantiles{P10: h.seconds[low] / o.Rates.Factor, P50: h.seconds[median],
+			P90: h.seconds[high] * o.Rates.Factor},
 		Wait: wait.Mean, Verdict: Safe, Conflicting: math.NaN()}
 	var factor forecast.Quantiles
 	f.Rows, factor = t.at(day)

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -152,11 +153,10 @@ type Type struct {
 	Constrained bool   `json:"constrained"`
 }
 
-type querier func(ctx context.Context, sql string, args ...string) ([][]*string, error)
+type querier = func(ctx context.Context, sql string, args ...string) ([][]*string, error)
 
 // Catalog reads the catalog for a script. It fails if the script has no change to assess.
-func (s *Script) Catalog(ctx context.Context,
-	query func(ctx context.Context, sql string, args ...string) ([][]*string, error)) (*Catalog, error) {
+func (s *Script) Catalog(ctx context.Context, query querier) (*Catalog, error) {
 	if err := s.assessable(); err != nil {
 		return nil, err
 	}
@@ -189,12 +189,12 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 		}
 	}
 	maps.DeleteFunc(c.Named, func(name string, _ uint32) bool { return !slices.Contains(relations, name) })
-	c.forgetSystem(s.onlyRead())
+	c.forgetSystem(s.targets())
 	return c, nil
 }
 
-// onlyRead lists the relations that the script names in FROM clauses and nowhere else.
-func (s *Script) onlyRead() map[string]bool {
+// targets returns the relations that the script names outside FROM clauses.
+func (s *Script) targets() map[string]bool {
 	read, other := map[*pg.RangeVar]bool{}, map[string]bool{}
 	from := func(items ...*pg.Node) {
 		for _, item := range items {
@@ -225,16 +225,15 @@ func (s *Script) onlyRead() map[string]bool {
 			}
 		})
 	}
-	names := map[string]bool{}
-	for name, is := range other {
-		names[name] = !is
-	}
-	return names
+	return other
 }
 
 // forgetSystem removes system catalogs that are only read. The copy has its own, and reading them blocks no clients.
-func (c *Catalog) forgetSystem(onlyRead map[string]bool) {
-	maps.DeleteFunc(c.Named, func(name string, oid uint32) bool { return onlyRead[name] && c.relation(oid).system() })
+func (c *Catalog) forgetSystem(targets map[string]bool) {
+	maps.DeleteFunc(c.Named, func(name string, oid uint32) bool {
+		target, named := targets[name]
+		return named && !target && c.relation(oid).system()
+	})
 	named := slices.Collect(maps.Values(c.Named))
 	c.Relations = slices.DeleteFunc(c.Relations, func(r *Relation) bool {
 		return r.system() && !slices.Contains(named, r.OID)
@@ -297,10 +296,7 @@ const hidden = "another relation"
 func (c *Catalog) Restrict() error {
 	for _, name := range slices.Sorted(maps.Keys(c.Named)) {
 		r := c.relation(c.Named[name]).owner()
-		var schema, short string
-		if r != nil {
-			schema, short, _ = strings.Cut(r.Name, ".")
-		}
+		schema, short, _ := strings.Cut(cmp.Or(r, &Relation{}).Name, ".")
 		switch {
 		case r.system():
 			return sqlerr.New(sqlerr.WrongObjectType, "changes of the system catalog %s cannot be assessed", r.Name).
@@ -337,11 +333,7 @@ func (c *Catalog) named(rv *pg.RangeVar) *Relation { return c.relation(c.Named[k
 
 // mentioned returns all relations named in a statement, with nil for unknown ones.
 func (c *Catalog) mentioned(n *pg.Node) (out []*Relation) {
-	pgquery.Each(n, func(m any) {
-		if rv, ok := m.(*pg.RangeVar); ok {
-			out = append(out, c.named(rv))
-		}
-	})
+	pgquery.Each(n, func(rv *pg.RangeVar) { out = append(out, c.named(rv)) })
 	return out
 }
 

@@ -39,16 +39,11 @@ func (a *alteration) addConstraint(con *pg.Constraint) change {
 
 // columnsOf returns an expression's column if it has exactly one. PostgreSQL names a CHECK constraint after that
 // column.
-func columnsOf(expr *pg.Node) (out []string) {
-	pgquery.Each(expr, func(m any) {
-		if c, ok := m.(*pg.ColumnRef); ok && !slices.Contains(out, pgquery.Last(c.Fields)) {
-			out = append(out, pgquery.Last(c.Fields))
-		}
-	})
-	if len(out) != 1 {
-		return nil
+func columnsOf(expr *pg.Node) []string {
+	if columns := slices.Compact(columnRefs(expr)); len(columns) == 1 {
+		return columns
 	}
-	return out
+	return nil
 }
 
 // nameOf returns a constraint's name, or the one that PostgreSQL would generate from the table name and words.

@@ -24,11 +24,7 @@ func (f *filling) failureConditions(r *Relation) (out []string) {
 	}
 	for _, st := range f.script.statements {
 		if n := st.node.GetIndexStmt(); n.GetUnique() && f.concerns(r, n.Relation) {
-			var columns []string
-			for _, p := range n.IndexParams {
-				columns = append(columns, p.GetIndexElem().Name)
-			}
-			out = append(out, duplicates(r, columns)...)
+			out = append(out, duplicates(r, indexColumns(n))...)
 		}
 	}
 	return out
@@ -135,10 +131,8 @@ func (f *filling) links(r *Relation) (out []link) {
 
 func (r *Relation) names(numbers []int16) (out []string) {
 	for _, n := range numbers {
-		for _, c := range r.Columns {
-			if c.Number == n {
-				out = append(out, c.Name)
-			}
+		if c, ok := first(r.Columns, func(c Column) bool { return c.Number == n }); ok {
+			out = append(out, c.Name)
 		}
 	}
 	return out

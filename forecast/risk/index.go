@@ -90,8 +90,8 @@ func (c *Catalog) below(r *Relation, form string) []*Relation {
 // usualName returns the name that PostgreSQL generates for an unnamed index.
 func usualName(n *pg.IndexStmt) string {
 	words := []string{n.Relation.Relname}
-	for _, p := range n.IndexParams {
-		words = append(words, cmp.Or(p.GetIndexElem().Name, "expr"))
+	for _, column := range indexColumns(n) {
+		words = append(words, cmp.Or(column, "expr"))
 	}
 	return strings.Join(append(words, "idx"), "_")
 }

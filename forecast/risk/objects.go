@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,41 +14,40 @@ import (
 // that clients may depend on becomes a Break. Dropped tables are detected by the trial run.
 func (k *classifier) object(n *pg.Node) {
 	gone := func(what, how string) { k.step.breaks(Break{Object: what, How: how}) }
-	switch s := n.Node.(type) {
-	case *pg.Node_DropRoleStmt:
-		for _, r := range s.DropRoleStmt.Roles {
+	switch s := pgquery.Content(n).(type) {
+	case *pg.DropRoleStmt:
+		for _, r := range s.Roles {
 			gone("role "+r.GetRoleSpec().GetRolename(), "dropped")
 		}
-	case *pg.Node_DropOwnedStmt:
+	case *pg.DropOwnedStmt:
 		gone("what these roles own", "dropped")
-	case *pg.Node_DropdbStmt:
-		gone("database "+s.DropdbStmt.Dbname, "dropped")
-	case *pg.Node_DropSubscriptionStmt:
-		gone("subscription "+s.DropSubscriptionStmt.Subname, "dropped")
-	case *pg.Node_DropTableSpaceStmt:
-		gone("tablespace "+s.DropTableSpaceStmt.Tablespacename, "dropped")
-	case *pg.Node_CreatePublicationStmt:
-		if changes(s.CreatePublicationStmt.Options) {
-			k.publish(s.CreatePublicationStmt.ForAllTables, s.CreatePublicationStmt.Pubobjects)
+	case *pg.DropdbStmt:
+		gone("database "+s.Dbname, "dropped")
+	case *pg.DropSubscriptionStmt:
+		gone("subscription "+s.Subname, "dropped")
+	case *pg.DropTableSpaceStmt:
+		gone("tablespace "+s.Tablespacename, "dropped")
+	case *pg.CreatePublicationStmt:
+		if changes(s.Options) {
+			k.publish(s.ForAllTables, s.Pubobjects)
 		}
-	case *pg.Node_AlterPublicationStmt:
-		if s.AlterPublicationStmt.Action != pg.AlterPublicationAction_AP_DropObjects {
-			k.publish(false, s.AlterPublicationStmt.Pubobjects)
+	case *pg.AlterPublicationStmt:
+		if s.Action != pg.AlterPublicationAction_AP_DropObjects {
+			k.publish(false, s.Pubobjects)
 		}
-	case *pg.Node_GrantStmt:
-		if !s.GrantStmt.IsGrant {
+	case *pg.GrantStmt:
+		if !s.IsGrant {
 			k.step.Command = "REVOKE"
 			gone("a privilege", "revoked")
 		}
-	case *pg.Node_GrantRoleStmt:
-		if !s.GrantRoleStmt.IsGrant {
+	case *pg.GrantRoleStmt:
+		if !s.IsGrant {
 			k.step.Command = "REVOKE"
 			gone("a membership", "revoked")
 		}
-	case *pg.Node_AlterEnumStmt:
-		if s.AlterEnumStmt.OldVal != "" {
-			gone("value "+s.AlterEnumStmt.OldVal+" of type "+strings.Join(pgquery.Strings(s.AlterEnumStmt.TypeName), "."),
-				"renamed to "+s.AlterEnumStmt.NewVal)
+	case *pg.AlterEnumStmt:
+		if s.OldVal != "" {
+			gone("value "+s.OldVal+" of type "+strings.Join(pgquery.Strings(s.TypeName), "."), "renamed to "+s.NewVal)
 		}
 	}
 }
@@ -78,12 +78,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 			k.step.breaks(Break{Relation: r, How: how})
 			continue
 		}
-		published, filtered := pgquery.Strings(spec.Pubtable.Columns), []string(nil)
-		pgquery.Each(spec.Pubtable.WhereClause, func(m any) {
-			if c, ok := m.(*pg.ColumnRef); ok {
-				filtered = append(filtered, pgquery.Last(c.Fields))
-			}
-		})
+		published, filtered := pgquery.Strings(spec.Pubtable.Columns), columnRefs(spec.Pubtable.WhereClause)
 		if len(published) > 0 && !containsAll(published, identity) || !containsAll(identity, filtered) {
 			k.step.breaks(Break{Relation: r, How: "no longer changed by UPDATE and DELETE: the column list has to have all columns " +
 				"of its REPLICA IDENTITY, and the filter no others"})
@@ -109,10 +104,7 @@ func (r *Relation) columnNames() (names []string) {
 func (r *Relation) identity() []string {
 	i, ok := first(r.Indexes, func(i Index) bool { return i.Identity })
 	if !ok {
-		i, ok = first(r.Indexes, func(i Index) bool { return i.Primary })
-	}
-	if !ok {
-		return nil
+		i, _ = first(r.Indexes, func(i Index) bool { return i.Primary })
 	}
 	return r.names(i.Columns)
 }
@@ -149,16 +141,7 @@ func objectOf(kind pg.ObjectType, n *pg.Node) string {
 	if len(dropped(kind, n)) > 0 {
 		return ""
 	}
-	var name string
-	switch {
-	case n.GetTypeName() != nil:
-		name = strings.Join(pgquery.Strings(n.GetTypeName().Names), ".")
-	case n.GetObjectWithArgs() != nil:
-		name = strings.Join(pgquery.Strings(n.GetObjectWithArgs().Objname), ".")
-	case n.GetList() != nil:
-		name = strings.Join(pgquery.Strings(n.GetList().Items), ".")
-	default:
-		name = n.GetString_().GetSval()
-	}
+	names := slices.Concat(n.GetTypeName().GetNames(), n.GetObjectWithArgs().GetObjname(), n.GetList().GetItems())
+	name := cmp.Or(strings.Join(pgquery.Strings(names), "."), n.GetString_().GetSval())
 	return strings.ToLower(objectName(kind)) + " " + name
 }

@@ -47,12 +47,12 @@ var modes = map[string]Lock{"AccessShareLock": AccessShare, "RowShareLock": RowS
 	"ShareUpdateExclusiveLock": ShareUpdateExclusive, "ShareLock": Share, "ShareRowExclusiveLock": ShareRowExclusive,
 	"ExclusiveLock": Exclusive, "AccessExclusiveLock": AccessExclusive}
 
-// observe inspects the database through the session that runs the script. A transaction holds a lock on every
-// relation that it changed, so after an earlier snapshot only locked relations are read.
-func observe(ctx context.Context, db Scratch, was *snapshot) (*snapshot, error) {
-	rows, err := db.Query(ctx, observeSQL, fmt.Sprint(was == nil))
+// inspect takes a new snapshot of the copy through the session that runs the script. A transaction holds a lock on
+// every relation that it changed, so after an earlier snapshot, was, only locked relations are read.
+func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
+	rows, err := r.db.Query(ctx, observeSQL, fmt.Sprint(was == nil))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var found struct {
 		Relations []shape `json:"relations"`
@@ -62,7 +62,7 @@ func observe(ctx context.Context, db Scratch, was *snapshot) (*snapshot, error) 
 		} `json:"locks"`
 	}
 	if err := json.Unmarshal([]byte(*rows[0][0]), &found); err != nil {
-		return nil, fmt.Errorf("read what a statement did: %w", err)
+		return fmt.Errorf("read what a statement did: %w", err)
 	}
 	s := &snapshot{relations: map[uint32]shape{}, locks: map[uint32]Lock{}}
 	if was != nil {
@@ -72,19 +72,11 @@ func observe(ctx context.Context, db Scratch, was *snapshot) (*snapshot, error) 
 		s.locks[l.OID] = max(s.locks[l.OID], modes[l.Mode])
 		delete(s.relations, l.OID) // it may have been dropped
 	}
-	for _, r := range found.Relations {
-		s.relations[r.OID] = r
+	for _, rel := range found.Relations {
+		s.relations[rel.OID] = rel
 	}
-	return s, nil
-}
-
-// inspect takes a new snapshot of the copy, reusing the unchanged parts of was.
-func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
-	now, err := observe(ctx, r.db, was)
-	if err == nil {
-		r.now = now
-	}
-	return err
+	r.now = s
+	return nil
 }
 
 // locksAll reports whether a statement locks every relation that it changes. Procedural code does not, because it may
@@ -189,7 +181,7 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 			w.Lookup += added * float64(len(r.rules.catalog.references(rel, 0)))
 		}
 	}
-	code, named := n.GetDoStmt() != nil || n.GetCallStmt() != nil || n.GetSelectStmt() != nil, r.rules.catalog.sources(n)
+	code, named := isCode(n) || n.GetSelectStmt() != nil, r.rules.catalog.sources(n)
 	rows := 0
 	for _, rel := range r.all.Relations {
 		size := rel.Filled
@@ -235,6 +227,40 @@ func lost(was, now *snapshot, relation func(shape) *Relation) []Break {
 				out = append(out, Break{Relation: relation(r), Column: name, How: "renamed to " + is, Certain: true})
 			}
 		}
+	}
+	return out
+}
+
+// newlyRequired returns the columns that a statement makes mandatory for INSERT. Clients cannot know about those that the
+// script adds.
+func (r *rehearsal) newlyRequired(was *snapshot, of func(shape) *Relation) (out []Break) {
+	for _, oid := range slices.Sorted(maps.Keys(was.relations)) {
+		s := r.now.relations[oid]
+		for _, number := range s.Required {
+			if slices.Contains(was.relations[oid].Required, number) || of(was.relations[oid]) == nil {
+				continue
+			}
+			_, old := r.start.relations[oid].Columns[number]
+			out = append(out, Break{Relation: of(was.relations[oid]), Omitted: s.Columns[number],
+				How: "closed to INSERT without a value for " + s.Columns[number], Certain: !old})
+		}
+	}
+	return out
+}
+
+// settle removes the break for a mandatory column if a later statement gave it a default or dropped it.
+func (r *rehearsal) settle() {
+	for i := range r.steps {
+		r.steps[i].Breaks = slices.DeleteFunc(r.steps[i].Breaks, func(b Break) bool {
+			return b.Omitted != "" && !slices.Contains(r.now.relations[b.Relation.OID].required(), b.Omitted)
+		})
+	}
+}
+
+// required returns the names of the NOT NULL columns that an INSERT must supply.
+func (s shape) required() (out []string) {
+	for _, number := range s.Required {
+		out = append(out, s.Columns[number])
 	}
 	return out
 }

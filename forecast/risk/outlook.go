@@ -82,12 +82,12 @@ type Statement struct {
 
 // uses are the relations and columns that a statement names.
 type uses struct {
-	reads, writes []string // name or schema.name
-	changes       []string // writes other than INSERT
-	inserts       []string // INSERT targets
-	columns       map[string]bool
-	whole         bool // uses *
-	unnamed       bool // inserts without a column list
+	reads   []string // every relation, including targets, as name or schema.name
+	changes []string // targets of UPDATE, DELETE and MERGE
+	inserts []string // INSERT targets
+	columns map[string]bool
+	whole   bool // uses *
+	unnamed bool // inserts without a column list
 }
 
 // read parses a statement and caches the result. A statement that cannot be parsed uses nothing.
@@ -96,42 +96,32 @@ func (s *Statement) read() *uses {
 		return s.uses
 	}
 	s.uses = &uses{columns: map[string]bool{}}
-	tree, err := pgquery.Parse(s.Text)
-	if err != nil {
-		return s.uses
-	}
-	for _, st := range tree.Stmts {
-		pgquery.Each(st.Stmt, s.uses.note)
+	if tree, err := pgquery.Parse(s.Text); err == nil {
+		for _, st := range tree.Stmts {
+			pgquery.Each(st.Stmt, s.uses.note)
+		}
 	}
 	return s.uses
 }
 
 func (u *uses) note(m any) {
-	var target *pg.RangeVar
 	switch m := m.(type) {
 	case *pg.RangeVar:
 		u.reads = append(u.reads, plain(m))
 	case *pg.InsertStmt:
-		target = m.Relation
-		u.targets(m.Cols)
 		u.inserts, u.unnamed = append(u.inserts, plain(m.Relation)), u.unnamed || len(m.Cols) == 0
+		u.targets(m.Cols)
 	case *pg.UpdateStmt:
-		target = m.Relation
+		u.changes = append(u.changes, plain(m.Relation))
 		u.targets(m.TargetList)
 	case *pg.DeleteStmt:
-		target = m.Relation
+		u.changes = append(u.changes, plain(m.Relation))
 	case *pg.MergeStmt:
-		target = m.Relation
+		u.changes = append(u.changes, plain(m.Relation))
 	case *pg.ColumnRef:
 		u.columns[pgquery.Last(m.Fields)] = true
 	case *pg.A_Star:
 		u.whole = true
-	}
-	if target != nil {
-		u.writes = append(u.writes, plain(target))
-		if _, inserts := m.(*pg.InsertStmt); !inserts {
-			u.changes = append(u.changes, plain(target))
-		}
 	}
 }
 
@@ -150,10 +140,9 @@ func plain(r *pg.RangeVar) string {
 	return r.Relname
 }
 
-// names returns the names through which statements can reach a relation: its own, its ancestors', and those of views on
-// them.
-func (c *Catalog) names(r *Relation) []string {
-	return c.spellings(append([]*Relation{r}, c.ancestors(r)...))
+// overlap reports whether two lists have a name in common.
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 // spellings returns the qualified and unqualified names of relations and of the views that read them.
@@ -174,10 +163,7 @@ func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
 	if len(o.Statements) == 0 || e.Relation.Kind == "c" {
 		return nil
 	}
-	names := c.names(e.Relation)
-	any := func(used []string) bool {
-		return slices.ContainsFunc(used, func(n string) bool { return slices.Contains(names, n) })
-	}
+	names := c.spellings(append([]*Relation{e.Relation}, c.ancestors(e.Relation)...))
 	var out []float64
 	loaded := func(hours []float64) bool { return slices.ContainsFunc(hours, func(v float64) bool { return v > 0 }) }
 	textless := false // a statement without text could use any table
@@ -188,7 +174,8 @@ func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
 		if len(out) < len(s.Hours) {
 			out = append(out, make([]float64, len(s.Hours)-len(out))...)
 		}
-		if e.BlocksReads() && any(u.reads) || e.Lock.BlocksWrites() && any(u.writes) || e.Changes && any(u.changes) {
+		if e.BlocksReads() && overlap(u.reads, names) || e.Lock.BlocksWrites() && overlap(u.inserts, names) ||
+			(e.Lock.BlocksWrites() || e.Changes) && overlap(u.changes, names) {
 			for h, v := range s.Hours {
 				out[h] += v
 			}
@@ -205,8 +192,7 @@ func (o *Outlook) grown(day, point int) float64 {
 	if len(o.Load) == 0 || day < 1 {
 		return 1
 	}
-	q := o.Load[min(day, len(o.Load))-1]
-	return [...]float64{low: q.P10, median: q.P50, high: q.P90}[point]
+	return quantile(o.Load[min(day, len(o.Load))-1], point)
 }
 
 // broken returns the statements that would fail, with their calls per second. Statements that name an ancestor, such as
@@ -216,11 +202,11 @@ func (o *Outlook) broken(c *Catalog, b Break) (texts []string, calls float64) {
 	for i := range o.Statements {
 		s := &o.Statements[i]
 		u := s.read()
-		concerned, by := b.Column == "" || u.columns[b.Column], slices.Concat(u.reads, u.writes)
+		concerned, by := b.Column == "" || u.columns[b.Column], u.reads
 		if b.Omitted != "" { // an INSERT without a column list supplies the existing columns
 			concerned, by = !u.columns[b.Omitted] && (b.Certain || !u.unnamed), u.inserts
 		}
-		if concerned && slices.ContainsFunc(by, func(n string) bool { return slices.Contains(names, n) }) {
+		if concerned && overlap(by, names) {
 			texts = append(texts, s.Text)
 			calls += forecast.Mean(s.Hours)
 		}
@@ -228,27 +214,16 @@ func (o *Outlook) broken(c *Catalog, b Break) (texts []string, calls float64) {
 	return texts, calls
 }
 
-// readWhole returns the relations that are read with *.
-func (u *uses) readWhole() []string {
-	if u.whole {
-		return u.reads
-	}
-	return nil
-}
-
-// filledWhole returns the relations that are inserted into without a column list.
-func (u *uses) filledWhole() []string {
-	if u.unnamed {
-		return u.inserts
-	}
-	return nil
-}
+// readsWhole and fillsWhole report whether a statement reads one of the named relations with *, or inserts into one
+// without a column list.
+func (u *uses) readsWhole(names []string) bool { return u.whole && overlap(u.reads, names) }
+func (u *uses) fillsWhole(names []string) bool { return u.unnamed && overlap(u.inserts, names) }
 
 // used reports whether any statement of the load uses a relation in the given way.
-func (o *Outlook) used(c *Catalog, r *Relation, way func(*uses) []string) bool {
+func (o *Outlook) used(c *Catalog, r *Relation, way func(*uses, []string) bool) bool {
 	names := c.spellings([]*Relation{r})
 	for i := range o.Statements {
-		if slices.ContainsFunc(way(o.Statements[i].read()), func(n string) bool { return slices.Contains(names, n) }) {
+		if way(o.Statements[i].read(), names) {
 			return true
 		}
 	}

@@ -216,12 +216,11 @@ func (s *Script) Names() (relations, types, functions []string) {
 // namesInCode returns words in DO blocks and function bodies that may be names of relations.
 func (s *Script) namesInCode() (out []string) {
 	for _, st := range s.statements {
-		n := st.node
-		if n.GetDoStmt() == nil && n.GetCreateFunctionStmt() == nil {
+		if st.node.GetDoStmt() == nil && st.node.GetCreateFunctionStmt() == nil {
 			continue
 		}
-		pgquery.Each(n, func(m any) {
-			if body, ok := m.(*pg.String); ok && strings.ContainsAny(body.Sval, " \n") {
+		pgquery.Each(st.node, func(body *pg.String) {
+			if strings.ContainsAny(body.Sval, " \n") {
 				out = append(out, words(body.Sval, maxQuoting)...)
 			}
 		})

@@ -18,15 +18,12 @@ const maxConstants = 2000
 // constants returns the values that a script writes or compares with, as SQL literals.
 func (s *Script) constants() (out []string) {
 	for _, st := range s.statements {
-		switch st.node.Node.(type) {
-		case *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt, *pg.Node_CopyStmt:
-		default:
+		if !changesRows(st.node) && st.node.GetMergeStmt() == nil {
 			continue
 		}
-		pgquery.Each(st.node, func(m any) {
-			c, ok := m.(*pg.A_Const)
+		pgquery.Each(st.node, func(c *pg.A_Const) {
 			switch {
-			case !ok || c.Isnull:
+			case c.Isnull:
 			case c.GetSval() != nil:
 				out = append(out, quote.Literal(c.GetSval().Sval))
 			case c.GetFval() != nil:
@@ -55,7 +52,7 @@ func (f *filling) changed(r *Relation) (out []string, all bool) {
 		}
 		switch {
 		case rv == nil:
-			all = all && n.GetDoStmt() == nil && n.GetCallStmt() == nil && n.GetMergeStmt() == nil
+			all = all && !isCode(n) && n.GetMergeStmt() == nil
 		case !f.concerns(r, rv):
 		case where == nil || rv.Alias != nil:
 			all = false
@@ -119,11 +116,7 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 	plain := func(columns []string) bool { return len(columns) == 0 || rel.has(columns) }
 	switch s := n.Node.(type) {
 	case *pg.Node_IndexStmt:
-		var columns []string
-		for _, p := range s.IndexStmt.IndexParams {
-			columns = append(columns, p.GetIndexElem().Name) // empty for an expression
-		}
-		return plain(columns) && (!s.IndexStmt.Unique || s.IndexStmt.WhereClause == nil)
+		return plain(indexColumns(s.IndexStmt)) && (!s.IndexStmt.Unique || s.IndexStmt.WhereClause == nil)
 	case *pg.Node_AlterTableStmt:
 		return !slices.ContainsFunc(s.AlterTableStmt.Cmds, func(c *pg.Node) bool {
 			cmd := c.GetAlterTableCmd()

@@ -129,10 +129,8 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
 	}
-	pgquery.Each(tree.Stmts[0].Stmt, func(m any) {
-		if con, ok := m.(*pg.Constraint); ok { // the definition omits schemas that are in the search path
-			con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
-		}
+	pgquery.Each(tree.Stmts[0].Stmt, func(con *pg.Constraint) { // the definition omits schemas in the search path
+		con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 	})
 	a.step.suggest(deparsed(tree.Stmts[0].Stmt)...)
 	a.step.suggest(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
@@ -183,17 +181,14 @@ func open(datums []*pg.Node) bool {
 func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	var out []string
 	for _, p := range boundOf(parent, b) {
-		values := make([]string, len(p.values))
-		for i, v := range p.values {
-			values[i] = quote.Literal(v)
-		}
+		values := quote.List(p.values, quote.Literal)
 		switch {
 		case p.notNull:
 			out = append(out, ident(p.column)+" IS NOT NULL")
 		case p.op == "IN":
-			out = append(out, ident(p.column)+" IN ("+strings.Join(values, ", ")+")")
+			out = append(out, ident(p.column)+" IN ("+values+")")
 		default:
-			out = append(out, ident(p.column)+" "+p.op+" "+values[0])
+			out = append(out, ident(p.column)+" "+p.op+" "+values)
 		}
 	}
 	return strings.Join(out, " AND ")

@@ -29,13 +29,8 @@ type rowsOf struct {
 func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
 	var out strings.Builder
 	blank := func(line string) {
-		for _, r := range line {
-			if r == '\n' {
-				out.WriteRune(r)
-			} else {
-				out.WriteString(strings.Repeat(" ", len(string(r))))
-			}
-		}
+		text := strings.TrimSuffix(line, "\n")
+		out.WriteString(strings.Repeat(" ", len(text)) + line[len(text):])
 	}
 	var copying *rowsOf
 	begun := 0 // output offset of the current statement

@@ -61,11 +61,11 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 		r.rules.made[name] = true
 	}
 	r.flush(trial)
-	var err error
-	if r.start, err = observe(trial, db, nil); err != nil {
+	err := r.inspect(trial, nil)
+	if err != nil {
 		return nil, fmt.Errorf("inspect the copy of the database: %w", err)
 	}
-	r.now = r.start
+	r.start = r.now
 	for i, at := range s.places() {
 		st, told := s.statements[i], len(r.steps)
 		if r.stopped == "" {
@@ -157,10 +157,7 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 		return err
 	}
 	for _, rel := range c.Relations { // the copy's grants differ, because it has another owner
-		rel.Grants = nil
-		if was := r.all.relation(rel.OID); was != nil {
-			rel.Grants = was.Grants
-		}
+		rel.Grants = cmp.Or(r.all.relation(rel.OID), &Relation{}).Grants
 	}
 	r.rules.catalog, r.names = c, ""
 	if changesRows(st.node) {
@@ -209,17 +206,13 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 		step.Untried = cmp.Or(unread(st.node, step), r.partly(st.node, step))
 	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e):
 		step.Untried, step.Fails = errorText(e), ""
-		if r.firstUntried == "" {
-			r.firstUntried = st.text
-		}
+		r.firstUntried = cmp.Or(r.firstUntried, st.text)
 	default:
 		step.Code = e.Code
 		if e.Code == sqlerr.ObjectNotInState {
 			published(st.node, step)
 		}
-		if step.Fails == "" {
-			step.Fails = errorText(e)
-		}
+		step.Fails = cmp.Or(step.Fails, errorText(e))
 	}
 	return nil
 }
@@ -227,7 +220,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 // unread reports rows that could not be copied but determine whether, or how long, a statement runs. The effects of
 // procedural code can be observed only if there are rows.
 func unread(n *pg.Node, step *Step) string {
-	code := n.GetDoStmt() != nil || n.GetCallStmt() != nil || n.GetSelectStmt() != nil
+	code := isCode(n) || n.GetSelectStmt() != nil
 	for _, e := range step.Effects {
 		if e.Relation.Unread != "" && e.Lock.BlocksWrites() && (code || e.Scan || e.Builds > 0 || e.Rewrite) {
 			return "the rows of " + e.Relation.Name + " cannot be looked at: " + e.Relation.Unread
@@ -320,13 +313,9 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 // add adds to a step the changes observed on the copy since the snapshot was.
 func (r *rehearsal) add(step *Step, was *snapshot) {
 	of := func(s shape) *Relation {
-		rel := r.rules.catalog.relation(s.OID)
-		if rel == nil {
-			rel = &Relation{OID: s.OID, Name: s.Name, Kind: s.Kind}
-		}
-		return r.known(rel)
+		return r.known(cmp.Or(r.rules.catalog.relation(s.OID), &Relation{OID: s.OID, Name: s.Name, Kind: s.Kind}))
 	}
-	commits := !r.inBlock && (r.rules.st.node.GetDoStmt() != nil || r.rules.st.node.GetCallStmt() != nil)
+	commits := !r.inBlock && isCode(r.rules.st.node)
 	if commits {
 		step.note("the code commits internally, so its locks can only be inferred from the rows and files that it changed")
 	}

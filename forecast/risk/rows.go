@@ -18,8 +18,8 @@ type RowReader func(ctx context.Context, sql string, bytes int) (string, error)
 // rows most likely to make the script fail are copied.
 const WholeTable = 100_000
 
-// A table with at most few rows is always copied if it fits. wholeBytes limits one table, and allBytes all tables of a
-// script.
+// A table with at most smallTableRows rows is always copied if it fits. wholeBytes limits one table, and allBytes all
+// tables of a script.
 const (
 	smallTableRows = 5000
 	wholeBytes     = 32 << 20
@@ -194,11 +194,10 @@ func (r *Relation) quoted() string {
 // sequences returns statements that advance the table's sequences past its values.
 func (r *Relation) sequences() (out []string) {
 	for _, s := range r.Sequences {
-		if i := slices.IndexFunc(r.Columns, func(c Column) bool { return c.Number == s.Column }); i >= 0 &&
-			r.Unread == "" {
+		if column := r.names([]int16{s.Column}); column != nil && r.Unread == "" {
 			schema, name, _ := strings.Cut(s.Name, ".")
 			out = append(out, fmt.Sprintf("SELECT pg_catalog.setval(%s, m) FROM (SELECT max(%s) AS m FROM %s) AS t WHERE m > 0",
-				quote.Literal(quote.Qualified(schema, name)), quote.Ident(r.Columns[i].Name), r.quoted()))
+				quote.Literal(quote.Qualified(schema, name)), quote.Ident(column[0]), r.quoted()))
 		}
 	}
 	return out

@@ -102,17 +102,10 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 // touched reports whether other subcommands affect the same column.
 func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 	for _, n := range a.cmds {
-		if n.GetAlterTableCmd() == c {
-			continue
+		if n.GetAlterTableCmd() != c {
+			pgquery.Each(n, func(other *pg.AlterTableCmd) { found = found || other.Name == c.Name })
+			pgquery.Each(n, func(word *pg.String) { found = found || word.Sval == c.Name })
 		}
-		pgquery.Each(n, func(m any) {
-			switch m := m.(type) {
-			case *pg.AlterTableCmd:
-				found = found || m.Name == c.Name
-			case *pg.String:
-				found = found || m.Sval == c.Name
-			}
-		})
 	}
 	return found
 }
@@ -143,10 +136,8 @@ func (i Index) over(column, next, name string) []string {
 // ofNew rewrites an expression's columns to refer to a trigger's NEW row.
 func ofNew(expr *pg.Node) *pg.Node {
 	expr = proto.Clone(expr).(*pg.Node)
-	pgquery.Each(expr, func(m any) {
-		if c, ok := m.(*pg.ColumnRef); ok {
-			c.Fields = pgquery.ColumnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
-		}
+	pgquery.Each(expr, func(c *pg.ColumnRef) {
+		c.Fields = pgquery.ColumnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
 	})
 	return expr
 }

@@ -57,6 +57,20 @@ func typeKey(t *pg.TypeName) string {
 // quoted joins a list of names.
 func quoted(list []*pg.Node) string { return quote.Qualified(pgquery.Strings(list)...) }
 
+// columnRefs returns the columns that an expression names.
+func columnRefs(expr *pg.Node) (out []string) {
+	pgquery.Each(expr, func(c *pg.ColumnRef) { out = append(out, pgquery.Last(c.Fields)) })
+	return out
+}
+
+// indexColumns returns the key columns of an index, with "" for an expression.
+func indexColumns(n *pg.IndexStmt) (out []string) {
+	for _, p := range n.IndexParams {
+		out = append(out, p.GetIndexElem().Name)
+	}
+	return out
+}
+
 // expression deparses an expression.
 func expression(n *pg.Node) string {
 	tree, _ := pgquery.Parse("SELECT NULL") // cannot fail

@@ -3,6 +3,7 @@ package risk
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -105,16 +106,11 @@ func savepoint(t *pg.TransactionStmt) bool {
 func (r *rehearsal) enter(ctx context.Context, st *statement, at place) error {
 	t := st.node.GetTransactionStmt()
 	switch {
+	case r.inBlock && (t == nil || begins(st.node)):
 	case t == nil:
-		if r.inBlock {
-			return nil
-		}
 		r.inBlock = true
 		return r.db.Exec(ctx, "BEGIN")
 	case begins(st.node):
-		if r.inBlock {
-			return nil
-		}
 		r.inBlock = true
 		return r.db.Exec(ctx, st.text)
 	case t.Kind == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK && r.inBlock:
@@ -162,4 +158,53 @@ func (r *rehearsal) end(ctx context.Context, how string) error {
 func (r *rehearsal) flush(ctx context.Context) bool {
 	_, err := r.db.Query(ctx, "SELECT pg_catalog.pg_stat_force_next_flush()")
 	return err == nil
+}
+
+// Part is one statement of a script as it is sent to a server.
+type Part struct {
+	Text string
+	Data string // the rows that follow COPY ... FROM STDIN
+	// Control is set for transaction and savepoint commands.
+	Control bool
+	// Alone is set if the statement cannot run in a transaction block, such as CREATE INDEX CONCURRENTLY.
+	Alone bool
+	// Code is set for DO and CALL, which may end transactions.
+	Code bool
+}
+
+// Parts returns the script's statements in order, for execution.
+func (s *Script) Parts() []Part {
+	var out []Part
+	for _, st := range s.statements {
+		n := st.node
+		out = append(out, Part{st.text, st.data, n.GetTransactionStmt() != nil, alone(n), isCode(n)})
+	}
+	return out
+}
+
+// isCode reports whether a statement runs procedural code that may end transactions.
+func isCode(n *pg.Node) bool { return n.GetDoStmt() != nil || n.GetCallStmt() != nil }
+
+// alone reports whether a statement cannot run in a transaction block.
+func alone(n *pg.Node) bool {
+	switch n := n.Node.(type) {
+	case *pg.Node_IndexStmt:
+		return n.IndexStmt.Concurrent
+	case *pg.Node_DropStmt:
+		return n.DropStmt.Concurrent
+	case *pg.Node_ReindexStmt:
+		return n.ReindexStmt.Kind > pg.ReindexObjectType_REINDEX_OBJECT_TABLE || concurrently(n.ReindexStmt)
+	case *pg.Node_VacuumStmt:
+		return n.VacuumStmt.IsVacuumcmd
+	case *pg.Node_ClusterStmt:
+		return n.ClusterStmt.Relation == nil
+	case *pg.Node_AlterTableStmt:
+		return slices.ContainsFunc(n.AlterTableStmt.Cmds, func(c *pg.Node) bool {
+			return c.GetAlterTableCmd().GetDef().GetPartitionCmd().GetConcurrent()
+		})
+	case *pg.Node_CreatedbStmt, *pg.Node_DropdbStmt, *pg.Node_AlterSystemStmt, *pg.Node_CreateTableSpaceStmt,
+		*pg.Node_DropTableSpaceStmt:
+		return true
+	}
+	return false
 }

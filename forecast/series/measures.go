@@ -6,30 +6,21 @@ const day = 24 * time.Hour
 
 var measures = map[string]Measure{}
 
-func add(kind string, step time.Duration, name, measure, unit, text string) Measure {
-	m := Measure{name, kind, measure, unit, text, step}
-	measures[name] = m
-	return m
+// definer returns a function that registers measures of one kind.
+func definer(kind string, step time.Duration) func(name, measure, unit, text string) Measure {
+	return func(name, measure, unit, text string) Measure {
+		measures[name] = Measure{name, kind, measure, unit, text, step}
+		return measures[name]
+	}
 }
 
-// Load and host measures are rates or gauges, averaged over an hour.
-func load(name, measure, unit, text string) Measure {
-	return add("load", time.Hour, name, measure, unit, text)
-}
-func host(name, measure, unit, text string) Measure {
-	return add("host", time.Hour, name, measure, unit, text)
-}
-
-// Volumes and limits keep the last value of each day. Transaction ages keep the last value of each hour.
-func volume(name, measure, unit, text string) Measure {
-	return add("volume", day, name, measure, unit, text)
-}
-func limit(name, measure, unit, text string) Measure {
-	return add("limit", day, name, measure, unit, text)
-}
-func age(name, measure, unit, text string) Measure {
-	return add("limit", time.Hour, name, measure, unit, text)
-}
+// Load and host measures are rates or gauges, averaged over an hour. Volumes and limits keep the last value of each
+// day. Transaction ages keep the last value of each hour.
+var (
+	load, host    = definer("load", time.Hour), definer("host", time.Hour)
+	volume, limit = definer("volume", day), definer("limit", day)
+	age           = definer("limit", time.Hour)
+)
 
 var (
 	VolumeRows        = volume("volume.rows", "rows", "rows", "rows of a table")

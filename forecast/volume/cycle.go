@@ -70,7 +70,7 @@ type batches struct {
 	rest  []float64 // the series without the batches
 }
 
-// A load within batchSteps of another continues it. Recent batches may differ in size by at most the factor alike.
+// A load within batchSteps of another continues it. Recent batches may differ in size by at most maxBatchRatio.
 const (
 	batchSteps    = 4
 	maxBatchRatio = 4

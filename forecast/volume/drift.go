@@ -79,8 +79,8 @@ func withoutDrops(values []float64) []float64 {
 	return out
 }
 
-// Drops are frequent if there are habit or more per year, or more than one per oftenDays. They have stopped after
-// outgrown times their usual interval.
+// Drops are frequent if there are minRepeats or more per year, or more than one per oftenDays. They have stopped after
+// stoppedAfter times their usual interval.
 const (
 	minRepeats   = 3
 	oftenDays    = 90

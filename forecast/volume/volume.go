@@ -133,15 +133,14 @@ func lastSteps(values []float64, n int) []float64 { return values[max(0, len(val
 
 // fill drops leading gaps, interpolates others and repeats the last value at the end. Negative amounts count as zero.
 func fill(in []float64) (first int, out []float64) {
-	measured := func(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
-	first = slices.IndexFunc(in, measured)
+	first = slices.IndexFunc(in, forecast.Finite)
 	if first < 0 {
 		return 0, nil
 	}
 	out = slices.Clone(in[first:])
 	last := 0
 	for i, v := range out {
-		if !measured(v) {
+		if !forecast.Finite(v) {
 			continue
 		}
 		out[i] = min(max(v, 0), valueCap)
