@@ -124,7 +124,7 @@ func (a *Agent) openEngine() (err error) {
 		Orchestrator: a.instances, Successors: a.successors})
 	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
-		Policies: a.runtime, Limits: a.settings.Instances})
+		Policies: a.runtime, Rehearsals: a.rehearser, Limits: a.settings.Instances})
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
 		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, instances), Notices: a.notices,
 		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID,

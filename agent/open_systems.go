@@ -152,7 +152,7 @@ func (a *Agent) openInstances() (err error) {
 		}
 	}
 	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
-		Rebuild: a.instances.Rebuild, Log: a.log}
+		Rebuild: a.instances.Rebuild, UpgradeBin: s.Instances.UpgradeBin, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
 		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
 			return a.instances.Restore(ctx, instance, command)

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	_ "embed" // for go:embed
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"text/template"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -23,25 +27,37 @@ import (
 
 type testCommand struct {
 	clientFlags
-	Migration         string            `help:"File or directory of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
-	Instance          string            `help:"Predictive instance to test on. The migrations run on a copy of it." required:"" placeholder:"NAME"`
+	Migration         string            `help:"File or directory of the migrations to test." xor:"change" required:"" placeholder:"DIR|FILE" type:"path"`
+	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" required:"" placeholder:"VERSION"`
+	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" required:"" placeholder:"NAME=VALUE" mapsep:"none"`
+	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
 	Wait              time.Duration     `help:"How long to wait for an instance that is being built or rebuilt." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
-	With              map[string]string `help:"Parameter of TEST RELEASE; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
-	Format            string            `help:"Report format: text, json or markdown." enum:"text,json,markdown" default:"text"`
+	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
+	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
 }
 
 func (testCommand) Help() string {
-	return `Asks a running agent to run migrations on a copy of a predictive instance, under its projected load, and prints their
-effects. The exit status is 0 when they pass, 1 when they fail, and 2 when the test was inconclusive.`
+	return `Asks a running agent to test migrations, an upgrade or settings on a copy of a predictive instance, under its
+projected load, and prints the effects. The exit status is 0 when the test passes, 1 when it fails, and 2 when it was
+inconclusive.`
+}
+
+// Validate is called by kong after parsing.
+func (c testCommand) Validate() error {
+	if c.Migration == "" && (c.After != "" || c.Pending || c.SingleTransaction) {
+		return errors.New("--after, --pending and --single-transaction need --migration")
+	}
+	return nil
 }
 
 // releaseReport is the command's output. Times are in milliseconds.
 type releaseReport struct {
 	Rehearsal  int64           `json:"rehearsal"`
 	Instance   string          `json:"instance"`
+	Kind       string          `json:"kind,omitempty"`
 	Verdict    string          `json:"verdict"`
 	Reason     string          `json:"reason"`
 	Steps      []releaseStep   `json:"steps"`
@@ -49,6 +65,7 @@ type releaseReport struct {
 }
 
 type releaseStep struct {
+	Phase        string   `json:"phase"`
 	Statement    *string  `json:"statement"`
 	Lock         *string  `json:"lock"`
 	Duration     *float64 `json:"duration_ms"`
@@ -74,8 +91,8 @@ type loadStatement struct {
 }
 
 const (
-	reportSQL     = `SELECT instance, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
-	stepsSQL      = `SELECT statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes, wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
+	reportSQL     = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
+	stepsSQL      = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes, wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
 	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
 )
 
@@ -88,7 +105,9 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 			err = sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
 		}
-		status(err, t.err)
+		if status(err, t.err); c.Format == "junit" { // CI systems expect a report in any case
+			_ = junit.Execute(t.out, releaseReport{Instance: c.Instance, Verdict: "unknown", Reason: err.Error()})
+		}
 		if sqlerr.Code(err) == sqlerr.SyntaxError {
 			return failure{1} // invalid SQL counts as a failed test
 		}
@@ -104,15 +123,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 }
 
 func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, error) {
-	applied, err := c.applied(ctx, t)
-	if err != nil {
-		return nil, err
-	}
-	files, err := migrations.Read(c.Migration, c.After, applied...)
-	if err != nil {
-		return nil, err
-	}
-	statement, err := c.statement(files)
+	statement, err := c.change(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +150,25 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	return readReport(ctx, conn, id)
 }
 
+// change builds the statement that tests the change.
+func (c testCommand) change(ctx context.Context, t terminal) (string, error) {
+	switch {
+	case len(c.Set) > 0:
+		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With), nil
+	case c.Migration == "":
+		return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With)), nil
+	}
+	applied, err := c.applied(ctx, t)
+	if err != nil {
+		return "", err
+	}
+	files, err := migrations.Read(c.Migration, c.After, applied...)
+	if err != nil {
+		return "", err
+	}
+	return c.statement(files)
+}
+
 // statement builds the TEST RELEASE statement. With several files, each runs in its own transaction unless
 // --single-transaction is set.
 func (c testCommand) statement(files []migrations.File) (string, error) {
@@ -161,23 +191,27 @@ func (c testCommand) statement(files []migrations.File) (string, error) {
 		}
 	}
 	script, err := migrations.Join(files, transaction)
-	if err != nil {
-		return "", err
+	return "TEST RELEASE " + quote.Literal(script) + c.clauses(with), err
+}
+
+func (c testCommand) clauses(with map[string]string) string {
+	if len(with) == 0 {
+		return " ON " + quote.Ident(c.Instance)
 	}
+	return " ON " + quote.Ident(c.Instance) + " WITH " + parameterList(with)
+}
+
+func parameterList(with map[string]string) string {
 	var params []string
 	for _, name := range slices.Sorted(maps.Keys(with)) {
 		params = append(params, quote.Ident(name)+" = "+quote.Literal(with[name]))
 	}
-	sql := "TEST RELEASE " + quote.Literal(script) + " ON " + quote.Ident(c.Instance)
-	if params != nil {
-		sql += " WITH (" + strings.Join(params, ", ") + ")"
-	}
-	return sql, nil
+	return "(" + strings.Join(params, ", ") + ")"
 }
 
 func readReport(ctx context.Context, conn *pgx.Conn, id int64) (*releaseReport, error) {
 	r := &releaseReport{Rehearsal: id}
-	if err := conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Verdict, &r.Reason); err != nil {
+	if err := conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason); err != nil {
 		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
 	}
 	rows, err := conn.Query(ctx, stepsSQL, id)
@@ -202,8 +236,17 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
 		return e.Encode(r)
+	case "junit":
+		return junit.Execute(out, r)
 	case "markdown":
 		fmt.Fprintf(out, "**%s**: %s\n\n", r.Verdict, markdownText(&r.Reason))
+		if r.Kind == "upgrade" || r.Kind == "settings" {
+			fmt.Fprintln(out, "| step | took | |\n|---|---|---|")
+			for _, s := range r.Steps {
+				fmt.Fprintf(out, "| %s | %s | %s |\n", markdownText(new(s.Name())), milliseconds(s.Duration), markdownText(s.Detail))
+			}
+			return nil
+		}
 		fmt.Fprintln(out, "| statement | lock | held | blocked | longest | rewritten | |\n|---|---|---|---|---|---|---|")
 		for _, s := range r.Steps {
 			fmt.Fprintf(out, "| %s | %s | %s | %d | %s | %s | %s |\n", markdownCode(s.Statement), markdownText(s.Lock),
@@ -213,7 +256,7 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 		return nil
 	}
 	for _, s := range r.Steps {
-		fmt.Fprintln(out, line(s.Statement))
+		fmt.Fprintln(out, s.Name())
 		fmt.Fprintf(out, "  took %s", milliseconds(s.Duration))
 		if s.Lock != nil {
 			fmt.Fprintf(out, "; held %s for %s", *s.Lock, milliseconds(s.Held))
@@ -225,13 +268,28 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 			fmt.Fprintf(out, "; rewrote %s", units.Size(value(s.Rewritten)))
 		}
 		if s.Detail != nil {
-			fmt.Fprintf(out, "\n  %s: %s", line(s.Verdict), *s.Detail)
+			fmt.Fprintf(out, "\n  %s: %s", cmp.Or(line(s.Verdict), "note"), *s.Detail)
 		}
 		fmt.Fprintln(out)
 	}
 	fmt.Fprintf(out, "%s: %s\n", r.Verdict, r.Reason)
 	return nil
 }
+
+// Name returns the step's statement, or else its phase.
+func (s releaseStep) Name() string { return cmp.Or(line(s.Statement), s.Phase) }
+
+//go:embed testjunit.xml
+var junitXML string
+
+var junit = template.Must(template.New("junit").Funcs(template.FuncMap{
+	"text": value[string], "ms": milliseconds, "seconds": func(ms *float64) float64 { return value(ms) / 1000 },
+	"xml": func(s string) (string, error) {
+		var b strings.Builder
+		err := xml.EscapeText(&b, []byte(s))
+		return b.String(), err
+	},
+}).Parse(junitXML))
 
 // line collapses whitespace.
 func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }

@@ -1,10 +1,15 @@
 package cli
 
 import (
+	"encoding/xml"
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"foreshadow/agent/orchestrator/rehearse/migrations"
+	"foreshadow/agent/postgres"
 )
 
 func TestSingleTransaction(t *testing.T) {
@@ -38,5 +43,64 @@ func TestMarkdownKeepsNamesPlain(t *testing.T) {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, &out)
 		}
+	}
+}
+
+func TestServerChangeStatements(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]testCommand{
+		`TEST UPGRADE TO 18 ON "next" WITH ("mode" = 'copy')`:          {Upgrade: 18, With: map[string]string{"mode": "copy"}},
+		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
+	} {
+		c.Instance = "next"
+		if got, err := c.change(t.Context(), terminal{}); got != want || err != nil {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	}
+}
+
+func TestJUnit(t *testing.T) {
+	t.Parallel()
+	const awkward = "<a> & \"b\"\n]]>"
+	for verdict, want := range map[string][2]int{"pass": {1, 0}, "fail": {2, 0}, "unknown": {1, 1}} {
+		r := releaseReport{Instance: awkward, Verdict: verdict, Reason: awkward + "\x00",
+			Steps: []releaseStep{{Phase: "stop", Duration: new(1500.0)},
+				{Phase: "migration", Statement: new(awkward), Verdict: new("fail"), Detail: new(awkward)}},
+			Statements: []loadStatement{{Phase: "after", Statement: new(awkward), Note: new(awkward)}}}
+		var out strings.Builder
+		var got struct {
+			Suite struct {
+				Tests    int `xml:"tests,attr"`
+				Failures int `xml:"failures,attr"`
+				Errors   int `xml:"errors,attr"`
+				Cases    []struct {
+					Name    string  `xml:"name,attr"`
+					Time    float64 `xml:"time,attr"`
+					Failure string  `xml:"failure"`
+					Error   string  `xml:"error"`
+				} `xml:"testcase"`
+			} `xml:"testsuite"`
+		}
+		if err := errors.Join(r.print(&out, "junit"), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
+			t.Fatalf("%v in\n%s", err, &out)
+		}
+		s := got.Suite
+		if s.Tests != 3 || len(s.Cases) != 3 || [2]int{s.Failures, s.Errors} != want || s.Cases[1].Name != "stop" ||
+			s.Cases[1].Time != 1.5 || s.Cases[2].Failure != awkward || (s.Cases[0].Failure != "") != (verdict == "fail") ||
+			(s.Cases[0].Error != "") != (verdict == "unknown") {
+			t.Errorf("%s:\n%s", verdict, &out)
+		}
+	}
+}
+
+func TestCopyCost(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	got, want := copyCost(filepath.Join(dir, "not", "yet"), "20GB"), "each copy takes 20 GB of disk"
+	if postgres.Reflinks(dir) {
+		want = "ok: "
+	}
+	if left, _ := os.ReadDir(dir); !strings.Contains(got, want) || !strings.Contains(got, dir+" ") || len(left) > 0 {
+		t.Errorf("%s; left behind: %v", got, left)
 	}
 }

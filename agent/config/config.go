@@ -140,6 +140,7 @@ type Instances struct {
 	PriorityClass     string        `help:"Priority class of instance pods. Defaults to the cluster's default." placeholder:"NAME"`
 	Image             string        `help:"PostgreSQL image for instances. Defaults to the agent's image." placeholder:"IMAGE"`
 	Operator          string        `help:"Kubernetes operator that runs instances: none or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
+	UpgradeBin        string        `help:"Directories of newer PostgreSQL programs for TEST UPGRADE, separated by colons. Packaged versions are found without it." env:"FORESHADOW_INSTANCES_UPGRADE_BIN" placeholder:"DIR"`
 	RestoreCommand    string        `secret:"" help:"Shell command that restores a backup of the primary into the empty directory %d, for drills." placeholder:"COMMAND"`
 }
 

@@ -33,10 +33,17 @@ func checkReleases(t *testing.T, d *dev, instance string) {
 		{"pass", instance, "json", 0, `"verdict": "pass"`},
 		{"fail.sql", instance, "markdown", 1, `**fail**: ALTER TABLE orders ADD total int: column "total" of relation "orders" already exists`},
 		{"wrong.sql", instance, "text", 1, `wrong.sql:1: syntax error at or near "ALTR"`},
+		{"--set=wal_level=minimal", instance, "junit", 1, `<failure message="restart: `},
+		{"--set=archive_command=true", instance, "text", 2, `setting "archive_command" cannot be tested`},
+		{"--upgrade=99", instance, "text", 2, "Install postgresql-99"},
 		{"pass", "missing", "text", 2, `"missing" does not exist`},
 	} {
+		change := c.migration
+		if !strings.HasPrefix(change, "--") {
+			change = "--migration=" + filepath.Join(dir, change)
+		}
 		cmd := exec.Command("foreshadow", "test", "host=127.0.0.1 dbname=shop sslmode=require", "-p", d.port, "-U", "alice",
-			"--migration", filepath.Join(dir, c.migration), "--instance", c.instance, "--format", c.format,
+			change, "--instance", c.instance, "--format", c.format,
 			"--with", load, "--with", "only_statements=on", "--with", "duration=500ms", "--with", "max_block=1 min")
 		cmd.Env = append(os.Environ(), "PGPASSFILE="+filepath.Join(d.dir, "pgpass"))
 		out, err := cmd.CombinedOutput()

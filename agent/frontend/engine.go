@@ -307,7 +307,8 @@ func (r Rehearser) Rehearse(
 		}
 		p, err = r.runner.Drill(ctx, rehearse.DrillRequest{Instance: st.Name, Params: st.Params.Map()})
 	case ast.TestRelease:
-		q := rehearse.ReleaseRequest{Instance: st.Name, Script: st.Script, Params: st.Params.Map()}
+		q := rehearse.ReleaseRequest{Instance: st.Name, Script: st.Script, Upgrade: st.Upgrade,
+			Settings: st.Settings.Map(), Params: st.Params.Map()}
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
 			q.Role, err = r.instances.role(ctx, login.User, st.Name) // can differ from the session's role, as members need none to connect
 		}

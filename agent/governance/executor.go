@@ -80,8 +80,8 @@ func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r s
 
 // test runs the release test that an instance was built for. The report outlives the instance.
 func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearse.Report, error) {
-	return e.o.Rehearsals.Release(ctx,
-		rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script, Params: c.Apply.With})
+	return e.o.Rehearsals.Release(ctx, rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script,
+		Upgrade: c.Apply.Upgrade, Settings: c.Apply.Settings, Params: c.Apply.With})
 }
 
 // receipt omits the verdict's reason, because every login can read a request's message.
@@ -165,7 +165,7 @@ func (p instancePlan) execute(ctx context.Context, e *Executor, r state.Request)
 func (p releaseTestPlan) execute(ctx context.Context, e *Executor, r state.Request) (string, error) {
 	// The name is never reused, so a report with this name comes from an attempt before a crash.
 	for _, report := range e.o.Rehearsals.Reports() {
-		if report.Kind == rehearse.Release && report.Instance == p.Name {
+		if report.Kind != rehearse.Load && report.Kind != rehearse.Drill && report.Instance == p.Name {
 			return receipt(&report), e.drop(ctx, p.Name)
 		}
 	}

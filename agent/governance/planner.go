@@ -33,6 +33,7 @@ type PlannerOptions struct {
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
 	Successors *succession.Service
+	Rehearsals *rehearse.Runner
 	Snapshots  *snapshots.Keeper
 	Masker     rules.Masker
 	Logins     login.Logins
@@ -135,7 +136,7 @@ func (p Planner) create(ctx context.Context, in engine.Intent, st ast.CreateInst
 	c, err := p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: params,
 		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
 	if err == nil && c.Apply != nil {
-		err = rehearse.CheckRelease(rehearse.ReleaseRequest{Script: c.Apply.Script})
+		err = p.o.Rehearsals.CheckRelease(rehearse.ReleaseRequest{Script: c.Apply.Script})
 	}
 	return instancePlan{c}, err
 }
@@ -147,13 +148,14 @@ func releaseName() string {
 
 // release plans a temporary instance for a release test.
 func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelease, name string) (buildPlan, error) {
-	q := rehearse.ReleaseRequest{Script: st.Script, Params: st.Params.Map()}
-	if err := rehearse.CheckRelease(q); err != nil {
+	q := rehearse.ReleaseRequest{Script: st.Script, Upgrade: st.Upgrade, Settings: st.Settings.Map(),
+		Params: st.Params.Map()}
+	if err := p.o.Rehearsals.CheckRelease(q); err != nil {
 		return nil, err
 	}
 	c, err := p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
 		Params: map[string]string{"ttl": "1 day"},
-		Apply:  &orchestrator.Apply{Script: q.Script, With: q.Params, Drop: true}})
+		Apply:  &orchestrator.Apply{Script: q.Script, Upgrade: q.Upgrade, Settings: q.Settings, With: q.Params, Drop: true}})
 	return releaseTestPlan{c}, err
 }
 
@@ -211,7 +213,7 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 				WithHint("Connect to the database that it was built from.")
 		}
 		g.Role = login.Role
-		plan["role"], plan["may"] = g.Role, "TEST RELEASE and RUN LOAD with the privileges of its role, also after a rebuild"
+		plan["role"], plan["may"] = g.Role, "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, also after a rebuild"
 	}
 	q.SetTestGrant(g)
 	q.Kind = p.o.Cluster.Local.ModelKind(q.Target.Source)

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/postgres"
 	"foreshadow/sql/history"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -175,10 +176,15 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 	if err != nil {
 		return nil, err
 	}
+	if postgres.Reflinks(original.DataDir()) { // only changed blocks need space, and WithDiskGuard watches those
+		size = 0
+	}
 	if room, err := o.opts.availableDisk(); err != nil || room < size+size/4 {
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
 			name).WithDetail("The copy needs about %s, and %s is available.", units.Size(size+size/4), units.Size(room)))
 	}
+	original.Sample = i.record.Config.DataSeed.Fidelity == fidelitySample
+	original.Memory = i.record.Config.InstanceSize.Memory
 	return o.auxiliaryServer(ctx, i, "copy", *original, original.Server.Copy)
 }
 

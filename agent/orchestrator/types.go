@@ -51,6 +51,9 @@ type Apply struct {
 	Script string            `json:"script"`
 	With   map[string]string `json:"with,omitempty"` // as in TEST RELEASE
 	Drop   bool              `json:"drop,omitempty"` // drop the instance after the test
+	// Upgrade (a major version) or Settings is tested instead of Script.
+	Upgrade  int               `json:"upgrade,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // InstanceSize is the CPU and memory for an instance, with the settings derived from them.

@@ -90,10 +90,10 @@ func sparsifyWAL(dir string) error {
 	return err
 }
 
-func (s *Server) initdb(ctx context.Context, dir string) error {
+func (s *Server) initdb(ctx context.Context, dir string, more ...string) error {
 	args := []string{"-D", dir, "-U", Superuser, "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync",
 		"--no-instructions"}
-	if out, err := command(ctx, s.opts.BinDir, s.account, "initdb", args).CombinedOutput(); err != nil {
+	if out, err := command(ctx, s.opts.BinDir, s.account, "initdb", append(args, more...)).CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, lastLines(string(out), 10))
 	}
 	return nil

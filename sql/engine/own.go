@@ -114,7 +114,7 @@ func handlerOf(st ast.Statement) handler {
 		return rehearsal("RUN DRILL", "rehearsal_steps", st, "")
 	case ast.TestRelease:
 		if st.Horizon == "" {
-			return rehearsal("TEST RELEASE", "rehearsal_steps", st, "")
+			return rehearsal(st.Tag(), "rehearsal_steps", st, "")
 		}
 		return releaseInstance(st)
 	case ast.GrantTest:

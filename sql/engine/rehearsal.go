@@ -43,7 +43,7 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 
 // releaseInstance handles TEST RELEASE AT HORIZON, which builds an instance.
 func releaseInstance(st ast.TestRelease) handler {
-	return governed("TEST RELEASE", st, "", func(ctx context.Context, s *proposer, in *Intent) (_ bool, err error) {
+	return governed(st.Tag(), st, "", func(ctx context.Context, s *proposer, in *Intent) (_ bool, err error) {
 		in.Horizon, err = horizon(ctx, s.mirror, st.Horizon)
 		return false, err
 	})

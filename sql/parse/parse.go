@@ -51,6 +51,8 @@ var statements = []row{
 	{"run load on", runLoad},
 	{"run drill on", runDrill},
 	{"test release", testRelease},
+	{"test upgrade to", testUpgrade},
+	{"test settings", testSettings},
 	{"grant test on predictive instance", grantTest},
 	{"revoke test on predictive instance", revokeTest},
 	{"mask column", maskColumn},

@@ -22,14 +22,8 @@ func (s *Server) LockDown(ctx context.Context, database string, d restore.Databa
 		"REASSIGN OWNED BY "+filler+" TO CURRENT_USER; DROP OWNED BY "+filler+"; DROP ROLE "+filler); err != nil {
 		return fmt.Errorf("drop the role that filled tables: %w", err)
 	}
-	databases, err := s.databases(ctx)
-	if err != nil {
-		return err
-	}
-	for _, db := range databases {
-		if err := s.Exec(ctx, Owner, db, lockdownSQL); err != nil {
-			return fmt.Errorf("lock down instance: %w", err)
-		}
+	if err := s.ExecEverywhere(ctx, lockdownSQL); err != nil {
+		return fmt.Errorf("lock down instance: %w", err)
 	}
 	if err := s.setProperties(ctx, database, d, approvers); err != nil {
 		return fmt.Errorf("set properties of the database: %w", err)
@@ -59,6 +53,15 @@ func (s *Server) setProperties(ctx context.Context, database string, d restore.D
 		}
 	}
 	return restore.Exec(ctx, c.PgConn(), approvers.grants(database)+d.SettingsSQL())
+}
+
+// ExecEverywhere runs statements as the owner in each database that accepts connections.
+func (s *Server) ExecEverywhere(ctx context.Context, sql string) error {
+	databases, err := s.databases(ctx)
+	for i := 0; i < len(databases) && err == nil; i++ {
+		err = s.Exec(ctx, Owner, databases[i], sql)
+	}
+	return err
 }
 
 func (s *Server) databases(ctx context.Context) ([]string, error) {

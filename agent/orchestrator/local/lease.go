@@ -18,6 +18,8 @@ type Lease struct {
 	Horizon      time.Time // zero unless the instance is of a future time
 	Load         float64   // factor on the forecast load
 	Empty        bool      // plan-only instance without rows
+	Sample       bool      // has part of the rows, and statistics of all
+	Memory       int64     // in bytes
 	Release      func()
 }
 
@@ -38,6 +40,12 @@ func (s *Server) Clock() postgres.Clock { return s.opts.Clock }
 
 // Size returns the disk usage of the data directory.
 func (s *Server) Size(context.Context) (int64, error) { return Size(s.opts.Dir) }
+
+// Version returns the server's major version.
+func (s *Server) Version() int { return s.pg.Version() }
+
+// Upgrade runs pg_upgrade on the stopped server; see postgres.Server.
+func (s *Server) Upgrade(ctx context.Context, u postgres.Upgrade) error { return s.pg.Upgrade(ctx, u) }
 
 // Kill ends the server as a crash would. Start recovers it.
 func (s *Server) Kill() error { return s.pg.Kill() }

@@ -60,7 +60,7 @@ func TestRoles(t *testing.T) {
 	if err := restrict(load, s, []string{"shop", "nobody"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
 		t.Errorf("an unknown role: %v", err)
 	}
-	o, err := readReleaseOptions(map[string]string{"roles": " shop "})
+	o, err := readReleaseOptions(Release, map[string]string{"roles": " shop "})
 	if err == nil {
 		err = restrict(load, s, o.load.roles)
 	}

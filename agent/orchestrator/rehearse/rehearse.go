@@ -1,6 +1,6 @@
 // Package rehearse runs tests on predictive instances: the projected load, a release's migration, and disaster drills.
-// It implements RUN LOAD, TEST RELEASE and RUN DRILL. Each run produces a report that outlives the instance. The
-// package never connects to the primary and does not decide on approvals.
+// It implements RUN LOAD, TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN DRILL. Each run produces a report that
+// outlives the instance. The package never connects to the primary and does not decide on approvals.
 package rehearse
 
 import (
@@ -59,9 +59,10 @@ type Options struct {
 	Restore func(ctx context.Context, instance string) (*local.Lease, error)
 	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its
 	// data. It calls entered at the start of each phase. Rebuild may be nil.
-	Rebuild func(ctx context.Context, instance string, entered func(phase string)) (*local.Lease, history.LSN, error)
-	Now     func() time.Time
-	Log     *slog.Logger
+	Rebuild    func(ctx context.Context, instance string, entered func(phase string)) (*local.Lease, history.LSN, error)
+	UpgradeBin string // directories of other PostgreSQL versions; see postgres.FindUpgrade
+	Now        func() time.Time
+	Log        *slog.Logger
 }
 
 // Runner runs rehearsals and stores their reports. It is safe for concurrent use.

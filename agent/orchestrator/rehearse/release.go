@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,12 +20,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// ReleaseRequest asks for a test of a migration.
+// ReleaseRequest asks for a test of a migration, an upgrade or a change of settings.
 type ReleaseRequest struct {
 	Instance string
 	Role     string // runs the migration; never a superuser
 	Tester   Tester
 	Script   string
+	Upgrade  int               // the major version to upgrade to, instead of Script
+	Settings map[string]string // the settings to change, instead of Script
 	Params   map[string]string // the WITH list
 }
 
@@ -34,13 +37,20 @@ const drainTime = 300 * time.Millisecond
 // release holds the state of a release test. The load alternates between two copies of the instance: the unchanged
 // baseline, and the candidate, which is migrated. Differences between baseline runs measure the noise.
 type release struct {
+	ReleaseRequest
+	subject             string // names the change in the verdict
 	options             releaseOptions
-	script              *risk.Script
-	role                string
+	script              *risk.Script // nil unless the change is a migration
 	source              Source
 	baseline, candidate *local.Lease
 	runs                []loadRun
 	refused             *pgconn.PgError      // the error that aborted the migration
+	stopped             bool                 // the change failed, so that no load can follow
+	binDir              string               // programs of the version to upgrade to
+	lap                 time.Time            // end of the last recorded step
+	summary             string               // durations of the change, for the verdict
+	differs             map[int]bool         // for each compared statement, whether its result changed
+	replanned           map[int]bool         // statements whose plan changed
 	projection          *projection          // the load
 	calibration         workload.Calibration // shared by all runs
 	timed               []risk.Measured      // this host's measured speeds
@@ -56,28 +66,40 @@ type loadRun struct {
 }
 
 // CheckRelease validates a request without running it.
-func CheckRelease(q ReleaseRequest) error {
-	if _, err := readReleaseOptions(q.Params); err != nil {
-		return err
-	}
-	_, err := risk.Parse(q.Script)
+func (r *Runner) CheckRelease(q ReleaseRequest) error {
+	_, err := r.newRelease(q)
 	return err
 }
 
-// Release runs a migration on a copy of an instance, under load. It stores and returns the report.
+func (r *Runner) newRelease(q ReleaseRequest) (t *release, err error) {
+	t = &release{ReleaseRequest: q, runner: r, subject: "the migration", differs: map[int]bool{},
+		report: &Report{Kind: Release, Instance: q.Instance, Tester: q.Tester}}
+	t.Role, t.Settings = unprivileged(q.Role), map[string]string{}
+	for name, value := range q.Settings {
+		t.Settings[strings.ToLower(name)] = value
+	}
+	switch {
+	case q.Upgrade != 0:
+		t.report.Kind, t.subject, err = Upgrade, "the upgrade", t.findUpgrade()
+	case len(q.Settings) > 0:
+		t.report.Kind, t.subject, err = Settings, "the change", t.checkSettings()
+	default:
+		t.script, err = risk.Parse(q.Script)
+	}
+	var invalid error
+	t.options, invalid = readReleaseOptions(t.report.Kind, q.Params)
+	return t, cmp.Or(invalid, err)
+}
+
+// Release applies a change to a copy of an instance and measures its effect on the load. It stores and returns the
+// report.
 func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error) {
-	options, err := readReleaseOptions(q.Params)
+	t, err := r.newRelease(q)
 	if err != nil {
 		return nil, err
 	}
-	script, err := risk.Parse(q.Script)
-	if err != nil {
-		return nil, err
-	}
-	t := &release{runner: r, options: options, script: script, role: q.Role,
-		report: &Report{Kind: Release, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
-	t.role, t.report.Tester = unprivileged(q.Role), q.Tester
-	step, end := r.opts.Instances.Track("release", q.Instance)
+	t.report.StartedAt = r.opts.Now().UTC()
+	step, end := r.opts.Instances.Track(t.report.Kind, q.Instance)
 	t.step = step
 	if err = r.opts.Instances.WithDiskGuard(ctx, t.run); ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
@@ -98,6 +120,8 @@ func (t *release) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.candidate.Release()
+	// Release would kill an upgraded server without freeing its shared memory. It does retry a failed removal.
+	defer func() { _ = t.candidate.Destroy(context.WithoutCancel(ctx)) }()
 	t.report.Source, t.report.Horizon = t.candidate.Source, t.candidate.Horizon
 	if t.source, err = t.runner.opts.Source(t.report.Source); err != nil {
 		return err
@@ -105,15 +129,24 @@ func (t *release) run(ctx context.Context) (err error) {
 	if err := t.project(ctx); err != nil {
 		return err
 	}
-	if len(t.projection.statements) == 0 {
+	change := t.during
+	if t.script == nil {
+		change, err = t.changeServer, t.checkCandidate(ctx)
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(t.projection.statements) == 0 && t.script != nil:
 		return t.migrate(ctx, 0)
+	case len(t.projection.statements) == 0:
+		return change(ctx)
 	}
 	t.step("copy", 1, 2, "copies")
 	if t.baseline, err = instances.Copy(ctx, t.report.Instance); err != nil {
 		return err
 	}
 	defer t.baseline.Release()
-	for _, phase := range []func(context.Context) error{t.before, t.during, t.after} {
+	for _, phase := range []func(context.Context) error{t.before, change, t.after} {
 		if err := phase(ctx); err != nil {
 			return err
 		}
@@ -152,11 +185,16 @@ func (t *release) before(ctx context.Context) error {
 // from other work on the host passes, whereas a worse plan persists.
 func (t *release) after(ctx context.Context) error {
 	const confirmations = 3
-	if t.refused != nil {
+	if t.refused != nil || t.stopped {
 		return nil
 	}
 	for i := range confirmations {
-		if err := t.measure(ctx, "after", t.candidate, true); err != nil {
+		err := t.measure(ctx, "after", t.candidate, true)
+		if sqlerr.Code(err) == sqlerr.ObjectNotInState { // the change broke every statement
+			t.report.Steps = append(t.report.Steps, check("load", Fail, "no statement can run after "+t.subject))
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		if err := t.measure(ctx, "baseline", t.baseline, false); err != nil {
@@ -173,14 +211,11 @@ func (t *release) after(ctx context.Context) error {
 // rolling deployment. If begun is not nil, it is called once calls are running.
 func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, migrated bool,
 	begun func()) (*workload.Report, error) {
-	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection,
-		tester: t.report.Tester}
-	o, err := l.workload(ctx)
+	o, err := t.workload(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	o.Duration, o.Connections, o.Progress = d, min(o.Connections, t.sessions()), nil
-	o.Calibration = &t.calibration
+	o.Duration = d
 	if begun != nil {
 		o.Progress = func(workload.Progress) { begun() }
 	}
@@ -192,6 +227,14 @@ func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, mig
 		err = fmt.Errorf("run the load: %w", err)
 	}
 	return p, err
+}
+
+func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Options, error) {
+	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection, tester: t.Tester}
+	o, err := l.workload(ctx)
+	o.Duration, o.Connections, o.Progress = t.options.duration, min(o.Connections, t.sessions()), nil
+	o.Calibration = &t.calibration
+	return o, err
 }
 
 func (t *release) measure(ctx context.Context, phase string, c *local.Lease, migrated bool) error {
@@ -245,7 +288,7 @@ func (t *release) during(ctx context.Context) error {
 func (t *release) migrate(ctx context.Context, idle float64) error {
 	c, parts := t.candidate, t.script.Parts()
 	t.step("migration", 0, int64(len(parts)), "statements")
-	conn, err := c.ConnectAs(ctx, t.role, c.Name)
+	conn, err := c.ConnectAs(ctx, t.Role, c.Name)
 	if err != nil {
 		return fmt.Errorf("connect to run the migration: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,9 @@ func (t *release) judge() {
 		p.Fidelity = t.projection.fidelity(unchanged...)
 	}
 	p.Verdict, p.Reason = t.verdict()
+	if t.script == nil {
+		p.Reason = joined([]string{p.Reason, t.summary, t.comparison()})
+	}
 	if p.Needs != nil {
 		p.Reason += "; " + p.Needs.String()
 	}
@@ -49,13 +53,16 @@ func (t *release) verdict() (verdict, reason string) {
 	steps := t.report.Steps
 	if t.refused != nil {
 		last := steps[len(steps)-1]
-		if why := environmentCause(t.refused, t.role); why != "" {
+		if why := environmentCause(t.refused, t.Role); why != "" {
 			return Unknown, fmt.Sprintf("%s: %s; %s", oneLine(last.Text), last.Detail, why)
 		}
 		return Fail, fmt.Sprintf("%s: %s", oneLine(last.Text), last.Detail)
 	}
 	var worst Step
 	for _, s := range steps {
+		if s.Verdict == Fail && s.LongestBlock < 0 { // not a statement of a migration
+			return Fail, strings.Join(strings.Fields(fmt.Sprintf("%s: %.600s", strings.TrimSpace(s.Phase+" "+s.Text), s.Detail)), " ")
+		}
 		if s.LongestBlock > worst.LongestBlock {
 			worst = s
 		}
@@ -70,26 +77,36 @@ func (t *release) verdict() (verdict, reason string) {
 	}
 	if slow := t.slower(); len(slow) > 0 {
 		s := slow[0]
-		return Fail, fmt.Sprintf("%s takes %s after the migration, %s before", oneLine(s.text),
-			units.Milliseconds(inMS(s.after)),
-			units.Milliseconds(inMS(s.before)))
+		return Fail, fmt.Sprintf("%s takes %s after %s, %s before", oneLine(s.text), units.Duration(s.after),
+			t.subject, units.Duration(s.before))
 	}
 	switch judged := t.judged(); {
 	case len(t.projection.statements) == 0:
-		return Unknown, "the migration ran, but there was no load to judge it by"
+		return Unknown, t.subject + " ran, but there was no load to judge it by"
 	case judged == 0:
-		return Unknown, fmt.Sprintf("the migration ran, but no statement was called %d times in each run of the load",
-			minCalls)
+		return Unknown, fmt.Sprintf("%s ran, but no statement was called %d times in each run of the load",
+			t.subject, minCalls)
 	case t.projection.unexecutedShare(t.runs[0].report) > 0.5:
-		return Unknown, "the migration ran, but more than half of the load could not"
+		return Unknown, t.subject + " ran, but more than half of the load could not"
 	case t.report.Fidelity.inconclusiveReason() != "":
-		return Unknown, "the migration ran, but " + t.report.Fidelity.inconclusiveReason()
+		return Unknown, t.subject + " ran, but " + t.report.Fidelity.inconclusiveReason()
+	case t.script == nil:
+		return Pass, "no query got slower, failed or returned other rows"
 	case worst.Blocked > 0:
 		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower",
 			units.Milliseconds(worst.LongestBlock),
 			oneLine(worst.Text))
 	}
 	return Pass, "no call was blocked, and no query got slower"
+}
+
+// comparison counts the changed plans and results.
+func (t *release) comparison() string {
+	if !slices.ContainsFunc(t.runs, func(r loadRun) bool { return r.migrated }) {
+		return ""
+	}
+	return fmt.Sprintf("statements with a changed plan: %d; with compared results: %d of %d", len(t.replanned),
+		len(t.differs), len(t.projection.statements))
 }
 
 type slowdown struct {
@@ -153,7 +170,11 @@ func (t *release) each(index int, f func(loadRun, workload.Result)) bool {
 	return before > 0 && after > 0
 }
 
-// broken describes the first statement that fails after the migration and either worked before or is new.
+// aboutServer matches queries about the server itself, as drivers send them. Their results are expected to change.
+var aboutServer = regexp.MustCompile(`(?i)\b(pg_|information_schema\b|version\(|current_setting\()`)
+
+// broken describes the first statement whose result changed, or that fails after the change and either worked before or
+// is new.
 func (t *release) broken() string {
 	usual := map[int]float64{} // highest failure rate without the migration
 	for _, r := range t.runs {
@@ -168,14 +189,17 @@ func (t *release) broken() string {
 			continue
 		}
 		for _, q := range r.report.Statements {
+			if t.differs[q.Index] && !aboutServer.MatchString(q.Text) {
+				return fmt.Sprintf("%s returns a different result after %s", oneLine(q.Text), t.subject)
+			}
 			if t.fails(q.Index, usual) {
-				return fmt.Sprintf("%s fails after the migration, in %d of %d calls (SQLSTATE %s)", oneLine(q.Text), errorCount(q),
-					q.Calls, errorCodes(q))
+				return fmt.Sprintf("%s fails after %s, in %d of %d calls (SQLSTATE %s)", oneLine(q.Text), t.subject,
+					errorCount(q), q.Calls, errorCodes(q))
 			}
 		}
 		for _, s := range r.report.Skipped {
 			if before, ran := usual[s.Index]; ran && before < 1 || s.Index >= len(t.projection.statements) {
-				return fmt.Sprintf("%s fails after the migration: %s", oneLine(s.Text), s.Reason)
+				return fmt.Sprintf("%s fails after %s: %s", oneLine(s.Text), t.subject, s.Reason)
 			}
 		}
 	}
@@ -207,6 +231,7 @@ func (t *release) fails(index int, usual map[int]float64) bool {
 
 func (t *release) lines() (out []Statement) {
 	plans := map[int]string{}
+	t.replanned = map[int]bool{}
 	for _, r := range t.runs {
 		for _, q := range r.report.Statements {
 			var notes []string
@@ -217,7 +242,10 @@ func (t *release) lines() (out []Statement) {
 			case r.phase == "before":
 				plans[q.Index] = q.PlanHash
 			case r.migrated && plans[q.Index] != "" && plans[q.Index] != q.PlanHash:
-				notes = append(notes, "plan changed")
+				notes, t.replanned[q.Index] = append(notes, "plan changed"), true
+			}
+			if r.migrated && t.differs[q.Index] {
+				notes = append(notes, "result changed")
 			}
 			if q.Calls < minCalls {
 				notes = append(notes, "too few calls to judge")

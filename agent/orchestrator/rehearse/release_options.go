@@ -19,16 +19,27 @@ type releaseOptions struct {
 	maxBlock    time.Duration
 	transaction string // on, off or auto
 	retries     int
+	mode        string // how pg_upgrade transfers files
+	jobs        int
 	after       []workload.Statement // additional statements of the new version
 }
 
-var releaseParameters = parameter.List[releaseOptions]{
-	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readDuration(v, "duration", &o.duration) }},
+// changeParameters holds the parameters that only one kind of test has.
+var changeParameters = map[string]parameter.List[releaseOptions]{Release: {
 	{Name: "max_block", Read: func(o *releaseOptions, v string) error { return readDuration(v, "max_block", &o.maxBlock) }},
 	{Name: "transaction", Read: readTransaction},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {
 		return parameter.Int(v, "retries", 0, 100, &o.retries)
 	}},
+}, Upgrade: {
+	{Name: "mode", Read: func(o *releaseOptions, v string) error {
+		return oneOf(v, "mode", &o.mode, "link", "copy", "clone", "copy-file-range", "swap")
+	}},
+	{Name: "jobs", Read: func(o *releaseOptions, v string) error { return parameter.Int(v, "jobs", 1, 64, &o.jobs) }},
+}}
+
+var releaseParameters = parameter.List[releaseOptions]{
+	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readDuration(v, "duration", &o.duration) }},
 	{Name: "statements_after", Read: readStatementsAfter},
 	{Name: "statements", Read: readLater},
 	{Name: "only_statements", Read: readLater},
@@ -42,9 +53,9 @@ var releaseParameters = parameter.List[releaseOptions]{
 // readLater accepts a parameter that readLoadOptions parses later.
 func readLater(*releaseOptions, string) error { return nil }
 
-func readReleaseOptions(params map[string]string) (releaseOptions, error) {
-	o := releaseOptions{duration: 10 * time.Second, maxBlock: time.Second, transaction: "auto"}
-	if err := releaseParameters.Read(&o, "release test", params); err != nil {
+func readReleaseOptions(kind string, params map[string]string) (releaseOptions, error) {
+	o := releaseOptions{duration: 10 * time.Second, maxBlock: time.Second, transaction: "auto", mode: "link", jobs: 1}
+	if err := slices.Concat(changeParameters[kind], releaseParameters).Read(&o, kind+" test", params); err != nil {
 		return o, err
 	}
 	load := maps.Clone(params)

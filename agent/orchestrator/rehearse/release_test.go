@@ -29,13 +29,13 @@ ANALYZE`
 // testInstance is an instance without an orchestrator.
 type testInstance struct {
 	Instances // what a release test does not use
-	t         *testing.T
+	t         testing.TB
 	dir       string
 	server    *local.Server
 	copies    atomic.Int64
 }
 
-func newTestInstance(t *testing.T) *testInstance {
+func newTestInstance(t testing.TB) *testInstance {
 	i := &testInstance{t: t, dir: pgtest.Dir(t)}
 	server, err := local.Create(t.Context(), i.options("shop"))
 	if err != nil {
@@ -81,7 +81,7 @@ func (i *testInstance) Copy(ctx context.Context, _ string) (*local.Lease, error)
 	if err != nil {
 		return nil, err
 	}
-	return &local.Lease{Server: c, Name: "next", Source: "shop", Release: func() {
+	return &local.Lease{Server: c, Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {
 		if err := c.Destroy(context.Background()); err != nil {
 			i.t.Error(err)
 		}

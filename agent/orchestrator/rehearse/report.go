@@ -15,9 +15,11 @@ const reportRetention = 400 * 24 * time.Hour
 
 // Kinds of rehearsals.
 const (
-	Load    = "load"
-	Release = "release"
-	Drill   = "drill"
+	Load     = "load"
+	Release  = "release"
+	Upgrade  = "upgrade"
+	Settings = "settings"
+	Drill    = "drill"
 )
 
 // Verdicts. Unknown means inconclusive and never counts as a pass.

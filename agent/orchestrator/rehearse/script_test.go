@@ -21,7 +21,7 @@ func TestScripts(t *testing.T) {
 		"UPDAT orders":                                                 sqlerr.SyntaxError,
 		"\\i orders.sql\n":                                             sqlerr.FeatureNotSupported,
 	} {
-		if err := CheckRelease(ReleaseRequest{Script: script}); sqlerr.Code(err) != code {
+		if err := new(Runner).CheckRelease(ReleaseRequest{Script: script}); sqlerr.Code(err) != code {
 			t.Errorf("%s: %v", script, err)
 		}
 	}

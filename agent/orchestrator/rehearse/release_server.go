@@ -1,0 +1,239 @@
+package rehearse
+
+import (
+	"context"
+	_ "embed" // for go:embed
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
+)
+
+var (
+	// safeSettings holds patterns of the settings that name no file, program, library or host and grant no privilege.
+	//go:embed safe_settings.txt
+	safeSettings string
+	//go:embed sql/settings_check.sql
+	settingsCheckSQL string
+	//go:embed sql/settings_overrides.sql
+	settingsOverridesSQL string
+	//go:embed sql/upgrade_guard.sql
+	upgradeGuardSQL string
+	//go:embed sql/upgrade_unguard.sql
+	upgradeUnguardSQL string
+	//go:embed sql/upgrade_before.sql
+	upgradeBeforeSQL string
+	//go:embed sql/upgrade_findings.sql
+	upgradeFindingsSQL string
+)
+
+func (t *release) checkSettings() error {
+	for name := range t.Settings {
+		if !slices.ContainsFunc(strings.Fields(safeSettings), func(pattern string) bool {
+			ok, _ := path.Match(pattern, strings.ToLower(name))
+			return ok
+		}) {
+			return sqlerr.New(sqlerr.InsufficientPrivilege, "setting %q cannot be tested", name).
+				WithHint("Settings of the planner, memory, parallelism, WAL, vacuum, locks and timeouts can be tested. " +
+					"Settings for files, programs, libraries, logging, networking and security cannot.")
+		}
+	}
+	return nil
+}
+
+func (t *release) findUpgrade() error {
+	if t.binDir = postgres.FindUpgrade(t.Upgrade, t.runner.opts.UpgradeBin); t.binDir == "" {
+		return sqlerr.New(sqlerr.ObjectNotInState, "PostgreSQL %d is not installed on the agent's host", t.Upgrade).
+			WithHint("Install postgresql-%d (Debian) or postgresql%[1]d-server and postgresql%[1]d-contrib (RPM), or set "+
+				"instances.upgrade-bin to the directory of its pg_upgrade.", t.Upgrade)
+	}
+	return nil
+}
+
+// checkCandidate rejects a change that does not suit the instance, before any load runs.
+func (t *release) checkCandidate(ctx context.Context) error {
+	c := t.candidate
+	switch {
+	case t.Upgrade != 0 && t.Upgrade <= c.Version():
+		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", c.Name, c.Version()).
+			WithHint("Instances use the newest installed version unless the agent's setting pg-bin names another.")
+	case c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.analyzes() && t.Upgrade == 0):
+		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
+			WithHint("Create an instance with fidelity = full.")
+	case t.Upgrade != 0:
+		return nil
+	}
+	problems, err := ownerRows[struct{ Message, Hint string }](ctx, c, settingsCheckSQL, t.Settings, c.Memory)
+	if len(problems) > 0 {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "%s", problems[0].Message).WithHint("%s", problems[0].Hint)
+	}
+	for name, value := range t.Settings { // ALTER SYSTEM checks the value, which has no effect before the restart
+		if err == nil {
+			err = c.Exec(ctx, inside.Owner, c.Name, "ALTER SYSTEM SET "+quote.Ident(name)+" = "+quote.Literal(value))
+		}
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return sqlerr.New(e.Code, "%s", e.Message).WithHint("%s", e.Hint)
+	}
+	return err
+}
+
+func (t *release) analyzes() bool {
+	return t.Upgrade != 0 || t.Settings["default_statistics_target"] != ""
+}
+
+// changeServer upgrades the candidate or restarts it with the new settings. It compares results just before and after,
+// when the candidate's rows are the same. The baseline reveals the calls whose results vary anyway, as with now().
+func (t *release) changeServer(ctx context.Context) error {
+	change := t.applySettings
+	if t.Upgrade != 0 {
+		change = t.upgrade
+	}
+	if t.baseline == nil {
+		return change(ctx)
+	}
+	o, err := t.workload(ctx, t.candidate)
+	if err != nil {
+		return err
+	}
+	calls, err := workload.Calls(ctx, o, 5)
+	var sums [4][]uint64
+	for i, c := range []*local.Lease{t.baseline, t.candidate, t.candidate, t.baseline} {
+		if i == 2 && err == nil {
+			err = change(ctx)
+		}
+		if err == nil && !t.stopped {
+			o, err = t.workload(ctx, c)
+		}
+		if err != nil || t.stopped {
+			return err
+		}
+		t.step("results", int64(i), 4, "runs")
+		sums[i], err = workload.Checksums(ctx, o, calls)
+	}
+	for i := 0; i < len(calls) && err == nil; i++ {
+		if sums[0][i] == sums[3][i] && sums[0][i] != 0 && sums[1][i] != 0 && sums[2][i] != 0 {
+			t.differs[calls[i].Index] = t.differs[calls[i].Index] || sums[1][i] != sums[2][i]
+		}
+	}
+	return err
+}
+
+// record adds a step that ends now and began when the previous one ended.
+func (t *release) record(name, text, verdict, detail string) {
+	s := phase(name, time.Since(t.lap))
+	s.Text, s.Verdict, s.Detail = text, verdict, detail
+	t.report.Steps, t.lap = append(t.report.Steps, s), time.Now()
+	t.step(name, int64(len(t.report.Steps)), 0, "steps")
+}
+
+func (t *release) applySettings(ctx context.Context) error {
+	t.lap = time.Now()
+	notes, err := ownerRows[struct{ Name, Note string }](ctx, t.candidate, settingsOverridesSQL,
+		slices.Collect(maps.Keys(t.Settings)))
+	for _, n := range notes {
+		t.record("setting", n.Name+" = "+quote.Literal(t.Settings[n.Name]), "", n.Note)
+	}
+	if err = errors.Join(err, t.candidate.Stop(ctx)); err != nil {
+		return err
+	}
+	if err := t.candidate.Start(ctx); err != nil {
+		t.stopped = true
+		t.record("restart", "", Fail, err.Error())
+		return ctx.Err()
+	}
+	t.record("restart", "", "", "")
+	return t.analyze(ctx)
+}
+
+func (t *release) upgrade(ctx context.Context) error {
+	c := t.candidate
+	old, err := ownerRows[struct {
+		InitArgs, Known []string
+		Settings        restore.ServerSettings
+	}](ctx, c, upgradeBeforeSQL, t.Upgrade)
+	if err == nil {
+		err = restore.Explain(c.ExecEverywhere(ctx, upgradeGuardSQL))
+	}
+	if err != nil {
+		return err
+	}
+	t.lap = time.Now()
+	if err := c.Stop(ctx); err != nil {
+		return err
+	}
+	t.record("stop", "", "", "")
+	var began time.Time
+	args := []string{"--" + t.options.mode, "--jobs=" + strconv.Itoa(t.options.jobs)}
+	err = c.Upgrade(ctx, postgres.Upgrade{BinDir: t.binDir, Superuser: inside.Owner, InitArgs: old[0].InitArgs, Args: args,
+		Step: func(name, output string) {
+			if began.IsZero() {
+				t.record(name, "", "", output)
+				began = t.lap
+			} else {
+				t.record("pg_upgrade", name, "", strings.TrimPrefix(output, "ok"))
+			}
+		}})
+	if refusal, ok := errors.AsType[postgres.UpgradeRefusal](err); ok {
+		t.stopped = true
+		t.record("pg_upgrade", "", Fail, string(refusal))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	t.lap, t.summary = began, fmt.Sprintf("pg_upgrade %s took %s", strings.Join(args, " "), units.Duration(time.Since(began)))
+	t.record("total", "pg_upgrade "+strings.Join(args, " "), "", "")
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
+	t.record("start", "", "", "")
+	if err := errors.Join(c.ExecEverywhere(ctx, upgradeUnguardSQL),
+		c.Exec(ctx, inside.Owner, c.Name, old[0].Settings.SQL())); err != nil {
+		return err
+	}
+	findings, err := ownerRows[struct{ Phase, Object, Verdict, Detail string }](ctx, c, upgradeFindingsSQL,
+		old[0].Settings, old[0].Known)
+	for _, f := range findings {
+		t.record(f.Phase, f.Object, f.Verdict, f.Detail)
+	}
+	return errors.Join(err, t.analyze(ctx))
+}
+
+// analyze collects new statistics if the change needs them. A sample keeps those that pg_upgrade has transferred.
+func (t *release) analyze(ctx context.Context) error {
+	if !t.analyzes() || t.candidate.Sample {
+		return nil
+	}
+	err := t.candidate.Exec(ctx, inside.Owner, t.candidate.Name, "ANALYZE")
+	t.summary = joined([]string{t.summary, "ANALYZE took " + units.Duration(time.Since(t.lap))})
+	t.record("analyze", "ANALYZE", "", "")
+	return restore.Explain(err)
+}
+
+// ownerRows runs a query as the owner of a server.
+func ownerRows[T any](ctx context.Context, server *local.Lease, sql string, args ...any) ([]T, error) {
+	conn, err := server.Connect(ctx, server.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	rows, _ := conn.Query(ctx, sql, args...) // CollectRows returns the error
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[T])
+}
