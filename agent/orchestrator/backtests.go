@@ -45,11 +45,6 @@ type BacktestResult struct {
 	Lines   []backtest.Line `json:"lines"`
 }
 
-// PastPredictor is implemented by a Predictor that can forecast from an earlier time; see predict.Runner.VolumesFrom.
-type PastPredictor interface {
-	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool, rows map[string]int64) ([]forecast.TableVolume, error)
-}
-
 func readBacktest(w *requestParams, v string) error {
 	var on bool
 	switch {
@@ -84,8 +79,8 @@ func planBacktest(ctx context.Context, source Source, r Request, basis string, c
 	for _, g := range c.DataSeed.Growth {
 		b.TodayBytes += g.Bytes
 	}
-	if h, ok := source.Store.(History); ok && basis == fromHistory {
-		switch lsn, err := h.LSNAt(ctx, b.Cut); {
+	if basis == fromHistory {
+		switch lsn, err := source.Store.LSNAt(ctx, b.Cut); {
 		case err == nil:
 			b.Basis, c.DataSeed.LSN = fromHistory, lsn.String()
 		case sqlerr.Code(err) != sqlerr.SnapshotTooOld:
@@ -97,11 +92,7 @@ func planBacktest(ctx context.Context, source Source, r Request, basis string, c
 
 // forecastFromCut sets the growth that a forecast made at the cut would have predicted.
 func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows map[string]int64) error {
-	p, ok := source.Predictor.(PastPredictor)
-	if !ok {
-		return sqlerr.New(sqlerr.FeatureNotSupported, "backtests are not supported for this source")
-	}
-	volumes, err := p.VolumesFrom(ctx, c.Backtest.Cut, c.Horizon, c.Backtest.Basis == fromHistory, rows)
+	volumes, err := source.Predictor.VolumesFrom(ctx, c.Backtest.Cut, c.Horizon, c.Backtest.Basis == fromHistory, rows)
 	c.DataSeed.Growth = growth(forecast.PredictedState{ProjectedDataVolume: volumes}, c.DataSeed.Quantile, true)
 	return err
 }

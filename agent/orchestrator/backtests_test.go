@@ -41,8 +41,6 @@ func (s *steady) LSNAt(context.Context, time.Time) (history.LSN, error) {
 	return cutLSN, nil
 }
 
-func (s *steady) ChangedSince(history.LSN) (altered, dropped []string) { return nil, nil }
-
 func (s *steady) Rows(ctx context.Context, oid uint32, at history.LSN) (result.Rows, error) {
 	if at != cutLSN {
 		return s.rows(ctx, oid, "")

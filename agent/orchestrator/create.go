@@ -1,10 +1,10 @@
 package orchestrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"foreshadow/cluster/pace"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/pace"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -195,7 +196,7 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 	}
 	created()
 	b.op.enter("schema")
-	properties := b.maskProperties(b.opts.properties(c.Source))
+	properties := b.maskProperties(b.opts.Schema.Properties(c.Source))
 	b.searchPath = properties.SearchPath()
 	notes, err := b.server.Prepare(ctx, c.Name, properties, roles, pre)
 	if err != nil {
@@ -266,17 +267,15 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if err != nil {
 		return seed.Report{}, err
 	}
-	if p, ok := source.Store.(Pinner); ok {
-		pin := PinPrefix + c.Name
-		if err := p.Pin(ctx, pin, lsn); err != nil {
-			return seed.Report{}, err
-		}
-		defer func() {
-			if err := p.Unpin(context.WithoutCancel(ctx), pin); err != nil {
-				b.opts.Log.Warn("could not remove a history pin; it will be removed at the next start", "pin", pin, "error", err)
-			}
-		}()
+	pin := PinPrefix + c.Name
+	if err := source.Store.Pin(ctx, pin, lsn); err != nil {
+		return seed.Report{}, err
 	}
+	defer func() {
+		if err := source.Store.Unpin(context.WithoutCancel(ctx), pin); err != nil {
+			b.opts.Log.Warn("could not remove a history pin; it will be removed at the next start", "pin", pin, "error", err)
+		}
+	}()
 	relations, err := source.Store.Relations(ctx, lsn)
 	if err != nil {
 		return seed.Report{}, fmt.Errorf("list captured tables: %w", err)
@@ -293,16 +292,10 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if c.Backtest != nil {
 		from, known = c.Backtest.Cut, c.Backtest.Cut
 	}
-	counters, err := lastValues(ctx, source.Store, series.KeyLast, known)
-	if err != nil {
-		return seed.Report{}, err
-	}
-	expiring, err := expiring(ctx, source.Store, known)
-	if err != nil {
-		return seed.Report{}, err
-	}
-	storage, err := b.storage(ctx, source)
-	if err != nil {
+	counters, countersErr := lastValues(ctx, source.Store, series.KeyLast, known)
+	expiring, expiringErr := expiring(ctx, source.Store, known)
+	storage, storageErr := b.storage(ctx, source)
+	if err := cmp.Or(countersErr, expiringErr, storageErr); err != nil {
 		return seed.Report{}, err
 	}
 	report, err := seed.Build(ctx, seed.Options{
@@ -314,8 +307,8 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		TimedPolicies: b.timedPolicies,
 		Progress:      func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
-	if h, ok := source.Store.(History); ok && err == nil {
-		altered, dropped := h.ChangedSince(lsn)
+	if err == nil {
+		altered, dropped := source.Store.ChangedSince(lsn)
 		for _, table := range altered {
 			report.Note(table, "altered or copied again since: the rows lack values written by migrations, such as those of a new column")
 		}

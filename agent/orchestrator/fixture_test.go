@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"foreshadow/sql/sqlerr"
 	"io"
 	"log/slog"
 	"math"
@@ -71,6 +72,19 @@ func (p *primary) PredictedState(_ context.Context, horizon time.Time) (forecast
 		s.ProjectedDataVolume = append(s.ProjectedDataVolume, v)
 	}
 	return s, nil
+}
+
+func (p *primary) Complete(context.Context) error                       { return nil }
+func (p *primary) Pin(context.Context, string, history.LSN) error       { return nil }
+func (p *primary) Unpin(context.Context, string) error                  { return nil }
+func (p *primary) ChangedSince(history.LSN) (altered, dropped []string) { return nil, nil }
+
+func (p *primary) LSNAt(context.Context, time.Time) (history.LSN, error) {
+	return 0, sqlerr.New(sqlerr.SnapshotTooOld, "no history")
+}
+
+func (p *primary) VolumesFrom(context.Context, time.Time, time.Time, bool, map[string]int64) ([]forecast.TableVolume, error) {
+	return nil, nil
 }
 
 func (p *primary) Properties(string) restore.Database { return p.own }
@@ -256,7 +270,7 @@ func add(c *result.Column, v string) {
 
 // source is all that an instance is made from.
 func (p *primary) source() orchestrator.Source {
-	return orchestrator.Source{Predictor: p, Store: p, Partitions: func() []forecast.Reference { return p.partitions },
+	return orchestrator.Source{Predictor: p, Store: p, Partitions: p.partitions,
 		Statistics: func(ctx context.Context) (planonly.Statistics, error) {
 			conn, err := pgx.Connect(ctx, p.DSN(postgres.Superuser, p.db))
 			if err != nil {

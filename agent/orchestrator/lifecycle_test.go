@@ -120,7 +120,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		t.Errorf("horizon and past: %v", err)
 	}
 	if _, err := o.Plan(within(t),
-		orchestrator.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != "0A000" {
+		orchestrator.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
 		t.Errorf("past without history: %v", err)
 	}
 	for _, name := range []string{"none", "x"} {

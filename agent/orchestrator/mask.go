@@ -211,12 +211,7 @@ func maskStore(m *masking.Masker, store Store, relations []change.Relation) seed
 	if m == nil {
 		return store
 	}
-	masked := m.Store(store, relations)
-	sampler, ok := store.(seed.Sampler)
-	if !ok {
-		return masked
-	}
-	return maskedSampler{masked, sampler, m, relations}
+	return maskedSampler{m.Store(store, relations), store, m, relations}
 }
 
 type maskedSampler struct {

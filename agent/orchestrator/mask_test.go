@@ -90,7 +90,6 @@ func TestOldPlan(t *testing.T) {
 // sampled notes which keys it is asked for.
 type sampled struct {
 	Store
-	seed.Sampler
 	keys string
 }
 

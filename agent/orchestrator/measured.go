@@ -98,11 +98,7 @@ func expiring(ctx context.Context, store Store, until time.Time) (map[string]boo
 // lastValues returns the latest measurement of each object. Unless until is zero, it ignores intervals that end after
 // until.
 func lastValues(ctx context.Context, store Store, measure series.Measure, until time.Time) (map[string]int64, error) {
-	m, ok := store.(Measured)
-	if !ok {
-		return nil, nil
-	}
-	stored, err := m.Series(ctx, forecast.SeriesFilter{Kind: measure.Kind})
+	stored, err := store.Series(ctx, forecast.SeriesFilter{Kind: measure.Kind})
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", measure.Text, err)
 	}

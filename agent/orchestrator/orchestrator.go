@@ -18,7 +18,6 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
-	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -153,14 +152,6 @@ func (o *Options) socketDir(name string) string {
 func (o *Options) server(name string, settings map[string]string) local.Options {
 	return local.Options{Dir: o.dataDir(name), SocketDir: o.socketDir(name), BinDir: o.BinDir, OSUser: o.OSUser,
 		Settings: settings, Log: o.Log}
-}
-
-// properties returns the known database-level properties of a source, which a dump omits.
-func (o *Options) properties(source string) restore.Database {
-	if p, ok := o.Schema.(Properties); ok {
-		return p.Properties(source)
-	}
-	return restore.Database{}
 }
 
 // Exists reports whether an instance with this name exists or is being built.

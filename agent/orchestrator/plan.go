@@ -67,7 +67,7 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 		err = whatIf(ctx, source, r, &c)
 	}
 	if err == nil && c.DataSeed.Fidelity == fidelitySample {
-		expectShares(c.DataSeed.Growth, c.DataSeed.Share, callOrNil(source.References), callOrNil(source.Partitions))
+		expectShares(c.DataSeed.Growth, c.DataSeed.Share, source.References, source.Partitions)
 	}
 	if err == nil {
 		err = o.opts.size(w, &c)
@@ -95,8 +95,8 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 	if past && r.Horizon != 0 {
 		return sqlerr.New(sqlerr.SyntaxError, "AT HORIZON and AS OF cannot be combined")
 	}
-	if s, ok := source.Store.(Completer); ok && !past && !r.Trial && c.DataSeed.Fidelity != fidelityPlan {
-		if err := s.Complete(ctx); err != nil {
+	if !past && !r.Trial && c.DataSeed.Fidelity != fidelityPlan {
+		if err := source.Store.Complete(ctx); err != nil {
 			return err
 		}
 	}
@@ -129,7 +129,6 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 }
 
 func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
-	h, ok := store.(History)
 	switch {
 	case at.LSN != 0:
 		return at.LSN, nil
@@ -142,12 +141,8 @@ func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (
 	case at.Time.After(now):
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "AS OF must not be in the future").
 			WithHint("Use AT HORIZON with an interval.")
-	case !ok:
-		return 0, sqlerr.New(sqlerr.FeatureNotSupported,
-			"AS OF a time is not supported for predictive instances of this source").
-			WithHint("Use an LSN instead.")
 	}
-	return h.LSNAt(ctx, at.Time)
+	return store.LSNAt(ctx, at.Time)
 }
 
 func horizonEnd(horizon time.Duration, now time.Time) (time.Time, error) {

@@ -119,7 +119,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	if err != nil {
 		return nil, err
 	}
-	server := planonly.Server{Conn: conn, Dir: lease.DataDir(), SearchPath: o.opts.properties(c.Source).SearchPath()}
+	server := planonly.Server{Conn: conn, Dir: lease.DataDir(), SearchPath: o.opts.Schema.Properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := server.Changes(ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
 	if err := cmp.Or(err, *failed); err != nil {

@@ -10,11 +10,11 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
-	"foreshadow/sql/result"
 )
 
 // InstanceConfig is the plan of an instance, which is approved and then built. It is hashed, so its JSON is canonical:
@@ -114,22 +114,22 @@ type Cost struct {
 	BuildSeconds int64 `json:"build_seconds"`
 }
 
-// Source is a database from which instances are made. Statistics, Partitions and References may be nil.
+// Source is a database from which instances are made. Statistics may be nil.
 type Source struct {
 	Predictor Predictor
 	Store     Store
 	SystemID  string // of the primary; keeps backtest statements from running there
 	// Statistics returns the latest available planner statistics of the primary.
 	Statistics func(ctx context.Context) (planonly.Statistics, error)
-	// Partitions pairs each partition with each of its ancestors.
-	Partitions func() []forecast.Reference
-	// References pairs each table with each table that it references.
-	References func() []forecast.Reference
+	Partitions []forecast.Reference // each partition with each of its ancestors
+	References []forecast.Reference // each table with each table that it references
 }
 
 // Predictor forecasts the primary's state.
 type Predictor interface {
 	PredictedState(ctx context.Context, horizon time.Time) (forecast.PredictedState, error)
+	// VolumesFrom forecasts from an earlier time; see predict.Runner.VolumesFrom.
+	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool, rows map[string]int64) ([]forecast.TableVolume, error)
 }
 
 // Store returns the rows of the source at an LSN.
@@ -137,30 +137,17 @@ type Store interface {
 	// Relations returns the tables that existed at an LSN; 0 means now.
 	Relations(ctx context.Context, asOf history.LSN) ([]change.Relation, error)
 	Position(ctx context.Context) (history.LSN, time.Time, error)
-	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
-}
-
-// History is implemented by a Store that can map a past time to an LSN, as AS OF requires.
-type History interface {
+	seed.Store
+	seed.Sampler
 	LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 	// ChangedSince returns the tables that migrations may have altered after an LSN, and the tables that were dropped.
 	ChangedSince(lsn history.LSN) (altered, dropped []string)
-}
-
-// Completer is implemented by a Store that may lag behind its source. Complete waits until the store has the current
-// state of all tables, or returns an error.
-type Completer interface {
+	// Complete waits until the store has the current state of all tables, or returns an error.
 	Complete(ctx context.Context) error
-}
-
-// Pinner is implemented by a Store whose history expires. A pin retains history while an instance is built from it.
-type Pinner interface {
+	// Pin retains the history at an LSN while an instance is built from it.
 	Pin(ctx context.Context, name string, at history.LSN) error
 	Unpin(ctx context.Context, name string) error
-}
-
-// Measured is implemented by a Store that has measured series, including the last values of sequences.
-type Measured interface {
+	// Series returns measurements, including the last values of sequences.
 	Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error)
 }
 
@@ -168,10 +155,7 @@ type Measured interface {
 // immediately and skips empty paths.
 type Schema interface {
 	SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error)
-}
-
-// Properties is implemented by a Schema that knows a database's collation, settings and privileges.
-type Properties interface {
+	// Properties returns what a dump omits: the database's collation, settings and privileges.
 	Properties(source string) restore.Database
 }
 

@@ -69,14 +69,7 @@ func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) er
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"volume\" needs a horizon").
 			WithHint("Add AT HORIZON with an interval, such as '90 days'.")
 	}
-	return changeVolume(c.Volume, c.DataSeed.Growth, callOrNil(source.Partitions))
-}
-
-func callOrNil(f func() []forecast.Reference) []forecast.Reference {
-	if f == nil {
-		return nil
-	}
-	return f()
+	return changeVolume(c.Volume, c.DataSeed.Growth, source.Partitions)
 }
 
 func statistics(ctx context.Context, source Source) (planonly.Statistics, error) {

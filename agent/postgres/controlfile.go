@@ -28,22 +28,18 @@ func (f *ControlFile) Standby() bool {
 
 // ControlFile reads the control file with pg_controldata.
 func (c *Control) ControlFile(ctx context.Context) (ControlFile, error) {
-	return readControlFile(ctx, c.BinDir(), c.account, c.dir)
+	cmd := c.Command(ctx, "pg_controldata", "--pgdata="+c.dir)
+	cmd.Env = append(cmd.Env, "LC_ALL=C")
+	out, err := cmd.Output()
+	if err != nil {
+		return ControlFile{}, fmt.Errorf("read the control file in %q: %w", c.dir, err)
+	}
+	return parseControlFile(string(out))
 }
 
 // ControlFile reads the control file with pg_controldata.
 func (s *Server) ControlFile(ctx context.Context) (ControlFile, error) {
-	return readControlFile(ctx, s.opts.BinDir, s.account, s.opts.Dir)
-}
-
-func readControlFile(ctx context.Context, binDir string, as *account, dir string) (ControlFile, error) {
-	cmd := command(ctx, binDir, as, "pg_controldata", []string{"--pgdata=" + dir})
-	cmd.Env = append(cmd.Env, "LC_ALL=C")
-	out, err := cmd.Output()
-	if err != nil {
-		return ControlFile{}, fmt.Errorf("read the control file in %q: %w", dir, err)
-	}
-	return parseControlFile(string(out))
+	return (&Control{binDir: s.opts.BinDir, dir: s.opts.Dir, account: s.account}).ControlFile(ctx)
 }
 
 func parseControlFile(text string) (f ControlFile, err error) {

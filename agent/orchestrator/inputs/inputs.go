@@ -19,9 +19,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/agent/predict"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
@@ -54,7 +52,7 @@ func (p *Provider) Instance(name string) (orchestrator.Source, error) {
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
 	return orchestrator.Source{Predictor: d.Predictor, Store: seedStore{d.Shadow, d.Ingest}, SystemID: p.o.Databases.SystemID(),
-		Partitions: d.Sampler.Partitions, References: d.Sampler.References, Statistics: statistics}, nil
+		Partitions: d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
 }
 
 // Rehearsal returns the inputs for rehearsals on a database's instances.
@@ -113,16 +111,6 @@ func (s Schema) SchemaDump(ctx context.Context, source string) (roles, pre, post
 	d, err := s.Mirror.SchemaDump(source)
 	return d.Roles, d.PreData, d.PostData, err
 }
-
-// The orchestrator finds these optional interfaces by type assertion.
-var (
-	_ orchestrator.PastPredictor = (*predict.Runner)(nil)
-	_ orchestrator.History       = seedStore{}
-	_ orchestrator.Completer     = seedStore{}
-	_ orchestrator.Pinner        = seedStore{}
-	_ seed.Sampler               = seedStore{}
-	_ orchestrator.Properties    = Schema{}
-)
 
 // seedStore supplies the shadow's rows for seeding an instance.
 type seedStore struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"foreshadow/agent/postgres/restore"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -157,12 +158,14 @@ func dump(t *testing.T, s *pgtest.Server, database string) (d dumped) {
 	return d
 }
 
+func (dumped) Properties(string) restore.Database { return restore.Database{} }
+
 func (d dumped) SchemaDump(context.Context, string) (roles, pre, post string, err error) {
 	return d[0], d[1], d[2], nil
 }
 
 // noForecast is a predictor that has not run yet.
-type noForecast struct{}
+type noForecast struct{ orchestrator.Predictor }
 
 func (noForecast) PredictedState(context.Context, time.Time) (s forecast.PredictedState, err error) {
 	return s, errors.New("no forecast is available yet")

@@ -34,7 +34,7 @@ func (s *Server) LockDown(ctx context.Context, database string, d restore.Databa
 // ExtendFiles extends the relation files of a sample to the size of the full tables, so that the planner sees that size.
 func (s *Server) ExtendFiles(ctx context.Context, database string) error {
 	if err := s.Exec(ctx, Owner, database, lengthenSQL); err != nil {
-		return fmt.Errorf("lengthen tables: %w", err)
+		return fmt.Errorf("extend relation files: %w", err)
 	}
 	return nil
 }

@@ -15,7 +15,9 @@ metadata:
 {{end}}
 
 {{/* The requests equal the limits. */}}
-{{define "resources"}}{requests: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}, limits: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}}{{end}}
+{{define "resources" -}}
+{requests: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}, limits: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}}
+{{- end}}
 
 {{/* The policy admits only the agent and denies egress. Under the operator, it also admits the operator's status
 requests and allows egress to the API server. */}}

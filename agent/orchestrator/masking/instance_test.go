@@ -92,6 +92,8 @@ var equal = []string{
 
 // source stands in for the shadow and the mirror: it reads a real server.
 type source struct {
+	orchestrator.Predictor // the methods that a full instance does not need are nil
+	orchestrator.Store
 	*pgtest.Server
 	t      *testing.T
 	dir    string
@@ -120,6 +122,16 @@ func (s *source) PredictedState(context.Context, time.Time) (forecast.PredictedS
 	rows := forecast.Quantiles{P10: 1200, P50: 1200, P90: 1200}
 	return forecast.PredictedState{ProjectedDataVolume: []forecast.TableVolume{{Relation: "public.orders", Rows: rows,
 		RowsNow: 900}}}, nil
+}
+
+func (s *source) Complete(context.Context) error                       { return nil }
+func (s *source) Pin(context.Context, string, history.LSN) error       { return nil }
+func (s *source) Unpin(context.Context, string) error                  { return nil }
+func (s *source) ChangedSince(history.LSN) (altered, dropped []string) { return nil, nil }
+func (s *source) Properties(string) restore.Database                   { return restore.Database{} }
+
+func (s *source) Series(context.Context, forecast.SeriesFilter) ([]forecast.Series, error) {
+	return nil, nil
 }
 
 func (s *source) Position(context.Context) (history.LSN, time.Time, error) {

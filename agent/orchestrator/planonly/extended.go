@@ -172,7 +172,8 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 // row converts x to this server's attribute numbers, which differ from the primary's if columns were dropped there.
 func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error) {
 	out := extended{Schema: x.Schema, Name: x.Name, Inherited: x.Inherited}
-	relation, err := catalog.Values[uint32](ctx, tx, "SELECT coalesce(to_regclass($1)::oid, 0)", quote.Qualified(t.Schema, t.Name))
+	relation, err := catalog.Values[uint32](ctx, tx, "SELECT coalesce(to_regclass($1)::oid, 0)",
+		quote.Qualified(t.Schema, t.Name))
 	if err != nil {
 		return out, err
 	}

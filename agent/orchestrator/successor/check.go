@@ -137,7 +137,7 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 	for _, i := range l.items {
 		if !i.OK {
 			state = NotReady
-			lacks = append(lacks, fmt.Sprintf("%s: %s, but needed is %s.", i.Item, i.Found, i.Needed))
+			lacks = append(lacks, fmt.Sprintf("%s: %s; needed: %s.", i.Item, i.Found, i.Needed))
 		}
 	}
 	var before, name string
@@ -218,7 +218,7 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 	}
 	l.add("lag", v.end-at <= maxLag, units.Size(int64(v.end-at)), "at most "+units.Size(maxLag))
 	held := time.Duration(oldest * float64(time.Second)).Round(time.Second)
-	found := "nothing holds it"
+	found := "nothing delays it"
 	if paused {
 		found = "it is paused"
 	} else if held > 0 {
@@ -280,6 +280,6 @@ func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 		found = last.UTC().Format(time.DateTime + " UTC")
 	}
 	l.add("rehearsed", !last.IsZero() && l.at.Sub(last) <= within, found,
-		fmt.Sprintf("within %.0f days one that passes, by RUN DRILL, RUN LOAD or TEST RELEASE", within.Hours()/24))
+		fmt.Sprintf("a passed RUN DRILL, RUN LOAD or TEST RELEASE within %.0f days", within.Hours()/24))
 	return cold
 }

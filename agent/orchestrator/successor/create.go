@@ -202,7 +202,8 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 		}
 		if kept > c.Burden.WALKeep {
 			return sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor",
-				units.Size(c.Burden.WALKeep)).WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time.")
+				units.Size(c.Burden.WALKeep)).
+				WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time.")
 		}
 		return nil
 	}

@@ -69,7 +69,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if cpu != ownCPU || layout != ownLayout {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "this host cannot run the primary's data directory").
 			WithDetail("The primary runs on %s (%s), this host on %s (%s).", cpu, layout, ownCPU, ownLayout).
-			WithHint("Use a host with the same architecture and PostgreSQL built alike.")
+			WithHint("Use a host with the same architecture and the same build options of PostgreSQL.")
 	}
 	if _, err := own.Exec(ctx, "SELECT pg_import_system_collations('pg_catalog')"); err != nil { // locales installed since initdb
 		return err
@@ -100,7 +100,7 @@ func (pl planner) checkHugePages(ctx context.Context, p primary, buffers string)
 	}
 	server, err := pl.probe(ctx, p, map[string]string{"huge_pages": "on", "shared_buffers": buffers})
 	if err != nil {
-		return sqlerr.New(sqlerr.OutOfMemory, "this host has no %s of free huge pages, without which the successor would not start",
+		return sqlerr.New(sqlerr.OutOfMemory, "this host has less than %s of free huge pages, which the successor needs to start",
 			buffers).WithDetail("The primary has huge_pages = on. %v.", err).
 			WithHint("Raise vm.nr_hugepages, or set huge_pages = try on the primary.")
 	}

@@ -68,12 +68,14 @@ func (pl planner) note(c *Config, p primary, database string) {
 		}
 	}
 	ip := net.ParseIP(pl.config.host)
-	add(pl.config.host != "localhost" && (ip == nil || !ip.IsLoopback()), "It listens beyond this host: who may log in to the primary may read it there.")
-	add(p.slotKeep == -1, "max_slot_wal_keep_size is unlimited on the primary: only the agent, while it runs, bounds the log that is kept.")
-	add(p.synchronous != "", "synchronous_standby_names is not taken along, as these standbys follow the old primary.")
-	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not taken along before this was run on "+
+	add(pl.config.host != "localhost" && (ip == nil || !ip.IsLoopback()),
+		"It accepts remote connections: every role that may log in to the primary can read it.")
+	add(p.slotKeep == -1,
+		"max_slot_wal_keep_size is unlimited on the primary: the retained WAL is limited only while the agent runs.")
+	add(p.synchronous != "", "synchronous_standby_names is not copied, because these standbys follow the old primary.")
+	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not copied until you run this on "+
 		"the primary, in database "+quote.Ident(database)+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
 		quote.Ident(pl.source.role)+";")
-	add(p.unlogged, "Unlogged tables will be empty after a switch, as their rows are in no log.")
+	add(p.unlogged, "Unlogged tables will be empty after a switchover, because their rows are not in the WAL.")
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 }

@@ -157,7 +157,7 @@ func (pl planner) size(ctx context.Context, c *Config, p primary, w requestParam
 	c.Size.Needed = c.Size.AtHorizon + c.Size.AtHorizon/10 + p.maxWAL + diskReserve
 	if p.local && sameDisk(pl.opts.Dir, p.dataDir) {
 		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
-		c.Notes = append(c.Notes, "It lies on the primary's disk, which has to hold both.")
+		c.Notes = append(c.Notes, "It is on the primary's disk, which must hold both servers.")
 	}
 	if c.Size.Free, _, err = machine.Disk(pl.opts.Dir); err != nil {
 		return nil, err

@@ -21,15 +21,17 @@ import (
 
 // registry holds the successors and keeps their records on disk.
 type registry struct {
-	opts   Options
-	closed chan struct{}
+	opts Options
+	open context.Context // ends with close
+	stop context.CancelFunc
 
 	mu         sync.Mutex
 	successors map[string]*successor
 }
 
 func newRegistry(o Options) *registry {
-	return &registry{opts: o, closed: make(chan struct{}), successors: map[string]*successor{}}
+	open, stop := context.WithCancel(context.Background())
+	return &registry{opts: o, open: open, stop: stop, successors: map[string]*successor{}}
 }
 
 // current returns a successor's record, or false if the successor does not exist or is dropped.
@@ -67,7 +69,7 @@ func (g *registry) load() error {
 			continue
 		}
 		if name := filepath.Base(filepath.Dir(path)); err == nil && r.Config.Name != name {
-			err = fmt.Errorf("it is of successor %q", r.Config.Name)
+			err = fmt.Errorf("it belongs to successor %q", r.Config.Name)
 		}
 		if err != nil {
 			return fmt.Errorf("read record %q: %w", path, err)
@@ -174,7 +176,7 @@ func (g *registry) claim(c Config, hash string, request int64, cancel context.Ca
 	s *successor, mine bool, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.stopping() {
+	if g.open.Err() != nil {
 		return nil, false, errStopping
 	}
 	s, there := g.successors[c.Name]
@@ -236,11 +238,7 @@ func (g *registry) cancel(name string) error {
 
 func (g *registry) close() error {
 	g.mu.Lock()
-	if g.stopping() {
-		g.mu.Unlock()
-		return nil
-	}
-	close(g.closed)
+	g.stop()
 	var ended []chan struct{}
 	for _, s := range g.successors {
 		if s.cancel != nil {
@@ -253,15 +251,6 @@ func (g *registry) close() error {
 		<-done
 	}
 	return nil
-}
-
-func (g *registry) stopping() bool {
-	select {
-	case <-g.closed:
-		return true
-	default:
-		return false
-	}
 }
 
 // checkVacant returns an error if the primary has a successor already or the listen address is in use.

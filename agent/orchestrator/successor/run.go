@@ -65,7 +65,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-k.registry.closed:
+		case <-k.registry.open.Done():
 			return nil
 		case <-tick.C:
 		}
@@ -211,7 +211,7 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 // cannot block it. The next check notices that the slot is gone.
 func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	var conn *pgx.Conn
-	for pace.Sleep(ctx, k.opts.CheckEvery) && !k.registry.stopping() {
+	for pace.Sleep(ctx, k.opts.CheckEvery) && k.registry.open.Err() == nil {
 		for _, s := range k.registry.all() {
 			var building, primary bool
 			var c Config

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,15 +36,10 @@ func InMemory(t testing.TB) *Memory {
 	s := httptest.NewTLSServer(a)
 	t.Cleanup(s.Close)
 	dir := t.TempDir()
-	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
+	ca := filepath.Join(dir, "ca.crt")
+	write(t, ca, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})))
 	a.Kubeconfig = filepath.Join(dir, "kubeconfig")
-	content := fmt.Sprintf(`{current-context: c, contexts: [{name: c, context: {cluster: k, user: u}}],
-clusters: [{name: k, cluster: {server: %q, certificate-authority: ca.crt}}], users: [{name: u, user: {token: secret}}]}`, s.URL)
-	for path, text := range map[string]string{a.Kubeconfig: content, filepath.Join(dir, "ca.crt"): string(ca)} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	write(t, a.Kubeconfig, fmt.Sprintf(kubeconfig, s.URL, "ca.crt", "secret"))
 	return a
 }
 

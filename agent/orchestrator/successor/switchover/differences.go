@@ -81,7 +81,7 @@ func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error 
 		}
 	}
 	if len(differ) > 0 {
-		p.Notes = append(p.Notes, "settings are others on the new primary: "+strings.Join(differ, ", "))
+		p.Notes = append(p.Notes, "settings differ on the new primary: "+strings.Join(differ, ", "))
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) er
 		refusal := (*pgconn.PgError)(nil)
 		switch {
 		case errors.As(err, &refusal):
-			p.Notes = append(p.Notes, fmt.Sprintf("unlogged tables of database %s, where the agent may not look for any, will be empty",
+			p.Notes = append(p.Notes, fmt.Sprintf("unlogged tables of database %s, which the agent may not inspect, will be empty",
 				database))
 		case err != nil:
 			return fmt.Errorf("look for unlogged tables in database %q: %w", database, err)

@@ -43,7 +43,7 @@ func refuseManaged(ctx context.Context, conn *pgx.Conn, dir string) error {
 		}
 		if name == m.name {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "%s decides which server is the primary", name).
-				WithDetail("This was found: %s.", trace).WithHint("%s", m.way)
+				WithDetail("The agent found %s.", trace).WithHint("%s", m.way)
 		}
 	}
 	return nil

@@ -153,7 +153,7 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "%q is the leader already", name)
 	}
 	return Plan{Name: name, Manager: patroniName, Timeline: from.Timeline, From: formatAddress(from.Host, from.Port), To: formatAddress(to.Host, to.Port),
-		Clients: "as Patroni leads them", Limit: s.o.Limit.String(),
+		Clients: "Patroni redirects them", Limit: s.o.Limit.String(),
 		Checked: []Item{s.streaming(ctx, to)},
 		Notes:   []string{"capture continues without a gap only if its slots are permanent slots of Patroni"}}, nil
 }

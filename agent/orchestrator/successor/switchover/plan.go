@@ -132,7 +132,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 		p.Notes = append(p.Notes, unitNotes(unit, killMode(ctx, unit))...)
 	}
 	if !r.take && !s.dsnIncludes(standby) {
-		p.Notes = append(p.Notes, fmt.Sprintf("source.dsn does not name %s: capture goes on only once its address leads there",
+		p.Notes = append(p.Notes, fmt.Sprintf("source.dsn does not name %s: capture resumes only when its address points to that server",
 			p.To))
 	}
 	if err == nil {
@@ -162,13 +162,13 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 func (s *Switcher) describeClientRouting(take bool) string {
 	var ways []string
 	if s.o.Pooler != "" {
-		ways = append(ways, "PgBouncer holds them back")
+		ways = append(ways, "PgBouncer queues them")
 	}
 	switch {
 	case take:
 		ways = append(ways, "the new primary gets the address of the old one")
 	case s.o.Clients != "":
-		ways = append(ways, "the command in successor.clients leads them over")
+		ways = append(ways, "the command in successor.clients redirects them")
 	default:
 		ways = append(ways, "their connection strings must name both servers, with target_session_attrs=read-write")
 	}

@@ -227,7 +227,7 @@ func (w *attempt) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 }
 
 var errStartedAgain = sqlerr.New(sqlerr.ObjectNotInState, "something has started the old primary again").
-	WithHint("Set successor.stop and successor.start to the commands of what supervises it.")
+	WithHint("Set successor.stop and successor.start to the commands of its service manager.")
 
 // noRecoveryTarget clears any recovery target left by an earlier restore, at which the standby could promote itself.
 const noRecoveryTarget = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +

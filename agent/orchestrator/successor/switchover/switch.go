@@ -114,7 +114,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 			return w.forward(ctx)
 		}
 	}
-	return "", w.rollBack(ctx, errors.New("the agent ended in the middle"))
+	return "", w.rollBack(ctx, errors.New("the agent stopped during the switchover"))
 }
 
 func (j *journal) failure() error {

@@ -36,8 +36,8 @@ func killMode(ctx context.Context, unit string) string {
 
 // unitNotes describes the consequences of running the new primary in the agent's systemd service.
 func unitNotes(unit, killMode string) []string {
-	notes := []string{fmt.Sprintf("the new primary runs in %s, whose limits bind it: memory, processors, and the "+
-		"folders that it and its archive_command may write to; see systemctl show %[1]s", unit)}
+	notes := []string{fmt.Sprintf("the new primary runs in %s, whose limits apply to it: memory, CPU, and the "+
+		"directories that it and its archive_command may write to; see systemctl show %[1]s", unit)}
 	if killMode == "control-group" || killMode == "mixed" {
 		notes = append(notes, fmt.Sprintf("the new primary stops whenever %s is stopped or restarted: set KillMode=process there first, "+
 			"as the service file of this release does", unit))
@@ -63,5 +63,5 @@ func (s *Switcher) refuseUnit(p *primary, uid int) error {
 		return nil
 	}
 	return sqlerr.New(sqlerr.InsufficientPrivilege, "systemd runs the primary as %s, and the agent may not stop it", p.Unit).
-		WithHint("Permit it by a rule of polkit, and set successor.stop to systemctl stop '%s', and successor.start likewise.", p.Unit)
+		WithHint("Allow it with a polkit rule, and set successor.stop to systemctl stop '%s', and successor.start likewise.", p.Unit)
 }
