@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/forecast/chart"
 	"foreshadow/forecast/series"
 )
 
@@ -53,7 +54,7 @@ type chartData struct {
 	Database, Name, Table, Ahead                                  string
 	Series, History, Forecast, Earlier, Capacity, Limits, Changes answer
 	Now                                                           time.Time
-	Wide, Narrow                                                  *plot
+	Wide, Narrow                                                  *chart.Plot
 }
 
 // Spans returns the selectable horizons.
@@ -106,18 +107,19 @@ func chartPage(v *view) (string, any, error) {
 	if c.Table != "" {
 		c.Limits, c.Changes = v.read("table_limits", c.Table), v.read("table_changes", c.Table)
 	}
-	d := chartLines{unit: found.First()["unit"], capacity: float(c.Capacity.First()["max_value"]), now: v.now,
-		history: points(c.History.Rows, "value"), low: points(c.Forecast.Rows, "p10"),
-		median: points(c.Forecast.Rows, "p50"), high: points(c.Forecast.Rows, "p90"),
-		earlier: points(c.Earlier.Rows, "forecast")}
-	c.Wide, c.Narrow = d.plot(wide), d.plot(narrow)
+	unit, capacity := found.First()["unit"], c.Capacity.First()["max_value"]
+	d := chart.Lines{Unit: unit, Capacity: float(capacity), CapacityLabel: "limit " + exact(unit, capacity), Now: v.now,
+		History: points(c.History.Rows, "value"), Low: points(c.Forecast.Rows, "p10"),
+		Median: points(c.Forecast.Rows, "p50"), High: points(c.Forecast.Rows, "p90"),
+		Earlier: points(c.Earlier.Rows, "forecast")}
+	c.Wide, c.Narrow = d.Plot(chart.Wide), d.Plot(chart.Narrow)
 	return "chart", c, nil
 }
 
-func points(rows []row, column string) (out []point) {
+func points(rows []row, column string) (out []chart.Point) {
 	for _, r := range rows {
 		if t, ok := parseTime(r["at"]); ok {
-			out = append(out, point{t, float(r[column])})
+			out = append(out, chart.Point{At: t, Value: float(r[column])})
 		}
 	}
 	return out

@@ -24,12 +24,12 @@ var templateFuncs = template.FuncMap{
 	"seconds": seconds, "pretty": pretty, "quote": quote.Literal, "state": stateClass,
 	"stamp": stamp, "used": used, "limitname": limitName, "limitkind": limitKind,
 	"path": url.PathEscape, "ident": quote.IdentIfNeeded, "inunit": inUnit, "series": seriesOf, "measures": func() []measure { return measures },
-	"plotted": func(p *plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
+	"plotted": func(p *chart.Plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
 }
 
 // plotted is a chart with its title and text summary.
 type plotted struct {
-	Plot               *plot
+	Plot               *chart.Plot
 	ID, Title, Summary string
 }
 

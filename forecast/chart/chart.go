@@ -1,5 +1,5 @@
-// Package chart draws a series and its forecast as plain text, for the SQL function foreshadow.chart. The output has no
-// colors or cursor movements.
+// Package chart draws a series and its forecast as plain text, for the SQL function foreshadow.chart, without colors or
+// cursor movements. It also lays out SVG charts for the console and for reports.
 package chart
 
 import (
