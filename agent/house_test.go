@@ -51,8 +51,9 @@ var systems = []system{
 		`agent/shadow/ingest agent/shadow/verify`,
 	}},
 	{"prediction", "models postgres", []string{
-		`agent/predict/prometheus agent/predict/rates agent/predict/sampler`,
+		`agent/predict/findings agent/predict/prometheus agent/predict/rates agent/predict/sampler`,
 		`agent/predict`,
+		`agent/predict/report`,
 	}},
 	{"database", "config mirror postgres prediction shadow", []string{`agent/database`}},
 	// A switchover hands over the replication slots, so it needs capture.

@@ -23,6 +23,7 @@ const about = `Foreshadow runs beside a PostgreSQL primary. It records every cha
 and builds real servers in the predicted state. Clients connect to it as to any PostgreSQL server.`
 
 type commands struct {
+	Report       reportCommand       `cmd:"" help:"Report what breaks first in a database, when, and how to fix it. Needs no agent."`
 	Setup        setupCommand        `cmd:"" help:"Set up an agent interactively, starting from a connection string."`
 	Run          runCommand          `cmd:"" help:"Run the agent beside a primary."`
 	Dev          devCommand          `cmd:"" help:"Run a trial agent with generated settings and logins."`

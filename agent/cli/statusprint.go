@@ -27,6 +27,8 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 	}
 	switch {
 	case len(r.Attention) > 0:
+	case len(r.Findings) > 0:
+		fmt.Fprintln(out, "Nothing is urgent, but there are findings.")
 	case len(r.Unchecked) > 0:
 		fmt.Fprintln(out, "No problem was found, but not everything could be checked.")
 	default:
@@ -53,7 +55,7 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 		}
 	}
 	fmt.Fprintf(out, "  %s free on the agent's disk, %d clients connected\n", units.Size(r.FreeBytes), r.Clients)
-	table("Limits that end first", r.limitLines())
+	table("Findings (foreshadow.findings has the fixes)", r.findingLines())
 	table("Requests that wait", r.requestLines())
 	table("Predictive instances", lines(r.Instances, func(i instanceStatus) []string {
 		return []string{sanitize(i.Name, 40), i.State, units.Size(i.Size), "until " + date(i.Ends)}
@@ -104,24 +106,23 @@ func (r *agentStatus) databaseLines() [][]string {
 	})
 }
 
-func (r *agentStatus) limitLines() [][]string {
-	return lines(r.Limits, func(l limitStatus) []string {
-		days := "now"
-		if l.Early != nil && l.Early.After(r.At) {
-			days = fmt.Sprintf("in %d days", int(l.Early.Sub(r.At).Hours()/24))
-		}
-		return []string{days, l.Kind, sanitize(l.Object, 40), "early " + date(l.Early), "median " + date(l.Median)}
-	})
+func (r *agentStatus) findingLines() [][]string {
+	return firstLines(lines(r.Findings, func(f findingStatus) []string {
+		return []string{f.Severity, f.Kind, sanitize(f.Object, 40), "early " + date(f.Early), "median " + date(f.Median)}
+	}))
 }
 
 func (r *agentStatus) requestLines() [][]string {
-	all := lines(r.Requests, func(q requestStatus) []string {
+	return firstLines(lines(r.Requests, func(q requestStatus) []string {
 		missing := "waits for its agent"
 		if q.Missing != nil {
 			missing = "lacks " + sanitize(*q.Missing, 40)
 		}
 		return []string{fmt.Sprint(q.ID), sanitize(q.Statement, 50), "since " + date(&q.Since), missing}
-	})
+	}))
+}
+
+func firstLines(all [][]string) [][]string {
 	const most = 5
 	if more := len(all) - most; more > 0 {
 		all = append(slices.Clone(all[:most]), []string{fmt.Sprintf("and %d more", more)})

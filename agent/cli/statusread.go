@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/predict/findings"
 	"foreshadow/forecast"
 )
 
@@ -22,6 +23,7 @@ type agentStatus struct {
 	Databases    []databaseStatus     `json:"databases"`
 	FreeBytes    int64                `json:"free_bytes"`
 	Clients      int64                `json:"clients"`
+	Findings     []findingStatus      `json:"findings"`
 	Limits       []limitStatus        `json:"limits"`
 	Requests     []requestStatus      `json:"requests"`
 	Instances    []instanceStatus     `json:"instances"`
@@ -58,6 +60,12 @@ type limitStatus struct {
 	Object string     `json:"object"`
 	Early  *time.Time `json:"early"`
 	Median *time.Time `json:"median"`
+}
+
+type findingStatus struct {
+	Severity string `json:"severity"`
+	limitStatus
+	Finding string `json:"finding"`
 }
 
 type requestStatus struct {
@@ -137,6 +145,8 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	}{
 		{rows((*[]measurement)(&all)), "SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"},
 		{rows(&r.Databases), "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"},
+		{rows(&r.Findings), "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings " +
+			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"},
 		{rows(&r.Limits), "SELECT limit_kind, object, p10, p50 FROM foreshadow.limits_forecast " +
 			"WHERE run_id = (SELECT max(run_id) FROM foreshadow.limits_forecast) AND p10 IS NOT NULL ORDER BY p10, object LIMIT 5"},
 		{rows(&r.coverage), "SELECT current_database()::text, count(*) FROM foreshadow.limits_forecast " +
@@ -238,8 +248,8 @@ func (r *agentStatus) attention(all metricSet) []string {
 	for _, g := range r.gaps {
 		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
-	for _, l := range r.Limits {
-		say(l.Early != nil && l.Early.Sub(r.At) < warnBefore, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
+	for _, f := range r.Findings {
+		say(f.Severity == findings.Critical, "%s", f.Finding)
 	}
 	say(r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided")
@@ -256,13 +266,17 @@ func (r *agentStatus) attention(all metricSet) []string {
 // the login may not read.
 func (r *agentStatus) unlistedLimits(all metricSet, database string) (found []string) {
 	connected := slices.ContainsFunc(r.coverage, func(c limitCoverage) bool { return c.Database == database })
+	if connected && len(r.Unchecked) == 0 { // the server has omitted nothing, so the findings are complete
+		return nil
+	}
 	for _, kind := range forecast.LimitKinds {
 		early := all.time("foreshadow_predict_limit_timestamp_seconds", "database", database, "kind", kind, "date", "early")
 		if early == nil || early.Sub(r.At) >= warnBefore {
 			continue
 		}
 		listed := func(l limitStatus) bool { return l.Kind == kind && l.Early.Sub(*early) < time.Minute }
-		if !connected || !slices.ContainsFunc(r.Limits, listed) {
+		if !connected || !slices.ContainsFunc(r.Limits, listed) &&
+			!slices.ContainsFunc(r.Findings, func(f findingStatus) bool { return f.Early != nil && listed(f.limitStatus) }) {
 			found = append(found, fmt.Sprintf("%s: a limit of kind %s, not listed here, may be reached on %s", database, kind,
 				date(early)))
 		}

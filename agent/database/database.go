@@ -19,6 +19,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/rates"
 	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow"
@@ -131,7 +132,12 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	}
 	d.Predictor, err = predict.New(predict.Options{Rates: measured, Store: d.Shadow, Ready: d.Ingest.Ready(),
 		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
-		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(),
+		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
+		Found: func(list findings.List) {
+			if ds.o.Found != nil {
+				ds.o.Found(d.Name, list)
+			}
+		},
 		Events: f.EventsFile, Interval: f.Interval, Log: ds.o.Log})
 	return err
 }

@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/machine"
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
@@ -36,6 +37,8 @@ type Options struct {
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
 	// Gap is called for each gap in capture.
 	Gap func(shadow.Gap)
+	// Found is called with a database's findings after each forecast run. It may be nil.
+	Found func(database string, list findings.List)
 	// StalePins is the name prefix of the pins that are removed when a database is opened. It must not be empty.
 	StalePins string
 	Log       *slog.Logger

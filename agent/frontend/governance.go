@@ -128,8 +128,11 @@ func runLine(r policy.Run, may visibility) []any {
 func noticeLine(d notice.Delivery, may visibility) []any {
 	if !may.member {
 		d.Error = ""
-		if !may.database || d.Source == "" && d.Topic == "policy" {
+		if !may.database || d.Source == "" && d.Topic == "policy" || d.Topic == "finding" {
 			d.Subject, d.Statement = "", ""
+		}
+		if d.Topic == "finding" { // it may be about a table that the login may not read
+			d.Object = ""
 		}
 		if engine.HasScript(d.Statement) {
 			d.Statement = ""

@@ -59,6 +59,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"operations": func(_ context.Context, login engine.Login) ([][]any, error) {
 			return v.operations(d, login.Account != ""), nil
 		},
+		"findings": func(ctx context.Context, login engine.Login) ([][]any, error) { return findingRows(ctx, d, login) },
 		"requests": v.requests,
 		"approvals": lines(v.o.Cluster.Local.Approvals, func(p cluster.Approval) []any {
 			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
@@ -102,7 +103,7 @@ func omissions(d *database.Database, relation string, login engine.Login) []*sql
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
-	case strings.HasSuffix(relation, "_forecast") && d.Predictor.Failed():
+	case (strings.HasSuffix(relation, "_forecast") || relation == "findings") && d.Predictor.Failed():
 		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
 			WithHint("The agent's log has the error.")}
 	}

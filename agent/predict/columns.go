@@ -97,7 +97,7 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 			found, wishes = append(found, u), append(wishes, u.ColumnRequest)
 		}
 	}
-	uses, err := r.o.Store.ColumnUses(ctx, rel.OID, wishes, m.created)
+	uses, err := r.rows.ColumnUses(ctx, rel.OID, wishes, m.created)
 	if err != nil {
 		return nil, err
 	}

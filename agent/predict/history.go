@@ -25,6 +25,9 @@ type tableCache struct {
 	chosenAt time.Time
 	uses     []columnUse
 	usesAt   time.Time
+
+	changed, watched time.Duration // results of Ages
+	agesAt           time.Time
 }
 
 func (r *reader) cacheFor(rel change.Relation) *tableCache {
@@ -42,7 +45,7 @@ func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partiti
 	now time.Time) (time.Time, []float64, error) {
 	m := r.cacheFor(rel)
 	if now.Sub(m.chosenAt) > columnCheck {
-		columns, err := r.o.Store.TimeColumns(ctx, rel.OID)
+		columns, err := r.rows.TimeColumns(ctx, rel.OID)
 		if err != nil {
 			return time.Time{}, nil, err
 		}
@@ -54,7 +57,7 @@ func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partiti
 	if m.created == "" {
 		return time.Time{}, nil, nil
 	}
-	return r.o.Store.DailyCounts(ctx, rel.OID, m.created)
+	return r.rows.DailyCounts(ctx, rel.OID, m.created)
 }
 
 // cumulate converts counts by day of creation to daily row counts up to now, each at the current time of day. It works

@@ -31,6 +31,7 @@ type inputs struct {
 // reader reads the inputs of runs and caches what changes rarely.
 type reader struct {
 	o             *Options
+	rows          Rows
 	mu            sync.Mutex             // serializes runs
 	tables        map[uint32]*tableCache // by OID
 	lastStatement time.Time              // time of the last DDL statement read
@@ -54,12 +55,16 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	if in.loads.events, err = readEvents(r.o.Events); err != nil {
 		r.o.Log.Warn("could not read known events; forecasting without them", "error", err)
 	}
-	relations, err := r.o.Store.Relations(ctx)
+	return in, r.gatherVolumes(ctx, in)
+}
+
+func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
+	relations, err := r.rows.Relations(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read relations: %w", err)
+		return fmt.Errorf("read relations: %w", err)
 	}
 	v := &in.volumes
-	v.samples, v.p, v.ranges = in.samples, p, r.o.Ranges()
+	v.samples, v.p, v.ranges = in.samples, in.p, r.o.Ranges()
 	partitions, isPartition := r.o.Partitions(), map[string]bool{}
 	for _, p := range partitions {
 		isPartition[p.Child] = true
@@ -67,7 +72,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	for _, rel := range relations {
 		t, err := r.gatherTable(ctx, in, rel, isPartition[rel.Schema+"."+rel.Name])
 		if err != nil {
-			return nil, fmt.Errorf("read history of %s.%s: %w", rel.Schema, rel.Name, err)
+			return fmt.Errorf("read history of %s.%s: %w", rel.Schema, rel.Name, err)
 		}
 		v.tables = append(v.tables, t)
 	}
@@ -75,7 +80,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	v.chooseParents(r.o.References())
 	v.addGroups(partitions)
 	in.learned = append(in.learned, v.groupSamples()...)
-	return in, nil
+	return nil
 }
 
 func storedSeries(ctx context.Context, store Store) (map[string]forecast.Series, error) {
@@ -108,7 +113,7 @@ func readEvents(file string) ([]forecast.Event, error) {
 
 func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relation, partition bool) (table, error) {
 	t := table{relation: rel.Schema + "." + rel.Name}
-	rows, err := r.o.Store.RowCount(ctx, rel.OID)
+	rows, err := r.rows.RowCount(ctx, rel.OID)
 	if err != nil {
 		return t, err
 	}
@@ -121,6 +126,7 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 	}
 	if len(counts) > 0 {
 		t.history.Source = "created_at"
+		t.created = creation{rel, r.cacheFor(rel).created, start, counts}
 		survival := in.samples.survival(t.relation)
 		t.history = cumulate(t.history, start, counts, t.rows, survival, in.samples.at)
 		if survival < 1 {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"foreshadow/forecast"
+	"foreshadow/forecast/chart"
 	"foreshadow/forecast/limits"
 	"foreshadow/forecast/series"
 )
@@ -23,6 +24,7 @@ type bounds struct {
 	volumes *volumes
 	days    int // horizon
 	found   []forecast.Limit
+	charts  map[string]chart.Lines // if not nil, receives a chart of each limit with a date, by object
 
 	// The remaining fields are set when forecasting as of a past day.
 	back  int // days to cut from histories, for a day before the first run
@@ -111,6 +113,9 @@ func (b *bounds) reach(ask limits.Resource, s forecast.Series, known int, now fl
 		return forecast.Limit{}, err
 	}
 	l := limits.Reach(ask, s, fan)
+	if b.charts != nil && !l.P10.IsZero() {
+		b.charts[ask.Object] = lines(s, fan, cmp.Or(l.P50, l.P10))
+	}
 	if date := cmp.Or(l.P50, l.P10); date.After(fan.To) && b.p.Origins >= 0 { // backtest at the horizon of that date
 		fan, err = b.p.grow(s, wholeDays(date.Sub(fan.To)))
 		l.Basis = fan.Basis()

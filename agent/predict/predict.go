@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"
@@ -23,16 +24,21 @@ import (
 
 const day = 24 * time.Hour
 
-// Store provides series and stores runs.
-type Store interface {
+// Rows describes the rows of tables, exactly from the shadow or approximately from a sample.
+type Rows interface {
 	Relations(ctx context.Context) ([]change.Relation, error)
-	Position(ctx context.Context) (history.LSN, time.Time, error)
-	Series(ctx context.Context, filter forecast.SeriesFilter) ([]forecast.Series, error)
-	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 	TimeColumns(ctx context.Context, oid uint32) ([]forecast.TimeColumn, error)
 	DailyCounts(ctx context.Context, oid uint32, column string) (time.Time, []float64, error)
 	RowCount(ctx context.Context, oid uint32) (int64, error)
 	ColumnUses(ctx context.Context, oid uint32, w []forecast.ColumnRequest, created string) ([]forecast.ColumnUse, error)
+}
+
+// Store provides series and stores runs.
+type Store interface {
+	Rows
+	Position(ctx context.Context) (history.LSN, time.Time, error)
+	Series(ctx context.Context, filter forecast.SeriesFilter) ([]forecast.Series, error)
+	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 	ChangeCounts(ctx context.Context, since time.Time, bucket time.Duration) ([]forecast.ChangeBucket, error)
 	SaveRun(ctx context.Context, run forecast.Run) (int64, error)
 	Thin(ctx context.Context, now time.Time) error // removes samples that are no longer needed
@@ -54,6 +60,9 @@ type Options struct {
 	Held       func() map[string]sampler.Held   // tables currently locked by transactions
 	Inbox      string                           // directory of queued imports; may be empty
 	Events     string                           // file of known load events, read at every run; may be empty
+	DSN        string                           // the primary, which is checked after each run; empty means no findings
+	Ages       Ages                             // may be nil
+	Found      func(findings.List)              // called with the findings of each run; may be nil
 	Interval   time.Duration
 	Rates      risk.Rates // speeds of schema changes; zero means the defaults
 	Clock      func() time.Time
@@ -68,6 +77,7 @@ type Runner struct {
 
 	mu     sync.Mutex
 	last   *snapshot
+	found  findings.List
 	failed bool // the last periodic run failed
 	params Params
 	model  Model
@@ -120,7 +130,7 @@ func New(o Options) (*Runner, error) {
 	}
 	params, err := readParams(nil)
 	r := &Runner{o: o, params: params}
-	r.reader = reader{o: &r.o, tables: map[uint32]*tableCache{}}
+	r.reader = reader{o: &r.o, rows: o.Store, tables: map[uint32]*tableCache{}}
 	return r, err
 }
 
@@ -228,6 +238,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	r.mu.Unlock()
 	r.o.Log.Info("forecasts renewed", "run", run.ID, "series", len(run.Results), "limits", len(run.Limits),
 		"schema_changes", len(run.Schema), "took", time.Since(began).Round(time.Millisecond))
+	r.renewFindings(ctx, in, run.Limits)
 	return &run, nil
 }
 

@@ -2,7 +2,9 @@ package predict
 
 import (
 	"slices"
+	"time"
 
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
@@ -19,7 +21,16 @@ type table struct {
 	deletionError      float64 // rows per day by which deletions may distort the derived growth
 	insertOnly         bool    // no row is known to have been deleted
 	columns            []columnUse
+	created            creation
 	parent             *table // table to follow if there is no history
+}
+
+// creation counts a table's rows by the day of a column. It is empty if no column holds the creation time.
+type creation struct {
+	rel    change.Relation
+	column string
+	start  time.Time
+	counts []float64
 }
 
 // amount is a table's current row count or size, and its increase per row.

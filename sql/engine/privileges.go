@@ -115,6 +115,18 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 	return r, err
 }
 
+// MaySeeLimits returns a function that reports whether the login may see the limits of a table in the session's
+// database. Account members see all limits, as in foreshadow.limits_forecast.
+func (l Login) MaySeeLimits(ctx context.Context) (func(table uint32) bool, error) {
+	rt, err := rightsOf(ctx, l.session.mirror)
+	return func(table uint32) bool { return rt.member || rt.readable == nil || slices.Contains(rt.readable, table) }, err
+}
+
+// Notice sends a notice to the login's session, once in a statement.
+func (l Login) Notice(ctx context.Context, notices ...*sqlerr.Error) error {
+	return l.session.mirror.noticeOnce(ctx, notices...)
+}
+
 // hide marks the columns that the login may not see. It looks up the rights only if the agent's relations are used.
 func hide(ctx context.Context, mirror *backend, rels map[string]*rewrite.Relation) (rt rights, err error) {
 	ours := slices.DeleteFunc(slices.Collect(maps.Values(rels)), func(r *rewrite.Relation) bool {

@@ -14,6 +14,6 @@ SELECT pn.nspname || '.' || p.relname, n.nspname || '.' || c.relname, a.attname,
  CROSS JOIN LATERAL (SELECT a.atttypid NOT IN (20, 21, 23) AS timed) k
  CROSS JOIN LATERAL (SELECT text, substring(text FROM 'FROM \(''?([-0-9i][^'')]*)') AS lower,
                             substring(text FROM ' TO \(''?([-0-9i][^'')]*)') AS upper
-                       FROM pg_get_expr(p.relpartbound, p.oid) text) b
+                       FROM pg_get_expr(p.relpartbound, 0) text) b -- naming the partition would lock it
  WHERE pt.partstrat = 'r' AND pt.partnatts = 1 AND b.text IS NOT NULL
  ORDER BY 2, 1

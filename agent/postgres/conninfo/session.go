@@ -61,7 +61,7 @@ func Session(dsn string, settings Settings) (*pgx.ConnConfig, error) {
 	}
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectTimeout)
 	cfg.AfterConnect = func(ctx context.Context, c *pgconn.PgConn) error {
-		if _, err := c.Exec(ctx, settings.sql(cfg.RuntimeParams["replication"] != "")).ReadAll(); err != nil {
+		if _, err := c.Exec(ctx, settings.sql(cfg.RuntimeParams["replication"] != "", false)).ReadAll(); err != nil {
 			return fmt.Errorf("set session parameters: %w", err)
 		}
 		return nil
@@ -80,8 +80,9 @@ func Connect(ctx context.Context, dsn string, settings Settings) (*pgx.Conn, err
 }
 
 // sql returns a single statement, because a replication session accepts only one before PostgreSQL 15. Such a session
-// has wal_sender_timeout instead of tcp_user_timeout, since it may leave changes unread for longer.
-func (s Settings) sql(replication bool) string {
+// has wal_sender_timeout instead of tcp_user_timeout, since it may leave changes unread for longer. Local settings
+// end with the transaction.
+func (s Settings) sql(replication, local bool) string {
 	all := Settings{
 		"client_encoding": "UTF8",                // the default is the database's
 		"search_path":     "pg_catalog, pg_temp", // user-defined functions and operators must not run as the agent
@@ -100,8 +101,8 @@ func (s Settings) sql(replication bool) string {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		rows = append(rows, fmt.Sprintf("('%s', %s)", name, quote.Literal(all[name])))
 	}
-	return "SELECT pg_catalog.count(pg_catalog.set_config(name, value, false)) FROM (VALUES " + strings.Join(rows, ", ") +
-		") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL" +
+	return fmt.Sprintf("SELECT pg_catalog.count(pg_catalog.set_config(name, value, %t)) FROM (VALUES ", local) +
+		strings.Join(rows, ", ") + ") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL" +
 		" AND (name OPERATOR(pg_catalog.<>) '" + track + "' OR pg_catalog.current_setting('is_superuser')::pg_catalog.bool)"
 }
 

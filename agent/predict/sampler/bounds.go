@@ -22,7 +22,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	measures := []series.Measure{series.LimitMXIDAge, series.LimitXIDFreeze, series.LimitMXIDFreeze,
 		series.LimitTableBytes}
 	values := make([]float64, len(measures))
-	if err := s.conn.QueryRow(ctx, gaugesSQL).Scan(&values[0], &values[1], &values[2], &values[3]); err != nil {
+	if err := s.db.QueryRow(ctx, gaugesSQL).Scan(&values[0], &values[1], &values[2], &values[3]); err != nil {
 		return fmt.Errorf("read limits: %w", err)
 	}
 	for i, m := range measures {
@@ -31,7 +31,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	if err := s.readPartitions(ctx, b); err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}
-	constraints, err := catalog.ColumnChecks(ctx, s.conn, s.major(), s.o.MaxObjects)
+	constraints, err := catalog.ColumnChecks(ctx, s.db, s.major(), s.o.MaxObjects)
 	if err != nil {
 		return fmt.Errorf("read check constraints: %w", err)
 	}
@@ -61,7 +61,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 
 // readPartitions reads the ranges of partitions, and samples where the last one of each table ends.
 func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
-	ranges, err := catalog.PartitionRanges(ctx, s.conn)
+	ranges, err := catalog.PartitionRanges(ctx, s.db)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (s *Sampler) readDatabase(ctx context.Context, b *batch) error {
 	if s.major() >= 17 {
 		checkpoints = "num_timed + num_requested FROM pg_stat_checkpointer"
 	}
-	if err := s.conn.QueryRow(ctx, fmt.Sprintf(databaseSQL, checkpoints)).Scan(into...); err != nil {
+	if err := s.db.QueryRow(ctx, fmt.Sprintf(databaseSQL, checkpoints)).Scan(into...); err != nil {
 		return fmt.Errorf("read pg_stat_database: %w", err)
 	}
 	s.database.emit(b, values[:len(rates)])
@@ -51,7 +51,7 @@ func (s *Sampler) readDatabase(ctx context.Context, b *batch) error {
 
 func (s *Sampler) major() int {
 	var major int
-	_, _ = fmt.Sscan(s.conn.PgConn().ParameterStatus("server_version"), &major) // 17.2, 15.14 (Debian ...), 18beta1
+	_, _ = fmt.Sscan(s.db.PgConn().ParameterStatus("server_version"), &major) // 17.2, 15.14 (Debian ...), 18beta1
 	return major
 }
 

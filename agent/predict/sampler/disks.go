@@ -22,7 +22,7 @@ func (s *Sampler) readDisks(ctx context.Context, b *batch) error {
 	if s.host.data == "" {
 		return nil
 	}
-	rows, err := s.conn.Query(ctx, tablespacesSQL)
+	rows, err := s.db.Query(ctx, tablespacesSQL)
 	if err != nil {
 		return fmt.Errorf("read tablespaces: %w", err)
 	}

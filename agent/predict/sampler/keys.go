@@ -43,7 +43,7 @@ const (
 // readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
 // already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
-	all, err := catalog.IntegerKeys(ctx, s.conn, s.o.MaxObjects)
+	all, err := catalog.IntegerKeys(ctx, s.db, s.o.MaxObjects)
 	if err != nil {
 		return fmt.Errorf("read keys: %w", err)
 	}
@@ -55,12 +55,12 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 		return fmt.Errorf("read sequences: %w", err)
 	}
 	var failed error
-	left, start := maxLookups, time.Now()
+	left, start := s.lookups, time.Now()
 	for _, k := range keys {
 		name := k.name()
 		found := s.found[name]
 		if k.Primary && (k.last == nil || k.Sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
-			failed == nil && left > 0 && time.Since(start) < slow {
+			failed == nil && left > 0 && time.Since(start) < s.lookupTime {
 			left--
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
 				failed = fmt.Errorf("look up key %s: %w", name, err)
@@ -99,7 +99,7 @@ func (s *Sampler) readSequences(ctx context.Context, keys []key) error {
 		}
 		const sql = `SELECT seqrelid, pg_sequence_last_value(seqrelid)::float8 FROM pg_sequence
 			WHERE seqrelid = ANY ($1) AND has_sequence_privilege(seqrelid, 'USAGE, SELECT')`
-		last, err := catalog.Map[uint32, *float64](ctx, s.conn, sql, oids)
+		last, err := catalog.Map[uint32, *float64](ctx, s.db, sql, oids)
 		if err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *f
 	if k.Sequence == 0 || k.last == nil {
 		args = args[:2]
 	}
-	err = s.conn.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)
+	err = s.db.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {
 		case "55P03", "57014", "42501", "42P01", "42703":

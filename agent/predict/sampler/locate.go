@@ -22,13 +22,13 @@ var placeSQL string
 func (s *Sampler) locate(ctx context.Context) {
 	var server, client, dir string
 	var port int
-	if err := s.conn.QueryRow(ctx, placeSQL).Scan(&server, &client, &port, &dir); err != nil {
+	if err := s.db.QueryRow(ctx, placeSQL).Scan(&server, &client, &port, &dir); err != nil {
 		s.o.Log.Warn("could not determine whether the primary runs on this host", "error", err)
 		return // retried with the next connection
 	}
 	h := s.host
 	h.located = true
-	h.remote = !isLocal(s.conn.PgConn().Conn(), server, client, port)
+	h.remote = !isLocal(s.db.PgConn().Conn(), server, client, port)
 	h.data = ""
 	if !h.remote && holdsData(dir) {
 		h.data = dir

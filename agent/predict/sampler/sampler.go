@@ -48,6 +48,9 @@ const (
 type Sampler struct {
 	o          Options
 	conn       *pgx.Conn
+	db         querier // conn, or the connection that Once was given
+	lookups    int     // limit on key lookups in a round
+	lookupTime time.Duration
 	counted    *pgx.Conn // connection of the last counters, which are not comparable across servers
 	collectors []*collector
 	connectAt  time.Time // earliest time to reconnect
@@ -110,6 +113,7 @@ func New(o Options) (*Sampler, error) {
 		statements: &statements{top: o.TopStatements, log: o.Log, texts: map[int64]string{}, score: map[int64]score{}},
 		activity:   &activity{top: o.TopStatements, users: map[string]float64{}, applications: map[string]float64{}},
 		searched:   make(chan struct{}),
+		lookups:    maxLookups, lookupTime: slow,
 	}
 	s.endSearch = sync.OnceFunc(func() { close(s.searched) })
 	s.collectors = []*collector{
@@ -154,7 +158,7 @@ func (s *Sampler) Sample(ctx context.Context) error {
 			continue
 		}
 		if !c.local && s.conn != s.counted {
-			s.counted = s.conn
+			s.counted, s.db = s.conn, s.conn
 			s.statements.before, s.database.before = nil, nil
 			s.locate(ctx)
 		}

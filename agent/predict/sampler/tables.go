@@ -20,7 +20,7 @@ var partitionedSQL string
 
 // readTables reads the sizes and row statistics of the largest tables.
 func (s *Sampler) readTables(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, tablesSQL, s.o.MaxObjects)
+	rows, err := s.db.Query(ctx, tablesSQL, s.o.MaxObjects)
 	if err != nil {
 		return fmt.Errorf("read table sizes: %w", err)
 	}
@@ -47,11 +47,11 @@ func (s *Sampler) readTables(ctx context.Context, b *batch) error {
 
 // readReferences reads foreign keys, which are used to forecast tables without a creation time, and partitions.
 func (s *Sampler) readReferences(ctx context.Context, _ *batch) error {
-	references, err := catalog.References(ctx, s.conn)
+	references, err := catalog.References(ctx, s.db)
 	if err != nil {
 		return fmt.Errorf("read foreign keys: %w", err)
 	}
-	partitions, err := catalog.Rows[forecast.Reference](ctx, s.conn, partitionedSQL)
+	partitions, err := catalog.Rows[forecast.Reference](ctx, s.db, partitionedSQL)
 	if err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}

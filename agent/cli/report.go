@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/predict/findings"
+	"foreshadow/agent/predict/report"
+	"foreshadow/sql/units"
+)
+
+type reportCommand struct {
+	Source        string   `required:"" help:"Connection string of the database, on a primary, a standby or a pooler. A read-only role is enough." placeholder:"DSN"`
+	PasswordFile  string   `help:"File with that role's password." placeholder:"FILE"`
+	Replica       []string `sep:"none" help:"Connection string of a standby whose index usage is counted. May be repeated." placeholder:"DSN"`
+	Format        string   `enum:"text,html,markdown,json" default:"text" help:"Output format: text, html, markdown or json."`
+	Fix           string   `help:"Print only the SQL that fixes the findings of this object." placeholder:"OBJECT"`
+	FailWithin    string   `help:"Exit with status 1 if a finding's early date is within this time." placeholder:"30d"`
+	DiskSize      string   `help:"Size of the server's data disk. Without it, only the disk of a local server is checked." placeholder:"500GB"`
+	MinStatistics string   `default:"30d" help:"Time that statistics must cover before indexes or old rows are called unused."`
+}
+
+func (reportCommand) Help() string {
+	return `Reads the catalog, the statistics and a few blocks of each table. It changes nothing and stores nothing.
+The exit status is 2 if no report could be made. With --fail-within, it is 1 if a finding is due, and otherwise 2 if a
+check failed.`
+}
+
+// reportTimeout ends a report whose server has stopped answering.
+const reportTimeout = 5 * time.Minute
+
+// Run prints the report.
+func (c reportCommand) Run(ctx context.Context, t terminal) error {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	var r *report.Report
+	o, within, err := c.options()
+	if err == nil {
+		r, err = report.Read(ctx, o)
+	}
+	if err == nil {
+		err = c.print(r, t)
+	}
+	switch {
+	case err != nil:
+		status(err, t.err)
+		return failure{2}
+	case c.FailWithin != "" && r.Due(within):
+		return failure{1}
+	case c.FailWithin != "" && len(r.Failed) > 0:
+		return failure{2}
+	}
+	return nil
+}
+
+func (c reportCommand) options() (o report.Options, within time.Duration, err error) {
+	o = report.Options{Options: findings.Defaults, DSN: c.Source, ReplicaDSNs: c.Replica}
+	if c.PasswordFile != "" {
+		o.DSN = conninfo.With(o.DSN, conninfo.PasswordFile, c.PasswordFile)
+	}
+	for _, flag := range []struct {
+		name, text string
+		into       *time.Duration
+	}{{"fail-within", c.FailWithin, &within}, {"min-statistics", c.MinStatistics, &o.MinStatistics}} {
+		span, err := units.ParseInterval(flag.text)
+		if *flag.into = span.Nominal(); flag.text != "" && (err != nil || *flag.into < 0) {
+			return o, 0, fmt.Errorf("--%s: %q is not a time such as 30d or '6 months'", flag.name, flag.text)
+		}
+	}
+	size, err := units.ParseSize(c.DiskSize)
+	if o.DiskSize = float64(size); c.DiskSize != "" && (err != nil || size == 0) {
+		return o, 0, fmt.Errorf("--disk-size: %q is not a size such as 500GB", c.DiskSize)
+	}
+	return o, within, nil
+}
+
+func (c reportCommand) print(r *report.Report, t terminal) error {
+	if c.Fix == "" {
+		return r.Write(t.out, c.Format)
+	}
+	err := fmt.Errorf("--fix: no finding has the object %q", c.Fix)
+	for _, f := range r.Findings {
+		if f.Object == c.Fix || findings.Wrap(math.MaxInt, "", f.Object) == c.Fix { // as the text format prints it
+			_, err = fmt.Fprintln(t.out, f.Fix)
+		}
+	}
+	return err
+}

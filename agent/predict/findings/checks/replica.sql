@@ -1,0 +1,6 @@
+-- The indexes that queries on a replica have used. A physical replica has the OIDs of its primary.
+SELECT json_build_object('Index', indexrelid::text, 'Scans', idx_scan) FROM pg_stat_user_indexes WHERE idx_scan > 0
+UNION ALL -- the entry "young" counts the replicas whose statistics are too recent
+SELECT json_build_object('Index', 'young', 'Scans', 1) FROM pg_stat_database, arguments
+WHERE datname = current_database()
+  AND extract(epoch FROM now() - coalesce(stats_reset, pg_postmaster_start_time())) < (j ->> 'MinSeconds')::float8

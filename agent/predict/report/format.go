@@ -1,0 +1,134 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	html "html/template"
+	"io"
+	"math"
+	"regexp"
+	"strings"
+	"text/template"
+	"time"
+	"unicode"
+
+	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/findings"
+	"foreshadow/forecast/chart"
+	"foreshadow/sql/units"
+)
+
+// Write formats the report as text, markdown, html or json.
+func (r *Report) Write(out io.Writer, format string) error {
+	functions := template.FuncMap{"wrap": findings.Wrap, "size": units.Size[int64], "upper": strings.ToUpper,
+		"number": func(i int) int { return i + 1 }, "lines": func(text string) []string { return strings.Split(text, "\n") },
+		"date": func(t time.Time) string { return t.UTC().Format(time.DateOnly) }, "fits": fits, "escape": escape, "fence": fence,
+		"argument": argument}
+	switch format {
+	case "json":
+		encoder := json.NewEncoder(out)
+		encoder.SetIndent("", "  ")
+		return encoder.Encode(r)
+	case "html":
+		return html.Must(html.New("").Funcs(functions).Parse(file("html.tmpl"))).Execute(out, r)
+	}
+	return template.Must(template.New("").Funcs(functions).Parse(file(format+".tmpl"))).Execute(out, r)
+}
+
+// Headline summarizes the report in a sentence.
+func (r *Report) Headline() string {
+	counts := map[string]int{}
+	for _, f := range r.Findings {
+		counts[f.Severity]++
+	}
+	switch {
+	case len(r.Findings) > 0:
+		return fmt.Sprintf("Findings: %d critical, %d warning, %d info.", counts[findings.Critical], counts[findings.Warning],
+			counts[findings.Info])
+	case len(r.Notes)+len(r.Failed) > 0:
+		return "No findings, but not everything could be checked."
+	}
+	return "No findings."
+}
+
+// When says in how many days a finding's early date is.
+func (r *Report) When(f findings.Finding) string {
+	switch days := math.Ceil(f.Early.Sub(r.At).Hours() / 24); {
+	case f.Early.IsZero():
+		return "no date"
+	case days <= 0 && f.Median.IsZero():
+		return "at any time"
+	case days <= 0:
+		return "now"
+	case days == 1:
+		return "within a day"
+	default:
+		return fmt.Sprintf("in %.0f days", days)
+	}
+}
+
+// fits reports whether a script is short enough for a terminal, and free of characters that would control one.
+func fits(script string) bool {
+	for line := range strings.SplitSeq(script, "\n") {
+		if len(line) > 95 || strings.ContainsFunc(line, func(r rune) bool { return !unicode.IsPrint(r) }) {
+			return false
+		}
+	}
+	return strings.Count(script, "\n") < 20
+}
+
+var plainArgument = regexp.MustCompile(`^[\w.]+$`)
+
+// argument quotes a word for a shell.
+func argument(word string) string {
+	if plainArgument.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+var markup = regexp.MustCompile("[\\\\`*_\\[\\]<>|&#~!$@]")
+
+// escape makes a text literal in Markdown, on one line.
+func escape(text string) string {
+	return markup.ReplaceAllString(findings.Wrap(math.MaxInt, "", text), `\$0`)
+}
+
+// fence returns a Markdown code fence that a script does not contain.
+func fence(script string) string {
+	marks := "```"
+	for strings.Contains(script, marks) {
+		marks += "`"
+	}
+	return marks
+}
+
+// SizeChart returns the chart of the size of all tables, or nil if their history is unknown.
+func (r *Report) SizeChart() *chart.Plot {
+	lines := r.charts[predict.SizeChart]
+	lines.Unit, lines.Capacity, lines.Now = "bytes", math.NaN(), r.At
+	return lines.Plot(chart.Wide)
+}
+
+// Chart returns the chart of a finding's limit, or nil if it has none.
+func (r *Report) Chart(f findings.Finding) *chart.Plot {
+	known, l := r.charts[f.Object], f.Limit
+	if len(known.History) == 0 || l.Basis.Model == "" {
+		return nil
+	}
+	last := known.History[len(known.History)-1].Value
+	shifted := func(points []chart.Point) (out []chart.Point) {
+		for _, p := range points {
+			out = append(out, chart.Point{At: p.At, Value: l.Current + math.Copysign(1, l.Max)*(p.Value-last)})
+		}
+		return out
+	}
+	return chart.Lines{Unit: l.Unit, Capacity: l.Max, CapacityLabel: "limit " + chart.Label(l.Max, l.Unit), Now: r.At,
+		History: shifted(known.History), Low: shifted(known.Low), Median: shifted(known.Median),
+		High: shifted(known.High)}.Plot(chart.Wide)
+}
+
+// Position returns how far along the coming year a date lies, in percent.
+func (r *Report) Position(t time.Time) int {
+	return int(min(max(t.Sub(r.At).Hours()/24/365, 0.01), 1) * 100)
+}

@@ -1,0 +1,154 @@
+// Package report computes the findings of a database from one short visit, without an agent, and formats them for
+// foreshadow report. It estimates each table's history from a sample of its blocks and from the statistics, and leaves
+// the forecasts to package predict. It stores nothing, and only reads.
+package report
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/findings"
+	"foreshadow/agent/predict/sampler"
+	"foreshadow/forecast"
+	"foreshadow/forecast/chart"
+	"foreshadow/forecast/series"
+)
+
+const day = 24 * time.Hour
+
+//go:embed *.sql *.tmpl
+var files embed.FS
+
+func file(name string) string {
+	text, _ := files.ReadFile(name) // if it is missing, the query fails
+	return string(text)
+}
+
+// Options configures a report.
+type Options struct {
+	findings.Options
+	DSN         string
+	ReplicaDSNs []string
+	DiskSize    float64 // 0 if unknown
+}
+
+// Report holds the findings of one database.
+type Report struct {
+	Database string `json:"database"`
+	Version  string `json:"server_version"`
+	Tables   int    `json:"tables"`
+	Bytes    int64  `json:"bytes"`
+	findings.List
+
+	charts map[string]chart.Lines
+}
+
+// server is the result of server.sql.
+type server struct {
+	Database, Version, Identity string
+	Now                         time.Time
+	Standby                     bool
+	StatisticsDays              float64
+	Notes                       []string
+}
+
+func describe(ctx context.Context, db *conninfo.Reader) (s server, err error) {
+	err = db.QueryRow(ctx, findings.Shared+file("server.sql"), "{}").Scan(&s)
+	return s, err
+}
+
+// Read connects to a database and computes its report.
+func Read(ctx context.Context, o Options) (*Report, error) {
+	db, err := findings.Connect(ctx, o.DSN)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	about, err := describe(ctx, db)
+	if err != nil {
+		return nil, fmt.Errorf("read the server's state: %w", err)
+	}
+	for i, dsn := range o.ReplicaDSNs {
+		replica, err := findings.Connect(ctx, dsn)
+		if err != nil {
+			return nil, fmt.Errorf("replica %d: %w", i+1, err)
+		}
+		defer replica.Close()
+		if other, err := describe(ctx, replica); err != nil || !other.Standby || other.Identity != about.Identity {
+			return nil, errors.Join(fmt.Errorf("replica %d is not a standby of database %q", i+1, about.Database), err)
+		}
+		o.Replicas = append(o.Replicas, replica)
+	}
+	s := &survey{db: db, at: about.Now.UTC(), series: map[string]forecast.Series{}, tables: map[uint32]*table{},
+		statisticsDays: about.StatisticsDays, notes: about.Notes}
+	read, samples, failed := sampler.Once(ctx, db, s.at)
+	for _, sample := range samples {
+		s.set(sample.Series, sample.Value)
+	}
+	failed = append(failed, s.readTables(ctx), s.readDisk(ctx, o.DiskSize), s.readPace(ctx))
+	r := &Report{Database: about.Database, Version: about.Version, Tables: len(s.tables)}
+	for _, t := range s.tables {
+		r.Bytes += int64(t.bytes)
+	}
+	r.List, r.charts, err = predict.Survey{At: s.at, Series: s.series, Rows: s, Sampler: read}.Findings(ctx, db, o.Options)
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	r.Notes = append(r.Notes, s.notes...)
+	for _, err := range slices.DeleteFunc(failed, func(err error) bool { return err == nil }) {
+		r.Failed = append(r.Failed, err.Error())
+	}
+	return r, nil
+}
+
+// Due reports whether a finding is critical without a date, or has its early date within a time.
+func (r *Report) Due(within time.Duration) bool {
+	return slices.ContainsFunc(r.Findings, func(f findings.Finding) bool {
+		return f.Early.IsZero() && f.Severity == findings.Critical || !f.Early.IsZero() && f.Early.Sub(r.At) <= within
+	})
+}
+
+// readDisk derives the free space from the disk's size, if that was given. Otherwise the sampler has measured the disk
+// of a local server.
+func (s *survey) readDisk(ctx context.Context, size float64) error {
+	if size == 0 {
+		if s.value(series.HostDiskTotal.Name) == 0 {
+			s.notes = append(s.notes, "The disk was not checked, because SQL does not show its size. Give --disk-size.")
+		}
+		return nil
+	}
+	var used, wal float64
+	if err := s.db.QueryRow(ctx, "SELECT sum(pg_database_size(oid))::float8 FROM pg_database "+
+		"WHERE has_database_privilege(oid, 'CONNECT') OR pg_has_role('pg_read_all_stats', 'USAGE')").Scan(&used); err != nil {
+		return fmt.Errorf("read the sizes of databases: %w", err)
+	}
+	if s.db.QueryRow(ctx, "SELECT sum(size)::float8 FROM pg_ls_waldir()").Scan(&wal) != nil {
+		s.notes = append(s.notes, "The space in use does not include the WAL. Measuring it needs the role pg_monitor.")
+	}
+	s.set(series.HostDiskTotal.Series(""), size)
+	s.set(series.HostDiskFree.Series(""), max(0, size-used-wal))
+	return nil
+}
+
+// readPace measures how fast transaction IDs are used, if freezing is overdue. Statistics do not count them.
+func (s *survey) readPace(ctx context.Context) error {
+	before := s.value(series.LimitXIDAge.Name)
+	if before <= s.value(series.LimitXIDFreeze.Name) {
+		return nil
+	}
+	var age, seconds float64
+	if err := s.db.QueryRow(ctx, "SELECT max(age(datfrozenxid))::float8, extract(epoch FROM clock_timestamp() - "+
+		"$1::timestamptz)::float8 FROM pg_sleep(3), pg_database WHERE datallowconn", s.at).Scan(&age, &seconds); err != nil {
+		return fmt.Errorf("measure the use of transaction IDs: %w", err)
+	}
+	s.set(series.LimitXIDAge.Series(""), age-(age-before)*3600/seconds, age)
+	s.notes = append(s.notes, fmt.Sprintf("Any date of wraparound assumes the pace during this report: %.0f transactions "+
+		"a second.", max(0, age-before)/seconds))
+	return nil
+}
