@@ -25,15 +25,15 @@ func Read(dir string) (*Manifest, error) {
 }
 
 // RecordErased adds a table's directory to ErasedFile.
-func RecordErased(dir, folder string) error {
+func RecordErased(dir, tableDir string) error {
 	e := &export{dir: dir}
 	if err := e.readErased(); err != nil {
 		return err
 	}
-	if slices.Contains(e.erased.Folders, folder) {
+	if slices.Contains(e.erased.Folders, tableDir) {
 		return nil
 	}
-	all := append(e.erased.Folders, folder)
+	all := append(e.erased.Folders, tableDir)
 	slices.Sort(all)
 	return WriteCanonical(dir, ErasedFile, erased{all})
 }
@@ -61,14 +61,14 @@ func (e *export) checkErased() error {
 		return invalid(ErasedFile, "rows were erased from %s; --erased accepts that",
 			strings.Join(e.erased.Folders, ", "))
 	}
-	for _, folder := range e.erased.Folders {
-		t := e.manifest.FindTable(func(t Table) bool { return t.Folder == folder })
+	for _, tableDir := range e.erased.Folders {
+		t := e.manifest.FindTable(func(t Table) bool { return t.Folder == tableDir })
 		if t == nil {
-			return invalid(ErasedFile, "there is no table in %s", folder)
+			return invalid(ErasedFile, "there is no table in %s", tableDir)
 		}
-		left, err := e.wanted.Remaining(filepath.Join(e.dir, filepath.FromSlash(folder)))
+		left, err := e.wanted.Remaining(filepath.Join(e.dir, filepath.FromSlash(tableDir)))
 		if err != nil {
-			return invalid(folder, "%v", err)
+			return invalid(tableDir, "%v", err)
 		}
 		e.manifest.Erased += t.Rows - left
 	}

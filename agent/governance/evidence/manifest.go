@@ -204,12 +204,12 @@ type Planned struct {
 // %XX, which prevents path traversal and collisions on case-insensitive file systems. A long name is truncated and ends
 // in a hash.
 func TableDir(schema, name string) string {
-	folder := escaped(schema) + "." + escaped(name)
+	dir := escaped(schema) + "." + escaped(name)
 	const longest = 200
-	if len(folder) > longest {
-		folder = folder[:longest-17] + "~" + hashOf([]byte(folder))[:16]
+	if len(dir) > longest {
+		dir = dir[:longest-17] + "~" + hashOf([]byte(dir))[:16]
 	}
-	return "data/" + folder
+	return "data/" + dir
 }
 
 func escaped(name string) string {

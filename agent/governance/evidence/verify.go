@@ -33,7 +33,7 @@ type Requirements struct {
 	After   string   // file with an older checkpoint that the log must extend
 
 	// Remaining verifies and counts the remaining rows in a table's directory. If it is nil, erasures are rejected.
-	Remaining func(folder string) (int64, error)
+	Remaining func(dir string) (int64, error)
 }
 
 type export struct {
@@ -96,15 +96,15 @@ func (e *export) checkFiles() error {
 	if len(e.erased.Folders) > 0 {
 		listed[ErasedFile] = nil
 	}
-	folders := map[string]bool{".": true}
+	dirs := map[string]bool{".": true}
 	for i := range e.manifest.Files {
 		f := &e.manifest.Files[i]
 		if _, twice := listed[f.Path]; twice {
 			return invalid(ManifestFile, "it names %q twice", f.Path)
 		}
 		listed[f.Path] = f
-		for dir := path.Dir(f.Path); !folders[dir] && dir != "/"; dir = path.Dir(dir) {
-			folders[dir] = true
+		for dir := path.Dir(f.Path); !dirs[dir] && dir != "/"; dir = path.Dir(dir) {
+			dirs[dir] = true
 		}
 	}
 	err := fs.WalkDir(os.DirFS(e.dir), ".", func(short string, entry fs.DirEntry, err error) error {
@@ -112,7 +112,7 @@ func (e *export) checkFiles() error {
 		switch {
 		case err != nil:
 			return invalid(short, "it cannot be read")
-		case entry.IsDir() && folders[short]:
+		case entry.IsDir() && dirs[short]:
 			return nil
 		case !known && isSignature(short) && entry.Type().IsRegular():
 			e.signed = append(e.signed, short)

@@ -95,13 +95,13 @@ func (r *Runner) applyFinding(k activePolicy, f condition.Finding, now time.Time
 
 // start starts a policy's run if one is due.
 func (r *Runner) start(ctx context.Context, k activePolicy, now time.Time) {
+	r.mu.Lock()
 	cause, due := "", time.Time{}
 	if k.def.When == nil {
-		cause, due = r.scheduled(k, now)
+		cause, due = k.scheduled(now)
 	} else if r.wanted(k, now) {
 		cause = ByCondition
 	}
-	r.mu.Lock()
 	why, again, waits := describe(k.finding), k.Failing, cause == "" || r.obstacle(k) != ""
 	r.mu.Unlock()
 	if waits {
@@ -143,8 +143,6 @@ func (r *Runner) due(k activePolicy, now time.Time) bool {
 // wanted reports whether a condition has fired and still holds after the cooldown. Findings from before a restart or a
 // pause do not count.
 func (r *Runner) wanted(k activePolicy, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	holds := k.Holding.Runs > 0 && !k.checked.IsZero() && k.evalErr == nil && k.def.When.Holds(k.finding)
 	return r.due(k, now) && holds && r.journal.open(k.def.Name) == nil
 }
@@ -163,11 +161,8 @@ func (j *journal) pausedUntil(k activePolicy) (t time.Time) {
 
 // scheduled returns the cause and due time of the scheduled run to start now. Several missed times result in one run,
 // for the latest.
-func (r *Runner) scheduled(k activePolicy, now time.Time) (cause string, due time.Time) {
-	r.mu.Lock()
-	seen := k.Seen
-	r.mu.Unlock()
-	for t := k.schedule.Next(seen); !t.IsZero() && !t.After(now); t = k.schedule.Next(t) {
+func (k activePolicy) scheduled(now time.Time) (cause string, due time.Time) {
+	for t := k.schedule.Next(k.Seen); !t.IsZero() && !t.After(now); t = k.schedule.Next(t) {
 		due = t
 	}
 	switch {

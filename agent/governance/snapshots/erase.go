@@ -48,16 +48,17 @@ func numbered(file string) string {
 
 // Remaining counts the rows in a table's directory after an erasure, and verifies that each row's hash is among the
 // exported hashes.
-func Remaining(ctx context.Context, folder string) (left int64, err error) {
+func Remaining(ctx context.Context, tableDir string) (left int64, err error) {
 	err = withScratch(ctx, "foreshadow-", func(c *duckdb.Conn) error {
-		rows, salts := numbered(filepath.Join(folder, evidence.RowsFile)), numbered(filepath.Join(folder, evidence.SaltsFile))
+		rows := numbered(filepath.Join(tableDir, evidence.RowsFile))
+		salts := numbered(filepath.Join(tableDir, evidence.SaltsFile))
 		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
 		if err != nil {
 			return err
 		}
 		hashes := "SELECT sha256(salt || row_text) AS hash FROM (" + rowTexts(rows, len(columns)-1, "n") + ") JOIN " +
 			salts + " s(salt, n) USING (n)"
-		known := "SELECT hash FROM read_csv(" + quote.Standard(filepath.Join(folder, evidence.HashesFile)) +
+		known := "SELECT hash FROM read_csv(" + quote.Standard(filepath.Join(tableDir, evidence.HashesFile)) +
 			", hive_partitioning = false, header = false, auto_detect = false, columns = {'hash': 'VARCHAR'})"
 		counts, err := c.Rows("SELECT (SELECT count(*) FROM " + rows + "), (SELECT count(*) FROM " + salts +
 			"), (SELECT count(*) FROM (" + hashes + " EXCEPT ALL " + known + "))")
@@ -89,13 +90,13 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if at < 0 {
 		return 0, sqlerr.New(sqlerr.UndefinedColumn, "table \"%s\" has no column \"%s\"", name, column)
 	}
-	folder := filepath.Join(dir, filepath.FromSlash(t.Folder))
-	next := folder + ".new"
+	tableDir := filepath.Join(dir, filepath.FromSlash(t.Folder))
+	next := tableDir + ".new"
 	if err := os.Mkdir(next, 0o700); err != nil {
 		return 0, fmt.Errorf("erase rows: %w", err)
 	}
 	defer os.RemoveAll(next)
-	if n, err = remove(ctx, folder, next, at, value); err != nil || n == 0 {
+	if n, err = remove(ctx, tableDir, next, at, value); err != nil || n == 0 {
 		return 0, err
 	}
 	if _, err := Remaining(ctx, next); err != nil {
@@ -104,12 +105,12 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if err := evidence.RecordErased(dir, t.Folder); err != nil {
 		return 0, err
 	}
-	old := folder + ".old"
-	if err := errors.Join(syncTree(next), os.Rename(folder, old)); err != nil {
+	old := tableDir + ".old"
+	if err := errors.Join(syncTree(next), os.Rename(tableDir, old)); err != nil {
 		return 0, err
 	}
-	if err := durable.Rename(next, folder); err != nil {
-		return 0, errors.Join(err, os.Rename(old, folder))
+	if err := durable.Rename(next, tableDir); err != nil {
+		return 0, errors.Join(err, os.Rename(old, tableDir))
 	}
 	return n, os.RemoveAll(old)
 }

@@ -36,7 +36,7 @@ const unfinishedPrefix = ".unfinished-"
 // Snapshot exports the snapshot created by r to a new directory. It calls each for every table written, and finally for
 // the directory.
 func (k *Keeper) Snapshot(
-	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
+	ctx context.Context, trail Trail, by string, r state.Request, name string, each func(Line) error,
 ) error {
 	s, err := k.openChecked(r)
 	if err != nil {
@@ -54,7 +54,7 @@ func (k *Keeper) Snapshot(
 	requests := slices.DeleteFunc(all, func(o state.Request) bool { return o.ID != r.ID && o.ID != r.Policy })
 	m.Audit.Entries = provenEntries(log, requests)
 	total := int64(0)
-	path, err := k.export(ctx, folder, func(ctx context.Context, dir string) error {
+	path, err := k.export(ctx, name, func(ctx context.Context, dir string) error {
 		err := withScratch(ctx, dir+".sorting", func(c *duckdb.Conn) (err error) {
 			if m.Versions["duckdb"], _, err = duckdb.One[string](c, "SELECT version()"); err != nil {
 				return err
@@ -117,14 +117,14 @@ func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uin
 }
 
 // Trail exports the audit log and all requests to a new directory.
-func (k *Keeper) Trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
+func (k *Keeper) Trail(ctx context.Context, trail Trail, by, name string, each func(Line) error) error {
 	requests, log, err := trail.All(ctx)
 	if err != nil {
 		return err
 	}
 	m := &evidence.Manifest{Kind: evidence.KindAudit, Versions: versions(),
 		Audit: evidence.Audit{Entries: []uint64{uint64(len(log))}}}
-	path, err := k.export(ctx, folder, func(ctx context.Context, dir string) error {
+	path, err := k.export(ctx, name, func(ctx context.Context, dir string) error {
 		if err := errors.Join(evidence.WriteCanonical(dir, evidence.AuditFile, evidence.Entries(log)),
 			evidence.WriteCanonical(dir, evidence.RefusalsFile, k.o.Refusals(0))); err != nil {
 			return err
@@ -140,16 +140,16 @@ func (k *Keeper) Trail(ctx context.Context, trail Trail, by, folder string, each
 // export fills a temporary directory and then renames it, so that a partial export never looks complete. It returns
 // the new path.
 func (k *Keeper) export(
-	ctx context.Context, folder string, fill func(ctx context.Context, dir string) error,
+	ctx context.Context, name string, fill func(ctx context.Context, dir string) error,
 ) (to string, err error) {
-	to = filepath.Join(k.o.Exports, folder)
+	to = filepath.Join(k.o.Exports, name)
 	const longest = 200
-	if folder != filepath.Base(to) || folder[0] == '.' || len(folder) > longest || strings.ContainsFunc(folder, control) {
-		return "", sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not a valid directory name", folder).
+	if name != filepath.Base(to) || name[0] == '.' || len(name) > longest || strings.ContainsFunc(name, control) {
+		return "", sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not a valid directory name", name).
 			WithHint("Exports are written to %s. Give the name of a new directory there, without slashes.", k.o.Exports)
 	}
 	if _, err := os.Lstat(to); err == nil {
-		return "", sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", folder).
+		return "", sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", name).
 			WithHint("Choose another name, or remove %s first.", to)
 	}
 	return to, k.o.Sparing(ctx, func(ctx context.Context) (err error) {
@@ -268,8 +268,8 @@ func versions() map[string]string {
 // separate DuckDB, which is allowed to read the export's files.
 func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i int) error {
 	t := s.Tables[i]
-	folder := filepath.Join(dir, filepath.FromSlash(t.Folder))
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	tableDir := filepath.Join(dir, filepath.FromSlash(t.Folder))
+	if err := os.MkdirAll(tableDir, 0o700); err != nil {
 		return fmt.Errorf("create the directory of a table: %w", err)
 	}
 	ctx, done := s.Shadow.Reading(ctx)
@@ -278,14 +278,14 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(folder, evidence.RowsFile)
+	file := filepath.Join(tableDir, evidence.RowsFile)
 	if _, err := s.Shadow.Write(ctx, sql, file); err != nil {
 		return err
 	}
 	defer c.Within(ctx)()
 	rows := hashed(rowTexts(numbered(file), n, "n"), s.Secret, "n")
 	if err := c.Exec("COPY (SELECT salt FROM (" + rows + ") ORDER BY n) TO " +
-		quote.Standard(filepath.Join(folder, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
+		quote.Standard(filepath.Join(tableDir, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
 		return err
 	}
 	sorted, err := c.Query(ctx, "SELECT hash FROM ("+rows+") ORDER BY hash", nil, nil)
@@ -293,7 +293,7 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 		return err
 	}
 	defer sorted.Close()
-	to, err := os.OpenFile(filepath.Join(folder, evidence.HashesFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	to, err := os.OpenFile(filepath.Join(tableDir, evidence.HashesFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the hashes of a table: %w", err)
 	}
