@@ -45,7 +45,7 @@ var systems = []system{
 	{"shadow", "postgres", []string{
 		`agent/shadow/capture agent/shadow/duckdb agent/shadow/iceberg agent/shadow/objectstore`,
 		`agent/shadow/measurements agent/shadow/statistics agent/shadow/table`,
-		`agent/shadow/archive`,
+		`agent/shadow/archive agent/shadow/undo`,
 		`agent/shadow/offsite`,
 		`agent/shadow`,
 		`agent/shadow/ingest agent/shadow/verify`,

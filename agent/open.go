@@ -164,8 +164,8 @@ func gapNotice(g shadow.Gap) notice.Notice {
 		Statement: "SELECT * FROM foreshadow.capture_gaps ORDER BY noticed_at DESC"}
 	if g.Lost != "" {
 		n.Subject = fmt.Sprintf("the primary of database %s %s", g.Source, g.Lost)
-		n.Statement = fmt.Sprintf("SELECT * FROM foreshadow.change_log WHERE lsn > '%s' AND lsn < '%s' ORDER BY lsn, seq",
-			g.From, g.To)
+		n.Text += ". foreshadow.lost_transactions lists the lost commits, and foreshadow.redo() returns a script that reapplies them."
+		n.Statement = "SELECT * FROM foreshadow.lost_transactions ORDER BY lsn; SELECT statement FROM foreshadow.redo()"
 	}
 	return n
 }

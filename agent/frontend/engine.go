@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/predict"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/agent/shadow/undo"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
@@ -99,6 +100,11 @@ func (s shadows) Moment(ctx context.Context, at history.AsOf) (history.AsOf, err
 		}
 	}
 	return s.DB.Moment(ctx, at)
+}
+
+// Script generates the script of foreshadow.undo or foreshadow.redo.
+func (s shadows) Script(ctx context.Context, r history.Script) (string, error) {
+	return undo.Script(ctx, s.DB, r)
 }
 
 // WaitForPartitions waits until partitions and child tables are copied.

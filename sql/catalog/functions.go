@@ -76,6 +76,32 @@ var Functions = []Function{
 		Params:  []Param{{Name: "relation", Type: "text"}, {Name: "t1", Type: AnyTime}, {Name: "t2", Type: AnyTime}},
 		Columns: columns("change text, primary_key jsonb, before jsonb, after jsonb, changed_columns text[]"),
 	},
+	scriptFunction("undo", undoComment, Param{Name: "t1", Type: AnyTime}, Param{Name: "t2", Type: AnyTime}),
+	scriptFunction("undo", undoComment, Param{Name: "xid", Type: "bigint"}),
+	scriptFunction("redo", redoComment, Param{Name: "t1", Type: AnyTime}, Param{Name: "t2", Type: AnyTime}),
+	scriptFunction("redo", redoComment, Param{Name: "xid", Type: "bigint", Default: "NULL"}),
+}
+
+const (
+	undoComment = "A script for the primary that reverses one transaction, or the commits after t1 and up to t2"
+	redoComment = "A script for the primary that reapplies the commits that the last failover lost, one lost " +
+		"transaction, or the commits after t1 and up to t2"
+)
+
+// scriptFunction defines a variant of undo or redo.
+func scriptFunction(name, comment string, params ...Param) Function {
+	return Function{name, comment, append(params, Param{Name: "tables", Type: "text[]", Default: "NULL"}),
+		columns("kind text, relation text, statement text")}
+}
+
+// ByTransaction returns the variant of a function that takes a transaction ID, or else the function itself.
+func (f Function) ByTransaction() Function {
+	for _, other := range Functions {
+		if other.Name == f.Name && other.Params[0].Name == "xid" {
+			return other
+		}
+	}
+	return f
 }
 
 // MaxHorizon is the longest forecast horizon, in days.

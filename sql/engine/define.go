@@ -57,6 +57,8 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 	switch {
 	case u.Function == "diff":
 		return d.s.times.diff(ctx, u.Args)
+	case u.Function == "undo" || u.Function == "redo":
+		return d.s.times.script(ctx, u)
 	case u.Function != "":
 		return d.function(ctx, u)
 	}

@@ -194,7 +194,8 @@ func (fakeShadow) At(context.Context, history.Named, history.AsOf) (*history.Sha
 func (fakeShadow) Diff(context.Context, uint32, history.AsOf, history.AsOf) (string, error) {
 	return "", nil
 }
-func (fakeShadow) AsText(uint32) []string { return nil }
+func (fakeShadow) Script(context.Context, history.Script) (string, error) { return "", nil }
+func (fakeShadow) AsText(uint32) []string                                 { return nil }
 func (fakeShadow) Query(context.Context, history.Query) (result.Rows, error) {
 	return newMemoryRows(nil, outcome{tag: "SELECT 0"}), nil
 }

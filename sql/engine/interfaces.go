@@ -127,6 +127,8 @@ type Shadow interface {
 	AsText(oid uint32) []string
 	// Diff returns a SELECT of a table's differences between two points in time, with the columns of foreshadow.diff.
 	Diff(ctx context.Context, oid uint32, before, after history.AsOf) (string, error)
+	// Script returns a SELECT with the columns of foreshadow.undo.
+	Script(ctx context.Context, r history.Script) (string, error)
 }
 
 // Predictor implements the forecasting functions of schema foreshadow.

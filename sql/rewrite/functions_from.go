@@ -25,11 +25,21 @@ func (f *sources) function(s *scope, n *pg.RangeFunction) string {
 	defined, ours := catalog.FunctionNamed(name)
 	switch {
 	case ours && schema == "foreshadow":
+		if !givesRange(called.Args) {
+			defined = defined.ByTransaction()
+		}
 		return f.own(s, n, called, defined)
 	case schema != "" || name != "generate_series" || f.exprs.convert.in.Own[name]:
 		unsupported(called.Location, "function %s in FROM", name)
 	}
 	return f.series(s, n, called)
+}
+
+// givesRange reports whether the arguments of undo or redo begin with two times instead of a transaction ID.
+func givesRange(args []*pg.Node) bool {
+	others := slices.DeleteFunc(slices.Clone(args), func(a *pg.Node) bool { return a.GetNamedArgExpr().GetName() == "tables" })
+	return len(others) > 1 && args[0].GetAConst().GetIval() == nil && args[0].GetAConst().GetFval() == nil &&
+		args[1].GetAArrayExpr() == nil
 }
 
 // own translates a function of schema foreshadow. It runs before the statement, so its arguments must be constant.

@@ -1,0 +1,177 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
+)
+
+// Transition describes how a range of commits changed one table. All SELECTs have the table's current columns.
+type Transition struct {
+	Relation      change.Relation
+	Parents       []uint32 // the tables that it is or was a partition or child of
+	Members       []uint32 // those that it belongs to now
+	Grantors      []uint32 // those that it also belonged to at the start, whose privileges therefore cover its rows
+	Now           string   // the current rows; "" if they are not known
+	Before, After string   // the rows at both ends of the range; "" if the range did not change the table
+	Changed       string   // includes every row that is in only one of Before and After
+	Texts         []string // for each column, an expression that prints it as PostgreSQL does
+	Note          string   // why the result may be incomplete
+	Unlogged      bool     // an unlogged table or a materialized view
+	Omitted       bool     // the table's changes are not available; Note says why
+}
+
+// Span is a range of commits: after From and up to To.
+type Span struct {
+	From, To history.AsOf
+	Forward  bool // the changes are to be applied again instead of reversed
+	Logged   bool // the change log has changes of the table in the range
+	Reread   bool // a renewal found differences in the range
+	Named    bool // the user asked for this table
+}
+
+// Transition returns the table's changes in a span. It fails if some of them may be unknown.
+func (h History) Transition(s Span) (tr Transition, err error) {
+	t := h.t
+	tr.Relation, tr.Unlogged = *t.Latest(), t.Unlogged
+	for _, p := range t.Parts {
+		tr.Parents = append(tr.Parents, p.Of)
+		if t.Dropped != 0 || !t.Parts.Has(p.Of) {
+			continue
+		}
+		tr.Members = append(tr.Members, p.Of)
+		if was, _ := t.partAt(p.Of, s.From); was { // an uncertain membership grants nothing
+			tr.Grantors = append(tr.Grantors, p.Of)
+		}
+	}
+	if t.Dropped != 0 && (len(t.Epochs) == 0 || notBefore(s.From, t.droppedAt()) ||
+		!s.Logged && notAfter(s.To, t.Epochs.Last().Last)) {
+		return tr, nil
+	}
+	if t.Synced && t.Dropped == 0 && len(t.Epochs) > 0 {
+		if tr.Now, err = h.rowsAt(history.AsOf{}, "true"); err != nil {
+			return tr, err
+		}
+		for i, c := range tr.Relation.Columns {
+			tr.Texts = append(tr.Texts, pgText(quote.Ident(types.Column(c.Name)), t.Current().Types[i]))
+		}
+	}
+	if tr.Note = h.omission(s); tr.Note != "" {
+		tr.Omitted = true
+		return tr, nil
+	}
+	for k := range t.Gaps {
+		// The gap that a failover leaves may begin before the last lost commit, although no change is missing.
+		if g := &t.Gaps[k]; !notAfter(s.To, g.From) && !notBefore(s.From, g.To) &&
+			(!s.Forward || s.Logged || notBefore(s.To, g.To)) {
+			return tr, h.notKnown(g)
+		}
+	}
+	if !notBefore(s.From, Mark{t.Since, t.SinceTime}) {
+		return tr, t.TooOld()
+	}
+	if t.Unlogged || !identified(t.Shape()) {
+		tr.Note = "is not fully replicated, so its updates and deletes are known only as of the times when it was reread"
+	}
+	if !s.Logged && !s.Reread {
+		return tr, nil
+	}
+	return tr, h.changes(&tr, s)
+}
+
+// omission returns why the table's changes in a span are not available, or "".
+func (h History) omission(s Span) string {
+	switch t := h.t; {
+	case t.Dropped != 0:
+		return "no longer exists on the primary"
+	case !t.Synced || len(t.Epochs) == 0:
+		return "is being copied or is not captured" + reason(t.Note)
+	case t.Expired < t.Since && !notBefore(s.From, Mark{t.Since, t.SinceTime}):
+		return "was created or first copied after the start of the range, at " + formatTime(t.SinceTime)
+	case s.Reread && !s.Named:
+		return "is not fully replicated, so the times of its changes are not exact; name it in tables to include it"
+	}
+	return ""
+}
+
+// changes fills in the rows at both ends of a span.
+func (h History) changes(tr *Transition, s Span) (err error) {
+	if h.t.Octal {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "table %q has text that is not valid UTF-8", tr.Relation.Name)
+	}
+	if h.t.Unknown > 0 {
+		tr.Note = "has changes whose large values are not known; check the NULLs in its rows"
+	}
+	var at [2]history.LSN
+	var epochs [2]int
+	for i, a := range []history.AsOf{s.From, s.To} {
+		if at[i], err = h.position(a); err != nil {
+			return err
+		}
+		epochs[i] = h.t.Epochs.at(at[i])
+		if err := tr.compare(h.t.shapeOf(epochs[i]), s.Forward); err != nil {
+			return err
+		}
+	}
+	ended, begun := fmt.Sprintf("hi <= %d", uint64(at[1])), fmt.Sprintf("lo > %d", uint64(at[0]))
+	if h.t.Epochs[epochs[0]].N != h.t.Epochs[epochs[1]].N { // versions do not end when their generation does
+		ended, begun = "true", "true"
+	}
+	var rows [4]string
+	for i, condition := range []string{"true", "true", ended, begun} {
+		if rows[i], err = h.rowsAt([]history.AsOf{s.From, s.To}[i%2], condition); err != nil {
+			return err
+		}
+	}
+	tr.Before, tr.After, tr.Changed = rows[0], rows[1], rows[2]+" UNION ALL "+rows[3]
+	return nil
+}
+
+// compare checks that rows of an earlier definition can be written to the table today. After a failover, an attribute
+// number may belong to another column, so a strict comparison also requires the same names and no dropped column.
+func (tr *Transition) compare(then *change.Relation, strict bool) error {
+	now := &tr.Relation
+	for i := range then.Columns {
+		c := &then.Columns[i]
+		k := origin(now, c)
+		switch {
+		case k < 0 && !strict:
+			tr.Note = fmt.Sprintf("no longer has the column %q, whose values are not restored", c.Name)
+		case k < 0, now.Columns[k].TypeOID != c.TypeOID, now.Columns[k].TypMod != c.TypMod,
+			strict && now.Columns[k].Name != c.Name:
+			return sqlerr.New(sqlerr.FeatureNotSupported, "column %q of table %q has been altered or dropped since", c.Name,
+				now.Name)
+		}
+	}
+	if k := slices.IndexFunc(now.Columns, func(c change.Column) bool { return c.Rewrite && origin(then, &c) < 0 }); k >= 0 {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "column %q of table %q has been added since, with a value for each row",
+			now.Columns[k].Name, now.Name)
+	}
+	return nil
+}
+
+// rowsAt selects, with the current columns, the rows at a point in time that meet a condition on lo and hi.
+func (h History) rowsAt(a history.AsOf, condition string) (string, error) {
+	at, err := h.position(a)
+	if err != nil {
+		return "", err
+	}
+	i, l := h.t.Epochs.at(at), h.t.Layout()
+	g := &h.t.Gens[h.t.Epochs[i].N-1]
+	cols := []string{"true"} // a table may have no columns
+	for k, c := range h.t.Shape().Columns {
+		value, err := l.historic(h.t.shapeOf(i), h.t.Shape(), g, h.t.Current(), k)
+		if err != nil {
+			return "", err
+		}
+		cols = append(cols, value+" AS "+quote.Ident(types.Column(c.Name)))
+	}
+	return fmt.Sprintf("SELECT %s FROM (%s UNION ALL BY NAME FROM %s) WHERE lo <= %d AND (hi IS NULL OR hi > %[4]d) AND %[5]s",
+		strings.Join(cols, ", "), "FROM ("+l.uncompacted(g)+")", h.historySource(g, at, at), uint64(at), condition), nil
+}

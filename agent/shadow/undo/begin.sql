@@ -1,0 +1,20 @@
+BEGIN ISOLATION LEVEL READ COMMITTED;
+
+
+SET LOCAL search_path = pg_catalog, public, pg_temp; SET LOCAL row_security = off; SET LOCAL jit = off;
+SET LOCAL DateStyle = ISO, YMD; SET LOCAL IntervalStyle = postgres; SET LOCAL TimeZone = 'UTC'; SET LOCAL lc_monetary = 'C';
+SET LOCAL extra_float_digits = 3; SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
+
+
+CREATE TEMPORARY TABLE foreshadow_warnings (message text) ON COMMIT DROP;
+
+
+CREATE TEMPORARY TABLE foreshadow_tables (relation regclass, columns text[], total bigint) ON COMMIT DROP;
+
+
+-- Each row goes from expected to wanted; NULL means that it does not exist. copy numbers identical rows.
+CREATE TEMPORARY TABLE foreshadow_rows (relation regclass, expected text[], wanted text[], copy bigint DEFAULT 1) ON COMMIT DROP;
+
+
+CREATE TEMPORARY VIEW foreshadow_columns AS
+  {{.}};

@@ -1,0 +1,87 @@
+package engine
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"foreshadow/sql/history"
+	"foreshadow/sql/rewrite"
+	"foreshadow/sql/sqlerr"
+)
+
+// script implements foreshadow.undo and foreshadow.redo. The arguments are two times or a transaction ID, and the tables.
+func (l timeline) script(ctx context.Context, u rewrite.Use) (sql string, err error) {
+	r := history.Script{Redo: u.Function == "redo", RawBytes: l.mirror.Status()["server_encoding"] == "SQL_ASCII",
+		Catalog: func(ctx context.Context, sql string) (texts []string, _ error) {
+			rows, err := l.mirror.Query(ctx, sql)
+			for _, row := range rows {
+				texts = append(texts, text(row[0]))
+			}
+			return texts, err
+		},
+		MayRead: func(oid uint32, name string, columns []int16) error {
+			return mayRead(ctx, l.mirror, oid, name, columns)
+		},
+		Notice: func(text string) { l.mirror.notice(sqlerr.Notice("%s", text)) },
+	}
+	if r.Tables, err = l.tablesNamed(ctx, u.Args[len(u.Args)-1]); err != nil {
+		return "", err
+	}
+	// Wait for the latest commits, to find all conflicts. If capture is behind, the script's own checks find the rest.
+	if _, err := l.shadow.Moment(ctx, history.AsOf{Time: time.Now()}); err != nil {
+		r.Notice("capture is behind the primary, so the latest conflicts may not be listed")
+	}
+	switch {
+	case len(u.Args) == 3:
+		if r.From, r.To, err = l.scriptRange(ctx, text(u.Args[0]), text(u.Args[1])); err != nil {
+			return "", err
+		}
+	case u.Args[0] != nil:
+		id, err := strconv.ParseUint(*u.Args[0], 10, 64)
+		if err != nil {
+			return "", sqlerr.New(sqlerr.InvalidParameterValue, "a transaction ID must not be negative")
+		}
+		xid := uint32(id) // without the epoch that txid_current() includes
+		r.XID = &xid
+	}
+	return l.shadow.Script(ctx, r)
+}
+
+func (l timeline) scriptRange(ctx context.Context, start, end string) (from, to history.AsOf, err error) {
+	for i, at := range []*history.AsOf{&from, &to} {
+		if *at, err = pointInTime(ctx, l.mirror, []string{start, end}[i]); err != nil {
+			return from, to, err
+		}
+		if *at, err = l.shadow.Moment(ctx, *at); err != nil {
+			return from, to, err
+		}
+	}
+	backward := from.LSN > to.LSN && from.Time.IsZero() == to.Time.IsZero() || !to.Time.IsZero() && from.Time.After(to.Time)
+	if backward || to == (history.AsOf{}) {
+		err = sqlerr.New(sqlerr.InvalidParameterValue, "the range ends before it begins").WithHint("Give the earlier time first.")
+	}
+	return from, to, err
+}
+
+// tablesNamed resolves a JSON array of table names with the session's search_path. It returns nil for NULL.
+func (l timeline) tablesNamed(ctx context.Context, array *string) (oids []uint32, _ error) {
+	if array == nil {
+		return nil, nil
+	}
+	rows, err := l.mirror.Query(ctx,
+		"SELECT n::pg_catalog.regclass::pg_catalog.oid FROM pg_catalog.json_array_elements_text($1::pg_catalog.json) n", *array)
+	if err != nil {
+		return nil, withoutPosition(err)
+	}
+	for _, row := range rows {
+		if oid, err := strconv.ParseUint(text(row[0]), 10, 32); err == nil {
+			oids = append(oids, uint32(oid))
+		}
+	}
+	if len(oids) == 0 || len(oids) != len(rows) {
+		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "tables must not be empty or contain NULL").
+			WithHint("Omit the argument to include all tables.")
+	}
+	return oids, nil
+}

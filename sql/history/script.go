@@ -1,0 +1,19 @@
+package history
+
+import "context"
+
+// Script requests the script of foreshadow.undo or foreshadow.redo. The commits are those after From and up to To, or
+// the one with XID. If neither is given, they are the commits that the primary lost most recently.
+type Script struct {
+	Redo     bool
+	From, To AsOf
+	XID      *uint32
+	Tables   []uint32 // with their partitions and child tables; nil means all
+	RawBytes bool     // the database's encoding is SQL_ASCII
+
+	// Catalog runs a query that returns one text column, on the primary's schema.
+	Catalog func(ctx context.Context, sql string) ([]string, error)
+	// MayRead returns an error unless the caller may read these columns of a table. Column 0 stands for the whole table.
+	MayRead func(oid uint32, name string, columns []int16) error
+	Notice  func(text string)
+}
