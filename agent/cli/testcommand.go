@@ -106,7 +106,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 			err = sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
 		}
 		if status(err, t.err); c.Format == "junit" { // CI systems expect a report in any case
-			_ = junit.Execute(t.out, releaseReport{Instance: c.Instance, Verdict: "unknown", Reason: err.Error()})
+			_ = (&releaseReport{Instance: c.Instance, Verdict: "unknown", Reason: err.Error()}).print(t.out, c.Format)
 		}
 		if sqlerr.Code(err) == sqlerr.SyntaxError {
 			return failure{1} // invalid SQL counts as a failed test
@@ -132,21 +132,12 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 		return nil, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	var id int64
-	rows, err := conn.Query(ctx, statement)
-	if err != nil {
-		return nil, err
+	rows, _ := conn.Query(ctx, statement) // CollectRows returns the error
+	steps, err := pgx.CollectRows(rows, pgx.RowToMap)
+	if err != nil || len(steps) == 0 {
+		return nil, cmp.Or(err, errors.New("the test has no steps"))
 	}
-	for rows.Next() {
-		values, err := rows.Values()
-		if err != nil {
-			return nil, err
-		}
-		id, _ = values[0].(int64)
-	}
-	if rows.Err() != nil {
-		return nil, rows.Err()
-	}
+	id, _ := steps[0]["rehearsal"].(int64)
 	return readReport(ctx, conn, id)
 }
 
@@ -211,85 +202,46 @@ func parameterList(with map[string]string) string {
 
 func readReport(ctx context.Context, conn *pgx.Conn, id int64) (*releaseReport, error) {
 	r := &releaseReport{Rehearsal: id}
-	if err := conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason); err != nil {
-		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
+	err := conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason)
+	if err == nil {
+		rows, _ := conn.Query(ctx, stepsSQL, id)
+		r.Steps, err = pgx.CollectRows(rows, pgx.RowToStructByPos[releaseStep])
 	}
-	rows, err := conn.Query(ctx, stepsSQL, id)
+	if err == nil {
+		rows, _ := conn.Query(ctx, statementsSQL, id)
+		r.Statements, err = pgx.CollectRows(rows, pgx.RowToStructByPos[loadStatement])
+	}
 	if err != nil {
-		return nil, err
-	}
-	if r.Steps, err = pgx.CollectRows(rows, pgx.RowToStructByPos[releaseStep]); err != nil {
-		return nil, fmt.Errorf("read the report's steps: %w", err)
-	}
-	if rows, err = conn.Query(ctx, statementsSQL, id); err != nil {
-		return nil, err
-	}
-	if r.Statements, err = pgx.CollectRows(rows, pgx.RowToStructByPos[loadStatement]); err != nil {
-		return nil, fmt.Errorf("read the report's statements: %w", err)
+		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
 	}
 	return r, nil
 }
 
 func (r *releaseReport) print(out io.Writer, format string) error {
-	switch format {
-	case "json":
-		e := json.NewEncoder(out)
-		e.SetIndent("", "  ")
-		return e.Encode(r)
-	case "junit":
-		return junit.Execute(out, r)
-	case "markdown":
-		fmt.Fprintf(out, "**%s**: %s\n\n", r.Verdict, markdownText(&r.Reason))
-		if r.Kind == "upgrade" || r.Kind == "settings" {
-			fmt.Fprintln(out, "| step | took | |\n|---|---|---|")
-			for _, s := range r.Steps {
-				fmt.Fprintf(out, "| %s | %s | %s |\n", markdownText(new(s.Name())), milliseconds(s.Duration), markdownText(s.Detail))
-			}
-			return nil
-		}
-		fmt.Fprintln(out, "| statement | lock | held | blocked | longest | rewritten | |\n|---|---|---|---|---|---|---|")
-		for _, s := range r.Steps {
-			fmt.Fprintf(out, "| %s | %s | %s | %d | %s | %s | %s |\n", markdownCode(s.Statement), markdownText(s.Lock),
-				milliseconds(s.Held), value(s.Blocked), milliseconds(s.LongestBlock), units.Size(value(s.Rewritten)),
-				markdownText(s.Detail))
-		}
-		return nil
+	if format != "json" {
+		return testFormats.ExecuteTemplate(out, format, r)
 	}
-	for _, s := range r.Steps {
-		fmt.Fprintln(out, s.Name())
-		fmt.Fprintf(out, "  took %s", milliseconds(s.Duration))
-		if s.Lock != nil {
-			fmt.Fprintf(out, "; held %s for %s", *s.Lock, milliseconds(s.Held))
-		}
-		if value(s.Blocked) > 0 {
-			fmt.Fprintf(out, "; blocked %d calls, the longest for %s", *s.Blocked, milliseconds(s.LongestBlock))
-		}
-		if value(s.Rewritten) > 0 {
-			fmt.Fprintf(out, "; rewrote %s", units.Size(value(s.Rewritten)))
-		}
-		if s.Detail != nil {
-			fmt.Fprintf(out, "\n  %s: %s", cmp.Or(line(s.Verdict), "note"), *s.Detail)
-		}
-		fmt.Fprintln(out)
-	}
-	fmt.Fprintf(out, "%s: %s\n", r.Verdict, r.Reason)
-	return nil
+	e := json.NewEncoder(out)
+	e.SetIndent("", "  ")
+	return e.Encode(r)
 }
 
 // Name returns the step's statement, or else its phase.
 func (s releaseStep) Name() string { return cmp.Or(line(s.Statement), s.Phase) }
 
-//go:embed testjunit.xml
-var junitXML string
+//go:embed testreport.tmpl
+var testFormatsText string
 
-var junit = template.Must(template.New("junit").Funcs(template.FuncMap{
-	"text": value[string], "ms": milliseconds, "seconds": func(ms *float64) float64 { return value(ms) / 1000 },
+var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
+	"text": value[string], "count": value[int64], "size": units.Size[int64], "ms": milliseconds,
+	"seconds":  func(ms *float64) float64 { return value(ms) / 1000 },
+	"markdown": func(s string) string { return markdownText(&s) }, "code": markdownCode, "line": line,
 	"xml": func(s string) (string, error) {
 		var b strings.Builder
 		err := xml.EscapeText(&b, []byte(s))
 		return b.String(), err
 	},
-}).Parse(junitXML))
+}).Parse(testFormatsText))
 
 // line collapses whitespace.
 func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }

@@ -104,3 +104,19 @@ func TestCopyCost(t *testing.T) {
 		t.Errorf("%s; left behind: %v", got, left)
 	}
 }
+
+func TestTextReport(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{Verdict: "fail", Reason: "why", Steps: []releaseStep{{Phase: "stop", Duration: new(5.0), Detail: new("d")},
+		{Statement: new("DROP\n a"), Lock: new("SHARE"), Held: new(2000.0), Blocked: new(int64(3)), LongestBlock: new(7.0),
+			Rewritten: new(int64(0)), Verdict: new("fail"), Detail: new("e")}}}
+	for _, phase := range []string{"before", "after", "baseline", "after"} {
+		r.Statements = append(r.Statements, loadStatement{Phase: phase, Statement: new("SELECT 1"), Note: new("plan changed")})
+	}
+	var out strings.Builder
+	want := "stop\n  took 5 ms\n  note: d\nDROP a\n  took 0 ms; held SHARE for 2 s; blocked 3 calls, the longest for 7 ms\n" +
+		"  fail: e\nSELECT 1\n  plan changed\nfail: why\n"
+	if err := r.print(&out, "text"); err != nil || out.String() != want {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}

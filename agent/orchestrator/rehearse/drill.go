@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -18,8 +19,7 @@ type DrillRequest struct {
 
 // Drill crashes a copy of an instance under load, or restores the database. It stores and returns the report.
 func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
-	d := &drill{Runner: r,
-		report: &Report{Kind: Drill, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
+	d := &drill{Runner: r, report: &Report{Kind: Drill, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
 	d.background = loadOptions{quantile: 0.5, projected: true}
 	if err := drillList.Read(&d.drillParameters, "drill", q.Params); err != nil {
 		return nil, err
@@ -42,7 +42,9 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 		d.judge()
 		d.estimateDates(ctx)
 		err = r.save(d.report)
-		d.learnReplay()
+		if bytes, took, ok := replayedWAL(*d.report); ok {
+			d.saveTimings(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(), Work: risk.Work{Replay: float64(bytes)}})
+		}
 	}
 	if ctx.Err() != nil {
 		err = sqlerr.New(sqlerr.QueryCanceled, "canceling drill due to user request")
@@ -61,19 +63,9 @@ type drill struct {
 	step   func(phase string)
 
 	rto, lost time.Duration // lost is the age of the oldest missing write
-	unmet     []string      // reasons for failure
-	unknown   []string      // checks that could not be made
 }
 
-func (d *drill) add(s Step) {
-	d.report.Steps = append(d.report.Steps, s)
-	switch s.Verdict {
-	case Fail:
-		d.unmet = append(d.unmet, s.Phase+": "+s.Detail)
-	case Unknown:
-		d.unknown = append(d.unknown, s.Phase+": "+s.Detail)
-	}
-}
+func (d *drill) add(s ...Step) { d.report.Steps = append(d.report.Steps, s...) }
 
 // phase returns a report line that has only a duration. A negative duration means none.
 func phase(name string, took time.Duration) Step {
@@ -92,12 +84,15 @@ func check(name, verdict, detail string) Step {
 
 // judge sets the overall verdict. A drill with an inconclusive check never passes.
 func (d *drill) judge() {
-	p := d.report
+	p, reasons := d.report, map[string][]string{} // by verdict
+	for _, s := range p.Steps {
+		reasons[s.Verdict] = append(reasons[s.Verdict], s.Phase+": "+s.Detail)
+	}
 	switch {
-	case d.unmet != nil:
-		p.Verdict, p.Reason = Fail, strings.Join(d.unmet, "; ")
-	case d.unknown != nil:
-		p.Verdict, p.Reason = Unknown, "could not judge "+strings.Join(d.unknown, "; ")
+	case reasons[Fail] != nil:
+		p.Verdict, p.Reason = Fail, strings.Join(reasons[Fail], "; ")
+	case reasons[Unknown] != nil:
+		p.Verdict, p.Reason = Unknown, "could not judge "+strings.Join(reasons[Unknown], "; ")
 	default:
 		p.Verdict = Pass
 		p.Reason = fmt.Sprintf("writes again after %s, and no acknowledged write is missing", units.Duration(d.rto))

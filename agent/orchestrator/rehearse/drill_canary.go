@@ -39,7 +39,7 @@ type outage struct {
 const (
 	canaryTable = "CREATE SCHEMA foreshadow_drill CREATE TABLE canary (number bigint PRIMARY KEY)"
 	canaryWrite = "INSERT INTO foreshadow_drill.canary VALUES ($1)"
-	canaryRead  = "SELECT number FROM foreshadow_drill.canary"
+	canaryRead  = "SELECT ARRAY(SELECT number FROM foreshadow_drill.canary ORDER BY 1)"
 	// canaryPause limits the load that the canary causes.
 	canaryPause = time.Millisecond
 	// reconnectDelay is the delay between connection attempts. It limits the precision of the measurements.
@@ -124,18 +124,9 @@ func (c *canary) p95(from, to time.Time) (p95 time.Duration, ok bool) {
 	return took[len(took)*95/100], true
 }
 
-// missing finds the rows that were acknowledged before the crash but are absent. It returns their count, their numbers,
-// and the time at which the first was acknowledged.
-func (c *canary) missing(ctx context.Context, conn *pgx.Conn) (n int, numbers string, since time.Time, err error) {
-	rows, err := conn.Query(ctx, canaryRead)
-	if err != nil {
-		return 0, "", since, err
-	}
-	found, err := pgx.CollectRows(rows, pgx.RowTo[int64])
-	if err != nil {
-		return 0, "", since, err
-	}
-	slices.Sort(found)
+// missing finds the rows that were acknowledged before the crash but are absent from the sorted list found. It returns
+// their count, their numbers, and the time at which the first was acknowledged.
+func (c *canary) missing(found []int64) (n int, numbers string, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var gone []int64
@@ -147,7 +138,7 @@ func (c *canary) missing(ctx context.Context, conn *pgx.Conn) (n int, numbers st
 			gone = append(gone, a.number)
 		}
 	}
-	return len(gone), ranges(gone), since, nil
+	return len(gone), ranges(gone), since
 }
 
 // ranges formats ascending numbers like "3-7, 9", truncated after 20 ranges.

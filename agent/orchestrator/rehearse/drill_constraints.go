@@ -2,7 +2,6 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"strings"
@@ -14,24 +13,15 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed sql/drill_constraints.sql
-var constraintsSQL string
-
 type constraint struct {
 	OID                int64
 	Table, Name, Owner string
 	Unsafe             bool
 }
 
-// constraints revalidates all foreign keys and check constraints, as the owners of their tables.
-func (d *drill) constraints(ctx context.Context, server *local.Lease) Step {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return check("constraints", Unknown, sqlerr.From(err).Message)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	rows, _ := conn.Query(ctx, constraintsSQL)
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[constraint])
+// checkConstraints revalidates all foreign keys and check constraints, as the owners of their tables.
+func checkConstraints(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
+	all, err := queryRows[constraint](ctx, conn, sqlFile("drill_constraints"))
 	if err != nil {
 		return check("constraints", Unknown, sqlerr.From(err).Message)
 	}
@@ -61,8 +51,7 @@ func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constr
 	if c.Unsafe {
 		return errors.New("it calls a function, and the owner of the table is a superuser")
 	}
-	if _, err := conn.Exec(ctx, "UPDATE pg_constraint SET convalidated = false WHERE oid = $1::int8::oid",
-		c.OID); err != nil {
+	if _, err := conn.Exec(ctx, "UPDATE pg_constraint SET convalidated = false WHERE oid = $1::int8::oid", c.OID); err != nil {
 		return err
 	}
 	owner, err := connectOwner(ctx, server, c.Owner)

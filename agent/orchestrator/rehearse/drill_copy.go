@@ -15,36 +15,34 @@ func (r *Runner) Close() error {
 // server obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
 // returns immediately. Cleanup then continues in the background.
 func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Lease, error)) (*local.Lease, error) {
-	type got struct {
-		lease *local.Lease
-		err   error
-	}
-	coming := make(chan got, 1)
+	var lease *local.Lease
+	var err error
+	ready := make(chan struct{}) // closed when lease and err are set
 	d.removing.Go(func() {
-		lease, err := get(ctx)
-		coming <- got{lease, err}
+		defer close(ready)
+		lease, err = get(ctx)
 	})
 	select {
-	case g := <-coming:
-		if g.err != nil {
-			return nil, g.err
-		}
-		release := g.lease.Release
-		g.lease.Release = func() {
-			if ctx.Err() == nil {
-				release()
-				return
-			}
-			_ = g.lease.Kill() // release retries on failure
-			d.removing.Go(release)
-		}
-		return g.lease, nil
+	case <-ready:
 	case <-ctx.Done():
 		d.removing.Go(func() {
-			if g := <-coming; g.err == nil {
-				g.lease.Release()
+			if <-ready; err == nil {
+				lease.Release()
 			}
 		})
 		return nil, ctx.Err()
 	}
+	if err != nil {
+		return nil, err
+	}
+	release := lease.Release
+	lease.Release = func() {
+		if ctx.Err() == nil {
+			release()
+			return
+		}
+		_ = lease.Kill() // release retries on failure
+		d.removing.Go(release)
+	}
+	return lease, nil
 }

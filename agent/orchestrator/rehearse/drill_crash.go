@@ -3,6 +3,7 @@ package rehearse
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -40,9 +41,9 @@ func (d *drill) crash(ctx context.Context) error {
 	under, stop := context.WithCancel(ctx)
 	defer stop()
 	c := newCanary(func(ctx context.Context) (*pgx.Conn, error) { return d.connectCanary(ctx, server) })
-	writing := make(chan struct{})
-	go func() { defer close(writing); c.run(under) }()
-	defer func() { stop(); <-writing }()
+	var writing sync.WaitGroup
+	writing.Go(func() { c.run(under) })
+	defer func() { stop(); writing.Wait() }()
 	load, err := d.startLoad(under, server)
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func (d *drill) crash(ctx context.Context) error {
 	}
 	stop()
 	d.add(load.wait())
-	<-writing
+	writing.Wait()
 	d.step("check")
 	if err := d.checkLostWrites(ctx, server, c, crashed); err != nil {
 		return err
@@ -110,8 +111,7 @@ func (d *drill) connectCanary(ctx context.Context, server *local.Lease) (*pgx.Co
 }
 
 // recover crashes the server, restarts it and waits for the first write. The measured phases add up to the RTO.
-func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (back outage,
-	crashed time.Time, err error) {
+func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (back outage, crashed time.Time, err error) {
 	d.step("crash")
 	l := openLog(server.DataDir())
 	var power *powerCut
@@ -136,9 +136,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 		if err := power.cut(server.DataDir()); err != nil {
 			return back, crashed, err
 		}
-		s := phase("damage", -1)
-		s.Detail = fmt.Sprintf("%d bytes of WAL were not flushed to disk and were removed", power.lost)
-		d.add(s)
+		d.add(check("damage", "", fmt.Sprintf("%d bytes of WAL were not flushed to disk and were removed", power.lost)))
 	}
 	d.step("recovery")
 	starting := time.Now()
@@ -159,8 +157,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	log := l.recovery()
 	d.add(phase("detect", detected))
 	d.phases(log, ready.Sub(starting))
-	d.add(phase("first connection", back.connected.Sub(ready)))
-	d.add(phase("first write", back.wrote.Sub(back.connected)))
+	d.add(phase("first connection", back.connected.Sub(ready)), phase("first write", back.wrote.Sub(back.connected)))
 	d.rto = detected + back.wrote.Sub(starting)
 	d.add(d.recoveryTime())
 	return back, crashed, nil
@@ -168,12 +165,10 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 
 // phases splits the startup time into phases according to the server log.
 func (d *drill) phases(log recoveryLog, took time.Duration) {
-	d.add(phase("start", max(0, took-log.flush-log.redo-log.checkpoint)))
-	d.add(phase("flush files", log.flush))
 	redo := phase("redo", log.redo)
 	redo.WAL = int64(log.last - log.from)
-	d.add(redo)
-	d.add(phase("checkpoint", log.checkpoint))
+	start := phase("start", max(0, took-log.flush-log.redo-log.checkpoint))
+	d.add(start, phase("flush files", log.flush), redo, phase("checkpoint", log.checkpoint))
 }
 
 func (d *drill) recoveryTime() Step {
@@ -192,34 +187,27 @@ func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Du
 	d.step("warm up")
 	for from := back.wrote; from.Before(back.wrote.Add(warmUpTimeout)); from = from.Add(200 * time.Millisecond) {
 		to := from.Add(time.Second)
-		if wait := time.Until(to); wait > 0 && !pace.Sleep(ctx, wait) {
+		if !pace.Sleep(ctx, time.Until(to)) {
 			return ctx.Err()
 		}
 		if p95, ok := c.p95(from, to); ok && p95 <= 2*normal {
 			s := phase("warm", from.Sub(back.wrote))
-			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", units.Duration(p95),
-				units.Duration(normal))
+			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", units.Duration(p95), units.Duration(normal))
 			d.add(s)
 			return nil
 		}
 	}
-	s := phase("warm", -1)
-	s.Detail = fmt.Sprintf("after %s writes were still more than twice as slow as before the crash", warmUpTimeout)
-	d.add(s)
+	d.add(check("warm", "", fmt.Sprintf("after %s writes were still more than twice as slow as before the crash", warmUpTimeout)))
 	return nil
 }
 
 // checkLostWrites checks the recovery point: it reports acknowledged writes that are missing.
 func (d *drill) checkLostWrites(ctx context.Context, server *local.Lease, c *canary, crashed time.Time) error {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	n, numbers, since, err := c.missing(ctx, conn)
+	found, err := ownerRows[struct{ Numbers []int64 }](ctx, server, canaryRead)
 	if err != nil {
 		return fmt.Errorf("read the rows of the drill: %w", err)
 	}
+	n, numbers, since := c.missing(found[0].Numbers)
 	s := check("lost writes", Pass, fmt.Sprintf("none of %d acknowledged rows is missing", c.outage.acks))
 	if n > 0 {
 		d.lost = crashed.Sub(since)

@@ -17,8 +17,7 @@ func (d *drill) estimateDates(ctx context.Context) {
 	if p.P50 = goalExceededAt(*p, d.Reports(), d.goal); p.P50.IsZero() {
 		return
 	}
-	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", d.goal,
-		p.P50.Format(time.DateOnly))
+	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", d.goal, p.P50.Format(time.DateOnly))
 	source, err := d.opts.Source(p.Source)
 	if err == nil {
 		p.P10, p.P90, err = d.dateRange(ctx, source, p.P50)
@@ -40,7 +39,7 @@ func (d *drill) dateRange(ctx context.Context, s Source, median time.Time) (earl
 		return early, late, nil
 	}
 	growth, until := loadCurve, median.Add(median.Sub(now))
-	if d.took("flush files") > d.took("redo") {
+	if d.report.step("flush files").Duration > d.report.step("redo").Duration {
 		growth = volumeCurve
 	}
 	curve, err := growth(ctx, s, now, until)
@@ -56,14 +55,6 @@ func (d *drill) dateRange(ctx context.Context, s Source, median time.Time) (earl
 		late = median
 	}
 	return early, late, nil
-}
-
-func (d *drill) took(phase string) float64 {
-	i := slices.IndexFunc(d.report.Steps, func(s Step) bool { return s.Phase == phase })
-	if i < 0 {
-		return 0
-	}
-	return d.report.Steps[i].Duration
 }
 
 // loadCurve returns the growth of the load, which determines the amount of WAL to replay.
@@ -111,18 +102,12 @@ type recoverySample struct {
 
 // recoverySampleOf extracts the recovery time from the report of a crash drill. ok is false for other reports.
 func recoverySampleOf(p Report) (s recoverySample, ok bool) {
-	if p.Kind != Drill || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Phase == "restore" }) {
-		return s, false
-	}
 	if s.at = p.Horizon; s.at.IsZero() {
 		s.at = p.StartedAt
 	}
-	i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Phase == "recovery time" })
-	if i < 0 {
-		return s, false
-	}
-	s.took = time.Duration(p.Steps[i].Duration * float64(time.Millisecond))
-	return s, true
+	recovery := p.step("recovery time")
+	s.took = time.Duration(recovery.Duration * float64(time.Millisecond))
+	return s, p.Kind == Drill && recovery.Phase != "" && p.step("restore").Phase == ""
 }
 
 // goalExceededAt returns the date on which the recovery time exceeds the goal. It interpolates linearly between this

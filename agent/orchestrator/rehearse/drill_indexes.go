@@ -2,7 +2,6 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"strings"
@@ -12,9 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 )
-
-//go:embed sql/drill_indexes.sql
-var indexesSQL string
 
 // index is an index of a logged table, or one column of such an index.
 type index struct {
@@ -30,18 +26,12 @@ type index struct {
 	Words          bool   // the operator takes a tsquery
 }
 
-// indexes checks that each table's rows are present in its indexes. amcheck verifies every row of a B-tree but does not
+// checkIndexes checks that each table's rows are present in its indexes. amcheck verifies every row of a B-tree but does not
 // support other index types. PostgreSQL logs those page by page too, and their searches tolerate interrupted operations
 // such as page splits, so they need no repair after redo. They are therefore searched only for the most recently
 // written rows, which lie on the replayed pages.
-func (d *drill) indexes(ctx context.Context, server *local.Lease) Step {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return check("indexes", Unknown, sqlerr.From(err).Message)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	rows, _ := conn.Query(ctx, indexesSQL)
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[index])
+func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
+	all, err := queryRows[index](ctx, conn, sqlFile("drill_indexes"))
 	if err != nil {
 		return check("indexes", Unknown, sqlerr.From(err).Message)
 	}
@@ -77,20 +67,10 @@ func (d *drill) indexes(ctx context.Context, server *local.Lease) Step {
 	}
 	s := check("indexes", Pass, fmt.Sprintf("%d have all rows of their tables", whole))
 	if len(searched) > 0 {
-		s.Detail += fmt.Sprintf("; %d that are no B-trees find the rows that were written last", len(searched))
+		s.Detail += fmt.Sprintf("; %d that are not B-trees find the rows that were written last", len(searched))
 	}
 	return s
 }
-
-// Query templates with placeholders for an index's table, predicate, key, operator and search value.
-var (
-	//go:embed sql/drill_latest.sql
-	latestSQL string
-	//go:embed sql/drill_search.sql
-	searchSQL string
-	//go:embed sql/drill_words.sql
-	wordsSQL string
-)
 
 // search looks up the most recently written rows through an index, as the table owner, and returns the number not
 // found. It marks all other indexes of the table invalid, which is acceptable because the server is discarded after the
@@ -113,7 +93,7 @@ func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) 
 	defer owner.Close(context.WithoutCancel(ctx))
 	value := x.Key
 	if x.Words {
-		value = strings.ReplaceAll(wordsSQL, "/*key*/", x.Key)
+		value = strings.ReplaceAll(sqlFile("drill_words"), "/*key*/", x.Key)
 	}
 	fill := strings.NewReplacer("/*table*/", x.Table, "/*predicate*/", x.Predicate, "/*key*/", x.Key,
 		"/*operator*/", x.Operator, "/*value*/", value)
@@ -122,14 +102,14 @@ func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) 
 		return 0, err
 	}
 	var latest []string
-	if err := owner.QueryRow(ctx, fill.Replace(latestSQL)).Scan(&latest); err != nil || len(latest) == 0 {
+	if err := owner.QueryRow(ctx, fill.Replace(sqlFile("drill_latest"))).Scan(&latest); err != nil || len(latest) == 0 {
 		return 0, err
 	}
 	if _, err := owner.Exec(ctx,
 		"SET enable_indexscan = on; SET enable_bitmapscan = on; SET enable_seqscan = off"); err != nil {
 		return 0, err
 	}
-	search := fill.Replace(searchSQL)
+	search := fill.Replace(sqlFile("drill_search"))
 	rows, _ := owner.Query(ctx, "EXPLAIN "+search, latest)
 	plan, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {

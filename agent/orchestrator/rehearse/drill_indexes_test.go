@@ -26,8 +26,13 @@ func TestIndexes(t *testing.T) {
 		f.exec("shop", `SET ROLE clerk; CREATE INDEX `+name+` ON public."All kinds" USING `+kind)
 	}
 	lease := &local.Lease{Server: f.server, Name: "shop"}
-	s := (&drill{}).indexes(t.Context(), lease)
-	if s.Verdict != Pass || !strings.Contains(s.Detail, "13 that are no B-trees") { // with two of the shop
+	conn, err := lease.Connect(t.Context(), "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	s := checkIndexes(t.Context(), lease, conn)
+	if s.Verdict != Pass || !strings.Contains(s.Detail, "13 that are not B-trees") { // with two of the shop
 		t.Errorf("%s: %s", s.Verdict, s.Detail)
 	}
 	const those = ` WHERE indrelid = 'public."All kinds"'::regclass`
@@ -35,7 +40,7 @@ func TestIndexes(t *testing.T) {
 	f.exec("shop", `INSERT INTO public."All kinds"
 		SELECT 9999, 'new', 'new', '{new}', '{"new": 1}', '(-1,-1)', '[-9,-8]', 9999`)
 	f.exec("shop", "UPDATE pg_index SET indisready = true"+those)
-	s = (&drill{}).indexes(t.Context(), lease)
+	s = checkIndexes(t.Context(), lease, conn)
 	for name := range kinds {
 		if !strings.Contains(s.Detail, "public."+name+" does not find 1 of the last rows") {
 			t.Errorf("%s is not found out: %s: %s", name, s.Verdict, s.Detail)

@@ -2,7 +2,6 @@ package rehearse
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -13,9 +12,6 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
 )
-
-// drillLoad exceeds the length of any drill. The drill stops the load when it ends.
-const drillLoad = 24 * time.Hour
 
 type backgroundLoad struct {
 	begun, done chan struct{}
@@ -32,20 +28,11 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*background
 	if err != nil {
 		return nil, err
 	}
-	t := &trial{r: d.Runner, options: d.background, lease: server.Use(), source: source, load: &projection{high: 1}}
-	if d.background.projected && source.Predictor != nil {
-		p, err := d.project(ctx, source, server.Horizon, d.background)
-		var none *sqlerr.Error
-		switch {
-		case err == nil:
-			t.load = p
-		case !errors.As(err, &none) || none.Code != sqlerr.ObjectNotInState:
-			return nil, err
-		}
+	if l.load, err = d.loadOf(ctx, source, server.Horizon, d.background, true); err != nil {
+		return nil, err
 	}
-	t.load.statements = append(t.load.statements, d.background.own...)
-	l.load = t.load
-	if len(t.load.statements) == 0 {
+	t := &trial{r: d.Runner, options: d.background, lease: server.Use(), source: source, load: l.load}
+	if len(l.load.statements) == 0 {
 		close(l.done)
 		return l, nil
 	}
@@ -53,13 +40,18 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*background
 	if err != nil {
 		return nil, err
 	}
-	var once sync.Once
-	o.Duration, o.Progress = drillLoad, func(workload.Progress) { once.Do(func() { close(l.begun) }) }
+	l.start(ctx, o)
+	return l, nil
+}
+
+// start runs a load until ctx ends. It closes begun once calls are running, and done at the end.
+func (l *backgroundLoad) start(ctx context.Context, o workload.Options) {
+	begun := sync.OnceFunc(func() { close(l.begun) })
+	o.Duration, o.Progress = 30*24*time.Hour, func(workload.Progress) { begun() }
 	go func() {
 		defer close(l.done)
 		l.report, l.err = workload.Run(ctx, o)
 	}()
-	return l, nil
 }
 
 func (l *backgroundLoad) wait() Step {

@@ -1,7 +1,6 @@
 package rehearse
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,15 +23,10 @@ func openLog(dataDir string) serverLog {
 }
 
 func (l serverLog) read() string {
-	f, err := os.Open(l.path)
-	if err != nil {
-		return ""
+	text, _ := os.ReadFile(l.path) // Start truncates a large log
+	if int64(len(text)) >= l.from {
+		text = text[l.from:]
 	}
-	defer f.Close()
-	if st, err := f.Stat(); err == nil && st.Size() >= l.from { // otherwise the file was truncated
-		_, _ = f.Seek(l.from, io.SeekStart)
-	}
-	text, _ := io.ReadAll(io.LimitReader(f, 8<<20))
 	return string(text)
 }
 

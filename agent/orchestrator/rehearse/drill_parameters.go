@@ -20,18 +20,10 @@ type drillParameters struct {
 }
 
 var drillList = parameter.List[drillParameters]{
-	{Name: "kind", Read: func(d *drillParameters, v string) error {
-		return oneOf(v, "kind", &d.kind, "crash", "restore")
-	}},
-	{Name: "source", Read: func(d *drillParameters, v string) error {
-		return oneOf(v, "source", &d.source, "backup", "shadow")
-	}},
-	{Name: "damage", Read: func(d *drillParameters, v string) error {
-		return oneOf(v, "damage", &d.damage, "none", "wal")
-	}},
-	{Name: "synchronous_commit", Read: func(d *drillParameters, v string) error {
-		return oneOf(v, "synchronous_commit", &d.commit, "on", "off")
-	}},
+	choice("kind", func(d *drillParameters) *string { return &d.kind }, "crash", "restore"),
+	choice("source", func(d *drillParameters) *string { return &d.source }, "backup", "shadow"),
+	choice("damage", func(d *drillParameters) *string { return &d.damage }, "none", "wal"),
+	choice("synchronous_commit", func(d *drillParameters) *string { return &d.commit }, "on", "off"),
 	{Name: "statements", Read: func(d *drillParameters, v string) error { return readStatements(&d.background, v) }},
 	{Name: "only_statements", Read: func(d *drillParameters, v string) error { return readOnlyStatements(&d.background, v) }},
 	{Name: "roles", Read: func(d *drillParameters, v string) error { return readRoles(&d.background, v) }},
@@ -42,12 +34,14 @@ var drillList = parameter.List[drillParameters]{
 	{Name: "max_loss", Read: func(d *drillParameters, v string) error { return interval(v, "max_loss", &d.loss) }},
 }
 
-func oneOf(value, name string, to *string, allowed ...string) error {
-	if !slices.Contains(allowed, value) {
-		return parameter.Invalid(name, value, "Give "+strings.Join(allowed, " or ")+".")
-	}
-	*to = value
-	return nil
+// choice defines a parameter that has one of the allowed values.
+func choice[T any](name string, field func(*T) *string, allowed ...string) parameter.Definition[T] {
+	return parameter.Definition[T]{Name: name, Read: func(to *T, value string) error {
+		if *field(to) = value; !slices.Contains(allowed, value) {
+			return parameter.Invalid(name, value, "Give "+strings.Join(allowed, " or ")+".")
+		}
+		return nil
+	}}
 }
 
 func interval(value, name string, to *time.Duration) error {

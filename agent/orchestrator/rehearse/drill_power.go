@@ -34,9 +34,7 @@ func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 		if err == nil || ctx.Err() != nil {
 			return p, errors.Join(err, ctx.Err())
 		}
-		if !pace.Sleep(ctx, 50*time.Millisecond) {
-			return nil, ctx.Err()
-		}
+		pace.Sleep(ctx, 50*time.Millisecond)
 	}
 	return nil, errors.New("read the WAL flush LSN: suspended server processes held locks in every attempt")
 }

@@ -55,82 +55,76 @@ func (d *drill) restore(ctx context.Context) error {
 		return err
 	}
 	defer server.Release()
-	d.report.Source = server.Source
-	restored := time.Since(began)
-	s := phase("restore", restored)
-	if size, err := local.Size(server.DataDir()); err == nil {
-		s.Rewritten = size
-	}
-	d.add(s)
+	d.restored(server, time.Since(began))
 	last, err := server.Checkpoint(ctx)
 	if err != nil {
 		return fmt.Errorf("read the restored control file: %w", err)
 	}
-	log, took, err := d.startRestored(ctx, server)
-	if err != nil {
-		return err
+	d.step("recovery")
+	l, starting := openLog(server.DataDir()), time.Now()
+	if err := server.Start(ctx); err != nil {
+		return fmt.Errorf("start the restored server: %w", err)
 	}
-	d.rto = restored + took
-	d.add(d.recoveryTime())
-	d.step("check")
+	log, started := l.recovery(), time.Since(starting)
+	d.phases(log, started)
+	d.rto += started
+	if err := server.Adopt(ctx); err != nil { // not timed, because a real restore does not need it
+		return fmt.Errorf("open the restored server: %w", err)
+	}
 	return d.judgeRestored(ctx, server, max(last, log.last))
 }
 
-func (d *drill) startRestored(ctx context.Context, server *local.Lease) (recoveryLog, time.Duration, error) {
-	d.step("recovery")
-	l, began := openLog(server.DataDir()), time.Now()
-	if err := server.Start(ctx); err != nil {
-		return recoveryLog{}, 0, fmt.Errorf("start the restored server: %w", err)
+// restored records the end of the restore.
+func (d *drill) restored(server *local.Lease, took time.Duration) {
+	d.report.Source, d.rto = server.Source, took
+	s := phase("restore", took)
+	if size, err := local.Size(server.DataDir()); err == nil {
+		s.Rewritten = size
 	}
-	log, started := l.recovery(), time.Since(began)
-	d.phases(log, started)
-	if err := server.Adopt(ctx); err != nil { // not timed, because a real restore does not need it
-		return log, 0, fmt.Errorf("open the restored server: %w", err)
-	}
-	wrote, err := d.firstWrite(ctx, server)
-	return log, started + wrote, err
+	d.add(s)
 }
 
-func (d *drill) firstWrite(ctx context.Context, server *local.Lease) (time.Duration, error) {
+// judgeRestored times the first write on a restored server, and checks its data, which ends at the LSN last.
+func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last history.LSN) error {
 	began := time.Now()
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	_, err = conn.Exec(ctx, canaryTable)
-	if err == nil {
+	if _, err = conn.Exec(ctx, canaryTable); err == nil {
 		_, err = conn.Exec(ctx, canaryWrite, 1)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("write to the restored server: %w", err)
+		return fmt.Errorf("write to the restored server: %w", err)
 	}
 	wrote := time.Since(began)
-	d.add(phase("first write", wrote))
-	return wrote, nil
-}
-
-func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last history.LSN) error {
+	d.rto += wrote
+	d.add(phase("first write", wrote), d.recoveryTime())
+	d.step("check")
+	var identifier string
+	if err := conn.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&identifier); err != nil {
+		return err
+	}
 	after, err := d.inventory(ctx, server)
 	if err != nil {
 		return err
 	}
 	source, err := d.opts.Source(server.Source)
-	if err != nil {
-		return err
-	}
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var identifier string
-	if err := conn.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&identifier); err != nil {
-		return err
-	}
-	if identifier != source.SystemID || source.Past == nil {
+	switch {
+	case err != nil:
+	case d.source == "shadow" && source.Past == nil:
+		d.add(check("lost writes", Unknown, "no history of the primary is available"))
+	case d.source == "shadow":
+		if err = renumber(ctx, conn, source.Past, after); err == nil {
+			err = d.reportLostTransactions(ctx, source.Past, after, last)
+		}
+	case identifier != source.SystemID || source.Past == nil:
 		d.add(check("lost writes", Unknown, "the backup is not from this primary"))
-	} else if err := d.reportLostTransactions(ctx, source.Past, after, last+source.Raised); err != nil {
+	default:
+		err = d.reportLostTransactions(ctx, source.Past, after, last+source.Raised)
+	}
+	if err != nil {
 		return err
 	}
 	d.add(compareSequences(nil, after.behind))
@@ -173,9 +167,8 @@ func (d *drill) reportLostTransactions(ctx context.Context, past History, after 
 	}
 	d.add(s)
 	for _, t := range b.Transactions {
-		s := phase("lost transaction", -1)
-		s.Detail = fmt.Sprintf("%s, xid %d, %s: %s", t.At.Format("2006-01-02 15:04:05.000-07"), t.XID, t.LSN, t.Changes)
-		d.add(s)
+		at := t.At.Format("2006-01-02 15:04:05.000-07")
+		d.add(check("lost transaction", "", fmt.Sprintf("%s, xid %d, %s: %s", at, t.XID, t.LSN, t.Changes)))
 	}
 	if unknown != nil {
 		d.add(check("rows", Unknown, sqlerr.From(unknown).Message))
@@ -190,10 +183,10 @@ func compareCounts(tables []table, counts map[uint32]int64) Step {
 	var differ []string
 	same := 0
 	for oid, want := range counts {
-		i := slices.IndexFunc(tables, func(t table) bool { return t.oid == oid })
+		i := slices.IndexFunc(tables, func(t table) bool { return t.OID == oid })
 		switch {
 		case i >= 0 && tables[i].rows != want:
-			differ = append(differ, fmt.Sprintf("%s has %d rows in place of %d", tables[i].name, tables[i].rows, want))
+			differ = append(differ, fmt.Sprintf("%s has %d rows in place of %d", tables[i].Name, tables[i].rows, want))
 		case i >= 0:
 			same++
 		case want > 0:

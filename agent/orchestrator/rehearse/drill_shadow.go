@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
@@ -58,52 +60,18 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	}
 	defer server.Release()
 	times.enter("")
-	restored := time.Since(began)
-	d.report.Source = server.Source
-	source, err := d.opts.Source(server.Source)
-	if err != nil {
-		return err
-	}
-	d.report.Steps = append(d.report.Steps, times.all...)
-	s := phase("restore", restored)
-	if size, err := local.Size(server.DataDir()); err == nil {
-		s.Rewritten = size
-	}
-	d.add(s)
-	wrote, err := d.firstWrite(ctx, server)
-	if err != nil {
-		return err
-	}
-	d.rto = restored + wrote
-	d.add(d.recoveryTime())
-	d.step("check")
-	after, err := d.inventory(ctx, server)
-	if err != nil {
-		return err
-	}
-	if source.Past == nil {
-		d.add(check("lost writes", Unknown, "no history of the primary is available"))
-	} else if err := renumber(ctx, server, source.Past, after); err != nil {
-		return err
-	} else if err := d.reportLostTransactions(ctx, source.Past, after, last); err != nil {
-		return err
-	}
-	d.add(compareSequences(nil, after.behind))
-	return d.checkIntegrity(ctx, server)
+	d.add(times.all...)
+	d.restored(server, time.Since(began))
+	return d.judgeRestored(ctx, server, last)
 }
 
 // renumber replaces the table OIDs in the inventory with the primary's, by which the history identifies tables. A
 // server built from a schema dump has different OIDs.
-func renumber(ctx context.Context, server *local.Lease, past History, after *inventory) error {
+func renumber(ctx context.Context, conn *pgx.Conn, past History, after *inventory) error {
 	named, ok := past.(interface{ Readable() []change.Relation })
 	if !ok {
 		return nil
 	}
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
 	oids := map[uint32]uint32{}
 	for _, r := range named.Readable() {
 		var oid *uint32
@@ -116,7 +84,7 @@ func renumber(ctx context.Context, server *local.Lease, past History, after *inv
 		}
 	}
 	for i := range after.tables {
-		after.tables[i].oid = oids[after.tables[i].oid]
+		after.tables[i].OID = oids[after.tables[i].OID]
 	}
 	return nil
 }

@@ -3,16 +3,14 @@ package rehearse
 import (
 	"cmp"
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
-	"math"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // LoadRequest asks for a run of the projected load.
@@ -53,18 +51,18 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 		return nil, err
 	}
 	defer lease.Release()
-	end, err := r.reserve(q.Instance)
-	if err != nil {
-		return nil, err
+	if _, busy := r.loaded.LoadOrStore(q.Instance, true); busy { // concurrent loads would distort each other's latencies
+		return nil, sqlerr.New(sqlerr.ObjectInUse, "a load is already running on predictive instance %q", q.Instance).
+			WithHint("Wait for the load to finish (see foreshadow.operations), or cancel its statement. " +
+				"To run your own statements alongside the projected load, use WITH (statements = ...).")
 	}
-	defer end()
+	defer r.loaded.Delete(q.Instance)
 	if lease.Empty {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", q.Instance).
 			WithHint("Create one with fidelity = sample or full.")
 	}
-	t := &trial{r: r, options: o, lease: lease, report: &Report{Kind: Load, Instance: q.Instance, Source: lease.Source,
-		Horizon: lease.Horizon, StartedAt: r.opts.Now().UTC()}}
-	t.tester, t.report.Tester = q.Tester, q.Tester
+	t := &trial{r: r, options: o, lease: lease, tester: q.Tester, report: &Report{Kind: Load, Instance: q.Instance,
+		Source: lease.Source, Horizon: lease.Horizon, StartedAt: r.opts.Now().UTC(), Tester: q.Tester}}
 	if t.source, err = r.opts.Source(lease.Source); err != nil {
 		return nil, err
 	}
@@ -80,32 +78,11 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	return t.report, r.save(t.report)
 }
 
-// reserve reserves an instance for one load until end is called. Concurrent loads would distort each other's latencies.
-func (r *Runner) reserve(instance string) (end func(), err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.loaded[instance] {
-		return nil, sqlerr.New(sqlerr.ObjectInUse, "a load is already running on predictive instance %q", instance).
-			WithHint("Wait for the load to finish (see foreshadow.operations), or cancel its statement. " +
-				"To run your own statements alongside the projected load, use WITH (statements = ...).")
-	}
-	r.loaded[instance] = true
-	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.loaded, instance)
-	}, nil
-}
-
 func (t *trial) run(ctx context.Context, duration time.Duration) (err error) {
 	t.step("forecast", 0, 0, "")
-	t.load = &projection{high: 1}
-	if t.options.projected {
-		if t.load, err = t.r.project(ctx, t.source, t.lease.Horizon, t.options); err != nil {
-			return err
-		}
+	if t.load, err = t.r.loadOf(ctx, t.source, t.lease.Horizon, t.options, false); err != nil {
+		return err
 	}
-	t.load.statements = append(t.load.statements, t.options.own...)
 	o, err := t.workload(ctx)
 	if err != nil {
 		return err
@@ -116,11 +93,10 @@ func (t *trial) run(ctx context.Context, duration time.Duration) (err error) {
 	}
 	o.Duration, o.Goal = duration, &t.options.goal
 	p, err := workload.Run(ctx, o)
-	if err != nil {
-		return err
+	if err == nil {
+		t.judge(p)
 	}
-	t.judge(p)
-	return nil
+	return err
 }
 
 const headroomSteps = 12
@@ -152,7 +128,7 @@ func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	}
 	defer c.Close(context.WithoutCancel(ctx))
 	var free int
-	if err := c.QueryRow(ctx, freeConnectionsSQL).Scan(&free); err != nil {
+	if err := c.QueryRow(ctx, sqlFile("free_connections")).Scan(&free); err != nil {
 		return o, fmt.Errorf("read how many connections the instance has free: %w", err)
 	}
 	o.Connections = min(cmp.Or(t.options.connections, 20), max(1, free))
@@ -160,9 +136,6 @@ func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 }
 
 func (t *trial) factor() float64 { return cmp.Or(t.options.factor, t.lease.Load, 1) }
-
-//go:embed sql/free_connections.sql
-var freeConnectionsSQL string
 
 func (t *trial) connect(ctx context.Context) (*pgx.Conn, error) {
 	return t.lease.ConnectForLoad(ctx, unprivileged(t.tester.Role), t.lease.Name)
@@ -180,20 +153,16 @@ func (t *trial) dates(ctx context.Context, headroom float64) error {
 	if t.source.Growth == nil || t.load.hour.IsZero() || headroom == 0 {
 		return nil
 	}
-	from, days, err := t.source.Growth(ctx, t.load.hour)
+	curve, err := loadCurve(ctx, t.source, time.Time{}, t.load.hour)
 	if err != nil {
 		return err
 	}
-	if len(days) == 0 {
+	if len(curve) == 0 {
 		t.report.Reason += "; dates need three weeks of measured load"
 		return nil
 	}
-	const day = 24 * time.Hour
-	curve := make([]workload.Growth, len(days))
-	for i, q := range days {
-		curve[i] = workload.Growth{At: from.Add(time.Duration(i+1) * day).UTC(), P10: q.P10, P50: q.P50, P90: q.P90}
-	}
-	then := days[int(math.Min(math.Max(0, float64(t.load.hour.Sub(from)/day)), float64(len(days)-1)))].P50
+	day := int(t.load.hour.Sub(curve[0].At.AddDate(0, 0, -1)) / (24 * time.Hour))
+	then := curve[min(max(0, day), len(curve)-1)].P50
 	d := workload.Reached(headroom*then*t.load.high, curve)
 	t.report.P10, t.report.P50, t.report.P90 = d.P10, d.P50, d.P90
 	return nil

@@ -27,6 +27,21 @@ type projection struct {
 	high        float64 // ratio of the requested quantile to the median
 }
 
+// loadOf returns the forecast load and the user's statements. If optional is set, a missing forecast is not an error.
+func (r *Runner) loadOf(ctx context.Context, s Source, horizon time.Time, o loadOptions, optional bool) (*projection, error) {
+	load := &projection{high: 1}
+	if o.projected && (s.Predictor != nil || !optional) {
+		p, err := r.project(ctx, s, horizon, o)
+		if err == nil {
+			load = p
+		} else if !optional || sqlerr.Code(err) != sqlerr.ObjectNotInState {
+			return nil, err
+		}
+	}
+	load.statements = append(load.statements, o.own...)
+	return load, nil
+}
+
 // project returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
 // If the horizon has passed, it uses the next 24 hours.
 func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loadOptions) (*projection, error) {

@@ -97,12 +97,7 @@ func missed(b *workload.Breach) string {
 	if b.Statement == "" {
 		return b.Reason
 	}
-	const longest = 100
-	text := []rune(b.Statement)
-	if len(text) > longest {
-		text = append(text[:longest], '…')
-	}
-	return b.Reason + ": " + string(text)
+	return b.Reason + ": " + oneLine(b.Statement)
 }
 
 // unexecutedShare returns the fraction of the load that was skipped or failed, and so has no meaningful latency.

@@ -6,7 +6,6 @@ package rehearse
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"time"
@@ -68,11 +67,11 @@ type Options struct {
 // Runner runs rehearsals and stores their reports. It is safe for concurrent use.
 type Runner struct {
 	opts     Options
+	loaded   sync.Map       // names of the instances on which a load runs
 	removing sync.WaitGroup // background cleanup of canceled drills
 
 	mu      sync.Mutex
-	reports []Report        // oldest first
-	loaded  map[string]bool // instances on which a load runs
+	reports []Report // oldest first
 }
 
 // New returns a Runner and loads the stored reports.
@@ -84,8 +83,8 @@ func New(o Options) (*Runner, error) {
 		o.Now = time.Now
 	}
 	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(io.Discard, nil))
+		o.Log = slog.New(slog.DiscardHandler)
 	}
-	r := &Runner{opts: o, loaded: map[string]bool{}}
+	r := &Runner{opts: o}
 	return r, r.load()
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -72,7 +71,7 @@ func (r *Runner) CheckRelease(q ReleaseRequest) error {
 }
 
 func (r *Runner) newRelease(q ReleaseRequest) (t *release, err error) {
-	t = &release{ReleaseRequest: q, runner: r, subject: "the migration", differs: map[int]bool{},
+	t = &release{ReleaseRequest: q, runner: r, subject: "the migration",
 		report: &Report{Kind: Release, Instance: q.Instance, Tester: q.Tester}}
 	t.Role, t.Settings = unprivileged(q.Role), map[string]string{}
 	for name, value := range q.Settings {
@@ -126,7 +125,7 @@ func (t *release) run(ctx context.Context) (err error) {
 	if t.source, err = t.runner.opts.Source(t.report.Source); err != nil {
 		return err
 	}
-	if err := t.project(ctx); err != nil {
+	if t.projection, err = t.runner.loadOf(ctx, t.source, t.report.Horizon, t.options.load, true); err != nil {
 		return err
 	}
 	change := t.during
@@ -154,31 +153,16 @@ func (t *release) run(ctx context.Context) (err error) {
 	return nil
 }
 
-func (t *release) project(ctx context.Context) error {
-	t.projection = &projection{high: 1}
-	if t.options.load.projected {
-		p, err := t.runner.project(ctx, t.source, t.report.Horizon, t.options.load)
-		switch {
-		case err == nil:
-			t.projection = p
-		case sqlerr.Code(err) != sqlerr.ObjectNotInState:
-			return err
-		}
-	}
-	t.projection.statements = append(t.projection.statements, t.options.load.own...)
-	return nil
-}
-
 func (t *release) before(ctx context.Context) error {
 	for _, c := range []*local.Lease{t.baseline, t.candidate} {
-		if _, err := t.load(ctx, c, t.options.duration/4, false, nil); err != nil {
+		if err := t.measure(ctx, "warm up", c); err != nil {
 			return err
 		}
 	}
-	if err := t.measure(ctx, "baseline", t.baseline, false); err != nil {
+	if err := t.measure(ctx, "baseline", t.baseline); err != nil {
 		return err
 	}
-	return t.measure(ctx, "before", t.candidate, false)
+	return t.measure(ctx, "before", t.candidate)
 }
 
 // after measures the copies alternately until no query appears slower, for at most confirmations rounds. Interference
@@ -189,7 +173,7 @@ func (t *release) after(ctx context.Context) error {
 		return nil
 	}
 	for i := range confirmations {
-		err := t.measure(ctx, "after", t.candidate, true)
+		err := t.measure(ctx, "after", t.candidate)
 		if sqlerr.Code(err) == sqlerr.ObjectNotInState { // the change broke every statement
 			t.report.Steps = append(t.report.Steps, check("load", Fail, "no statement can run after "+t.subject))
 			return nil
@@ -197,7 +181,7 @@ func (t *release) after(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := t.measure(ctx, "baseline", t.baseline, false); err != nil {
+		if err := t.measure(ctx, "baseline", t.baseline); err != nil {
 			return err
 		}
 		if i > 0 && len(t.slower()) == 0 {
@@ -205,28 +189,6 @@ func (t *release) after(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// load runs the load on a copy. After the migration, the new version's statements run alongside the old ones, as in a
-// rolling deployment. If begun is not nil, it is called once calls are running.
-func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, migrated bool,
-	begun func()) (*workload.Report, error) {
-	o, err := t.workload(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	o.Duration = d
-	if begun != nil {
-		o.Progress = func(workload.Progress) { begun() }
-	}
-	if migrated {
-		o.Statements = slices.Concat(o.Statements, t.options.after)
-	}
-	p, err := workload.Run(ctx, o)
-	if err != nil {
-		err = fmt.Errorf("run the load: %w", err)
-	}
-	return p, err
 }
 
 func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Options, error) {
@@ -237,50 +199,56 @@ func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Option
 	return o, err
 }
 
-func (t *release) measure(ctx context.Context, phase string, c *local.Lease, migrated bool) error {
+// measure runs the load on a copy. After the change, the new version's statements run alongside the old ones, as in a
+// rolling deployment. The warm-up is shorter, and is not recorded.
+func (t *release) measure(ctx context.Context, phase string, c *local.Lease) error {
 	t.step(phase, int64(len(t.runs)), 0, "runs")
-	p, err := t.load(ctx, c, t.options.duration, migrated, nil)
+	o, err := t.workload(ctx, c)
 	if err != nil {
 		return err
 	}
-	t.runs = append(t.runs, loadRun{phase, migrated, p})
+	switch phase {
+	case "warm up":
+		o.Duration /= 4
+	case "after":
+		o.Statements = slices.Concat(o.Statements, t.options.after)
+	}
+	p, err := workload.Run(ctx, o)
+	if err != nil {
+		return fmt.Errorf("run the load: %w", err)
+	}
+	if phase != "warm up" {
+		t.runs = append(t.runs, loadRun{phase, phase == "after", p})
+	}
 	return nil
 }
 
 func (t *release) during(ctx context.Context) error {
-	const longest = 30 * 24 * time.Hour
+	o, err := t.workload(ctx, t.candidate)
+	if err != nil {
+		return err
+	}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	flowing := make(chan struct{})
-	begun := sync.OnceFunc(func() { close(flowing) })
-	type outcome struct {
-		report *workload.Report
-		err    error
-	}
-	ended := make(chan outcome, 1)
-	go func() {
-		p, err := t.load(running, t.candidate, longest, false, begun)
-		ended <- outcome{p, err}
-	}()
+	l := &backgroundLoad{begun: make(chan struct{}), done: make(chan struct{})}
+	l.start(running, o)
 	select {
-	case out := <-ended:
-		return out.err
-	case <-flowing:
+	case <-l.done:
+		return l.err
+	case <-l.begun:
 	}
 	before := t.runs[len(t.runs)-1].report
-	err := t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds())
-	if err == nil {
+	if err = t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds()); err == nil {
 		pace.Sleep(ctx, drainTime)
 	}
 	stop()
-	out := <-ended
-	if err != nil || ctx.Err() != nil {
+	if <-l.done; err != nil || ctx.Err() != nil {
 		return errors.Join(err, ctx.Err())
 	}
-	if out.report == nil {
-		return out.err
+	if l.report == nil {
+		return l.err
 	}
-	t.runs = append(t.runs, loadRun{"during", false, out.report})
+	t.runs = append(t.runs, loadRun{"during", false, l.report})
 	return nil
 }
 
@@ -315,10 +283,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	stop := m.locks.start(ctx)
 	t.refused, err = m.run(ctx)
 	stop()
-	if err = errors.Join(err, lookAgain()); err == nil {
-		err = m.locks.err
-	}
-	if err != nil {
+	if err = errors.Join(err, lookAgain(), m.locks.err); err != nil {
 		return fmt.Errorf("run the migration: %w", err)
 	}
 	m.locks.fill(m.steps, t.rate())

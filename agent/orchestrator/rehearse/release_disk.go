@@ -2,8 +2,11 @@ package rehearse
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/cluster/pace"
@@ -24,28 +27,20 @@ func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() erro
 	}
 	w.before, w.peak = w.last, w.last
 	running, cancel := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() { ended <- w.run(running) }()
+	var watcher errgroup.Group
+	watcher.Go(func() (err error) { // spends at most a tenth of the time measuring, regardless of the number of files
+		const often = 50 * time.Millisecond
+		for rest := often; err == nil && pace.Sleep(running, rest); {
+			began := time.Now()
+			err = w.measure()
+			rest = max(often, 9*time.Since(began))
+		}
+		return err
+	})
 	return func() error {
 		cancel()
-		if err := <-ended; err != nil {
-			return err
-		}
-		return w.measure()
+		return errors.Join(watcher.Wait(), w.measure())
 	}, nil
-}
-
-// run spends at most a tenth of the time measuring, regardless of the number of files.
-func (w *diskWatch) run(ctx context.Context) error {
-	const often = 50 * time.Millisecond
-	for rest := often; pace.Sleep(ctx, rest); {
-		began := time.Now()
-		if err := w.measure(); err != nil {
-			return err
-		}
-		rest = max(often, 9*time.Since(began))
-	}
-	return nil
 }
 
 func (w *diskWatch) measure() (err error) {
@@ -72,7 +67,7 @@ func (w *diskWatch) needs(steps []Step, replayRate float64) *Needs {
 func (n *Needs) String() string {
 	text := "it takes " + units.Size(float64(n.DiskPeak)) + " of disk at most"
 	if n.DiskGrowth > 0 {
-		text += ", " + units.Size(float64(n.DiskGrowth)) + " for good"
+		text += ", " + units.Size(float64(n.DiskGrowth)) + " permanently"
 	}
 	if n.ReplicaLag < 0 {
 		return text + "; how far replicas fall behind is unknown until RUN DRILL has measured it"

@@ -28,13 +28,7 @@ func (t *release) judge() {
 		}
 	}
 	p.Statements = t.lines()
-	var unchanged []*workload.Report
-	for _, r := range t.runs {
-		if !r.migrated && r.phase != "during" {
-			unchanged = append(unchanged, r.report)
-		}
-	}
-	if len(unchanged) > 0 {
+	if unchanged := t.unchanged(); len(unchanged) > 0 {
 		p.Fidelity = t.projection.fidelity(unchanged...)
 	}
 	p.Verdict, p.Reason = t.verdict()
@@ -47,6 +41,16 @@ func (t *release) judge() {
 	if p.Fidelity != nil {
 		p.Reason += "; " + p.Fidelity.String()
 	}
+}
+
+// unchanged returns the reports of the runs without the change.
+func (t *release) unchanged() (reports []*workload.Report) {
+	for _, r := range t.runs {
+		if !r.migrated && r.phase != "during" {
+			reports = append(reports, r.report)
+		}
+	}
+	return reports
 }
 
 func (t *release) verdict() (verdict, reason string) {
@@ -69,8 +73,7 @@ func (t *release) verdict() (verdict, reason string) {
 	}
 	if worst.LongestBlock > inMS(t.options.maxBlock) {
 		return Fail, fmt.Sprintf("%s blocked calls (%d), the longest for %s; it held %s for %s", oneLine(worst.Text),
-			worst.Blocked,
-			units.Milliseconds(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), units.Milliseconds(worst.Held))
+			worst.Blocked, units.Milliseconds(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), units.Milliseconds(worst.Held))
 	}
 	if broken := t.broken(); broken != "" {
 		return Fail, broken
@@ -80,10 +83,14 @@ func (t *release) verdict() (verdict, reason string) {
 		return Fail, fmt.Sprintf("%s takes %s after %s, %s before", oneLine(s.text), units.Duration(s.after),
 			t.subject, units.Duration(s.before))
 	}
-	switch judged := t.judged(); {
+	judged := false
+	for i := range t.projection.statements {
+		judged = judged || t.each(i, func(loadRun, workload.Result) {})
+	}
+	switch {
 	case len(t.projection.statements) == 0:
 		return Unknown, t.subject + " ran, but there was no load to judge it by"
-	case judged == 0:
+	case !judged:
 		return Unknown, fmt.Sprintf("%s ran, but no statement was called %d times in each run of the load",
 			t.subject, minCalls)
 	case t.projection.unexecutedShare(t.runs[0].report) > 0.5:
@@ -94,8 +101,7 @@ func (t *release) verdict() (verdict, reason string) {
 		return Pass, "no query got slower, failed or returned other rows"
 	case worst.Blocked > 0:
 		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower",
-			units.Milliseconds(worst.LongestBlock),
-			oneLine(worst.Text))
+			units.Milliseconds(worst.LongestBlock), oneLine(worst.Text))
 	}
 	return Pass, "no call was blocked, and no query got slower"
 }
@@ -139,15 +145,6 @@ func (t *release) slower() []slowdown {
 	return out
 }
 
-func (t *release) judged() (n int) {
-	for i := range t.projection.statements {
-		if t.each(i, func(loadRun, workload.Result) {}) {
-			n++
-		}
-	}
-	return n
-}
-
 // each calls f with a statement's result in each run before or after the migration. It returns false if any run has too
 // few calls.
 func (t *release) each(index int, f func(loadRun, workload.Result)) bool {
@@ -177,9 +174,9 @@ var aboutServer = regexp.MustCompile(`(?i)\b(pg_|information_schema\b|version\(|
 // is new.
 func (t *release) broken() string {
 	usual := map[int]float64{} // highest failure rate without the migration
-	for _, r := range t.runs {
-		for _, q := range r.report.Statements {
-			if !r.migrated && r.phase != "during" && q.Calls > 0 {
+	for _, r := range t.unchanged() {
+		for _, q := range r.Statements {
+			if q.Calls > 0 {
 				usual[q.Index] = max(usual[q.Index], failing(q))
 			}
 		}
@@ -260,10 +257,7 @@ func (t *release) lines() (out []Statement) {
 }
 
 func errorCodes(q workload.Result) string {
-	var out []string
-	out = slices.AppendSeq(out, maps.Keys(q.Errors))
-	slices.Sort(out)
-	return strings.Join(out, ", ")
+	return strings.Join(slices.Sorted(maps.Keys(q.Errors)), ", ")
 }
 
 func oneLine(text string) string {

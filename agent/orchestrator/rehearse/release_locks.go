@@ -3,9 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,9 +14,6 @@ import (
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 )
-
-//go:embed sql/release_locks.sql
-var releaseLocksSQL string
 
 // lockPollInterval is the polling interval for locks, and so the precision of lock times. Locks are also polled after
 // each statement, so that short statements are not missed.
@@ -38,8 +33,7 @@ func (n lockName) onTable() bool {
 func (l *lockTimes) stronger(than *lockTimes) int {
 	table := func(l *lockTimes) int { return map[bool]int{true: 1}[l.onTable()] }
 	return cmp.Or(cmp.Compare(lockMode(l.mode), lockMode(than.mode)), table(l)-table(than),
-		cmp.Compare(l.held(), than.held()),
-		cmp.Compare(than.relation, l.relation))
+		cmp.Compare(l.held(), than.held()), cmp.Compare(than.relation, l.relation))
 }
 
 type lockTimes struct {
@@ -76,23 +70,20 @@ type lockWatch struct {
 
 func newLockWatch(conn *pgx.Conn, pid uint32, full int) *lockWatch {
 	return &lockWatch{pid: pid, full: full, conn: conn, locks: map[lockName]*lockTimes{},
-		blocks:  map[string]*blockedCall{},
-		stalled: map[int]time.Duration{}}
+		blocks: map[string]*blockedCall{}, stalled: map[int]time.Duration{}}
 }
 
 func (w *lockWatch) start(ctx context.Context) (stop func()) {
 	running, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
-	watcher.Go(func() { w.run(running) })
+	watcher.Go(func() {
+		for range pace.Ticks(running, lockPollInterval) {
+			w.poll(context.WithoutCancel(ctx))
+		}
+	})
 	return func() {
 		cancel()
 		watcher.Wait()
-	}
-}
-
-func (w *lockWatch) run(ctx context.Context) {
-	for range pace.Ticks(ctx, lockPollInterval) {
-		w.poll(context.WithoutCancel(ctx))
 	}
 }
 
@@ -105,13 +96,14 @@ func (w *lockWatch) begin(ctx context.Context, step int) int64 {
 
 // lockRow is a row of sql/release_locks.sql.
 type lockRow struct {
-	pid      *int32
-	relation *string
-	mode     *string
-	granted  *bool
-	since    *time.Time
-	behind   []int32
-	load     *bool
+	At             time.Time
+	WAL            int64
+	PID            int32 // 0 in the only row if there are no locks
+	Relation, Mode string
+	Granted        bool
+	Since          *time.Time
+	Behind         []int32
+	Load           bool
 }
 
 // poll polls the locks once and returns the WAL position. The first error is kept in w.err.
@@ -119,47 +111,25 @@ func (w *lockWatch) poll(ctx context.Context) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	asked := time.Now()
-	rows, err := w.conn.Query(ctx, releaseLocksSQL, int32(w.pid))
+	all, err := queryRows[lockRow](ctx, w.conn, sqlFile("release_locks"), int32(w.pid))
 	if err != nil {
-		w.fail(err)
+		w.err = cmp.Or(w.err, fmt.Errorf("watch locks: %w", err))
 		return w.wal
 	}
-	var at time.Time
-	var all []lockRow
-	var s lockRow
-	_, err = pgx.ForEachRow(rows, []any{&at, &w.wal, &s.pid, &s.relation, &s.mode, &s.granted, &s.since, &s.behind,
-		&s.load},
-		func() error {
-			if s.pid != nil {
-				all = append(all, s)
-			}
-			s = lockRow{}
-			return nil
-		})
-	if err != nil {
-		w.fail(err)
-		return w.wal
-	}
-	w.recordLocks(at, all)
-	w.recordBlocked(at, all)
-	w.at, w.asked = at, asked
+	w.recordLocks(all[0].At, all)
+	w.recordBlocked(all[0].At, all)
+	w.at, w.asked, w.wal = all[0].At, asked, all[0].WAL
 	return w.wal
-}
-
-func (w *lockWatch) fail(err error) {
-	if w.err == nil {
-		w.err = fmt.Errorf("watch locks: %w", err)
-	}
 }
 
 // recordLocks records the migration's locks. A new lock counts as taken at the previous poll.
 func (w *lockWatch) recordLocks(at time.Time, all []lockRow) {
 	seen := map[lockName]bool{}
 	for _, s := range all {
-		if *s.pid != int32(w.pid) || *s.relation == "" {
+		if s.PID != int32(w.pid) || s.Relation == "" {
 			continue
 		}
-		name := lockName{*s.relation, *s.mode}
+		name := lockName{s.Relation, s.Mode}
 		seen[name] = true
 		l := w.locks[name]
 		if l == nil {
@@ -167,10 +137,10 @@ func (w *lockWatch) recordLocks(at time.Time, all []lockRow) {
 			w.locks[name] = l
 		}
 		switch {
-		case !*s.granted:
+		case !s.Granted:
 			l.waits = true
-			if s.since != nil {
-				l.waited = at.Sub(*s.since)
+			if s.Since != nil {
+				l.waited = at.Sub(*s.Since)
 			}
 		case !l.gained:
 			l.gained, l.since = true, w.at
@@ -194,22 +164,22 @@ func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 	for grown := true; grown; {
 		grown = false
 		for _, s := range all {
-			if !held[*s.pid] && slices.ContainsFunc(s.behind, func(pid int32) bool { return held[pid] }) {
-				held[*s.pid], grown = true, true
+			if !held[s.PID] && slices.ContainsFunc(s.Behind, func(pid int32) bool { return held[pid] }) {
+				held[s.PID], grown = true, true
 			}
 		}
 	}
 	waiting, culprit := 0, 0
 	for _, s := range all {
-		if !held[*s.pid] || !*s.load || *s.granted || s.since == nil {
+		if !held[s.PID] || !s.Load || s.Granted || s.Since == nil {
 			continue
 		}
 		waiting++
-		key := fmt.Sprint(*s.pid, s.since.UnixMicro())
+		key := fmt.Sprint(s.PID, s.Since.UnixMicro())
 		if w.blocks[key] == nil {
-			w.blocks[key] = &blockedCall{step: w.culprit(*s.relation)}
+			w.blocks[key] = &blockedCall{step: w.culprit(s.Relation)}
 		}
-		w.blocks[key].took = at.Sub(*s.since)
+		w.blocks[key].took = at.Sub(*s.Since)
 		culprit = w.blocks[key].step
 	}
 	if waiting >= w.full && !w.at.IsZero() {
@@ -288,13 +258,10 @@ func (l *lockTimes) held() time.Duration {
 	return max(0, l.until.Sub(l.since))
 }
 
-var innerCapital = regexp.MustCompile(`(.)([A-Z])`)
-
 // lockMode reads a name such as AccessExclusiveLock.
 func lockMode(name string) risk.Lock {
-	words := strings.ToUpper(innerCapital.ReplaceAllString(strings.TrimSuffix(name, "Lock"), "$1 $2"))
 	for l := risk.AccessShare; l <= risk.AccessExclusive; l++ {
-		if l.String() == words {
+		if strings.EqualFold(strings.ReplaceAll(l.String(), " ", "")+"Lock", name) {
 			return l
 		}
 	}

@@ -2,7 +2,6 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"slices"
@@ -18,9 +17,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-//go:embed sql/release_files.sql
-var releaseFilesSQL string
-
 // migration runs a script as a migration tool would, and measures each statement.
 type migration struct {
 	parts             []risk.Part
@@ -29,13 +25,13 @@ type migration struct {
 	retries           int
 	pause             time.Duration // delay before a retry
 
-	conn  *pgx.Conn // runs the script
-	watch *pgx.Conn // owner's connection for queries between transactions
-	locks *lockWatch
-	idle  float64 // WAL bytes per second from the load alone
-	steps []Step
-	works []risk.Work // of each step
-	files map[uint32]tableFile
+	conn   *pgx.Conn // runs the script
+	watch  *pgx.Conn // owner's connection for queries between transactions
+	locks  *lockWatch
+	idle   float64 // WAL bytes per second from the load alone
+	steps  []Step
+	partOf []int // for each step, an index in parts
+	files  map[uint32]tableFile
 }
 
 // retryableCodes lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
@@ -104,11 +100,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 		step.Phase = fmt.Sprintf("migration, try %d", tries+1)
 	}
 	m.steps = append(m.steps, step)
-	var work risk.Work
-	if part < len(m.planned) {
-		work = m.planned[part]
-	}
-	m.works = append(m.works, work)
+	m.partOf = append(m.partOf, part)
 	own := m.idleSession() && !p.Alone && !p.Code
 	if own {
 		if _, err := m.conn.Exec(ctx, "BEGIN"); err != nil {
@@ -162,8 +154,8 @@ func (m *migration) afterTransaction(ctx context.Context) error {
 		return err
 	}
 	for oid, f := range now {
-		if old, ok := m.files[oid]; ok && old.node != f.node && len(m.steps) > 0 {
-			m.steps[writer(locks, f.table, len(m.steps)-1)].Rewritten += f.size
+		if old, ok := m.files[oid]; ok && old.Node != f.Node && len(m.steps) > 0 {
+			m.steps[writer(locks, f.Table, len(m.steps)-1)].Rewritten += f.Size
 		}
 	}
 	m.files = now
@@ -182,25 +174,23 @@ func (m *migration) blame(e *pgconn.PgError) {
 // refusal formats an error without row values.
 func refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
 
+// tableFile is a row of sql/release_files.sql.
 type tableFile struct {
-	node  uint32
-	table string
-	size  int64
+	OID, Node uint32
+	Table     string
+	Size      int64
 }
 
 func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, error) {
-	rows, err := conn.Query(ctx, releaseFilesSQL)
+	files, err := queryRows[tableFile](ctx, conn, sqlFile("release_files"))
 	if err != nil {
 		return nil, fmt.Errorf("read the files of tables: %w", err)
 	}
 	out := map[uint32]tableFile{}
-	var oid uint32
-	var f tableFile
-	_, err = pgx.ForEachRow(rows, []any{&oid, &f.node, &f.table, &f.size}, func() error {
-		out[oid] = f
-		return nil
-	})
-	return out, err
+	for _, f := range files {
+		out[f.OID] = f
+	}
+	return out, nil
 }
 
 // superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an

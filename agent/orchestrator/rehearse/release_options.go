@@ -1,7 +1,6 @@
 package rehearse
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/parameter"
-	"foreshadow/sql/units"
 )
 
 // releaseOptions holds the parameters of TEST RELEASE, including those of the load.
@@ -32,45 +30,32 @@ var changeParameters = map[string]parameter.List[releaseOptions]{Release: {
 		return parameter.Int(v, "retries", 0, 100, &o.retries)
 	}},
 }, Upgrade: {
-	{Name: "mode", Read: func(o *releaseOptions, v string) error {
-		return oneOf(v, "mode", &o.mode, "link", "copy", "clone", "copy-file-range", "swap")
-	}},
+	choice("mode", func(o *releaseOptions) *string { return &o.mode }, "link", "copy", "clone", "copy-file-range", "swap"),
 	{Name: "jobs", Read: func(o *releaseOptions, v string) error { return parameter.Int(v, "jobs", 1, 64, &o.jobs) }},
 }}
 
 var releaseParameters = parameter.List[releaseOptions]{
 	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readDuration(v, "duration", &o.duration) }},
 	{Name: "statements_after", Read: readStatementsAfter},
-	{Name: "statements", Read: readLater},
-	{Name: "only_statements", Read: readLater},
-	{Name: "roles", Read: readLater},
-	{Name: "hour", Read: readLater},
-	{Name: "load", Read: readLater},
-	{Name: "quantile", Read: readLater},
-	{Name: "connections", Read: readLater},
 }
 
-// readLater accepts a parameter that readLoadOptions parses later.
-func readLater(*releaseOptions, string) error { return nil }
-
-func readReleaseOptions(kind string, params map[string]string) (releaseOptions, error) {
-	o := releaseOptions{duration: 10 * time.Second, maxBlock: time.Second, transaction: "auto", mode: "link", jobs: 1}
-	if err := slices.Concat(changeParameters[kind], releaseParameters).Read(&o, kind+" test", params); err != nil {
-		return o, err
+func readReleaseOptions(kind string, params map[string]string) (o releaseOptions, err error) {
+	o = releaseOptions{duration: 10 * time.Second, maxBlock: time.Second, transaction: "auto", mode: "link", jobs: 1}
+	list, load := slices.Concat(changeParameters[kind], releaseParameters), map[string]string{}
+	for _, name := range strings.Fields("statements only_statements roles hour load quantile connections") {
+		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {
+			load[name] = v
+			return nil
+		}})
 	}
-	load := maps.Clone(params)
-	maps.DeleteFunc(load, func(name, _ string) bool {
-		return !slices.ContainsFunc(loadParameters, func(p parameter.Definition[loadOptions]) bool { return p.Name == name })
-	})
-	var err error
-	o.load, err = readLoadOptions(load)
+	if err = list.Read(&o, kind+" test", params); err == nil {
+		o.load, err = readLoadOptions(load)
+	}
 	return o, err
 }
 
 func readDuration(v, name string, to *time.Duration) error {
-	i, err := units.ParseInterval(v)
-	start := time.Unix(0, 0).UTC()
-	if *to = i.Add(start).Sub(start); err != nil || *to < time.Millisecond || *to > 24*time.Hour {
+	if interval(v, name, to) != nil || *to < time.Millisecond || *to > 24*time.Hour {
 		return parameter.Invalid(name, v, "Give an interval of at most a day, such as '10 s' or '500 ms'.")
 	}
 	return nil

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/inside"
@@ -25,28 +24,15 @@ import (
 	"foreshadow/sql/units"
 )
 
-var (
-	// safeSettings holds patterns of the settings that name no file, program, library or host and grant no privilege.
-	//go:embed safe_settings.txt
-	safeSettings string
-	//go:embed sql/settings_check.sql
-	settingsCheckSQL string
-	//go:embed sql/settings_overrides.sql
-	settingsOverridesSQL string
-	//go:embed sql/upgrade_guard.sql
-	upgradeGuardSQL string
-	//go:embed sql/upgrade_unguard.sql
-	upgradeUnguardSQL string
-	//go:embed sql/upgrade_before.sql
-	upgradeBeforeSQL string
-	//go:embed sql/upgrade_findings.sql
-	upgradeFindingsSQL string
-)
+// safeSettings holds patterns of the settings that name no file, program, library or host and grant no privilege.
+//
+//go:embed safe_settings.txt
+var safeSettings string
 
 func (t *release) checkSettings() error {
 	for name := range t.Settings {
 		if !slices.ContainsFunc(strings.Fields(safeSettings), func(pattern string) bool {
-			ok, _ := path.Match(pattern, strings.ToLower(name))
+			ok, _ := path.Match(pattern, name)
 			return ok
 		}) {
 			return sqlerr.New(sqlerr.InsufficientPrivilege, "setting %q cannot be tested", name).
@@ -73,13 +59,13 @@ func (t *release) checkCandidate(ctx context.Context) error {
 	case t.Upgrade != 0 && t.Upgrade <= c.Version():
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", c.Name, c.Version()).
 			WithHint("Instances use the newest installed version unless the agent's setting pg-bin names another.")
-	case c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.analyzes() && t.Upgrade == 0):
+	case c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.Settings["default_statistics_target"] != ""):
 		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
 			WithHint("Create an instance with fidelity = full.")
 	case t.Upgrade != 0:
 		return nil
 	}
-	problems, err := ownerRows[struct{ Message, Hint string }](ctx, c, settingsCheckSQL, t.Settings, c.Memory)
+	problems, err := ownerRows[struct{ Message, Hint string }](ctx, c, sqlFile("settings_check"), t.Settings, c.Memory)
 	if len(problems) > 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "%s", problems[0].Message).WithHint("%s", problems[0].Hint)
 	}
@@ -88,22 +74,25 @@ func (t *release) checkCandidate(ctx context.Context) error {
 			err = c.Exec(ctx, inside.Owner, c.Name, "ALTER SYSTEM SET "+quote.Ident(name)+" = "+quote.Literal(value))
 		}
 	}
+	return userError(err)
+}
+
+// userError passes on an error of PostgreSQL that cannot contain row values.
+func userError(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return sqlerr.New(e.Code, "%s", e.Message).WithHint("%s", e.Hint)
 	}
 	return err
 }
 
-func (t *release) analyzes() bool {
-	return t.Upgrade != 0 || t.Settings["default_statistics_target"] != ""
-}
-
 // changeServer upgrades the candidate or restarts it with the new settings. It compares results just before and after,
 // when the candidate's rows are the same. The baseline reveals the calls whose results vary anyway, as with now().
 func (t *release) changeServer(ctx context.Context) error {
-	change := t.applySettings
-	if t.Upgrade != 0 {
-		change = t.upgrade
+	change := func(ctx context.Context) error {
+		if t.lap = time.Now(); t.Upgrade != 0 {
+			return t.upgrade(ctx)
+		}
+		return t.applySettings(ctx)
 	}
 	if t.baseline == nil {
 		return change(ctx)
@@ -127,12 +116,24 @@ func (t *release) changeServer(ctx context.Context) error {
 		t.step("results", int64(i), 4, "runs")
 		sums[i], err = workload.Checksums(ctx, o, calls)
 	}
-	for i := 0; i < len(calls) && err == nil; i++ {
-		if sums[0][i] == sums[3][i] && sums[0][i] != 0 && sums[1][i] != 0 && sums[2][i] != 0 {
-			t.differs[calls[i].Index] = t.differs[calls[i].Index] || sums[1][i] != sums[2][i]
-		}
+	if err == nil {
+		t.differs = changedResults(calls, sums)
 	}
 	return err
+}
+
+// changedResults returns for each comparable statement whether its result changed. sums holds the checksums of the
+// baseline before, the candidate before, the candidate after, and the baseline after the change.
+func changedResults(calls []workload.Call, sums [4][]uint64) map[int]bool {
+	differs, varies := map[int]bool{}, map[int]bool{}
+	for i, c := range calls {
+		varies[c.Index] = varies[c.Index] || sums[0][i] != sums[3][i]
+		if sums[0][i] != 0 && sums[1][i] != 0 && sums[2][i] != 0 {
+			differs[c.Index] = differs[c.Index] || sums[1][i] != sums[2][i]
+		}
+	}
+	maps.DeleteFunc(differs, func(index int, _ bool) bool { return varies[index] })
+	return differs
 }
 
 // record adds a step that ends now and began when the previous one ended.
@@ -144,8 +145,7 @@ func (t *release) record(name, text, verdict, detail string) {
 }
 
 func (t *release) applySettings(ctx context.Context) error {
-	t.lap = time.Now()
-	notes, err := ownerRows[struct{ Name, Note string }](ctx, t.candidate, settingsOverridesSQL,
+	notes, err := ownerRows[struct{ Name, Note string }](ctx, t.candidate, sqlFile("settings_overrides"),
 		slices.Collect(maps.Keys(t.Settings)))
 	for _, n := range notes {
 		t.record("setting", n.Name+" = "+quote.Literal(t.Settings[n.Name]), "", n.Note)
@@ -167,15 +167,11 @@ func (t *release) upgrade(ctx context.Context) error {
 	old, err := ownerRows[struct {
 		InitArgs, Known []string
 		Settings        restore.ServerSettings
-	}](ctx, c, upgradeBeforeSQL, t.Upgrade)
+	}](ctx, c, sqlFile("upgrade_before"), t.Upgrade)
 	if err == nil {
-		err = restore.Explain(c.ExecEverywhere(ctx, upgradeGuardSQL))
+		err = userError(c.ExecEverywhere(ctx, sqlFile("upgrade_guard")))
 	}
-	if err != nil {
-		return err
-	}
-	t.lap = time.Now()
-	if err := c.Stop(ctx); err != nil {
+	if err = errors.Join(err, c.Stop(ctx)); err != nil {
 		return err
 	}
 	t.record("stop", "", "", "")
@@ -190,9 +186,9 @@ func (t *release) upgrade(ctx context.Context) error {
 				t.record("pg_upgrade", name, "", strings.TrimPrefix(output, "ok"))
 			}
 		}})
-	if refusal, ok := errors.AsType[postgres.UpgradeRefusal](err); ok {
+	if output, ok := errors.AsType[postgres.UpgradeRefusal](err); ok {
 		t.stopped = true
-		t.record("pg_upgrade", "", Fail, string(refusal))
+		t.record("pg_upgrade", "", Fail, string(output))
 		return nil
 	}
 	if err != nil {
@@ -204,11 +200,11 @@ func (t *release) upgrade(ctx context.Context) error {
 		return err
 	}
 	t.record("start", "", "", "")
-	if err := errors.Join(c.ExecEverywhere(ctx, upgradeUnguardSQL),
+	if err := errors.Join(c.ExecEverywhere(ctx, sqlFile("upgrade_unguard")),
 		c.Exec(ctx, inside.Owner, c.Name, old[0].Settings.SQL())); err != nil {
 		return err
 	}
-	findings, err := ownerRows[struct{ Phase, Object, Verdict, Detail string }](ctx, c, upgradeFindingsSQL,
+	findings, err := ownerRows[struct{ Phase, Object, Verdict, Detail string }](ctx, c, sqlFile("upgrade_findings"),
 		old[0].Settings, old[0].Known)
 	for _, f := range findings {
 		t.record(f.Phase, f.Object, f.Verdict, f.Detail)
@@ -218,22 +214,15 @@ func (t *release) upgrade(ctx context.Context) error {
 
 // analyze collects new statistics if the change needs them. A sample keeps those that pg_upgrade has transferred.
 func (t *release) analyze(ctx context.Context) error {
-	if !t.analyzes() || t.candidate.Sample {
+	if t.Upgrade == 0 && t.Settings["default_statistics_target"] == "" || t.candidate.Sample {
 		return nil
 	}
 	err := t.candidate.Exec(ctx, inside.Owner, t.candidate.Name, "ANALYZE")
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok { // for example, version 17 restricts an index function's search_path
+		t.record("analyze", "ANALYZE", Fail, refusal(e))
+		return nil
+	}
 	t.summary = joined([]string{t.summary, "ANALYZE took " + units.Duration(time.Since(t.lap))})
 	t.record("analyze", "ANALYZE", "", "")
-	return restore.Explain(err)
-}
-
-// ownerRows runs a query as the owner of a server.
-func ownerRows[T any](ctx context.Context, server *local.Lease, sql string, args ...any) ([]T, error) {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	rows, _ := conn.Query(ctx, sql, args...) // CollectRows returns the error
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[T])
+	return err
 }

@@ -152,12 +152,16 @@ func TestUpgrade(t *testing.T) {
 		ALTER FUNCTION harmless OWNER TO foreshadow_approver;
 		CREATE TABLE generated (a int GENERATED ALWAYS AS (harmless()) STORED)`)
 	i.exec("next", "ALTER SYSTEM SET random_page_cost = 1.5")
-	i.exec("next", "CREATE EXTENSION citext SCHEMA public")
-	if pgtest.Major(t) < 17 { // as in an instance, the functions of adminpack do not use its library
+	i.exec("next", "CREATE EXTENSION citext SCHEMA public; CREATE EXTENSION dblink SCHEMA public")
+	if pgtest.Major(t) < 17 {
 		i.exec("next", "ALTER SYSTEM SET trace_recovery_messages = notice")
-		i.exec("next", `CREATE EXTENSION adminpack; UPDATE pg_proc SET probin = NULL, prosrc = 'BEGIN END',
-			prolang = (SELECT oid FROM pg_language WHERE lanname = 'plpgsql') WHERE probin LIKE '%adminpack'`)
+		i.exec("next", "CREATE EXTENSION adminpack")
 	}
+	disarm, err := os.ReadFile("../inside/disarm.sql") // replaces the functions of both extensions, as in any instance
+	if err != nil {
+		t.Fatal(err)
+	}
+	i.exec("next", string(disarm))
 	p := upgrade(`
 		90/s: SELECT total FROM orders WHERE id = $1
 		90/s: SELECT prosecdef, proconfig, current_setting('random_page_cost'), date_trunc('month', now()) FROM pg_proc WHERE proname = 'harmless'
@@ -178,7 +182,7 @@ func TestUpgrade(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := newTestRunner(t, canceling{i, "pg_upgrade", cancel}).Release(ctx, ReleaseRequest{Instance: "next", Upgrade: target})
+	_, err = newTestRunner(t, canceling{i, "pg_upgrade", cancel}).Release(ctx, ReleaseRequest{Instance: "next", Upgrade: target})
 	if sqlerr.Code(err) != sqlerr.QueryCanceled {
 		t.Errorf("canceled upgrade: %v", err)
 	}
@@ -186,6 +190,11 @@ func TestUpgrade(t *testing.T) {
 	i.exec("next", "CREATE TABLE public.handlers (f regproc)")
 	if p = upgrade(""); p.Verdict != Fail || !hasStep(p, "tables_using_reg.txt:") || !hasStep(p, "public.handlers.f") {
 		t.Error("the refusal does not name the column")
+	}
+	i.exec("next", "CREATE DOMAIN public.reader AS text CHECK (pg_read_file(VALUE) <> '')")
+	_, err = r.Release(t.Context(), ReleaseRequest{Instance: "next", Upgrade: target})
+	if sqlerr.Code(err) != sqlerr.FeatureNotSupported || !strings.Contains(err.Error(), "public.reader calls pg_read_file") {
+		t.Errorf("a domain that reads files: %v", err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(i.dir, "*copy*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)

@@ -2,7 +2,6 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
 	"time"
 
@@ -11,13 +10,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed sql/release_tables.sql
-var releaseTablesSQL string
-
 // estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because
 // its search_path resolves the names.
 func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
-	rows, _ := conn.Query(ctx, releaseTablesSQL) // ForEachRow returns the error
+	_, _ = conn.Exec(ctx, "SET jit = off") // compiling the catalog query would take seconds
+	defer func() { _, _ = conn.Exec(ctx, "RESET jit") }()
+	rows, _ := conn.Query(ctx, sqlFile("release_tables")) // ForEachRow returns the error
 	tables := map[string]risk.Table{}
 	var name string
 	var t risk.Table
@@ -47,9 +45,9 @@ func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]r
 
 // timed returns the statements whose work is known, with their durations excluding lock waits.
 func (m *migration) timed(now time.Time) (out []risk.Measured) {
-	for i, w := range m.works {
-		if s := m.steps[i]; w != (risk.Work{}) && s.Verdict == "" {
-			out = append(out, risk.Measured{At: now, Seconds: (s.Duration - s.Waited) / 1000, Work: w})
+	for i, part := range m.partOf {
+		if s := m.steps[i]; part < len(m.planned) && m.planned[part] != (risk.Work{}) && s.Verdict == "" {
+			out = append(out, risk.Measured{At: now, Seconds: (s.Duration - s.Waited) / 1000, Work: m.planned[part]})
 		}
 	}
 	return out

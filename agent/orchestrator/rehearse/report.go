@@ -95,6 +95,14 @@ type Step struct {
 	Detail       string  `json:"detail,omitempty"`
 }
 
+// step returns the first step of a phase, or the zero value.
+func (p *Report) step(phase string) Step {
+	if i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Phase == phase }); i >= 0 {
+		return p.Steps[i]
+	}
+	return Step{}
+}
+
 // Reports returns all reports, oldest first.
 func (r *Runner) Reports() []Report {
 	r.mu.Lock()

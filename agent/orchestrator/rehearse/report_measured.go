@@ -41,22 +41,10 @@ func (r *Runner) saveTimings(timed ...risk.Measured) {
 // replay was too short to measure, or if the drill was a restore.
 func replayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
-	if _, crashed := recoverySampleOf(p); !crashed {
-		return 0, 0, false
-	}
-	i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Phase == "redo" })
-	if i < 0 {
-		return 0, 0, false
-	}
-	took = time.Duration(p.Steps[i].Duration * float64(time.Millisecond))
-	return p.Steps[i].WAL, took, p.Steps[i].WAL > 0 && took >= exact
-}
-
-func (d *drill) learnReplay() {
-	if bytes, took, ok := replayedWAL(*d.report); ok {
-		d.saveTimings(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(),
-			Work: risk.Work{Replay: float64(bytes)}})
-	}
+	_, crashed := recoverySampleOf(p)
+	redo := p.step("redo")
+	took = time.Duration(redo.Duration * float64(time.Millisecond))
+	return redo.WAL, took, crashed && redo.WAL > 0 && took >= exact
 }
 
 // replayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.

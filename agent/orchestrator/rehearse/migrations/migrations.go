@@ -78,16 +78,16 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	default:
 		files, err = includedOrder(path, files)
 	}
-	var parts []File
-	for _, f := range files {
-		var some []File
-		if err == nil {
-			some, err = f.parts()
-		}
-		parts = append(parts, some...)
-	}
 	if err != nil {
 		return nil, err
+	}
+	var parts []File
+	for _, f := range files {
+		some, err := f.parts()
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, some...)
 	}
 	if parts, err = following(path, after, parts); err != nil {
 		return nil, err
@@ -153,8 +153,8 @@ func following(path, after string, parts []File) ([]File, error) {
 	return parts, nil
 }
 
-func relativePath(folder, name string) string {
-	if rest, err := filepath.Rel(folder, name); err == nil {
+func relativePath(dir, name string) string {
+	if rest, err := filepath.Rel(dir, name); err == nil {
 		return filepath.ToSlash(rest)
 	}
 	return name
@@ -162,17 +162,8 @@ func relativePath(folder, name string) string {
 
 // compareVersions orders by numeric version, so that 10 follows 9, and then by name. Repeatable migrations come last.
 func compareVersions(a, b string) int {
-	if last := cmp.Compare(btoi(repeatable.MatchString(a)), btoi(repeatable.MatchString(b))); last != 0 {
-		return last
-	}
-	return cmp.Or(slices.Compare(versionOf(a), versionOf(b)), strings.Compare(a, b))
-}
-
-func btoi(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
+	group := func(name string) int { return len(repeatable.FindString(name)) }
+	return cmp.Or(group(a)-group(b), slices.Compare(versionOf(a), versionOf(b)), strings.Compare(a, b))
 }
 
 func versionOf(name string) (out []uint64) {

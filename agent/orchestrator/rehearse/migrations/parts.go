@@ -43,11 +43,7 @@ func (f File) parts() ([]File, error) {
 	var made strings.Builder
 	made.WriteString(f.Text[:begins[0][0]])
 	for i, at := range begins {
-		end := len(f.Text)
-		if i+1 < len(begins) {
-			end = begins[i+1][0]
-		}
-		text := f.Text[at[0]:end]
+		text := f.section(begins, i)
 		if strings.EqualFold(f.Text[at[2]:at[3]], "down") { // preserve line numbers
 			text = strings.Repeat("\n", strings.Count(text, "\n"))
 		}
@@ -72,10 +68,6 @@ func (f File) changesets() ([]File, error) {
 	var out []File
 	begins := changeset.FindAllStringSubmatchIndex(f.Text, -1)
 	for i, at := range begins {
-		end := len(f.Text)
-		if i+1 < len(begins) {
-			end = begins[i+1][0]
-		}
 		head := f.Text[at[2]:at[3]]
 		name := changesetID.FindStringSubmatch(head)
 		if name == nil {
@@ -88,7 +80,7 @@ func (f File) changesets() ([]File, error) {
 		if strings.EqualFold(given["ignore"], "true") || !forPostgres(given["dbms"]) {
 			continue
 		}
-		text := placeholder.ReplaceAllStringFunc(f.Text[at[0]:end], func(p string) string {
+		text := placeholder.ReplaceAllStringFunc(f.section(begins, i), func(p string) string {
 			if v, ok := values["parameter."+p[2:len(p)-1]]; ok {
 				return v
 			}
@@ -101,6 +93,14 @@ func (f File) changesets() ([]File, error) {
 			id: strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`)})
 	}
 	return out, nil
+}
+
+// section returns the text from the start of match i to the start of the next match.
+func (f File) section(matches [][]int, i int) string {
+	if i+1 < len(matches) {
+		return f.Text[matches[i][0]:matches[i+1][0]]
+	}
+	return f.Text[matches[i][0]:]
 }
 
 // forPostgres reports whether a dbms list such as "postgresql, h2" or "!oracle" includes PostgreSQL.

@@ -21,10 +21,7 @@ func toolSettings(path string, names ...string) map[string]string {
 	out := map[string]string{}
 	for _, dir := range []string{filepath.Dir(filepath.Dir(path)), filepath.Dir(path), path, "."} {
 		for _, name := range names {
-			text, err := os.ReadFile(filepath.Join(dir, name))
-			if err != nil { // most directories have none
-				continue
-			}
+			text, _ := os.ReadFile(filepath.Join(dir, name)) // most directories have none
 			part := ""
 			for _, line := range strings.Split(string(text), "\n") {
 				if m := settingPart.FindStringSubmatch(line); m != nil {

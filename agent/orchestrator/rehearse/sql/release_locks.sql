@@ -1,6 +1,7 @@
 -- Returns the relation locks that session $1 holds or awaits, and all other waiting sessions with their blockers.
 -- Extension and tuple locks use the same modes but are not relation locks, so they are omitted.
-SELECT now.at, now.wal, l.*
+SELECT now.at, now.wal, coalesce(l.pid, 0), coalesce(l.relation, ''), coalesce(l.mode, ''), coalesce(l.granted, true),
+       l.waitstart, l.behind, coalesce(l.load, false)
   FROM (SELECT clock_timestamp() AS at, (pg_current_wal_insert_lsn() - '0/0')::bigint AS wal) now
   LEFT JOIN LATERAL (
     SELECT l.pid::int,
@@ -14,4 +15,5 @@ SELECT now.at, now.wal, l.*
       LEFT JOIN pg_class c ON c.oid = l.relation AND a.datname = current_database()
                           AND c.relkind IN ('r', 'p', 'm', 'v', 'f', 'i', 'I', 'S')
                           AND c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'pg_toast'::regnamespace)
-     WHERE CASE WHEN l.pid = $1 THEN c.oid IS NOT NULL AND l.locktype = 'relation' ELSE NOT l.granted END) l ON true
+     WHERE CASE WHEN l.pid = $1 THEN c.oid IS NOT NULL AND l.locktype = 'relation' ELSE NOT l.granted END)
+    l(pid, relation, mode, granted, waitstart, behind, load) ON true

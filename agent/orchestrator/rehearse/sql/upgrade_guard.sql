@@ -17,3 +17,6 @@ END $$;
 UPDATE pg_proc SET prosecdef = true, proconfig = proconfig || '{foreshadow.guard=on}'::text[]
  WHERE oid >= 16384 AND NOT prosecdef AND prokind IN ('f', 'p')
    AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanname IN ('c', 'internal'));
+-- An instance replaces the functions of dblink with ones that raise an error, and the restore would call its validator.
+UPDATE pg_foreign_data_wrapper SET fdwvalidator = 0
+ WHERE fdwvalidator IN (SELECT p.oid FROM pg_proc p JOIN pg_language l ON l.oid = p.prolang WHERE l.lanname = 'plpgsql');
