@@ -38,13 +38,14 @@ func checkReleases(t *testing.T, d *dev, instance string) {
 		{"--upgrade=99", instance, "text", 2, "Install postgresql-99"},
 		{"pass", "missing", "text", 2, `"missing" does not exist`},
 	} {
-		change := c.migration
-		if !strings.HasPrefix(change, "--") {
-			change = "--migration=" + filepath.Join(dir, change)
+		change := []string{c.migration}
+		if !strings.HasPrefix(c.migration, "--") {
+			change = []string{"--migration", filepath.Join(dir, c.migration), "--with", "max_block=1 min"}
 		}
 		cmd := exec.Command("foreshadow", "test", "host=127.0.0.1 dbname=shop sslmode=require", "-p", d.port, "-U", "alice",
-			change, "--instance", c.instance, "--format", c.format,
-			"--with", load, "--with", "only_statements=on", "--with", "duration=500ms", "--with", "max_block=1 min")
+			"--instance", c.instance, "--format", c.format,
+			"--with", load, "--with", "only_statements=on", "--with", "duration=500ms")
+		cmd.Args = append(cmd.Args, change...)
 		cmd.Env = append(os.Environ(), "PGPASSFILE="+filepath.Join(d.dir, "pgpass"))
 		out, err := cmd.CombinedOutput()
 		var exit *exec.ExitError
