@@ -32,8 +32,8 @@ CREATE TABLE items (id bigserial PRIMARY KEY, order_id bigint NOT NULL REFERENCE
 CREATE INDEX ON orders (customer_id);
 CREATE INDEX ON orders (created_at);
 CREATE INDEX ON items (order_id);
-INSERT INTO customers (email, created_at) SELECT 'c' || i || '@example.com', timestamptz '2025-11-01' + i * interval '26 minutes' FROM generate_series(1, 20000 * %[1]d) i;
-INSERT INTO orders (customer_id, total, status, created_at) SELECT 1 + (i::bigint * 7919) %% (20000 * %[1]d), i %% 1000 + 0.5, (ARRAY['new', 'paid', 'sent'])[1 + i %% 3], timestamptz '2025-11-01' + i * interval '5 minutes' FROM generate_series(1, 100000 * %[1]d) i;
+INSERT INTO customers (email, created_at) SELECT 'c' || i || '@example.com', timestamptz '2025-11-01' + i * interval '26 minutes' / %[1]d FROM generate_series(1, 20000 * %[1]d) i;
+INSERT INTO orders (customer_id, total, status, created_at) SELECT 1 + (i::bigint * 7919) %% (20000 * %[1]d), i %% 1000 + 0.5, (ARRAY['new', 'paid', 'sent'])[1 + i %% 3], timestamptz '2025-11-01' + i * interval '5 minutes' / %[1]d FROM generate_series(1, 100000 * %[1]d) i;
 INSERT INTO items (order_id, product, quantity, note) SELECT 1 + i %% (100000 * %[1]d), i %% 500, 1 + i %% 4, md5(i::text) FROM generate_series(1, 180000 * %[1]d) i;`
 
 // BenchmarkBuildInstance measures a whole build, growing 300,000 rows to a million, or that for each of -millions, and for comparison the time that

@@ -122,6 +122,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	}
 	var from, period, shift, at string
 	order, weekOf, shares := t.keyOrder(""), "0", []float64{1}
+	sameOwner := owner("r") + ", " + owner("rel")
 	switch {
 	case t.shifts != nil:
 		t.dated, t.periods = true, len(t.shifts)
@@ -139,7 +140,8 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		for _, f := range t.owners {
 			t.periods = max(t.periods, f.parent.periods)
 		}
-		period, shift, at, order = owner("period"), owner("shift"), owner("at"), owner("r")+", "+order
+		period, shift, at, order = owner("period"), owner("shift"), owner("at"), sameOwner+", "+order
+		sameOwner = at + ", " + sameOwner // a prefix of the rows' order, which saves a sort
 		from = fmt.Sprintf("%s t%s WHERE %s > %s", t.from(), joins.String(), at, timestamp(t.since))
 	default:
 		t.dated, t.periods = false, 1
@@ -158,8 +160,8 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	}
 	needed := "false"
 	if t.needed && t.owners != nil {
-		needed = fmt.Sprintf("%s IS NOT NULL AND row_number() OVER (PARTITION BY %[1]s, %[2]s ORDER BY %[3]s, %[4]s) = 1",
-			owner("r"), owner("rel"), at, order)
+		needed = fmt.Sprintf("%s IS NOT NULL AND row_number() OVER (PARTITION BY %s ORDER BY %s, %s) = 1",
+			owner("r"), sameOwner, at, order)
 	}
 	if t.tenantRef != nil {
 		needed += " OR o0.r IS NOT NULL"

@@ -157,6 +157,6 @@ func (r copies) donors() string {
 		shift = fmt.Sprintf("CASE WHEN isfinite(%s) THEN p.at - %[1]s ELSE p.shift END", t.time.at("t"))
 	}
 	return fmt.Sprintf(`SELECT t.*, p.period AS "fs$period", %s AS "fs$shift", p.at AS "fs$at", p.copies AS "fs$copies",
-		p.before AS "fs$before"%s FROM %s t JOIN %s p ON %s AND p.copies > 0%s ORDER BY p.at, p.r OFFSET 0`,
+		p.before AS "fs$before"%s FROM %s t JOIN %s p ON %s AND p.copies > 0%s ORDER BY p.r OFFSET 0`,
 		shift, columns.String(), t.from(), t.planName, isDonor("p"), joins.String())
 }

@@ -18,6 +18,11 @@ $$ SELECT greatest(0, weight - floor(weight + 1e-9)) $$;
 CREATE FUNCTION rounded(weight float8, running float8) RETURNS bigint LANGUAGE sql IMMUTABLE AS
 $$ SELECT (floor(weight + 1e-9) + floor(running + 0.41421356) - floor(running - foreshadow_seed.fraction(weight) + 0.41421356))::bigint $$;
 
+-- Rounds a running sum up or down. The threshold changes at random every eight units, because taking every n-th row of a
+-- regular pattern would be biased. The result never decreases as the sum grows, and whole numbers stay the same.
+CREATE FUNCTION dither(running float8, seed bigint) RETURNS float8 LANGUAGE sql IMMUTABLE AS
+$$ SELECT floor(running + ((hashint8extended(floor(running / 8)::bigint, seed) & 63)::float8 + 0.41421356) / 64) $$;
+
 -- The part of a unique text that carries its number: before the @ of an address, otherwise all of it.
 CREATE FUNCTION numbered(v text) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT CASE WHEN strpos(v, '@') > 1 THEN left(v, strpos(v, '@') - 1) ELSE v END $$;
