@@ -145,12 +145,17 @@ func (t *release) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.baseline.Release()
-	for _, phase := range []func(context.Context) error{t.before, change, t.after} {
-		if err := phase(ctx); err != nil {
-			return err
-		}
+	if err = t.before(ctx); sqlerr.Code(err) == sqlerr.ObjectNotInState && t.script == nil {
+		t.baseline, t.projection.statements, t.runs = nil, nil, nil // no statement can run, but the change can be timed
+		return change(ctx)
 	}
-	return nil
+	if err == nil {
+		err = change(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return t.after(ctx)
 }
 
 func (t *release) before(ctx context.Context) error {

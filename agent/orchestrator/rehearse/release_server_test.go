@@ -95,6 +95,11 @@ func TestSettings(t *testing.T) {
 		t.Errorf("%s: %s\n%+v", p.Verdict, p.Reason, p.Steps)
 	}
 
+	if p, err = test(settings{"jit": "off"}, "1/s: SELECT * FROM missing"); err != nil || p.Verdict != Unknown ||
+		!hasStep(p, "restart|") {
+		t.Errorf("a load that cannot run: %+v, %v", p, err)
+	}
+
 	if p, err = test(settings{"wal_level": "minimal"}, ""); err != nil || p.Verdict != Fail ||
 		!strings.Contains(p.Reason, "max_wal_senders") {
 		t.Errorf("a setting that prevents the start: %+v, %v", p, err)
