@@ -33,21 +33,17 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 		return sqlerr.New("42P03", "cursor %q already exists", m.DestinationPortal)
 	}
 	c.dropPortal(m.DestinationPortal)
-	p := &portal{}
-	if s.session != nil {
-		if p.session, err = s.session.Bind(ctx, params, m.ResultFormatCodes); err != nil {
+	p, err := c.newPortal(ctx, s.session, params, m.ResultFormatCodes)
+	if err != nil {
+		return err
+	}
+	// A named portal that returns rows is also a cursor of the session.
+	if cursors, ok := c.sess.(session.Cursors); ok && m.DestinationPortal != "" && p.fields != nil && !p.copies() {
+		if err := cursors.Open(ctx, m.DestinationPortal, p.session); err != nil {
+			p.close(c)
 			return err
 		}
-		if p.fields = p.session.Fields(); p.fields != nil {
-			p.formats, err = encode.Formats(m.ResultFormatCodes, len(p.fields))
-		}
-	}
-	if err == nil {
-		err = c.openCursor(ctx, p, m.DestinationPortal)
-	}
-	if err != nil {
-		p.close(c)
-		return err
+		p.name = m.DestinationPortal
 	}
 	s.refs++
 	p.statement = s
@@ -56,17 +52,22 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 	return nil
 }
 
-// openCursor registers a portal that returns rows as a cursor of the session.
-func (c *client) openCursor(ctx context.Context, p *portal, name string) error {
-	cursors, ok := c.sess.(session.Cursors)
-	if !ok || name == "" || p.fields == nil || p.copies() {
-		return nil
+// newPortal binds a statement, which is nil for an empty query.
+func (c *client) newPortal(
+	ctx context.Context, st session.Statement, params []session.Param, formats []int16,
+) (p *portal, err error) {
+	if p = new(portal); st == nil {
+		return p, nil
 	}
-	if err := cursors.Open(ctx, name, p.session); err != nil {
-		return err
+	if p.session, err = st.Bind(ctx, params, formats); err != nil {
+		return nil, err
 	}
-	p.name = name
-	return nil
+	if p.fields = p.session.Fields(); p.fields != nil {
+		if p.formats, err = encode.Formats(formats, len(p.fields)); err != nil {
+			p.close(c)
+		}
+	}
+	return p, err
 }
 
 func bindParams(m *pgproto3.Bind, want int) ([]session.Param, error) {

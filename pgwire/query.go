@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"foreshadow/pgwire/encode"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -64,8 +63,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 		return err
 	}
 	c.sendNotices() // parse notices precede the rows
-	s := &statement{session: prepared, refs: 1}
-	defer s.release(c)
+	defer c.release("statement", prepared)
 	if len(prepared.Params()) > 0 {
 		return sqlerr.New("42P02", "there is no parameter $1")
 	}
@@ -73,15 +71,11 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 	if b, ok := prepared.(session.Binary); ok && b.Binary() {
 		formats = []int16{1}
 	}
-	bound, err := prepared.Bind(ctx, nil, formats)
+	p, err := c.newPortal(ctx, prepared, nil, formats)
 	if err != nil {
 		return err
 	}
-	p := &portal{session: bound, fields: bound.Fields()}
 	defer p.close(c)
-	if p.formats, err = encode.Formats(formats, len(p.fields)); err != nil {
-		return err
-	}
 	err = c.start(ctx, p, 0)
 	// A statement without rows, such as CREATE TABLE AS, may already have had an effect and is not retried.
 	if errors.Is(err, session.ErrResultType) && tries > 1 && (p.fields != nil || p.copies()) {

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"bytes"
 	"math"
 	"math/big"
 	"math/bits"
@@ -60,10 +61,7 @@ func appendFloat(dst []byte, v float64, f *floatFormat) []byte {
 // scientific returns Go's shortest digits and the decimal exponent of the first digit.
 func scientific(buf []byte, v float64, f *floatFormat) (digits []byte, exp int) {
 	buf = strconv.AppendFloat(buf, v, 'e', -1, f.bits)
-	e := len(buf) - 1
-	for buf[e] != 'e' {
-		e--
-	}
+	e := bytes.LastIndexByte(buf, 'e')
 	for _, d := range buf[e+2:] {
 		exp = exp*10 + int(d-'0')
 	}
@@ -117,11 +115,7 @@ func exactShortest(v float64, n, exp int, f *floatFormat) ([]byte, int) {
 		scale.Lsh(scale, uint(max(2-e, 0)))
 		if found := nearest(value, low, high, scale); found != nil {
 			digits := found.Append(nil, 10)
-			exp = unit + len(digits) - 1
-			for len(digits) > 1 && digits[len(digits)-1] == '0' {
-				digits = digits[:len(digits)-1]
-			}
-			return digits, exp
+			return bytes.TrimRight(digits, "0"), unit + len(digits) - 1
 		}
 	}
 }
@@ -133,17 +127,11 @@ func nearest(value, low, high, scale *big.Int) *big.Int {
 	up := new(big.Int).Add(down, big.NewInt(1))
 	below, above := new(big.Int).Mul(down, scale), new(big.Int).Mul(up, scale)
 	downFits, upFits := below.Cmp(low) > 0, above.Cmp(high) < 0
-	switch {
-	case !downFits && !upFits:
+	if !downFits && !upFits {
 		return nil
-	case !upFits:
-		return down
-	case !downFits:
-		return up
 	}
-	below.Sub(value, below)
-	above.Sub(above, value)
-	if c := below.Cmp(above); c < 0 || c == 0 && down.Bit(0) == 0 {
+	c := below.Sub(value, below).Cmp(above.Sub(above, value))
+	if !upFits || downFits && (c < 0 || c == 0 && down.Bit(0) == 0) {
 		return down
 	}
 	return up
@@ -157,10 +145,7 @@ func layout(dst, digits []byte, exp, limit int) []byte {
 		if len(digits) > 1 {
 			dst = append(append(dst, '.'), digits[1:]...)
 		}
-		if exp < 0 {
-			return appendPadded(append(dst, 'e', '-'), -exp, 2)
-		}
-		return appendPadded(append(dst, 'e', '+'), exp, 2)
+		return appendPadded(append(dst, 'e', signOf(exp < 0)), max(exp, -exp), 2)
 	case exp < 0:
 		dst = append(dst, "0.0000"[:1-exp]...)
 		return append(dst, digits...)

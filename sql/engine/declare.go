@@ -11,10 +11,9 @@ import (
 
 // declareStatement is DECLARE CURSOR for a query over the shadow.
 type declareStatement struct {
-	session.Statement // the query
-	s                 *querySession
-	declared          rewrite.Declared
-	text, head        string // head is the text before the query
+	s          *querySession
+	declared   rewrite.Declared
+	text, head string // head is the text before the query
 }
 
 func (s *querySession) prepareDeclare(ctx context.Context, p *parsed, d rewrite.Declared) (session.Statement, error) {
@@ -23,33 +22,14 @@ func (s *querySession) prepareDeclare(ctx context.Context, p *parsed, d rewrite.
 	if err != nil {
 		return nil, err
 	}
-	return &declareStatement{st, s, d, p.text.SQL, strings.TrimSuffix(p.text.SQL, query.SQL)}, nil
+	declare := &declareStatement{s, d, p.text.SQL, strings.TrimSuffix(p.text.SQL, query.SQL)}
+	return &outerStatement{Statement: st, start: declare.start}, nil
 }
 
-func (d *declareStatement) Fields() []result.Field { return nil }
-
-func (d *declareStatement) Bind(ctx context.Context, params []session.Param, _ []int16) (session.Portal, error) {
-	p, err := d.Statement.Bind(ctx, params, nil)
-	if err != nil {
-		return nil, err
-	}
-	return &declarePortal{Portal: p, d: d}, nil
-}
-
-// declarePortal owns the bound query until the cursor takes it over.
-type declarePortal struct {
-	session.Portal
-	d    *declareStatement
-	open bool
-}
-
-func (p *declarePortal) Fields() []result.Field { return nil }
-func (p *declarePortal) Copy() bool             { return false }
-
-// Rows opens a placeholder cursor on the mirror, which validates the name and transaction state, and then opens the
+// start opens a placeholder cursor on the mirror, which validates the name and transaction state, and then opens the
 // query on the shadow.
-func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
-	d, mirror := p.d, p.d.s.mirror
+func (d *declareStatement) start(ctx context.Context, p *outerPortal) (result.Rows, error) {
+	mirror := d.s.mirror
 	// From PostgreSQL 18, the engine's preceding queries would count as a transaction block.
 	if mirror.TxStatus() == 'I' && d.s.schema.restartable() {
 		if err := mirror.Sync(ctx); err != nil {
@@ -71,7 +51,7 @@ func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 		return &memoryRows{tag: "DECLARE CURSOR"}, rows.Close()
 	}
 	result.Pause(rows)
-	p.open = true
+	p.released = true
 	d.s.names.hold(&cursor{name: d.declared.Cursor, text: text, fields: p.Portal.Fields(), rows: rows, portal: p.Portal,
 		scroll: !d.declared.NoScroll, implicitScroll: !d.declared.Scroll, binary: d.declared.Binary})
 	return &memoryRows{tag: "DECLARE CURSOR"}, nil
@@ -83,12 +63,4 @@ func (d *declareStatement) overCopies(
 ) error {
 	d.s.mirror.Drop(d.declared.Cursor)
 	return d.s.mirror.runOnce(ctx, d.s.names.placeholder(d.head+" "+l.text, d.text), l.oids, values, formats)
-}
-
-// Close closes the query unless a cursor has taken it over.
-func (p *declarePortal) Close() error {
-	if p.open {
-		return nil
-	}
-	return p.Portal.Close()
 }

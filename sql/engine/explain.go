@@ -18,8 +18,10 @@ import (
 // acceptedExplainOptions lists the EXPLAIN options that are accepted. The others need PostgreSQL's executor or planner.
 var acceptedExplainOptions = map[string]bool{"verbose": true, "costs": true, "summary": true, "settings": true}
 
-type explainStatement struct {
-	*shadowStatement
+// explainer explains a bound query.
+type explainer struct {
+	*shadowPortal
+	fields      []result.Field
 	costs, json bool
 }
 
@@ -36,41 +38,26 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 	if err != nil {
 		return nil, err
 	}
-	shadow, ok := st.(*shadowStatement)
-	if !ok {
+	if _, ok := st.(*shadowStatement); !ok {
 		_ = st.Close() // the error below takes precedence
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").WithHint(explainHint)
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").
+			WithHint(explainHint)
 	}
-	return &explainStatement{shadow, !off(options["costs"]), options["format"] == "json"}, nil
+	fields, asJSON := []result.Field{column("QUERY PLAN", types.Text, -1)}, options["format"] == "json"
+	if asJSON {
+		fields[0].TypeOID = types.JSON
+	}
+	start := func(ctx context.Context, p *outerPortal) (result.Rows, error) {
+		return explainer{p.Portal.(*shadowPortal), fields, !off(options["costs"]), asJSON}.rows(ctx)
+	}
+	return &outerStatement{Statement: st, fields: fields, start: start}, nil
 }
 
 const explainHint = "For PostgreSQL's own plan, use EXPLAIN in a predictive instance."
 
 func off(value string) bool { return value == "false" || value == "off" || value == "0" }
 
-func (e *explainStatement) Fields() []result.Field {
-	if e.json {
-		return []result.Field{column("QUERY PLAN", types.JSON, -1)}
-	}
-	return []result.Field{column("QUERY PLAN", types.Text, -1)}
-}
-
-func (e *explainStatement) Bind(ctx context.Context, params []session.Param, _ []int16) (session.Portal, error) {
-	p, err := e.shadowStatement.Bind(ctx, params, nil)
-	if err != nil {
-		return nil, err
-	}
-	return &explainPortal{p.(*shadowPortal), e}, nil
-}
-
-type explainPortal struct {
-	*shadowPortal
-	e *explainStatement
-}
-
-func (p *explainPortal) Fields() []result.Field { return p.e.Fields() }
-
-func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
+func (p explainer) rows(ctx context.Context) (result.Rows, error) {
 	translated := func(ctx context.Context, k *runValues) (result.Rows, error) {
 		plan, err := p.st.q.Translate(p.st.runInput(ctx, k))
 		if err != nil {
@@ -94,7 +81,7 @@ func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
 
 // plans returns DuckDB's plans for the queries. The first line ends in PostgreSQL's format, because postgres_fdw and
 // others parse cost, rows and width from it.
-func (p *explainPortal) plans(
+func (p explainer) plans(
 	ctx context.Context, k *runValues, head string, queries ...history.Query,
 ) (result.Rows, error) {
 	out := outcome{tag: "EXPLAIN", rows: [][]any{{head}}}
@@ -105,7 +92,7 @@ func (p *explainPortal) plans(
 		out.rows = append(out.rows, []any{"The steps are not shown: they could reveal rows that are hidden from you."})
 	}
 	for _, q := range queries {
-		if !p.e.json {
+		if !p.json {
 			text, err := p.explain(ctx, "EXPLAIN ", q)
 			if err != nil {
 				return nil, err
@@ -127,20 +114,20 @@ func (p *explainPortal) plans(
 		}
 	}
 	switch {
-	case p.e.json:
+	case p.json:
 		text, err := json.MarshalIndent([]map[string]node{{"Plan": top}}, "", "  ")
 		if err != nil {
 			return nil, err
 		}
 		out.rows = [][]any{{string(text)}}
-	case p.e.costs:
+	case p.costs:
 		out.rows[0][0] = fmt.Sprintf("%s  (cost=0.00..%.2f rows=%.0f width=%d)", head, top.Cost, top.Rows, top.Width)
 	}
-	return newMemoryRows(p.Fields(), out), nil
+	return newMemoryRows(p.fields, out), nil
 }
 
 // explain returns the text of DuckDB's EXPLAIN output.
-func (p *explainPortal) explain(ctx context.Context, how string, q history.Query) (string, error) {
+func (p explainer) explain(ctx context.Context, how string, q history.Query) (string, error) {
 	q.SQL, q.Fields = how+q.SQL, nil
 	rows, err := queryShadow(ctx, p.st.s.source.Shadow, q)
 	return quote.Join(rows, "", func(row []*string) string { return text(row[len(row)-1]) }), err

@@ -267,8 +267,8 @@ func (p *shadowPortal) runFallback(ctx context.Context, k *runValues, refusal er
 // copyNeeded copies only the rows that the statement needs, or all rows if DuckDB cannot evaluate the filters.
 func (p *shadowPortal) copyNeeded(ctx context.Context, k *runValues) ([][]byte, error) {
 	arrays, err := p.copyRows(ctx, k, k.failed == nil)
-	filtered := k.failed == nil && slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Filtered != nil })
-	if err != nil && filtered && fallsBack(withCause(ctx, err)) {
+	filtered := slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Filtered != nil })
+	if err != nil && k.failed == nil && filtered && fallsBack(withCause(ctx, err)) {
 		return p.copyRows(ctx, k, false)
 	}
 	return arrays, err

@@ -329,14 +329,14 @@ func showRequest(st ast.ShowRequest) handler {
 				return outcome{}, err
 			}
 			s.proposer.shown[r.ID] = r.Hash
-			told, err := s.login.Redact(ctx, r)
+			visible, err := s.login.Redact(ctx, r)
 			if err != nil {
 				return outcome{}, err
 			}
 			if st.Plan {
-				return outcome{tag: "SHOW", rows: planLines(told[0].Plan)}, s.login.mayKnow(ctx, databaseOf(&r))
+				return outcome{tag: "SHOW", rows: planLines(visible[0].Plan)}, s.login.mayKnow(ctx, databaseOf(&r))
 			}
-			r = told[0]
+			r = visible[0]
 			expires, err := s.mirror.value(ctx, "SELECT $1::timestamptz::text", // in the session's time zone
 				r.ExpiresAt.Time().Format("2006-01-02 15:04:05+00"))
 			if err != nil {

@@ -41,13 +41,13 @@ func (l timeline) historyOf(
 		dropped: map[*rewrite.Relation]bool{}, viewed: map[uint32][]string{}}
 	shared := map[string]*rewrite.Relation{}
 	for _, n := range q.Relations() {
-		period, said := q.Period(n.Location)
+		period, explicit := q.Period(n.Location)
 		at, known := spans[period]
 		switch {
-		case said && n.InView() && period.Kind != ast.AsOf:
+		case explicit && n.InView() && period.Kind != ast.AsOf:
 			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "versions of a view are not supported").
 				WithHint("Query the versions of its tables.")
-		case rels[n.Key()].own() || !known && period.Kind == ast.AsOf || known && !said && at == (span{}):
+		case rels[n.Key()].own() || !known && period.Kind == ast.AsOf || known && !explicit && at == (span{}):
 			continue
 		case n.InView():
 			if err := l.viewedAt(ctx, tr, rels[n.Key()], at.To); err != nil {
@@ -86,10 +86,10 @@ func (l timeline) viewedAt(ctx context.Context, tr *tableHistory, now *resolvedR
 	if shape == nil || err != nil {
 		return err
 	}
-	unlike, err := addGenerated(ctx, l.mirror, shape, at)
-	if len(unlike) > 0 {
-		tr.changedGenerated, tr.viewed[now.OID] = append(tr.changedGenerated, unlike...), unlike
-		tr.shapes = append(tr.shapes, fmt.Sprint(now.OID, unlike))
+	changed, err := addGenerated(ctx, l.mirror, shape, at)
+	if len(changed) > 0 {
+		tr.changedGenerated, tr.viewed[now.OID] = append(tr.changedGenerated, changed...), changed
+		tr.shapes = append(tr.shapes, fmt.Sprint(now.OID, changed))
 	}
 	return err
 }
@@ -136,11 +136,11 @@ func (l timeline) relationAt(
 	case p.Kind == ast.AsOf:
 		since = at.To
 	}
-	unlike, err := addGenerated(ctx, l.mirror, shape, since)
+	changed, err := addGenerated(ctx, l.mirror, shape, since)
 	if err != nil {
 		return nil, "", err
 	}
-	tr.changedGenerated = append(tr.changedGenerated, unlike...)
+	tr.changedGenerated = append(tr.changedGenerated, changed...)
 	rel := &rewrite.Relation{OID: shape.OID, Schema: shape.Schema, Name: shape.Name,
 		Parent: shape.Parent != 0, Historical: true}
 	numbers, items, err := describe(ctx, l.mirror, rel, shape)
@@ -163,7 +163,8 @@ func (l timeline) relationAt(
 	if p.Kind != ast.AsOf {
 		for _, v := range validity {
 			if slices.ContainsFunc(rel.Columns, func(c rewrite.Column) bool { return c.Name == v.Name }) {
-				return nil, "", sqlerr.New(sqlerr.DuplicateColumn, "table \"%s\" has a column named \"%s\"", rel.Name, v.Name).
+				return nil, "", sqlerr.New(sqlerr.DuplicateColumn,
+					"table \"%s\" has a column named \"%s\"", rel.Name, v.Name).
 					WithDetail("Versions of a table are shown with a column of that name.").
 					WithHint("Query the table AS OF a time, or see foreshadow.change_log.")
 			}
@@ -319,8 +320,9 @@ func (l timeline) partitionedAt(ctx context.Context, now *resolvedRelation, shap
 
 // addGenerated adds the generated columns, which the shadow does not store. It adds those whose expression is unchanged
 // since the given time and whose inputs existed, and returns the names of the others.
-func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, since history.AsOf) (
-	unlike []string, err error) {
+func addGenerated(
+	ctx context.Context, mirror *backend, shape *history.Shape, since history.AsOf,
+) (changed []string, err error) {
 	a := arraysOf(shape.Columns)
 	rows, err := mirror.Query(ctx, generatedSQL, fmt.Sprint(shape.OID), a.names, a.numbers, a.types)
 	if err != nil {
@@ -333,7 +335,7 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 			return same && g.Name == text(r[0]) && notAfter(g.Since, since)
 		})
 		if !known || !isTrue(r[4]) {
-			unlike = append(unlike, text(r[0]))
+			changed = append(changed, text(r[0]))
 			continue
 		}
 		c := history.Column{Name: text(r[0]), Generated: true}
@@ -346,7 +348,7 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 		}
 		shape.Columns = slices.Insert(shape.Columns, at, c)
 	}
-	return unlike, nil
+	return changed, nil
 }
 
 // notAfter reports whether since is at or before at. The zero value means the beginning of the history.

@@ -91,12 +91,8 @@ func (p *mirrorPortal) begin(ctx context.Context) (err error) {
 	return err
 }
 
-func (p *mirrorPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
-	err = p.st.s.schema.retryOnStaleSchema(ctx, func() (err error) {
-		rows, err = p.run(ctx)
-		return err
-	})
-	return rows, err
+func (p *mirrorPortal) Rows(ctx context.Context) (result.Rows, error) {
+	return retryOnStaleSchema(ctx, p.st.s.schema, func() (result.Rows, error) { return p.run(ctx) })
 }
 
 func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {

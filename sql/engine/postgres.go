@@ -82,12 +82,8 @@ func (s *querySession) prepareAnew(
 			return nil, err
 		}
 	}
-	if prepared, ok, err := p.q.Prepared(); err != nil {
+	if err := s.names.prepare(p.q.PreparedName()); err != nil {
 		return nil, err
-	} else if ok {
-		if err := s.names.prepare(prepared.Name); err != nil {
-			return nil, err
-		}
 	}
 	s.e.o.Log.Debug("statement routed", "to", r.to, "because", r.why)
 	if r.to != nested && asksActivity(p.q) {
@@ -228,14 +224,13 @@ func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *resoluti
 	if d, ok := p.q.Declared(); ok {
 		return s.prepareDeclare(ctx, p, d)
 	}
-	if prepared, ok, err := p.q.Prepared(); err != nil {
-		return nil, err
-	} else if ok {
-		query := p.inner()
-		h := prepareStatement(prepared, query, query.Offset-p.text.Offset)
-		return &foreshadowStatement{handler: h, s: s, text: p.text.SQL, offset: p.text.Offset}, nil
+	if p.q.PreparedName() == "" {
+		return s.prepareExplain(ctx, p)
 	}
-	return s.prepareExplain(ctx, p)
+	types, err := p.q.Arguments()
+	query := p.inner()
+	h := prepareStatement(p.q.PreparedName(), types, query, query.Offset-p.text.Offset)
+	return &foreshadowStatement{handler: h, s: s, text: p.text.SQL, offset: p.text.Offset}, err
 }
 
 // prepareInner prepares a nested query. Error positions are relative to the outer statement.

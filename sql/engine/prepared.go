@@ -9,7 +9,6 @@ import (
 	"foreshadow/sql/parse"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
-	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -21,19 +20,19 @@ type prepared struct {
 	query session.Statement
 }
 
-// prepareStatement returns the handler of PREPARE; place is the query's offset. As in PostgreSQL, all work happens at
-// execution.
-func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler {
+// prepareStatement returns the handler of PREPARE. types are NULLs of the declared parameter types, and place is the
+// query's offset. As in PostgreSQL, all work happens at execution.
+func prepareStatement(name string, types []string, query session.Text, place int) handler {
 	return handler{run: func(ctx context.Context, s *querySession, original string) (outcome, error) {
 		out := outcome{tag: "PREPARE"}
-		for name := range s.names.statements { // drops deallocated statements
-			if _, err := s.names.statement(ctx, name); err != nil {
+		for other := range s.names.statements { // drops deallocated statements
+			if _, err := s.names.statement(ctx, other); err != nil {
 				return out, err
 			}
 		}
 		var oids []uint32
-		if len(p.Types) > 0 {
-			fields, err := s.mirror.fieldsOf(ctx, "SELECT "+strings.Join(p.Types, ", "), nil)
+		if len(types) > 0 {
+			fields, err := s.mirror.fieldsOf(ctx, "SELECT "+strings.Join(types, ", "), nil)
 			if err != nil {
 				return out, err
 			}
@@ -43,7 +42,7 @@ func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler
 		if err != nil {
 			return out, parse.Shift(err, place)
 		}
-		text, err := s.names.echo(ctx, p.Name, original, st.Params())
+		text, err := s.names.echo(ctx, name, original, st.Params())
 		if err == nil {
 			err = s.mirror.run(ctx, text)
 		}
@@ -51,7 +50,7 @@ func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler
 			_ = st.Close() // the first error takes precedence
 			return out, err
 		}
-		s.names.statements[p.Name] = &prepared{text: text, query: st}
+		s.names.statements[name] = &prepared{text: text, query: st}
 		return out, nil
 	}}
 }
@@ -89,12 +88,12 @@ func (n *names) typeNames(ctx context.Context, oids []uint32) ([]string, error) 
 // OnExecute registers the lookup for statements created by Parse messages.
 func (s *querySession) OnExecute(parsed func(name string) session.Statement) { s.names.sent = parsed }
 
-// prepare records a PREPARE, and rejects a name that a Parse message has taken.
+// prepare records a PREPARE, and rejects a name that a Parse message has taken. name is "" for other statements.
 func (n *names) prepare(name string) error {
-	if n.sent != nil && n.sent(name) != nil {
+	if name != "" && n.sent != nil && n.sent(name) != nil {
 		return sqlerr.New("42P05", "prepared statement \"%s\" already exists", name)
 	}
-	n.prepares = true
+	n.prepares = n.prepares || name != ""
 	return nil
 }
 
@@ -173,8 +172,10 @@ func (s *querySession) prepareExecute(
 			"EXPLAIN EXECUTE of a query over captured tables is not supported").
 			WithHint("EXPLAIN the query itself.")
 	}
+	var sent session.Statement
 	if query != nil && query.text == "" {
-		if p, err = s.arguments(ctx, p, name, query.query.Params()); err != nil {
+		sent = query.query
+		if p, err = s.arguments(ctx, p, name, sent.Params()); err != nil {
 			return nil, err
 		}
 	}
@@ -182,10 +183,7 @@ func (s *querySession) prepareExecute(
 	if err != nil || query == nil {
 		return st, err
 	}
-	e := &executeStatement{Statement: st, names: s.names, name: name, fields: query.query.Fields()}
-	if query.text == "" {
-		e.sent = query.query
-	}
+	e := &executeStatement{Statement: st, names: s.names, name: name, fields: query.query.Fields(), sent: sent}
 	if inner, ok := e.sent.(*executeStatement); ok {
 		e.depth = inner.depth + 1
 	}

@@ -40,7 +40,7 @@ func route(p *parsed, m *resolution) routing {
 	copied, copies, _ := q.Copy() // option errors are reported at execution
 	switch {
 	case q.Kind == rewrite.Mirror:
-		return routing{to: postgres, why: "it concerns the session alone"}
+		return routing{to: postgres, why: "it affects only the session"}
 	case q.Kind == rewrite.Write:
 		return routeChange(p, m)
 	case copies && copied.Server:
@@ -55,18 +55,18 @@ func route(p *parsed, m *resolution) routing {
 	unknown := false
 	for _, n := range q.Relations() {
 		named := m.relations[n.Key()]
-		if _, said := q.Period(n.Location); said && named.own() {
+		if _, explicit := q.Period(n.Location); explicit && named.own() {
 			return refuse(errTimeless)
 		}
 		unknown = unknown || named.Relation == nil
 	}
 	switch {
 	case !m.captured && !unknown && len(p.plain.Periods) == 0:
-		return routing{to: postgres, why: "it reads the catalog alone"}
+		return routing{to: postgres, why: "it reads only the catalog"}
 	case m.past == nil:
 		return routing{to: undecided}
 	case !m.captured && len(m.past.relations) == 0:
-		return routing{to: postgres, why: "its names stand for nothing, and never did"}
+		return routing{to: postgres, why: "its tables do not exist and never existed"}
 	case q.Kind == rewrite.Wrapped:
 		return routing{to: nested, why: "it holds a query over captured tables"}
 	}
@@ -95,7 +95,7 @@ func routeChange(p *parsed, m *resolution) routing {
 		return refuse(sqlerr.New(sqlerr.ReadOnlyTransaction,
 			"cannot execute %s in a read-only transaction", p.q.Command).WithHint(hintReadOnly))
 	case !p.q.Runs() || !m.captured && len(p.plain.Periods) == 0:
-		return routing{to: temporary, why: "it changes temporary tables alone"}
+		return routing{to: temporary, why: "it changes only temporary tables"}
 	}
 	return routing{to: filled, why: "it fills a temporary table from captured ones"}
 }

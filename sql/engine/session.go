@@ -157,12 +157,9 @@ func needBlock(texts []session.Text) bool {
 }
 
 // Prepare prepares a Foreshadow statement, a shadow query or a mirror statement.
-func (s *querySession) Prepare(ctx context.Context, t session.Text, oids []uint32) (st session.Statement, err error) {
-	err = s.schema.retryOnStaleSchema(ctx, func() (err error) {
-		st, err = s.prepare(ctx, t, oids)
-		return parse.Shift(err, t.Offset)
-	})
-	return st, err
+func (s *querySession) Prepare(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
+	st, err := retryOnStaleSchema(ctx, s.schema, func() (session.Statement, error) { return s.prepare(ctx, t, oids) })
+	return st, parse.Shift(err, t.Offset)
 }
 
 func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {

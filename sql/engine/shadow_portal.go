@@ -28,15 +28,13 @@ func (p *shadowPortal) Copy() bool             { return false }
 func (p *shadowPortal) Close() error           { return nil }
 
 // Rows checks privileges, evaluates the constants, and starts the shadow query or its fallback.
-func (p *shadowPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
-	err = p.st.s.schema.retryOnStaleSchema(ctx, func() (err error) {
-		if err = p.st.revalidate(ctx); err != nil {
-			return parse.Shift(err, p.st.text.Offset)
+func (p *shadowPortal) Rows(ctx context.Context) (result.Rows, error) {
+	return retryOnStaleSchema(ctx, p.st.s.schema, func() (result.Rows, error) {
+		if err := p.st.revalidate(ctx); err != nil {
+			return nil, parse.Shift(err, p.st.text.Offset)
 		}
-		rows, err = p.run(ctx, p.translated, p.runFallback)
-		return err
+		return p.run(ctx, p.translated, p.runFallback)
 	})
-	return rows, err
 }
 
 // The two ways to execute a statement. refusal is the reason for not using DuckDB.

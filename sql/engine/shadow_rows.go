@@ -112,14 +112,11 @@ func (r *shadowRows) Next(ctx context.Context) (*result.Batch, error) {
 	r.stopIdleTimer()
 	defer r.cancelWith(ctx)()
 	r.startTimeout()
-	leave, err := r.s.e.running.acquire(r.running, r.s.login.Name)
+	leave, err := r.s.e.running.acquire(r.running, r.s.login.Name) // fails if the statement has ended
 	if err != nil {
-		return nil, withCause(r.running, err)
-	}
-	defer leave()
-	if err := r.Err(); err != nil {
 		return nil, withoutPosition(withCause(r.running, err))
 	}
+	defer leave()
 	b, err := r.Rows.Next(ctx)
 	if err == nil {
 		err = r.Err()

@@ -18,13 +18,6 @@ import (
 // in the agent. The mirror therefore evaluates only their process ID arguments, and the agent signals the matching
 // sessions.
 
-// signalling is a SELECT with columns that call these functions. Its mirror statement returns the process IDs instead.
-type signalling struct {
-	*mirrorStatement
-	columns []rewrite.Signal
-	fields  []result.Field
-}
-
 // prepareSignalling replaces st if it calls one of these functions, and otherwise returns st.
 func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mirrorStatement) (session.Statement, error) {
 	columns, sql := p.q.Signals()
@@ -38,43 +31,30 @@ func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mir
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
-	return &signalling{ids, columns, st.fields}, nil
-}
-
-func (st *signalling) Fields() []result.Field { return st.fields }
-
-func (st *signalling) Bind(ctx context.Context, params []session.Param, formats []int16) (session.Portal, error) {
-	all, err := encode.Formats(formats, len(st.fields))
-	if err != nil {
-		return nil, err
+	start := func(ctx context.Context, p *outerPortal) (result.Rows, error) {
+		formats, err := encode.Formats(p.formats, len(st.fields))
+		if err != nil {
+			return nil, err
+		}
+		rows, err := p.Portal.Rows(ctx)
+		if err != nil {
+			return nil, withoutPosition(err)
+		}
+		return &signalled{rows, s, st.fields, columns, formats}, nil
 	}
-	p, err := st.mirrorStatement.Bind(ctx, params, formats)
-	return &signallingPortal{p, st, all}, err
-}
-
-type signallingPortal struct {
-	session.Portal
-	st      *signalling
-	formats []int16
-}
-
-func (p *signallingPortal) Fields() []result.Field { return p.st.fields }
-
-func (p *signallingPortal) Rows(ctx context.Context) (result.Rows, error) {
-	rows, err := p.Portal.Rows(ctx)
-	if err != nil {
-		return nil, withoutPosition(err)
-	}
-	return &signalled{rows, p}, nil
+	return &outerStatement{Statement: ids, fields: st.fields, sameFormats: true, start: start}, nil
 }
 
 // signalled replaces each process ID with the result of signaling it.
 type signalled struct {
 	result.Rows
-	p *signallingPortal
+	s       *querySession
+	fields  []result.Field
+	columns []rewrite.Signal
+	formats []int16
 }
 
-func (r *signalled) Fields() []result.Field { return r.p.st.fields }
+func (r *signalled) Fields() []result.Field { return r.fields }
 
 func (r *signalled) Next(ctx context.Context) (*result.Batch, error) {
 	b, err := r.Rows.Next(ctx)
@@ -82,16 +62,16 @@ func (r *signalled) Next(ctx context.Context) (*result.Batch, error) {
 		return b, err
 	}
 	for i := range b.Len {
-		for _, column := range r.p.st.columns {
+		for _, column := range r.columns {
 			value := &b.Columns[column.Column].Bytes[i]
 			if *value == nil {
 				continue
 			}
-			format, pid := r.p.formats[column.Column], string(*value)
+			format, pid := r.formats[column.Column], string(*value)
 			if format == 1 {
 				pid = strconv.Itoa(int(int32(binary.BigEndian.Uint32(*value))))
 			}
-			done, err := r.p.st.s.signal(ctx, pid, column.Ends)
+			done, err := r.s.signal(ctx, pid, column.Ends)
 			if err != nil {
 				return nil, withoutPosition(err)
 			}

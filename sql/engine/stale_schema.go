@@ -35,23 +35,21 @@ type schemaFollower struct {
 
 // retryOnStaleSchema retries do while it fails with such an error and a newer schema is available. It retries once more
 // if the shadow may be behind.
-func (f schemaFollower) retryOnStaleSchema(ctx context.Context, do func() error) error {
+func retryOnStaleSchema[T any](ctx context.Context, f schemaFollower, do func() (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
 	again, caughtUp := f.restartable(), false
 	for {
 		schema := f.mirror.Schema(ctx)
-		err := do()
+		out, err := do()
 		switch {
 		case err == nil || !maybeStaleSchema(err):
-			return err
+			return out, err
 		case again && f.advance(ctx, schema):
-		case !caughtUp && errors.Is(err, history.ErrColumns):
-			if caughtUp = true; f.shadow.CatchUp(ctx) != nil {
-				return err
-			}
+		case !caughtUp && errors.Is(err, history.ErrColumns) && f.shadow.CatchUp(ctx) == nil:
+			caughtUp = true
 		default:
-			return err
+			return out, err
 		}
 	}
 }

@@ -70,35 +70,17 @@ func (q *Query) Listens() bool {
 	return q.stmt.GetListenStmt() != nil || q.stmt.GetUnlistenStmt() != nil || q.stmt.GetDiscardStmt() != nil
 }
 
-// Prepared is a PREPARE with its name and declared parameter types.
-type Prepared struct {
-	Name  string
-	Types []string
-}
+// PreparedName returns the name that a PREPARE defines, or "" for any other statement.
+func (q *Query) PreparedName() string { return q.stmt.GetPrepareStmt().GetName() }
 
-// Prepared reads a PREPARE; ok is false for any other statement.
-func (q *Query) Prepared() (p Prepared, ok bool, err error) {
-	n := q.stmt.GetPrepareStmt()
-	if n == nil {
-		return p, false, nil
+// Arguments returns the argument expressions of an EXECUTE or, for a PREPARE, a NULL of each declared type.
+func (q *Query) Arguments() (out []string, _ error) {
+	args := slices.Clone(q.stmt.GetExecuteStmt().GetParams())
+	for _, t := range q.stmt.GetPrepareStmt().GetArgtypes() {
+		args = append(args, castNode(&pg.Node{Node: &pg.Node_AConst{AConst: &pg.A_Const{Isnull: true}}}, t.GetTypeName()))
 	}
-	p.Name = n.Name
-	null := &pg.Node{Node: &pg.Node_AConst{AConst: &pg.A_Const{Isnull: true}}}
-	for _, t := range n.Argtypes {
-		text, err := deparse(castNode(null, t.GetTypeName()))
-		if err != nil {
-			return p, true, err
-		}
-		p.Types = append(p.Types, text)
-	}
-	return p, true, nil
-}
-
-// Arguments returns the argument expressions of an EXECUTE.
-func (q *Query) Arguments() ([]string, error) {
-	var out []string
-	for _, p := range q.stmt.GetExecuteStmt().GetParams() {
-		text, err := deparse(p)
+	for _, arg := range args {
+		text, err := deparse(arg)
 		if err != nil {
 			return nil, err
 		}
@@ -165,5 +147,6 @@ func explainPrefixLength(tokens []*pg.ScanToken) int {
 }
 
 func beginsQuery(t pg.Token) bool {
-	return slices.Contains([]pg.Token{pg.Token_SELECT, pg.Token_WITH, pg.Token_VALUES, pg.Token_TABLE, pg.Token_ASCII_40}, t)
+	return t == pg.Token_SELECT || t == pg.Token_WITH || t == pg.Token_VALUES || t == pg.Token_TABLE ||
+		t == pg.Token_ASCII_40
 }

@@ -59,8 +59,8 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 	}
 	text += e.orderBy(s, order, nil, false)
 	// DuckDB's first_value would ignore the frame.
-	unsupportedIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0, w.Location,
-		"a moving frame without an order")
+	unsupportedIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0,
+		w.Location, "a moving frame without an order")
 	return " OVER (" + strings.TrimSpace(text+e.frame(w)) + ")"
 }
 

@@ -1,0 +1,46 @@
+package engine
+
+import (
+	"context"
+
+	"foreshadow/sql/result"
+	"foreshadow/sql/session"
+)
+
+// outerStatement is a statement, such as EXPLAIN or DECLARE, that has its own columns and processes an inner statement.
+type outerStatement struct {
+	session.Statement
+	fields      []result.Field
+	sameFormats bool // the inner statement returns the client's result formats instead of text
+	start       func(context.Context, *outerPortal) (result.Rows, error)
+}
+
+func (o *outerStatement) Fields() []result.Field { return o.fields }
+
+func (o *outerStatement) Bind(ctx context.Context, params []session.Param, formats []int16) (session.Portal, error) {
+	if !o.sameFormats {
+		formats = nil
+	}
+	inner, err := o.Statement.Bind(ctx, params, formats)
+	if err != nil {
+		return nil, err
+	}
+	return &outerPortal{Portal: inner, st: o, formats: formats}, nil
+}
+
+type outerPortal struct {
+	session.Portal
+	st       *outerStatement
+	formats  []int16 // of the inner portal
+	released bool    // a cursor has taken over the inner portal, and closes it
+}
+
+func (p *outerPortal) Fields() []result.Field                        { return p.st.fields }
+func (p *outerPortal) Rows(ctx context.Context) (result.Rows, error) { return p.st.start(ctx, p) }
+
+func (p *outerPortal) Close() error {
+	if p.released {
+		return nil
+	}
+	return p.Portal.Close()
+}
