@@ -49,22 +49,25 @@ func textDate(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	return append(dst, era...), nil
 }
 
-// calendar returns a day since 2000-01-01, and its year in the era AD ("") or BC, which have no year 0.
-func calendar(days int64) (t time.Time, year int, era string) {
-	t = time.Unix(days*86_400+epochUnix, 0).UTC()
-	if year = t.Year(); year <= 0 {
-		return t, 1 - year, " BC"
+// dayOf returns a day since 2000-01-01.
+func dayOf(days int64) time.Time { return time.Unix(days*86_400+epochUnix, 0).UTC() }
+
+// inEra converts an astronomical year to AD ("") or BC, which have no year 0.
+func inEra(year int) (_ int, era string) {
+	if year <= 0 {
+		return 1 - year, " BC"
 	}
-	return t, year, ""
+	return year, ""
 }
 
 // appendDate writes a date in the session's DateStyle. The era goes at the very end of a value.
 func (s *Settings) appendDate(dst []byte, days int64) (_ []byte, era string) {
-	t, year, era := calendar(days)
+	t := dayOf(days)
+	year, month, day := t.Date()
+	year, era = inEra(year)
 	if s.style != styleISO {
 		return appendPadded(t.AppendFormat(dst, dayLayouts[s.style][s.order]), year, 4), era
 	}
-	_, month, day := t.Date()
 	dst = append(appendPadded(dst, year, 4), '-')
 	return append2(append(append2(dst, int(month)), '-'), day), era
 }
@@ -116,7 +119,8 @@ func (s *Settings) appendTimestamp(dst []byte, micros int64, zoned bool, offset 
 	clock := micros - days*microsPerDay
 	var era string
 	if s.style == "POSTGRES" { // Wed Dec 17 07:37:16 1997 PST
-		t, year, bc := calendar(days)
+		t := dayOf(days)
+		year, bc := inEra(t.Year())
 		dst = appendClock(t.AppendFormat(dst, [...]string{"Mon Jan 02 ", "Mon 02 Jan "}[s.order]), clock)
 		dst, era = appendPadded(append(dst, ' '), year, 4), bc
 	} else {

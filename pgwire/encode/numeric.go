@@ -3,7 +3,6 @@ package encode
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 	"strconv"
 
 	"foreshadow/sql/result"
@@ -75,7 +74,7 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 		sign, text = numericNegative, text[1:]
 	}
 	whole, frac, _ := bytes.Cut(text, []byte{'.'})
-	if len(whole)+len(frac) == 0 || slices.ContainsFunc(whole, notDigit) || slices.ContainsFunc(frac, notDigit) {
+	if len(whole)+len(frac) == 0 || !allDigits(whole) || !allDigits(frac) {
 		return dst, malformedText("numeric")
 	}
 	whole = bytes.TrimLeft(whole, "0")
@@ -87,7 +86,9 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	for ; skip < len(dst) && dst[skip] == 0 && dst[skip+1] == 0; skip += 2 {
 		weight--
 	}
-	dst = append(dst[:body], dst[skip:]...)
+	if skip > body {
+		dst = append(dst[:body], dst[skip:]...)
+	}
 	for len(dst) > body && dst[len(dst)-1] == 0 && dst[len(dst)-2] == 0 {
 		dst = dst[:len(dst)-2]
 	}
@@ -131,4 +132,11 @@ func appendNumericHead(dst []byte, groups, weight int, sign uint16, scale int) [
 	return binary.BigEndian.AppendUint16(dst, uint16(scale))
 }
 
-func notDigit(c byte) bool { return c < '0' || c > '9' }
+func allDigits(s []byte) bool {
+	for _, c := range s {
+		if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return true
+}
