@@ -15,7 +15,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/iceberg"
 	"foreshadow/agent/shadow/objectstore"
 	"foreshadow/agent/shadow/offsite"
@@ -163,12 +163,9 @@ func icebergTable(s *config.Settings, d *Database, dir string, system func() str
 		return nil, fmt.Errorf("settings of the Iceberg table: %w", err)
 	}
 	return iceberg.New(iceberg.Options{Store: store, Interval: o.IcebergInterval, System: system, Log: log,
-		Dir: filepath.Join(dir, "shadow", "segments"),
-		Changes: func(ctx context.Context, from iceberg.Changes, file string) (iceberg.Changes, error) {
-			c, err := d.Shadow.Changes(ctx, shadow.Changes(from), file)
-			return iceberg.Changes(c), err
-		},
-		Has: func(ctx context.Context, last iceberg.Changes) (bool, error) {
+		Dir:     filepath.Join(dir, "shadow", "segments"),
+		Changes: d.Shadow.Changes,
+		Has: func(ctx context.Context, last change.Range) (bool, error) {
 			return d.Shadow.Has(ctx, last.Last, last.At)
 		}}), nil
 }

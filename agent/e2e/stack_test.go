@@ -138,6 +138,11 @@ func fill(t *testing.T, db *shadow.DB, rel *change.Relation, rows [][][]byte) er
 	if err != nil {
 		return err
 	}
+	part, err := l.Part()
+	if err != nil {
+		return err
+	}
+	defer part.Abort()
 	for _, row := range rows {
 		values := make([]change.Value, len(row))
 		for i, v := range row {
@@ -145,9 +150,12 @@ func fill(t *testing.T, db *shadow.DB, rel *change.Relation, rows [][][]byte) er
 				values[i] = change.Value{Text: v, State: change.Set}
 			}
 		}
-		if err := l.Row(values); err != nil {
+		if err := part.Row(values); err != nil {
 			return err
 		}
+	}
+	if err := part.Commit(change.Extent{}); err != nil {
+		return err
 	}
 	return l.Commit()
 }

@@ -132,10 +132,9 @@ func TestCapturedDDL(t *testing.T) {
 		!(chance["public.fresh"] > chance["public.still"]) {
 		t.Errorf("chances are %v", chance)
 	}
-	kept, err := store.LatestRun(t.Context())
-	if err != nil || len(kept.Schema) != len(run.Schema) || kept.Schema[0].Because != run.Schema[0].Because {
-		t.Errorf("%v: kept %+v of %+v", err, kept.Schema, run.Schema)
-	}
+	wantStored(t, store, run, len(run.Schema), "run_schema", "true")
+	first := run.Schema[0]
+	wantStored(t, store, run, 1, "run_schema", "relation = $1 AND what = $2 AND because = $3", first.Relation, first.What, first.Because)
 }
 
 func TestToldEvents(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/shadow"
 	"foreshadow/forecast"
+	"foreshadow/sql/history"
 )
 
 // The real store takes what the runner gives and gives back what the runner took from it.
@@ -50,20 +51,15 @@ func TestOnTheShadow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, err := store.LatestRun(t.Context())
-	if err != nil || kept == nil || kept.ID != run.ID || len(kept.Results) != len(run.Results) || len(kept.Limits) != 1 {
-		t.Fatalf("%v: kept %+v of %+v", err, kept, run)
+	wantStored(t, store, run, len(run.Results), "run_series", "true")
+	for n, want := range run.Results {
+		wantStored(t, store, run, 1, "run_series", "n = $1 AND id = $2 AND origins = $3", n, want.Series.ID, want.Backtest.Origins)
+		wantStored(t, store, run, len(want.Points), "run_points", "n = $1", n)
+		wantStored(t, store, run, 1, "run_points", "n = $1 AND epoch_us(ts) = $2 AND mean = $3", n, want.Points[5].At.UnixMicro(),
+			want.Points[5].Mean)
 	}
-	for i, want := range run.Results {
-		got := kept.Results[i]
-		if got.Series.ID != want.Series.ID || len(got.Points) != len(want.Points) ||
-			got.Points[5].Mean != want.Points[5].Mean || got.Backtest.Origins != want.Backtest.Origins {
-			t.Errorf("%s: kept %d points of %d", want.Series.ID, len(got.Points), len(want.Points))
-		}
-	}
-	if l := kept.Limits[0]; !l.P50.IsZero() || l.Note == "" {
-		t.Errorf("a date that is not known came back as %v", l.P50)
-	}
+	wantStored(t, store, run, 1, "run_limits", "true")
+	wantStored(t, store, run, 1, "run_limits", "p50 IS NULL AND note <> ''")
 	if err := store.SaveExpectations(t.Context(),
 		[]forecast.Expectation{{OID: 1, Bucket: now, RunID: 1, Expected: 2, Hi: 5}}); err != nil {
 		t.Fatal(err)
@@ -73,5 +69,26 @@ func TestOnTheShadow(t *testing.T) {
 	}
 	if s, err := r.PredictedState(t.Context(), now.Add(90*day)); err != nil || len(s.AnticipatedQueryLoad) != 24 {
 		t.Errorf("%v, %d hours", err, len(s.AnticipatedQueryLoad))
+	}
+}
+
+// wantStored checks how many rows of a run in one of the shadow's tables satisfy a condition.
+func wantStored(t *testing.T, store *shadow.DB, run *forecast.Run, want int, table, where string, args ...any) {
+	t.Helper()
+	q := history.Query{SQL: fmt.Sprintf("SELECT count(*) FROM %s WHERE run_id = %d AND %s", table, run.ID, where)}
+	for _, arg := range args {
+		q.Params = append(q.Params, new(fmt.Sprint(arg)))
+	}
+	rows, err := store.Query(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Close()
+	b, err := rows.Next(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := b.Columns[0].Ints[0]; got != int64(want) {
+		t.Errorf("%s with %v gives %d, not %d", q.SQL, args, got, want)
 	}
 }

@@ -59,7 +59,7 @@ func TestCopiedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(l.Row(row("1", "a", "2")), l.Commit()); err != nil {
+	if err := errors.Join(addPart(l, row("1", "a", "2")), l.Commit()); err != nil {
 		t.Fatal(err)
 	}
 	put(t, d, 20, change.Change{Op: change.Update, Relation: after, After: row("1", "a", "2")})

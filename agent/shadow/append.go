@@ -69,7 +69,10 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 	if !began || st.journal.open {
 		return nil
 	}
-	return st.finish()
+	if err := st.tx.finish(st.journal.out.flush); err != nil {
+		return err
+	}
+	return st.merger.afterAppend()
 }
 
 // skip discards the large values of an already stored transaction, and marks its relation messages as adopted.
@@ -80,21 +83,6 @@ func (st *stream) skip(tx *change.Tx) {
 		}
 		tx.Changes[i].RemoveFiles()
 	}
-}
-
-func (st *stream) finish() error {
-	err := st.journal.out.flush()
-	if err == nil {
-		err = st.tx.save()
-	}
-	if err != nil {
-		st.tx.rollback()
-		return err
-	}
-	if err := st.tx.commit(); err != nil {
-		return err
-	}
-	return st.merger.afterAppend()
 }
 
 // Abort discards a transaction whose last part has not arrived.
@@ -131,10 +119,11 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		}
 	}
 	if st.journal.out == nil {
-		var err error
-		if st.journal.out, err = openWriter(st.file.w); err != nil {
+		a, err := st.file.w.Appender("changes", changeColumns)
+		if err != nil {
 			return err
 		}
+		st.journal.out = &writer{Appender: a}
 	}
 	merged := st.journal.pos.mergedN
 	for i := range tx.Changes {
@@ -142,7 +131,7 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 			return err
 		}
 		if st.pending.bytes >= maxPendingBytes { // rows can grow far beyond their streamed size; see table.Writer.Complete
-			if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
+			if err := st.pending.mergeAll(); err != nil {
 				return err
 			}
 		}
@@ -165,13 +154,7 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 
 // split merges and commits everything before a large transaction, so that readers need no merge while it is open.
 func (st *stream) split() error {
-	if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
-		return err
-	}
-	if err := st.tx.save(); err != nil {
-		return err
-	}
-	if err := st.tx.commit(); err != nil {
+	if err := st.tx.finish(st.pending.mergeAll); err != nil {
 		return err
 	}
 	if err := st.file.w.Begin(); err != nil {
@@ -214,7 +197,7 @@ func (st *stream) appendChange(txs []change.Tx, i int) error {
 	}
 	after := c.After
 	if table.HasUnchanged(after) {
-		if after, _, err = k.t.Writer(st.file.w).Complete(st.pending.of(k.t), txs, i); err != nil {
+		if after, err = k.t.Writer(st.file.w).Complete(st.pending.of(k.t), txs, i); err != nil {
 			return err
 		}
 		// Releases before format 4 stored large values inline.
@@ -233,9 +216,7 @@ func (st *stream) appendChange(txs []change.Tx, i int) error {
 		st.pending.add(k.t, table.Entry{N: st.journal.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
 	}
 	octal, err := st.journal.record(k.form, tx, c, kind, rows, stored)
-	if octal {
-		noteOctal(k.t)
-	}
+	k.t.NoteOctal(octal)
 	return err
 }
 

@@ -26,24 +26,15 @@ var sealSQL string
 // plainTables lists the shadow's internal tables, except for the change log and the journal.
 var plainTables = append([]string{"meta", "tables", "shapes", "gaps", "pins", "renewals"}, measurements.Tables...)
 
-// Sealed returns the LSN up to which everything is archived, and when it was sealed. No later LSN may be confirmed to
-// the primary.
-func (d *DB) Sealed() (history.LSN, time.Time) { return d.archive.Sealed() }
-
-// SealSoon requests a seal without waiting for it.
-func (d *DB) SealSoon() { d.archive.SealSoon() }
-
-// Seal writes all stored changes to the archive.
-func (d *DB) Seal() error { return d.archive.Seal() }
-
-// SealError returns the error of the last seal, if any.
-func (d *DB) SealError() error { return d.archive.SealError() }
-
-// Checkpoint writes a consistent snapshot of the whole shadow to the archive.
-func (d *DB) Checkpoint(ctx context.Context) error { return d.archive.Checkpoint(ctx) }
-
-// CheckpointError returns the error of the last archive checkpoint, if any.
-func (d *DB) CheckpointError() error { return d.archive.CheckpointError() }
+// sealing is the part of archive.Archive that a DB offers.
+type sealing interface {
+	Sealed() (history.LSN, time.Time)
+	SealSoon()
+	Seal() error
+	SealError() error
+	Checkpoint(context.Context) error
+	CheckpointError() error
+}
 
 // archived implements archive.Source.
 type archived struct {
@@ -64,18 +55,13 @@ func (ar *archived) Place(c *duckdb.Conn, aside int64) (archive.Place, error) {
 	return readPlace(c, aside)
 }
 
+//go:embed place.sql
+var placeSQL string
+
 func readPlace(c *duckdb.Conn, aside int64) (p archive.Place, err error) {
-	rows, err := c.Rows("SELECT n, commit_lsn, end_lsn, commit_time, changes, transactions, looked_lsn, looked_time, "+
-		"proof_lsn, coalesce((SELECT max(n) FROM aside), $1), coalesce((SELECT value::BIGINT FROM meta WHERE key = "+
-		"'expired'), 0) FROM position", aside)
-	if err != nil {
-		return p, err
-	}
-	r := rows[0]
-	return archive.Place{N: r[0].(int64), Commit: lsn(r[1]), End: lsn(r[2]), Time: duckdb.Time(r[3]),
-		Changes: r[4].(int64), Transactions: r[5].(int64),
-		Looked: table.Mark{LSN: lsn(r[6]), Time: duckdb.Time(r[7])}, Proof: lsn(r[8]),
-		Aside: max(aside, r[9].(int64)), Expired: r[10].(int64)}, nil
+	err = duckdb.First(c.Rows(placeSQL, aside)).Scan(&p.N, &p.Commit, &p.End, &p.Time, &p.Changes, &p.Transactions,
+		&p.Looked.LSN, &p.Looked.Time, &p.Proof, &p.Aside, &p.Expired)
+	return p, err
 }
 
 // Records returns a SELECT of the changes and journal records stored after a place.
@@ -145,10 +131,7 @@ func (ar *archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	if err := ar.merger.mergeAll(); err != nil {
 		return nil, err
 	}
-	if err := c.Begin(); err != nil {
-		return nil, err
-	}
-	if _, err := c.Rows("FROM position"); err != nil { // DuckDB takes the snapshot at the first statement
+	if err := beginSnapshot(c); err != nil {
 		return nil, err
 	}
 	all := &archive.Snapshot{Values: ar.file.archive.Values().List()}
@@ -190,9 +173,7 @@ func (ar *archived) Away() (files []archive.File, err error) {
 		return nil, errors.New("the shadow's file must be opened again first")
 	}
 	for _, t := range ar.tables.all {
-		for i := range t.Away {
-			files = append(files, offloadedFile(&t.Away[i]))
-		}
+		files = append(files, offloadedFiles(t.Away)...)
 	}
 	return files, nil
 }

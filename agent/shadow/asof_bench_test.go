@@ -31,13 +31,11 @@ func versioned(b *testing.B, d *DB) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for id := range 1_000_000 {
-		if err := l.Row(row(strconv.Itoa(id), strconv.Itoa(id%1000), strconv.Itoa(id%100),
-			"owner "+strconv.Itoa(id))); err != nil {
-			b.Fatal(err)
-		}
+	rows := make([][]change.Value, 1_000_000)
+	for id := range rows {
+		rows[id] = row(strconv.Itoa(id), strconv.Itoa(id%1000), strconv.Itoa(id%100), "owner "+strconv.Itoa(id))
 	}
-	if err := errors.Join(l.Commit(), d.Advance(b.Context(), 10_000)); err != nil {
+	if err := errors.Join(addPart(l, rows...), l.Commit(), d.Advance(b.Context(), 10_000)); err != nil {
 		b.Fatal(err)
 	}
 	d.mu.Lock()

@@ -3,7 +3,6 @@ package shadow
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"foreshadow/agent/shadow/change"
@@ -36,9 +35,9 @@ func (e *TooWideError) Error() string {
 	return fmt.Sprintf("table %s has too many columns (%d) for the shadow: %s", e.Table, e.Columns, e.Do)
 }
 
-// checkWidth returns an error if a table needs too much memory even with small blocks, or if there is no disk space to
-// rewrite the file with them.
-func (df *dbFile) checkWidth(rel *change.Relation) error {
+// admit prepares the file for a table's copy. It fails if the table needs too much memory even with small blocks, or if
+// there is no disk space to rewrite the file with them.
+func (df *dbFile) admit(rel *change.Relation) error {
 	e := &TooWideError{Table: rel.Schema + "." + rel.Name, Columns: len(rel.Columns)}
 	if need := 2 * insertMemory(e.Columns, smallBlock); need > df.memory {
 		e.Do = fmt.Sprintf("set shadow.memory to %dMB or more", int(need/1e6)+1)
@@ -48,17 +47,14 @@ func (df *dbFile) checkWidth(rel *change.Relation) error {
 		e.Do = "free disk space and restart the agent, since the database file must be rewritten for this table"
 		return e
 	}
-	return nil
+	return df.ensureBlockSize(rel)
 }
 
 // hasRoom reports whether there is disk space to rewrite the file, and no earlier rewrite has failed.
 func (df *dbFile) hasRoom() bool {
-	if df.options.keepBlockSize {
-		return false
-	}
 	free, err := df.free()
-	file, missing := os.Stat(filepath.Join(df.options.Dir, fileName))
-	return err == nil && missing == nil && free > 2*file.Size()
+	size := df.size("")
+	return !df.options.keepBlockSize && err == nil && size > 0 && free > 2*size
 }
 
 // ensureBlockSize triggers a rewrite of the file if a table needs smaller blocks. Nothing can be stored until then.
@@ -120,17 +116,13 @@ func copyFile(o Options, from, to string) error {
 		smallBlock)); err != nil {
 		return err
 	}
-	if err := c.Exec("COPY FROM DATABASE shadow TO rewritten (SCHEMA)"); err != nil {
-		return err
+	inserts, err := duckdb.Collect[string](c.Rows("SELECT printf('INSERT INTO rewritten.%s FROM shadow.%s', table_name, " +
+		"table_name) FROM duckdb_tables() WHERE database_name = 'shadow'"))
+	if err == nil {
+		err = c.ExecAll(append([]string{"COPY FROM DATABASE shadow TO rewritten (SCHEMA)"}, inserts...)...)
 	}
-	tables, err := c.Rows("SELECT table_name FROM duckdb_tables() WHERE database_name = 'shadow'")
 	if err != nil {
 		return err
-	}
-	for _, t := range tables {
-		if err := c.Exec(fmt.Sprintf("INSERT INTO rewritten.%s FROM shadow.%[1]s", t[0])); err != nil {
-			return err
-		}
 	}
 	return c.ExecAlone("CHECKPOINT rewritten; DETACH rewritten")
 }

@@ -25,14 +25,6 @@ type catalog struct {
 	merger  *merger
 }
 
-// Member describes a table's publication membership. Key changes whenever the stream may have missed changes or the
-// table moved to another publication. An empty Key means that the table is not published.
-type Member struct {
-	Key  string
-	From string // the key before a move, if any
-	Left bool   // the publication omitted changes
-}
-
 // stayedPublished reports whether a table stayed published between two observations of its key. The key consists of the
 // publication, its last change, the table's membership, the publication's owner and the partition's attachments.
 // Changing the owner also counts as a change of the publication. Keys from earlier releases lack the last two parts.
@@ -156,13 +148,7 @@ func (cat *catalog) Note(_ context.Context, oid uint32, note string) error {
 func (cat *catalog) Unsynced() []uint32 {
 	cat.mu.Read()
 	defer cat.mu.Unlock()
-	var oids []uint32
-	for oid, t := range cat.tables.all {
-		if !t.Synced && t.Dropped == 0 && !t.Unlogged {
-			oids = append(oids, oid)
-		}
-	}
-	return oids
+	return cat.tables.all.OIDs(func(t *table.Table) bool { return !t.Synced && t.Dropped == 0 && !t.Unlogged })
 }
 
 // Partitioned records the names of the partitioned tables as of now. same is the last time at which the catalog showed
@@ -185,10 +171,7 @@ func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, s
 		gone[p.OID] = p.Name == "" && len(cat.tables.all.PartsOf(p.OID)) == 0
 	}
 	parents = slices.DeleteFunc(parents, func(p table.Parent) bool { return gone[p.OID] })
-	text, err := json.Marshal(parents)
-	if err == nil {
-		err = cat.tx.run(func() error { return cat.journal.setMeta(map[string]string{"parents": string(text)}) })
-	}
+	err := cat.tx.run(func() error { return cat.journal.setMetaJSON("parents", parents) })
 	if err == nil {
 		cat.tables.parents = parents
 	}
@@ -215,22 +198,22 @@ func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table
 		if err != nil {
 			return err
 		}
-		if t.Version != v || !table.RowsKept(t.Trace, rel.Trace, nil, rel) {
-			// Streamed rows may already have the new columns, because a commit reaches the WAL before it becomes
-			// visible.
-			err = cat.reshape(t, v, rel.Trace, !table.Twins(t.Shape(), rel), at)
-		}
+		err = cat.reshape(t, v, rel, at)
 		t.Trace, t.Changed = rel.Trace, true
 		t.Compute(rel.Generated, at)
 		return err
 	})
 }
 
-// reshape merges all changes and moves a table's rows to storage for a new definition. It marks the table for a new
-// copy instead if the new rows cannot be derived from the old ones, or if sure is false because it is unknown which
-// changes preceded the new definition.
-func (cat *catalog) reshape(t *table.Table, v int32, trace *change.Trace, sure bool, in table.Mark) error {
-	lost := !sure || !t.Carries(v, trace)
+// reshape merges all changes and moves a table's rows to storage for version v, if rel differs from its definition. It
+// marks the table for a new copy instead if the new rows cannot be derived from the old ones. It also does so if a column
+// was dropped and added again: streamed rows may already have the new column, because a commit reaches the WAL before
+// it becomes visible.
+func (cat *catalog) reshape(t *table.Table, v int32, rel *change.Relation, in table.Mark) error {
+	if t.Version == v && table.RowsKept(t.Trace, rel.Trace, nil, rel) {
+		return nil
+	}
+	lost := table.Twins(t.Shape(), rel) || !t.Carries(v, rel.Trace)
 	if err := cat.journal.addEvent(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
 		return err
 	}
@@ -239,7 +222,7 @@ func (cat *catalog) reshape(t *table.Table, v int32, trace *change.Trace, sure b
 
 // carryOver performs reshape once it is known whether the rows are lost.
 func (cat *catalog) carryOver(t *table.Table, v int32, lost bool, in table.Mark) error {
-	if err := cat.pending.merge(cat.journal.pos.Commit, nil); err != nil {
+	if err := cat.pending.mergeAll(); err != nil {
 		return err
 	}
 	clear(cat.tables.known)
@@ -287,7 +270,7 @@ func (cat *catalog) Place(_ context.Context, parents map[uint32][]uint32, now, s
 
 // Published compares the tables' publication memberships with the known ones, and returns the tables whose changes may
 // have been missed. Their rows are unknown from the last catalog poll until they are copied again.
-func (cat *catalog) Published(_ context.Context, members map[uint32]Member) (lapsed []uint32, err error) {
+func (cat *catalog) Published(_ context.Context, members map[uint32]change.Member) (lapsed []uint32, err error) {
 	cat.mu.Lock()
 	defer cat.mu.Unlock()
 	err = cat.tx.run(func() error {
@@ -296,10 +279,7 @@ func (cat *catalog) Published(_ context.Context, members map[uint32]Member) (lap
 			if t == nil {
 				continue // not loaded yet
 			}
-			was := t.Member
-			if was == "" {
-				was = cat.tables.members[oid]
-			}
+			was := cmp.Or(t.Member, cat.tables.members[oid])
 			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" &&
 				(m.Left || !stayedPublished(was, cmp.Or(m.From, m.Key))) {
 				if err := cat.tables.journalLost(t); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
@@ -16,16 +17,6 @@ type logReader struct {
 	mu     *writerLock
 	file   *dbFile
 	tables *registry
-}
-
-// Changes describes a range of the change log in a Parquet file.
-type Changes struct {
-	Rows        int64
-	First, Last history.LSN // commit LSNs
-	From, To    time.Time   // earliest and latest commit time
-	At          time.Time   // when Last was committed
-	Stream      string      // timeline and LSN offset; LSNs of different streams are not comparable
-	Broken      bool        // some changes before First may be missing
 }
 
 // changesRows is the approximate number of changes per file. Transactions are never split.
@@ -42,7 +33,7 @@ const changesParquetOptions = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_S
 // Changes writes the next complete transactions after a commit to a file in the segment directory, or no file if there
 // are none. from.Last, from.At and from.Stream identify the commit, and may come from another agent. from.At is zero if
 // only the LSN is known.
-func (lr *logReader) Changes(ctx context.Context, from Changes, file string) (p Changes, err error) {
+func (lr *logReader) Changes(ctx context.Context, from change.Range, file string) (p change.Range, err error) {
 	c, err := lr.file.connect()
 	if err != nil {
 		return p, err
@@ -55,7 +46,14 @@ func (lr *logReader) Changes(ctx context.Context, from Changes, file string) (p 
 	}
 	after := from.Last
 	if from.Stream != p.Stream && !from.At.IsZero() {
-		if after, p.Broken, err = otherStream(c, from); err != nil {
+		// Resume at the commit's LSN if the change log has the commit, and otherwise at its time.
+		known, err := lr.Has(ctx, from.Last, from.At)
+		if err == nil && !known {
+			var last table.Mark
+			last, err = table.LastCommit(c.Rows, from.At)
+			after, p.Broken = last.LSN, true
+		}
+		if err != nil {
 			return p, err
 		}
 	}
@@ -66,12 +64,10 @@ func (lr *logReader) Changes(ctx context.Context, from Changes, file string) (p 
 		return p, err
 	}
 	where := fmt.Sprintf(" WHERE lsn > %d AND lsn <= %d", uint64(after), last)
-	rows, err := c.Rows("SELECT min(lsn), min(commit_time), max(commit_time), arg_max(commit_time, lsn) FROM log" + where)
-	if err != nil {
+	if err := duckdb.First(c.Rows("SELECT min(lsn), max(lsn), min(commit_time), max(commit_time), arg_max(commit_time, lsn) "+
+		"FROM log"+where)).Scan(&p.First, &p.Last, &p.From, &p.To, &p.At); err != nil {
 		return p, err
 	}
-	p.First, p.Last = lsn(rows[0][0]), history.LSN(last)
-	p.From, p.To, p.At = duckdb.Time(rows[0][1]), duckdb.Time(rows[0][2]), duckdb.Time(rows[0][3])
 	if p.Rows, err = c.WriteParquet(changesSQL+where, file, changesParquetOptions); err != nil {
 		return p, fmt.Errorf("write changes to a file: %w", err)
 	}
@@ -81,31 +77,10 @@ func (lr *logReader) Changes(ctx context.Context, from Changes, file string) (p 
 	return p, err
 }
 
-// otherStream finds where to resume after a commit from another stream: at its LSN if the change log has the commit,
-// and otherwise at its time.
-func otherStream(c *duckdb.Conn, from Changes) (after history.LSN, broken bool, err error) {
-	known, err := has(c, from.Last, from.At)
-	if err != nil || known {
-		return from.Last, false, err
-	}
-	last, err := table.LastCommit(c.Rows, from.At)
-	return last.LSN, true, err
-}
-
 // Has reports whether the change log contains a commit.
 func (lr *logReader) Has(ctx context.Context, at history.LSN, when time.Time) (bool, error) {
-	c, err := lr.file.connect()
-	if err != nil {
-		return false, err
-	}
-	defer c.Close()
-	defer c.Within(ctx)()
-	return has(c, at, when)
-}
-
-func has(c *duckdb.Conn, at history.LSN, when time.Time) (bool, error) {
-	_, ok, err := duckdb.One[int64](c, "SELECT lsn FROM log WHERE lsn = $1 AND commit_time = $2 LIMIT 1", uint64(at), when)
-	return ok, err
+	rows, err := lr.file.readIn(ctx)("SELECT 1 FROM log WHERE lsn = $1 AND commit_time = $2 LIMIT 1", uint64(at), when)
+	return len(rows) > 0, err
 }
 
 // hasGap reports whether changes between two commits were not captured, or have expired.
@@ -132,15 +107,7 @@ func (lr *logReader) hasGap(c *duckdb.Conn, after, last history.LSN) (bool, erro
 
 // CommitsFrom counts the stored commits at or after an LSN, and returns the LSN of the first one.
 func (lr *logReader) CommitsFrom(ctx context.Context, from history.LSN) (count int64, first history.LSN, err error) {
-	c, err := lr.file.connect()
-	if err != nil {
-		return 0, 0, err
-	}
-	defer c.Close()
-	defer c.Within(ctx)()
-	rows, err := c.Rows("SELECT count(DISTINCT lsn), coalesce(min(lsn), 0)::BIGINT FROM log WHERE lsn >= $1", uint64(from))
-	if err != nil {
-		return 0, 0, fmt.Errorf("count commits: %w", err)
-	}
-	return rows[0][0].(int64), history.LSN(rows[0][1].(int64)), nil
+	err = duckdb.First(lr.file.readIn(ctx)("SELECT count(DISTINCT lsn), min(lsn) FROM log WHERE lsn >= $1", uint64(from))).
+		Scan(&count, &first)
+	return count, first, err
 }

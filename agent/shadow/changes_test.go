@@ -20,8 +20,8 @@ func TestChanges(t *testing.T) {
 	put(t, d, 30, change.Change{Op: change.Insert, Relation: rel, After: row("2", "two", "2")},
 		change.Change{Op: change.Delete, Relation: rel, Before: row("1", "-", "-")})
 	file := filepath.Join(d.archive.Dir, "changes.parquet")
-	c, err := d.Changes(t.Context(), Changes{Last: 20}, file)
-	if want := (Changes{Rows: 2, First: 30, Last: 30, From: stamp(30), To: stamp(30)}); err != nil || c.Rows != want.Rows ||
+	c, err := d.Changes(t.Context(), change.Range{Last: 20}, file)
+	if want := (change.Range{Rows: 2, First: 30, Last: 30, From: stamp(30), To: stamp(30)}); err != nil || c.Rows != want.Rows ||
 		c.First != want.First || c.Last != want.Last || !c.From.Equal(want.From) || !c.To.Equal(want.To) {
 		t.Fatalf("%+v, %v", c, err)
 	}
@@ -39,14 +39,14 @@ func TestChanges(t *testing.T) {
 		t.Errorf("columns: %s", got)
 	}
 	for after, broken := range map[history.LSN]bool{0: false, 15: true, 20: false} {
-		if c, err = d.Changes(t.Context(), Changes{Last: after}, file); err != nil || c.Broken != broken {
+		if c, err = d.Changes(t.Context(), change.Range{Last: after}, file); err != nil || c.Broken != broken {
 			t.Errorf("after %v: %+v, %v", after, c, err)
 		}
 	}
-	if c, err = d.Changes(t.Context(), Changes{Last: 30}, file); err != nil || c.Rows != 0 {
+	if c, err = d.Changes(t.Context(), change.Range{Last: 30}, file); err != nil || c.Rows != 0 {
 		t.Errorf("after the last commit: %+v, %v", c, err)
 	}
-	for name, from := range map[string]Changes{ // of another timeline, where the positions went further
+	for name, from := range map[string]change.Range{ // of another timeline, where the positions went further
 		"known":         {Last: 20, At: stamp(20), Stream: "1 0/0"},
 		"lost":          {Last: 35, At: stamp(25), Stream: "1 0/0"},
 		"same position": {Last: 30, At: stamp(25), Stream: "1 0/0"},

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -170,6 +171,13 @@ func putPart(t *testing.T, d *DB, lsn history.LSN, changes []change.Change) {
 	}
 }
 
+// execLocked runs statements on the writer connection, which the background also uses.
+func execLocked(d *DB, sqls ...string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.file.w.ExecAlone(strings.Join(sqls, "; "))
+}
+
 func compactItems(t *testing.T, d *DB) {
 	t.Helper()
 	d.mu.Lock()
@@ -305,7 +313,7 @@ func TestOpenStep(t *testing.T) {
 	steps := &steps{d: d}
 	defer steps.leave()
 	steps.take(t, 10)
-	if err := d.file.w.ExecAlone("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
+	if err := execLocked(d, "CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
 		t.Errorf("a checkpoint within a step gives %v", err)
 	}
 	if err := d.Expire(t.Context(), stamp(65)); err != nil {
@@ -363,8 +371,8 @@ func TestCopyOfFormat5(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(l.Row(row("1", "second", "0")), l.own.Commit(change.Extent{}),
-		d.file.w.ExecAll("ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
+	if err := errors.Join(addPart(l, row("1", "second", "0")),
+		execLocked(d, "ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
 		t.Fatal(err)
 	}
 	d.shut()

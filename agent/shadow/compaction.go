@@ -164,7 +164,7 @@ func (cp *compactor) checkpointIfDue() {
 	}
 	used, _, err := duckdb.One[float64](cp.file.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
 		"'IN_MEMORY_TABLE'")
-	if err == nil && (used > cp.file.memory/4 || cp.file.walSize() > maxDuckDBWAL) {
+	if err == nil && (used > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {

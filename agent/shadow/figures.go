@@ -1,20 +1,18 @@
 package shadow
 
 import (
-	"os"
-	"path/filepath"
 	"time"
 
+	"foreshadow/agent/shadow/archive"
 	"foreshadow/sql/history"
 )
 
 // monitor provides monitoring data without taking the writer lock.
 type monitor struct {
-	options *Options
-	file    *dbFile
-	tables  *registry
-	gaps    *gapLog
-	merger  *merger
+	file   *dbFile
+	tables *registry
+	gaps   *gapLog
+	merger *merger
 }
 
 // Figures holds a shadow's monitoring data.
@@ -43,14 +41,7 @@ func (g Gaps) LastLoss() (at time.Time) {
 
 // Figures returns the monitoring data without waiting for statements or merges.
 func (mon *monitor) Figures() (f Figures) {
-	for _, name := range []string{fileName, fileName + ".wal"} {
-		if s, err := os.Stat(filepath.Join(mon.options.Dir, name)); err == nil {
-			f.File += s.Size()
-		}
-	}
-	for _, s := range mon.file.archive.Manifest().Files() {
-		f.Segments += s.Bytes
-	}
+	f.File, f.Segments = mon.file.size("")+mon.file.size(".wal"), archive.Size(mon.file.archive.Manifest().Files())
 	f.Free, _ = mon.file.free() // on error, 0 triggers an alert too
 	if g := mon.gaps.summary.Load(); g != nil {
 		f.Gaps = *g

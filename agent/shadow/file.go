@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -9,7 +10,10 @@ import (
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/measurements"
+	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/units"
 )
 
@@ -26,19 +30,6 @@ type dbFile struct {
 	w      *duckdb.Conn // the writer connection
 	memory float64      // DuckDB's memory limit in bytes
 	block  int64        // the block size in bytes
-}
-
-// memoryLimit returns DuckDB's memory limit in bytes, parsed from a text such as "953.6 MiB".
-func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
-	text, _, err := duckdb.One[string](c, "SELECT current_setting('memory_limit')")
-	if err != nil {
-		return 0, err
-	}
-	n, err := units.ParseSize(text)
-	if err != nil {
-		return 0, fmt.Errorf("read memory_limit: %w", err)
-	}
-	return float64(n), nil
 }
 
 func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
@@ -63,13 +54,26 @@ func (df *dbFile) readMeta(key string, to any) (text string, err error) {
 
 // read runs a small query on a separate connection.
 func (df *dbFile) read(sql string, args ...any) ([][]any, error) {
-	c, err := df.connect()
-	if err != nil {
-		return nil, err
+	return df.readIn(context.Background())(sql, args...)
+}
+
+// readIn is like read, for queries that end with ctx.
+func (df *dbFile) readIn(ctx context.Context) table.Read {
+	return func(sql string, args ...any) ([][]any, error) {
+		c, err := df.connect()
+		if err != nil {
+			return nil, err
+		}
+		defer c.Close()
+		defer c.Within(ctx)()
+		defer df.archive.Values().Reading()()
+		return c.Rows(sql, args...)
 	}
-	defer c.Close()
-	defer df.archive.Values().Reading()()
-	return c.Rows(sql, args...)
+}
+
+// beginSnapshot begins a transaction and takes its snapshot, which DuckDB otherwise defers to the first statement.
+func beginSnapshot(c *duckdb.Conn) error {
+	return inOrder(c.Begin, func() error { return c.Exec("FROM position") })
 }
 
 func (df *dbFile) connect() (*duckdb.Conn, error) { return df.db.Load().Connect() }
@@ -96,8 +100,9 @@ func (df *dbFile) renameOldLog() error {
 	return df.w.ExecAlone("ALTER TABLE log RENAME TO older_log; CHECKPOINT")
 }
 
-func (df *dbFile) walSize() int64 {
-	info, err := os.Stat(filepath.Join(df.options.Dir, fileName+".wal"))
+// size returns the size of the shadow's file, or with the suffix ".wal" that of its WAL. It is 0 if unknown.
+func (df *dbFile) size(suffix string) int64 {
+	info, err := os.Stat(filepath.Join(df.options.Dir, fileName+suffix))
 	if err != nil {
 		return 0
 	}
@@ -125,8 +130,35 @@ func (df *dbFile) boundSpill() error {
 	return c.ExecAlone(fmt.Sprintf("SET max_temp_directory_size = '%d bytes'", spilled+max(free-df.archive.Reserve(), 0)))
 }
 
-func (df *dbFile) readMemory() (err error) {
-	df.memory, err = memoryLimit(df.w)
-	df.db.Load().LimitTexts(int64(df.memory / 2))
-	return err
+// readMemory reads DuckDB's memory limit from a text such as "953.6 MiB".
+func (df *dbFile) readMemory() error {
+	text, _, err := duckdb.One[string](df.w, "SELECT current_setting('memory_limit')")
+	if err != nil {
+		return err
+	}
+	n, err := units.ParseSize(text)
+	if err != nil {
+		return fmt.Errorf("read memory_limit: %w", err)
+	}
+	df.memory = float64(n)
+	df.db.Load().LimitTexts(n / 2)
+	return nil
+}
+
+// restrict limits DuckDB's file access to its database, the segments and the fetched files.
+func (df *dbFile) restrict() error {
+	return df.w.ExecAlone("SET allowed_directories = [" + quote.Standard(df.archive.Dir) + ", " +
+		quote.Standard(filepath.Join(df.options.Dir, fetchedName)) + "]; SET enable_external_access = false")
+}
+
+// createSchema creates the tables that are missing, and reads the file's block size.
+func (df *dbFile) createSchema() error {
+	if err := df.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
+		return err
+	}
+	if err := df.w.Exec("INSERT INTO position SELECT 0, 0, NULL, 0, 0, 0, 0, NULL, 0, 0, 0 WHERE NOT EXISTS (FROM position)"); err != nil {
+		return err
+	}
+	return duckdb.First(df.w.Rows("SELECT block_size FROM pragma_database_size() WHERE database_name = current_database()")).
+		Scan(&df.block)
 }

@@ -2,7 +2,6 @@ package shadow
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 
 	"foreshadow/agent/shadow/change"
@@ -26,11 +25,7 @@ func (lb *labels) NoteLabels(_ context.Context, now change.Labels) error {
 	if !first.add(known, now) {
 		return nil
 	}
-	b, err := json.Marshal(first)
-	if err != nil {
-		return err
-	}
-	return lb.tx.run(func() error { return lb.journal.setMeta(map[string]string{"first": string(b)}) })
+	return lb.tx.run(func() error { return lb.journal.setMetaJSON("first", first) })
 }
 
 // add records the labels that are neither known nor recorded yet, and reports whether there were any.

@@ -185,7 +185,7 @@ func TestLostExpires(t *testing.T) {
 	}
 	published := func(key string) {
 		t.Helper()
-		if _, err := d.Published(t.Context(), map[uint32]Member{10: {Key: key}}); err != nil {
+		if _, err := d.Published(t.Context(), map[uint32]change.Member{10: {Key: key}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"unicode/utf8"
 
@@ -22,8 +23,7 @@ type form struct {
 	version int32
 	cols    []table.JSONColumn
 	primary []int
-	names   []string
-	types   []uint32
+	columns []change.Column
 	octal   bool // a column name is not valid UTF-8
 }
 
@@ -33,12 +33,9 @@ const noTable = 0
 var messages = &form{oid: noTable}
 
 func newForm(rel *change.Relation, version int32) *form {
-	f := &form{oid: rel.OID, version: version, cols: table.JSONColumns(rel), primary: table.PrimaryKey(rel)}
-	for _, c := range rel.Columns {
-		f.names, f.types = append(f.names, c.Name), append(f.types, c.TypeOID)
-		f.octal = f.octal || !utf8.ValidString(c.Name)
-	}
-	return f
+	return &form{oid: rel.OID, version: version, cols: table.JSONColumns(rel), primary: table.PrimaryKey(rel),
+		columns: slices.Clone(rel.Columns),
+		octal:   slices.ContainsFunc(rel.Columns, func(c change.Column) bool { return !utf8.ValidString(c.Name) })}
 }
 
 // row appends a row as JSON.
@@ -59,21 +56,22 @@ func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) 
 	return int64(n) + f.externalBytes(row), valid && !f.octal
 }
 
-// unknown appends the names of the columns whose values were neither sent nor found. It returns nil if there are none.
-func (f *form) unknown(b []byte, row []change.Value) []byte {
-	for i := range row {
-		if row[i].State != change.Unchanged {
-			continue
-		}
-		if len(b) > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, f.names[i]...)
-	}
-	if len(b) == 0 {
+// key appends a row's primary key as JSON, if it has one.
+func (f *form) key(b []byte, _ change.Op, row []change.Value) []byte {
+	if f.primary == nil {
 		return nil
 	}
-	return b
+	return table.AppendJSON(b, f.cols, row, f.primary)
+}
+
+// unknown appends the names of the columns whose values were neither sent nor found.
+func (f *form) unknown(b []byte, _ change.Op, row []change.Value) []byte {
+	for i := range row {
+		if row[i].State == change.Unchanged {
+			b = append(append(b, f.columns[i].Name...), ',')
+		}
+	}
+	return bytes.TrimSuffix(b, []byte(","))
 }
 
 // forms holds the form of every table version. Statements read it while the writer adds to it.
@@ -98,7 +96,7 @@ func (f *forms) add(rel *change.Relation, version int32) {
 	f.all[shapeKey{rel.OID, version}] = newForm(rel, version)
 }
 
-// define registers the functions that the view log uses.
+// define registers the functions that the view log uses. An empty result is NULL.
 func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 	one := func(whole bool, show func(f *form, b []byte, op change.Op, row []change.Value) []byte) duckdb.Function {
 		return func(args []result.Column, i int, b []byte) ([]byte, error) {
@@ -110,33 +108,26 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 			if err == nil && (form == nil || form.oid != noTable && len(row) != len(form.cols) || form.oid == noTable && len(row) != 2) {
 				err = errors.New("a row in the change log does not match its table")
 			}
+			if err == nil && whole {
+				row, err = form.resolveReferences(values(), row)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("read the log: %w", err)
 			}
-			if whole {
-				if row, err = form.resolveReferences(values(), row); err != nil {
-					return nil, fmt.Errorf("read the log: %w", err)
-				}
-			}
-			b = show(form, b, change.Op(args[2].Ints[i]), row)
-			if b == nil {
+			switch b = show(form, b, change.Op(args[2].Ints[i]), row); {
+			case len(b) == 0:
 				return nil, nil
+			case !utf8.Valid(b): // from a "char" before PostgreSQL 16 or an SQL_ASCII database; escaped as in the tables
+				return duckdb.Octal(b, `\\`), nil
 			}
-			return escapeInvalidUTF8(b), nil
+			return b, nil
 		}
 	}
 	types := []string{"UINTEGER", "INTEGER", "UTINYINT", "BLOB"}
 	return errors.Join(
 		c.Define("change_row", types, one(true, (*form).row)),
-		c.Define("change_key", types, one(true, func(f *form, b []byte, _ change.Op, row []change.Value) []byte {
-			if f.primary == nil {
-				return nil
-			}
-			return table.AppendJSON(b, f.cols, row, f.primary)
-		})),
-		c.Define("change_unknown", types, one(false, func(f *form, b []byte, _ change.Op, row []change.Value) []byte {
-			return f.unknown(b, row)
-		})),
+		c.Define("change_key", types, one(true, (*form).key)),
+		c.Define("change_unknown", types, one(false, (*form).unknown)),
 		c.Define("change_references", types, one(false, (*form).references)))
 }
 
@@ -163,13 +154,4 @@ func appendMessage(b []byte, op change.Op, row []change.Value) []byte {
 		b = table.AppendJSONString(append(b, `, "bytes": `...), []byte("\\x"+hex.EncodeToString(content)))
 	}
 	return append(b, '}')
-}
-
-// escapeInvalidUTF8 escapes invalid UTF-8 in JSON strings, as the tables do. Such bytes can come from a "char" before PostgreSQL 16
-// or from an SQL_ASCII database.
-func escapeInvalidUTF8(b []byte) []byte {
-	if utf8.Valid(b) {
-		return b
-	}
-	return duckdb.Octal(b, `\\`)
 }

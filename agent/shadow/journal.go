@@ -27,7 +27,7 @@ type journal struct {
 
 	out          *writer              // recreated after a rollback
 	values       *archive.ValueWriter // large values of the open transaction
-	queuedEvents []record             // events of the open transaction
+	queuedEvents [][]any              // events of the open transaction: record number and JSON
 	events       int64                // record number of the last event
 	deleted      int64                // journal records up to this number are deleted
 }
@@ -106,13 +106,8 @@ func (j *journal) addEvent(e event) error {
 	}
 	j.events = j.pos.N
 	j.file.archive.Grow(len(b))
-	j.queuedEvents = append(j.queuedEvents, record{j.pos.N, b})
+	j.queuedEvents = append(j.queuedEvents, []any{j.pos.N, b})
 	return nil
-}
-
-type record struct {
-	n    int64
-	text []byte
 }
 
 // writeEvents inserts the queued events into the journal in one statement.
@@ -125,17 +120,10 @@ func (j *journal) writeEvents() error {
 		return err
 	}
 	defer w.Close()
-	for _, e := range j.queuedEvents {
-		duckdb.Set(w.Appender, 0, e.n)
-		w.Blob(1, e.text)
-		if err := w.Next(); err != nil {
-			return err
-		}
-	}
-	j.queuedEvents = nil
-	if err := w.Flush(); err != nil {
+	if err := w.AddAll(j.queuedEvents); err != nil {
 		return err
 	}
+	j.queuedEvents = nil
 	return j.file.w.Exec(fmt.Sprintf("INSERT INTO journal (n, kind, row_after) SELECT n, %d, text FROM %s", journalEvent,
 		w.SQL("e")))
 }
@@ -153,16 +141,13 @@ func (j *journal) load() error {
 	if err != nil {
 		return err
 	}
-	rows, err := j.file.w.Rows("SELECT folded_lsn, folded_n FROM position")
-	if err != nil {
-		return err
-	}
-	j.pos = position{Place: p, merged: lsn(rows[0][0]), mergedN: rows[0][1].(int64)}
+	j.pos = position{Place: p}
+	err = duckdb.First(j.file.w.Rows("SELECT folded_lsn, folded_n, coalesce((SELECT max(n) FROM journal), 0) FROM position")).
+		Scan(&j.pos.merged, &j.pos.mergedN, &j.events)
 	j.stored = j.pos
 	if p.Looked.LSN > j.polled.LSN {
 		j.polled = p.Looked
 	}
-	j.events, _, err = duckdb.One[int64](j.file.w, "SELECT max(n) FROM journal")
 	return err
 }
 
@@ -192,8 +177,10 @@ func (j *journal) discard() {
 }
 
 func (j *journal) closeWriter() {
-	j.out.close()
-	j.out = nil
+	if j.out != nil {
+		j.out.Close()
+		j.out = nil
+	}
 }
 
 // takeOver continues at the position that n has loaded from the reopened file.
@@ -209,14 +196,12 @@ func (j *journal) advance(to history.LSN) error {
 	if to <= j.pos.End {
 		return nil
 	}
-	j.pos.End = to
-	if err := j.file.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
-		uint64(j.polled.LSN), j.polled.Time); err != nil {
-		j.pos.End = j.stored.End
-		return err
+	err := j.file.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
+		uint64(j.polled.LSN), j.polled.Time)
+	if err == nil {
+		j.pos.End, j.stored.End = to, to
 	}
-	j.stored.End = to
-	return nil
+	return err
 }
 
 // complete moves the position past a transaction whose last part has been appended.
@@ -237,10 +222,7 @@ func (j *journal) restart(from history.LSN) {
 
 // lower limits the LSNs that were reached without changes.
 func (j *journal) lower(left history.LSN) {
-	j.pos.End, j.passed = min(j.pos.End, left), min(j.passed, left)
-	if j.polled.LSN > left {
-		j.polled.LSN = left
-	}
+	j.pos.End, j.passed, j.polled.LSN = min(j.pos.End, left), min(j.passed, left), min(j.polled.LSN, left)
 }
 
 func (j *journal) last() table.Mark { return table.Mark{LSN: j.pos.Commit, Time: j.pos.Time} }
@@ -255,4 +237,13 @@ func (j *journal) setMeta(words map[string]string) error {
 		}
 	}
 	return j.addEvent(event{Meta: words})
+}
+
+// setMetaJSON stores the JSON of a value under a key; see dbFile.readMeta.
+func (j *journal) setMetaJSON(key string, value any) error {
+	b, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return j.setMeta(map[string]string{key: string(b)})
 }

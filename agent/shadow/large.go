@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -101,7 +100,7 @@ var regArrayTypes = []uint32{1008, 2207, 2208, 2209, 2210, 2211, 3735, 3770, 409
 
 // relabeled reports whether a catalog change can alter a value's text (see Relabel). Such values are stored inline.
 func relabeled(c *change.Column, text []byte) bool {
-	return c.TypeOID >= firstObject && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(regArrayTypes, c.TypeOID)
+	return c.TypeOID >= change.FirstUserOID && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(regArrayTypes, c.TypeOID)
 }
 
 // externalizeChange moves the large values of a changed row out of line.
@@ -115,9 +114,7 @@ func (st *stream) externalizeChange(k *relationCache, rel *change.Relation, row 
 		}
 	} else {
 		all, octal, err := st.file.externalize(st.journal.valueWriter(), rel, row, sent)
-		if octal {
-			noteOctal(k.t)
-		}
+		k.t.NoteOctal(octal)
 		if err != nil {
 			return err
 		}
@@ -128,7 +125,7 @@ func (st *stream) externalizeChange(k *relationCache, rel *change.Relation, row 
 	}
 	// Releases before format 4 may have left large values inline in the pending changes. Merge first, because only the
 	// tables compare inline values with references.
-	if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
+	if err := st.pending.mergeAll(); err != nil {
 		return err
 	}
 	return k.t.Writer(st.file.w).Refer(rel, cols)
@@ -151,7 +148,7 @@ func (j *journal) keepValues(w *archive.ValueWriter) error {
 }
 
 // defineValues registers the functions that resolve references to large values.
-func (df *dbFile) defineValues(c *duckdb.Conn) error {
+func (df *dbFile) defineValues() error {
 	for typ, name := range table.ValueFunctions {
 		whole := func(v []byte) (value []byte, lent bool, err error) {
 			if r, ok := table.ReferenceIn(v); ok {
@@ -165,7 +162,7 @@ func (df *dbFile) defineValues(c *duckdb.Conn) error {
 			}
 			return df.archive.Values().Receipt(v), false, nil
 		}
-		if err := errors.Join(c.DefineReplacement(name, typ, whole), c.DefineReplacement(receiptOf+name, typ, receipt)); err != nil {
+		if err := errors.Join(df.w.DefineReplacement(name, typ, whole), df.w.DefineReplacement(receiptOf+name, typ, receipt)); err != nil {
 			return err
 		}
 	}
@@ -196,17 +193,6 @@ func (qs *queries) withReceipts(c *duckdb.Conn, sql string, args []any) (string,
 		columns[i] += " AS " + quote.Ident(name)
 	}
 	return "SELECT " + strings.Join(columns, ", ") + " FROM (" + sql + "\n) AS r(" + strings.Join(aliases, ", ") + ")", true
-}
-
-// listLargeValueNames records the names of the functions and views through which queries read large values.
-func (reg *registry) listLargeValueNames() {
-	names := slices.Collect(maps.Values(table.ValueFunctions))
-	for _, t := range reg.all {
-		if len(t.Large) > 0 && len(t.Gens) > 0 {
-			names = append(names, t.Stored().View)
-		}
-	}
-	reg.largeValueNames.Store(&names)
 }
 
 // redeem replaces receipts with their large values.
@@ -256,17 +242,14 @@ func (f *form) externalBytes(row []change.Value) (bytes int64) {
 	return bytes
 }
 
-func (f *form) bytea(i int) bool { return f.oid != noTable && f.types[i] == types.Bytea }
+func (f *form) bytea(i int) bool { return f.oid != noTable && f.columns[i].TypeOID == types.Bytea }
 
-// references appends the concatenated references of a row. It returns nil if there are none.
+// references appends the concatenated references of a row.
 func (f *form) references(b []byte, _ change.Op, row []change.Value) []byte {
 	for i := range row {
 		if r, ok := table.ReferenceText(row[i].Text, f.bytea(i)); ok {
 			b = append(b, r.String()...)
 		}
-	}
-	if len(b) == 0 {
-		return nil
 	}
 	return b
 }

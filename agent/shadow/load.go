@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -49,7 +50,6 @@ type Load struct {
 	Gen      table.Generation
 	Stood    StreamPosition // the stream's position when the copy began
 	loads    *loads
-	own      *Part
 }
 
 // StreamPosition is a stream position: the last commit, and the LSN up to which no other commit follows.
@@ -64,10 +64,7 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 	if ld.journal.open {
 		return nil, errors.New("load a table: a transaction is open")
 	}
-	if err := ld.file.checkWidth(rel); err != nil {
-		return nil, err
-	}
-	if err := ld.file.ensureBlockSize(rel); err != nil {
+	if err := ld.file.admit(rel); err != nil {
 		return nil, err
 	}
 	t := ld.tables.tableOf(rel.OID)
@@ -97,11 +94,7 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 func (ld *loads) InterruptedCopies() (oids []uint32, err error) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
-	rows, err := ld.file.w.Rows("SELECT oid FROM copies")
-	for _, r := range rows {
-		oids = append(oids, uint32(r[0].(int64)))
-	}
-	return oids, err
+	return duckdb.Collect[uint32](ld.file.w.Rows("SELECT oid FROM copies"))
 }
 
 // Unfinished returns a table's interrupted copy, or nil if there is none or the stream has advanced since it began.
@@ -120,13 +113,9 @@ func (ld *loads) Unfinished(oid uint32) (*Load, error) {
 		return nil, nil
 	}
 	l.Lapsed = !stayedPublished(l.Member, ld.tables.members[oid])
-	rows, err := ld.file.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid)
+	l.Done, err = duckdb.Collect[change.Extent](ld.file.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid))
 	if err != nil {
 		return nil, err
-	}
-	for _, r := range rows {
-		l.Done = append(l.Done, change.Extent{File: uint32(r[0].(int64)), From: uint32(r[1].(int64)),
-			To: uint32(r[2].(int64))})
 	}
 	l.Rows, _, err = duckdb.One[int64](ld.file.w, "SELECT count(*) FROM "+l.base())
 	return l, err
@@ -192,7 +181,7 @@ func (l *Load) Part() (p *Part, err error) {
 	// By default, DuckDB buffers five row groups and compresses them during the commit, which blocks other
 	// transactions.
 	if err = errors.Join(p.c.ExecAlone("SET SESSION write_buffer_row_group_count = 1"), p.c.Begin()); err == nil {
-		p.w, err = p.c.Appender(l.base(), append(slices.Clone(l.Gen.Types), "UBIGINT"))
+		p.w, err = p.c.Appender(l.base(), len(l.Gen.Types)+1)
 	}
 	if err != nil {
 		p.Abort()
@@ -273,9 +262,7 @@ func (p *Part) externalize(row []change.Value) error {
 func (p *Part) keep() error {
 	ld := p.l.loads
 	t := ld.tables.all[p.l.Relation.OID]
-	if p.octal || p.w != nil && p.w.Octal() {
-		noteOctal(t)
-	}
+	t.NoteOctal(p.octal || p.w != nil && p.w.Octal())
 	if p.large == nil {
 		return nil
 	}
@@ -300,11 +287,7 @@ func (p *Part) Row(row []change.Value) error {
 	if err := table.SetRow(p.w, row); err != nil {
 		return p.l.failed(err)
 	}
-	lsn := p.l.LSN
-	if p.next != nil {
-		lsn = p.next.LSN
-	}
-	duckdb.Set(p.w, len(row), uint64(lsn))
+	duckdb.Set(p.w, len(row), uint64(cmp.Or(p.next, p.l).LSN))
 	return p.w.Next()
 }
 
@@ -344,10 +327,8 @@ func (p *Part) Commit(at change.Extent) error {
 // Abort discards the part. After Commit, it does nothing.
 func (p *Part) Abort() {
 	p.values.Abort()
-	if p.w != nil {
-		p.w.Close()
-		p.w = nil
-	}
+	p.w.Close()
+	p.w = nil
 	if p.c != nil {
 		_ = p.c.Rollback()
 		p.c.Close()
@@ -359,32 +340,8 @@ func (l *Load) failed(err error) error {
 	return fmt.Errorf("load %s.%s: %w", l.Relation.Schema, l.Relation.Name, err)
 }
 
-// Row adds a row to a table that is loaded in a single part.
-func (l *Load) Row(row []change.Value) (err error) {
-	if l.own == nil {
-		if l.own, err = l.Part(); err != nil {
-			return err
-		}
-	}
-	return l.own.Row(row)
-}
-
-// Abort discards the rows that are not durable yet. After Commit, it does nothing.
-func (l *Load) Abort() {
-	if l.own != nil {
-		l.own.Abort()
-		l.own = nil
-	}
-}
-
 // Commit makes the copied rows the table's current rows, and moves the previous rows to its history.
 func (l *Load) Commit() error {
-	if l.own != nil {
-		defer l.Abort()
-		if err := l.own.Commit(change.Extent{}); err != nil {
-			return err
-		}
-	}
 	ld, oid := l.loads, l.Relation.OID
 	file, err := l.export()
 	if err != nil {

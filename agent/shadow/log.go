@@ -12,22 +12,7 @@ type writer struct {
 	rows [2][]byte // buffers for pack
 }
 
-var changeTypes = []string{"BIGINT", "UTINYINT", "UBIGINT", "BIGINT", "TIMESTAMPTZ", "BIGINT", "UINTEGER", "INTEGER",
-	"UTINYINT", "BLOB", "BLOB", "BLOB", "BLOB", "BIGINT"}
-
-func openWriter(c *duckdb.Conn) (*writer, error) {
-	a, err := c.Appender("changes", changeTypes)
-	if err != nil {
-		return nil, err
-	}
-	return &writer{Appender: a}, nil
-}
-
-func (w *writer) close() {
-	if w != nil {
-		w.Close()
-	}
-}
+const changeColumns = 14
 
 func (w *writer) flush() error {
 	if w == nil {
@@ -57,16 +42,6 @@ func (w *writer) pack(rows pair) (packed [2]table.Packed) {
 	return packed
 }
 
-func (w *writer) set(col int, rows [2]table.Packed) {
-	for i, row := range rows {
-		if row == nil {
-			w.Null(col + i)
-		} else {
-			w.Blob(col+i, row)
-		}
-	}
-}
-
 // record appends a change to the change log under the next record number. octal is true if it contains invalid UTF-8.
 func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, packed [2]table.Packed, rows pair) (octal bool,
 	err error) {
@@ -91,8 +66,13 @@ func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, p
 	duckdb.Set(w.Appender, 6, f.oid)
 	duckdb.Set(w.Appender, 7, f.version)
 	duckdb.Set(w.Appender, 8, uint8(c.Op))
-	w.set(9, packed)
-	w.set(11, [2]table.Packed{})
+	for i, row := range [...]table.Packed{packed[0], packed[1], nil, nil} { // told_before and told_after are not used
+		if row == nil {
+			w.Null(9 + i)
+		} else {
+			w.Blob(9+i, row)
+		}
+	}
 	j.file.archive.Grow(len(packed[0]) + len(packed[1]))
 	bytes := int64(0)
 	for _, row := range rows {

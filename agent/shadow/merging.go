@@ -36,7 +36,7 @@ func (mg *merger) mergeAll() error {
 		return nil
 	}
 	start, n := time.Now(), mg.pending.count
-	err := mg.tx.run(func() error { return mg.pending.merge(mg.journal.pos.Commit, nil) })
+	err := mg.tx.run(mg.pending.mergeAll)
 	mg.mergedAt = time.Now()
 	mg.took = mg.mergedAt.Sub(start)
 	mg.perChange = mg.took / time.Duration(n)

@@ -102,12 +102,7 @@ func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.
 	}
 	defer c.Close()
 	var files []table.OffloadedFile
-	defer func() {
-		for i := range files {
-			f := offloadedFile(&files[i])
-			ol.file.archive.Discard(&f)
-		}
-	}()
+	defer func() { ol.discard(files...) }()
 	for i := range gens.Gens {
 		more, err := ol.exportHistory(ctx, c, gens, &gens.Gens[i], upTo)
 		if files = append(files, more...); err != nil {
@@ -123,6 +118,12 @@ func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.
 		}
 		return ol.deleteOffloaded(t, files, upTo)
 	})
+}
+
+func (ol *offloader) discard(files ...table.OffloadedFile) {
+	for _, f := range offloadedFiles(files) {
+		ol.file.archive.Discard(&f)
+	}
 }
 
 // errChanged means that a table's history must be exported again.
@@ -150,11 +151,7 @@ func (ol *offloader) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Con
 	if c, err = ol.file.connect(); err != nil {
 		return nil, nil, 0, err
 	}
-	err = c.Begin()
-	if err == nil {
-		_, err = c.Rows("FROM position") // DuckDB takes the snapshot at the first statement
-	}
-	if err != nil {
+	if err := beginSnapshot(c); err != nil {
 		c.Close()
 		return nil, nil, 0, err
 	}
@@ -175,8 +172,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	if whole.Bytes <= ol.options.Piece {
 		return []table.OffloadedFile{*whole}, nil
 	}
-	f := offloadedFile(whole)
-	ol.file.archive.Discard(&f)
+	ol.discard(*whole)
 	pieces := whole.Bytes/ol.options.Piece + 1
 	ends, err := c.Rows(fmt.Sprintf("SELECT max(hi) FROM (SELECT hi, ntile(%d) OVER (ORDER BY hi) AS piece FROM (%s)) "+
 		"GROUP BY piece ORDER BY 1", pieces, g.OffloadSQL(t.OID, 0, upTo)))

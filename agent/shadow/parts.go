@@ -44,6 +44,7 @@ type DB struct {
 	*metadata
 	*logReader
 	*monitor
+	sealing
 	*measurements.Store
 	*statistics.Statistics
 
@@ -85,12 +86,12 @@ func newDB(o Options) *DB {
 	d.queries = &queries{options: d.options, file: d.file, tables: d.tables, readings: d.readings, reader: d.reader}
 	d.metadata = &metadata{mu: d.mu, journal: d.journal, tables: d.tables, gaps: d.gaps}
 	d.logReader = &logReader{mu: d.mu, file: d.file, tables: d.tables}
-	d.monitor = &monitor{options: d.options, file: d.file, tables: d.tables, gaps: d.gaps, merger: d.merger}
+	d.monitor = &monitor{file: d.file, tables: d.tables, gaps: d.gaps, merger: d.merger}
 	source := &archived{mu: d.mu, file: d.file, measured: d.measured, journal: d.journal, tables: d.tables, tx: d.tx,
 		merger: d.merger}
 	d.archive = archive.Open(archive.Options{Dir: filepath.Join(o.Dir, "segments"), Seal: o.Seal, Checkpoint: o.Checkpoint,
 		MinFree: o.MinFree, Log: o.Log}, source)
-	d.file.archive = d.archive
+	d.file.archive, d.sealing = d.archive, d.archive
 	d.Statistics = statistics.New(d.file.read, d.reader.columns)
 	return d
 }

@@ -33,6 +33,9 @@ func (pc *pendingChanges) takeOver(n *pendingChanges) {
 	pc.byTable, pc.count, pc.bytes = n.byTable, n.count, n.bytes
 }
 
+// mergeAll applies all pending changes in the open transaction.
+func (pc *pendingChanges) mergeAll() error { return pc.merge(pc.journal.pos.Commit, nil) }
+
 // merge applies the pending changes, whose last commit is upTo, in the open transaction. If which is not nil, it
 // returns the commit up to which to merge a table, or 0 to skip the table.
 func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history.LSN) error {
@@ -93,11 +96,9 @@ func (pc *pendingChanges) load() error {
 	for _, r := range rows {
 		e := table.Entry{N: r[5].(int64), LSN: lsn(r[0]), Op: change.Op(r[2].(int64)), Before: table.PackedIn(r[3]),
 			After: table.PackedIn(r[4])}
-		t := pc.tables.all[uint32(r[1].(int64))]
-		if t == nil || e.N <= t.MergedN {
-			continue
+		if t := pc.tables.all[uint32(r[1].(int64))]; t != nil && e.N > t.MergedN {
+			pc.add(t, e)
 		}
-		pc.add(t, e)
 	}
 	return nil
 }

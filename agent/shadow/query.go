@@ -3,9 +3,8 @@ package shadow
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -82,22 +81,19 @@ func (qs *queries) InSnapshot(ctx context.Context, do func(query func(history.Qu
 
 // Rows streams all rows and columns of a table as of an LSN; 0 means now.
 func (qs *queries) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
-	return qs.rowsWhere(ctx, oid, asOf, "true", nil)
+	return qs.rowsWhere(ctx, oid, asOf, "true")
 }
 
 // rowsWhere streams the rows, aliased t, that satisfy a condition.
-func (qs *queries) rowsWhere(
-	ctx context.Context, oid uint32, asOf history.LSN, where string, params []*string,
-) (result.Rows, error) {
+func (qs *queries) rowsWhere(ctx context.Context, oid uint32, asOf history.LSN, where string, params ...*string) (result.Rows, error) {
 	q := history.Query{Params: params, Fields: qs.reader.fields(oid)}
 	rows, err := qs.queryOf(ctx, oid, asOf, "FROM (", ") t WHERE "+where, q)
-	if err != nil || q.Fields != nil {
-		return rows, err
+	if err == nil && q.Fields == nil {
+		for i := range rows.Fields() {
+			rows.Fields()[i].Name = types.ColumnName(rows.Fields()[i].Name)
+		}
 	}
-	for i := range rows.Fields() {
-		rows.Fields()[i].Name = types.ColumnName(rows.Fields()[i].Name)
-	}
-	return rows, nil
+	return rows, err
 }
 
 // queryOf runs the query before + table + after, with the table as of an LSN; 0 means now.
@@ -223,16 +219,14 @@ func (qs *queries) Count(ctx context.Context, oid uint32, asOf history.LSN) (int
 
 // Subset is like Rows, for some of the rows.
 func (qs *queries) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
-	var params []*string
-	var held map[string]string
-	if p.Keys != "" {
-		params = []*string{&p.Keys}
-		var err error
-		if held, err = qs.storageTypes(ctx, oid, asOf); err != nil {
-			return nil, err
-		}
+	if p.Keys == "" {
+		return qs.rowsWhere(ctx, oid, asOf, condition(p, nil))
 	}
-	return qs.rowsWhere(ctx, oid, asOf, condition(p, held), params)
+	held, err := qs.storageTypes(ctx, oid, asOf)
+	if err != nil {
+		return nil, err
+	}
+	return qs.rowsWhere(ctx, oid, asOf, condition(p, held), &p.Keys)
 }
 
 // storageTypes returns the DuckDB type of each column. For a column stored as text whose equal values can have different
@@ -244,11 +238,7 @@ func (qs *queries) storageTypes(ctx context.Context, oid uint32, asOf history.LS
 	}
 	defer rows.Close()
 	held := map[string]string{}
-	for {
-		batch, err := rows.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			break
-		}
+	for batch, err := range result.Batches(ctx, rows) {
 		if err != nil {
 			return nil, err
 		}
@@ -282,12 +272,8 @@ func condition(p history.Subset, held map[string]string) string {
 		out = fmt.Sprintf("(%s) IN (SELECT (%s) FROM (SELECT unnest($1::JSON::VARCHAR[][]) AS k))",
 			strings.Join(values, ", "), strings.Join(wanted, ", "))
 	}
-	null := make([]string, len(p.Null))
-	for i, c := range p.Null {
-		null[i] = "t." + quote.Ident(types.Column(c)) + " IS NULL"
-	}
-	if len(null) > 0 {
-		out += " AND (" + strings.Join(null, " OR ") + ")"
+	if len(p.Null) > 0 {
+		out += " AND (" + quote.Join(p.Null, " OR ", func(c string) string { return "t." + quote.Ident(types.Column(c)) + " IS NULL" }) + ")"
 	}
 	return out
 }
@@ -321,15 +307,8 @@ func (qs *queries) Write(ctx context.Context, sql, file string) (int64, error) {
 	}
 	defer c.Close()
 	defer qs.readingOf(sql)()
-	made, err := os.CreateTemp(qs.file.archive.Dir, "export-*.parquet")
-	if err != nil {
-		return 0, fmt.Errorf("write rows: %w", err)
-	}
-	name := filepath.Base(made.Name())
-	defer os.Remove(made.Name())
-	if err := made.Close(); err != nil {
-		return 0, fmt.Errorf("write rows: %w", err)
-	}
+	name := "export-" + rand.Text() + ".parquet"
+	defer os.Remove(filepath.Join(qs.file.archive.Dir, name))
 	stop := c.Within(ctx)
 	f, err := qs.file.archive.Export(c, name, sql)
 	stop()

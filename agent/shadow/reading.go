@@ -49,17 +49,20 @@ func (s *readings) ReadingFrom(ctx context.Context, from history.LSN) (within co
 	}
 }
 
+// update calls f with the context's reading, if there is one, under the lock.
+func (s *readings) update(ctx context.Context, f func(*reading)) {
+	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
+		s.lock.Lock()
+		defer s.lock.Unlock()
+		f(r)
+	}
+}
+
 // hold adds points in time to the context's reading. Each has its LSN resolved, which is 0 if it precedes all commits.
 func (s *readings) hold(ctx context.Context, times ...history.AsOf) {
-	r, ok := ctx.Value(readingKey{}).(*reading)
-	if !ok {
-		return
-	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
 	for _, m := range times {
 		if m != (history.AsOf{}) {
-			r.from = min(r.from, m.LSN)
+			s.update(ctx, func(r *reading) { r.from = min(r.from, m.LSN) })
 		}
 	}
 }
@@ -76,36 +79,10 @@ func (s *readings) held(before history.LSN) bool {
 	return false
 }
 
-// note adds a SELECT of current rows to the context's reading.
-func (s *readings) note(ctx context.Context, p currentSource) {
-	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
-		s.lock.Lock()
-		defer s.lock.Unlock()
-		r.sources = append(r.sources, p)
-	}
-}
-
-// sources returns the SELECTs of current rows in the context's reading.
-func (s *readings) sources(ctx context.Context) []currentSource {
-	r, ok := ctx.Value(readingKey{}).(*reading)
-	if !ok {
-		return nil
-	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	return r.sources
-}
-
-// forgetSources removes the SELECTs from the context's reading, which must exist.
-func (s *readings) forgetSources(ctx context.Context) {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	ctx.Value(readingKey{}).(*reading).sources = nil
-}
-
 // fresh returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
 func (rd *reader) fresh(ctx context.Context) error {
-	sources := rd.readings.sources(ctx)
+	var sources []currentSource
+	rd.readings.update(ctx, func(r *reading) { sources = r.sources })
 	if len(sources) == 0 || sources[0].turns == rd.tables.sourceChanges.Load() {
 		return nil
 	}
@@ -113,7 +90,7 @@ func (rd *reader) fresh(ctx context.Context) error {
 	defer rd.mu.Unlock()
 	for _, s := range sources {
 		if sql, err := rd.tables.committed().Rows(rd.tables.history(), s.ref); err != nil || sql != s.sql {
-			rd.readings.forgetSources(ctx) // the retry requests them again
+			rd.readings.update(ctx, func(r *reading) { r.sources = nil }) // the retry requests them again
 			return history.ErrStale
 		}
 	}

@@ -32,52 +32,49 @@ const headers = 3 * 4096
 
 // openOrRebuild opens the shadow's file, and rebuilds it first if that is necessary and possible.
 func openOrRebuild(ctx context.Context, o Options) (*DB, error) {
-	m, err := archive.Read(filepath.Join(o.Dir, "segments"))
+	dir, file := filepath.Join(o.Dir, "segments"), filepath.Join(o.Dir, fileName)
+	m, err := archive.Read(dir)
+	if err == nil && m != nil {
+		err = m.Upgrade(dir)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if m != nil {
-		if err := m.Upgrade(filepath.Join(o.Dir, "segments")); err != nil {
-			return nil, err
-		}
-	}
-	var why string
-	there, err := os.Stat(filepath.Join(o.Dir, fileName))
+	there, err := os.Stat(file)
 	if m == nil && err == nil && there.Size() < headers { // the agent was killed while creating the file
-		if err := os.Remove(filepath.Join(o.Dir, fileName)); err != nil {
+		if err := os.Remove(file); err != nil {
 			return nil, err
 		}
 	}
-	if m != nil && errors.Is(err, os.ErrNotExist) {
-		why = "it is missing"
-	} else {
-		d, err := openAt(o, fileName)
+
+	why := "it is missing"
+	if m == nil || !errors.Is(err, os.ErrNotExist) {
+		d, err := openMatching(o, m)
 		if errors.Is(err, errBlocks) {
 			if err = shrinkBlocks(o); err != nil {
 				o.Log.Warn("could not rewrite the shadow's file; keeping its block size", "error", err)
 				o.keepBlockSize = true
 			}
-			d, err = openAt(o, fileName)
+			d, err = openMatching(o, m)
 		}
-		if err == nil {
-			if err = d.match(m); err == nil {
-				return d, nil
-			}
-			d.shut()
-		}
-		if m == nil || transient(err) {
-			return nil, err
+		if err == nil || m == nil || transient(err) {
+			return d, err
 		}
 		why = err.Error()
 	}
-	o.Log.Error("the DuckDB file cannot be used; rebuilding it from its segments", "file",
-		filepath.Join(o.Dir, fileName), "reason", why)
-	tell := func(p Progress) {
+
+	o.Log.Error("the DuckDB file cannot be used; rebuilding it from its segments", "file", file, "reason", why)
+	report := func(p Progress) {
 		o.Log.Info("the DuckDB file is being rebuilt", "step", p.Step, "percent", p.Percent())
 	}
-	if _, err := Rebuild(ctx, o, tell); err != nil {
+	if _, err := Rebuild(ctx, o, report); err != nil {
 		return nil, fmt.Errorf("%w (the DuckDB file cannot be used: %s)", err, why)
 	}
+	return openMatching(o, m)
+}
+
+// openMatching opens the shadow's file and matches it against the manifest.
+func openMatching(o Options, m *archive.Manifest) (*DB, error) {
 	d, err := openAt(o, fileName)
 	if err != nil {
 		return nil, err
@@ -172,15 +169,10 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 		}
 		tell("verify", f.Bytes)
 	}
-	if err := removeFile(o.Dir, rebuildName); err != nil {
-		return 0, err
-	}
 	err = build(ctx, o, m, tell)
 	if errors.Is(err, errBlocks) {
 		o.small = true
-		if err = removeFile(o.Dir, rebuildName); err == nil {
-			err = build(ctx, o, m, tell)
-		}
+		err = build(ctx, o, m, tell)
 	}
 	if err != nil {
 		return 0, errors.Join(err, removeFile(o.Dir, rebuildName))
@@ -193,10 +185,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 
 // reporter sums the bytes of each step, and reports progress at the start of a step and after each tenth.
 func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n int64) {
-	p := Progress{}
-	for _, f := range m.Files() {
-		p.Total += f.Bytes
-	}
+	p := Progress{Total: archive.Size(m.Files())}
 	return func(step string, n int64) {
 		if progress == nil {
 			return
@@ -212,6 +201,9 @@ func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n 
 }
 
 func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string, int64)) error {
+	if err := removeFile(o.Dir, rebuildName); err != nil {
+		return err
+	}
 	d, err := openAt(o, rebuildName)
 	if err != nil {
 		return err
@@ -232,10 +224,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 		if err := r.segment(ctx, s, from); err != nil {
 			return fmt.Errorf("replay segment %s: %w", s.Name, err)
 		}
-		tell("rebuild", s.Bytes)
-		for _, f := range s.Copies {
-			tell("rebuild", f.Bytes)
-		}
+		tell("rebuild", s.Bytes+archive.Size(s.Copies))
 	}
 	if err := d.setPlace(m.Place); err != nil {
 		return err

@@ -82,11 +82,9 @@ func TestRebuildNeverLoaded(t *testing.T) {
 	load(t, d, rel, 10, row("1", "one", "1"))
 	other := *rel
 	other.OID, other.Name = 99, "other"
-	l, err := d.Load(t.Context(), &other, 20, stamp(20), nil)
-	if err != nil {
+	if _, err := d.Load(t.Context(), &other, 20, stamp(20), nil); err != nil {
 		t.Fatal(err)
 	}
-	l.Abort()
 	if err := d.Drop(t.Context(), 99, table.Mark{LSN: 30, Time: stamp(30)}); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +119,7 @@ func TestRebuildLostWithin(t *testing.T) {
 	d := unsealed(t)
 	published := func(key string) {
 		t.Helper()
-		if _, err := d.Published(t.Context(), map[uint32]Member{7: {Key: key}}); err != nil {
+		if _, err := d.Published(t.Context(), map[uint32]change.Member{7: {Key: key}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -34,15 +35,9 @@ type registry struct {
 	relabels  int                         // number of relabelings since startup
 
 	octal           atomic.Pointer[[]string] // tables that contain invalid UTF-8
-	largeValueNames atomic.Pointer[[]string] // see listLargeValueNames
+	largeValueNames atomic.Pointer[[]string] // the functions and views through which queries read large values
 	copied          atomic.Uint64            // see Copied
 	sourceChanges   atomic.Int64             // counts changes of any table's SELECT; see reader.fresh
-}
-
-func noteOctal(t *table.Table) {
-	if !t.Octal {
-		t.Octal, t.Changed = true, true
-	}
 }
 
 // reset forgets all tables and ends their compactions.
@@ -71,7 +66,6 @@ func (reg *registry) load() error {
 	if rows, err = reg.file.w.Rows("SELECT state FROM tables"); err != nil {
 		return err
 	}
-	octal, large := false, false
 	for _, r := range rows {
 		t := &table.Table{}
 		if err := json.Unmarshal([]byte(r[0].(string)), t); err != nil {
@@ -79,14 +73,9 @@ func (reg *registry) load() error {
 		}
 		t.Shapes = reg.shapesOf(t.OID)
 		reg.noteCopy(t)
-		reg.all[t.OID], octal, large = t, octal || t.Octal, large || len(t.Large) > 0
+		reg.all[t.OID] = t
 	}
-	if large {
-		reg.listLargeValueNames()
-	}
-	if octal {
-		reg.listOctal()
-	}
+	reg.listNames()
 	reg.placed, reg.parents = table.Mark{}, nil
 	if _, err := reg.file.readMeta("placed", &reg.placed); err != nil {
 		return err
@@ -103,7 +92,7 @@ func (reg *registry) takeOver(n *registry) {
 
 // save writes new definitions and the states of changed tables in the open transaction.
 func (reg *registry) save() error {
-	if err := reg.file.w.Insert("shapes", []string{"UINTEGER", "INTEGER", "VARCHAR", "VARCHAR"}, reg.newShapes); err != nil {
+	if err := reg.file.w.Insert("shapes", reg.newShapes); err != nil {
 		return err
 	}
 	reg.newShapes = nil
@@ -119,16 +108,14 @@ func (reg *registry) save() error {
 		}
 		list, states = append(list, fmt.Sprint(oid)), append(states, []any{oid, string(b), reg.journal.pos.N + 1})
 	}
-	if len(list) > 0 {
-		reg.journal.pos.N++ // the states follow all journal records so far
-		if err := reg.file.w.Exec("DELETE FROM tables WHERE oid IN (" + strings.Join(list, ", ") + ")"); err != nil {
-			return err
-		}
-		if err := reg.file.w.Insert("tables", []string{"UINTEGER", "VARCHAR", "BIGINT"}, states); err != nil {
-			return err
-		}
+	if len(list) == 0 {
+		return nil
 	}
-	return nil
+	reg.journal.pos.N++ // the states follow all journal records so far
+	if err := reg.file.w.Exec("DELETE FROM tables WHERE oid IN (" + strings.Join(list, ", ") + ")"); err != nil {
+		return err
+	}
+	return reg.file.w.Insert("tables", states)
 }
 
 // beforeCommit tells readers that the storage of some tables is about to be replaced.
@@ -143,16 +130,27 @@ func (reg *registry) beforeCommit() {
 
 func (reg *registry) afterCommit() {
 	reg.before = nil
-	octal, large := false, false
+	listed := false
 	for _, t := range reg.all {
-		octal, large = octal || t.Changed && t.Octal, large || t.Changed && len(t.Large) > 0
+		listed = listed || t.Changed && (t.Octal || len(t.Large) > 0)
 		t.Changed = false
 	}
-	if large {
-		reg.listLargeValueNames()
+	if listed {
+		reg.listNames()
 	}
-	if octal {
-		reg.listOctal()
+}
+
+// listNames updates the lists that are read without the lock.
+func (reg *registry) listNames() {
+	reg.octal.Store(new(reg.all.Names(func(t *table.Table) bool { return t.Octal && t.Dropped == 0 })))
+	names, large := slices.Collect(maps.Values(table.ValueFunctions)), false
+	for _, t := range reg.all {
+		if large = large || len(t.Large) > 0; len(t.Large) > 0 && len(t.Gens) > 0 {
+			names = append(names, t.Stored().View)
+		}
+	}
+	if large {
+		reg.largeValueNames.Store(&names)
 	}
 }
 
@@ -225,11 +223,6 @@ func (reg *registry) version(rel *change.Relation) (int32, error) {
 	reg.forms.add(&r, r.Version)
 	reg.newShapes = append(reg.newShapes, []any{r.OID, int(r.Version), r.Schema + "." + r.Name, string(b)})
 	return r.Version, reg.journal.addEvent(event{Shape: &r})
-}
-
-func (reg *registry) listOctal() {
-	names := reg.all.Names(func(t *table.Table) bool { return t.Octal && t.Dropped == 0 })
-	reg.octal.Store(&names)
 }
 
 func (reg *registry) noteCopy(t *table.Table) {

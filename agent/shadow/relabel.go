@@ -60,22 +60,8 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 	})
 	e := &table.Relabeling{Texts: renames(was, now.Texts), Made: now.Made, Was: had}
 	return lb.merger.transactMerged(func() error {
-		if len(e.Texts)+len(e.Was) > 0 {
-			lb.log.Info("updating stored values whose labels or names changed in the catalog", "types",
-				len(e.Texts)+len(e.Was))
-			if err := lb.journal.addEvent(event{Relabel: e}); err != nil {
-				return err
-			}
-			if err := lb.keepFormer(e); err != nil {
-				return err
-			}
-			if err := lb.relabel(e); err != nil {
-				return err
-			}
-			// Rows of unfinished copies have the old texts.
-			if err := lb.file.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
-				return err
-			}
+		if err := lb.apply(e); err != nil {
+			return err
 		}
 		rewritten := rewrittenLabels(was, writers, now)
 		doubtful, err := lb.recordOldTexts(e, rewritten, was, now)
@@ -92,6 +78,19 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 		clear(lb.tables.known)
 		return lb.old.load(lb.file, lb.journal)
 	})
+}
+
+// apply journals a relabeling and performs it, unless it is empty.
+func (lb *labels) apply(e *table.Relabeling) error {
+	if len(e.Texts)+len(e.Was) == 0 {
+		return nil
+	}
+	lb.log.Info("updating stored values whose labels or names changed in the catalog", "types", len(e.Texts)+len(e.Was))
+	return inOrder(
+		func() error { return lb.journal.addEvent(event{Relabel: e}) },
+		func() error { return lb.keepFormer(e) },
+		func() error { return lb.relabel(e) },
+		func() error { return lb.file.w.Exec("DELETE FROM copies; DELETE FROM copied") }) // their rows have the old texts
 }
 
 // Former reverses one relabeling. N is its journal record number.
@@ -111,11 +110,7 @@ func (lb *labels) keepFormer(e *table.Relabeling) error {
 	if err != nil {
 		return err
 	}
-	b, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
-	return lb.journal.setMeta(map[string]string{"former": string(b)})
+	return lb.journal.setMetaJSON("former", all)
 }
 
 // Former returns the reversals of the relabelings after a record number, newest first. Those before the oldest pin may
@@ -139,25 +134,18 @@ func remember[T any](file *dbFile, key string, was *T, now T) (text string, same
 	return string(b), known == string(b), err
 }
 
-// firstObject is the first OID of user-defined objects.
-const firstObject = 16384
-
 // renames lists the values whose text has changed. A dropped object is shown as its OID.
 func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string {
 	out := map[uint32]map[string]string{}
 	for typ, values := range was {
 		for n, old := range values {
 			text, there := now[typ][n]
-			if !there && typ < firstObject {
+			if !there && typ < change.FirstUserOID {
 				text, there = fmt.Sprint(n), true
 			}
-			if !there || text == old {
-				continue
+			if there && text != old {
+				putText(out, typ, old, text)
 			}
-			if out[typ] == nil {
-				out[typ] = map[string]string{}
-			}
-			out[typ][old] = text
 		}
 	}
 	return out

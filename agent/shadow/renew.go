@@ -91,7 +91,7 @@ func (ld *loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, err
 	p := &Part{l: l, risky: table.Risky(&l.Gen), c: c, values: ld.file.archive.Values().Writer()}
 	r := &Renewal{p: p, begins: begins, filled: filled, relabels: relabels}
 	if err = c.Exec("CREATE TEMP TABLE again (" + l.Gen.Define(nil) + "lo UBIGINT)"); err == nil {
-		r.p.w, err = c.TempAppender("again", append(slices.Clone(l.Gen.Types), "UBIGINT"))
+		r.p.w, err = c.Appender("again", len(l.Gen.Types)+1)
 	}
 	if err != nil {
 		r.Close()
@@ -249,22 +249,15 @@ func (ld *loads) Unread() []uint32 {
 func (ld *loads) unlogged(wanted func(*table.Table) bool) (oids []uint32) {
 	ld.mu.Read()
 	defer ld.mu.Unlock()
-	for oid, t := range ld.tables.all {
-		if t.Unlogged && t.Dropped == 0 && wanted(t) {
-			oids = append(oids, oid)
-		}
-	}
-	return oids
+	return ld.tables.all.OIDs(func(t *table.Table) bool { return t.Unlogged && t.Dropped == 0 && wanted(t) })
 }
 
 // renew stores differences, in the open transaction.
 func (ld *loads) renew(e *renewed) error {
 	t := ld.tables.all[e.OID]
 	if e.Version > 0 {
-		if t == nil {
-			t = ld.tables.newTable(e.OID)
-			ld.tables.all[e.OID] = t
-		}
+		t = ld.tables.tableOf(e.OID)
+		ld.tables.all[e.OID] = t
 		g, err := t.Writer(ld.file.w).BeginUnlogged(e.Version, ld.journal.polled, e.At)
 		if err == nil && g != nil {
 			err = ld.gaps.add(&Gap{Relation: table.QualifiedName(t.Shape()), From: g.From.LSN, To: e.At.LSN, At: e.At.Time,

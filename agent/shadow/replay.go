@@ -237,10 +237,10 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 		return d.offloader.deleteOffloaded(d.tables.all[e.Left.OID], e.Left.Files, e.Left.UpTo)
 	case e.Pin != nil:
 		return d.retention.setPin(*e.Pin)
-	case e.Follow != nil, e.Relabel != nil:
-		if err := d.merger.mergeAll(); err != nil {
-			return err
-		}
+	case e.Follow != nil:
+		return d.merger.transactMerged(func() error { d.stream.restart(*e.Follow); return nil })
+	case e.Relabel != nil:
+		return d.merger.transactMerged(func() error { return d.labels.relabel(e.Relabel) })
 	}
 	return d.tx.run(func() error { // joins the open transaction, if any
 		switch {
@@ -251,11 +251,6 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 			return d.journal.setMeta(e.Meta)
 		case e.Gap != nil:
 			return d.gaps.insert(e.Gap)
-		case e.Follow != nil:
-			d.stream.restart(*e.Follow)
-			return nil
-		case e.Relabel != nil:
-			return d.labels.relabel(e.Relabel)
 		case e.Lose != nil:
 			d.tables.lose(d.tables.all[*e.Lose])
 			return nil
@@ -295,19 +290,15 @@ func (r *replay) renew() error {
 }
 
 // replayLoad replays a finished table copy.
-func (ld *loads) replayLoad(e *loaded) error {
+func (ld *loads) replayLoad(e *loaded) (err error) {
 	t := ld.tables.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
 	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}
-	if e.File.Name == "" {
-		if _, err := l.fill(ld.file.w, e.Rows); err != nil {
-			return err
-		}
-		return l.adopt(t, &e.File)
+	if _, err = l.fill(ld.file.w, e.Rows); err == nil && e.File.Name != "" {
+		err = ld.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
+			ld.file.archive.Parquet(e.File)))
 	}
-	if err := ld.file.w.ExecAll(append(e.Gen.Create(e.OID, table.Keys(&l.Relation)),
-		fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
-			ld.file.archive.Parquet(e.File)))...); err != nil {
+	if err != nil {
 		return err
 	}
 	return l.adopt(t, &e.File)

@@ -328,15 +328,7 @@ func (rt *retention) setPin(p Pin) error {
 
 // Pins lists the pins, sorted by name.
 func (rt *retention) Pins(context.Context) ([]Pin, error) {
-	rows, err := rt.file.read("SELECT name, lsn, moment FROM pins ORDER BY name")
-	if err != nil {
-		return nil, err
-	}
-	pins := make([]Pin, len(rows))
-	for i, r := range rows {
-		pins[i] = Pin{Name: r[0].(string), LSN: lsn(r[1]), At: duckdb.Time(r[2])}
-	}
-	return pins, nil
+	return duckdb.Collect[Pin](rt.file.read("SELECT name, lsn, moment FROM pins ORDER BY name"))
 }
 
 // confirmed returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire
@@ -364,7 +356,7 @@ func (rt *retention) logUnknownKeepTables() bool {
 	}
 	kept := rt.tables.retentionLimits(rt.options)
 	for _, name := range kept.unknown() {
-		rt.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "folder", rt.options.Dir)
+		rt.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "directory", rt.options.Dir)
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -16,20 +17,13 @@ type Limit struct {
 }
 
 // wider returns a limit that keeps everything that l or o keeps.
-func (l Limit) wider(o Limit) Limit {
-	if l.Age > 0 {
-		l.Age = max(l.Age, o.Age)
+func (l Limit) wider(o Limit) Limit { return Limit{wider(l.Age, o.Age), wider(l.Bytes, o.Bytes)} }
+
+func wider[T ~int64](a, b T) T {
+	if a == 0 || b == 0 {
+		return 0
 	}
-	if o.Age == 0 {
-		l.Age = 0
-	}
-	if l.Bytes > 0 {
-		l.Bytes = max(l.Bytes, o.Bytes)
-	}
-	if o.Bytes == 0 {
-		l.Bytes = 0
-	}
-	return l
+	return max(a, b)
 }
 
 // retentionLimits resolves the retention limit of each table.
@@ -53,14 +47,8 @@ func (reg *registry) retentionLimits(o *Options) retentionLimits {
 }
 
 // unknown returns the configured names that no table ever had.
-func (k *retentionLimits) unknown() (names []string) {
-	for name, oids := range k.named {
-		if len(oids) == 0 {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+func (k *retentionLimits) unknown() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(k.named)), func(name string) bool { return len(k.named[name]) > 0 })
 }
 
 // of returns a table's limit: the one for its name, or else the widest for its former names and its current or former

@@ -387,7 +387,7 @@ func TestDamagedFile(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if err := d.file.w.Exec("DELETE FROM meta"); err != nil {
+			if err := execLocked(d, "DELETE FROM meta"); err != nil {
 				return err
 			}
 			return errors.Join(d.Close(), os.Rename(filepath.Join(filepath.Dir(name), "other", fileName), name))

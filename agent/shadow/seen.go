@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -50,18 +52,7 @@ func (rd *reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, err
 // invisible returns a table's commits up to f.LSN that the snapshot does not show. It searches the last hour, in which
 // XIDs do not repeat. A commit normally becomes visible within moments, unless it waits for a standby.
 func (df *dbFile) invisible(oid uint32, f table.Filter) ([]history.LSN, error) {
-	running := make([]string, len(f.Xip))
-	for i, x := range f.Xip {
-		running[i] = fmt.Sprint(x)
-	}
-	rows, err := df.read(strings.Replace(hiddenSQL, "/*running*/", "["+strings.Join(running, ", ")+"]::BIGINT[]", 1),
-		oid, uint64(f.LSN), int64(f.Xmax))
-	if err != nil {
-		return nil, fmt.Errorf("find commits that are not visible yet: %w", err)
-	}
-	out := make([]history.LSN, len(rows))
-	for i, r := range rows {
-		out[i] = lsn(r[0])
-	}
-	return out, nil
+	running := "[" + quote.List(f.Xip, func(xid uint32) string { return fmt.Sprint(xid) }) + "]::BIGINT[]"
+	return duckdb.Collect[history.LSN](df.read(strings.Replace(hiddenSQL, "/*running*/", running, 1), oid, uint64(f.LSN),
+		int64(f.Xmax)))
 }

@@ -4,6 +4,7 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -14,9 +15,6 @@ import (
 	"strconv"
 	"time"
 
-	"foreshadow/agent/shadow/archive"
-	"foreshadow/agent/shadow/duckdb"
-	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
@@ -82,27 +80,13 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.Direct == 0 {
-		o.Direct = table.Direct
-	}
-	if o.Large <= 0 {
-		o.Large = table.Large
-	}
-	if o.Seal <= 0 {
-		o.Seal = 10 * time.Second
-	}
-	if o.Checkpoint <= 0 {
-		o.Checkpoint = 256 << 20
-	}
-	if o.Cache <= 0 {
-		o.Cache = 10 << 30
-	}
-	if o.Piece <= 0 {
-		o.Piece = o.Cache / 40
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Direct = cmp.Or(o.Direct, table.Direct)
+	o.Large = cmp.Or(max(o.Large, 0), table.Large)
+	o.Seal = cmp.Or(max(o.Seal, 0), 10*time.Second)
+	o.Checkpoint = cmp.Or(max(o.Checkpoint, 0), 256<<20)
+	o.Cache = cmp.Or(max(o.Cache, 0), 10<<30)
+	o.Piece = cmp.Or(max(o.Piece, 0), o.Cache/40)
 	return o
 }
 
@@ -150,39 +134,11 @@ func (o *Options) settings() map[string]string {
 }
 
 // prepare creates the schema, loads the state and merges the changes that an earlier process left pending.
-func (d *DB) prepare() (err error) {
-	// Restrict DuckDB's file access to its database, the segments and the fetched files.
-	if err := d.file.w.ExecAlone("SET allowed_directories = [" + quote.Standard(d.archive.Dir) + ", " +
-		quote.Standard(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
-		return err
-	}
-	if err := d.tables.forms.define(d.file.w, func() *archive.Values { return d.archive.Values() }); err != nil {
-		return err
-	}
-	if err := d.file.defineValues(d.file.w); err != nil {
-		return err
-	}
-	if err := d.file.renameOldLog(); err != nil {
-		return err
-	}
-	if err := d.file.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
-		return err
-	}
-	if err := errors.Join(d.file.readMemory(), d.file.boundSpill()); err != nil {
-		return err
-	}
-	if d.file.block, _, err = duckdb.One[int64](d.file.w, "SELECT block_size FROM pragma_database_size() WHERE "+
-		"database_name = current_database()"); err != nil {
-		return err
-	}
-	if err := d.file.w.Exec("INSERT INTO position SELECT 0, 0, NULL, 0, 0, 0, 0, NULL, 0, 0, 0 WHERE NOT EXISTS (FROM " +
-		"position)"); err != nil {
-		return err
-	}
-	if err := d.tx.reload(); err != nil {
-		return err
-	}
-	if err := d.tables.checkBlockSize(); err != nil {
+func (d *DB) prepare() error {
+	f := d.file
+	defineLog := func() error { return d.tables.forms.define(f.w, d.archive.Values) }
+	if err := inOrder(f.restrict, defineLog, f.defineValues, f.renameOldLog, f.createSchema, f.readMemory, f.boundSpill,
+		d.tx.reload, d.tables.checkBlockSize); err != nil {
 		return err
 	}
 	for _, t := range d.tables.all {

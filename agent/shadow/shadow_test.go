@@ -63,6 +63,21 @@ func put(t testing.TB, d *DB, lsn history.LSN, changes ...change.Change) {
 	}
 }
 
+// addPart copies rows as one part.
+func addPart(l *Load, rows ...[]change.Value) error {
+	p, err := l.Part()
+	if err != nil {
+		return err
+	}
+	defer p.Abort()
+	for _, r := range rows {
+		if err := p.Row(r); err != nil {
+			return err
+		}
+	}
+	return p.Commit(change.Extent{})
+}
+
 func load(t testing.TB, d *DB, rel *change.Relation, lsn history.LSN, rows ...[]change.Value) {
 	t.Helper()
 	for {
@@ -70,13 +85,7 @@ func load(t testing.TB, d *DB, rel *change.Relation, lsn history.LSN, rows ...[]
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range rows {
-			if err = l.Row(r); err != nil {
-				break
-			}
-		}
-		if errors.Is(err, ErrAsText) {
-			l.Abort()
+		if err = addPart(l, rows...); errors.Is(err, ErrAsText) {
 			continue
 		}
 		if err == nil {
@@ -413,7 +422,7 @@ func TestHeld(t *testing.T) {
 	rel := items()
 	l, err := d.Load(t.Context(), rel, 30, stamp(30), &table.Filter{LSN: 30, Xmin: 25, Xmax: 30, Xip: []uint32{26}})
 	if err == nil {
-		err = l.Row(row("1", "newer", "30"))
+		err = addPart(l, row("1", "newer", "30"))
 	}
 	if err == nil {
 		err = l.Commit()

@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"fmt"
 
 	"foreshadow/agent/shadow/change"
@@ -59,15 +60,10 @@ func (st *stream) adapt(t *table.Table, rel *change.Relation, v int32, tx *chang
 	}
 	t.Shaped = &table.Xact{LSN: tx.CommitLSN, XID: tx.XID}
 	t.Changed = true
-	if t.Version != v || !table.RowsKept(t.Trace, rel.Trace, nil, rel) {
-		if err := st.catalog.reshape(t, v, rel.Trace, !table.Twins(t.Shape(), rel),
-			table.Mark{LSN: tx.CommitLSN, Time: tx.CommitTime}); err != nil {
-			return err
-		}
+	if err := st.catalog.reshape(t, v, rel, table.Mark{LSN: tx.CommitLSN, Time: tx.CommitTime}); err != nil {
+		return err
 	}
-	if rel.Trace != nil {
-		t.Trace = rel.Trace
-	}
+	t.Trace = cmp.Or(rel.Trace, t.Trace)
 	return nil
 }
 
@@ -84,7 +80,7 @@ func (st *stream) fit(k *relationCache, tx *change.Tx, row []change.Value) error
 }
 
 func (st *stream) widen(t *table.Table, col int, in table.Mark) error {
-	if err := st.pending.merge(st.journal.pos.Commit, nil); err != nil {
+	if err := st.pending.mergeAll(); err != nil {
 		return err
 	}
 	name := t.Shape().Columns[col].Name

@@ -67,9 +67,7 @@ func (ld *loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *
 			if l.unseen(t) {
 				return ErrUnseen
 			}
-			if all[i].octal {
-				noteOctal(t)
-			}
+			t.NoteOctal(all[i].octal)
 			ld.tables.all[t.OID], t.AsText = t, all[i].asText
 			if err := l.install(t, loaded{Rows: all[i].rows}); err != nil {
 				return l.failed(err)
@@ -88,7 +86,7 @@ func (ld *loads) shapeSmall(all []*Small, copies []*Load) error {
 		return errors.New("load small tables: a transaction is open")
 	}
 	for i, l := range copies {
-		if err := errors.Join(ld.file.checkWidth(&l.Relation), ld.file.ensureBlockSize(&l.Relation)); err != nil {
+		if err := ld.file.admit(&l.Relation); err != nil {
 			return err
 		}
 		t := *ld.tables.tableOf(l.Relation.OID)
@@ -154,7 +152,7 @@ func (l *Load) fill(c *duckdb.Conn, rows []byte) (octal bool, err error) {
 	if err := c.ExecAll(l.Gen.Create(l.Relation.OID, table.Keys(&l.Relation))...); err != nil || len(values) == 0 {
 		return false, err
 	}
-	w, err := c.Appender(l.base(), append(slices.Clone(l.Gen.Types), "UBIGINT"))
+	w, err := c.Appender(l.base(), len(l.Gen.Types)+1)
 	if err != nil {
 		return false, err
 	}

@@ -1,7 +1,6 @@
 package shadow
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"embed"
@@ -49,7 +48,8 @@ func (rd *reader) source(ctx context.Context, ref history.Ref, log table.Log) (s
 	}
 	sql, err := rd.tables.committed().Rows(log, ref)
 	if err == nil && sql != "" && !readsHistory(ref) {
-		rd.readings.note(ctx, currentSource{ref, sql, rd.tables.sourceChanges.Load()})
+		source := currentSource{ref, sql, rd.tables.sourceChanges.Load()}
+		rd.readings.update(ctx, func(r *reading) { r.sources = append(r.sources, source) })
 	}
 	if err == nil && sql == "" {
 		err = sqlerr.New(sqlerr.UndefinedTable, "the table is not captured").
@@ -106,20 +106,7 @@ func (rd *reader) fetched(ctx context.Context, past bool, write func(table.Log) 
 //go:embed views/*.sql
 var viewFiles embed.FS
 
-// readableMark is the placeholder in a view for the tables whose changes may be shown.
-const readableMark = "/*readable*/"
-
-// shownMark is the placeholder for whether a change may be shown. Hidden values must be NULL, because DuckDB may
-// evaluate a user's condition before it filters out hidden rows, and an error could then reveal their values.
-const shownMark = "/*shown*/"
-
-// keysMark is the placeholder for the tables whose key values may be shown. As in pg_sequences, they need privileges.
-const keysMark = "/*keys*/"
-
-// withinMark is the placeholder for a range condition on the time expression that precedes it.
-const withinMark = "/*within*/"
-
-// within returns the condition for withinMark. It widens the range by a minute so that no minute is cut off.
+// within returns a range condition for the time expression before it, widened so that no minute is cut off.
 func within(ref history.Ref, view string) string {
 	if view == "change_log" && slices.Contains(ref.Unread, "forecast_run") && slices.Contains(ref.Unread, "surprise") {
 		return "IS NULL AND false"
@@ -128,12 +115,6 @@ func within(ref history.Ref, view string) string {
 		"least(%s, TIMESTAMPTZ '9999-01-01') + INTERVAL 60 SECOND", cmp.Or(ref.Within.Since, "NULL"),
 		cmp.Or(ref.Within.Until, "NULL"))
 }
-
-// primaryMark is the placeholder for a change's LSN on the primary.
-const primaryMark = "/*primary*/"
-
-// includedViews maps placeholders to the view files that replace them.
-var includedViews = map[string]string{"/*errors*/": "views/forecast_errors.sql", "/*limits*/": "views/limits_forecast.sql"}
 
 // view returns the SELECT for a relation of schema foreshadow that the shadow provides.
 func (rd *reader) view(ref history.Ref) (string, error) {
@@ -155,54 +136,57 @@ func (rd *reader) view(ref history.Ref) (string, error) {
 	if err != nil {
 		return "", sqlerr.New(sqlerr.UndefinedTable, "relation \"foreshadow.%s\" does not exist", name)
 	}
-	for mark, file := range includedViews {
-		included, err := viewFiles.ReadFile(file)
-		if err != nil {
-			return "", err
-		}
-		b = bytes.Replace(b, []byte(mark), included, 1)
-	}
-	b = []byte(rd.requestMarks(ref, name).Replace(string(b)))
-	// A user who may read all tables also sees logical decoding messages, which belong to no table.
-	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", "['*']"
-	if ref.Readable != nil {
-		list, keys = "NULL", "['']"
-		earlier := ""
-		for _, oid := range ref.Readable {
-			list += fmt.Sprintf(", %d", oid)
-			if t := rd.tables.committed()[oid]; t != nil && t.Before > 0 {
-				earlier += fmt.Sprintf(" AND NOT (l.oid = %d AND l.lsn <= %d)", oid, uint64(t.Before))
-			}
-		}
-		shown = "l.oid IN (" + list + ")" + earlier
-		names := rd.tables.committed().Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) })
-		names = append(names, rd.tables.parents.Names(ref.Readable)...)
-		for i := range names {
-			names[i] = quote.Standard(names[i])
-		}
-		if len(names) > 0 {
-			keys = "[" + strings.Join(names, ", ") + "]"
-		}
-	}
-	return strings.TrimSpace(strings.NewReplacer(readableMark, list, shownMark, shown, keysMark, keys, withinMark,
-		within(ref, name), primaryMark, primaryLSN(rd.gaps.summary.Load().Forks)).Replace(string(b))), nil
+	included := strings.NewReplacer("/*errors*/", forecastErrorsSQL, "/*limits*/", limitsForecastSQL).Replace(string(b))
+	return strings.TrimSpace(rd.placeholders(ref, name).Replace(included)), nil
 }
 
-// requestMarks replaces the placeholders that describe the request and the user, mainly in omissions.sql.
-func (rd *reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
-	expired := int64(0) // the time before which changes have expired, in microseconds
-	for _, t := range rd.tables.committed() {
+// The views that other views include.
+var (
+	//go:embed views/forecast_errors.sql
+	forecastErrorsSQL string
+	//go:embed views/limits_forecast.sql
+	limitsForecastSQL string
+)
+
+// placeholders returns the replacements that adapt a view to the request and the user.
+func (rd *reader) placeholders(ref history.Ref, name string) *strings.Replacer {
+	tables, expired := rd.tables.committed(), int64(0)
+	for _, t := range tables {
 		if t.Expired > 0 {
 			expired = max(expired, t.SinceTime.UnixMicro())
 		}
 	}
-	private := "'key.'" // the prefix of the series that require SELECT on their table
+	private := "'key.'"
 	if ref.Approver {
 		private = "'key.column_'"
 	}
-	return strings.NewReplacer("/*private*/", private, "/*relation*/", quote.Standard(name),
-		"/*approver*/", fmt.Sprint(ref.Approver), "/*restricted*/", fmt.Sprint(ref.Readable != nil),
-		"/*expired*/", fmt.Sprint(expired), "/*since*/", cmp.Or(ref.Within.Since, "NULL"))
+	// A user who may read all tables also sees logical decoding messages, which belong to no table.
+	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", []string{"*"}
+	if ref.Readable != nil {
+		list, shown = "NULL", ""
+		for _, oid := range ref.Readable {
+			list += fmt.Sprintf(", %d", oid)
+			if t := tables[oid]; t != nil && t.Before > 0 {
+				shown += fmt.Sprintf(" AND NOT (l.oid = %d AND l.lsn <= %d)", oid, uint64(t.Before))
+			}
+		}
+		shown = "l.oid IN (" + list + ")" + shown
+		keys = append(tables.Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) }),
+			rd.tables.parents.Names(ref.Readable)...)
+	}
+	return strings.NewReplacer(
+		"/*readable*/", list, // the tables whose changes may be shown
+		// Whether a change may be shown. Hidden values must be NULL, because DuckDB may evaluate a user's condition
+		// before it filters out hidden rows, and an error could then reveal their values.
+		"/*shown*/", shown,
+		// The tables whose key values may be shown. As in pg_sequences, they need privileges.
+		"/*keys*/", "["+cmp.Or(quote.List(keys, quote.Standard), "''")+"]",
+		"/*private*/", private, // the prefix of the series that require SELECT on their table
+		"/*within*/", within(ref, name),
+		"/*primary*/", primaryLSN(rd.gaps.summary.Load().Forks), // a change's LSN on the primary
+		"/*expired*/", fmt.Sprint(expired), // the time before which changes have expired, in microseconds
+		"/*relation*/", quote.Standard(name), "/*approver*/", fmt.Sprint(ref.Approver),
+		"/*restricted*/", fmt.Sprint(ref.Readable != nil), "/*since*/", cmp.Or(ref.Within.Since, "NULL"))
 }
 
 // tablesView returns a SELECT of the captured tables with their current counts.
@@ -210,19 +194,11 @@ func (rd *reader) tablesView(ref history.Ref) string {
 	parts := []string{"SELECT NULL::VARCHAR AS relation, NULL::UINTEGER AS oid, NULL::INTEGER AS schema_version, " +
 		"NULL::VARCHAR AS replica_identity, " +
 		"NULL::BIGINT AS rows, NULL::BIGINT AS versions, NULL::UBIGINT AS folded_lsn, NULL::VARCHAR AS note WHERE false"}
-	var oids []uint32
-	for oid := range rd.tables.committed() {
+	tables := rd.tables.committed()
+	for _, oid := range tables.OIDs(func(t *table.Table) bool { return len(t.Epochs) > 0 }) {
 		if ref.Readable == nil || slices.Contains(ref.Readable, oid) {
-			oids = append(oids, oid)
+			parts = append(parts, tables[oid].Summary(rd.journal.pos.merged))
 		}
-	}
-	slices.Sort(oids)
-	for _, oid := range oids {
-		t := rd.tables.committed()[oid]
-		if len(t.Epochs) == 0 {
-			continue
-		}
-		parts = append(parts, t.Summary(rd.journal.pos.merged))
 	}
 	return strings.Join(parts, " UNION ALL ")
 }

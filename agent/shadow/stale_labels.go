@@ -2,7 +2,6 @@ package shadow
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -41,7 +40,7 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 				w.old[old] = text
 			}
 		}
-		if typ >= firstObject && w.now != nil {
+		if typ >= change.FirstUserOID && w.now != nil {
 			out[typ] = w
 		}
 	}
@@ -98,11 +97,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 		return nil, nil
 	}
 	o.Made, o.Until = now.Made, now.LSN
-	b, err := json.Marshal(o)
-	if err != nil {
-		return nil, err
-	}
-	return doubtful, lb.journal.setMeta(map[string]string{"renamed": string(b)})
+	return doubtful, lb.journal.setMetaJSON("renamed", o)
 }
 
 // anyText stands for all values of a composite whose attributes have changed.
@@ -162,7 +157,7 @@ func (o *oldTexts) translate(k *relationCache, tx *change.Tx, rows pair) (_ pair
 			return tx.FirstLSN < o.Doubtful[typ][anyText]
 		}
 		_, renamed := o.Texts[typ][text]
-		return tx.FirstLSN < o.Doubtful[typ][text] || typ >= firstObject && !renamed && !o.Now[typ][text] && !structural(text)
+		return tx.FirstLSN < o.Doubtful[typ][text] || typ >= change.FirstUserOID && !renamed && !o.Now[typ][text] && !structural(text)
 	}
 	sure = true
 	for r, row := range rows {

@@ -28,30 +28,18 @@ type transactor struct {
 func (tr *transactor) reload() error {
 	tr.tables.reset()
 	tr.pending.reset()
-	if err := tr.journal.load(); err != nil {
-		return err
-	}
-	if err := tr.tables.load(); err != nil {
-		return err
-	}
-	if err := tr.old.load(tr.file, tr.journal); err != nil {
-		return err
-	}
-	if err := tr.gaps.load(); err != nil {
-		return err
-	}
-	return tr.pending.load()
+	loadOld := func() error { return tr.old.load(tr.file, tr.journal) }
+	return inOrder(tr.journal.load, tr.tables.load, loadOld, tr.gaps.load, tr.pending.load)
 }
 
-// save writes the position and the states of changed tables in the open transaction.
-func (tr *transactor) save() error {
-	if err := tr.journal.saveEvents(); err != nil {
-		return err
+// inOrder runs steps until one fails.
+func inOrder(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
 	}
-	if err := tr.tables.save(); err != nil {
-		return err
-	}
-	return tr.journal.savePosition()
+	return nil
 }
 
 // run runs f in a new writer transaction, or in the open one. An error rolls back a new transaction, including the
@@ -63,15 +51,7 @@ func (tr *transactor) run(f func() error) error {
 	if err := tr.file.w.Begin(); err != nil {
 		return err
 	}
-	err := f()
-	if err == nil {
-		err = tr.save()
-	}
-	if err != nil {
-		tr.rollback()
-		return err
-	}
-	return tr.commit()
+	return tr.finish(f)
 }
 
 // compute records a table's generated columns from the catalog when nothing else has changed.
@@ -82,11 +62,15 @@ func (tr *transactor) compute(t *table.Table, all []change.Generated, at table.M
 	return tr.run(func() error { return nil })
 }
 
-// commit commits the writer's transaction. After an error, only reopening the file reveals whether it is durable.
-func (tr *transactor) commit() error {
+// finish runs f in the open transaction, saves the state and commits. An error rolls the transaction back.
+func (tr *transactor) finish(f func() error) error {
+	if err := inOrder(f, tr.journal.saveEvents, tr.tables.save, tr.journal.savePosition); err != nil {
+		tr.rollback()
+		return err
+	}
 	tr.tables.beforeCommit()
 	if err := tr.file.w.Commit(); err != nil {
-		tr.file.db.Load().Invalidate()
+		tr.file.db.Load().Invalidate() // only reopening the file reveals whether the commit is durable
 		tr.rollback()
 		return err
 	}

@@ -98,13 +98,11 @@ func stored(t *testing.T) *shadow.DB {
 	}
 	t.Cleanup(func() { _ = db.Close() })
 	began := time.Now().Add(-time.Hour)
-	l, err := db.Load(t.Context(), &orders, 10, began, nil)
-	for i := 1; err == nil && i <= 100; i++ {
-		err = l.Row(row(i, "first"))
+	var rows [][]change.Value
+	for i := 1; i <= 100; i++ {
+		rows = append(rows, row(i, "first"))
 	}
-	if err == nil {
-		err = l.Commit()
-	}
+	err = loadRows(t, db, &orders, 10, began, rows)
 	for at := history.LSN(20); err == nil && at <= 30; at += 10 {
 		err = db.Append(t.Context(), []change.Tx{{XID: uint32(at), CommitLSN: at, EndLSN: at + 1, Last: true,
 			CommitTime: began.Add(time.Duration(at) * time.Second),
@@ -227,16 +225,11 @@ func TestRelabeled(t *testing.T) {
 	rel := change.Relation{OID: 8, Schema: "public", Name: "t", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "now", TypeOID: mood, TypMod: -1, Key: true, AttNum: 1},
 			{Name: "T", TypeOID: moods, TypMod: -1, AttNum: 2}}}
-	l, err := db.Load(t.Context(), &rel, 40, time.Now().Add(-time.Minute), nil)
+	var rows [][]change.Value
 	for _, text := range []string{"new", "done"} {
-		if err == nil {
-			err = l.Row([]change.Value{{State: change.Set, Text: []byte(text)}, {State: change.Set, Text: []byte("{done,new}")}})
-		}
+		rows = append(rows, []change.Value{{State: change.Set, Text: []byte(text)}, {State: change.Set, Text: []byte("{done,new}")}})
 	}
-	if err == nil {
-		err = l.Commit()
-	}
-	if err != nil {
+	if err := loadRows(t, db, &rel, 40, time.Now().Add(-time.Minute), rows); err != nil {
 		t.Fatal(err)
 	}
 	db.CatalogPolled(table.Mark{LSN: 45, Time: time.Now()})  // the copy is of long before any rename
@@ -450,4 +443,20 @@ func TestPolicySnapshot(t *testing.T) {
 	r = s.complete(r, receipt)
 	decide(state.DropPolicy, nil)
 	checkExport(t, k, s, r)
+}
+
+// loadRows copies a table into the shadow.
+func loadRows(t testing.TB, db *shadow.DB, rel *change.Relation, lsn history.LSN, at time.Time, rows [][]change.Value) error {
+	l, err := db.Load(t.Context(), rel, lsn, at, nil)
+	if err != nil {
+		return err
+	}
+	part, err := l.Part()
+	if err != nil {
+		return err
+	}
+	for _, r := range rows {
+		err = errors.Join(err, part.Row(r))
+	}
+	return errors.Join(err, part.Commit(change.Extent{}), l.Commit())
 }

@@ -29,7 +29,7 @@ func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	m := a.manifest.Load()
 	segments, worth := m.checkpointSizes()
 	due := a.needsCheckpoint.Load() || segments > max(a.Options.Checkpoint, worth) ||
-		m.purgeDue(time.Now()) && a.checkFree(a.Reserve()+m.Checkpoint.size()) == nil
+		m.purgeDue(time.Now()) && a.checkFree(a.Reserve()+Size(m.Checkpoint.Files())) == nil
 	last := a.failed.Load()
 	if !due || last != nil && time.Now().Before(last.next) || a.checkpointing.Swap(true) {
 		return
@@ -105,13 +105,12 @@ func (a *Archive) export(ctx context.Context, anew bool) error {
 			next.Purged = next.Place.N
 		}
 	}
-	if err := a.exportAll(ctx, c, old, next, all.Tables, purge); err != nil {
-		a.discardBut(now, next) // failed attempts must not accumulate files
-		return err
+	var values []File
+	if err = a.exportAll(ctx, c, old, next, all.Tables, purge); err == nil {
+		values, err = a.needed(ctx, c, all)
 	}
-	values, err := a.needed(ctx, c, all)
 	if err != nil {
-		a.discardBut(now, next)
+		a.discardBut(now, next.Files()) // failed attempts must not accumulate files
 		return err
 	}
 	a.OnStep("checkpoint")
@@ -157,14 +156,15 @@ func (a *Archive) exportAll(ctx context.Context, c *duckdb.Conn, old, next *Chec
 	return nil
 }
 
-// discardBut removes the files of all that m does not list.
-func (a *Archive) discardBut(m *Manifest, all interface{ Files() []File }) {
-	kept := map[string]bool{}
+// discardBut removes those of the files that m does not list.
+func (a *Archive) discardBut(m *Manifest, files []File) {
+	done := map[string]bool{}
 	for _, f := range m.Files() {
-		kept[f.Name] = true
+		done[f.Name] = true
 	}
-	for _, f := range all.Files() {
-		if !kept[f.Name] {
+	for _, f := range files {
+		if !done[f.Name] {
+			done[f.Name] = true
 			a.Discard(&f)
 		}
 	}
@@ -219,20 +219,18 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	now := a.manifest.Load()
 	m := now.clone()
 	m.Checkpoint, m.Segments, m.Values = next, nil, slices.Clone(values)
-	for _, f := range values {
-		next.Values += f.Bytes
-	}
+	next.Values = Size(values)
 	for _, f := range now.Values {
 		if !slices.Contains(were, f) { // added after the snapshot
 			m.Values = append(m.Values, f)
 		}
 	}
 	for _, s := range now.Segments {
-		if s.Place.N > next.Place.N || s.Place.Aside > next.Place.Aside {
+		if s.Place.Beyond(&next.Place) {
 			m.Segments = append(m.Segments, s)
 		}
 	}
-	if len(m.Segments) == 0 && (next.Place.N > m.Place.N || next.Place.Aside > m.Place.Aside) {
+	if len(m.Segments) == 0 && next.Place.Beyond(&m.Place) {
 		m.Place = next.Place
 	}
 	if err := a.switchTo(m); err != nil {
@@ -240,12 +238,7 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	}
 	a.needsCheckpoint.Store(false)
 	a.OnStep("checkpointed")
-	a.discardBut(m, now)
-	for _, f := range were {
-		if !slices.Contains(values, f) {
-			a.Discard(&f)
-		}
-	}
+	a.discardBut(m, slices.Concat(now.Files(), were))
 	return nil
 }
 

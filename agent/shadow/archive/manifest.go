@@ -109,35 +109,28 @@ func (m *Manifest) purgeDue(now time.Time) bool {
 // The threshold is half the size of the new checkpoint, which bounds write amplification.
 func (m *Manifest) checkpointSizes() (segments, base int64) {
 	for i := range m.Segments {
-		segments += m.Segments[i].Bytes
-		for _, f := range m.Segments[i].Copies {
-			base += f.Bytes
-		}
+		segments, base = segments+m.Segments[i].Bytes, base+Size(m.Segments[i].Copies)
 	}
-	for _, f := range m.Values { // new values may have replaced others
-		segments += f.Bytes
-	}
-	if m.Checkpoint != nil {
-		for _, f := range m.Checkpoint.Tables {
-			base += f.Bytes
-		}
-		segments, base = segments-m.Checkpoint.Values, base+m.Checkpoint.Values
+	segments += Size(m.Values) // new values may have replaced others
+	if c := m.Checkpoint; c != nil {
+		segments, base = segments-c.Values, base+c.Values+Size(c.Files())-Size(c.Log)
 	}
 	return segments, base / 2
 }
 
-func (c *Checkpoint) size() (bytes int64) {
-	if c == nil {
-		return 0
-	}
-	for _, f := range c.Files() {
+// Size returns the total bytes of files.
+func Size(files []File) (bytes int64) {
+	for _, f := range files {
 		bytes += f.Bytes
 	}
 	return bytes
 }
 
-// Files lists the checkpoint's files.
+// Files lists the checkpoint's files. c may be nil.
 func (c *Checkpoint) Files() []File {
+	if c == nil {
+		return nil
+	}
 	out := slices.Clone(c.Log)
 	for _, name := range slices.Sorted(maps.Keys(c.Tables)) {
 		out = append(out, c.Tables[name])
@@ -147,10 +140,7 @@ func (c *Checkpoint) Files() []File {
 
 // Files lists every file that a manifest needs.
 func (m *Manifest) Files() []File {
-	var out []File
-	if m.Checkpoint != nil {
-		out = m.Checkpoint.Files()
-	}
+	out := m.Checkpoint.Files()
 	for i := range m.Segments {
 		out = append(append(out, m.Segments[i].Copies...), m.Segments[i].File)
 	}
@@ -263,11 +253,8 @@ func finish(dir string, f *File) error {
 	if err != nil {
 		return err
 	}
-	err = h.Sync()
-	if err == nil {
-		f.Bytes, f.SHA256, err = digest(h)
-	}
-	if err = errors.Join(err, h.Close()); err != nil {
+	f.Bytes, f.SHA256, err = digest(h)
+	if err = errors.Join(err, h.Sync(), h.Close()); err != nil {
 		return err
 	}
 	return durable.Rename(tmp, filepath.Join(dir, f.Name))

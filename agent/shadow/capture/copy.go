@@ -234,7 +234,7 @@ func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []
 		names = append(names, fmt.Sprintf("k%d", n))
 		arrays = append(arrays, arrayLiteral(keys, i))
 		value, typ := "t."+quote.Ident(c.Name), c.TypeName
-		if c.TypeOID >= firstObject { // the type's = operator may be user-defined
+		if c.TypeOID >= change.FirstUserOID { // the type's = operator may be user-defined
 			value, typ = "concat("+value+")", "text"
 		}
 		casts = append(casts, fmt.Sprintf("x.k%d::%s AS k%d", n, typ, n))

@@ -284,7 +284,7 @@ func (d *decoder) tuple(ctx context.Context, r *reader, key bool, rel *change.Re
 
 // value copies a value out of its message. Large values go to a file, so that they use no memory until they are stored.
 func (d *decoder) value(c *change.Column, text []byte) (v change.Value, err error) {
-	if len(text) < largeMessage || d.files == "" || c.TypeOID >= firstObject || !utf8.Valid(text) {
+	if len(text) < largeMessage || d.files == "" || c.TypeOID >= change.FirstUserOID || !utf8.Valid(text) {
 		return change.Value{State: change.Set, Text: d.copyValue(text)}, nil
 	}
 	f, err := os.CreateTemp(d.files, "value-")
@@ -299,9 +299,6 @@ func (d *decoder) value(c *change.Column, text []byte) (v change.Value, err erro
 	d.bytes -= len(text) - v.Weight()
 	return v, nil
 }
-
-// firstObject is the first OID of user-defined objects.
-const firstObject = 16384
 
 // row allocates a row from a block that many rows share.
 func (d *decoder) row(n int) []change.Value {

@@ -17,22 +17,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/yield"
+	"foreshadow/agent/shadow/change"
 	deployed "foreshadow/deploy/sql"
 	"foreshadow/sql/quote"
 )
 
 // Published is the result of Publish.
 type Published struct {
-	Refused map[uint32]string // reasons, by table
-	Members map[uint32]Member // for every table given to Publish; refused tables have no key
-}
-
-// Member is a table's membership in a publication. Key changes whenever the table may have been out of the
-// publication for a while; it is empty while the table is out.
-type Member struct {
-	Key  string
-	From string // the previous key, if the agent moved the table without missing a change
-	Left bool   // the publication omitted changes, and was corrected
+	Refused map[uint32]string        // reasons, by table
+	Members map[uint32]change.Member // for every table given to Publish; refused tables have no key
 }
 
 // Publish adds each table to the right publication. A table without a usable replica identity goes to the insert-only
@@ -41,7 +34,7 @@ type Member struct {
 func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err error) {
 	r := placement{names: s.o.publications(), all: all, moved: map[uint32]string{}, locked: map[uint32]bool{},
 		corrected: map[string]bool{},
-		Published: Published{Refused: map[uint32]string{}, Members: make(map[uint32]Member, len(all))}}
+		Published: Published{Refused: map[uint32]string{}, Members: make(map[uint32]change.Member, len(all))}}
 	err = s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
 		if err := s.createTriggers(ctx, c); err != nil {
 			return err
@@ -60,7 +53,7 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	for oid, m := range r.Members {
 		// A table also has no key if a migration unpublished it and this run was interrupted.
 		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" {
-			r.Members[oid] = Member{}
+			r.Members[oid] = change.Member{}
 			r.Refused[oid] = cmp.Or(r.Refused[oid], "another session has locked it; publishing is retried every few seconds")
 		}
 	}
@@ -103,7 +96,7 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 			if !t.HasIdentity() {
 				m.in, m.out, m.has, m.had = m.out, m.in, m.had, m.has
 			}
-			r.Members[oid] = Member{Key: m.has.key, From: r.moved[oid],
+			r.Members[oid] = change.Member{Key: m.has.key, From: r.moved[oid],
 				Left: r.corrected[m.in] || r.moved[oid] != "" && r.corrected[m.out]}
 			if m.has.complete && m.had.key == "" || r.Refused[oid] != "" {
 				delete(r.locked, oid)
@@ -142,7 +135,7 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 		oid := m.t.Relation.OID
 		switch {
 		case errors.Is(err, errLocked):
-			r.Members[oid] = Member{Key: cmp.Or(m.has.key, m.had.key)}
+			r.Members[oid] = change.Member{Key: cmp.Or(m.has.key, m.had.key)}
 			// Without an identity, the table's updates fail, so none is missed.
 			r.locked[oid] = m.had.key != "" && !m.t.HasIdentity()
 		case errors.Is(err, errAltered): // the table now needs the other publication

@@ -179,3 +179,24 @@ type ContainerType struct {
 	Of   []uint32
 	Atts []int16 `json:",omitempty"` // a composite's attribute numbers
 }
+
+// Member is a table's membership in a publication. Key changes whenever the table may have been out of the
+// publication for a while; it is empty while the table is out.
+type Member struct {
+	Key  string
+	From string // the previous key, if the agent moved the table without missing a change
+	Left bool   // the publication omitted changes, and was corrected
+}
+
+// FirstUserOID is the first OID of user-defined objects.
+const FirstUserOID = 16384
+
+// Range describes a Parquet file with complete transactions from the change log.
+type Range struct {
+	Rows        int64
+	First, Last history.LSN // commit LSNs
+	From, To    time.Time   // earliest and latest commit time
+	At          time.Time   // when Last was committed
+	Stream      string      // timeline and LSN offset; LSNs of different streams are not comparable
+	Broken      bool        // some changes before First may be missing
+}

@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
-	"time"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
-
-	"foreshadow/sql/quote"
 )
 
 // Appender bulk-inserts rows into one table: set each column of a row, then call Next. Close it before its connection.
@@ -33,32 +30,20 @@ type Values struct {
 
 // cell is one column of an appender: its data, its validity mask and its conversion functions.
 type cell struct {
+	codec
 	ptr  unsafe.Pointer
 	mask []uint64
 	long *longs
-	put  func(c *cell, i int, text []byte) error
-	bin  func(c *cell, i int, v []byte) error // like put, for the binary format; may be nil
-	size int                                  // DECIMAL: bytes of the stored integer
-	frac int                                  // DECIMAL: digits after the point
 }
 
-// Appender returns an appender for a table whose columns have these DuckDB types.
-func (c *Conn) Appender(table string, types []string) (*Appender, error) {
-	return c.appender("main.", table, types)
-}
-
-// TempAppender is Appender for a temporary table.
-func (c *Conn) TempAppender(table string, types []string) (*Appender, error) {
-	return c.appender("temp.main.", table, types)
-}
-
-func (c *Conn) appender(catalog, table string, types []string) (*Appender, error) {
-	w, err := c.writer("FROM "+catalog+quote.Ident(table), types)
+// Appender returns an appender for a table, which must have this number of columns. The name is not quoted.
+func (c *Conn) Appender(table string, columns int) (*Appender, error) {
+	w, err := c.writer("FROM "+table, columns)
 	if err == nil {
 		err = c.inOrder()
 	}
 	if err == nil {
-		w.insert, err = c.prepare("INSERT INTO "+catalog+quote.Ident(table)+" FROM "+w.feed.sql(), nil)
+		w.insert, err = c.prepare("INSERT INTO "+table+" FROM "+w.feed.sql(), nil)
 	}
 	if err != nil {
 		w.Close()
@@ -69,7 +54,7 @@ func (c *Conn) appender(catalog, table string, types []string) (*Appender, error
 
 // Values returns an empty set of rows with these column names and DuckDB types.
 func (c *Conn) Values(columns, types []string) (*Values, error) {
-	w, err := c.writer("SELECT NULL::"+strings.Join(types, ", NULL::"), types)
+	w, err := c.writer("SELECT NULL::"+strings.Join(types, ", NULL::"), len(types))
 	if err != nil {
 		return nil, fmt.Errorf("write rows for a statement: %w", err)
 	}
@@ -81,38 +66,26 @@ func (w *Values) SQL(alias string) string {
 	return w.feed.sql() + " " + alias + "(" + strings.Join(w.columns, ", ") + ")"
 }
 
-func (c *Conn) writer(sql string, types []string) (*Appender, error) {
-	logical, err := c.columnTypes(sql)
-	if err == nil && len(logical) != len(types) {
-		err = fmt.Errorf("it has %d columns, not %d", len(logical), len(types))
-	}
-	if err != nil {
-		return nil, err
-	}
-	w := &Appender{c: c, feed: newFeed(logical), cols: make([]cell, len(types)), limit: int(duck.VectorSize())}
-	for i := range types {
-		w.cols[i].long = &w.long
-		w.cols[i].put, w.cols[i].bin = putters[types[i]], binaries[types[i]]
-		if strings.HasPrefix(types[i], "DECIMAL") {
-			w.cols[i].decimal(logical[i])
-		}
-	}
-	w.reset()
-	return w, nil
-}
-
-// columnTypes returns the types of a SELECT's columns. The caller must destroy each.
-func (c *Conn) columnTypes(sql string) ([]duck.LogicalType, error) {
+// writer returns an appender with the column types of a SELECT.
+func (c *Conn) writer(sql string, columns int) (*Appender, error) {
 	s, err := c.prepare(sql, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer s.close()
-	types := make([]duck.LogicalType, duck.PreparedStatementColumnCount(s.p))
+	if n := int(duck.PreparedStatementColumnCount(s.p)); n != columns {
+		return nil, fmt.Errorf("it has %d columns, not %d", n, columns)
+	}
+
+	w := &Appender{c: c, cols: make([]cell, columns), limit: int(duck.VectorSize())}
+	types := make([]duck.LogicalType, columns) // the feed destroys them
 	for i := range types {
 		types[i] = duck.PreparedStatementColumnLogicalType(s.p, duck.IdxT(i))
+		w.cols[i] = cell{codec: newCodec(types[i]), long: &w.long}
 	}
-	return types, nil
+	w.feed = newFeed(types)
+	w.reset()
+	return w, nil
 }
 
 // inOrder makes the connection's inserts single-threaded. A parallel insert buffers each thread's rows, copies small
@@ -125,20 +98,6 @@ func (c *Conn) inOrder() error {
 	err := c.ExecAlone("SET SESSION preserve_insertion_order = true")
 	c.ordered = err == nil
 	return err
-}
-
-func (c *cell) decimal(t duck.LogicalType) {
-	c.put, c.bin, c.frac = putDecimal, binDecimal, int(duck.DecimalScale(t))
-	switch duck.DecimalInternalType(t) {
-	case duck.TypeSmallInt:
-		c.size = 2
-	case duck.TypeInteger:
-		c.size = 4
-	case duck.TypeBigInt:
-		c.size = 8
-	default:
-		c.size = 16
-	}
 }
 
 // reset points the cells at the last chunk's vectors, which may move when it is reset.
@@ -207,9 +166,7 @@ func (w *Appender) Close() {
 	if w == nil {
 		return
 	}
-	if w.insert != nil {
-		w.insert.close()
-	}
+	w.insert.close()
 	w.feed.close()
 	w.long.free()
 }
@@ -251,57 +208,4 @@ func at[T any](c *cell, i int, v T) { *place[T](c, i) = v }
 func place[T any](c *cell, i int) *T {
 	var v T
 	return (*T)(unsafe.Add(c.ptr, uintptr(i)*unsafe.Sizeof(v)))
-}
-
-// Insert inserts rows into a table with these DuckDB column types. It uses one appender, because each INSERT statement
-// holds about 100 kB until its transaction ends.
-func (c *Conn) Insert(table string, types []string, rows [][]any) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	w, err := c.Appender(table, types)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
-	for _, row := range rows {
-		for i, v := range row {
-			if err := w.value(i, types[i], v); err != nil {
-				return fmt.Errorf("%s, column %d: %w", table, i+1, err)
-			}
-		}
-		if err := w.Next(); err != nil {
-			return err
-		}
-	}
-	return w.Flush()
-}
-
-// value sets a column of the current row. A zero time is NULL.
-func (w *Appender) value(col int, typ string, v any) error {
-	switch v := v.(type) {
-	case string:
-		w.Varchar(col, []byte(v))
-	case float64:
-		Set(w, col, v)
-	case int64:
-		Set(w, col, v)
-	case uint32:
-		Set(w, col, v)
-	case int:
-		if typ == "INTEGER" {
-			Set(w, col, int32(v))
-		} else {
-			Set(w, col, int64(v))
-		}
-	case time.Time:
-		if v.IsZero() {
-			w.Null(col)
-		} else {
-			Set(w, col, v.UnixMicro())
-		}
-	default:
-		return fmt.Errorf("a value of type %T cannot be stored", v)
-	}
-	return nil
 }

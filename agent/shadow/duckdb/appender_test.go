@@ -19,7 +19,7 @@ func TestStringsOfEveryLength(t *testing.T) {
 	if err := c.Exec("CREATE TABLE strings (n BIGINT, t VARCHAR, b BLOB)"); err != nil {
 		t.Fatal(err)
 	}
-	w, err := c.Appender("strings", []string{"BIGINT", "VARCHAR", "BLOB"})
+	w, err := c.Appender("strings", 3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,25 +71,27 @@ func TestIntegersAtTheirBounds(t *testing.T) {
 	var v int16
 	c := &cell{ptr: unsafe.Pointer(&v)}
 	for text, want := range map[string]int16{"0": 0, "-1": -1, "32767": math.MaxInt16, "-32768": math.MinInt16} {
-		if err := putters["SMALLINT"](c, 0, []byte(text)); err != nil || v != want {
+		if err := putInt[int16](c, 0, []byte(text)); err != nil || v != want {
 			t.Errorf("%s is read as %d: %v", text, v, err)
 		}
 	}
 	for _, text := range []string{"", "-", "32768", "-32769", "1.5", "65536", "9999999999999999999999"} {
-		if err := putters["SMALLINT"](c, 0, []byte(text)); err == nil {
+		if err := putInt[int16](c, 0, []byte(text)); err == nil {
 			t.Errorf("%q is read as %d", text, v)
 		}
 	}
+	var n int64
+	wide := &cell{ptr: unsafe.Pointer(&n)}
 	for text, want := range map[string]int64{
 		"9223372036854775807": math.MaxInt64, "-9223372036854775808": math.MinInt64,
 		"-999999999999999999": -999999999999999999,
 	} {
-		if n, ok := parseInt([]byte(text)); !ok || n != want {
+		if err := putInt[int64](wide, 0, []byte(text)); err != nil || n != want {
 			t.Errorf("%s is read as %d", text, n)
 		}
 	}
 	for _, text := range []string{"9223372036854775808", "--1", "1-"} {
-		if n, ok := parseInt([]byte(text)); ok {
+		if err := putInt[int64](wide, 0, []byte(text)); err == nil {
 			t.Errorf("%q is read as %d", text, n)
 		}
 	}
@@ -113,7 +115,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 	if err := errors.Join(c.Exec("CREATE TABLE numbers (n BIGINT, twice BIGINT)"), c.Begin()); err != nil {
 		t.Fatal(err)
 	}
-	w, err := c.Appender("numbers", []string{"BIGINT", "BIGINT"})
+	w, err := c.Appender("numbers", 2)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,17 +8,8 @@ import (
 	"foreshadow/sql/result"
 )
 
-// binaries holds converters from PostgreSQL's binary format, by DuckDB type. They store the same values as putters.
-var binaries = map[string]func(c *cell, i int, v []byte) error{
-	"BOOLEAN":  sized(1, func(c *cell, i int, v []byte) error { at(c, i, v[0] != 0); return nil }),
-	"SMALLINT": sized(2, func(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint16(v)); return nil }),
-	"INTEGER":  sized(4, bin32), "UINTEGER": sized(4, bin32), "FLOAT": sized(4, bin32),
-	"BIGINT": sized(8, bin64), "UBIGINT": sized(8, bin64), "DOUBLE": sized(8, bin64), "TIME": sized(8, bin64),
-	"DATE": sized(4, binDate), "TIMESTAMP": sized(8, binTimestamp), "TIMESTAMPTZ": sized(8, binTimestamp),
-	"INTERVAL": sized(16, binInterval), "UUID": sized(16, binUUID), "BLOB": putBytes,
-}
-
-func sized(n int, put func(c *cell, i int, v []byte) error) func(*cell, int, []byte) error {
+// sized returns a converter for a binary format of n bytes.
+func sized(n int, put converter) converter {
 	return func(c *cell, i int, v []byte) error {
 		if len(v) != n {
 			return malformed(v)
@@ -29,8 +20,10 @@ func sized(n int, put func(c *cell, i int, v []byte) error) func(*cell, int, []b
 
 // HasBinary reports whether a DuckDB type accepts PostgreSQL's binary format.
 func HasBinary(typ string) bool {
-	_, ok := binaries[typ]
-	return ok || strings.HasPrefix(typ, "DECIMAL") && narrow(typ)
+	if strings.HasPrefix(typ, "DECIMAL") {
+		return narrow(typ)
+	}
+	return dataTypes[typeNamed(typ)].bin != nil
 }
 
 // narrow reports whether a DECIMAL fits into eight bytes.
@@ -39,7 +32,9 @@ func narrow(typ string) bool {
 	return len(digits) == 1 || digits <= "18" && len(digits) == 2
 }
 
-func bin32(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint32(v)); return nil }
+func binBool(c *cell, i int, v []byte) error { at(c, i, v[0] != 0); return nil }
+func bin16(c *cell, i int, v []byte) error   { at(c, i, binary.BigEndian.Uint16(v)); return nil }
+func bin32(c *cell, i int, v []byte) error   { at(c, i, binary.BigEndian.Uint32(v)); return nil }
 
 func bin64(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint64(v)); return nil }
 
@@ -95,13 +90,7 @@ const (
 )
 
 // powers holds the powers of ten that fit into eight bytes.
-var powers = func() (p [19]int64) {
-	p[0] = 1
-	for i := 1; i < len(p); i++ {
-		p[i] = 10 * p[i-1]
-	}
-	return p
-}()
+var powers = [...]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18}
 
 // binDecimal parses a binary numeric of at most 18 digits: group count, weight, sign, scale, then base-10000 groups.
 func binDecimal(c *cell, i int, v []byte) error {
@@ -113,7 +102,7 @@ func binDecimal(c *cell, i int, v []byte) error {
 		return malformed(v)
 	}
 	n := int64(0)
-	for at, e := 8, 4*weight+c.frac; at < len(v); at, e = at+2, e-4 {
+	for at, e := 8, 4*weight+c.scale; at < len(v); at, e = at+2, e-4 {
 		group := int64(binary.BigEndian.Uint16(v[at:]))
 		switch {
 		case group == 0:
@@ -139,11 +128,7 @@ func FitsBinary(duckType string, v []byte) bool {
 	case strings.HasPrefix(duckType, "DECIMAL"):
 		return len(v) < 6 || v[4]&0xC0 != 0xC0
 	case strings.HasPrefix(duckType, "TIMESTAMP"):
-		us := int64(0)
-		if len(v) == 8 {
-			us = int64(binary.BigEndian.Uint64(v))
-		}
-		return us <= lastTimestamp || us == math.MaxInt64
+		return len(v) != 8 || int64(binary.BigEndian.Uint64(v)) <= lastTimestamp || binary.BigEndian.Uint64(v) == math.MaxInt64
 	}
 	return true
 }

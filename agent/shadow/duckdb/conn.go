@@ -3,9 +3,8 @@ package duckdb
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -151,42 +150,37 @@ func (c *Conn) ExecAlone(sql string, args ...any) error {
 	}
 	for i := range n {
 		s := &prepared{}
-		if duck.PrepareExtractedStatement(c.c, all, i, &s.p) != duck.StateSuccess {
-			err := c.failed(duck.ErrorTypeInvalid, duck.PrepareError(s.p))
-			s.close()
-			return err
+		err := c.bind(s, duck.PrepareExtractedStatement(c.c, all, i, &s.p), args)
+		if err == nil {
+			err = c.run(s)
 		}
-		if err := c.finish(s, args); err != nil {
+		s.close()
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *Conn) finish(s *prepared, args []any) error {
-	defer s.close()
-	if err := s.bind(args); err != nil {
-		return err
-	}
-	return c.run(s)
-}
-
+// run runs a statement and discards its result.
 func (c *Conn) run(s *prepared) error {
 	if c.db.Invalid() {
 		return ErrInvalid
 	}
-	var pending duck.PendingResult
-	defer duck.DestroyPending(&pending)
-	if duck.PendingPrepared(s.p, &pending) != duck.StateSuccess {
-		return c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
-	}
-	if !work(pending) {
-		return c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
-	}
 	var res duck.Result
 	defer duck.DestroyResult(&res)
-	if duck.ExecutePending(pending, &res) != duck.StateSuccess {
-		return c.failed(duck.ResultErrorType(&res), duck.ResultError(&res))
+	return c.execute(s, duck.PendingPrepared, &res)
+}
+
+// execute starts a statement, and waits until res has its result or, for a stream, its first rows.
+func (c *Conn) execute(s *prepared, start func(duck.PreparedStatement, *duck.PendingResult) duck.State, res *duck.Result) error {
+	var pending duck.PendingResult
+	defer duck.DestroyPending(&pending)
+	if start(s.p, &pending) != duck.StateSuccess || !work(pending) {
+		return c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
+	}
+	if duck.ExecutePending(pending, res) != duck.StateSuccess {
+		return c.failed(duck.ResultErrorType(res), duck.ResultError(res))
 	}
 	return nil
 }
@@ -203,26 +197,30 @@ func (c *Conn) ExecAll(sqls ...string) error {
 
 type prepared struct{ p duck.PreparedStatement }
 
-func (s *prepared) close() { duck.DestroyPrepare(&s.p) }
+// close destroys the statement. s may be nil.
+func (s *prepared) close() {
+	if s != nil {
+		duck.DestroyPrepare(&s.p)
+	}
+}
 
 func (c *Conn) prepare(sql string, args []any) (*prepared, error) {
 	if c.db.Invalid() {
 		return nil, ErrInvalid
 	}
 	s := &prepared{}
-	if duck.Prepare(c.c, sql, &s.p) != duck.StateSuccess {
-		err := c.failed(duck.ErrorTypeInvalid, duck.PrepareError(s.p))
-		s.close()
-		return nil, err
-	}
-	if err := s.bind(args); err != nil {
+	if err := c.bind(s, duck.Prepare(c.c, sql, &s.p), args); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *prepared) bind(args []any) error {
+// bind binds a statement's parameters, unless state shows that preparing it has failed.
+func (c *Conn) bind(s *prepared, state duck.State, args []any) error {
+	if state != duck.StateSuccess {
+		return c.failed(duck.ErrorTypeInvalid, duck.PrepareError(s.p))
+	}
 	for i, a := range args {
 		if bind(s.p, duck.IdxT(i+1), a) != duck.StateSuccess {
 			return fmt.Errorf("bind parameter %d", i+1)
@@ -291,11 +289,7 @@ func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []
 		return err
 	}
 	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+	for b, err := range result.Batches(ctx, r) {
 		if err != nil {
 			return err
 		}
@@ -305,6 +299,7 @@ func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []
 			}
 		}
 	}
+	return nil
 }
 
 // One runs a query that returns a single value. ok is false for no row or NULL.
@@ -315,6 +310,47 @@ func One[T any](c *Conn, sql string, args ...any) (v T, ok bool, err error) {
 	}
 	v, ok = rows[0][0].(T)
 	return v, ok, nil
+}
+
+// Row is the first row of a result from Rows.
+type Row struct {
+	rows [][]any
+	err  error
+}
+
+// First returns the first row of a result from Rows.
+func First(rows [][]any, err error) Row { return Row{rows, err} }
+
+// Scan stores the row's values in pointers, converting between numeric types. If there is no row or a value is NULL,
+// the target is not changed.
+func (r Row) Scan(to ...any) error {
+	if r.err == nil && len(r.rows) > 0 {
+		for i, p := range to {
+			assign(reflect.ValueOf(p).Elem(), r.rows[0][i])
+		}
+	}
+	return r.err
+}
+
+// Collect converts a result from Rows to single values or, if it has several columns, to structs by field position.
+func Collect[T any](rows [][]any, err error) ([]T, error) {
+	all := make([]T, len(rows))
+	for n, row := range rows {
+		for i, v := range row {
+			to := reflect.ValueOf(&all[n]).Elem()
+			if len(row) > 1 {
+				to = to.Field(i)
+			}
+			assign(to, v)
+		}
+	}
+	return all, err
+}
+
+func assign(to reflect.Value, v any) {
+	if v != nil {
+		to.Set(reflect.ValueOf(v).Convert(to.Type()))
+	}
 }
 
 // pgEpoch is PostgreSQL's epoch in Unix microseconds.
@@ -328,7 +364,7 @@ func Value(c *result.Column, i int) any {
 	switch c.Kind {
 	case result.Bool:
 		return c.Ints[i] != 0
-	case result.Int:
+	case result.Int, result.Time:
 		return c.Ints[i]
 	case result.Float:
 		return c.Floats[i]
@@ -340,11 +376,9 @@ func Value(c *result.Column, i int) any {
 	case result.Timestamp:
 		return time.UnixMicro(c.Ints[i] + pgEpoch).UTC()
 	case result.Date:
-		return time.Unix((c.Ints[i]+10957)*86400, 0).UTC()
+		return time.Unix((c.Ints[i]+pgEpochDays)*86400, 0).UTC()
 	case result.Interval:
 		return c.Intervals[i]
-	case result.Time:
-		return c.Ints[i]
 	}
 	return string(c.Bytes[i])
 }

@@ -5,6 +5,9 @@ package duckdb
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"runtime"
+	"runtime/cgo"
 	"sync"
 	"sync/atomic"
 
@@ -24,7 +27,8 @@ type DB struct {
 	conns   map[*Conn]bool
 	idle    []*Conn // returned connections, which are not in conns
 	closed  bool
-	defined functions
+	handles []*cgo.Handle // of the Go functions that DuckDB references until the file is closed
+	pins    runtime.Pinner
 }
 
 const maxIdle = 8
@@ -46,10 +50,9 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("configure duckdb")
 	}
 	defer duck.DestroyConfig(&cfg)
-	if duck.SetConfig(cfg, "disabled_optimizers", unsound) != duck.StateSuccess {
-		return nil, errors.New("disable duckdb's unsound optimizers")
-	}
-	for name, value := range settings {
+	all := map[string]string{"disabled_optimizers": unsound}
+	maps.Copy(all, settings)
+	for name, value := range all {
 		if duck.SetConfig(cfg, name, value) != duck.StateSuccess {
 			return nil, fmt.Errorf("set duckdb option %s", name)
 		}
@@ -65,7 +68,10 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("connect to duckdb")
 	}
 	defer duck.Disconnect(&c)
-	err := errors.Join(registerFeeds(c), d.registerNumerics(c), d.registerUTC(c), d.registerTrims(c), d.registerPieces(c))
+	err := registerFeeds(c)
+	for _, f := range builtins() {
+		err = errors.Join(err, d.register(c, f))
+	}
 	if err != nil {
 		d.Close()
 		return nil, err
@@ -84,7 +90,10 @@ func (d *DB) Close() {
 		}
 		d.idle = nil
 		duck.Close(&d.db)
-		d.defined.free()
+		for _, h := range d.handles {
+			h.Delete()
+		}
+		d.pins.Unpin()
 	}
 }
 

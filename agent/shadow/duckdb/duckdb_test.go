@@ -58,7 +58,7 @@ func TestValues(t *testing.T) {
 		if err := c.Exec("CREATE TABLE " + table + " (v " + v.typ + ")"); err != nil {
 			t.Fatal(err)
 		}
-		w, err := c.Appender(table, []string{v.typ})
+		w, err := c.Appender(table, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 
 	"foreshadow/sql/numeric"
+	"math/big"
 )
 
 // numericFunction is an SQL function with PostgreSQL's numeric semantics. Its arguments are DECIMALs, numeric strings,
@@ -44,17 +45,15 @@ func rounding(how numeric.Rounding) numericFunction {
 	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
 }
 
-func (d *DB) registerNumerics(c duck.Connection) error {
+func numericScalars() (all []scalar) {
 	for name, nf := range numericFunctions {
 		f := scalar{name: name, result: nf.result(), compute: nf.compute, volatile: nf.volatile}
 		for range nf.args {
 			f.args = append(f.args, duck.CreateLogicalType(duck.TypeAny))
 		}
-		if err := d.register(c, f); err != nil {
-			return err
-		}
+		all = append(all, f)
 	}
-	return nil
+	return all
 }
 
 func (f numericFunction) result() duck.LogicalType {
@@ -175,4 +174,48 @@ func hasType(v duck.Vector, id duck.Type) bool {
 
 func unitsOf[T int16 | int32 | int64](all []T, scale int) numberReader {
 	return func(z *numeric.Number, i int) error { z.Units.SetInt64(int64(all[i])); z.Scale = scale; return nil }
+}
+
+// hugeint is DuckDB's 128-bit integer. big.Word has 64 bits on all platforms that DuckDB supports.
+type hugeint struct {
+	lower uint64
+	upper int64
+}
+
+var errDigits = errors.New("a number has more digits than the shadow can hold")
+
+func (h hugeint) get(z *big.Int) *big.Int {
+	if h.upper < 0 {
+		return z.Neg(z.SetBits(h.negated().words(z.Bits())))
+	}
+	return z.SetBits(h.words(z.Bits()))
+}
+
+func (h *hugeint) set(z *big.Int) error {
+	if z.BitLen() > 127 {
+		return errDigits
+	}
+	switch words := z.Bits(); len(words) {
+	case 0:
+		*h = hugeint{}
+	case 1:
+		*h = hugeint{lower: uint64(words[0])}
+	default:
+		*h = hugeint{uint64(words[0]), int64(words[1])}
+	}
+	if z.Sign() < 0 {
+		*h = h.negated()
+	}
+	return nil
+}
+
+func (h hugeint) words(in []big.Word) []big.Word {
+	return append(in[:0], big.Word(h.lower), big.Word(h.upper))
+}
+
+func (h hugeint) negated() hugeint {
+	if h.lower == 0 {
+		return hugeint{0, -h.upper}
+	}
+	return hugeint{-h.lower, ^h.upper}
 }

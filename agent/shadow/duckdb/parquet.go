@@ -36,13 +36,10 @@ func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error)
 	return rows, err
 }
 
-func (d *DB) registerPieces(c duck.Connection) error {
-	return d.register(c, scalar{name: "piece_of_chunk", result: duck.CreateLogicalType(duck.TypeBigInt), volatile: true,
-		compute: func(n int, _ duck.DataChunk, out duck.Vector) error {
-			of := unsafe.Slice((*int64)(duck.VectorGetData(out)), n)
-			for i := range of {
-				of[i] = int64(i * pieces / n)
-			}
-			return nil
-		}})
+func pieceOfChunk(n int, _ duck.DataChunk, out duck.Vector) error {
+	of := unsafe.Slice((*int64)(duck.VectorGetData(out)), n)
+	for i := range of {
+		of[i] = int64(i * pieces / n)
+	}
+	return nil
 }

@@ -26,7 +26,7 @@ type Rows struct {
 	res    duck.Result
 	chunk  duck.DataChunk
 	fields []result.Field
-	cols   []*decoder
+	cols   []codec
 	batch  result.Batch
 	count  int64
 	end    func(wrote bool) error // releases everything that stream acquired
@@ -84,24 +84,15 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
 	}
 	if err = cmp.Or(may(r.writes), err); err == nil {
-		err = r.execute()
+		err = c.execute(r.s, duck.PendingPreparedStreaming, &r.res)
+	}
+	if err == nil {
+		err = r.describe()
 	}
 	if err != nil {
 		return nil, r.leave(err)
 	}
 	return r, nil
-}
-
-func (r *Rows) execute() error {
-	var pending duck.PendingResult
-	defer duck.DestroyPending(&pending)
-	if duck.PendingPreparedStreaming(r.s.p, &pending) != duck.StateSuccess || !work(pending) {
-		return r.c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
-	}
-	if duck.ExecutePending(pending, &r.res) != duck.StateSuccess {
-		return r.c.failed(duck.ResultErrorType(&r.res), duck.ResultError(&r.res))
-	}
-	return r.describe()
 }
 
 // describe prepares the column decoders, and the fields unless the caller supplied them.
@@ -111,19 +102,17 @@ func (r *Rows) describe() error {
 		return fmt.Errorf("the statement returns %d columns, %d were announced", n, len(r.fields))
 	}
 	announced := r.fields != nil
-	r.cols, r.batch.Columns = make([]*decoder, n), make([]result.Column, n)
+	r.cols, r.batch.Columns = make([]codec, n), make([]result.Column, n)
 	for i := range n {
 		t := duck.ColumnLogicalType(&r.res, duck.IdxT(i))
-		r.cols[i] = newDecoder(t)
+		r.cols[i] = newCodec(t)
 		duck.DestroyLogicalType(&t)
 		if r.cols[i].read == nil {
 			return fmt.Errorf("column %d has an unsupported result type", i+1)
 		}
 		if !announced {
-			oid, mod := r.cols[i].oid()
-			name := duck.ColumnName(&r.res, duck.IdxT(i))
-			r.fields = append(r.fields, result.Field{Name: name, TypeOID: oid, TypMod: mod,
-				TypeSize: types.Of(oid, mod).Size})
+			oid, name := r.cols[i].oid, duck.ColumnName(&r.res, duck.IdxT(i))
+			r.fields = append(r.fields, result.Field{Name: name, TypeOID: oid, TypMod: -1, TypeSize: types.Of(oid, -1).Size})
 		}
 	}
 	return nil
@@ -191,8 +180,8 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 		if n == 0 {
 			continue
 		}
-		for i, d := range r.cols {
-			d.column(duck.DataChunkGetVector(r.chunk, duck.IdxT(i)), n, &r.batch.Columns[i])
+		for i := range r.cols {
+			r.cols[i].column(duck.DataChunkGetVector(r.chunk, duck.IdxT(i)), n, &r.batch.Columns[i])
 		}
 		r.batch.Len = n
 		r.count += int64(n)
@@ -230,9 +219,7 @@ func (r *Rows) leave(err error) error {
 	r.left.Do(func() {
 		r.done = true
 		duck.DestroyResult(&r.res) // waits for running tasks
-		if r.s != nil {
-			r.s.close()
-		}
+		r.s.close()
 		err = cmp.Or(err, r.end(err == nil && r.writes))
 	})
 	return err

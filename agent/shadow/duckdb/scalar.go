@@ -5,7 +5,6 @@ import "C"
 
 import (
 	"fmt"
-	"runtime"
 	"runtime/cgo"
 	"unsafe"
 
@@ -60,7 +59,7 @@ func (d *DB) register(c duck.Connection, s scalar) error {
 //export foreshadowScalar
 func foreshadowScalar(info, input, output unsafe.Pointer) {
 	call, in, out := duck.FunctionInfo{Ptr: info}, duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}
-	do, _ := (*defined)(duck.ScalarFunctionGetExtraInfo(call)).number.Value().(compute)
+	do, _ := (*cgo.Handle)(duck.ScalarFunctionGetExtraInfo(call)).Value().(compute)
 	renew(out)
 	if err := do(int(duck.DataChunkGetSize(in)), in, out); err != nil {
 		duck.ScalarFunctionSetError(call, err.Error())
@@ -77,30 +76,14 @@ func renew(v duck.Vector) {
 	duck.VectorReferenceVector(v, flat)
 }
 
-// defined is DuckDB's handle of a Go function. C memory must not hold Go pointers.
-type defined struct{ number cgo.Handle }
-
-// functions holds the handles that DuckDB references until the file is closed.
-type functions struct {
-	all  []*defined
-	pins runtime.Pinner
-}
-
+// hold returns a handle of a Go function for DuckDB. C memory must not hold unpinned Go pointers.
 func (d *DB) hold(do compute) unsafe.Pointer {
-	held := &defined{cgo.NewHandle(do)}
+	held := new(cgo.NewHandle(do))
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.defined.all = append(d.defined.all, held)
-	d.defined.pins.Pin(held)
+	d.handles = append(d.handles, held)
+	d.pins.Pin(held)
 	return unsafe.Pointer(held)
-}
-
-func (f *functions) free() {
-	for _, d := range f.all {
-		d.number.Delete()
-	}
-	f.all = nil
-	f.pins.Unpin()
 }
 
 // nullsOf returns a bitmap of the rows in which any of the vectors is NULL.

@@ -9,24 +9,30 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
+	"unsafe"
+
+	duck "github.com/duckdb/duckdb-go-bindings"
 
 	"foreshadow/sql/result"
 )
 
-// putters holds a lossless parser for each DuckDB column type. The input is PostgreSQL's text format with DateStyle
-// ISO, IntervalStyle postgres, bytea_output hex and time zone UTC.
-var putters = map[string]func(c *cell, i int, v []byte) error{
-	"BOOLEAN": putBool, "BLOB": putBytea, "VARCHAR": putText, "UUID": putUUID,
-	"SMALLINT": putInt[int16](), "INTEGER": putInt[int32](), "BIGINT": putInt[int64](),
-	"UINTEGER": putOID, "UBIGINT": putLSN,
-	"FLOAT": putFloat[float32](32), "DOUBLE": putFloat[float64](64),
-	"DATE": putDate, "TIME": putTime, "TIMESTAMP": putTimestamp, "TIMESTAMPTZ": putTimestamp, "INTERVAL": putInterval,
-}
-
 var errText = errors.New("unexpected text form")
 
 func malformed(v []byte) error { return fmt.Errorf("%w of %d bytes", errText, len(v)) }
+
+// parsed returns a converter that stores the result of a parser.
+func parsed[T any](parse func(string) (T, bool)) converter {
+	return func(c *cell, i int, v []byte) error {
+		value, ok := parse(text(v))
+		if !ok {
+			return malformed(v)
+		}
+		at(c, i, value)
+		return nil
+	}
+}
 
 func putText(c *cell, i int, v []byte) error {
 	if !utf8.Valid(v) {
@@ -62,17 +68,12 @@ func putBytes(c *cell, i int, v []byte) error {
 	return nil
 }
 
-func putBool(c *cell, i int, v []byte) error {
-	at(c, i, len(v) > 0 && v[0] == 't')
-	return nil
-}
+func parseBool(s string) (value, ok bool) { return strings.HasPrefix(s, "t"), true }
 
 func putBytea(c *cell, i int, v []byte) error {
-	if len(v) < 2 || v[0] != '\\' || v[1] != 'x' {
-		return malformed(v)
-	}
-	b := make([]byte, hex.DecodedLen(len(v)-2))
-	if _, err := hex.Decode(b, v[2:]); err != nil {
+	digits, ok := bytes.CutPrefix(v, []byte(`\x`))
+	b, err := hex.AppendDecode(nil, digits)
+	if !ok || err != nil {
 		return malformed(v)
 	}
 	return putBytes(c, i, b)
@@ -94,74 +95,34 @@ func putUUID(c *cell, i int, v []byte) error {
 	return binUUID(c, i, b[:])
 }
 
-func putInt[T int16 | int32 | int64]() func(*cell, int, []byte) error {
-	return func(c *cell, i int, v []byte) error {
-		n, ok := parseInt(v)
-		if !ok || n != int64(T(n)) {
-			return malformed(v)
-		}
-		at(c, i, T(n))
-		return nil
-	}
-}
-
-// parseInt parses a decimal integer. It allocates only for more than 18 digits.
-func parseInt(v []byte) (n int64, ok bool) {
-	digits := bytes.TrimPrefix(v, []byte("-"))
-	if len(digits) == 0 || len(digits) > 18 {
-		n, err := strconv.ParseInt(text(v), 10, 64)
-		return n, err == nil
-	}
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-		n = n*10 + int64(c-'0')
-	}
-	if len(digits) < len(v) {
-		n = -n
-	}
-	return n, true
-}
-
-func putOID(c *cell, i int, v []byte) error {
-	n, err := strconv.ParseUint(text(v), 10, 32)
-	if err != nil {
+func putInt[T int16 | int32 | int64 | uint32](c *cell, i int, v []byte) error {
+	n, err := strconv.Atoi(text(v))
+	if err != nil || n != int(T(n)) {
 		return malformed(v)
 	}
-	at(c, i, uint32(n))
+	at(c, i, T(n))
 	return nil
 }
 
-func putLSN(c *cell, i int, v []byte) error {
-	hi, lo, ok := strings.Cut(text(v), "/")
+func parseLSN(s string) (uint64, bool) {
+	hi, lo, ok := strings.Cut(s, "/")
 	h, err1 := strconv.ParseUint(hi, 16, 32)
 	l, err2 := strconv.ParseUint(lo, 16, 32)
-	if !ok || err1 != nil || err2 != nil {
-		return malformed(v)
-	}
-	at(c, i, h<<32|l)
-	return nil
+	return h<<32 | l, ok && err1 == nil && err2 == nil
 }
 
-func putFloat[T float32 | float64](bits int) func(*cell, int, []byte) error {
-	return func(c *cell, i int, v []byte) error {
-		f, err := strconv.ParseFloat(text(v), bits)
-		if err != nil {
-			return malformed(v)
-		}
-		at(c, i, T(f))
-		return nil
-	}
+func parseFloat[T float32 | float64](s string) (T, bool) {
+	f, err := strconv.ParseFloat(s, 8*int(unsafe.Sizeof(T(0))))
+	return T(f), err == nil
 }
 
 // putDecimal reads a numeric of at most 38 digits whose text has exactly the column's scale.
 func putDecimal(c *cell, i int, v []byte) error {
 	whole, frac, _ := strings.Cut(text(v), ".")
-	if len(frac) > c.frac {
+	if len(frac) > c.scale {
 		return malformed(v)
 	}
-	digits := whole + frac + strings.Repeat("0", c.frac-len(frac))
+	digits := whole + frac + strings.Repeat("0", c.scale-len(frac))
 	if len(digits) <= 18 {
 		n, err := strconv.ParseInt(digits, 10, 64)
 		if err != nil {
@@ -173,21 +134,19 @@ func putDecimal(c *cell, i int, v []byte) error {
 	if !ok {
 		return malformed(v)
 	}
-	if c.size <= 8 {
+	if c.inner != duck.TypeHugeInt {
 		return c.integer(i, n.Int64())
 	}
-	lower := new(big.Int).And(n, new(big.Int).SetUint64(math.MaxUint64)).Uint64()
-	at(c, i, hugeint{lower, n.Rsh(n, 64).Int64()})
-	return nil
+	return place[hugeint](c, i).set(n)
 }
 
 func (c *cell) integer(i int, n int64) error {
-	switch c.size {
-	case 2:
+	switch c.inner {
+	case duck.TypeSmallInt:
 		at(c, i, int16(n))
-	case 4:
+	case duck.TypeInteger:
 		at(c, i, int32(n))
-	case 8:
+	case duck.TypeBigInt:
 		at(c, i, n)
 	default:
 		at(c, i, hugeint{uint64(n), n >> 63})
@@ -195,97 +154,47 @@ func (c *cell) integer(i int, n int64) error {
 	return nil
 }
 
-func putDate(c *cell, i int, v []byte) error {
-	s := text(v)
+// parseDate returns days since 1970-01-01.
+func parseDate(s string) (int32, bool) {
 	switch s {
 	case "infinity":
-		at(c, i, int32(math.MaxInt32))
-		return nil
+		return math.MaxInt32, true
 	case "-infinity":
-		at(c, i, int32(-math.MaxInt32))
-		return nil
+		return -math.MaxInt32, true
 	}
-	s, bc := strings.CutSuffix(s, " BC")
-	days, ok := parseDate(s, bc)
-	if !ok {
-		return malformed(v)
-	}
-	at(c, i, int32(days))
-	return nil
+	days, ok := parseDay(strings.CutSuffix(s, " BC"))
+	return int32(days), ok
 }
 
-// parseDate returns days since 1970-01-01 in the proleptic Gregorian calendar.
-func parseDate(s string, bc bool) (int64, bool) {
-	y, rest, ok1 := strings.Cut(s, "-")
-	m, d, ok2 := strings.Cut(rest, "-")
-	year, err1 := strconv.ParseInt(y, 10, 32)
-	month, err2 := strconv.ParseInt(m, 10, 8)
-	day, err3 := strconv.ParseInt(d, 10, 8)
-	if !ok1 || !ok2 || err1 != nil || err2 != nil || err3 != nil {
-		return 0, false
-	}
+// parseDay returns days since 1970-01-01 in the proleptic Gregorian calendar.
+func parseDay(s string, bc bool) (int64, bool) {
+	y, rest, _ := strings.Cut(s, "-")
+	m, d, _ := strings.Cut(rest, "-")
+	year, err1 := strconv.Atoi(y)
+	month, err2 := strconv.Atoi(m)
+	day, err3 := strconv.Atoi(d)
 	if bc {
 		year = 1 - year
 	}
-	return civil(year, month, day), true
-}
-
-// civil counts days from 1970-01-01, by Howard Hinnant's days_from_civil.
-func civil(y, m, d int64) int64 {
-	if m <= 2 {
-		y--
-	}
-	era := y / 400
-	if y < 0 {
-		era = (y - 399) / 400
-	}
-	yoe := y - era*400
-	mp := (m + 9) % 12
-	doy := (153*mp+2)/5 + d - 1
-	doe := yoe*365 + yoe/4 - yoe/100 + doy
-	return era*146097 + doe - 719468
-}
-
-func putTime(c *cell, i int, v []byte) error {
-	us, ok := parseClock(text(v))
-	if !ok {
-		return malformed(v)
-	}
-	at(c, i, us)
-	return nil
+	days := time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC).Unix() / 86400
+	return days, err1 == nil && err2 == nil && err3 == nil
 }
 
 // parseClock reads [-]hh:mm:ss[.ffffff] as microseconds.
 func parseClock(s string) (int64, bool) {
-	s, neg := strings.CutPrefix(s, "-")
-	s = strings.TrimPrefix(s, "+")
-	h, rest, ok1 := strings.Cut(s, ":")
-	m, sec, ok2 := strings.Cut(rest, ":")
+	s, negative := strings.CutPrefix(s, "-")
+	h, rest, _ := strings.Cut(s, ":")
+	m, sec, _ := strings.Cut(rest, ":")
 	sec, frac, _ := strings.Cut(sec, ".")
-	if !ok1 || !ok2 || len(frac) > 6 {
-		return 0, false
-	}
-	hh, err1 := strconv.ParseInt(h, 10, 64)
-	mm, err2 := strconv.ParseInt(m, 10, 64)
-	ss, err3 := strconv.ParseInt(sec, 10, 64)
-	us, err4 := strconv.ParseInt((frac + "000000")[:6], 10, 64)
-	if err1 != nil || err2 != nil || err3 != nil || err4 != nil {
-		return 0, false
-	}
-	n := ((hh*60+mm)*60+ss)*1_000_000 + us
-	if neg {
+	hh, err1 := strconv.Atoi(h)
+	mm, err2 := strconv.Atoi(m)
+	ss, err3 := strconv.Atoi(sec)
+	us, err4 := strconv.Atoi((frac + "000000")[:6])
+	n := int64(((hh*60+mm)*60+ss)*1_000_000 + us)
+	if negative {
 		n = -n
 	}
-	return n, true
-}
-
-func putTimestamp(c *cell, i int, v []byte) error {
-	us, ok := parseTimestamp(text(v))
-	if !ok {
-		return malformed(v)
-	}
-	at(c, i, us)
-	return nil
+	return n, len(frac) <= 6 && err1 == nil && err2 == nil && err3 == nil && err4 == nil
 }
 
 // parseTimestamp returns microseconds since 1970, or false beyond DuckDB's range. The time zone must be UTC.
@@ -297,27 +206,11 @@ func parseTimestamp(s string) (int64, bool) {
 		return -math.MaxInt64, true
 	}
 	s, bc := strings.CutSuffix(s, " BC")
-	s = strings.TrimSuffix(s, "+00")
-	date, clock, ok := strings.Cut(s, " ")
-	if !ok {
-		return 0, false
-	}
-	days, ok1 := parseDate(date, bc)
+	date, clock, _ := strings.Cut(strings.TrimSuffix(s, "+00"), " ")
+	days, ok1 := parseDay(date, bc)
 	us, ok2 := parseClock(clock)
 	const perDay = 86_400_000_000
-	if !ok1 || !ok2 || days > (math.MaxInt64-us)/perDay-1 {
-		return 0, false
-	}
-	return days*perDay + us, true
-}
-
-func putInterval(c *cell, i int, v []byte) error {
-	sp, ok := parseInterval(text(v))
-	if !ok {
-		return malformed(v)
-	}
-	at(c, i, sp)
-	return nil
+	return days*perDay + us, ok1 && ok2 && days < (math.MaxInt64-us)/perDay
 }
 
 // parseInterval parses IntervalStyle postgres. Infinity uses PostgreSQL's representation of three extreme values.
@@ -371,4 +264,5 @@ func Fits(duckType string, v []byte) bool {
 	return true
 }
 
-func text(b []byte) string { return string(b) }
+// text returns a value as a string without copying it. The string must not be retained.
+func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/ocf"
+
+	"foreshadow/agent/shadow/change"
 )
 
 // The Avro schemas of manifests and manifest lists, from version 2 of the Iceberg specification.
@@ -58,7 +60,7 @@ const (
 )
 
 // dataFile returns the data_file record for a Parquet file. The omitted fields are null.
-func dataFile(path string, size int64, c *Changes) map[string]any {
+func dataFile(path string, size int64, c *change.Range) map[string]any {
 	return map[string]any{"content": 0, "file_path": path, "file_format": "PARQUET", "partition": map[string]any{},
 		"record_count": c.Rows, "file_size_in_bytes": size,
 		"lower_bounds": bounds(c.From, uint64(c.First)), "upper_bounds": bounds(c.To, uint64(c.Last))}

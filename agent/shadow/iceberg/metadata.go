@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 
@@ -104,7 +105,7 @@ const (
 	systemProperty   = "foreshadow.system"      // the primary's system identifier
 )
 
-func (m *metadata) last() (c Changes, err error) {
+func (m *metadata) last() (c change.Range, err error) {
 	position, err := strconv.ParseUint(m.Properties[positionProperty], 10, 64)
 	c.Last, c.Stream = history.LSN(position), m.Properties[streamProperty]
 	c.At, _ = time.Parse(time.RFC3339Nano, m.Properties[timeProperty])
@@ -122,7 +123,7 @@ func newMetadata(location, system string) *metadata {
 }
 
 // withSnapshot returns the metadata with one more snapshot, and the snapshots that this expires.
-func (m *metadata) withSnapshot(s snapshot, c *Changes) (next *metadata, expired []snapshot) {
+func (m *metadata) withSnapshot(s snapshot, c *change.Range) (next *metadata, expired []snapshot) {
 	n := *m
 	n.LastSequence, n.LastUpdated, n.CurrentSnapshot = s.Sequence, s.At, s.ID
 	n.Refs = map[string]ref{"main": {s.ID, "branch"}}

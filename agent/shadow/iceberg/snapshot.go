@@ -11,13 +11,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"foreshadow/agent/shadow/change"
 )
 
 // manifestFiles is the maximum number of data files per manifest.
 const manifestFiles = 500
 
 // add uploads a data file and the manifests of a new snapshot. The snapshot is not committed yet.
-func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, err error) {
+func (t *Table) add(ctx context.Context, file string, c *change.Range) (s snapshot, err error) {
 	info, err := os.Stat(file)
 	if err != nil {
 		return s, err

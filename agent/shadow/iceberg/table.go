@@ -21,8 +21,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"
-	"foreshadow/sql/history"
 )
 
 // Store is the object storage location of the table.
@@ -34,16 +34,6 @@ type Store interface {
 	String() string
 }
 
-// Changes describes a file with complete transactions from the change log.
-type Changes struct {
-	Rows        int64
-	First, Last history.LSN
-	From, To    time.Time // earliest and latest commit time
-	At          time.Time // when Last was committed
-	Stream      string    // the timeline and LSN offset to which Last belongs
-	Broken      bool      // some changes before First may be missing
-}
-
 // Options configures a Table.
 type Options struct {
 	Store    Store
@@ -51,9 +41,9 @@ type Options struct {
 	Dir      string        // for temporary files
 	System   func() string // the primary's system identifier; empty while unknown
 	// Changes writes the transactions after from.Last, from.At and from.Stream to a file. Rows is 0 if there are none.
-	Changes func(ctx context.Context, from Changes, file string) (Changes, error)
+	Changes func(ctx context.Context, from change.Range, file string) (change.Range, error)
 	// Has reports whether the change log contains the last commit of earlier changes.
-	Has func(ctx context.Context, last Changes) (bool, error)
+	Has func(ctx context.Context, last change.Range) (bool, error)
 	Log *slog.Logger
 }
 

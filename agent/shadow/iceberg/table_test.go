@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/objectstore"
 	"foreshadow/agent/shadow/objectstore/storetest"
 )
@@ -53,20 +54,20 @@ func (f *failing) Delete(ctx context.Context, name string) error {
 }
 
 // changes gives one transaction at a time, up to end.
-func changes(end *int) func(context.Context, Changes, string) (Changes, error) {
-	return func(_ context.Context, from Changes, file string) (c Changes, err error) {
+func changes(end *int) func(context.Context, change.Range, string) (change.Range, error) {
+	return func(_ context.Context, from change.Range, file string) (c change.Range, err error) {
 		if int(from.Last) >= *end {
 			return c, nil
 		}
 		next := from.Last + 1
-		c = Changes{Rows: 1, First: next, Last: next, At: time.Unix(int64(next), 1000), Stream: "1"}
+		c = change.Range{Rows: 1, First: next, Last: next, At: time.Unix(int64(next), 1000), Stream: "1"}
 		return c, os.WriteFile(file, fmt.Appendf(nil, "%d ", next), 0o600)
 	}
 }
 
 func open(t *testing.T, s Store, end *int) *Table {
 	return New(Options{Store: s, Dir: t.TempDir(), System: func() string { return "1" }, Changes: changes(end),
-		Has: func(context.Context, Changes) (bool, error) { return false, nil }, Log: slog.New(slog.DiscardHandler)})
+		Has: func(context.Context, change.Range) (bool, error) { return false, nil }, Log: slog.New(slog.DiscardHandler)})
 }
 
 // content reads all files of the table's last state, as a new reader finds them.
@@ -177,7 +178,9 @@ func TestOtherPrimary(t *testing.T) {
 		t.Errorf("appended to it: %v", err)
 	}
 	end = 2
-	other.Has = func(_ context.Context, last Changes) (bool, error) { return last.Last == 1 && last.At.Unix() == 1, nil }
+	other.Has = func(_ context.Context, last change.Range) (bool, error) {
+		return last.Last == 1 && last.At.Unix() == 1, nil
+	}
 	if err := other.Append(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +199,7 @@ func TestMissing(t *testing.T) {
 	}
 	end = 3
 	table := open(t, s, &end)
-	table.Changes = func(ctx context.Context, from Changes, file string) (Changes, error) {
+	table.Changes = func(ctx context.Context, from change.Range, file string) (change.Range, error) {
 		if !from.At.Equal(time.Unix(int64(from.Last), 1000)) || from.Stream != "1" {
 			t.Errorf("the table ends with %+v", from)
 		}

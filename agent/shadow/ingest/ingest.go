@@ -277,14 +277,14 @@ func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p c
 // notePublished records which tables are not captured, and which must be copied again because the stream missed
 // changes. A new slot invalidates all tables, so it must be in place before this call.
 func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p capture.Published) error {
-	members, keys := make(map[uint32]shadow.Member, len(p.Members)), make(map[uint32]string, len(p.Members))
+	members, keys := make(map[uint32]change.Member, len(p.Members)), make(map[uint32]string, len(p.Members))
 	for oid, m := range p.Members {
-		members[oid], keys[oid] = shadow.Member(m), m.Key
+		members[oid], keys[oid] = m, m.Key
 	}
 	unreadable := map[uint32]bool{}
 	for _, t := range cat.Tables {
 		if !t.Readable {
-			unreadable[t.Relation.OID], members[t.Relation.OID] = true, shadow.Member{}
+			unreadable[t.Relation.OID], members[t.Relation.OID] = true, change.Member{}
 		}
 	}
 	lapsed, err := g.o.Store.Published(ctx, members)

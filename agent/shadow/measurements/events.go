@@ -55,7 +55,7 @@ func writeSchemaEvents(c *duckdb.Conn, events []forecast.SchemaEvent) error {
 	for i, e := range events {
 		rows[i] = []any{e.At, e.Relation, e.Kind, e.Object, e.Source}
 	}
-	return c.Insert("schema_events", []string{"TIMESTAMPTZ", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR"}, rows)
+	return c.Insert("schema_events", rows)
 }
 
 // SchemaEvents returns the stored schema events, oldest first.
@@ -69,14 +69,6 @@ func (s *Store) SchemaEvents(context.Context) ([]forecast.SchemaEvent, error) {
 }
 
 func schemaEvents(c *duckdb.Conn) ([]forecast.SchemaEvent, error) {
-	rows, err := c.Rows("SELECT ts, relation, kind, object, source FROM schema_events ORDER BY ts, rowid")
-	if err != nil {
-		return nil, err
-	}
-	out := make([]forecast.SchemaEvent, len(rows))
-	for i, r := range rows {
-		out[i] = forecast.SchemaEvent{At: duckdb.Time(r[0]).UTC(), Relation: r[1].(string), Kind: r[2].(string),
-			Object: r[3].(string), Source: r[4].(string)}
-	}
-	return out, nil
+	return duckdb.Collect[forecast.SchemaEvent](c.Rows("SELECT relation, kind, object, ts, source FROM schema_events " +
+		"ORDER BY ts, rowid"))
 }

@@ -200,9 +200,9 @@ func TestRestore(t *testing.T) {
 			t.Errorf("%s has %v, %v, not %v", table, is, err, was)
 		}
 	}
-	if latest, err := other.LatestRun(t.Context()); err != nil || latest.ID != 1 || len(latest.Results) != 1 ||
-		len(latest.Limits) != 1 {
-		t.Errorf("the run came back as %+v, %v", latest, err)
+	const counts = "SELECT run_id, (SELECT count(*) FROM run_series), (SELECT count(*) FROM run_limits) FROM runs"
+	if got, err := other.read(counts); err != nil || fmt.Sprint(got) != "[[1 1 1]]" {
+		t.Errorf("the run came back as %v, %v", got, err)
 	}
 }
 
@@ -238,4 +238,13 @@ func TestSeriesBesideNewOnes(t *testing.T) {
 		default:
 		}
 	}
+}
+
+func (s *Store) read(sql string, args ...any) ([][]any, error) {
+	c, err := s.journal.connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Rows(sql, args...)
 }

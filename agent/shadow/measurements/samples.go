@@ -2,6 +2,7 @@ package measurements
 
 import (
 	"context"
+	_ "embed"
 	"math"
 	"time"
 
@@ -15,19 +16,14 @@ func (s *Store) AppendSamples(_ context.Context, samples []forecast.Sample) erro
 	if len(samples) == 0 {
 		return nil
 	}
-	return s.journal.transact(func(c *duckdb.Conn) error {
-		if err := writeSamples(c, samples); err != nil {
-			return err
-		}
-		return s.journal.note(c, kindSamples, samples)
-	})
+	return store(s.journal, kindSamples, samples, writeSamples)
 }
 
 func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
 	if err := describe(c, samples); err != nil {
 		return err
 	}
-	w, err := c.Appender("points", []string{"VARCHAR", "TIMESTAMPTZ", "DOUBLE"})
+	w, err := c.Appender("points", 3)
 	if err != nil {
 		return err
 	}
@@ -43,8 +39,6 @@ func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
 	}
 	return w.Flush()
 }
-
-var seriesTypes = []string{"VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "BIGINT"}
 
 // describe stores the descriptions of new series, and fills in missing texts of known ones.
 func describe(c *duckdb.Conn, samples []forecast.Sample) error {
@@ -72,26 +66,13 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 		}
 		told[s.ID] = s.Text != ""
 	}
-	return c.Insert("series", seriesTypes, fresh)
+	return c.Insert("series", fresh)
 }
 
-// pointsSQL joins each sample p to its series s and to the number of the sampler's rounds in its hour.
-const pointsSQL = `points p JOIN series s ON s.id = p.id LEFT JOIN (
-	SELECT epoch_us(ts) // 3600000000 AS hour, count(*) AS n FROM points WHERE id = 'load.total_calls' GROUP BY ALL
-	) rounds ON rounds.hour = epoch_us(p.ts) // 3600000000`
+//go:embed samples.sql
+var samplesSQL string
 
-// weight is the number of samples that a mean divides by. A statement has samples only while it is among the busiest,
-// and is part of "other" in the remaining rounds, so its mean must count those as zero.
-const weight = "greatest(count(*), max(rounds.n) FILTER (s.source = 'sample' AND s.id LIKE 'load.%:%'))"
-
-// value aggregates samples: the mean for loads, rates and host metrics, and the last sample for levels.
-const value = "CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN sum(p.value) / " + weight +
-	" ELSE arg_max(p.value, p.ts) END"
-
-// seriesSQL gives the values of series by steps.
-const seriesSQL = "SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, " + value + " FROM " + pointsSQL + `
-	WHERE s.step_us > 0 AND ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
-	GROUP BY p.id, step ORDER BY p.id, step`
+var statement = duckdb.Templates(samplesSQL, nil)
 
 // maxPoints limits the length of a series, so that a stray timestamp cannot fill the memory with missing values.
 const maxPoints = 1_000_000
@@ -112,12 +93,11 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 	}
 	about := make(map[string]forecast.Series, len(rows))
 	for _, r := range rows {
-		one := scanSeries(r)
-		one.Step = time.Duration(r[7].(int64)) * time.Microsecond
-		about[one.ID] = one
+		about[r[0].(string)] = forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
+			Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string), Step: time.Duration(r[7].(int64)) * time.Microsecond}
 	}
 	var out []forecast.Series
-	err = c.Each(ctx, seriesSQL, []any{f.Kind, f.Object, f.ID}, func(cols []result.Column, i int) error {
+	err = c.Each(ctx, statement("series"), []any{f.Kind, f.Object, f.ID}, func(cols []result.Column, i int) error {
 		id, step := cols[0].Bytes[i], cols[1].Ints[i]
 		if n := len(out); n == 0 || out[n-1].ID != string(id) {
 			fresh := about[string(id)]
@@ -129,20 +109,13 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 		if at >= maxPoints {
 			return nil
 		}
-		for int64(len(one.Values)) < at {
+		for int64(len(one.Values)) <= at {
 			one.Values = append(one.Values, math.NaN())
 		}
-		v := math.NaN()
 		if !cols[2].Null(i) {
-			v = cols[2].Floats[i]
+			one.Values[at] = cols[2].Floats[i]
 		}
-		one.Values = append(one.Values, v)
 		return nil
 	})
 	return out, err
-}
-
-func scanSeries(r []any) forecast.Series {
-	return forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
-		Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string)}
 }

@@ -20,21 +20,12 @@ const (
 //go:embed thin_runs.sql
 var thinRunsSQL string
 
-func thinRuns(c *duckdb.Conn, last int64, now time.Time) error {
-	return c.Exec(fmt.Sprintf(thinRunsSQL, last-keptRuns, now.Unix(), keptDays, keptWeeks))
-}
-
 // One call thins at most thinnedDays days and examines at most examinedDays. A backlog exists only after startup or in a
 // file that was never thinned.
 const (
 	thinnedDays  = 7
 	examinedDays = 60
 )
-
-// hoursSQL aggregates each hour that has several samples, and records the range that it replaces.
-const hoursSQL = "CREATE OR REPLACE TEMP TABLE hours AS SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, " + value +
-	" AS value FROM " + pointsSQL + ` WHERE s.step_us >= 3600000000 AND p.ts >= $1 AND p.ts < $2
-	GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING ` + weight + " > 1"
 
 // Thin downsamples samples older than yesterday to one per hour, a few days per call. Series with a shorter step, which
 // only imports have, are left alone.
@@ -70,7 +61,7 @@ func (s *Store) Thin(_ context.Context, now time.Time) error {
 }
 
 func thinDay(c *duckdb.Conn, from, to time.Time) (found bool, err error) {
-	if err := c.Exec(hoursSQL, from, to); err != nil {
+	if err := c.Exec(statement("hours"), from, to); err != nil {
 		return false, err
 	}
 	n, _, err := duckdb.One[int64](c, "SELECT count(*) FROM hours")

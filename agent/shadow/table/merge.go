@@ -270,11 +270,11 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 		}
 		if w == nil {
 			f.adds(table)
-			types := append(slices.Clone(f.t.Current().Types), "UBIGINT")
+			columns := n + 1
 			if last != nil {
-				types = append(types, "UBIGINT")
+				columns++
 			}
-			if w, err = f.w.conn.Appender(table, types); err != nil {
+			if w, err = f.w.conn.Appender(table, columns); err != nil {
 				return 0, err
 			}
 			defer w.Close()

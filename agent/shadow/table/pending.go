@@ -128,14 +128,14 @@ func (tl *Pending) Split(upTo history.LSN) *Pending {
 
 // Complete returns a change's new row with its unchanged TOAST values filled in. They come from the old row if it was
 // sent, else from the pending changes or the stored rows, by the old key. A copy that already includes the change is
-// not used, because its value may be newer. unknown lists the columns that were not found; they stay Unchanged.
-func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Value, unknown []string, err error) {
+// not used, because its value may be newer. Values that are not found stay Unchanged.
+func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Value, err error) {
 	c := &txs[0].Changes[i]
 	row = append(row, c.After...)
 	old, key := c.Before, Keys(c.Relation)
 	if key != nil && w.t.Synced && !w.t.Filter.Holds(txs[0].CommitLSN, txs[0].XID) {
 		if old, err = tl.find(w, keyOf(replaced(c.Before, c.After), key), txs, i); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	for j := range row {
@@ -148,12 +148,11 @@ func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Valu
 		case old != nil && j < len(old) && sent(old[j]):
 			row[j] = old[j]
 		default:
-			unknown = append(unknown, c.Relation.Columns[j].Name)
 			w.t.Unknown++
 			w.t.Changed = true
 		}
 	}
-	return row, unknown, nil
+	return row, nil
 }
 
 // sent reports whether a value was sent. NULL does not count, because in a key tuple it means not sent.
@@ -161,12 +160,7 @@ func sent(v change.Value) bool { return v.State == change.Set }
 
 // HasUnchanged reports whether the stream omitted unchanged TOAST values from a row.
 func HasUnchanged(row []change.Value) bool {
-	for i := range row {
-		if row[i].State == change.Unchanged {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(row, func(v change.Value) bool { return v.State == change.Unchanged })
 }
 
 // replaced returns the row that has an update's old key. Without an old row, the key is unchanged.

@@ -276,3 +276,14 @@ func (s Set) Names(which func(*Table) bool) (names []string) {
 	slices.Sort(names)
 	return names
 }
+
+// OIDs returns the sorted OIDs of the selected tables.
+func (s Set) OIDs(which func(*Table) bool) (oids []uint32) {
+	for oid, t := range s {
+		if which(t) {
+			oids = append(oids, oid)
+		}
+	}
+	slices.Sort(oids)
+	return oids
+}

@@ -250,6 +250,13 @@ func (f *Filter) Holds(lsn history.LSN, xid uint32) bool {
 	return int32(xid-f.Xmax) < 0 && !slices.Contains(f.Xip, xid)
 }
 
+// NoteOctal records that the table contains invalid UTF-8, if found is set.
+func (t *Table) NoteOctal(found bool) {
+	if found && !t.Octal {
+		t.Octal, t.Changed = true, true
+	}
+}
+
 // Current returns the generation that has the current rows.
 func (t *Table) Current() *Generation { return &t.Gens[len(t.Gens)-1] }
 

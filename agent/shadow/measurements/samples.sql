@@ -1,0 +1,31 @@
+{{/* Each sample p with its series s and the number of the sampler's rounds in its hour. */}}
+{{define "points"}}
+points p JOIN series s ON s.id = p.id LEFT JOIN (
+  SELECT epoch_us(ts) // 3600000000 AS hour, count(*) AS n FROM points WHERE id = 'load.total_calls' GROUP BY ALL
+) rounds ON rounds.hour = epoch_us(p.ts) // 3600000000
+{{end}}
+
+{{/* The number of samples that a mean divides by. A statement has samples only while it is among the busiest, and is
+part of "other" in the remaining rounds, so its mean must count those as zero. */}}
+{{define "weight"}}greatest(count(*), max(rounds.n) FILTER (s.source = 'sample' AND s.id LIKE 'load.%:%')){{end}}
+
+{{/* The aggregate of samples: the mean for loads, rates and host metrics, and the last sample for levels. */}}
+{{define "value"}}
+CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN sum(p.value) / {{template "weight"}}
+  ELSE arg_max(p.value, p.ts) END
+{{end}}
+
+{{/* The values of series by steps, filtered by kind, object and ID. */}}
+{{define "series"}}
+SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, {{template "value"}} FROM {{template "points"}}
+WHERE s.step_us > 0 AND ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
+GROUP BY p.id, step ORDER BY p.id, step
+{{end}}
+
+{{/* The aggregate of each hour between two times that has several samples, and the range that it replaces. */}}
+{{define "hours"}}
+CREATE OR REPLACE TEMP TABLE hours AS
+SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, {{template "value"}} AS value FROM {{template "points"}}
+WHERE s.step_us >= 3600000000 AND p.ts >= $1 AND p.ts < $2
+GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING {{template "weight"}} > 1
+{{end}}
