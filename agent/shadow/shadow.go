@@ -246,6 +246,7 @@ func (d *DB) reopen() error {
 	d.journal.takeOver(n.journal)
 	d.tables.takeOver(n.tables)
 	d.pending.takeOver(n.pending)
+	*d.old = *n.old
 	d.archive.Follow(n.archive)
 	d.measured.Continue(n.measured.Last())
 	d.gaps.summary.Store(n.gaps.summary.Load())

@@ -29,6 +29,7 @@ func TestOldTexts(t *testing.T) {
 	}{
 		"renamed while open":              {enum, "look x b; open a", "x", "x"},
 		"renamed before an upgrade":       {enum, "look x b; upgrade; open a", "x", "x"},
+		"renamed in a lost commit":        {enum, "lose x; open a", "a", "a"},
 		"renamed twice while open":        {enum, "look x b; look y b; open a", "y", "y"},
 		"renamed, from a stale cache":     {enum, "look x b; stale a", "x", "x"},
 		"another one renamed":             {enum, "look x b; open b", "b", "b"},
@@ -68,6 +69,12 @@ func TestOldTexts(t *testing.T) {
 					d.mu.Unlock()
 					err = errors.Join(err, d.Close())
 					d = start(t, dir)
+				case "lose": // a poll's commit fails after the rename was recorded in memory
+					d.mu.Lock()
+					putText(d.old.Texts, c.typ, "a", words[1])
+					d.old.Until = at
+					err = d.reopen()
+					d.mu.Unlock()
 				case "look":
 					now := change.Labels{LSN: at, Texts: map[uint32]map[uint32]string{c.typ: {}}, Written: map[uint32]uint32{}}
 					for n, text := range words[1:] {
