@@ -16,7 +16,6 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
-	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
@@ -100,7 +99,8 @@ var regArrayTypes = []uint32{1008, 2207, 2208, 2209, 2210, 2211, 3735, 3770, 409
 
 // relabeled reports whether a catalog change can alter a value's text (see Relabel). Such values are stored inline.
 func relabeled(c *change.Column, text []byte) bool {
-	return c.TypeOID >= change.FirstUserOID && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(regArrayTypes, c.TypeOID)
+	return c.TypeOID >= change.FirstUserOID && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 ||
+		slices.Contains(regArrayTypes, c.TypeOID)
 }
 
 // externalizeChange moves the large values of a changed row out of line.
@@ -162,7 +162,8 @@ func (df *dbFile) defineValues() error {
 			}
 			return df.archive.Values().Receipt(v), false, nil
 		}
-		if err := errors.Join(df.w.DefineReplacement(name, typ, whole), df.w.DefineReplacement(receiptOf+name, typ, receipt)); err != nil {
+		err := errors.Join(df.w.DefineReplacement(name, typ, whole), df.w.DefineReplacement(receiptOf+name, typ, receipt))
+		if err != nil {
 			return err
 		}
 	}
@@ -183,16 +184,8 @@ func (qs *queries) withReceipts(c *duckdb.Conn, sql string, args []any) (string,
 	if err != nil {
 		return sql, false // running the query reports the error
 	}
-	columns, aliases := make([]string, len(names)), make([]string, len(names))
-	for i, name := range names {
-		aliases[i] = fmt.Sprintf("c%d", i)
-		columns[i] = aliases[i]
-		if f := table.ValueFunctions[types[i]]; f != "" {
-			columns[i] = receiptOf + f + "(" + aliases[i] + ")"
-		}
-		columns[i] += " AS " + quote.Ident(name)
-	}
-	return "SELECT " + strings.Join(columns, ", ") + " FROM (" + sql + "\n) AS r(" + strings.Join(aliases, ", ") + ")", true
+	return statement("receipts", "query", sql, "names", names, "types", types, "functions", table.ValueFunctions,
+		"prefix", receiptOf), true
 }
 
 // redeem replaces receipts with their large values.

@@ -85,7 +85,7 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 		return l.note(ld.file.w)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("load %s.%s: %w", rel.Schema, rel.Name, err)
+		return nil, l.failed(err)
 	}
 	return l, nil
 }
@@ -113,7 +113,8 @@ func (ld *loads) Unfinished(oid uint32) (*Load, error) {
 		return nil, nil
 	}
 	l.Lapsed = !stayedPublished(l.Member, ld.tables.members[oid])
-	l.Done, err = duckdb.Collect[change.Extent](ld.file.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid))
+	l.Done, err = duckdb.Collect[change.Extent](ld.file.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 "+
+		"ORDER BY first", oid))
 	if err != nil {
 		return nil, err
 	}
@@ -229,10 +230,7 @@ func (p *Part) remove(rows [][]change.Value) error {
 			}
 		}
 	}
-	if err := p.l.Gen.Remove(p.c, p.l.Relation.OID, key, p.large, rows); err != nil {
-		return p.l.failed(err)
-	}
-	return nil
+	return p.l.failed(p.l.Gen.Remove(p.c, p.l.Relation.OID, key, p.large, rows))
 }
 
 // asText marks a column to be stored as text in the next copy.
@@ -336,8 +334,12 @@ func (p *Part) Abort() {
 	}
 }
 
+// failed adds the table's name to an error, if there is one.
 func (l *Load) failed(err error) error {
-	return fmt.Errorf("load %s.%s: %w", l.Relation.Schema, l.Relation.Name, err)
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("load %s: %w", table.QualifiedName(&l.Relation), err)
 }
 
 // Commit makes the copied rows the table's current rows, and moves the previous rows to its history.
@@ -374,8 +376,8 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 	ld, at := l.loads, table.Mark{LSN: l.LSN, Time: l.At}
 	reason := "the table was copied again; its changes are in the log"
 	if t.Lost != nil && t.Lost.Missed {
-		reason = "changes may have passed the log by, because the table was unlogged, the agent could not read it or its " +
-			"publication was changed; the table was copied again"
+		reason = "changes may be missing from the change log, because the table was unlogged, the agent could not read it or " +
+			"its publication was changed; the table was copied again"
 	}
 	v, err := ld.tables.version(&l.Relation)
 	if err != nil {

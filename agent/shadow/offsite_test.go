@@ -514,7 +514,7 @@ func TestSamePast(t *testing.T) {
 	before := stored()
 	parted.mu.Lock()
 	parted.file.db.Load().Invalidate()
-	parted.tables = nil
+	parted.tables.reset()
 	parted.mu.Unlock()
 	_ = parted.options.Offsite.Update(t.Context(), parted.archive) // it may fail
 	if now := stored(); len(before) == 0 || !slices.Equal(now, before) {

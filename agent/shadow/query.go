@@ -3,11 +3,12 @@ package shadow
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"crypto/rand"
+	_ "embed"
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"text/template"
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/duckdb"
@@ -55,14 +56,11 @@ func (qs *queries) readingOf(sql string) (done func()) {
 
 // InSnapshot runs queries in one snapshot. Each query's rows must be closed before the next query starts.
 func (qs *queries) InSnapshot(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
-	c, err := qs.file.connect()
+	c, err := duckdb.Begun(qs.file.connect())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil {
-		return err
-	}
 	var read []func()
 	defer func() {
 		for _, done := range read {
@@ -85,7 +83,8 @@ func (qs *queries) Rows(ctx context.Context, oid uint32, asOf history.LSN) (resu
 }
 
 // rowsWhere streams the rows, aliased t, that satisfy a condition.
-func (qs *queries) rowsWhere(ctx context.Context, oid uint32, asOf history.LSN, where string, params ...*string) (result.Rows, error) {
+func (qs *queries) rowsWhere(ctx context.Context, oid uint32, asOf history.LSN, where string,
+	params ...*string) (result.Rows, error) {
 	q := history.Query{Params: params, Fields: qs.reader.fields(oid)}
 	rows, err := qs.queryOf(ctx, oid, asOf, "FROM (", ") t WHERE "+where, q)
 	if err == nil && q.Fields == nil {
@@ -220,13 +219,13 @@ func (qs *queries) Count(ctx context.Context, oid uint32, asOf history.LSN) (int
 // Subset is like Rows, for some of the rows.
 func (qs *queries) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
 	if p.Keys == "" {
-		return qs.rowsWhere(ctx, oid, asOf, condition(p, nil))
+		return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "millionths", int64(p.Share*1e6)))
 	}
 	held, err := qs.storageTypes(ctx, oid, asOf)
 	if err != nil {
 		return nil, err
 	}
-	return qs.rowsWhere(ctx, oid, asOf, condition(p, held), &p.Keys)
+	return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "held", held), &p.Keys)
 }
 
 // storageTypes returns the DuckDB type of each column. For a column stored as text whose equal values can have different
@@ -254,49 +253,11 @@ func (qs *queries) storageTypes(ctx context.Context, oid uint32, asOf history.LS
 	return held, nil
 }
 
-// condition returns the filter for a subset's rows t. If no columns are named, the whole row is hashed.
-func condition(p history.Subset, held map[string]string) string {
-	columns := make([]string, len(p.Columns))
-	values, wanted := make([]string, len(p.Columns)), make([]string, len(p.Columns))
-	for i, c := range p.Columns {
-		name := "t." + quote.Ident(types.Column(c))
-		columns[i] = name + "::VARCHAR"
-		values[i], wanted[i] = comparable(name, fmt.Sprintf("k[%d]", i+1), held[c])
-	}
-	key := "t"
-	if len(columns) > 0 {
-		key = "[" + strings.Join(columns, ", ") + "]"
-	}
-	out := fmt.Sprintf("hash(%s, %d) %% 1000000 < %d", key, p.Seed, int64(p.Share*1e6))
-	if p.Keys != "" {
-		out = fmt.Sprintf("(%s) IN (SELECT (%s) FROM (SELECT unnest($1::JSON::VARCHAR[][]) AS k))",
-			strings.Join(values, ", "), strings.Join(wanted, ", "))
-	}
-	if len(p.Null) > 0 {
-		out += " AND (" + quote.Join(p.Null, " OR ", func(c string) string { return "t." + quote.Ident(types.Column(c)) + " IS NULL" }) + ")"
-	}
-	return out
-}
+//go:embed queries.sql
+var queriesSQL string
 
-// comparable returns expressions for a column and a text value that are equal when PostgreSQL considers the values
-// equal. The text may come from another type, such as that of a referencing column.
-func comparable(column, text, held string) (value, wanted string) {
-	plain := "%s"
-	switch held {
-	case "VARCHAR", "":
-	case "character":
-		plain = "rtrim(%s, ' ')"
-	case "numeric":
-		plain = `CASE WHEN contains(%[1]s, '.') THEN rtrim(rtrim(%[1]s, '0'), '.') ELSE %[1]s END`
-	case "BLOB":
-		return column, fmt.Sprintf("TRY(unhex(substr(%s, 3)))", text)
-	case "UBIGINT": // pg_lsn
-		return fmt.Sprintf("printf('%%X/%%X', %[1]s >> 32, %[1]s & 4294967295)", column), text
-	default:
-		return column, fmt.Sprintf("TRY_CAST(replace(%s, ' BC', ' (BC)') AS %s)", text, held)
-	}
-	return fmt.Sprintf(plain, column), fmt.Sprintf(plain, text)
-}
+var statement = duckdb.Templates(queriesSQL, template.FuncMap{"ident": quote.Ident,
+	"column": func(name string) string { return quote.Ident(types.Column(name)) }})
 
 // Write writes the result of a SELECT to a new Parquet file and returns the row count. DuckDB can only write to the
 // segment directory, so the file is moved from there and must be on the same file system.

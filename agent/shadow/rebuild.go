@@ -158,7 +158,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 			return 0, err
 		}
 	}
-	tell := reporter(m, progress)
+	report := reporter(m, progress)
 	for _, f := range m.Files() {
 		err := ctx.Err()
 		if err == nil && !f.Large() { // large values are verified when they are read
@@ -167,12 +167,12 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 		if err != nil {
 			return 0, err
 		}
-		tell("verify", f.Bytes)
+		report("verify", f.Bytes)
 	}
-	err = build(ctx, o, m, tell)
+	err = build(ctx, o, m, report)
 	if errors.Is(err, errBlocks) {
 		o.small = true
-		err = build(ctx, o, m, tell)
+		err = build(ctx, o, m, report)
 	}
 	if err != nil {
 		return 0, errors.Join(err, removeFile(o.Dir, rebuildName))
@@ -200,7 +200,7 @@ func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n 
 	}
 }
 
-func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string, int64)) error {
+func build(ctx context.Context, o Options, m *archive.Manifest, report func(string, int64)) error {
 	if err := removeFile(o.Dir, rebuildName); err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 	var from archive.Place
 	if m.Checkpoint != nil {
 		from = m.Checkpoint.Place
-		if err := r.restore(ctx, m.Checkpoint, tell); err != nil {
+		if err := r.restore(ctx, m.Checkpoint, report); err != nil {
 			return fmt.Errorf("restore the checkpoint: %w", err)
 		}
 	}
@@ -224,7 +224,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 		if err := r.segment(ctx, s, from); err != nil {
 			return fmt.Errorf("replay segment %s: %w", s.Name, err)
 		}
-		tell("rebuild", s.Bytes+archive.Size(s.Copies))
+		report("rebuild", s.Bytes+archive.Size(s.Copies))
 	}
 	if err := d.setPlace(m.Place); err != nil {
 		return err
@@ -233,13 +233,13 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 }
 
 // restore fills the new file from a checkpoint.
-func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, tell func(string, int64)) error {
+func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, report func(string, int64)) error {
 	d := r.d
 	fill := func(table, columns string, f archive.File) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		tell("rebuild", f.Bytes)
+		report("rebuild", f.Bytes)
 		return d.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", table, columns, d.archive.Parquet(f)))
 	}
 	for _, name := range plainTables {

@@ -3,6 +3,7 @@ package shadow
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -34,24 +35,22 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 	if lb.journal.open {
 		return nil
 	}
-	was := map[uint32]map[uint32]string{}
-	labels, same, err := remember(lb.file, "labels", &was, now.Texts)
-	if err != nil {
-		return err
-	}
-	composites, had := maps.Clone(now.Made), map[uint32]change.ContainerType{}
+	composites := maps.Clone(now.Made)
 	maps.DeleteFunc(composites, func(_ uint32, m change.ContainerType) bool { return m.Kind != 'c' })
-	made, alike, err := remember(lb.file, "composites", &had, composites)
-	if err != nil {
-		return err
-	}
-	writers := map[uint32]uint32{}
-	written, untouched, err := remember(lb.file, "written", &writers, now.Written)
-	if err != nil {
-		return err
+	was, had, writers := map[uint32]map[uint32]string{}, map[uint32]change.ContainerType{}, map[uint32]uint32{}
+	meta, same := map[string]string{"first": "{}"}, true
+	for key, v := range map[string]struct{ was, now any }{
+		"labels": {&was, now.Texts}, "composites": {&had, composites}, "written": {&writers, now.Written},
+	} {
+		stored, err := lb.file.readMeta(key, v.was)
+		text, failed := json.Marshal(v.now)
+		if err := errors.Join(err, failed); err != nil {
+			return err
+		}
+		meta[key], same = string(text), same && stored == string(text)
 	}
 	var first firstLabels
-	if _, err := lb.file.readMeta("first", &first); err != nil || same && alike && untouched && first.Texts == nil {
+	if _, err := lb.file.readMeta("first", &first); err != nil || same && first.Texts == nil {
 		return err
 	}
 	first.complete(change.Labels{Texts: was, Made: had, Written: writers}, now)
@@ -71,8 +70,7 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 		if err := lb.invalidateAmbiguous(e, rewritten, doubtful, now); err != nil {
 			return err
 		}
-		if err := lb.journal.setMeta(map[string]string{"labels": labels, "composites": made, "written": written,
-			"first": "{}"}); err != nil {
+		if err := lb.journal.setMeta(meta); err != nil {
 			return err
 		}
 		clear(lb.tables.known)
@@ -122,16 +120,6 @@ func (lb *labels) Former(_ context.Context, since int64) (all []Former, err erro
 	all = slices.DeleteFunc(all, func(f Former) bool { return f.N <= since })
 	slices.Reverse(all)
 	return all, err
-}
-
-// remember reads the value stored under key into was, and returns the JSON of now and whether it is unchanged.
-func remember[T any](file *dbFile, key string, was *T, now T) (text string, same bool, err error) {
-	b, err := json.Marshal(now)
-	if err != nil {
-		return "", false, err
-	}
-	known, err := file.readMeta(key, was)
-	return string(b), known == string(b), err
 }
 
 // renames lists the values whose text has changed. A dropped object is shown as its OID.
@@ -193,4 +181,58 @@ func (lb *labels) relabelShapes(r *table.Relabeling) error {
 		}
 	}
 	return nil
+}
+
+// firstLabels holds the labels with which rows were copied before Relabel had seen them. A copy runs ahead of the
+// stream, which may not reach a catalog poll for a long time, and labels can change in between.
+type firstLabels change.Labels
+
+// NoteLabels records any new labels with which tables are about to be read. The next Relabel must use a later catalog.
+func (lb *labels) NoteLabels(_ context.Context, now change.Labels) error {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+	var known change.Labels
+	first := firstLabels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{}, Written: map[uint32]uint32{}}
+	for key, to := range map[string]any{"labels": &known.Texts, "composites": &known.Made, "first": &first} {
+		if _, err := lb.file.readMeta(key, to); err != nil {
+			return err
+		}
+	}
+	if !first.add(known, now) {
+		return nil
+	}
+	return lb.tx.run(func() error { return lb.journal.setMetaJSON("first", first) })
+}
+
+// add records the labels that are neither known nor recorded yet, and reports whether there were any.
+func (f *firstLabels) add(known, now change.Labels) (added bool) {
+	for typ, texts := range now.Texts {
+		for n, text := range texts {
+			_, old := known.Texts[typ][n]
+			if _, noted := f.Texts[typ][n]; !old && !noted {
+				putText(f.Texts, typ, n, text)
+				f.Written[n], added = now.Written[n], true
+			}
+		}
+	}
+	for typ, m := range now.Made {
+		if m.Kind == 'c' && known.Made[typ].Kind == 0 && f.Made[typ].Kind == 0 {
+			f.Made[typ], added = m, true
+		}
+	}
+	return added
+}
+
+// complete adds to was the recorded labels that have since changed. The others count as new, so that rows are still
+// checked for labels that no poll has shown.
+func (f *firstLabels) complete(was, now change.Labels) {
+	for typ, texts := range f.Texts {
+		for n, text := range texts {
+			if now.Texts[typ][n] != text || now.Written[n] != f.Written[n] {
+				putText(was.Texts, typ, n, text)
+				was.Written[n] = f.Written[n]
+			}
+		}
+	}
+	maps.Copy(was.Made, f.Made)
 }

@@ -137,11 +137,11 @@ func (rt *retention) expireExpectations(now time.Time) error {
 	if keep == (Limit{}) || keep.Age == 0 && rt.options.Local > 0 {
 		return nil
 	}
-	rows, err := rt.file.read("SELECT commit_time FROM log WHERE commit_time IS NOT NULL ORDER BY 1 LIMIT 1")
-	if err != nil || len(rows) == 0 {
+	var first time.Time
+	err := duckdb.First(rt.file.read("SELECT commit_time FROM log WHERE commit_time IS NOT NULL ORDER BY 1 LIMIT 1")).Scan(&first)
+	if err != nil || first.IsZero() {
 		return err
 	}
-	first := duckdb.Time(rows[0][0])
 	if oldest := now.Add(-keep.Age); keep.Age > 0 && oldest.Before(first) {
 		first = oldest
 	}
@@ -175,14 +175,11 @@ func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 	if m, ok := c.ages[age]; ok {
 		return m, nil
 	}
-	conn, err := c.file.connect()
+	conn, err := duckdb.Begun(c.file.connect())
 	if err != nil {
 		return table.Mark{}, err
 	}
 	defer conn.Close()
-	if err := conn.Begin(); err != nil {
-		return table.Mark{}, err
-	}
 	m, err := table.SurelyCommitted(conn.Rows, c.now.Add(-age))
 	if err == nil {
 		c.ages[age] = m

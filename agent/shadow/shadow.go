@@ -267,12 +267,12 @@ func (d *DB) SetMemory(limit string) error {
 
 // maintainHistory periodically expires and offloads history.
 func (d *DB) maintainHistory(ctx context.Context) {
-	told := false
+	logged := false
 	for range pace.Ticks(ctx, expireEvery) {
 		if err := d.file.boundSpill(); err != nil {
 			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}
-		told = told || d.logUnknownKeepTables()
+		logged = logged || d.logUnknownKeepTables()
 		if err := d.Expire(ctx, d.retention.confirmed()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not remove expired history; retrying", "error", err)
 		}

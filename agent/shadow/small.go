@@ -122,14 +122,11 @@ func (l *Load) fit(t *table.Table, rows []byte) error {
 
 // storeSmall stores the rows, which stay invisible until they are installed.
 func (ld *loads) storeSmall(all []*Small, copies []*Load) error {
-	c, err := ld.file.connect()
+	c, err := duckdb.Begun(ld.file.connect())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil {
-		return err
-	}
 	oids := make([]uint32, len(copies))
 	for i, l := range copies {
 		if all[i].octal, err = l.fill(c, all[i].rows); err != nil {

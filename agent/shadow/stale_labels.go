@@ -217,20 +217,20 @@ func (lb *labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doub
 // receivedAmbiguous reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has
 // a changed text.
 func (lb *labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
-	rel, affected, telling := t.Shape(), false, false
+	rel, affected, inKey := t.Shape(), false, false
 	for _, c := range rel.Columns {
 		affected = affected || doubted.Affects(c.TypeOID)
 		for _, r := range append(changed, doubted) {
-			telling = telling || (c.Key || rel.Identity == change.IdentityFull) && r.Affects(c.TypeOID)
+			inKey = inKey || (c.Key || rel.Identity == change.IdentityFull) && r.Affects(c.TypeOID)
 		}
 	}
-	if !affected && !telling {
+	if !affected && !inKey {
 		return false, nil
 	}
 	since := table.Mark{LSN: lb.journal.polled.LSN, Time: lb.journal.polled.Time.Add(-visibleWithin)}
 	came, _, err := duckdb.One[bool](lb.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND (lsn > $2 OR commit_time > $3)", t.OID,
 		uint64(since.LSN), since.Time)
-	if err != nil || came && telling {
+	if err != nil || came && inKey {
 		return came, err
 	}
 	for _, m := range []table.Mark{t.Renewed, t.Used, t.Epochs.Last().In} {

@@ -70,10 +70,11 @@ func TestOldTexts(t *testing.T) {
 					err = errors.Join(err, d.Close())
 					d = start(t, dir)
 				case "lose": // a poll's commit fails after the rename was recorded in memory
+					err = d.Seal() // otherwise the rebuild below would need a checkpoint
 					d.mu.Lock()
 					putText(d.old.Texts, c.typ, "a", words[1])
 					d.old.Until = at
-					err = d.reopen()
+					err = errors.Join(err, d.reopen())
 					d.mu.Unlock()
 				case "look":
 					now := change.Labels{LSN: at, Texts: map[uint32]map[uint32]string{c.typ: {}}, Written: map[uint32]uint32{}}

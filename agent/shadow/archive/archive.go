@@ -224,14 +224,11 @@ func (a *Archive) Seal() error {
 
 func (a *Archive) sealOnce() error {
 	low := a.lowered.Load()
-	c, err := a.source.Connect()
+	c, err := duckdb.Begun(a.source.Connect())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil {
-		return err
-	}
 	now := a.manifest.Load()
 	to, err := a.source.Place(c, now.Place.Aside)
 	if err != nil {

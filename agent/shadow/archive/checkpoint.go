@@ -61,9 +61,7 @@ func (a *Archive) CheckpointError() error {
 
 // Checkpoint exports a consistent snapshot of the shadow and drops the segments that it covers. It blocks neither
 // readers nor the writer.
-func (a *Archive) Checkpoint(ctx context.Context) error {
-	return a.checkpoint(ctx, false)
-}
+func (a *Archive) Checkpoint(ctx context.Context) error { return a.checkpoint(ctx, false) }
 
 // FullCheckpoint is like Checkpoint, but reuses no files of the last checkpoint.
 func (a *Archive) FullCheckpoint(ctx context.Context) error { return a.checkpoint(ctx, true) }
@@ -175,11 +173,10 @@ func (a *Archive) discardBut(m *Manifest, files []File) {
 func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (files []File, err error) {
 	var from Place
 	if old != nil {
-		var rows int64
+		var rows, left int64
 		for _, f := range old.Log {
 			rows += f.Rows
 		}
-		var left int64
 		for _, part := range a.source.Log(Place{}, old.Place) {
 			n, _, err := duckdb.One[int64](c, "SELECT count(*) FROM ("+part.SQL+")")
 			if err != nil {

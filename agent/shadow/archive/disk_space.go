@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"fmt"
-	"sync"
 	"syscall"
 	"time"
 
@@ -42,21 +41,5 @@ func within(ctx context.Context, room func() error, f func(context.Context) erro
 	if err := room(); err != nil {
 		return err
 	}
-	ctx, end := context.WithCancelCause(ctx)
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		for pace.Sleep(ctx, diskPollInterval) {
-			if err := room(); err != nil {
-				end(err)
-				return
-			}
-		}
-	})
-	err := f(ctx)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause
-	}
-	end(nil)
-	watch.Wait()
-	return err
+	return pace.Watch(ctx, diskPollInterval, room, f)
 }

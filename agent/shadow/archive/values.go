@@ -74,9 +74,10 @@ func newValues(o *Options) *Values {
 		readers: map[*reader]bool{}, mapped: map[int]*valueFile{}, secret: rand.Text()}
 }
 
+// entry is the index entry of a value. A file stores its fields in big-endian order.
 type entry struct {
-	sum      [sha256.Size]byte
-	at, size int64
+	Sum      [sha256.Size]byte
+	At, Size int64
 }
 
 var errDamaged = errors.New("it is damaged")
@@ -101,13 +102,8 @@ func (v *Values) index(f *File) ([]entry, error) {
 		return nil, fmt.Errorf("read large values in %s: %w", f.Name, errDamaged)
 	}
 	all := make([]entry, f.Rows)
-	for i := range all {
-		e := b[i*indexEntry:]
-		copy(all[i].sum[:], e)
-		all[i].at = int64(binary.BigEndian.Uint64(e[sha256.Size:]))
-		all[i].size = int64(binary.BigEndian.Uint64(e[sha256.Size+8:]))
-	}
-	return all, nil
+	_, err = binary.Decode(b, binary.BigEndian, all)
+	return all, err
 }
 
 func (v *Values) open(files []File) error {
@@ -133,7 +129,7 @@ func (v *Values) add(f File, all []entry) {
 	in := &valueFile{File: f, n: v.lastNumber}
 	v.files[f.Name] = in
 	for _, e := range all {
-		v.at[e.sum] = append(v.at[e.sum], &span{entry: e, in: in})
+		v.at[e.Sum] = append(v.at[e.Sum], &span{entry: e, in: in})
 	}
 	if old != nil {
 		v.retire(old)
@@ -193,15 +189,10 @@ func (v *Values) List() (all []File) {
 }
 
 // known filters out dropped files.
-func (v *Values) known(files []File) (all []File) {
+func (v *Values) known(files []File) []File {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for _, f := range files {
-		if v.files[f.Name] != nil {
-			all = append(all, f)
-		}
-	}
-	return all
+	return slices.DeleteFunc(files, func(f File) bool { return v.files[f.Name] == nil })
 }
 
 // Reading keeps the results of Value valid until done is called.
@@ -215,7 +206,9 @@ func (v *Values) Reading() (done func()) {
 		defer v.mu.Unlock()
 		delete(v.readers, r)
 		if len(v.readers) == 0 {
-			v.release()
+			for _, f := range v.mapped { // frees the pages; a later access reads them from disk again
+				_ = syscall.Madvise(f.mapped, syscall.MADV_DONTNEED)
+			}
 			v.unmap()
 		}
 		for _, f := range r.left {
@@ -271,9 +264,9 @@ func (v *Values) retire(f *valueFile) {
 func (v *Values) remove(f *valueFile) {
 	all, _ := v.index(&f.File) // stale entries of an unreadable file are harmless
 	for _, e := range all {
-		left := slices.DeleteFunc(slices.Clone(v.at[e.sum]), func(s *span) bool { return s.in == f })
-		if v.at[e.sum] = left; len(left) == 0 {
-			delete(v.at, e.sum)
+		left := slices.DeleteFunc(slices.Clone(v.at[e.Sum]), func(s *span) bool { return s.in == f })
+		if v.at[e.Sum] = left; len(left) == 0 {
+			delete(v.at, e.Sum)
 		}
 	}
 	if f.mapped != nil {
@@ -324,7 +317,7 @@ func (v *Values) read(s *span) ([]byte, error) {
 		}
 		v.mapped[s.in.n] = s.in
 	}
-	return s.in.mapped[s.at : s.at+s.size : s.at+s.size], nil
+	return s.in.mapped[s.At : s.At+s.Size : s.At+s.Size], nil
 }
 
 func (v *Values) compare(s *span) error {
@@ -334,20 +327,13 @@ func (v *Values) compare(s *span) error {
 	}
 	defer h.Close()
 	sum := sha256.New()
-	if _, err := io.Copy(sum, io.NewSectionReader(h, s.at, s.size)); err != nil {
+	if _, err := io.Copy(sum, io.NewSectionReader(h, s.At, s.Size)); err != nil {
 		return err
 	}
-	if !bytes.Equal(sum.Sum(nil), s.sum[:]) {
+	if !bytes.Equal(sum.Sum(nil), s.Sum[:]) {
 		return errDamaged
 	}
 	return nil
-}
-
-// release frees the mapped pages. A later access reads them from disk again.
-func (v *Values) release() {
-	for _, f := range v.mapped {
-		_ = syscall.Madvise(f.mapped, syscall.MADV_DONTNEED)
-	}
 }
 
 // Receipt returns a short token that represents a value in a mapped file, or nil for any other value.

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -71,15 +70,12 @@ func (w *ValueWriter) Sync() error {
 	if w == nil || w.f == nil || w.durable != nil {
 		return nil
 	}
-	var b bytes.Buffer
-	for _, e := range w.entries {
-		b.Write(e.sum[:])
-		b.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(e.at)), uint64(e.size)))
+	index, err := binary.Append(nil, binary.BigEndian, w.entries)
+	sum := sha256.Sum256(index)
+	f := &File{Name: w.name, Rows: int64(len(w.entries)), Bytes: w.size + int64(len(index)+len(sum))}
+	if err == nil {
+		_, err = io.MultiWriter(w.f, w.sum).Write(append(index, sum[:]...))
 	}
-	index := sha256.Sum256(b.Bytes())
-	b.Write(index[:])
-	f := &File{Name: w.name, Rows: int64(len(w.entries)), Bytes: w.size + int64(b.Len())}
-	_, err := io.MultiWriter(w.f, w.sum).Write(b.Bytes())
 	if err == nil {
 		err = w.f.Truncate(f.Bytes)
 	}
@@ -132,11 +128,8 @@ type liveValues struct {
 }
 
 // collect garbage-collects value files for a checkpoint. It drops files without live values, and combines small and
-// mostly dead files into a new one. live holds the referenced values, or is nil if they are unknown.
+// mostly dead files into a new one. live holds the referenced values.
 func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Size]byte]bool) (left []File, err error) {
-	if live == nil {
-		return files, nil
-	}
 	var again []liveValues
 	var lost []File
 	for _, f := range files {
@@ -150,9 +143,9 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 		}
 		k, bytes := liveValues{file: f}, int64(0)
 		for _, e := range all {
-			if live[e.sum] {
-				delete(live, e.sum) // a later file may have it too
-				k.entries, bytes = append(k.entries, e), bytes+e.size
+			if live[e.Sum] {
+				delete(live, e.Sum) // a later file may have it too
+				k.entries, bytes = append(k.entries, e), bytes+e.Size
 			}
 		}
 		switch {
@@ -203,11 +196,11 @@ func (v *Values) copyTo(ctx context.Context, w *ValueWriter, k *liveValues) erro
 	}
 	defer h.Close()
 	for _, e := range k.entries {
-		r, err := w.Add(contextReader{io.NewSectionReader(h, e.at, e.size), ctx})
+		r, err := w.Add(contextReader{io.NewSectionReader(h, e.At, e.Size), ctx})
 		if err != nil {
 			return err
 		}
-		if r.Sum != e.sum {
+		if r.Sum != e.Sum {
 			return fmt.Errorf("copy large values of %s: %w", k.file.Name, errDamaged)
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -80,10 +78,9 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 	})
 	b.Queue("SELECT c.oid::int8, n.nspname::text, c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = " +
 		"c.relnamespace WHERE c.relkind = 'p' AND c.relpersistence <> 't'").Query(func(rows pgx.Rows) error {
-		var rel change.Relation
-		_, err := pgx.ForEachRow(rows, []any{&rel.OID, &rel.Schema, &rel.Name}, func() error {
-			cat.Partitioned = append(cat.Partitioned, rel)
-			return nil
+		cat.Partitioned, err = pgx.AppendRows(cat.Partitioned, rows, func(row pgx.CollectableRow) (rel change.Relation, err error) {
+			err = row.Scan(&rel.OID, &rel.Schema, &rel.Name)
+			return rel, err
 		})
 		return err
 	})
@@ -189,14 +186,11 @@ type Inheritance struct {
 }
 
 func (s *Source) Inheritance(ctx context.Context, oids []uint32) (i Inheritance, err error) {
-	list := make([]string, len(oids))
-	for i, oid := range oids {
-		list[i] = strconv.FormatUint(uint64(oid), 10)
-	}
+	list := quote.List(oids, func(oid uint32) string { return fmt.Sprint(oid) })
 	var at string
 	var b pgx.Batch
 	b.Queue(positionSQL).QueryRow(func(row pgx.Row) error { return row.Scan(&at) })
-	b.Queue(fmt.Sprintf(inheritanceSQL, "inhparent IN ("+strings.Join(list, ", ")+")")).Query(func(rows pgx.Rows) error {
+	b.Queue(fmt.Sprintf(inheritanceSQL, "inhparent IN ("+list+")")).Query(func(rows pgx.Rows) error {
 		i.Fingerprints, err = textByOID(rows, nil)
 		return err
 	})

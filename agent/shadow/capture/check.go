@@ -34,30 +34,25 @@ type Finding struct {
 	Remedy string
 }
 
+// Advice joins findings and their remedies in one line.
+func Advice(found []Finding) string {
+	return quote.Join(found, "; ", func(f Finding) string { return f.What + ": " + f.Remedy })
+}
+
 // Check validates the primary's setup for this slot and publication. An error means that the check could not run.
-func (s *Source) Check(ctx context.Context) (found []Finding, err error) {
-	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
-		i := inspection{s: s, c: c}
-		err := i.run(ctx, i.replicas, i.server, i.slot, i.role, i.publications, i.triggers, i.tables)
-		found = i.found
-		return err
-	})
-	return found, err
+func (s *Source) Check(ctx context.Context) ([]Finding, error) {
+	i := &inspection{s: s}
+	return i.run(ctx, i.replicas, i.server, i.slot, i.role, i.publications, i.triggers, i.tables)
 }
 
 // Explain is like Check, but covers only server settings, role privileges and publications. It never names a table.
-func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
-	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
-		i := inspection{s: s, c: c}
-		if err := i.run(ctx, i.server, i.slot); err != nil {
-			return err
-		}
+func (s *Source) Explain(ctx context.Context) ([]Finding, error) {
+	i := &inspection{s: s}
+	dropWarnings := func(context.Context) error {
 		i.found = slices.DeleteFunc(i.found, func(f Finding) bool { return f.Level != Error })
-		err := i.run(ctx, i.role, i.publications)
-		found = i.found
-		return err
-	})
-	return found, err
+		return nil
+	}
+	return i.run(ctx, i.server, i.slot, dropWarnings, i.role, i.publications)
 }
 
 type inspection struct {
@@ -69,13 +64,17 @@ type inspection struct {
 	found    []Finding
 }
 
-func (i *inspection) run(ctx context.Context, checks ...func(context.Context) error) error {
+func (i *inspection) run(ctx context.Context, checks ...func(context.Context) error) (_ []Finding, err error) {
+	if i.c, err = i.s.sessions.acquire(ctx, ownName); err != nil {
+		return nil, err
+	}
+	defer i.s.sessions.release(i.c)
 	for _, check := range checks {
 		if err := check(ctx); err != nil {
-			return fmt.Errorf("check source: %w", err)
+			return i.found, fmt.Errorf("check source: %w", err)
 		}
 	}
-	return nil
+	return i.found, nil
 }
 
 func (i *inspection) add(lacks bool, l Level, what, remedy string) {
@@ -110,8 +109,7 @@ func (i *inspection) server(ctx context.Context) error {
 		"stream if a transaction had already written to the table", "-- upgrade to the latest minor release")
 	i.add(standby, Error, "this server is a standby; capture requires the primary",
 		"-- connect to the primary, or list all servers: host=a,b target_session_attrs=read-write")
-	i.add(level != "logical", Error, "wal_level is "+level+", but must be logical",
-		set("wal_level", "'logical'", true))
+	i.add(level != "logical", Error, "wal_level is "+level+", but must be logical", set("wal_level", "'logical'", true))
 	trusted := splitList(plugins)
 	i.add(!slices.Contains(trusted, "pgoutput"), Error, "output_plugin_libraries lacks pgoutput, which decodes the WAL for "+
 		"the agent", set("output_plugin_libraries", "'"+strings.Join(append(trusted, "pgoutput"), "', '")+"'", false))
@@ -136,9 +134,9 @@ func (i *inspection) server(ctx context.Context) error {
 	i.failover(hasStandby, syncSlots != "")
 	i.add(!hasStatStatements, Warning, "extension pg_stat_statements is not installed, so query load cannot be forecast",
 		i.platform.statStatements())
-	if i.platform != nil && i.platform.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
-		i.add(true, Warning, "the certificate of "+i.platform.name+" is not verified, so another server could impersonate it",
-			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.platform.roots)
+	if i.platform != nil && i.platform.Roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
+		i.add(true, Warning, "the certificate of "+i.platform.Name+" is not verified, so another server could impersonate it",
+			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.platform.Roots)
 	}
 	return nil
 }
@@ -222,14 +220,11 @@ func (i *inspection) role(ctx context.Context) error {
 }
 
 func (i *inspection) publications(ctx context.Context) error {
-	rows, err := i.c.Query(ctx, "SELECT pubname::text, puballtables, pg_has_role(pubowner, 'USAGE') FROM "+
+	rows, _ := i.c.Query(ctx, "SELECT pubname::text, puballtables, pg_has_role(pubowner, 'USAGE') FROM "+
 		"pg_publication WHERE pubname = ANY ($1) ORDER BY 1", i.s.o.publications())
-	if err != nil {
-		return err
-	}
 	var name string
 	var all, owned bool
-	_, err = pgx.ForEachRow(rows, []any{&name, &all, &owned}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&name, &all, &owned}, func() error {
 		i.add(all, Error, fmt.Sprintf("publication %q is FOR ALL TABLES, which makes UPDATE and DELETE fail on tables "+
 			"without a replica identity", name),
 			"DROP PUBLICATION "+quote.Ident(name)+"; -- the agent creates it again, table by table")
@@ -276,10 +271,7 @@ func (i *inspection) triggers(ctx context.Context) error {
 	i.add(identities != "", Warning, "these indexes are replica identities; while DROP INDEX CONCURRENTLY of one waits, "+
 		"UPDATE and DELETE on its table fail: "+identities,
 		"ALTER TABLE ... REPLICA IDENTITY FULL; -- or another index, before you drop one of these")
-	rows, err := i.c.Query(ctx, holdersSQL, i.s.o.publications())
-	if err != nil {
-		return err
-	}
+	rows, _ := i.c.Query(ctx, holdersSQL, i.s.o.publications())
 	var pid, seconds int64
 	_, err = pgx.ForEachRow(rows, []any{&pid, &seconds}, func() error {
 		i.add(true, Warning, fmt.Sprintf("process %d has dropped a table from the agent's publication and not committed "+
@@ -321,10 +313,7 @@ func (i *inspection) tables(ctx context.Context) error {
 		i.add(lacks && !generated, Warning, name+" has no replica identity, so only its inserts are published: the agent "+
 			"reads it again when it changes", "ALTER TABLE "+name+" "+remedy)
 	}
-	rows, err := i.c.Query(ctx, tablesSQL, i.s.o.publications())
-	if err != nil {
-		return err
-	}
+	rows, _ := i.c.Query(ctx, tablesSQL, i.s.o.publications())
 	var schema, table, kind, owner string
 	var rls, owned, bypass bool
 	_, err = pgx.ForEachRow(rows, []any{&schema, &table, &kind, &rls, &owned, &bypass, &owner}, func() error {

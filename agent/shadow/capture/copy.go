@@ -40,9 +40,8 @@ var ErrDropped = errors.New("table no longer exists")
 type TableReader struct {
 	Copied
 	s         *Source
-	name      string // application_name of its sessions
-	cause     func(error) error
-	bound     func(context.Context) (within context.Context, stop func()) // cancels a read when the guard ends it
+	name      string          // application_name of its sessions
+	held      context.Context // ends when the guard ends the read
 	release   func()
 	leader    *pgx.Conn   // session that holds the lock and the snapshot
 	busy      sync.Mutex  // held while leader runs a COPY
@@ -67,12 +66,7 @@ func (s *Source) Open(ctx context.Context, oid uint32, in *SlotSnapshot, maxWait
 		in = nil
 	}
 	within, name, release := s.sessions.guard.Hold(ctx, "foreshadow copy", maxWait)
-	r := &TableReader{s: s, name: name, release: release, cause: func(err error) error { return causeOf(within, err) }}
-	r.bound = func(ctx context.Context) (context.Context, func()) {
-		ctx, cancel := context.WithCancel(ctx)
-		ended := context.AfterFunc(within, cancel)
-		return ctx, func() { ended(); cancel() }
-	}
+	r := &TableReader{s: s, name: name, held: within, release: release}
 	var err error
 	if r.leader, err = s.sessions.acquire(within, name); err == nil {
 		err = r.prepare(within, oid, in)
@@ -81,7 +75,7 @@ func (s *Source) Open(ctx context.Context, oid uint32, in *SlotSnapshot, maxWait
 		r.stopPings = r.keepAwake(leaderIdle / 4)
 		return r, nil
 	}
-	err = r.cause(err)
+	err = causeOf(within, err)
 	r.Close()
 	if in != nil && in.lost() {
 		return s.Open(ctx, oid, nil, maxWait)
@@ -132,13 +126,12 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 	if t == nil {
 		return ErrDropped
 	}
-	name := t.sqlName
 	same := false
-	if err = beginRead(ctx, r.leader, in); err == nil {
-		same, err = r.lock(ctx, oid, name, in)
+	if err = execAll(ctx, r.leader.PgConn(), beginSQL(in)); err == nil {
+		same, err = r.lock(ctx, oid, t.sqlName, in)
 	}
 	if err != nil {
-		return fmt.Errorf("prepare copy of %s: %w", name, err)
+		return fmt.Errorf("prepare copy of %s: %w", t.sqlName, err)
 	}
 	if same {
 		return nil
@@ -154,13 +147,12 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *SlotSnapshot) (same bool, err error) {
 	sql := fmt.Sprintf("SET LOCAL lock_timeout = %d; SET LOCAL idle_in_transaction_session_timeout = %d; "+
 		"LOCK TABLE ONLY %s IN ACCESS SHARE MODE", autovacuumCancelWait.Milliseconds(), leaderIdle.Milliseconds(), name)
-	if _, err := r.leader.PgConn().Exec(ctx, sql).ReadAll(); err != nil {
-		switch {
-		case isUndefined(err):
-			return false, nil
-		case isLockError(err):
-			return false, yield.ErrWaitedFor
-		}
+	switch err := execAll(ctx, r.leader.PgConn(), sql); {
+	case isUndefined(err):
+		return false, nil
+	case isLockError(err):
+		return false, yield.ErrWaitedFor
+	case err != nil:
 		return false, err
 	}
 	if same, err = r.takeSnapshot(ctx, oid, in); !same || err != nil {
@@ -171,19 +163,17 @@ func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *Slo
 		return false, err
 	}
 	r.Relation = t.Relation
-	if same, err = readsColumns(ctx, r.leader, name, &r.Relation); err != nil {
-		return false, r.classify(err, true)
-	}
-	return same, nil
+	same, err = readsColumns(ctx, r.leader, name, &r.Relation)
+	return same, r.classify(err, true)
 }
 
-// beginRead starts a transaction in an exported snapshot or, if in is nil, in a new one taken by its first query.
-func beginRead(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) error {
-	if _, err := c.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"); err != nil || in == nil {
-		return err
+// beginSQL starts a transaction in an exported snapshot or, if in is nil, in a new one taken by its first query.
+func beginSQL(in *SlotSnapshot) string {
+	const begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
+	if in == nil {
+		return begin
 	}
-	_, err := c.Exec(ctx, "SET TRANSACTION SNAPSHOT '"+in.Name+"'")
-	return err
+	return begin + "; SET TRANSACTION SNAPSHOT '" + in.Name + "'"
 }
 
 //go:embed file.sql
@@ -194,15 +184,13 @@ func (r *TableReader) takeSnapshot(ctx context.Context, oid uint32, in *SlotSnap
 	if r.Bounds, err = r.s.positions.bounds(ctx, r.leader, in); err != nil {
 		return false, err
 	}
-	var file, pages int64
-	err = r.leader.QueryRow(ctx, fileSQL, oid).Scan(&same, &file, &pages, &r.PageSize, &r.Rows)
+	err = r.leader.QueryRow(ctx, fileSQL, oid).Scan(&same, &r.Whole.File, &r.Pages, &r.PageSize, &r.Rows)
 	if errors.Is(err, pgx.ErrNoRows) && in != nil {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	r.Whole, r.Pages = change.Extent{File: uint32(file)}, uint32(pages)
 	return same, r.leader.QueryRow(ctx, "SELECT pg_export_snapshot()").Scan(&r.snapshot)
 }
 
@@ -248,14 +236,13 @@ func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []
 		strings.Join(match, " AND "), strings.Join(places, " OR ")), rows)
 }
 
-// arrayLiteral returns column n of these rows as a text array that is safe with any standard_conforming_strings.
+// arrayLiteral returns column n of these rows as a text array.
 func arrayLiteral(keys [][]change.Value, n int) string {
 	texts := make([]string, len(keys))
-	element := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	for i, k := range keys {
-		texts[i] = `"` + element.Replace(string(k[n].Text)) + `"`
+		texts[i] = string(k[n].Text)
 	}
-	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace("{"+strings.Join(texts, ",")+"}") + "'::text[]"
+	return quote.Literal(quote.Array(texts)) + "::text[]"
 }
 
 func pageCondition(at change.Extent) string {
@@ -291,12 +278,13 @@ func (r *TableReader) copyRows(ctx context.Context, from string, rows Rows) erro
 	if len(r.Relation.Columns) == 0 {
 		return nil
 	}
-	ctx, stop := r.bound(ctx)
-	defer stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.held, cancel)()
 	if rows.rawText = r.rawText.Load(); !rows.rawText {
-		return r.cause(r.copyOnSession(ctx, from, rows))
+		return causeOf(r.held, r.copyOnSession(ctx, from, rows))
 	}
-	return r.cause(r.s.sessions.with(ctx, func(c *pgx.Conn) error {
+	return causeOf(r.held, r.s.sessions.with(ctx, func(c *pgx.Conn) error {
 		t, err := newTranslator(ctx, c)
 		if err != nil {
 			return err
@@ -327,7 +315,7 @@ func (r *TableReader) copyOnSession(ctx context.Context, from string, rows Rows)
 		return err
 	}
 	defer r.s.sessions.release(c)
-	if err := beginRead(ctx, c, &SlotSnapshot{Name: r.snapshot}); err != nil {
+	if err := execAll(ctx, c.PgConn(), beginSQL(&SlotSnapshot{Name: r.snapshot})); err != nil {
 		return fmt.Errorf("read %s in the same snapshot: %w", quotedName(&r.Relation), err)
 	}
 	return r.copyOn(ctx, c, from, rows)

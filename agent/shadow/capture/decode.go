@@ -65,7 +65,7 @@ func (d *decoder) message(ctx context.Context, b []byte) error {
 		}
 	case 'R':
 		if m := r.relation(); !r.short {
-			return d.relation(ctx, &m)
+			return d.relation(ctx, m)
 		}
 	case 'T':
 		return d.truncate(r)
@@ -157,51 +157,38 @@ func (d *decoder) part() change.Tx {
 
 // relation handles a table's new definition. Attribute numbers, defaults of added columns and base types of domains
 // come from the catalog if it still shows the same columns. Otherwise they are marked as unknown.
-func (d *decoder) relation(ctx context.Context, m *relationMessage) error {
-	if err := d.translate.names(ctx, m); err != nil {
+func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
+	if err := d.translate.names(ctx, rel); err != nil {
 		return err
 	}
-	t, err := d.lookup(ctx, m.oid)
+	t, err := d.lookup(ctx, rel.OID)
 	if err != nil {
 		return err
 	}
-	if t != nil && t.partialKey { // the columns that are sent do not identify a row
-		for i := range m.columns {
-			m.columns[i].key = false
+	known := cmp.Or(t, &Table{})
+	now, full := &known.Relation, rel.Identity == change.IdentityFull
+
+	same := t != nil && now.Schema == rel.Schema && now.Name == rel.Name && now.Identity == rel.Identity &&
+		len(now.Columns) == len(rel.Columns)
+	for i := range rel.Columns {
+		c := &rel.Columns[i]
+		// Under FULL, every column is flagged as a key. With a partial key, the columns sent do not identify a row.
+		c.Key = c.Key && !full && !known.partialKey
+		j := slices.IndexFunc(now.Columns, func(o change.Column) bool { return o.Name == c.Name })
+		if j < 0 || known.rawTypes[j] != c.TypeOID {
+			same = false
+			continue
 		}
+		o := &now.Columns[j]
+		same = same && j == i && (c.TypMod == o.TypMod || c.TypeOID != o.TypeOID) && (full || c.Key == o.Key)
+		c.TypeOID, c.TypMod, c.TypeName, c.Key = o.TypeOID, o.TypMod, o.TypeName, c.Key || full && o.Key
 	}
-	full := change.Identity(m.identity) == change.IdentityFull // every column is then flagged as a key
-	if t != nil && slices.EqualFunc(m.columns, t.rawTypes,
-		func(c relationColumn, raw uint32) bool { return c.typ == raw }) {
-		same := t.Relation.Schema == m.schema && t.Relation.Name == m.name && byte(t.Relation.Identity) == m.identity
-		for i, c := range m.columns {
-			o := &t.Relation.Columns[i]
-			same = same && c.name == o.Name && (c.mod == o.TypMod || c.typ != o.TypeOID) && (full || c.key == o.Key)
-		}
-		if same {
-			d.relations[m.oid] = &t.Relation
-			return nil
-		}
+	for _, c := range now.Columns {
+		rel.Later = append(rel.Later, c.AttNum)
 	}
-	rel := &change.Relation{OID: m.oid, Schema: m.schema, Name: m.name, Identity: change.Identity(m.identity)}
-	for _, c := range m.columns {
-		col := change.Column{Name: c.name, TypeOID: c.typ, TypMod: c.mod, Key: c.key && !full, Rewrite: true}
-		if t != nil {
-			if j := slices.IndexFunc(t.Relation.Columns,
-				func(o change.Column) bool { return o.Name == c.name }); j >= 0 && t.rawTypes[j] == c.typ {
-				o := &t.Relation.Columns[j]
-				col.TypeOID, col.TypMod, col.TypeName = o.TypeOID, o.TypMod, o.TypeName
-				col.Key = col.Key || full && o.Key
-			}
-		}
-		rel.Columns = append(rel.Columns, col)
+	if d.relations[rel.OID] = rel; same {
+		d.relations[rel.OID] = now
 	}
-	if t != nil {
-		for _, c := range t.Relation.Columns {
-			rel.Later = append(rel.Later, c.AttNum)
-		}
-	}
-	d.relations[m.oid] = rel
 	return nil
 }
 
@@ -370,28 +357,12 @@ func (r *reader) string() (s string) {
 
 var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-type relationMessage struct {
-	oid          uint32
-	schema, name string
-	identity     byte
-	columns      []relationColumn
-}
-
-type relationColumn struct {
-	key  bool
-	name string
-	typ  uint32
-	mod  int32
-}
-
-func (r *reader) relation() (d relationMessage) {
-	d = relationMessage{oid: r.uint32(), schema: r.string(), name: r.string(), identity: r.byte()}
-	for range r.uint16() {
-		if r.short {
-			break
-		}
-		d.columns = append(d.columns, relationColumn{key: r.byte()&1 == 1, name: r.string(), typ: r.uint32(),
-			mod: int32(r.uint32())})
+// relation reads a relation message. A domain's column has the domain's type, and not its base type.
+func (r *reader) relation() *change.Relation {
+	rel := &change.Relation{OID: r.uint32(), Schema: r.string(), Name: r.string(), Identity: change.Identity(r.byte())}
+	for n := r.uint16(); n > 0 && !r.short; n-- {
+		rel.Columns = append(rel.Columns, change.Column{Key: r.byte()&1 == 1, Name: r.string(), TypeOID: r.uint32(),
+			TypMod: int32(r.uint32()), Rewrite: true})
 	}
-	return d
+	return rel
 }

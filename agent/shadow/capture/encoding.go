@@ -7,6 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/shadow/change"
 )
 
 // useServerEncoding turns conversion off for a SQL_ASCII database, which would refuse to send bytes that are not
@@ -19,10 +21,7 @@ func useServerEncoding(ctx context.Context, c *pgconn.PgConn) error {
 }
 
 func requestRawText(ctx context.Context, c *pgconn.PgConn) error {
-	if _, err := c.Exec(ctx, "SET client_encoding TO 'SQL_ASCII'").ReadAll(); err != nil {
-		return fmt.Errorf("set client_encoding: %w", err)
-	}
-	return nil
+	return execAll(ctx, c, "SET client_encoding TO 'SQL_ASCII'")
 }
 
 // isEncodingError reports whether the primary could not convert text to UTF-8.
@@ -84,13 +83,10 @@ func (t *translator) convert(ctx context.Context, b []byte) ([]byte, error) {
 	return t.cache[string(b)], nil
 }
 
-func (t *translator) names(ctx context.Context, m *relationMessage) error {
-	if t == nil {
-		return nil
-	}
-	all := []*string{&m.schema, &m.name}
-	for i := range m.columns {
-		all = append(all, &m.columns[i].name)
+func (t *translator) names(ctx context.Context, rel *change.Relation) error {
+	all := []*string{&rel.Schema, &rel.Name}
+	for i := range rel.Columns {
+		all = append(all, &rel.Columns[i].Name)
 	}
 	for _, s := range all {
 		b, err := t.text(ctx, []byte(*s))

@@ -9,8 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"bytes"
+	"errors"
+	"foreshadow/agent/shadow/change"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+	"slices"
 )
 
 // largeMessage is the size from which a CopyData message bypasses Go's heap, where several would accumulate before a
@@ -141,4 +145,78 @@ func offHeap(size int) ([]byte, error) {
 		return nil, fmt.Errorf("allocate %d bytes for a large message: %w", size, err)
 	}
 	return b, nil
+}
+
+// tuples parses a binary COPY. A row's values are valid until the next row.
+type tuples struct {
+	messages   *messages // source of the data
+	row        func([]change.Value) error
+	values     []change.Value
+	states     []change.State // per column, the state of non-NULL values
+	rest       []byte         // an incomplete row
+	headerRead bool
+}
+
+// signature begins a binary COPY; flags and the length of a header extension follow.
+var signature = []byte("PGCOPY\n\xff\r\n\x00")
+
+var errTuple = errors.New("invalid binary COPY data")
+
+// Write accepts the COPY data in pieces of any size.
+func (t *tuples) Write(p []byte) (int, error) {
+	n := len(p)
+	p = t.messages.payload(p)
+	if len(t.rest) > 0 {
+		t.rest = append(t.rest, p...)
+		p = t.rest
+	}
+	for {
+		used, err := t.next(p)
+		if err != nil {
+			return 0, err
+		}
+		if used == 0 {
+			break
+		}
+		p = p[used:]
+	}
+	t.rest = append(t.rest[:0], p...)
+	return n, nil
+}
+
+// next parses the header or one row, and returns its length, or 0 if it is incomplete.
+func (t *tuples) next(b []byte) (used int, err error) {
+	r := reader{b: b}
+	if !t.headerRead {
+		start := r.take(len(signature))
+		if !r.short && !bytes.Equal(start, signature) {
+			return 0, errTuple
+		}
+		r.uint32() // flags
+		if r.take(int(r.uint32())); r.short {
+			return 0, nil
+		}
+		t.headerRead = true
+		return len(b) - len(r.b), nil
+	}
+
+	switch count := int(int16(r.uint16())); {
+	case r.short:
+		return 0, nil
+	case count == -1: // trailer
+		return 2, nil
+	case count != len(t.values):
+		return 0, errTuple
+	}
+	for i := range t.values {
+		if size := int(int32(r.uint32())); size < 0 {
+			t.values[i] = change.Value{}
+		} else {
+			t.values[i] = change.Value{State: t.states[i], Text: slices.Clip(r.take(size))}
+		}
+	}
+	if r.short {
+		return 0, nil
+	}
+	return len(b) - len(r.b), t.row(t.values)
 }

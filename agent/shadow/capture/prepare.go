@@ -96,15 +96,10 @@ func generate(ctx context.Context, c *pgx.Conn, script string) (all []string, er
 		if strings.TrimSpace(query) == "" {
 			continue
 		}
-		rows, err := c.Query(ctx, query, pgx.QueryExecModeSimpleProtocol)
-		if err != nil {
+		rows, _ := c.Query(ctx, query, pgx.QueryExecModeSimpleProtocol)
+		if all, err = pgx.AppendRows(all, rows, pgx.RowTo[string]); err != nil {
 			return nil, fmt.Errorf("plan the preparation of the primary: %w", err)
 		}
-		some, err := pgx.CollectRows(rows, pgx.RowTo[string])
-		if err != nil {
-			return nil, fmt.Errorf("plan the preparation of the primary: %w", err)
-		}
-		all = append(all, some...)
 	}
 	isSet := func(s string) bool { return strings.HasPrefix(s, "SET ") } // the agent's sessions have these settings already
 	return slices.DeleteFunc(all, isSet), nil

@@ -207,11 +207,8 @@ func moveTables(ctx context.Context, c *pgx.Conn, group []move, wait time.Durati
 // Unpublish drops a table from the agent's publications. If the table is locked, Watch soon reports the catalog again.
 func (s *Source) Unpublish(ctx context.Context, t *Table) error {
 	return s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
-		rows, err := c.Query(ctx, "SELECT pubname::text FROM pg_publication_rel JOIN pg_publication p ON p.oid = "+
+		rows, _ := c.Query(ctx, "SELECT pubname::text FROM pg_publication_rel JOIN pg_publication p ON p.oid = "+
 			"prpubid WHERE prrelid = $1 AND pubname = ANY ($2)", int64(t.Relation.OID), s.o.publications())
-		if err != nil {
-			return err
-		}
 		in, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
 			return fmt.Errorf("find publications of %s: %w", quotedName(&t.Relation), err)
@@ -258,9 +255,8 @@ func lockSQL(t *Table) string {
 // transact locks tables before publications, in the same order as a schema change. It sends all statements at once, so
 // that a slow agent does not prolong the locks, which block CREATE INDEX CONCURRENTLY.
 func transact(ctx context.Context, c *pgx.Conn, wait time.Duration, locks, changes string) error {
-	_, err := c.PgConn().Exec(ctx, fmt.Sprintf("BEGIN; SET LOCAL lock_timeout = %d; %sSET LOCAL lock_timeout = '50ms'; "+
-		"%sCOMMIT", wait.Milliseconds(), locks, changes)).ReadAll()
-	return err
+	return execAll(ctx, c.PgConn(), fmt.Sprintf("BEGIN; SET LOCAL lock_timeout = %d; %sSET LOCAL lock_timeout = '50ms'; %sCOMMIT",
+		wait.Milliseconds(), locks, changes))
 }
 
 // alterPublications changes publications for one table. If the table now belongs in another publication it returns
@@ -317,17 +313,10 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 	read := func() error {
 		return c.QueryRow(ctx, publicationSQL, name, publish).Scan(&all, &right, &schemas, &comment)
 	}
-	correct := func(sql string) error {
-		if _, err := c.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("set up publication %q: %w", name, err)
-		}
-		return nil
-	}
 	err = read()
 	if errors.Is(err, pgx.ErrNoRows) {
-		if err := correct(fmt.Sprintf("CREATE PUBLICATION %s WITH (publish = '%s')", quote.Ident(name),
-			publish)); err != nil {
-			return nil, false, err
+		if _, err := c.Exec(ctx, fmt.Sprintf("CREATE PUBLICATION %s WITH (publish = '%s')", quote.Ident(name), publish)); err != nil {
+			return nil, false, fmt.Errorf("set up publication %q: %w", name, err)
 		}
 		err = read()
 	}
@@ -342,24 +331,24 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 		_, _ = c.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '50ms'; COMMENT ON PUBLICATION "+quote.Ident(name)+" IS "+
 			comment).ReadAll()
 	}
+	var corrections []string
 	if !right {
 		options := "publish = '" + publish + "', publish_via_partition_root = false"
 		if serverVersion(c.PgConn()) >= 18 {
 			options += ", publish_generated_columns = none" // catalog.sql omits them too
 		}
-		if err := correct("ALTER PUBLICATION " + quote.Ident(name) + " SET (" + options + ")"); err != nil {
-			return nil, false, err
-		}
+		corrections = append(corrections, "SET ("+options+")")
 	}
 	for _, schema := range schemas { // schemas may include tables without a replica identity
-		if err := correct("ALTER PUBLICATION " + quote.Ident(name) + " DROP TABLES IN SCHEMA " + quote.Ident(schema)); err != nil {
-			return nil, false, err
+		corrections = append(corrections, "DROP TABLES IN SCHEMA "+quote.Ident(schema))
+	}
+	for _, correction := range corrections {
+		if _, err := c.Exec(ctx, "ALTER PUBLICATION "+quote.Ident(name)+" "+correction); err != nil {
+			return nil, false, fmt.Errorf("set up publication %q: %w", name, err)
 		}
 	}
-	rows, err := c.Query(ctx, publishSQL, name)
-	if err != nil {
-		return nil, false, fmt.Errorf("read publication %q: %w", name, err)
-	}
+
+	rows, _ := c.Query(ctx, publishSQL, name)
 	in = map[uint32]membership{}
 	var oid uint32
 	var m membership
@@ -394,7 +383,7 @@ func (s *Source) createTriggers(ctx context.Context, c *pgx.Conn) error {
 		return err
 	}
 	if !current && (!exist || !s.triggered.Load()) {
-		if _, err := c.PgConn().Exec(ctx, createTriggersSQL).ReadAll(); err != nil { // runs in one transaction
+		if err := execAll(ctx, c.PgConn(), createTriggersSQL); err != nil { // runs in one transaction
 			s.o.Log.Warn("event triggers could not be created; some schema changes of published tables may fail", "error", err)
 			return nil
 		}
@@ -411,16 +400,10 @@ var writersSQL string
 func (s *Source) Writers(ctx context.Context, oids []uint32) (by map[uint32][]string, err error) {
 	by = map[uint32][]string{}
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
-		rows, err := c.Query(ctx, writersSQL, oids)
-		if err != nil {
-			return fmt.Errorf("read locks on tables: %w", err)
-		}
+		rows, _ := c.Query(ctx, writersSQL, oids)
 		var oid uint32
 		var who string
-		_, err = pgx.ForEachRow(rows, []any{&oid, &who}, func() error {
-			by[oid] = append(by[oid], who)
-			return nil
-		})
+		_, err := pgx.ForEachRow(rows, []any{&oid, &who}, func() error { by[oid] = append(by[oid], who); return nil })
 		return err
 	})
 	return by, err

@@ -93,8 +93,7 @@ func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, 
 		if err := set(ctx, c); err != nil {
 			return err
 		}
-		_, err := c.Exec(ctx, "SET search_path = "+printingPath).ReadAll() // only replication commands follow
-		return err
+		return execAll(ctx, c, "SET search_path = "+printingPath) // only replication commands follow
 	}
 	dial := cfg.DialFunc
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -196,6 +195,11 @@ func Disconnected(err error) bool {
 	network, refused := net.Error(nil), (*pgconn.ConnectError)(nil)
 	return hasCode(err, "57P01", "57P02", "57P03") || errors.As(err, &network) || errors.As(err, &refused) ||
 		errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// execAll sends statements at once and discards their results.
+func execAll(ctx context.Context, c *pgconn.PgConn, sql string) error {
+	return c.Exec(ctx, sql).Close()
 }
 
 // causeOf replaces err with the cause of ctx if ctx has ended.

@@ -172,18 +172,16 @@ func (s *Source) SlotWaits(ctx context.Context) (what string, err error) {
 // PostgreSQL waits for all open transactions to end.
 func (s *Source) CreateSlot(ctx context.Context) (*SlotSnapshot, error) {
 	within, name, release := s.sessions.guard.Hold(ctx, createSlotSessionName, FirstWait)
+	var n *SlotSnapshot
 	c, err := s.sessions.replicate(within, name)
-	if err != nil {
-		err = causeOf(within, err)
-		release()
-		return nil, err
+	if err == nil {
+		if n, err = s.createSlot(within, c); err != nil {
+			defer c.Close(ctx)
+		}
 	}
-	n, err := s.createSlot(within, c)
 	if err != nil {
-		err = causeOf(within, err) // before release, which cancels within as well
-		release()
-		_ = c.Close(ctx)
-		return nil, err
+		defer release() // after causeOf, because it cancels within as well
+		return nil, causeOf(within, err)
 	}
 	n.lost, n.release = func() bool { return within.Err() != nil }, release
 	return n, nil
@@ -256,4 +254,14 @@ func isUndefined(err error) bool { return hasCode(err, "42704", "42P01") }
 func hasCode(err error, codes ...string) bool {
 	var pg *pgconn.PgError
 	return errors.As(err, &pg) && slices.Contains(codes, pg.Code)
+}
+
+// Handover proves that a slot created on a promoted server misses nothing for a consumer that has everything up to
+// From. The old primary's last commit begins at From, and the new primary committed nothing before To, where the slot
+// begins. Both LSNs are without the agent's offset.
+type Handover struct {
+	SystemID string      `json:"system_id"`
+	Timeline int32       `json:"timeline"` // timeline of the promoted server
+	From     history.LSN `json:"from"`
+	To       history.LSN `json:"to"`
 }

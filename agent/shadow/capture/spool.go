@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"foreshadow/agent/shadow/change"
@@ -79,24 +80,18 @@ func (s *spool) drop(xid uint32) {
 	}
 }
 
-// add appends the concatenated parts as one message of sub, which is a subtransaction or the transaction itself.
-func (t *spooled) add(sub uint32, parts ...[]byte) error {
+// add appends a message of sub, which is a subtransaction or the transaction itself.
+func (t *spooled) add(sub uint32, kind byte, body []byte) error {
 	if _, ok := t.first[sub]; !ok {
 		t.first[sub] = t.size
 		t.begun = append(t.begun, sub)
 	}
-	var head [4]byte
-	n := 0
-	for _, p := range parts {
-		n += len(p)
+	head := append(binary.BigEndian.AppendUint32(t.w.AvailableBuffer(), uint32(1+len(body))), kind)
+	_, _ = t.w.Write(head) // the next write reports the error
+	if _, err := t.w.Write(body); err != nil {
+		return fmt.Errorf("spool a transaction: %w", err)
 	}
-	binary.BigEndian.PutUint32(head[:], uint32(n))
-	for _, p := range append([][]byte{head[:]}, parts...) {
-		if _, err := t.w.Write(p); err != nil {
-			return fmt.Errorf("spool a transaction: %w", err)
-		}
-	}
-	t.size += int64(n + len(head))
+	t.size += int64(len(head) + len(body))
 	return nil
 }
 
@@ -129,7 +124,7 @@ func (t *spooled) abort(sub uint32) error {
 		t.begun = t.begun[:n]
 	}
 	for _, m := range relations {
-		if err := t.add(0, m); err != nil {
+		if err := t.add(0, m[0], m[1:]); err != nil {
 			return err
 		}
 	}
@@ -157,34 +152,27 @@ func (t *spooled) each(from int64, f func([]byte) error) error {
 		if n == 0 || n > maxMessage {
 			return fmt.Errorf("read the spool: invalid message length %d", n)
 		}
-		if n > largeMessage {
-			if err := readLargeMessage(r, n, f); err != nil {
-				return err
-			}
-			continue
+		if n <= largeMessage {
+			buf = slices.Grow(buf[:0], n)
 		}
-		if cap(buf) < n {
-			buf = make([]byte, n)
-		}
-		if _, err := io.ReadFull(r, buf[:n]); err != nil {
-			return fmt.Errorf("read the spool: %w", err)
-		}
-		if err := f(buf[:n]); err != nil {
+		if err := readMessage(r, n, buf, f); err != nil {
 			return err
 		}
 	}
 }
 
-func readLargeMessage(r io.Reader, n int, f func([]byte) error) error {
-	b, err := offHeap(n)
-	if err != nil {
-		return err
+// readMessage calls f with the next n bytes, which it reads into buf or, if they are many, outside Go's heap.
+func readMessage(r io.Reader, n int, buf []byte, f func([]byte) error) (err error) {
+	if n > largeMessage {
+		if buf, err = offHeap(n); err != nil {
+			return err
+		}
+		defer func() { _ = syscall.Munmap(buf) }()
 	}
-	defer func() { _ = syscall.Munmap(b) }()
-	if _, err := io.ReadFull(r, b); err != nil {
+	if _, err := io.ReadFull(r, buf[:n]); err != nil {
 		return fmt.Errorf("read the spool: %w", err)
 	}
-	return f(b)
+	return f(buf[:n])
 }
 
 // streamed spools transactions that are sent before their commit (protocol 2), and decodes them at their commit.
@@ -231,7 +219,7 @@ func (s *streamed) message(ctx context.Context, b []byte) (bool, error) {
 			if t.since == 0 && kind != 'R' && kind != 'O' {
 				t.since = s.d.at
 			}
-			return true, t.add(sub, b[:1], r.b)
+			return true, t.add(sub, kind, r.b)
 		}
 		return true, errTruncated
 	}
@@ -239,15 +227,11 @@ func (s *streamed) message(ctx context.Context, b []byte) (bool, error) {
 }
 
 func (s *streamed) abort(xid, sub uint32) error {
-	t := s.spool.txs[xid]
-	if t == nil {
-		return nil
+	if t := s.spool.txs[xid]; t != nil && xid != sub {
+		return t.abort(sub)
 	}
-	if xid == sub {
-		s.spool.drop(xid)
-		return nil
-	}
-	return t.abort(sub)
+	s.spool.drop(xid)
+	return nil
 }
 
 func (s *streamed) commit(ctx context.Context, r *reader) error {

@@ -115,7 +115,7 @@ func (i *inspection) staleSlots(standbys []standbySlot) {
 // synchronized_standby_slots is set.
 func (i *inspection) failover(hasStandby, synchronized bool) {
 	native := serverVersion(i.c.PgConn()) >= failoverSince
-	if i.platform != nil && i.platform.patroni {
+	if i.platform != nil && i.platform.Patroni {
 		copied := len(i.standbys) > 0 &&
 			!slices.ContainsFunc(i.standbys, func(st standbySlot) bool { return !st.exists || st.stale })
 		i.add(!copied, Warning, "Patroni runs this primary, and no copy of the agent's slot was seen on its standbys: "+

@@ -11,8 +11,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // TableSnapshot is one snapshot of some tables.
@@ -22,7 +25,6 @@ type TableSnapshot struct {
 	Reach    history.LSN
 	Tables   []Table  // as the snapshot shows them; locked against DDL
 	Locked   []uint32 // tables skipped because another session locks or alters them
-	Version  int      // major version of the server
 	Encoding string   // the database's encoding
 	conn     *pgx.Conn
 }
@@ -66,7 +68,6 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 		return err
 	}
 	l.Reach = streamEnd(l.LSN)
-	l.Version = serverVersion(l.conn.PgConn())
 	l.Encoding = l.conn.PgConn().ParameterStatus("server_encoding")
 	names := make(map[uint32]string, len(tables))
 	for i := range tables {
@@ -88,14 +89,10 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 // lock starts the transaction and locks the tables before the snapshot is taken. It returns those that it could lock.
 func (l *TableSnapshot) lock(ctx context.Context, in *SlotSnapshot, tables []Table, limit time.Duration) ([]Table,
 	error) {
-	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
-	if in != nil {
-		begin += "SET TRANSACTION SNAPSHOT '" + in.Name + "'; "
-	}
-	begin += fmt.Sprintf("SET LOCAL lock_timeout = 100; SET LOCAL statement_timeout = %d; SET LOCAL "+
+	begin := beginSQL(in) + fmt.Sprintf("; SET LOCAL lock_timeout = 100; SET LOCAL statement_timeout = %d; SET LOCAL "+
 		"idle_in_transaction_session_timeout = %[1]d", limit.Milliseconds())
 	for {
-		if _, err := l.conn.PgConn().Exec(ctx, begin).ReadAll(); err != nil {
+		if err := execAll(ctx, l.conn.PgConn(), begin); err != nil {
 			return nil, fmt.Errorf("begin snapshot: %w", err)
 		}
 		n, err := l.lockAll(ctx, tables)
@@ -141,23 +138,17 @@ func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool
 	for i := range l.Tables {
 		oids[i] = l.Tables[i].Relation.OID
 	}
-	rows, err := l.conn.Query(ctx, smallSQL, oids, bytes)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := l.conn.Query(ctx, smallSQL, oids, bytes)
 	small := map[uint32]bool{}
 	var oid uint32
-	_, err = pgx.ForEachRow(rows, []any{&oid}, func() error { small[oid] = true; return nil })
+	_, err := pgx.ForEachRow(rows, []any{&oid}, func() error { small[oid] = true; return nil })
 	return small, err
 }
 
 // Rows runs a query in the snapshot and calls row for each row in text format. The values are valid until the next
 // call. The query may use SetPrintingPath as a condition.
 func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte) error) error {
-	rows, err := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
-	if err != nil {
-		return err
-	}
+	rows, _ := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
 	defer rows.Close()
 	for rows.Next() {
 		if err := row(rows.RawValues()); err != nil {
@@ -212,3 +203,48 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 		return row(out)
 	})
 }
+
+// PostgreSQL resolves the names in a statement with the latest catalog, while rows read from the catalog are as old as
+// the snapshot. A table can therefore be renamed under a running snapshot.
+
+// currentName returns a table's quoted name. In a transaction it may be outdated, but not after a statement resolved
+// the old name to another table, because locking a new table processes all catalog invalidations.
+func currentName(ctx context.Context, c *pgx.Conn, oid uint32) (name string, err error) {
+	if err := c.QueryRow(ctx, "SELECT $1::oid::regclass::text", oid).Scan(&name); err != nil {
+		return "", fmt.Errorf("look up name of table %d: %w", oid, err)
+	}
+	return name, nil
+}
+
+func columnList(rel *change.Relation) []string {
+	list := make([]string, len(rel.Columns))
+	for i, c := range rel.Columns {
+		list[i] = "t." + quote.Ident(c.Name)
+	}
+	return list
+}
+
+// readsColumns reports whether selecting from name reads exactly the columns of rel. They may have been renamed or
+// replaced, or name may now be another table. If a column does not exist, the transaction is aborted.
+func readsColumns(ctx context.Context, c *pgx.Conn, name string, rel *change.Relation) (bool, error) {
+	d, err := c.PgConn().Prepare(ctx, "", "SELECT "+strings.Join(columnList(rel), ", ")+" FROM ONLY "+name+" t", nil)
+	if isUndefined(err) || hasCode(err, "42703") {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return slices.EqualFunc(rel.Columns, d.Fields, func(c change.Column, f pgconn.FieldDescription) bool {
+		return f.TableOID == rel.OID && f.TableAttributeNumber == uint16(c.AttNum) && f.DataTypeOID == c.TypeOID
+	}), nil
+}
+
+// errRenamed means that a table or its schema was renamed during the read. ACCESS SHARE on a table does not prevent a
+// rename of its schema. The read can be retried.
+var errRenamed error = renamed{}
+
+type renamed struct{}
+
+func (renamed) Error() string { return "table or its schema was renamed during the read" }
+
+func (renamed) Is(target error) bool { return target == ErrRetry || target == yield.ErrWaitedFor }

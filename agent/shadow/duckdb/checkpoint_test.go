@@ -37,7 +37,9 @@ func TestCheckpointBesideLimit(t *testing.T) {
 func TestLimitWaits(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
-	end := d.limited.exclude()
+	if !d.limited.TryAcquire(limitedQueries) {
+		t.Fatal("a checkpoint could not begin")
+	}
 	if _, err := c.Rows("SELECT 1"); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +48,7 @@ func TestLimitWaits(t *testing.T) {
 	if _, err := c.Query(ctx, "SELECT 1 LIMIT 1", nil, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("during a checkpoint: %v", err)
 	}
-	go end()
+	go d.limited.Release(limitedQueries)
 	if _, err := c.Rows("SELECT 1 LIMIT 1"); err != nil {
 		t.Fatal(err)
 	}

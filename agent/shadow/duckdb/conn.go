@@ -13,6 +13,7 @@ import (
 
 	duck "github.com/duckdb/duckdb-go-bindings"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 )
@@ -26,9 +27,9 @@ type Conn struct {
 	begun    bool                 // a transaction is open
 	controls map[string]*prepared // see control
 
-	mu        sync.Mutex // guards the fields below against Interrupt
-	closed    bool
-	sheltered bool // see control
+	mu              sync.Mutex // guards the fields below against Interrupt
+	closed          bool
+	uninterruptible bool // see control
 
 	interrupted atomic.Bool // since the last query began
 }
@@ -85,23 +86,16 @@ const interruptEach = 10 * time.Millisecond
 // Within interrupts the connection's statements when ctx ends, until stop is called. The interrupt is repeated, because
 // DuckDB clears it when the next statement begins, and one query can run several statements.
 func (c *Conn) Within(ctx context.Context) (stop func()) {
-	over, ended := make(chan struct{}), make(chan struct{})
+	running, end := context.WithCancel(context.Background())
+	ended := make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
 		defer close(ended)
-		tick := time.NewTicker(interruptEach)
-		defer tick.Stop()
-		for {
+		for range pace.Every(running, interruptEach) {
 			c.Interrupt()
-			select {
-			case <-over:
-				return
-			case <-tick.C:
-			}
 		}
 	})
 	return func() {
-		if !unwatch() {
-			close(over)
+		if end(); !unwatch() {
 			<-ended // a late interrupt would cancel the next user's statement
 		}
 	}
@@ -111,7 +105,7 @@ func (c *Conn) Within(ctx context.Context) (stop func()) {
 func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.closed && !c.sheltered {
+	if !c.closed && !c.uninterruptible {
 		c.interrupted.Store(true)
 		duck.Interrupt(c.c)
 	}

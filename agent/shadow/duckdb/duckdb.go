@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+	"golang.org/x/sync/semaphore"
 
 	"foreshadow/sql/sqlerr"
 )
@@ -20,8 +21,8 @@ import (
 type DB struct {
 	db      duck.Database
 	invalid atomic.Bool
-	texts   atomic.Int64 // see LimitTexts
-	limited limited
+	texts   atomic.Int64        // see LimitTexts
+	limited *semaphore.Weighted // see limitedQueries
 
 	mu      sync.Mutex // guards the fields below
 	conns   map[*Conn]bool
@@ -57,7 +58,7 @@ func Open(path string, settings map[string]string) (*DB, error) {
 			return nil, fmt.Errorf("set duckdb option %s", name)
 		}
 	}
-	d := &DB{conns: map[*Conn]bool{}}
+	d := &DB{conns: map[*Conn]bool{}, limited: semaphore.NewWeighted(limitedQueries)}
 	var message string
 	if duck.OpenExt(path, &d.db, cfg, &message) != duck.StateSuccess {
 		return nil, fmt.Errorf("open %s: %w", path, newError(duck.ErrorTypeInvalid, message))

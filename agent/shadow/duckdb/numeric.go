@@ -185,32 +185,27 @@ type hugeint struct {
 var errDigits = errors.New("a number has more digits than the shadow can hold")
 
 func (h hugeint) get(z *big.Int) *big.Int {
-	if h.upper < 0 {
-		return z.Neg(z.SetBits(h.negated().words(z.Bits())))
+	negative := h.upper < 0
+	if negative {
+		h = h.negated()
 	}
-	return z.SetBits(h.words(z.Bits()))
+	if z.SetBits(append(z.Bits()[:0], big.Word(h.lower), big.Word(h.upper))); negative {
+		z.Neg(z)
+	}
+	return z
 }
 
 func (h *hugeint) set(z *big.Int) error {
 	if z.BitLen() > 127 {
 		return errDigits
 	}
-	switch words := z.Bits(); len(words) {
-	case 0:
-		*h = hugeint{}
-	case 1:
-		*h = hugeint{lower: uint64(words[0])}
-	default:
-		*h = hugeint{uint64(words[0]), int64(words[1])}
-	}
+	var words [2]big.Word
+	copy(words[:], z.Bits())
+	*h = hugeint{uint64(words[0]), int64(words[1])}
 	if z.Sign() < 0 {
 		*h = h.negated()
 	}
 	return nil
-}
-
-func (h hugeint) words(in []big.Word) []big.Word {
-	return append(in[:0], big.Word(h.lower), big.Word(h.upper))
 }
 
 func (h hugeint) negated() hugeint {

@@ -40,8 +40,8 @@ type Rows struct {
 // ErrNotQuery means that a statement passed to Query is neither a SELECT nor an EXPLAIN.
 var ErrNotQuery = errors.New("the statement is not a query")
 
-// errUntold replaces an error in another thread, which DuckDB 1.5.6 may report to a stream only as an interrupt.
-var errUntold = &Error{Type: InvalidInput, Message: "FS22000:a row could not be computed, as after a division by zero " +
+// errUnreported replaces an error in another thread, which DuckDB 1.5.6 may report to a stream only as an interrupt.
+var errUnreported = &Error{Type: InvalidInput, Message: "FS22000:a row could not be computed, as after a division by zero " +
 	"or an overflow"}
 
 // Query runs a SELECT and streams its rows, which must be closed before the connection runs anything else. Canceling
@@ -63,7 +63,7 @@ func (c *Conn) QueryIf(ctx context.Context, sql string, args []any, fields []res
 // stream runs a statement up to its first rows, unless may returns an error.
 func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field,
 	may func(writes bool) error) (*Rows, error) {
-	leave, err := c.db.limited.enter(ctx, sql)
+	leave, err := c.db.enter(ctx, sql)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 				err = r.c.failed(duck.ResultErrorType(&r.res), message)
 			}
 			if Is(err, Interrupted) && !r.c.interrupted.Load() {
-				err = errUntold
+				err = errUnreported
 			}
 			if err = r.leave(err); err != nil {
 				return nil, err

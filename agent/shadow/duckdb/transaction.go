@@ -1,7 +1,11 @@
 package duckdb
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"math"
+	"strings"
 	"time"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
@@ -12,6 +16,16 @@ func (c *Conn) Begin() error {
 	err := c.control(begin)
 	c.begun = c.begun || err == nil
 	return err
+}
+
+// Begun begins a transaction on a connection that was just opened. After an error, the connection is closed.
+func Begun(c *Conn, err error) (*Conn, error) {
+	if err == nil {
+		if err = c.Begin(); err != nil {
+			c.Close()
+		}
+	}
+	return c, err
 }
 
 // Commit commits the transaction. Unless DuckDB cleanly refused it, a failed commit may still be durable, so the
@@ -55,8 +69,8 @@ const (
 // control runs BEGIN, COMMIT or ROLLBACK. It cannot be interrupted, so the transaction state is always known. The
 // statements stay prepared and run on this thread, because the overhead would slow a small query by a third.
 func (c *Conn) control(sql string) (err error) {
-	c.shelter(true)
-	defer c.shelter(false)
+	c.setUninterruptible(true)
+	defer c.setUninterruptible(false)
 	s := c.controls[sql]
 	if s == nil {
 		if s, err = c.prepare(sql, nil); err != nil {
@@ -75,10 +89,10 @@ func (c *Conn) control(sql string) (err error) {
 	return nil
 }
 
-func (c *Conn) shelter(on bool) {
+func (c *Conn) setUninterruptible(on bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sheltered = on
+	c.uninterruptible = on
 }
 
 // enclose opens a transaction for a statement unless one is open. Call end afterward; wrote selects commit or rollback.
@@ -96,4 +110,40 @@ func (c *Conn) enclose() (end func(wrote bool) error, err error) {
 		}
 		return c.Rollback()
 	}, c.Begin()
+}
+
+// limitedQueries is the capacity of DB.limited, which makes queries with a LIMIT and vacuuming checkpoints mutually
+// exclusive: a query takes one unit, and the checkpoint takes all. Such a checkpoint renumbers rows, even under a running
+// query. For a LIMIT, DuckDB 1.5.6 reads a table twice and joins by row ID, and sorts the row groups before it reads the
+// row count.
+const limitedQueries = math.MaxInt32
+
+// enter waits until a statement may begin. Call leave when it ends.
+func (d *DB) enter(ctx context.Context, sql string) (leave func(), err error) {
+	if !strings.Contains(sql, "LIMIT") {
+		return func() {}, nil
+	}
+	return func() { d.limited.Release(1) }, d.limited.Acquire(ctx, 1)
+}
+
+// snapshotSQL forces DuckDB to take the transaction's snapshot, which it otherwise defers until the first access.
+const snapshotSQL = "SELECT 1 FROM duckdb_schemas()"
+
+// Checkpoint writes DuckDB's WAL to the file without blocking most readers. If a query with a LIMIT is running, deleted
+// rows are left for a later checkpoint. Otherwise new queries with a LIMIT wait.
+func (c *Conn) Checkpoint() error {
+	if c.db.limited.TryAcquire(limitedQueries) {
+		defer c.db.limited.Release(limitedQueries)
+		return c.ExecAlone("CHECKPOINT")
+	}
+	// DuckDB does not vacuum while a snapshot is older than the last commit.
+	older, err := Begun(c.db.Connect())
+	if err != nil {
+		return err
+	}
+	defer older.Close()
+	if err := errors.Join(older.Exec(snapshotSQL), c.Exec(snapshotSQL)); err != nil {
+		return err
+	}
+	return c.ExecAlone("CHECKPOINT")
 }

@@ -2,6 +2,8 @@ package iceberg
 
 import (
 	"crypto/rand"
+	_ "embed"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
@@ -10,39 +12,15 @@ import (
 	"foreshadow/sql/history"
 )
 
-// columns is the table's schema. The field IDs match those written by agent/shadow/changes.go.
-var columns = schema{Type: "struct", Identifiers: []int{}, Fields: []field{
-	{ID: commitTime, Name: "commit_time", Type: "timestamptz"},
-	{ID: lsn, Name: "lsn", Type: "long"},
-	{ID: 3, Name: "seq", Type: "long"},
-	{ID: 4, Name: "xid", Type: "long"},
-	{ID: 5, Name: "relation", Type: "string"},
-	{ID: 6, Name: "transaction_type", Type: "string"},
-	{ID: 7, Name: "primary_key", Type: "string"},
-	{ID: 8, Name: "before", Type: "string"},
-	{ID: 9, Name: "after", Type: "string"},
-	{ID: 10, Name: "unknown_columns", Type: "string"},
-	{ID: 11, Name: "schema_version", Type: "int"},
-}}
+// newTable is the constant part of a new table's metadata. The field IDs match those written by agent/shadow/changes.go.
+//
+//go:embed new_table.json
+var newTable []byte
 
-type schema struct {
-	Type        string  `json:"type"`
-	Fields      []field `json:"fields"`
-	ID          int     `json:"schema-id"`
-	Identifiers []int   `json:"identifier-field-ids"`
-}
-
-type field struct {
-	Type     string `json:"type"`
-	ID       int    `json:"id"`
-	Name     string `json:"name"`
-	Required bool   `json:"required"`
-}
-
+// The IDs of the fields that have bounds.
 const (
 	commitTime = 1
 	lsn        = 2
-	lastColumn = 11
 )
 
 // metadata is a table metadata file in version 2 of the Iceberg specification.
@@ -54,27 +32,17 @@ type metadata struct {
 	LastUpdated     int64              `json:"last-updated-ms"`
 	LastColumn      int                `json:"last-column-id"`
 	CurrentSchema   int                `json:"current-schema-id"`
-	Schemas         []schema           `json:"schemas"`
+	Schemas         []any              `json:"schemas"`
 	DefaultSpec     int                `json:"default-spec-id"`
-	Specs           []partitioning     `json:"partition-specs"`
+	Specs           []any              `json:"partition-specs"`
 	LastPartition   int                `json:"last-partition-id"`
 	DefaultSort     int                `json:"default-sort-order-id"`
-	Sorts           []sorting          `json:"sort-orders"`
+	Sorts           []any              `json:"sort-orders"`
 	Properties      map[string]string  `json:"properties"`
 	CurrentSnapshot int64              `json:"current-snapshot-id"`
 	Refs            map[string]ref     `json:"refs"`
 	Snapshots       []snapshot         `json:"snapshots"`
 	SnapshotLog     []snapshotLogEntry `json:"snapshot-log"`
-}
-
-type partitioning struct {
-	ID     int   `json:"spec-id"`
-	Fields []int `json:"fields"`
-}
-
-type sorting struct {
-	ID     int   `json:"order-id"`
-	Fields []int `json:"fields"`
 }
 
 type ref struct {
@@ -116,10 +84,12 @@ func newMetadata(location, system string) *metadata {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b)                  // never fails
 	b[6], b[8] = b[6]&15|64, b[8]&63|128 // UUID version 4
-	return &metadata{FormatVersion: 2, UUID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]),
-		Location: location, LastColumn: lastColumn, Schemas: []schema{columns},
-		Specs: []partitioning{{Fields: []int{}}}, LastPartition: 999, Sorts: []sorting{{Fields: []int{}}},
+	m := &metadata{UUID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), Location: location,
 		Properties: map[string]string{systemProperty: system}}
+	if err := json.Unmarshal(newTable, m); err != nil {
+		panic(err)
+	}
+	return m
 }
 
 // withSnapshot returns the metadata with one more snapshot, and the snapshots that this expires.

@@ -71,18 +71,13 @@ func (t *Table) Problem() error {
 
 // Run appends periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (t *Table) Run(ctx context.Context) {
-	for {
+	for again := true; again; again = pace.Sleep(ctx, t.Interval) {
 		err := t.Append(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		t.problem.Store(&err)
-		if err != nil {
-			t.Log.Warn("could not append changes to the Iceberg table; retrying", "place", t.Store.String(),
-				"error", err)
-		}
-		if !pace.Sleep(ctx, t.Interval) {
-			return
+		if t.problem.Store(&err); err != nil {
+			t.Log.Warn("could not append changes to the Iceberg table; retrying", "place", t.Store.String(), "error", err)
 		}
 	}
 }

@@ -381,10 +381,11 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 		c.update(func() { c.todo = append(c.todo, j.t) })
 		return nil
 	}
-	if j.err != nil {
-		return c.handleError(j.t, j.err)
+	err := j.err
+	if err == nil {
+		err = j.load.Commit()
 	}
-	if err := j.load.Commit(); err != nil {
+	if err != nil {
 		return c.handleError(j.t, err)
 	}
 	c.progress.updateCopy(j.t, func(o *Operation) { o.Phase, o.Total = "done", o.Done })
@@ -403,18 +404,13 @@ func (c *copier) handleError(t *capture.Table, err error) error {
 		return nil
 	}
 	c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", err.Error() })
-	var u *capture.Unreadable
-	var wide *shadow.TooWideError
-	var f fault
-	switch {
-	case errors.As(err, &u):
-		f = fault{reason: u.Error(), broken: true}
-	case errors.As(err, &wide):
-		f = fault{reason: wide.Error()}
-	default:
+	if u, ok := errors.AsType[*capture.Unreadable](err); ok {
+		c.tables.fail(t.Relation.OID, fault{reason: u.Error(), broken: true}, time.Minute)
+	} else if wide, ok := errors.AsType[*shadow.TooWideError](err); ok {
+		c.tables.fail(t.Relation.OID, fault{reason: wide.Error()}, time.Minute)
+	} else {
 		return err
 	}
-	c.tables.fail(t.Relation.OID, f, time.Minute)
 	return nil
 }
 

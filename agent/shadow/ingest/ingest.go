@@ -110,8 +110,7 @@ func New(o Options) (*Ingest, error) {
 	g.progress = &progress{copies: map[uint32]*Operation{}, status: Status{Source: o.Name, State: "starting",
 		Slot: o.Source.Slot(), Received: st.End, Confirmed: sealed, LastCommit: st.CommitTime, Changes: st.Changes,
 		Transactions: st.Transactions}}
-	g.partitions = &partitions{o: &g.o, progress: g.progress,
-		stored: inheritance{knownUntil: map[uint32]history.LSN{}}}
+	g.partitions = &partitions{o: &g.o, progress: g.progress, stored: inheritance{knownUntil: map[uint32]history.LSN{}}}
 	g.unstreamed = &unstreamed{o: &g.o, progress: g.progress, reading: make(chan struct{}, 1)}
 	g.limits = &limits{o: &g.o, progress: g.progress, soon: make(chan struct{}, 1)}
 	g.continuity = &continuity{o: &g.o, progress: g.progress}

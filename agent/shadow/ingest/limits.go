@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -58,17 +57,13 @@ func (l *limits) run(ctx context.Context, session func(context.Context) error) (
 	})
 	guard.Go(func() { l.watchStandbys(watch) })
 	if err = l.waitForDisk(within); err == nil {
-		guard.Go(func() { l.watchDisk(watch, end) })
-		err = session(within)
+		err = pace.Watch(within, diskInterval, l.checkDisk, session)
 	}
 	cause := context.Cause(within)
 	end(nil)
 	stop()
 	guard.Wait()
-	switch {
-	case errors.Is(cause, errDiskFull):
-		return broken, errDiskFull
-	case !errors.Is(cause, errOverBudget):
+	if !errors.Is(cause, errOverBudget) {
 		return broken, err
 	}
 	l.dropSlot(ctx)
@@ -205,11 +200,7 @@ func (l *limits) watchStandbys(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		var warnings []string
-		for _, f := range l.o.Source.StaleSlots(ctx, slot) {
-			warnings = append(warnings, f.What+": "+f.Remedy)
-		}
-		text := strings.Join(warnings, "; ")
+		text := capture.Advice(l.o.Source.StaleSlots(ctx, slot))
 		if text != "" && l.progress.now().StaleSlots == "" {
 			l.o.Log.Error("a former primary retains WAL for the replication slot", "remedy", text)
 		}
@@ -290,11 +281,10 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 	}
 }
 
-func (l *limits) watchDisk(ctx context.Context, end context.CancelCauseFunc) {
-	for pace.Sleep(ctx, diskInterval) {
-		if full, _, err := l.diskFull(false); err == nil && full {
-			end(errDiskFull)
-			return
-		}
+// checkDisk fails if the disk is known to be full.
+func (l *limits) checkDisk() error {
+	if full, _, err := l.diskFull(false); err == nil && full {
+		return errDiskFull
 	}
+	return nil
 }

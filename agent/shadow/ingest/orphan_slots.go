@@ -3,8 +3,6 @@ package ingest
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"foreshadow/agent/shadow"
@@ -54,11 +52,7 @@ func (g *Ingest) explain(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
-	var all []string
-	for _, f := range found {
-		all = append(all, fmt.Sprintf("%s: %s", f.What, f.Remedy))
-	}
-	return strings.Join(all, "; ")
+	return capture.Advice(found)
 }
 
 // Failing reports whether capture has failed several times in a row without any progress.

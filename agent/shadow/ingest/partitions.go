@@ -180,12 +180,8 @@ func (g *Ingest) WaitForTable(ctx context.Context, oid uint32) bool {
 			return false
 		case t.Synced:
 			return true
-		case g.Status().State == stopped:
-			return false
-		case current: // a copy would have begun
-			return false
-		}
-		if !pace.Sleep(ctx, partitionPoll) {
+		case current, // a copy would have begun
+			g.Status().State == stopped, !pace.Sleep(ctx, partitionPoll):
 			return false
 		}
 	}

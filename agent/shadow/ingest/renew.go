@@ -88,15 +88,13 @@ func (u *unstreamed) run(ctx context.Context) error {
 	if u.o.Renew <= 0 {
 		return nil
 	}
-	for {
-		began := time.Now()
+	for next := time.Now(); pace.Sleep(ctx, time.Until(next)); {
+		next = time.Now().Add(u.o.Renew)
 		if err := u.renewChanged(ctx); err != nil && ctx.Err() == nil {
 			u.o.Log.Warn("tables whose changes are not in the stream could not be read again; retrying", "error", err)
 		}
-		if !pace.Sleep(ctx, u.o.Renew-time.Since(began)) {
-			return ctx.Err()
-		}
 	}
+	return ctx.Err()
 }
 
 func (u *unstreamed) renewChanged(ctx context.Context) error {
@@ -189,24 +187,23 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	logged := t.Logged
 	u.mu.Unlock()
 	took, renewed, waited := time.Duration(0), false, u.waited.Load()
-	err = u.o.Source.InSnapshot(ctx, []uint32{oid}, renewHold,
-		func(ctx context.Context, l *capture.TableSnapshot) error {
-			if len(l.Tables) == 0 || l.Tables[0].Logged != logged {
-				return nil // dropped, locked, or altered since the last catalog
+	err = u.o.Source.InSnapshot(ctx, []uint32{oid}, renewHold, func(ctx context.Context, l *capture.TableSnapshot) error {
+		if len(l.Tables) == 0 || l.Tables[0].Logged != logged {
+			return nil // dropped, locked, or altered since the last catalog
+		}
+		for {
+			r, err := u.o.Store.Renew(&l.Tables[0].Relation, logged, l.Tables[0].Populated)
+			if err != nil {
+				return err
 			}
-			for {
-				r, err := u.o.Store.Renew(&l.Tables[0].Relation, logged, l.Tables[0].Populated)
-				if err != nil {
-					return err
-				}
-				took, err = u.readAgain(ctx, l, r)
-				r.Close()
-				renewed = err == nil
-				if logged || !errors.Is(err, shadow.ErrAsText) { // each retry stores one more column as text
-					return err
-				}
+			took, err = u.readAgain(ctx, l, r)
+			r.Close()
+			renewed = err == nil
+			if logged || !errors.Is(err, shadow.ErrAsText) { // each retry stores one more column as text
+				return err
 			}
-		})
+		}
+	})
 	if errors.Is(err, table.ErrMoved) || errors.Is(err, shadow.ErrAsText) || errors.Is(err, yield.ErrWaitedFor) {
 		return nil // the pending column change or copy will load its rows
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -169,14 +170,11 @@ func (x *interrupted) addChange(ch *change.Change) {
 
 // findKey returns the indexes of the key columns in a streamed relation, or nil if it has no key or a different one.
 func (x *interrupted) findKey(rel *change.Relation) (places []int) {
-	if rel.Identity == change.IdentityFull || x.load.Relation.Identity == change.IdentityFull {
+	if rel.Identity == change.IdentityFull {
 		return nil
 	}
-	for _, c := range x.load.Relation.Columns {
-		if !c.Key {
-			continue
-		}
-		i := slices.IndexFunc(rel.Columns, func(o change.Column) bool { return o.Name == c.Name && o.Key })
+	for _, k := range table.Keys(&x.load.Relation) {
+		i := slices.IndexFunc(rel.Columns, func(o change.Column) bool { return o.Name == x.load.Relation.Columns[k].Name && o.Key })
 		if i < 0 {
 			return nil
 		}
@@ -189,11 +187,7 @@ func (x *interrupted) findKey(rel *change.Relation) (places []int) {
 func (x *interrupted) addKey(row, before []change.Value, places []int) {
 	key := make([]change.Value, len(x.load.Relation.Columns))
 	var name []byte
-	n := 0
-	for i, c := range x.load.Relation.Columns {
-		if !c.Key {
-			continue
-		}
+	for n, i := range table.Keys(&x.load.Relation) {
 		v := row[places[n]]
 		if v.State != change.Set && before != nil {
 			v = before[places[n]]
@@ -204,7 +198,6 @@ func (x *interrupted) addKey(row, before []change.Value, places []int) {
 		}
 		key[i] = change.Value{State: change.Set, Text: slices.Clone(v.Text)}
 		name = append(fmt.Appendf(name, "%d ", len(v.Text)), v.Text...)
-		n++
 	}
 	x.keys[string(name)] = key
 }
@@ -244,10 +237,7 @@ func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
 
 // replaceChanged deletes the changed rows from the durable parts, and rereads those that are now in the same pages.
 func (c *copier) replaceChanged(ctx context.Context, x *interrupted) (n int, err error) {
-	keys := make([][]change.Value, 0, len(x.keys))
-	for _, k := range x.keys {
-		keys = append(keys, k)
-	}
+	keys := slices.Collect(maps.Values(x.keys))
 	p, err := x.load.Refresh(keys, x.r.LSN, x.r.Time, filter(x.r.Bounds))
 	if err != nil {
 		return 0, err

@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"foreshadow/agent/shadow"
@@ -19,19 +20,15 @@ const (
 
 // divide groups the small tables, which are copied first, and returns the others.
 func (c *copier) divide(todo []*capture.Table) (others []*capture.Table) {
-	var group []*capture.Table
+	var small []*capture.Table
 	for _, t := range todo {
 		if t.Rows > smallRows {
 			others = append(others, t)
-			continue
-		}
-		if group = append(group, t); len(group) == smallTables {
-			c.small, group = append(c.small, group), nil
+		} else {
+			small = append(small, t)
 		}
 	}
-	if len(group) > 0 {
-		c.small = append(c.small, group)
-	}
+	c.small = slices.AppendSeq(c.small, slices.Chunk(small, smallTables))
 	return others
 }
 

@@ -87,26 +87,19 @@ func (q *queue) close() {
 	q.space.Broadcast()
 }
 
-func (q *queue) full() bool {
+// status returns the number of queued changes, and whether they make a full batch.
+func (q *queue) status() (changes int, full bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.changes >= batchChanges || q.bytes >= queueBytes/2
+	return q.changes, q.changes >= batchChanges || q.bytes >= queueBytes/2
 }
 
 // batchReady reports whether waiting is pointless: the batch is full or empty, or the primary is waiting for it.
 func (q *queue) batchReady() bool {
-	if q.full() {
-		return true
-	}
+	_, full := q.status()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.txs) == 0 || q.replyRequested
-}
-
-func (q *queue) waiting() int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.changes
+	return full || len(q.txs) == 0 || q.replyRequested
 }
 
 // take empties the queue. The LSN idle follows all returned transactions.
@@ -194,7 +187,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 		if err := g.collect(ctx, q, backlog); err != nil {
 			return err
 		}
-		backlog = q.full()
+		_, backlog = q.status()
 		txs, idle, asked := q.take()
 		if len(txs) > 0 {
 			stored = max(stored, txs[len(txs)-1].EndLSN)
@@ -230,14 +223,15 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
 	read := func() bool { return time.Since(g.o.Store.LastRead()) < recentRead }
 	for began := time.Now(); !q.batchReady(); {
-		pause, before := readerPollInterval, q.waiting()
+		pause := readerPollInterval
+		before, _ := q.status()
 		if read() {
 			pause = readDelay
 		}
 		if !pace.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
-		if read() || time.Since(began) >= batchDelay || backlog && q.waiting() == before {
+		if now, _ := q.status(); read() || time.Since(began) >= batchDelay || backlog && now == before {
 			return nil
 		}
 	}
@@ -335,8 +329,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 		case !known || !t.Synced || t.Dropped:
 			again = again || g.tables.writersEnded(rel.OID)
 		default:
-			if err := g.o.Store.Reshape(ctx, rel, filter(cat.Bounds),
-				table.Mark{LSN: cat.LSN, Time: cat.Time}); err != nil {
+			if err := g.o.Store.Reshape(ctx, rel, filter(cat.Bounds), table.Mark{LSN: cat.LSN, Time: cat.Time}); err != nil {
 				return err
 			}
 		}

@@ -135,8 +135,7 @@ func (t *tables) copyDue(oids []uint32) bool {
 	defer t.mu.Unlock()
 	return slices.ContainsFunc(oids, func(oid uint32) bool {
 		f := t.faults[oid]
-		return f.times > 0 && !f.retrying && f.over() ||
-			!t.skip[oid] && t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
+		return f.times > 0 && !f.retrying && f.over() || !t.skip[oid] && t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
 	})
 }
 

@@ -2,6 +2,7 @@ package measurements
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -9,6 +10,17 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 )
+
+// The last keptRuns runs keep their points. For later comparison with actual values, so does the first run of each day
+// for keptDays, and of each week for keptWeeks. Other runs keep their model selection for keptDays.
+const (
+	keptRuns  = 30
+	keptDays  = 35
+	keptWeeks = 104
+)
+
+//go:embed thin_runs.sql
+var thinRunsSQL string
 
 // SaveRun stores a forecast run and returns its ID.
 func (s *Store) SaveRun(_ context.Context, run forecast.Run) (id int64, err error) {

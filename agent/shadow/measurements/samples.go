@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"fmt"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 	"foreshadow/sql/result"
@@ -23,21 +24,11 @@ func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
 	if err := describe(c, samples); err != nil {
 		return err
 	}
-	w, err := c.Appender("points", 3)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
+	rows := make([][]any, len(samples))
 	for i := range samples {
-		p := &samples[i]
-		w.Varchar(0, []byte(p.Series.ID))
-		duckdb.Set(w, 1, p.At.UnixMicro())
-		duckdb.Set(w, 2, p.Value)
-		if err := w.Next(); err != nil {
-			return err
-		}
+		rows[i] = []any{samples[i].Series.ID, samples[i].At.UnixMicro(), samples[i].Value}
 	}
-	return w.Flush()
+	return c.Insert("points", rows)
 }
 
 // describe stores the descriptions of new series, and fills in missing texts of known ones.
@@ -46,14 +37,14 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 	if err != nil {
 		return err
 	}
-	told := make(map[string]bool, len(rows)) // whether a series has a text
+	hasText := make(map[string]bool, len(rows)) // whether a series has a text
 	for _, r := range rows {
-		told[r[0].(string)] = r[1].(bool)
+		hasText[r[0].(string)] = r[1].(bool)
 	}
 	var fresh [][]any
 	for i := range samples {
 		s := &samples[i].Series
-		text, known := told[s.ID]
+		text, known := hasText[s.ID]
 		switch {
 		case !known:
 			fresh = append(fresh, []any{s.ID, s.Kind, s.Object, s.Measure, s.Unit, s.Source, s.Text, s.Step.Microseconds()})
@@ -64,7 +55,7 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 		default:
 			continue
 		}
-		told[s.ID] = s.Text != ""
+		hasText[s.ID] = s.Text != ""
 	}
 	return c.Insert("series", fresh)
 }
@@ -79,14 +70,11 @@ const maxPoints = 1_000_000
 
 // Series returns stored series resampled to their step, sorted by ID. A step without a value is NaN.
 func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error) {
-	c, err := s.journal.connect()
+	c, err := duckdb.Begun(s.journal.connect()) // both queries must see the same series
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil { // both queries must see the same series
-		return nil, err
-	}
 	rows, err := c.Rows("SELECT id, kind, object, measure, unit, source, text, step_us FROM series")
 	if err != nil {
 		return nil, err
@@ -118,4 +106,66 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 		return nil
 	})
 	return out, err
+}
+
+// One call thins at most thinnedDays days and examines at most examinedDays. A backlog exists only after startup or in a
+// file that was never thinned.
+const (
+	thinnedDays  = 7
+	examinedDays = 60
+)
+
+// Thin downsamples samples older than yesterday to one per hour, a few days per call. Series with a shorter step, which
+// only imports have, are left alone.
+func (s *Store) Thin(_ context.Context, now time.Time) error {
+	const day = 24 * time.Hour
+	err := s.journal.transact(func(c *duckdb.Conn) error {
+		next, end := s.thinned, now.Truncate(day).Add(-day)
+		if next.IsZero() {
+			first, known, err := duckdb.One[time.Time](c, "SELECT min(ts) FROM points")
+			if err != nil || !known {
+				return err
+			}
+			next = first.Truncate(day)
+		}
+		for thinned, looked := 0, 0; next.Before(end) && thinned < thinnedDays && looked < examinedDays; looked++ {
+			found, err := thinDay(c, next, next.Add(day))
+			if err != nil {
+				return err
+			}
+			if found {
+				thinned++
+			}
+			next = next.Add(day)
+		}
+		s.thinned = next
+		return nil
+	})
+	if err != nil {
+		s.thinned = time.Time{}
+		return fmt.Errorf("thin samples: %w", err)
+	}
+	return nil
+}
+
+func thinDay(c *duckdb.Conn, from, to time.Time) (found bool, err error) {
+	if err := c.Exec(statement("hours"), from, to); err != nil {
+		return false, err
+	}
+	n, _, err := duckdb.One[int64](c, "SELECT count(*) FROM hours")
+	if err != nil || n == 0 {
+		return false, err
+	}
+	if err := c.Exec("DELETE FROM points USING hours h WHERE points.ts >= $1 AND points.ts < $2 AND points.id = h.id "+
+		"AND points.ts BETWEEN h.first AND h.last", from, to); err != nil {
+		return false, err
+	}
+	return true, c.Exec(duckdb.InsertSQL("points", "SELECT id, last, value FROM hours", n))
+}
+
+// ForgetExpectations deletes the expectations for minutes that ended by a time.
+func (j *Journal) ForgetExpectations(before time.Time) error {
+	return j.transact(func(c *duckdb.Conn) error {
+		return c.Exec("DELETE FROM expectations WHERE bucket <= $1", before.Add(-time.Minute))
+	})
 }

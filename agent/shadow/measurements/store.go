@@ -111,14 +111,11 @@ func (j *Journal) Forget(upTo int64) error {
 func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	c, err := j.connect()
+	c, err := duckdb.Begun(j.connect())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil {
-		return err
-	}
 	before := j.last
 	if err := f(c); err != nil {
 		j.last = before

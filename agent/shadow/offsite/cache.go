@@ -110,12 +110,10 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 		}
 	}
 	err := c.copy.fetch(ctx, f, c.Path(f))
-	if err != nil {
-		if ctx.Err() == nil {
-			c.copy.Log.Warn("a statement cannot read the object storage", "error", err)
-			err = sqlerr.New(sqlerr.ConnectionFailure, "this part of the history is in the object storage, which cannot be read").
-				WithHint("Try again when the storage is available, or query a later time.")
-		}
+	if err != nil && ctx.Err() == nil {
+		c.copy.Log.Warn("a statement cannot read the object storage", "error", err)
+		err = sqlerr.New(sqlerr.ConnectionFailure, "this part of the history is in the object storage, which cannot be read").
+			WithHint("Try again when the storage is available, or query a later time.")
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

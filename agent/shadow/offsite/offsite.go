@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"foreshadow/agent/shadow/archive"
@@ -60,8 +61,7 @@ type Copy struct {
 	rival      rival
 	system     string // the primary's system identifier in the stored manifest
 
-	status  sync.Mutex
-	current Status
+	status atomic.Pointer[Status]
 }
 
 // rival is another writer's manifest tag, and when it was first seen.
@@ -82,14 +82,10 @@ const missedHeartbeats = 3
 
 // New returns a Copy without contacting the storage.
 func New(o Options) *Copy {
-	if o.Interval <= 0 {
-		o.Interval = time.Minute
-	}
+	o.Interval = cmp.Or(max(o.Interval, 0), time.Minute)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.System == nil {
 		o.System = func() string { return "" }
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.OnStep == nil {
 		o.OnStep = func(string) {}
@@ -98,21 +94,13 @@ func New(o Options) *Copy {
 }
 
 // Status returns the status after the last attempt.
-func (c *Copy) Status() Status {
-	c.status.Lock()
-	defer c.status.Unlock()
-	return c.current
-}
+func (c *Copy) Status() Status { return *cmp.Or(c.status.Load(), &Status{}) }
 
 // Run uploads sealed history periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (c *Copy) Run(ctx context.Context, a *archive.Archive) {
-	for {
+	for again := true; again; again = pace.Sleep(ctx, c.Interval) {
 		if err := c.Update(ctx, a); err != nil && ctx.Err() == nil {
-			c.Log.Warn("could not copy the history to object storage; retrying", "place", c.Store.String(),
-				"error", err)
-		}
-		if !pace.Sleep(ctx, c.Interval) {
-			return
+			c.Log.Warn("could not copy the history to object storage; retrying", "place", c.Store.String(), "error", err)
 		}
 	}
 }
@@ -137,13 +125,12 @@ func (c *Copy) Update(ctx context.Context, a *archive.Archive) error {
 	defer c.mu.Unlock()
 	m, release := a.Hold()
 	defer release()
-	err := c.update(ctx, a, m)
-	c.status.Lock()
-	defer c.status.Unlock()
-	if c.current.Problem = err; err == nil {
-		c.current.Sealed, c.current.At = m.Place.End, m.SealedAt
+	s := c.Status()
+	if s.Problem = c.update(ctx, a, m); s.Problem == nil {
+		s.Sealed, s.At = m.Place.End, m.SealedAt
 	}
-	return err
+	c.status.Store(&s)
+	return s.Problem
 }
 
 func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manifest) error {
@@ -186,13 +173,12 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 		}
 	}
 	for name := range c.stored {
-		if needed[name] {
-			continue
+		if !needed[name] {
+			if err := c.Store.Delete(ctx, name); err != nil {
+				return err
+			}
+			delete(c.stored, name)
 		}
-		if err := c.Store.Delete(ctx, name); err != nil {
-			return err
-		}
-		delete(c.stored, name)
 	}
 	return nil
 }

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
 )
 
 // acquire ensures that this process owns the location for the history of ours, and returns the stored manifest or nil.
@@ -36,41 +40,15 @@ func (c *Copy) acquire(ctx context.Context, a *archive.Archive, ours *archive.Ma
 		return nil, errors.New("the location has a later state of this history than the data directory: start with an " +
 			"empty data directory to continue from it, or set another storage.url")
 	}
-	if err := c.checkWriterGone(h, tag); err != nil {
+	if _, err := c.checkWriterGone(h, tag); err != nil {
 		return nil, err
 	}
-	if err := c.take(ctx, h, m, tag); err != nil {
-		return nil, err
-	}
-	return m, nil
+	return m, c.take(ctx, h, m, tag)
 }
 
 // withHeartbeat runs f and rewrites the head at every interval as a heartbeat. It cancels f if another agent takes over.
 func (c *Copy) withHeartbeat(ctx context.Context, m *archive.Manifest, f func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stop, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(c.Interval):
-			}
-			if err := c.heartbeat(ctx, m); err != nil {
-				cancel(err)
-				return
-			}
-		}
-	}()
-	err := f(ctx)
-	close(stop)
-	<-stopped
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
+	return pace.Watch(ctx, c.Interval, func() error { return c.heartbeat(ctx, m) }, f)
 }
 
 // heartbeat sends one heartbeat. It fails only if another agent has taken over; other errors wait for the next interval.
@@ -92,30 +70,20 @@ func (c *Copy) heartbeat(ctx context.Context, m *archive.Manifest) error {
 
 var errTaken = errors.New("another agent has taken over the location")
 
-// checkWriterGone returns nil if the location's writer has released it or has been silent for long enough.
-func (c *Copy) checkWriterGone(h head, tag string) error {
+// checkWriterGone fails unless the location's writer has released it or has been silent for long enough. left is how much
+// longer the writer must be silent.
+func (c *Copy) checkWriterGone(h head, tag string) (left time.Duration, err error) {
 	if tag == "" || h.Released {
-		return nil
+		return 0, nil
 	}
 	if c.rival.tag != tag {
 		c.rival = rival{tag, time.Now()}
 	}
-	if left := missedHeartbeats*c.Interval - time.Since(c.rival.since); left > 0 {
-		return busy{h.Host, h.At, left}
+	if left = missedHeartbeats*c.Interval - time.Since(c.rival.since); left <= 0 {
+		return 0, nil
 	}
-	return nil
-}
-
-// busy means that another agent may still be writing to the location.
-type busy struct {
-	host string
-	at   time.Time
-	left time.Duration
-}
-
-func (b busy) Error() string {
-	return fmt.Sprintf("an agent on host %s wrote to the location at %s; if it is silent for another %s, this "+
-		"agent takes over", b.host, b.at.Format(time.RFC3339), b.left.Round(time.Second))
+	return left, fmt.Errorf("an agent on host %s wrote to the location at %s; if it is silent for another %s, this "+
+		"agent takes over", h.Host, h.At.Format(time.RFC3339), left.Round(time.Second))
 }
 
 // take takes over the location, keeps the objects that its manifest lists, and deletes the rest. Nothing is uploaded
@@ -145,6 +113,89 @@ func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// Restore fetches the stored history into an empty archive directory, and reports whether there was any. It waits until
+// the previous writer is gone, and then releases the location for the process that opens the directory. The manifest is
+// written last, so an interrupted restore has no effect.
+func (c *Copy) Restore(ctx context.Context, dir string) (found bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m, err := c.inherit(ctx)
+	if err != nil || m == nil {
+		return false, err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return false, fmt.Errorf("create the segment directory: %w", err)
+	}
+	if err := c.withHeartbeat(ctx, m, func(ctx context.Context) error { return c.Complete(ctx, dir, m) }); err != nil {
+		return false, err
+	}
+	m.Common = &m.Place
+	if err := m.Write(dir); err != nil {
+		return false, err
+	}
+	return true, c.write(ctx, m, true)
+}
+
+// Complete fetches the files of a manifest that dir lacks. Unavailable large values are skipped; Update retries them.
+func (c *Copy) Complete(ctx context.Context, dir string, m *archive.Manifest) error {
+	var missing []archive.File
+	for _, f := range m.Files() {
+		if s, err := os.Stat(filepath.Join(dir, f.Name)); err != nil || s.Size() != f.Bytes {
+			missing = append(missing, f)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	c.Log.Info("fetching the history from the object storage", "place", c.Store.String(), "position", m.Place.End.String(),
+		"files", len(missing), "bytes", archive.Size(missing))
+	for i := range missing {
+		err := c.fetch(ctx, &missing[i], filepath.Join(dir, missing[i].Name))
+		if err != nil && missing[i].Large() && ctx.Err() == nil {
+			c.Log.Error("large values cannot be fetched from the object storage; statements that read them fail", "error", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inherit takes over the location and returns its manifest, or nil if it has no history.
+func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
+	for {
+		h, m, tag, err := c.head(ctx)
+		if err != nil || m == nil {
+			return nil, err
+		}
+		if system := c.System(); system != "" && h.System != "" && system != h.System {
+			return nil, fmt.Errorf("%s has the history of another primary: give this agent a different cluster.id or "+
+				"storage.url", c.Store)
+		}
+		if c.rival.tag != "" && c.rival.tag != tag && !h.Released {
+			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this agent a different cluster.id or storage.url",
+				c.Store, h.Host)
+		}
+		left, err := c.checkWriterGone(h, tag)
+		if err == nil {
+			return m, c.take(ctx, h, m, tag)
+		}
+		c.Log.Info("waiting before the history is restored", "place", c.Store.String(), "reason", err)
+		if !pace.Sleep(ctx, min(left, c.Interval)+time.Millisecond) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// fetch downloads an object to a file atomically and durably.
+func (c *Copy) fetch(ctx context.Context, f *archive.File, name string) error {
+	ctx, cancel := transferTimeout(ctx, f)
+	defer cancel()
+	if err := durable.Replace(name, 0o600, func(w *os.File) error { return c.read(ctx, f, w) }); err != nil {
+		return fmt.Errorf("fetch %s: %w", f.Name, err)
 	}
 	return nil
 }

@@ -9,10 +9,18 @@ import (
 	"strings"
 	"time"
 
+	"encoding/json"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
+	"math"
 )
+
+//go:embed statements.sql
+var statementsSQL string
+
+var statement = duckdb.Templates(statementsSQL, nil)
 
 // Columns describes a captured table. View holds its current rows, in columns c0, c1, ... of the DuckDB types in Types.
 type Columns struct {
@@ -47,16 +55,12 @@ func (s *Statistics) column(oid uint32, name string) (view string, at int, typ s
 }
 
 // RowCount counts a table's current rows.
-func (s *Statistics) RowCount(_ context.Context, oid uint32) (int64, error) {
-	base, _, _, err := s.column(oid, "")
-	if err != nil {
-		return 0, err
+func (s *Statistics) RowCount(_ context.Context, oid uint32) (n int64, err error) {
+	t, err := s.columns(oid)
+	if err == nil {
+		err = duckdb.First(s.read("SELECT count(*) FROM " + t.View)).Scan(&n)
 	}
-	rows, err := s.read("SELECT count(*) FROM " + base)
-	if err != nil {
-		return 0, err
-	}
-	return rows[0][0].(int64), nil
+	return n, err
 }
 
 func timed(typ string) bool { return typ == "DATE" || strings.HasPrefix(typ, "TIMESTAMP") }
@@ -98,9 +102,7 @@ func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (
 	if at == "" {
 		return time.Time{}, nil, sqlerr.New(sqlerr.DatatypeMismatch, "column %q holds no points in time", column)
 	}
-	rows, err := s.read(fmt.Sprintf("SELECT %[1]s::DATE AS day, count(*)::DOUBLE FROM %[2]s WHERE isfinite(%[1]s) AND "+
-		"try_cast(%[1]s AS TIMESTAMP) <= now()::TIMESTAMP "+
-		"AND %[1]s::DATE > DATE '1900-01-01' GROUP BY day ORDER BY day", at, base))
+	rows, err := s.read(statement("daily", "view", base, "at", at, "aggregates", "count(*)::DOUBLE"))
 	if err != nil || len(rows) == 0 {
 		return time.Time{}, nil, err
 	}
@@ -117,59 +119,32 @@ func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (
 }
 
 // TimeColumns describes a table's columns that hold points in time.
-func (s *Statistics) TimeColumns(_ context.Context, oid uint32) ([]forecast.TimeColumn, error) {
-	c, err := s.columns(oid)
+func (s *Statistics) TimeColumns(_ context.Context, oid uint32) (out []forecast.TimeColumn, err error) {
+	t, err := s.columns(oid)
 	if err != nil {
 		return nil, err
 	}
-	base, rel, types := c.View, c.Relation, c.Types
-	var out []forecast.TimeColumn
-	for i, typ := range types {
-		at, err := s.pointInTime(base, i, typ, rel.Columns[i].Name)
+	for i, typ := range t.Types {
+		c := forecast.TimeColumn{Name: t.Relation.Columns[i].Name}
+		at, err := s.pointInTime(t.View, i, typ, c.Name)
+		if err == nil && at != "" {
+			err = duckdb.First(s.read(statement("timeColumn", "view", t.View, "at", at))).
+				Scan(&c.Rows, &c.Nulls, &c.Future, &c.Days, &c.First, &c.Last)
+			out = append(out, c)
+		}
 		if err != nil {
 			return nil, err
 		}
-		if at == "" {
-			continue
-		}
-		rows, err := s.read(fmt.Sprintf("SELECT count(*), count(*) FILTER (%[1]s IS NULL), count(*) FILTER (%[1]s IS "+
-			"NOT NULL AND coalesce(try_cast(%[1]s AS TIMESTAMP), 'infinity') > now()::TIMESTAMP), "+
-			"count(DISTINCT %[1]s::DATE), min(try_cast(%[1]s AS TIMESTAMP)) FILTER (isfinite(%[1]s)), "+
-			"max(try_cast(%[1]s AS TIMESTAMP)) FILTER (isfinite(%[1]s)) FROM %[2]s", at, base))
-		if err != nil {
-			return nil, err
-		}
-		r := rows[0]
-		c := forecast.TimeColumn{Name: rel.Columns[i].Name, Rows: r[0].(int64), Nulls: r[1].(int64),
-			Future: r[2].(int64), Days: r[3].(int64)}
-		c.First, _ = r[4].(time.Time)
-		c.Last, _ = r[5].(time.Time)
-		out = append(out, c)
 	}
 	return out, nil
 }
 
 // ChangeCounts counts captured changes by table and bucket of time, in that order.
-func (s *Statistics) ChangeCounts(
-	_ context.Context, since time.Time, bucket time.Duration,
-) ([]forecast.ChangeBucket, error) {
+func (s *Statistics) ChangeCounts(_ context.Context, since time.Time, bucket time.Duration) ([]forecast.ChangeBucket, error) {
 	if since.IsZero() {
 		since = time.Unix(0, 0)
 	}
-	rows, err := s.read("SELECT l.oid, any_value(n.relation), to_timestamp(floor(epoch_us(l.commit_time) / $2) * $2 / "+
-		"1e6) AS b, count(*) FILTER (op = 1), "+
-		"count(*) FILTER (op = 2), count(*) FILTER (op = 3), sum(bytes)::BIGINT FROM log l JOIN (SELECT oid, "+
-		"arg_max(relation, version) AS relation FROM shapes GROUP BY oid) n "+
-		"ON n.oid = l.oid WHERE l.commit_time >= $1 GROUP BY l.oid, b ORDER BY l.oid, b", since, bucket.Microseconds())
-	if err != nil {
-		return nil, err
-	}
-	out := make([]forecast.ChangeBucket, len(rows))
-	for i, r := range rows {
-		out[i] = forecast.ChangeBucket{OID: uint32(r[0].(int64)), Relation: r[1].(string), At: r[2].(time.Time),
-			Inserts: r[3].(int64), Updates: r[4].(int64), Deletes: r[5].(int64), Bytes: r[6].(int64)}
-	}
-	return out, nil
+	return duckdb.Collect[forecast.ChangeBucket](s.read(statement("changeCounts"), since, bucket.Microseconds()))
 }
 
 //go:embed transactions.sql
@@ -184,6 +159,111 @@ func (s *Statistics) Transactions(_ context.Context, since time.Time) ([]forecas
 	out := make([]forecast.Transactions, len(rows))
 	for i, r := range rows {
 		out[i] = forecast.Transactions{Writes: strings.Split(r[0].(string), "\n"), Count: r[1].(int64)}
+	}
+	return out, nil
+}
+
+// ColumnUses returns the null counts and extremes of the requested columns, in order. created names the column with the
+// rows' creation time, or is empty. Only numbers, timestamps and text lengths have extremes.
+func (s *Statistics) ColumnUses(_ context.Context, oid uint32, requests []forecast.ColumnRequest,
+	created string) ([]forecast.ColumnUse, error) {
+	if len(requests) == 0 {
+		return nil, nil
+	}
+	base, at, typ, err := s.column(oid, created)
+	if err != nil {
+		return nil, err
+	}
+	by, err := s.pointInTime(base, at, typ, created)
+	if err != nil {
+		return nil, err
+	}
+	var aggregates []string
+	extremes := make([]string, len(requests))
+	for i, w := range requests {
+		_, at, typ, err := s.column(oid, w.Name)
+		if err != nil {
+			return nil, err
+		}
+		switch {
+		case w.Length && typ == "VARCHAR":
+			extremes[i] = fmt.Sprintf("length(c%d)::DOUBLE", at)
+		case w.Length || w.OnlyNulls:
+			extremes[i] = "NULL::DOUBLE"
+		case timed(typ):
+			extremes[i] = fmt.Sprintf("CASE WHEN isfinite(c%[1]d) THEN epoch(try_cast(c%[1]d AS TIMESTAMP)) END", at)
+		default:
+			extremes[i] = fmt.Sprintf("try_cast(c%d AS DOUBLE)", at)
+		}
+		aggregates = append(aggregates, fmt.Sprintf("count(*) - count(c%d), min(%s), max(%[2]s)", at, extremes[i]))
+	}
+
+	rows, err := s.read("SELECT " + strings.Join(aggregates, ", ") + " FROM " + base)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]forecast.ColumnUse, len(requests))
+	for i, w := range requests {
+		r := rows[0][3*i:]
+		out[i] = forecast.ColumnUse{ColumnRequest: w, Nulls: r[0].(int64), Min: finite(r[1]), Max: finite(r[2])}
+	}
+	if by == "" {
+		return out, nil
+	}
+	return out, s.usesByDay(base, by, extremes, out)
+}
+
+// usesByDay adds the running maximum per day of creation.
+func (s *Statistics) usesByDay(base, created string, extremes []string, out []forecast.ColumnUse) error {
+	rows, err := s.read(statement("daily", "view", base, "at", created, "aggregates", "max("+strings.Join(extremes, "), max(")+")"))
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	for i := range out {
+		u := &out[i]
+		u.Start = rows[0][0].(time.Time)
+		most := math.NaN()
+		for _, r := range rows {
+			for at := int(r[0].(time.Time).Sub(u.Start) / (24 * time.Hour)); len(u.Daily) < at; {
+				u.Daily = append(u.Daily, most)
+			}
+			if v := finite(r[i+1]); !math.IsNaN(v) && !(v <= most) {
+				most = v
+			}
+			u.Daily = append(u.Daily, most)
+		}
+	}
+	return nil
+}
+
+// finite returns v if it is a finite number, and otherwise NaN.
+func finite(v any) float64 {
+	if f, ok := v.(float64); ok && !math.IsInf(f, 0) {
+		return f
+	}
+	return math.NaN()
+}
+
+// SchemaStatements returns the schema changes that the event trigger reported after a time, in commit order.
+func (s *Statistics) SchemaStatements(_ context.Context, after time.Time) ([]change.Statement, error) {
+	rows, err := s.read("SELECT commit_time, xid, after FROM log WHERE op = $1 AND epoch_us(commit_time) > $2 ORDER "+
+		"BY lsn, seq", int32(change.DDL), after.UnixMicro())
+	if err != nil {
+		return nil, err
+	}
+	var out []change.Statement
+	for _, r := range rows {
+		var message struct {
+			Tag, Statement string
+			Objects        []string
+			Path           string `json:"search_path"`
+		}
+		if json.Unmarshal([]byte(r[2].(string)), &message) != nil {
+			continue // any user can send a message with the trigger's prefix
+		}
+		xid, _ := r[1].(int64)
+		out = append(out, change.Statement{At: duckdb.Time(r[0]).UTC(), XID: uint32(xid), Tag: message.Tag,
+			Text: message.Statement, Objects: message.Objects, Path: message.Path})
 	}
 	return out, nil
 }

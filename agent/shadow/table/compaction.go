@@ -76,7 +76,7 @@ func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Com
 	m.victims[endBase] = victims{of: s.Base, same: same + " AND b.lo = v.lo", find: fmt.Sprintf("%sb.lo, min(e.hi) AS hi FROM "+
 		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended, t.Layout().sameKey())}
 	m.victims[endNewer] = victims{of: s.Newer, same: same + " AND b.m = v.m", find: fmt.Sprintf("%sb.m, e.hi FROM %s b JOIN %s",
-		rows, s.Newer, t.Layout().newerEnds(newer, ended))}
+		rows, s.Newer, t.Layout().withDeltasIn("newerEnds", newer, ended))}
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	t.compaction = m
 	return m

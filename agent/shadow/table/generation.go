@@ -8,6 +8,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -36,11 +37,7 @@ func (g *Generation) Define(cols []int) string {
 	if cols == nil {
 		cols = g.columnIndexes()
 	}
-	var b strings.Builder
-	for _, i := range cols {
-		fmt.Fprintf(&b, "c%d %s, ", i, g.Types[i])
-	}
-	return b.String()
+	return quote.Join(cols, "", func(i int) string { return fmt.Sprintf("c%d %s, ", i, g.Types[i]) })
 }
 
 // NextGen describes the next generation for a table definition.
@@ -69,15 +66,12 @@ func (g *Generation) Create(oid uint32, keys []int) []string {
 // ExportColumns lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
 // is split into its three parts.
 func (g *Generation) ExportColumns(more ...string) string {
-	return g.converted("CASE WHEN %[1]s IS NOT NULL THEN {'months': (date_part('year', %[1]s) * 12 + "+
-		"date_part('month', %[1]s))::INTEGER, 'days': date_part('day', %[1]s)::INTEGER, "+
-		"'us': date_part('hour', %[1]s)::BIGINT * 3600000000 + date_part('minute', %[1]s)::BIGINT * 60000000 "+
-		"+ date_part('microseconds', %[1]s)::BIGINT} END AS %[1]s", more)
+	return g.converted("exportInterval", more)
 }
 
 // ImportColumns is the reverse of ExportColumns.
 func (g *Generation) ImportColumns(more ...string) string {
-	return g.converted("to_months(%[1]s.months) + to_days(%[1]s.days) + to_microseconds(%[1]s.us) AS %[1]s", more)
+	return g.converted("importInterval", more)
 }
 
 func (g *Generation) converted(interval string, more []string) string {
@@ -85,7 +79,7 @@ func (g *Generation) converted(interval string, more []string) string {
 	for i, typ := range g.Types {
 		cols[i] = fmt.Sprintf("c%d", i)
 		if typ == "INTERVAL" {
-			cols[i] = fmt.Sprintf(interval, cols[i])
+			cols[i] = expression(interval, "c", cols[i]) + " AS " + cols[i]
 		}
 	}
 	return strings.Join(append(cols, more...), ", ")
@@ -215,13 +209,15 @@ func (w Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 
 // knownUntil returns until when the stored rows were certain, now that they are replaced, and any gap that this closes.
 func (w Writer) knownUntil(version int32, looked, at Mark) (last Mark, closed *gap) {
-	if w.t.Version > 0 {
-		closed = w.closeLoss(w.t.Shape(), w.t.ShapeVersion(version), at)
+	if w.t.Version == 0 || w.t.Lost == nil {
+		return w.t.lastSeen(looked), nil
 	}
-	if closed != nil {
-		return closed.From, closed
+	g := gap{From: w.t.Lost.Looked, To: at}
+	if SameShape(w.t.Shape(), w.t.ShapeVersion(version)) && !w.t.Lost.Missed {
+		g.From = w.t.Lost.Stored
 	}
-	return w.t.lastSeen(looked), nil
+	w.t.Lost, w.t.Gaps = nil, append(w.t.Gaps, g)
+	return g.From, &g
 }
 
 const unlogged = "its changes are not in the log: it is read again when they show"
@@ -379,7 +375,7 @@ func (t *Table) Exports() (all []Export) {
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.ExportColumns("lo")+" FROM "+s.Base, "SELECT "+g.ExportColumns("lo", "hi")+" FROM "+s.Past
 		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
-			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.Layout().currentWithDeltas() + ")"
+			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.Layout().withDeltas("current") + ")"
 			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM (" + t.Layout().uncompacted(g) + ") WHERE " +
 				kept("lo", "hi", t.Expired)
 		}
@@ -394,14 +390,10 @@ func (w Writer) Restore(fill func(name, columns string) error) error {
 	for i := range w.t.Gens {
 		g, s := &w.t.Gens[i], w.t.Gens[i].Stored(w.t.OID)
 		err := w.conn.ExecAll(g.Create(w.t.OID, Keys(w.t.ShapeVersion(g.Version)))...)
-		if err == nil && w.t.fullyExpired(g) {
-			continue
-		}
-		if err == nil {
-			err = fill(s.Past, g.ImportColumns("lo", "hi"))
-		}
-		if err == nil {
-			err = fill(s.Base, g.ImportColumns("lo"))
+		if err == nil && !w.t.fullyExpired(g) {
+			if err = fill(s.Past, g.ImportColumns("lo", "hi")); err == nil {
+				err = fill(s.Base, g.ImportColumns("lo"))
+			}
 		}
 		if err != nil {
 			return err

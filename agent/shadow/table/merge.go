@@ -87,11 +87,7 @@ func rewriteSmall(w *duckdb.Conn, tables ...string) error {
 	return nil
 }
 
-func (f *merger) adds(table string) {
-	if !slices.Contains(f.added, table) {
-		f.added = append(f.added, table)
-	}
-}
+func (f *merger) adds(table string) { f.added = union(f.added, []string{table}) }
 
 func (f *merger) reset() { f.made, f.ended, f.slots, f.newest = nil, nil, map[string]int{}, nil }
 
@@ -224,39 +220,12 @@ func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []i
 // endEqual ends one equal row of a keyless table for each row of ended, at the commit in its column n. ended has at
 // most most rows. Columns in large may hold references.
 func (w Writer) endEqual(ended string, most int64, large []int) error {
-	s := w.t.Stored()
-	return w.conn.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+findEqual(s.Base, ended, w.t.Current().Types, large),
+	s, g := w.t.Stored(), w.t.Current()
+	find := statement("findEqual", "base", s.Base, "ended", ended, "types", g.Types,
+		"b", g.keyed("b", g.columnIndexes(), large), "w", g.keyed("w", g.columnIndexes(), large))
+	return w.conn.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+find,
 		duckdb.InsertSQL(s.Past, "SELECT b.*, v.n FROM "+s.Base+" b JOIN victims v ON b.rowid = v.r WHERE b.lo < v.n", most),
 		"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM victims)", "DROP TABLE victims")
-}
-
-// findEqual pairs each deleted row with a distinct equal row of a keyless table. Rows are equal if PostgreSQL prints
-// them alike, so 0 differs from -0 and a month from 30 days. DuckDB's equality is used as a prefilter. Floats and
-// intervals are then compared as text, because a window function may substitute equal values for each other.
-func findEqual(base, ended string, types []string, large []int) string {
-	var exact, names, alike, same strings.Builder
-	for i, typ := range types {
-		value, b, w := fmt.Sprintf("c%d", i), fmt.Sprintf("b.c%d", i), fmt.Sprintf("w.c%d", i)
-		switch {
-		case typ == "FLOAT" || typ == "DOUBLE" || typ == "INTERVAL":
-			value += "::VARCHAR"
-		case slices.Contains(large, i):
-			value, b, w = compared(value, typ), compared(b, typ), compared(w, typ)
-		}
-		if i > 0 {
-			names.WriteString(", ")
-		}
-		fmt.Fprintf(&exact, ", %s AS e%d", value, i)
-		fmt.Fprintf(&names, "e%d", i)
-		fmt.Fprintf(&alike, " AND %s IS NOT DISTINCT FROM %s", b, w)
-		fmt.Fprintf(&same, " AND b.e%[1]d IS NOT DISTINCT FROM w.e%[1]d", i)
-	}
-	return fmt.Sprintf(`WITH wanted AS (FROM %[6]s),
-		w AS (SELECT *, row_number() OVER (PARTITION BY %[1]s ORDER BY n) AS k FROM (SELECT n%[2]s FROM wanted)),
-		b AS (SELECT *, row_number() OVER (PARTITION BY %[1]s ORDER BY lo, r) AS k
-			FROM (SELECT rowid AS r, lo%[2]s FROM (SELECT b.rowid, b.* FROM %[3]s b SEMI JOIN wanted w ON true%[4]s)))
-		SELECT b.r, w.n FROM b JOIN w ON b.k = w.k%[5]s`, names.String(), exact.String(), base, alike.String(), same.String(),
-		ended)
 }
 
 // load appends the wanted new versions to a table, with lo and the optional column last, and returns their number.
@@ -304,17 +273,17 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 // SetRow sets the first columns of an appender's current row.
 func SetRow(w *duckdb.Appender, row []change.Value) error {
 	for i := range row {
+		var err error
 		switch row[i].State {
 		case change.Set:
-			if err := w.Text(i, row[i].Text); err != nil {
-				return err
-			}
+			err = w.Text(i, row[i].Text)
 		case change.Binary:
-			if err := w.Binary(i, row[i].Text); err != nil {
-				return err
-			}
+			err = w.Binary(i, row[i].Text)
 		default:
 			w.Null(i)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -332,7 +301,7 @@ func sqlValues(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value,
 
 // sqlValuesFrom is like sqlValues, but gets each row and number from a function.
 func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
-	tell func(k int) ([]change.Value, int64, error)) (*duckdb.Values, error) {
+	get func(k int) ([]change.Value, int64, error)) (*duckdb.Values, error) {
 	names, types := make([]string, len(cols)+1), make([]string, len(cols)+1)
 	for i, j := range cols {
 		names[i], types[i] = fmt.Sprintf("c%d", j), g.Types[j]
@@ -343,7 +312,7 @@ func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 		return nil, err
 	}
 	for k := range rows {
-		row, n, err := tell(k)
+		row, n, err := get(k)
 		for i := 0; i < len(cols) && err == nil; i++ {
 			if v := &row[cols[i]]; v.State == change.Set {
 				err = w.Text(i, v.Text)
@@ -373,7 +342,7 @@ func (w Writer) Merge(p *Pending, direct int64) error {
 }
 
 // Correct inserts each row times[k] times, or ends that many equal rows if the count is negative. Values are in the
-// format of outText.
+// format of outText in values.sql.
 func (w Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	if len(rows) == 0 {
 		return nil

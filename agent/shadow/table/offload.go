@@ -43,21 +43,12 @@ func (h History) historySource(g *Generation, from, to history.LSN) string {
 	parts := []string{"FROM " + here}
 	for i := range h.t.Away {
 		if a := &h.t.Away[i]; a.N == g.N && a.First <= to && a.Last > from {
-			parts = append(parts, "SELECT "+g.typed("lo", "hi")+" FROM (SELECT "+g.ImportColumns("lo", "hi")+" FROM "+
-				h.log.Fetch(a)+")")
+			parts = append(parts, statement("offloaded", "types", g.Types, "columns", g.ImportColumns("lo", "hi"),
+				"file", h.log.Fetch(a)))
 		}
 	}
 	if len(parts) == 1 {
 		return here
 	}
 	return "(" + strings.Join(parts, " UNION ALL ") + ")"
-}
-
-// typed lists the columns, cast to their storage types, which Parquet may lack, followed by the LSN columns.
-func (g *Generation) typed(positions ...string) string {
-	cols := make([]string, len(g.Types), len(g.Types)+len(positions))
-	for i, typ := range g.Types {
-		cols[i] = fmt.Sprintf("c%d::%s AS c%[1]d", i, typ)
-	}
-	return strings.Join(append(cols, positions...), ", ")
 }

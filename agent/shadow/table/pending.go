@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
@@ -48,16 +47,6 @@ func (tl *Pending) note(e *Entry) {
 	}
 	if e.After != nil {
 		tl.latest[string(e.After.key(nil, k))] = e.After
-	}
-}
-
-func (tl *Pending) index() {
-	if tl.latest != nil {
-		return
-	}
-	tl.latest = map[string]Packed{}
-	for i := range tl.Entries {
-		tl.note(&tl.Entries[i])
 	}
 }
 
@@ -173,7 +162,12 @@ func replaced[Row ~[]V, V any](before, after Row) Row {
 
 // find returns the newest version of a row by its key, or nil.
 func (tl *Pending) find(w Writer, key string, txs []change.Tx, i int) ([]change.Value, error) {
-	tl.index()
+	if tl.latest == nil {
+		tl.latest = map[string]Packed{}
+		for i := range tl.Entries {
+			tl.note(&tl.Entries[i])
+		}
+	}
 	if row, ok := tl.latest[key]; ok {
 		return row.Values()
 	}
@@ -223,7 +217,9 @@ func (tl *Pending) fetch(w Writer, txs []change.Tx, from int) error {
 	}
 	defer wanted.Close()
 	size := 1
-	sql := fetchSQL(w.t, wanted.SQL("w"), cols)
+	l := w.t.Layout()
+	sql := statement("fetch", "types", w.t.Current().Types, "wanted", wanted.SQL("w"), "rows", l.Referring(),
+		"on", l.match("b", "w", cols))
 	err = w.conn.Each(context.Background(), sql, nil, func(cols []result.Column, i int) error {
 		row := make([]change.Value, len(cols)-1)
 		for j := range row {
@@ -236,23 +232,4 @@ func (tl *Pending) fetch(w Writer, txs []change.Tx, from int) error {
 	})
 	w.t.fetchRows = max(1, min(fetchBytes*len(want)/size, max(most, 8*len(want))))
 	return err
-}
-
-// fetchSQL selects each wanted key's number and every column that can hold a TOAST value, in text format.
-func fetchSQL(t *Table, wanted string, keys []int) string {
-	var b strings.Builder
-	b.WriteString("SELECT w.n")
-	for i, typ := range t.Current().Types {
-		switch {
-		case typ == "VARCHAR":
-			fmt.Fprintf(&b, ", b.c%d", i)
-		case typ == "BLOB":
-			fmt.Fprintf(&b, ", '\\x' || lower(hex(b.c%d))", i)
-		case strings.HasPrefix(typ, "DECIMAL"):
-			fmt.Fprintf(&b, ", b.c%d::VARCHAR", i)
-		default:
-			b.WriteString(", NULL::VARCHAR")
-		}
-	}
-	return b.String() + " FROM " + wanted + " JOIN " + t.Layout().Referring() + " b ON " + t.Layout().match("b", "w", keys)
 }

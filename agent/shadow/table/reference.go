@@ -91,11 +91,6 @@ func (r Reference) Text(bytea bool) []byte {
 	return []byte(r.String())
 }
 
-// reading returns SQL that resolves the references in a column. Package shadow defines the function.
-func reading(column, typ string) string {
-	return ValueFunctions[typ] + "(" + column + ")"
-}
-
 // compared returns SQL for comparing a column that may hold references. Large values that releases before format 4
 // stored inline are converted to their references.
 func compared(column, typ string) string {
@@ -148,7 +143,7 @@ func (l Layout) large(g *Generation) (cols []int) {
 func (l Layout) column(g *Generation, i int) string {
 	c := fmt.Sprintf("c%d", i)
 	if slices.Contains(l.large(g), i) {
-		return reading(c, g.Types[i])
+		return ValueFunctions[g.Types[i]] + "(" + c + ")"
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -41,15 +42,7 @@ func (r *Relabeling) Back() *Relabeling {
 
 // Affects reports whether the texts of a type, or of a type that it contains, change.
 func (r *Relabeling) Affects(typ uint32) bool {
-	if len(r.Texts[typ]) > 0 || r.Was[typ].Kind != 0 {
-		return true
-	}
-	for _, of := range r.Made[typ].Of {
-		if r.Affects(of) {
-			return true
-		}
-	}
-	return false
+	return len(r.Texts[typ]) > 0 || r.Was[typ].Kind != 0 || slices.ContainsFunc(r.Made[typ].Of, r.Affects)
 }
 
 // Value returns a value's text as the primary now prints it.
@@ -70,19 +63,8 @@ func (r *Relabeling) Value(typ uint32, text string) string {
 		return r.Value(m.Of[0], text)
 	case 'a':
 		return r.items(text, "{},", func(int) uint32 { return m.Of[0] })
-	case 'm':
-		var b strings.Builder // the ranges in a multirange are not quoted
-		for i := 0; i < len(text); {
-			n := rangeEnd(text[i:])
-			if n == 0 {
-				b.WriteByte(text[i])
-				i++
-				continue
-			}
-			b.WriteString(r.Value(m.Of[0], text[i:i+n]))
-			i += n
-		}
-		return b.String()
+	case 'm': // the ranges in a multirange are not quoted
+		return rangePattern.ReplaceAllStringFunc(text, func(one string) string { return r.Value(m.Of[0], one) })
 	case 'r':
 		return r.items(text, "()[],", func(int) uint32 { return m.Of[0] })
 	}
@@ -143,26 +125,8 @@ func (r *Relabeling) composite(text string, was, now change.ContainerType) strin
 	return "(" + strings.Join(out, ",") + ")"
 }
 
-// rangeEnd returns the length of the range at the start of text, or 0.
-func rangeEnd(text string) int {
-	if text[0] != '(' && text[0] != '[' {
-		return 0
-	}
-	quoted := false
-	for i := 1; i < len(text); i++ {
-		switch text[i] {
-		case '\\':
-			i++
-		case '"':
-			quoted = !quoted
-		case ')', ']':
-			if !quoted {
-				return i + 1
-			}
-		}
-	}
-	return 0
-}
+// rangePattern matches a range, in which quotes and backslashes protect the delimiters.
+var rangePattern = regexp.MustCompile(`(?s)[(\[](?:\\.|"(?:\\.|[^"\\])*"|[^"\\)\]])*[)\]]`)
 
 // items relabels the elements of an array, composite or range. structure holds the delimiters, and typ returns the type
 // of element n.
@@ -234,18 +198,14 @@ func quoteItem(s, structure string) string {
 
 // Relabel changes the texts in every generation.
 func (w Writer) Relabel(r *Relabeling) error {
-	compacted := false
 	for i := range w.t.Gens {
 		g := &w.t.Gens[i]
 		for k, c := range w.t.ShapeVersion(g.Version).Columns {
 			if g.Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {
 				continue
 			}
-			if !compacted {
-				if err := w.Compact(); err != nil {
-					return err
-				}
-				compacted = true
+			if err := w.Compact(); err != nil { // does nothing the second time
+				return err
 			}
 			for _, name := range []string{g.Stored(w.t.OID).Base, g.Stored(w.t.OID).Past} {
 				if err := relabelColumn(w.conn, name, k, c.TypeOID, r); err != nil {
@@ -257,34 +217,29 @@ func (w Writer) Relabel(r *Relabeling) error {
 	return nil
 }
 
-func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabeling) error {
-	pairs := r.Texts[typ]
-	if pairs == nil {
-		pairs = map[string]string{}
-		rows, err := w.Rows(fmt.Sprintf("SELECT DISTINCT c%d FROM %s WHERE c%[1]d IS NOT NULL", k, table))
-		if err != nil {
-			return err
-		}
-		for _, row := range rows {
-			old := row[0].(string)
-			if now := r.Value(typ, old); now != old {
-				pairs[old] = now
-			}
+func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabeling) (err error) {
+	texts := slices.Collect(maps.Keys(r.Texts[typ]))
+	if r.Texts[typ] == nil {
+		texts, err = duckdb.Collect[string](w.Rows(fmt.Sprintf("SELECT DISTINCT c%d FROM %s WHERE c%[1]d IS NOT NULL", k, table)))
+	}
+	var pairs [][]any
+	for _, old := range texts {
+		if now := r.Value(typ, old); now != old {
+			pairs = append(pairs, []any{old, now})
 		}
 	}
-	if len(pairs) == 0 {
-		return nil
+	if err != nil || pairs == nil {
+		return err
 	}
-	var rows [][]change.Value
-	for old, now := range pairs {
-		rows = append(rows, []change.Value{{State: change.Set, Text: []byte(old)}, {State: change.Set, Text: []byte(now)}})
-	}
-	texts := &Generation{Types: []string{"VARCHAR", "VARCHAR"}}
-	changed, err := sqlValues(w, texts, texts.columnIndexes(), rows, nil)
+
+	changed, err := w.Values([]string{"c0", "c1"}, []string{"VARCHAR", "VARCHAR"})
 	if err != nil {
 		return err
 	}
 	defer changed.Close()
+	if err := changed.AddAll(pairs); err != nil {
+		return err
+	}
 	return w.Exec(fmt.Sprintf("UPDATE %s SET c%d = r.c1 FROM %s WHERE %[1]s.c%[2]d = r.c0", table, k, changed.SQL("r")))
 }
 

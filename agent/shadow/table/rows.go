@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -110,12 +111,7 @@ func (l Layout) present(unread []string) (r Rows) {
 	return r
 }
 
-func selected(cols []string) string {
-	if len(cols) == 0 {
-		return "1"
-	}
-	return strings.Join(cols, ", ")
-}
+func selected(cols []string) string { return cmp.Or(strings.Join(cols, ", "), "1") }
 
 // list formats each column index with a pattern such as "c%d, ".
 func list(form string, cols []int) string {
@@ -180,11 +176,8 @@ func beforeChrist(text, typ string) string {
 	if !before || typ != "DATE" && !strings.HasPrefix(typ, "TIMESTAMP") {
 		return text
 	}
-	date, rest, timed := strings.Cut(day, " ")
-	if date += " (BC)"; timed {
-		date += " " + rest
-	}
-	return date
+	date, clock, _ := strings.Cut(day, " ")
+	return strings.TrimSpace(date + " (BC) " + clock)
 }
 
 // Snapshot describes the commits that a snapshot shows: all up to an LSN, except for the hidden ones.
@@ -198,11 +191,8 @@ func (v Snapshot) Contains(column string) string {
 	if len(v.Hidden) == 0 {
 		return fmt.Sprintf("(%s <= %d)::INTEGER", column, uint64(v.UpTo))
 	}
-	list := make([]string, len(v.Hidden))
-	for i, l := range v.Hidden {
-		list[i] = fmt.Sprint(uint64(l))
-	}
-	return fmt.Sprintf("(%s <= %d AND %[1]s NOT IN (%[3]s))::INTEGER", column, uint64(v.UpTo), strings.Join(list, ", "))
+	hidden := quote.List(v.Hidden, func(l history.LSN) string { return fmt.Sprint(uint64(l)) })
+	return fmt.Sprintf("(%s <= %d AND %[1]s NOT IN (%[3]s))::INTEGER", column, uint64(v.UpTo), hidden)
 }
 
 // counted selects each version with its count in a snapshot. Older generations ended earlier and are not read.
@@ -258,44 +248,9 @@ var ErrMoved = errors.New("the table's rows in this snapshot can no longer be de
 // Summary returns the SELECT of the table's row in foreshadow.tables.
 func (t *Table) Summary(merged history.LSN) string {
 	rel := t.Shape()
-	old := ""
-	for i := range t.Away {
-		old += fmt.Sprintf(" + %d", t.Away[i].Rows)
-	}
-	for i := range t.Gens {
-		old += " + (SELECT count(*) FROM " + t.Gens[i].Stored(t.OID).Past + ")"
-	}
-	if Keys(rel) != nil {
-		old += " + (SELECT count(*) FROM " + t.Stored().Newer + ")"
-	}
-	return fmt.Sprintf("SELECT %s, %d::UINTEGER, %d::INTEGER, %s, (SELECT count(*) FROM %s), (SELECT count(*) FROM "+
-		"%s)%s, %d::UBIGINT, %s::VARCHAR", quote.Standard(QualifiedName(rel)), t.OID, t.Version,
-		quote.Standard(identityNames[rel.Identity]), t.Stored().View, t.Stored().Base, old, uint64(merged), t.remark())
+	return statement("summary", "t", t, "name", QualifiedName(rel), "identity", identityNames[rel.Identity],
+		"keyed", Keys(rel) != nil, "merged", merged, "asText", strings.Join(t.AsText, ", "))
 }
 
 var identityNames = map[change.Identity]string{change.IdentityDefault: "default", change.IdentityFull: "full",
 	change.IdentityIndex: "index", change.IdentityNothing: "nothing"}
-
-// remark returns the table's notes as an SQL literal.
-func (t *Table) remark() string {
-	var notes []string
-	if t.Note != "" {
-		notes = append(notes, t.Note)
-	}
-	if !t.Synced && t.Dropped == 0 && t.Note == "" {
-		notes = append(notes, "being copied")
-	}
-	if len(t.AsText) > 0 {
-		notes = append(notes, "kept as text: "+strings.Join(t.AsText, ", "))
-	}
-	if t.Octal {
-		notes = append(notes, "has text that is not valid UTF-8, whose bytes are shown in octal digits")
-	}
-	if t.Unknown > 0 {
-		notes = append(notes, fmt.Sprintf("%d large values of its changes are not known", t.Unknown))
-	}
-	if notes == nil {
-		return "NULL"
-	}
-	return quote.Standard(strings.Join(notes, "; "))
-}

@@ -12,13 +12,8 @@ import (
 
 // SameShape reports whether two definitions have the same name, replica identity and columns.
 func SameShape(a, b *change.Relation) bool {
-	if a.Schema != b.Schema || a.Name != b.Name || a.Identity != b.Identity {
-		return false
-	}
-	return slices.EqualFunc(a.Columns, b.Columns, func(x, y change.Column) bool {
-		return x.Name == y.Name && x.TypeOID == y.TypeOID && x.TypMod == y.TypMod && x.AttNum == y.AttNum &&
-			(x.Key == y.Key || a.Identity == change.IdentityFull)
-	})
+	return alike(a, b) && a.Identity == b.Identity && (a.Identity == change.IdentityFull ||
+		slices.EqualFunc(a.Columns, b.Columns, func(x, y change.Column) bool { return x.Key == y.Key }))
 }
 
 // alike reports whether two definitions look the same to a reader.
@@ -65,7 +60,7 @@ func FieldType(c *change.Column) types.Type { return types.Of(c.TypeOID, c.TypMo
 // matches, they are the same columns in the same order. For a dropped table, columns are matched by name and type.
 func Numbered(rel, before *change.Relation) *change.Relation {
 	var kept []change.Column
-	gone := rel.Later == nil && slices.ContainsFunc(rel.Columns, func(c change.Column) bool { return unnumbered(&c) })
+	gone := rel.Later == nil && slices.ContainsFunc(rel.Columns, unnumbered)
 	if gone && slices.EqualFunc(rel.Columns, before.Columns, func(x, y change.Column) bool {
 		return x.Name == y.Name && x.TypeOID == y.TypeOID && x.TypMod == y.TypMod
 	}) {
@@ -82,8 +77,7 @@ func Numbered(rel, before *change.Relation) *change.Relation {
 	r := *rel
 	r.Columns, r.Later = slices.Clone(rel.Columns), nil
 	for i := range r.Columns {
-		r.Columns[i].AttNum, r.Columns[i].Missing, r.Columns[i].Rewrite = kept[i].AttNum, kept[i].Missing,
-			kept[i].Rewrite
+		r.Columns[i].AttNum, r.Columns[i].Missing, r.Columns[i].Rewrite = kept[i].AttNum, kept[i].Missing, kept[i].Rewrite
 	}
 	return &r
 }
@@ -130,8 +124,7 @@ func columnMapping(from, to *change.Relation) (plan []int, ok bool) {
 		if j >= 0 && (from.Columns[j].TypeOID != c.TypeOID || from.Columns[j].TypMod != c.TypMod) {
 			return nil, false
 		}
-		if j < 0 && c.Rewrite || unnumbered(c) != slices.ContainsFunc(from.Columns,
-			func(o change.Column) bool { return unnumbered(&o) }) {
+		if j < 0 && c.Rewrite || unnumbered(*c) != slices.ContainsFunc(from.Columns, unnumbered) {
 			return nil, false
 		}
 		plan[i] = j
@@ -181,7 +174,7 @@ func SchemaRenamed(a, b *change.Relation) bool {
 	return SameShape(&r, b)
 }
 
-func unnumbered(c *change.Column) bool { return c.AttNum == 0 }
+func unnumbered(c change.Column) bool { return c.AttNum == 0 }
 
 // origin finds an old column by attribute number, which survives a rename, or by name if a number is unknown.
 func origin(from *change.Relation, c *change.Column) int {
@@ -238,4 +231,55 @@ func (t *Table) events(began Mark) (all []forecast.SchemaEvent) {
 			Relation: QualifiedName(t.shapeOf(len(t.Epochs) - 1)), Kind: "drop_table"})
 	}
 	return all
+}
+
+// Generated is a generated column. Its expression is known to be unchanged from Since on; zero means always.
+type Generated struct {
+	change.Generated
+	Since Mark
+}
+
+// unknown is the hash of an expression that was seen only on another server.
+const unknown = 0
+
+// Transfer prepares for a new server, whose expression hashes differ. The expressions are assumed to be unchanged.
+func (t *Table) Transfer() {
+	t.Generated = slices.Clone(t.Generated)
+	for i := range t.Generated {
+		t.Generated[i].Expression, t.Changed = unknown, true
+	}
+}
+
+// Compute records the generated columns that the catalog showed at a time, and reports whether they changed.
+func (t *Table) Compute(all []change.Generated, at Mark) bool {
+	var noted []Generated
+	for _, c := range all {
+		g := Generated{c, at}
+		i := slices.IndexFunc(t.Generated, func(o Generated) bool { return o.AttNum == c.AttNum })
+		if i < 0 {
+			g.Since = t.had(c.AttNum, at)
+		} else if was := t.Generated[i].Expression; was == c.Expression || was == unknown {
+			g.Since = t.Generated[i].Since
+		}
+		noted = append(noted, g)
+	}
+	if slices.Equal(noted, t.Generated) {
+		return false
+	}
+	t.Generated, t.Changed = noted, true
+	return true
+}
+
+// had returns since when a table is known to have had a column: its first epoch with that many columns, or else at.
+func (t *Table) had(number int16, at Mark) Mark {
+	for i, e := range t.Epochs {
+		if trace := t.shapeOf(i).Trace; trace == nil || trace.Width < number {
+			continue
+		}
+		if i == 0 {
+			return Mark{}
+		}
+		return e.In
+	}
+	return at
 }

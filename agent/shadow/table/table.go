@@ -216,19 +216,6 @@ func (t *Table) SetLogged(logged bool, looked Mark) (had bool) {
 	return had
 }
 
-// closeLoss ends a loss with a new copy, and returns the resulting gap.
-func (w Writer) closeLoss(old, now *change.Relation, at Mark) *gap {
-	if w.t.Lost == nil {
-		return nil
-	}
-	g := gap{From: w.t.Lost.Looked, To: at}
-	if SameShape(old, now) && !w.t.Lost.Missed {
-		g.From = w.t.Lost.Stored
-	}
-	w.t.Lost, w.t.Gaps = nil, append(w.t.Gaps, g)
-	return &g
-}
-
 // maxAwaited is the number of transactions that a copy is checked against. Fewer can be streamed but invisible at once.
 const maxAwaited = 1000
 

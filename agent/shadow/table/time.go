@@ -2,6 +2,7 @@ package table
 
 import (
 	_ "embed"
+	"math"
 	"time"
 
 	"foreshadow/agent/shadow/change"
@@ -18,6 +19,14 @@ type Mark struct {
 
 // After reports whether m is later than o. The time breaks ties, because it advances while the WAL is idle.
 func (m Mark) After(o Mark) bool { return m.LSN > o.LSN || m.LSN == o.LSN && m.Time.After(o.Time) }
+
+// covering returns the greater LSN and the later time of two marks.
+func (m Mark) covering(o Mark) Mark {
+	if m.LSN = max(m.LSN, o.LSN); o.Time.After(m.Time) {
+		m.Time = o.Time
+	}
+	return m
+}
 
 // notAfter reports whether a point in time is not after a mark. PostgreSQL reports the LSN after the last WAL byte.
 func notAfter(a history.AsOf, m Mark) bool {
@@ -69,21 +78,14 @@ func SurelyCommitted(read Read, at time.Time) (Mark, error) {
 // lastCommit reads only the part of the change log around a time. DuckDB skips row groups by their minimum and maximum,
 // but only for a constant bound or a top-1 query, so each bound is found by a separate statement.
 func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
-	bound := func(otherwise history.LSN, sql string, args ...any) uint64 {
-		var rows [][]any
-		if err == nil {
-			rows, err = read(sql, args...)
-		}
-		if len(rows) == 0 {
-			return uint64(otherwise)
-		}
-		return uint64(rows[0][0].(int64))
+	later, near := uint64(math.MaxUint64), uint64(0)
+	if err := duckdb.First(read("SELECT lsn FROM log WHERE commit_time > $1 AND commit_time <= $2 ORDER BY lsn LIMIT 1",
+		at.Add(maxCommitDisorder), time.Now())).Scan(&later); err != nil {
+		return m, false, err
 	}
-	later := bound(^history.LSN(0), "SELECT lsn FROM log WHERE commit_time > $1 AND commit_time <= $2 ORDER BY lsn LIMIT 1",
-		at.Add(maxCommitDisorder), time.Now())
 	// Avoid the view log, which DuckDB would scan from the start. Its extra rows are older.
-	near := bound(0, "SELECT lsn FROM changes WHERE commit_time <= $1 AND lsn < $2 ORDER BY commit_time DESC LIMIT 1", at, later)
-	if err != nil {
+	if err := duckdb.First(read("SELECT lsn FROM changes WHERE commit_time <= $1 AND lsn < $2 ORDER BY commit_time DESC LIMIT 1",
+		at, later)).Scan(&near); err != nil {
 		return m, false, err
 	}
 	rows, err := read(lastCommitSQL, at, later, near)
@@ -169,13 +171,7 @@ func (t *Table) lastSeen(looked Mark) Mark {
 	if e := t.Epochs.Last(); e != nil {
 		m = e.In
 	}
-	for _, o := range []Mark{looked, t.Used} {
-		m.LSN = max(m.LSN, o.LSN)
-		if o.Time.After(m.Time) {
-			m.Time = o.Time
-		}
-	}
-	return m
+	return m.covering(looked).covering(t.Used)
 }
 
 // beginEpoch ends the current epoch at last, and begins one for the current generation and version. It also revives a dropped

@@ -48,18 +48,19 @@ func (h History) versions(p history.Ref) (Rows, error) {
 	for k, name := range r.Names {
 		value := fmt.Sprintf("v.c%d", k)
 		if slices.Contains(h.t.Large, name) && ValueFunctions[r.Types[k]] != "" {
-			value = reading(value, r.Types[k])
+			value = ValueFunctions[r.Types[k]] + "(" + value + ")"
 		}
 		cols += fmt.Sprintf("%s AS %s, ", value, quote.Ident(types.Column(name)))
 	}
-	begin := fmt.Sprintf("greatest(v.lo, %d)", uint64(h.t.Since))
-	r.SQL = fmt.Sprintf("WITH m AS (%s) SELECT %scoalesce(%s, f.at) AS valid_from, coalesce(%s, u.at) AS valid_to, "+
-		"v.lo AS valid_from_lsn, v.hi AS valid_to_lsn FROM (%s) v "+
-		"ASOF LEFT JOIN m f ON %s >= f.lsn ASOF LEFT JOIN m u ON v.hi >= u.lsn", h.times(), cols,
-		h.committed(begin), h.committed("v.hi"), strings.Join(parts, " UNION ALL "), begin)
-	if to < from {
-		r.SQL += " WHERE false"
+	marks := []Mark{{LSN: h.t.Since, Time: h.t.SinceTime}}
+	for _, e := range h.t.Epochs {
+		marks = append(marks, e.In)
 	}
+	if h.t.Dropped != 0 {
+		marks = append(marks, h.t.droppedAt())
+	}
+	r.SQL = statement("versions", "t", h.t, "columns", cols, "rows", strings.Join(parts, " UNION ALL "), "marks", marks,
+		"empty", to < from)
 	r.Names, r.Types = append(r.Names, validity.Names...), append(r.Types, validity.Types...)
 	return r, nil
 }
@@ -133,31 +134,4 @@ func (h History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 		cols += fmt.Sprintf("%s::%s AS c%d, ", value, r.Types[k], k)
 	}
 	return cols, nil
-}
-
-// committed returns SQL for the time of the table's commit at an LSN, or NULL. DuckDB evaluates it only for rows that
-// pass the statement's conditions.
-func (h History) committed(lsn string) string {
-	return fmt.Sprintf("(SELECT min(commit_time) FROM log WHERE oid = %d AND lsn = %s)", h.t.OID, lsn)
-}
-
-// times returns a SELECT of the times of LSNs that are not commits: the table's copies, column changes and renewals.
-// For renewals by earlier releases, only the preceding commits are known.
-func (h History) times() string {
-	var parts []string
-	if h.t.Renewed.LSN > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT lsn, min(commit_time) AS at FROM log WHERE oid = %d GROUP BY lsn", h.t.OID),
-			fmt.Sprintf("SELECT lsn, read_at FROM renewals WHERE oid = %d", h.t.OID))
-	}
-	marks := []Mark{{LSN: h.t.Since, Time: h.t.SinceTime}}
-	for _, e := range h.t.Epochs {
-		marks = append(marks, e.In)
-	}
-	if h.t.Dropped != 0 {
-		marks = append(marks, h.t.droppedAt())
-	}
-	for _, m := range marks {
-		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT AS lsn, TIMESTAMPTZ '%s' AS at", uint64(m.LSN), formatTime(m.Time)))
-	}
-	return strings.Join(parts, " UNION ALL ")
 }

@@ -5,12 +5,14 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/quote"
 )
 
@@ -66,7 +68,7 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 	}
 	rel := &j.table.Relation
 	rows := map[uint64]*rowCount{}
-	key := keyColumns(rel)
+	key := table.PrimaryKey(rel)
 	shown := shownColumns(rel, key)
 	if err := fetchPrimary(ctx, l, j, shown, wanted, rows); err != nil {
 		return err
@@ -95,16 +97,6 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 	return nil
 }
 
-func keyColumns(rel *change.Relation) []int {
-	var out []int
-	for i, c := range rel.Columns {
-		if c.Key {
-			out = append(out, i)
-		}
-	}
-	return out
-}
-
 // shownColumns returns the columns that identify a row in the text: its key, or else the first columns.
 func shownColumns(rel *change.Relation, key []int) []int {
 	if key != nil {
@@ -131,13 +123,8 @@ func fetchPrimary(ctx context.Context, l *capture.TableSnapshot, j *job, shown [
 		items = append(items, fmt.Sprintf("CASE WHEN %s IS DISTINCT FROM NULL THEN left(concat(%[1]s), %d) END", c,
 			maxText+1))
 	}
-	list := make([]string, 0, len(wanted))
-	for b := range wanted {
-		list = append(list, strconv.FormatUint(b, 10))
-	}
-	sql := fmt.Sprintf("SELECT * FROM (SELECT %s FROM ONLY %s%s OFFSET 0) t WHERE h & %d = ANY ('{%s}')",
-		strings.Join(items, ", "),
-		j.table.SQLName(), j.piece.onPrimary(&j.table), buckets-1, strings.Join(list, ","))
+	sql := fmt.Sprintf("SELECT * FROM (SELECT %s FROM ONLY %s%s OFFSET 0) t WHERE h & %d = ANY ('%s')", strings.Join(items, ", "),
+		j.table.SQLName(), j.piece.onPrimary(&j.table), buckets-1, quote.Array(slices.Collect(maps.Keys(wanted))))
 	return l.Rows(ctx, sql, func(r [][]byte) error {
 		hashes := make([]uint64, 1+len(columns))
 		for i := range hashes {

@@ -249,7 +249,6 @@ func (j *job) finishPiece(at history.LSN, sums []sum, unknown int64) {
 // sameColumns compares two definitions. The shadow does not always know attribute numbers.
 func sameColumns(primary, shadow []change.Column) bool {
 	return slices.EqualFunc(primary, shadow, func(p, s change.Column) bool {
-		return p.Name == s.Name && p.TypeOID == s.TypeOID && p.TypMod == s.TypMod &&
-			(s.AttNum == 0 || p.AttNum == s.AttNum)
+		return p.Name == s.Name && p.TypeOID == s.TypeOID && p.TypMod == s.TypMod && (s.AttNum == 0 || p.AttNum == s.AttNum)
 	})
 }

@@ -29,14 +29,10 @@ func (v *Verifier) Status() Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := v.status
-	var list []history.Comparison
-	for _, r := range s.different {
-		list = append(list, r)
-		s.Differing += r.Differing
-	}
-	slices.SortFunc(list, func(a, b history.Comparison) int { return cmp.Compare(a.Relation, b.Relation) })
 	var words []string
-	for _, r := range list {
+	byName := func(a, b history.Comparison) int { return cmp.Compare(a.Relation, b.Relation) }
+	for _, r := range slices.SortedFunc(maps.Values(s.different), byName) {
+		s.Differing += r.Differing
 		words = append(words, fmt.Sprintf("%s differs from the primary in %d rows", r.Relation, r.Differing))
 	}
 	s.Message, s.different = strings.Join(words, "; "), nil

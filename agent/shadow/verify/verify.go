@@ -4,6 +4,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -58,18 +60,10 @@ func New(o Options) (*Verifier, error) {
 	if o.Source == nil || o.Store == nil || o.Reached == nil {
 		return nil, errors.New("verify requires a source, a store and the stream's position")
 	}
-	if o.Delay <= 0 {
-		o.Delay = 5 * time.Minute
-	}
-	if o.Hold <= 0 {
-		o.Hold = 2 * time.Minute
-	}
-	if o.Piece <= 0 {
-		o.Piece = 2_000_000
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Delay = cmp.Or(max(o.Delay, 0), 5*time.Minute)
+	o.Hold = cmp.Or(max(o.Hold, 0), 2*time.Minute)
+	o.Piece = cmp.Or(max(o.Piece, 0), 2_000_000)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Verifier{o: o, turn: make(chan struct{}, 1), status: Status{different: map[uint32]history.Comparison{}}}, nil
 }
 
@@ -124,10 +118,7 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 				return err
 			}
 		}
-		if jobs = append(jobs[n:], again...); len(jobs) == 0 || rest == 0 {
-			continue
-		}
-		if !pace.Sleep(ctx, rest) {
+		if jobs = append(jobs[n:], again...); len(jobs) > 0 && rest > 0 && !pace.Sleep(ctx, rest) {
 			return ctx.Err()
 		}
 	}
@@ -174,8 +165,7 @@ func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
 		if oids != nil && !asked(rel.OID) && !slices.ContainsFunc(t.Parents, asked) {
 			continue
 		}
-		j := &job{table: t, alone: t.Rows > sharedRows, out: history.Comparison{OID: rel.OID, Relation: rel.Schema +
-			"." + rel.Name}}
+		j := &job{table: t, alone: t.Rows > sharedRows, out: history.Comparison{OID: rel.OID, Relation: table.QualifiedName(rel)}}
 		switch {
 		case !t.Readable:
 			j.fail("the agent lacks the SELECT privilege")

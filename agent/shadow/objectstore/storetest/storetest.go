@@ -3,15 +3,14 @@
 package storetest
 
 import (
-	"bufio"
-	"bytes"
 	"crypto/md5"
-	"encoding/hex"
 	"encoding/xml"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"path/filepath"
 	"slices"
@@ -75,28 +74,26 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	key, ok := strings.CutPrefix(r.URL.Path, "/"+Bucket+"/")
 	if !ok && r.URL.Path != "/"+Bucket {
-		refuse(w, http.StatusNotFound, "NoSuchBucket")
+		Refuse(w, http.StatusNotFound, "NoSuchBucket")
 		return
 	}
 	if key == "" && r.Method == http.MethodGet {
 		s.list(w, r.URL.Query().Get("prefix"))
 		return
 	}
-	var body []byte
-	if r.Method == http.MethodPut {
-		var err error
-		if body, err = content(r); err != nil {
-			refuse(w, http.StatusBadRequest, "IncompleteBody")
-			return
-		}
+	body, err := content(r)
+	if err != nil {
+		Refuse(w, http.StatusBadRequest, "IncompleteBody")
+		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, exists := s.objects[key]
 	switch r.Method {
 	case http.MethodPut:
 		if r.Header.Get("If-None-Match") == "*" && exists || r.Header.Get("If-Match") != "" && r.Header.Get("If-Match") != tag(now) {
-			refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
+			Refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
 			return
 		}
 		s.objects[key] = body
@@ -106,7 +103,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	default:
 		if !exists {
-			refuse(w, http.StatusNotFound, "NoSuchKey")
+			Refuse(w, http.StatusNotFound, "NoSuchKey")
 			return
 		}
 		w.Header().Set("ETag", tag(now))
@@ -116,49 +113,22 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func tag(b []byte) string {
-	sum := md5.Sum(b)
-	return `"` + hex.EncodeToString(sum[:]) + `"`
-}
+func tag(b []byte) string { return fmt.Sprintf(`"%x"`, md5.Sum(b)) }
 
-func refuse(w http.ResponseWriter, status int, code string) {
+// Refuse responds with an S3 error. It returns true, for use in a Fault.
+func Refuse(w http.ResponseWriter, status int, code string) bool {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+code+"</Message></Error>")
-}
-
-// Refuse responds with an S3 error, for use in a Fault.
-func Refuse(w http.ResponseWriter, status int, code string) bool {
-	refuse(w, status, code)
 	return true
 }
 
 // content reads a request body, which may use AWS's signed chunk encoding.
 func content(r *http.Request) ([]byte, error) {
-	if !strings.HasPrefix(r.Header.Get("X-Amz-Content-Sha256"), "STREAMING-") {
-		return io.ReadAll(r.Body)
+	if strings.HasPrefix(r.Header.Get("X-Amz-Content-Sha256"), "STREAMING-") {
+		return io.ReadAll(httputil.NewChunkedReader(r.Body)) // the signatures are chunk extensions
 	}
-	var whole bytes.Buffer
-	for in := bufio.NewReader(r.Body); ; {
-		line, err := in.ReadString('\n')
-		if err != nil {
-			return nil, err
-		}
-		size, _, _ := strings.Cut(strings.TrimSpace(line), ";")
-		n, err := strconv.ParseInt(size, 16, 64)
-		if err != nil {
-			return nil, err
-		}
-		if n == 0 {
-			return whole.Bytes(), nil
-		}
-		if _, err := io.CopyN(&whole, in, n); err != nil {
-			return nil, err
-		}
-		if _, err := in.Discard(len("\r\n")); err != nil {
-			return nil, err
-		}
-	}
+	return io.ReadAll(r.Body)
 }
 
 func (s *Server) list(w http.ResponseWriter, prefix string) {

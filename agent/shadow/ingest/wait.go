@@ -1,0 +1,187 @@
+package ingest
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// WaitForAllTables waits until the shadow has all of the primary's current tables. After a timeout, it returns the captured
+// tables that are still missing. It does not wait if capture is not running.
+func (g *Ingest) WaitForAllTables(ctx context.Context) (lacking []change.Relation, err error) {
+	tables, err := g.complete(ctx)
+	for _, t := range tables {
+		lacking = append(lacking, t.Relation)
+	}
+	return lacking, err
+}
+
+// complete returns the logged tables first.
+func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err error) {
+	cat, err := g.awaitCopies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	first, cancel := context.WithTimeout(ctx, partitionWait)
+	defer cancel()
+	for _, t := range g.lacking(cat.Unlogged) {
+		g.unstreamed.forQuery(first, t.Relation.OID)
+	}
+	for _, oid := range g.unstreamed.oids() {
+		g.Renew(ctx, oid)
+	}
+	at, _, err := g.o.Store.Position(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if g.Status().State == "streaming" { // on timeout, the status shows the lag
+		within, cancel := context.WithTimeout(ctx, partitionWait)
+		defer cancel()
+		defer g.flushSoon(within).Stop()
+		_ = g.unstreamed.waitForStream(within, max(cat.LSN, at, g.o.Store.Copied()))
+	}
+	return g.lacking(slices.Concat(cat.Tables, cat.Unlogged)), ctx.Err()
+}
+
+// Copied is like WaitForAllTables, but fails if a table still has to be copied.
+func (g *Ingest) Copied(ctx context.Context) error {
+	lacking, err := g.complete(ctx)
+	if err != nil {
+		return err
+	}
+	const hint = "Try again when foreshadow.operations shows the copy as done."
+	if len(lacking) > 0 && lacking[0].Logged {
+		return sqlerr.New(sqlerr.ObjectNotInState, "table %s is being copied from the primary", fullName(&lacking[0].Relation)).
+			WithHint(hint)
+	}
+	if !g.isReady() {
+		return sqlerr.New(sqlerr.ObjectNotInState, "the database is being copied from the primary").WithHint(hint)
+	}
+	return nil
+}
+
+// awaitCopies waits until the shadow has applied the primary's current catalog and copied its tables. It returns that
+// catalog, or an empty one if capture is not running or the primary does not respond.
+func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
+	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
+	for pause := time.Duration(0); pace.Sleep(ctx, pause); {
+		state, late := g.Status().State, time.Now().After(end)
+		if state == stopped || state == "retrying" {
+			break
+		}
+		late, pause = late || state == "paused", partitionPoll
+		if !late && (state != "streaming" || !current()) {
+			continue
+		}
+		began := time.Now()
+		within, cancel := context.WithTimeout(ctx, partitionWait)
+		cat, err := g.o.Source.Catalog(within) // reread, because a table may be dropped before it is copied
+		if cancel(); err != nil {
+			break
+		}
+		if late || len(g.lacking(cat.Tables)) == 0 {
+			return cat, nil
+		}
+		pause = 4 * max(pause, time.Since(began))
+	}
+	return capture.Catalog{}, ctx.Err()
+}
+
+// lacking returns the captured tables whose rows are not in the shadow.
+func (g *Ingest) lacking(tables []capture.Table) []capture.Table {
+	has, skipped := map[uint32]bool{}, g.tables.skipped()
+	for _, r := range g.o.Store.Readable() {
+		has[r.OID] = true
+	}
+	return slices.DeleteFunc(slices.Clone(tables), func(t capture.Table) bool {
+		return has[t.Relation.OID] || skipped[t.Relation.OID] || !t.Readable
+	})
+}
+
+// Received returns the LSN up to which the stream is stored.
+func (g *Ingest) Received() history.LSN { return g.progress.now().Received }
+
+// WaitConsistent waits until tables that are read together show the same point in time. A newly copied table is ahead until the
+// stream has passed its snapshot. from is the value of Received before the tables' sources were requested. again is
+// true if they must be requested again.
+func (g *Ingest) WaitConsistent(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
+	name, until := g.o.Store.Ahead(tables, from)
+	if name == "" {
+		return false, nil
+	}
+	defer g.flushSoon(ctx).Stop()
+	for began := time.Now(); g.Received() < until; {
+		switch waited := time.Since(began); {
+		case g.Status().State == stopped:
+			return false, nil // a stopped database no longer changes
+		case waited > partitionWait:
+			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
+				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
+		case !pace.Sleep(ctx, readDelay):
+			return false, ctx.Err()
+		}
+	}
+	return true, nil
+}
+
+// reachWait is how long a reader waits for capture to reach a recent time.
+const reachWait = 5 * time.Second
+
+// Reached waits until all commits up to a time are stored, and fails if capture does not get there soon. Otherwise a
+// repeated query could return different rows. Future times are rejected elsewhere.
+func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
+	began := time.Now()
+	defer g.flushSoon(ctx).Stop()
+	for range pace.Backoff(ctx, 20*time.Millisecond, 250*time.Millisecond) {
+		s, stored := g.Status(), g.o.Store.Stored()
+		switch waited := time.Since(began); {
+		case s.State == stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes
+			return nil
+		case !at.After(time.Now()) && (!stored.Before(at) || !s.Reached.Before(at)):
+			return nil
+		case waited > reachWait:
+			last := stored
+			if s.Reached.After(last) {
+				last = s.Reached
+			}
+			return sqlerr.New(sqlerr.SnapshotTooOld, "changes until %s have not been captured yet",
+				at.UTC().Format(time.RFC3339Nano)).
+				WithDetail("The last time that capture has reached is %s.", last.UTC().Format(time.RFC3339Nano)).
+				WithHint("Use an earlier AS OF time, or try again; foreshadow.capture_status shows how far capture is.")
+		}
+		g.limits.measureSoon()
+	}
+	return ctx.Err()
+}
+
+// flushSoon makes the primary send the end of its WAL after a second, because it may otherwise hold that back for longer.
+func (g *Ingest) flushSoon(ctx context.Context) *time.Timer {
+	return time.AfterFunc(time.Second, func() {
+		if err := g.o.Source.Flush(ctx); err != nil {
+			g.o.Log.Debug("could not flush the primary's WAL", "error", err)
+		}
+	})
+}
+
+// CatchUp waits up to partitionWait for the shadow to apply the primary's current catalog.
+func (g *Ingest) CatchUp(ctx context.Context) error {
+	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
+	for !current() && g.Status().State != stopped && time.Now().Before(end) {
+		if !pace.Sleep(ctx, partitionPoll) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// awaitPoll returns a function that reports whether the shadow has a catalog that was read after this call.
+func (g *Ingest) awaitPoll() (current func() bool) {
+	before := g.current.Load()
+	return func() bool { return g.current.Load() > before+1 } // the first poll to finish may have begun earlier
+}
