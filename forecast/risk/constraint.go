@@ -101,6 +101,10 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 		a.step.Fails = "a foreign key of a partitioned table cannot be NOT VALID before PostgreSQL 18"
 	}
 	if other := a.catalog.named(con.Pktable); other != nil {
+		unchecked := func(p *Relation) bool { return p.stored() && !p.hasForeignKey(con, other) }
+		if partitioned && !slices.ContainsFunc(a.catalog.tree(a.r, false), unchecked) && len(a.r.Children) > 0 {
+			scans = false // the partitions' foreign keys are attached to the new one
+		}
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: scans && other.stored()}, a.catalog.partitions(other)...)
 	}
 	if scans && (!partitioned || a.catalog.Version >= 18) {
@@ -108,6 +112,23 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 	}
 	return change{lock: ShareRowExclusive, recurse: partitioned,
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans} }}
+}
+
+// hasForeignKey reports whether a table has a valid foreign key to another with the same definition as con.
+func (r *Relation) hasForeignKey(con *pg.Constraint, other *Relation) (found bool) {
+	form := func(c *pg.Constraint) string {
+		return fmt.Sprintf("%q %q %s %s %s %t %t", pgquery.Strings(c.FkAttrs), pgquery.Strings(c.PkAttrs), c.FkMatchtype,
+			c.FkUpdAction, c.FkDelAction, c.Deferrable, c.Initdeferred)
+	}
+	for _, c := range r.Constraints {
+		if c.Foreign == "" || !c.Valid || c.References != other.OID {
+			continue
+		}
+		if tree, err := pgquery.Parse("ALTER TABLE t ADD " + c.Foreign); err == nil {
+			pgquery.Each(tree.Stmts[0].Stmt, func(own *pg.Constraint) { found = found || form(own) == form(con) })
+		}
+	}
+	return found
 }
 
 // nullable returns the columns of a primary key that the catalog does not prove to be NOT NULL. It returns nil for

@@ -257,6 +257,32 @@ func (r *rehearsal) settle() {
 	}
 }
 
+// markReplaced softens the breaks of a committed transaction whose names exist again: a column that another one was
+// renamed to, a view that was created again, or a renamed table that has a successor. No client sees the name missing.
+func (r *rehearsal) markReplaced(group int) {
+	var breaks []*Break
+	for i := len(r.steps) - 1; i >= 0 && r.steps[i].Group == group; i-- {
+		for k := range r.steps[i].Breaks {
+			if b := &r.steps[i].Breaks[k]; b.Certain && b.Relation != nil && b.Omitted == "" {
+				breaks = append(breaks, b)
+			}
+		}
+	}
+	for _, b := range breaks {
+		replaced := slices.ContainsFunc(breaks, func(o *Break) bool {
+			return b.Column != "" && o.Relation.OID == b.Relation.OID && o.How == "renamed to "+b.Column
+		})
+		for _, now := range r.now.relations {
+			replaced = replaced || b.Column == "" && now.Name == b.Relation.Name && now.OID != b.Relation.OID &&
+				(now.Kind == "v" || now.Kind == "m") == (b.Relation.Kind == "v" || b.Relation.Kind == "m") &&
+				(now.Kind == "v" || now.Kind == "m" || b.How != "dropped")
+		}
+		if replaced {
+			b.How, b.Certain = "replaced by another of the same name", false
+		}
+	}
+}
+
 // required returns the names of the NOT NULL columns that an INSERT must supply.
 func (s shape) required() (out []string) {
 	for _, number := range s.Required {

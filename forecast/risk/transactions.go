@@ -138,6 +138,9 @@ func (r *rehearsal) enter(ctx context.Context, st *statement, at place) error {
 func (r *rehearsal) end(ctx context.Context, how string) error {
 	r.inBlock = false
 	err := r.db.Exec(ctx, how)
+	if err == nil && how == "COMMIT" && len(r.steps) > 0 {
+		r.markReplaced(r.steps[len(r.steps)-1].Group)
+	}
 	if err == nil && how == "COMMIT" && r.flush(ctx) {
 		r.now = r.now.committed()
 		return nil
