@@ -14,8 +14,15 @@ import (
 func (d *dev) omissions(t *testing.T) {
 	const limit = "SELECT count(*) FROM foreshadow.limits_forecast WHERE limit_kind = 'integer_key' AND object = 'public.bonuses.id'"
 	eventually(t, 2*time.Minute, "alice sees the limit of a key", func() bool { return d.value(t, "alice", "shop", limit) != "0" })
+	const finding = "SELECT count(*) FROM foreshadow.findings WHERE object = 'public.bonuses.id' AND fix LIKE '%bigint%'"
+	eventually(t, 2*time.Minute, "alice sees its finding, and a notice", func() bool {
+		return d.value(t, "alice", "shop", finding) == "1" &&
+			d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.notices WHERE object = 'public.bonuses.id'") == "1"
+	})
 	for _, c := range []struct{ login, sql, want, notice string }{
 		{"analyst", limit, "0", "limits of keys, columns and partitions are omitted"},
+		{"analyst", finding, "0", "findings about the values of tables that you may not read"},
+		{"analyst", "SELECT count(*) FROM foreshadow.notices WHERE concat(object, subject, statement) LIKE '%bonuses%'", "0", ""},
 		{"analyst", "SET client_min_messages = warning; " + limit, "0", ""},
 		{"analyst", "SELECT count(*) FROM foreshadow.tables WHERE relation = 'public.salaries'", "0", "tables that you may not read"},
 		{"analyst", "SELECT count(*) FROM foreshadow.change_log WHERE relation = 'public.salaries'", "0", "tables that you may not read"},

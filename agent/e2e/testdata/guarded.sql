@@ -49,4 +49,5 @@ INSERT INTO family_child VALUES (2, 'child');
 GRANT SELECT ON family TO analyst;
 CREATE TABLE bonuses (id serial PRIMARY KEY, amount smallint CHECK (amount < 32000));
 INSERT INTO bonuses (amount) VALUES (31337);
+SELECT setval('bonuses_id_seq', 2000000000);
 ANALYZE bonuses;

@@ -112,10 +112,12 @@
     'Tablespace', (SELECT quote_ident(spcname) FROM pg_tablespace WHERE oid = c.reltablespace),
     'Constraint', CASE k.contype WHEN 'p' THEN 'PRIMARY KEY' WHEN 'u' THEN 'UNIQUE' END, 'Definition', k.definition,
     'Deferral', substring(k.definition FROM ' DEFERRABLE[A-Z ]*$'), 'Identity', i.indisreplident,
+    'Parent', (SELECT inhparent::regclass FROM pg_inherits JOIN pg_index p ON p.indexrelid = inhparent
+      WHERE inhrelid = c.oid AND p.indisvalid),
     'Clustered', i.indisclustered) ORDER BY c.relname) AS list, m.root, m.relkind
   FROM pg_index i JOIN members m ON m.oid = i.indrelid JOIN pg_class c ON c.oid = i.indexrelid
   LEFT JOIN constraints k ON k.conindid = c.oid AND k.contype IN ('p', 'u'), pg_get_indexdef(c.oid) d
-  WHERE i.indisvalid AND NOT (c.relkind = 'I' AND c.relispartition)
+  WHERE i.indisvalid
     AND (k.oid IS NOT NULL OR c.oid IN (SELECT objid FROM uses WHERE class = 'pg_class' AND online))
   GROUP BY i.indrelid, m.root, m.relkind
 ), obstacles (what) AS (

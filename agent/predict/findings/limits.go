@@ -46,7 +46,9 @@ func (f *finder) limits(ctx context.Context) {
 			if f.within(l.P50, horizon) {
 				f.explain(ctx, "column", catalog.KeySQL, l)
 			}
-		case f.within(l.P10, horizon) || l.Kind == "disk" && share(l) >= 0.95:
+		// With little history, the interval is so wide that an early date without a median means little.
+		case f.within(l.P10, horizon) && !l.P50.IsZero(), l.Kind != "disk" && f.within(l.P10, 14*day),
+			l.Kind == "disk" && share(l) >= 0.95:
 			f.add("limit", l, facts{})
 		}
 	}

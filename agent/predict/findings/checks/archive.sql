@@ -49,9 +49,9 @@ SELECT json_build_object('Kind', kind, 'Object', label, 'Table', t.oid::bigint, 
   'HasDefault', EXISTS (SELECT FROM pg_partitioned_table WHERE partrelid = t.oid AND partdefid <> 0),
   'Archive', format('%I.%I', nspname, left(relname, 45) || '_before_' || replace(cutoff, '-', '')),
   'First', quote_ident(left(relname, 50) || '_initial'), 'FirstKey', quote_ident(left(relname, 50) || '_initial_pkey'),
-  'Schema', quote_ident(nspname), 'Boundary', boundary || ' 00:00+00', 'Droppable', boundary + "KeepDays",
+  'Schema', quote_ident(nspname), 'Boundary', boundary, 'Droppable', boundary + "KeepDays",
   'Months', (SELECT json_agg(json_build_object('Name', format('%I.%I', nspname, left(relname, 54) || to_char(m, '"_p"YYYYMM')),
-      'From', m::date || ' 00:00+00', 'To', (m + interval '1 month')::date || ' 00:00+00') ORDER BY m)
+      'From', m::date, 'To', (m + interval '1 month')::date) ORDER BY m)
     FROM generate_series(boundary::timestamp, boundary + interval '11 months', '1 month') m),
   'Key', (SELECT json_build_object('Name', quote_ident(conname), 'Columns', columns,
       'Complete', quote_ident("Column") = ANY (string_to_array(columns, ', ')))

@@ -66,7 +66,7 @@ SELECT setval('queue_id_seq', 2100000000);
 CREATE SEQUENCE few MAXVALUE 100;
 SELECT nextval('few');
 
--- Partitions that end: monthly in a time zone, daily with a large default partition, and by a key.
+-- Partitions that end: monthly in a time zone, monthly with a large default partition, and by a key.
 CREATE TABLE events (at timestamptz NOT NULL, customer_id int) PARTITION BY RANGE (at);
 CREATE TABLE visits (day date NOT NULL, filler text) PARTITION BY RANGE (day);
 CREATE TABLE visits_rest PARTITION OF visits DEFAULT;
@@ -82,10 +82,11 @@ BEGIN
   EXECUTE format('ALTER TABLE %I ADD FOREIGN KEY (customer_id) REFERENCES customers, ADD CHECK (at >= %L AND at < %L)',
     name, m, m + '1 month');
   EXECUTE format('CREATE INDEX ON %I (customer_id)', name);
-  EXECUTE format('CREATE TABLE visits_last PARTITION OF visits FOR VALUES FROM (%L) TO (%L)', current_date - 9, current_date - 8);
+  EXECUTE format('CREATE TABLE visits_last PARTITION OF visits FOR VALUES FROM (%L) TO (%L)',
+    (m - interval '3 months')::date, (m - interval '2 months')::date);
 END$$;
 RESET timezone;
-INSERT INTO visits SELECT current_date - 2, repeat('x', 900) FROM generate_series(1, 10000);
+INSERT INTO visits SELECT current_date, repeat('x', 900) FROM generate_series(1, 10000);
 
 -- Indexes.
 CREATE TABLE products (id int PRIMARY KEY, code text, name text, customer_id int REFERENCES customers, filler text);
@@ -101,4 +102,9 @@ CREATE INDEX shipments_incomplete ON ONLY shipments (part);
 CREATE TABLE sessions (id int) WITH (autovacuum_enabled = off);
 INSERT INTO sessions SELECT generate_series(1, 12000);
 DELETE FROM sessions WHERE id > 1000;
+CREATE TABLE throttled (filler text) WITH (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1);
+INSERT INTO throttled SELECT repeat('x', 300) FROM generate_series(1, 13000);
+DELETE FROM throttled WHERE ctid > '(90,0)';
+CREATE TABLE lazy WITH (autovacuum_vacuum_scale_factor = 2) AS SELECT generate_series(1, 150000) AS n;
+DELETE FROM lazy WHERE n > 40000;
 ANALYZE;

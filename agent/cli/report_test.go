@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"foreshadow/agent/postgres/pgtest"
+)
+
+func TestReportStatus(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE TABLE t (day date) PARTITION BY RANGE (day); "+
+		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (current_date - 20) TO (current_date + 20)")
+	dsn := pg.DSN("postgres", "postgres")
+	for _, c := range []struct {
+		flags []string
+		code  int
+		want  string
+	}{
+		{nil, 0, "partition_range public.t.day"},
+		{[]string{"--fail-within", "30d"}, 1, "CRITICAL"},
+		{[]string{"--fail-within", "1 week", "--format", "json"}, 0, `"severity": "critical"`},
+		{[]string{"--fix", "public.t.day"}, 0, "ATTACH PARTITION"},
+		{[]string{"--fix", "nothing"}, 2, "no finding"},
+		{[]string{"--fail-within", "soon"}, 2, "not a time"},
+		{[]string{"--disk-size", "large"}, 2, "not a size"},
+		{[]string{"--replica", dsn}, 2, "not a standby"},
+		{[]string{"--source", pg.DSN("postgres", "missing")}, 2, "does not exist"},
+	} {
+		var out strings.Builder
+		code := Main(append([]string{"report", "--source", dsn, "--disk-size", "1TB"}, c.flags...), nil, &out, &out)
+		if code != c.code || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%v: exit status %d, want %d and %q:\n%s", c.flags, code, c.code, c.want, &out)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package predict
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"foreshadow/agent/shadow/change"
+)
+
+// TestAging checks that the change history decides from which age rows count as old.
+func TestAging(t *testing.T) {
+	t.Parallel()
+	f := &fake{now: noon}
+	f.table("log", 0, slices.Repeat([]float64{100}, 600)...)
+	f.tables[0].rel.Columns = []change.Column{{Name: "created_at", TypeOID: pgtype.TimestamptzOID}}
+	f.sample("volume.heap_bytes:public.log", 0, 600e6)
+	r, err := New(Options{Store: f, Clock: f.Clock,
+		Ages: func(context.Context, uint32, string, time.Time) (time.Duration, time.Duration, error) {
+			return 94 * day, 60 * day, nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	in, err := r.reader.gather(t.Context(), r.Params())
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := r.reader.aging(t.Context(), &in.volumes, 1e6)
+	if len(got) != 1 || got[0].ChangedDays != 94 || got[0].WatchedDays != 60 || got[0].KeepDays != 150 ||
+		math.Abs(got[0].OldBytes-450e6) > 2e6 || math.Abs(got[0].Daily-1e6) > 2e4 {
+		t.Errorf("%+v", got)
+	}
+}
