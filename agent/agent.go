@@ -27,6 +27,7 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
@@ -60,6 +61,7 @@ type Agent struct {
 	mirror     *mirror.Mirror
 	instances  *orchestrator.Orchestrator
 	rehearser  *rehearse.Runner
+	advisor    advise.Advisor
 	successors *succession.Service
 	masker     rules.Masker
 	cluster    *cluster.Node

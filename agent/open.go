@@ -126,7 +126,7 @@ func (a *Agent) openEngine() (err error) {
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
 		Policies: a.runtime, Rehearsals: a.rehearser, Limits: a.settings.Instances})
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
-		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, instances), Notices: a.notices,
+		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
 		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID,
 		MaxQueries: a.settings.Shadow.Queries, Log: a.log}
 	for _, d := range a.databases.List() {

@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/inputs"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/kubernetes/api"
@@ -159,6 +160,7 @@ func (a *Agent) openInstances() (err error) {
 		}
 	}
 	a.rehearser, err = rehearse.New(o)
+	a.advisor = advise.Advisor{Instances: a.instances, Loads: a.rehearser, Writes: in.Writes}
 	if err == nil {
 		a.closers = append(a.closers, a.rehearser.Close)
 	}

@@ -44,4 +44,15 @@ func plans(t *testing.T, d *dev) {
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.plan_changes('shop')"); err == nil || !strings.Contains(out, "does not exist") {
 		t.Errorf("changes of no instance: %s", out)
 	}
+	const advise = "ADVISE ON plans WITH (statements = '900/s: SELECT * FROM orders ORDER BY created_at DESC LIMIT 5')"
+	out, err = d.psql(t, "alice", "shop", "-c", advise)
+	t.Log(out)
+	for _, want := range []string{"not proved", "CREATE INDEX CONCURRENTLY ON public.orders (created_at);", "index entries per hour"} {
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("the advice lacks %q: %v", want, err)
+		}
+	}
+	if out, err := d.psql(t, "analyst", "shop", "-c", advise); err == nil || !strings.Contains(out, "permission denied") {
+		t.Errorf("advice for a reader login: %s", out)
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
@@ -272,12 +273,13 @@ func (i Instances) mayTest(login engine.Login, name string) error {
 // Rehearser lets the SQL engine rehearse on predictive instances.
 type Rehearser struct {
 	runner    *rehearse.Runner
+	advisor   advise.Advisor
 	instances Instances
 }
 
 // NewRehearser returns a Rehearser that checks access through instances.
-func NewRehearser(runner *rehearse.Runner, instances Instances) Rehearser {
-	return Rehearser{runner, instances}
+func NewRehearser(runner *rehearse.Runner, advisor advise.Advisor, instances Instances) Rehearser {
+	return Rehearser{runner, advisor, instances}
 }
 
 // tester checks that a login may run tests and loads on an instance. It returns the zero value for a member of the
@@ -306,6 +308,12 @@ func (r Rehearser) Rehearse(
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
 			p, err = r.runner.Load(ctx, q)
 		}
+	case ast.Advise:
+		if login.Account == "" { // the advice shows the statements of all roles, and the sizes and writes of all tables
+			return nil, "", sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to get index advice").
+				WithDetail("Only members of the two accounts may run ADVISE.")
+		}
+		return r.advisor.Advise(ctx, st.Name, st.Params.Map())
 	case ast.RunDrill:
 		if login.Account == "" {
 			return nil, "", sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instances").

@@ -206,7 +206,7 @@ type Instances interface {
 type Rehearser interface {
 	// Rehearse executes RUN LOAD (for duration d), RUN DRILL or TEST RELEASE, and returns the report's rows and a
 	// verdict. The columns are those of foreshadow.rehearsal_statements for a load, and otherwise of
-	// foreshadow.rehearsal_steps.
+	// foreshadow.rehearsal_steps. It also executes ADVISE, whose columns are advice, item and detail.
 	Rehearse(
 		ctx context.Context, login Login, st ast.Statement, d time.Duration,
 	) (rows [][]any, verdict string, err error)

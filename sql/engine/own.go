@@ -112,6 +112,8 @@ func handlerOf(st ast.Statement) handler {
 		return rehearsal("RUN LOAD", "rehearsal_statements", st, st.Duration)
 	case ast.RunDrill:
 		return rehearsal("RUN DRILL", "rehearsal_steps", st, "")
+	case ast.Advise:
+		return advice(st)
 	case ast.TestRelease:
 		if st.Horizon == "" {
 			return rehearsal(st.Tag(), "rehearsal_steps", st, "")

@@ -41,6 +41,13 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 		}}
 }
 
+// advice returns the handler of ADVISE. Only account members may run it, so no column is hidden.
+func advice(st ast.Advise) handler {
+	h := rehearsal("ADVISE", "rehearsal_steps", st, "")
+	h.fields = []result.Field{column("advice", types.Int8, 8), column("item", types.Text, -1), column("detail", types.Text, -1)}
+	return h
+}
+
 // releaseInstance handles TEST RELEASE AT HORIZON, which builds an instance.
 func releaseInstance(st ast.TestRelease) handler {
 	return governed(st.Tag(), st, "", func(ctx context.Context, s *proposer, in *Intent) (_ bool, err error) {

@@ -50,6 +50,7 @@ var statements = []row{
 	{"export audit", exportAudit},
 	{"run load on", runLoad},
 	{"run drill on", runDrill},
+	{"advise on", advise},
 	{"test release", testRelease},
 	{"test upgrade to", testUpgrade},
 	{"test settings", testSettings},
@@ -69,7 +70,7 @@ var statements = []row{
 var leads = map[string]bool{
 	"initialize": true, "activate": true, "deactivate": true, "approve": true, "reject": true, "withdraw": true,
 	"verify": true, "run": true, "test": true, "mask": true, "unmask": true, "resolve": true,
-	"export": true, "pause": true, "resume": true, "switch": true,
+	"export": true, "pause": true, "resume": true, "switch": true, "advise": true,
 }
 
 // unterminated drops trailing semicolons.

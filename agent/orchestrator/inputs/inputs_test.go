@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
@@ -223,7 +224,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	}
 	drill := ast.RunDrill{Name: "original", Params: ast.Params{{Name: "kind", Value: "restore"},
 		{Name: "source", Value: "shadow"}, {Name: "goal", Value: "1 hour"}}}
-	rows, verdict, err := frontend.NewRehearser(runner, frontend.Instances{}).
+	rows, verdict, err := frontend.NewRehearser(runner, advise.Advisor{}, frontend.Instances{}).
 		Rehearse(t.Context(), engine.Login{Account: "data_owner"}, drill, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -4,15 +4,14 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"encoding/json"
-	"errors"
 	"fmt"
-	"foreshadow/agent/postgres/catalog"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/quote"
 )
 
@@ -47,9 +46,18 @@ var sessionDefaults = map[string]string{"default_transaction_read_only": "on", "
 // record the table as empty until the next Apply.
 func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	var old []string
-	err := s.prepare(ctx)
+	err := s.Prepare(ctx)
 	if err == nil {
-		old, err = s.install(ctx, to, nil)
+		err = s.transaction(ctx, func(t *Trial) error {
+			err := t.Install(ctx, to)
+			if err == nil {
+				err = t.Tx.Commit(ctx)
+			}
+			if err == nil {
+				old, t.created = t.old, nil
+			}
+			return err
+		})
 	}
 	if err == nil {
 		err = s.configure(ctx, to.Settings)
@@ -68,8 +76,9 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	return nil
 }
 
-// prepare flushes the index metapages to disk and disables autovacuum, so that nothing else changes the files.
-func (s *Server) prepare(ctx context.Context) error {
+// Prepare flushes the index metapages to disk and disables autovacuum, so that nothing else changes the files. It
+// must precede Try.
+func (s *Server) Prepare(ctx context.Context) error {
 	var block, segment string
 	err := s.Conn.QueryRow(ctx, "SELECT current_setting('block_size'), current_setting('segment_size')").
 		Scan(&block, &segment)
@@ -94,65 +103,6 @@ func (s *Server) configure(ctx context.Context, settings map[string]string) erro
 		fmt.Fprintf(&sql, "ALTER DATABASE %s SET %s = %s;", database, quote.Ident(name), quote.Literal(all[name]))
 	}
 	_, err := s.Conn.Exec(ctx, sql.String())
-	return err
-}
-
-// install installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions
-// see no change. Otherwise try commits and returns the files that are no longer used.
-func (s *Server) install(ctx context.Context, to Statistics, look func(pgx.Tx) error) (old []string, err error) {
-	tx, err := s.Conn.BeginTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadWrite})
-	if err != nil {
-		return nil, err
-	}
-	var created []string
-	defer func() {
-		err = errors.Join(err, ignoreClosed(tx.Rollback(context.WithoutCancel(ctx))))
-		for _, path := range created {
-			err = errors.Join(err, remove(s.Dir, path))
-		}
-	}()
-	if _, err := tx.Exec(ctx, "SET LOCAL search_path = pg_catalog, pg_temp"); err != nil {
-		return nil, err
-	}
-	all, err := relations(ctx, tx)
-	if err != nil {
-		return nil, err
-	}
-	var checksums bool
-	if err := tx.QueryRow(ctx, "SELECT current_setting('data_checksums')::bool").Scan(&checksums); err != nil {
-		return nil, err
-	}
-	sizes, columns := match(all, to)
-	for _, x := range sizes {
-		if x.File == 0 {
-			continue
-		}
-		created = append(created, x.from.path())
-		old = append(old, x.from.Path)
-		if err := createFiles(s.Dir, x.from, x.Pages, x.levels, checksums); err != nil {
-			return nil, err
-		}
-	}
-	if err := store(ctx, tx, sizes, columns); err != nil {
-		return nil, err
-	}
-	if err := storeExtended(ctx, tx, to.Tables); err != nil {
-		return nil, err
-	}
-	if look != nil {
-		return nil, look(tx)
-	}
-	if err := tx.Commit(ctx); err != nil {
-		return nil, err
-	}
-	created = nil
-	return old, nil
-}
-
-func ignoreClosed(err error) error {
-	if errors.Is(err, pgx.ErrTxClosed) {
-		return nil
-	}
 	return err
 }
 

@@ -3,7 +3,6 @@ package planonly
 import (
 	"cmp"
 	"context"
-	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"maps"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/statement"
@@ -37,9 +35,6 @@ type Change struct {
 	Share             float64   // as in Statement
 }
 
-//go:embed sql/explain.sql
-var explainSQL string
-
 const notableFactor = 1.2
 
 // Outlook is the input of Changes.
@@ -55,7 +50,7 @@ type Outlook struct {
 // rows. A plan that changes and then changes back is not detected. The server's statistics and other sessions are not
 // affected.
 func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
-	if err := s.prepare(ctx); err != nil {
+	if err := s.Prepare(ctx); err != nil {
 		return nil, fmt.Errorf("compare plans: %w", err)
 	}
 	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)),
@@ -69,8 +64,11 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	var flips []int
 	for _, i := range slices.Sorted(maps.Keys(then)) {
 		a, b := now[i], then[i]
-		addRelations(a, c.used)
-		addRelations(b, c.used)
+		for _, n := range append(a.Nodes(), b.Nodes()...) {
+			if n.Relation != "" {
+				c.used[n.Relation] = true
+			}
+		}
 		c.now[i] = a
 		c.changes[i].PlanNow, c.changes[i].PlanThen = a.Text(describe), b.Text(describe)
 		c.changes[i].CostNow, c.changes[i].CostThen = a.Cost, b.Cost
@@ -169,24 +167,26 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 		to.Tables = to.only(c.used)
 	}
 	out := map[int]statement.Plan{}
-	_, err := c.server.install(ctx, to, func(tx pgx.Tx) error {
-		if err := c.session(ctx, tx); err != nil {
+	err := c.server.Try(ctx, c.From.Settings, func(t *Trial) error {
+		if err := t.Install(ctx, to); err != nil {
 			return err
 		}
 		var clock time.Time
-		if err := tx.QueryRow(ctx, "SELECT pg_catalog.now()").Scan(&clock); err != nil {
+		if err := t.Tx.QueryRow(ctx, "SELECT now()").Scan(&clock); err != nil {
 			return err
 		}
 		for _, i := range statements {
-			plan, err := explain(ctx, tx, c.Statements[i].Text, at.Sub(clock))
-			if err != nil && tx.Conn().IsClosed() {
+			parsed, err := statement.ParseAhead(c.Statements[i].Text, at.Sub(clock))
+			if err == nil {
+				out[i], err = t.Explain(ctx, parsed.SQL)
+			}
+			if err != nil && t.Tx.Conn().IsClosed() {
 				return err
 			}
 			if err != nil {
 				c.changes[i].Skipped = reason(err)
-				continue
+				delete(out, i)
 			}
-			out[i] = plan
 		}
 		return nil
 	})
@@ -198,42 +198,6 @@ func reason(err error) string {
 		return restore.Reason(e)
 	}
 	return err.Error()
-}
-
-func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
-	if _, err := tx.Exec(ctx, explainSQL); err != nil {
-		return err
-	}
-	path := cmp.Or(c.server.SearchPath, `"$user", public`)
-	if _, err := tx.Exec(ctx, "SET LOCAL search_path = "+path); err != nil {
-		return err
-	}
-	for name, value := range c.From.Settings {
-		if _, err := tx.Exec(ctx, "SELECT pg_catalog.set_config($1, $2, true)", name, value); err != nil {
-			return err
-		}
-	}
-	_, err := tx.Exec(ctx, "SET LOCAL plan_cache_mode = force_generic_plan")
-	return err
-}
-
-// explain returns a statement's generic plan, with ahead added to now(). It uses a savepoint, so an error does not
-// abort the transaction.
-func explain(ctx context.Context, tx pgx.Tx, text string, ahead time.Duration) (statement.Plan, error) {
-	parsed, err := statement.ParseAhead(text, ahead)
-	if err != nil {
-		return statement.Plan{}, err
-	}
-	inner, err := tx.Begin(ctx)
-	if err != nil {
-		return statement.Plan{}, err
-	}
-	defer func() { _ = inner.Rollback(ctx) }()
-	var answer []byte
-	if err := inner.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", parsed.SQL).Scan(&answer); err != nil {
-		return statement.Plan{}, err
-	}
-	return parsePlan(answer)
 }
 
 func (c *comparison) ranked() []Change {

@@ -51,7 +51,7 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 		if i < 0 || parent == nil || parent == t {
 			continue
 		}
-		pc := parent.column(r.ParentColumns[i])
+		pc := parent.Column(r.ParentColumns[i])
 		if pc == nil {
 			continue
 		}

@@ -109,7 +109,7 @@ func (x Extended) project(now, then *Table, rows float64) Extended {
 	}
 	factor := 1.0
 	for _, name := range x.Columns {
-		a, b := now.column(name), then.column(name)
+		a, b := now.Column(name), then.Column(name)
 		if a != nil && b != nil && a.count(now.Size.Rows) > 0 {
 			factor = math.Max(factor, b.count(then.Size.Rows)/a.count(now.Size.Rows))
 		}

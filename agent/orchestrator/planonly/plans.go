@@ -65,24 +65,13 @@ func scans(n statement.Plan, into map[string]string, steps *[]string) {
 	}
 }
 
-func indexes(n statement.Plan) []string {
-	if n.Index != "" {
-		return []string{n.Index}
-	}
-	var all []string
-	for i := range n.Plans {
-		all = append(all, indexes(n.Plans[i])...)
+func indexes(p statement.Plan) (all []string) {
+	for _, n := range p.Nodes() {
+		if n.Index != "" {
+			all = append(all, n.Index)
+		}
 	}
 	return all
-}
-
-func addRelations(n statement.Plan, to map[string]bool) {
-	if n.Relation != "" {
-		to[n.Relation] = true
-	}
-	for i := range n.Plans {
-		addRelations(n.Plans[i], to)
-	}
 }
 
 // difference summarizes a plan change: the changed scans, or else the replaced nodes.

@@ -231,7 +231,7 @@ func (t *Table) keys(x *Index, rows float64) (distinct float64, only *Column) {
 	distinct = 1
 	var columns []*Column
 	for _, name := range x.Columns {
-		if c := t.column(name); c != nil && name != "" {
+		if c := t.Column(name); c != nil && name != "" {
 			columns = append(columns, c)
 		}
 	}
@@ -251,7 +251,7 @@ func (t *Table) keys(x *Index, rows float64) (distinct float64, only *Column) {
 func (t *Table) keyWidth(x *Index) float64 {
 	var width float64
 	for _, name := range x.Columns {
-		if c := t.column(name); c != nil && name != "" {
+		if c := t.Column(name); c != nil && name != "" {
 			width += float64(c.Width) * (1 - c.NullFraction)
 		}
 	}
@@ -261,8 +261,8 @@ func (t *Table) keyWidth(x *Index) float64 {
 	return width
 }
 
-// column returns a column's statistics. It uses inherited statistics only if there are no others.
-func (t *Table) column(name string) *Column {
+// Column returns a column's statistics. It uses inherited statistics only if there are no others.
+func (t *Table) Column(name string) *Column {
 	var found *Column
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.Name == name && (found == nil || !c.Inherited) {

@@ -1,6 +1,7 @@
 package planonly
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -71,15 +72,7 @@ func (c *Column) values() distribution {
 		}
 		all = append(all, valueRange{from, to, math.Max(0, rest) / float64(len(c.Histogram)-1)})
 	}
-	slices.SortStableFunc(all, func(a, b valueRange) int {
-		switch {
-		case a.from < b.from:
-			return -1
-		case a.from > b.from:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(all, func(a, b valueRange) int { return cmp.Compare(a.from, b.from) })
 	return all
 }
 

@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// Plan is a node in the output of EXPLAIN (FORMAT JSON). Conditions are omitted because they contain values. The cost
-// and the work include those of the children.
+// Plan is a node in the output of EXPLAIN (FORMAT JSON). The cost and the work include those of the children.
 type Plan struct {
 	Type         string  `json:"Node Type"`
 	Relationship string  `json:"Parent Relationship"`
@@ -22,6 +21,16 @@ type Plan struct {
 	Hit          float64 `json:"Shared Hit Blocks"`
 	Read         float64 `json:"Shared Read Blocks"`
 	Plans        []Plan  `json:"Plans"`
+	Schema       string  `json:"Schema"` // only with VERBOSE
+
+	// The conditions contain values, and must not be shown.
+	Filter      string   `json:"Filter"`
+	IndexCond   string   `json:"Index Cond"`
+	RecheckCond string   `json:"Recheck Cond"`
+	JoinFilter  string   `json:"Join Filter"`
+	HashCond    string   `json:"Hash Cond"`
+	MergeCond   string   `json:"Merge Cond"`
+	SortKey     []string `json:"Sort Key"`
 }
 
 // ParsePlans parses the output of EXPLAIN. Rules can rewrite a statement to any number of plans.
@@ -35,6 +44,15 @@ func ParsePlans(output []byte) ([]Plan, error) {
 		plans[i] = item.Plan
 	}
 	return plans, nil
+}
+
+// Nodes returns the node and all nodes below it.
+func (p Plan) Nodes() []Plan {
+	all := []Plan{p}
+	for _, child := range p.Plans {
+		all = append(all, child.Nodes()...)
+	}
+	return all
 }
 
 // Text returns the plan with one indented line per node.

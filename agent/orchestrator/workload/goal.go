@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -44,19 +45,9 @@ func (g Goal) String() string {
 	return fmt.Sprintf("p%d < %g x", g.percentile(), g.times())
 }
 
-func (g Goal) times() float64 {
-	if g.Times == 0 {
-		return 3
-	}
-	return g.Times
-}
+func (g Goal) times() float64 { return cmp.Or(g.Times, 3) }
 
-func (g Goal) percentile() int {
-	if g.Percentile == 0 {
-		return 95
-	}
-	return g.Percentile
-}
+func (g Goal) percentile() int { return cmp.Or(g.Percentile, 95) }
 
 func (g Goal) of(p50, p95, p99 time.Duration) time.Duration {
 	switch g.percentile() {

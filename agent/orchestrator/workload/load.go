@@ -173,7 +173,7 @@ func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 		}
 	}
 	slices.SortStableFunc(l.busiest, func(a, b int) int {
-		return cmp.Compare(l.o.Statements[b].mean(), l.o.Statements[a].mean())
+		return cmp.Compare(l.o.Statements[b].Rate, l.o.Statements[a].Rate)
 	})
 	if len(l.busiest) == 0 {
 		return sqlerr.New(sqlerr.ObjectNotInState, "no statement of the load can run").WithDetail("The first one: %s.",

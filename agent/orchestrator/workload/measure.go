@@ -116,7 +116,7 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 		one, repeated := seen[key]
 		var err error
 		if !repeated {
-			one, err = analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
+			one, err = Analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
 		}
 		if code(err) == connectionLost {
 			return fmt.Errorf("measure a statement: %w", err)
@@ -140,8 +140,8 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 	return nil
 }
 
-// analyze measures one call. For an UPDATE or DELETE it counts the matched rows.
-func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (m Measurement, err error) {
+// Analyze measures one call and rolls it back. For an UPDATE or DELETE it counts the matched rows.
+func Analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (m Measurement, err error) {
 	if err := conn.Exec(ctx, "BEGIN; SET LOCAL statement_timeout = '1min'").Close(); err != nil {
 		return m, err
 	}

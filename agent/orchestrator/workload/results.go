@@ -6,11 +6,15 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 )
 
 // Call is a statement with fixed parameter values, which can be repeated on another server.
 type Call struct {
-	Index  int // in Options.Statements
+	Index  int    // in Options.Statements
+	Text   string // with the values in place of the parameters; it must not be shown
 	sql    string
 	values [][]byte
 	types  []uint32
@@ -25,7 +29,14 @@ func Calls(ctx context.Context, o Options, n int) (calls []Call, err error) {
 	defer l.close()
 	for _, i := range l.busiest {
 		for seed := range n {
-			calls = append(calls, Call{i, l.recipes[i].SQL, l.recipes[i].values(draw(seed)), l.types[i]})
+			sql, values, literals := l.recipes[i].SQL, l.recipes[i].values(draw(seed)), map[int]string{}
+			for k, v := range values {
+				if literals[k+1] = "NULL"; v != nil {
+					literals[k+1] = quote.Literal(string(v))
+				}
+				literals[k+1] += "::" + l.known[l.types[i][k]].name
+			}
+			calls = append(calls, Call{i, statement.Bind(sql, literals), sql, values, l.types[i]})
 		}
 	}
 	return calls, nil

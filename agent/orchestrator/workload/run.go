@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,7 +78,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	for _, s := range sessions {
 		working.Go(func() { r.serve(s) })
 	}
-	r.send(ctx, newSchedule(l.units, factor, duration, l.o.Seed))
+	r.send(ctx, schedule(l.units, factor, duration, l.o.Seed))
 	close(r.queue)
 	done := make(chan struct{})
 	go func() { working.Wait(); close(done) }()
@@ -98,19 +99,11 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	return report, ctx.Err()
 }
 
-func (r *run) send(ctx context.Context, s *schedule) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	<-timer.C
-	for {
-		c, ok := s.next()
-		if !ok {
-			return
-		}
+func (r *run) send(ctx context.Context, calls iter.Seq[call]) {
+	for c := range calls {
 		if wait := c.due - time.Since(r.start); wait > 0 {
-			timer.Reset(wait)
 			select {
-			case <-timer.C:
+			case <-time.After(wait):
 			case <-ctx.Done():
 			}
 		}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -17,60 +18,25 @@ type call struct {
 type unit struct {
 	statements []int
 	group      bool
-	rate       func(minute int) float64
+	rate       float64
 }
 
-// schedule generates Poisson arrivals whose rate changes each minute. It is determined by the seed.
-type schedule struct {
-	units  []unit
-	factor float64
-	end    time.Duration
-	random *rand.Rand
-
-	at     time.Duration
-	minute int
-	sums   []float64 // cumulative rates of the units in this minute
-}
-
-func newSchedule(units []unit, factor float64, end time.Duration, seed uint64) *schedule {
-	s := &schedule{units: units, factor: factor, end: end, random: rand.New(rand.NewPCG(seed, 0)), minute: -1}
-	s.enter(0)
-	return s
-}
-
-func (s *schedule) enter(minute int) {
-	s.minute, s.sums = minute, s.sums[:0]
-	sum := 0.0
-	for _, u := range s.units {
-		sum += u.rate(minute) * s.factor
-		s.sums = append(s.sums, sum)
+// schedule returns Poisson arrivals until end. They are determined by the seed.
+func schedule(units []unit, factor float64, end time.Duration, seed uint64) iter.Seq[call] {
+	return func(yield func(call) bool) {
+		random, total := rand.New(rand.NewPCG(seed, 0)), 0.0
+		sums := make([]float64, len(units)) // cumulative rates
+		for i, u := range units {
+			total += u.rate * factor
+			sums[i] = total
+		}
+		for at := random.ExpFloat64() / total; at < end.Seconds(); at += random.ExpFloat64() / total {
+			i, _ := slices.BinarySearch(sums, random.Float64()*total)
+			if !yield(call{due: time.Duration(at * float64(time.Second)), unit: i, seed: random.Uint64()}) {
+				return
+			}
+		}
 	}
-}
-
-func (s *schedule) next() (call, bool) {
-	for s.at < s.end {
-		total := 0.0
-		if len(s.sums) > 0 {
-			total = s.sums[len(s.sums)-1]
-		}
-		border := time.Duration(s.minute+1) * time.Minute
-		// An arrival beyond this minute can be discarded, because exponential gaps are memoryless.
-		gap := border - s.at
-		if total > 0 {
-			gap = time.Duration(min(s.random.ExpFloat64()/total, 3600) * float64(time.Second))
-		}
-		if s.at += gap; s.at >= border {
-			s.at = border
-			s.enter(s.minute + 1)
-			continue
-		}
-		if s.at >= s.end {
-			break
-		}
-		i, _ := slices.BinarySearch(s.sums, s.random.Float64()*total)
-		return call{due: s.at, unit: min(i, len(s.units)-1), seed: s.random.Uint64()}, true
-	}
-	return call{}, false
 }
 
 // units returns the groups, plus each statement with the part of its rate that is not in a group.
@@ -84,30 +50,12 @@ func units(o Options, runnable func(int) bool) []unit {
 		for _, i := range g.Statements {
 			within[i] += g.Rate
 		}
-		out = append(out, unit{g.Statements, true, func(int) float64 { return g.Rate }})
+		out = append(out, unit{g.Statements, true, g.Rate})
 	}
 	for i, s := range o.Statements {
 		if runnable(i) {
-			out = append(out, unit{[]int{i}, false, func(minute int) float64 { return max(0, s.at(minute)-within[i]) }})
+			out = append(out, unit{[]int{i}, false, max(0, s.Rate-within[i])})
 		}
 	}
 	return out
-}
-
-func (s Statement) at(minute int) float64 {
-	if len(s.Curve) == 0 {
-		return s.Rate
-	}
-	return s.Curve[min(minute, len(s.Curve)-1)]
-}
-
-func (s Statement) mean() float64 {
-	if len(s.Curve) == 0 {
-		return s.Rate
-	}
-	sum := 0.0
-	for _, r := range s.Curve {
-		sum += r
-	}
-	return sum / float64(len(s.Curve))
 }

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 )
@@ -9,14 +10,10 @@ import (
 // TestSchedule holds that a seed gives one schedule, with the rates of each minute and those of groups.
 func TestSchedule(t *testing.T) {
 	t.Parallel()
-	o := Options{Statements: []Statement{{Curve: []float64{10, 40}}, {Rate: 5}, {Rate: 100}},
+	o := Options{Statements: []Statement{{Rate: 40}, {Rate: 5}, {Rate: 100}},
 		Groups: []Group{{Statements: []int{0, 1}, Rate: 5}}}
-	all := func(seed uint64) (out []call) {
-		s := newSchedule(units(o, func(i int) bool { return i != 2 }), 2, 3*time.Minute, seed)
-		for c, ok := s.next(); ok; c, ok = s.next() {
-			out = append(out, c)
-		}
-		return out
+	all := func(seed uint64) []call {
+		return slices.Collect(schedule(units(o, func(i int) bool { return i != 2 }), 2, 3*time.Minute, seed))
 	}
 	calls, again, other := all(1), all(1), all(2)
 	if len(calls) != len(again) || calls[0] == other[0] {
@@ -31,7 +28,7 @@ func TestSchedule(t *testing.T) {
 		n[c.due/time.Minute]++
 		counts[c.unit] = n
 	}
-	for unit, want := range map[int][3]float64{0: {600, 600, 600}, 1: {600, 4200, 4200}, 2: {}} {
+	for unit, want := range map[int][3]float64{0: {600, 600, 600}, 1: {4200, 4200, 4200}, 2: {}} {
 		for minute, n := range counts[unit] {
 			if math.Abs(n-want[minute]) > 5*math.Sqrt(want[minute]) {
 				t.Errorf("unit %d has %v calls in minute %d, not about %v", unit, n, minute, want[minute])

@@ -19,8 +19,6 @@ type Statement struct {
 	Text string // from pg_stat_statements, or with constants
 	// Rate is the total number of calls per second, including calls within a Group.
 	Rate float64
-	// Curve, if set, replaces Rate with one rate per minute. The last value applies to all later minutes.
-	Curve []float64
 	// Rows is the number of rows that a call returns or changes on the primary. Parameters are chosen to match it.
 	// Unless Measured is set, 0 means unknown, and parameters are chosen to find any rows.
 	Rows     float64

@@ -3,13 +3,14 @@
 -- role cannot be changed. The caller rolls all of this back.
 CREATE ROLE foreshadow_explains BYPASSRLS IN ROLE pg_read_all_data, pg_write_all_data;
 CREATE SCHEMA foreshadow_explains AUTHORIZATION foreshadow_explains;
-CREATE FUNCTION foreshadow_explains.plan(sql text) RETURNS json LANGUAGE plpgsql SECURITY DEFINER AS $$
+CREATE FUNCTION foreshadow_explains.plan(sql text) RETURNS json LANGUAGE plpgsql SECURITY DEFINER
+  SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
   answer json;
   nulls text;
 BEGIN
   IF current_setting('server_version_num')::int >= 160000 THEN
-    EXECUTE 'EXPLAIN (FORMAT JSON, GENERIC_PLAN) ' || sql INTO answer;
+    EXECUTE 'EXPLAIN (FORMAT JSON, VERBOSE, GENERIC_PLAN) ' || sql INTO answer;
     RETURN answer;
   END IF;
   IF EXISTS (SELECT FROM pg_prepared_statements WHERE name = 'foreshadow_explained') THEN -- the last one failed
@@ -18,7 +19,7 @@ BEGIN
   EXECUTE 'PREPARE foreshadow_explained AS ' || sql;
   SELECT '(' || string_agg('NULL', ', ') || ')' INTO nulls FROM pg_prepared_statements, unnest(parameter_types)
    WHERE name = 'foreshadow_explained';
-  EXECUTE 'EXPLAIN (FORMAT JSON) EXECUTE foreshadow_explained' || coalesce(nulls, '') INTO answer;
+  EXECUTE 'EXPLAIN (FORMAT JSON, VERBOSE) EXECUTE foreshadow_explained' || coalesce(nulls, '') INTO answer;
   RETURN answer;
 END
 $$;

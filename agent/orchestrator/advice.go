@@ -1,0 +1,45 @@
+package orchestrator
+
+import (
+	"context"
+	"time"
+
+	"foreshadow/agent/orchestrator/local"
+)
+
+// Scratch is a server on which indexes can be tried: a copy of an instance with rows, or a plan-only instance itself.
+type Scratch struct {
+	*local.Lease
+	Sample bool
+	Now    time.Time
+	// Rows returns the expected row count of each table at a time up to the horizon. It is nil if that has passed.
+	Rows func(at time.Time) (map[string]float64, error)
+}
+
+// Scratch returns a server for index advice on an instance. Run it and all work on the server under WithDiskGuard.
+func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err error) {
+	i, err := o.lookup(name)
+	if err != nil {
+		return s, err
+	}
+	c := i.record.Config
+	s.Sample, s.Now = c.DataSeed.Fidelity == fidelitySample, o.opts.Now()
+	if c.Horizon.After(s.Now) {
+		source, err := o.opts.Source(c.Source)
+		if err != nil {
+			return s, err
+		}
+		state, err := source.Predictor.PredictedState(ctx, c.Horizon)
+		if err != nil {
+			return s, err
+		}
+		rows, failed := rowsOverTime(ctx, source, c, state, s.Now)
+		s.Rows = func(at time.Time) (map[string]float64, error) { all := rows(at); return all, *failed }
+	}
+	if c.DataSeed.Fidelity == fidelityPlan {
+		s.Lease, _, err = o.useLocal(ctx, name)
+	} else {
+		s.Lease, err = o.Copy(ctx, name)
+	}
+	return s, err
+}

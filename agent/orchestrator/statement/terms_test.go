@@ -1,0 +1,30 @@
+package statement
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTerms(t *testing.T) {
+	t.Parallel()
+	p := Plan{HashCond: `(o."user" = "U x".id)`, SortKey: []string{"o.at DESC NULLS LAST", "(lower(o.code))", "(o.a + 1)", "o.id"},
+		Filter: `(((o.state)::text = 'o.x = 1'::text) AND (NOT o.done) AND (o.gone IS NULL) AND (o.a <> 1) AND ` +
+			`(o.total > (InitPlan 1).col1) AND (NOT (ANY (o.b = (hashed SubPlan 2).col1))) AND (SubPlan 3))`}
+	conditions, order := p.Terms()
+	var got []string
+	for _, c := range append(conditions, order...) {
+		got = append(got, strings.TrimSpace(c.Alias+" "+c.Key+c.Order+" "+c.Place.String()+" "+c.Predicate))
+	}
+	want := `o state equal; o done equal NOT done; o gone equal gone IS NULL; o total range; o "user" equal; U x id equal; ` +
+		`o at DESC NULLS LAST other; o lower(code) other`
+	if text := strings.Join(got, "; "); text != want {
+		t.Errorf("got  %s\nwant %s", text, want)
+	}
+}
+
+func TestBind(t *testing.T) {
+	t.Parallel()
+	if got := Bind("SELECT '$1', $1, $10, $2, 1", map[int]string{1: "'$2'", 10: "7"}); got != "SELECT '$1', ('$2'), (7), $2, 1" {
+		t.Error(got)
+	}
+}
