@@ -21,9 +21,10 @@ type Transition struct {
 	Now           string   // the current rows; "" if they are not known
 	Before, After string   // the rows at both ends of the range; "" if the range did not change the table
 	Changed       string   // includes every row that is in only one of Before and After
-	Texts         []string // for each column, an expression that prints it as PostgreSQL does
+	Texts         []string // for each column, the result of textOrReference
 	Note          string   // why the result may be incomplete
 	Unlogged      bool     // an unlogged table or a materialized view
+	Large         bool     // the rows may have references to large values, which are not resolved
 	Omitted       bool     // the table's changes are not available; Note says why
 }
 
@@ -39,7 +40,7 @@ type Span struct {
 // Transition returns the table's changes in a span. It fails if some of them may be unknown.
 func (h History) Transition(s Span) (tr Transition, err error) {
 	t := h.t
-	tr.Relation, tr.Unlogged = *t.Latest(), t.Unlogged
+	tr.Relation, tr.Unlogged, tr.Large = *t.Latest(), t.Unlogged, len(t.Large) > 0
 	for _, p := range t.Parts {
 		tr.Parents = append(tr.Parents, p.Of)
 		if t.Dropped != 0 || !t.Parts.Has(p.Of) {
@@ -59,7 +60,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 			return tr, err
 		}
 		for i, c := range tr.Relation.Columns {
-			tr.Texts = append(tr.Texts, pgText(quote.Ident(types.Column(c.Name)), t.Current().Types[i]))
+			tr.Texts = append(tr.Texts, textOrReference(quote.Ident(types.Column(c.Name)), t.Current().Types[i]))
 		}
 	}
 	if tr.Note = h.omission(s); tr.Note != "" {
@@ -83,6 +84,16 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 		return tr, nil
 	}
 	return tr, h.changes(&tr, s)
+}
+
+// textOrReference returns SQL that prints a value as PostgreSQL does. A reference stays as it is, except that an x
+// follows the reference of a bytea.
+func textOrReference(column, typ string) string {
+	if typ != "BLOB" {
+		return pgText(column, typ)
+	}
+	return fmt.Sprintf("CASE WHEN octet_length(%[1]s) = %[2]d AND %[1]s[1:%[3]d] = encode(%[4]s) THEN decode(%[1]s) || 'x' ELSE %[5]s END",
+		column, referenceSize, len(referencePrefix), quote.Standard(referencePrefix), pgText(column, typ))
 }
 
 // omission returns why the table's changes in a span are not available, or "".
@@ -163,6 +174,7 @@ func (h History) rowsAt(a history.AsOf, condition string) (string, error) {
 		return "", err
 	}
 	i, l := h.t.Epochs.at(at), h.t.Layout()
+	l.largeColumns = nil // keep the references, which need little memory in joins and sorts
 	g := &h.t.Gens[h.t.Epochs[i].N-1]
 	cols := []string{"true"} // a table may have no columns
 	for k, c := range h.t.Shape().Columns {

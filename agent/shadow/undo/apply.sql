@@ -4,6 +4,7 @@ DO $apply$
 DECLARE
   t record; k record; n bigint; total bigint; sql text; violated regclass; index_name text; index_schema text;
   displaced regclass[] := '{}';
+  prefix constant text := chr(26) || 'foreshadow value ';
   again constant text := 'Generate the script again to see the conflicts.';
 BEGIN
   FOR t IN SELECT * FROM pg_temp.foreshadow_warnings LOOP
@@ -13,6 +14,24 @@ BEGIN
       EXCEPT SELECT relation, count(*) FROM pg_temp.foreshadow_rows GROUP BY 1)
     OR (SELECT count(*) FROM pg_temp.foreshadow_rows) <> (SELECT coalesce(sum(s.total), 0) FROM pg_temp.foreshadow_tables s) THEN
     RAISE 'the script is incomplete';
+  END IF;
+
+  -- Replace the references to large values. Each has the value's SHA-256 hash and size, and an x if it is a bytea.
+  CREATE TEMPORARY TABLE foreshadow_values (reference text PRIMARY KEY, value text) ON COMMIT DROP;
+  INSERT INTO pg_temp.foreshadow_values
+    SELECT prefix || reference, CASE right(reference, 1) WHEN 'x' THEN chr(92) || 'x' || encode(bytes, 'hex') ELSE convert_from(bytes, 'UTF8') END
+    FROM (SELECT reference, string_agg(decode(data, 'base64'), '' ORDER BY start) AS bytes FROM pg_temp.foreshadow_pieces GROUP BY 1) p
+    WHERE encode(sha256(bytes), 'hex') = left(reference, 64);
+  IF EXISTS (SELECT FROM pg_temp.foreshadow_rows, unnest(expected || wanted) v
+      WHERE starts_with(v, prefix) AND NOT EXISTS (SELECT FROM pg_temp.foreshadow_values WHERE reference = v)) THEN
+    RAISE 'the script is incomplete';
+  ELSIF EXISTS (SELECT FROM pg_temp.foreshadow_values) THEN
+    UPDATE pg_temp.foreshadow_rows SET
+      expected = (SELECT array_agg(coalesce((SELECT value FROM pg_temp.foreshadow_values WHERE reference = v), v) ORDER BY place)
+        FROM unnest(expected) WITH ORDINALITY u (v, place)),
+      wanted = (SELECT array_agg(coalesce((SELECT value FROM pg_temp.foreshadow_values WHERE reference = v), v) ORDER BY place)
+        FROM unnest(wanted) WITH ORDINALITY u (v, place))
+    WHERE EXISTS (SELECT FROM unnest(expected || wanted) v WHERE starts_with(v, prefix));
   END IF;
 
   -- SQL fragments for each column and table. t is a row of the table, and r a row of the script.

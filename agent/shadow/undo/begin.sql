@@ -16,5 +16,9 @@ CREATE TEMPORARY TABLE foreshadow_tables (relation regclass, columns text[], tot
 CREATE TEMPORARY TABLE foreshadow_rows (relation regclass, expected text[], wanted text[], copy bigint DEFAULT 1) ON COMMIT DROP;
 
 
+-- The large values that the rows refer to, in Base64.
+CREATE TEMPORARY TABLE foreshadow_pieces (reference text, start bigint, data text) ON COMMIT DROP;
+
+
 CREATE TEMPORARY VIEW foreshadow_columns AS
   {{.}};

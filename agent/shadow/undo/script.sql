@@ -122,9 +122,19 @@ notes (kind, relation, note) AS (
   UNION ALL SELECT 'trigger', relation, 'trigger ' || {{text .Name}} || ' on ' || relation || ' will fire unless it is disabled'
   FROM totals JOIN relations USING (oid) WHERE oid = {{.OID}} AND events & {{.Events}} <> 0
   {{end}}
+),
+-- A reference to a large value ends with the value's hash and size. The value is written once, in pieces, after the sort.
+pieces AS (
+  SELECT reference, unnest(range(0, ('0x' || reference[83:98])::BIGINT, 12000)) AS start
+  FROM (SELECT DISTINCT reference FROM (
+    SELECT unnest(list_concat(expected, wanted)) AS reference FROM applied WHERE oid IN (0{{range .Changed}}{{if .Large}}, {{.Relation.OID}}{{end}}{{end}}))
+    WHERE starts_with(reference, chr(26) || 'foreshadow value '))
 )
 
-SELECT kind, relation, statement FROM (
+SELECT kind, relation, CASE WHEN part <> 6 THEN statement
+  ELSE 'INSERT INTO pg_temp.foreshadow_pieces VALUES (''' || key[19:] || ''', ' || statement || ', ''' ||
+    to_base64(large_bytes(encode(key[:98]))[statement::BIGINT + 1:statement::BIGINT + 12000]) || ''');' END AS statement
+FROM (FROM (
   SELECT 0 AS part, 'control' AS kind, NULL::VARCHAR AS relation, '' AS key, '-- ' || {{text .Title}} || '.' AS statement
   {{range $i, $sql := .Begin}} UNION ALL SELECT 1, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
   UNION ALL
@@ -147,5 +157,6 @@ SELECT kind, relation, statement FROM (
     coalesce('ARRAY[' || array_to_string(list_transform(wanted, lambda x: {{.Literal "x"}}), ', ') || ']', 'NULL') ||
     CASE WHEN copy > 1 THEN ', ' || copy ELSE '' END || ');'
   FROM applied JOIN names USING (oid)
-  {{range $i, $sql := .End}} UNION ALL SELECT 6, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
-) ORDER BY part, relation, length(key) * (part IN (3, 5))::INTEGER, key
+  UNION ALL SELECT 6, 'control', NULL, reference, start::VARCHAR FROM pieces
+  {{range $i, $sql := .End}} UNION ALL SELECT 7, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
+) ORDER BY part, relation, length(key) * (part IN (3, 5))::INTEGER, key)
