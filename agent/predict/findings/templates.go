@@ -40,10 +40,10 @@ func init() {
 		"literal": quote.Literal, "size": units.Size[float64], "count": count, "delayed": delayed, "share": share,
 		"date":    func(t time.Time) string { return t.UTC().Format(time.DateOnly) },
 		"percent": func(share float64) string { return fmt.Sprintf("%.0f%%", math.Floor(100*share)) },
-		"abs":     math.Abs, "times": func(a, b float64) float64 { return a * b },
-		"minus": func(a, b float64) float64 { return a - b },
-		"list":  func(items []any) string { return quote.List(items, func(v any) string { return fmt.Sprint(v) }) },
-		"mark":  func(set map[string]bool, name string) string { set[name] = true; return "" },
+		"times":   func(a, b float64) float64 { return a * b },
+		"minus":   func(a, b float64) float64 { return a - b },
+		"list":    func(items []any) string { return quote.List(items, func(v any) string { return fmt.Sprint(v) }) },
+		"mark":    func(set map[string]bool, name string) string { set[name] = true; return "" },
 	}).ParseFS(files, "checks/*.tmpl"))
 }
 
