@@ -72,6 +72,7 @@ func TestSettings(t *testing.T) {
 	}
 	for want, s := range map[string]settings{
 		"exceeds the memory of the instance": {"shared_buffers": "200MB", "wal_buffers": "12800"},
+		`"shared_buffers" exceeds`:           {"shared_buffers": "4e4"}, // pages, as without an exponent
 		"unrecognized configuration":         {"enable_nothing": "on"},
 		"requires a Boolean value":           {"jit": "on'\narchive_command = 'x"},
 		`"max_connections": "100000"`:        {"max_connections": "100000"},
@@ -148,8 +149,9 @@ func TestUpgrade(t *testing.T) {
 	// The generated column makes the restore call a user's function. The load sees whether the guard was removed, and
 	// whether the settings and the clock were kept.
 	i.exec("next", `SET search_path = public;
+		CREATE FUNCTION of_superuser() RETURNS name LANGUAGE sql AS 'SELECT current_user';
 		CREATE FUNCTION harmless() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
-		  IF session_user = current_user AND current_setting('server_version_num')::int >= 180000 THEN
+		  IF session_user = public.of_superuser() AND current_setting('server_version_num')::int >= 180000 THEN
 		    RAISE 'runs as a superuser';
 		  END IF;
 		  RETURN 1;

@@ -3,7 +3,7 @@
 WITH given AS (
   SELECT key, value, s.name, s.context, s.unit, s.vartype,
          CASE WHEN s.unit ~ 'B$' AND (s.name ~ '_(buffers|mem)$' OR s.name = 'vacuum_buffer_usage_limit') THEN
-           pg_size_bytes(value) * CASE WHEN value ~ '[A-Za-z]' THEN 1
+           pg_size_bytes(value) * CASE WHEN value ~ 'B\s*$' THEN 1
                                        ELSE pg_size_bytes(regexp_replace(s.unit, '^(?=\D)', '1')) END
          END AS bytes,
          CASE WHEN s.name ~ 'worker' THEN 256 ELSE 2048 END AS most

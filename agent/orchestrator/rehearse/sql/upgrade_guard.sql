@@ -14,8 +14,9 @@ BEGIN
       HINT = 'pg_upgrade could run that function as a superuser. Drop the constraint on the instance.';
   END IF;
 END $$;
+-- A superuser's functions, which extensions create, stay as they are. Otherwise their callers would gain its privileges.
 UPDATE pg_proc SET prosecdef = true, proconfig = proconfig || '{foreshadow.guard=on}'::text[]
- WHERE oid >= 16384 AND NOT prosecdef AND prokind IN ('f', 'p')
+ WHERE oid >= 16384 AND NOT prosecdef AND prokind IN ('f', 'p') AND proowner NOT IN (SELECT oid FROM pg_roles WHERE rolsuper)
    AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanname IN ('c', 'internal'));
 -- An instance replaces the functions of dblink with ones that raise an error, and the restore would call its validator.
 UPDATE pg_foreign_data_wrapper SET fdwvalidator = 0
