@@ -97,6 +97,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	if exists(wanted) {
 		return nil
 	}
+	o.BinDir = g.server.BinDir() // the next generation may have another version
 	return onBase(ctx, g.dir.baseOptions(o), func(base catalogServer) error {
 		from := o
 		from.SourceDSN = base.DSN(adminRole, g.info.Databases[i])

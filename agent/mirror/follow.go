@@ -86,6 +86,12 @@ func (m *Mirror) check(ctx context.Context, w *watcher) (spent time.Duration, er
 	}
 	g := m.generation()
 	changed := g == nil || !slices.Equal(o.Databases, g.info.existing())
+	if o.BinDir == "" && len(w.conns) > 0 {
+		if o.BinDir, err = g.binDirFor(w.conns[0].PgConn()); err != nil {
+			return 0, err
+		}
+		changed = changed || o.BinDir != g.server.BinDir()
+	}
 	var now []fingerprint
 	if !changed {
 		if changed, spent, err = w.schemaChanged(ctx, o, g.info.Fingerprint); changed {

@@ -93,10 +93,18 @@ func settings(o Options, build bool) map[string]string {
 // a short statement, and ignores a cancel request meanwhile; at the limit the statement fails with 53200.
 const sessionMemory = 1536 << 20
 
-func serverOptions(o Options, dir string, build bool) postgres.Options {
-	if o.BinDir == "" { // use the newest PostgreSQL; a generation from an older major version is then rebuilt
-		o.BinDir, _ = postgres.FindBinDir()
+// binDirFor returns the programs of the primary's major version, or the newest if that is not installed. Only that
+// version's pg_dump writes a schema that an instance of the primary's version can load. g may be nil.
+func (g *generation) binDirFor(primary *pgconn.PgConn) (string, error) {
+	var major int
+	_, _ = fmt.Sscanf(primary.ParameterStatus("server_version"), "%d", &major) // 17.2, 18beta1
+	if g != nil && g.info.Dropped > 0 {                                        // an older version might reject the saved schemas of dropped databases
+		major = max(major, g.server.Version())
 	}
+	return postgres.FindMajor(major)
+}
+
+func serverOptions(o Options, dir string, build bool) postgres.Options {
 	so := postgres.Options{
 		BinDir: o.BinDir, OSUser: o.OSUser, Dir: filepath.Join(dir, "data"), Settings: settings(o, build),
 		Expendable: true, Log: o.Log,

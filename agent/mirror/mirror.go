@@ -38,7 +38,7 @@ type Options struct {
 	All         bool          // all databases of the primary, also new ones
 	Found       func(Found)   // called when the set of databases changes; must not block
 	CatalogSQL  string        // creates schema foreshadow
-	BinDir      string        // "" = the newest PostgreSQL found
+	BinDir      string        // "" = the primary's major version if it is installed, otherwise the newest
 	OSUser      string        // runs the server if the agent runs as root
 	MaxSessions int           // 0 = 100
 	Poll        time.Duration // interval between schema checks; 0 = one second
@@ -260,6 +260,7 @@ func (m *Mirror) Properties(name string) restore.Database {
 		return restore.Database{} // built by an older release
 	}
 	p := g.info.Properties[i]
+	p.BinDir = g.server.BinDir()
 	if now := g.defaults.Load(); now != nil && i < len(*now) {
 		p.StoredSettings, p.ServerSettings, p.Absent = (*now)[i].Stored, (*now)[i].Server, (*now)[i].Absent
 	}

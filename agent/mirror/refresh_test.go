@@ -2,6 +2,7 @@ package mirror_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -441,5 +442,35 @@ func TestNoPrimaryYet(t *testing.T) {
 	}
 	if _, err := mirror.New(mirror.Options{}); err == nil {
 		t.Error("empty options were accepted")
+	}
+}
+
+// TestPrefersPrimarysVersion is not parallel, because it changes where programs are found.
+func TestPrefersPrimarysVersion(t *testing.T) {
+	p := pgtest.Start(t)
+	p.CreateDatabase(t, "shop")
+	bin, err := postgres.FindBinDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := pgtest.Dir(t)
+	own, newer := filepath.Join(root, strconv.Itoa(pgtest.Major(t)), "bin"), filepath.Join(root, "99", "bin")
+	if err := errors.Join(os.MkdirAll(filepath.Dir(own), 0o755), os.Symlink(bin, own), os.MkdirAll(newer, 0o755),
+		os.WriteFile(filepath.Join(newer, "initdb"), nil, 0o600), os.WriteFile(filepath.Join(newer, "postgres"), nil, 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	usual := postgres.PackageDirs
+	t.Cleanup(func() { postgres.PackageDirs = usual })
+	postgres.PackageDirs = []string{filepath.Join(root, "*", "bin")}
+	t.Setenv(postgres.EnvBin, "")
+
+	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"), CatalogSQL: catalog.SQL}}
+	for _, run := range []string{"first", "second"} {
+		f.run(t)
+		if got := f.Properties("shop").BinDir; got != own {
+			t.Errorf("in the %s run, instances would use %q instead of %q", run, got, own)
+		}
+		f.stop()
 	}
 }

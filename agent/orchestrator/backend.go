@@ -1,6 +1,7 @@
 package orchestrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -60,11 +61,12 @@ type hostBackend struct {
 func (h hostBackend) create(ctx context.Context, c *InstanceConfig, _ func(string)) (server, error) {
 	to := h.opts.server(c.Name, c.InstanceSize.Settings)
 	to.Nice, to.Clock = h.opts.Nice, h.clock
-	return createLocal(ctx, c, to)
+	return h.opts.createLocal(ctx, c, to)
 }
 
 // createLocal creates a server on this host. Except for plan-only instances, it is configured for bulk loading.
-func createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (server, error) {
+func (o *Options) createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (server, error) {
+	to.BinDir = cmp.Or(to.BinDir, o.Schema.Properties(c.Source).BinDir)
 	if to.Light = c.DataSeed.Fidelity == fidelityPlan; !to.Light {
 		to.Settings = inside.BulkLoadSettings(to.Settings, c.InstanceSize.Memory)
 	}

@@ -229,7 +229,7 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	rebuild := func(ctx context.Context, to local.Options) (*local.Server, error) {
 		c.InstanceSize.Settings = to.Settings
 		b := &build{opts: &o.opts, config: c, op: op}
-		_, err := b.run(ctx, func(ctx context.Context) (server, error) { return createLocal(ctx, &c, to) }, func() {})
+		_, err := b.run(ctx, func(ctx context.Context) (server, error) { return o.opts.createLocal(ctx, &c, to) }, func() {})
 		made, _ := b.server.(*local.Server)
 		return made, err
 	}

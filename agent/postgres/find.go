@@ -17,6 +17,9 @@ import (
 // EnvBin is the environment variable that names the directory of PostgreSQL's binaries.
 const EnvBin = "FORESHADOW_PG_BIN"
 
+// PackageDirs holds the patterns of the directories in which packages install each major version. Only tests change it.
+var PackageDirs = []string{"/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin"}
+
 var errNoBinaries = errors.New("no PostgreSQL server binaries found: " +
 	"install them (Debian: apt-get install postgresql) or set " + EnvBin + " to the directory of initdb and postgres")
 
@@ -39,7 +42,7 @@ func FindMajor(major int) (string, error) {
 		}
 		return dir, nil
 	}
-	if dir := installed(major, "/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin"); dir != "" {
+	if dir := installed(major, PackageDirs...); dir != "" {
 		return dir, nil
 	}
 	if path, err := exec.LookPath("postgres"); err == nil {

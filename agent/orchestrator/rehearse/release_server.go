@@ -58,7 +58,7 @@ func (t *release) checkCandidate(ctx context.Context) error {
 	switch {
 	case t.Upgrade != 0 && t.Upgrade <= c.Version():
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", c.Name, c.Version()).
-			WithHint("Instances use the newest installed version unless the agent's setting pg-bin names another.")
+			WithHint("Name a later version. New instances run the primary's version if it is installed, unless pg-bin is set.")
 	case c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.Settings["default_statistics_target"] != ""):
 		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
 			WithHint("Create an instance with fidelity = full.")

@@ -29,6 +29,7 @@ type Database struct {
 	StoredSettings []Settings     `json:"settings,omitempty"`
 	ServerSettings ServerSettings `json:"server_settings,omitempty"`
 	Absent         []string       `json:"absent,omitempty"` // publications and event triggers, which exist only on the primary
+	BinDir         string         `json:"-"`                // the programs that dumped the schema
 }
 
 // Settings holds the values stored by ALTER DATABASE SET or ALTER ROLE SET for one role and database.
