@@ -195,3 +195,13 @@ func TestRewind(t *testing.T) {
 		}
 	}
 }
+
+// TestOnlyUnusedSequences checks that a sequence continues after the source's value when no column uses any sequence.
+func TestOnlyUnusedSequences(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, "CREATE SEQUENCE tickets; CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
+	buildSeed(t, p, "later", seed.Options{From: now, To: now, Counters: map[string]int64{"public.tickets": 4711}})
+	if got := p.Query(t, "later", "SELECT nextval('tickets')")[0][0]; got != "4712" {
+		t.Errorf("the next value is %s, want 4712", got)
+	}
+}

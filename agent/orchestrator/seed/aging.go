@@ -54,7 +54,7 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 		return err
 	}
 	t.updates[c] = fmt.Sprintf("CASE WHEN %s THEN %s ELSE t.%s END", again,
-		c.fromTimestamp(c.at("t")+" + "+interval(p.lastShift)), quote.Ident(c.name))
+		c.fromTimestamp(c.at("t")+" + "+interval(p.lastShift)), c.ident())
 	return nil
 }
 
@@ -69,32 +69,23 @@ func (t *table) holdsEvent(c *column) bool {
 	return c.past && !c.lastModified && !c.notNull && c != t.time && t.updatable(c)
 }
 
-//go:embed sql/states.sql
-var statesSQL string
-
 // planSettling moves rows out of states that only young rows have, such as "not shipped". These rows get the most
 // common state of old rows, and the event times that go with that state.
 func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 	var pending []string
 	var final *string
 	var seconds float64 // how long rows stay pending
-	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote.Ident(c.name), t.time.at("t"), p.opts.sample(t), timestamp(p.end),
-		maxTallied)).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
+	if err := p.db.row(ctx, sqlFile("states"), c.ident(), t.time.at("t"), p.opts.sample(t), timestamp(p.end),
+		maxTallied).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
 		return err
 	}
-	for i, state := range pending {
-		pending[i] = quote.Literal(state)
-	}
-	state, lasts := "t."+quote.Ident(c.name)+"::text", time.Duration(seconds*float64(time.Second))
-	waits := fmt.Sprintf("%s IN (%s)", state, strings.Join(pending, ", "))
+	state, lasts := "t."+c.ident()+"::text", time.Duration(seconds*float64(time.Second))
+	waits := fmt.Sprintf("%s IN (%s)", state, quote.List(pending, quote.Literal))
 	ends := fmt.Sprintf("%s AND %s BETWEEN %s AND %s", waits, t.time.at("t"), timestamp(p.end.Add(-2*lasts)),
 		timestamp(p.opts.To.Add(-lasts)))
 	t.settled[c] = fmt.Sprintf("CASE WHEN %s THEN %s::%s ELSE t.%s END", ends, quote.Literal(*final), c.typeName,
-		quote.Ident(c.name))
-	for _, event := range t.columns {
-		if !t.holdsEvent(event) {
-			continue
-		}
+		c.ident())
+	for _, event := range filter(t.columns, t.holdsEvent) {
 		var delay *float64 // set if nearly all rows in the final state have this event
 		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
 			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
@@ -103,7 +94,7 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 		}
 		if delay != nil {
 			at := fmt.Sprintf("least(%s + interval '%.0f seconds', %s)", t.time.at("t"), *delay, timestamp(p.opts.To))
-			t.settled[event] = fmt.Sprintf("coalesce(t.%s, CASE WHEN %s THEN %s END)", quote.Ident(event.name), ends,
+			t.settled[event] = fmt.Sprintf("coalesce(t.%s, CASE WHEN %s THEN %s END)", event.ident(), ends,
 				event.fromTimestamp(at))
 		}
 	}

@@ -12,15 +12,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
-
-//go:embed sql/sizes.sql
-var sizesSQL string
-
-//go:embed sql/constraints.sql
-var constraintsSQL string
 
 // finisher completes the database after its constraints are validated, and compares it with the source and the
 // projection.
@@ -64,10 +56,7 @@ func (f *finisher) analyze(ctx context.Context) error {
 	if _, err := f.db.admin.Exec(ctx, "SET search_path = pg_catalog, pg_temp"); err != nil {
 		return err
 	}
-	if err := f.db.admin.QueryRow(ctx, `SELECT coalesce(array_agg(format('%I.%I', n.nspname, c.relname)
-			ORDER BY c.relkind = 'p' DESC, c.relpages DESC, c.oid), '{}')
-		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE relkind IN ('r', 'p', 'm') AND NOT relispartition AND c.oid >= 16384`).Scan(&tables); err != nil {
+	if err := f.db.admin.QueryRow(ctx, sqlFile("largest_first")).Scan(&tables); err != nil {
 		return err
 	}
 	failed := make([]error, len(tables))
@@ -85,9 +74,6 @@ func (f *finisher) analyze(ctx context.Context) error {
 	}
 	return err
 }
-
-//go:embed sql/show_all.sql
-var showAllSQL string
 
 // scaleStatistics scales the planner statistics of a sample to the full row counts. It must run last, because VACUUM and
 // ANALYZE would reset them.
@@ -121,7 +107,7 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 	given, err := json.Marshal(scales)
 	known, failed := json.Marshal(keys)
 	if err = errors.Join(err, failed); err == nil {
-		_, err = f.db.admin.Exec(ctx, showAllSQL, string(given), string(known))
+		_, err = f.db.admin.Exec(ctx, sqlFile("show_all"), string(given), string(known))
 	}
 	if err != nil {
 		return fmt.Errorf("set the planner's sizes: %w", err)
@@ -152,8 +138,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 			fmt.Sprintf("SELECT setval(%s, least(greatest(v, %d), %d)) FROM (SELECT %s(%s)::bigint AS v FROM %s) s "+
 				"WHERE v IS NOT NULL%s",
 				quote.Literal(l.Sequence), l.Min, l.Max, edge, l.Column, l.Table, other))
-		var e *pgconn.PgError
-		if err != nil && !(errors.As(err, &e) && e.Code[:2] == "42") { // the column is not numeric
+		if err != nil && !hasState(err, "42") { // the column is not numeric
 			return err
 		}
 		filled[l.Sequence] = filled[l.Sequence] || tag.RowsAffected() > 0 // an empty table gives no value
@@ -170,11 +155,7 @@ func (f *finisher) setCounters(ctx context.Context, filled map[string]bool) erro
 	}
 	maps.DeleteFunc(filled, func(_ string, known bool) bool { return !known })
 	for name, last := range f.opts.Counters {
-		_, err := f.db.admin.Exec(ctx, `SELECT setval(s.oid::regclass,
-			greatest(q.seqmin, least(q.seqmax, $2::numeric + sign(q.seqincrement) * $3::numeric))::bigint)
-			FROM pg_class s JOIN pg_sequence q ON q.seqrelid = s.oid JOIN pg_namespace n ON n.oid = s.relnamespace
-			WHERE n.nspname || '.' || s.relname = $1 AND s.oid::regclass::text <> ALL ($4)`, name, last, room,
-			slices.Collect(maps.Keys(filled)))
+		_, err := f.db.admin.Exec(ctx, sqlFile("set_counter"), name, last, room, slices.Collect(maps.Keys(filled)))
 		if err != nil {
 			return err
 		}
@@ -189,15 +170,15 @@ func (f *finisher) check(ctx context.Context) error {
 	var oid uint32
 	var size int64
 	var p constraintCounts
-	if err := errors.Join(each(ctx, f.db.Conn, sizesSQL, []any{&oid, &size}, func() { sizes[oid] = size }),
-		each(ctx, f.db.Conn, constraintsSQL, []any{&oid, &p.keys, &p.badKeys, &p.fks, &p.badFKs},
+	if err := errors.Join(each(ctx, f.db.Conn, sqlFile("sizes"), []any{&oid, &size}, func() { sizes[oid] = size }),
+		each(ctx, f.db.Conn, sqlFile("constraints"), []any{&oid, &p.keys, &p.badKeys, &p.fks, &p.badFKs},
 			func() { proven[oid] = p })); err != nil {
 		return err
 	}
 	if err := f.runParallel(ctx, len(f.tables), func(ctx context.Context, db *session, i int) error {
 		t := f.tables[i]
-		return db.QueryRow(ctx, fmt.Sprintf("SELECT %s::regclass::oid, count(*) FROM %s", quote.Literal(t.ident()),
-			t.from())).Scan(&t.oid, &t.actual)
+		return db.row(ctx, "SELECT %s::regclass::oid, count(*) FROM %s", quote.Literal(t.ident()),
+			t.from()).Scan(&t.oid, &t.actual)
 	}); err != nil {
 		return err
 	}
@@ -246,9 +227,9 @@ type fanOut struct {
 func (f *finisher) measure(ctx context.Context, t *table, ref *foreignKey) (fanOut, error) {
 	out := fanOut{ref: ref}
 	var with int64
-	err := f.db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), coalesce(sum(n), 0)::bigint, (SELECT count(*) FROM %s)
+	err := f.db.row(ctx, `SELECT count(*), coalesce(sum(n), 0)::bigint, (SELECT count(*) FROM %s)
 		FROM (SELECT count(*) AS n FROM %s WHERE %s IS NOT NULL GROUP BY %[3]s) s`, ref.parent.from(), t.from(),
-		quote.Ident(ref.columns[0]))).Scan(&with, &out.all, &out.parents)
+		quote.Ident(ref.columns[0])).Scan(&with, &out.all, &out.parents)
 	if with > 0 && out.parents > 0 {
 		out.share, out.mean = float64(with)/float64(out.parents), float64(out.all)/float64(with)
 	}

@@ -15,15 +15,12 @@ func binaryOK(f result.Field, c *column) bool {
 		return false
 	}
 	switch f.TypeOID {
-	case types.Bool, types.Int2, types.Int4, types.Int8, types.OID, types.LSN, types.Float4, types.Float8,
-		types.Bytea, types.Date, types.Time,
-		types.Timestamp, types.TimestampTZ, types.Interval, types.UUID, types.Text, types.Varchar, types.BPChar,
-		types.JSON, types.JSONB, types.Name:
+	case types.Bool, types.Int2, types.Int4, types.Int8, types.OID, types.LSN, types.Float4, types.Float8, types.Bytea,
+		types.Date, types.Time, types.Timestamp, types.TimestampTZ, types.Interval, types.UUID, types.Text,
+		types.Varchar, types.BPChar, types.JSON, types.JSONB, types.Name:
 		return true
-	}
-	if f.TypeOID == types.Numeric {
-		t := types.Of(f.TypeOID, f.TypMod)
-		return t.Kind == result.Decimal
+	case types.Numeric:
+		return types.Of(f.TypeOID, f.TypMod).Kind == result.Decimal
 	}
 	return false
 }
@@ -85,18 +82,13 @@ func appendText(buf []byte, b *result.Batch, take []int, values []encode.ValueFu
 	return buf, nil
 }
 
+var copyEscapes = [256]byte{'\\': '\\', '\n': 'n', '\r': 'r', '\t': 't'}
+
 func appendEscaped(buf, v []byte) []byte {
 	for _, ch := range v {
-		switch ch {
-		case '\\':
-			buf = append(buf, '\\', '\\')
-		case '\n':
-			buf = append(buf, '\\', 'n')
-		case '\r':
-			buf = append(buf, '\\', 'r')
-		case '\t':
-			buf = append(buf, '\\', 't')
-		default:
+		if escape := copyEscapes[ch]; escape != 0 {
+			buf = append(buf, '\\', escape)
+		} else {
 			buf = append(buf, ch)
 		}
 	}

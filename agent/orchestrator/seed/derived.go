@@ -50,9 +50,6 @@ const (
 	maxTallied    = 20 // distinct values in such a column
 )
 
-//go:embed sql/summaries.sql
-var summariesSQL string
-
 // findDerived finds the columns of a child's parents that summarize the child. It tests each candidate against a sample
 // of today's rows.
 func (p *planner) findDerived(ctx context.Context, child *table) error {
@@ -91,7 +88,7 @@ func (t *table) updatable(c *column) bool {
 
 // measure reports whether a column holds quantities.
 func (c *column) measure() bool {
-	return c.ticks == 0 && (integer(c) || slices.Contains([]uint32{types.Numeric, types.Float4, types.Float8}, c.base))
+	return c.ticks == 0 && (integer(c) || c.is(types.Numeric, types.Float4, types.Float8))
 }
 
 // summaries returns the counts, sums and times of a table that a parent might store.
@@ -100,11 +97,11 @@ func (t *table) summaries() *summaries {
 	var summed []*column
 	for _, c := range t.columns {
 		if c.measure() && !t.inKey(c.name) && t.reference(c.name) == nil && len(summed) < maxSummed {
-			s.numbers = append(s.numbers, summary{sql: "sum(c." + quote.Ident(c.name) + "::numeric)",
+			s.numbers = append(s.numbers, summary{sql: "sum(c." + c.ident() + "::numeric)",
 				text: "the sum of " + c.name})
 			for _, other := range summed[:min(len(summed), maxMultiplied)] {
 				s.numbers = append(s.numbers, summary{text: "the sum of " + other.name + " * " + c.name,
-					sql: fmt.Sprintf("sum(c.%s::numeric * c.%s::numeric)", quote.Ident(other.name), quote.Ident(c.name))})
+					sql: fmt.Sprintf("sum(c.%s::numeric * c.%s::numeric)", other.ident(), c.ident())})
 			}
 			summed = append(summed, c)
 		}
@@ -123,18 +120,18 @@ func (t *table) summaries() *summaries {
 // readTallies finds the columns with few distinct values. A nullable time counts as two values, set and not set.
 func (p inspector) readTallies(ctx context.Context, t *table, s *summaries) error {
 	for _, c := range t.columns {
-		found := tally{column: c, value: "c." + quote.Ident(c.name) + "::text"}
+		found := tally{column: c, value: "c." + c.ident() + "::text"}
 		switch {
 		case len(s.tallies) == maxTallies || t.reference(c.name) != nil || c == t.primaryKey():
 			continue
 		case timed(c) && !c.notNull && c != t.time:
-			found.value = "(c." + quote.Ident(c.name) + " IS NULL)::text"
+			found.value = "(c." + c.ident() + " IS NULL)::text"
 		case !textual(c) && !integer(c) && !c.enum && c.base != types.Bool:
 			continue
 		}
 		if err := p.db.scan(ctx, &found.values, `SELECT ARRAY(SELECT DISTINCT left(%[1]s, 100)
 			FROM (SELECT %[2]s FROM %[3]s LIMIT 10000) c WHERE %[1]s IS NOT NULL ORDER BY 1 LIMIT %[4]d)`,
-			found.value, quote.Ident(c.name), p.opts.sample(t), maxTallied+1); err != nil {
+			found.value, c.ident(), p.opts.sample(t), maxTallied+1); err != nil {
 			return err
 		}
 		if n := len(found.values); n > 1 && n <= maxTallied {
@@ -157,7 +154,7 @@ func (s summary) from(child *table) string {
 
 // testSummaries compares the columns of a parent with the summaries of one child.
 func (p inspector) testSummaries(ctx context.Context, child *table, f *foreignKey, columns []*column, all *summaries) error {
-	numbers := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return !c.measure() })
+	numbers := filter(columns, (*column).measure)
 	times := slices.DeleteFunc(slices.Clone(columns), (*column).measure)
 	var aggregates []string
 	for _, s := range all.numbers {
@@ -201,7 +198,7 @@ func (p inspector) testSummaries(ctx context.Context, child *table, f *foreignKe
 // For example, an order's total may equal its refunds where there are any without being their sum. Samples are exempt,
 // because their parents may lack children.
 func (p inspector) addDerived(ctx context.Context, d *derived) error {
-	t, relation, value := d.ref.parent, "is", "t."+quote.Ident(d.column.name)
+	t, relation, value := d.ref.parent, "is", "t."+d.column.ident()
 	if d.column.measure() {
 		value = "nullif(" + value + ", 0)"
 	}
@@ -231,17 +228,16 @@ func (p inspector) sampleParents(ctx context.Context, child *table, f *foreignKe
 	var values []string
 	for _, c := range columns {
 		if c.measure() {
-			values = append(values, "min(p."+quote.Ident(c.name)+")")
+			values = append(values, "min(p."+c.ident()+")")
 		} else {
 			values = append(values, "extract(epoch FROM min("+c.at("p")+"))")
 		}
 	}
-	keys := quote.List(f.columns, func(name string) string { return "t." + quote.Ident(name) })
 	var row []*float64
 	all := slices.Concat(stored, computed)
-	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, keys, p.opts.sample(child), f.tagged("t"),
-		f.parent.from(), f.untagged().on("p", "k"), s.from(child),
-		f.on("p", "c"), strings.Join(append(values, aggregates...), ", ")), []any{&row}, func() {
+	err = each(ctx, p.db.Conn, fmt.Sprintf(sqlFile("summaries"), columnList("t", f.columns), p.opts.sample(child),
+		f.tagged("t"), f.parent.from(), f.untagged().on("p", "k"), s.from(child), f.on("p", "c"),
+		strings.Join(append(values, aggregates...), ", ")), []any{&row}, func() {
 		for i, v := range row {
 			if all[i] = append(all[i], math.NaN()); v != nil {
 				all[i][len(all[i])-1] = *v

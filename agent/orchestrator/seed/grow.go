@@ -2,15 +2,12 @@ package seed
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 type grower struct {
@@ -81,23 +78,22 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 	if err := g.movePaths(ctx, t); err != nil {
 		return fmt.Errorf("prepare paths: %w", err)
 	}
-	var e *pgconn.PgError
-	violates := func(err error) bool { return errors.As(err, &e) && e.Code == "23514" }
+	const checkViolation = "23514"
 	r := copies{t: t, active: t.active(), horizon: g.opts.To, dated: !t.moved, censored: true, secured: g.shape.secured}
 	err := g.insert(ctx, r)
-	if violates(err) {
+	if hasState(err, checkViolation) {
 		r.censored = false
 		err = g.insert(ctx, r)
 	}
-	if violates(err) && r.dated && (t.time == nil || t.fresh[t.time.name] == nil) {
-		reason := restore.Reason(e)
+	if hasState(err, checkViolation) && r.dated && (t.time == nil || t.fresh[t.time.name] == nil) {
+		reason := restore.Reason(serverError(err))
 		r.dated = false
 		if err = g.insert(ctx, r); err == nil {
 			g.report.note(t, CheckNote, "new rows keep the times of their source rows because new times violate a check: %s",
 				reason)
 		}
 	}
-	if errors.As(err, &e) { // an error in one table must not stop the others
+	if e := serverError(err); e != nil { // an error in one table must not stop the others
 		g.report.note(t, CheckNote, "not grown: %s", restore.Reason(e))
 		t.failed, err = true, nil
 	}
@@ -107,16 +103,14 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 // insert inserts the rows directly, or through a staging table if their keys need repair.
 func (g *grower) insert(ctx context.Context, r copies) error {
 	t := r.t
-	names, values := r.columns()
-	list, rows := strings.Join(names, ", "), r.from()
+	list, values, rows := quote.List(t.stored(), (*column).ident), quote.List(t.stored(), r.value), r.from()
 	if !t.staged {
-		return g.db.exec(ctx, fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.ident(),
-			list, strings.Join(values, ", "), rows))
+		return g.db.execf(ctx, "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.ident(),
+			list, values, rows)
 	}
 	sql := fmt.Sprintf(`DROP TABLE IF EXISTS %[1]s; CREATE UNLOGGED TABLE %[1]s (LIKE %[2]s INCLUDING CONSTRAINTS INCLUDING GENERATED);
 		ALTER TABLE %[1]s ADD COLUMN "fs$j" bigint;
-		INSERT INTO %[1]s (%[3]s, "fs$j") SELECT %[4]s, d."fs$j" FROM %[5]s`, t.stageName, t.ident(), list,
-		strings.Join(values, ", "), rows)
+		INSERT INTO %[1]s (%[3]s, "fs$j") SELECT %[4]s, d."fs$j" FROM %[5]s`, t.stageName, t.ident(), list, values, rows)
 	if err := g.db.exec(ctx, sql); err != nil {
 		return err
 	}
@@ -126,20 +120,16 @@ func (g *grower) insert(ctx context.Context, r copies) error {
 	if err := g.followLineages(ctx, t); err != nil {
 		return err
 	}
-	return g.db.exec(ctx, fmt.Sprintf(`INSERT INTO %s (%[2]s) OVERRIDING SYSTEM VALUE
-		SELECT %[2]s FROM %s ORDER BY "fs$j"`, t.ident(), list, t.stageName))
+	return g.db.execf(ctx, `INSERT INTO %s (%[2]s) OVERRIDING SYSTEM VALUE
+		SELECT %[2]s FROM %s ORDER BY "fs$j"`, t.ident(), list, t.stageName)
 }
 
 // active returns the references that can be redirected to new parents, in a fixed order. Parents that are not inserted
 // yet qualify only if none of them can be dropped later.
 func (t *table) active() []*foreignKey {
-	var out []*foreignKey
-	for _, f := range t.fks {
-		if !f.frozen && !f.parent.failed && (f.parent.grown || !f.parent.staged || t.computes(f)) {
-			out = append(out, f)
-		}
-	}
-	return out
+	return filter(t.fks, func(f *foreignKey) bool {
+		return !f.frozen && !f.parent.failed && (f.parent.grown || !f.parent.staged || t.computes(f))
+	})
 }
 
 // computes reports whether a self-reference points to keys that can be computed, although the new rows are staged.
@@ -162,9 +152,7 @@ const shrinkRounds = 10
 // shrink deletes the oldest rows of tables that are projected to shrink or turn over, children first. Referenced rows
 // are kept, as on the primary, and the report shows the difference.
 func (g *grower) shrink(ctx context.Context) error {
-	ordered := g.shape.parentsFirst()
-	slices.Reverse(ordered)
-	for _, t := range ordered {
+	for _, t := range slices.Backward(g.shape.parentsFirst()) {
 		for range shrinkRounds {
 			excess := t.n - (t.target - t.renewed)
 			if t.target < 0 || excess <= 0 {
@@ -190,33 +178,17 @@ func (g *grower) shrink(ctx context.Context) error {
 }
 
 func (g *grower) deletion(t *table, excess int64) string {
-	var order, free []string
+	order, free := t.keyOrder(""), "true"
 	if t.time != nil {
-		order = append(order, "t."+quote.Ident(t.time.name)+" NULLS FIRST")
+		order = "t." + t.time.ident() + " NULLS FIRST, " + order
 	}
-	if len(t.keys) > 0 {
-		for _, c := range t.keys[0].columns {
-			order = append(order, "t."+quote.Ident(c))
+	for child, f := range g.shape.referencesTo(t) {
+		refers := f.on("t", "c")
+		if child == t { // a row may refer to itself
+			refers += " AND (c.tableoid, c.ctid) <> (t.tableoid, t.ctid)"
 		}
+		free += fmt.Sprintf(" AND NOT EXISTS (SELECT FROM %s c WHERE %s)", child.from(), refers)
 	}
-	order = append(order, "t.tableoid", "t.ctid")
-	for _, child := range g.shape.tables {
-		for _, f := range child.fks {
-			if f.parent != t {
-				continue
-			}
-			cond := fmt.Sprintf("NOT EXISTS (SELECT FROM %s c WHERE %s", child.from(), f.on("t", "c"))
-			if child == t { // a row may refer to itself
-				cond += " AND (c.tableoid, c.ctid) <> (t.tableoid, t.ctid)"
-			}
-			free = append(free, cond+")")
-		}
-	}
-	where := ""
-	if len(free) > 0 {
-		where = " WHERE " + strings.Join(free, " AND ")
-	}
-	return fmt.Sprintf("DELETE FROM %s x USING (SELECT t.tableoid AS o, t.ctid AS c FROM %[1]s t%s "+
-		"ORDER BY %s LIMIT %d) d WHERE x.tableoid = d.o AND x.ctid = d.c",
-		t.from(), where, strings.Join(order, ", "), excess)
+	return fmt.Sprintf(`DELETE FROM %s x USING (SELECT t.tableoid AS o, t.ctid AS c FROM %[1]s t WHERE %s
+		ORDER BY %s LIMIT %d) d WHERE x.tableoid = d.o AND x.ctid = d.c`, t.from(), free, order, excess)
 }

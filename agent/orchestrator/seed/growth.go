@@ -2,15 +2,12 @@ package seed
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"foreshadow/agent/postgres/restore"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // growth is the state of a table during a build. The table has n rows and gets m new ones, numbered j = 1..m in time
@@ -76,7 +73,6 @@ type planner struct {
 	shape     *shape
 	report    *Report
 	progress  *progress
-	keys      keyPlanner
 	inspector inspector
 
 	end       time.Time // end of the windows
@@ -113,11 +109,11 @@ func (p *planner) inspect(ctx context.Context) error {
 // tolerate turns an error caused by a table's values or types into a note. The table then grows without the result of
 // the failed query.
 func (p inspector) tolerate(t *table, err error) error {
-	var e *pgconn.PgError
-	if !errors.As(err, &e) || e.Code[:2] != "22" && e.Code[:2] != "42" {
+	if !hasState(err, "22", "42") {
 		return err
 	}
-	p.report.note(t, CheckNote, "some relations between its columns could not be examined: %s", restore.Reason(e))
+	p.report.note(t, CheckNote, "some relations between its columns could not be examined: %s",
+		restore.Reason(serverError(err)))
 	return nil
 }
 
@@ -173,7 +169,8 @@ func (p *planner) plan(ctx context.Context) error {
 	if err := p.planWindows(ctx); err != nil {
 		return err
 	}
-	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.keys.planKeys, p.readMembers, p.findTenants)
+	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.inspector.planKeys,
+		p.readMembers, p.findTenants)
 	if err != nil {
 		return err
 	}
@@ -218,12 +215,7 @@ func (t *table) freeze() {
 }
 
 func (t *table) reference(column string) *foreignKey {
-	for _, f := range t.fks {
-		if slices.Contains(f.columns, column) {
-			return f
-		}
-	}
-	return nil
+	return find(t.fks, func(f *foreignKey) bool { return slices.Contains(f.columns, column) })
 }
 
 // linkParents decides how a table's new rows find their new parents. The parent's plan gives the number of the new

@@ -2,24 +2,15 @@ package seed
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
-// keyPlanner plans how new rows get unique keys.
-type keyPlanner struct {
-	db     *session
-	opts   Options
-	report *Report
-}
-
 // planKeys plans how unique keys stay unique. Narrow keys come first, because they make wider keys unique too.
-func (p keyPlanner) planKeys(ctx context.Context, t *table) error {
+func (p inspector) planKeys(ctx context.Context, t *table) error {
 	keys := slices.Clone(t.keys)
 	slices.SortStableFunc(keys, func(x, y *key) int { return len(x.columns) - len(y.columns) })
 	for _, k := range keys {
@@ -36,7 +27,7 @@ func (p keyPlanner) planKeys(ctx context.Context, t *table) error {
 
 // planLookups generates new values for indexed text columns that are unique without a constraint, such as tokens and
 // addresses. Otherwise a lookup would return a donor and all its copies.
-func (p keyPlanner) planLookups(ctx context.Context, t *table) error {
+func (p inspector) planLookups(ctx context.Context, t *table) error {
 	for _, name := range t.lookups {
 		c := t.column(name)
 		if !textual(c) && c.base != types.UUID || !t.updatable(c) || t.paths[name] != (path{}) || t.lineages[name] != nil {
@@ -54,9 +45,9 @@ func (p keyPlanner) planLookups(ctx context.Context, t *table) error {
 }
 
 // distinct reports whether a column has no duplicates and at least the given number of values.
-func (p keyPlanner) distinct(ctx context.Context, t *table, c *column, least int) (distinct bool, err error) {
+func (p inspector) distinct(ctx context.Context, t *table, c *column, least int) (distinct bool, err error) {
 	err = p.db.scan(ctx, &distinct, "SELECT count(DISTINCT %s) = count(%[1]s) AND count(%[1]s) >= %[2]d FROM %[3]s",
-		quote.Ident(c.name), least, p.opts.sample(t))
+		c.ident(), least, p.opts.sample(t))
 	return distinct, err
 }
 
@@ -66,12 +57,11 @@ var simple = regexp.MustCompile(`^(?:lower|upper)\([^(]*\)$|^(?:lower|upper)\(\(
 // complex reports whether distinct column values may produce equal index entries.
 func (k *key) complex() bool {
 	return slices.ContainsFunc(k.terms, func(term string) bool {
-		return strings.Contains(term, "(") &&
-			!simple.MatchString(term)
+		return strings.Contains(term, "(") && !simple.MatchString(term)
 	})
 }
 
-func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
+func (p inspector) planKey(ctx context.Context, t *table, k *key) error {
 	var refs []*foreignKey
 	for _, name := range k.columns {
 		if t.fresh[name] != nil || t.spans[name] != nil || t.paths[name].exact && t.fresh[t.pathKey.name] != nil {
@@ -126,7 +116,7 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 
 // precise reports whether a column stores microseconds.
 func (c *column) precise() bool {
-	return (c.base == types.Timestamp || c.base == types.TimestampTZ) && (c.typmod < 0 || c.typmod >= 6)
+	return c.is(types.Timestamp, types.TimestampTZ) && (c.typmod < 0 || c.typmod >= 6)
 }
 
 // renews reports whether pointing f at a new parent changes key k. A tenant column shared with the parent does not
@@ -147,10 +137,10 @@ func (f *foreignKey) renews(k *key) bool {
 // planText plans a text column in a key that also has references. A text that is unique on its own gets new values.
 // Other texts, such as names of settings or tags, are kept, because the references point to new parents; collisions are
 // repaired. If the parents do not change and too few combinations are free, the text gets new values too.
-func (p keyPlanner) planText(ctx context.Context, t *table, c *column, refs []*foreignKey, k *key) error {
+func (p inspector) planText(ctx context.Context, t *table, c *column, refs []*foreignKey, k *key) error {
 	var rows, distinct int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT count(%s), count(DISTINCT %[1]s) FROM %s", quote.Ident(c.name),
-		p.opts.sample(t))).Scan(&rows, &distinct)
+	err := p.db.row(ctx, "SELECT count(%s), count(DISTINCT %[1]s) FROM %s", c.ident(),
+		p.opts.sample(t)).Scan(&rows, &distinct)
 	if err != nil {
 		return err
 	}

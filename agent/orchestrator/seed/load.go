@@ -89,7 +89,7 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 			}
 			var filled bool
 			if err := l.db.scan(ctx, &filled, "SELECT EXISTS (SELECT FROM %s WHERE %s <> 0)", t.from(),
-				quote.Ident(c.name)); err != nil {
+				c.ident()); err != nil {
 				return err
 			}
 			if filled {
@@ -162,7 +162,7 @@ func (l *loader) loadOne(ctx context.Context, r relation) error {
 func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) error {
 	defer rows.Close()
 	place := r.place
-	enc, columns := newEncoder(rows, place)
+	enc, columns := newEncoder(ctx, rows, place)
 	label := r.Schema + "." + r.Name
 	if !l.begun[label] {
 		l.noteDefaults(label, place, columns)
@@ -174,8 +174,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 		l.progress.done.Add(int64(n))
 		l.progress.step("load", label)
 	}
-	enc.ctx = ctx
-	enc.peek()
+	enc.start()
 	ident, options := place.name.Sanitize(), "FORMAT text"
 	if enc.binary {
 		options = "FORMAT binary"
@@ -189,7 +188,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	}
 	tag, err := l.db.PgConn().CopyFrom(ctx, enc,
 		fmt.Sprintf("COPY %s (%s) FROM STDIN (%s)", ident, strings.Join(columns, ", "), options))
-	if enc.err != nil {
+	if enc.err != nil && !errors.Is(enc.err, io.EOF) {
 		return enc.err
 	}
 	if err != nil {
@@ -210,97 +209,70 @@ func (l *loader) noteDefaults(label string, place target, loaded []string) {
 	}
 }
 
+// encoder reads captured rows as the data of a COPY.
 type encoder struct {
 	ctx      context.Context
 	rows     result.Rows
 	fields   []result.Field
 	take     []int // indexes of the fields that the table has
 	binary   bool
-	started  bool
-	first    *result.Batch // read ahead by peek
-	buf      []byte
-	off      int
 	progress func(rows int)
-	ended    bool
-	err      error
+	buf      []byte
+	sent     int   // bytes of buf that were read
+	err      error // returned once buf is read; io.EOF after the last row
 }
 
 // newEncoder matches fields and columns by name. Generated columns are left out.
-func newEncoder(rows result.Rows, place target) (*encoder, []string) {
-	e := &encoder{rows: rows, fields: rows.Fields(), binary: true}
+func newEncoder(ctx context.Context, rows result.Rows, place target) (*encoder, []string) {
+	e := &encoder{ctx: ctx, rows: rows, fields: rows.Fields(), binary: true}
 	var columns []string
 	for i, f := range e.fields {
-		c, ok := place.columns[f.Name]
-		if !ok || c.generated {
-			continue
+		if c, ok := place.columns[f.Name]; ok && !c.generated {
+			e.take, columns = append(e.take, i), append(columns, c.ident())
+			e.binary = e.binary && binaryOK(f, c)
 		}
-		e.take = append(e.take, i)
-		columns = append(columns, quote.Ident(f.Name))
-		e.binary = e.binary && binaryOK(f, c)
 	}
 	return e, columns
 }
 
-// Read implements io.Reader.
+// start chooses the format and encodes the first batch. Only a batch shows whether a column arrives as text.
+func (e *encoder) start() {
+	batch, err := e.rows.Next(e.ctx)
+	for _, i := range e.take {
+		if f := e.fields[i]; err == nil && batch.Columns[i].Kind != types.Of(f.TypeOID, f.TypMod).Kind {
+			e.binary = false
+		}
+	}
+	if e.binary {
+		e.buf = []byte("PGCOPY\n\xff\r\n\x00\x00\x00\x00\x00\x00\x00\x00\x00")
+	}
+	e.encode(batch, err)
+}
+
 func (e *encoder) Read(p []byte) (int, error) {
-	for e.off == len(e.buf) {
+	for e.sent == len(e.buf) {
 		if e.err != nil {
 			return 0, e.err
 		}
-		if e.ended {
-			return 0, io.EOF
-		}
-		e.fill()
+		e.buf, e.sent = e.buf[:0], 0
+		e.encode(e.rows.Next(e.ctx))
 	}
-	n := copy(p, e.buf[e.off:])
-	e.off += n
+	n := copy(p, e.buf[e.sent:])
+	e.sent += n
 	return n, nil
 }
 
-func (e *encoder) fill() {
-	e.buf, e.off = e.buf[:0], 0
-	if e.binary && !e.started {
-		e.buf = append(e.buf, "PGCOPY\n\xff\r\n\x00\x00\x00\x00\x00\x00\x00\x00\x00"...)
-	}
-	e.started = true
-	batch, err := e.next()
+// encode appends a result of Rows.Next to the buffer.
+func (e *encoder) encode(batch *result.Batch, err error) {
 	switch {
 	case errors.Is(err, io.EOF):
-		e.ended = true
-		if e.binary {
+		if e.err = io.EOF; e.binary {
 			e.buf = append(e.buf, 0xff, 0xff)
 		}
-		return
 	case err != nil:
 		e.err = fmt.Errorf("read captured rows: %w", err)
-		return
+	default:
+		e.buf, e.err = appendCopy(e.buf, batch, e.take, e.fields, e.binary)
+		e.progress(batch.Len)
 	}
-	e.buf, e.err = appendCopy(e.buf, batch, e.take, e.fields, e.binary)
-	e.progress(batch.Len)
-}
-
-// peek reads the first batch, because only a batch shows whether a column arrives as text.
-func (e *encoder) peek() {
-	batch, err := e.rows.Next(e.ctx)
-	switch {
-	case errors.Is(err, io.EOF):
-		e.first = &result.Batch{}
-		return
-	case err != nil:
-		e.err = fmt.Errorf("read captured rows: %w", err)
-		return
-	}
-	e.first = batch
-	for _, i := range e.take {
-		f := e.fields[i]
-		e.binary = e.binary && batch.Columns[i].Kind == types.Of(f.TypeOID, f.TypMod).Kind
-	}
-}
-
-func (e *encoder) next() (*result.Batch, error) {
-	if b := e.first; b != nil {
-		e.first = nil
-		return b, nil
-	}
-	return e.rows.Next(e.ctx)
 }

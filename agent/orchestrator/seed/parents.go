@@ -41,9 +41,9 @@ func (s sample) countParents(ctx context.Context) error {
 func (s sample) parentsOf(ctx context.Context, t *table, f *foreignKey) (parents, error) {
 	p := parents{Name: f.columns[0], Factor: float64(t.total) / float64(t.source), Whole: f == t.chosenBy}
 	var found, once float64
-	if err := s.db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), count(*) FILTER (WHERE n = 1), coalesce(sum(n), 0)::float8
+	if err := s.db.row(ctx, `SELECT count(*), count(*) FILTER (WHERE n = 1), coalesce(sum(n), 0)::float8
 		FROM (SELECT count(*) AS n FROM (SELECT DISTINCT t0.%s AS key, %s FROM %s) d WHERE key IS NOT NULL GROUP BY key) s`,
-		quote.Ident(p.Name), t.choice(), t.choiceFrom())).Scan(&found, &once, &p.Rows); err != nil || found == 0 {
+		quote.Ident(p.Name), t.choice(), t.choiceFrom()).Scan(&found, &once, &p.Rows); err != nil || found == 0 {
 		return p, err
 	}
 	if !p.Whole {

@@ -4,8 +4,8 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
@@ -19,12 +19,6 @@ type path struct {
 	above bool // contains keys of other rows of the table
 }
 
-//go:embed sql/paths.sql
-var pathsSQL string
-
-//go:embed sql/move_path.sql
-var movePathSQL string
-
 // matchThreshold is the fraction of rows that must match for a pattern to be accepted.
 const matchThreshold = 0.95
 
@@ -32,8 +26,7 @@ const matchThreshold = 0.95
 func (p *planner) readPaths(ctx context.Context, t *table) error {
 	t.paths = map[string]path{}
 	k := t.primaryKey()
-	if k == nil || t.reference(k.name) != nil ||
-		!slices.Contains([]uint32{types.Int2, types.Int4, types.Int8, types.UUID}, k.base) {
+	if k == nil || t.reference(k.name) != nil || !integer(k) && k.base != types.UUID {
 		return nil
 	}
 	t.pathKey = k
@@ -43,8 +36,8 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 	}
 	for _, c := range candidates {
 		var filled, own, top, below int64
-		err := p.db.QueryRow(ctx, fmt.Sprintf(pathsSQL, quote.Ident(k.name), quote.Ident(c.name), t.from(),
-			quote.Literal(partOf(k)))).Scan(&filled, &own, &top, &below)
+		err := p.db.row(ctx, sqlFile("paths"), k.ident(), c.ident(), t.from(),
+			quote.Literal(partOf(k))).Scan(&filled, &own, &top, &below)
 		if err != nil {
 			return fmt.Errorf("read path %s: %w", c.name, err)
 		}
@@ -58,37 +51,28 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 }
 
 // likelyPaths selects candidates by name, or because sampled rows end in their own key.
-func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) {
-	var columns, likely []*column
-	var ends []string
-	for _, c := range t.columns {
-		if c != t.pathKey && !c.generated && t.reference(c.name) == nil && pathLike(c) {
-			columns = append(columns, c)
-			ends = append(ends, fmt.Sprintf("avg((foreshadow_seed.end_key(%s::text, %s::text) > 0)::integer)::float8",
-				quote.Ident(c.name), quote.Ident(t.pathKey.name)))
-		}
-	}
+func (p *planner) likelyPaths(ctx context.Context, t *table) (likely []*column, err error) {
+	columns := filter(t.stored(), func(c *column) bool { return c != t.pathKey && t.reference(c.name) == nil && pathLike(c) })
 	if len(columns) == 0 {
 		return nil, nil
 	}
-	shares := make([]*float64, len(columns))
-	into := make([]any, len(columns))
-	for i := range shares {
-		into[i] = &shares[i]
-	}
+	ends := quote.List(columns, func(c *column) string {
+		return fmt.Sprintf("avg((foreshadow_seed.end_key(%s::text, %s::text) > 0)::integer)::float8", c.ident(), t.pathKey.ident())
+	})
+	var shares []*float64
 	// Sample from the middle, because the first rows have small numbers that match by chance.
-	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s FROM (SELECT * FROM %s OFFSET %d LIMIT 200) s",
-		strings.Join(ends, ", "), t.from(), max(0, t.n/2-100))).Scan(into...)
-	for i, c := range columns {
-		if shares[i] != nil && (*shares[i] > matchThreshold/2 || parentName(c.name)) {
-			likely = append(likely, c)
+	err = p.db.scan(ctx, &shares, "SELECT ARRAY[%s] FROM (SELECT * FROM %s OFFSET %d LIMIT 200) s",
+		ends, t.from(), max(0, t.n/2-100))
+	for i, share := range shares {
+		if share != nil && (*share > matchThreshold/2 || parentName(columns[i].name)) {
+			likely = append(likely, columns[i])
 		}
 	}
 	return likely, err
 }
 
 func pathLike(c *column) bool {
-	return slices.Contains([]uint32{types.Int2, types.Int4, types.Int8, types.UUID, types.Text, types.Varchar}, c.base) ||
+	return integer(c) || c.is(types.UUID, types.Text, types.Varchar) ||
 		slices.Contains([]string{"ltree", "citext", "_int4", "_int8", "_text", "_varchar", "_uuid"}, c.baseName)
 }
 
@@ -115,27 +99,20 @@ func (g *grower) movePaths(ctx context.Context, t *table) error {
 		old = "replace(part, '_', '')::uuid"
 	}
 	return g.db.exec(ctx, fmt.Sprintf(`CREATE INDEX ON %s (%s, period); ANALYZE %[1]s;`, t.planName, t.exposed(k.name))+
-		fmt.Sprintf(movePathSQL, t.moveName, quote.Literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
+		fmt.Sprintf(sqlFile("move_path"), t.moveName, quote.Literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName,
+			key, old))
 }
 
 // remapsAncestors reports whether ancestor keys in paths can be redirected to copies. All self-references must be
 // redirected too.
 func (t *table) remapsAncestors() bool {
-	for _, f := range t.fks {
-		if f.parent == t && !slices.Contains(t.active(), f) {
-			return false
-		}
-	}
-	for _, p := range t.paths {
-		if p.above {
-			return true
-		}
-	}
-	return false
+	fixed := func(f *foreignKey) bool { return f.parent == t && !slices.Contains(t.active(), f) }
+	return !slices.ContainsFunc(t.fks, fixed) &&
+		slices.ContainsFunc(slices.Collect(maps.Values(t.paths)), func(p path) bool { return p.above })
 }
 
 func (r copies) movedPath(c *column) string {
-	t, p, own := r.t, r.t.paths[c.name], "d."+quote.Ident(c.name)
+	t, p, own := r.t, r.t.paths[c.name], "d."+c.ident()
 	key := t.fresh[t.pathKey.name]
 	switch {
 	case key == nil:
@@ -143,7 +120,7 @@ func (r copies) movedPath(c *column) string {
 	case p.above && t.remapsAncestors():
 		return fmt.Sprintf(`%s(%s::text, d."fs$period", d."fs$u")::%s`, t.moveName, own, c.typeName)
 	case p.own:
-		old := "d." + quote.Ident(t.pathKey.name)
+		old := "d." + t.pathKey.ident()
 		return fmt.Sprintf("foreshadow_seed.replace_last(%s::text, %s::text, %s::text)::%s", own, old,
 			key.value(old, `d."fs$j"`), c.typeName)
 	}
@@ -156,23 +133,16 @@ type lineage struct {
 	path, name *column
 	up         *foreignKey
 	separator  string
-	first      bool // the path begins with a separator
+	prefix     string // the separator if the path begins with one
 }
-
-//go:embed sql/lineage.sql
-var lineageSQL string
-
-//go:embed sql/follow_lineage.sql
-var followLineageSQL string
 
 // readLineages finds lineage columns in self-referencing tables. In unique keys, the parent and the name replace the
 // path.
 func (p *planner) readLineages(ctx context.Context, t *table) error {
-	i := slices.IndexFunc(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
-	if i < 0 {
+	up := t.treeReference()
+	if up == nil {
 		return nil
 	}
-	up := t.fks[i]
 	for _, path := range t.columns {
 		if !textual(path) || path.generated || t.paths[path.name].own || t.paths[path.name].above {
 			continue
@@ -182,12 +152,14 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 				continue
 			}
 			l := &lineage{path: path, name: name, up: up}
-			var found bool
-			err := p.db.QueryRow(ctx, fmt.Sprintf(lineageSQL, quote.Ident(path.name), quote.Ident(name.name),
-				quote.Ident(up.columns[0]),
-				quote.Ident(up.refColumns[0]), t.from(), matchThreshold)).Scan(&found, &l.separator, &l.first)
+			var found, rooted bool
+			err := p.db.row(ctx, sqlFile("lineage"), path.ident(), name.ident(), quote.Ident(up.columns[0]),
+				quote.Ident(up.refColumns[0]), t.from(), matchThreshold).Scan(&found, &l.separator, &rooted)
 			if err != nil {
 				return fmt.Errorf("read lineage %s: %w", path.name, err)
+			}
+			if rooted {
+				l.prefix = l.separator
 			}
 			if found {
 				t.lineages[path.name] = l
@@ -196,6 +168,11 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 		}
 	}
 	return nil
+}
+
+// treeReference returns a table's first single-column reference to itself, or nil.
+func (t *table) treeReference() *foreignKey {
+	return find(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
 }
 
 func (l *lineage) replaceIn(keys []*key) {
@@ -209,14 +186,10 @@ func (l *lineage) replaceIn(keys []*key) {
 
 func (g *grower) followLineages(ctx context.Context, t *table) error {
 	for _, l := range t.lineages {
-		first := ""
-		if l.first {
-			first = l.separator
-		}
-		if err := g.db.exec(ctx, fmt.Sprintf(followLineageSQL, quote.Ident(l.path.name), quote.Ident(l.name.name),
+		if err := g.db.execf(ctx, sqlFile("follow_lineage"), l.path.ident(), l.name.ident(),
 			quote.Ident(l.up.columns[0]),
-			quote.Ident(l.up.refColumns[0]), t.from(), t.stageName, quote.Literal(l.separator), quote.Literal(first),
-			l.path.typeName)); err != nil {
+			quote.Ident(l.up.refColumns[0]), t.from(), t.stageName, quote.Literal(l.separator), quote.Literal(l.prefix),
+			l.path.typeName); err != nil {
 			return fmt.Errorf("write %s of %s: %w", l.path.name, t.label(), err)
 		}
 	}
@@ -226,19 +199,12 @@ func (g *grower) followLineages(ctx context.Context, t *table) error {
 var nestedNames = [][2]string{{"lft", "rgt"}, {"lft", "rght"}, {"_lft", "_rgt"}, {"left", "right"},
 	{"left_key", "right_key"}}
 
-var (
-	//go:embed sql/nested.sql
-	nestedSQL string
-	//go:embed sql/number_nested.sql
-	numberNestedSQL string
-)
-
 // numberNested renumbers nested sets, because each new row shifts the bounds of its neighbors. It runs after the last
 // point at which new rows can be rolled back.
 func (p *validator) numberNested(ctx context.Context) error {
 	for _, t := range p.shape.tables {
-		i := slices.IndexFunc(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
-		if !t.grown || i < 0 {
+		up := t.treeReference()
+		if !t.grown || up == nil {
 			continue
 		}
 		for _, names := range nestedNames {
@@ -246,16 +212,15 @@ func (p *validator) numberNested(ctx context.Context) error {
 			if left == nil || right == nil || !numeric(left) || !numeric(right) {
 				continue
 			}
-			args := []any{quote.Ident(left.name), quote.Ident(right.name), quote.Ident(t.fks[i].columns[0]), quote.Ident(t.fks[i].refColumns[0]),
-				t.from()}
+			args := []any{left.ident(), right.ident(), quote.Ident(up.columns[0]), quote.Ident(up.refColumns[0]), t.from()}
 			var nested bool
-			if err := p.db.scan(ctx, &nested, nestedSQL, append(args, t.isNew("c"))...); err != nil {
+			if err := p.db.scan(ctx, &nested, sqlFile("nested"), append(args, t.isNew("c"))...); err != nil {
 				return fmt.Errorf("read nested sets of %s: %w", t.label(), err)
 			}
 			if !nested {
 				continue
 			}
-			if err := p.db.exec(ctx, fmt.Sprintf(numberNestedSQL, args...)); err != nil {
+			if err := p.db.execf(ctx, sqlFile("number_nested"), args...); err != nil {
 				return fmt.Errorf("number nested sets of %s: %w", t.label(), err)
 			}
 		}

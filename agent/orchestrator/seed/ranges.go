@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -62,7 +61,7 @@ func (p *planner) readSpans(ctx context.Context, t *table) error {
 	for _, s := range t.spans {
 		var bounds []string
 		for _, c := range s.columns {
-			values := []string{"t." + quote.Ident(c.name)}
+			values := []string{"t." + c.ident()}
 			if ranged(c) {
 				values = []string{"lower(" + values[0] + ")", "upper(" + values[0] + ")"}
 			}
@@ -85,9 +84,9 @@ func (p *planner) readSpans(ctx context.Context, t *table) error {
 func (s *span) value(t *table, c *column) string {
 	distance := fmt.Sprintf(`(d."fs$u" * %d + d."fs$period") * %d`, t.periods, s.length)
 	if ranged(c) {
-		return fmt.Sprintf("foreshadow_seed.shift(d.%s, %s)::%s", quote.Ident(c.name), distance, c.typeName)
+		return fmt.Sprintf("foreshadow_seed.shift(d.%s, %s)::%s", c.ident(), distance, c.typeName)
 	}
-	return fmt.Sprintf("(d.%s + %s * interval '1 day')::%s", quote.Ident(c.name), distance, c.typeName)
+	return fmt.Sprintf("(d.%s + %s * interval '1 day')::%s", c.ident(), distance, c.typeName)
 }
 
 // freshValueSQL holds, by type, SQL templates that derive a new value from the row number and the donor's value.
@@ -106,8 +105,8 @@ var freshValueSQL = map[string]string{
 }
 
 // last returns the value after which new ones start, if the type needs it.
-func (p keyPlanner) last(ctx context.Context, t *table, c *column) (last string, err error) {
-	q := quote.Ident(c.name)
+func (p inspector) last(ctx context.Context, t *table, c *column) (last string, err error) {
+	q := c.ident()
 	switch {
 	case c.baseName == "inet" || c.baseName == "cidr":
 		err = p.db.scan(ctx, &last, "SELECT coalesce(host(broadcast(max(%s::inet))), '10.0.0.0') FROM %s", q, t.from())

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"foreshadow/sql/quote"
 )
 
 // tableNames maps schema and simplified name to the tables with a single-column primary key.
@@ -94,10 +92,10 @@ func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names
 		f := t.reference(c.name)
 		if simplified(c.name) == simplified(noun)+"type" && (textual(c) || c.enum) {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT %s::text, %[1]s::text FROM %s WHERE %[1]s IS NOT NULL",
-				quote.Ident(c.name), p.opts.sample(t))
+				c.ident(), p.opts.sample(t))
 		} else if noun == "object" && f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT t.%s::text, concat(p.app_label, '_', p.model) FROM %s "+
-				"JOIN %s p ON %s", quote.Ident(c.name), p.opts.sample(t), f.parent.from(), f.on("p", "t"))
+				"JOIN %s p ON %s", c.ident(), p.opts.sample(t), f.parent.from(), f.on("p", "t"))
 		}
 	}
 	if tag == "" {
@@ -124,7 +122,7 @@ func (p inspector) confirm(ctx context.Context, t *table, c *column, f *foreignK
 	var found float64 // applications use 0 or '' for no parent
 	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
 		FROM (SELECT DISTINCT t.%[2]s AS value FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
-		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, quote.Ident(k.name), quote.Ident(c.name), p.opts.sample(t), f.tagged("t"),
+		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, k.ident(), c.ident(), p.opts.sample(t), f.tagged("t"),
 		f.parent.from()); err != nil {
 		return err
 	}

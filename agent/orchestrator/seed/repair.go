@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	_ "embed" // for go:embed
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/sql/quote"
 )
@@ -48,15 +45,9 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 		movable = nil
 	}
 	for round := range repairRounds {
-		if err := r.collisions(ctx, k); err != nil {
+		n, err := r.collisions(ctx, k)
+		if err != nil || n == 0 {
 			return err
-		}
-		var n int64
-		if err := r.db.scan(ctx, &n, "SELECT count(*) FROM foreshadow_seed.collisions"); err != nil {
-			return err
-		}
-		if n == 0 {
-			return nil
 		}
 		if k.number != nil && round == 0 {
 			if done, err := r.renumber(ctx, k); done || err != nil {
@@ -76,26 +67,17 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 	return nil
 }
 
-//go:embed sql/renumber.sql
-var renumberSQL string
-
 // renumber gives colliding rows the next unused numbers within their parents. It returns false if the type or a check
 // constraint prevents that.
 func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
-	var others []string
-	for _, name := range k.columns {
-		if name != k.number.name {
-			others = append(others, quote.Ident(name))
-		}
-	}
-	return succeeded(r.db.exec(ctx, fmt.Sprintf(renumberSQL, r.t.stageName, r.t.from(), quote.Ident(k.number.name),
-		strings.Join(others, ", "))))
+	others := filter(k.columns, func(name string) bool { return name != k.number.name })
+	return succeeded(r.db.execf(ctx, sqlFile("renumber"), r.t.stageName, r.t.from(), k.number.ident(),
+		quote.List(others, quote.Ident)))
 }
 
 // succeeded reports whether an update succeeded. Overflows and check violations return false without an error.
 func succeeded(err error) (bool, error) {
-	var e *pgconn.PgError
-	if errors.As(err, &e) && (e.Code == "22003" || e.Code == "23514") {
+	if hasState(err, "22003", "23514") {
 		return false, nil
 	}
 	return err == nil, err
@@ -107,9 +89,9 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	if k.spare == nil || r.secured && k.words {
 		return false, nil
 	}
-	c := quote.Ident(k.spare.column.name)
-	return succeeded(r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = %s FROM foreshadow_seed.collisions c
-		WHERE n."fs$j" = c.j`, r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`))))
+	c := k.spare.column.ident()
+	return succeeded(r.db.execf(ctx, `UPDATE %s n SET %s = %s FROM foreshadow_seed.collisions c
+		WHERE n."fs$j" = c.j`, r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`)))
 }
 
 // giveUp sets a nullable column of the key to NULL, or else deletes the rows. With row security it always deletes them,
@@ -119,14 +101,13 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 		if c := r.t.column(name); !r.secured && !c.notNull && k.predicate == "" && !k.nulls &&
 			(slices.Contains(k.terms, name) || slices.Contains(k.terms, quote.Ident(name))) {
 			r.report.note(r.t, CheckNote, "%d new rows have no %s: no free combination for %s", n, name, k.name)
-			return r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = NULL FROM foreshadow_seed.collisions c
-				WHERE n."fs$j" = c.j`, r.t.stageName, quote.Ident(name)))
+			return r.db.execf(ctx, `UPDATE %s n SET %s = NULL FROM foreshadow_seed.collisions c
+				WHERE n."fs$j" = c.j`, r.t.stageName, quote.Ident(name))
 		}
 	}
 	r.t.lost += n
 	r.report.note(r.t, CheckNote, "%d rows left out: no free combination for %s", n, k.name)
-	return r.db.exec(ctx, fmt.Sprintf(`DELETE FROM %s n USING foreshadow_seed.collisions c WHERE n."fs$j" = c.j`,
-		r.t.stageName))
+	return r.db.execf(ctx, `DELETE FROM %s n USING foreshadow_seed.collisions c WHERE n."fs$j" = c.j`, r.t.stageName)
 }
 
 func (r *repairer) dropOrphans(ctx context.Context) error {
@@ -159,26 +140,28 @@ func movables(t *table, k *key) []*foreignKey {
 }
 
 // collisions stores the new rows whose key duplicates an existing or earlier new row in foreshadow_seed.collisions.
-func (r *repairer) collisions(ctx context.Context, k *key) error {
+// It returns their number.
+func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 	var terms, names, known []string
 	for i, term := range k.terms {
 		name := fmt.Sprintf("e%d", i)
 		terms, names, known = append(terms, "("+term+") AS "+name), append(names, name),
 			append(known, name+" IS NOT NULL")
 	}
-	where, filter := "", ""
+	where, notNull := "", ""
 	if k.predicate != "" {
 		where = " WHERE " + k.predicate
 	}
 	if !k.nulls {
-		filter = " WHERE " + strings.Join(known, " AND ")
+		notNull = " WHERE " + strings.Join(known, " AND ")
 	}
-	return r.db.exec(ctx, fmt.Sprintf(`DROP TABLE IF EXISTS foreshadow_seed.collisions;
-		CREATE UNLOGGED TABLE foreshadow_seed.collisions AS
-		SELECT j FROM (SELECT j, row_number() OVER (PARTITION BY %[1]s ORDER BY j NULLS FIRST) AS nth
-			FROM (SELECT "fs$j" AS j, %[2]s FROM %[3]s%[4]s UNION ALL SELECT NULL, %[2]s FROM %[5]s%[4]s) s%[6]s) s
-		WHERE nth > 1 AND j IS NOT NULL`,
-		strings.Join(names, ", "), strings.Join(terms, ", "), r.t.stageName, where, r.t.from(), filter))
+	var n int64
+	err := r.db.execf(ctx, sqlFile("collisions"), strings.Join(names, ", "), strings.Join(terms, ", "), r.t.stageName, where,
+		r.t.from(), notNull)
+	if err == nil {
+		err = r.db.scan(ctx, &n, "SELECT count(*) FROM foreshadow_seed.collisions")
+	}
+	return n, err
 }
 
 // move gives each colliding row another parent. A single-column key takes the newest unused parents. A wider key takes
@@ -186,18 +169,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) error {
 func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) error {
 	fk, ref := quote.Ident(f.columns[0]), quote.Ident(f.refColumns[0])
 	if len(k.columns) == 1 {
-		return r.db.exec(ctx, fmt.Sprintf(`UPDATE %[1]s n SET %[2]s = p.key
-			FROM (SELECT j, row_number() OVER (ORDER BY j DESC) AS i FROM foreshadow_seed.collisions) c
-			JOIN (SELECT p.%[3]s AS key, row_number() OVER (ORDER BY p.%[3]s DESC) AS i FROM %[4]s p
-			      WHERE p.%[3]s IS NOT NULL AND NOT EXISTS (SELECT FROM %[5]s o WHERE o.%[2]s = p.%[3]s)
-			        AND NOT EXISTS (SELECT FROM %[1]s o WHERE o.%[2]s = p.%[3]s)) p ON p.i = c.i
-			WHERE n."fs$j" = c.j`, r.t.stageName, fk, ref, f.parent.from(), r.t.from()))
+		return r.db.execf(ctx, sqlFile("unused_parents"), r.t.stageName, fk, ref, f.parent.from(), r.t.from())
 	}
-	return r.db.exec(ctx, fmt.Sprintf(`WITH p AS MATERIALIZED (
-			SELECT %[3]s AS key, row_number() OVER (ORDER BY %[3]s) - 1 AS i FROM %[4]s WHERE %[3]s IS NOT NULL),
-		c AS MATERIALIZED (
-			SELECT j, (hashint8extended(j, %[5]d) & 9223372036854775807) %% greatest(1, (SELECT count(*) FROM p)) AS i
-			FROM foreshadow_seed.collisions)
-		UPDATE %[1]s n SET %[2]s = p.key FROM c JOIN p ON p.i = c.i WHERE n."fs$j" = c.j`, r.t.stageName, fk, ref,
-		f.parent.from(), r.randomSeed+int64(round)))
+	return r.db.execf(ctx, sqlFile("random_parents"), r.t.stageName, fk, ref, f.parent.from(), r.randomSeed+int64(round))
 }

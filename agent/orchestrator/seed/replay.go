@@ -46,13 +46,6 @@ func (f *foreignKey) inPlan(plan string) string {
 	return f.join("t", func(name string) string { return plan + "." + f.parent.exposed(name) })
 }
 
-var (
-	//go:embed sql/plan.sql
-	planSQL string
-	//go:embed sql/families.sql
-	familiesSQL string
-)
-
 // planReplay writes a table's plan. It uses the table's own times, or else those of the owning parents. Without either,
 // it spreads the rows with the highest keys evenly over time.
 func (p *planner) planReplay(ctx context.Context, t *table) error {
@@ -68,8 +61,8 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 			return err
 		}
 		var planned int64
-		if err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(sum(copies), 0)::bigint, "+
-			"greatest(1, count(*) FILTER (WHERE period = %d)) FROM %s", t.periods, t.planName)).
+		if err := p.db.row(ctx, "SELECT coalesce(sum(copies), 0)::bigint, "+
+			"greatest(1, count(*) FILTER (WHERE period = %d)) FROM %s", t.periods, t.planName).
 			Scan(&planned, &t.donors); err != nil {
 			return err
 		}
@@ -90,8 +83,8 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
 	list := quote.Join(shares, ",", func(share float64) string { return strconv.FormatFloat(share, 'g', 6, 64) })
 	_, name, _ := strings.Cut(t.planName, ".")
-	return p.db.exec(ctx, fmt.Sprintf(planSQL, name, candidates, t.m, list, p.opts.RandomSeed, fixed,
-		t.exposedList(func(name string) string { return t.exposed(name) })))
+	return p.db.execf(ctx, sqlFile("plan"), name, candidates, t.m, list, p.opts.RandomSeed, fixed,
+		t.exposedList(func(name string) string { return t.exposed(name) }))
 }
 
 // exposedList returns an expression for each exposed column, each with a leading comma.
@@ -151,7 +144,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 			interval(t.until.Sub(t.since)), rows)
 		newest := t.keyOrder(" DESC")
 		if t.time != nil {
-			newest = "t." + quote.Ident(t.time.name) + " DESC NULLS LAST, " + newest
+			newest = "t." + t.time.ident() + " DESC NULLS LAST, " + newest
 		}
 		from = fmt.Sprintf(`(SELECT t.tableoid, t.ctid, row_number() OVER (ORDER BY %s) AS "fs$age"%s FROM %s t) t
 			WHERE t."fs$age" <= %d`, newest, t.exposedList(func(name string) string { return "t." + quote.Ident(name) }),
@@ -198,7 +191,7 @@ func (p *planner) keepFamilies(ctx context.Context, t *table) error {
 	if ups == nil {
 		return nil
 	}
-	return p.writePlan(ctx, t, fmt.Sprintf(familiesSQL, t.planName, t.from(), isDonor("c"), strings.Join(ups, ", "),
+	return p.writePlan(ctx, t, fmt.Sprintf(sqlFile("families"), t.planName, t.from(), isDonor("c"), strings.Join(ups, ", "),
 		joins.String(), p.opts.RandomSeed, t.exposedList(func(name string) string { return "c." + t.exposed(name) })),
 		[]float64{1}, true)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/sql/quote"
@@ -19,8 +18,8 @@ func (g *grower) rewind(ctx context.Context) error {
 	g.progress.step("rewind", "")
 	var waiting []*table
 	for _, t := range g.shape.tables {
-		if err := g.db.exec(ctx, fmt.Sprintf("CREATE UNLOGGED TABLE %s AS SELECT %s FROM %s LIMIT 0", t.stageName,
-			g.shape.referenced(t), t.from())); err != nil {
+		if err := g.db.execf(ctx, "CREATE UNLOGGED TABLE %s AS SELECT %s FROM %s LIMIT 0", t.stageName,
+			g.shape.referenced(t), t.from()); err != nil {
 			return err
 		}
 		if err := g.saveStates(ctx, t); err != nil {
@@ -29,7 +28,7 @@ func (g *grower) rewind(ctx context.Context) error {
 		if err := g.verifyCreationTime(ctx, t); err != nil {
 			return fmt.Errorf("compare the times of %s with those of its children: %w", t.label(), err)
 		}
-		if t.time == nil || t.time.lastModified {
+		if !t.created() {
 			continue
 		}
 		if _, err := g.remove(ctx, t, "", fmt.Sprintf("%s > %s", t.time.at("c"), timestamp(g.opts.From))); err != nil {
@@ -38,18 +37,16 @@ func (g *grower) rewind(ctx context.Context) error {
 		waiting = append(waiting, t)
 	}
 	for ; len(waiting) > 0; waiting = waiting[1:] {
-		for _, child := range g.shape.tables {
-			for _, f := range child.fks {
-				if f.parent != waiting[0] || !f.parent.shrunk {
-					continue
-				}
-				removed, err := g.detach(ctx, child, f)
-				if err != nil {
-					return fmt.Errorf("rewind %s: %w", child.label(), err)
-				}
-				if removed {
-					waiting = append(waiting, child)
-				}
+		for child, f := range g.shape.referencesTo(waiting[0]) {
+			if !f.parent.shrunk {
+				continue
+			}
+			removed, err := g.detach(ctx, child, f)
+			if err != nil {
+				return fmt.Errorf("rewind %s: %w", child.label(), err)
+			}
+			if removed {
+				waiting = append(waiting, child)
 			}
 		}
 	}
@@ -64,21 +61,21 @@ func (g *grower) rewind(ctx context.Context) error {
 // verifyCreationTime treats a table's time as that of the last change if most rows that seem to be created after
 // Options.From have older children that require them. The time at which a feed was last checked is an example.
 func (g *grower) verifyCreationTime(ctx context.Context, t *table) error {
-	created := func(t *table) bool { return t.time != nil && !t.time.lastModified }
-	for _, child := range g.shape.tables {
-		for _, f := range child.fks {
-			if f.parent != t || !created(t) || !created(child) || !child.column(f.columns[len(f.columns)-1]).notNull {
-				continue
-			}
-			if err := g.db.scan(ctx, &t.time.lastModified, `SELECT 2 * count(*) > (SELECT count(*) FROM %[1]s p WHERE %[2]s > %[3]s)
+	for child, f := range g.shape.referencesTo(t) {
+		if !t.created() || !child.created() || !child.column(f.columns[len(f.columns)-1]).notNull {
+			continue
+		}
+		if err := g.db.scan(ctx, &t.time.lastModified, `SELECT 2 * count(*) > (SELECT count(*) FROM %[1]s p WHERE %[2]s > %[3]s)
 				FROM %[1]s p WHERE %[2]s > %[3]s AND EXISTS (SELECT FROM %[4]s c WHERE %[5]s AND %[6]s <= %[3]s)`, t.from(),
-				t.time.at("p"), timestamp(g.opts.From), child.from(), f.on("p", "c"), child.time.at("c")); err != nil {
-				return err
-			}
+			t.time.at("p"), timestamp(g.opts.From), child.from(), f.on("p", "c"), child.time.at("c")); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// created reports whether a table's time is that of its rows' creation.
+func (t *table) created() bool { return t.time != nil && !t.time.lastModified }
 
 // controlsVisibility reports whether a column may control row visibility, as a deletion or revocation time does.
 // Rewinding it could expose rows that the primary hides.
@@ -88,22 +85,17 @@ func (g *grower) controlsVisibility(c *column) bool {
 
 // stateColumn returns a table's status column if the table also has event times, or nil.
 func (g *grower) stateColumn(t *table) *column {
-	i := slices.IndexFunc(t.columns, t.holdsState)
-	if i < 0 || g.controlsVisibility(t.columns[i]) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
+	c := find(t.columns, t.holdsState)
+	if c == nil || g.controlsVisibility(c) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
 		return nil
 	}
-	return t.columns[i]
+	return c
 }
 
 // events returns SQL for a text that encodes which events of row t had occurred by a time.
 func (t *table) events(until time.Time) string {
-	var happened []string
-	for _, c := range t.columns {
-		if t.holdsEvent(c) {
-			happened = append(happened, fmt.Sprintf("(%s <= %s) IS TRUE", c.at("t"), timestamp(until)))
-		}
-	}
-	return "ARRAY[" + strings.Join(happened, ", ") + "]::text"
+	happened := func(c *column) string { return fmt.Sprintf("(%s <= %s) IS TRUE", c.at("t"), timestamp(until)) }
+	return "ARRAY[" + quote.List(filter(t.columns, t.holdsEvent), happened) + "]::text"
 }
 
 // saveStates records which states occur with which events in today's rows, such as "closed" once closed_at is set.
@@ -112,24 +104,19 @@ func (g *grower) saveStates(ctx context.Context, t *table) error {
 	if c == nil {
 		return nil
 	}
-	return g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE %s AS SELECT %s AS events, array_agg(DISTINCT t.%[3]s::text) AS seen,
+	return g.db.execf(ctx, `CREATE UNLOGGED TABLE %s AS SELECT %s AS events, array_agg(DISTINCT t.%[3]s::text) AS seen,
 		mode() WITHIN GROUP (ORDER BY t.%[3]s::text) AS usual FROM %[4]s t GROUP BY 1`, t.planName,
-		t.events(g.opts.LoadedAt.Add(day)), quote.Ident(c.name), t.from()))
+		t.events(g.opts.LoadedAt.Add(day)), c.ident(), t.from())
 }
 
 // referenced lists the columns of a table that foreign keys refer to. The list may be empty.
 func (sh *shape) referenced(t *table) string {
 	var names []string
-	for _, child := range sh.tables {
-		for _, f := range child.fks {
-			for _, name := range f.refColumns {
-				if f.parent == t && !slices.Contains(names, quote.Ident(name)) {
-					names = append(names, quote.Ident(name))
-				}
-			}
-		}
+	for _, f := range sh.referencesTo(t) {
+		names = append(names, f.refColumns...)
 	}
-	return strings.Join(names, ", ")
+	slices.Sort(names)
+	return quote.List(slices.Compact(names), quote.Ident)
 }
 
 // remove deletes the rows c that meet a condition, and saves their keys in the staging table.
@@ -152,14 +139,13 @@ func (g *grower) remove(ctx context.Context, t *table, using, condition string) 
 func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed bool, err error) {
 	c, parent := t.column(f.columns[len(f.columns)-1]), f.parent
 	update := func(value, join, condition string) error {
-		_, err := succeeded(g.db.exec(ctx, fmt.Sprintf("UPDATE %s c SET %s = %s FROM %s p%s WHERE %s%s", t.from(),
-			quote.Ident(c.name), value, parent.stageName, join, f.on("p", "c"), condition)))
+		_, err := succeeded(g.db.execf(ctx, "UPDATE %s c SET %s = %s FROM %s p%s WHERE %s%s", t.from(),
+			c.ident(), value, parent.stageName, join, f.on("p", "c"), condition))
 		return err
 	}
-	optional := t.time != nil && !t.time.lastModified
-	back := slices.IndexFunc(parent.fks, func(b *foreignKey) bool { return b.parent == t && b != f && len(b.columns) == 1 })
-	if optional && back >= 0 && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
-		b := parent.fks[back]
+	optional := t.created()
+	b := find(parent.fks, func(b *foreignKey) bool { return b.parent == t && b != f && len(b.columns) == 1 })
+	if optional && b != nil && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
 		if err := update("b.key", fmt.Sprintf(", (SELECT DISTINCT ON (1) b.%s AS owner, b.%s AS key FROM %s b WHERE true%s "+
 			"ORDER BY 1, %s DESC, 2) b", quote.Ident(b.columns[0]), quote.Ident(f.refColumns[0]), parent.from(), b.tagged("b"),
 			parent.time.at("b")), " AND b.owner = c."+quote.Ident(b.refColumns[0])); err != nil {
@@ -167,7 +153,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 		}
 	}
 	if !optional {
-		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote.Ident(c.name), matchThreshold,
+		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", c.ident(), matchThreshold,
 			t.from()); err != nil {
 			return false, err
 		}
@@ -178,7 +164,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 		}
 	}
 	removed, err = g.remove(ctx, t, " USING "+parent.stageName+" p", f.on("p", "c"))
-	if removed && t.time != nil && !t.time.lastModified {
+	if removed && t.created() {
 		g.report.note(t, CheckNote, "some older rows are missing, because they need a later row of %s", parent.label())
 	}
 	return removed, err
@@ -208,15 +194,15 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 			earlier = c.fromTimestamp(timestamp(g.opts.From))
 		}
 		values[c] = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE t.%s END", c.at("t"), timestamp(g.opts.From), earlier,
-			quote.Ident(c.name))
+			c.ident())
 	}
 	joins := t.recompute(values)
 	if c := g.stateColumn(t); c != nil { // replace a state that requires a later event with the usual earlier state
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
-			"ELSE t.%[1]s END", quote.Ident(c.name), c.typeName)
+			"ELSE t.%[1]s END", c.ident(), c.typeName)
 	}
-	if t.n > 0 && !t.shrunk && (t.time == nil || t.time.lastModified) {
+	if t.n > 0 && !t.shrunk && !t.created() {
 		g.report.note(t, CheckNote, "not rewound: no column or reference tells when its rows were created")
 	}
 	if len(values) == 0 && !t.shrunk {

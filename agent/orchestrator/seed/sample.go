@@ -4,17 +4,15 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Sampler is implemented by a Store that can return a subset of a table's rows.
@@ -79,14 +77,14 @@ func (l *loader) loadSample(ctx context.Context) error {
 // hasCitextReference reports whether a foreign key refers to a citext column of t. The store compares keys
 // case-sensitively and would miss such parents.
 func (sh *shape) hasCitextReference(t *table) bool {
-	return slices.ContainsFunc(sh.tables, func(child *table) bool {
-		return slices.ContainsFunc(child.fks, func(f *foreignKey) bool {
-			return f.parent == t && slices.ContainsFunc(f.refColumns, func(name string) bool {
-				c := t.column(name)
-				return c != nil && c.baseName == "citext"
-			})
-		})
-	})
+	for _, f := range sh.referencesTo(t) {
+		if slices.ContainsFunc(t.columns, func(c *column) bool {
+			return c.baseName == "citext" && slices.Contains(f.refColumns, c.name)
+		}) {
+			return true
+		}
+	}
+	return false
 }
 
 // textSettings selects the output formats in which the store expects keys.
@@ -115,12 +113,8 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 			part.Columns = t.keys[0].columns
 		}
 		if owner != nil {
-			for _, name := range owner.columns {
-				if !t.column(name).notNull {
-					part.Null = append(part.Null, name)
-				}
-			}
-			if part.Null == nil {
+			part.Null = filter(owner.columns, func(name string) bool { return !t.column(name).notNull })
+			if len(part.Null) == 0 {
 				continue
 			}
 		}
@@ -149,11 +143,6 @@ func (t *table) owner() *foreignKey {
 }
 
 func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query string) error {
-	rows, err := s.keys.Query(ctx, query)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
 	var keys [][]string
 	flush := func() error {
 		list, err := json.Marshal(keys)
@@ -165,18 +154,17 @@ func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query 
 		keys = keys[:0]
 		return err
 	}
-	for rows.Next() {
-		var key []string
-		if err := rows.Scan(&key); err != nil {
-			return err
+	var key []string
+	rows, _ := s.keys.Query(ctx, query) // ForEachRow returns the error
+	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error {
+		if keys = append(keys, slices.Clone(key)); len(keys) < keyBatchSize {
+			return nil
 		}
-		if keys = append(keys, key); len(keys) == keyBatchSize {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
+		return flush()
+	}); err != nil {
+		return err
 	}
-	return errors.Join(rows.Err(), flush())
+	return flush()
 }
 
 func (s sample) loadPart(ctx context.Context, r relation, p history.Subset) error {
@@ -187,32 +175,21 @@ func (s sample) loadPart(ctx context.Context, r relation, p history.Subset) erro
 	return s.copyRows(ctx, r, rows)
 }
 
-//go:embed sql/missing.sql
-var missingSQL string
-
 // complete loads missing parents repeatedly until nothing changes. Parents that the source lacks remain missing.
 func (s sample) complete(ctx context.Context) error {
 	for again := true; again; {
 		again = false
 		for _, t := range s.shape.tables {
 			before := t.source
-			if err := s.addReferenced(ctx, t); err != nil {
-				return err
-			}
-			again = again || t.source > before
-		}
-	}
-	return nil
-}
-
-func (s sample) addReferenced(ctx context.Context, t *table) error {
-	for _, child := range s.shape.tables {
-		for _, f := range child.fks {
-			if f.parent == t && t.sampled && child.loaded {
+			for child, f := range s.shape.referencesTo(t) {
+				if !t.sampled {
+					break
+				}
 				if err := s.addParents(ctx, child, f); err != nil {
 					return err
 				}
 			}
+			again = again || t.source > before
 		}
 	}
 	return nil
@@ -225,7 +202,8 @@ func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) err
 	}
 	for again := true; again; {
 		before := t.source
-		err := s.loadKeys(ctx, t, f.refColumns, fmt.Sprintf(missingSQL, texts("c", f.columns), child.from(), f.orphan()))
+		err := s.loadKeys(ctx, t, f.refColumns,
+			fmt.Sprintf(sqlFile("missing"), texts("c", f.columns), child.from(), f.orphan()))
 		if err != nil {
 			return fmt.Errorf("load parents for %s of %s: %w", f.name, child.label(), err)
 		}
@@ -234,18 +212,10 @@ func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) err
 	return nil
 }
 
-//go:embed sql/thin_tree.sql
-var thinTreeSQL string
-
 // addAncestors completes the trees in a table before its children are sampled. It then drops enough sampled rows that
 // the remainder and their ancestors fit the table's share.
 func (s sample) addAncestors(ctx context.Context, t *table) error {
-	var up []*foreignKey
-	for _, f := range t.fks {
-		if f.parent == t && len(f.columns) == 1 {
-			up = append(up, f)
-		}
-	}
+	up := filter(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
 	if !t.sampled || len(up) != 1 {
 		return nil
 	}
@@ -253,9 +223,8 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 	if err := s.addParents(ctx, t, up[0]); err != nil || t.source == picked {
 		return err
 	}
-	tag, err := s.db.Exec(ctx, fmt.Sprintf(thinTreeSQL, quote.Ident(up[0].refColumns[0]),
-		quote.Ident(up[0].columns[0]), t.from(),
-		s.opts.RandomSeed, picked, t.chosenXID))
+	tag, err := s.db.Exec(ctx, fmt.Sprintf(sqlFile("thin_tree"), quote.Ident(up[0].refColumns[0]),
+		quote.Ident(up[0].columns[0]), t.from(), s.opts.RandomSeed, picked, t.chosenXID))
 	t.source -= tag.RowsAffected()
 	return err
 }
@@ -263,9 +232,7 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 // texts returns SQL for an array of the columns' output text. A cast to text can differ from that, for example for
 // inet.
 func texts(row string, columns []string) string {
-	out := make([]string, len(columns))
-	for i, c := range columns {
-		out[i] = fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN format('%%s', %[1]s) END", row+"."+quote.Ident(c))
-	}
-	return "ARRAY[" + strings.Join(out, ", ") + "]"
+	return "ARRAY[" + quote.List(columns, func(name string) string {
+		return fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN format('%%s', %[1]s) END", row+"."+quote.Ident(name))
+	}) + "]"
 }

@@ -6,17 +6,16 @@ package seed
 import (
 	"context"
 	_ "embed" // for go:embed
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Server connects to the instance as the superuser or as the unprivileged role that loads tables.
@@ -94,52 +93,6 @@ func (r *Report) note(t *table, check, format string, args ...any) {
 	r.Rows[len(r.Rows)-1].Check = check
 }
 
-type session struct {
-	*pgx.Conn           // unprivileged; loads tables
-	admin     *pgx.Conn // superuser; runs DDL and must not run user-defined code
-}
-
-func connect(ctx context.Context, s Server, database string) (*session, error) {
-	admin, err := s.Connect(ctx, database)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := s.ConnectToFill(ctx, database)
-	if err != nil {
-		return nil, errors.Join(err, admin.Close(context.WithoutCancel(ctx)))
-	}
-	return &session{conn, admin}, nil
-}
-
-func (s *session) close(ctx context.Context) {
-	s.admin.Close(context.WithoutCancel(ctx))
-	s.Close(context.WithoutCancel(ctx))
-}
-
-func (s *session) exec(ctx context.Context, sql string) error {
-	return restore.Exec(ctx, s.PgConn(), sql)
-}
-
-// scan reads one value. args are formatted into sql with fmt.Sprintf.
-func (s *session) scan(ctx context.Context, to any, sql string, args ...any) error {
-	return s.QueryRow(ctx, fmt.Sprintf(sql, args...)).Scan(to)
-}
-
-// nextXID returns a transaction ID that is above the xmin of all existing rows and below that of all later ones.
-func (s *session) nextXID(ctx context.Context) (xid int64, err error) {
-	err = s.scan(ctx, &xid, "SELECT pg_current_xact_id()::text::bigint")
-	return xid, err
-}
-
-func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, visit func()) error {
-	rows, _ := conn.Query(ctx, sql) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, into, func() error { visit(); return nil })
-	return err
-}
-
-//go:embed sql/support.sql
-var supportSQL string
-
 // Build loads, grows, indexes and checks the database. After an error the database must be removed.
 func Build(ctx context.Context, o Options) (Report, error) {
 	if o.Progress == nil {
@@ -156,7 +109,7 @@ func Build(ctx context.Context, o Options) (Report, error) {
 		return Report{}, err
 	}
 	defer db.close(ctx)
-	if err := db.exec(ctx, supportSQL); err != nil {
+	if err := db.exec(ctx, sqlFile("support")); err != nil {
 		return Report{}, fmt.Errorf("create support schema: %w", err)
 	}
 	if err := restore.SetSearchPath(ctx, db.PgConn(), o.SearchPath); err != nil {
@@ -167,8 +120,7 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	indexes := newIndexer(o, sh, work)
 	defer indexes.stop()
 	load := &loader{db: db, opts: o, shape: sh, report: report, progress: work, begun: map[string]bool{}}
-	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work,
-		keys: keyPlanner{db, o, report}, inspector: inspector{db, o, report}}
+	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work, inspector: inspector{db, o, report}}
 	grow := &grower{db, o, sh, report, work, indexes}
 	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}

@@ -3,16 +3,17 @@ package seed
 import (
 	"context"
 	"fmt"
+	"iter"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // shapeDatabase is a temporary database with the complete schema. The keys are read from it because the real database
@@ -113,10 +114,28 @@ func (t *table) from() string {
 }
 
 func (t *table) column(name string) *column {
-	for _, c := range t.columns {
-		if c.name == name {
-			return c
-		}
+	return find(t.columns, func(c *column) bool { return c.name == name })
+}
+
+// stored returns the columns that are not generated.
+func (t *table) stored() []*column {
+	return filter(t.columns, func(c *column) bool { return !c.generated })
+}
+
+func (c *column) ident() string { return quote.Ident(c.name) }
+
+// is reports whether a column has one of the given base types.
+func (c *column) is(oids ...uint32) bool { return slices.Contains(oids, c.base) }
+
+// filter returns the matching elements.
+func filter[T any](list []T, matches func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return !matches(v) })
+}
+
+// find returns the first matching element, or nil.
+func find[T any](list []*T, matches func(*T) bool) *T {
+	if i := slices.IndexFunc(list, matches); i >= 0 {
+		return list[i]
 	}
 	return nil
 }
@@ -295,4 +314,22 @@ func (t *table) partitionColumn() string {
 		return ""
 	}
 	return strings.Trim(strings.TrimSuffix(name, ")"), `"`)
+}
+
+// referencesTo yields the references to a table, each with the table that holds it.
+func (sh *shape) referencesTo(t *table) iter.Seq2[*table, *foreignKey] {
+	return func(yield func(*table, *foreignKey) bool) {
+		for _, child := range sh.tables {
+			for _, f := range child.fks {
+				if f.parent == t && !yield(child, f) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// columnList returns the named columns of a row, separated by commas.
+func columnList(row string, names []string) string {
+	return quote.List(names, func(name string) string { return row + "." + quote.Ident(name) })
 }

@@ -5,15 +5,6 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 	"math"
-
-	"foreshadow/sql/quote"
-)
-
-var (
-	//go:embed sql/steps.sql
-	stepsSQL string
-	//go:embed sql/count_children.sql
-	countChildrenSQL string
 )
 
 // stepped reports whether a table has the columns of a django-treebeard materialized path: a path of fixed-width steps,
@@ -25,13 +16,13 @@ func (t *table) stepped(path *column) bool {
 }
 
 // readSteps plans paths in which a new row keeps the donor's parent and gets a new last step, above all existing ones.
-func (p keyPlanner) readSteps(ctx context.Context, t *table, f *fresh) error {
+func (p inspector) readSteps(ctx context.Context, t *table, f *fresh) error {
 	if !t.stepped(f.column) {
 		return nil
 	}
 	var step int
 	var last int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf(stepsSQL, quote.Ident(f.column.name), t.from())).Scan(&step, &last)
+	err := p.db.row(ctx, sqlFile("steps"), f.column.ident(), t.from()).Scan(&step, &last)
 	if err != nil {
 		return fmt.Errorf("read steps of %s: %w", f.column.name, err)
 	}
@@ -47,8 +38,7 @@ func (p *validator) countChildren(ctx context.Context) error {
 			if !t.grown || f.step == 0 {
 				continue
 			}
-			if err := p.db.exec(ctx, fmt.Sprintf(countChildrenSQL, quote.Ident(f.column.name), t.from(),
-				f.step)); err != nil {
+			if err := p.db.execf(ctx, sqlFile("count_children"), f.column.ident(), t.from(), f.step); err != nil {
 				return fmt.Errorf("count children in %s: %w", t.label(), err)
 			}
 		}

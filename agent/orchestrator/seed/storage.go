@@ -3,7 +3,6 @@ package seed
 import (
 	"context"
 	_ "embed" // for go:embed
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -14,8 +13,6 @@ import (
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Storage describes how densely the primary stores a table or partition. Free space, dead rows and page splits make a
@@ -81,9 +78,6 @@ func withFillfactor(entry string, x catalog.Index, percent int) string {
 	return entry
 }
 
-//go:embed sql/correlation.sql
-var correlationSQL string
-
 // sort restores the primary's physical row order, which the shadow does not keep. Planner costs and the pages read by a
 // range scan depend on it. Without statistics, rows are sorted by an integer primary key.
 func (g *grower) sort(ctx context.Context) error {
@@ -102,7 +96,7 @@ func (g *grower) sort(ctx context.Context) error {
 			continue
 		}
 		var found float64
-		if err := g.db.scan(ctx, &found, correlationSQL, t.from(), quote.Ident(c.name),
+		if err := g.db.scan(ctx, &found, sqlFile("correlation"), t.from(), c.ident(),
 			min(100, 100*5000/float64(t.n))); err != nil {
 			return fmt.Errorf("read the order of %s: %w", t.label(), err)
 		}
@@ -110,7 +104,7 @@ func (g *grower) sort(ctx context.Context) error {
 			continue
 		}
 		g.progress.step("load", t.label())
-		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+quote.Ident(c.name)+", "+t.keyOrder(""),
+		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+c.ident()+", "+t.keyOrder(""),
 			"its rows are not sorted"); err != nil {
 			return fmt.Errorf("sort %s: %w", t.label(), err)
 		}
@@ -161,13 +155,13 @@ func (s *storage) finish(ctx context.Context) error {
 		if place.root == nil || place.whole || share < 0.01 {
 			continue
 		}
-		i := slices.IndexFunc(place.root.columns, place.root.updatable)
-		if i < 0 {
+		c := find(place.root.columns, place.root.updatable)
+		if c == nil {
 			continue
 		}
-		err := s.db.exec(ctx, fmt.Sprintf("BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
-			place.name.Sanitize(), quote.Ident(place.root.columns[i].name), 1024*share))
-		if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+		err := s.db.execf(ctx, "BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
+			place.name.Sanitize(), c.ident(), 1024*share)
+		if e := serverError(err); e != nil {
 			s.report.Note(name, "has no dead rows: "+restore.Reason(e))
 			err = s.db.exec(ctx, "ROLLBACK")
 		}

@@ -23,7 +23,8 @@ func (o Options) sample(t *table) string {
 		o.RandomSeed)
 }
 
-// inspector infers from sampled rows what the schema does not declare: times, references and derived columns.
+// inspector infers from sampled rows what the schema does not declare (times, references and derived columns), and how
+// new rows can get unique keys.
 type inspector struct {
 	db     *session
 	opts   Options
@@ -46,10 +47,9 @@ func (p inspector) readTimes(ctx context.Context, t *table) error {
 			continue
 		}
 		f := forecast.TimeColumn{Name: c.name}
-		err := p.db.QueryRow(ctx,
-			fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s), "+
-				"count(DISTINCT %[1]s::date) FROM %[3]s",
-				c.timestamp("t."+quote.Ident(c.name)), timestamp(loaded.Add(c.skew())), p.opts.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
+		err := p.db.row(ctx, `SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s),
+			count(DISTINCT %[1]s::date) FROM %[3]s`, c.timestamp("t."+c.ident()), timestamp(loaded.Add(c.skew())),
+			p.opts.sample(t)).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
 		if err != nil {
 			return err
 		}
@@ -79,19 +79,18 @@ func (p inspector) readTimes(ctx context.Context, t *table) error {
 
 // readTicks detects Unix timestamps with the same rule as the forecasts.
 func (p inspector) readTicks(ctx context.Context, t *table, c *column) error {
-	if !slices.Contains([]uint32{types.Int4, types.Int8, types.Numeric, types.Float8}, c.base) ||
+	if !c.is(types.Int4, types.Int8, types.Numeric, types.Float8) ||
 		t.reference(c.name) != nil || !forecast.NamesTime(c.name) {
 		return nil
 	}
 	var low, high float64
-	err := p.db.QueryRow(ctx,
-		fmt.Sprintf("SELECT coalesce(min(%[1]s), 0)::float8, coalesce(max(%[1]s), 0)::float8 FROM %[2]s WHERE %[1]s > 0",
-			quote.Ident(c.name), p.opts.sample(t))).Scan(&low, &high)
-	if err != nil {
-		return err
+	err := p.db.row(ctx,
+		"SELECT coalesce(min(%[1]s), 0)::float8, coalesce(max(%[1]s), 0)::float8 FROM %[2]s WHERE %[1]s > 0",
+		c.ident(), p.opts.sample(t)).Scan(&low, &high)
+	if err == nil {
+		c.ticks = forecast.Ticks(low, high)
 	}
-	c.ticks = forecast.Ticks(low, high)
-	return nil
+	return err
 }
 
 // timestamp returns SQL that converts a value of the column to a timestamp.
@@ -106,9 +105,7 @@ func containsAny(name string, words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(name), w) })
 }
 
-func timed(c *column) bool {
-	return slices.Contains([]uint32{types.Timestamp, types.TimestampTZ, types.Date}, c.base)
-}
+func timed(c *column) bool { return c.is(types.Timestamp, types.TimestampTZ, types.Date) }
 
 // now returns SQL for the current time of a table's rows, plus a margin for clock skew.
 func (o Options) now(t *table) string {
@@ -137,7 +134,7 @@ func timestamp(at time.Time) string {
 func interval(d time.Duration) string { return fmt.Sprintf("interval '%.0f seconds'", d.Seconds()) }
 
 func (c *column) at(row string) string {
-	return "(" + c.timestamp(row+"."+quote.Ident(c.name)) + ")::timestamptz"
+	return "(" + c.timestamp(row+"."+c.ident()) + ")::timestamptz"
 }
 
 func (c *column) fromTimestamp(at string) string {

@@ -3,18 +3,17 @@ package seed
 import (
 	"context"
 	_ "embed" // for go:embed
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // turnover describes how the rows of a table with expiring rows are replaced until the horizon. The primary deletes old
@@ -80,18 +79,11 @@ func (p *planner) expires(t *table) bool {
 
 // clock returns the column that indicates a row's age: the creation time, or else an expiry time.
 func (t *table) clock() *column {
-	if t.time != nil && !t.time.lastModified {
+	if t.created() {
 		return t.time
 	}
-	i := slices.IndexFunc(t.columns, func(c *column) bool { return c.ahead })
-	if i < 0 {
-		return nil
-	}
-	return t.columns[i]
+	return find(t.columns, func(c *column) bool { return c.ahead })
 }
-
-//go:embed sql/lifetime.sql
-var lifetimeSQL string
 
 // readRounds determines how often a table's rows are replaced. A table without times follows its parents.
 func (p *planner) readRounds(ctx context.Context, t *table) error {
@@ -103,7 +95,8 @@ func (p *planner) readRounds(ctx context.Context, t *table) error {
 		return nil
 	}
 	var kept *float64
-	if err := p.db.scan(ctx, &kept, lifetimeSQL, c.timestamp("t."+quote.Ident(c.name)), p.opts.sample(t), p.opts.now(t)); err != nil {
+	if err := p.db.scan(ctx, &kept, sqlFile("lifetime"), c.timestamp("t."+c.ident()), p.opts.sample(t),
+		p.opts.now(t)); err != nil {
 		return err
 	}
 	if kept != nil {
@@ -128,24 +121,22 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 	if t.clock() == nil && !slices.ContainsFunc(t.fks, func(f *foreignKey) bool { return f.parent.moved }) {
 		return false
 	}
-	for _, child := range p.shape.tables {
-		for _, f := range child.fks { // the child's rows would have to be shifted too
-			if f.parent == t && !p.expires(child) && slices.ContainsFunc(f.refColumns, func(c string) bool {
-				return timed(t.column(c)) || t.column(c).ticks > 0
-			}) {
-				return false
-			}
+	for child, f := range p.shape.referencesTo(t) { // the child's rows would have to be shifted too
+		if !p.expires(child) && slices.ContainsFunc(f.refColumns, func(c string) bool {
+			return timed(t.column(c)) || t.column(c).ticks > 0
+		}) {
+			return false
 		}
 	}
 	t.moved = true
 	order := ""
 	if c := t.clock(); c != nil {
-		order = " ORDER BY " + quote.Ident(c.name) + " DESC NULLS LAST"
+		order = " ORDER BY " + c.ident() + " DESC NULLS LAST"
 	}
 	names, values := p.shiftedRow(t)
-	err := p.db.exec(ctx, fmt.Sprintf("BEGIN; INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE "+
-		"SELECT %s FROM (SELECT * FROM %s%s LIMIT 1000) d; ROLLBACK", t.ident(), names, values, t.from(), order))
-	if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+	err := p.db.execf(ctx, "BEGIN; INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE "+
+		"SELECT %s FROM (SELECT * FROM %s%s LIMIT 1000) d; ROLLBACK", t.ident(), names, values, t.from(), order)
+	if e := serverError(err); e != nil {
 		_ = p.db.exec(ctx, "ROLLBACK")
 		p.report.note(t, CheckNote, "its rows expire but keep their times: %s", restore.Reason(e))
 	}
@@ -161,7 +152,7 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 		return nil
 	}
 	var low, high int64
-	if err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FROM %s", quote.Ident(k.name), t.from())).
+	if err := p.db.row(ctx, "SELECT min(%s), max(%[1]s) FROM %s", k.ident(), t.from()).
 		Scan(&low, &high); err != nil || low < 0 {
 		return err
 	}
@@ -170,11 +161,9 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 		p.report.note(t, CheckKey, "%s runs out before the horizon (%d of %d used)", k.name, high, maxValue(k))
 		return nil
 	}
-	for _, u := range p.shape.tables {
-		for _, f := range u.fks { // a reference can have a smaller type than the key
-			if f.parent == t && float64(high)+step > float64(maxValue(u.column(f.columns[0]))) {
-				return nil
-			}
+	for child, f := range p.shape.referencesTo(t) { // a reference can have a smaller type than the key
+		if float64(high)+step > float64(maxValue(child.column(f.columns[0]))) {
+			return nil
 		}
 	}
 	t.step = int64(step)
@@ -207,18 +196,13 @@ func (t *table) pinsKey(parent *table, k *column) bool {
 
 // shiftedRow returns the column names and the SQL values of row d, shifted to the horizon.
 func (p *planner) shiftedRow(t *table) (names, values string) {
-	var columns, all []string
-	for _, c := range t.columns {
-		if !c.generated {
-			columns, all = append(columns, quote.Ident(c.name)), append(all, p.shiftedValue(t, c))
-		}
-	}
-	return strings.Join(columns, ", "), strings.Join(all, ", ")
+	shifted := func(c *column) string { return p.shiftedValue(t, c) }
+	return quote.List(t.stored(), (*column).ident), quote.List(t.stored(), shifted)
 }
 
 // shiftedValue returns the shifted value of one column. A foreign key is shifted like the key that it refers to.
 func (p *planner) shiftedValue(t *table, c *column) string {
-	own, typeName, ahead, still := "d."+quote.Ident(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
+	own, typeName, ahead, still := "d."+c.ident(), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
 	for range p.shape.tables { // bounded, because references may form a cycle
 		if f := t.reference(c.name); f != nil {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
@@ -279,12 +263,12 @@ func (p *planner) shiftRows(ctx context.Context, t *table) error {
 	part := min(pages/shiftBatches, maxBatchPages) + 1
 	for page := int64(0); page < pages; page += part {
 		move := func(values string) error {
-			return p.db.exec(ctx, fmt.Sprintf("WITH d AS (DELETE FROM %s d WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)' "+
+			return p.db.execf(ctx, "WITH d AS (DELETE FROM %s d WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)' "+
 				"AND xmin::text::bigint < %d RETURNING *) INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM d",
-				t.from(), page, page+part, first, t.ident(), names, values))
+				t.from(), page, page+part, first, t.ident(), names, values)
 		}
 		err := move(values)
-		if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+		if e := serverError(err); e != nil {
 			why, err = e, move(keys)
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package seed
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,8 +9,6 @@ import (
 
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.settled) > 0 }
@@ -47,7 +44,7 @@ func (t *table) recompute(values map[*column]string) string {
 		if d.child.shrunk && !d.child.sampled || d.child.moved {
 			affected = "true"
 		}
-		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+quote.Ident(d.column.name)
+		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+d.column.ident()
 		if c.measure() {
 			if d.partial {
 				value += ", " + own
@@ -86,7 +83,7 @@ func valueOf(values map[*column]string, c *column) string {
 	if value, ok := values[c]; ok {
 		return value
 	}
-	return "t." + quote.Ident(c.name)
+	return "t." + c.ident()
 }
 
 // sharesRows reports whether two derived columns are aggregates over the same rows.
@@ -94,18 +91,15 @@ func (d *derived) sharesRows(other *derived) bool { return d.ref == other.ref &&
 
 // aggregate returns a join of the rows t with all summaries over the same rows as d.
 func (t *table) aggregate(d *derived, alias string) string {
-	var keys, sums []string
-	for _, name := range d.ref.columns {
-		keys = append(keys, "c."+quote.Ident(name))
-	}
+	var sums []string
 	for i, other := range t.derived {
 		if d.sharesRows(other) {
 			sums = append(sums, fmt.Sprintf(`%s AS "fs$%d"`, other.sql, i))
 		}
 	}
 	return fmt.Sprintf(` LEFT JOIN (SELECT %s, bool_or(%s) AS "fs$new", %s FROM %s WHERE true%s GROUP BY %[1]s) %[6]s ON %[7]s`,
-		strings.Join(keys, ", "), d.child.isNew("c"), strings.Join(sums, ", "), d.from(d.child), d.ref.tagged("c"), alias,
-		d.ref.untagged().on("t", alias))
+		columnList("c", d.ref.columns), d.child.isNew("c"), strings.Join(sums, ", "), d.from(d.child),
+		d.ref.tagged("c"), alias, d.ref.untagged().on("t", alias))
 }
 
 // inPlace preserves the physical order of the rows t.
@@ -115,20 +109,14 @@ const inPlace = " ORDER BY t.tableoid, t.ctid"
 // would reorder the rows and leave dead rows, whose number must match the primary's instead. If a new value violates a
 // constraint, rewrite changes nothing, reports the consequence and returns false.
 func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, clauses, consequence string) (bool, error) {
-	var names, expressions []string
-	for _, c := range t.columns {
-		if !c.generated {
-			names = append(names, quote.Ident(c.name))
-			expressions = append(expressions, "("+valueOf(values, c)+")::"+c.typeName)
-		}
-	}
-	list := strings.Join(names, ", ")
-	err := g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE foreshadow_seed.rewritten
+	list := quote.List(t.stored(), (*column).ident)
+	expressions := quote.List(t.stored(), func(c *column) string { return "(" + valueOf(values, c) + ")::" + c.typeName })
+	err := g.db.execf(ctx, `CREATE UNLOGGED TABLE foreshadow_seed.rewritten
 			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
 		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
-		t.ident(), list, strings.Join(expressions, ", "), t.isNew("t"), t.from(), clauses))
-	if e := (*pgconn.PgError)(nil); errors.As(err, &e) && causedByRow(restore.Failure{Err: err}) {
-		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(e))
+		t.ident(), list, expressions, t.isNew("t"), t.from(), clauses)
+	if causedByRow(err) {
+		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(serverError(err)))
 		return false, nil
 	}
 	if err != nil {

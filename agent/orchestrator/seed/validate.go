@@ -1,21 +1,15 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for go:embed
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
-	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
-
-//go:embed sql/checks.sql
-var checksSQL string
 
 // validator creates the indexes, constraints and triggers, which validates the rows. New rows that cause a violation are
 // deleted.
@@ -33,7 +27,7 @@ type validator struct {
 func (p *validator) deferChecks(ctx context.Context) error {
 	var label, table, name, definition string
 	var drop strings.Builder
-	if err := each(ctx, p.db.Conn, checksSQL, []any{&label, &table, &name, &definition}, func() {
+	if err := each(ctx, p.db.Conn, sqlFile("checks"), []any{&label, &table, &name, &definition}, func() {
 		fmt.Fprintf(&drop, "ALTER TABLE %s DROP CONSTRAINT %s;", table, name)
 		e := restore.Entry{Name: table + " " + name, Kind: "CHECK CONSTRAINT",
 			SQL: fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s %s;\n", table, name, definition)}
@@ -69,7 +63,7 @@ func (p *validator) restore(ctx context.Context, phase string, entries []restore
 		before = e.Head()
 		if merging != ordered[before] { // a merge join of two indexes is five times faster than a hash join
 			merging = !merging
-			_ = p.db.exec(ctx, fmt.Sprintf("SET enable_mergejoin = %t; SET enable_hashjoin = %t", merging, !merging))
+			_ = p.db.execf(ctx, "SET enable_mergejoin = %t; SET enable_hashjoin = %t", merging, !merging)
 		}
 	}
 	r := restore.Run{Conn: p.db.admin.PgConn(), Ordinary: p.db.PgConn(), SearchPath: p.searchPath, Each: each}
@@ -119,23 +113,19 @@ func (p *validator) validate(ctx context.Context) error {
 
 // owner returns the table of an index or check constraint entry, or nil for other entries.
 func (p *validator) owner(e restore.Entry) *table {
-	if t := p.shape.owners[e.Name]; t != nil {
-		return t
-	}
-	return p.shape.owners[e.Head()]
+	return cmp.Or(p.shape.owners[e.Name], p.shape.owners[e.Head()])
 }
 
 // causedByRow reports whether a failure may be caused by a row, for example one that is too long for an index or makes a
 // function fail. It excludes missing features and resource errors.
-func causedByRow(f restore.Failure) bool {
-	var e *pgconn.PgError
-	return errors.As(f.Err, &e) && !slices.Contains([]string{"0A", "42", "53", "57", "58", "XX"}, e.Code[:2])
+func causedByRow(err error) bool {
+	return serverError(err) != nil && !hasState(err, "0A", "42", "53", "57", "58", "XX")
 }
 
 // brokenByNew returns the table whose new rows may have caused a failure. It returns nil if the table has no new rows
 // or the source's rows are at fault. Source rows cannot break an index, because the primary has it.
 func (p *validator) brokenByNew(ctx context.Context, f restore.Failure) (*table, error) {
-	if t := p.owner(f.Entry); !f.Violation() && t != nil && t.grown && causedByRow(f) {
+	if t := p.owner(f.Entry); !f.Violation() && t != nil && t.grown && causedByRow(f.Err) {
 		return t, nil
 	}
 	schema, name := f.Table()
@@ -149,8 +139,8 @@ func (p *validator) brokenByNew(ctx context.Context, f restore.Failure) (*table,
 			continue
 		}
 		var own bool
-		err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT EXISTS (SELECT FROM %s c WHERE NOT %s AND %s)", t.from(),
-			t.isNew("c"), k.orphan())).Scan(&own)
+		err := p.db.scan(ctx, &own, "SELECT EXISTS (SELECT FROM %s c WHERE NOT %s AND %s)", t.from(), t.isNew("c"),
+			k.orphan())
 		if own || err != nil {
 			return nil, err
 		}
@@ -170,24 +160,22 @@ func (f *foreignKey) orphan() string {
 
 // deleteNewRows deletes the new rows of a table and new rows that reference them.
 func (p *validator) deleteNewRows(ctx context.Context, t *table) error {
-	if err := p.db.exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s", t.from(), t.isNew("c"))); err != nil {
+	if err := p.db.execf(ctx, "DELETE FROM %s c WHERE %s", t.from(), t.isNew("c")); err != nil {
 		return err
 	}
 	t.grown = false
 	for waiting := []*table{t}; len(waiting) > 0; waiting = waiting[1:] {
-		for _, child := range p.shape.tables {
-			for _, f := range child.fks {
-				if f.parent != waiting[0] || !child.grown {
-					continue
-				}
-				tag, err := p.db.Exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s AND %s", child.from(),
-					child.isNew("c"), f.orphan()))
-				if err != nil {
-					return err
-				}
-				if tag.RowsAffected() > 0 {
-					waiting = append(waiting, child)
-				}
+		for child, f := range p.shape.referencesTo(waiting[0]) {
+			if !child.grown {
+				continue
+			}
+			tag, err := p.db.Exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s AND %s", child.from(),
+				child.isNew("c"), f.orphan()))
+			if err != nil {
+				return err
+			}
+			if tag.RowsAffected() > 0 {
+				waiting = append(waiting, child)
 			}
 		}
 	}
@@ -196,7 +184,7 @@ func (p *validator) deleteNewRows(ctx context.Context, t *table) error {
 
 // row returns a ROW expression of the foreign key's columns. It IS NOT NULL if the key references a row.
 func (f *foreignKey) row(table string) string {
-	return "ROW(" + quote.List(f.columns, func(c string) string { return table + "." + quote.Ident(c) }) + ")"
+	return "ROW(" + columnList(table, f.columns) + ")"
 }
 
 // accept reports the constraints that the source's rows violate. Such foreign keys and check constraints are created as
@@ -223,13 +211,10 @@ func (p *validator) accept(ctx context.Context, failed []restore.Failure) error 
 	return err
 }
 
-//go:embed sql/views.sql
-var viewsSQL string
-
 func (p *validator) refresh(ctx context.Context) error {
 	var entries []restore.Entry
 	var name string
-	if err := each(ctx, p.db.Conn, viewsSQL, []any{&name}, func() {
+	if err := each(ctx, p.db.Conn, sqlFile("views"), []any{&name}, func() {
 		entries = append(entries,
 			restore.Entry{Name: name, Kind: "MATERIALIZED VIEW DATA", SQL: "REFRESH MATERIALIZED VIEW " + name})
 	}); err != nil {

@@ -20,18 +20,8 @@ type copies struct {
 	secured  bool // row security is in use, and policies often treat NULL as visible to all
 }
 
-func (r copies) columns() (names, values []string) {
-	for _, c := range r.t.columns {
-		if !c.generated {
-			names = append(names, quote.Ident(c.name))
-			values = append(values, r.value(c))
-		}
-	}
-	return names, values
-}
-
 func (r copies) value(c *column) string {
-	t, own := r.t, "d."+quote.Ident(c.name)
+	t, own := r.t, "d."+c.ident()
 	switch {
 	case t.reference(c.name) != nil:
 		return r.newParent(c)
@@ -52,7 +42,7 @@ func (r copies) value(c *column) string {
 // newParent returns SQL for a foreign key column. The row refers to a copy of the donor's parent if there is one, and
 // otherwise to that parent itself.
 func (r copies) newParent(c *column) string {
-	own := "d." + quote.Ident(c.name)
+	own := "d." + c.ident()
 	var cases strings.Builder
 	for i, f := range r.active {
 		n := slices.Index(f.columns, c.name)
@@ -78,7 +68,7 @@ func (r copies) newParent(c *column) string {
 
 // newTime returns SQL for a time in a new row. All times of a row are shifted by the same amount.
 func (r copies) newTime(c *column) string {
-	t, own, distance := r.t, "d."+quote.Ident(c.name), `d."fs$shift"`
+	t, own, distance := r.t, "d."+c.ident(), `d."fs$shift"`
 	if t.staggered {
 		distance = `(d."fs$shift" + d."fs$u" * interval '1 microsecond')`
 	}

@@ -36,9 +36,9 @@ func (p *planner) planWindows(ctx context.Context) error {
 			return nil
 		}
 		var low, high *time.Time // low is a percentile, to ignore a few very old rows
-		err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT percentile_disc(0.02) WITHIN GROUP (ORDER BY at), max(at)
+		err := p.db.row(ctx, `SELECT percentile_disc(0.02) WITHIN GROUP (ORDER BY at), max(at)
 			FROM (SELECT %s AS at FROM %s) s WHERE isfinite(at) AND at <= %s`,
-			t.time.at("t"), p.opts.sample(t), p.opts.now(t))).Scan(&low, &high)
+			t.time.at("t"), p.opts.sample(t), p.opts.now(t)).Scan(&low, &high)
 		if err != nil || low == nil {
 			return err
 		}
@@ -122,8 +122,8 @@ func (p *planner) planPeriod(ctx context.Context, t *table) error {
 		return nil
 	}
 	var bounds [2]time.Time
-	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s::timestamptz, %s::timestamptz - interval '1 second'",
-		quote.Literal(low), quote.Literal(high))).Scan(&bounds[0], &bounds[1])
+	err := p.db.row(ctx, "SELECT %s::timestamptz, %s::timestamptz - interval '1 second'",
+		quote.Literal(low), quote.Literal(high)).Scan(&bounds[0], &bounds[1])
 	if err != nil || !bounds[1].Before(p.opts.To) {
 		return err
 	}
