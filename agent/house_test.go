@@ -6,6 +6,8 @@ import (
 	"go/build"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -225,5 +227,29 @@ func TestHouseSize(t *testing.T) {
 	if lines > maxLines || methods > maxMethods || dirs > maxDirs {
 		t.Errorf("agent/ has %d lines, %d methods of Agent and %d directories; the limits are %d, %d and %d",
 			lines, methods, dirs, maxLines, maxMethods, maxDirs)
+	}
+}
+
+// TestSQLFileNames checks that every call of sqlFile names a file in its package's directory sql, and that every such
+// file is used.
+func TestSQLFileNames(t *testing.T) {
+	t.Parallel()
+	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
+	for _, dir := range []string{"orchestrator/seed", "predict/sampler"} {
+		var used []string
+		sources, _ := filepath.Glob(dir + "/*.go")
+		for _, path := range sources {
+			text, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range call.FindAllStringSubmatch(string(text), -1) {
+				used = append(used, dir+"/sql/"+m[1]+".sql")
+			}
+		}
+		slices.Sort(used)
+		if files, _ := filepath.Glob(dir + "/sql/*"); len(files) == 0 || !slices.Equal(files, slices.Compact(used)) {
+			t.Errorf("%s has the files %v, but uses %v", dir, files, used)
+		}
 	}
 }

@@ -3,6 +3,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,7 +31,6 @@ import (
 type Options struct {
 	URL        string
 	Header     http.Header
-	Client     *http.Client
 	From, To   time.Time
 	Database   string
 	Postgres   string
@@ -62,12 +62,7 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "start time must be before end time").
 			WithDetail("The start is %s, the end %s.", o.From.Format(time.RFC3339), o.To.Format(time.RFC3339))
 	}
-	if o.Client == nil {
-		o.Client = &http.Client{Timeout: 2 * time.Minute}
-	}
-	if o.Retry <= 0 {
-		o.Retry = time.Second
-	}
+	o.Retry = cmp.Or(o.Retry, time.Second)
 	if o.Progress == nil {
 		o.Progress = func(Progress) {}
 	}
@@ -123,7 +118,7 @@ type client struct {
 	endpoint string
 }
 
-// retryableError is a retryable error. If large is set, only a smaller query can succeed.
+// retryableError is a failure that another attempt may avoid. If large is set, only a smaller query can succeed.
 type retryableError struct {
 	error
 	large bool
@@ -230,7 +225,7 @@ func (c *client) query(ctx context.Context, query string, from, to time.Time, st
 	if c.o.Header != nil {
 		request.Header = c.o.Header.Clone()
 	}
-	response, err := c.o.Client.Do(request)
+	response, err := (&http.Client{Timeout: 2 * time.Minute}).Do(request)
 	if err != nil {
 		if u, ok := errors.AsType[*url.Error](err); ok { // url.Error would include the whole query
 			err = u.Err
@@ -261,13 +256,16 @@ func parseResponse(status int, body []byte) ([]timeSeries, error) {
 			WithHint("Use --token-file, or --user and --password-file.")
 	case status == http.StatusTooManyRequests || status >= 500:
 		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "Prometheus is not available (HTTP %d): %s",
-			status, errorText(a, body))}
+			status, cmp.Or(a.Error, excerpt(body)))}
 	case err == nil && a.Status == "error":
-		return nil, refused(a)
+		refused := sqlerr.New(sqlerr.InvalidParameterValue, "Prometheus rejected the query (%s): %s", a.ErrorType, a.Error)
+		if a.ErrorType == "execution" {
+			return nil, retryableError{refused, true}
+		}
+		return nil, refused
 	case err != nil || a.Status != "success":
 		return nil, sqlerr.New(sqlerr.ProtocolViolation, "unexpected response from Prometheus (HTTP %d): %s", status,
-			errorText(answer{}, body)).
-			WithHint("Give the address of its web page, without /api.")
+			excerpt(body)).WithHint("Give the address of its web page, without /api.")
 	case a.Data.ResultType != "matrix":
 		return nil, sqlerr.New(sqlerr.ProtocolViolation, "Prometheus returned a %s instead of a matrix",
 			a.Data.ResultType)
@@ -279,20 +277,8 @@ func parseResponse(status int, body []byte) ([]timeSeries, error) {
 	return a.Data.Result, nil
 }
 
-// refused returns the error for a query that Prometheus rejected.
-func refused(a answer) error {
-	err := sqlerr.New(sqlerr.InvalidParameterValue, "Prometheus rejected the query (%s): %s", a.ErrorType, a.Error)
-	if a.ErrorType == "execution" {
-		return retryableError{err, true}
-	}
-	return err
-}
-
-// errorText returns a response's error message, or its truncated body.
-func errorText(a answer, body []byte) string {
-	if a.Error != "" {
-		return a.Error
-	}
+// excerpt returns the beginning of a response's body.
+func excerpt(body []byte) string {
 	text := strings.Join(strings.Fields(string(body)), " ")
 	return text[:min(len(text), 200)]
 }

@@ -1,7 +1,6 @@
 package prometheus
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,17 +73,10 @@ var exporters = []exporter{
 // text returns the query with its label matchers filled in.
 func (s *source) text(o *Options) string {
 	and := func(matchers ...string) string {
-		var out []string
-		for _, m := range matchers {
-			if m != "" {
-				out = append(out, m)
-			}
-		}
-		return strings.Join(out, ",")
+		return strings.Join(slices.DeleteFunc(matchers, func(m string) bool { return m == "" }), ",")
 	}
 	text := strings.NewReplacer("$db", and("datname="+strconv.Quote(o.Database), o.Postgres), "$pg", o.Postgres,
-		"$node", o.Node,
-		"$fs", and("mountpoint="+strconv.Quote(o.Mountpoint), o.Node)).Replace(s.query)
+		"$node", o.Node, "$fs", and("mountpoint="+strconv.Quote(o.Mountpoint), o.Node)).Replace(s.query)
 	return strings.ReplaceAll(text, ",}", "}")
 }
 
@@ -92,21 +84,17 @@ func (s *source) text(o *Options) string {
 func (s *source) samples(found []timeSeries) []forecast.Sample {
 	var out []forecast.Sample
 	for i := range found {
-		object := ""
-		if len(s.labels) > 0 {
-			var parts []string
-			for _, l := range s.labels {
-				parts = append(parts, found[i].Metric[l])
-			}
-			if slices.Contains(parts, "") {
-				continue // the exporter omits the identifying label
-			}
-			object = strings.Join(parts, ".")
+		var parts []string
+		for _, l := range s.labels {
+			parts = append(parts, found[i].Metric[l])
 		}
-		described := s.Series(object)
+		if slices.Contains(parts, "") {
+			continue // the exporter omits the identifying label
+		}
+		described := s.Series(strings.Join(parts, "."))
 		described.Source = "import"
 		for _, v := range found[i].Values {
-			if !math.IsNaN(v.v) && !math.IsInf(v.v, 0) {
+			if forecast.Finite(v.v) {
 				out = append(out, forecast.Sample{Series: described, At: v.at.Add(-s.Step), Value: v.v})
 			}
 		}

@@ -6,7 +6,6 @@ package rates
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -54,8 +53,7 @@ func Measure(ctx context.Context, o Options, each func(name string, perSecond fl
 		return r, fmt.Errorf("connect to the calibration server: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	r, err = measure(ctx, conn, float64(o.Rows), each)
-	return r, err
+	return measure(ctx, conn, float64(o.Rows), each)
 }
 
 // tries is how often each change is timed. The fastest run is used, as the least disturbed.
@@ -121,12 +119,9 @@ func timed(ctx context.Context, conn *pgx.Conn, sql string) (time.Duration, erro
 
 func file(dir string) string { return filepath.Join(dir, "rates.json") }
 
+// Write stores measured rates in a data directory.
 func Write(dir string, r risk.Rates) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write rates: %w", err)
-	}
-	if err := durable.WriteFile(file(dir), append(text, '\n'), 0o600); err != nil {
+	if err := durable.WriteIndentedJSON(file(dir), r); err != nil {
 		return fmt.Errorf("write rates: %w", err)
 	}
 	return nil

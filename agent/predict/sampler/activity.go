@@ -3,7 +3,6 @@ package sampler
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 
@@ -11,9 +10,6 @@ import (
 
 	"foreshadow/forecast/series"
 )
-
-//go:embed sql/activity.sql
-var activitySQL string
 
 // activity ranks users and applications by recent sessions. Application names are unbounded, so only the busiest get
 // separate series, and the others are summed as "other".
@@ -24,14 +20,11 @@ type activity struct {
 
 // readActivity counts the active sessions of each user and application.
 func (s *Sampler) readActivity(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, activitySQL)
-	if err != nil {
-		return fmt.Errorf("read pg_stat_activity: %w", err)
-	}
+	rows, _ := s.conn.Query(ctx, sqlFile("activity")) // ForEachRow returns the error
 	users, applications := map[string]float64{}, map[string]float64{}
 	var total, active float64
 	var user, application string
-	_, err = pgx.ForEachRow(rows, []any{&user, &application, &active}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&user, &application, &active}, func() error {
 		users[user] += active
 		applications[application] += active
 		total += active

@@ -40,7 +40,7 @@ type heap struct {
 
 // readBloat estimates the unused space in the heaps of large tables. Indexes and TOAST are not estimated.
 func (s *Sampler) readBloat(ctx context.Context, b *batch) error {
-	heaps, err := catalog.Heaps(ctx, s.conn, s.o.MaxObjects, bloatFloor)
+	heaps, err := catalog.Heaps(ctx, s.conn, s.objects, bloatFloor)
 	if err != nil {
 		return fmt.Errorf("read statistics of columns: %w", err)
 	}
@@ -67,8 +67,7 @@ func (h *heap) row() float64 {
 	if len(h.columns) < h.natts {
 		whole = 0
 	}
-	var at offset
-	at.known = maxAlign
+	at := offset{known: maxAlign}
 	for _, c := range h.columns {
 		whole *= 1 - c.nulls
 		if c.nulls < 1 {

@@ -2,7 +2,6 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"math"
 	"regexp"
@@ -14,15 +13,12 @@ import (
 	"foreshadow/forecast/series"
 )
 
-//go:embed sql/gauges.sql
-var gaugesSQL string
-
 // readBounds reads limits set by the schema and the server: last partitions, check constraints, forced freezing.
 func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	measures := []series.Measure{series.LimitMXIDAge, series.LimitXIDFreeze, series.LimitMXIDFreeze,
 		series.LimitTableBytes}
 	values := make([]float64, len(measures))
-	if err := s.db.QueryRow(ctx, gaugesSQL).Scan(&values[0], &values[1], &values[2], &values[3]); err != nil {
+	if err := s.db.QueryRow(ctx, sqlFile("gauges")).Scan(&values[0], &values[1], &values[2], &values[3]); err != nil {
 		return fmt.Errorf("read limits: %w", err)
 	}
 	for i, m := range measures {
@@ -31,7 +27,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	if err := s.readPartitions(ctx, b); err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}
-	constraints, err := catalog.ColumnChecks(ctx, s.db, s.major(), s.o.MaxObjects)
+	constraints, err := catalog.ColumnChecks(ctx, s.db, s.major(), s.objects)
 	if err != nil {
 		return fmt.Errorf("read check constraints: %w", err)
 	}
@@ -68,7 +64,7 @@ func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
 	s.mu.Lock()
 	s.ranges = ranges
 	s.mu.Unlock()
-	for tables := 0; len(ranges) > 0 && tables < s.o.MaxObjects; tables++ {
+	for tables := 0; len(ranges) > 0 && tables < s.objects; tables++ {
 		first, end, hasDefault := ranges[0], math.Inf(-1), 0.0
 		for ; len(ranges) > 0 && ranges[0].Parent == first.Parent; ranges = ranges[1:] {
 			if ranges[0].Default {

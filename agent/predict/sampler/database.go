@@ -2,15 +2,11 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"time"
 
 	"foreshadow/forecast/series"
 )
-
-//go:embed sql/database.sql
-var databaseSQL string
 
 // rates lists the counters of database.sql in order.
 var rates = []series.Measure{
@@ -39,7 +35,7 @@ func (s *Sampler) readDatabase(ctx context.Context, b *batch) error {
 	if s.major() >= 17 {
 		checkpoints = "num_timed + num_requested FROM pg_stat_checkpointer"
 	}
-	if err := s.db.QueryRow(ctx, fmt.Sprintf(databaseSQL, checkpoints)).Scan(into...); err != nil {
+	if err := s.db.QueryRow(ctx, fmt.Sprintf(sqlFile("database"), checkpoints)).Scan(into...); err != nil {
 		return fmt.Errorf("read pg_stat_database: %w", err)
 	}
 	s.database.emit(b, values[:len(rates)])

@@ -43,7 +43,7 @@ const (
 // readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
 // already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
-	all, err := catalog.IntegerKeys(ctx, s.db, s.o.MaxObjects)
+	all, err := catalog.IntegerKeys(ctx, s.db, s.objects)
 	if err != nil {
 		return fmt.Errorf("read keys: %w", err)
 	}
@@ -141,11 +141,9 @@ func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *f
 		args = args[:2]
 	}
 	err = s.db.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
-		switch pgErr.Code {
-		case "55P03", "57014", "42501", "42P01", "42703":
-			return nil, nil
-		}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok &&
+		slices.Contains([]string{"55P03", "57014", "42501", "42P01", "42703"}, e.Code) {
+		return nil, nil
 	}
 	return result, err
 }

@@ -2,19 +2,16 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
 )
-
-//go:embed sql/place.sql
-var placeSQL string
 
 // locate determines whether the primary runs on the agent's host, and where its data is. If the primary is remote, host
 // metrics are stored as the agent's, so that after a failover the primary's series do not continue with the wrong
@@ -22,7 +19,7 @@ var placeSQL string
 func (s *Sampler) locate(ctx context.Context) {
 	var server, client, dir string
 	var port int
-	if err := s.db.QueryRow(ctx, placeSQL).Scan(&server, &client, &port, &dir); err != nil {
+	if err := s.db.QueryRow(ctx, sqlFile("place")).Scan(&server, &client, &port, &dir); err != nil {
 		s.o.Log.Warn("could not determine whether the primary runs on this host", "error", err)
 		return // retried with the next connection
 	}
@@ -84,10 +81,8 @@ func isLocal(conn net.Conn, server, client string, port int) bool {
 		return true
 	}
 	addresses, _ := net.InterfaceAddrs()
-	for _, a := range addresses {
-		if n, ok := a.(*net.IPNet); ok && n.IP.Equal(at) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(addresses, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(at)
+	})
 }

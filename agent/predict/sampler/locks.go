@@ -2,7 +2,6 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,9 +10,6 @@ import (
 
 	"foreshadow/forecast/series"
 )
-
-//go:embed sql/locks.sql
-var locksSQL string
 
 // locks remembers every table that was ever locked, so that idle periods are sampled too.
 type locks struct {
@@ -32,16 +28,13 @@ func (s *Sampler) Held() map[string]Held {
 }
 
 // readLocks samples how long transactions have held each table. The mean age is the expected wait of a conflicting
-// lock. At most MaxObjects tables are followed.
+// lock. At most maxObjects tables are followed.
 func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, locksSQL)
-	if err != nil {
-		return fmt.Errorf("read locks: %w", err)
-	}
+	rows, _ := s.conn.Query(ctx, sqlFile("locks")) // ForEachRow returns the error
 	held := map[string]Held{}
 	var name string
 	var readers, writers float64
-	_, err = pgx.ForEachRow(rows, []any{&name, &readers, &writers}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&name, &readers, &writers}, func() error {
 		held[name] = Held{readers, writers}
 		return nil
 	})
@@ -54,14 +47,11 @@ func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
 	s.locks.now = held
 	s.mu.Unlock()
 	for name := range held {
-		if len(s.locks.seen) < s.o.MaxObjects {
+		if len(s.locks.seen) < s.objects {
 			s.locks.seen[name] = true
 		}
 	}
-	var names []string
-	names = slices.AppendSeq(names, maps.Keys(s.locks.seen))
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(s.locks.seen)) {
 		b.add(series.LockReaders, name, held[name].Readers)
 		b.add(series.LockWriters, name, held[name].Writers)
 	}

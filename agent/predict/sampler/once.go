@@ -27,9 +27,9 @@ const (
 // Once takes the readings that limits need, on the caller's connection. The returned Sampler provides the references,
 // partitions and ranges, and must not be run. failed has an error for each reading that is incomplete.
 func Once(ctx context.Context, db querier, at time.Time) (s *Sampler, samples []forecast.Sample, failed []error) {
-	s = &Sampler{o: Options{MaxObjects: onceObjects}, db: db, database: &database{}, found: map[string]lookUp{},
-		host: &host{proc: "/proc", disk: "/"}, lookups: onceObjects, lookupTime: onceLookupTime, endSearch: func() {}}
-	s.o.Log = slog.New(slog.DiscardHandler)
+	s = &Sampler{o: Options{Log: slog.New(slog.DiscardHandler)}, db: db, database: &database{},
+		found: map[string]lookUp{}, host: &host{proc: "/proc", disk: "/"}, objects: onceObjects,
+		lookups: onceObjects, lookupTime: onceLookupTime, endSearch: func() {}}
 	s.locate(ctx)
 	b := &batch{at: at}
 	for _, read := range []func(context.Context, *batch) error{s.readDatabase, s.readHost, s.readTables, s.readKeys,

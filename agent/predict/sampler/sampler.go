@@ -6,6 +6,7 @@ package sampler
 import (
 	"cmp"
 	"context"
+	"embed"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,24 +18,37 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
+	"foreshadow/forecast/series"
 )
 
+//go:embed sql
+var sqlFiles embed.FS
+
+// sqlFile returns the text of sql/NAME.sql.
+func sqlFile(name string) string {
+	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
+	return string(text)
+}
+
+// Store stores samples.
 type Store interface {
 	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 }
 
-// Options configures a Sampler. Zero values mean 10 seconds, 80 statements, 2,000 tables and keys, /proc and /.
+// Options configures a Sampler. Interval is 10 seconds by default.
 type Options struct {
-	DSN           string
-	Store         Store
-	Interval      time.Duration
-	TopStatements int    // statements, users and applications with separate series; the rest is "other"
-	MaxObjects    int    // maximum number of tables, and of keys
-	DiskPath      string // a path on the disk that holds the agent's data
-	Proc          string // mount point of procfs
-	Clock         func() time.Time
-	Log           *slog.Logger
+	DSN      string
+	Store    Store
+	Interval time.Duration
+	DiskPath string // a path on the disk that holds the agent's data
+	Clock    func() time.Time
+	Log      *slog.Logger
 }
+
+const (
+	topSeries  = 80   // statements, users and applications with separate series; the rest is "other"
+	maxObjects = 2000 // tables, and keys
+)
 
 // A reading is canceled after timeout. One that takes longer than slow runs less often.
 const (
@@ -49,6 +63,7 @@ type Sampler struct {
 	o          Options
 	conn       *pgx.Conn
 	db         querier // conn, or the connection that Once was given
+	objects    int     // limit on tables, and on keys
 	lookups    int     // limit on key lookups in a round
 	lookupTime time.Duration
 	counted    *pgx.Conn // connection of the last counters, which are not comparable across servers
@@ -93,14 +108,6 @@ func New(o Options) (*Sampler, error) {
 	if o.Interval <= 0 {
 		o.Interval = 10 * time.Second
 	}
-	if o.TopStatements <= 0 {
-		o.TopStatements = 80
-	}
-	if o.MaxObjects <= 0 {
-		o.MaxObjects = 2000
-	}
-	o.DiskPath = cmp.Or(o.DiskPath, "/")
-	o.Proc = cmp.Or(o.Proc, "/proc")
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
@@ -109,11 +116,11 @@ func New(o Options) (*Sampler, error) {
 	}
 	s := &Sampler{
 		o: o, database: &database{}, locks: locks{seen: map[string]bool{}}, found: map[string]lookUp{},
-		host:       &host{proc: o.Proc, disk: o.DiskPath},
-		statements: &statements{top: o.TopStatements, log: o.Log, texts: map[int64]string{}, score: map[int64]score{}},
-		activity:   &activity{top: o.TopStatements, users: map[string]float64{}, applications: map[string]float64{}},
-		searched:   make(chan struct{}),
-		lookups:    maxLookups, lookupTime: slow,
+		host:       &host{proc: "/proc", disk: cmp.Or(o.DiskPath, "/")},
+		statements: &statements{top: topSeries, texts: map[int64]string{}, score: map[int64]score{}},
+		activity:   &activity{top: topSeries, users: map[string]float64{}, applications: map[string]float64{}},
+		searched:   make(chan struct{}), sampled: make(chan struct{}),
+		objects: maxObjects, lookups: maxLookups, lookupTime: slow,
 	}
 	s.endSearch = sync.OnceFunc(func() { close(s.searched) })
 	s.collectors = []*collector{
@@ -129,7 +136,6 @@ func New(o Options) (*Sampler, error) {
 		{name: "bounds", every: perRound * o.Interval, read: s.readBounds},
 		{name: "references", every: perRound * o.Interval, read: s.readReferences},
 	}
-	s.sampled = make(chan struct{})
 	return s, nil
 }
 
@@ -137,15 +143,12 @@ func New(o Options) (*Sampler, error) {
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
 	defer time.AfterFunc(locateTimeout, s.endSearch).Stop()
+	sampled := sync.OnceFunc(func() { close(s.sampled) })
 	for range pace.Every(ctx, s.o.Interval) {
 		if err := s.Sample(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("could not store samples", "error", err)
 		}
-		select {
-		case <-s.sampled:
-		default:
-			close(s.sampled)
-		}
+		sampled()
 	}
 	return nil
 }
@@ -178,9 +181,8 @@ func (s *Sampler) Sample(ctx context.Context) error {
 func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	part := &batch{at: b.at}
 	start := time.Now()
-	err := c.read(ctx, part)
+	err := c.read(ctx, b) // samples from before a failure are still valid
 	took := time.Since(start)
 	wait := c.every
 	switch {
@@ -199,7 +201,6 @@ func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 		}
 		c.fails = 0
 	}
-	b.samples = append(b.samples, part.samples...) // samples from before a failure are still valid
 	if took > slow {
 		wait = max(wait, min(20*took, maxBackoff))
 	}
@@ -234,3 +235,20 @@ func (s *Sampler) Ranges() []forecast.PartitionRange {
 
 // Sampled is closed when Run has finished its first round of readings, successful or not.
 func (s *Sampler) Sampled() <-chan struct{} { return s.sampled }
+
+// batch gathers the samples of one round.
+type batch struct {
+	at      time.Time
+	samples []forecast.Sample
+}
+
+// add appends a sample. The object is empty for server-wide measures.
+func (b *batch) add(m series.Measure, object string, value float64) {
+	b.samples = append(b.samples, forecast.Sample{Series: m.Series(object), At: b.at, Value: value})
+}
+
+// addStatement appends a sample for a statement. text is empty until it is known.
+func (b *batch) addStatement(m series.Measure, id, text string, value float64) {
+	m.Text = text
+	b.add(m, id, value)
+}

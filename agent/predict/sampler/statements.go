@@ -3,10 +3,8 @@ package sampler
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"slices"
 	"strconv"
@@ -15,21 +13,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
-
-//go:embed sql/statements.sql
-var statementsSQL string
-
-//go:embed sql/texts.sql
-var textsSQL string
-
-const extensionSQL = `
-SELECT quote_ident(n.nspname), string_to_array(extversion, '.')::int[] >= '{1,8}',
-       string_to_array(extversion, '.')::int[] >= '{1,9}'
-  FROM pg_extension e JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pg_stat_statements'`
 
 // counters are a statement's cumulative counts. A top-level call's counts include its nested statements, for which only
 // the calls are counted, in inner.
@@ -61,7 +49,6 @@ type entry struct {
 // new.
 type statements struct {
 	top     int
-	log     *slog.Logger
 	missing bool // the missing extension was logged
 	before  map[entry]counters
 	at      time.Time
@@ -89,7 +76,7 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 	st := s.statements
 	var schema string
 	var modern, levels bool
-	err := s.conn.QueryRow(ctx, extensionSQL).Scan(&schema, &modern, &levels)
+	err := s.conn.QueryRow(ctx, sqlFile("extension")).Scan(&schema, &modern, &levels)
 	if errors.Is(err, pgx.ErrNoRows) {
 		if !st.missing {
 			st.missing = true
@@ -108,7 +95,7 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 	if !levels {
 		level = "true"
 	}
-	now, usage, err := readCounters(ctx, s.conn, fmt.Sprintf(statementsSQL, schema, column, wal, level))
+	now, usage, err := readCounters(ctx, s.conn, fmt.Sprintf(sqlFile("statements"), schema, column, wal, level))
 	if err != nil {
 		return fmt.Errorf("read pg_stat_statements: %w", err)
 	}
@@ -128,17 +115,14 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 }
 
 func readCounters(ctx context.Context, conn *pgx.Conn, query string) (map[entry]counters, []forecast.RoleUsage, error) {
-	rows, err := conn.Query(ctx, query)
-	if err != nil {
-		return nil, nil, err
-	}
+	rows, _ := conn.Query(ctx, query) // ForEachRow returns the error
 	out := map[entry]counters{}
 	var usage []forecast.RoleUsage
 	var e entry
 	var c counters
 	var role string
 	fields := []any{&e.user, &role, &e.query, &e.top, &c.calls, &c.timeMs, &c.rows, &c.blocks, &c.wal}
-	_, err = pgx.ForEachRow(rows, fields, func() error {
+	_, err := pgx.ForEachRow(rows, fields, func() error {
 		if out[e] = c; e.top {
 			usage = append(usage, forecast.RoleUsage{Role: role, Fingerprint: strconv.FormatInt(e.query, 10),
 				Calls: c.calls, Ms: c.timeMs, Rows: c.rows})
@@ -213,9 +197,8 @@ func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64
 // learnTexts reads the texts of new top statements. To return one text, PostgreSQL copies all of them. No timeout
 // interrupts the copy, and it blocks statements that are new to pg_stat_statements. Large text files are therefore
 // never read, and a slow or failed reading is not repeated soon.
-func (st *statements) learnTexts(
-	ctx context.Context, conn *pgx.Conn, schema string, top map[int64]bool, at time.Time,
-) (err error) {
+func (st *statements) learnTexts(ctx context.Context, conn *pgx.Conn, schema string, top map[int64]bool,
+	at time.Time) (err error) {
 	var unknown []int64
 	for id := range top {
 		if _, known := st.texts[id]; !known {
@@ -238,24 +221,16 @@ func (st *statements) learnTexts(
 	if size > maxTexts {
 		return fmt.Errorf("pg_stat_statements has %d MB of texts", size>>20)
 	}
-	rows, err := conn.Query(ctx, fmt.Sprintf(textsSQL, schema), unknown)
+	texts, err := catalog.Map[int64, string](ctx, conn, fmt.Sprintf(sqlFile("texts"), schema), unknown)
 	if err != nil {
 		return err
 	}
-	var id int64
-	var text string
-	_, err = pgx.ForEachRow(rows, []any{&id, &text}, func() error {
-		if st.texts[id] = sanitize(text); strings.Contains(text, conninfo.Own) {
+	for _, id := range unknown {
+		if st.texts[id] = sanitize(texts[id]); strings.Contains(texts[id], conninfo.Own) {
 			st.texts[id] = series.OwnStatement
 		}
-		return nil
-	})
-	for _, id := range unknown {
-		if _, told := st.texts[id]; !told && err == nil {
-			st.texts[id] = ""
-		}
 	}
-	return err
+	return nil
 }
 
 // sizeOfTexts returns the size of the pg_stat_statements text file, or 0 if the role may not read it.

@@ -2,7 +2,6 @@ package sampler
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 
@@ -12,21 +11,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed sql/tables.sql
-var tablesSQL string
-
-//go:embed sql/partitioned.sql
-var partitionedSQL string
-
 // readTables reads the sizes and row statistics of the largest tables.
 func (s *Sampler) readTables(ctx context.Context, b *batch) error {
-	rows, err := s.db.Query(ctx, tablesSQL, s.o.MaxObjects)
-	if err != nil {
-		return fmt.Errorf("read table sizes: %w", err)
-	}
+	rows, _ := s.db.Query(ctx, sqlFile("tables"), s.objects) // ForEachRow returns the error
 	var name string
 	var table, index, toast, live, dead, inserted, deleted *float64
-	_, err = pgx.ForEachRow(rows, []any{&name, &table, &index, &toast, &live, &dead, &inserted, &deleted}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&name, &table, &index, &toast, &live, &dead, &inserted, &deleted}, func() error {
 		if table == nil || index == nil || toast == nil { // dropped concurrently
 			return nil
 		}
@@ -51,7 +41,7 @@ func (s *Sampler) readReferences(ctx context.Context, _ *batch) error {
 	if err != nil {
 		return fmt.Errorf("read foreign keys: %w", err)
 	}
-	partitions, err := catalog.Rows[forecast.Reference](ctx, s.db, partitionedSQL)
+	partitions, err := catalog.Rows[forecast.Reference](ctx, s.db, sqlFile("partitioned"))
 	if err != nil {
 		return fmt.Errorf("read partitions: %w", err)
 	}
