@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,11 +44,18 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	for _, finding := range login.CheckCertificates(time.Now(), files) {
 		fmt.Fprintf(t.out, "warning: %s\n", finding)
 	}
-	names, databases, err := c.databases()
-	if err != nil {
-		return err
+	var settings *config.Settings
+	var err error
+	if c.Config != "" {
+		if settings, err = readSettings(c.Config); err != nil {
+			return err
+		}
 	}
-	if err := checkStorage(ctx, c.Config, t.out); err != nil {
+	names, databases, err := c.databases(settings)
+	if err == nil && settings != nil {
+		err = checkStorage(ctx, settings, t.out)
+	}
+	if err != nil {
 		return err
 	}
 	var unsafe error
@@ -68,23 +76,13 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 }
 
 // databases returns the capture options for --source, or for each database in the settings file.
-func (c checkCommand) databases() (names []string, databases []capture.Options, err error) {
+func (c checkCommand) databases(s *config.Settings) (names []string, databases []capture.Options, err error) {
 	if c.Source != "" {
 		dsn, err := database.SourceDSN(config.Source{DSN: c.Source, PasswordFile: c.PasswordFile})
 		return []string{""}, []capture.Options{{DSN: dsn, Slot: c.Slot, Publication: c.Publication,
 			Failover: true, Triggers: true}}, err
 	}
-	file, err := openSettings(c.Config)
-	if err != nil {
-		return nil, nil, err
-	}
-	s, err := config.Read(file)
-	if err != nil {
-		return nil, nil, err
-	}
-	if c.PasswordFile != "" {
-		s.Source.PasswordFile = c.PasswordFile
-	}
+	s.Source.PasswordFile = cmp.Or(c.PasswordFile, s.Source.PasswordFile)
 	names = configuredDatabases(s.Source)
 	for _, name := range names {
 		o, err := database.CaptureOptions(s, name)

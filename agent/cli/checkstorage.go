@@ -17,19 +17,8 @@ import (
 	"foreshadow/sql/units"
 )
 
-// checkStorage tests the data directory and the object storage in a settings file, if there is one.
-func checkStorage(ctx context.Context, file string, out io.Writer) error {
-	if file == "" {
-		return nil
-	}
-	resolver, err := openSettings(file)
-	if err != nil {
-		return err
-	}
-	s, err := config.Read(resolver)
-	if err != nil {
-		return err
-	}
+// checkStorage tests the data directory and the object storage.
+func checkStorage(ctx context.Context, s *config.Settings, out io.Writer) error {
 	if fmt.Fprintln(out, copyCost(filepath.Join(s.Server.DataDir, "instances"), s.Instances.MaxSize)); s.Storage.URL == "" {
 		return nil
 	}
@@ -45,7 +34,7 @@ func checkStorage(ctx context.Context, file string, out io.Writer) error {
 	return nil
 }
 
-// copyCost says what copies of an instance cost in a directory, or in its nearest ancestor if it does not exist yet.
+// copyCost describes what copies of an instance cost in a directory, or in its nearest ancestor if it does not exist yet.
 func copyCost(dir, maxSize string) string {
 	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
 		dir = filepath.Dir(dir)

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"context"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +46,15 @@ type commands struct {
 	Calibrate calibrateCommand `cmd:"" help:"Benchmark this host to calibrate the durations that EXPLAIN RISK estimates."`
 }
 
+//go:embed help
+var helpFiles embed.FS
+
+// help returns the long description of a command.
+func help(command string) string {
+	text, _ := helpFiles.ReadFile("help/" + command + ".txt") // TestHelpFiles checks the names
+	return strings.TrimSpace(string(text))
+}
+
 type terminal struct {
 	in       io.Reader
 	out, err io.Writer
@@ -68,15 +78,12 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about),
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
 		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
+	if file := settingsFile(args); err == nil && file != "" {
+		err = useFile(parser, file)
+	}
 	if err != nil {
 		fmt.Fprintln(errOut, "foreshadow:", err)
 		return 2
-	}
-	if file := settingsFile(args); file != "" {
-		if err := useFile(parser, file); err != nil {
-			fmt.Fprintln(errOut, "foreshadow:", err)
-			return 2
-		}
 	}
 	if len(args) == 0 {
 		args = []string{"--help"}
@@ -149,26 +156,28 @@ func openSettings(name string) (kong.Resolver, error) {
 	return config.File(f)
 }
 
+// readSettings reads and checks a settings file. The environment overrides it.
+func readSettings(name string) (*config.Settings, error) {
+	resolver, err := openSettings(name)
+	if err != nil {
+		return nil, err
+	}
+	return config.Read(resolver)
+}
+
 // signals returns a context that SIGINT and SIGTERM cancel. A second signal exits immediately.
 func signals() (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	caught := make(chan os.Signal, 2)
 	signal.Notify(caught, syscall.SIGINT, syscall.SIGTERM)
-	stop := make(chan struct{})
 	go func() {
-		for n := 0; ; n++ {
-			select {
-			case <-caught:
-				if n > 0 {
-					os.Exit(130)
-				}
-				cancel()
-			case <-stop:
-				return
-			}
+		<-caught
+		cancel()
+		if _, again := <-caught; again {
+			os.Exit(130)
 		}
 	}()
-	return ctx, func() { signal.Stop(caught); close(stop); cancel() }
+	return ctx, func() { signal.Stop(caught); close(caught); cancel() }
 }
 
 func logger(s config.Log, w io.Writer) *slog.Logger {

@@ -5,20 +5,21 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent"
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/durable"
 )
 
@@ -35,12 +36,7 @@ type devCommand struct {
 	Log      config.Log `embed:"" prefix:"log-"`
 }
 
-func (devCommand) Help() string {
-	return `Creates a data directory, a certificate, two approving logins (alice of account data_owner, bob of platform_owner) and a
-read-only login (analyst). Their passwords are in DIR/pgpass, for PGPASSFILE. Prints "ready" when the initial copy is done
-and connections are served. Stops on Ctrl-C. With --source, it creates a separate replication slot, which it drops on
-exit if the data directory is temporary.`
-}
+func (devCommand) Help() string { return help("dev") }
 
 // Run runs an agent until it is interrupted.
 func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
@@ -102,24 +98,24 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 
 // serve prints the connection details, runs the agent and shows its progress.
 func (c devCommand) serve(ctx context.Context, t terminal, a *agent.Agent, users devLogins, dir string, log *slog.Logger) error {
-	if err := users.writePgpass(filepath.Join(dir, "pgpass"), a.Addr()); err != nil {
+	host, port, err := net.SplitHostPort(a.Addr())
+	if err == nil {
+		err = users.writePgpass(filepath.Join(dir, "pgpass"), port)
+	}
+	if err != nil {
 		return errors.Join(err, a.Close())
 	}
-	host, port, _ := net.SplitHostPort(a.Addr())
 	fmt.Fprintf(t.out, "passwords in %s\n", filepath.Join(dir, "pgpass"))
 	for _, login := range []string{"analyst", "alice", "bob"} {
 		fmt.Fprintf(t.out, "connect  %s\n", psqlCommand(host, port, a.Database(), login))
 	}
 	fmt.Fprintf(t.out, "console  %s\n", a.Console())
-	shown := make(chan struct{})
+	var showing sync.WaitGroup
 	running, stop := context.WithCancel(ctx)
-	go func() {
-		defer close(shown)
-		showProgress(running, a, t.out)
-	}()
-	err := a.Run(ctx)
+	showing.Go(func() { showProgress(running, a, t.out) })
+	err = a.Run(ctx)
 	stop()
-	<-shown
+	showing.Wait()
 	log.Info("stopped")
 	return err
 }
@@ -195,11 +191,7 @@ func freeAddress() (string, error) {
 func readingRole(ctx context.Context, source string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	config, err := conninfo.Session(source, nil)
-	if err != nil {
-		return "", fmt.Errorf("the primary: %w", err)
-	}
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, err := conninfo.Connect(ctx, source, nil)
 	if err != nil {
 		return "", fmt.Errorf("connect to the primary: %w", err)
 	}
@@ -211,3 +203,36 @@ func readingRole(ctx context.Context, source string) (string, error) {
 
 // newPassword returns a password with 130 random bits.
 func newPassword() string { return rand.Text() }
+
+const progressInterval = 200 * time.Millisecond
+
+// showProgress prints the progress of the initial copy, and then a line "ready".
+func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
+	tick := time.NewTicker(progressInterval)
+	defer tick.Stop()
+	shown := map[string]string{}
+	for {
+		for _, o := range a.Copies() {
+			if line := copyLine(o); shown[o.Object] != line {
+				shown[o.Object] = line
+				fmt.Fprintln(out, line)
+			}
+		}
+		select {
+		case <-a.Ready():
+			fmt.Fprintln(out, "ready")
+			return
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func copyLine(o ingest.Operation) string {
+	line := fmt.Sprintf("copy %-24s %10d", o.Object, o.Done)
+	if o.Total <= 0 {
+		return line + " " + o.Unit
+	}
+	return line + fmt.Sprintf(" of about %d %s (%d %%)", o.Total, o.Unit, min(100, 100*o.Done/o.Total))
+}

@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,8 +21,14 @@ type devLogins struct {
 // devUsers creates the logins, reusing the passwords of an earlier run.
 func devUsers(dir, role string) (devLogins, error) {
 	d := devLogins{passwords: map[string]string{}}
-	if err := d.readPgpass(filepath.Join(dir, "pgpass")); err != nil {
-		return d, err
+	text, err := os.ReadFile(filepath.Join(dir, "pgpass"))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return d, fmt.Errorf("read pgpass: %w", err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if field := strings.Split(strings.TrimRight(line, "\r\n"), ":"); len(field) == 5 {
+			d.passwords[field[3]] = field[4]
+		}
 	}
 	for _, u := range []state.Member{
 		{Login: "alice", Account: "data_owner", Person: "Alice", Role: "alice"},
@@ -40,28 +44,7 @@ func devUsers(dir, role string) (devLogins, error) {
 	return d, nil
 }
 
-func (d devLogins) readPgpass(name string) error {
-	f, err := os.Open(name)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read pgpass: %w", err)
-	}
-	defer f.Close()
-	for scanner := bufio.NewScanner(f); scanner.Scan(); {
-		if field := strings.Split(scanner.Text(), ":"); len(field) == 5 {
-			d.passwords[field[3]] = field[4]
-		}
-	}
-	return nil
-}
-
-func (d devLogins) writePgpass(name, addr string) error {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return fmt.Errorf("write pgpass: %w", err)
-	}
+func (d devLogins) writePgpass(name, port string) error {
 	var text strings.Builder
 	for _, u := range d.list {
 		fmt.Fprintf(&text, "*:%s:*:%s:%s\n", port, u.Login, d.passwords[u.Login])

@@ -14,10 +14,7 @@ type eraseExportCommand struct {
 	Where string `help:"Erase the rows in which the column's text equals the value." required:"" placeholder:"COLUMN=VALUE"`
 }
 
-func (eraseExportCommand) Help() string {
-	return `Removes rows, such as those about a person, from the output of EXPORT SNAPSHOT. The remaining rows can be
-verified with verify-export --erased. Other copies of the export, and the agent's own history, keep the rows.`
-}
+func (eraseExportCommand) Help() string { return help("erase-export") }
 
 // Run prints the number of erased rows. It fails if no row matches.
 func (c eraseExportCommand) Run(ctx context.Context, t terminal) error {

@@ -55,15 +55,15 @@ func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "series\tpoints\tmodel\torigins\tMASE\tskill\tcoverage %g %%\n", results[0].Level)
-	var mase, skill, coverage mean
+	var mase, skill, coverage []float64
 	for _, r := range results {
 		b := r.Backtest
-		fmt.Fprintf(w, "%s\t%d\t%s\t%d\t%s\t%s\t%s\n", r.Series.ID, int(r.To.Sub(r.From)/r.Series.Step), r.Model, b.Origins, figure(b.MASE), figure(b.Skill), figure(b.Coverage))
-		mase.add(b.MASE)
-		skill.add(b.Skill)
-		coverage.add(b.Coverage)
+		fmt.Fprintf(w, "%s\t%d\t%s\t%d\t%s\t%s\t%s\n", r.Series.ID, int(r.To.Sub(r.From)/r.Series.Step), r.Model,
+			b.Origins, figure(b.MASE), figure(b.Skill), figure(b.Coverage))
+		mase, skill, coverage = append(mase, b.MASE), append(skill, b.Skill), append(coverage, b.Coverage)
 	}
-	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), figure(mase.value()), figure(skill.value()), figure(coverage.value()))
+	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), meanFigure(mase), meanFigure(skill),
+		meanFigure(coverage))
 	unit, baseline := "the in-sample error of repeating the last season", "the last season"
 	if opt.Model == modelVolume {
 		unit, baseline = "the mean change over as many steps", "the last value"
@@ -130,20 +130,13 @@ func runningTotal(values []float64) bool {
 	return up >= 5 && up >= 9*down
 }
 
-// mean averages finite values.
-type mean struct{ sum, n float64 }
-
-func (m *mean) add(v float64) {
-	if !math.IsNaN(v) && !math.IsInf(v, 0) {
-		m.sum += v
-		m.n++
-	}
+// meanFigure formats the mean of the finite values.
+func meanFigure(values []float64) string {
+	return figure(forecast.Mean(slices.DeleteFunc(values, func(v float64) bool { return !forecast.Finite(v) })))
 }
 
-func (m *mean) value() float64 { return m.sum / m.n }
-
 func figure(v float64) string {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+	if !forecast.Finite(v) {
 		return "unknown"
 	}
 	return fmt.Sprintf("%.3f", v)

@@ -50,17 +50,22 @@ func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
 // series about as small as the program itself.
 const gcPercent = 25
 
-// open opens the input and applies gcPercent, since the process does nothing but forecast.
-func (f seriesFlags) open(t terminal) (io.ReadCloser, error) {
+// run calls a command with the options and the input. It applies gcPercent, since the process does nothing but forecast.
+func (f seriesFlags) run(t terminal, command func(ForecastOptions, io.Reader) error) error {
+	opt, err := f.options(t)
+	if err != nil {
+		return err
+	}
 	debug.SetGCPercent(gcPercent)
 	if f.Input == "-" {
-		return io.NopCloser(t.in), nil
+		return command(opt, t.in)
 	}
 	file, err := os.Open(f.Input)
 	if err != nil {
-		return nil, fmt.Errorf("open input: %w", err)
+		return fmt.Errorf("open input: %w", err)
 	}
-	return file, nil
+	defer file.Close()
+	return command(opt, file)
 }
 
 type forecastCommand struct {
@@ -70,27 +75,20 @@ type forecastCommand struct {
 
 // Run forecasts every series of the input. The output file is written atomically.
 func (c forecastCommand) Run(ctx context.Context, t terminal) error {
-	opt, err := c.options(t)
-	if err != nil {
+	return c.run(t, func(opt ForecastOptions, in io.Reader) error {
+		if c.Output == "" {
+			return Forecast(ctx, opt, in, t.out)
+		}
+		var failed error
+		err := durable.Replace(c.Output, 0o600, func(out *os.File) error {
+			failed = Forecast(ctx, opt, in, out)
+			return errors.Join(failed, out.Chmod(0o644))
+		})
+		if err != nil && failed == nil {
+			return fmt.Errorf("write output: %w", err)
+		}
 		return err
-	}
-	in, err := c.open(t)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	if c.Output == "" {
-		return Forecast(ctx, opt, in, t.out)
-	}
-	var failed error
-	err = durable.Replace(c.Output, 0o600, func(out *os.File) error {
-		failed = Forecast(ctx, opt, in, out)
-		return errors.Join(failed, out.Chmod(0o644))
 	})
-	if err != nil && failed == nil {
-		return fmt.Errorf("write output: %w", err)
-	}
-	return err
 }
 
 type backtestCommand struct {
@@ -99,14 +97,5 @@ type backtestCommand struct {
 
 // Run prints the accuracy of each series' model on its history.
 func (c backtestCommand) Run(ctx context.Context, t terminal) error {
-	opt, err := c.options(t)
-	if err != nil {
-		return err
-	}
-	in, err := c.open(t)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	return Backtest(ctx, opt, in, t.out)
+	return c.run(t, func(opt ForecastOptions, in io.Reader) error { return Backtest(ctx, opt, in, t.out) })
 }

@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/predict"
+	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/sql/sqlerr"
 )
@@ -81,15 +83,8 @@ func (c importDDLCommand) Run(t terminal) error {
 	if err := predict.QueueHistory(inbox, h.Events, time.Now()); err != nil {
 		return err
 	}
-	first, last := h.Events[0].At, h.Events[0].At
-	for _, e := range h.Events {
-		if e.At.Before(first) {
-			first = e.At
-		}
-		if e.At.After(last) {
-			last = e.At
-		}
-	}
+	byTime := func(a, b forecast.SchemaEvent) int { return a.At.Compare(b.At) }
+	first, last := slices.MinFunc(h.Events, byTime).At, slices.MaxFunc(h.Events, byTime).At
 	fmt.Fprintf(t.out, "%d changes of tables from %s to %s\n", len(h.Events), first.Format(time.DateOnly), last.Format(time.DateOnly))
 	if h.Skipped > 0 {
 		fmt.Fprintf(t.out, "%d rows are about other objects and were skipped\n", h.Skipped)

@@ -22,22 +22,7 @@ type initCommand struct {
 	Agents  []string `arg:"" name:"id=host" help:"Each agent's ID, and the host or host:port at which the other agents reach it."`
 }
 
-func (initCommand) Help() string {
-	return `Creates the certificates with which agents authenticate each other, and prints the lines for each agent's settings file.
-
-  foreshadow init --cluster shops --out certs a=a.internal b=b.internal c=c.internal
-
-  certs/ca.crt, certs/ca.key     the cluster's certificate authority, valid for ten years; keep the key off the agents' hosts
-  certs/ID/ca.crt                the same certificate, for the agent
-  certs/ID/agent.crt, agent.key  the agent's certificate, valid for one year, and its key
-
-Copy each directory to its agent's host, make it readable only by the agent's OS user, and adjust the paths in the
-settings. Three agents tolerate the loss of one, and five the loss of two. Every agent needs the same list of agents.
-
-Running the command again creates any missing files with the existing CA. With --renew it also replaces the agents'
-certificates, never the CA. A running agent reloads the files automatically.
-You can use another CA if each certificate has the URI spiffe://NAME/agent/ID and is valid for client and server use.`
-}
+func (initCommand) Help() string { return help("init") }
 
 // agentPort is the default port of cluster.listen.
 const agentPort = "6545"

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,8 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/term"
 
 	"foreshadow/agent/config"
 	"foreshadow/cluster/state"
@@ -29,13 +28,7 @@ type passwdCommand struct {
 	Certificate *string `help:"Name required in the client's certificate, in addition to the password." placeholder:"NAME"`
 }
 
-func (passwdCommand) Help() string {
-	return `The file holds SCRAM-SHA-256 verifiers, never passwords. Logins without an account are read-only logins of this host;
-a running agent picks up changes to them. Account members are read from the file only at the first start;
-later, both accounts approve ALTER ACCOUNT. Omitted flags keep their values in the file, and an empty value clears one.
-Users change their own passwords with \password in psql.
-On a terminal the password is asked for twice; otherwise one line is read from standard input.`
-}
+func (passwdCommand) Help() string { return help("passwd") }
 
 // Names allowed in a users file. Letters of any script are accepted.
 var (
@@ -44,7 +37,7 @@ var (
 )
 
 // Run adds or replaces the login's entry.
-func (c passwdCommand) Run(t terminal) error {
+func (c passwdCommand) Run(ctx context.Context, t terminal) error {
 	if c.Person != nil && !personName.MatchString(*c.Person) {
 		return sqlerr.New(sqlerr.InvalidName, "%q is not the name of a person", *c.Person)
 	}
@@ -53,9 +46,12 @@ func (c passwdCommand) Run(t terminal) error {
 			return sqlerr.New(sqlerr.InvalidName, "%q may hold only letters, digits and _ . @ -", *word)
 		}
 	}
-	password, err := askPassword(t)
+	password, err := askPassword(ctx, t)
 	if err != nil {
 		return err
+	}
+	if password == "" {
+		return errors.New("the password is empty")
 	}
 	return changeUser(c.File, c.Login, func(u *config.User) {
 		u.Verifier = auth.Verifier(password)
@@ -68,38 +64,25 @@ func (c passwdCommand) Run(t terminal) error {
 	})
 }
 
-func askPassword(t terminal) (string, error) {
-	in, ok := t.in.(*os.File)
-	if !ok || !term.IsTerminal(int(in.Fd())) {
+// askPassword prompts twice on a terminal, and otherwise reads one line.
+func askPassword(ctx context.Context, t terminal) (string, error) {
+	p, err := newPrompter(t, false)
+	if errors.Is(err, errNoTerminal) {
 		line, err := bufio.NewReader(t.in).ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("read password: %w", err)
 		}
-		return notEmpty(strings.TrimRight(line, "\r\n"))
+		return strings.TrimRight(line, "\r\n"), nil
 	}
-	fmt.Fprint(t.err, "Enter new password: ")
-	first, err := term.ReadPassword(int(in.Fd()))
-	fmt.Fprintln(t.err)
+	first, err := p.password(ctx, "Enter new password")
 	if err != nil {
-		return "", fmt.Errorf("read password: %w", err)
+		return "", err
 	}
-	fmt.Fprint(t.err, "Enter it again: ")
-	second, err := term.ReadPassword(int(in.Fd()))
-	fmt.Fprintln(t.err)
-	if err != nil {
-		return "", fmt.Errorf("read password: %w", err)
+	second, err := p.password(ctx, "Enter it again")
+	if err == nil && first != second {
+		err = errors.New("the two passwords differ")
 	}
-	if string(first) != string(second) {
-		return "", errors.New("the two passwords differ")
-	}
-	return notEmpty(string(first))
-}
-
-func notEmpty(password string) (string, error) {
-	if password == "" {
-		return "", errors.New("the password is empty")
-	}
-	return password, nil
+	return first, err
 }
 
 // changeUser changes or adds a login's entry in the users file. An existing file keeps its owner. If root creates the

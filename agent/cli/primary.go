@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -67,6 +68,9 @@ func (p *primary) stop(ctx context.Context) error {
 	return errors.Join(err, failed)
 }
 
+//go:embed primary.sql
+var primarySQL string
+
 // fill creates the database, runs the files with psql, and creates the role that the agent uses.
 func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error {
 	if err := p.exec(ctx, "postgres", "CREATE DATABASE "+quote.Ident(p.database)); err != nil {
@@ -87,19 +91,7 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 		}
 		fmt.Fprintf(out, "ran %s in %.1f s\n", file, time.Since(start).Seconds())
 	}
-	// Membership in the owning roles lets the agent publish current and future tables.
-	const owners = `DO $$ DECLARE o name; BEGIN
-  FOR o IN SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema') LOOP
-    EXECUTE format('GRANT %I TO foreshadow', o);
-  END LOOP; END $$`
-	return p.exec(ctx, p.database,
-		"CREATE EXTENSION IF NOT EXISTS pg_stat_statements",
-		"DO $$ BEGIN CREATE ROLE foreshadow LOGIN REPLICATION; EXCEPTION WHEN duplicate_object THEN NULL; END $$",
-		"ALTER ROLE foreshadow BYPASSRLS", // copy all rows; clients stay subject to row-level security
-		"GRANT pg_monitor, pg_read_all_data TO foreshadow",
-		"GRANT "+postgres.Superuser+" TO foreshadow", // grants ownership, not SUPERUSER; trial users create tables as this role
-		"GRANT CONNECT, CREATE ON DATABASE "+quote.Ident(p.database)+" TO foreshadow",
-		deployed.PublicationTrigger, owners)
+	return p.exec(ctx, p.database, primarySQL, deployed.PublicationTrigger)
 }
 
 func (p *primary) exec(ctx context.Context, database string, statements ...string) error {

@@ -43,16 +43,15 @@ func newPrompter(t terminal, silent bool) (*prompter, error) {
 
 // line prompts for text. An empty answer selects the default or, without one, repeats the prompt.
 func (a *prompter) line(ctx context.Context, question, usual string) (string, error) {
+	if usual != "" {
+		question += " [" + usual + "]"
+	}
+	if a.silent && usual == "" {
+		return "", fmt.Errorf("not given: %s", question)
+	} else if a.silent {
+		return usual, nil
+	}
 	for {
-		if usual != "" {
-			question = strings.TrimSuffix(question, " ["+usual+"]") + " [" + usual + "]"
-		}
-		if a.silent {
-			if usual == "" {
-				return "", fmt.Errorf("not given: %s", question)
-			}
-			return usual, nil
-		}
 		answer, err := a.answer(ctx, question+": ", func() (string, error) {
 			text, err := a.in.ReadString('\n')
 			return strings.TrimSpace(text), err

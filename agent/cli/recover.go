@@ -14,12 +14,7 @@ type recoverCommand struct {
 	Write   bool   `help:"Perform the recovery. Without this flag, the command only describes the copy."`
 }
 
-func (recoverCommand) Help() string {
-	return `Use this only if a majority of the agents is permanently lost. Run it without
---write on every remaining agent, and choose the copy with the highest last entry. The cluster then continues with
-that agent alone. It is frozen, and all open requests become stale. The other agents rejoin with an empty
-"cluster" directory and copy the history.`
-}
+func (recoverCommand) Help() string { return help("recover") }
 
 // Run describes this agent's copy of the cluster state and, with --write, makes it authoritative.
 func (c recoverCommand) Run(t terminal) error {

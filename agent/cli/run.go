@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"runtime/debug"
 
@@ -37,7 +38,7 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
-	tell := serviceManager()
+	notify := serviceManager()
 	if err := c.firstStart(ctx, t, log); err != nil {
 		return err
 	}
@@ -50,8 +51,8 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 		return err
 	}
 	log.Info("serving clients", "addr", a.Addr(), "database", a.Database())
-	tell("READY=1")
-	context.AfterFunc(ctx, func() { tell("STOPPING=1") })
+	notify("READY=1")
+	context.AfterFunc(ctx, func() { notify("STOPPING=1") })
 	return a.Run(ctx)
 }
 
@@ -94,7 +95,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 			fmt.Fprintf(t.err, "database %s:\n", name)
 		}
 		_, _ = findings.WriteTo(t.err)
-		if unsafe := (failure{}); errors.As(err, &unsafe) {
+		if errors.Is(err, failure{1}) {
 			refused = append(refused, name)
 		} else if err != nil {
 			log.Warn("could not check the primary", "database", name, "error", err)
@@ -104,4 +105,22 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 		return failure{1}
 	}
 	return nil
+}
+
+// serviceManager returns a function that reports the service state to systemd (Type=notify), or does nothing without
+// systemd. It unsets NOTIFY_SOCKET, or the PostgreSQL child processes would report there too.
+func serviceManager() func(state string) {
+	name := os.Getenv("NOTIFY_SOCKET")
+	_ = os.Unsetenv("NOTIFY_SOCKET") // fails only for malformed names
+	return func(state string) {
+		if name == "" {
+			return
+		}
+		conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: name, Net: "unixgram"})
+		if err != nil {
+			return // systemd detects an exit without notification
+		}
+		_, _ = conn.Write([]byte(state))
+		_ = conn.Close()
+	}
 }

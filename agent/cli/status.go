@@ -63,11 +63,7 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 func (c *statusCommand) resolveAddress() (s *config.Settings, err error) {
 	host, port := "127.0.0.1", "6543"
 	if c.Config != "" {
-		file, err := openSettings(c.Config)
-		if err != nil {
-			return nil, err
-		}
-		if s, err = config.Read(file); err != nil {
+		if s, err = readSettings(c.Config); err != nil {
 			return nil, err
 		}
 		if host, port, err = net.SplitHostPort(s.Server.Listen); err != nil {

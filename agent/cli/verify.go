@@ -30,11 +30,7 @@ type verifyCommand struct {
 	Table []string `help:"Only this table, as schema.table; may be repeated." short:"t" placeholder:"TABLE" sep:"none"`
 }
 
-func (verifyCommand) Help() string {
-	return `Asks a running agent to compare the shadow with the primary by checksums, at a consistent point and without
-pausing either, and prints a line for each table.
-The exit status is 0 when every table is equal, 1 when one differs, and 2 when none differs but some, or all, could not be verified.`
-}
+func (verifyCommand) Help() string { return help("verify") }
 
 // Run prints each table's result as soon as it is known.
 func (c verifyCommand) Run(ctx context.Context, t terminal) error {

@@ -19,10 +19,7 @@ type verifyExportCommand struct {
 	Erased bool   `help:"Accept that rows were erased by erase-export, and verify the others."`
 }
 
-func (verifyExportCommand) Help() string {
-	return `Verifies the output of EXPORT SNAPSHOT or EXPORT AUDIT offline, without an agent or a database.
-The exit status is 0 if the export is valid, 1 if it is not, and 2 if that cannot be determined, for example without a key.`
-}
+func (verifyExportCommand) Help() string { return help("verify-export") }
 
 // Run prints the result on one line.
 func (c verifyExportCommand) Run(ctx context.Context, t terminal) error {
@@ -53,7 +50,7 @@ func (c verifyExportCommand) judge(ctx context.Context) (m *evidence.Manifest, e
 		}
 	}
 	if c.Erased {
-		w.Remaining = func(folder string) (int64, error) { return snapshots.Remaining(ctx, folder) }
+		w.Remaining = func(dir string) (int64, error) { return snapshots.Remaining(ctx, dir) }
 	}
 	return evidence.Verify(c.Dir, w)
 }

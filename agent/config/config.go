@@ -288,6 +288,7 @@ func (s *Shadow) check() error {
 	return nil
 }
 
+// Default returns the default settings.
 func Default() (*Settings, error) { return parsed() }
 
 // Read returns the settings from a resolver made by File. The environment overrides the file.

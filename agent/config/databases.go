@@ -30,7 +30,5 @@ func (s *Source) Names() []string {
 	case len(s.Databases) == 0:
 		return []string{s.Database()}
 	}
-	names := slices.Clone(s.Databases)
-	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.Compact(slices.Sorted(slices.Values(s.Databases)))
 }

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"reflect"
-	"sort"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -107,7 +108,7 @@ func (f file) Validate(app *kong.Application) error {
 		}
 	}
 	if len(unknown) > 0 {
-		sort.Strings(unknown)
+		slices.Sort(unknown)
 		return fmt.Errorf("settings file: unknown key %s", strings.Join(unknown, ", "))
 	}
 	return nil
@@ -133,4 +134,13 @@ func (s Settings) Shown() (list [][2]string) {
 		list = append(list, [2]string{Key(flag.Name), value})
 	}
 	return list
+}
+
+func fromEnvironment(flag *kong.Flag) bool {
+	for _, name := range flag.Envs {
+		if _, ok := os.LookupEnv(name); ok {
+			return true
+		}
+	}
+	return false
 }
