@@ -10,6 +10,7 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/types"
 )
 
 // Notes for limits that need no model.
@@ -34,15 +35,6 @@ type columnUse struct {
 	falls      bool
 }
 
-// Types whose capacity follows from the column's definition.
-const (
-	typeInt2    = 21
-	typeInt4    = 23
-	typeVarchar = 1043
-	typeNumeric = 1700
-	headerSize  = 4 // included in a type modifier
-)
-
 // kindKey is the usage kind of a key. Keys have separate limits, so only the history is used.
 const kindKey = "integer_key"
 
@@ -51,24 +43,22 @@ const kindKey = "integer_key"
 func (s samples) capacities(object string, c *change.Column) []columnUse {
 	var out []columnUse
 	add := func(kind, unit string, bound float64, falls bool) {
-		wish := forecast.ColumnRequest{Name: c.Name, Length: kind == "text_length", OnlyNulls: kind == "not_null"}
-		out = append(out, columnUse{forecast.ColumnUse{ColumnRequest: wish}, object, kind, unit, bound, falls})
+		request := forecast.ColumnRequest{Name: c.Name, Length: kind == "text_length", OnlyNulls: kind == "not_null"}
+		out = append(out, columnUse{forecast.ColumnUse{ColumnRequest: request}, object, kind, unit, bound, falls})
 	}
-	if _, key := s.recent(series.KeyLast.Of(object)); key {
+	precision, scale, limited := types.Precision(c.TypMod)
+	switch _, key := s.recent(series.KeyLast.Of(object)); {
+	case key:
 		add(kindKey, "ids", math.Inf(1), false)
-	} else {
-		switch {
-		case c.TypeOID == typeInt2:
-			add("integer_range", "", math.MaxInt16, false)
-		case c.TypeOID == typeInt4:
-			add("integer_range", "", math.MaxInt32, false)
-		case c.TypeOID == typeNumeric && c.TypMod > headerSize:
-			modifier := c.TypMod - headerSize
-			scale := (modifier&0x7ff ^ 1024) - 1024 // it may be negative
-			add("numeric_range", "", math.Pow10(int(modifier>>16-scale)), false)
-		}
+	case c.TypeOID == types.Int2:
+		add("integer_range", "", math.MaxInt16, false)
+	case c.TypeOID == types.Int4:
+		add("integer_range", "", math.MaxInt32, false)
+	case c.TypeOID == types.Numeric && limited:
+		add("numeric_range", "", math.Pow10(precision-scale), false)
 	}
-	if c.TypeOID == typeVarchar && c.TypMod > headerSize {
+	const headerSize = 4 // included in a type modifier
+	if c.TypeOID == types.Varchar && c.TypMod > headerSize {
 		add("text_length", "characters", float64(c.TypMod-headerSize+1), false) // the first length that does not fit
 	}
 	if v, ok := s.recent(series.KeyCheckLength.Of(object)); ok {
@@ -91,13 +81,13 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 		return m.uses, nil
 	}
 	var found []columnUse
-	var wishes []forecast.ColumnRequest
+	var requests []forecast.ColumnRequest
 	for i := range rel.Columns {
 		for _, u := range in.capacities(rel.Schema+"."+rel.Name+"."+rel.Columns[i].Name, &rel.Columns[i]) {
-			found, wishes = append(found, u), append(wishes, u.ColumnRequest)
+			found, requests = append(found, u), append(requests, u.ColumnRequest)
 		}
 	}
-	uses, err := r.rows.ColumnUses(ctx, rel.OID, wishes, m.created)
+	uses, err := r.rows.ColumnUses(ctx, rel.OID, requests, m.created)
 	if err != nil {
 		return nil, err
 	}

@@ -172,17 +172,16 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 // remedies maps limit kinds to the schema change that they force.
 var remedies = map[string]string{
 	"integer_key": "alter_type", "integer_range": "alter_type", "numeric_range": "alter_type",
-	"text_length": "alter_type",
-	"check_bound": "drop_constraint", "partition_range": "add_partition",
+	"text_length": "alter_type", "check_bound": "drop_constraint", "partition_range": "add_partition",
 }
 
 // combineChanges combines a forced change with the forecast of a table's next change of any kind.
-func combineChanges(any, forced forecast.SchemaChange) forecast.SchemaChange {
+func combineChanges(next, forced forecast.SchemaChange) forecast.SchemaChange {
 	sooner := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, forecast.CompareDates) }
-	any.Probability = 1 - (1-any.Probability)*(1-forced.Probability)
-	any.P10, any.P50, any.P90 = sooner(any.P10, forced.P10), sooner(any.P50, forced.P50), sooner(any.P90, forced.P90)
-	any.Because += "; " + forced.Because
-	return any
+	next.Probability = 1 - (1-next.Probability)*(1-forced.Probability)
+	next.P10, next.P50, next.P90 = sooner(next.P10, forced.P10), sooner(next.P50, forced.P50), sooner(next.P90, forced.P90)
+	next.Because += "; " + forced.Because
+	return next
 }
 
 // probabilityBy returns the probability that a limit is reached by a time, interpolated between its quantile dates. After

@@ -2,6 +2,7 @@ package predict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"foreshadow/forecast"
@@ -23,18 +24,13 @@ type group struct {
 // addGroups finds the partitioned tables with captured partitions, and adds the total last.
 func (v *volumes) addGroups(partitions []forecast.Reference) {
 	members := map[string][]int{}
-	var names []string
 	for _, p := range partitions {
 		i := slices.IndexFunc(v.tables, func(t table) bool { return t.relation == p.Child })
-		if i < 0 {
-			continue
+		if i >= 0 {
+			members[p.Parent] = append(members[p.Parent], i)
 		}
-		if members[p.Parent] == nil {
-			names = append(names, p.Parent)
-		}
-		members[p.Parent] = append(members[p.Parent], i)
 	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(members))
 	for i := range v.tables {
 		members[total] = append(members[total], i)
 	}

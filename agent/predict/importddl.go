@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,12 +56,9 @@ func ReadHistory(f io.Reader, format csvfile.Format, project string, now time.Ti
 			h.bad = append(h.bad, err.Error())
 			break // an unterminated quote
 		}
-		if len(record) != len(h.csv.Header) {
-			h.bad = append(h.bad, fmt.Sprintf("line %d: expected %d columns but found %d", h.csv.Line(),
-				len(h.csv.Header), len(record)))
-			continue
+		if err := h.row(record); err != nil {
+			h.bad = append(h.bad, fmt.Sprintf("line %d: %s", h.csv.Line(), err))
 		}
-		h.row(record)
 	}
 	return h.finish()
 }
@@ -113,32 +111,28 @@ func (h *historyFile) field(record []string, name string) string {
 	return ""
 }
 
-func (h *historyFile) row(record []string) {
-	line := h.csv.Line()
+// row adds or skips a row, or returns why it is invalid.
+func (h *historyFile) row(record []string) (err error) {
+	if len(record) != len(h.csv.Header) {
+		return fmt.Errorf("expected %d columns but found %d", len(h.csv.Header), len(record))
+	}
 	project := h.field(record, "project")
 	if h.projects[project] = true; h.project != "" && project != h.project {
-		return
-	}
-	reject := func(format string, args ...any) {
-		h.bad = append(h.bad, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
+		return nil
 	}
 	e := forecast.SchemaEvent{Relation: h.field(record, "table"), Kind: h.field(record, "kind"),
 		Object: h.field(record, "object"), Source: "imported"}
-	var err error
 	if e.At, err = h.csv.Time(h.field(record, "timestamp")); err != nil {
-		reject("timestamp %s", err)
-		return
+		return fmt.Errorf("timestamp %w", err)
 	}
 	switch {
 	case e.At.After(h.now):
-		reject("timestamp %s is in the future", e.At.Format(time.RFC3339))
-		return
+		return fmt.Errorf("timestamp %s is in the future", e.At.Format(time.RFC3339))
 	case slices.Contains(otherKinds, e.Kind) || e.Relation == "" && slices.Contains(tableKinds, e.Kind):
 		h.skipped++
-		return
+		return nil
 	case !slices.Contains(tableKinds, e.Kind):
-		reject("unrecognized kind %q", e.Kind)
-		return
+		return fmt.Errorf("unrecognized kind %q", e.Kind)
 	}
 	if e.Kind == "rename_table" { // table is the old name; object is the new one, if known
 		if to := e.Object; to != "" && !strings.EqualFold(to, "to") {
@@ -152,6 +146,7 @@ func (h *historyFile) row(record []string) {
 	if migration != "" {
 		h.size[migration]++
 	}
+	return nil
 }
 
 // finish drops bulk migrations. It fails for bad rows, several projects or no events.
@@ -210,10 +205,7 @@ func (r *Runner) ImportHistory(ctx context.Context, events []forecast.SchemaEven
 		if strings.Contains(name, ".") {
 			return name
 		}
-		if schema, ok := schemas[name]; ok {
-			return schema + "." + name
-		}
-		return "public." + name
+		return cmp.Or(schemas[name], "public") + "." + name
 	}
 	events = slices.Clone(events)
 	for i := range events {

@@ -93,29 +93,22 @@ func (r *Runner) importDDLFile(ctx context.Context, name string) (int, error) {
 
 // QueueHistory puts DDL events into the inbox of an agent, which imports them while it runs or when it starts.
 func QueueHistory(inbox string, events []forecast.SchemaEvent, now time.Time) error {
-	return queue(inbox, now, inboxDDL, func(w *csv.Writer) error {
-		if err := w.Write([]string{"timestamp", "table", "kind", "object"}); err != nil {
-			return err
+	records := [][]string{{"timestamp", "table", "kind", "object"}}
+	for _, e := range events {
+		table, object := e.Relation, e.Object
+		if e.Kind == "rename_table" && object != "" {
+			table, object = object, table // the order that ReadHistory expects
 		}
-		for _, e := range events {
-			table, object := e.Relation, e.Object
-			if e.Kind == "rename_table" && object != "" {
-				table, object = object, table // the order that ReadHistory expects
-			}
-			if err := w.Write([]string{e.At.Format(time.RFC3339Nano), table, e.Kind, object}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+		records = append(records, []string{e.At.Format(time.RFC3339Nano), table, e.Kind, object})
+	}
+	return queue(inbox, now, inboxDDL, func(w *csv.Writer) error { return w.WriteAll(records) })
 }
 
 // QueueSamples puts values of series into the inbox. read passes them in chunks; if it fails, nothing is queued.
 func QueueSamples(inbox string, now time.Time, read func(use func([]forecast.Sample) error) error) error {
 	return queue(inbox, now, inboxSeries, func(w *csv.Writer) error {
 		return read(func(samples []forecast.Sample) error {
-			for i := range samples {
-				s := &samples[i]
+			for _, s := range samples {
 				if err := w.Write([]string{s.Series.ID, s.At.UTC().Format(time.RFC3339),
 					strconv.FormatFloat(s.Value, 'g', -1, 64)}); err != nil {
 					return err

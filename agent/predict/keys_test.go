@@ -9,13 +9,14 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
+	"foreshadow/sql/types"
 )
 
 // key adds a table with an integer key that takes a million values a day and keeps its rows for thirty days.
 func (f *fake) key(last float64) {
 	f.table("events", 0, days(30, func(int) float64 { return 1e6 })...)
 	table := &f.tables[len(f.tables)-1]
-	table.rel.Columns = []change.Column{{Name: "id", TypeOID: typeInt4}}
+	table.rel.Columns = []change.Column{{Name: "id", TypeOID: types.Int4}}
 	use := forecast.ColumnUse{Min: last - 30e6, Max: last, Start: f.now.Truncate(day).Add(-29 * day)}
 	for d := range 30 {
 		use.Daily = append(use.Daily, last-1e6*float64(29-d))

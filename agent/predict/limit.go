@@ -31,16 +31,12 @@ type bounds struct {
 	ahead int // skip limits unreachable within this many days; 0 skips none
 }
 
-// limits returns the forecast limits, soonest first. loads are the run's load forecasts.
-func (in *inputs) limits(ctx context.Context, loads []forecast.Result) ([]forecast.Limit, error) {
-	return in.bounds().find(ctx, "", loads)
-}
-
 func (in *inputs) bounds() *bounds {
 	return &bounds{samples: in.samples, p: in.p, volumes: &in.volumes, days: int(in.p.LimitHorizon / day)}
 }
 
-// find returns the limits of the group that includes kind, or all limits if kind is empty.
+// find returns the limits of the group that includes kind, or all limits if kind is empty, soonest first. loads are
+// the run's load forecasts.
 func (b *bounds) find(ctx context.Context, kind string, loads []forecast.Result) ([]forecast.Limit, error) {
 	for _, part := range []struct {
 		what  string

@@ -175,10 +175,6 @@ func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.Query
 	if len(growth) > 0 {
 		factor = growth[len(growth)-1]
 	}
-	results := map[string]*forecast.Result{}
-	for i := range run.Results {
-		results[run.Results[i].Series.ID] = &run.Results[i]
-	}
 	var out []forecast.QueryLoad
 	first := horizon.Truncate(time.Hour).Add(-24 * time.Hour)
 	for _, calls := range run.Results {
@@ -186,7 +182,7 @@ func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.Query
 		if measure != series.LoadCalls || len(calls.Points) == 0 {
 			continue
 		}
-		times, rows := results[series.LoadTimeMS.Of(object)], l.samples.rowsPerCall(object)
+		times, rows := resultOf(run.Results, series.LoadTimeMS.Of(object)), l.samples.rowsPerCall(object)
 		for h := range 24 {
 			at := first.Add(time.Duration(h) * time.Hour)
 			q := forecast.QueryLoad{Fingerprint: object, Query: calls.Series.Text, At: at,

@@ -144,18 +144,15 @@ func spanText(d time.Duration) string {
 const seasonsFound = "found"
 
 func readSeasons(p *Params, text string) error {
-	var out []int
-	if text == seasonsFound {
-		p.Seasons = nil
+	if p.Seasons = nil; text == seasonsFound {
 		return nil
 	}
 	for _, part := range strings.Split(text, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(part))
-		if err != nil || n < 2 || n > 8784 || len(out) == 3 {
+		if err != nil || n < 2 || n > 8784 || len(p.Seasons) == 3 {
 			return fmt.Errorf("%q is not \"found\" or a list of up to three season lengths from 2 to 8784 hours", text)
 		}
-		out = append(out, n)
+		p.Seasons = append(p.Seasons, n)
 	}
-	p.Seasons = out
 	return nil
 }

@@ -61,11 +61,10 @@ type hindsight struct {
 
 func (r *Runner) hindsight(in *inputs, t forecast.Threshold) *hindsight {
 	h := &hindsight{Threshold: t, references: r.o.References(), partitions: r.o.Partitions()}
-	h.now = &inputs{samples: in.samples, p: in.p, loads: in.loads}
-	h.now.volumes.tables, h.now.volumes.groups = in.volumes.tables, in.volumes.groups
-	h.now.volumes.ranges = in.volumes.ranges
-	h.now.volumes.samples, h.now.p.Origins = in.samples, -1 // medians need no backtest
-	h.now.volumes.p = h.now.p
+	p, v := in.p, &in.volumes
+	p.Origins = -1 // medians need no backtest
+	h.now = &inputs{samples: in.samples, p: p, loads: in.loads,
+		volumes: volumes{samples: in.samples, p: p, tables: v.tables, groups: v.groups, ranges: v.ranges}}
 	if h.load() != "" {
 		return h
 	}

@@ -4,6 +4,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,10 +113,8 @@ func New(o Options) (*Runner, error) {
 		close(ready)
 		o.Ready = ready
 	}
+	o.Rates = cmp.Or(o.Rates, risk.DefaultRates)
 	none := func() []forecast.Reference { return nil }
-	if o.Rates == (risk.Rates{}) {
-		o.Rates = risk.DefaultRates
-	}
 	if o.References == nil {
 		o.References = none
 	}
@@ -147,6 +146,7 @@ func (r *Runner) SetModel(m Model) error {
 	return nil
 }
 
+// Params returns the parameters in effect.
 func (r *Runner) Params() Params {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -219,7 +219,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 		return nil, err
 	}
 	run.Results = append(volumes, loads...)
-	if run.Limits, err = in.limits(ctx, loads); err != nil {
+	if run.Limits, err = in.bounds().find(ctx, "", loads); err != nil {
 		return nil, err
 	}
 	run.Schema = in.schemaChanges(params.SchemaWithin, params.LimitHorizon, run.Limits)

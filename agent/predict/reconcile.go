@@ -58,8 +58,7 @@ func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
 // share shifts points with their intervals until they add up to sum. None falls below zero.
 func share(points []*forecast.Point, sum float64) {
 	for range points { // every round except the last clamps a point to zero
-		var missing, variance, left float64
-		missing = sum
+		missing, variance, left := sum, 0.0, 0.0
 		for _, p := range points {
 			missing -= p.Mean
 			left += p.Mean

@@ -83,10 +83,8 @@ func (s samples) join(former, now forecast.Series, at time.Time) {
 	if n <= 0 || known && own.Start.Before(at) {
 		return
 	}
-	values := slices.Clone(former.Values[:min(n, len(former.Values))])
-	for len(values) < n {
-		values = append(values, math.NaN())
-	}
+	values := slices.Repeat([]float64{math.NaN()}, n)
+	copy(values, former.Values)
 	own.Start, own.Values = former.Start, append(values, own.Values...)
 	s.series[now.ID] = own
 }
@@ -195,7 +193,7 @@ func valueBefore(s forecast.Series, end time.Time) float64 {
 }
 
 // measured reports whether a value is not a gap.
-func measured(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
+func measured(v float64) bool { return forecast.Finite(v) }
 
 // known returns the values without gaps.
 func known(values []float64) []float64 {
@@ -206,12 +204,10 @@ func count(values []float64) int { return len(known(values)) }
 
 // mean ignores gaps, and returns 0 if there are no values.
 func mean(values []float64) float64 {
-	var sum float64
-	values = known(values)
-	for _, v := range values {
-		sum += v
+	if values = known(values); len(values) == 0 {
+		return 0
 	}
-	return sum / float64(max(len(values), 1))
+	return forecast.Mean(values)
 }
 
 // scale returns a scaled copy of values.

@@ -18,6 +18,7 @@ type Tables struct{ r *Runner }
 // Tables returns the runner's results as tables.
 func (r *Runner) Tables() Tables { return Tables{r} }
 
+// Function calls a table function.
 func (t Tables) Function(ctx context.Context, name string, args catalog.Args) ([][]any, error) {
 	series, horizon := args.Texts["series"], args.Intervals["horizon"]
 	switch name {

@@ -58,10 +58,8 @@ func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.
 	p := forecast.Prospect{At: in.samples.at, Until: in.samples.at.Add(in.p.LimitHorizon)}
 	var small []string
 	for _, l := range found {
-		if l.Kind != t.Kind || t.Object != "" && l.Object != t.Object {
-			continue
-		}
 		switch {
+		case l.Kind != t.Kind || t.Object != "" && l.Object != t.Object:
 		case l.Note == atBound && t.Object == "" && l.Kind == "check_bound":
 			// Many columns stay at such a bound permanently, such as a percentage at 100.
 		case l.Note == atBound:

@@ -61,9 +61,8 @@ func (v *volumes) chooseParents(references []forecast.Reference) {
 		}
 		for child, parent := range chosen {
 			if !parent.hasHistory() {
-				parent = parent.parent
+				chosen[child] = parent.parent
 			}
-			chosen[child] = parent
 		}
 		for child, parent := range chosen {
 			child.parent = parent
@@ -209,10 +208,6 @@ func each(q forecast.Quantiles, f func(float64) float64) forecast.Quantiles {
 	return forecast.Quantiles{P10: f(q.P10), P50: f(q.P50), P90: f(q.P90)}
 }
 
-func point(at time.Time, q forecast.Quantiles) forecast.Point {
-	return forecast.Point{At: at, Mean: q.P50, Lo: q.P10, Hi: q.P90}
-}
-
 // results returns the forecasts of rows and bytes to store: daily for a week, then weekly.
 func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 	days := wholeDays(v.p.Horizon)
@@ -246,7 +241,7 @@ func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result 
 					q = each(q, a.of(t).holding)
 				}
 				if k < 7 || (k+1)%7 == 0 || k == days-1 {
-					r.Points = append(r.Points, point(fan.Points[k].At, q))
+					r.Points = append(r.Points, forecast.Point{At: fan.Points[k].At, Mean: q.P50, Lo: q.P10, Hi: q.P90})
 				}
 			}
 			out = append(out, r)
