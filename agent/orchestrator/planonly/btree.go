@@ -2,7 +2,7 @@ package planonly
 
 import (
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"math"
 )
 
@@ -27,7 +27,7 @@ const (
 // level and may descend the tree to find the lowest and highest keys. meta is the metapage of an empty index.
 func emptyBTree(meta []byte, height int, checksums bool) ([]byte, error) {
 	if len(meta) < pageSize || binary.LittleEndian.Uint32(meta[headerSize:]) != metaMagic {
-		return nil, fmt.Errorf("not a B-tree metapage")
+		return nil, errors.New("not a B-tree metapage")
 	}
 	pages := make([]byte, (height+2)*pageSize)
 	copy(pages, meta[:pageSize])
@@ -36,8 +36,7 @@ func emptyBTree(meta []byte, height int, checksums bool) ([]byte, error) {
 	}
 	for level := height; level >= 0; level-- {
 		block := 1 + height - level
-		level := uint32(level)
-		treePage(pages[block*pageSize:(block+1)*pageSize], level, uint32(block+1), block == 1)
+		treePage(pages[block*pageSize:(block+1)*pageSize], uint32(level), uint32(block+1), block == 1)
 	}
 	if checksums {
 		for block := range height + 2 {

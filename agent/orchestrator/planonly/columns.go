@@ -47,7 +47,7 @@ func (p *projector) trend(t *Table, c *Column) *columnTrend {
 func (p *projector) reference(t *Table, c *Column) *columnTrend {
 	for _, r := range t.References {
 		i := slices.Index(r.Columns, c.Name)
-		parent := p.tables[[2]string{r.Schema, r.Table}]
+		parent := p.tables.target(&r)
 		if i < 0 || parent == nil || parent == t {
 			continue
 		}
@@ -116,7 +116,7 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 
 // timePartition returns the table or its nearest ancestor that has an upper bound in time, or nil.
 func (p *projector) timePartition(t *Table) *Table {
-	for ; t != nil && t.Parent != nil; t = p.tables[[2]string{t.Parent.Schema, t.Parent.Table}] {
+	for ; t != nil && t.Parent != nil; t = p.tables.target(t.Parent) {
 		if t.Until != 0 {
 			return t
 		}

@@ -1,13 +1,13 @@
 package planonly
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"foreshadow/agent/postgres/catalog"
 	"math"
 	"slices"
 	"strconv"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/quote"
 )
 
@@ -66,10 +67,7 @@ func combinations(text string) ([]combination, error) {
 		out = append(out, c)
 	}
 	slices.SortFunc(out, func(a, b combination) int {
-		if len(a.columns) != len(b.columns) {
-			return len(a.columns) - len(b.columns)
-		}
-		return slices.Compare(a.columns, b.columns)
+		return cmp.Or(len(a.columns)-len(b.columns), slices.Compare(a.columns, b.columns))
 	})
 	return out, nil
 }
@@ -114,11 +112,9 @@ func (x Extended) project(now, then *Table, rows float64) Extended {
 			factor = math.Max(factor, b.count(then.Size.Rows)/a.count(now.Size.Rows))
 		}
 	}
-	parts := make([]string, len(all))
-	for i, c := range all {
-		parts[i] = fmt.Sprintf(`"%s": %.0f`, quote.List(c.columns, strconv.Itoa), math.Min(c.value*factor, rows))
-	}
-	x.Distinct = "{" + strings.Join(parts, ", ") + "}"
+	x.Distinct = "{" + quote.List(all, func(c combination) string {
+		return fmt.Sprintf(`"%s": %.0f`, quote.List(c.columns, strconv.Itoa), math.Min(c.value*factor, rows))
+	}) + "}"
 	return x
 }
 

@@ -2,7 +2,6 @@ package planonly
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // segmentPages is the number of pages per segment file. It is PostgreSQL's default, which Apply verifies.
@@ -28,14 +25,6 @@ type storage struct {
 	Toast                bool
 	Method, Path         string
 	File                 uint32
-}
-
-func relations(ctx context.Context, tx pgx.Tx) ([]storage, error) {
-	rows, err := tx.Query(ctx, storageSQL)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[storage])
 }
 
 // path returns the path of the new file, in the directory of the current one.

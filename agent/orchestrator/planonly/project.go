@@ -16,10 +16,7 @@ type Projection struct {
 // Project returns the statistics that ANALYZE would compute at a later time. New rows are assumed to resemble today's,
 // with new keys, timestamps up to the horizon, and proportionally many new parents.
 func (s Statistics) Project(to Projection) Statistics {
-	p := &projector{from: s, to: to, tables: map[[2]string]*Table{}, trends: map[[3]string]*columnTrend{}}
-	for i := range s.Tables {
-		p.tables[[2]string{s.Tables[i].Schema, s.Tables[i].Name}] = &s.Tables[i]
-	}
+	p := &projector{from: s, to: to, tables: s.byName(), trends: map[[3]string]*columnTrend{}}
 	out := Statistics{At: to.At, Settings: s.Settings, Tables: make([]Table, len(s.Tables))}
 	for i := range s.Tables {
 		out.Tables[i] = p.table(&s.Tables[i])
@@ -30,8 +27,27 @@ func (s Statistics) Project(to Projection) Statistics {
 type projector struct {
 	from   Statistics
 	to     Projection
-	tables map[[2]string]*Table
+	tables tablesByName
 	trends map[[3]string]*columnTrend
+}
+
+// tablesByName is keyed by schema and name.
+type tablesByName map[[2]string]*Table
+
+func (s Statistics) byName() tablesByName {
+	all := tablesByName{}
+	for i, t := range s.Tables {
+		all[[2]string{t.Schema, t.Name}] = &s.Tables[i]
+	}
+	return all
+}
+
+// target returns the table that r refers to, or nil. r may be nil.
+func (all tablesByName) target(r *Reference) *Table {
+	if r == nil {
+		return nil
+	}
+	return all[[2]string{r.Schema, r.Table}]
 }
 
 func (p *projector) rows(t *Table) (now, then float64) {
@@ -42,11 +58,9 @@ func (p *projector) rows(t *Table) (now, then float64) {
 	if t.Partitioned {
 		return p.partitioned(t)
 	}
-	if t.Parent != nil {
-		if parent := p.tables[[2]string{t.Parent.Schema, t.Parent.Table}]; parent != nil {
-			if given, ok := p.to.Rows[parent.Relation()]; ok && parent.Size.Rows > 0 {
-				return now, now * given / parent.Size.Rows
-			}
+	if parent := p.tables.target(t.Parent); parent != nil {
+		if given, ok := p.to.Rows[parent.Relation()]; ok && parent.Size.Rows > 0 {
+			return now, now * given / parent.Size.Rows
 		}
 	}
 	return now, now
@@ -103,23 +117,15 @@ func (p *projector) table(t *Table) Table {
 }
 
 // only returns the named tables and their ancestors.
-func (s Statistics) only(names map[string]bool) []Table {
-	tables, wanted := map[[2]string]*Table{}, map[[2]string]bool{}
-	for i := range s.Tables {
-		tables[[2]string{s.Tables[i].Schema, s.Tables[i].Name}] = &s.Tables[i]
-	}
+func (s Statistics) only(names map[string]bool) (out []Table) {
+	tables, wanted := s.byName(), map[*Table]bool{}
 	for key, t := range tables {
-		for names[key[1]] && t != nil && !wanted[[2]string{t.Schema, t.Name}] {
-			wanted[[2]string{t.Schema, t.Name}] = true
-			if t.Parent == nil {
-				break
-			}
-			t = tables[[2]string{t.Parent.Schema, t.Parent.Table}]
+		for ; names[key[1]] && t != nil && !wanted[t]; t = tables.target(t.Parent) {
+			wanted[t] = true
 		}
 	}
-	var out []Table
-	for _, t := range s.Tables {
-		if wanted[[2]string{t.Schema, t.Name}] {
+	for i, t := range s.Tables {
+		if wanted[&s.Tables[i]] {
 			out = append(out, t)
 		}
 	}

@@ -60,13 +60,10 @@ func (c *Column) addDays(m *columnTrend) {
 	if added <= 0 {
 		return
 	}
-	var values []string
-	var freqs []float64
 	for i := range added {
-		values, freqs = append(values, s.format(m.to-float64(i)*day)), append(freqs, share)
+		c.Common = slices.Insert(c.Common, old+i, s.format(m.to-float64(i)*day))
+		c.CommonFreqs = slices.Insert(c.CommonFreqs, old+i, share)
 	}
-	c.Common = slices.Insert(c.Common, old, values...)
-	c.CommonFreqs = slices.Insert(c.CommonFreqs, old, freqs...)
 	n := min(len(c.Common), mcvLength)
 	c.Common, c.CommonFreqs = c.Common[:n], c.CommonFreqs[:n]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/postgres/catalog"
 )
 
 //go:embed sql/explain.sql
@@ -60,7 +61,7 @@ func (s *Server) transaction(ctx context.Context, do func(*Trial) error) (err er
 // Install points the relations to new sparse files and stores their statistics. A table of size zero is empty, so an
 // index can be created on it instantly, and given its size by another Install.
 func (t *Trial) Install(ctx context.Context, to Statistics) error {
-	all, err := relations(ctx, t.Tx)
+	all, err := catalog.Rows[storage](ctx, t.Tx, storageSQL)
 	if err != nil {
 		return err
 	}

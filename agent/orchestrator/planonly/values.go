@@ -84,12 +84,16 @@ func (d distribution) bounds() (low, high float64) {
 	return low, high
 }
 
+func (d distribution) total() (share float64) {
+	for _, r := range d {
+		share += r.share
+	}
+	return share
+}
+
 // youngest keeps the given share of the rows with the highest values, and scales their total to weight.
 func (d distribution) youngest(share, weight float64) distribution {
-	var total float64
-	for _, s := range d {
-		total += s.share
-	}
+	total := d.total()
 	if total == 0 || share <= 0 {
 		return nil
 	}
@@ -111,10 +115,7 @@ func (d distribution) youngest(share, weight float64) distribution {
 
 // histogram returns the bounds of an equal-frequency histogram.
 func (d distribution) histogram(bounds int, s scale) []string {
-	var total float64
-	for _, x := range d {
-		total += x.share
-	}
+	total := d.total()
 	if total <= 0 || bounds < 2 {
 		return nil
 	}

@@ -1,19 +1,19 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
-
-const uuidOID = 2950
 
 // newRecipe builds the recipe for a statement. oids holds the parameter types that the server inferred.
 func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
@@ -109,10 +109,7 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	if p.List {
 		name = typ.element
 	}
-	expression := p.Expression
-	if expression == "" {
-		expression = quote.Ident(c.name)
-	}
+	expression := cmp.Or(p.Expression, quote.Ident(c.name))
 	if expression != quote.Ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
 		// The cast must succeed for all rows: not every text is a valid number.
@@ -234,17 +231,14 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 		}
 		return nil
 	}
-	if !renewed[c] {
-		if p.List {
-			return asArray(donor)
-		}
-		return donor
+	value := source(donor)
+	if renewed[c] {
+		value = fresh(c, donor, moment)
 	}
-	value := fresh(c, donor, moment)
 	if p.List {
 		return asArray(value)
 	}
-	if r.Upsert { // half of the calls hit an existing row
+	if r.Upsert && renewed[c] { // half of the calls hit an existing row
 		return func(d draw) []byte {
 			if old := donor(d); old != nil && d.number(unrelatedRow)%2 == 0 {
 				return old
@@ -299,7 +293,7 @@ func (c *column) renewable() int {
 	switch {
 	case c.reference:
 		return 0
-	case c.typ == uuidOID:
+	case c.typ == pgtype.UUIDOID:
 		return 3
 	case c.category == "N":
 		return 2

@@ -5,12 +5,15 @@ import (
 	"cmp"
 	"context"
 	_ "embed" // for go:embed
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/cluster/pace"
 )
@@ -55,8 +58,7 @@ func (l *load) counters() Server {
 
 func (s Server) since(b Server) Server {
 	return Server{CPU: s.CPU - b.CPU, WAL: s.WAL - b.WAL, Hits: s.Hits - b.Hits, Reads: s.Reads - b.Reads,
-		Temp:      s.Temp - b.Temp,
-		Deadlocks: s.Deadlocks - b.Deadlocks}
+		Temp: s.Temp - b.Temp, Deadlocks: s.Deadlocks - b.Deadlocks}
 }
 
 // tick is the unit of times in /proc on Linux.
@@ -107,15 +109,15 @@ func processStat(file string) (parent int, self, ended int64) {
 
 type watcher struct {
 	quit, done chan struct{}
-	locks      map[Lock]*Lock
+	locks      map[Lock]Lock // the key has no times
 }
 
 const sampleEvery = 100 * time.Millisecond
 
 func (r *run) watch(duration time.Duration) *watcher {
-	w := &watcher{quit: make(chan struct{}), done: make(chan struct{}), locks: map[Lock]*Lock{}}
+	w := &watcher{quit: make(chan struct{}), done: make(chan struct{}), locks: map[Lock]Lock{}}
 	ticker := time.NewTicker(sampleEvery)
-	var told time.Time
+	var reported time.Time
 	go func() {
 		defer close(w.done)
 		defer ticker.Stop()
@@ -125,8 +127,8 @@ func (r *run) watch(duration time.Duration) *watcher {
 				return
 			case <-ticker.C:
 				w.sample(r.l)
-				if r.l.o.Progress != nil && time.Since(told) >= time.Second {
-					told = time.Now()
+				if r.l.o.Progress != nil && time.Since(reported) >= time.Second {
+					reported = time.Now()
 					r.l.o.Progress(r.progress(duration))
 				}
 			}
@@ -152,64 +154,45 @@ func (r *run) progress(duration time.Duration) Progress {
 func (w *watcher) sample(l *load) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
-	rows, err := l.watch.Query(ctx, locksSQL, l.name)
-	if err != nil {
-		return
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var k Lock
-		var waiting int
-		var longest float64
-		if rows.Scan(&k.Kind, &k.Relation, &k.Mode, &waiting, &longest) != nil {
-			return
-		}
-		if w.locks[k] == nil {
-			w.locks[k] = &Lock{Kind: k.Kind, Relation: k.Relation, Mode: k.Mode}
-		}
-		w.locks[k].Waited += time.Duration(waiting) * sampleEvery
-		w.locks[k].Longest = max(w.locks[k].Longest, time.Duration(longest*float64(time.Second)))
-	}
+	var k Lock
+	var waiting int
+	var longest float64
+	rows, _ := l.watch.Query(ctx, locksSQL, l.name) // a failed sample is skipped
+	_, _ = pgx.ForEachRow(rows, []any{&k.Kind, &k.Relation, &k.Mode, &waiting, &longest}, func() error {
+		sum := cmp.Or(w.locks[k], k)
+		sum.Waited += time.Duration(waiting) * sampleEvery
+		sum.Longest = max(sum.Longest, time.Duration(longest*float64(time.Second)))
+		w.locks[k] = sum
+		return nil
+	})
 }
 
 func (w *watcher) stop() []Lock {
 	close(w.quit)
 	<-w.done
-	var out []Lock
-	for _, k := range w.locks {
-		out = append(out, *k)
-	}
-	slices.SortFunc(out, func(a, b Lock) int {
+	return slices.SortedFunc(maps.Values(w.locks), func(a, b Lock) int {
 		return cmp.Or(cmp.Compare(b.Waited, a.Waited), strings.Compare(a.Kind+a.Relation+a.Mode, b.Kind+b.Relation+b.Mode))
 	})
-	return out
 }
 
 // end closes sessions, including busy ones, and waits until the backends have exited and so flushed their statistics.
 func (l *load) end(sessions []*session) {
+	sessions = slices.DeleteFunc(slices.Clone(sessions), func(s *session) bool { return s == nil }) // failed to open
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	for range pace.Backoff(ctx, time.Millisecond, 50*time.Millisecond) {
 		var left int
 		err := l.watch.QueryRow(ctx, endSQL, l.name).Scan(&left)
-		if err != nil {
-			l.cancel(ctx, sessions) // the watch role may not terminate sessions, so cancel their statements
+		if err != nil { // the watch role may not terminate sessions, so cancel their statements
+			for _, s := range sessions {
+				_ = s.conn.CancelRequest(ctx)
+			}
 		}
 		if err != nil || left == 0 {
 			break
 		}
 	}
 	for _, s := range sessions {
-		if s != nil {
-			s.cut()
-		}
-	}
-}
-
-func (l *load) cancel(ctx context.Context, sessions []*session) {
-	for _, s := range sessions {
-		if s != nil {
-			_ = s.conn.CancelRequest(ctx)
-		}
+		s.cut()
 	}
 }

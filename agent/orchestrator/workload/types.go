@@ -46,32 +46,25 @@ func (l *load) typeOf(ctx context.Context, conn *pgconn.PgConn, oid uint32) (*pa
 	return t, nil
 }
 
+// defaults returns the constants to try for a type.
 func (l *load) defaults(t *paramType) []string {
-	switch t.category {
-	case "N":
-		return []string{"1", "0", "1000000", "10"}
-	case "B":
-		return []string{"true", "false"}
-	case "D":
+	switch {
+	case t.category == "D":
 		return []string{l.now.UTC().Format("2006-01-02 15:04:05+00"), "infinity", "-infinity"}
-	case "T":
-		return []string{"1 day", "1 minute", "1 year"}
-	case "A":
+	case categoryDefaults[t.category] != nil:
+		return categoryDefaults[t.category]
+	case document(t.name):
 		return []string{"{}"}
-	case "I":
-		return []string{"127.0.0.1"}
-	case "R":
-		return []string{"(,)", "{(,)}"}
-	case "G":
-		return []string{"(0,0)", "(1,1),(0,0)"}
-	}
-	if document(t.name) {
-		return []string{"{}"}
-	}
-	if t.name == "uuid" {
+	case t.name == "uuid":
 		return []string{"00000000-0000-4000-8000-000000000000"}
 	}
 	return []string{"a", "", "%", "UTC"}
+}
+
+// categoryDefaults is keyed by pg_type.typcategory.
+var categoryDefaults = map[string][]string{
+	"N": {"1", "0", "1000000", "10"}, "B": {"true", "false"}, "T": {"1 day", "1 minute", "1 year"}, "A": {"{}"},
+	"I": {"127.0.0.1"}, "R": {"(,)", "{(,)}"}, "G": {"(0,0)", "(1,1),(0,0)"},
 }
 
 func document(name string) bool { return strings.TrimSuffix(name, "b") == "json" }

@@ -2,9 +2,12 @@ package workload
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
+
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"foreshadow/agent/orchestrator/statement"
 )
@@ -211,7 +214,7 @@ func fresh(c *column, donor source, moment int64) source {
 	case c.category == "N":
 		c.highest = maxNotRead
 		return func(draw) []byte { return strconv.AppendInt(nil, c.highest+c.fresh.Add(1), 10) }
-	case c.typ == uuidOID:
+	case c.typ == pgtype.UUIDOID:
 		return func(draw) []byte {
 			n := draw(moment).number(uint64(c.fresh.Add(1)))
 			return uuid(n, draw(n).number(1))
@@ -226,21 +229,10 @@ func fresh(c *column, donor source, moment int64) source {
 	}
 }
 
+// uuid formats a random (version 4) UUID.
 func uuid(high, low uint64) []byte {
-	const digits = "0123456789abcdef"
 	high, low = high&^0xf000|0x4000, low&^(3<<62)|2<<62
-	out := make([]byte, 0, 36)
-	for i := range 32 {
-		if i == 8 || i == 12 || i == 16 || i == 20 {
-			out = append(out, '-')
-		}
-		word := high
-		if i >= 16 {
-			word = low
-		}
-		out = append(out, digits[word>>(60-4*(i%16))&15])
-	}
-	return out
+	return fmt.Appendf(nil, "%08x-%04x-%04x-%04x-%012x", high>>32, uint16(high>>16), uint16(high), low>>48, low&(1<<48-1))
 }
 
 func always(text string) source { return func(draw) []byte { return []byte(text) } }
