@@ -221,8 +221,8 @@ func (a *Agent) health() (bool, string) {
 	return false, "the initial copy is not done"
 }
 
-// DropSlots drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped. Leave
-// fails if a successor exists, because its data is in the agent's data directory.
+// DropSlots drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped.
+// DropSlots fails if a successor exists, because its data is in the agent's data directory.
 func (a *Agent) DropSlots(ctx context.Context) error {
 	if left := a.successors.List(); len(left) > 0 {
 		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q still exists", left[0].Name)

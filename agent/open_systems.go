@@ -222,15 +222,9 @@ func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
 func (a *Agent) openSuccessors(ctx context.Context) error {
 	s := a.settings
 	dsn, err := database.SourceDSN(s.Source)
-	if err != nil {
-		return err
-	}
-	keep, err := config.ParseSize(s.Successor.WALKeep)
-	if err != nil {
-		return err
-	}
-	rate, err := config.ParseSize(s.Successor.Rate)
-	if err != nil {
+	keep, badKeep := config.ParseSize(s.Successor.WALKeep)
+	rate, badRate := config.ParseSize(s.Successor.Rate)
+	if err := cmp.Or(err, badKeep, badRate); err != nil {
 		return err
 	}
 	keeper := successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen,

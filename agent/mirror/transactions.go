@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strconv"
 )
@@ -41,10 +42,10 @@ func (g *generation) continueXIDs(ctx context.Context, o Options, old *generatio
 // maxConsumedXIDs limits how many transaction IDs an update consumes. This many take about two seconds.
 const maxConsumedXIDs = 200_000
 
+//go:embed consume_xids.sql
+var consumeSQL string
+
 // consumeXIDsSQL returns a statement that consumes the transaction IDs below next, and fails if there are too many.
 func consumeXIDsSQL(next int) string {
-	return fmt.Sprintf(`DO $$BEGIN
-		IF pg_catalog.txid_current() < %d THEN RAISE 'too many transactions to skip'; END IF;
-		WHILE pg_catalog.txid_current() < %d LOOP COMMIT; END LOOP;
-	END$$`, next-maxConsumedXIDs, next)
+	return fmt.Sprintf(consumeSQL, next-maxConsumedXIDs, next)
 }

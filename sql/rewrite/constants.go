@@ -3,6 +3,7 @@ package rewrite
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"strconv"
 
@@ -25,15 +26,10 @@ type Constant struct {
 }
 
 // foldable lists the immutable or stable functions without side effects that the mirror may evaluate in advance.
-var foldable = set(`
-	now transaction_timestamp statement_timestamp timeofday date_trunc date_part extract make_date make_time
-	make_timestamp make_timestamptz make_interval to_char to_date to_timestamp to_number age justify_days
-	justify_hours justify_interval timezone date timestamptz lower upper initcap length char_length substring
-	substr left right trim btrim ltrim rtrim replace concat concat_ws md5 repeat reverse split_part strpos
-	position abs ceil ceiling floor round trunc mod power pow sqrt exp ln log sign greatest least coalesce
-	nullif div current_setting current_database current_user current_schema version pg_typeof string_to_array
-	array_length cardinality format quote_literal quote_ident regexp_replace translate lpad rpad chr ascii
-	to_hex encode decode interval`)
+var foldable = set(foldableNames)
+
+//go:embed foldable.txt
+var foldableNames string
 
 // constant reports whether an expression has no column, subquery, aggregate or non-foldable function.
 func constant(n *pg.Node) bool { return constantCache{}.constant(n) }

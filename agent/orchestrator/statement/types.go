@@ -55,14 +55,12 @@ func clock(n *pg.Node) string {
 	if f := n.GetFuncCall(); f != nil && len(f.Args) == 0 && slices.Contains(clocks, pgquery.Last(f.Funcname)) {
 		return "timestamp"
 	}
-	if v := n.GetSqlvalueFunction(); v != nil {
-		switch v.Op {
-		case pg.SQLValueFunctionOp_SVFOP_CURRENT_DATE:
-			return "date"
-		case pg.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pg.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N,
-			pg.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pg.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
-			return "timestamp"
-		}
+	switch n.GetSqlvalueFunction().GetOp() {
+	case pg.SQLValueFunctionOp_SVFOP_CURRENT_DATE:
+		return "date"
+	case pg.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pg.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N,
+		pg.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pg.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
+		return "timestamp"
 	}
 	return ""
 }

@@ -202,13 +202,13 @@ func (i *inspection) synchronous(slot SlotState) {
 		"has sealed them, which takes up to shadow.seal", remedy)
 }
 
+//go:embed own_role.sql
+var ownRoleSQL string
+
 func (i *inspection) role(ctx context.Context) error {
 	var role, db string
 	var replication, create bool
-	if err := i.c.QueryRow(ctx, "SELECT current_user::text, current_database()::text, rolreplication OR rolsuper "+
-		"OR coalesce(pg_has_role(to_regrole('rds_replication'), 'USAGE'), false), "+
-		"has_database_privilege(current_database(), 'CREATE') "+
-		"FROM pg_roles WHERE rolname = current_user").Scan(&role, &db, &replication, &create); err != nil {
+	if err := i.c.QueryRow(ctx, ownRoleSQL).Scan(&role, &db, &replication, &create); err != nil {
 		return err
 	}
 	i.add(!replication, Error, fmt.Sprintf("role %s lacks the REPLICATION attribute", quote.Ident(role)),
