@@ -66,7 +66,7 @@ func (g *grower) verifyCreationTime(ctx context.Context, t *table) error {
 			continue
 		}
 		if err := g.db.scan(ctx, &t.time.lastModified, `SELECT 2 * count(*) > (SELECT count(*) FROM %[1]s p WHERE %[2]s > %[3]s)
-				FROM %[1]s p WHERE %[2]s > %[3]s AND EXISTS (SELECT FROM %[4]s c WHERE %[5]s AND %[6]s <= %[3]s)`, t.from(),
+			FROM %[1]s p WHERE %[2]s > %[3]s AND EXISTS (SELECT FROM %[4]s c WHERE %[5]s AND %[6]s <= %[3]s)`, t.from(),
 			t.time.at("p"), timestamp(g.opts.From), child.from(), f.on("p", "c"), child.time.at("c")); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ package seed
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
 	"sync/atomic"
 	"time"

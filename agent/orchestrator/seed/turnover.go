@@ -2,7 +2,6 @@ package seed
 
 import (
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
 	"math"
 	"slices"

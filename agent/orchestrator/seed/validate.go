@@ -3,7 +3,6 @@ package seed
 import (
 	"cmp"
 	"context"
-	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strings"
