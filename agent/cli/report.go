@@ -26,7 +26,7 @@ type reportCommand struct {
 func (reportCommand) Help() string {
 	return `Reads the catalog, the statistics and a few blocks of each table. It changes nothing and stores nothing.
 The exit status is 2 if no report could be made. With --fail-within, it is 1 if a finding is due, and otherwise 2 if a
-check failed.`
+check failed or the role may not read a table or sequence.`
 }
 
 // reportTimeout ends a report whose server has stopped answering.
@@ -50,7 +50,7 @@ func (c reportCommand) Run(ctx context.Context, t terminal) error {
 		return failure{2}
 	case c.FailWithin != "" && r.Due(within):
 		return failure{1}
-	case c.FailWithin != "" && len(r.Failed) > 0:
+	case c.FailWithin != "" && r.Incomplete():
 		return failure{2}
 	}
 	return nil

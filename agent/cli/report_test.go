@@ -10,7 +10,7 @@ import (
 func TestReportStatus(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
-	pg.Exec(t, "postgres", "CREATE TABLE t (day date) PARTITION BY RANGE (day); "+
+	pg.Exec(t, "postgres", "CREATE ROLE nobody LOGIN; CREATE TABLE t (day date) PARTITION BY RANGE (day); "+
 		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (current_date - 20) TO (current_date + 20)")
 	dsn := pg.DSN("postgres", "postgres")
 	for _, c := range []struct {
@@ -21,6 +21,7 @@ func TestReportStatus(t *testing.T) {
 		{nil, 0, "partition_range public.t.day"},
 		{[]string{"--fail-within", "30d"}, 1, "CRITICAL"},
 		{[]string{"--fail-within", "1 week", "--format", "json"}, 0, `"severity": "critical"`},
+		{[]string{"--fail-within", "1 week", "--source", pg.DSN("nobody", "postgres")}, 2, "may not read"},
 		{[]string{"--fix", "public.t.day"}, 0, "ATTACH PARTITION"},
 		{[]string{"--fix", "nothing"}, 2, "no finding"},
 		{[]string{"--fail-within", "soon"}, 2, "not a time"},

@@ -46,14 +46,15 @@ type Report struct {
 	Bytes    int64  `json:"bytes"`
 	findings.List
 
-	charts map[string]chart.Lines
+	charts     map[string]chart.Lines
+	unreadable bool // the role may not read some tables or sequences
 }
 
 // server is the result of server.sql.
 type server struct {
 	Database, Version, Identity string
 	Now                         time.Time
-	Standby                     bool
+	Standby, Unreadable         bool
 	StatisticsDays              float64
 	Notes                       []string
 }
@@ -92,7 +93,7 @@ func Read(ctx context.Context, o Options) (*Report, error) {
 		s.set(sample.Series, sample.Value)
 	}
 	failed = append(failed, s.readTables(ctx), s.readDisk(ctx, o.DiskSize), s.readPace(ctx))
-	r := &Report{Database: about.Database, Version: about.Version, Tables: len(s.tables)}
+	r := &Report{Database: about.Database, Version: about.Version, Tables: len(s.tables), unreadable: about.Unreadable}
 	for _, t := range s.tables {
 		r.Bytes += int64(t.bytes)
 	}
@@ -113,6 +114,9 @@ func (r *Report) Due(within time.Duration) bool {
 		return f.Early.IsZero() && f.Severity == findings.Critical || !f.Early.IsZero() && f.Early.Sub(r.At) <= within
 	})
 }
+
+// Incomplete reports whether a check failed or the role may not read everything, so that a finding may be missing.
+func (r *Report) Incomplete() bool { return r.unreadable || len(r.Failed) > 0 }
 
 // readDisk derives the free space from the disk's size, if that was given. Otherwise the sampler has measured the disk
 // of a local server.

@@ -35,7 +35,8 @@ func TestReport(t *testing.T) {
 		name, file string
 		run        func(*testing.T, *database)
 	}{{"planted", "planted", planted}, {"partitioning", "aging", partitioning}, {"archive", "aging", archive},
-		{"scheduled", "", scheduled}, {"wraparound", "", wraparound}} { // wraparound ages all databases, so it comes last
+		{"scheduled", "", scheduled}, {"undo", "", undoDrop},
+		{"wraparound", "", wraparound}} { // wraparound ages all databases, so it comes last
 		t.Run(c.name, func(t *testing.T) {
 			d := &database{s, Options{Options: findings.Defaults, DSN: s.DSN("reader", c.name), DiskSize: 1 << 50}, c.name}
 			s.CreateDatabase(t, c.name)
@@ -295,6 +296,19 @@ func scheduled(t *testing.T, d *database) {
 	d.psql(t, burn(400))
 	d.psql(t, d.expect(t, "partition_range public.t.day").Findings[0].Fix)
 	d.expect(t)
+}
+
+// undoDrop checks that the statement in a fix's comment restores the dropped index, also on a partitioned table.
+func undoDrop(t *testing.T, d *database) {
+	d.psql(t, `CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF t DEFAULT; CREATE TABLE u (n int);
+		INSERT INTO t SELECT generate_series(1, 10000); INSERT INTO u TABLE t; CREATE INDEX ON t (n);
+		CREATE INDEX again ON t (n); CREATE UNIQUE INDEX ON u (n); CREATE UNIQUE INDEX "Twice" ON u (n)`)
+	want := []string{"duplicate_index public.Twice", "duplicate_index public.again"}
+	for _, f := range d.expect(t, want...).Findings {
+		undo, drop, _ := strings.Cut(strings.TrimPrefix(f.Fix, "-- To undo: "), "\n")
+		d.psql(t, drop+"\n"+undo)
+	}
+	d.expect(t, want...)
 }
 
 func wraparound(t *testing.T, d *database) {

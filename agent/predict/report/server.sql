@@ -13,6 +13,7 @@ SELECT json_build_object('Database', current_database(), 'Now', now(), 'Standby'
   'Identity', (SELECT oid || ' ' || datname || ' ' || (pg_control_system()).system_identifier FROM pg_database
     WHERE datname = current_database()),
   'StatisticsDays', CASE WHEN pg_is_in_recovery() THEN 0 ELSE seconds / 86400 END,
+  'Unreadable', tables + sequences > 0,
   'Notes', array_remove(ARRAY[
     CASE WHEN tables + sequences > 0 THEN format('The role may not read %s tables and %s sequences, so keys and growth '
       'may be missed. To allow it: GRANT pg_read_all_data TO %I;', tables, sequences, current_user) END,

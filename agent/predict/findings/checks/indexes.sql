@@ -47,7 +47,7 @@
   'Severity', CASE kind WHEN 'invalid_index' THEN 'warning' ELSE 'info' END, 'Bytes', bytes, 'Writes', writes,
   'Partitioned', relkind = 'I', 'Unique', indisunique, 'Ready', indisready, 'Expression', indexprs IS NOT NULL,
   'Twin', CASE WHEN twin AND NOT required THEN kept::regclass END, 'Leftover', relname ~ '_cc(new|old)\d*$',
-  'Definition', d, 'Days', floor(seconds / 86400), 'Replicas', known, 'ReplicasRead', read,
+  'Unqualified', quote_ident(relname), 'Days', floor(seconds / 86400), 'Replicas', known, 'ReplicasRead', read,
   'Method', substr(d, strpos(d, indrelid::regclass || ' USING ') + length(indrelid::regclass::text) + 1),
   'Missing', (SELECT json_agg(json_build_object('Table', p.oid::regclass, 'Schema', p.relnamespace::regnamespace,
       'Partitioned', p.relkind = 'p', 'Name', quote_ident(left(p.relname, 45) || '_' || indexrelid || '_idx')) ORDER BY p.oid)
