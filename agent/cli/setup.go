@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -36,8 +37,9 @@ asks for confirmation. You can run it again at any time to complete the remainin
   foreshadow setup --source "host=db1 user=postgres dbname=shop"
 
 On the primary it creates the role foreshadow, grants, publications and event triggers. It never restarts a server: if
-wal_level must change, restart the primary and run the command again. On this host it writes the settings, the role's
-password and the users file, and starts the service where systemd runs. Passwords of new logins are shown once.
+wal_level must change, it also adds pg_stat_statements to shared_preload_libraries; restart the primary once and run the
+command again. On this host it writes the settings, the role's password and the users file, and starts the service where
+systemd runs. Passwords of new logins are shown once.
 
 Exit status: 0 when the agent is ready, or only needs to be started; 1 when a step remains, which is printed.`
 }
@@ -86,9 +88,8 @@ func (s *setup) run(ctx context.Context) (err error) {
 	if err := s.planFiles(ctx, password); err != nil {
 		return err
 	}
-	s.show()
-	if s.DryRun {
-		return nil
+	if err := s.show(ctx); err != nil || s.DryRun {
+		return err
 	}
 	if len(s.primary.steps)+len(s.files.changes) > 0 {
 		if err := s.ask.confirm(ctx, "Do this"); err != nil {
@@ -108,7 +109,11 @@ func (s *setup) run(ctx context.Context) (err error) {
 	return s.start(ctx)
 }
 
-func (s *setup) show() {
+//go:embed setup_afterward.sql
+var afterwardSQL string
+
+// show prints the planned changes, and the restart and the replication slot that follow them.
+func (s *setup) show(ctx context.Context) error {
 	if len(s.primary.steps) > 0 {
 		fmt.Fprintf(s.err, "\nOn the primary (%s):\n", conninfo.Where(s.primary.dsn))
 	}
@@ -126,7 +131,12 @@ func (s *setup) show() {
 	for _, c := range s.files.changes {
 		fmt.Fprintf(s.err, "  %s\n", c.shown)
 	}
-	fmt.Fprintln(s.err)
+	var afterward string
+	if err := s.primary.conn.QueryRow(ctx, afterwardSQL, s.files.settings.Source.Slot).Scan(&afterward); err != nil {
+		return fmt.Errorf("read the primary's settings: %w", err)
+	}
+	fmt.Fprintf(s.err, "%s\n\n", afterward)
+	return nil
 }
 
 // connect connects to the primary, prompting for missing details.

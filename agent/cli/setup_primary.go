@@ -117,7 +117,7 @@ func (p *adminSession) prepare(ctx context.Context, out io.Writer) error {
 		restart = restart || err == nil && strings.HasPrefix(step.SQL, "ALTER SYSTEM")
 	}
 	if restart {
-		fmt.Fprintln(out, "wal_level changes when you restart the primary. Do that, then run foreshadow setup again.")
+		fmt.Fprintln(out, "The new settings take effect when you restart the primary. Restart it once, then run foreshadow setup again.")
 		return failure{1}
 	}
 	return nil

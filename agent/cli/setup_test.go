@@ -99,6 +99,39 @@ func TestSetup(t *testing.T) {
 	}
 }
 
+// TestSetupRestart checks that --dry-run names the restart and the slot, and that one restart is enough.
+func TestSetupRestart(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "wal_level=replica", "shared_preload_libraries=", "max_replication_slots=0", "max_wal_senders=0")
+	pg.Exec(t, "postgres", "ALTER SYSTEM SET shared_preload_libraries = '$libdir/auto_explain', 'plpgsql'") // not in effect yet
+	dir := t.TempDir()
+	run := func(dry bool, want ...string) error {
+		t.Helper()
+		var out bytes.Buffer
+		c := setupCommand{Source: pg.DSN("postgres", "postgres"), Config: filepath.Join(dir, "foreshadow.yaml"),
+			DataDir: filepath.Join(dir, "data"), DryRun: dry}
+		s := setup{setupCommand: c, terminal: terminal{nil, &out, &out}, ask: &prompter{out: &out, silent: true}}
+		err := s.run(t.Context())
+		for _, text := range want {
+			if !strings.Contains(out.String(), text) {
+				t.Errorf("%q is missing (%v):\n%s", text, err, &out)
+			}
+		}
+		return err
+	}
+	if err := run(true, "restart the primary once, for: wal_level = logical", `creates the replication slot "foreshadow"`,
+		"shared_preload_libraries = '$libdir/auto_explain', 'plpgsql', 'pg_stat_statements'"); err != nil {
+		t.Fatal(err)
+	}
+	if err := run(false, "Restart it once"); err == nil {
+		t.Error("setup succeeds before the restart")
+	}
+	pg.Restart(t)
+	if err := run(true, "needs no restart", "CREATE EXTENSION pg_stat_statements"); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestSetupFolder holds that PostgreSQL's account can reach a data folder beside the settings, but read none of them.
 func TestSetupFolder(t *testing.T) {
 	t.Parallel()

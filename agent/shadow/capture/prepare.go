@@ -39,6 +39,14 @@ func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err e
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(all, func(s string) bool { return strings.HasPrefix(s, "ALTER SYSTEM") }) {
+		_, missing := c.Exec(ctx, "LOAD 'pg_stat_statements'") // a server does not start if a preloaded library is missing
+		more, err := generate(ctx, c, strings.ReplaceAll(restartSQL, ":loadable", fmt.Sprint(missing == nil)))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, more...)
+	}
 	if p.Reset && !slices.ContainsFunc(all, func(s string) bool { return strings.HasPrefix(s, "CREATE ROLE") }) {
 		all = append(all, "ALTER ROLE "+Role+" PASSWORD "+quote.Literal(p.Verifier))
 	}
@@ -78,6 +86,9 @@ func publish(ctx context.Context, c *pgx.Conn, owners []string) (steps []Step, e
 
 //go:embed prepare.sql
 var prepareSQL string
+
+//go:embed restart.sql
+var restartSQL string
 
 //go:embed owned.sql
 var ownedSQL string
