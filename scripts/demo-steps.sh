@@ -135,7 +135,7 @@ step_forecasts() {
  WHERE run_id = (SELECT max(run_id) FROM foreshadow.forecast_runs) AND series = 'load.total_calls' AND at > now() ORDER BY at LIMIT 6"
   check "the load of the coming day is forecast" "$(value analyst shop "SELECT count(*) FROM foreshadow.load_forecast WHERE series = 'load.total_calls' AND at > now() AND lo <= mean AND mean <= hi")" -ge 24
   show analyst shop "SELECT limit_kind, object, round(current_value) AS current, round(max_value) AS max, p10::date AS early, p50::date AS median, p90::date AS late, note
-  FROM foreshadow.limits_forecast WHERE run_id = (SELECT max(run_id) FROM foreshadow.forecast_runs) ORDER BY p50 NULLS LAST LIMIT 6"
+  FROM foreshadow.latest_limits ORDER BY p50 NULLS LAST LIMIT 6"
   local date; date=$(value analyst shop "SELECT p50::date FROM foreshadow.limits_forecast WHERE object LIKE '%events%' AND p50 IS NOT NULL ORDER BY p50 LIMIT 1")
   check "the integer key of events runs out within the year: $date" "$(date -d "$date" +%s)" -lt "$(date -d '+1 year' +%s)"
   measure "events.id runs out (median)" "$date"
@@ -152,7 +152,7 @@ step_instance() {
   governed alice "CREATE PREDICTIVE INSTANCE next_quarter AT HORIZON '90 days'"
   local request; request=$(value alice shop "SELECT max(request_id) FROM foreshadow.requests")
   check "nothing is built before two accounts approved" "$(value alice shop "SELECT state FROM foreshadow.requests WHERE request_id = $request")" = PENDING
-  show alice shop "SHOW REQUEST $request PLAN"
+  show alice shop "SHOW REQUEST $request SUMMARY"
   explain "An approval is given on the very hash that was shown, so a session reads the request before it approves:"
   governed alice "SHOW REQUEST $request" "APPROVE REQUEST $request"
   explain "One person is one approval, whatever he tries:"

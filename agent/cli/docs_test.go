@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 
@@ -148,6 +149,21 @@ func TestDocsHeadlines(t *testing.T) {
 	for _, m := range figures {
 		if !regexp.MustCompile(` ` + regexp.QuoteMeta(m[1]) + `\D`).MatchString(benchmarks) {
 			t.Errorf("docs/benchmarks.md does not have the figure %s", m[1])
+		}
+	}
+}
+
+// TestDocsExamples checks that every line of an example fits 160 columns, and that none looks for the newest run.
+// agent/e2e checks the width of the output.
+func TestDocsExamples(t *testing.T) {
+	t.Parallel()
+	for file, text := range pages(t) {
+		for _, block := range regexp.MustCompile("(?ms)^ *```.*?^ *```").FindAllString(text, -1) {
+			for line := range strings.SplitSeq(block, "\n") {
+				if utf8.RuneCountInString(line) > 160 || strings.Contains(line, "max(run_id)") {
+					t.Errorf("%s: %s", file, line)
+				}
+			}
 		}
 	}
 }

@@ -27,25 +27,14 @@ var limitKinds = map[string]string{series.KeyLast.Name: "integer_key", series.DB
 
 // seriesOf returns the series that a limit applies to, or "".
 func seriesOf(kind, object string) string {
-	if kind == "sequence" {
-		kind = "integer_key"
-	}
 	for measure, k := range limitKinds {
-		if k == kind && strings.HasPrefix(measure, "key.") || k == kind && strings.HasPrefix(measure, "volume.") {
+		switch {
+		case k != kind && (k != "integer_key" || kind != "sequence"):
+		case strings.HasPrefix(measure, "key.") || strings.HasPrefix(measure, "volume."):
 			return measure + ":" + object
-		}
-		if k == kind {
+		default:
 			return measure
 		}
-	}
-	return ""
-}
-
-// tableOf returns the table whose rows or bytes a series measures, or "".
-func tableOf(name string) string {
-	measure, object, _ := strings.Cut(name, ":")
-	if strings.HasPrefix(measure, "volume.") && object != "total" {
-		return object
 	}
 	return ""
 }
@@ -54,66 +43,75 @@ type chartData struct {
 	Database, Name, Table, Ahead                                  string
 	Series, History, Forecast, Earlier, Capacity, Limits, Changes answer
 	Now                                                           time.Time
+	span                                                          span
 	Wide, Narrow                                                  *chart.Plot
 }
 
-// Spans returns the selectable horizons.
-func (c chartData) Spans() []string {
-	if c.Series.First()["step"] == "01:00:00" {
-		return []string{"2 days", "7 days", "30 days"}
+// Spans returns the selectable horizons in days.
+func (c *chartData) Spans() []int {
+	if c.span == byHour {
+		return []int{2, 7, 30}
 	}
-	return []string{"30 days", "90 days", "365 days", "1095 days"}
+	return []int{30, 90, 365, 1095}
 }
 
-// ahead returns the requested horizon, or by default one that includes the date when a limit is reached.
-func (c chartData) ahead(s span, asked string) string {
-	if slices.Contains(c.Spans(), asked) {
-		return asked
-	}
-	reached, ok := parseTime(c.Capacity.First()["p50"])
-	for _, choice := range c.Spans() {
-		var n int
-		if _, err := fmt.Sscanf(choice, "%d days", &n); ok && err == nil && s == byDay && n >= 90 &&
-			reached.Before(c.Now.AddDate(0, 0, n)) {
-			return choice
+// horizon returns the requested horizon, or by default the shortest one that includes a date.
+func (c *chartData) horizon(asked, date string) string {
+	fitting := c.span.ahead
+	for _, n := range slices.Backward(c.Spans()) {
+		if choice := fmt.Sprintf("%d days", n); choice == asked {
+			return asked
+		} else if date != "" && c.span == byDay && n >= 90 && daysUntil(c.Now, date) < n {
+			fitting = choice
 		}
 	}
-	return s.ahead
+	return fitting
 }
 
-func chartPage(v *view) (string, any, error) {
-	name := v.field("series")
+func chartPage(v *view) (any, error) {
+	c, err := v.chart(v.field("series"), "")
+	if err != nil {
+		return nil, err
+	}
+	c.Earlier = v.Read("earlier", c.Name, c.span.step, c.span.back)
+	if c.Table != "" {
+		c.Limits, c.Changes = v.Read("table_limits", c.Table), v.Read("table_changes", c.Table)
+	}
+	c.plot()
+	return c, nil
+}
+
+// chart reads the history, forecast and limit of a series. The forecast extends to date or to that of the limit.
+func (v *view) chart(name, date string) (*chartData, error) {
 	found, err := v.one("one_series", "series", name)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
-	c := chartData{Database: v.database, Name: name, Table: tableOf(name), Series: found, Now: v.now}
-	s := byDay
+	c := &chartData{Database: v.Database, Name: name, Series: found, Now: v.Now, span: byDay}
 	if found.First()["step"] == "01:00:00" {
-		s = byHour
+		c.span = byHour
 	}
-	measure, object, of := strings.Cut(name, ":")
-	if !of {
-		object = map[string]string{series.HostCPU.Name: "host", series.HostMemoryUsed.Name: "host"}[name]
-		object = cmp.Or(object, "server")
+	measure, object, _ := strings.Cut(name, ":")
+	if strings.HasPrefix(measure, "volume.") && object != "total" {
+		c.Table = object
+	} else if object == "" && strings.HasPrefix(measure, "host.") {
+		object = "host"
 	}
 	if kind := limitKinds[measure]; kind != "" {
-		c.Capacity = v.read("capacity", kind, object)
+		c.Capacity = v.Read("capacity", kind, cmp.Or(object, "server"))
 	}
-	c.Ahead = c.ahead(s, v.field("ahead"))
-	c.History = v.read("history", name, s.step, s.back)
-	c.Forecast = v.read("forecast", name, c.Ahead)
-	c.Earlier = v.read("earlier", name, s.step, s.back)
-	if c.Table != "" {
-		c.Limits, c.Changes = v.read("table_limits", c.Table), v.read("table_changes", c.Table)
-	}
-	unit, capacity := found.First()["unit"], c.Capacity.First()["max_value"]
-	d := chart.Lines{Unit: unit, Capacity: float(capacity), CapacityLabel: "limit " + exact(unit, capacity), Now: v.now,
+	c.Ahead = c.horizon(v.field("ahead"), cmp.Or(date, c.Capacity.First()["p50"]))
+	c.History, c.Forecast = v.Read("history", name, c.span.step, c.span.back), v.Read("forecast", name, c.Ahead)
+	return c, nil
+}
+
+func (c *chartData) plot() {
+	unit, capacity := c.Series.First()["unit"], c.Capacity.First()["max_value"]
+	d := chart.Lines{Unit: unit, Capacity: float(capacity), CapacityLabel: "limit " + exact(unit, capacity), Now: c.Now,
 		History: points(c.History.Rows, "value"), Low: points(c.Forecast.Rows, "p10"),
 		Median: points(c.Forecast.Rows, "p50"), High: points(c.Forecast.Rows, "p90"),
 		Earlier: points(c.Earlier.Rows, "forecast")}
 	c.Wide, c.Narrow = d.Plot(chart.Wide), d.Plot(chart.Narrow)
-	return "chart", c, nil
 }
 
 func points(rows []row, column string) (out []chart.Point) {
@@ -123,32 +121,6 @@ func points(rows []row, column string) (out []chart.Point) {
 		}
 	}
 	return out
-}
-
-// Summary describes the chart in a sentence or two, starting with the limit.
-func (c chartData) Summary() string {
-	unit, limit := c.Series.First()["unit"], c.Capacity.First()
-	var words []string
-	if limit["p50"] != "" {
-		words = append(words, fmt.Sprintf("The limit of %s is reached on %s, most likely %s.",
-			inUnit(unit, limit["max_value"]), day(limit["p50"]), between(limit["p10"], limit["p90"])))
-	}
-	if now := c.Series.First()["last_value"]; now != "" {
-		words = append(words, "Now "+inUnit(unit, now)+".")
-	}
-	if n := len(c.Forecast.Rows); n > 0 && limit["p50"] == "" {
-		last := c.Forecast.Rows[n-1]
-		words = append(words, fmt.Sprintf("%s expected on %s, most likely between %s and %s.", inUnit(unit, last["p50"]),
-			day(last["at"]), exact(unit, last["p10"]), exact(unit, last["p90"])))
-	}
-	return strings.Join(words, " ")
-}
-
-func between(early, late string) string {
-	if late == "" {
-		return "on " + day(early) + " at the earliest"
-	}
-	return "between " + day(early) + " and " + day(late)
 }
 
 // exact formats like measured, but does not round key values.

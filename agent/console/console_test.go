@@ -138,6 +138,36 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// TestContents checks what each page shows, and in which order.
+func TestContents(t *testing.T) {
+	t.Parallel()
+	f, b := start(t)
+	b.signIn("secret")
+	expect := func(path string, parts ...string) {
+		t.Helper()
+		page := text(t, b.ask("/db/shop/"+path, nil))
+		rest := page
+		for _, part := range parts {
+			var found bool
+			if _, rest, found = strings.Cut(rest, part); !found {
+				t.Fatalf("%q lacks %q in its place:\n%s", path, part, page)
+			}
+		}
+	}
+	expect("", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
+		"SELECT fix FROM", "Limits by days left")
+	expect("tables", "Growth", "+27 %", "6.2 MB")
+	expect("series", "Query ID -18", "25 %", "<code>&#34;a&#39;&amp;&lt;script", "75 %", "6 ms")
+	expect("requests/17", "What is being approved", "rows: about 12", "APPROVE REQUEST 17", "<details><summary>Full plan")
+	expect("instances/x", "matches the projection", "Latest test", "<dl>", "<details><summary>Checks (31)")
+	f.answers["verdict"][1][2] = "2"
+	expect("instances/x", "differs from the projection", "2 of 5")
+	f.answers["findings"] = f.answers["findings"][:1]
+	expect("", "Nothing needs attention")
+	f.notices = []*sqlerr.Error{sqlerr.Notice("findings are omitted")}
+	expect("", "findings are omitted", "the list is incomplete")
+}
+
 // TestIncomplete checks that a page shows the notices of its queries, and then does not claim that no limit is in sight.
 func TestIncomplete(t *testing.T) {
 	t.Parallel()

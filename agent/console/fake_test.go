@@ -114,6 +114,9 @@ func (s *fakeStatement) Next(context.Context) (*result.Batch, error) {
 	}
 	s.done = true
 	rows := s.rows[1:]
+	if len(rows) == 0 {
+		return nil, io.EOF
+	}
 	for range s.many {
 		rows = append(rows[:len(rows):len(rows)], rows[len(rows)-1])
 	}

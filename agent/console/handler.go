@@ -10,27 +10,28 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
 
 //go:embed style.css
 var assets embed.FS
 
-// page returns the template name and data of a page. If it returns an error, the error page is shown instead.
-type page func(v *view) (template string, data any, err error)
-
 // handler routes requests. The POST requests (sign-in, sign-out and DDL assessment) are rejected if they are
 // cross-origin.
 func (s *Server) handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET /style.css", cached(http.FileServerFS(assets)))
+	mux.HandleFunc("GET /style.css", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=300")
+		http.ServeFileFS(w, r, assets, "style.css")
+	})
 	mux.HandleFunc("GET /sign-in", s.signInForm)
 	mux.HandleFunc("POST /sign-in", s.signIn)
 	mux.HandleFunc("POST /sign-out", s.signOut)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		all := s.o.Databases()
 		if len(all) == 0 {
-			s.fail(w, r, frame{}, sqlerr.New(sqlerr.CannotConnectNow, "no database is followed yet").
+			s.fail(w, frame{}, sqlerr.New(sqlerr.CannotConnectNow, "no database is followed yet").
 				WithHint("Try again when the agent has found the primary's databases."))
 			return
 		}
@@ -39,11 +40,11 @@ func (s *Server) handler() http.Handler {
 	mux.HandleFunc("GET /database", func(w http.ResponseWriter, r *http.Request) { // the database selector
 		http.Redirect(w, r, pageURL(r.FormValue("name"), ""), http.StatusSeeOther)
 	})
-	for pattern, make := range pages {
-		mux.HandleFunc(pattern, s.show(make))
+	for pattern, p := range pages {
+		mux.HandleFunc(pattern, s.show(p))
 	}
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, frame{}, sqlerr.New(sqlerr.UndefinedObject, "there is no page %s", truncate(r.URL.Path, 100)))
+		s.fail(w, frame{}, sqlerr.New(sqlerr.UndefinedObject, "there is no page %s", truncate(100, r.URL.Path)))
 	})
 	return s.guard(http.NewCrossOriginProtection().Handler(mux))
 }
@@ -84,20 +85,12 @@ func local(host string) bool {
 	return err == nil && addr.IsLoopback()
 }
 
-// cached allows caching of static assets.
-func cached(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Cache-Control", "max-age=300")
-		next.ServeHTTP(w, r)
-	})
-}
-
 // pageTimeout is the timeout for all queries of a page together.
 const pageTimeout = 30 * time.Second
 
 // show renders a page for a signed-in user and redirects others to the sign-in form. Queries are canceled if the
 // browser disconnects.
-func (s *Server) show(make page) http.HandlerFunc {
+func (s *Server) show(p page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		who, ok := s.visitor(w, r)
 		if !ok {
@@ -105,7 +98,7 @@ func (s *Server) show(make page) http.HandlerFunc {
 		}
 		database := r.PathValue("database")
 		if !slices.Contains(s.o.Databases(), database) {
-			s.fail(w, r, frame{}, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", truncate(database, 100)))
+			s.fail(w, frame{}, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", truncate(100, database)))
 			return
 		}
 		around := frame{User: who.user, Database: database, Databases: s.o.Databases()}
@@ -115,23 +108,27 @@ func (s *Server) show(make page) http.HandlerFunc {
 		case s.pages <- struct{}{}:
 			defer func() { <-s.pages }()
 		case <-ctx.Done():
-			s.fail(w, r, around, sqlerr.New(sqlerr.TooManyConnections, "too many pages are being rendered").
+			s.fail(w, around, sqlerr.New(sqlerr.TooManyConnections, "too many pages are being rendered").
 				WithHint("Try again in a moment."))
 			return
 		}
-		reader, err := open(ctx, s.o.Door, who.user, database, r.RemoteAddr, r.TLS != nil)
+		conn, err := s.o.Door.Connect(ctx, session.Startup{User: who.user, Database: database, Params: settings,
+			Remote: r.RemoteAddr, TLS: r.TLS != nil})
 		if err != nil {
-			s.fail(w, r, around, err)
+			s.fail(w, around, err)
 			return
 		}
-		defer reader.close()
-		name, data, err := make(&view{reader: reader, request: r, database: database, now: time.Now().UTC()})
-		around.Data, around.Notices = data, reader.notices
+		defer func() { _ = conn.Close() }()
+		v := &view{reader: &reader{ctx: ctx, session: conn}, request: r, Database: database, Now: time.Now().UTC()}
+		around.Data, around.Notices = v, func() []*sqlerr.Error { return v.notices }
+		if p.data != nil {
+			around.Data, err = p.data(v)
+		}
 		if err != nil {
-			s.fail(w, r, around, err)
+			s.fail(w, around, err)
 			return
 		}
-		s.render(w, r, http.StatusOK, name, around)
+		s.render(w, http.StatusOK, p.template, around)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"embed"
 	"encoding/binary"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -30,16 +31,6 @@ type reader struct {
 var settings = map[string]string{"application_name": "foreshadow console", "TimeZone": "UTC", "DateStyle": "ISO",
 	"IntervalStyle": "postgres", "default_transaction_read_only": "on", "statement_timeout": "20s"}
 
-func open(ctx context.Context, door Authenticator, user, database, remote string, tls bool) (*reader, error) {
-	s, err := door.Connect(ctx, session.Startup{User: user, Database: database, Params: settings, Remote: remote, TLS: tls})
-	if err != nil {
-		return nil, err
-	}
-	return &reader{ctx: ctx, session: s}, nil
-}
-
-func (r *reader) close() { _ = r.session.Close() }
-
 // row maps column names to text values, with "" for NULL.
 type row map[string]string
 
@@ -60,11 +51,11 @@ func (a answer) First() row {
 	return a.Rows[0]
 }
 
-// read runs the named query with string and integer parameters. A failure does not affect the page's other queries.
-func (r *reader) read(name string, args ...any) answer {
+// Read runs the named query with string and integer parameters. A failure does not affect the page's other queries.
+func (r *reader) Read(name string, args ...any) answer {
 	text, err := queries.ReadFile("queries/" + name + ".sql")
 	if err != nil {
-		panic(err) // names are constants of this package
+		panic(err) // names are constants in this package and its templates
 	}
 	sql := strings.TrimRight(string(text), "; \n")
 	a := answer{SQL: inlineParams(sql, args) + ";"}
@@ -98,12 +89,7 @@ func (r *reader) run(sql string, args []any) ([]row, error) {
 	defer func() { _ = prepared.Close() }()
 	params := make([]session.Param, len(args))
 	for i, arg := range args {
-		switch v := arg.(type) {
-		case int:
-			params[i].Value = strconv.AppendInt(nil, int64(v), 10)
-		case string:
-			params[i].Value = []byte(v)
-		}
+		params[i].Value = fmt.Append([]byte{}, arg) // nil would be NULL
 	}
 	portal, err := prepared.Bind(r.ctx, params, nil)
 	if err != nil {
@@ -160,12 +146,9 @@ var parameter = regexp.MustCompile(`\$[0-9]+`)
 func inlineParams(sql string, args []any) string {
 	return parameter.ReplaceAllStringFunc(sql, func(p string) string {
 		n, _ := strconv.Atoi(p[1:])
-		switch v := args[n-1].(type) {
-		case int:
-			return strconv.Itoa(v)
-		case string:
-			return quote.Literal(v)
+		if text, ok := args[n-1].(string); ok {
+			return quote.Literal(text)
 		}
-		return "NULL"
+		return fmt.Sprint(args[n-1])
 	})
 }

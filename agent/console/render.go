@@ -2,10 +2,14 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"html/template"
+	"io/fs"
 	"net/http"
 	"net/url"
+	"path"
+	"strings"
 
 	"foreshadow/sql/sqlerr"
 )
@@ -19,10 +23,9 @@ var templates = parsePages()
 func parsePages() map[string]*template.Template {
 	shared := template.Must(template.New("").Funcs(templateFuncs).ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
 	all := map[string]*template.Template{}
-	for _, name := range []string{"limits", "tables", "series", "chart", "requests", "request", "instances", "instance",
-		"risk", "audit", "sign-in", "error"} {
-		t := template.Must(shared.Clone())
-		all[name] = template.Must(t.ParseFS(pageFiles, "pages/"+name+".html"))
+	files, _ := fs.Glob(pageFiles, "pages/*.html") // the pattern is valid
+	for _, file := range files {
+		all[strings.TrimSuffix(path.Base(file), ".html")] = template.Must(template.Must(shared.Clone()).ParseFS(pageFiles, file))
 	}
 	return all
 }
@@ -32,28 +35,29 @@ type frame struct {
 	Page, User, Database string
 	Databases            []string
 	Data                 any
-	Notices              []*sqlerr.Error
+	Main                 template.HTML          // the output of the page's template
+	Notices              func() []*sqlerr.Error // complete once Main is rendered; nil without a session
 }
 
 // render writes a page. Output is buffered, so that a template error can still be reported.
-func (s *Server) render(w http.ResponseWriter, r *http.Request, status int, name string, f frame) {
+func (s *Server) render(w http.ResponseWriter, status int, name string, f frame) {
 	f.Page = name
-	var text bytes.Buffer
-	if err := templates[name].ExecuteTemplate(&text, "frame", f); err != nil {
+	var main, text bytes.Buffer
+	err := templates[name].ExecuteTemplate(&main, "main", f.Data)
+	f.Main = template.HTML(main.String())
+	if err := cmp.Or(err, templates[name].ExecuteTemplate(&text, "frame", f)); err != nil {
 		s.o.Log.Error("cannot write a page", "page", name, "error", err)
 		http.Error(w, "internal error", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	if r.Method != http.MethodHead {
-		_, _ = w.Write(text.Bytes())
-	}
+	_, _ = w.Write(text.Bytes())
 }
 
-func (s *Server) fail(w http.ResponseWriter, r *http.Request, around frame, err error) {
+func (s *Server) fail(w http.ResponseWriter, around frame, err error) {
 	around.Data = sqlerr.From(err)
-	s.render(w, r, statusOf(err), "error", around)
+	s.render(w, statusOf(err), "error", around)
 }
 
 // pageURL returns the URL of a database's page. params are name-value pairs.
@@ -69,11 +73,4 @@ func pageURL(database, page string, params ...string) string {
 		address += "?" + values.Encode()
 	}
 	return address
-}
-
-func signInURL(then string) string {
-	if then == "/" {
-		return "/sign-in"
-	}
-	return "/sign-in?" + url.Values{"then": {then}}.Encode()
 }

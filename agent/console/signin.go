@@ -36,7 +36,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 	if ok {
 		verifier, err := s.o.Door.PasswordVerifier(r.Context(), who.user)
 		if err != nil {
-			s.fail(w, r, frame{}, err)
+			s.fail(w, frame{}, err)
 			return who, false
 		}
 		if verifier == who.verifier {
@@ -48,7 +48,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 	if r.Method == http.MethodGet {
 		then = r.URL.RequestURI()
 	}
-	http.Redirect(w, r, signInURL(then), http.StatusSeeOther)
+	http.Redirect(w, r, "/sign-in?then="+url.QueryEscape(then), http.StatusSeeOther)
 	return who, false
 }
 
@@ -56,7 +56,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 type signInForm struct{ User, Then, Error, Hint string }
 
 func (s *Server) signInForm(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, http.StatusOK, "sign-in", frame{Data: signInForm{Then: localRedirect(r.FormValue("then"))}})
+	s.render(w, http.StatusOK, "sign-in", frame{Data: signInForm{Then: localRedirect(r.FormValue("then"))}})
 }
 
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
@@ -68,7 +68,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		e := sqlerr.From(err)
-		s.render(w, r, statusOf(err), "sign-in", frame{Data: signInForm{truncate(user, 100), then, e.Message, e.Hint}})
+		s.render(w, statusOf(err), "sign-in", frame{Data: signInForm{truncate(100, user), then, e.Message, e.Hint}})
 		return
 	}
 	if old, err := r.Cookie(s.cookieName(r)); err == nil {

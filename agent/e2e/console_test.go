@@ -42,7 +42,8 @@ func browse(t *testing.T, d *dev) {
 			t.Errorf("%s signs in and sees\n%s", login, in)
 		}
 		for path, want := range map[string]string{
-			"db/shop/tables?find=ORDERS": "public.orders", "db/shop/series": "host.cpu",
+			"db/shop/tables?find=ORDERS": "public.orders", "db/shop/series": "Statements by execution time",
+			"db/shop/series?find=cpu": "host.cpu", "db/shop/": "Findings",
 			"db/shop/chart?series=volume.rows:public.orders": "Expected changes",
 			"db/shop/requests": "Requests", "db/shop/instances": "Predictive instances", "db/shop/audit": "Audit log",
 		} {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,8 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // The parts of the manual that run: blocks of SQL, whose login stands behind the language's name, and rows of the table of errors.
@@ -21,6 +23,7 @@ var (
 	docNumber = regexp.MustCompile(`REQUEST \d+`)
 	docTest   = regexp.MustCompile(`(?m)^(TEST RELEASE .* ON \w+);`)
 	docLong   = regexp.MustCompile(`(?m)^(RUN DRILL|TEST RELEASE .* ON) `) // make long runs them
+	docQuery  = regexp.MustCompile(`^\s*(SELECT|SHOW|EXPLAIN|VERIFY) `)
 	tableRow  = regexp.MustCompile("(?m)^\\| (`[^|]+`) \\|([^|]*)\\|")
 )
 
@@ -104,8 +107,17 @@ func (d *dev) example(t *testing.T, login, sql string) error {
 			last := d.value(t, login, "shop", "SELECT max(request_id) FROM foreshadow.requests")
 			statement = docNumber.ReplaceAllString(statement, "REQUEST "+last)
 		}
-		if _, err := conn.Exec(t.Context(), statement, pgx.QueryExecModeSimpleProtocol); err != nil {
+		results, err := conn.PgConn().Exec(t.Context(), statement).ReadAll()
+		if err != nil {
 			return fmt.Errorf("%s: %w", strings.TrimSpace(statement), err)
+		}
+		for _, r := range results {
+			if docQuery.MatchString(statement) && psqlWidth(r, longText) > 160 {
+				t.Errorf("the output has %d columns in psql: %s", psqlWidth(r, math.MaxInt), statement)
+			} else if width := psqlWidth(r, math.MaxInt); width > 160 && !slices.ContainsFunc(r.FieldDescriptions,
+				func(f pgconn.FieldDescription) bool { return f.Name == "hash" }) { // a request's row is for scripts
+				t.Logf("the output has %d columns in psql: %s", width, statement)
+			}
 		}
 	}
 	eventually(t, 3*time.Minute, "approved requests are carried out", func() bool {
@@ -115,6 +127,23 @@ func (d *dev) example(t *testing.T, login, sql string) error {
 		return fmt.Errorf("failed: %s", failed)
 	}
 	return nil
+}
+
+// longText is the most that a column counts toward an example's width. The length of messages varies from run to run.
+const longText = 60
+
+// psqlWidth returns the width of a result in psql's aligned format, if no column is wider than limit.
+func psqlWidth(r *pgconn.Result, limit int) (total int) {
+	for i, f := range r.FieldDescriptions {
+		width := len(f.Name)
+		for _, row := range r.Rows {
+			for line := range strings.SplitSeq(string(row[i]), "\n") {
+				width = max(width, utf8.RuneCountInString(line))
+			}
+		}
+		total += min(width, limit) + len(" | ")
+	}
+	return total - 1
 }
 
 // rejectAll ends the requests that a page has left open, of which a login may have ten.

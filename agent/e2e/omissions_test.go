@@ -21,6 +21,8 @@ func (d *dev) omissions(t *testing.T) {
 	})
 	for _, c := range []struct{ login, sql, want, notice string }{
 		{"analyst", limit, "0", "limits of keys, columns and partitions are omitted"},
+		{"analyst", strings.Replace(limit, "limits_forecast", "latest_limits", 1), "0", "limits of keys, columns and partitions"},
+		{"analyst", "SELECT count(query) FROM foreshadow.latest_load", "0", "shown as NULL"},
 		{"analyst", finding, "0", "findings about the values of tables that you may not read"},
 		{"analyst", "SELECT count(*) FROM foreshadow.notices WHERE concat(object, subject, statement) LIKE '%bonuses%'", "0", ""},
 		{"analyst", "SET client_min_messages = warning; " + limit, "0", ""},

@@ -56,12 +56,9 @@ type mirrors struct {
 }
 
 func (m mirrors) Session(ctx context.Context, role string, startup map[string]string) (engine.MirrorSession, error) {
-	startup = maps.Clone(startup)
-	if startup == nil {
-		startup = map[string]string{}
-	}
-	startup["database"] = m.database
-	s, err := m.mirror.Session(ctx, role, startup)
+	params := maps.Collect(maps.All(startup)) // unlike maps.Clone, never nil
+	params["database"] = m.database
+	s, err := m.mirror.Session(ctx, role, params)
 	if err != nil { // a nil *Session must not become a non-nil interface
 		return nil, err
 	}

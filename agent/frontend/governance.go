@@ -19,7 +19,7 @@ func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 	for _, r := range told {
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
 			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.o.Cluster.Local.Missing(r.ID)),
-			nullIfZero(int64(r.Fence)), nullIfZero(r.Message)})
+			nullIfZero(int64(r.Fence)), nullIfZero(r.Message), nullIfZero(engine.Summary(r))})
 	}
 	return rows, err
 }
@@ -69,11 +69,8 @@ func (v Views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 
 // keyLine returns a row of foreshadow.keys.
 func (v Views) keyLine(k state.Key) []any {
-	account := ""
-	if m, ok := v.o.Cluster.Local.Member(k.Login); ok {
-		account = m.Account
-	}
-	return []any{nullIfZero(account), k.Login, k.Person, k.Fingerprint(), k.Public, int64(k.Request), k.Dropped != 0}
+	m, _ := v.o.Cluster.Local.Member(k.Login) // zero for a former member
+	return []any{nullIfZero(m.Account), k.Login, k.Person, k.Fingerprint(), k.Public, int64(k.Request), k.Dropped != 0}
 }
 
 // testGrants is the view foreshadow.test_grants.

@@ -100,10 +100,11 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 
 // omissions explains missing rows for reasons that the shadow does not know.
 func omissions(d *database.Database, relation string, login engine.Login) []*sqlerr.Error {
+	forecast := strings.HasSuffix(relation, "_forecast") || strings.HasPrefix(relation, "latest_") || relation == "findings"
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
-	case (strings.HasSuffix(relation, "_forecast") || relation == "findings") && d.Predictor.Failed():
+	case forecast && d.Predictor.Failed():
 		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
 			WithHint("The agent's log has the error.")}
 	}
@@ -221,7 +222,8 @@ func instanceLine(d *database.Database, i orchestrator.Instance, s visibility) [
 	if !s.database {
 		i.Message = ""
 	}
-	return []any{i.Name, i.State, i.Source, i.Fidelity, timeOrNull(i.Horizon), lsnOrNull(i.AsOfLSN), i.RequestID, i.SizeBytes,
+	lsn, _ := history.ParseLSN(i.AsOfLSN) // zero if there is none
+	return []any{i.Name, i.State, i.Source, i.Fidelity, timeOrNull(i.Horizon), nullIfZero(int64(lsn)), i.RequestID, i.SizeBytes,
 		i.MaxSize, timeOrNull(i.CreatedAt), timeOrNull(i.ExpiresAt), nullIfZero(i.Message), nullIfZero(i.Share), nullIfZero(i.Volume),
 		nullIfZero(i.Load), i.Backend}
 }
@@ -296,15 +298,6 @@ func (v Views) ownInstances(d *database.Database) map[string]bool {
 		own[i.Name] = i.Source == d.Name
 	}
 	return own
-}
-
-// lsnOrNull parses an LSN, and maps invalid text to NULL.
-func lsnOrNull(s string) any {
-	lsn, err := history.ParseLSN(s)
-	if err != nil {
-		return nil
-	}
-	return int64(lsn)
 }
 
 func successorLine(s successor.Status) []any {

@@ -123,6 +123,31 @@ func TestFlags(t *testing.T) {
 	}
 }
 
+// TestLatestViews checks that the views of the newest run omit earlier runs, and the limits of unreadable tables.
+func TestLatestViews(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	for i, value := range []float64{1.25, 2.25} {
+		run := forecast.Run{StartedAt: monday.Add(time.Duration(i) * time.Hour), Limits: []forecast.Limit{
+			{Kind: "disk", Object: "host", Current: value}, {Kind: "sequence", Object: "public.secret.id", Current: 9}}}
+		for _, kind := range []string{"load", "volume"} {
+			run.Results = append(run.Results, forecast.Result{Series: forecast.Series{ID: kind, Kind: kind, Step: time.Hour},
+				Level: 95, From: monday, To: monday, Points: []forecast.Point{{At: monday, Mean: value, Hi: 3}}})
+		}
+		if _, err := d.SaveRun(t.Context(), run); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range [][3]string{{"latest_limits", "current_value", "2.25"}, {"latest_load", "mean", "2.25"},
+		{"latest_volume", "p50", "2"}, {"latest_schema", "count(*)", "0"}} {
+		view := source(t, d, history.Ref{Name: "foreshadow." + c[0], Readable: []uint32{}})
+		if got := ask(t, d, "SELECT "+c[1]+" FROM ("+view+")"); got != c[2] {
+			t.Errorf("%s gives %q, want %q", c[0], got, c[2])
+		}
+	}
+}
+
 // A partitioned table has no rows of its own, but its limits are shown to those who may read it.
 func TestLimitsOfPartitionedTables(t *testing.T) {
 	t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -134,17 +135,15 @@ func (rd *reader) view(ref history.Ref) (string, error) {
 	if err != nil {
 		return "", sqlerr.New(sqlerr.UndefinedTable, "relation \"foreshadow.%s\" does not exist", name)
 	}
-	included := strings.NewReplacer("/*errors*/", forecastErrorsSQL, "/*limits*/", limitsForecastSQL).Replace(string(b))
-	return strings.TrimSpace(rd.placeholders(ref, name).Replace(included)), nil
+	b = includedView.ReplaceAllFunc(b, func(mark []byte) []byte {
+		included, _ := viewFiles.ReadFile(string(mark[2 : len(mark)-2])) // a wrong name fails every test of the view
+		return included
+	})
+	return strings.TrimSpace(rd.placeholders(ref, name).Replace(string(b))), nil
 }
 
-// The views that other views include.
-var (
-	//go:embed views/forecast_errors.sql
-	forecastErrorsSQL string
-	//go:embed views/limits_forecast.sql
-	limitsForecastSQL string
-)
+// includedView matches a comment that is replaced with the file that it names.
+var includedView = regexp.MustCompile(`/\*views/\w+\.sql\*/`)
 
 // placeholders returns the replacements that adapt a view to the request and the user.
 func (rd *reader) placeholders(ref history.Ref, name string) *strings.Replacer {

@@ -58,13 +58,16 @@ func round(v float64) float64 {
 // Label formats a value as a short axis label.
 func Label(v float64, unit string) string {
 	if unit == "bytes" && math.Abs(v) < 1<<60 {
-		return strings.NewReplacer(" bytes", "B", " ", "").Replace(units.Size(v))
+		return units.Size(v)
 	}
 	return number(v)
 }
 
 // Tick formats a tick like Label, but with more digits if Label would not distinguish it from its neighbors.
 func Tick(v, step float64, unit string) string {
+	if unit == "share" {
+		return Tick(100*v, 100*step, "") + " %"
+	}
 	text := Label(v, unit)
 	if text != Label(v+step, unit) && text != Label(v-step, unit) {
 		return text

@@ -68,7 +68,7 @@ func (c *canvas) values() []string {
 		if math.Abs(v) < c.step/1e6 {
 			v = 0
 		}
-		out[c.row(v)] = Label(v, c.unit)
+		out[c.row(v)] = strings.NewReplacer(" bytes", "B", " ", "").Replace(Label(v, c.unit)) // at most eight characters
 	}
 	return out
 }

@@ -18,7 +18,7 @@ import (
 
 // looks lists the pages to test, with their names.
 var looks = []struct{ name, path string }{
-	{"limits", "/db/shop/"}, {"tables", "/db/shop/tables"}, {"load", "/db/shop/series"},
+	{"overview", "/db/shop/"}, {"tables", "/db/shop/tables"}, {"load", "/db/shop/series"},
 	{"table", "/db/shop/chart?series=volume.rows:public.orders"},
 	{"key", "/db/shop/chart?series=key.last:public.events.id"},
 	{"calls", "/db/shop/chart?series=load.total_calls"}, {"requests", "/db/shop/requests"},

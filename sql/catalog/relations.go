@@ -33,6 +33,7 @@ func parseRelations(text string) (all []Relation) {
 // in agent/frontend.
 var Hidden = map[string]map[string]string{
 	"instance_backtests":   {"statement": "TRUE"},
+	"latest_load":          {"query": "TRUE"},
 	"load_forecast":        {"query": "TRUE"},
 	"plan_changes":         {"statement": "TRUE", "plan_now": "TRUE", "plan_then": "TRUE", "what": "TRUE"},
 	"rehearsal_statements": {"statement": "TRUE", "plan": "TRUE"},

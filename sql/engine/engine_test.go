@@ -136,6 +136,9 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 		}
 		return rows, nil
 	}
+	if strings.Contains(sql, "client_min_messages") {
+		return [][]*string{{p("false")}}, nil
+	}
 	return nil, fmt.Errorf("unexpected question %q", sql)
 }
 
@@ -355,19 +358,20 @@ func TestStatements(t *testing.T) {
 func TestOtherDatabase(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
-	for user, want := range map[string][3]string{
-		"analyst": {`42501 at 0: permission denied for database "stock"`, `plan=NULL`, `42501 at 0`},
-		"alice":   {`"source":"stock"`, `plan={"a":1}`, `plan={`},
+	for user, want := range map[string][4]string{
+		"analyst": {`42501 at 0: permission denied for database "stock"`, `plan=NULL`, `42501 at 0`, `42501 at 0`},
+		"alice":   {`"source":"stock"`, `plan={"a":1}`, `plan={`, `summary=a: 1`},
 	} {
 		s, err := e.Connect(t.Context(), session.Startup{User: user, Database: "shop"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, sql := range []string{"CREATE PREDICTIVE INSTANCE x FROM SOURCE stock", "SHOW REQUEST 5", "SHOW REQUEST 5 PLAN"} {
+		for i, sql := range []string{"CREATE PREDICTIVE INSTANCE x FROM SOURCE stock", "SHOW REQUEST 5", "SHOW REQUEST 5 PLAN",
+			"SHOW REQUEST 5 SUMMARY"} {
 			var b strings.Builder
 			execute(t.Context(), s, sql, &b)
 			told := strings.Contains(b.String(), "salary") // the request's target
-			if !strings.Contains(b.String(), want[i]) || told != (user == "alice" && i == 1) {
+			if !strings.Contains(b.String(), want[i]) || told != (user == "alice" && i%2 == 1) {
 				t.Errorf("%s: %s: %s", user, sql, b.String())
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,15 +24,10 @@ var requestFields = []result.Field{
 	column("plan", types.JSONB, -1), column("missing", types.Text, -1),
 }
 
+var proposalFields = slices.Concat(requestFields, []result.Field{column("summary", types.Text, -1)})
+
 func requestRow(g Governance, r state.Request) []any {
 	return []any{int64(r.ID), string(r.Phase), r.Hash, orNull(r.Plan), g.Missing(r.ID)}
-}
-
-func requested(g Governance, tag string, r state.Request, err error) (outcome, error) {
-	if err != nil {
-		return outcome{}, err
-	}
-	return outcome{tag: tag, rows: [][]any{requestRow(g, r)}}, nil
 }
 
 // orNull maps the zero value to NULL.
@@ -48,7 +44,7 @@ func orNull[T comparable](v T) any {
 func governed(tag string, st ast.Statement, source string,
 	evaluate func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error),
 ) handler {
-	return handler{fields: requestFields, outsideBlock: true, governance: true,
+	return handler{fields: proposalFields, outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, text string) (outcome, error) {
 			in := Intent{Statement: st, Source: cmp.Or(source, s.source.Name), By: s.login.Name}
 			if evaluate != nil {
@@ -57,7 +53,12 @@ func governed(tag string, st ast.Statement, source string,
 				}
 			}
 			r, err := s.proposer.propose(ctx, in, strings.Trim(text, "; \t\r\n"))
-			return requested(s.e.o.Governance, tag, r, err)
+			if err != nil {
+				return outcome{}, err
+			}
+			// Scripts read this row as one line of psql's output, so the summary has no line breaks and is not a notice.
+			row := append(requestRow(s.e.o.Governance, r), strings.Join(summaryItems(r), " / "))
+			return outcome{tag: tag, rows: [][]any{row}}, nil
 		}}
 }
 
@@ -214,7 +215,10 @@ func decision(tag string, decide func(ctx context.Context, s *querySession) (sta
 	return handler{fields: requestFields, outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			r, err := decide(ctx, s)
-			return requested(s.e.o.Governance, tag, r, err)
+			if err != nil {
+				return outcome{}, err
+			}
+			return outcome{tag: tag, rows: [][]any{requestRow(s.e.o.Governance, r)}}, nil
 		}}
 }
 
@@ -321,6 +325,8 @@ func showRequest(st ast.ShowRequest) handler {
 	fields := showFields
 	if st.Plan { // line by line, for a terminal
 		fields = []result.Field{column("plan", types.Text, -1)}
+	} else if st.Summary {
+		fields = []result.Field{column("summary", types.Text, -1)}
 	}
 	return handler{fields: fields, governance: true,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
@@ -333,8 +339,13 @@ func showRequest(st ast.ShowRequest) handler {
 			if err != nil {
 				return outcome{}, err
 			}
-			if st.Plan {
-				return outcome{tag: "SHOW", rows: planLines(visible[0].Plan)}, s.login.mayKnow(ctx, databaseOf(&r))
+			if st.Plan || st.Summary {
+				lines := visible[0].Plan
+				if st.Summary {
+					lines = fmt.Sprintf("%s\nstate: %s, proposed by %s\nhash: %s", cmp.Or(Summary(visible[0]), "The plan is hidden."),
+						r.Phase, describeValue("", r.Proposer), r.Hash)
+				}
+				return outcome{tag: "SHOW", rows: planLines(lines)}, s.login.mayKnow(ctx, databaseOf(&r))
 			}
 			r = visible[0]
 			expires, err := s.mirror.value(ctx, "SELECT $1::timestamptz::text", // in the session's time zone
@@ -344,7 +355,10 @@ func showRequest(st ast.ShowRequest) handler {
 			}
 			row := append(requestRow(s.e.o.Governance, r), r.Title(), r.Target.String(), orNull(r.Statement), r.Proposer,
 				text(expires), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
-			return outcome{tag: "SHOW", rows: [][]any{row}}, nil
+			if r.Plan != "" {
+				err = s.mirror.noticeOnce(ctx, sqlerr.Notice("request %d: %s", r.ID, strings.ReplaceAll(Summary(r), "\n", "\n  ")))
+			}
+			return outcome{tag: "SHOW", rows: [][]any{row}}, err
 		}}
 }
 

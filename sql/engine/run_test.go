@@ -20,7 +20,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := [][]any{{int64(7), "PENDING", "abc", `{"horizon":"2160h0m0s","lsn":0,"source":"shop"}`,
-		"ast.CreateInstance: Create Predictive Instance bigger"}}
+		"ast.CreateInstance: Create Predictive Instance bigger", "horizon: 2160h0m0s / lsn: 0 / source: shop"}}
 	if !reflect.DeepEqual(a.Rows, want) || len(a.Columns) != len(want[0]) || a.Columns[0] != "request_id" {
 		t.Errorf("%q of %q", a.Rows, a.Columns)
 	}

@@ -7,5 +7,6 @@ func showRequest(p *reader) ast.Statement {
 	if p.peek().kind == end {
 		return nil
 	}
-	return ast.ShowRequest{ID: p.id(), Plan: p.accept("plan")}
+	id, plan := p.id(), p.accept("plan")
+	return ast.ShowRequest{ID: id, Plan: plan, Summary: !plan && p.accept("summary")}
 }

@@ -1,4 +1,4 @@
-SELECT request_id, state, kind, target, statement, proposer, proposed_at, expires_at, hash, plan, missing, message,
+SELECT request_id, state, kind, target, statement, proposer, proposed_at, expires_at, hash, plan, missing, message, summary,
        (SELECT bool_or(signatures) FROM foreshadow.accounts) AS signatures
   FROM foreshadow.requests
  WHERE request_id = $1;

@@ -12,5 +12,5 @@ SELECT series, kind, object, measure, unit, horizon, count(DISTINCT run_id) AS r
     CASE WHEN count(*) >= 20 AND avg(inside::INTEGER) < avg(level) / 100 - 0.1 THEN 'intervals too narrow' END),
       '') AS flag
 FROM (SELECT *, to_hours(list_filter([1, 6, 24, 72, 168, 336, 720, 1440, 2160, 4320, 8760, 87600],
-  lambda h: to_hours(h) >= lead)[1]) AS horizon FROM (/*errors*/))
+  lambda h: to_hours(h) >= lead)[1]) AS horizon FROM (/*views/forecast_errors.sql*/))
 GROUP BY ALL

@@ -26,10 +26,10 @@ WHERE /*relation*/ IN ('series', 'series_points', 'forecast_runs', 'forecast_err
 UNION ALL
 SELECT 'limits of keys, columns and partitions are omitted for tables that you may not read',
   'Members of the two accounts see all limits.'
-WHERE /*relation*/ = 'limits_forecast' AND /*restricted*/
+WHERE /*relation*/ IN ('limits_forecast', 'latest_limits') AND /*restricted*/
   AND (SELECT count(*) FROM run_limits WHERE run_id = (FROM latest))
-    > (SELECT count(*) FROM (/*limits*/) WHERE run_id = (FROM latest))
+    > (SELECT count(*) FROM (/*views/limits_forecast.sql*/) WHERE run_id = (FROM latest))
 UNION ALL
 SELECT 'no forecast has been made yet', 'The first one follows the initial copy, whose progress is in foreshadow.operations.'
-WHERE /*relation*/ IN ('limits_forecast', 'volume_forecast', 'load_forecast', 'schema_forecast')
+WHERE (ends_with(/*relation*/, '_forecast') OR starts_with(/*relation*/, 'latest_'))
   AND (FROM latest) IS NULL

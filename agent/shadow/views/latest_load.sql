@@ -1,0 +1,3 @@
+SELECT series, query, measure, "at", mean, lo, hi, level, flag
+FROM (/*views/load_forecast.sql*/)
+WHERE run_id = (SELECT max(run_id) FROM runs)
