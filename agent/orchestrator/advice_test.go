@@ -94,7 +94,7 @@ func advice(t *testing.T, a advise.Advisor, instance string, params map[string]s
 	}
 	for _, row := range rows {
 		text += fmt.Sprintf("\n %6v | %-12s | %s", row...)
-		if row[1] == "create" {
+		if strings.HasPrefix(row[2].(string), "CREATE ") {
 			ddl = append(ddl, row[2].(string))
 		}
 	}
@@ -126,7 +126,8 @@ func TestAdvice(t *testing.T) {
 	a := newAdvisor(t, p, o)
 	common := []string{`CONCURRENTLY ON public."order" \("user"\);`, `CONCURRENTLY ON public."order" \(at\);`,
 		`CONCURRENTLY ON public."order" \(id\) WHERE shipped IS NULL;`, `up to 3600 updates per hour \(1 % of`,
-		`CONCURRENTLY ON public.events_1 \("Device"\);\n.*CONCURRENTLY ON public.events_2 .*\n.*INDEX ON public.events \("Device"\);`,
+		`CONCURRENTLY ON public.events_1 \("Device"\);\n.*CONCURRENTLY ON public.events_2 .*\n.*SET statement_timeout`,
+		`SET statement_timeout = '5s';\n.*INDEX ON public.events \("Device"\);\n.*RESET statement_timeout;`,
 		`unknown: the table is not captured`, `could not be planned`}
 	state := func(name string) string {
 		conn := enter(t, o, name, "clerk")

@@ -207,7 +207,7 @@ func (s *bench) advise(params map[string]string) (ddl []string) {
 		s.Fatal(err)
 	}
 	for _, row := range rows {
-		if row[1] == "create" {
+		if strings.HasPrefix(row[2].(string), "CREATE ") {
 			ddl = append(ddl, strings.Replace(row[2].(string), " CONCURRENTLY", "", 1))
 		} else if row[1] == "rejected" {
 			s.Log("rejected:", row[2])

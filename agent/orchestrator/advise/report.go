@@ -57,7 +57,8 @@ func (r *run) rows() (rows [][]any) {
 }
 
 // ddl returns the statements for the primary. A partitioned table cannot be indexed concurrently, but its index adopts
-// equal indexes of the partitions.
+// equal indexes of the partitions. That statement blocks writes while it waits for a lock, or while it indexes a
+// partition that the instance lacks, so it gets a timeout.
 func (x *index) ddl() (out []string) {
 	for _, leaf := range x.table.leaves {
 		if !slices.ContainsFunc(leaf.Indexes, func(e catalog.Index) bool {
@@ -67,7 +68,7 @@ func (x *index) ddl() (out []string) {
 		}
 	}
 	if x.table.Kind == "p" {
-		out = append(out, "CREATE INDEX "+x.on(x.table.Table)+";")
+		out = append(out, "SET statement_timeout = '5s';", "CREATE INDEX "+x.on(x.table.Table)+";", "RESET statement_timeout;")
 	}
 	return out
 }
