@@ -63,7 +63,8 @@
   SELECT k.*, regexp_replace(pg_get_constraintdef(k.oid), ' NOT VALID$', '') AS definition
   FROM pg_constraint k WHERE k.oid IN (SELECT objid FROM uses WHERE class = 'pg_constraint' AND online)
     OR k.contype = 'f' AND k.oid IN (SELECT objid FROM uses WHERE class = 'pg_constraint')
-      AND EXISTS (SELECT FROM sizes WHERE online)
+      -- Otherwise ALTER TYPE would validate the foreign key while it blocks the referencing table, which may be large.
+      AND (EXISTS (SELECT FROM sizes WHERE online) OR k.conrelid NOT IN (SELECT oid FROM members))
 ), dependents (position, drop, "create", later) AS ( -- what is dropped before the change and created again after it
   SELECT 0, format('ALTER TABLE %s DROP CONSTRAINT %I;', k.conrelid::regclass, k.conname),
     -- Before PostgreSQL 18, a foreign key of a partitioned table can be NOT VALID only on the partitions.
@@ -95,10 +96,14 @@
     NULL
   FROM pg_policy WHERE oid IN (SELECT objid FROM uses WHERE class = 'pg_policy')
   UNION ALL
-  SELECT 1 + level, format('DROP %s %s;', word, oid::regclass),
+  SELECT 1 + level, format('DROP %s %s;%s', word, oid::regclass,
+      CASE relkind WHEN 'm' THEN ' -- cannot be read until the REFRESH below has finished' END),
     ARRAY[format(E'CREATE %s %s%s AS\n%s%s;', word, oid::regclass, ' WITH (' || array_to_string(reloptions, ', ') || ')',
         rtrim(pg_get_viewdef(oid), ';'), CASE relkind WHEN 'm' THEN ' WITH NO DATA' END),
       format('ALTER %s %s OWNER TO %s;', word, oid::regclass, relowner::regrole)]
+    || ARRAY(SELECT DISTINCT format('REVOKE ALL ON %s FROM %s;', v.oid::regclass, -- undoes default privileges
+        CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
+      FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclobjtype = 'r' AND grantee <> relowner)
     || ARRAY(SELECT statement FROM grants g WHERE g.oid = v.oid)
     || ARRAY(SELECT format('COMMENT ON %s %s IS %L;', word, oid::regclass, d) FROM obj_description(oid, 'pg_class') d
       WHERE d IS NOT NULL)
@@ -180,5 +185,6 @@ SELECT json_build_object(
   'Online', EXISTS (SELECT FROM sizes WHERE online),
   'Drop', ARRAY(SELECT drop FROM dependents ORDER BY position DESC, 1),
   'Create', ARRAY(SELECT s FROM dependents, unnest("create") WITH ORDINALITY u (s, n) ORDER BY position, drop, n),
-  'Later', ARRAY(SELECT s FROM dependents, unnest(later) WITH ORDINALITY u (s, n) ORDER BY position, drop, n),
+  'Later', ARRAY(SELECT s FROM dependents, unnest(later) WITH ORDINALITY u (s, n)
+    ORDER BY position = 0, position, drop, n), -- materialized views first, because their readers are waiting
   'Obstacles', ARRAY(SELECT what FROM obstacles ORDER BY 1))

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"foreshadow/agent/postgres/catalog"
@@ -114,15 +115,20 @@ func Find(ctx context.Context, db *conninfo.Reader, in Input) List {
 		widened: map[string]bool{}}
 	f.limits(ctx)
 	scans := map[string]float64{}
-	for _, replica := range in.Replicas {
-		for _, index := range f.query(ctx, replica, "replica", script("replica"), facts{"MinSeconds": in.MinStatistics.Seconds()}) {
+	read := 0
+	for i, replica := range in.Replicas {
+		name, failures := fmt.Sprint("replica ", i+1), len(f.list.Failed)
+		for _, index := range f.query(ctx, replica, name, script("replica"), facts{"MinSeconds": in.MinStatistics.Seconds()}) {
 			count, _ := index["Scans"].(float64)
 			scans[index.text("Index")] += count
+		}
+		if len(f.list.Failed) == failures {
+			read++
 		}
 	}
 	disk := f.disk()
 	arguments := facts{"MinSeconds": in.MinStatistics.Seconds(), "Large": in.LargeTable, "Tables": in.Tables,
-		"Replicas": len(in.Replicas), "Scans": scans, "DiskFills": !disk.P50.IsZero()}
+		"Replicas": read, "Scans": scans, "DiskFills": !disk.P50.IsZero()}
 	for _, check := range []string{"slots", "indexes", "autovacuum", "archive"} {
 		for _, found := range f.query(ctx, db, check, script(check), arguments) {
 			l := forecast.Limit{Kind: found.text("Kind"), Object: found.text("Object")}
@@ -181,11 +187,16 @@ func (f *finder) add(template string, l forecast.Limit, found facts) {
 	if len(parts) != 3 {
 		return
 	}
+	if strings.ContainsFunc(parts[2], controlsTerminal) {
+		parts[2] = comment("No script is shown, because a name or definition in it contains terminal control characters.")
+	}
 	table, private := found["Table"].(float64)
 	f.list.Findings = append(f.list.Findings, Finding{Severity: f.severity(l, found.text("Severity")), Kind: l.Kind,
 		Object: l.Object, Early: l.P10, Median: l.P50, Summary: oneLine(parts[0]), Evidence: oneLine(parts[1]),
 		Fix: parts[2], Limit: l, Table: uint32(table), Private: private || slices.Contains(privateKinds, l.Kind)})
 }
+
+func controlsTerminal(r rune) bool { return r == '\b' || r == 0x1b || r >= 0x80 && r <= 0x9f }
 
 func (f *finder) within(date time.Time, ahead time.Duration) bool {
 	return !date.IsZero() && date.Sub(f.At) <= ahead

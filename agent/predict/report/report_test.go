@@ -35,7 +35,7 @@ func TestReport(t *testing.T) {
 		name, file string
 		run        func(*testing.T, *database)
 	}{{"planted", "planted", planted}, {"partitioning", "aging", partitioning}, {"archive", "aging", archive},
-		{"scheduled", "", scheduled}, {"undo", "", undoDrop},
+		{"scheduled", "", scheduled}, {"undo", "", undoDrop}, {"hazards", "hazards", hazards},
 		{"wraparound", "", wraparound}} { // wraparound ages all databases, so it comes last
 		t.Run(c.name, func(t *testing.T) {
 			d := &database{s, Options{Options: findings.Defaults, DSN: s.DSN("reader", c.name), DiskSize: 1 << 50}, c.name}
@@ -178,6 +178,9 @@ func planted(t *testing.T, d *database) {
 		}
 	}
 	formats(t, r)
+	if fix := fixOf(t, r, "public.orders.id"); strings.Index(fix, "SET session_replication_role") > strings.Index(fix, "ALTER") {
+		t.Errorf("a role that may not suspend triggers must fail before the first change:\n%s", fix)
+	}
 	const state = `SELECT (SELECT sum(id::numeric + touched) || ' ' || sum(replaces) FROM orders), (SELECT sum(order_id) FROM shipments),
 		(TABLE last_order), (TABLE order_count), col_description('orders'::regclass, (SELECT attnum FROM pg_attribute
 		WHERE attrelid = 'orders'::regclass AND attname = 'id')), has_column_privilege('reader', 'orders', 'replaces', 'UPDATE'),
@@ -252,6 +255,7 @@ func partitioning(t *testing.T, d *database) {
 	}
 	d.fix(t, r, "log")
 	d.expect(t)
+	d.unreadable(t)
 	d.psql(t, "SET ROLE reader; INSERT INTO log (id, created_at) VALUES (0, now() + '300 days')")
 }
 
@@ -267,6 +271,7 @@ func archive(t *testing.T, d *database) {
 		t.Errorf("no effect on the disk: %v", r.Findings)
 	}
 	d.fix(t, r, "log")
+	d.unreadable(t)
 	d.DiskSize = 1 << 50
 	for _, f := range d.read(t).Findings {
 		t.Errorf("it remains: %v", f)

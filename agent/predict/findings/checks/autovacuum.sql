@@ -45,7 +45,8 @@ UNION ALL
   'Rows', CASE WHEN growth > 1 THEN rows * growth END, 'Now', rows, 'Dead', dead, 'Churn', churn * 86400,
   'Off', off, 'Lazy', lazy, 'Slow', slow, 'Threshold', threshold, 'Scale', scale::text, 'Minutes', took / 60,
   'Delay', delay::text, 'Budget', budget, 'NewScale', CASE WHEN rows * growth > 1e8 THEN '0.01' ELSE '0.02' END,
-  -- A lower threshold means more vacuums, so the cost limit allows for that too.
-  'NewBudget', least(10000, greatest(1000, 100 * ceil(CASE WHEN lazy THEN 20 ELSE 4 END * cost * churn * growth
+  -- A lower threshold means more vacuums, so the cost limit allows for that too. Vacuum never gets slower.
+  'NewDelay', least(delay, 2)::text,
+  'NewBudget', least(10000, greatest(1000, budget, 100 * ceil(CASE WHEN lazy THEN 20 ELSE 4 END * cost * churn * growth
     / greatest(threshold, 1) / 500 / 100)))::text)
 FROM judged ORDER BY dead DESC, label)

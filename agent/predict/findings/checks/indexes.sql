@@ -22,7 +22,8 @@
     first_value(to_jsonb(indexes) -> 'indnullsnotdistinct') OVER equal
       IS NOT DISTINCT FROM to_jsonb(indexes) -> 'indnullsnotdistinct' AS same_nulls
   FROM indexes
-  WINDOW equal AS (PARTITION BY shape ORDER BY indisvalid DESC, indisunique DESC, required DESC, scans DESC, indexrelid)
+  WINDOW equal AS (PARTITION BY shape ORDER BY indisvalid DESC, indisunique DESC, required DESC,
+    scans + replica_scans DESC, indexrelid)
 ), judged AS (
   SELECT r.*, twin, CASE
     WHEN NOT indisvalid THEN CASE WHEN NOT EXISTS (SELECT FROM pg_stat_progress_create_index p -- unless it is being built
@@ -47,6 +48,7 @@
   'Severity', CASE kind WHEN 'invalid_index' THEN 'warning' ELSE 'info' END, 'Bytes', bytes, 'Writes', writes,
   'Partitioned', relkind = 'I', 'Unique', indisunique, 'Ready', indisready, 'Expression', indexprs IS NOT NULL,
   'Twin', CASE WHEN twin AND NOT required THEN kept::regclass END, 'Leftover', relname ~ '_cc(new|old)\d*$',
+  'Standby', pg_is_in_recovery(),
   'Unqualified', quote_ident(relname), 'Days', floor(seconds / 86400), 'Replicas', known, 'ReplicasRead', read,
   'Method', substr(d, strpos(d, indrelid::regclass || ' USING ') + length(indrelid::regclass::text) + 1),
   'Missing', (SELECT json_agg(json_build_object('Table', p.oid::regclass, 'Schema', p.relnamespace::regnamespace,

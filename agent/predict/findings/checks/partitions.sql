@@ -61,6 +61,7 @@
 SELECT json_build_object('Table', p.oid::bigint, 'Name', p.oid::regclass, 'Label', p.label, 'Key', quote_ident(p.key),
   'Last', l.oid::regclass, 'Ends', l.upper, 'Timed', p.timed, 'Owner', l.relowner::regrole, 'Nested', l.relkind = 'p',
   'Options', array_to_string(l.reloptions, ', '), 'Full', l.relreplident = 'f',
+  'Excluded', (SELECT roles FROM excluded WHERE oid = l.oid),
   'Tablespace', (SELECT quote_ident(spcname) FROM pg_tablespace WHERE oid = l.reltablespace),
   'Default', p."default"::regclass, 'DefaultBytes', pg_relation_size(p."default"),
   'Severity', CASE WHEN p."default" IS NOT NULL THEN 'warning' END,

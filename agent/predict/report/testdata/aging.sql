@@ -17,3 +17,4 @@ INSERT INTO metrics SELECT created_at, line FROM log;
 CREATE TABLE edited AS SELECT created_at, line FROM log;
 UPDATE edited SET line = '' WHERE ctid = '(0,1)';
 ANALYZE;
+ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO nobody;

@@ -1,0 +1,110 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/predict/findings"
+)
+
+func fixOf(t *testing.T, r *Report, object string) string {
+	t.Helper()
+	for _, f := range r.Findings {
+		if f.Object == object {
+			return f.Fix
+		}
+	}
+	t.Fatalf("no finding about %q in %v", object, r.List)
+	return ""
+}
+
+// unreadable checks that default privileges have not opened a relation that a fix created.
+func (d *database) unreadable(t *testing.T) {
+	t.Helper()
+	if open := d.Query(t, d.name, "SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace "+
+		"AND relkind IN ('r', 'p', 'v', 'm') AND has_table_privilege('nobody', oid, 'SELECT')"); len(open) > 0 {
+		t.Errorf("the role nobody can now read %q", open)
+	}
+}
+
+func hazards(t *testing.T, d *database) {
+	r := d.read(t)
+	if fix := fixOf(t, r, "public.clear\x1b[2J.id"); !strings.HasPrefix(fix, "-- No script") {
+		t.Errorf("the fix controls the terminal: %q", fix)
+	}
+	if fix := fixOf(t, r, "public.tuned"); !strings.Contains(fix, "cost_delay = 1, autovacuum_vacuum_cost_limit = 9000") &&
+		!strings.Contains(fix, "cost_delay = 1, autovacuum_vacuum_cost_limit = 10000") {
+		t.Errorf("the fix slows vacuum down:\n%s", fix)
+	}
+	key := fixOf(t, r, "public.kinds.id")
+	_, unlocked, _ := strings.Cut(key, "COMMIT;")
+	if _, last, _ := strings.Cut(unlocked, "REFRESH"); !strings.Contains(last, "public.things VALIDATE CONSTRAINT") {
+		t.Errorf("the foreign key must be validated after the commit and the refresh:\n%s", key)
+	}
+	d.psql(t, key)
+
+	partitions := fixOf(t, r, "public.bookings.day")
+	cmd := d.Command(t.Context(), "psql", "-qX", "-v", "ON_ERROR_STOP=1", d.Server.DSN("postgres", d.name))
+	cmd.Stdin = strings.NewReader(partitions)
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "has rows in the new ranges") {
+		t.Errorf("the row in the default partition must stop the script: %v: %s", err, out)
+	}
+	d.psql(t, "INSERT INTO bookings VALUES (current_date + 16); DELETE FROM bookings WHERE day > current_date;\n"+partitions)
+	d.unreadable(t)
+}
+
+func TestStandby(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.StartDetached(t, pgtest.FreePort(t), "autovacuum_naptime=1h")
+	primary.QueryOnly(t).Exec(t, "postgres", `CREATE TABLE t AS SELECT md5(i::text) AS m FROM generate_series(1, 25000) i;
+		CREATE INDEX older ON t (m); CREATE INDEX newer ON t (m); CREATE INDEX building ON t (m) WHERE m = '';
+		UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'building'::regclass`)
+	standby := primary.Follow(t, pgtest.FreePort(t), "standby")
+	connect := func(d *pgtest.Detached) *conninfo.Reader {
+		db, err := findings.Connect(t.Context(), d.DSN("postgres"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(db.Close)
+		return db
+	}
+	await := func(sql string) {
+		for standby.Value(t, "postgres", "SELECT ("+sql+")::text") != "true" {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	db, replica := connect(primary), connect(standby)
+	find := func(db *conninfo.Reader, replicas ...*conninfo.Reader) string {
+		return fmt.Sprint(findings.Find(t.Context(), db, findings.Input{Options: findings.Options{Replicas: replicas}}))
+	}
+	if list := find(replica); !strings.Contains(list, "a build that is still running") {
+		t.Errorf("a standby cannot know that a build has failed: %s", list)
+	}
+	broken := connect(standby)
+	broken.Close()
+	if list := find(db, broken); !strings.Contains(list, "WARNING: the statistics of the replicas are missing") {
+		t.Errorf("a replica that could not be read must give a warning: %s", list)
+	}
+
+	// Of two equal indexes, the planner uses the newer one.
+	standby.Value(t, "postgres", "SELECT count(*)::text FROM t WHERE m = 'x'")
+	await("SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'newer'")
+	if list := find(db, replica); strings.Contains(list, "DROP INDEX CONCURRENTLY public.newer") ||
+		!strings.Contains(list, "DROP INDEX CONCURRENTLY public.older") {
+		t.Errorf("the index that the standby uses must stay: %s", list)
+	}
+
+	standby.Value(t, "postgres", "SELECT pg_stat_reset()::text")
+	primary.QueryOnly(t).Exec(t, "postgres", "CREATE TABLE last ()")
+	await("to_regclass('last') IS NOT NULL")
+	standby.Value(t, "postgres", "SELECT pg_promote()::text")
+	var recent bool
+	if err := replica.QueryRow(t.Context(), findings.Shared+"SELECT seconds < extract(epoch FROM now() - stats_reset)::float8 "+
+		"FROM period, pg_stat_database WHERE datname = current_database()", "{}").Scan(&recent); err != nil || !recent {
+		t.Errorf("the statistics of a new primary must not count its time as a standby: %v", err)
+	}
+}
