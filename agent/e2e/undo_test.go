@@ -116,6 +116,8 @@ func TestUndo(t *testing.T) {
 	}
 	t.Run("random programs", u.randomPrograms)
 	t.Run("conflicts", u.conflicts)
+	t.Run("reused key", u.reusedKey)
+	t.Run("search_path", u.searchPath)
 	t.Run("aborts", u.aborts)
 	t.Run("transaction and trigger", u.transaction)
 	t.Run("refusals", u.refusals)
@@ -198,13 +200,30 @@ func (u *undoer) conflicts(t *testing.T) {
 		"51 newer, 53 plain, 54 used, 60 fifty, 62 renamed")
 }
 
+// reusedKey checks that a row is not attached to an unrelated parent, as when a sequence repeats values after a failover.
+func (u *undoer) reusedKey(t *testing.T) {
+	u.do(t, `INSERT INTO teams VALUES (80, 'first');
+		INSERT INTO people (id, team, email) OVERRIDING SYSTEM VALUE VALUES (800, 80, 'c@')`)
+	call := "undo(" + u.during(t, "DELETE FROM teams WHERE id = 80") + ")"
+	u.do(t, "INSERT INTO teams VALUES (80, 'unrelated')")
+	u.expect(t, u.agent, conflicts(call), "people [800] would violate people_team_fkey; teams [80] has changed since")
+}
+
+// searchPath checks that triggers get the session's search_path, and that the script itself does not depend on it.
+func (u *undoer) searchPath(t *testing.T) {
+	script := u.script(t, "undo("+u.during(t, "DELETE FROM paths")+")")
+	u.run(t, `CREATE FUNCTION public.unnest(text[]) RETURNS SETOF text LANGUAGE plpgsql AS 'BEGIN RAISE ''called''; END';
+		SET search_path = public, extras;`+"\n"+script+"DROP FUNCTION public.unnest;", "depth 2")
+	u.expect(t, u.primary, "SELECT path::text FROM paths", "a.b")
+}
+
 // aborts changes the primary between the generation of a script and its execution.
 func (u *undoer) aborts(t *testing.T) {
 	script := u.script(t, "undo("+u.during(t, "INSERT INTO teams VALUES (70, 'seventy'); DELETE FROM tally WHERE n = 52")+")")
 	for _, c := range []struct{ change, revert, want string }{
-		{"UPDATE teams SET lead = 1 WHERE id = 70", "UPDATE teams SET lead = NULL WHERE id = 70", "a row of table teams is no longer"},
+		{"UPDATE teams SET lead = 1 WHERE id = 70", "UPDATE teams SET lead = NULL WHERE id = 70", "a row of table public.teams is no longer"},
 		{"INSERT INTO secrets VALUES (1, 70)", "DELETE FROM secrets", "foreign key secrets_team_fkey would change 1 rows"},
-		{"INSERT INTO tally VALUES (52)", "DELETE FROM tally WHERE n = 52", "a row of table tally is no longer"},
+		{"INSERT INTO tally VALUES (52)", "DELETE FROM tally WHERE n = 52", "a row of table public.tally is no longer"},
 	} {
 		u.do(t, c.change)
 		before := contents(t, u.primary, "")

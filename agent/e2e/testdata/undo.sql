@@ -41,6 +41,13 @@ CREATE FUNCTION count_edit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.edit
 CREATE TRIGGER count_edit BEFORE UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION count_edit();
 INSERT INTO notes VALUES (1, 'first');
 
+CREATE SCHEMA extras;
+CREATE EXTENSION ltree SCHEMA extras;
+CREATE TABLE paths (path extras.ltree PRIMARY KEY);
+INSERT INTO paths VALUES ('a.b');
+CREATE FUNCTION depth() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE 'depth %', nlevel(NEW.path); RETURN NULL; END$$;
+CREATE TRIGGER depth AFTER INSERT ON paths FOR EACH ROW EXECUTE FUNCTION depth();
+
 CREATE ROLE analyst LOGIN;
 GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst;
 REVOKE SELECT ON events_early, events_late FROM analyst;

@@ -6,6 +6,8 @@ DECLARE
   displaced regclass[] := '{}';
   prefix constant text := chr(26) || 'foreshadow value ';
   again constant text := 'Generate the script again to see the conflicts.';
+  -- A statement with this condition is parsed with the script's search_path, but runs its triggers with the session's.
+  with_path constant text := $$(SELECT set_config('search_path', path, true) FROM pg_temp.foreshadow_session) IS NOT NULL$$;
 BEGIN
   FOR t IN SELECT * FROM pg_temp.foreshadow_warnings LOOP
     RAISE WARNING '%', t.message;
@@ -42,12 +44,12 @@ BEGIN
     SELECT relation, columns, array_agg(name ORDER BY number) AS actual_columns,
       string_agg(quote_ident(name), ', ' ORDER BY place) AS names, string_agg(format('t.%I', name), ', ' ORDER BY place) AS actual,
       string_agg(expected, ', ' ORDER BY place) AS expected, string_agg(wanted, ', ' ORDER BY place) AS wanted,
-      string_agg(format('t.%I', name), ', ' ORDER BY place) FILTER (WHERE number = ANY (key)) AS actual_key,
-      string_agg(expected, ', ' ORDER BY place) FILTER (WHERE number = ANY (key)) AS expected_key,
-      string_agg(wanted, ', ' ORDER BY place) FILTER (WHERE number = ANY (key)) AS wanted_key
+      string_agg(key_equals || expected, ' AND ') AS expected_key, string_agg(key_equals || wanted, ' AND ') AS wanted_key
     FROM pg_temp.foreshadow_tables JOIN pg_temp.foreshadow_fields USING (relation)
-    LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS key FROM pg_index
+    LEFT JOIN LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS key, indclass FROM pg_index
       WHERE indrelid = relation AND (indisprimary OR indisreplident) ORDER BY indisprimary DESC LIMIT 1) i ON true
+    LEFT JOIN LATERAL (SELECT format('t.%I OPERATOR(%s.=) ', name, opcnamespace::regnamespace) AS key_equals FROM pg_opclass
+      WHERE oid = indclass[array_position(key, number) - 1]) o ON true
     WHERE NOT generated GROUP BY relation, columns;
   -- The changes, with the location of each expected row. A row that is "replaced" is deleted and inserted again.
   CREATE TEMPORARY TABLE foreshadow_work (relation regclass, expected text[], wanted text[], copy bigint, location tid,
@@ -63,14 +65,14 @@ BEGIN
       WITH script AS (SELECT r.*, ROW(%2$s)::text COLLATE "C" AS image FROM pg_temp.foreshadow_rows r
           WHERE relation = $1 AND expected IS NOT NULL),
         locked AS (SELECT t.ctid AS location, ROW(%3$s)::text COLLATE "C" AS image FROM ONLY %1$s t
-          WHERE (%4$s) IN (SELECT %5$s FROM script r) FOR UPDATE OF t)
+          WHERE EXISTS (SELECT FROM script r WHERE %4$s) FOR UPDATE OF t)
       INSERT INTO pg_temp.foreshadow_work SELECT relation, expected, wanted, copy, location
       FROM (SELECT *, row_number() OVER (PARTITION BY image) AS n FROM script) r
       LEFT JOIN (SELECT *, row_number() OVER (PARTITION BY image) AS n FROM locked) t USING (image, n)$$,
-      t.relation, t.expected, t.actual, coalesce(t.actual_key, format('ROW(%s)::text COLLATE "C"', t.actual)),
-      coalesce(t.expected_key, 'image')) USING t.relation;
+      t.relation, t.expected, t.actual, coalesce(t.expected_key, format('ROW(%s)::text = r.image', t.actual)))
+      USING t.relation;
     SELECT expected::text INTO sql FROM pg_temp.foreshadow_work WHERE relation = t.relation AND location IS NULL LIMIT 1;
-    IF sql IS NULL AND t.actual_key IS NULL THEN -- otherwise the key rejects the row
+    IF sql IS NULL AND t.wanted_key IS NULL THEN -- otherwise the key rejects the row
       EXECUTE format($$
         WITH script AS (SELECT r.*, ROW(%2$s)::text COLLATE "C" AS image FROM pg_temp.foreshadow_rows r
           WHERE relation = $1 AND expected IS NULL)
@@ -125,7 +127,7 @@ BEGIN
     END LOOP;
 
     -- In each table, deletes precede updates and updates precede inserts, which frees unique values in time.
-    sql := 'WITH start AS (SELECT 0 AS n)';
+    sql := format('WITH start AS (SELECT 0 AS n WHERE %s)', with_path);
     index_name := 'start';
     FOR t IN SELECT * FROM pg_temp.foreshadow_targets ORDER BY relation LOOP
       FOR k IN
@@ -152,6 +154,7 @@ BEGIN
       SET CONSTRAINTS ALL DEFERRED;
       EXECUTE sql || ' SELECT n FROM ' || index_name INTO total;
       SET CONSTRAINTS ALL IMMEDIATE;
+      SET LOCAL search_path = pg_catalog, pg_temp;
       EXIT;
     EXCEPTION WHEN unique_violation OR exclusion_violation THEN
       GET STACKED DIAGNOSTICS index_name = CONSTRAINT_NAME, index_schema = SCHEMA_NAME;
@@ -181,12 +184,14 @@ BEGIN
         WITH moved AS (
           UPDATE ONLY %1$s t SET %2$I = (%3$s)::%4$s
           FROM (SELECT r.ctid AS id, r.location, row_number() OVER () AS n FROM pg_temp.foreshadow_work r WHERE %5$s) r
-          WHERE t.ctid = r.location RETURNING r.id, t.ctid AS location)
+          WHERE t.ctid = r.location AND %6$s RETURNING r.id, t.ctid AS location)
         UPDATE pg_temp.foreshadow_work r SET location = moved.location, parked = parked || $2 FROM moved WHERE r.ctid = moved.id$$,
         k.relation, k.name, CASE WHEN k.nullable THEN 'NULL' WHEN k.type = 'uuid' THEN 'gen_random_uuid()'
           WHEN k.category = 'S' THEN format($$r.n || '~' || t.%I$$, k.name)
           ELSE format('r.n + greatest((SELECT max(%I) FROM ONLY %s), (SELECT max(%s) FROM pg_temp.foreshadow_work r
-            WHERE relation = $1 AND wanted IS NOT NULL))', k.name, k.relation, k.wanted) END, k.type, sql) USING k.relation, k.place;
+            WHERE relation = $1 AND wanted IS NOT NULL))', k.name, k.relation, k.wanted) END, k.type, sql, with_path)
+        USING k.relation, k.place;
+      SET LOCAL search_path = pg_catalog, pg_temp;
     ELSE
       EXECUTE 'UPDATE pg_temp.foreshadow_work r SET replaced = true WHERE ' || sql;
     END IF;
@@ -199,9 +204,9 @@ BEGIN
       WITH script AS (SELECT r.*, ROW(%2$s)::text COLLATE "C" AS image FROM pg_temp.foreshadow_rows r
         WHERE relation = $1 AND wanted IS NOT NULL)
       SELECT image FROM script EXCEPT ALL
-      SELECT ROW(%3$s)::text COLLATE "C" FROM ONLY %1$s t WHERE (%4$s) IN (SELECT %5$s FROM script r) LIMIT 1$$,
-      t.relation, t.wanted, t.actual, coalesce(t.actual_key, format('ROW(%s)::text COLLATE "C"', t.actual)),
-      coalesce(t.wanted_key, 'image')) INTO sql USING t.relation;
+      SELECT ROW(%3$s)::text COLLATE "C" FROM ONLY %1$s t WHERE EXISTS (SELECT FROM script r WHERE %4$s) LIMIT 1$$,
+      t.relation, t.wanted, t.actual, coalesce(t.wanted_key, format('ROW(%s)::text = r.image', t.actual)))
+      INTO sql USING t.relation;
     IF sql IS NOT NULL THEN
       RAISE 'a trigger or foreign key has altered a row of table %', t.relation USING DETAIL = 'The row should be ' || left(sql, 1000),
         HINT = 'To disable the triggers, run SET foreshadow_script.triggers = off before the script.';

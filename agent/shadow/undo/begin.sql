@@ -1,7 +1,11 @@
 BEGIN ISOLATION LEVEL READ COMMITTED;
 
 
-SET LOCAL search_path = pg_catalog, public, pg_temp; SET LOCAL row_security = off; SET LOCAL jit = off;
+-- Only triggers get the session's search_path, so that no other user's function can replace one that the script calls.
+CREATE TEMPORARY TABLE foreshadow_session ON COMMIT DROP AS SELECT pg_catalog.current_setting('search_path') AS path;
+
+
+SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL row_security = off; SET LOCAL jit = off;
 SET LOCAL DateStyle = ISO, YMD; SET LOCAL IntervalStyle = postgres; SET LOCAL TimeZone = 'UTC'; SET LOCAL lc_monetary = 'C';
 SET LOCAL extra_float_digits = 3; SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
 

@@ -91,6 +91,12 @@ dependencies (cause, node, reason) AS MATERIALIZED (
     SELECT NULL, node, {{text .Name}} FROM needs WHERE v IN (
       SELECT v FROM (SELECT v, 1 AS n FROM ({{.Child.Now}}) WHERE v IN (SELECT v FROM needs) UNION ALL SELECT v, -1 FROM releases)
       GROUP BY v HAVING sum(n) > 0)
+    {{if .ForeignKey}}
+    -- A child row belongs to the parent row that the script restores, not to another row that has taken its key since.
+    UNION ALL
+    SELECT p.node, c.node, {{text .Name}} FROM child c JOIN parent p ON p.w = c.w
+    WHERE c.w IS DISTINCT FROM c.e AND p.w IS DISTINCT FROM p.e
+    {{end}}
     {{if .Exact}}
     -- A parent row that does not exist now must come from the script.
     UNION ALL
