@@ -147,6 +147,29 @@ func TestReadAsRole(t *testing.T) {
 	}
 }
 
+// TestExplainReleasesSavepoints checks that plans, also failed ones, do not use up the lock table of a long trial.
+func TestExplainReleasesSavepoints(t *testing.T) {
+	t.Parallel()
+	pg, ctx := pgtest.Start(t), within(t)
+	s := &planonly.Server{Conn: pg.Conn(t, "postgres"), Dir: pg.Dir()}
+	var locks int
+	err := s.Try(ctx, nil, func(trial *planonly.Trial) error {
+		for _, sql := range []string{"SELECT 1", "SELECT missing", "SELECT 2"} {
+			if _, err := trial.Explain(ctx, sql); (err != nil) != (sql == "SELECT missing") {
+				t.Errorf("%s: %v", sql, err)
+			}
+		}
+		if _, err := trial.Tx.Exec(ctx, "CREATE TABLE public.written ()"); err != nil {
+			return err
+		}
+		const sql = "SELECT count(*) FROM pg_locks WHERE locktype = 'transactionid' AND pid = pg_backend_pid()"
+		return trial.Tx.QueryRow(ctx, sql).Scan(&locks)
+	})
+	if err != nil || locks != 1 {
+		t.Errorf("%d locks on transaction IDs, want 1: %v", locks, err)
+	}
+}
+
 // TestMask holds that no value of the primary is kept when all are masked, and that what is left can be applied.
 func TestMask(t *testing.T) {
 	t.Parallel()

@@ -88,13 +88,13 @@ func (t *Trial) Install(ctx context.Context, to Statistics) error {
 // Explain returns a statement's generic plan, for a role that may read and write all rows. An error does not abort the
 // transaction.
 func (t *Trial) Explain(ctx context.Context, sql string) (statement.Plan, error) {
-	inner, err := t.Tx.Begin(ctx)
-	if err != nil {
+	if _, err := t.Tx.Exec(ctx, "SAVEPOINT plan"); err != nil {
 		return statement.Plan{}, err
 	}
-	defer func() { _ = inner.Rollback(ctx) }()
+	// Without RELEASE, which pgx omits, the savepoints nest, and the next write takes a lock for each of them.
+	defer func() { _, _ = t.Tx.Exec(ctx, "ROLLBACK TO plan; RELEASE plan") }()
 	var answer []byte
-	if err := inner.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", sql).Scan(&answer); err != nil {
+	if err := t.Tx.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", sql).Scan(&answer); err != nil {
 		return statement.Plan{}, err
 	}
 	return parsePlan(answer)
