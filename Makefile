@@ -5,7 +5,7 @@ BIN := bin/foreshadow
 # A dozen test binaries contain DuckDB, which gold links in less than half of ld's CPU time.
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
-.PHONY: help setup build install dist dist-check test long clients console matrix kubernetes storage monitoring soak queries \
+.PHONY: help setup build install dist dist-check test quick race long clients console matrix kubernetes storage monitoring soak queries \
 	limits patroni regress schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
@@ -33,6 +33,13 @@ test: setup ## run the tests, except those of make long and make clients; RAPID_
 	@echo "not among them: psycopg2, asyncpg, SQLAlchemy, pandas, psqlODBC and node-postgres, which make clients runs"
 	@echo "not among them: the tests on a Kubernetes API server, which make kubernetes runs"
 	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
+
+quick: ## run the tests that need no database, with the race detector
+	@scripts/ci-tests quick
+
+race: setup ## run the tests of the concurrent packages with the race detector
+	@scripts/clients
+	@scripts/ci-tests race
 
 long: setup ## run the slow tests that make test skips; SWITCHES=50 also runs that many switchovers, 20 of them with a fault
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs'
@@ -97,5 +104,5 @@ fmt: ## format the Go code
 golden: setup ## rewrite the golden files from the current output; read the diff before committing it
 	@scripts/golden
 
-ci: ## run the CI steps: the tests, then lint
+ci: ## run the CI steps: the tests, races, faults, the newest PostgreSQL, then lint
 	@.ci/run
