@@ -29,7 +29,7 @@ dist-check: dist ## install, upgrade and remove the package in bare Debian roots
 test: setup ## run the tests, except those of make long and make clients; RAPID_SEED=N selects other random cases
 	@scripts/clients
 	RAPID_SEED=$(or $(RAPID_SEED),1) scripts/in-memory $(GO) test -short -vet=off $(GOLD) -timeout 25m -parallel 4 $(TESTFLAGS) ./...
-	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make long runs"
+	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make ci and make long run"
 	@echo "not among them: psycopg2, asyncpg, SQLAlchemy, pandas, psqlODBC and node-postgres, which make clients runs"
 	@echo "not among them: the tests on a Kubernetes API server, which make kubernetes runs"
 	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
