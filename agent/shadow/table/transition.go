@@ -86,6 +86,15 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 	return tr, h.changes(&tr, s)
 }
 
+// note adds a reason to Note, unless it is there already.
+func (tr *Transition) note(text string) {
+	if tr.Note == "" {
+		tr.Note = text
+	} else if !strings.Contains(tr.Note, text) {
+		tr.Note += ", and " + text
+	}
+}
+
 // textOrReference returns SQL that prints a value as PostgreSQL does. A reference stays as it is, except that an x
 // follows the reference of a bytea.
 func textOrReference(column, typ string) string {
@@ -117,7 +126,7 @@ func (h History) changes(tr *Transition, s Span) (err error) {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "table %q has text that is not valid UTF-8", tr.Relation.Name)
 	}
 	if h.t.Unknown > 0 {
-		tr.Note = "has changes whose large values are not known; check the NULLs in its rows"
+		tr.note("has changes whose large values are not known; check the NULLs in its rows")
 	}
 	var at [2]history.LSN
 	var epochs [2]int
@@ -153,7 +162,7 @@ func (tr *Transition) compare(then *change.Relation, strict bool) error {
 		k := origin(now, c)
 		switch {
 		case k < 0 && !strict:
-			tr.Note = fmt.Sprintf("no longer has the column %q, whose values are not restored", c.Name)
+			tr.note(fmt.Sprintf("no longer has the column %q, whose values are not restored", c.Name))
 		case k < 0, now.Columns[k].TypeOID != c.TypeOID, now.Columns[k].TypMod != c.TypMod,
 			strict && now.Columns[k].Name != c.Name:
 			return sqlerr.New(sqlerr.FeatureNotSupported, "column %q of table %q has been altered or dropped since", c.Name,
