@@ -1,7 +1,12 @@
-SELECT t.series, t.object, t.description, t.last_value AS time_ms, c.last_value AS calls,
-       sum(t.last_value) OVER () AS all_time_ms, t.last_value / nullif(c.last_value, 0) / 1000 AS seconds_per_call
-  FROM foreshadow.series t LEFT JOIN foreshadow.series c ON c.series = 'load.calls:' || t.object
- WHERE starts_with(t.series, 'load.time_ms:')
-   AND t.last_at > (SELECT max(last_at) FROM foreshadow.series WHERE kind = 'load') - interval '1 hour'
- ORDER BY t.object = 'other', t.last_value DESC NULLS LAST, t.series
+WITH recent AS (
+  SELECT split_part(series, ':', 2) AS object,
+         avg(value) FILTER (WHERE starts_with(series, 'load.time_ms:')) AS time_ms,
+         avg(value) FILTER (WHERE starts_with(series, 'load.calls:')) AS calls
+    FROM foreshadow.series_points
+   WHERE (starts_with(series, 'load.time_ms:') OR starts_with(series, 'load.calls:')) AND at > now() - interval '24 hours'
+   GROUP BY 1)
+SELECT s.series, r.object, s.description, time_ms, calls, sum(time_ms) OVER () AS all_time_ms,
+       time_ms / nullif(calls, 0) / 1000 AS seconds_per_call
+  FROM recent r JOIN foreshadow.series s ON s.series = 'load.time_ms:' || r.object
+ ORDER BY r.object = 'other', time_ms DESC NULLS LAST, s.series
  LIMIT 20;
