@@ -3,6 +3,7 @@ package advise
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // width is the length of a line in the column detail, with which a result fits in 160 columns.
-const width = 135
+const width = 134
 
 // rows returns the advice, highest gain first, and then the indexes that failed when measured.
 func (r *run) rows() (rows [][]any) {
@@ -103,8 +104,15 @@ func (e effect) String(unit string) string {
 		}
 		return fmt.Sprintf("%.0f", n)
 	}
-	return fmt.Sprintf("%s %s -> %s: %s", unit, amount(e.before), amount(e.after), strings.Join(strings.Fields(e.q.Text), " "))
+	text := fmt.Sprintf("%s %s -> %s: %s", unit, amount(e.before), amount(e.after), strings.Join(strings.Fields(e.q.Text), " "))
+	if len(text) > width {
+		return beforeConditions.ReplaceAllString(text, "$1 ... WHERE ")
+	}
+	return text
 }
+
+// beforeConditions matches a long select list and its joins, which many statements of an application have in common.
+var beforeConditions = regexp.MustCompile(`^(.{40}).{5,}? WHERE `)
 
 func shorten(text string) string {
 	if runes := []rune(text); len(runes) > width {
