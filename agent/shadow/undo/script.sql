@@ -129,40 +129,53 @@ notes (kind, relation, note) AS (
   FROM totals JOIN relations USING (oid) WHERE oid = {{.OID}} AND events & {{.Events}} <> 0
   {{end}}
 ),
--- A reference to a large value ends with the value's hash and size. The value is written once, in pieces, after the sort.
+-- A reference to a large value ends with the value's hash and size. The value is written once, in pieces.
 pieces AS (
   SELECT reference, unnest(range(0, ('0x' || reference[83:98])::BIGINT, 12000)) AS start
   FROM (SELECT DISTINCT reference FROM (
     SELECT unnest(list_concat(expected, wanted)) AS reference FROM applied WHERE oid IN (0{{range .Changed}}{{if .Large}}, {{.Relation.OID}}{{end}}{{end}}))
     WHERE starts_with(reference, chr(26) || 'foreshadow value '))
-)
-
-SELECT kind, relation, CASE WHEN part <> 6 THEN statement
-  ELSE 'INSERT INTO pg_temp.foreshadow_pieces VALUES (''' || key[19:] || ''', ' || statement || ', ''' ||
-    to_base64(large_bytes(encode(key[:98]))[statement::BIGINT + 1:statement::BIGINT + 12000]) || ''');' END AS statement
-FROM (FROM (
-  SELECT 0 AS part, 'control' AS kind, NULL::VARCHAR AS relation, '' AS key, '-- ' || {{text .Title}} || '.' AS statement
-  {{range $i, $sql := .Begin}} UNION ALL SELECT 1, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
-  UNION ALL
-  SELECT 2, kind, relation, note, 'INSERT INTO pg_temp.foreshadow_warnings VALUES (' || {{.Literal "note"}} || ');' FROM notes
-  UNION ALL
+),
+-- Only a small script is sorted, because a sort needs memory for many rows at once even if it spills to disk.
+sizes AS MATERIALIZED (
+  SELECT coalesce(sum(100 + bytes), 0) < 2e6 AS small, least(1 + max(bytes) // 1000, 256)::UBIGINT AS slices
+  FROM (SELECT list_sum(list_transform(list_concat(expected, wanted, ['']), lambda x: 4 + coalesce(strlen(x), 0))) AS bytes
+    FROM changes)
+),
+-- Each step of an expression keeps its result for a vector of 2,048 rows. A join with slices divides vectors of wide rows.
+slices AS (SELECT slices, unnest(range(slices::BIGINT))::UBIGINT AS slice FROM sizes),
+lines AS NOT MATERIALIZED (
   SELECT 3, 'conflict', relation, key, '-- conflict: ' || literal || ' ' || {{.Literal "key"}} ||
     CASE WHEN conflict THEN ' has changed since'
       WHEN reason IS NULL THEN ' is the old or new version of a row that is left alone'
       ELSE ' would violate ' || {{.Literal "reason"}} END ||
     coalesce('; wanted: ' || left(array_to_string(list_transform(wanted, lambda x: {{.Literal "x"}}), ', '), 1000), '')
-  FROM skipped JOIN names USING (oid)
-  UNION ALL
-  SELECT 4, 'control', relation, '', 'INSERT INTO pg_temp.foreshadow_tables VALUES (' || literal || ', ARRAY[' ||
-    array_to_string(list_transform(columns, lambda x: {{.Literal "x"}}), ', ') || ']::text[], ' || total || ');'
-  FROM totals JOIN names USING (oid)
+  FROM skipped JOIN names USING (oid) JOIN slices ON hash(node, copy) % slices = slice
   UNION ALL
   SELECT 5, CASE WHEN expected IS NULL THEN 'insert' WHEN wanted IS NULL THEN 'delete' ELSE 'update' END, relation, key,
     'INSERT INTO pg_temp.foreshadow_rows VALUES (' || literal || ', ' ||
     coalesce('ARRAY[' || array_to_string(list_transform(expected, lambda x: {{.Literal "x"}}), ', ') || ']', 'NULL') || ', ' ||
     coalesce('ARRAY[' || array_to_string(list_transform(wanted, lambda x: {{.Literal "x"}}), ', ') || ']', 'NULL') ||
     CASE WHEN copy > 1 THEN ', ' || copy ELSE '' END || ');'
-  FROM applied JOIN names USING (oid)
+  FROM applied JOIN names USING (oid) JOIN slices ON hash(node, copy) % slices = slice
   UNION ALL SELECT 6, 'control', NULL, reference, start::VARCHAR FROM pieces
   {{range $i, $sql := .End}} UNION ALL SELECT 7, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
+)
+
+SELECT kind, relation, CASE WHEN part <> 6 THEN statement
+  ELSE 'INSERT INTO pg_temp.foreshadow_pieces VALUES (''' || key[19:] || ''', ' || statement || ', ''' ||
+    to_base64(large_bytes(encode(key[:98]))[statement::BIGINT + 1:statement::BIGINT + 12000]) || ''');' END AS statement
+FROM ((FROM (
+  SELECT 0 AS part, 'control' AS kind, NULL::VARCHAR AS relation, '' AS key, '-- ' || {{text .Title}} || '.' AS statement
+  {{range $i, $sql := .Begin}} UNION ALL SELECT 1, 'control', NULL, printf('%03d', {{$i}}), {{text $sql}}{{end}}
+  UNION ALL
+  SELECT 2, kind, relation, note, 'INSERT INTO pg_temp.foreshadow_warnings VALUES (' || {{.Literal "note"}} || ');' FROM notes
+  UNION ALL
+  SELECT 4, 'control', relation, '', 'INSERT INTO pg_temp.foreshadow_tables VALUES (' || literal || ', ARRAY[' ||
+    array_to_string(list_transform(columns, lambda x: {{.Literal "x"}}), ', ') || ']::text[], ' || total || ');'
+  FROM totals JOIN names USING (oid)
+  UNION ALL FROM lines WHERE (SELECT small FROM sizes)
 ) ORDER BY part, relation, length(key) * (part IN (3, 5))::INTEGER, key)
+  UNION ALL FROM lines WHERE NOT (SELECT small FROM sizes)
+  -- A limit makes DuckDB run the branches of the unions in order and in one thread, whatever query reads the result.
+  LIMIT 1e15)
