@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -57,6 +58,7 @@ func (a *Agent) openSnapshots() (err error) {
 func (a *Agent) openCluster() (err error) {
 	c := a.settings.Cluster
 	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log,
+		Summary: func() json.RawMessage { return a.views.Summary(a.options.Version, a.Addr()) }, // opened later
 		Executor: governance.NewExecutor(governance.ExecutorOptions{Databases: a.databases, Instances: a.instances,
 			Successors: a.successors, Rehearsals: a.rehearser, Snapshots: a.snapshots})}
 	for _, p := range c.Peers {

@@ -23,6 +23,7 @@ const (
 	askIndex = "index" // return the applied index and status
 	askAudit = "audit" // return the hash of audit entry Seq
 	askPage  = "page"  // return archive page Seq, starting at Offset
+	askFleet = "fleet" // exchange summaries
 )
 
 type rpcRequest struct {
@@ -30,8 +31,9 @@ type rpcRequest struct {
 	Entry []byte `json:"entry,omitempty"`
 	Seq   uint64 `json:"seq,omitempty"`
 
-	Offset int  `json:"offset,omitempty"`
-	Relay  bool `json:"relay,omitempty"` // the sender cannot reach the leader; forward the request
+	Offset int           `json:"offset,omitempty"`
+	Relay  bool          `json:"relay,omitempty"` // the sender cannot reach the leader; forward the request
+	Fleet  *fleetMessage `json:"fleet,omitempty"`
 }
 
 // rpcReply is the reply to an RPC. Problem is one of the constants below; Text explains problemBad.
@@ -50,8 +52,9 @@ type rpcReply struct {
 	Leader  string       `json:"leader,omitempty"`
 	Joining bool         `json:"joining,omitempty"` // the responder does not vote yet
 
-	Place    string `json:"place,omitempty"`    // the sender's registered address
-	Stranger bool   `json:"stranger,omitempty"` // the sender is not a member
+	Place    string        `json:"place,omitempty"`    // the sender's registered address
+	Stranger bool          `json:"stranger,omitempty"` // the sender is not a member
+	Fleet    *fleetMessage `json:"fleet,omitempty"`
 }
 
 const (
@@ -85,6 +88,7 @@ type link struct {
 	clock  func() time.Time
 	log    *slog.Logger
 	fsm    *replica
+	fleet  *fleetCache
 	raft   *raftnode.Node
 	opened chan struct{} // closed once raft is set; RPCs can arrive before New returns
 
@@ -318,6 +322,10 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 		return l.auditAt(q.Seq)
 	case askPage:
 		return l.pageChunk(q.Seq, q.Offset)
+	case askFleet:
+		if q.Fleet != nil {
+			return rpcReply{Fleet: l.fleet.serve(from, *q.Fleet, l.raft.Members(), l.pace.uptime())}
+		}
 	}
 	return rpcReply{Problem: problemBad, Text: "unknown question " + q.Ask}
 }

@@ -11,6 +11,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/archive"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 )
@@ -45,6 +47,8 @@ type Options struct {
 	Clock     func() time.Time // default time.Now
 	Heartbeat time.Duration    // 0 means raftnode's default
 	Fatal     func(error)      // ends the process; nil logs and exits
+	// Summary returns what Fleet shows about this agent on all agents. If it is nil, the agent does not report.
+	Summary func() json.RawMessage
 
 	version int                  // advertised state machine version; for tests
 	uptime  func() time.Duration // for tests
@@ -82,7 +86,8 @@ func New(o Options) (*Node, error) {
 	}
 	fsm := newReplica(pages, o.Log)
 	l := &link{id: o.ID, peers: o.Peers, clock: o.Clock, log: o.Log, fsm: fsm, opened: make(chan struct{}),
-		version: o.version, pace: clockExtrapolator{uptime: o.uptime}}
+		version: o.version, pace: clockExtrapolator{uptime: o.uptime},
+		fleet: &fleetCache{own: fleetCursor{Run: randomID()}, entries: map[string]fleetEntry{}}}
 	l.raft, err = raftnode.New(raftnode.Options{
 		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.serveRPC,
 		Log: o.Log, Heartbeat: o.Heartbeat, Fatal: o.Fatal,
@@ -102,6 +107,13 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { (&archiver{link: n.link, pages: n.fsm.pages}).run(ctx) })
 	work.Go(func() { n.link.maintainMembership(ctx) })
 	work.Go(func() { n.link.logMissingLeader(ctx) })
+	if n.opts.Summary != nil {
+		work.Go(func() {
+			for range pace.Every(ctx, reportInterval) {
+				n.link.exchange(ctx, n.opts.Summary())
+			}
+		})
+	}
 	if n.opts.Executor != nil {
 		(&worker{node: n, next: map[uint64]time.Time{}}).run(ctx)
 	}

@@ -27,6 +27,7 @@ import (
 type statusCommand struct {
 	clientFlags
 	Config string        `help:"Settings file (YAML) of an agent on this host, used to find its address." placeholder:"FILE"`
+	Fleet  bool          `help:"List the databases of all agents, by days left. Needs a member of an account."`
 	JSON   bool          `name:"json" help:"Print one JSON object."`
 	Watch  time.Duration `help:"Refresh at this interval until Ctrl-C." placeholder:"5s"`
 }
@@ -101,8 +102,16 @@ func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Se
 		}
 		r.print(t.out, colored)
 	}
-	return min(1, len(r.Attention))
+	return r.exitStatus()
 }
+
+// statusReport is the status of one agent or of the fleet.
+type statusReport interface {
+	print(out io.Writer, colored bool)
+	exitStatus() int
+}
+
+func (r *agentStatus) exitStatus() int { return min(1, len(r.Attention)) }
 
 // colors reports whether out is a terminal with colors enabled.
 func colors(out io.Writer) bool {
@@ -114,7 +123,7 @@ func isTerminal(out io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error) {
+func (c statusCommand) ask(ctx context.Context, t terminal) (statusReport, error) {
 	config, err := c.config(t)
 	if err != nil {
 		return nil, err
@@ -126,6 +135,9 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error
 		return nil, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if c.Fleet {
+		return readFleet(ctx, conn)
+	}
 	return r, r.read(ctx, conn)
 }
 

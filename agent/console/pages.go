@@ -31,6 +31,7 @@ var pages = map[string]page{
 	"GET /db/{database}/risk":             {"risk", riskPage},
 	"POST /db/{database}/risk":            {"risk", riskPage},
 	"GET /db/{database}/audit":            {"audit", nil},
+	"GET /db/{database}/fleet":            {"fleet", nil},
 }
 
 // view is the context of one page.

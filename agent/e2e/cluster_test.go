@@ -49,6 +49,7 @@ func TestClusterLosesItsLeader(t *testing.T) {
 		out, err := builder.psql(t, "analyst", "spring", "-At", "-c", "SELECT count(*) FROM orders")
 		return err == nil && out == rows
 	})
+	checkFleet(t, agents, builder)
 	checkHistories(t, agents, build, model)
 	var stopping sync.WaitGroup
 	for _, a := range agents { // all at once, as when a machine goes down; each must still end cleanly

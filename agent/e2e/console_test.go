@@ -46,6 +46,7 @@ func browse(t *testing.T, d *dev) {
 			"db/shop/series?find=cpu": "host.cpu", "db/shop/": "Findings",
 			"db/shop/chart?series=volume.rows:public.orders": "Expected changes",
 			"db/shop/requests": "Requests", "db/shop/instances": "Predictive instances", "db/shop/audit": "Audit log",
+			"db/shop/fleet": "Days left",
 		} {
 			if page := ask(path, nil); !strings.Contains(page, want) || strings.Contains(page, `class="failure"`) {
 				t.Errorf("%s: %s lacks %q or has a failure:\n%s", login, path, want, page)

@@ -77,6 +77,9 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 			return []any{m.Account, m.Login, m.Person}
 		}),
 		"audit_log":       v.audit,
+		"fleet":           v.fleet(fleetLines),
+		"fleet_findings":  v.fleet(fleetFindingLines),
+		"fleet_instances": v.fleet(fleetInstanceLines),
 		"cluster_members": v.clusterMembers,
 		"instances": private(v.o.Instances.List, func(i orchestrator.Instance) string { return i.Source },
 			func(i orchestrator.Instance, s visibility) []any { return instanceLine(d, i, s) }),

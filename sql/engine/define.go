@@ -131,6 +131,7 @@ func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	default:
 		args.Notice = func(text string) { mirror.notice(sqlerr.Notice("%s", text)) }
 		rows, err = source.Predictor.Function(ctx, u.Function, args)
+		err = d.s.e.redirect(d.s.login, args.Texts["instance"], err)
 	}
 	if err == nil {
 		err = hideTexts(ctx, mirror, f, rows)

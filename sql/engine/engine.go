@@ -53,6 +53,9 @@ type Options struct {
 	MaxCopied    int // bytes copied into PostgreSQL per statement; default 64 MB
 	MaxTemporary int // bytes of temporary tables per session; default 256 MB
 	MaxQueries   int // concurrently computing shadow queries; default two per core
+	// Locate returns a hint with the connection strings of the other agents that have a source or instance, or "".
+	// connecting is set if the client wants a session on it, rather than a statement about it. Locate may be nil.
+	Locate func(name string, connecting bool) string
 }
 
 // Engine creates the SQL sessions of an agent.
@@ -113,6 +116,18 @@ func (e *Engine) instanceExists(ctx context.Context, name string) (bool, error) 
 	return e.o.Instances.Exists(ctx, name)
 }
 
+// redirect adds a hint to the error that a source or instance does not exist, if other agents have it. Only account
+// members may know that. Other errors are returned unchanged.
+func (e *Engine) redirect(login Login, name string, err error) error {
+	connecting := sqlerr.Code(err) == sqlerr.InvalidCatalogName
+	if e.o.Locate != nil && login.Account != "" && (connecting || sqlerr.Code(err) == sqlerr.UndefinedObject) {
+		if hint := e.o.Locate(name, connecting); hint != "" {
+			return sqlerr.From(err).WithHint("%s", hint)
+		}
+	}
+	return err
+}
+
 // loginTimeout is how long a login waits for a cluster leader. It is below most clients' timeouts, so that they
 // receive the error.
 const loginTimeout = 5 * time.Second
@@ -159,8 +174,8 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 		return e.open(ctx, only, login, s)
 	}
 	slices.Sort(databases)
-	return nil, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", name).
-		WithHint("Connect to %s or to a predictive instance by its name.", strings.Join(databases, ", "))
+	return nil, e.redirect(login, name, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", name).
+		WithHint("Connect to %s or to a predictive instance by its name.", strings.Join(databases, ", ")))
 }
 
 // maintenance is the database that psql -l and pgAdmin connect to in order to list the others.

@@ -75,7 +75,7 @@ type proposer struct {
 // propose plans a statement and submits it as a request, which then counts as shown to the session.
 func (s *proposer) propose(ctx context.Context, in Intent, text string) (state.Request, error) {
 	if _, err := s.e.source(in.Source); err != nil {
-		return state.Request{}, err
+		return state.Request{}, s.e.redirect(s.login, in.Source, err)
 	}
 	if err := s.login.mayKnow(ctx, state.Target{Source: in.Source}); err != nil {
 		return state.Request{}, err
@@ -85,6 +85,9 @@ func (s *proposer) propose(ctx context.Context, in Intent, text string) (state.R
 		return state.Request{}, err
 	}
 	p, err := s.e.o.Planner.Plan(ctx, in)
+	if st, ok := in.Statement.(ast.SwitchOver); ok {
+		err = s.e.redirect(s.login, st.Name, err)
+	}
 	if err != nil {
 		return state.Request{}, err
 	}
@@ -196,8 +199,8 @@ func existing(name string, ifExists bool) func(context.Context, *proposer, *Inte
 		if err != nil || known {
 			return false, err
 		}
-		return skipped(s.mirror, ifExists,
-			sqlerr.New(sqlerr.UndefinedObject, "predictive instance \"%s\" does not exist", name))
+		missing := sqlerr.New(sqlerr.UndefinedObject, "predictive instance \"%s\" does not exist", name)
+		return skipped(s.mirror, ifExists, sqlerr.From(s.e.redirect(s.login, name, missing)))
 	}
 }
 
@@ -206,7 +209,7 @@ func skipped(mirror *backend, allowed bool, e *sqlerr.Error) (skip bool, err err
 	if !allowed {
 		return false, e
 	}
-	mirror.notice(sqlerr.Notice("%s, skipping", e.Message))
+	mirror.notice(sqlerr.Notice("%s, skipping", e.Message).WithHint("%s", e.Hint))
 	return true, nil
 }
 
@@ -234,7 +237,7 @@ func deactivateInstances(st ast.ActivateInstances) handler {
 	return immediate("DEACTIVATE PREDICTIVE INSTANCES", func(ctx context.Context, s *querySession) error {
 		source, err := s.e.source(cmp.Or(st.Source, s.source.Name))
 		if err != nil {
-			return err
+			return s.e.redirect(s.login, st.Source, err)
 		}
 		return s.e.o.Governance.Deactivate(ctx, s.login.Name, source.Name)
 	})

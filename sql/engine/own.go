@@ -109,14 +109,14 @@ func handlerOf(st ast.Statement) handler {
 	case ast.SetPassword:
 		return setPassword(st)
 	case ast.RunLoad:
-		return rehearsal("RUN LOAD", "rehearsal_statements", st, st.Duration)
+		return rehearsal("RUN LOAD", "rehearsal_statements", st, st.Name, st.Duration)
 	case ast.RunDrill:
-		return rehearsal("RUN DRILL", "rehearsal_steps", st, "")
+		return rehearsal("RUN DRILL", "rehearsal_steps", st, st.Name, "")
 	case ast.Advise:
 		return advice(st)
 	case ast.TestRelease:
 		if st.Horizon == "" {
-			return rehearsal(st.Tag(), "rehearsal_steps", st, "")
+			return rehearsal(st.Tag(), "rehearsal_steps", st, st.Name, "")
 		}
 		return releaseInstance(st)
 	case ast.GrantTest:

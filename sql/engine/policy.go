@@ -161,7 +161,7 @@ func (s *proposer) evaluate(ctx context.Context, in *Intent) (err error) {
 	case ast.CreateInstance:
 		in.Source = cmp.Or(st.Source, in.Source)
 		if _, err := s.e.source(in.Source); err != nil {
-			return err
+			return s.e.redirect(s.login, in.Source, err)
 		}
 		return s.evaluateInstance(ctx, st, in)
 	case ast.CreateSnapshot:

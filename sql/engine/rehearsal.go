@@ -11,7 +11,7 @@ import (
 )
 
 // rehearsal returns the handler of a test on an instance. Its result is the new report's rows of the given relation.
-func rehearsal(tag, relation string, st ast.Statement, duration string) handler {
+func rehearsal(tag, relation string, st ast.Statement, instance, duration string) handler {
 	var fields []result.Field
 	for _, c := range catalog.RelationNamed(relation).Columns {
 		fields = append(fields, column(c.Name, c.OID(), types.Of(c.OID(), -1).Size))
@@ -37,13 +37,13 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 					}
 				}
 			}
-			return outcome{tag: tag, rows: rows}, err
+			return outcome{tag: tag, rows: rows}, s.e.redirect(s.login, instance, err)
 		}}
 }
 
 // advice returns the handler of ADVISE. Only account members may run it, so no column is hidden.
 func advice(st ast.Advise) handler {
-	h := rehearsal("ADVISE", "rehearsal_steps", st, "")
+	h := rehearsal("ADVISE", "rehearsal_steps", st, st.Name, "")
 	h.fields = []result.Field{column("advice", types.Int8, 8), column("item", types.Text, -1), column("detail", types.Text, -1)}
 	return h
 }

@@ -1,6 +1,6 @@
 // Package sqlerr builds user-facing errors with PostgreSQL's fields: SQLSTATE, message, detail, hint and position. Only
-// pgwire converts them to protocol messages. Their texts must not contain passwords, connection strings or statement
-// parameters.
+// pgwire converts them to protocol messages. Their texts must not contain passwords, statement parameters or the
+// connection string of the primary.
 package sqlerr
 
 import (
