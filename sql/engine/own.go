@@ -57,6 +57,8 @@ func (rule timeoutRule) apply(ctx context.Context, mirror *backend) (context.Con
 }
 
 // handlerOf returns a statement's handler. gochecksumtype reports missing cases.
+//
+//nolint:funlen // The check for missing cases needs a single switch.
 func handlerOf(st ast.Statement) handler {
 	switch st := st.(type) {
 	case ast.InitializeModel:
