@@ -213,7 +213,7 @@ approved() {
 }
 
 step_rehearse() {
-  headline "7. Rehearsals: which plans will flip, how much load it bears, and whether the next release blocks anybody"
+  headline "7. Rehearsals: which plans will flip, how much load the instance sustains, and whether the next release blocks the application"
   until_true 120 "the policy has acted" policy_has_acted
   explain "Meanwhile the policy has acted, without anybody:"
   show alice shop "SELECT cause, outcome, ended_at - at AS took, detail FROM foreshadow.policy_runs"

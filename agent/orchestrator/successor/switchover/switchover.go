@@ -65,7 +65,7 @@ type Options struct {
 
 // ErrUndecided is wrapped by errors of Execute and Recover if the switchover is neither complete nor rolled back. The
 // caller must retry.
-var ErrUndecided = errors.New("the switch is neither done nor undone yet")
+var ErrUndecided = errors.New("the switchover has been neither completed nor rolled back yet")
 
 // Switcher performs switchovers, one at a time.
 type Switcher struct {
