@@ -185,9 +185,9 @@ func (n Snapshotter) Prove(
 		if err != nil {
 			return err
 		}
-		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Folder, report)
+		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Directory, report)
 	case ast.ExportAudit:
-		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Folder, report)
+		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Directory, report)
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%T proves nothing", st)
 }

@@ -1,6 +1,6 @@
 package ast
 
 // ExportAudit is EXPORT AUDIT TO 'directory'.
-type ExportAudit struct{ Folder string }
+type ExportAudit struct{ Directory string }
 
 func (ExportAudit) statement() {}

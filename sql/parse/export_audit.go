@@ -4,5 +4,5 @@ import "foreshadow/sql/ast"
 
 func exportAudit(p *reader) ast.Statement {
 	p.expect("to")
-	return ast.ExportAudit{Folder: p.text()}
+	return ast.ExportAudit{Directory: p.text()}
 }

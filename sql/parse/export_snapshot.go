@@ -5,6 +5,6 @@ import "foreshadow/sql/ast"
 func exportSnapshot(p *reader) ast.Statement {
 	s := ast.ExportSnapshot{Name: p.name()}
 	p.expect("to")
-	s.Folder = p.text()
+	s.Directory = p.text()
 	return s
 }
