@@ -3,6 +3,7 @@ package conninfo
 import (
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -31,11 +32,12 @@ func OpenReader(ctx context.Context, dsn string, settings Settings) (*Reader, er
 	return &Reader{conn, local.sql(false, true)}, nil
 }
 
-// Query sends the settings and the query as one batch, which the server runs as one transaction.
+// Query sends the settings and the query as one batch, which the server runs as one transaction. Both carry
+// the mark Own, because a report may run under any role.
 func (r *Reader) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	var batch pgx.Batch
-	batch.Queue(r.setup)
-	batch.Queue(sql, args...)
+	batch.Queue(r.setup + " " + Own)
+	batch.Queue(strings.TrimRight(sql, "; \n")+"\n"+Own, args...)
 	results := r.conn.SendBatch(ctx, &batch)
 	_, _ = results.Exec() // Query returns the same error
 	rows, err := results.Query()

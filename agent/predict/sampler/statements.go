@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -63,6 +63,10 @@ const (
 	maxTexts     = 16 << 20
 	textsBackoff = 24 * time.Hour
 )
+
+// ownText matches Foreshadow's statements under any role: those with the mark, and those of undo and redo scripts. The
+// latter are recognized by their temporary tables, because clients may remove comments from a script.
+var ownText = regexp.MustCompile(regexp.QuoteMeta(conninfo.Own) + `|(pg_temp\.|TEMPORARY (TABLE|VIEW) )foreshadow_`)
 
 // score is a statement's execution time and calls, decayed with half-lives of six minutes and one week.
 type score struct{ recent, lasting float64 }
@@ -226,7 +230,7 @@ func (st *statements) learnTexts(ctx context.Context, conn *pgx.Conn, schema str
 		return err
 	}
 	for _, id := range unknown {
-		if st.texts[id] = sanitize(texts[id]); strings.Contains(texts[id], conninfo.Own) {
+		if st.texts[id] = sanitize(texts[id]); ownText.MatchString(texts[id]) {
 			st.texts[id] = series.OwnStatement
 		}
 	}

@@ -2,6 +2,9 @@ package sampler
 
 import (
 	"fmt"
+	"maps"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/forecast/series"
 )
 
 func newStatements(top int) *statements {
@@ -235,5 +241,45 @@ func TestOwnStatements(t *testing.T) {
 		if u := s.Usage(); len(u) != 2 || u[0].Role != "postgres" || u[0].Calls != 1 {
 			t.Errorf("as %s, the usage is %+v", role, u)
 		}
+	}
+}
+
+// TestReportsAndScriptsAreNotLoad holds that the statements of a report and of an undo script are recognized under the
+// application's role.
+func TestReportsAndScriptsAreNotLoad(t *testing.T) {
+	t.Parallel()
+	pg, ctx := pgtest.Start(t), t.Context()
+	pg.Exec(t, "postgres", "CREATE EXTENSION pg_stat_statements; CREATE ROLE app LOGIN")
+	reader, err := conninfo.OpenReader(ctx, pg.DSN("app", "postgres"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	for _, sql := range []string{"SELECT count(*) FROM pg_class;\n", "SELECT count(*) FROM pg_type -- all"} {
+		if err := reader.QueryRow(ctx, sql).Scan(new(int)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := "SELECT 42;"
+	for _, name := range []string{"begin.sql", "apply.sql"} {
+		text, err := os.ReadFile("../../shadow/undo/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		script += strings.Replace(string(text), "{{.}};", catalog.ColumnsSQL+
+			"; INSERT INTO pg_temp.foreshadow_warnings VALUES ('none');", 1)
+	}
+	if _, err := reader.PgConn().Exec(ctx, script).ReadAll(); err != nil {
+		t.Fatal(err)
+	}
+	conn, st := pg.Conn(t, "postgres"), newStatements(100)
+	all, err := catalog.Map[int64, bool](ctx, conn, "SELECT queryid, true FROM pg_stat_statements "+
+		"WHERE userid = 'app'::regrole AND query !~ '^(BEGIN|COMMIT|SET LOCAL)'")
+	if err == nil {
+		err = st.learnTexts(ctx, conn, "public", all, time.Now())
+	}
+	load := slices.DeleteFunc(slices.Collect(maps.Values(st.texts)), func(s string) bool { return s == series.OwnStatement })
+	if err != nil || len(all) < 10 || !slices.Equal(load, []string{"SELECT $1"}) {
+		t.Errorf("of %d statements, the load is %q: %v", len(all), load, err)
 	}
 }
