@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/agent/shadow/undo"
@@ -336,8 +337,9 @@ func (r Rehearser) Rehearse(
 	return rehearsalSteps(*p), verdict(p), nil
 }
 
+// verdict returns the notice of a test, in lines that fit 160 columns together with psql's prefix.
 func verdict(p *rehearse.Report) string {
-	return fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason)
+	return findings.Wrap(150, " ", fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason))[1:]
 }
 
 // redactReport removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may

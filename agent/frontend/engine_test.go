@@ -1,0 +1,22 @@
+package frontend
+
+import (
+	"strings"
+	"testing"
+
+	"foreshadow/agent/orchestrator/rehearse"
+)
+
+func TestVerdictIsWrapped(t *testing.T) {
+	t.Parallel()
+	reason := strings.Repeat("no query got slower; ", 20) + "no call was blocked"
+	got := verdict(&rehearse.Report{ID: 7, Verdict: rehearse.Pass, Reason: reason})
+	if strings.ReplaceAll(got, "\n", "") != "rehearsal 7: pass: "+reason {
+		t.Errorf("the words changed: %q", got)
+	}
+	for line := range strings.SplitSeq("NOTICE:  "+got, "\n") {
+		if len(line) > 160 {
+			t.Errorf("%d columns: %s", len(line), line)
+		}
+	}
+}
