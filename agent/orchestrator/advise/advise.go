@@ -6,6 +6,7 @@ package advise
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/planonly"
@@ -103,7 +105,7 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 	}
 	step, end := a.Instances.Track("advice", instance)
 	r.step = step
-	err = a.Instances.WithDiskGuard(ctx, func(ctx context.Context) error { return r.run(ctx, instance, params) })
+	err = a.Instances.WithDiskGuard(ctx, func(ctx context.Context) error { return userError(r.run(ctx, instance, params)) })
 	if ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
@@ -111,6 +113,14 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 		return nil, "", err
 	}
 	return r.rows(), r.summary(), nil
+}
+
+// userError passes on an error of the copy with its SQLSTATE, and without the severity that the driver adds to its text.
+func userError(err error) error {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && sqlerr.Code(err) == sqlerr.Internal {
+		return sqlerr.New(e.Code, "could not compute index advice: %s", e.Message).WithHint("%s", e.Hint)
+	}
+	return err
 }
 
 func (r *run) run(ctx context.Context, instance string, params map[string]string) (err error) {

@@ -1,8 +1,13 @@
 package advise
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/sqlerr"
 )
 
 func TestLongStatementsShowConditions(t *testing.T) {
@@ -16,5 +21,12 @@ func TestLongStatementsShowConditions(t *testing.T) {
 		if got := shorten(effect{q, 9, 3}.String("buffers")); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestErrorsDoNotRepeatTheSeverity(t *testing.T) {
+	err := fmt.Errorf("build: %w", &pgconn.PgError{Severity: "ERROR", Code: sqlerr.OutOfMemory, Message: "out of memory"})
+	if e := sqlerr.From(userError(err)); e.Code != sqlerr.OutOfMemory || e.Message != "could not compute index advice: out of memory" {
+		t.Errorf("got %v", e)
 	}
 }
