@@ -118,7 +118,7 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, err
 // lease returns a Lease for a running server. The caller sets Release.
 func lease(c *InstanceConfig, running server) *inside.Lease {
 	l := &inside.Lease{Name: c.Name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
-		Empty: c.DataSeed.Fidelity == fidelityPlan}
+		Empty: c.DataSeed.Fidelity == fidelityPlan, Memory: c.InstanceSize.Memory}
 	switch s := running.(type) {
 	case *local.Server:
 		l.Server, l.SocketDir, l.PID = s.Server, s.SocketDir(), s.PID()

@@ -100,6 +100,7 @@ type Lease struct {
 	Horizon      time.Time // zero unless the instance is of a future time
 	Load         float64   // factor on the forecast load
 	Empty        bool      // plan-only instance without rows
+	Memory       int64     // in bytes
 	SocketDir    string    // local servers only
 	PID          int       // postmaster; local servers only
 	Release      func()

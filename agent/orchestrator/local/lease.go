@@ -26,7 +26,7 @@ type Lease struct {
 // Use returns the backend-independent part of the lease.
 func (l *Lease) Use() *inside.Lease {
 	return &inside.Lease{Server: l.Server.Server, Name: l.Name, Source: l.Source, Horizon: l.Horizon, Load: l.Load,
-		Empty: l.Empty, SocketDir: l.SocketDir(), PID: l.PID(), Release: l.Release}
+		Empty: l.Empty, Memory: l.Memory, SocketDir: l.SocketDir(), PID: l.PID(), Release: l.Release}
 }
 
 // SocketDir is the host to connect to.

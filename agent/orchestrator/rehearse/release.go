@@ -114,6 +114,11 @@ func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error)
 
 func (t *release) run(ctx context.Context) (err error) {
 	instances := t.runner.opts.Instances
+	if t.script == nil {
+		if err := t.checkInstance(ctx); err != nil {
+			return err
+		}
+	}
 	t.step("copy", 0, 2, "copies")
 	if t.candidate, err = instances.Copy(ctx, t.report.Instance); err != nil {
 		return err

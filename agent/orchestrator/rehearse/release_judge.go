@@ -94,7 +94,7 @@ func (t *release) verdict() (verdict, reason string) {
 		return Unknown, fmt.Sprintf("%s ran, but no statement was called %d times in each run of the load",
 			t.subject, minCalls)
 	case t.projection.unexecutedShare(t.runs[0].report) > 0.5:
-		return Unknown, t.subject + " ran, but more than half of the load could not"
+		return Unknown, t.subject + " ran, but more than half of the load failed or could not run"
 	case t.report.Fidelity.inconclusiveReason() != "":
 		return Unknown, t.subject + " ran, but " + t.report.Fidelity.inconclusiveReason()
 	case t.script == nil:

@@ -52,22 +52,42 @@ func (t *release) findUpgrade() error {
 	return nil
 }
 
-// checkCandidate rejects a change that does not suit the instance, before any load runs.
-func (t *release) checkCandidate(ctx context.Context) error {
-	c := t.candidate
-	switch {
-	case t.Upgrade != 0 && t.Upgrade <= c.Version():
-		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", c.Name, c.Version()).
-			WithHint("Name a later version. New instances run the primary's version if it is installed, unless pg-bin is set.")
-	case c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.Settings["default_statistics_target"] != ""):
-		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
-			WithHint("Create an instance with fidelity = full.")
-	case t.Upgrade != 0:
-		return nil
+// checkInstance rejects a version or a setting that does not suit the instance, before anything is copied.
+func (t *release) checkInstance(ctx context.Context) error {
+	l, err := t.runner.opts.Instances.Use(ctx, t.Instance)
+	if err != nil {
+		return err
 	}
-	problems, err := ownerRows[struct{ Message, Hint string }](ctx, c, sqlFile("settings_check"), t.Settings, c.Memory)
+	defer l.Release()
+	conn, err := l.Connect(ctx, l.Name)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var major int
+	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int / 10000").Scan(&major); err != nil {
+		return err
+	}
+	if t.Upgrade != 0 && t.Upgrade <= major {
+		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", l.Name, major).
+			WithHint("Name a later version. New instances run the primary's version if it is installed, unless pg-bin is set.")
+	}
+	if _, err := conn.Exec(ctx, sqlFile("settings_try"), t.Settings); err != nil {
+		return userError(err)
+	}
+	problems, err := queryRows[struct{ Message, Hint string }](ctx, conn, sqlFile("settings_check"), t.Settings, l.Memory)
 	if len(problems) > 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "%s", problems[0].Message).WithHint("%s", problems[0].Hint)
+	}
+	return userError(err)
+}
+
+// checkCandidate makes the checks that need the copy, before any load runs.
+func (t *release) checkCandidate(ctx context.Context) (err error) {
+	c := t.candidate
+	if c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.Settings["default_statistics_target"] != "") {
+		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
+			WithHint("Create an instance with fidelity = full.")
 	}
 	for name, value := range t.Settings { // ALTER SYSTEM checks the value, which has no effect before the restart
 		if err == nil {

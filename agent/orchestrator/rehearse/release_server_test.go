@@ -76,10 +76,31 @@ func TestSettings(t *testing.T) {
 		"unrecognized configuration":         {"enable_nothing": "on"},
 		"requires a Boolean value":           {"jit": "on'\narchive_command = 'x"},
 		`"max_connections": "100000"`:        {"max_connections": "100000"},
+		`"work_mem": "lots"`:                 {"work_mem": "lots"},
+		`"shared_buffers": "lots"`:           {"shared_buffers": "lots"},
+		`"wal_buffers": "0x3ffff"`:           {"wal_buffers": "0x3ffff"},
+		`"fsync": "maybe"`:                   {"fsync": "maybe"},
+		`"wal_level": "most"`:                {"wal_level": "most"},
+		`"checkpoint_timeout": "1"`:          {"checkpoint_timeout": "1"},
+		`"max_wal_size": "1h"`:               {"max_wal_size": "1h"},
 	} {
 		if _, err := test(s, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v", s, err)
 		}
+	}
+	major := i.server.Version()
+	same := &release{ReleaseRequest: ReleaseRequest{Instance: "next", Upgrade: major}, runner: r}
+	if err := same.run(t.Context()); err == nil || !strings.Contains(err.Error(), "already runs PostgreSQL") {
+		t.Errorf("an upgrade to version %d: %v", major, err)
+	}
+	if n := i.copies.Load(); n != 0 {
+		t.Errorf("the refused tests made %d copies", n)
+	}
+	valid := &release{runner: r, ReleaseRequest: ReleaseRequest{Settings: settings{"work_mem": "65536B", "fsync": "Off",
+		"wal_buffers": "-1", "checkpoint_timeout": "1.5 min", "huge_pages": "false", "random_page_cost": "1.1",
+		"timezone": "Asia/Tokyo", "default_transaction_isolation": "repeatable read", "statement_timeout": "1"}}}
+	if err := valid.checkInstance(t.Context()); err != nil {
+		t.Errorf("valid settings: %v", err)
 	}
 
 	p, err := test(settings{"shared_buffers": "32MB", "enable_indexscan": "off", "Bytea_Output": "escape"}, `

@@ -72,7 +72,7 @@ func (i *testInstance) options(name string) local.Options {
 
 // Use gives the instance itself.
 func (i *testInstance) Use(context.Context, string) (*inside.Lease, error) {
-	return (&local.Lease{Server: i.server, Name: "next", Source: "shop", Release: func() {}}).Use(), nil
+	return (&local.Lease{Server: i.server, Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {}}).Use(), nil
 }
 
 // Copy gives a copy.
@@ -131,7 +131,7 @@ func TestRelease(t *testing.T) {
 			"ALTER TABLE orders ADD CHECK (total % 2 = 0) NOT VALID", Fail, "fails after the migration, in ",
 			"ACCESS EXCLUSIVE on public.orders", 0},
 		{"failed before", "60/s: SELECT 1 / (id - id) FROM orders WHERE id = $1", "ALTER TABLE customers ADD x int", Unknown,
-			"more than half of the load could not", "ACCESS EXCLUSIVE on public.customers", 0},
+			"more than half of the load failed or could not run", "ACCESS EXCLUSIVE on public.customers", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			params := map[string]string{"duration": "400ms", "max_block": "500ms"}
