@@ -265,6 +265,12 @@ func (u *undoer) refusals(t *testing.T) {
 		u.expect(t, u.agent, undo(args), want)
 	}
 	u.expect(t, u.agent, "SELECT * FROM foreshadow.redo()", "42704")
+	u.expect(t, u.agent, undo("NULL"), "22023 argument xid must not be NULL")
+	early := u.value(t, "SELECT quote_literal(clock_timestamp())")
+	first, last, _ := strings.Cut(u.during(t, "INSERT INTO tally VALUES (99)"), ", ")
+	u.expect(t, u.agent, undo("'now', "+first), "22023 the range ends before it begins")
+	u.expect(t, u.agent, undo(last+", "+early), "22023 the range ends before it begins")
+	u.expect(t, u.agent, undo(last+", 'now'"), "0")
 
 	deleted := u.during(t, "DELETE FROM notes WHERE id = 2")
 	u.do(t, "ALTER TABLE notes ADD tag text DEFAULT 'none'; ALTER TABLE notes RENAME body TO words; UPDATE notes SET tag = 'one'")

@@ -59,6 +59,13 @@ func resolveCommits(log table.Log, r *history.Script) (err error) {
 	case r.To.Time.IsZero() && r.To.LSN > log.End():
 		return sqlerr.New(sqlerr.SnapshotTooOld, "position %s has not been captured yet", r.To.LSN).
 			WithDetail("The last captured position is %s.", log.End())
+	case r.From.LSN > r.To.LSN: // a position may follow the last commit of a later time, but not a commit after that time
+		rows, err = log.Read("SELECT 1 FROM log WHERE lsn > $1 AND lsn <= $2 AND commit_time > $3 LIMIT 1",
+			uint64(r.To.LSN), uint64(r.From.LSN), r.To.Time)
+		if len(rows) > 0 {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "the range ends before it begins").WithHint("Give the earlier time first.")
+		}
+		return err
 	default:
 		return nil
 	}

@@ -57,7 +57,7 @@ func (l timeline) scriptRange(ctx context.Context, start, end string) (from, to 
 			return from, to, err
 		}
 	}
-	backward := from.LSN > to.LSN && from.Time.IsZero() == to.Time.IsZero() || !to.Time.IsZero() && from.Time.After(to.Time)
+	backward := from.LSN > to.LSN && to.Time.IsZero() || !to.Time.IsZero() && from.Time.After(to.Time)
 	if backward || to == (history.AsOf{}) {
 		err = sqlerr.New(sqlerr.InvalidParameterValue, "the range ends before it begins").WithHint("Give the earlier time first.")
 	}

@@ -11,6 +11,7 @@ import (
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
 
@@ -90,7 +91,9 @@ func (c *constants) argument(n *pg.Node, p catalog.Param) *string {
 		sql, oid = "pg_catalog.to_json((SELECT "+text+")) #>> '{}'", types.Text
 	}
 	v := c.add(sql, oid)
-	refuseIf(v == nil && !c.pending(), location(n), "arguments of this function must not be NULL")
+	if v == nil && !c.pending() {
+		raise(sqlerr.InvalidParameterValue, "argument "+p.Name+" must not be NULL")
+	}
 	return v
 }
 
