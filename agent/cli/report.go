@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"foreshadow/agent/postgres/conninfo"
@@ -85,6 +86,8 @@ func (c reportCommand) print(r *report.Report, t terminal) error {
 	for _, f := range r.Findings {
 		if f.Object == c.Fix || findings.Wrap(math.MaxInt, "", f.Object) == c.Fix { // as the text format prints it
 			_, err = fmt.Fprintln(t.out, f.Fix)
+		} else if err != nil && strings.HasSuffix(f.Object, "."+c.Fix) {
+			err = fmt.Errorf("%w; did you mean %q?", err, f.Object)
 		}
 	}
 	return err

@@ -12,7 +12,10 @@ func TestReportStatus(t *testing.T) {
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE ROLE nobody LOGIN; CREATE TABLE t (day date) PARTITION BY RANGE (day); "+
 		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (current_date - 20) TO (current_date + 20)")
-	dsn := pg.DSN("postgres", "postgres")
+	pg.Exec(t, "postgres", "CREATE DATABASE restarted")
+	pg.Exec(t, "restarted", `CREATE TABLE unused (id serial PRIMARY KEY); CREATE TABLE users (id serial PRIMARY KEY);
+		ALTER SEQUENCE users_id_seq RESTART 2140000000; CREATE SEQUENCE "Odd %s" AS integer START 2140000000`)
+	dsn, restarted := pg.DSN("postgres", "postgres"), pg.DSN("postgres", "restarted")
 	for _, c := range []struct {
 		flags []string
 		code  int
@@ -23,6 +26,10 @@ func TestReportStatus(t *testing.T) {
 		{[]string{"--fail-within", "1 week", "--format", "json"}, 0, `"severity": "critical"`},
 		{[]string{"--fail-within", "1 week", "--source", pg.DSN("nobody", "postgres")}, 2, "may not read"},
 		{[]string{"--fix", "public.t.day"}, 0, "ATTACH PARTITION"},
+		{[]string{"--fix", "t.day"}, 2, `did you mean "public.t.day"?`},
+		{[]string{"--source", restarted, "--fix", "public.users.id"}, 0, "bigint"},
+		{[]string{"--source", restarted, "--fix", "public.Odd %s"}, 0, "bigint"},
+		{[]string{"--source", restarted, "--fix", "public.unused.id"}, 2, "no finding"},
 		{[]string{"--fix", "nothing"}, 2, "no finding"},
 		{[]string{"--fail-within", "soon"}, 2, "not a time"},
 		{[]string{"--disk-size", "large"}, 2, "not a size"},

@@ -54,7 +54,11 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 			fmt.Fprintf(out, "  %s: %s\n", sanitize(d.Name, 40), sanitize(*d.Message, 300))
 		}
 	}
-	fmt.Fprintf(out, "  %s free on the agent's disk, %d clients connected\n", units.Size(r.FreeBytes), r.Clients)
+	clients := "clients"
+	if r.Clients == 1 {
+		clients = "client"
+	}
+	fmt.Fprintf(out, "  %s free on the agent's disk, %d %s connected\n", units.Size(r.FreeBytes), r.Clients, clients)
 	table("Findings (foreshadow.findings has the fixes)", r.findingLines())
 	table("Requests that wait", r.requestLines())
 	table("Predictive instances", lines(r.Instances, func(i instanceStatus) []string {

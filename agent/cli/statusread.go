@@ -147,11 +147,10 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 		{rows(&r.Databases), "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"},
 		{rows(&r.Findings), "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings " +
 			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"},
-		{rows(&r.Limits), "SELECT limit_kind, object, p10, p50 FROM foreshadow.limits_forecast " +
-			"WHERE run_id = (SELECT max(run_id) FROM foreshadow.limits_forecast) AND p10 IS NOT NULL ORDER BY p10, object LIMIT 5"},
-		{rows(&r.coverage), "SELECT current_database()::text, count(*) FROM foreshadow.limits_forecast " +
-			"WHERE run_id = (SELECT max(run_id) FROM foreshadow.limits_forecast) AND p10 IS NULL " +
-			"AND (note LIKE '%too little history%' OR note = 'no values')"},
+		{rows(&r.Limits), "SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits " +
+			"WHERE p10 IS NOT NULL ORDER BY p10, object LIMIT 5"},
+		{rows(&r.coverage), "SELECT current_database()::text, count(*) FROM foreshadow.latest_limits " +
+			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"},
 		{rows(&r.gaps), "SELECT source, reason FROM foreshadow.capture_gaps " +
 			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"},
 		{rows(&r.Requests), "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests " +

@@ -9,7 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/forecast"
 )
 
 // TestAging checks that the change history decides from which age rows count as old.
@@ -34,5 +36,19 @@ func TestAging(t *testing.T) {
 	if len(got) != 1 || got[0].ChangedDays != 94 || got[0].WatchedDays != 60 || got[0].KeepDays != 150 ||
 		math.Abs(got[0].OldBytes-450e6) > 2e6 || math.Abs(got[0].Daily-1e6) > 2e4 {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestSummariesOfLoadLimits(t *testing.T) {
+	t.Parallel()
+	for want, l := range map[string]forecast.Limit{
+		"The primary's host runs out of CPU capacity around 2026-11-04.": {Kind: "cpu", P10: noon, P50: noon.Add(2 * day)},
+		"The primary's host runs out of memory now.":                     {Kind: "memory", P10: noon, P50: noon},
+		"The server runs out of connections, possibly today.":            {Kind: "connections", P10: noon},
+	} {
+		list := findings.Find(t.Context(), nil, findings.Input{At: noon, Limits: []forecast.Limit{l}})
+		if len(list.Findings) != 1 || list.Findings[0].Summary != want {
+			t.Errorf("want %q in %+v", want, list)
+		}
 	}
 }

@@ -10,6 +10,9 @@ import (
 	"foreshadow/forecast/series"
 )
 
+// nearlyFull is the share of free space below which a disk keeps its early date even without a history.
+const nearlyFull = 0.05
+
 // disk forecasts when the primary's disk will be full. It uses the history of free space or, if that is too short and
 // there are no separate tablespace disks, the growth of all tables.
 func (b *bounds) disk() error {
@@ -23,6 +26,10 @@ func (b *bounds) disk() error {
 	if err == nil && l.Note == tooLittle && !slices.ContainsFunc(b.samples.ids(), ofTablespace) {
 		s := b.filled(total - free)
 		l, err = b.reach(ask, s, max(minDays, len(s.Values)), total-free)
+		// A few days give so wide an interval that an early date without a median means nothing.
+		if len(s.Values) < minDays && l.Note == limits.Unlikely && free > nearlyFull*total {
+			l.P10, l.Note = time.Time{}, tooLittle
+		}
 	}
 	b.found = append(b.found, l)
 	return err
@@ -115,6 +122,9 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 		var near *forecast.Result
 		if g.Kind == "connections" {
 			near = resultOf(loads, g.series)
+		}
+		if near != nil && near.Model == modelFew && now < nearlyUsed*g.Max { // its interval is a multiple of the present use
+			near = nil
 		}
 		l, err := b.busy(g.Resource, g.series, now, near)
 		if err != nil {

@@ -189,3 +189,22 @@ func TestNightlyTransactions(t *testing.T) {
 		}
 	}
 }
+
+// TestLimitsWithoutHistory checks that a new agent dates a limit only if the present use is near it.
+func TestLimitsWithoutHistory(t *testing.T) {
+	t.Parallel()
+	for _, used := range []float64{30, 70, 96} {
+		f := &fake{now: noon}
+		f.table("steady", 1000)
+		f.sample("volume.heap_bytes:public.steady", 0, 1e6)
+		f.sample("db.connections", 0, used)
+		f.sample("db.max_connections", 0, 100)
+		f.sample("host.disk_free", 0, (100-used)*1e9)
+		f.sample("host.disk_total", 0, 100e9)
+		for _, kind := range []string{"connections", "disk"} {
+			if l := limitOf(t, f, kind); l.P10.IsZero() != (used < 96) {
+				t.Errorf("with %v%% in use: %+v", used, l)
+			}
+		}
+	}
+}

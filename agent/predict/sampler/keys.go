@@ -59,7 +59,8 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	for _, k := range keys {
 		name := k.name()
 		found := s.found[name]
-		if k.Primary && (k.last == nil || k.Sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
+		wanted := k.Primary && (k.last == nil || k.Sequence != 0) || k.last == nil && k.Sequence != 0
+		if wanted && b.at.Sub(found.at) >= lookupInterval &&
 			failed == nil && left > 0 && time.Since(start) < s.lookupTime {
 			left--
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
@@ -113,12 +114,32 @@ func (s *Sampler) readSequences(ctx context.Context, keys []key) error {
 func (s *Sampler) lookUp(ctx context.Context, k *key, at time.Time) (lookUp, error) {
 	found := lookUp{at: at}
 	var err error
-	if k.last == nil {
-		found.last, err = s.queryKey(ctx, k, "SELECT max(%s)::float8 FROM %s")
-	} else {
+	if k.last != nil {
 		found.taken, err = s.lookAhead(ctx, k)
+		return found, err
+	}
+	if k.Primary {
+		found.last, err = s.queryKey(ctx, k, "SELECT max(%s)::float8 FROM %s")
+	}
+	if err != nil || k.Sequence == 0 {
+		return found, err
+	}
+	next, err := s.restartValue(ctx, k)
+	if next != nil && (found.last == nil || (*next > *found.last) == (k.Increment > 0)) {
+		found.last = next
 	}
 	return found, err
+}
+
+// restartValue returns the position of a sequence that has not been called since it was created or restarted, for which
+// pg_sequence_last_value returns NULL. It returns nil for the default start value, and if the role may not read it.
+func (s *Sampler) restartValue(ctx context.Context, k *key) (*float64, error) {
+	names, err := catalog.Map[uint32, string](ctx, s.db, `SELECT oid, oid::regclass::text FROM pg_class
+		WHERE oid = $1 AND relpersistence = 'p' AND has_table_privilege(oid, 'SELECT')`, k.Sequence)
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	return s.queryValue(ctx, "SELECT max(last_value)::float8 FROM "+names[k.Sequence]+" WHERE last_value NOT IN (1, -1)")
 }
 
 // lookAhead finds the next existing key that the sequence will produce. Values between its increments are ignored,
@@ -134,13 +155,18 @@ func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 		" AND (%[1]s::numeric - ", last, ") %% ", k.Increment, " = 0"))
 }
 
-// queryKey queries a key's column. It returns nil for a table that is locked, dropped or not readable.
-func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *float64, err error) {
+// queryKey queries a key's column.
+func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (*float64, error) {
 	args := []any{quote.Ident(k.Column), quote.Qualified(k.Schema, k.Table), k.Sequence}
 	if k.Sequence == 0 || k.last == nil {
 		args = args[:2]
 	}
-	err = s.db.QueryRow(ctx, fmt.Sprintf(query, args...)).Scan(&result)
+	return s.queryValue(ctx, fmt.Sprintf(query, args...))
+}
+
+// queryValue returns nil for a relation that is locked, dropped or not readable.
+func (s *Sampler) queryValue(ctx context.Context, sql string) (result *float64, err error) {
+	err = s.db.QueryRow(ctx, sql).Scan(&result)
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok &&
 		slices.Contains([]string{"55P03", "57014", "42501", "42P01", "42703"}, e.Code) {
 		return nil, nil
