@@ -60,31 +60,32 @@ const (
 
 // Sampler takes a round of readings at each interval.
 type Sampler struct {
-	o          Options
-	conn       *pgx.Conn
-	db         querier // conn, or the connection that Once was given
-	objects    int     // limit on tables, and on keys
-	lookups    int     // limit on key lookups in a round
-	lookupTime time.Duration
-	counted    *pgx.Conn // connection of the last counters, which are not comparable across servers
-	collectors []*collector
-	connectAt  time.Time // earliest time to reconnect
-	connectErr int
-	statements *statements
-	database   *database
-	activity   *activity
-	host       *host
-	locks      locks
-	found      map[string]lookUp // by key
-	mu         sync.Mutex
-	references []forecast.Reference
-	partitions []forecast.Reference
-	usage      []forecast.RoleUsage
-	ranges     []forecast.PartitionRange
-	sampled    chan struct{} // closed after the first round of readings
-	data       string        // copy of host.data
-	searched   chan struct{} // closed when the primary is located or locateTimeout has passed
-	endSearch  func()
+	o           Options
+	conn        *pgx.Conn
+	db          querier // conn, or the connection that Once was given
+	objects     int     // limit on tables, and on keys
+	lookups     int     // limit on key lookups in a round
+	lookupTime  time.Duration
+	counted     *pgx.Conn // connection of the last counters, which are not comparable across servers
+	collectors  []*collector
+	connectAt   time.Time // earliest time to reconnect
+	connectErr  int
+	statements  *statements
+	database    *database
+	activity    *activity
+	host        *host
+	locks       locks
+	found       map[string]lookUp // by key
+	mu          sync.Mutex
+	references  []forecast.Reference
+	partitions  []forecast.Reference
+	usage       []forecast.RoleUsage
+	ranges      []forecast.PartitionRange
+	sampled     chan struct{} // closed after the first round of readings
+	markSampled func()        // closes sampled once, because Run may be called again
+	data        string        // copy of host.data
+	searched    chan struct{} // closed when the primary is located or locateTimeout has passed
+	endSearch   func()
 }
 
 // collector is one kind of reading with its own interval.
@@ -123,6 +124,7 @@ func New(o Options) (*Sampler, error) {
 		objects: maxObjects, lookups: maxLookups, lookupTime: slow,
 	}
 	s.endSearch = sync.OnceFunc(func() { close(s.searched) })
+	s.markSampled = sync.OnceFunc(func() { close(s.sampled) })
 	s.collectors = []*collector{
 		{name: "database", every: o.Interval, read: s.readDatabase},
 		{name: "host", every: o.Interval, local: true, read: s.readHost},
@@ -143,12 +145,11 @@ func New(o Options) (*Sampler, error) {
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
 	defer time.AfterFunc(locateTimeout, s.endSearch).Stop()
-	sampled := sync.OnceFunc(func() { close(s.sampled) })
 	for range pace.Every(ctx, s.o.Interval) {
 		if err := s.Sample(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("could not store samples", "error", err)
 		}
-		sampled()
+		s.markSampled()
 	}
 	return nil
 }
