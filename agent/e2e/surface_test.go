@@ -217,7 +217,7 @@ func listens(t *testing.T, d *dev) {
 	var id int64
 	propose := func() {
 		t.Helper()
-		if err := alice.QueryRow(t.Context(), "CREATE PREDICTIVE INSTANCE heard_of AT HORIZON '90 days'", pgx.QueryExecModeSimpleProtocol).Scan(&id, nil, nil, nil, nil); err != nil {
+		if err := alice.QueryRow(t.Context(), "CREATE PREDICTIVE INSTANCE heard_of AT HORIZON '90 days'", pgx.QueryExecModeSimpleProtocol).Scan(&id, nil, nil, nil, nil, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -57,7 +57,7 @@ func TestPlan(t *testing.T) {
 	for _, want := range []string{"1 session of shop will be disconnected", "logical slot elsewhere of database postgres is lost",
 		"standby of slot reports is not connected", "database shop will be empty: public.sessions",
 		"subscription prices of database postgres would write", "lacks: host all removed ::1/128 ldap ...",
-		"others on the new primary: archive_command, max_wal_size, work_mem", "see that your backups follow it"} {
+		"settings differ on the new primary: archive_command, max_wal_size, work_mem", "see that your backups follow it"} {
 		if !slices.ContainsFunc(plan.Notes, func(note string) bool { return strings.Contains(note, want) }) {
 			t.Errorf("nothing says %q: %q", want, plan.Notes)
 		}
