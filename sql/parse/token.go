@@ -52,7 +52,7 @@ func lex(sql string) []token {
 			t.kind, t.value = quotedWord, l.Value
 		case l.Kind == lexer.Literal && strings.IndexByte("'$eE", t.raw[0]) >= 0:
 			t.kind, t.value = text, l.Value
-		case l.Kind == lexer.Numeral && strings.Trim(t.raw, "0123456789.") == "":
+		case l.Kind == lexer.Numeral && strings.Trim(t.raw, "0123456789.eE+-") == "":
 			t.kind, t.value = number, l.Value
 		}
 		out = append(out, t)

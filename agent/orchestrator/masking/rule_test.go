@@ -17,6 +17,7 @@ func TestRules(t *testing.T) {
 		"MASK COLUMN a.b.c USING constant -5":                     "MASK COLUMN a.b.c USING constant '-5'",
 		"MASK COLUMN a.b.c /* why */ USING noise 0.1":             "MASK COLUMN a.b.c USING noise 0.1",
 		"MASK COLUMN a.b.c USING noise '10 days'":                 "MASK COLUMN a.b.c USING noise '10 days'",
+		"MASK COLUMN a.b.c USING noise 1e-3":                      "MASK COLUMN a.b.c USING noise 1e-3",
 		"MASK COLUMN a.b.c USING paths 'client.email', $$phone$$": "MASK COLUMN a.b.c USING paths 'client.email', 'phone'",
 		"MASK COLUMN a.b.c USING keep":                            "MASK COLUMN a.b.c USING keep",
 		"MASK COLUMN c":                                           sqlerr.SyntaxError,

@@ -191,6 +191,7 @@ func (t *release) upgrade(ctx context.Context) error {
 	if err == nil {
 		err = userError(c.ExecEverywhere(ctx, sqlFile("upgrade_guard")))
 	}
+	t.lap = time.Now() // a real upgrade does not need these preparations
 	if err = errors.Join(err, c.Stop(ctx)); err != nil {
 		return err
 	}
