@@ -2,7 +2,6 @@ package encode
 
 import (
 	"encoding/hex"
-	"fmt"
 	"strconv"
 
 	"foreshadow/sql/result"
@@ -40,7 +39,20 @@ func textInt(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 }
 
 func textLSN(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	return fmt.Appendf(dst, "%X/%X", uint32(c.Ints[i]>>32), uint32(c.Ints[i])), nil
+	dst = append(appendUpperHex(dst, uint32(c.Ints[i]>>32)), '/')
+	return appendUpperHex(dst, uint32(c.Ints[i])), nil
+}
+
+// appendUpperHex is the format %X without an allocation.
+func appendUpperHex(dst []byte, v uint32) []byte {
+	at := len(dst)
+	dst = strconv.AppendUint(dst, uint64(v), 16)
+	for i := at; i < len(dst); i++ {
+		if dst[i] >= 'a' {
+			dst[i] -= 'a' - 'A'
+		}
+	}
+	return dst
 }
 
 func textBytea(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
