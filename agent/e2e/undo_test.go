@@ -273,6 +273,7 @@ func (u *undoer) refusals(t *testing.T) {
 	u.expect(t, u.agent, undo(last+", 'now'"), "0")
 
 	deleted := u.during(t, "DELETE FROM notes WHERE id = 2")
+	u.do(t, "UPDATE notes SET body = body") // shows the agent that the table still had its columns at the end of the range
 	u.do(t, "ALTER TABLE notes ADD tag text DEFAULT 'none'; ALTER TABLE notes RENAME body TO words; UPDATE notes SET tag = 'one'")
 	eventually(t, time.Minute, "the agent has the new column", func() bool {
 		return strings.HasSuffix(shown(t, u.agent, "SELECT tag FROM notes"), "one")
