@@ -22,7 +22,7 @@ func TestDatabases(t *testing.T) {
 	p.Exec(t, "shop", "CREATE TABLE goods (id int PRIMARY KEY)")
 	found := make(chan mirror.Found, 20)
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"), All: true,
-		CatalogSQL: catalog.SQL, Poll: 250 * time.Millisecond,
+		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond,
 		Found: func(f mirror.Found) { found <- f }}}
 	f.run(t)
 	present := func(want ...string) (closed map[string]string) {
@@ -109,7 +109,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 		p.Exec(t, name, "CREATE TABLE goods (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY); GRANT SELECT ON goods TO agent")
 	}
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("agent", "shop"), All: true,
-		CatalogSQL: catalog.SQL, Poll: 250 * time.Millisecond}}
+		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond}}
 	f.run(t)
 	connect := func(database string) string {
 		s, err := f.Session(deadline(t), "postgres", map[string]string{"database": database})

@@ -60,7 +60,7 @@ func start(t testing.TB, schema string) *fixture {
 	p.CreateDatabase(t, "shop")
 	p.Exec(t, "shop", schema)
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
-		CatalogSQL: catalog.SQL, Poll: 250 * time.Millisecond,
+		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond,
 		Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
 	f.run(t)
 	return f
@@ -242,7 +242,7 @@ func TestCollations(t *testing.T) {
 	p.Exec(t, "postgres",
 		"CREATE DATABASE shop TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-u-kn-true' LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
-		CatalogSQL: catalog.SQL, Poll: 250 * time.Millisecond,
+		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond,
 		Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
 	f.run(t)
 	const sql = "SELECT string_agg(v, ' ' ORDER BY v) FROM unnest('{a10,Ä1,a9,b,B}'::text[]) v"
