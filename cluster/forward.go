@@ -24,6 +24,7 @@ const (
 	askAudit = "audit" // return the hash of audit entry Seq
 	askPage  = "page"  // return archive page Seq, starting at Offset
 	askFleet = "fleet" // exchange summaries
+	askCall  = "call"  // call the agent's Service
 )
 
 type rpcRequest struct {
@@ -34,6 +35,7 @@ type rpcRequest struct {
 	Offset int           `json:"offset,omitempty"`
 	Relay  bool          `json:"relay,omitempty"` // the sender cannot reach the leader; forward the request
 	Fleet  *fleetMessage `json:"fleet,omitempty"`
+	Call   *callMessage  `json:"call,omitempty"`
 }
 
 // rpcReply is the reply to an RPC. Problem is one of the constants below; Text explains problemBad.
@@ -55,6 +57,7 @@ type rpcReply struct {
 	Place    string        `json:"place,omitempty"`    // the sender's registered address
 	Stranger bool          `json:"stranger,omitempty"` // the sender is not a member
 	Fleet    *fleetMessage `json:"fleet,omitempty"`
+	Call     *callMessage  `json:"call,omitempty"`
 }
 
 const (
@@ -89,6 +92,7 @@ type link struct {
 	log    *slog.Logger
 	fsm    *replica
 	fleet  *fleetCache
+	calls  Service
 	raft   *raftnode.Node
 	opened chan struct{} // closed once raft is set; RPCs can arrive before New returns
 
@@ -322,6 +326,10 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 		return l.auditAt(q.Seq)
 	case askPage:
 		return l.pageChunk(q.Seq, q.Offset)
+	case askCall:
+		if q.Call != nil && l.calls != nil {
+			return rpcReply{Call: l.calls.serve(ctx, from, q.Call)}
+		}
 	case askFleet:
 		if q.Fleet != nil {
 			return rpcReply{Fleet: l.fleet.serve(from, *q.Fleet, l.raft.Members(), l.pace.uptime())}

@@ -49,6 +49,7 @@ type Options struct {
 	Fatal     func(error)      // ends the process; nil logs and exits
 	// Summary returns what Fleet shows about this agent on all agents. If it is nil, the agent does not report.
 	Summary func() json.RawMessage
+	Service Service // answers other agents' calls; may be nil
 
 	version int                  // advertised state machine version; for tests
 	uptime  func() time.Duration // for tests
@@ -86,7 +87,7 @@ func New(o Options) (*Node, error) {
 	}
 	fsm := newReplica(pages, o.Log)
 	l := &link{id: o.ID, peers: o.Peers, clock: o.Clock, log: o.Log, fsm: fsm, opened: make(chan struct{}),
-		version: o.version, pace: clockExtrapolator{uptime: o.uptime},
+		version: o.version, calls: o.Service, pace: clockExtrapolator{uptime: o.uptime},
 		fleet: &fleetCache{own: fleetCursor{Run: randomID()}, entries: map[string]fleetEntry{}}}
 	l.raft, err = raftnode.New(raftnode.Options{
 		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.serveRPC,

@@ -3,8 +3,13 @@ package state
 // ArgStandby names the standby that the old primary becomes in a SwitchOver, or is "".
 const ArgStandby = "standby"
 
-// ArgManager names the external manager, such as Patroni, that performs a SwitchOver; "" means the agent.
+// ArgManager names who promotes the new primary in a SwitchOver: an external manager such as Patroni, or another agent.
+// "" means the target agent.
 const ArgManager = "manager"
+
+// ArgFormer names a former primary to drop. A switchover between two agents cannot record the former primary as an
+// instance, so the request is stored like a masking rule, as the parameter of a model whose source does not exist.
+const ArgFormer = "former_primary"
 
 // primaryKey versions the identity of an agent's primary.
 func primaryKey(t Target) string { return "primary/" + t.Agent }

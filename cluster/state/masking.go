@@ -114,6 +114,9 @@ func (s *State) primaryOf(m *Model) string {
 
 // Title returns the name of the SQL statement that the request represents.
 func (r *Request) Title() string {
+	if r.Args[ArgFormer] != "" {
+		return string(DropInstance)
+	}
 	if role, ok := r.Args[ArgTestRole]; ok && role == "" {
 		return "REVOKE TEST"
 	} else if ok {
