@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -21,6 +22,9 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
+	"foreshadow/pgwire/auth"
 )
 
 // devPolicyInterval lets a policy fire within half a minute rather than three days.
@@ -71,16 +75,16 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if err != nil {
 		return err
 	}
-	users, err := devUsers(dir, role)
+	users, passwords, err := devUsers(dir, role)
 	if err != nil {
 		return err
 	}
-	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users.list, History: c.History, Look: devPolicyInterval,
+	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users, History: c.History, Look: devPolicyInterval,
 		Version: version, Log: log})
 	if err != nil {
 		return err
 	}
-	err = c.serve(ctx, t, a, users, dir, log)
+	err = serveDev(ctx, t, a, passwords, filepath.Join(dir, "pgpass"), log)
 	if c.Source == "" { // successors normally outlive the agent, but not a temporary primary
 		return errors.Join(err, a.RemoveSuccessors(context.WithoutCancel(ctx)))
 	}
@@ -96,16 +100,17 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	return err
 }
 
-// serve prints the connection details, runs the agent and shows its progress.
-func (c devCommand) serve(ctx context.Context, t terminal, a *agent.Agent, users devLogins, dir string, log *slog.Logger) error {
+// serveDev writes the password file, prints the connection details, runs the agent and shows its progress.
+func serveDev(ctx context.Context, t terminal, a *agent.Agent, passwords map[string]string, pgpass string, log *slog.Logger) error {
 	host, port, err := net.SplitHostPort(a.Addr())
-	if err == nil {
-		err = users.writePgpass(filepath.Join(dir, "pgpass"), port)
+	var text []byte
+	for _, login := range []string{"alice", "bob", "analyst"} {
+		text = fmt.Appendf(text, "*:%s:*:%s:%s\n", port, login, passwords[login])
 	}
-	if err != nil {
+	if err = cmp.Or(err, os.WriteFile(pgpass, text, 0o600)); err != nil {
 		return errors.Join(err, a.Close())
 	}
-	fmt.Fprintf(t.out, "passwords in %s\n", filepath.Join(dir, "pgpass"))
+	fmt.Fprintf(t.out, "passwords in %s\n", pgpass)
 	for _, login := range []string{"analyst", "alice", "bob"} {
 		fmt.Fprintf(t.out, "connect  %s\n", psqlCommand(host, port, a.Database(), login))
 	}
@@ -204,14 +209,10 @@ func readingRole(ctx context.Context, source string) (string, error) {
 // newPassword returns a password with 130 random bits.
 func newPassword() string { return rand.Text() }
 
-const progressInterval = 200 * time.Millisecond
-
 // showProgress prints the progress of the initial copy, and then a line "ready".
 func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
-	tick := time.NewTicker(progressInterval)
-	defer tick.Stop()
 	shown := map[string]string{}
-	for {
+	for range pace.Every(ctx, 200*time.Millisecond) {
 		for _, o := range a.Copies() {
 			if line := copyLine(o); shown[o.Object] != line {
 				shown[o.Object] = line
@@ -222,9 +223,7 @@ func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
 		case <-a.Ready():
 			fmt.Fprintln(out, "ready")
 			return
-		case <-tick.C:
-		case <-ctx.Done():
-			return
+		default:
 		}
 	}
 }
@@ -235,4 +234,28 @@ func copyLine(o ingest.Operation) string {
 		return line + " " + o.Unit
 	}
 	return line + fmt.Sprintf(" of about %d %s (%d %%)", o.Total, o.Unit, min(100, 100*o.Done/o.Total))
+}
+
+// devUsers creates the three logins, and returns them with their passwords. It reuses the passwords of an earlier run.
+func devUsers(dir, role string) (users []config.User, passwords map[string]string, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, "pgpass"))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, nil, fmt.Errorf("read pgpass: %w", err)
+	}
+	passwords = map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		if field := strings.Split(trimLine(line), ":"); len(field) == 5 {
+			passwords[field[3]] = field[4]
+		}
+	}
+	for _, u := range []state.Member{
+		{Login: "alice", Account: "data_owner", Person: "Alice", Role: "alice"},
+		{Login: "bob", Account: "platform_owner", Person: "Bob", Role: "bob"},
+		{Login: "analyst", Person: "Analyst", Role: role},
+	} {
+		passwords[u.Login] = cmp.Or(passwords[u.Login], newPassword())
+		u.Verifier = auth.VerifierOfRandom(passwords[u.Login])
+		users = append(users, config.User{Member: u})
+	}
+	return users, passwords, nil
 }

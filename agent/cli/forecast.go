@@ -2,17 +2,21 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"text/tabwriter"
 
 	"golang.org/x/sync/errgroup"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/forecast/load"
@@ -21,35 +25,100 @@ import (
 
 const modelVolume = "volume"
 
-// ForecastOptions configures forecast and backtest on a CSV file.
-type ForecastOptions struct {
-	Model   string           // volume or load; empty is load, with a hint for running totals
-	Hints   io.Writer        // may be nil
-	Horizon int              // steps ahead, at least 1
-	Level   float64          // interval level in percent; 0 means 95
-	Events  []forecast.Event // past and future events; requires series with timestamps
-	Format  csvfile.Format   // resolves ambiguous file formats
-	Season  []int            // season lengths in steps; nil detects them; the wide format is hourly
+// seriesFlags are shared by forecast and backtest.
+type seriesFlags struct {
+	csvfile.Format `embed:""`
+
+	Input   string  `help:"CSV file: wide (id,V1,V2,...; one series a line), long (id,time,value) or dated (day,orders,users; one series a column); - is standard input." required:"" placeholder:"FILE"`
+	Horizon int     `help:"Steps ahead." required:"" placeholder:"N"`
+	Model   string  `help:"volume for amounts that accumulate, with one value a day; load (the default) for rates and levels." enum:",volume,load" default:"" placeholder:"volume|load"`
+	Level   float64 `help:"Level of the interval in percent." default:"95"`
+	Events  string  `help:"CSV file of past and future events: name,start,end[,every]. An empty end marks a permanent change, such as a deployment." placeholder:"FILE"`
+	Season  []int   `help:"Season lengths in steps, such as 24,168. By default they are detected in each series." placeholder:"N"`
+
+	events []forecast.Event // read from Events
+	hints  io.Writer        // may be nil
 }
 
-// Forecast reads series from in, forecasts each and writes id,h,mean,lo,hi to out. Nothing is written when a series
-// cannot be forecast.
-func Forecast(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Writer) error {
-	results, err := forecastAll(ctx, opt, in)
+// gcPercent is the GC percentage for these commands. It costs a fifth more CPU time, and keeps the heap for a thousand
+// series about as small as the program itself.
+const gcPercent = 25
+
+// run calls a command with the input. It applies gcPercent, since the process does nothing but forecast.
+func (f *seriesFlags) run(t terminal, command func(io.Reader) error) error {
+	if isTerminal(t.err) { // a script that merges both streams would find a hint among the lines of CSV
+		f.hints = t.err
+	}
+	if f.Model == modelVolume && (f.Events != "" || len(f.Season) > 0) {
+		return errors.New("--events and --season apply only to --model load")
+	}
+	if f.Events != "" {
+		file, err := os.Open(f.Events)
+		if err != nil {
+			return fmt.Errorf("open events: %w", err)
+		}
+		defer file.Close()
+		if f.events, err = csvfile.Events(file, f.Format); err != nil {
+			return fmt.Errorf("read events: %w", err)
+		}
+	}
+	debug.SetGCPercent(gcPercent)
+	if f.Input == "-" {
+		return command(t.in)
+	}
+	file, err := os.Open(f.Input)
+	if err != nil {
+		return fmt.Errorf("open input: %w", err)
+	}
+	defer file.Close()
+	return command(file)
+}
+
+type forecastCommand struct {
+	seriesFlags `embed:""`
+	Output      string `help:"File to write id,h,mean,lo,hi to. Defaults to standard output." placeholder:"FILE"`
+}
+
+// Run forecasts every series of the input. The output file is written atomically.
+func (c forecastCommand) Run(ctx context.Context, t terminal) error {
+	return c.run(t, func(in io.Reader) error {
+		if c.Output == "" {
+			return c.forecast(ctx, in, t.out)
+		}
+		var failed error
+		err := durable.Replace(c.Output, 0o600, func(out *os.File) error {
+			failed = c.forecast(ctx, in, out)
+			return errors.Join(failed, out.Chmod(0o644))
+		})
+		if err != nil && failed == nil {
+			return fmt.Errorf("write output: %w", err)
+		}
+		return err
+	})
+}
+
+// forecast writes id,h,mean,lo,hi for each series. Nothing is written when a series cannot be forecast.
+func (f seriesFlags) forecast(ctx context.Context, in io.Reader, out io.Writer) error {
+	results, err := f.forecastAll(ctx, in)
 	if err != nil {
 		return err
 	}
 	w := bufio.NewWriter(out)
-	if err := csvfile.Write(w, results); err != nil {
-		return err
-	}
-	return w.Flush()
+	return cmp.Or(csvfile.Write(w, results), w.Flush())
 }
 
-// Backtest reads series from in and prints the accuracy of each one's model at earlier origins, followed by the mean
-// over all series.
-func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Writer) error {
-	results, err := forecastAll(ctx, opt, in)
+type backtestCommand struct {
+	seriesFlags `embed:""`
+}
+
+// Run prints the accuracy of each series' model on its history.
+func (c backtestCommand) Run(ctx context.Context, t terminal) error {
+	return c.run(t, func(in io.Reader) error { return c.backtest(ctx, in, t.out) })
+}
+
+// backtest prints the accuracy of each series' model at earlier origins, followed by the mean over all series.
+func (f seriesFlags) backtest(ctx context.Context, in io.Reader, out io.Writer) error {
+	results, err := f.forecastAll(ctx, in)
 	if err != nil {
 		return err
 	}
@@ -62,43 +131,50 @@ func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 			b.Origins, figure(b.MASE), figure(b.Skill), figure(b.Coverage))
 		mase, skill, coverage = append(mase, b.MASE), append(skill, b.Skill), append(coverage, b.Coverage)
 	}
-	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), meanFigure(mase), meanFigure(skill),
-		meanFigure(coverage))
+	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), figure(mase...), figure(skill...), figure(coverage...))
 	unit, baseline := "the in-sample error of repeating the last season", "the last season"
-	if opt.Model == modelVolume {
+	if f.Model == modelVolume {
 		unit, baseline = "the mean change over as many steps", "the last value"
 	}
 	fmt.Fprintf(w, "\nMASE: error over %s.\nskill: share by which the error is below that of repeating %s at the same "+
 		"origins; at or below zero the model adds nothing.\ncoverage: share of actual values inside the interval.\n",
 		unit, baseline)
-	if opt.Model == modelVolume {
-		fmt.Fprintf(w, "It is measured %d steps ahead, and is unknown if the history is too short for that.\n", opt.Horizon)
+	if f.Model == modelVolume {
+		fmt.Fprintf(w, "It is measured %d steps ahead, and is unknown if the history is too short for that.\n", f.Horizon)
 	}
 	return w.Flush()
 }
 
+// figure formats the mean of the finite values.
+func figure(values ...float64) string {
+	if values = slices.DeleteFunc(values, func(v float64) bool { return !forecast.Finite(v) }); len(values) == 0 {
+		return "unknown"
+	}
+	return fmt.Sprintf("%.3f", forecast.Mean(values))
+}
+
 // forecastAll forecasts the series of a CSV file in parallel as they are read, and returns the results in file order.
-func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*forecast.Result, error) {
+func (f seriesFlags) forecastAll(ctx context.Context, in io.Reader) ([]*forecast.Result, error) {
 	var results []*forecast.Result
 	var totals []string
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
-	err := csvfile.Each(in, opt.Format, func(s forecast.Series) error {
-		if len(opt.Events) > 0 && s.Start.IsZero() {
+	err := csvfile.Each(in, f.Format, func(s forecast.Series) error {
+		if len(f.events) > 0 && s.Start.IsZero() {
 			return errors.New("events need series with times, in the shape id,time,value")
 		}
 		r := new(forecast.Result)
 		results = append(results, r)
-		if opt.Model == "" && runningTotal(s.Values) {
+		if f.Model == "" && runningTotal(s.Values) {
 			totals = append(totals, s.ID)
 		}
 		group.Go(func() (err error) {
-			if opt.Model == modelVolume {
-				fan, err := volume.Forecast(s, opt.Horizon, volume.Options{Level: opt.Level})
+			if f.Model == modelVolume {
+				fan, err := volume.Forecast(s, f.Horizon, volume.Options{Level: f.Level})
 				*r = fan.Result
 				return err
 			}
-			*r, err = load.Forecast(s, opt.Horizon, load.Options{Level: opt.Level, Seasons: opt.Season, Events: opt.Events})
+			*r, err = load.Forecast(s, f.Horizon, load.Options{Level: f.Level, Seasons: f.Season, Events: f.events})
 			return err
 		})
 		return ctx.Err()
@@ -109,8 +185,8 @@ func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*for
 	if err != nil {
 		return nil, fmt.Errorf("read input: %w", err)
 	}
-	if len(totals) > 0 && opt.Hints != nil {
-		fmt.Fprintf(opt.Hints, "hint: series %q looks like a running total (%d of %d series do); try --model volume\n",
+	if len(totals) > 0 && f.hints != nil {
+		fmt.Fprintf(f.hints, "hint: series %q looks like a running total (%d of %d series do); try --model volume\n",
 			totals[0], len(totals), len(results))
 	}
 	return results, nil
@@ -128,16 +204,4 @@ func runningTotal(values []float64) bool {
 		}
 	}
 	return up >= 5 && up >= 9*down
-}
-
-// meanFigure formats the mean of the finite values.
-func meanFigure(values []float64) string {
-	return figure(forecast.Mean(slices.DeleteFunc(values, func(v float64) bool { return !forecast.Finite(v) })))
-}
-
-func figure(v float64) string {
-	if !forecast.Finite(v) {
-		return "unknown"
-	}
-	return fmt.Sprintf("%.3f", v)
 }

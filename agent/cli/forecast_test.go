@@ -33,15 +33,15 @@ func daily() string {
 func TestForecastCommand(t *testing.T) {
 	t.Parallel()
 	var out, again bytes.Buffer
-	opt := ForecastOptions{Horizon: 5, Level: 80, Season: []int{24}}
-	if err := Forecast(t.Context(), opt, strings.NewReader(daily()), &out); err != nil {
+	opt := seriesFlags{Horizon: 5, Level: 80, Season: []int{24}}
+	if err := opt.forecast(t.Context(), strings.NewReader(daily()), &out); err != nil {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) != 11 || lines[0] != "id,h,mean,lo,hi" || !strings.HasPrefix(lines[1], "s0,1,") || !strings.HasPrefix(lines[10], "s1,5,") {
 		t.Errorf("wrote\n%s", out.String())
 	}
-	if err := Forecast(t.Context(), opt, strings.NewReader(daily()), &again); err != nil || again.String() != out.String() {
+	if err := opt.forecast(t.Context(), strings.NewReader(daily()), &again); err != nil || again.String() != out.String() {
 		t.Errorf("a second run differs: %v\n%s", err, again.String())
 	}
 }
@@ -49,7 +49,7 @@ func TestForecastCommand(t *testing.T) {
 func TestBacktestCommand(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	if err := Backtest(t.Context(), ForecastOptions{Horizon: 12}, strings.NewReader(daily()), &out); err != nil {
+	if err := (seriesFlags{Horizon: 12}).backtest(t.Context(), strings.NewReader(daily()), &out); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"series", "origins", "coverage 95 %", "s0", "s1", "all (2 series)"} {
@@ -62,19 +62,19 @@ func TestBacktestCommand(t *testing.T) {
 func TestForecastCommandErrors(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		opt  ForecastOptions
+		opt  seriesFlags
 		in   string
 		want string
 	}{
-		"horizon": {ForecastOptions{}, daily(), "horizon of 0 steps"},
-		"level":   {ForecastOptions{Horizon: 1, Level: 120}, daily(), "level 120"},
-		"season":  {ForecastOptions{Horizon: 1, Season: []int{0}}, daily(), "season of 0 steps"},
-		"number":  {ForecastOptions{Horizon: 1}, "id,V1\na,x\n", "line 2, column 2"},
-		"events":  {ForecastOptions{Horizon: 1, Events: []forecast.Event{{Name: "sale"}}}, daily(), "events need series with times"},
-		"empty":   {ForecastOptions{Horizon: 1}, "", "the file is empty"},
+		"horizon": {seriesFlags{}, daily(), "horizon of 0 steps"},
+		"level":   {seriesFlags{Horizon: 1, Level: 120}, daily(), "level 120"},
+		"season":  {seriesFlags{Horizon: 1, Season: []int{0}}, daily(), "season of 0 steps"},
+		"number":  {seriesFlags{Horizon: 1}, "id,V1\na,x\n", "line 2, column 2"},
+		"events":  {seriesFlags{Horizon: 1, events: []forecast.Event{{Name: "sale"}}}, daily(), "events need series with times"},
+		"empty":   {seriesFlags{Horizon: 1}, "", "the file is empty"},
 	} {
 		var out bytes.Buffer
-		err := Forecast(t.Context(), c.opt, strings.NewReader(c.in), &out)
+		err := c.opt.forecast(t.Context(), strings.NewReader(c.in), &out)
 		if err == nil || !strings.Contains(err.Error(), c.want) || out.Len() > 0 {
 			t.Errorf("%s: %v, wrote %q", name, err, out.String())
 		}
@@ -93,8 +93,8 @@ func TestModelFlag(t *testing.T) {
 		hint      bool
 	}{{"", total, true}, {"load", total, false}, {"volume", total, false}, {"", daily(), false}} {
 		var out, hints bytes.Buffer
-		opt := ForecastOptions{Model: c.model, Horizon: 10, Hints: &hints}
-		if err := Forecast(t.Context(), opt, strings.NewReader(c.in), &out); err != nil {
+		opt := seriesFlags{Model: c.model, Horizon: 10, hints: &hints}
+		if err := opt.forecast(t.Context(), strings.NewReader(c.in), &out); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(hints.String(), "--model volume") != c.hint {
@@ -106,7 +106,7 @@ func TestModelFlag(t *testing.T) {
 	}
 	for horizon, unknown := range map[int]bool{10: false, 90: true} {
 		var out bytes.Buffer
-		err := Backtest(t.Context(), ForecastOptions{Model: "volume", Horizon: horizon}, strings.NewReader(total), &out)
+		err := (seriesFlags{Model: "volume", Horizon: horizon}).backtest(t.Context(), strings.NewReader(total), &out)
 		if row := strings.Split(out.String(), "\n")[1]; err != nil || strings.HasSuffix(row, "unknown") != unknown {
 			t.Errorf("horizon %d: %v, %q", horizon, err, row)
 		}

@@ -72,7 +72,7 @@ func askPassword(ctx context.Context, t terminal) (string, error) {
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("read password: %w", err)
 		}
-		return strings.TrimRight(line, "\r\n"), nil
+		return trimLine(line), nil
 	}
 	first, err := p.password(ctx, "Enter new password")
 	if err != nil {

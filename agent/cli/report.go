@@ -24,11 +24,7 @@ type reportCommand struct {
 	MinStatistics string   `default:"30d" help:"Time that statistics must cover before indexes or old rows are called unused."`
 }
 
-func (reportCommand) Help() string {
-	return `Reads the catalog, the statistics and a few blocks of each table. It changes nothing and stores nothing.
-The exit status is 2 if no report could be made. With --fail-within, it is 1 if a finding is due, and otherwise 2 if a
-check failed or the role may not read a table or sequence.`
-}
+func (reportCommand) Help() string { return help("report") }
 
 // reportTimeout ends a report whose server has stopped answering.
 const reportTimeout = 5 * time.Minute

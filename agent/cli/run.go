@@ -83,7 +83,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 		return nil
 	}
 	names := configuredDatabases(c.Source)
-	var refused []string // one refused database must not block the others
+	refused := 0 // one refused database must not block the others
 	for _, name := range names {
 		o, err := database.CaptureOptions(&c.Settings, name)
 		if err != nil {
@@ -96,12 +96,12 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 		}
 		_, _ = findings.WriteTo(t.err)
 		if errors.Is(err, failure{1}) {
-			refused = append(refused, name)
+			refused++
 		} else if err != nil {
 			log.Warn("could not check the primary", "database", name, "error", err)
 		}
 	}
-	if len(refused) == len(names) {
+	if refused == len(names) {
 		return failure{1}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/sqlerr"
 )
 
 type setupCommand struct {
@@ -30,19 +31,7 @@ type setupCommand struct {
 	DryRun      bool `help:"Show the planned changes without making them."`
 }
 
-func (setupCommand) Help() string {
-	return `Sets up an agent, starting from a connection string. It prompts for missing values, shows the planned changes, and
-asks for confirmation. You can run it again at any time to complete the remaining steps.
-
-  foreshadow setup --source "host=db1 user=postgres dbname=shop"
-
-On the primary it creates the role foreshadow, grants, publications and event triggers. It never restarts a server: if
-wal_level must change, it also adds pg_stat_statements to shared_preload_libraries; restart the primary once and run the
-command again. On this host it writes the settings, the role's password and the users file, and starts the service where
-systemd runs. Passwords of new logins are shown once.
-
-Exit status: 0 when the agent is ready, or only needs to be started; 1 when a step remains, which is printed.`
-}
+func (setupCommand) Help() string { return help("setup") }
 
 var errPassword = errors.New("the connection string must not hold a password, since others could read it: " +
 	"use --password-file, or enter it at the prompt")
@@ -166,7 +155,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 	}
 	for {
 		err := s.primary.connect(ctx)
-		if !wantsPassword(err) || s.ask.silent {
+		if sqlerr.Code(serverError(err)) != sqlerr.InvalidPassword || s.ask.silent {
 			return err
 		}
 		if s.primary.password != "" {

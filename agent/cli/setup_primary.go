@@ -88,12 +88,6 @@ func dialAs(uid int) pgconn.DialFunc {
 	}
 }
 
-// wantsPassword reports whether err is caused by a wrong or missing password.
-func wantsPassword(err error) bool {
-	var refused *pgconn.PgError
-	return errors.As(err, &refused) && refused.Code == "28P01"
-}
-
 func (p *adminSession) hasRole(ctx context.Context, role string) (exists bool, err error) {
 	err = p.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1)", role).Scan(&exists)
 	return exists, err

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -118,7 +116,7 @@ func (s *setup) wait(ctx context.Context) error {
 	}
 	said := ""
 	for range pace.Every(ctx, time.Second) {
-		ready, why := readiness(ctx, "http://"+net.JoinHostPort(reachable(host), port)+"/readyz")
+		ready, why := readiness(ctx, net.JoinHostPort(reachable(host), port))
 		if ready {
 			return nil
 		}
@@ -131,21 +129,4 @@ func (s *setup) wait(ctx context.Context) error {
 		}
 	}
 	return errors.New("stopped waiting; the agent is still running, and /readyz reports when it is ready")
-}
-
-// readiness queries /readyz. why is empty if the agent does not respond.
-func readiness(ctx context.Context, url string) (ready bool, why string) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false, ""
-	}
-	r, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false, ""
-	}
-	defer r.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(r.Body, 1000))
-	return r.StatusCode == http.StatusOK, strings.TrimSpace(string(text))
 }

@@ -3,14 +3,15 @@ package cli
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,10 +33,7 @@ type statusCommand struct {
 	Watch  time.Duration `help:"Refresh at this interval until Ctrl-C." placeholder:"5s"`
 }
 
-func (statusCommand) Help() string {
-	return `Connects to a running agent as a client; a read-only login is enough. The default address is 127.0.0.1:6543.
-The exit status is 0 when nothing needs attention, 1 when something does, and 2 when the agent does not answer.`
-}
+func (statusCommand) Help() string { return help("status") }
 
 // statusTimeout limits one status query, so that a hung agent is reported.
 const statusTimeout = 10 * time.Second
@@ -46,18 +44,14 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
-	for {
-		code := c.show(ctx, t, settings)
-		if c.Watch <= 0 {
-			if code == 0 {
-				return nil
-			}
-			return failure{code}
-		}
-		if !pace.Sleep(ctx, c.Watch) {
-			return nil
-		}
+	code := c.show(ctx, t, settings)
+	for c.Watch > 0 && pace.Sleep(ctx, c.Watch) {
+		c.show(ctx, t, settings)
 	}
+	if c.Watch > 0 || code == 0 {
+		return nil
+	}
+	return failure{code}
 }
 
 // resolveAddress derives default connection parameters from the settings file and the environment.
@@ -87,7 +81,7 @@ func (c *statusCommand) resolveAddress() (s *config.Settings, err error) {
 func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Settings) int {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	r, err := c.ask(ctx, t)
+	r, err := c.ask(ctx)
 	if err != nil {
 		return c.reportUnreachable(ctx, t, settings, err)
 	}
@@ -96,7 +90,7 @@ func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Se
 			return 2
 		}
 	} else {
-		colored := colors(t.out)
+		colored := isTerminal(t.out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 		if c.Watch > 0 && colored {
 			fmt.Fprint(t.out, "\x1b[H\x1b[2J")
 		}
@@ -113,18 +107,13 @@ type statusReport interface {
 
 func (r *agentStatus) exitStatus() int { return min(1, len(r.Attention)) }
 
-// colors reports whether out is a terminal with colors enabled.
-func colors(out io.Writer) bool {
-	return isTerminal(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
-}
-
 func isTerminal(out io.Writer) bool {
 	f, ok := out.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func (c statusCommand) ask(ctx context.Context, t terminal) (statusReport, error) {
-	config, err := c.config(t)
+func (c statusCommand) ask(ctx context.Context) (statusReport, error) {
+	config, err := c.config()
 	if err != nil {
 		return nil, err
 	}
@@ -143,16 +132,21 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (statusReport, error
 
 // reportUnreachable explains why no status is available, using local information about the agent.
 func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settings *config.Settings, err error) int {
-	if pg, ok := errors.AsType[*pgconn.PgError](err); ok { // the agent responded with an error
-		status(sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint), t.err)
+	if _, ok := errors.AsType[*pgconn.PgError](err); ok { // the agent responded with an error
+		status(serverError(err), t.err)
 		return 2
 	}
 	why, known := err.Error(), ""
-	if op := (*net.OpError)(nil); errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		why = op.Error()
 	}
 	if settings != nil {
-		known = health(ctx, settings.Server.AdminListen)
+		if address := settings.Server.AdminListen; address != "" { // it answers during a rebuild, for example
+			known = "its process does not answer at " + address + " either\n"
+			if _, state := readiness(ctx, address); state != "" {
+				known = "its process runs: " + state + "\n"
+			}
+		}
 		if last, err := exec.CommandContext(ctx, "journalctl", "--unit=foreshadow", "--lines=1", "--output=cat",
 			"--quiet", "--no-pager").Output(); err == nil && len(last) > 0 {
 			known += "its last log line: " + string(last)
@@ -167,20 +161,26 @@ func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settin
 	return 2
 }
 
-// health queries /readyz of an agent that is not serving clients, for example during a rebuild.
-func health(ctx context.Context, addr string) string {
-	if addr == "" {
-		return ""
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/readyz", nil)
-	if err != nil {
-		return ""
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return "its process does not answer at " + addr + " either\n"
-	}
-	defer answer.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, 1000))
-	return "its process runs: " + strings.TrimSpace(string(text)) + "\n"
+//go:embed statusfleet.sql
+var fleetSQL string
+
+// fleetStatus is the output of foreshadow status --fleet in its JSON form. Rows are keyed by column name.
+type fleetStatus struct {
+	At    time.Time        `json:"at"`
+	Fleet []map[string]any `json:"fleet"`
 }
+
+func readFleet(ctx context.Context, conn *pgx.Conn) (fleetStatus, error) {
+	answer, _ := conn.Query(ctx, fleetSQL) // CollectRows returns the error
+	all, err := pgx.CollectRows(answer, pgx.RowToMap)
+	if err == nil && len(all) == 0 { // a member sees at least the connected agent
+		err = &pgconn.PgError{Code: sqlerr.InsufficientPrivilege, Message: "only members of the accounts may see the fleet"}
+	}
+	return fleetStatus{time.Now().UTC(), all}, err
+}
+
+func (r fleetStatus) exitStatus() int {
+	return min(1, 1+slices.IndexFunc(r.Fleet, func(row map[string]any) bool { return row["attention"] == true }))
+}
+
+func (r fleetStatus) print(out io.Writer, colored bool) { printStatus(out, "fleet", r, colored) }

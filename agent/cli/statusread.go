@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -138,44 +139,27 @@ func (f metricSet) time(name string, labels ...string) *time.Time {
 
 // read queries the agent's views.
 func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
-	var all metricSet
-	for _, question := range []struct {
-		into func(pgx.Rows) error
-		sql  string
-	}{
-		{rows((*[]measurement)(&all)), "SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"},
-		{rows(&r.Databases), "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"},
-		{rows(&r.Findings), "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings " +
-			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"},
-		{rows(&r.Limits), "SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits " +
-			"WHERE p10 IS NOT NULL ORDER BY p10, object LIMIT 5"},
-		{rows(&r.coverage), "SELECT current_database()::text, count(*) FROM foreshadow.latest_limits " +
-			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"},
-		{rows(&r.gaps), "SELECT source, reason FROM foreshadow.capture_gaps " +
-			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"},
-		{rows(&r.Requests), "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests " +
-			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"},
-		{rows(&r.Instances), "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"},
-		{rows(&r.Agents), "SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"},
-	} {
-		answer, err := conn.Query(ctx, question.sql)
-		if err != nil {
-			return err
-		}
-		if err := question.into(answer); err != nil {
-			return err
-		}
+	var all []measurement
+	if err := cmp.Or(
+		readRows(ctx, conn, &all, "SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"),
+		readRows(ctx, conn, &r.Databases, "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"),
+		readRows(ctx, conn, &r.Findings, "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings "+
+			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"),
+		readRows(ctx, conn, &r.Limits, "SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits "+
+			"WHERE p10 IS NOT NULL ORDER BY p10, object LIMIT 5"),
+		readRows(ctx, conn, &r.coverage, "SELECT current_database()::text, count(*) FROM foreshadow.latest_limits "+
+			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"),
+		readRows(ctx, conn, &r.gaps, "SELECT source, reason FROM foreshadow.capture_gaps "+
+			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"),
+		readRows(ctx, conn, &r.Requests, "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests "+
+			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"),
+		readRows(ctx, conn, &r.Instances, "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"),
+		readRows(ctx, conn, &r.Agents, "SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"),
+	); err != nil {
+		return err
 	}
 	r.measure(all, time.Now().UTC())
 	return nil
-}
-
-// rows scans a result whose columns are the fields of T.
-func rows[T any](into *[]T) func(pgx.Rows) error {
-	return func(answer pgx.Rows) (err error) {
-		*into, err = pgx.CollectRows(answer, pgx.RowToStructByPos[T])
-		return err
-	}
 }
 
 // measure adds the values that come from metrics, and the attention list.

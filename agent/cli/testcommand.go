@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/sql/quote"
@@ -39,11 +38,7 @@ type testCommand struct {
 	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
 }
 
-func (testCommand) Help() string {
-	return `Asks a running agent to test migrations, an upgrade or settings on a copy of a predictive instance, under its
-projected load, and prints the effects. The exit status is 0 when the test passes, 1 when it fails, and 2 when it was
-inconclusive.`
-}
+func (testCommand) Help() string { return help("test") }
 
 // Validate is called by kong after parsing.
 func (c testCommand) Validate() error {
@@ -91,9 +86,11 @@ type loadStatement struct {
 }
 
 const (
-	reportSQL     = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
-	stepsSQL      = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes, wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
-	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
+	reportSQL = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
+	stepsSQL  = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes,
+  wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
+	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note
+  FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
 )
 
 func (c testCommand) Run(ctx context.Context, t terminal) error {
@@ -102,9 +99,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		err = r.print(t.out, c.Format)
 	}
 	if err != nil {
-		if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
-			err = sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
-		}
+		err = serverError(err)
 		if status(err, t.err); c.Format == "junit" { // CI systems expect a report in any case
 			_ = (&releaseReport{Instance: c.Instance, Verdict: "unknown", Reason: err.Error()}).print(t.out, c.Format)
 		}
@@ -122,12 +117,12 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 	return failure{2}
 }
 
-func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, error) {
-	statement, err := c.change(ctx, t)
+func (c testCommand) test(ctx context.Context) (*releaseReport, error) {
+	statement, err := c.change(ctx)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := c.connectTo(ctx, t, "")
+	conn, err := c.connect(ctx, "", nil) // the notice would repeat the report's verdict
 	if err != nil {
 		return nil, err
 	}
@@ -138,18 +133,23 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 		return nil, cmp.Or(err, errors.New("the test has no steps"))
 	}
 	id, _ := steps[0]["rehearsal"].(int64)
-	return readReport(ctx, conn, id)
+	r := &releaseReport{Rehearsal: id}
+	if err := cmp.Or(conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason),
+		readRows(ctx, conn, &r.Steps, stepsSQL, id), readRows(ctx, conn, &r.Statements, statementsSQL, id)); err != nil {
+		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
+	}
+	return r, nil
 }
 
 // change builds the statement that tests the change.
-func (c testCommand) change(ctx context.Context, t terminal) (string, error) {
+func (c testCommand) change(ctx context.Context) (string, error) {
 	switch {
 	case len(c.Set) > 0:
 		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With), nil
 	case c.Migration == "":
 		return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With)), nil
 	}
-	applied, err := c.applied(ctx, t)
+	applied, err := c.applied(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -193,28 +193,8 @@ func (c testCommand) clauses(with map[string]string) string {
 }
 
 func parameterList(with map[string]string) string {
-	var params []string
-	for _, name := range slices.Sorted(maps.Keys(with)) {
-		params = append(params, quote.Ident(name)+" = "+quote.Literal(with[name]))
-	}
-	return "(" + strings.Join(params, ", ") + ")"
-}
-
-func readReport(ctx context.Context, conn *pgx.Conn, id int64) (*releaseReport, error) {
-	r := &releaseReport{Rehearsal: id}
-	err := conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason)
-	if err == nil {
-		rows, _ := conn.Query(ctx, stepsSQL, id)
-		r.Steps, err = pgx.CollectRows(rows, pgx.RowToStructByPos[releaseStep])
-	}
-	if err == nil {
-		rows, _ := conn.Query(ctx, statementsSQL, id)
-		r.Statements, err = pgx.CollectRows(rows, pgx.RowToStructByPos[loadStatement])
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
-	}
-	return r, nil
+	pair := func(name string) string { return quote.Ident(name) + " = " + quote.Literal(with[name]) }
+	return "(" + quote.List(slices.Sorted(maps.Keys(with)), pair) + ")"
 }
 
 func (r *releaseReport) print(out io.Writer, format string) error {
@@ -233,9 +213,10 @@ func (s releaseStep) Name() string { return cmp.Or(line(s.Statement), s.Phase) }
 var testFormatsText string
 
 var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
-	"text": value[string], "count": value[int64], "size": units.Size[int64], "ms": milliseconds,
+	"text": value[string], "count": value[int64], "size": units.Size[int64], "code": markdownCode, "line": line,
+	"ms":       func(ms *float64) string { return units.Milliseconds(value(ms)) },
 	"seconds":  func(ms *float64) float64 { return value(ms) / 1000 },
-	"markdown": func(s string) string { return markdownText(&s) }, "code": markdownCode, "line": line,
+	"markdown": func(s string) string { return markdownText(&s) },
 	"xml": func(s string) (string, error) {
 		var b strings.Builder
 		err := xml.EscapeText(&b, []byte(s))
@@ -267,5 +248,3 @@ func value[T any](p *T) (v T) {
 	}
 	return v
 }
-
-func milliseconds(ms *float64) string { return units.Milliseconds(value(ms)) }

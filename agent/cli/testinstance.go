@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/orchestrator/rehearse/migrations"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
@@ -25,7 +24,7 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseRep
 		if err != nil {
 			return nil, err
 		}
-		r, err := c.test(ctx, t)
+		r, err := c.test(ctx)
 		if errors.Is(err, migrations.ErrAllApplied) {
 			return &releaseReport{Instance: c.Instance, Verdict: "pass", Reason: err.Error(),
 				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
@@ -45,7 +44,7 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 	if c.Wait <= 0 {
 		return 0, nil
 	}
-	conn, err := c.connectTo(ctx, t, "")
+	conn, err := c.connect(ctx, "", nil)
 	if err != nil {
 		return 0, err
 	}
@@ -64,28 +63,12 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 	}
 }
 
-// connectTo connects to the agent or, if one is named, to an instance.
-func (c testCommand) connectTo(ctx context.Context, t terminal, instance string) (*pgx.Conn, error) {
-	config, err := c.config(t)
-	if err != nil {
-		return nil, err
-	}
-	if config.OnNotice = nil; instance != "" { // the notice repeats the report's verdict
-		config.Database = instance
-	}
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, fmt.Errorf("connect to the agent: %w", err)
-	}
-	return conn, nil
-}
-
 // applied reads the migration ledger of the instance if --pending is given.
-func (c testCommand) applied(ctx context.Context, t terminal) (ledger.Entries, error) {
+func (c testCommand) applied(ctx context.Context) (ledger.Entries, error) {
 	if !c.Pending {
 		return nil, nil
 	}
-	conn, err := c.connectTo(ctx, t, c.Instance)
+	conn, err := c.connect(ctx, c.Instance, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -101,9 +84,5 @@ func (c testCommand) applied(ctx context.Context, t terminal) (ledger.Entries, e
 			"predictive instance %q, and found %d", c.Instance, len(found)).
 			WithHint("Supported ledgers are %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
 	}
-	rows, err := conn.Query(ctx, ledger.Queries[found[0]])
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[ledger.Entry])
+	return catalog.Rows[ledger.Entry](ctx, conn, ledger.Queries[found[0]])
 }

@@ -53,7 +53,7 @@ func TestServerChangeStatements(t *testing.T) {
 		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
 	} {
 		c.Instance = "next"
-		if got, err := c.change(t.Context(), terminal{}); got != want || err != nil {
+		if got, err := c.change(t.Context()); got != want || err != nil {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}

@@ -3,7 +3,10 @@ package cli
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"syscall"
+
+	"foreshadow/agent/database"
 )
 
 // actAsOwner switches from root to the owner of the data directory, so that the agent can read the files that the
@@ -18,4 +21,12 @@ func actAsOwner(dir string) error {
 		return nil
 	}
 	return errors.Join(syscall.Setgroups([]int{int(owner.Gid)}), syscall.Setgid(int(owner.Gid)), syscall.Setuid(int(owner.Uid)))
+}
+
+// agentDir returns the agent's data directory. For foreshadow dev, that is a subdirectory of dir.
+func agentDir(dir string) string {
+	if below := filepath.Join(dir, devAgent); database.DataDirUsed(below) && !database.DataDirUsed(dir) {
+		return below
+	}
+	return dir
 }

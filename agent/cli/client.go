@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/sqlerr"
+)
+
+// clientFlags specify how to connect to a running agent.
+type clientFlags struct {
+	DSN      string `arg:"" optional:"" name:"dsn" help:"Connection string of the agent. As in psql, missing values come from the PG* environment variables and the password file." placeholder:"DSN"`
+	Host     string `help:"Host of the agent." placeholder:"HOST"`
+	Port     uint16 `help:"Port of the agent." short:"p" placeholder:"PORT"`
+	Username string `help:"Login." short:"U" placeholder:"NAME"`
+	Dbname   string `help:"Name of the source database." short:"d" placeholder:"NAME"`
+
+	defaults [][2]string // used if neither the connection string nor a flag sets them
+}
+
+// config parses the connection string. Flags override it.
+func (c clientFlags) config() (*pgx.ConnConfig, error) {
+	dsn := c.DSN
+	for _, d := range c.defaults {
+		dsn = conninfo.Default(dsn, d[0], d[1])
+	}
+	port := strings.TrimLeft(fmt.Sprint(c.Port), "0") // empty if the flag is not given
+	for _, f := range [][2]string{{"host", c.Host}, {"user", c.Username}, {"dbname", c.Dbname}, {"port", port}} {
+		if f[1] == "" {
+			continue
+		}
+		if strings.Contains(c.DSN, "://") {
+			return nil, errors.New("give either a URL or flags")
+		}
+		dsn = conninfo.With(dsn, f[0], f[1])
+	}
+	config, err := conninfo.Parse(dsn)
+	if err != nil {
+		return nil, fmt.Errorf("read connection string: %w", err)
+	}
+	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
+	return config, nil
+}
+
+// connect connects to the agent or, if one is named, to an instance. onNotice may be nil.
+func (c clientFlags) connect(ctx context.Context, instance string, onNotice pgconn.NoticeHandler) (*pgx.Conn, error) {
+	config, err := c.config()
+	if err != nil {
+		return nil, err
+	}
+	config.Database, config.OnNotice = cmp.Or(instance, config.Database), onNotice
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the agent: %w", err)
+	}
+	return conn, nil
+}
+
+// serverError returns the SQLSTATE, message and hint of an error that a server sent, without the driver's additions.
+func serverError(err error) error {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
+	}
+	return err
+}
+
+// readiness queries /readyz at an agent's admin address. why is empty if the agent does not respond.
+func readiness(ctx context.Context, address string) (ready bool, why string) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
+	if err != nil {
+		return false, ""
+	}
+	r, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false, ""
+	}
+	defer r.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(r.Body, 1000))
+	return r.StatusCode == http.StatusOK, strings.TrimSpace(string(text))
+}
+
+// readRows reads a result whose columns are the fields of T.
+func readRows[T any](ctx context.Context, conn *pgx.Conn, into *[]T, sql string, args ...any) (err error) {
+	*into, err = catalog.Rows[T](ctx, conn, sql, args...)
+	return err
+}
