@@ -218,14 +218,11 @@ func sameColumns(a, b []rewrite.Column) bool {
 	})
 }
 
-// firstUnstableOID is the lowest type OID that can differ between servers.
-const firstUnstableOID = 10000
-
 // at returns a table's definition at a point in time, with its type OIDs mapped to the mirror's.
 func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*history.Shape, error) {
 	shape, err := l.shadow.At(ctx, n, at)
 	if shape == nil || err != nil ||
-		!slices.ContainsFunc(shape.Columns, func(c history.Column) bool { return c.TypeOID >= firstUnstableOID }) {
+		!slices.ContainsFunc(shape.Columns, func(c history.Column) bool { return c.TypeOID >= types.FirstUnstableOID }) {
 		return shape, err
 	}
 	a := arraysOf(shape.Columns)

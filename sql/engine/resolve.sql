@@ -18,7 +18,7 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
     THEN pg_catalog.pg_get_viewdef(c.oid) END,
   (SELECT pg_catalog.json_agg(pg_catalog.json_build_object('name', a.attname,
       'oid', coalesce(base.oid, t.oid)::bigint, 'typmod', coalesce(base.mod, a.atttypmod),
-        'generated', a.attgenerated <> '',
+        'generated', a.attgenerated <> '', 'textdomain', coalesce(base.oid = 25, false),
       'own', CASE WHEN a.attcollation <> 100 THEN a.attcollation::bigint ELSE 0 END,
         'nondeterministic', NOT coalesce(l.collisdeterministic, true),
       'collated', a.attcollation <> 0 AND CASE WHEN a.attcollation = 100 THEN d.collated ELSE d.reordered

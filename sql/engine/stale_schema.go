@@ -10,11 +10,12 @@ import (
 	"foreshadow/sql/history"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
 )
 
 // The mirror's schema lags behind the primary's, so the shadow's rows can be newer than the mirror's schema. A
 // statement that fails in a way that an outdated schema could explain, or whose tables have been renamed, waits for the
-// new schema and is prepared again. Conversely, the mirror can have new columns before the shadow.
+// new schema and is prepared again. Conversely, the mirror can have new columns or types before the shadow.
 
 const schemaWait = 30 * time.Second
 
@@ -96,7 +97,7 @@ func (f schemaFollower) latest(ctx context.Context) {
 }
 
 // renamed reports whether the shadow, which sees changes before the mirror, shows one of these tables as dropped,
-// renamed, or with renamed columns.
+// renamed, or with renamed or retyped columns.
 func (f schemaFollower) renamed(ctx context.Context, rels map[string]*rewrite.Relation) bool {
 	for _, r := range rels {
 		if r.Schema == "foreshadow" || r.Parent {
@@ -111,15 +112,19 @@ func (f schemaFollower) renamed(ctx context.Context, rels map[string]*rewrite.Re
 	return false
 }
 
-// otherColumns reports whether each side has a column that the other lacks. A shared name may then refer to different
-// columns, as after renaming x to x_old and y to x.
+// otherColumns reports whether a column has different types, or each side has a column that the other lacks. A shared
+// name may then refer to different columns, as after renaming x to x_old and y to x.
 func otherColumns(shape *history.Shape, r *rewrite.Relation) bool {
-	left, lacked := make(map[string]bool, len(shape.Columns)), false
+	left, lacked := make(map[string]types.Class, len(shape.Columns)), false
 	for _, c := range shape.Columns {
-		left[c.Name] = true
+		left[c.Name] = types.ClassOf(c.TypeOID, c.TypMod)
 	}
 	for _, c := range r.Columns {
-		lacked = lacked || !left[c.Name] && !c.Generated
+		stored, ok := left[c.Name]
+		if ok && !c.TextDomain && stored != types.ClassOf(c.OID, c.TypMod) {
+			return true
+		}
+		lacked = lacked || !ok && !c.Generated
 		delete(left, c.Name)
 	}
 	return lacked && len(left) > 0

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
 )
 
 // ErrColumns means that a query was built for different columns than the table has in the shadow.
@@ -70,6 +71,8 @@ type Ref struct {
 	Only     bool     // exclude partitions and child tables
 	TableOID bool     // add a tableoid column
 	Readable []uint32 // tables visible in a relation of schema foreshadow; nil means all
+	// Types has the types in which the statement reads columns, by name. If one differs, the error is ErrColumns.
+	Types    map[string]types.Class
 	Unread   []string // unused columns, which may be omitted or hold any value
 	Within   Within   // schema foreshadow only: rows outside it may hold any value
 	Approver bool     // show the limits of all tables, even those not Readable

@@ -13,6 +13,7 @@ import (
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
 )
 
 // Column is a relation's column as described by the mirror. Generated columns are not replicated. Kept columns are
@@ -22,6 +23,7 @@ type Column struct {
 	OID             uint32
 	TypMod          int32
 	Generated, Kept bool
+	TextDomain      bool // the type may be the mirror's substitute for any type that it lacks
 	Collation
 }
 
@@ -107,6 +109,17 @@ func (u *Use) Unread() (names []string) {
 		}
 	}
 	return names
+}
+
+// Types returns the types of the referenced columns, by name.
+func (u *Use) Types() map[string]types.Class {
+	all := map[string]types.Class{}
+	for i, c := range u.Relation.Columns {
+		if u.Read[i] && !c.TextDomain {
+			all[c.Name] = types.ClassOf(c.OID, c.TypMod)
+		}
+	}
+	return all
 }
 
 // Plan is a translated statement that still lacks the definitions of Uses.

@@ -91,3 +91,23 @@ func numeric(typmod int32) Type {
 	}
 	return t
 }
+
+// FirstUnstableOID is the lowest type OID that can differ between servers.
+const FirstUnstableOID = 10000
+
+// Class is equal for types whose stored values can be read as each other's.
+type Class struct {
+	oid    uint32
+	typmod int32
+}
+
+// ClassOf returns the class of a type. All types that are not built in have one class.
+func ClassOf(oid uint32, typmod int32) Class {
+	switch oid {
+	case Numeric, BPChar:
+		return Class{oid, typmod}
+	case Varchar:
+		return Class{oid: Text}
+	}
+	return Class{oid: min(oid, FirstUnstableOID)}
+}

@@ -53,6 +53,11 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 	if p.Versions {
 		return h.versions(p)
 	}
+	for _, c := range h.t.Shape().Columns {
+		if want, ok := p.Types[c.Name]; ok && !p.Historic && want != types.ClassOf(c.TypeOID, c.TypMod) {
+			return Rows{}, history.ErrColumns
+		}
+	}
 	if h.t.Unfilled && p.AsOf == (history.AsOf{}) {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "materialized view \"%s\" has not been populated",
 			h.t.Shape().Name).WithHint("Use the REFRESH MATERIALIZED VIEW command.")

@@ -1,0 +1,56 @@
+package e2e_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/sql/engine"
+)
+
+// TestNewType checks that a statement waits while the mirror and the shadow disagree about a column's type.
+func TestNewType(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE TABLE mark (n int PRIMARY KEY);
+		CREATE TABLE lamps (id int PRIMARY KEY, watts int, price numeric(5,1)) PARTITION BY RANGE (id);
+		CREATE TABLE lamp PARTITION OF lamps DEFAULT; INSERT INTO lamps VALUES (1, 7, 1.5)`)
+	var held gate
+	source, db := live(t, pg, held.pass)
+	t.Cleanup(held.open)
+	source.Shadow = behind{source.Shadow, held.open}
+	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
+	check := func(query string) {
+		t.Helper()
+		got, want := run(t, s, query), pg.Query(t, "postgres", query)
+		if got.err != "" || !slices.EqualFunc(got.rows, want, slices.Equal) {
+			t.Errorf("%s: got %v %s, want %v", query, got.rows, got.err, want)
+		}
+	}
+
+	// The shadow is ahead: a transaction block keeps the session on the old schema.
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for i, c := range []struct{ change, query string }{
+		{"ALTER watts TYPE text USING watts || ' W'", "SELECT watts || '.' FROM lamp"},
+		{"ALTER price TYPE numeric(7,3) USING price / 4", "SELECT price::text FROM lamps"},
+	} {
+		check(c.query)
+		run(t, s, "BEGIN")
+		pg.Exec(t, "postgres", fmt.Sprintf("ALTER TABLE lamps %s; UPDATE lamp SET id = id; INSERT INTO mark VALUES (%d)", c.change, i))
+		for end := time.Now().Add(patience); !stored(t, pg, db, i, names(t, pg)); <-tick.C {
+			if time.Now().After(end) {
+				t.Fatal("capture has not stored the change")
+			}
+		}
+		check(c.query)
+		run(t, s, "COMMIT")
+	}
+
+	// The mirror is ahead: the statement needs a new view, and the shadow is held back until the statement waits for it.
+	held.shut()
+	pg.Exec(t, "postgres", "ALTER TABLE lamps ALTER watts TYPE int USING length(watts); CREATE VIEW power AS SELECT watts FROM lamp")
+	check("SELECT watts FROM power")
+}
