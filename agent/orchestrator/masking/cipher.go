@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/subtle"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -111,9 +112,7 @@ func (p *permutation) put(b byte) {
 }
 
 func (p *permutation) mix() {
-	for i := range p.in {
-		p.in[i] ^= p.out[i]
-	}
+	subtle.XORBytes(p.in[:], p.in[:], p.out[:])
 	p.block.Encrypt(p.out[:], p.in[:])
 	p.in = [aes.BlockSize]byte{}
 	p.fill = 0
@@ -123,24 +122,19 @@ func (p *permutation) mix() {
 // multiplied by the radix: the integer part is the number, and the fractional part is used for the next symbol.
 func (p *permutation) add(to []symbol) {
 	seed, counter := p.out, uint32(0)
-	words := [2]uint64{binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])}
-	next, left := 0, 0
+	next, left := 0, 0 // the next unused byte of p.out, and the unused bits of word
 	var word uint64
 	for i := range to {
 		need := bits.Len32(to[i].radix)
 		if left < need {
-			if next == len(words) {
+			if next == len(p.out) {
 				counter++
-				p.in = seed
-				for j := range 4 {
-					p.in[j] ^= byte(counter >> (8 * j))
-				}
+				p.in, next = seed, 0
+				binary.LittleEndian.PutUint32(p.in[:], binary.LittleEndian.Uint32(seed[:])^counter)
 				p.block.Encrypt(p.out[:], p.in[:])
-				words = [2]uint64{binary.LittleEndian.Uint64(p.out[:]), binary.LittleEndian.Uint64(p.out[8:])}
-				next = 0
 			}
-			word, left = words[next], 44 // 20 spare bits keep the distribution uniform
-			next++
+			word, left = binary.LittleEndian.Uint64(p.out[next:]), 44 // 20 spare bits keep the distribution uniform
+			next += 8
 		}
 		left -= need
 		drawn, rest := bits.Mul64(word, uint64(to[i].radix))
@@ -169,12 +163,7 @@ func (p *permutation) number(label uint32, x, n uint64) uint64 {
 	b := (n + a - 1) / a
 	for {
 		p.pair = [2]symbol{{uint32(x / b), uint32(a)}, {uint32(x % b), uint32(b)}}
-		for i := range 10 {
-			if p.inverse {
-				i = 9 - i
-			}
-			p.round(label, byte(i), 2, p.pair[1-i&1:2-i&1], p.pair[i&1:1+i&1])
-		}
+		p.permute(label, p.pair[:])
 		if x = uint64(p.pair[0].value)*b + uint64(p.pair[1].value); x < n {
 			return x
 		}

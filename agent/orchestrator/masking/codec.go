@@ -1,10 +1,13 @@
 package masking
 
 import (
+	"cmp"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,22 +19,38 @@ import (
 // maskAsText masks a column by converting each value to text and back. Only constants, noise, hashes and fractional
 // numbers need this slow path.
 func (c *Column) maskAsText(p *permuter, in *result.Column, n int) (result.Column, error) {
-	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
-	var text []byte
+	out := emptyLike(in, in.Nulls, n)
 	for i := range n {
-		text = text[:0]
-		if !in.Null(i) {
-			value, err := appendValue(nil, in, i)
-			if err != nil {
-				return out, err
-			}
-			text = c.mask(p, text, value)
+		if in.Null(i) {
+			continue
 		}
-		if err := addValue(&out, string(text), in.Null(i), in.Bigs != nil); err != nil {
+		value, err := appendValue(nil, in, i)
+		if err == nil {
+			err = setValue(&out, i, string(c.mask(p, nil, value)))
+		}
+		if err != nil {
 			return out, err
 		}
 	}
 	return out, nil
+}
+
+// emptyLike returns a column of n zero values that is represented like in. It shares none of the original values.
+func emptyLike(in *result.Column, nulls []bool, n int) result.Column {
+	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: nulls}
+	switch {
+	case in.Kind == result.Decimal && in.Bigs != nil:
+		out.Bigs = slices.Repeat([]*big.Int{new(big.Int)}, n)
+	case in.Kind == result.Float:
+		out.Floats = make([]float64, n)
+	case in.Kind == result.Interval:
+		out.Intervals = make([]result.Span, n)
+	case in.Kind == result.Text || in.Kind == result.Bytea || in.Kind == result.UUID:
+		out.Bytes = make([][]byte, n)
+	default:
+		out.Ints = make([]int64, n)
+	}
+	return out
 }
 
 func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -49,72 +68,46 @@ func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
 	case result.UUID:
 		return encode.AppendUUID(dst, c.Bytes[i]), nil
 	case result.Date:
-		if c.Ints[i] != math.MaxInt64 && c.Ints[i] != math.MinInt64 {
-			return epoch.AddDate(0, 0, int(c.Ints[i])).AppendFormat(dst, time.DateOnly), nil
-		}
-		return appendInfinity(dst, c.Ints[i]), nil
+		day := epoch.AddDate(0, 0, int(c.Ints[i]))
+		return append(dst, cmp.Or(infinities[c.Ints[i]], day.Format(time.DateOnly))...), nil
 	case result.Timestamp:
-		if c.Ints[i] != math.MaxInt64 && c.Ints[i] != math.MinInt64 {
-			return time.UnixMicro(epoch.UnixMicro()+c.Ints[i]).UTC().AppendFormat(dst, "2006-01-02 15:04:05.999999"), nil
-		}
-		return appendInfinity(dst, c.Ints[i]), nil
+		at := time.UnixMicro(epoch.UnixMicro() + c.Ints[i]).UTC()
+		return append(dst, cmp.Or(infinities[c.Ints[i]], at.Format("2006-01-02 15:04:05.999999"))...), nil
 	}
 	return nil, fmt.Errorf("unsupported column kind %d", c.Kind)
 }
 
-func appendInfinity(dst []byte, v int64) []byte {
-	if v < 0 {
-		dst = append(dst, '-')
-	}
-	return append(dst, "infinity"...)
-}
+var infinities = map[int64]string{math.MaxInt64: "infinity", math.MinInt64: "-infinity"}
 
-func addValue(c *result.Column, v string, null, bigs bool) error {
-	var err error
+// setValue is the inverse of appendValue.
+func setValue(c *result.Column, i int, v string) (err error) {
 	switch c.Kind {
-	case result.Bool, result.Int, result.Date, result.Timestamp:
-		var n int64
-		if !null {
-			n, err = parseInt(c.Kind, v)
-		}
-		c.Ints = append(c.Ints, n)
 	case result.Float:
-		var f float64
-		if !null {
-			f, err = strconv.ParseFloat(v, 64)
-		}
-		c.Floats = append(c.Floats, f)
+		c.Floats[i], err = strconv.ParseFloat(v, 64)
 	case result.Decimal:
 		whole, fraction, _ := strings.Cut(v, ".")
-		fraction = (fraction + strings.Repeat("0", c.Scale))[:c.Scale]
-		n, ok := new(big.Int).SetString(whole+fraction, 10)
-		if null {
-			n, ok = new(big.Int), true
-		}
-		if !ok || !bigs && !n.IsInt64() {
-			return fmt.Errorf("invalid number")
-		}
-		if bigs {
-			c.Bigs = append(c.Bigs, n)
-		} else {
-			c.Ints = append(c.Ints, n.Int64())
+		n, ok := new(big.Int).SetString(whole+(fraction + strings.Repeat("0", c.Scale))[:c.Scale], 10)
+		switch {
+		case ok && c.Bigs != nil:
+			c.Bigs[i] = n
+		case ok && n.IsInt64():
+			c.Ints[i] = n.Int64()
+		default:
+			err = errors.New("invalid number")
 		}
 	case result.Bytea, result.UUID:
-		var raw []byte
-		raw, err = hex.DecodeString(strings.ReplaceAll(strings.TrimPrefix(v, `\x`), "-", ""))
-		c.Bytes = append(c.Bytes, raw)
+		c.Bytes[i], err = hex.DecodeString(strings.ReplaceAll(strings.TrimPrefix(v, `\x`), "-", ""))
 	default:
-		return fmt.Errorf("unsupported column kind %d", c.Kind)
+		c.Ints[i], err = parseInt(c.Kind, v)
 	}
 	return err
 }
 
 func parseInt(kind result.Kind, v string) (int64, error) {
-	switch v {
-	case "infinity":
-		return math.MaxInt64, nil
-	case "-infinity":
-		return math.MinInt64, nil
+	for n, word := range infinities {
+		if v == word {
+			return n, nil
+		}
 	}
 	switch kind {
 	case result.Bool:

@@ -21,29 +21,35 @@ type condition struct {
 
 var castWords = []string{"varying", "precision", "with", "without", "time", "zone"}
 
+// parse returns the tokens of an expression without casts, collations and redundant parentheses.
 func parse(expression string) []lexer.Token {
 	all := lexer.Scan(expression)
 	var out []lexer.Token
 	for i := 0; i < len(all); i++ {
-		switch {
-		case all[i].Is("::"):
-			for i++; i+2 < len(all) && all[i+1].Is("."); i += 2 {
-			}
-			for i+1 < len(all) && slices.Contains(castWords, all[i+1].Value) {
-				i++
-			}
-			for i+1 < len(all) && (all[i+1].Is("(") || all[i+1].Is("[")) {
-				for i++; i < len(all) && !all[i].Is(")") && !all[i].Is("]"); i++ {
-				}
-			}
-		case all[i].Is("collate"):
-			for i++; i+2 < len(all) && all[i+1].Is("."); i += 2 {
-			}
-		default:
+		cast := all[i].Is("::")
+		if !cast && !all[i].Is("collate") {
 			out = append(out, all[i])
+			continue
+		}
+		for i++; i+2 < len(all) && all[i+1].Is("."); i += 2 {
+		}
+		for cast && i+1 < len(all) && slices.Contains(castWords, all[i+1].Value) {
+			i++
+		}
+		for cast && i+1 < len(all) && (all[i+1].Is("(") || all[i+1].Is("[")) {
+			for i++; i < len(all) && !all[i].Is(")") && !all[i].Is("]"); i++ {
+			}
 		}
 	}
 	return unwrap(out)
+}
+
+// is returns a test for a keyword, an operator or a mark.
+func is(value string) func(lexer.Token) bool { return func(t lexer.Token) bool { return t.Is(value) } }
+
+// isCall reports whether token i is the name of a function.
+func isCall(tokens []lexer.Token, i int) bool {
+	return tokens[i].Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
 }
 
 // keywords can precede a parenthesis without being function names.
@@ -106,17 +112,13 @@ func (c condition) column(t lexer.Token) *Column {
 	return c.masked[t.Value]
 }
 
-func (c condition) mentions(tokens []lexer.Token) bool {
-	return slices.ContainsFunc(tokens, func(t lexer.Token) bool { return c.column(t) != nil })
-}
-
 // preserved reports whether masking preserves the result of a condition.
 func (c condition) preserved(tokens []lexer.Token) bool {
 	tokens = strip(tokens)
-	if !c.mentions(tokens) {
+	if !slices.ContainsFunc(tokens, func(t lexer.Token) bool { return c.column(t) != nil }) {
 		return true
 	}
-	if slices.ContainsFunc(tokens, func(t lexer.Token) bool { return t.Is("case") }) {
+	if slices.ContainsFunc(tokens, is("case")) {
 		return false
 	}
 	for _, keyword := range []string{"or", "and", "=", "<>"} {
@@ -147,11 +149,9 @@ func (c condition) normalize(tokens []lexer.Token) (shape string, columns []*Col
 			}
 			out = append(out, string(rune('x'+slices.Index(columns, col))))
 		case t.Kind == lexer.Literal:
-			constants = append(constants, t.Value)
-			out = append(out, "L")
+			constants, out = append(constants, t.Value), append(out, "L")
 		case t.Kind == lexer.Numeral:
-			constants = append(constants, t.Value)
-			out = append(out, "N")
+			constants, out = append(constants, t.Value), append(out, "N")
 		default:
 			out = append(out, t.Value)
 		}
@@ -221,8 +221,7 @@ var strictFunctions = []string{"length", "char_length", "character_length", "oct
 // passes and a partial index gains no rows.
 func becomesUnknown(tokens []lexer.Token) bool {
 	for i, t := range tokens {
-		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
-		if t.Is("is") || call && !slices.Contains(strictFunctions, t.Value) {
+		if t.Is("is") || isCall(tokens, i) && !slices.Contains(strictFunctions, t.Value) {
 			return false
 		}
 	}
@@ -248,12 +247,7 @@ func keepsSide(col *Column, op, bound string) bool {
 		v = -v
 		op = strings.NewReplacer("<", ">", ">", "<").Replace(op)
 	}
-	power := func(n int64) bool {
-		for n%10 == 0 {
-			n /= 10
-		}
-		return n == 1
-	}
+	power := func(n int64) bool { return strings.TrimRight(strconv.FormatInt(n, 10), "0") == "1" }
 	switch op {
 	case ">=", "<":
 		return power(v)

@@ -27,7 +27,7 @@ func (r *rewriter) constant(i int) string {
 	}
 	switch {
 	case r.at(i-1).Is("is") && r.at(r.begin).Is("comment"), r.at(i - 1).Is("password"):
-		return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
+		return r.asText(t)
 	case !known && r.definition:
 		return r.permuter.emails(original)
 	case known && column == nil:
@@ -39,7 +39,7 @@ func (r *rewriter) constant(i int) string {
 	case column != nil:
 		return quote.Standard(string(column.literal(r.permuter, t.Value)))
 	}
-	return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
+	return r.asText(t)
 }
 
 // number masks a numeric constant like the values of its column. Next to a non-numeric column the constant is usually a
@@ -177,15 +177,11 @@ func (r *rewriter) columnAfter(i int) (name string) {
 
 // named finds a column by its unqualified name. known is false if no table has such a column.
 func (m *Masker) named(name string) (column *Column, known bool) {
-	for _, c := range m.names[name] {
-		if known = true; c != nil {
-			return c, true // if the name is ambiguous, assume the masked column
-		}
-	}
+	column, known = m.names[name]
 	if c, ok := m.aliases.Load(name); ok && !known {
 		return c.(*Column), true
 	}
-	return nil, known
+	return column, known
 }
 
 func (m *Masker) rename(column lexer.Token, name string) {
@@ -245,7 +241,7 @@ func (r *rewriter) body(i int) string {
 		switch language := r.at(n + 1).Value; {
 		case !r.at(n).Is("language"), language == "sql", language == "plpgsql":
 		case untrusted.MatchString(language):
-			return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
+			return r.asText(t)
 		default:
 			return r.permuter.emails(original)
 		}
@@ -275,15 +271,11 @@ var triggerWords = []string{"true", "false", "on", "off", "null", "insert", "upd
 // of their values. Object names are kept. So are all arguments of built-in trigger functions, which accept only names.
 func (r *rewriter) triggerArgument(t lexer.Token) string {
 	original := r.sql[t.From:t.To]
-	masked := false
-	for _, c := range r.masker.tables[r.relation] {
-		masked = masked || c.unlessKept() != nil
-	}
-	at := slices.IndexFunc(r.tokens[r.begin:], func(t lexer.Token) bool { return t.Is("execute") }) + r.begin
-	if !masked || !r.at(at+3).Is(".") || r.masker.onlySchemaWords(t.Value) {
+	at := slices.IndexFunc(r.tokens[r.begin:], is("execute")) + r.begin
+	if len(r.masker.maskedColumns(r.relation)) == 0 || !r.at(at+3).Is(".") || r.masker.onlySchemaWords(t.Value) {
 		return r.permuter.emails(original)
 	}
-	return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
+	return r.asText(t)
 }
 
 // Setting masks the value of a custom setting, which may be a name or a secret. Settings without a dot in their name
@@ -307,4 +299,9 @@ func (m *Masker) onlySchemaWords(text string) bool {
 
 func wordsOf(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
+}
+
+// asText masks a string constant without regard to any column.
+func (r *rewriter) asText(t lexer.Token) string {
+	return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
 }

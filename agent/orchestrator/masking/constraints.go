@@ -13,7 +13,7 @@ import (
 func (p *planner) firstMasked(r *catalog.Table, c condition, tokens []lexer.Token) *columnState {
 	for _, t := range tokens {
 		if c.column(t) != nil {
-			return p.cells[columnKey{r.Label(), t.Value}]
+			return p.cell(r, t.Value)
 		}
 	}
 	return nil
@@ -27,8 +27,7 @@ var distinguishing = strings.Fields(`lower upper btrim coalesce md5 sha224 sha25
 // keepsDistinct reports whether a unique index expression consists of columns, constants and distinguishing functions.
 func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 	for i, t := range tokens {
-		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
-		switch d := c.column(t); {
+		switch call, d := isCall(tokens, i), c.column(t); {
 		case call && t.Is("coalesce"): // a masked value could become the constant
 			if _, _, constants := c.normalize(tokens[i : i+2+matching(tokens[i+1:])]); hasLetters(strings.Join(constants, "")) {
 				return false
@@ -59,7 +58,7 @@ func (p *planner) verifyKeys(r *catalog.Table, c condition) {
 			p.refuse(at, code, fmt.Sprintf("The condition of %s depends on the column's values.", what), k.Name, keepHint(at))
 		}
 		for i, term := range k.Terms {
-			tokens := strip(p.expand(r, parse(term)))
+			tokens := strip(expand(r, parse(term)))
 			at := p.firstMasked(r, c, tokens)
 			if at == nil {
 				continue
@@ -81,45 +80,39 @@ func (p *planner) verifyKeys(r *catalog.Table, c condition) {
 	}
 }
 
-func (p *planner) expand(r *catalog.Table, tokens []lexer.Token) []lexer.Token {
-	var out []lexer.Token
+// expand replaces generated columns with their expressions.
+func expand(r *catalog.Table, tokens []lexer.Token) (out []lexer.Token) {
 	for _, t := range tokens {
-		i := slices.IndexFunc(r.Columns, func(c catalog.Column) bool { return c.Generated && t.Name() && c.Name == t.Value })
-		if i < 0 {
+		if c := r.Column(t.Value); c.Generated && t.Name() {
+			out = append(out, strip(parse(c.Expression))...)
+		} else {
 			out = append(out, t)
-			continue
 		}
-		out = append(out, strip(parse(r.Columns[i].Expression))...)
 	}
 	return out
 }
 
 func (p *planner) verifyChecks(r *catalog.Table, table condition) {
 	for _, check := range r.Checks {
-		c, name := table, ""
-		if check.DomainColumn != "" {
-			name = check.DomainColumn
-			c = condition{masked: map[string]*Column{"value": table.masked[name]}}
-			if table.masked[name] == nil {
-				continue
-			}
+		c, tokens := table, expand(r, parse(check.Expression))
+		at := p.firstMasked(r, c, tokens)
+		if name := check.DomainColumn; name != "" {
+			c, at = condition{masked: map[string]*Column{"value": table.masked[name]}}, p.cell(r, name)
 		}
-		tokens := p.expand(r, parse(check.Expression))
 		if !check.Valid || c.preserved(tokens) {
 			continue
 		}
-		at := p.firstMasked(r, c, tokens)
-		if name != "" {
-			at = p.cells[columnKey{r.Label(), name}]
+		if d := at.decision; d.method != Constant || !slices.Contains(listed(tokens, nameIn(check, d.Name)), d.arguments[0]) {
+			p.refuse(at, checkViolation, fmt.Sprintf("Check constraint \"%s\" could fail for masked values.", check.Name),
+				check.Name, keepHint(at))
 		}
-		d := at.decision
-		if d.method == Constant && slices.Contains(listed(tokens, map[bool]string{true: "value", false: d.Name}[name != ""]),
-			d.arguments[0]) {
-			continue
-		}
-		p.refuse(at, checkViolation, fmt.Sprintf("Check constraint \"%s\" could fail for masked values.", check.Name),
-			check.Name, keepHint(at))
 	}
+}
+
+// nameIn returns the name by which a check constraint refers to a column. It is empty for a constraint of another
+// column's domain.
+func nameIn(check catalog.Check, column string) string {
+	return map[string]string{"": column, column: "value"}[check.DomainColumn]
 }
 
 func (p *planner) verifyPartitions(r *catalog.Table, c condition) {
@@ -136,7 +129,7 @@ func (p *planner) verifyReferences(r *catalog.Table, c condition) {
 			if d == nil || d.injective() || d.method == Null && !f.MatchFull {
 				continue
 			}
-			p.refuse(p.cells[columnKey{r.Label(), name}], foreignKeyViolation,
+			p.refuse(p.cell(r, name), foreignKeyViolation,
 				fmt.Sprintf("Foreign key \"%s\" requires a method that preserves uniqueness.", f.Name), f.Name,
 				"Use a method that preserves uniqueness, such as text or digits.")
 		}

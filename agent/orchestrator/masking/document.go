@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -12,17 +13,9 @@ import (
 // isKey reports whether a JSON key looks structural. Keys that may be data, such as addresses or numbers, are masked
 // like values.
 func isKey(v []byte) bool {
-	numbers := 0
-	for _, b := range v {
-		switch {
-		case b >= '0' && b <= '9':
-			numbers++
-		case b|0x20 >= 'a' && b|0x20 <= 'z' || b == '_' || b == '-' || b == '$':
-		default:
-			return false
-		}
-	}
-	return numbers < 4 && len(v) <= 40
+	c := count(v)
+	return c.digits < 4 && len(v) <= 40 &&
+		c.digits+c.letters+c.dashes+bytes.Count(v, []byte("_"))+bytes.Count(v, []byte("$")) == len(v)
 }
 
 // document masks all strings and numbers in a JSON text. If paths are given, it masks only what lies below them,
@@ -32,125 +25,77 @@ func (p *permuter) document(dst, v []byte, paths []string) []byte {
 	if !json.Valid(v) {
 		return p.text(dst, v)
 	}
-	d := documentMasker{permuter: p, in: v, out: dst, paths: paths}
-	d.value(len(paths) == 0)
-	return append(d.out, d.in[min(d.at, len(d.in)):]...)
-}
-
-type documentMasker struct {
-	permuter *permuter
-	in, out  []byte
-	at       int
-	keys     []string // path of the current value, without array indexes
-	paths    []string
-}
-
-func (d *documentMasker) copySpaces() byte {
-	for d.at < len(d.in) {
-		switch b := d.in[d.at]; b {
-		case ' ', '\t', '\n', '\r':
-			d.out = append(d.out, b)
-			d.at++
+	type value struct {
+		prefix string // of the paths of its members; array indexes are not part of a path
+		masked bool
+	}
+	current, enclosing := value{masked: len(paths) == 0}, make([]value, 0, 8)
+	for len(v) > 0 {
+		n := tokenLength(v)
+		switch token := v[:n]; {
+		case v[0] == '{' || v[0] == '[':
+			enclosing, dst = append(enclosing, current), append(dst, token...)
+		case v[0] == '}' || v[0] == ']':
+			current, enclosing, dst = enclosing[len(enclosing)-1], enclosing[:len(enclosing)-1], append(dst, token...)
+		case v[0] == '"' && bytes.HasPrefix(bytes.TrimSpace(v[n:]), []byte(":")): // a key
+			key, object := unquote(token), enclosing[len(enclosing)-1]
+			if object.masked && (len(paths) > 0 || !isKey(key)) {
+				dst = p.jsonString(dst, token)
+			} else {
+				dst = append(dst, token...)
+			}
+			if !object.masked {
+				path := object.prefix + string(key)
+				current = value{path + ".", slices.Contains(paths, path)}
+			}
+		case current.masked && v[0] == '"':
+			dst = p.jsonString(dst, token)
+		case current.masked && (v[0] == '-' || isDigit(v[0])):
+			dst = p.numeric(dst, token)
 		default:
-			return b
+			dst = append(dst, token...)
 		}
+		v = v[n:]
 	}
-	return 0
+	return dst
 }
 
-func (d *documentMasker) value(masked bool) {
-	switch b := d.copySpaces(); {
-	case b == '{':
-		d.members('}', masked)
-	case b == '[':
-		d.members(']', masked)
-	case b == '"':
-		d.text(masked, false)
-	default:
-		n := d.at
-		for n < len(d.in) && bytes.IndexByte([]byte(" \t\r\n,]}:"), d.in[n]) < 0 {
+// tokenLength returns the length of the string or number at the start of valid JSON, and 1 for anything else.
+func tokenLength(v []byte) int {
+	if v[0] == '-' || isDigit(v[0]) {
+		return len(v) - len(bytes.TrimLeft(v, "0123456789+-.eE"))
+	}
+	n := 1
+	for open := v[0] == '"'; open; n++ {
+		if open = v[n] != '"'; v[n] == '\\' {
 			n++
 		}
-		word := d.in[d.at:n]
-		if masked && (b == '-' || b >= '0' && b <= '9') {
-			d.out = d.permuter.numeric(d.out, word)
-		} else {
-			d.out = append(d.out, word...)
-		}
-		d.at = max(n, d.at)
 	}
+	return n
 }
 
-func (d *documentMasker) members(end byte, masked bool) {
-	for d.at < len(d.in) {
-		d.out = append(d.out, d.in[d.at]) // the bracket or a comma
-		d.at++
-		if d.copySpaces() == end {
-			break
-		}
-		depth, inside := len(d.keys), masked
-		if end == '}' {
-			d.keys = append(d.keys, d.text(masked, true))
-			d.copySpaces()
-			d.out = append(d.out, ':')
-			d.at++
-			inside = masked || slices.Contains(d.paths, strings.Join(d.keys, "."))
-		}
-		d.value(inside)
-		d.keys = d.keys[:depth]
-		if d.copySpaces() == end {
-			break
-		}
+// unquote returns the value of a JSON string.
+func unquote(token []byte) []byte {
+	if bytes.IndexByte(token, '\\') < 0 {
+		return token[1 : len(token)-1]
 	}
-	if d.at < len(d.in) {
-		d.out = append(d.out, end)
-		d.at++
-	}
+	var s string
+	_ = json.Unmarshal(token, &s) // the document is valid
+	return []byte(s)
 }
 
-// text masks the string at the current offset and returns its original value.
-func (d *documentMasker) text(masked, key bool) string {
-	n := d.at + 1
-	for n < len(d.in) && d.in[n] != '"' {
-		if d.in[n] == '\\' {
-			n++
-		}
-		n++
-	}
-	n = min(n+1, len(d.in))
-	raw := d.in[d.at:n]
-	d.at = n
-	plain := raw[1:max(len(raw)-1, 1)]
-	escaped := bytes.IndexByte(raw, '\\') >= 0
-	if escaped {
-		var s string
-		if err := json.Unmarshal(raw, &s); err == nil {
-			plain = []byte(s)
-		}
-	}
-	switch {
-	case !masked || key && len(d.paths) == 0 && isKey(plain):
-		d.out = append(d.out, raw...)
-	case escaped:
-		d.out = appendString(d.out, d.permuter.text(nil, plain))
-	default:
-		d.out = append(d.permuter.text(append(d.out, '"'), plain), '"')
-	}
-	return string(plain)
-}
-
-const controls = "\b\t\n\f\r"
-
-func appendString(dst, v []byte) []byte {
+// jsonString masks a JSON string. Masking changes no character that needs an escape.
+func (p *permuter) jsonString(dst, token []byte) []byte {
 	dst = append(dst, '"')
-	for _, b := range v {
-		switch {
-		case b == '"' || b == '\\':
-			dst = append(dst, '\\', b)
-		case b < 0x20 && strings.IndexByte(controls, b) >= 0:
-			dst = append(dst, '\\', "btnfr"[strings.IndexByte(controls, b)])
-		case b < 0x20:
-			dst = append(dst, '\\', 'u', '0', '0', '0'+b>>4, "0123456789abcdef"[b&15])
+	if bytes.IndexByte(token, '\\') < 0 {
+		return append(p.text(dst, unquote(token)), '"')
+	}
+	for _, b := range p.text(nil, unquote(token)) {
+		switch short := strings.IndexByte("\"\\\b\t\n\f\r", b); {
+		case short >= 0:
+			dst = append(dst, '\\', `"\btnfr`[short])
+		case b < ' ':
+			dst = fmt.Appendf(dst, `\u%04x`, b)
 		default:
 			dst = append(dst, b)
 		}
@@ -170,11 +115,9 @@ func (p *permuter) bytea(dst, v []byte) []byte {
 // network masks only the prefix bits of a cidr, because the other bits must be zero.
 func (p *permuter) network(dst, v []byte) []byte {
 	prefix, err := netip.ParsePrefix(string(v))
-	if err != nil {
-		address, err := netip.ParseAddr(string(v))
-		if err != nil {
-			return p.text(dst, v)
-		}
+	if address, notAddress := netip.ParseAddr(string(v)); err != nil && notAddress != nil {
+		return p.text(dst, v)
+	} else if err != nil {
 		prefix = netip.PrefixFrom(address, address.BitLen())
 	}
 	address := prefix.Addr().AsSlice()

@@ -57,11 +57,8 @@ func familyOf(typeName string) (f family, array bool) {
 }
 
 func textLike(typeName string) bool {
-	switch f, _ := familyOf(typeName); f {
-	case unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup:
-		return true
-	}
-	return false
+	f, _ := familyOf(typeName)
+	return slices.Contains([]family{unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup}, f)
 }
 
 // value masks a value in PostgreSQL's text format with the default method for its family.
@@ -96,7 +93,7 @@ func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 	case pairs:
 		return p.quoted(dst, v, '"')
 	case shapes:
-		return p.coordinates(dst, v)
+		return append(dst, coordinate.ReplaceAllFunc(v, func(n []byte) []byte { return p.floatText(nil, n, 64) })...)
 	case markup:
 		return p.xml(dst, v)
 	case trees: // label by label, so that ancestors stay ancestors
@@ -154,14 +151,7 @@ func appendElement(dst, v []byte) []byte {
 	if len(v) > 0 && !bytes.ContainsAny(v, "{}\",\\ \t\n\r\v\f") && !bytes.EqualFold(v, []byte("null")) {
 		return append(dst, v...)
 	}
-	dst = append(dst, '"')
-	for _, b := range v {
-		if b == '"' || b == '\\' {
-			dst = append(dst, '\\')
-		}
-		dst = append(dst, b)
-	}
-	return append(dst, '"')
+	return append(dst, `"`+elementEscapes.Replace(string(v))+`"`...)
 }
 
 // quoted masks quoted strings, such as the lexemes of a tsvector. Escapes need no handling because masking preserves

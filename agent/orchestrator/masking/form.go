@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -115,26 +116,14 @@ func isDay(v []byte) bool {
 }
 
 func isTimeOfDay(v []byte) bool {
-	layout := time.TimeOnly
-	if len(v) == 5 {
-		layout = "15:04"
-	}
-	_, err := time.Parse(layout, string(v))
-	return err == nil && len(v) == len(layout)
+	return len(v) == len(clockLayout(v)) && valid(time.Parse(clockLayout(v), string(v)))
 }
 
 // isClock reports whether v is the time part of a PostgreSQL or ISO 8601 timestamp: a separator, hours, minutes and
 // seconds, with an optional fraction and time zone.
 func isClock(v []byte) bool {
-	if len(v) < 9 || v[0] != ' ' && v[0]|0x20 != 't' || !valid(time.Parse(time.TimeOnly, string(v[1:9]))) {
-		return false
-	}
-	for i, b := range v[9:] {
-		if (b < '0' || b > '9') && b != '+' && b != '-' && b != ':' && (b != '.' || i > 0) && b|0x20 != 'z' {
-			return false
-		}
-	}
-	return true
+	return len(v) >= 9 && (v[0] == ' ' || v[0]|0x20 == 't') && valid(time.Parse(time.TimeOnly, string(v[1:9]))) &&
+		len(bytes.TrimLeft(zoneOf(v[9:]), "0123456789+-:zZ")) == 0
 }
 
 func isAddress(v []byte) bool {
@@ -143,31 +132,20 @@ func isAddress(v []byte) bool {
 }
 
 func isIBAN(v []byte) bool {
-	if v[0]|0x20 < 'a' || v[1]|0x20 < 'a' || v[2] > '9' || v[3] > '9' || v[2] < '0' || v[3] < '0' {
-		return false
-	}
-	for _, b := range v {
-		if b != ' ' && positionOf(rune(b)).radix == 0 {
-			return false
-		}
-	}
-	return ibanCheck(v) == int(v[2]-'0')*10+int(v[3]-'0')
+	return v[0]|0x20 >= 'a' && v[1]|0x20 >= 'a' && isDigit(v[2]) && isDigit(v[3]) &&
+		!slices.ContainsFunc(v, func(b byte) bool { return b != ' ' && positionOf(rune(b)).radix == 0 }) &&
+		ibanCheck(v) == int(v[2]-'0')*10+int(v[3]-'0')
 }
 
 func ibanCheck(v []byte) int {
 	rest := 0
-	take := func(part []byte) {
-		for _, b := range part {
-			p := positionOf(rune(b))
-			switch p.alphabet {
-			case digits:
-				rest = (rest*10 + int(p.index)) % 97
-			case small, capital:
-				rest = (rest*100 + int(p.index) + 10) % 97
-			}
+	for _, b := range slices.Concat(v[4:], v[:2]) {
+		switch p := positionOf(rune(b)); p.alphabet {
+		case digits:
+			rest = (rest*10 + int(p.index)) % 97
+		case small, capital:
+			rest = (rest*100 + int(p.index) + 10) % 97
 		}
 	}
-	take(v[4:])
-	take(v[:2])
 	return 98 - rest*100%97
 }

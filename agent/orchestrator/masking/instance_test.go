@@ -271,7 +271,10 @@ func TestStatistics(t *testing.T) {
 	}
 	conn := s.Conn(t, "shop")
 	for masked, mask := range map[bool]planonly.Mask{false: nil, true: m.Mask} {
-		known, err := planonly.Read(t.Context(), conn, mask)
+		known, err := planonly.Read(t.Context(), conn)
+		if err == nil {
+			err = known.Mask(t.Context(), conn, mask)
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -49,29 +49,27 @@ func ReadLabels(ctx context.Context, query catalog.Query) ([]Label, error) {
 	return labels, err
 }
 
-var (
-	withValue    = regexp.MustCompile(`(?is)^\s*MASKED\s+WITH\s+VALUE\s+(.*?)\s*$`)
-	withFunction = regexp.MustCompile(`(?is)^\s*MASKED\s+WITH\s+FUNCTION\s+(.*?)\s*$`)
-	notMasked    = regexp.MustCompile(`(?is)^\s*NOT\s+MASKED\s*$`)
-)
+var labelSyntax = regexp.MustCompile(`(?is)^\s*(?:NOT\s+MASKED|MASKED\s+WITH\s+(VALUE|FUNCTION)\s+(.*?))\s*$`)
 
 // Rule translates a label to a rule, mapping the extension's functions to the closest method. For any other expression,
 // the column is masked with the default method for its type.
 func (l Label) Rule() (Rule, error) {
 	r := Rule{Schema: l.Schema, Table: l.Table, Column: l.Column}
-	if notMasked.MatchString(l.Text) {
+	switch m := labelSyntax.FindStringSubmatch(l.Text); {
+	case m == nil:
+		e := sqlerr.New(sqlerr.FeatureNotSupported, "security label on column \"%s\" of \"%s\" has no counterpart",
+			l.Column, r.Relation()).WithDetail("The label is: %s", l.Text).
+			WithHint("%s USING ... sets a rule that is used instead.", r)
+		e.Schema, e.Table, e.Column = l.Schema, l.Table, l.Column
+		return r, e
+	case m[1] == "":
 		r.Method = Keep
-		return r, nil
+	case strings.EqualFold(m[1], "value"):
+		r.value(parse(m[2]))
+	default:
+		r.function(parse(m[2]))
 	}
-	if m := withValue.FindStringSubmatch(l.Text); m != nil {
-		r.value(parse(m[1]))
-		return r, nil
-	}
-	if m := withFunction.FindStringSubmatch(l.Text); m != nil {
-		r.function(parse(m[1]))
-		return r, nil
-	}
-	return r, l.refuse()
+	return r, nil
 }
 
 // value handles MASKED WITH VALUE: NULL, a constant, or the column itself, which means not masked.
@@ -95,15 +93,6 @@ func (r *Rule) value(tokens []lexer.Token) {
 	}
 }
 
-func (l Label) refuse() error {
-	e := sqlerr.New(sqlerr.FeatureNotSupported, "security label on column \"%s\" of \"%s.%s\" has no counterpart",
-		l.Column, l.Schema, l.Table).WithDetail("The label is: %s", l.Text).
-		WithHint("%s USING ... sets a rule that is used instead.", Rule{Schema: l.Schema, Table: l.Table,
-			Column: l.Column})
-	e.Schema, e.Table, e.Column = l.Schema, l.Table, l.Column
-	return e
-}
-
 // counterparts maps the extension's functions to methods. The first match applies. Other functions get the default
 // method.
 var counterparts = []struct {
@@ -122,9 +111,9 @@ var counterparts = []struct {
 
 // function sets the method if all recognized functions in the expression map to the same one.
 func (r *Rule) function(tokens []lexer.Token) {
-	var found []Method
+	found, method := map[Method]bool{}, Default
 	for i, t := range tokens {
-		if !t.Name() || i+1 == len(tokens) || !tokens[i+1].Is("(") {
+		if !isCall(tokens, i) {
 			continue
 		}
 		if i > 1 && tokens[i-1].Is(".") && !tokens[i-2].Is("anon") && !tokens[i-2].Is("pg_catalog") {
@@ -132,9 +121,7 @@ func (r *Rule) function(tokens []lexer.Token) {
 		}
 		for _, c := range counterparts {
 			if c.functions.MatchString(strings.TrimSuffix(t.Value, "_locale")) {
-				if !slices.Contains(found, c.method) {
-					found = append(found, c.method)
-				}
+				found[c.method], method = true, c.method
 				break
 			}
 		}
@@ -142,7 +129,7 @@ func (r *Rule) function(tokens []lexer.Token) {
 	if len(found) != 1 {
 		return
 	}
-	if r.Method = found[0]; r.Method == Noise {
+	if r.Method = method; method == Noise {
 		r.noise(tokens)
 	}
 }
@@ -156,7 +143,7 @@ func (r *Rule) noise(tokens []lexer.Token) {
 	if len(constants) > 0 {
 		r.Arguments = []string{constants[len(constants)-1].Value}
 	}
-	if slices.ContainsFunc(tokens, func(t lexer.Token) bool { return t.Is("date_trunc") }) && len(constants) > 0 {
+	if slices.ContainsFunc(tokens, is("date_trunc")) && len(constants) > 0 {
 		r.Arguments[0] = "1 " + constants[0].Value
 	}
 	if r.checkArguments() != nil {
@@ -167,13 +154,12 @@ func (r *Rule) noise(tokens []lexer.Token) {
 // Merge returns one rule per column. A MASK COLUMN rule overrides the column's label, even an unsupported label. A rule
 // with Elsewhere set overrides only a label that masks nothing. If a column has two rules, the later one applies.
 func Merge(own []Rule, labels []Label) ([]Rule, error) {
-	type column struct{ schema, table, name string }
-	rules := map[column]Rule{}
+	rules := map[[3]string]Rule{}
 	for _, r := range own {
-		rules[column{r.Schema, r.Table, r.Column}] = r
+		rules[[3]string{r.Schema, r.Table, r.Column}] = r
 	}
 	for _, l := range labels {
-		at := column{l.Schema, l.Table, l.Column}
+		at := [3]string{l.Schema, l.Table, l.Column}
 		ruled, ok := rules[at]
 		if ok && !ruled.Elsewhere {
 			continue

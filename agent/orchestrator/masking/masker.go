@@ -12,6 +12,7 @@ package masking
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"math"
 	"slices"
@@ -30,7 +31,7 @@ type Masker struct {
 	strict         bool
 	ids            map[string]ColumnID
 	tables         map[string]map[string]*Column // nil for columns without a decision
-	names          map[string][]*Column          // by unqualified name, for statements; nil if not masked
+	names          map[string]*Column            // by unqualified name, for statements; nil if not masked
 	words          map[string]bool               // words that occur in table and column names
 	aliases        sync.Map                      // masked columns by their aliases in views
 	workers        sync.Pool
@@ -44,7 +45,7 @@ const domainPrefix = "domain "
 // keys cannot be joined on masked values.
 func New(plan Plan, key Key) (*Masker, error) {
 	m := &Masker{off: plan.Mode == Off, strict: plan.Mode == Strict, tables: map[string]map[string]*Column{},
-		names: map[string][]*Column{}, words: map[string]bool{}, ids: plan.ids}
+		names: map[string]*Column{}, words: map[string]bool{}, ids: plan.ids}
 	m.workers.New = func() any { return newPermuter(key) }
 	m.inverseWorkers.New = func() any {
 		p := newPermuter(key)
@@ -68,7 +69,7 @@ func New(plan Plan, key Key) (*Masker, error) {
 			}
 		}
 		for name, c := range columns {
-			m.names[name] = append(m.names[name], c.unlessKept())
+			m.names[name] = cmp.Or(m.names[name], c.unlessKept()) // if the name is ambiguous, assume the masked column
 			for _, w := range wordsOf(t.Relation + " " + name) {
 				m.words[w] = true
 			}
@@ -191,8 +192,8 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 		return dst
 	case c.method == Name: // word by word, so that a full name matches its first and last names
 		return p.parts(dst, v, ' ')
-	case c.method == Digits && c.family == textual:
-		return p.digits(dst, v)
+	case c.method == Digits && c.family == textual && count(v).letters+count(v).others > 0:
+		return p.characters(dst, v, true)
 	case c.method == Hash:
 		return c.hash(p, dst, v)
 	case c.method == Noise:
@@ -238,22 +239,20 @@ func (c *Column) hash(p *permuter, dst, v []byte) []byte {
 	if c.family == blobs {
 		dst = append(dst, `\x`...)
 	}
-	digest := hex.AppendEncode(nil, p.cipher.hash(v)[:16])
-	switch c.Type {
-	case "uuid":
+	if c.Type == "uuid" {
 		return encode.AppendUUID(dst, p.cipher.hash(v)[:16])
-	case "macaddr":
-		digest = digest[:12]
-	case "macaddr8":
-		digest = digest[:16]
 	}
+	digest := hex.AppendEncode(nil, p.cipher.hash(v)[:cmp.Or(hardwareBytes[c.Type], 16)])
 	if c.Limit > 0 {
 		digest = digest[:min(c.Limit, len(digest))]
 	}
 	return append(dst, digest...)
 }
 
-var maxByType = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32, "int8": math.MaxInt64}
+var (
+	hardwareBytes = map[string]int{"macaddr": 6, "macaddr8": 8}
+	maxByType     = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32, "int8": math.MaxInt64}
+)
 
 // noise changes a number by at most the rule's ratio, and a time by at most its interval. A number that would gain
 // digits or overflow its type is decreased instead.
@@ -281,10 +280,7 @@ func (c *Column) noise(p *permuter, dst, v []byte) []byte {
 // shift shifts a date or a timestamp. Dates move by whole days, and infinite values are unchanged.
 func (p *permuter) shift(dst, v []byte, seconds int64) []byte {
 	for _, layout := range []string{time.DateTime, time.DateOnly} {
-		if len(v) < len(layout) {
-			continue
-		}
-		if t, err := time.Parse(layout, string(v[:len(layout)])); err == nil {
+		if t, err := time.Parse(layout, string(v[:min(len(layout), len(v))])); err == nil && len(v) >= len(layout) {
 			dst = t.Add(time.Duration(seconds)*time.Second).AppendFormat(dst, layout)
 			return append(dst, v[len(layout):]...)
 		}

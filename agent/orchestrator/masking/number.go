@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-func appendUint(dst []byte, v uint64) []byte { return strconv.AppendUint(dst, v, 10) }
+func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 
 // integerLimits holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of
 // them, so the result is the same in columns of any integer type.
@@ -75,20 +75,15 @@ func (p *permuter) integer(v int64) int64 {
 
 // numeral masks the digits of a text without letters as one number. Leading zeros and punctuation are preserved.
 func (p *permuter) numeral(dst, v []byte) []byte {
-	var buf [64]byte
-	digits := buf[:0]
-	for _, b := range v {
-		if b >= '0' && b <= '9' && (b > '0' || len(digits) > 0) {
-			digits = append(digits, b)
-		}
+	zeros := bytes.IndexAny(v, "123456789")
+	if zeros < 0 {
+		return append(dst, v...)
 	}
-	masked := p.number10(digits, v[0] == '-')
-	started := false
-	for _, b := range v {
-		if b >= '0' && b <= '9' && (b > '0' || started) {
-			started = true
-			dst, masked = append(dst, masked[0]), masked[1:]
-			continue
+	digits := slices.DeleteFunc(append(make([]byte, 0, 64), v[zeros:]...), func(b byte) bool { return !isDigit(b) })
+	digits = p.number10(digits, v[0] == '-')
+	for i, b := range v {
+		if i >= zeros && isDigit(b) {
+			b, digits = digits[0], digits[1:]
 		}
 		dst = append(dst, b)
 	}
@@ -107,7 +102,7 @@ func (p *permuter) number10(digits []byte, negative bool) []byte {
 	if x == 0 {
 		return digits
 	}
-	return appendUint(digits[:0], p.magnitude(x, negative))
+	return strconv.AppendUint(digits[:0], p.magnitude(x, negative), 10)
 }
 
 // decimals masks a digit sequence in place. first and last keep the first or last digit nonzero.
@@ -132,37 +127,29 @@ func (p *permuter) decimals(digits []byte, first, last bool) []byte {
 // numeric masks a numeric in text format and preserves the number of digits on both sides of the decimal point.
 // Trailing zeros are ignored because they do not affect equality.
 func (p *permuter) numeric(dst, v []byte) []byte {
-	if len(v) > 0 && v[0] == '-' {
-		return p.unsigned(append(dst, '-'), v[1:], true)
+	v, negative := bytes.CutPrefix(v, []byte("-"))
+	if negative {
+		dst = append(dst, '-')
 	}
-	return p.unsigned(dst, v, false)
-}
-
-func (p *permuter) unsigned(dst, v []byte, negative bool) []byte {
-	if len(v) == 0 || v[0] < '0' || v[0] > '9' {
+	if len(v) == 0 || !isDigit(v[0]) {
 		return p.special(dst, v)
 	}
+	mantissa := v
 	if n := bytes.IndexAny(v, "eE"); n > 0 { // an exponent, as in JSON
-		return append(p.unsigned(dst, v[:n], negative), v[n:]...)
+		mantissa = v[:n]
 	}
-	whole, fraction, point := bytes.Cut(v, []byte("."))
-	short := bytes.TrimRight(fraction, "0")
-	if len(short) == 0 {
-		dst = append(dst, p.number10(bytes.Clone(whole), negative)...)
-		if point {
-			dst = append(append(dst, '.'), fraction...)
-		}
-		return dst
+	whole, fraction, _ := bytes.Cut(mantissa, []byte("."))
+	if fraction = bytes.TrimRight(fraction, "0"); len(fraction) == 0 {
+		return append(append(dst, p.number10(bytes.Clone(whole), negative)...), v[len(whole):]...)
 	}
+	digits := slices.Concat(whole, fraction)
 	if whole[0] == '0' { // 0.05 may become 0.73, but not 1.3
-		masked := p.decimals(bytes.Clone(short), false, true)
-		dst = append(append(append(dst, whole...), '.'), masked...)
-		return append(dst, fraction[len(short):]...)
+		p.decimals(digits[len(whole):], false, true)
+	} else {
+		p.decimals(digits, true, true)
 	}
-	masked := p.decimals(slices.Concat(whole, short), true, true)
-	dst = append(append(dst, masked[:len(whole)]...), '.')
-	dst = append(dst, masked[len(whole):]...)
-	return append(dst, fraction[len(short):]...)
+	dst = append(append(dst, digits[:len(whole)]...), '.')
+	return append(append(dst, digits[len(whole):]...), v[len(digits)+1:]...)
 }
 
 // special keeps NaN and the infinities. Any other unparsable value predates a change of the column's type, and is
@@ -185,10 +172,7 @@ func (p *permuter) float(v float64, size int) float64 {
 	text := strconv.AppendFloat(buf[:0], math.Abs(v), 'e', -1, size)
 	mantissa, exponent, _ := bytes.Cut(text, []byte("e"))
 	digits := slices.Concat(mantissa[:1], mantissa[min(len(mantissa), 2):])
-	digits = digits[:min(len(digits), precision(size))]
-	for len(digits) > 1 && digits[len(digits)-1] == '0' {
-		digits = digits[:len(digits)-1]
-	}
+	digits = bytes.TrimRight(digits[:min(len(digits), precision(size))], "0")
 	for {
 		digits = p.decimals(digits, true, true)
 		out, err := strconv.ParseFloat(string(digits[:1])+"."+string(digits[1:])+"e"+string(exponent), size)

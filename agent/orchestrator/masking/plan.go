@@ -131,7 +131,7 @@ func decided(schema Schema, rules []Rule, mode Mode) *planner {
 // appear in planner statistics and in the constants of statements.
 func (p *planner) computed(r *catalog.Table, info catalog.Column) Rule {
 	for _, t := range parse(info.Expression) {
-		c := p.cells[columnKey{r.Label(), t.Value}]
+		c := p.cell(r, t.Value)
 		if !t.Name() || c == nil || c.decision == nil || c.decision.method == Keep {
 			continue
 		}
@@ -152,21 +152,19 @@ func (p *planner) computed(r *catalog.Table, info catalog.Column) Rule {
 func (p *planner) plan() Plan {
 	out := Plan{Mode: p.mode, ids: p.schema.IDs()}
 	partitions := map[*catalog.Table][]string{}
-	for i := range p.schema.Relations {
-		r := &p.schema.Relations[i]
+	for _, r := range p.tables {
 		if root := p.root(r); root != r {
 			partitions[root] = append(partitions[root], r.Label())
 		}
 	}
-	for i := range p.schema.Relations {
-		r := &p.schema.Relations[i]
+	for _, r := range p.tables {
 		if p.root(r) != r {
 			continue
 		}
 		t := Table{Relation: r.Label(), Partitions: partitions[r], types: map[string]string{}}
 		slices.Sort(t.Partitions)
 		for _, info := range r.Columns {
-			c := p.cells[columnKey{r.Label(), info.Name}]
+			c := p.cell(r, info.Name)
 			if c.decision == nil && info.Generated {
 				p.set(c, p.computed(r, info), "computed from other columns")
 			}

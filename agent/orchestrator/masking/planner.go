@@ -36,7 +36,8 @@ func (c *columnState) lead() *columnState {
 type planner struct {
 	schema     Schema
 	mode       Mode
-	relations  map[string]*catalog.Table
+	tables     []*catalog.Table
+	relations  map[string]*catalog.Table // the same by name
 	composites map[string]*catalog.Table // composite types and the row types of tables
 	cells      map[columnKey]*columnState
 	order      []*columnState // in schema order, for deterministic decisions
@@ -51,7 +52,7 @@ func newPlanner(schema Schema, mode Mode) *planner {
 	}
 	for i := range schema.Relations {
 		r := &schema.Relations[i]
-		p.relations[r.Label()], p.composites[r.Label()] = r, r
+		p.tables, p.relations[r.Label()], p.composites[r.Label()] = append(p.tables, r), r, r
 		for _, info := range r.Columns {
 			c := &columnState{relation: r, info: info}
 			p.cells[columnKey{r.Label(), info.Name}] = c
@@ -106,8 +107,7 @@ func (p *planner) groupAndDecide() {
 	for _, c := range p.order {
 		c.nulled = c.lead().nulled
 	}
-	for i := range p.schema.Relations {
-		r := &p.schema.Relations[i]
+	for _, r := range p.tables {
 		for _, f := range r.ForeignKeys {
 			p.joinReference(r, f)
 		}
@@ -125,14 +125,12 @@ func (p *planner) groupAndDecide() {
 
 // joinReference groups both sides of a foreign key, unless the referencing side is set to NULL.
 func (p *planner) joinReference(r *catalog.Table, f catalog.ForeignKey) {
-	for _, name := range f.Columns {
-		if p.cells[columnKey{r.Label(), name}].nulled && !f.MatchFull {
-			return
-		}
+	if !f.MatchFull && slices.ContainsFunc(f.Columns, func(name string) bool { return p.cell(r, name).nulled }) {
+		return
 	}
 	for i, name := range f.Columns {
 		if i < len(f.ParentColumns) {
-			p.join(p.cells[columnKey{r.Label(), name}], p.cells[columnKey{f.ParentName, f.ParentColumns[i]}],
+			p.join(p.cell(r, name), p.cells[columnKey{f.ParentName, f.ParentColumns[i]}],
 				fmt.Sprintf("foreign key \"%s\"", f.Name))
 		}
 	}
@@ -219,14 +217,7 @@ func (p *planner) set(c *columnState, r Rule, from string) {
 // are not secret, just like enum labels.
 func (p *planner) listedBy(c *columnState) string {
 	for _, check := range c.relation.Checks {
-		name := c.info.Name
-		if check.DomainColumn != "" {
-			if check.DomainColumn != name {
-				continue
-			}
-			name = "value"
-		}
-		if check.Valid && len(listed(parse(check.Expression), name)) > 0 {
+		if check.Valid && len(listed(parse(check.Expression), nameIn(check, c.info.Name))) > 0 {
 			return fmt.Sprintf("check constraint \"%s\" lists its values", check.Name)
 		}
 	}
@@ -240,10 +231,11 @@ func (p *planner) listedBy(c *columnState) string {
 
 // allListed reports whether r has no default partition.
 func (p *planner) allListed(r *catalog.Table) bool {
-	for i := range p.schema.Relations {
-		if child := &p.schema.Relations[i]; child.Bound == "DEFAULT" && slices.Contains(child.Parents, r.Label()) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.tables, func(child *catalog.Table) bool {
+		return child.Bound == "DEFAULT" && slices.Contains(child.Parents, r.Label())
+	})
+}
+
+func (p *planner) cell(r *catalog.Table, column string) *columnState {
+	return p.cells[columnKey{r.Label(), column}]
 }

@@ -1,6 +1,7 @@
 package masking
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,7 +11,7 @@ import (
 // PolicyTable returns the name of the table in a CREATE POLICY statement.
 func PolicyTable(policy string) string {
 	tokens := parse(policy)
-	on := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("on") })
+	on := slices.IndexFunc(tokens, is("on"))
 	if on < 0 || on+3 >= len(tokens) {
 		return ""
 	}
@@ -25,8 +26,8 @@ func PolicyTable(policy string) string {
 // current_user, can become true for a masked value.
 func (m *Masker) PreservesPolicy(policy string, code map[string]string) bool {
 	tokens := parse(policy)
-	on := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("on") })
-	using := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("using") }) + 1
+	on := slices.IndexFunc(tokens, is("on"))
+	using := slices.IndexFunc(tokens, is("using")) + 1
 	if m.off || on < 0 || using == 0 { // without USING, a policy hides no rows
 		return true
 	}
@@ -35,13 +36,7 @@ func (m *Masker) PreservesPolicy(policy string, code map[string]string) bool {
 	if !m.reads(policy[tokens[0].From:tokens[len(tokens)-1].To], code) {
 		return true
 	}
-	masked := map[string]*Column{}
-	for name, c := range m.tables[relation] {
-		if c.unlessKept() != nil {
-			masked[name] = c
-		}
-	}
-	return condition{masked: masked, constants: true}.preserved(tokens) &&
+	return condition{masked: m.maskedColumns(relation), constants: true}.preserved(tokens) &&
 		!slices.ContainsFunc(tokens, func(t lexer.Token) bool {
 			return t.Is("select") || t.Is("*") || t.Name() && code[t.Value] != "" || address.MatchString(t.Value)
 		})
@@ -89,4 +84,11 @@ func ReadsClock(policy string, code map[string]string) bool {
 	return searchCode(policy, code, map[string]bool{}, func(t lexer.Token) bool {
 		return slices.Contains(clockWords, strings.ToLower(t.Value))
 	})
+}
+
+// maskedColumns returns the masked columns of a relation by name.
+func (m *Masker) maskedColumns(relation string) map[string]*Column {
+	masked := maps.Clone(m.tables[relation])
+	maps.DeleteFunc(masked, func(_ string, c *Column) bool { return c.unlessKept() == nil })
+	return masked
 }

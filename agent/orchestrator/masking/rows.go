@@ -88,7 +88,6 @@ type columnBuffers struct {
 	floats []float64
 	bytes  [][]byte
 	text   []byte
-	nulls  []bool
 }
 
 // Close implements result.Rows.
@@ -125,56 +124,31 @@ func (r *maskedRows) Next(ctx context.Context) (*result.Batch, error) {
 
 func (c *Column) column(p *permuter, in *result.Column, n int, m *columnBuffers) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
-	if c.method == Null {
-		m.nulls = slices.Grow(m.nulls[:0], n)[:n]
-		for i := range m.nulls {
-			m.nulls[i] = true
-		}
-		return cleared(in, m.nulls), nil
-	}
-	if in.Kind == result.Text {
+	switch {
+	case c.method == Null:
+		return emptyLike(in, slices.Repeat([]bool{true}, n), n), nil
+	case in.Kind == result.Text:
 		out.Bytes = m.maskBytes(in, n, func(dst, v []byte) []byte { return c.mask(p, dst, v) })
-		return out, nil
-	}
-	if c.keepsForm() && !c.array {
-		switch {
-		case in.Ints != nil && in.Kind != result.Bool:
-			if f := integerMask(p, in); f != nil {
-				m.ints = masked(m.ints, in.Ints, n, in, f)
-				out.Ints = m.ints
-				return out, nil
-			}
-		case in.Kind == result.Float:
-			size := c.floatSize()
-			m.floats = masked(m.floats, in.Floats, n, in, func(v float64) float64 { return p.float(v, size) })
-			out.Floats = m.floats
-			return out, nil
-		case in.Kind == result.Bytea:
-			out.Bytes = m.maskBytes(in, n, p.bytes)
-			return out, nil
-		case in.Kind == result.UUID:
-			out.Bytes = m.maskBytes(in, n, p.binaryUUID)
-			return out, nil
-		}
-	}
-	return c.maskAsText(p, in, n)
-}
-
-// cleared returns a column of NULLs. As a precaution, it does not share the original values.
-func cleared(in *result.Column, nulls []bool) result.Column {
-	n := len(nulls)
-	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: nulls}
-	switch in.Kind {
-	case result.Float:
-		out.Floats = make([]float64, n)
-	case result.Interval:
-		out.Intervals = make([]result.Span, n)
-	case result.Text, result.Bytea, result.UUID:
-		out.Bytes = make([][]byte, n)
+	case !c.keepsForm() || c.array:
+		return c.maskAsText(p, in, n)
+	case in.Kind == result.Int, in.Kind == result.Decimal && in.Scale == 0 && in.Ints != nil:
+		out.Ints = masked(&m.ints, in.Ints[:n], in, p.integer)
+	case in.Kind == result.Date:
+		out.Ints = masked(&m.ints, in.Ints[:n], in, p.date)
+	case in.Kind == result.Time:
+		out.Ints = masked(&m.ints, in.Ints[:n], in, p.timeOfDay)
+	case in.Kind == result.Timestamp:
+		out.Ints = masked(&m.ints, in.Ints[:n], in, p.timestamp)
+	case in.Kind == result.Float:
+		out.Floats = masked(&m.floats, in.Floats[:n], in, func(v float64) float64 { return p.float(v, c.floatSize()) })
+	case in.Kind == result.Bytea:
+		out.Bytes = m.maskBytes(in, n, p.bytes)
+	case in.Kind == result.UUID:
+		out.Bytes = m.maskBytes(in, n, p.binaryUUID)
 	default:
-		out.Ints = make([]int64, n)
+		return c.maskAsText(p, in, n)
 	}
-	return out
+	return out, nil
 }
 
 // maskBytes masks the first n values of a column into the buffers.
@@ -199,32 +173,13 @@ func (p *permuter) binaryUUID(dst, v []byte) []byte {
 	return dst[:start+n]
 }
 
-func masked[T any](out, in []T, n int, c *result.Column, f func(T) T) []T {
-	out = out[:0]
-	for i, v := range in[:n] {
+// masked applies f to the values of c that are not NULL, and returns the results in the buffer.
+func masked[T any](buffer *[]T, values []T, c *result.Column, f func(T) T) []T {
+	*buffer = append((*buffer)[:0], values...)
+	for i, v := range values {
 		if !c.Null(i) {
-			v = f(v)
-		}
-		out = append(out, v)
-	}
-	return out
-}
-
-// integerMask returns the masking function for a column that is represented as integers, or nil.
-func integerMask(p *permuter, in *result.Column) func(int64) int64 {
-	switch in.Kind {
-	case result.Int:
-		return p.integer
-	case result.Date:
-		return p.date
-	case result.Time:
-		return p.timeOfDay
-	case result.Timestamp:
-		return p.timestamp
-	case result.Decimal:
-		if in.Scale == 0 {
-			return p.integer
+			(*buffer)[i] = f(v)
 		}
 	}
-	return nil
+	return *buffer
 }

@@ -58,15 +58,12 @@ func (r Rule) String() string {
 }
 
 func (r Rule) usingClause() string {
-	var args []string
-	for _, a := range r.Arguments {
-		if _, err := strconv.ParseFloat(a, 64); err == nil && r.Method == Noise {
-			args = append(args, a)
-			continue
+	return strings.TrimSpace(string(r.Method) + " " + quote.List(r.Arguments, func(a string) string {
+		if r.Method == Noise && valid(strconv.ParseFloat(a, 64)) {
+			return a
 		}
-		args = append(args, quote.Standard(a))
-	}
-	return strings.TrimSpace(string(r.Method) + " " + strings.Join(args, ", "))
+		return quote.Standard(a)
+	}))
 }
 
 // ParseRule parses MASK COLUMN [schema.]table.column [USING method]. The schema defaults to public. Make checks later
@@ -91,36 +88,24 @@ func ParseRule(statement string) (Rule, error) {
 }
 
 func (r *Rule) checkArguments() error {
-	bad := func(hint string) error {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "invalid arguments for masking method \"%s\"", r.Method).
-			WithHint("%s", hint)
-	}
+	ok, hint := len(r.Arguments) == 0, "This method takes no arguments."
 	switch r.Method {
 	case Constant:
-		if len(r.Arguments) != 1 {
-			return bad("Write USING constant 'value'.")
-		}
+		ok, hint = len(r.Arguments) == 1, "Write USING constant 'value'."
 	case Noise:
-		if len(r.Arguments) == 1 {
-			if _, ok := parseNoise(r.Arguments[0]); ok {
-				return nil
-			}
-		}
-		return bad("Write USING noise 0.1 for a tenth, or USING noise '10 days' for dates and times.")
+		_, amount := parseNoise(strings.Join(r.Arguments, ""))
+		ok = amount && len(r.Arguments) == 1
+		hint = "Write USING noise 0.1 for a tenth, or USING noise '10 days' for dates and times."
 	case Except:
-		if len(r.Arguments) == 0 {
-			return bad("Write USING except 'admin', 'Anonymous'.")
-		}
+		ok, hint = len(r.Arguments) > 0, "Write USING except 'admin', 'Anonymous'."
 	case Paths:
-		if len(r.Arguments) == 0 || slices.Contains(r.Arguments, "") {
-			return bad("Write USING paths 'customer.email', 'phone'.")
-		}
-	default:
-		if len(r.Arguments) > 0 {
-			return bad("This method takes no arguments.")
-		}
+		ok, hint = len(r.Arguments) > 0 && !slices.Contains(r.Arguments, ""), "Write USING paths 'customer.email', 'phone'."
 	}
-	return nil
+	if ok {
+		return nil
+	}
+	return sqlerr.New(sqlerr.InvalidParameterValue, "invalid arguments for masking method \"%s\"", r.Method).
+		WithHint("%s", hint)
 }
 
 // noise is a ratio for numbers, or a maximum shift in seconds for times.

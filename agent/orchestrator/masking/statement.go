@@ -61,7 +61,6 @@ type rewriter struct {
 	rows       int      // nesting depth of VALUES; 0 if none
 	executes   bool     // inside the arguments of a trigger function
 	frames     []frame  // one for each open parenthesis
-	out        strings.Builder
 }
 
 // frame is the rewriter's state inside one pair of parentheses.
@@ -90,28 +89,22 @@ func (r *rewriter) at(i int) lexer.Token {
 }
 
 func (r *rewriter) run() string {
-	end := 0
+	var out strings.Builder
+	end := 0 // of the text that has been written
 	for i := 0; i < len(r.tokens); i++ {
-		t := r.tokens[i]
-		r.out.WriteString(r.sql[end:t.From])
-		end = t.To
-		switch {
+		switch t := r.tokens[i]; {
 		case t.Kind == lexer.Literal || t.Kind == lexer.Numeral:
-			r.out.WriteString(r.constant(i))
-			continue
+			out.WriteString(r.sql[end:t.From] + r.constant(i))
+			end = t.To
 		case t.Is("::"):
 			i = r.afterCast(i)
-			end = r.tokens[i].To
 		case r.definition && t.Is("check") && r.harmless(i):
 			i += 1 + matching(r.tokens[i+1:])
-			end = r.tokens[i].To
 		default:
 			r.follow(i)
 		}
-		r.out.WriteString(r.sql[t.From:end])
 	}
-	r.out.WriteString(r.sql[end:])
-	return r.out.String()
+	return out.String() + r.sql[end:]
 }
 
 func (r *rewriter) afterCast(i int) int {
@@ -254,7 +247,7 @@ func (r *rewriter) open(i int) {
 
 func (r *rewriter) creates(kind string) bool {
 	head := r.tokens[min(r.begin, len(r.tokens)):min(r.begin+4, len(r.tokens))]
-	return r.at(r.begin).Is("create") && slices.ContainsFunc(head, func(t lexer.Token) bool { return t.Is(kind) })
+	return r.at(r.begin).Is("create") && slices.ContainsFunc(head, is(kind))
 }
 
 // inserted returns the column list of an INSERT that precedes VALUES or SELECT.

@@ -3,11 +3,8 @@ package masking
 import (
 	"bytes"
 	"regexp"
+	"strings"
 )
-
-func (p *permuter) coordinates(dst, v []byte) []byte {
-	return append(dst, coordinate.ReplaceAllFunc(v, func(n []byte) []byte { return p.floatText(nil, n, 64) })...)
-}
 
 var (
 	coordinate = regexp.MustCompile(`[^(),<>\[\] ]+`)
@@ -96,6 +93,10 @@ func appendField(dst, v []byte) []byte {
 	if len(v) > 0 && !bytes.ContainsAny(v, "()\",\\ \t\n\r\v\f") {
 		return append(dst, v...)
 	}
-	v = bytes.ReplaceAll(bytes.ReplaceAll(v, []byte(`\`), []byte(`\\`)), []byte(`"`), []byte(`""`))
-	return append(append(append(dst, '"'), v...), '"')
+	return append(dst, `"`+fieldEscapes.Replace(string(v))+`"`...)
 }
+
+var (
+	fieldEscapes   = strings.NewReplacer(`\`, `\\`, `"`, `""`)
+	elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"foreshadow/agent/shadow/change"
@@ -54,15 +55,9 @@ var textDetectors = []struct {
 }
 
 func isCard(v []byte) bool {
-	x, n := uint64(0), 0
-	for _, b := range v {
-		if b >= '0' && b <= '9' {
-			x, n = x*10+uint64(b-'0'), n+1
-		} else if b != ' ' && b != '-' {
-			return false
-		}
-	}
-	return n >= 13 && n <= 16 && x > 0 && x%10 == luhn(x/10)
+	digits := strings.ReplaceAll(strings.ReplaceAll(string(v), " ", ""), "-", "")
+	x, err := strconv.ParseUint(digits, 10, 64)
+	return err == nil && len(digits) >= 13 && len(digits) <= 16 && x > 0 && x%10 == luhn(x/10)
 }
 
 // Suggest inspects the first rows of each table for columns that seem personal and have no decision. The result is
@@ -93,10 +88,9 @@ type columnSample struct {
 	values [][]byte
 }
 
-// visitor receives the sample of a column.
-type visitor func(t Table, column string, c columnSample)
-
-func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN, visit visitor) error {
+// sample passes a sample of each column without a decision to visit.
+func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN,
+	visit func(t Table, column string, c columnSample)) error {
 	for _, t := range p.Tables {
 		s := tableSample{open: t.Open, columns: map[string]*columnSample{}}
 		for _, r := range relations {

@@ -5,6 +5,8 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"hash/maphash"
+	"net/netip"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -14,6 +16,13 @@ type permuter struct {
 	cache   [512]cacheEntry
 	seed    maphash.Seed
 	symbols []symbol
+	places  []place // of the symbols in a text
+}
+
+// place is the byte offset and the alphabet of a character.
+type place struct {
+	offset int
+	charPosition
 }
 
 func newPermuter(k Key) *permuter {
@@ -26,10 +35,7 @@ type cacheEntry struct{ in, out []byte }
 // text masks a text and preserves its form, its length and the class of each character. Digits remain digits, letters
 // keep their script and case, and other characters are unchanged. Distinct texts remain distinct.
 func (p *permuter) text(dst, v []byte) []byte {
-	end := len(v)
-	for end > 0 && v[end-1] == ' ' { // char(n) ignores trailing spaces
-		end--
-	}
+	end := len(bytes.TrimRight(v, " ")) // char(n) ignores trailing spaces
 	if end == 0 {
 		return append(dst, v...)
 	}
@@ -41,7 +47,7 @@ func (p *permuter) text(dst, v []byte) []byte {
 		start := len(dst)
 		dst = p.maskUncached(dst, v[:end])
 		a.in, a.out = append(a.in[:0], v[:end]...), append(a.out[:0], dst[start:]...)
-		return append(dst, v[end:]...)
+		dst = dst[:start]
 	}
 	return append(append(dst, a.out...), v[end:]...)
 }
@@ -87,54 +93,26 @@ func (p *permuter) shape(f form, dst, v []byte) []byte {
 	return p.characters(dst, v, false)
 }
 
+// parts masks the parts between separators one by one.
 func (p *permuter) parts(dst, v []byte, separator byte) []byte {
-	for len(v) > 0 {
-		n := bytes.IndexByte(v, separator)
-		switch {
-		case n < 0:
-			return p.text(dst, v)
-		case n > 0:
-			dst = p.text(dst, v[:n])
-		}
-		dst, v = append(dst, separator), v[n+1:]
+	for part := range bytes.SplitSeq(v, []byte{separator}) {
+		dst = append(p.text(dst, part), separator)
 	}
-	return dst
+	return dst[:len(dst)-1]
 }
 
-func (p *permuter) digits(dst, v []byte) []byte {
-	if c := count(v); c.letters+c.others == 0 {
-		return p.text(dst, v)
-	}
-	return p.characters(dst, v, true)
-}
-
+// characters permutes the letters and digits of a text together. Each keeps its alphabet and its length in bytes.
 func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
-	p.symbols = p.symbols[:0]
-	start, wide := len(dst), false
-	for i := 0; i < len(v); {
-		r, n := rune(v[i]), 1
-		if r >= utf8.RuneSelf {
-			r, n = utf8.DecodeRune(v[i:])
-			wide = true
+	p.symbols, p.places = p.symbols[:0], p.places[:0]
+	for i, r := range string(v) {
+		if at := positionOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) {
+			p.symbols, p.places = append(p.symbols, symbol{at.index, at.radix}), append(p.places, place{len(dst) + i, at})
 		}
-		if at := positionOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
-			p.symbols = append(p.symbols, symbol{at.index, at.radix})
-		}
-		i += n
 	}
 	p.cipher.permute(ofText, p.symbols)
 	dst = append(dst, v...)
-	out, next := dst[start:], 0
-	for i := 0; i < len(v); {
-		r, n := rune(v[i]), 1
-		if wide && r >= utf8.RuneSelf {
-			r, n = utf8.DecodeRune(v[i:])
-		}
-		if at := positionOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
-			utf8.EncodeRune(out[i:i+n], at.at(p.symbols[next].value))
-			next++
-		}
-		i += n
+	for i, c := range p.places {
+		utf8.EncodeRune(dst[c.offset:], c.at(p.symbols[i].value))
 	}
 	return dst
 }
@@ -142,75 +120,64 @@ func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 // hexadecimal permutes digits and letters separately, so that checks on character classes still pass. A UUID keeps its
 // version and variant.
 func (p *permuter) hexadecimal(dst, v []byte, uuid bool) []byte {
-	at := func(i int) (symbol, byte) {
-		switch b := v[i]; {
-		case uuid && i == 14:
+	return p.each(dst, v, func(i int) (symbol, byte) {
+		s, first := hexSymbol(v[i])
+		switch {
+		case uuid && i == 19 && (v[i] == '8' || v[i] == '9'):
+			return symbol{s.value - 8, 2}, '8'
+		case uuid && i == 19 && first > '9' && s.value < 2: // a or b
+			return symbol{s.value, 2}, first
+		case uuid && (i == 14 || i == 19):
 			return symbol{}, 0
-		case uuid && i == 19 && (b == '8' || b == '9'):
-			return symbol{uint32(b - '8'), 2}, '8'
-		case uuid && i == 19 && (b|0x20 == 'a' || b|0x20 == 'b'):
-			return symbol{uint32(b | 0x20 - 'a'), 2}, b&0x20 | 'A'
-		case uuid && i == 19:
-			return symbol{}, 0
-		case b >= '0' && b <= '9':
-			return symbol{uint32(b - '0'), 10}, '0'
-		case b|0x20 >= 'a' && b|0x20 <= 'f':
-			return symbol{uint32(b | 0x20 - 'a'), 6}, b&0x20 | 'A'
 		}
-		return symbol{}, 0
+		return s, first
+	})
+}
+
+// hexSymbol returns a hexadecimal digit as one of ten digits or six letters, with the first of those. It returns zero
+// for any other character.
+func hexSymbol(b byte) (s symbol, first byte) {
+	switch {
+	case isDigit(b):
+		return symbol{uint32(b - '0'), 10}, '0'
+	case b|0x20 >= 'a' && b|0x20 <= 'f':
+		return symbol{uint32(b | 0x20 - 'a'), 6}, b&0x20 | 'A'
 	}
-	return p.each(dst, v, at)
+	return symbol{}, 0
 }
 
 // each permutes the symbols that at returns for the bytes of v. at also returns the character for symbol value 0, or 0
 // to leave the byte unchanged.
 func (p *permuter) each(dst, v []byte, at func(i int) (symbol, byte)) []byte {
-	p.symbols = p.symbols[:0]
-	for i := range v {
+	p.symbols, p.places = p.symbols[:0], p.places[:0]
+	for i, b := range v {
 		if s, first := at(i); first != 0 {
-			p.symbols = append(p.symbols, s)
+			p.symbols, p.places, b = append(p.symbols, s), append(p.places, place{offset: len(dst)}), first
 		}
+		dst = append(dst, b)
 	}
 	p.cipher.permute(ofText, p.symbols)
-	next := 0
-	for i := range v {
-		_, first := at(i)
-		if first == 0 {
-			dst = append(dst, v[i])
-			continue
-		}
-		dst = append(dst, first+byte(p.symbols[next].value))
-		next++
+	for i, c := range p.places {
+		dst[c.offset] += byte(p.symbols[i].value)
 	}
 	return dst
 }
 
 // ip4 preserves the digit count of each octet. Zero octets are unchanged.
 func (p *permuter) ip4(dst, v []byte) []byte {
+	edges := []uint32{0, 1, 10, 100, 256}
+	octets := netip.MustParseAddr(string(v)).As4() // formOf has parsed it
 	p.symbols = p.symbols[:0]
-	var low [4]uint32
-	parts := bytes.Split(v, []byte("."))
-	for i, part := range parts {
-		n := uint32(0)
-		for _, b := range part {
-			n = n*10 + uint32(b-'0')
-		}
-		low[i] = [...]uint32{0, 1, 10, 100}[len(part)]
-		if n == 0 {
-			p.symbols = append(p.symbols, symbol{0, 1})
-			low[i] = 0
-			continue
-		}
-		p.symbols = append(p.symbols, symbol{n - low[i], [...]uint32{0, 9, 90, 156}[len(part)]})
+	for i, n := range octets {
+		above, _ := slices.BinarySearch(edges, uint32(n)+1)
+		low := edges[above-1]
+		octets[i], p.symbols = byte(low), append(p.symbols, symbol{uint32(n) - low, edges[above] - low})
 	}
 	p.cipher.permute(ofText, p.symbols)
-	for i := range parts {
-		if i > 0 {
-			dst = append(dst, '.')
-		}
-		dst = appendUint(dst, uint64(low[i]+p.symbols[i].value))
+	for i, s := range p.symbols {
+		octets[i] += byte(s.value)
 	}
-	return dst
+	return netip.AddrFrom4(octets).AppendTo(dst)
 }
 
 // ip6 masks the nonzero groups and preserves their digit counts, so that the notation stays the same.
@@ -222,12 +189,8 @@ func (p *permuter) ip6(dst, v []byte) []byte {
 			return symbol{}, 0
 		case first && b <= '9':
 			return symbol{uint32(b - '1'), 9}, '1'
-		case b >= '0' && b <= '9':
-			return symbol{uint32(b - '0'), 10}, '0'
-		case b|0x20 >= 'a' && b|0x20 <= 'f':
-			return symbol{uint32(b | 0x20 - 'a'), 6}, b&0x20 | 'A'
 		}
-		return symbol{}, 0
+		return hexSymbol(b)
 	})
 }
 

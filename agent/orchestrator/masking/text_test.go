@@ -140,7 +140,7 @@ func TestEqualInAllPlaces(t *testing.T) {
 		"once a text": {string(p.value(integers, 64, nil, []byte("call alice"))) + string(p.value(days, 64, nil,
 			[]byte("in May"))), text("call alice") + text("in May")},
 		"char(n)":        {text("bob   "), text("bob") + "   "},
-		"digits of text": {string(p.digits(nil, []byte("5551234"))), text("5551234")},
+		"digits of text": {string((&Column{method: Digits, family: textual}).element(p, nil, []byte("5551234"))), text("5551234")},
 		"array": {string(maskArray(nil, []byte(`{a,"b c",NULL,"null","x\"y"}`), p.text)),
 			string(maskArray(nil, []byte(`{`+text("a")+`,"`+text("b c")+`",NULL,"null","x\"y"}`), func(d, v []byte) []byte {
 				if s := string(v); s == text("a") || s == text("b c") {

@@ -3,6 +3,7 @@ package masking
 import (
 	"bytes"
 	"math"
+	"strconv"
 	"time"
 )
 
@@ -26,10 +27,7 @@ func (p *permuter) timestamp(us int64) int64 {
 	if us == math.MaxInt64 || us == math.MinInt64 {
 		return us
 	}
-	seconds, micros := us/1e6, us%1e6
-	if micros < 0 {
-		seconds, micros = seconds-1, micros+1e6
-	}
+	seconds, micros := divide(us, 1e6)
 	return p.seconds(seconds)*1e6 + p.micros(micros)
 }
 
@@ -38,11 +36,16 @@ func (p *permuter) timeOfDay(us int64) int64 { return p.clock(us/1e6)*1e6 + p.mi
 
 // seconds masks seconds since the epoch.
 func (p *permuter) seconds(s int64) int64 {
-	days, rest := s/daySeconds, s%daySeconds
-	if rest < 0 {
-		days, rest = days-1, rest+daySeconds
-	}
+	days, rest := divide(s, daySeconds)
 	return p.date(days)*daySeconds + p.clock(rest)
+}
+
+// divide rounds down, so that the remainder is never negative.
+func divide(n, by int64) (quotient, remainder int64) {
+	if n%by < 0 {
+		return n/by - 1, n%by + by
+	}
+	return n / by, n % by
 }
 
 // clock masks seconds since midnight. 00:00 and 24:00 are unchanged.
@@ -61,25 +64,19 @@ func (p *permuter) clock(s int64) int64 {
 }
 
 func (p *permuter) micros(v int64) int64 {
-	if v == 0 {
-		return 0
-	}
-	var digits [6]byte
-	for i := 5; i >= 0; i, v = i-1, v/10 {
-		digits[i] = '0' + byte(v%10)
-	}
-	p.fractionDigits(digits[:])
-	for _, b := range digits {
-		v = v*10 + int64(b-'0')
-	}
+	digits := strconv.AppendInt(make([]byte, 0, 7), 1e6+v, 10)[1:] // with leading zeros
+	p.decimals(bytes.TrimRight(digits, "0"), false, true)
+	v, _ = strconv.ParseInt(string(digits), 10, 64)
 	return v
 }
 
-// fractionDigits masks the digits of a fraction in place and preserves trailing zeros.
-func (p *permuter) fractionDigits(digits []byte) {
-	if short := bytes.TrimRight(digits, "0"); len(short) > 0 {
-		p.decimals(short, false, true)
+// fractionAndZone appends what follows the seconds of a time. It masks the fraction and preserves trailing zeros.
+func (p *permuter) fractionAndZone(dst, v []byte) []byte {
+	dst = append(dst, v...)
+	if n := len(v) - len(zoneOf(v)); n > 0 {
+		p.decimals(bytes.TrimRight(dst[len(dst)-len(v):][1:n], "0"), false, true)
 	}
+	return dst
 }
 
 // dayText masks a date or timestamp in text format, with the same result as in a typed column. The separator and time
@@ -95,8 +92,7 @@ func (p *permuter) dayText(dst, v []byte) []byte {
 	if err != nil {
 		return p.characters(dst, v, false)
 	}
-	fraction, zone := cutFraction(rest)
-	offset := zoneOffset(zone)
+	offset := zoneOffset(zoneOf(rest))
 	if t.Year() <= 1 || t.Year() >= 9999 { // a zone offset could leave the four-digit year range
 		offset = 0
 	}
@@ -104,37 +100,32 @@ func (p *permuter) dayText(dst, v []byte) []byte {
 	start := len(dst)
 	dst = time.Unix(local, 0).UTC().AppendFormat(dst, time.DateTime)
 	dst[start+10] = v[10]
-	start = len(dst)
-	dst = append(dst, fraction...)
-	p.fractionDigits(dst[min(start+1, len(dst)):])
-	return append(dst, zone...)
+	return p.fractionAndZone(dst, rest)
 }
 
 func (p *permuter) clockText(dst, v []byte) []byte {
-	layout := time.TimeOnly
-	if len(v) == 5 {
-		layout = "15:04"
-	}
+	layout := clockLayout(v)
 	t, err := time.Parse(layout, string(v[:len(layout)]))
 	if err != nil {
 		return append(dst, v...) // 24:00:00
 	}
-	fraction, zone := cutFraction(v[len(layout):])
 	s := p.clock(int64(t.Hour()*3600 + t.Minute()*60 + t.Second()))
-	dst = time.Unix(s, 0).UTC().AppendFormat(dst, layout)
-	start := len(dst)
-	dst = append(dst, fraction...)
-	p.fractionDigits(dst[min(start+1, len(dst)):])
-	return append(dst, zone...)
+	return p.fractionAndZone(time.Unix(s, 0).UTC().AppendFormat(dst, layout), v[len(layout):])
 }
 
-func cutFraction(v []byte) (fraction, zone []byte) {
-	n := 0
-	if len(v) > 0 && v[0] == '.' {
-		for n = 1; n < len(v) && v[n] >= '0' && v[n] <= '9'; n++ {
-		}
+func clockLayout(v []byte) string {
+	if len(v) == len("15:04") {
+		return "15:04"
 	}
-	return v[:n], v[n:]
+	return time.TimeOnly
+}
+
+// zoneOf skips the fraction in what follows the seconds of a time.
+func zoneOf(v []byte) []byte {
+	if fraction, ok := bytes.CutPrefix(v, []byte(".")); ok {
+		return bytes.TrimLeft(fraction, "0123456789")
+	}
+	return v
 }
 
 // zoneOffset parses +02, +0230 or +02:30 and returns seconds. Anything else counts as UTC.

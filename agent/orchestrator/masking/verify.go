@@ -80,11 +80,10 @@ func (p *planner) verify() {
 			p.verifyMethod(c)
 		}
 	}
-	for i := range p.schema.Relations {
-		r := &p.schema.Relations[i]
+	for _, r := range p.tables {
 		masked := map[string]*Column{}
 		for _, info := range r.Columns {
-			if d := p.cells[columnKey{r.Label(), info.Name}].decision; d != nil && d.method != Keep {
+			if d := p.cell(r, info.Name).decision; d != nil && d.method != Keep {
 				masked[info.Name] = d
 			}
 		}
