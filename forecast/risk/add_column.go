@@ -57,19 +57,16 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 
 // saferValue suggests a batched backfill instead of a rewrite, if the column has only a default and NOT NULL.
 func (a *alteration) saferValue(c *pg.AlterTableCmd, value *pg.Node) bool {
-	def, notNull := c.Def.GetColumnDef(), false
-	for _, n := range def.Constraints {
-		kind := n.GetConstraint().Contype
-		notNull = notNull || kind == pg.ConstrType_CONSTR_NOTNULL
-		if kind != pg.ConstrType_CONSTR_NOTNULL && kind != pg.ConstrType_CONSTR_DEFAULT {
-			return false
-		}
+	def := c.Def.GetColumnDef()
+	kinds := collect(nodes[*pg.Constraint](def), (*pg.Constraint).GetContype)
+	if !containsAll([]pg.ConstrType{pg.ConstrType_CONSTR_NOTNULL, pg.ConstrType_CONSTR_DEFAULT}, kinds) {
+		return false
 	}
 	table, column := written(a.rv), ident(def.Colname)
 	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+column+" "+typeText(def)+";",
 		"ALTER TABLE "+table+" ALTER COLUMN "+column+" SET DEFAULT "+expression(value)+";",
 		"UPDATE "+table+" SET "+column+" = DEFAULT WHERE "+column+" IS NULL;"+a.inBatches())
-	if notNull {
+	if slices.Contains(kinds, pg.ConstrType_CONSTR_NOTNULL) {
 		a.step.suggest(notNullSteps(table, def.Colname)...)
 	}
 	return true
@@ -82,24 +79,19 @@ func (a *alteration) inBatches() string {
 	for _, t := range a.catalog.tree(a.r, false) {
 		fired = append(fired, t.Triggers...)
 	}
-	if slices.Sort(fired); len(fired) > 0 {
-		text += "; this fires the table's triggers: " + strings.Join(slices.Compact(fired), ", ")
+	if len(fired) > 0 {
+		text += "; this fires the table's triggers: " + strings.Join(distinct(fired), ", ")
 	}
 	return text
 }
 
 // saferUnique suggests adding the column first and building its unique index concurrently.
 func (a *alteration) saferUnique(c *pg.AlterTableCmd) {
-	bare := proto.Clone(c).(*pg.AlterTableCmd)
+	bare := proto.CloneOf(c)
 	def := bare.Def.GetColumnDef()
-	var keys []*pg.Constraint
-	def.Constraints = slices.DeleteFunc(def.Constraints, func(n *pg.Node) bool {
-		unique := n.GetConstraint().Contype == pg.ConstrType_CONSTR_UNIQUE
-		if unique {
-			keys = append(keys, n.GetConstraint())
-		}
-		return unique
-	})
+	unique := func(n *pg.Node) bool { return n.GetConstraint().Contype == pg.ConstrType_CONSTR_UNIQUE }
+	keys := collect(where(def.Constraints, unique), (*pg.Node).GetConstraint)
+	def.Constraints = slices.DeleteFunc(def.Constraints, unique)
 	deferred := slices.ContainsFunc(def.Constraints, func(n *pg.Node) bool {
 		return n.GetConstraint().Contype >= pg.ConstrType_CONSTR_ATTR_DEFERRABLE // may belong to the key or to a foreign key
 	})
@@ -124,7 +116,6 @@ func notNullSteps(table, column string) []string {
 }
 
 // isVolatile reports whether an expression can return a different value for each row.
-func (c *Catalog) isVolatile(expr *pg.Node) (found bool) {
-	pgquery.Each(expr, func(f *pg.FuncCall) { found = found || slices.Contains(c.Volatile, pgquery.Last(f.Funcname)) })
-	return found
+func (c *Catalog) isVolatile(expr *pg.Node) bool {
+	return overlap(collect(nodes[*pg.FuncCall](expr), func(f *pg.FuncCall) string { return pgquery.Last(f.Funcname) }), c.Volatile)
 }

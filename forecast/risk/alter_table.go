@@ -240,15 +240,9 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "dropped", Certain: true})
 	a.step.note("the column's space is not reclaimed until the rows are rewritten")
 	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...)
-	for _, i := range a.r.Indexes {
-		if slices.Contains(i.Uses, col.Number) {
-			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
-		}
-	}
-	for _, s := range a.r.Sequences {
-		if s.Column == col.Number {
-			a.step.locks(AccessExclusive, a.catalog.relation(s.OID))
-		}
+	a.step.locks(AccessExclusive, collect(a.r.indexesOn(col.Number), a.catalog.index)...)
+	for _, s := range a.r.sequencesOf(col.Number) {
+		a.step.locks(AccessExclusive, a.catalog.relation(s.OID))
 	}
 	return catalogOnly(AccessExclusive, true)
 }
@@ -256,10 +250,15 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 // setNotNull scans unless the column is NOT NULL already or a valid CHECK proves it.
 func (a *alteration) setNotNull(c *pg.AlterTableCmd) change {
 	a.existing(c)
-	if !a.r.neverNull(c.Name) {
-		a.step.suggest(notNullSteps(written(a.rv), c.Name)...)
-	}
+	a.saferNotNull(a.r, a.rv, c.Name)
 	return scansForNull(c.Name)
+}
+
+// saferNotNull suggests a safer way to set NOT NULL on those columns of a table that may be NULL.
+func (a *alteration) saferNotNull(r *Relation, rv *pg.RangeVar, columns ...string) {
+	for _, column := range slices.DeleteFunc(slices.Clone(columns), r.neverNull) {
+		a.step.suggest(notNullSteps(written(rv), column)...)
+	}
 }
 
 // scansForNull scans each table in which the column may be NULL.

@@ -30,7 +30,11 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}
 	if to.OID != col.Type {
 		a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "of another type"})
-		a.noteSequenceType(col, to)
+		for _, s := range a.r.sequencesOf(col.Number) {
+			if !s.Identity && to.Name == "int8" { // an identity column's sequence follows the column
+				a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
+			}
+		}
 	}
 	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...) // their foreign keys are re-created
 	looksUp := rewrite || a.catalog.rebuildsIndex(col, to)
@@ -46,10 +50,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 		tc, _ := t.column(c.Name)
 		e := Effect{Rewrite: rewrite, Scan: !rewrite && slices.ContainsFunc(t.Constraints,
 			func(o Constraint) bool { return o.Type == "c" && slices.Contains(o.Columns, tc.Number) })}
-		for _, i := range t.Indexes {
-			if !slices.Contains(i.Uses, tc.Number) {
-				continue
-			}
+		for _, i := range t.indexesOn(tc.Number) {
 			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
 			if !rewrite && (i.Expressions || def.CollClause != nil || a.catalog.rebuildsIndex(tc, to)) {
 				e.merge(Effect{Builds: 1, Method: i.method()})
@@ -60,25 +61,13 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}}
 }
 
-// noteSequenceType notes that a serial column's sequence keeps its narrower type, unlike an identity column's.
-func (a *alteration) noteSequenceType(col Column, to Type) {
-	for _, s := range a.r.Sequences {
-		if s.Column == col.Number && !s.Identity && to.Name == "int8" {
-			a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
-		}
-	}
-}
-
 // microseconds is the maximum precision of time types.
 const microseconds = 6
 
 // target resolves a TypeName to a type and its typmod, which is -1 if there is none.
 func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 	typ := c.typ(c.TypeNames[typeKey(t)])
-	var mods []int32
-	for _, m := range t.Typmods {
-		mods = append(mods, m.GetAConst().GetIval().GetIval())
-	}
+	mods := collect(t.Typmods, func(m *pg.Node) int32 { return m.GetAConst().GetIval().GetIval() })
 	switch {
 	case typ.Name == "bpchar" && len(mods) == 0 && pgquery.Last(t.Names) == "bpchar" && len(t.Names) > 1:
 		return typ, 1 + 4
@@ -101,11 +90,10 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 
 // rewrites reports whether changing a column's type rewrites the rows.
 func (c *Catalog) rewrites(col Column, to Type, mod int32, def *pg.ColumnDef) bool {
-	if using := def.RawDefault; using != nil && pgquery.Last(pgquery.Uncast(using).GetColumnRef().GetFields()) != col.Name {
+	if def.RawDefault != nil && columnOf(def.RawDefault) != col.Name {
 		return true
 	}
-	from := c.typ(col.Type)
-	fromMod := col.Mod
+	from, fromMod := c.typ(col.Type), col.Mod
 	if from.Kind == "d" && from.OID != to.OID {
 		from, fromMod = c.typ(from.Base), from.Mod
 	}

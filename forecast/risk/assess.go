@@ -341,9 +341,8 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	}
 	blocked := fmt.Sprintf("%s on %s wait %s (%s under %s%s)", f.Blocks(), f.Relation.Name, units.Seconds(stall),
 		f.Work(), f.Lock, kept)
-	crowd := ""
 	if f.Queued >= 1 {
-		crowd = fmt.Sprintf("; %.0f statements queue up", f.Queued)
+		blocked += fmt.Sprintf("; %.0f statements queue up", f.Queued)
 	}
 	unused := known(f.Conflicting) && f.Conflicting == 0
 	switch {
@@ -352,9 +351,9 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	case stall <= maxSafeStall && !givesUp:
 		return Safe, ""
 	case known(o.FreeConnections) && f.Queued > o.FreeConnections:
-		return Dangerous, blocked + crowd + fmt.Sprintf(", and %.0f connections are free", o.FreeConnections)
+		return Dangerous, blocked + fmt.Sprintf(", and %.0f connections are free", o.FreeConnections)
 	case stall > dangerousStall && !unused:
-		return Dangerous, blocked + crowd
+		return Dangerous, blocked
 	case givesUp:
 		return Careful, fmt.Sprintf("by experience, transactions hold %s for longer than lock_timeout, %s: it gives up then, "+
 			"and has to be tried again", f.Relation.Name, units.Seconds(f.Wait))
@@ -362,5 +361,5 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 		return Careful, fmt.Sprintf("it waits for transactions that hold %s, by experience %s, and all others wait behind "+
 			"it: set lock_timeout and try again", f.Relation.Name, units.Seconds(f.Wait))
 	}
-	return Careful, blocked + crowd
+	return Careful, blocked
 }

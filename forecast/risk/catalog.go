@@ -217,10 +217,8 @@ func (s *Script) targets() map[string]bool {
 			case *pg.RangeVar:
 				other[key(m)] = other[key(m)] || !read[m]
 			case *pg.DropStmt:
-				for _, o := range m.Objects {
-					for _, name := range dropped(m.RemoveType, o) {
-						other[name] = true
-					}
+				for _, name := range dropped(m.RemoveType, m.Objects...) {
+					other[name] = true
 				}
 			}
 		})
@@ -256,14 +254,10 @@ func qualify(schema, name string) string {
 func (s *Script) searchPath() (out []string) {
 	for _, st := range s.statements {
 		if set := st.node.GetVariableSetStmt(); set.GetName() == "search_path" {
-			for _, arg := range set.Args {
-				if schema := arg.GetAConst().GetSval().GetSval(); schema != "" && schema != "$user" {
-					out = append(out, schema)
-				}
-			}
+			out = append(out, collect(nodes[*pg.String](set), (*pg.String).GetSval)...)
 		}
 	}
-	return out
+	return where(out, func(schema string) bool { return schema != "" && schema != "$user" })
 }
 
 func ReadCatalog(text string) (*Catalog, error) {
@@ -316,13 +310,6 @@ func (c *Catalog) Restrict() error {
 	return nil
 }
 
-func first[T any](items []T, is func(T) bool) (item T, ok bool) {
-	if i := slices.IndexFunc(items, is); i >= 0 {
-		return items[i], true
-	}
-	return item, false
-}
-
 func (c *Catalog) relation(oid uint32) *Relation {
 	r, _ := first(c.Relations, func(r *Relation) bool { return r.OID == oid })
 	return r
@@ -332,10 +319,7 @@ func (c *Catalog) relation(oid uint32) *Relation {
 func (c *Catalog) named(rv *pg.RangeVar) *Relation { return c.relation(c.Named[key(rv)]) }
 
 // mentioned returns all relations named in a statement, with nil for unknown ones.
-func (c *Catalog) mentioned(n *pg.Node) (out []*Relation) {
-	pgquery.Each(n, func(rv *pg.RangeVar) { out = append(out, c.named(rv)) })
-	return out
-}
+func (c *Catalog) mentioned(n *pg.Node) []*Relation { return collect(nodes[*pg.RangeVar](n), c.named) }
 
 func (c *Catalog) typ(oid uint32) Type {
 	t, _ := first(c.Types, func(t Type) bool { return t.OID == oid })
@@ -388,56 +372,59 @@ func (c *Catalog) readers(r *Relation, column int16) []*Relation {
 }
 
 // readBy returns the views that read a column directly.
-func (r *Relation) readBy(column int16) (out []uint32) {
-	for _, use := range r.Views {
-		if column == 0 || use.Column == column {
-			out = append(out, use.OID)
-		}
-	}
-	return out
+func (r *Relation) readBy(column int16) []uint32 {
+	uses := where(r.Views, func(use ViewUse) bool { return column == 0 || use.Column == column })
+	return collect(uses, func(use ViewUse) uint32 { return use.OID })
 }
 
 // viewsOf names the views that read a column directly.
 func (c *Catalog) viewsOf(r *Relation, column int16) string {
-	var out []string
-	for _, oid := range r.readBy(column) {
-		if v := c.relation(oid); v != nil {
-			out = append(out, v.Name)
-		}
-	}
-	slices.Sort(out)
-	return strings.Join(slices.Compact(out), ", ")
+	name := func(oid uint32) string { return cmp.Or(c.relation(oid), &Relation{}).Name }
+	return strings.Join(distinct(collect(r.readBy(column), name)), ", ")
 }
 
 // references returns the tables referenced by foreign keys that include a column.
-func (c *Catalog) references(r *Relation, column int16) (out []*Relation) {
-	for _, f := range r.Constraints {
-		if f.Type == "f" && (column == 0 || slices.Contains(f.Columns, column)) {
-			out = append(out, c.relation(f.References))
-		}
-	}
-	return out
+func (c *Catalog) references(r *Relation, column int16) []*Relation {
+	keys := where(r.Constraints, func(f Constraint) bool { return f.Type == "f" && covers(f.Columns, column) })
+	return collect(keys, func(f Constraint) *Relation { return c.relation(f.References) })
+}
+
+func covers(columns []int16, column int16) bool {
+	return column == 0 || slices.Contains(columns, column)
 }
 
 // referring returns the tables with a foreign key that references a column.
-func (c *Catalog) referring(r *Relation, column int16) (out []*Relation) {
-	for _, o := range c.Relations {
-		if slices.ContainsFunc(o.Constraints, func(f Constraint) bool {
-			return f.Type == "f" && f.References == r.OID && (column == 0 || slices.Contains(f.Referenced, column))
-		}) {
-			out = append(out, o)
-		}
-	}
-	return out
+func (c *Catalog) referring(r *Relation, column int16) []*Relation {
+	return c.withForeignKey(func(f Constraint) bool { return f.References == r.OID && covers(f.Referenced, column) })
+}
+
+// needing returns the tables with a foreign key that depends on an index of r.
+func (c *Catalog) needing(r *Relation, index uint32) []*Relation {
+	return c.withForeignKey(func(f Constraint) bool { return f.References == r.OID && f.Index == index })
+}
+
+func (c *Catalog) withForeignKey(is func(Constraint) bool) []*Relation {
+	return where(c.Relations, func(r *Relation) bool {
+		return slices.ContainsFunc(r.Constraints, func(f Constraint) bool { return f.Type == "f" && is(f) })
+	})
 }
 
 func (c *Catalog) indexes(tables ...*Relation) (out []*Relation) {
 	for _, t := range tables {
-		for _, i := range t.Indexes {
-			out = append(out, c.relation(i.OID))
-		}
+		out = append(out, collect(t.Indexes, c.index)...)
 	}
 	return out
+}
+
+func (c *Catalog) index(i Index) *Relation { return c.relation(i.OID) }
+
+// indexesOn returns the indexes that use a column.
+func (r *Relation) indexesOn(column int16) []Index {
+	return where(r.Indexes, func(i Index) bool { return slices.Contains(i.Uses, column) })
+}
+
+func (r *Relation) sequencesOf(column int16) []Sequence {
+	return where(r.Sequences, func(s Sequence) bool { return s.Column == column })
 }
 
 func (c *Catalog) withIndexes(tables ...*Relation) []*Relation {
@@ -484,17 +471,16 @@ func (r *Relation) constraint(name string) (Constraint, bool) {
 
 // keyOf returns the primary key or unique constraint that an index backs, or nil.
 func (r *Relation) keyOf(i Index) *Constraint {
-	for _, c := range r.Constraints {
-		if c.Index == i.OID && (c.Type == "p" || c.Type == "u") {
-			return &c
-		}
+	if c, ok := first(r.Constraints, func(c Constraint) bool { return c.Index == i.OID && (c.Type == "p" || c.Type == "u") }); ok {
+		return &c
 	}
 	return nil
 }
 
-// key returns the SQL keyword for a key constraint.
-func (c *Constraint) key() string {
-	return map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE"}[c.Type]
+// usingIndex returns a statement that adds a key like c to a table. The arguments are SQL.
+func (c *Constraint) usingIndex(table, name, index string) string {
+	kind := map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE"}[c.Type]
+	return "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + kind + " USING INDEX " + index + c.Deferral + ";"
 }
 
 // neverNull reports whether the catalog proves that a column has no NULLs.
@@ -505,7 +491,7 @@ func (r *Relation) neverNull(name string) bool {
 	}) {
 		return true
 	}
-	return slices.ContainsFunc(r.checked(), func(p predicate) bool { return p.column == name && p.notNull })
+	return slices.ContainsFunc(r.checked(), func(p predicate) bool { return p.column == name && p.op == isNotNull })
 }
 
 // checked returns the predicates that valid CHECK constraints guarantee.

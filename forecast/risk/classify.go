@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -42,75 +43,75 @@ func (s *Script) Classify(c *Catalog) ([]Step, error) {
 func (k *classifier) classify(st *statement, step *Step) error {
 	k.st, k.step, k.err = st, step, nil
 	step.Command = commandOf(st.node)
-	switch s := st.node.Node.(type) {
-	case *pg.Node_AlterTableStmt:
-		k.alterTable(s.AlterTableStmt)
-	case *pg.Node_IndexStmt:
-		k.createIndex(s.IndexStmt)
-	case *pg.Node_ReindexStmt:
-		k.reindex(s.ReindexStmt)
-	case *pg.Node_DropStmt:
-		k.drop(s.DropStmt)
-	case *pg.Node_RenameStmt:
-		k.rename(s.RenameStmt)
-	case *pg.Node_AlterObjectSchemaStmt:
-		k.setSchema(s.AlterObjectSchemaStmt)
-	case *pg.Node_CreateStmt:
-		k.createTable(s.CreateStmt)
-	case *pg.Node_CreateTableAsStmt:
-		k.made[key(s.CreateTableAsStmt.Into.GetRel())] = true
+	switch s := pgquery.Content(st.node).(type) {
+	case *pg.AlterTableStmt:
+		k.alterTable(s)
+	case *pg.IndexStmt:
+		k.createIndex(s)
+	case *pg.ReindexStmt:
+		k.reindex(s)
+	case *pg.DropStmt:
+		k.drop(s)
+	case *pg.RenameStmt:
+		k.rename(s)
+	case *pg.AlterObjectSchemaStmt:
+		k.setSchema(s)
+	case *pg.CreateStmt:
+		k.createTable(s)
+	case *pg.CreateTableAsStmt:
+		k.made[key(s.Into.GetRel())] = true
 		step.locks(AccessShare, k.catalog.mentioned(st.node)...)
-	case *pg.Node_ViewStmt:
-		k.createView(s.ViewStmt)
-	case *pg.Node_RefreshMatViewStmt:
-		k.refresh(s.RefreshMatViewStmt)
-	case *pg.Node_TruncateStmt:
-		k.truncate(s.TruncateStmt)
-	case *pg.Node_ClusterStmt:
-		if s.ClusterStmt.Relation == nil {
+	case *pg.ViewStmt:
+		k.createView(s)
+	case *pg.RefreshMatViewStmt:
+		k.refresh(s)
+	case *pg.TruncateStmt:
+		k.truncate(s)
+	case *pg.ClusterStmt:
+		if s.Relation == nil {
 			k.everyTable()
 		} else {
-			k.rewriteWhole(k.rel(s.ClusterStmt.Relation, false))
+			k.rewriteWhole(k.rel(s.Relation, false))
 		}
-	case *pg.Node_VacuumStmt:
-		k.vacuum(s.VacuumStmt)
-	case *pg.Node_CreateTrigStmt:
-		k.createTrigger(s.CreateTrigStmt)
-	case *pg.Node_RuleStmt:
-		step.locks(AccessExclusive, k.rel(s.RuleStmt.Relation, false))
-	case *pg.Node_CreatePolicyStmt:
-		step.locks(AccessExclusive, k.rel(s.CreatePolicyStmt.Table, false))
-	case *pg.Node_AlterPolicyStmt:
-		step.locks(AccessExclusive, k.rel(s.AlterPolicyStmt.Table, false))
-	case *pg.Node_CreateStatsStmt:
-		for _, t := range s.CreateStatsStmt.Relations {
+	case *pg.VacuumStmt:
+		k.vacuum(s)
+	case *pg.CreateTrigStmt:
+		k.createTrigger(s)
+	case *pg.RuleStmt:
+		step.locks(AccessExclusive, k.rel(s.Relation, false))
+	case *pg.CreatePolicyStmt:
+		step.locks(AccessExclusive, k.rel(s.Table, false))
+	case *pg.AlterPolicyStmt:
+		step.locks(AccessExclusive, k.rel(s.Table, false))
+	case *pg.CreateStatsStmt:
+		for _, t := range s.Relations {
 			step.locks(ShareUpdateExclusive, k.rel(t.GetRangeVar(), false))
 		}
-	case *pg.Node_CommentStmt:
-		for _, name := range dropped(s.CommentStmt.Objtype, s.CommentStmt.Object) {
+	case *pg.CommentStmt:
+		for _, name := range dropped(s.Objtype, s.Object) {
 			step.locks(ShareUpdateExclusive, k.find(name, -1, false))
 		}
-	case *pg.Node_AlterDomainStmt:
-		k.alterDomain(s.AlterDomainStmt)
-	case *pg.Node_AlterSeqStmt:
-		step.locks(ShareRowExclusive, k.rel(s.AlterSeqStmt.Sequence, false))
-	case *pg.Node_LockStmt:
-		for _, t := range s.LockStmt.Relations {
+	case *pg.AlterDomainStmt:
+		k.alterDomain(s)
+	case *pg.AlterSeqStmt:
+		step.locks(ShareRowExclusive, k.rel(s.Sequence, false))
+	case *pg.LockStmt:
+		for _, t := range s.Relations {
 			if r := k.rel(t.GetRangeVar(), false); r != nil {
-				step.locks(Lock(s.LockStmt.Mode), k.catalog.tree(r, !t.GetRangeVar().Inh)...)
+				step.locks(Lock(s.Mode), k.catalog.tree(r, !t.GetRangeVar().Inh)...)
 			}
 		}
-	case *pg.Node_UpdateStmt:
-		k.write(s.UpdateStmt.Relation, s.UpdateStmt.WhereClause == nil)
-	case *pg.Node_DeleteStmt:
-		k.write(s.DeleteStmt.Relation, s.DeleteStmt.WhereClause == nil)
-	case *pg.Node_InsertStmt:
-		k.write(s.InsertStmt.Relation, false)
-	case *pg.Node_MergeStmt:
-		k.write(s.MergeStmt.Relation, false)
-	case *pg.Node_CopyStmt:
-		if s.CopyStmt.IsFrom {
-			k.write(s.CopyStmt.Relation, false)
+	case *pg.UpdateStmt:
+		k.write(s.Relation, s.WhereClause == nil)
+	case *pg.DeleteStmt:
+		k.write(s.Relation, s.WhereClause == nil)
+	case *pg.InsertStmt:
+		k.write(s.Relation, false)
+	case *pg.MergeStmt:
+		k.write(s.Relation, false)
+	case *pg.CopyStmt:
+		if s.IsFrom {
+			k.write(s.Relation, false)
 		}
 	default:
 		k.object(st.node)

@@ -20,7 +20,7 @@ func (a *alteration) addConstraint(con *pg.Constraint) change {
 			return catalogOnly(AccessExclusive, true)
 		}
 		if a.st.newer.notNull {
-			return scansForNull(pgquery.Last(con.RawExpr.GetNullTest().GetArg().GetColumnRef().GetFields()))
+			return scansForNull(columnOf(con.RawExpr.GetNullTest().GetArg()))
 		}
 		a.saferConstraint(con, append(columnsOf(con.RawExpr), "check")...)
 		return each(Effect{Scan: true}, true)
@@ -70,15 +70,12 @@ func (a *alteration) nameOf(con *pg.Constraint, words ...string) string {
 func (a *alteration) replacing(con *pg.Constraint, name string) []string {
 	kinds := map[pg.ConstrType]string{pg.ConstrType_CONSTR_PRIMARY: "pu", pg.ConstrType_CONSTR_UNIQUE: "pu",
 		pg.ConstrType_CONSTR_FOREIGN: "f", pg.ConstrType_CONSTR_CHECK: "c"}
-	var cmds []*pg.Node
-	for _, c := range a.cmds {
+	cmds := where(a.cmds, func(c *pg.Node) bool {
 		cmd := c.GetAlterTableCmd()
 		old, ok := a.r.constraint(cmd.Name)
-		if cmd.Subtype == pg.AlterTableType_AT_DropConstraint && ok && !slices.Contains(a.moved, c) &&
-			(cmd.Name == name || strings.Contains(kinds[con.Contype], old.Type)) {
-			cmds = append(cmds, c)
-		}
-	}
+		return cmd.Subtype == pg.AlterTableType_AT_DropConstraint && ok && !slices.Contains(a.moved, c) &&
+			(cmd.Name == name || strings.Contains(kinds[con.Contype], old.Type))
+	})
 	a.moved = append(a.moved, cmds...)
 	con.Conname = name
 	return a.with(append(cmds, &pg.Node{Node: &pg.Node_AlterTableCmd{AlterTableCmd: &pg.AlterTableCmd{
@@ -88,7 +85,7 @@ func (a *alteration) replacing(con *pg.Constraint, name string) []string {
 
 // saferConstraint adds the constraint as NOT VALID and validates it without blocking reads or writes.
 func (a *alteration) saferConstraint(con *pg.Constraint, words ...string) {
-	unproved, name := proto.Clone(con).(*pg.Constraint), a.nameOf(con, words...)
+	unproved, name := proto.CloneOf(con), a.nameOf(con, words...)
 	unproved.SkipValidation, unproved.InitiallyValid = true, false
 	a.step.suggest(a.replacing(unproved, name)...)
 	a.step.suggest("ALTER TABLE " + written(a.rv) + " VALIDATE CONSTRAINT " + ident(name) + ";")
@@ -121,11 +118,10 @@ func (r *Relation) hasForeignKey(con *pg.Constraint, other *Relation) (found boo
 			c.FkUpdAction, c.FkDelAction, c.Deferrable, c.Initdeferred)
 	}
 	for _, c := range r.Constraints {
-		if c.Foreign == "" || !c.Valid || c.References != other.OID {
-			continue
-		}
-		if tree, err := pgquery.Parse("ALTER TABLE t ADD " + c.Foreign); err == nil {
-			pgquery.Each(tree.Stmts[0].Stmt, func(own *pg.Constraint) { found = found || form(own) == form(con) })
+		if c.Foreign != "" && c.Valid && c.References == other.OID {
+			pgquery.Each(pgquery.First("ALTER TABLE t ADD "+c.Foreign), func(own *pg.Constraint) {
+				found = found || form(own) == form(con)
+			})
 		}
 	}
 	return found
@@ -157,10 +153,8 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 	nullable := a.nullable(con, a.r.names(index.Columns))
 	if len(nullable) > 0 {
 		a.step.note("its columns may hold NULL according to the catalog, so every row is checked")
-		for _, c := range nullable {
-			a.step.suggest(notNullSteps(written(a.rv), c)...)
-		}
-		a.step.suggest(a.replacing(proto.Clone(con).(*pg.Constraint), con.Conname)...)
+		a.saferNotNull(a.r, a.rv, nullable...)
+		a.step.suggest(a.replacing(proto.CloneOf(con), con.Conname)...)
 	}
 	return each(Effect{Scan: len(nullable) > 0}, false)
 }
@@ -191,12 +185,9 @@ func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 	if con.Contype == pg.ConstrType_CONSTR_PRIMARY {
 		words = []string{"pkey"}
 	}
-	elements := func(names []string) (out []*pg.Node) {
-		for _, name := range names {
-			out = append(out, &pg.Node{Node: &pg.Node_IndexElem{IndexElem: &pg.IndexElem{Name: name,
-				Ordering: pg.SortByDir_SORTBY_DEFAULT, NullsOrdering: pg.SortByNulls_SORTBY_NULLS_DEFAULT}}})
-		}
-		return out
+	element := func(name string) *pg.Node {
+		return &pg.Node{Node: &pg.Node_IndexElem{IndexElem: &pg.IndexElem{Name: name,
+			Ordering: pg.SortByDir_SORTBY_DEFAULT, NullsOrdering: pg.SortByNulls_SORTBY_NULLS_DEFAULT}}}
 	}
 	name := a.nameOf(con, words...)
 	index := name
@@ -204,12 +195,10 @@ func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 		index = withSuffix(name, "_new")
 	}
 	a.step.suggest(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: &pg.IndexStmt{Idxname: index, Relation: a.rv,
-		AccessMethod: "btree", IndexParams: elements(columns), IndexIncludingParams: elements(pgquery.Strings(con.Including)),
+		IndexParams: collect(columns, element), IndexIncludingParams: collect(pgquery.Strings(con.Including), element),
 		NullsNotDistinct: con.NullsNotDistinct, Options: con.Options, TableSpace: con.Indexspace, Unique: true,
-		Concurrent: true}}})...)
-	for _, c := range nullable {
-		a.step.suggest(notNullSteps(written(a.rv), c)...)
-	}
+		AccessMethod: "btree", Concurrent: true}}})...)
+	a.saferNotNull(a.r, a.rv, nullable...)
 	a.step.suggest(a.replacing(&pg.Constraint{Contype: con.Contype, Indexname: index, Deferrable: con.Deferrable,
 		Initdeferred: con.Initdeferred}, name)...)
 }
@@ -240,9 +229,8 @@ func (a *alteration) dropConstraint(c *pg.AlterTableCmd) change {
 		return catalogOnly(AccessExclusive, a.r.Kind == "p")
 	case "u", "p", "x":
 		a.step.locks(AccessExclusive, a.catalog.relation(con.Index))
-		for _, o := range a.catalog.referring(a.r, 0) {
-			needs := slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == con.Index })
-			if needs && a.step.cascades(c.Behavior, "a foreign key of "+o.Name+" needs it") {
+		for _, o := range a.catalog.needing(a.r, con.Index) {
+			if a.step.cascades(c.Behavior, "a foreign key of "+o.Name+" needs it") {
 				a.step.locks(AccessExclusive, o)
 			}
 		}

@@ -58,16 +58,9 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 	}
 	for _, t := range k.catalog.tree(r.Table, r.Kind != "I") {
 		k.step.locks(AccessExclusive, t)
-		for _, i := range t.Indexes {
-			if i.OID == r.OID || i.Parent == r.OID {
-				k.step.locks(AccessExclusive, k.catalog.relation(i.OID))
-			}
-		}
+		k.step.locks(AccessExclusive, collect(where(t.Indexes, r.includes), k.catalog.index)...)
 	}
-	needed := slices.ContainsFunc(k.catalog.referring(r.Table, 0), func(o *Relation) bool {
-		return slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == r.OID })
-	})
-	if r.Kind == "i" && !needed { // CONCURRENTLY allows only one index and no CASCADE
+	if r.Kind == "i" && len(k.catalog.needing(r.Table, r.OID)) == 0 { // CONCURRENTLY allows only one index and no CASCADE
 		k.step.suggest(k.st.changed(func(n *pg.Node) {
 			s := n.GetDropStmt()
 			s.Concurrent, s.Behavior, s.Objects = true, pg.DropBehavior_DROP_RESTRICT, []*pg.Node{o}
@@ -93,11 +86,8 @@ func (k *classifier) dropRelation(n *pg.DropStmt, r *Relation) {
 
 // cascadedTables returns the tables, except those in but, whose foreign keys reference r and which CASCADE therefore
 // affects.
-func (k *classifier) cascadedTables(b pg.DropBehavior, r *Relation, but ...*Relation) (out []*Relation) {
-	for _, o := range k.catalog.referring(r, 0) {
-		if !slices.Contains(but, o) && k.step.cascades(b, "a foreign key of "+o.Name+" refers to "+r.Name) {
-			out = append(out, o)
-		}
-	}
-	return out
+func (k *classifier) cascadedTables(b pg.DropBehavior, r *Relation, but ...*Relation) []*Relation {
+	return where(k.catalog.referring(r, 0), func(o *Relation) bool {
+		return !slices.Contains(but, o) && k.step.cascades(b, "a foreign key of "+o.Name+" refers to "+r.Name)
+	})
 }

@@ -3,7 +3,6 @@ package risk
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -40,9 +39,7 @@ func (f *filling) concerns(r *Relation, rv *pg.RangeVar) bool {
 func (f *filling) altering(r *Relation) (out []*pg.AlterTableCmd) {
 	for _, st := range f.script.statements {
 		if n := st.node.GetAlterTableStmt(); n != nil && f.concerns(r, n.Relation) {
-			for _, c := range n.Cmds {
-				out = append(out, c.GetAlterTableCmd())
-			}
+			out = append(out, nodes[*pg.AlterTableCmd](n)...)
 		}
 	}
 	return out
@@ -92,7 +89,7 @@ type link struct {
 
 // whole reports whether both tables have the columns before the script runs.
 func (l link) whole(r *Relation) bool {
-	return l.parent != nil && r.has(l.columns) && l.parent.has(l.keys) && len(l.columns) == len(l.keys)
+	return l.parent != nil && r.has(l.columns...) && l.parent.has(l.keys...) && len(l.columns) == len(l.keys)
 }
 
 // kept returns the link for an existing foreign key.
@@ -139,7 +136,7 @@ func (r *Relation) names(numbers []int16) (out []string) {
 }
 
 // has reports whether the table has all these columns before the script runs.
-func (r *Relation) has(columns []string) bool {
+func (r *Relation) has(columns ...string) bool {
 	return len(columns) > 0 && !slices.ContainsFunc(columns, func(c string) bool { _, ok := r.column(c); return !ok })
 }
 
@@ -149,7 +146,7 @@ func perColumn(columns []string, format, between string) string {
 }
 
 func null(r *Relation, columns []string) []string {
-	if !r.has(columns) {
+	if !r.has(columns...) {
 		return nil
 	}
 	return []string{" WHERE " + perColumn(columns, "%s IS NULL", " OR ")}
@@ -157,7 +154,7 @@ func null(r *Relation, columns []string) []string {
 
 // duplicates returns a condition for duplicate values.
 func duplicates(r *Relation, columns []string) []string {
-	if !r.has(columns) {
+	if !r.has(columns...) {
 		return nil
 	}
 	list := perColumn(columns, "%s", ", ")
@@ -178,7 +175,7 @@ func orphans(r *Relation, l link) []string {
 
 // extremes returns conditions for the values least likely to fit a new type: the longest, the smallest and the largest.
 func extremes(r *Relation, column string) []string {
-	if !r.has([]string{column}) {
+	if !r.has(column) {
 		return nil
 	}
 	c := quote.Ident(column)
@@ -196,13 +193,9 @@ func (f *filling) parents(ctx context.Context) error {
 				continue
 			}
 			at := slices.Index(child.names, quote.Ident(l.columns[0]))
-			values := map[string]bool{}
-			for _, line := range child.lines {
-				if v := strings.Split(strings.TrimSuffix(line, "\n"), "\t")[at]; v != `\N` {
-					values[quote.Literal(v)] = true
-				}
-			}
-			for some := range slices.Chunk(slices.Sorted(maps.Keys(values)), 1000) {
+			values := collect(child.lines, func(line string) string { return strings.Split(strings.TrimSuffix(line, "\n"), "\t")[at] })
+			values = distinct(collect(where(values, func(v string) bool { return v != `\N` }), quote.Literal))
+			for some := range slices.Chunk(values, 1000) {
 				if _, err := f.add(ctx, parent,
 					" WHERE "+quote.Ident(l.keys[0])+" IN ("+strings.Join(some, ", ")+")", len(some)); err != nil {
 					return err

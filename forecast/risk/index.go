@@ -54,7 +54,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 // form returns the part of an index definition that PostgreSQL compares to decide whether a partition's index can be
 // attached. It omits the name, sort order and storage options.
 func form(n *pg.IndexStmt) string {
-	s := proto.Clone(n).(*pg.IndexStmt)
+	s := proto.CloneOf(n)
 	s.Idxname, s.Options, s.TableSpace, s.Concurrent, s.IfNotExists = "", nil, "", false, false
 	s.Relation = &pg.RangeVar{Relname: "one", Inh: true, Relpersistence: "p"}
 	for _, p := range s.IndexParams {
@@ -65,11 +65,10 @@ func form(n *pg.IndexStmt) string {
 }
 
 func (i Index) form() string {
-	tree, err := pgquery.Parse(i.Definition)
-	if err != nil || len(tree.Stmts) == 0 {
-		return i.Definition
+	if n := pgquery.First(i.Definition); n != nil {
+		return form(n.GetIndexStmt())
 	}
-	return form(tree.Stmts[0].Stmt.GetIndexStmt())
+	return i.Definition
 }
 
 // match returns an existing index that a new index on the parent would attach instead of building one.
@@ -196,13 +195,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		e = Effect{Lock: ShareUpdateExclusive, Repeats: 2}
 	}
 	for _, t := range k.catalog.tree(r.owner(), r.Kind != "p" && r.Kind != "I") {
-		e.Builds, e.Method = 0, ""
-		for _, i := range t.Indexes {
-			if r.Table == nil || i.OID == r.OID || i.Parent == r.OID {
-				e.merge(Effect{Builds: 1, Method: i.method()})
-			}
-		}
-		k.step.on(e, t)
+		k.step.on(e.building(where(t.Indexes, r.includes)), t)
 		if r.Table == nil && !concurrent {
 			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)
 		}
@@ -218,4 +211,9 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		s := n.GetReindexStmt()
 		s.Params = append(s.Params, &pg.Node{Node: &pg.Node_DefElem{DefElem: &pg.DefElem{Defname: "concurrently"}}})
 	})...)
+}
+
+// includes reports whether a statement on r affects an index of r's table or of one of its partitions.
+func (r *Relation) includes(i Index) bool {
+	return r.Table == nil || i.OID == r.OID || i.Parent == r.OID
 }

@@ -72,7 +72,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 		}
 		identity := r.identity()
 		if r.Identity == "f" { // with REPLICA IDENTITY FULL, the filter may use any column and the list must have all
-			identity = r.columnNames()
+			identity = collect(r.Columns, func(c Column) string { return c.Name })
 		}
 		if identity == nil || r.Identity == "n" {
 			k.step.breaks(Break{Relation: r, How: how})
@@ -93,13 +93,6 @@ func changes(options []*pg.Node) bool {
 	return !ok || strings.Contains(what, "update") || strings.Contains(what, "delete")
 }
 
-func (r *Relation) columnNames() (names []string) {
-	for _, c := range r.Columns {
-		names = append(names, c.Name)
-	}
-	return names
-}
-
 // identity returns the columns of the replica identity index or primary key, or nil.
 func (r *Relation) identity() []string {
 	i, ok := first(r.Indexes, func(i Index) bool { return i.Identity })
@@ -107,10 +100,6 @@ func (r *Relation) identity() []string {
 		i, _ = first(r.Indexes, func(i Index) bool { return i.Primary })
 	}
 	return r.names(i.Columns)
-}
-
-func containsAll(all, some []string) bool {
-	return !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
 }
 
 // commands lists the statements whose command name differs from the parser's node name.

@@ -42,11 +42,6 @@ type shape struct {
 
 func (s shape) stored() bool { return s.Kind == "r" || s.Kind == "m" }
 
-// modes maps the lock names in pg_locks.
-var modes = map[string]Lock{"AccessShareLock": AccessShare, "RowShareLock": RowShare, "RowExclusiveLock": RowExclusive,
-	"ShareUpdateExclusiveLock": ShareUpdateExclusive, "ShareLock": Share, "ShareRowExclusiveLock": ShareRowExclusive,
-	"ExclusiveLock": Exclusive, "AccessExclusiveLock": AccessExclusive}
-
 // inspect takes a new snapshot of the copy through the session that runs the script. A transaction holds a lock on
 // every relation that it changed, so after an earlier snapshot, was, only locked relations are read.
 func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
@@ -69,7 +64,7 @@ func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 		maps.Copy(s.relations, was.relations)
 	}
 	for _, l := range found.Locks {
-		s.locks[l.OID] = max(s.locks[l.OID], modes[l.Mode])
+		s.locks[l.OID] = max(s.locks[l.OID], ParseLock(l.Mode))
 		delete(s.relations, l.OID) // it may have been dropped
 	}
 	for _, rel := range found.Relations {
@@ -252,7 +247,7 @@ func (r *rehearsal) newlyRequired(was *snapshot, of func(shape) *Relation) (out 
 func (r *rehearsal) settle() {
 	for i := range r.steps {
 		r.steps[i].Breaks = slices.DeleteFunc(r.steps[i].Breaks, func(b Break) bool {
-			return b.Omitted != "" && !slices.Contains(r.now.relations[b.Relation.OID].required(), b.Omitted)
+			return b.Omitted != "" && !r.now.relations[b.Relation.OID].requires(b.Omitted)
 		})
 	}
 }
@@ -283,10 +278,7 @@ func (r *rehearsal) markReplaced(group int) {
 	}
 }
 
-// required returns the names of the NOT NULL columns that an INSERT must supply.
-func (s shape) required() (out []string) {
-	for _, number := range s.Required {
-		out = append(out, s.Columns[number])
-	}
-	return out
+// requires reports whether an INSERT must supply a column.
+func (s shape) requires(column string) bool {
+	return slices.ContainsFunc(s.Required, func(number string) bool { return s.Columns[number] == column })
 }

@@ -97,9 +97,7 @@ func (s *Statement) read() *uses {
 	}
 	s.uses = &uses{columns: map[string]bool{}}
 	if tree, err := pgquery.Parse(s.Text); err == nil {
-		for _, st := range tree.Stmts {
-			pgquery.Each(st.Stmt, s.uses.note)
-		}
+		pgquery.Each(tree, s.uses.note)
 	}
 	return s.uses
 }
@@ -138,11 +136,6 @@ func plain(r *pg.RangeVar) string {
 		return r.Schemaname + "." + r.Relname
 	}
 	return r.Relname
-}
-
-// overlap reports whether two lists have a name in common.
-func overlap(a, b []string) bool {
-	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 // spellings returns the qualified and unqualified names of relations and of the views that read them.

@@ -8,7 +8,9 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
+	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -34,11 +36,7 @@ type statement struct {
 func Parse(sql string) (*Script, error) {
 	s, err := parse(sql)
 	if err != nil {
-		if plain, rows, ok := forPsql(sql); ok {
-			if s, err = parse(plain); err == nil {
-				err = s.attachCopyData(sql, rows)
-			}
-		}
+		s, err = parseForPsql(sql)
 	}
 	if err != nil {
 		return nil, err
@@ -94,12 +92,8 @@ func comments(text string) int {
 	if !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
 		return 0
 	}
-	if scan, err := pgquery.Scan(text); err == nil {
-		for _, t := range scan.Tokens {
-			if t.Token != pg.Token_SQL_COMMENT && t.Token != pg.Token_C_COMMENT {
-				return int(t.Start)
-			}
-		}
+	if tokens, _ := pgquery.Tokens(text); len(tokens) > 0 {
+		return int(tokens[0].Start)
 	}
 	return 0
 }
@@ -120,22 +114,16 @@ func checkNoStatement(sql string, from, to int) error {
 // read parses one statement with the PostgreSQL 17 grammar, falling back to the additions of 18.
 func read(text string) (*pg.Node, pg18Syntax, error) {
 	tree, err := pgquery.Parse(text)
-	var n pg18Syntax
-	if err != nil {
-		plain, found, ok := downgradeSyntax(text)
-		if !ok {
-			return nil, n, err
+	switch {
+	case err != nil:
+		plain, newer := downgradeSyntax(text)
+		if n := pgquery.First(plain); n != nil {
+			return n, newer, nil
 		}
-		again, errAgain := pgquery.Parse(plain)
-		if errAgain != nil {
-			return nil, n, err
-		}
-		tree, n = again, found
+	case len(tree.Stmts) > 0:
+		return tree.Stmts[0].Stmt, pg18Syntax{}, nil
 	}
-	if len(tree.Stmts) == 0 {
-		return nil, n, nil
-	}
-	return tree.Stmts[0].Stmt, n, nil
+	return nil, pg18Syntax{}, err
 }
 
 // isAuxiliary reports whether a statement is auxiliary, such as BEGIN, SET or SELECT, rather than a change.
@@ -154,10 +142,7 @@ func syntaxError(text string, offset int, err error) error {
 	}
 	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
 	if pe, ok := errors.AsType[*parser.Error](err); ok {
-		e = sqlerr.New(sqlerr.SyntaxError, "%s", pe.Message)
-		if at := pe.Cursorpos - 1; at >= 0 && at <= len(text) {
-			return e.At(offset + utf8.RuneCountInString(text[:at]) + 1)
-		}
+		return (&statement{text: text, offset: offset}).at(e, int32(pe.Cursorpos-1))
 	}
 	return e
 }
@@ -172,12 +157,12 @@ func (s *statement) at(e *sqlerr.Error, location int32) *sqlerr.Error {
 
 // changed returns the statement's text after a change to its parse tree, or nil if it uses PostgreSQL 18 syntax.
 func (s *statement) changed(change func(n *pg.Node)) []string {
-	tree, err := pgquery.Parse(s.text)
-	if err != nil {
+	if s.newer.any() {
 		return nil
 	}
-	change(tree.Stmts[0].Stmt)
-	return deparsed(tree.Stmts[0].Stmt)
+	n := proto.CloneOf(s.node)
+	change(n)
+	return deparsed(n)
 }
 
 // Names returns the relations, types and functions that the script names, in the form that CatalogSQL expects.
@@ -192,9 +177,7 @@ func (s *Script) Names() (relations, types, functions []string) {
 			case *pg.FuncCall:
 				functions = append(functions, pgquery.Last(m.Funcname))
 			case *pg.DropStmt:
-				for _, o := range m.Objects {
-					relations = append(relations, dropped(m.RemoveType, o)...)
-				}
+				relations = append(relations, dropped(m.RemoveType, m.Objects...)...)
 			case *pg.CommentStmt:
 				relations = append(relations, dropped(m.Objtype, m.Object)...)
 			case *pg.AlterDomainStmt:
@@ -206,11 +189,7 @@ func (s *Script) Names() (relations, types, functions []string) {
 			}
 		})
 	}
-	for _, l := range []*[]string{&relations, &types, &functions} {
-		slices.Sort(*l)
-		*l = slices.DeleteFunc(slices.Compact(*l), func(n string) bool { return n == "" })
-	}
-	return relations, types, functions
+	return distinct(relations), distinct(types), distinct(functions)
 }
 
 // namesInCode returns words in DO blocks and function bodies that may be names of relations.
@@ -225,22 +204,11 @@ func (s *Script) namesInCode() (out []string) {
 			}
 		})
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return distinct(out)
 }
 
 // maxQuoting is the maximum nesting depth of string constants that are searched for names.
 const maxQuoting = 5
-
-// unquoted returns the content of a string constant. Backslash escapes are not processed.
-func unquoted(constant string) string {
-	if constant[0] == '$' {
-		tag := strings.IndexByte(constant[1:], '$') + 2
-		return constant[tag : len(constant)-tag]
-	}
-	_, text, _ := strings.Cut(constant, "'")
-	return strings.ReplaceAll(strings.TrimSuffix(text, "'"), "''", "'")
-}
 
 // words returns the identifiers in a piece of code, both alone and qualified by a preceding identifier. System names
 // are omitted.
@@ -257,7 +225,7 @@ func words(code string, depth int) (out []string) {
 			dot = true
 			continue
 		case t.Token == pg.Token_SCONST: // dynamic SQL
-			out = append(out, words(unquoted(word), depth-1)...)
+			out = append(out, words(lexer.Scan(word)[0].Value, depth-1)...)
 			word = ""
 		case strings.HasPrefix(word, `"`):
 		case t.Token == pg.Token_IDENT || t.KeywordKind == pg.KeywordKind_UNRESERVED_KEYWORD:
@@ -277,20 +245,20 @@ func words(code string, depth int) (out []string) {
 	return out
 }
 
-// dropped returns the relation that an object of DROP or COMMENT refers to: the object itself, or the table that it
+// dropped returns the relations that the objects of DROP or COMMENT refer to: each object itself, or the table that it
 // belongs to.
-func dropped(kind pg.ObjectType, object *pg.Node) []string {
-	items := object.GetList().GetItems()
-	switch kind {
-	case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_INDEX, pg.ObjectType_OBJECT_VIEW,
-		pg.ObjectType_OBJECT_MATVIEW, pg.ObjectType_OBJECT_SEQUENCE,
-		pg.ObjectType_OBJECT_FOREIGN_TABLE:
-		return []string{quoted(items)}
-	case pg.ObjectType_OBJECT_TRIGGER, pg.ObjectType_OBJECT_POLICY, pg.ObjectType_OBJECT_RULE,
-		pg.ObjectType_OBJECT_COLUMN, pg.ObjectType_OBJECT_TABCONSTRAINT:
-		if len(items) > 1 {
-			return []string{quoted(items[:len(items)-1])}
+func dropped(kind pg.ObjectType, objects ...*pg.Node) (out []string) {
+	for _, o := range objects {
+		switch items := o.GetList().GetItems(); kind {
+		case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_INDEX, pg.ObjectType_OBJECT_VIEW,
+			pg.ObjectType_OBJECT_MATVIEW, pg.ObjectType_OBJECT_SEQUENCE, pg.ObjectType_OBJECT_FOREIGN_TABLE:
+			out = append(out, quoted(items))
+		case pg.ObjectType_OBJECT_TRIGGER, pg.ObjectType_OBJECT_POLICY, pg.ObjectType_OBJECT_RULE,
+			pg.ObjectType_OBJECT_COLUMN, pg.ObjectType_OBJECT_TABCONSTRAINT:
+			if len(items) > 1 {
+				out = append(out, quoted(items[:len(items)-1]))
+			}
 		}
 	}
-	return nil
+	return out
 }

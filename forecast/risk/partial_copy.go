@@ -22,22 +22,15 @@ func (s *Script) constants() (out []string) {
 			continue
 		}
 		pgquery.Each(st.node, func(c *pg.A_Const) {
-			switch {
-			case c.Isnull:
-			case c.GetSval() != nil:
-				out = append(out, quote.Literal(c.GetSval().Sval))
-			case c.GetFval() != nil:
-				out = append(out, quote.Literal(c.GetFval().Fval))
-			case c.GetIval() != nil:
-				out = append(out, quote.Literal(fmt.Sprint(c.GetIval().Ival)))
+			if v, ok := constant(c); ok && c.GetBoolval() == nil {
+				out = append(out, quote.Literal(v))
 			}
 		})
 		for value := range strings.FieldsFuncSeq(st.data, func(r rune) bool { return r == '\t' || r == '\n' }) {
 			out = append(out, quote.Literal(value))
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return distinct(out)
 }
 
 // changed returns conditions for the rows of a large table that the script updates or deletes. all reports whether they
@@ -64,39 +57,27 @@ func (f *filling) changed(r *Relation) (out []string, all bool) {
 }
 
 // matchingConstants returns conditions for the rows of a large table whose keys or foreign keys match the script's constants.
-func (f *filling) matchingConstants(r *Relation) (out []string) {
+func (f *filling) matchingConstants(r *Relation) []string {
 	values := f.script.constants()
 	if len(values) == 0 || len(values) > maxConstants {
 		return nil
 	}
-	var keys []int16
-	for _, i := range r.Indexes {
-		if i.Unique {
-			keys = append(keys, i.Columns...)
-		}
+	var names []string
+	for _, i := range where(r.Indexes, func(i Index) bool { return i.Unique }) {
+		names = append(names, r.names(i.Columns)...)
 	}
-	for _, c := range r.Constraints {
-		if c.Type == "f" {
-			keys = append(keys, c.Columns...)
-		}
+	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == "f" }) {
+		names = append(names, r.names(c.Columns)...)
 	}
-	names := r.names(keys)
 	for _, st := range f.script.statements { // include columns that the script turns into keys
-		pgquery.Each(st.node, func(m any) {
-			switch m := m.(type) {
-			case *pg.Constraint:
-				names = slices.Concat(names, pgquery.Strings(m.Keys), pgquery.Strings(m.FkAttrs))
-			case *pg.IndexElem:
-				names = append(names, m.Name)
-			}
+		pgquery.Each(st.node, func(e *pg.IndexElem) { names = append(names, e.Name) })
+		pgquery.Each(st.node, func(c *pg.Constraint) {
+			names = slices.Concat(names, pgquery.Strings(c.Keys), pgquery.Strings(c.FkAttrs))
 		})
 	}
-	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !r.has([]string{name}) })
-	for _, name := range names {
-		out = append(out, " WHERE CAST("+quote.Ident(name)+" AS text) IN ("+strings.Join(values, ", ")+")")
-	}
-	return out
+	return collect(where(distinct(names), func(name string) bool { return r.has(name) }), func(name string) string {
+		return " WHERE CAST(" + quote.Ident(name) + " AS text) IN (" + strings.Join(values, ", ") + ")"
+	})
 }
 
 // partly names a partly copied table whose other rows could still make the statement fail.
@@ -113,7 +94,7 @@ func (r *rehearsal) partly(n *pg.Node, step *Step) string {
 
 // searchedWholeTable reports whether the whole table was searched for rows that could make a statement fail.
 func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
-	plain := func(columns []string) bool { return len(columns) == 0 || rel.has(columns) }
+	plain := func(columns []string) bool { return len(columns) == 0 || rel.has(columns...) }
 	switch s := n.Node.(type) {
 	case *pg.Node_IndexStmt:
 		return plain(indexColumns(s.IndexStmt)) && (!s.IndexStmt.Unique || s.IndexStmt.WhereClause == nil)

@@ -1,8 +1,10 @@
 package risk
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -23,19 +25,13 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 		return onParent
 	}
 	parents := a.catalog.references(a.r, 0)
-	for _, o := range a.catalog.references(child, 0) { // matching foreign keys are attached to the parent's
-		if slices.Contains(parents, o) {
-			a.step.locks(AccessExclusive, o)
-		}
-	}
+	shared := where(a.catalog.references(child, 0), func(o *Relation) bool { return slices.Contains(parents, o) })
+	a.step.locks(AccessExclusive, shared...) // matching foreign keys are attached to the parent's
 	table, missing, foreign := written(p.Name), missingIndexes(a.r, child), missingForeign(a.r, child)
 	for _, t := range a.catalog.tree(child, false) {
 		e := Effect{Lock: AccessExclusive, Scan: len(foreign) > 0 || !a.catalog.proves(t, a.r, p.Bound),
 			Check: len(foreign) > 0}
-		for _, i := range missing {
-			e.merge(Effect{Builds: 1, Method: i.method()})
-		}
-		a.step.on(e, t)
+		a.step.on(e.building(missing), t)
 	}
 	for _, f := range foreign {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.catalog.partitions(a.catalog.relation(f.References))...)
@@ -90,12 +86,10 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	}
 	name := ident(rv.Relname + "_" + words)
 	a.step.suggest("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
-	for _, column := range a.r.names(i.Columns) {
-		if con.Type == "p" && !child.neverNull(column) {
-			a.step.suggest(notNullSteps(table, column)...)
-		}
+	if con.Type == "p" {
+		a.saferNotNull(child, rv, a.r.names(i.Columns)...)
 	}
-	a.step.suggest("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
+	a.step.suggest(con.usingIndex(table, name, name))
 }
 
 // missingIndexes returns the parent's indexes that child has no match for.
@@ -123,24 +117,26 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 		name = withSuffix(name, "_new")
 	}
 	alter := "ALTER TABLE " + written(rv)
-	tree, err := pgquery.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
+	add := pgquery.First(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
 	other := a.catalog.relation(f.References)
-	if err != nil || other == nil || other.Name == hidden {
+	if add == nil || other == nil || other.Name == hidden {
 		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
 	}
-	pgquery.Each(tree.Stmts[0].Stmt, func(con *pg.Constraint) { // the definition omits schemas in the search path
+	pgquery.Each(add, func(con *pg.Constraint) { // the definition omits schemas in the search path
 		con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 	})
-	a.step.suggest(deparsed(tree.Stmts[0].Stmt)...)
+	a.step.suggest(deparsed(add)...)
 	a.step.suggest(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
 }
 
 // proves reports whether a table's valid CHECK constraints imply a partition bound.
 func (c *Catalog) proves(t, parent *Relation, bound *pg.PartitionBoundSpec) bool {
-	wanted, have, zone := boundOf(parent, bound), t.checked(), zoneOf(c.TimeZone)
+	wanted, have := boundOf(parent, bound), t.checked()
+	zone, _ := time.LoadLocation(c.TimeZone)
+	zone = cmp.Or(zone, time.UTC)
 	return wanted != nil && !slices.ContainsFunc(wanted, func(w predicate) bool {
-		return !(w.notNull && t.neverNull(w.column)) &&
+		return !(w.op == isNotNull && t.neverNull(w.column)) &&
 			!slices.ContainsFunc(have, func(h predicate) bool { return h.implies(w, zone) })
 	})
 }
@@ -151,47 +147,32 @@ func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 	if b == nil || b.IsDefault || len(parent.Key) != 1 || len(names) != 1 {
 		return nil
 	}
-	out := []predicate{{column: names[0], notNull: true}}
+	out := []predicate{{column: names[0], op: isNotNull}}
 	add := func(op string, datums []*pg.Node) bool {
 		values, ok := constants(datums)
 		out = append(out, predicate{column: names[0], op: op, values: values})
 		return ok
 	}
-	switch parent.Strategy {
-	case "l":
-		if add("IN", b.Listdatums) {
-			return out
-		}
-	case "r":
-		if len(b.Lowerdatums) == 1 && len(b.Upperdatums) == 1 &&
+	open := func(datums []*pg.Node) bool {
+		return columnOf(datums[0]) == "minvalue" || columnOf(datums[0]) == "maxvalue"
+	}
+	if parent.Strategy == "l" && add("IN", b.Listdatums) ||
+		parent.Strategy == "r" && len(b.Lowerdatums) == 1 && len(b.Upperdatums) == 1 &&
 			(open(b.Lowerdatums) || add(">=", b.Lowerdatums)) && (open(b.Upperdatums) || add("<", b.Upperdatums)) {
-			return out
-		}
+		return out
 	}
 	return nil
 }
 
-// open reports whether a range bound is MINVALUE or MAXVALUE.
-func open(datums []*pg.Node) bool {
-	word := pgquery.Last(datums[0].GetColumnRef().GetFields())
-	return word == "minvalue" || word == "maxvalue"
-}
-
 // boundCheck returns a bound as a CHECK expression, or "" if it is unsupported.
 func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
-	var out []string
-	for _, p := range boundOf(parent, b) {
+	return quote.Join(boundOf(parent, b), " AND ", func(p predicate) string {
 		values := quote.List(p.values, quote.Literal)
-		switch {
-		case p.notNull:
-			out = append(out, ident(p.column)+" IS NOT NULL")
-		case p.op == "IN":
-			out = append(out, ident(p.column)+" IN ("+values+")")
-		default:
-			out = append(out, ident(p.column)+" "+p.op+" "+values)
+		if p.op == "IN" {
+			values = "(" + values + ")"
 		}
-	}
-	return strings.Join(out, " AND ")
+		return strings.TrimSpace(ident(p.column) + " " + p.op + " " + values)
+	})
 }
 
 // detach locks the whole table exclusively, unless it runs concurrently.
@@ -211,11 +192,8 @@ func (a *alteration) detach(c *pg.AlterTableCmd) change {
 		})...)
 	}
 	a.step.locks(AccessExclusive, child, a.catalog.relation(a.r.Default))
-	for _, i := range child.Indexes {
-		if i.Parent != 0 {
-			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
-		}
-	}
+	attached := where(child.Indexes, func(i Index) bool { return i.Parent != 0 })
+	a.step.locks(AccessExclusive, collect(attached, a.catalog.index)...)
 	a.step.locks(ShareRowExclusive, a.catalog.references(a.r, 0)...)
 	return catalogOnly(lock, false)
 }

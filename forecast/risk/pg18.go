@@ -24,27 +24,19 @@ func (n pg18Syntax) any() bool { return n != pg18Syntax{} }
 type translation struct {
 	text  string
 	words []string // lowercased tokens
-	at    [][2]int // byte ranges of the tokens
+	at    []*pg.ScanToken
 	out   strings.Builder
-	from  int // text before this offset has been written
+	from  int32 // text before this offset has been written
 	newer pg18Syntax
 }
 
 // downgradeSyntax rewrites PostgreSQL 18 syntax for the version 17 parser. VIRTUAL becomes STORED, a table-level NOT NULL
-// constraint becomes a CHECK, NOT ENFORCED becomes NOT VALID where possible, and other new syntax is removed. ok is
-// false if there is none.
-func downgradeSyntax(text string) (plain string, n pg18Syntax, ok bool) {
-	scan, err := pgquery.Scan(text)
-	if err != nil {
-		return "", n, false
-	}
+// constraint becomes a CHECK, NOT ENFORCED becomes NOT VALID where possible, and other new syntax is removed.
+func downgradeSyntax(text string) (plain string, n pg18Syntax) {
 	t := &translation{text: text}
-	for _, k := range scan.Tokens {
-		if k.Token == pg.Token_SQL_COMMENT || k.Token == pg.Token_C_COMMENT {
-			continue
-		}
+	t.at, _ = pgquery.Tokens(text) // the parser reports a text that cannot be scanned
+	for _, k := range t.at {
 		t.words = append(t.words, strings.ToLower(text[k.Start:k.End]))
-		t.at = append(t.at, [2]int{int(k.Start), int(k.End)})
 	}
 	depth, generated := 0, -1
 	clause := "" // the current ALTER TABLE subcommand
@@ -55,15 +47,14 @@ func downgradeSyntax(text string) (plain string, n pg18Syntax, ok bool) {
 		case ")":
 			depth--
 			if depth == generated && t.word(i+1) != "stored" && t.word(i-1) != "(" {
-				t.newer.virtual, generated = true, -1
-				if t.word(i+1) == "virtual" {
-					t.replace(i+1, i+1, "STORED")
+				if generated = -1; t.has(i+1, "virtual") {
+					t.replace(&t.newer.virtual, i+1, i+1, "STORED")
 				} else {
-					t.replace(i, i, ") STORED")
+					t.replace(&t.newer.virtual, i, i, ") STORED")
 				}
 			}
 		case "as":
-			if t.word(i-1) == "always" && t.word(i-2) == "generated" && t.word(i+1) == "(" {
+			if t.has(i-2, "generated always as (") {
 				generated = depth
 			}
 		case "add", "alter":
@@ -72,46 +63,41 @@ func downgradeSyntax(text string) (plain string, n pg18Syntax, ok bool) {
 			t.word18(i, clause, depth)
 		}
 	}
-	return t.out.String() + text[t.from:], t.newer, t.newer.any()
+	return t.out.String() + text[t.from:], t.newer
 }
 
-// word18 translates a single keyword.
+// word18 translates the syntax that begins at a word.
 func (t *translation) word18(i int, clause string, depth int) {
-	negated := t.word(i-1) == "not"
 	constraint := slices.Contains([]string{"add constraint", "add check", "add foreign"}, clause)
-	switch word := t.words[i]; {
-	case word == "enforced" && negated && constraint:
-		t.newer.unenforced = true
-		t.replace(i, i, "VALID")
-	case word == "enforced" && negated:
-		t.newer.unenforced = true
-		t.replace(i-1, i, "")
-	case word == "enforced", word == "inherit" && clause == "alter constraint" && t.word(i-1) != "no",
-		word == "only" && slices.Contains([]string{"analyze", "analyse", "vacuum"}, t.word(0)):
-		t.newer.other = true
-		t.replace(i, i, "")
-	case word == "inherit" && clause == "alter constraint":
-		t.newer.other = true
-		t.replace(i-1, i, "")
-	case word == "without" && t.word(i+1) == "overlaps":
-		t.newer.overlaps = true
-		t.replace(i, i+1, "")
-	case word == "period" && t.word(i+2) == ")" && t.ofForeignKey(i):
-		t.newer.other = true
-		t.replace(i, i, "")
-	case word == "no" && t.word(i+1) == "inherit" && t.word(i-1) == "null" && t.word(i-2) == "not":
-		t.newer.other = true
-		t.replace(i, i+1, "")
-	case word == "returning" && t.word(i+1) == "with" && t.word(i+2) == "(" && slices.Contains(t.words[i:], ")"):
-		t.newer.other = true
-		t.replace(i+1, i+slices.Index(t.words[i:], ")"), "")
-	case word == "large" && t.word(i+1) == "objects" && t.word(i-1) == "on":
-		t.newer.other = true
-		t.replace(i, i+1, "TYPES")
-	case word == "not" && t.word(i+1) == "null" && i+2 < len(t.words) && t.beginsTableConstraint(i, depth):
-		t.newer.notNull = true
-		t.replace(i, i+2, "CHECK ("+t.text[t.at[i+2][0]:t.at[i+2][1]]+" IS NOT NULL)")
+	other := &t.newer.other
+	switch {
+	case t.has(i-1, "not enforced") && constraint:
+		t.replace(&t.newer.unenforced, i, i, "VALID")
+	case t.has(i-1, "not enforced"):
+		t.replace(&t.newer.unenforced, i-1, i, "")
+	case t.has(i-1, "no inherit") && clause == "alter constraint":
+		t.replace(other, i-1, i, "")
+	case t.has(i, "enforced"), t.has(i, "inherit") && clause == "alter constraint",
+		t.has(i, "only") && slices.Contains([]string{"analyze", "analyse", "vacuum"}, t.word(0)),
+		t.has(i, "period") && t.has(i+2, ")") && t.ofForeignKey(i):
+		t.replace(other, i, i, "")
+	case t.has(i, "without overlaps"):
+		t.replace(&t.newer.overlaps, i, i+1, "")
+	case t.has(i-2, "not null no inherit"):
+		t.replace(other, i, i+1, "")
+	case t.has(i, "returning with (") && slices.Contains(t.words[i:], ")"):
+		t.replace(other, i+1, i+slices.Index(t.words[i:], ")"), "")
+	case t.has(i-1, "on large objects"):
+		t.replace(other, i, i+1, "TYPES")
+	case t.has(i, "not null") && i+2 < len(t.words) && t.beginsTableConstraint(i, depth):
+		t.replace(&t.newer.notNull, i, i+2, "CHECK ("+t.text[t.at[i+2].Start:t.at[i+2].End]+" IS NOT NULL)")
 	}
+}
+
+// has reports whether the words of a phrase begin at token i.
+func (t *translation) has(i int, phrase string) bool {
+	word, rest, more := strings.Cut(phrase, " ")
+	return t.word(i) == word && (!more || t.has(i+1, rest))
 }
 
 // beginsTableConstraint reports whether a word follows ADD or starts an element of CREATE TABLE, ignoring "CONSTRAINT
@@ -140,11 +126,10 @@ func (t *translation) word(i int) string {
 	return t.words[i]
 }
 
-// replace replaces the tokens from first to last.
-func (t *translation) replace(first, last int, by string) {
-	if t.at[first][0] < t.from { // happens only in invalid statements
-		return
+// replace replaces the tokens from first to last, and sets the flag for that kind of syntax.
+func (t *translation) replace(flag *bool, first, last int, by string) {
+	if *flag = true; t.at[first].Start >= t.from { // replacements overlap only in invalid statements
+		t.out.WriteString(t.text[t.from:t.at[first].Start] + by)
+		t.from = t.at[last].End
 	}
-	t.out.WriteString(t.text[t.from:t.at[first][0]] + by)
-	t.from = t.at[last][1]
 }

@@ -12,16 +12,17 @@ import (
 
 // predicate is a conjunct of a CHECK constraint: a comparison of a column with constants, or IS NOT NULL.
 type predicate struct {
-	column  string
-	notNull bool
-	op      string // =, >=, <, ...; IN for a list
-	values  []string
+	column string
+	op     string // =, >=, <, ...; IN for a list; isNotNull
+	values []string
 }
+
+const isNotNull = "IS NOT NULL"
 
 // implies reports whether p equals w, or allows only values that w allows.
 func (p predicate) implies(w predicate, zone *time.Location) bool {
 	same := func(a, b string) bool { return sameConstant(a, b, zone) }
-	if p.column != w.column || p.notNull != w.notNull {
+	if p.column != w.column {
 		return false
 	}
 	if w.op == "IN" && (p.op == "IN" || p.op == "=") {
@@ -35,11 +36,7 @@ func (p predicate) implies(w predicate, zone *time.Location) bool {
 // conjuncts splits a CHECK expression into predicates. Unsupported conjuncts are safe to omit, because they can only
 // narrow the others.
 func conjuncts(check string) []predicate {
-	tree, err := pgquery.Parse("SELECT " + check)
-	if err != nil || check == "" {
-		return nil
-	}
-	return conjunctsOf(tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val)
+	return conjunctsOf(pgquery.First("SELECT WHERE " + check).GetSelectStmt().GetWhereClause())
 }
 
 func conjunctsOf(n *pg.Node) (out []predicate) {
@@ -51,12 +48,11 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 			}
 		}
 	case *pg.Node_NullTest:
-		if column := pgquery.Last(pgquery.Uncast(e.NullTest.Arg).GetColumnRef().GetFields()); column != "" &&
-			e.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL {
-			return []predicate{{column: column, notNull: true}}
+		if column := columnOf(e.NullTest.Arg); column != "" && e.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL {
+			return []predicate{{column: column, op: isNotNull}}
 		}
 	case *pg.Node_AExpr:
-		column, op := pgquery.Last(pgquery.Uncast(e.AExpr.Lexpr).GetColumnRef().GetFields()), pgquery.Last(e.AExpr.Name)
+		column, op := columnOf(e.AExpr.Lexpr), pgquery.Last(e.AExpr.Name)
 		if e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_OP_ANY || e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_IN {
 			op = "IN"
 		}
@@ -66,6 +62,9 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 	}
 	return out
 }
+
+// columnOf returns the name of a column with optional casts, or "" for any other expression.
+func columnOf(n *pg.Node) string { return pgquery.Last(pgquery.Uncast(n).GetColumnRef().GetFields()) }
 
 // items returns the elements of a list or array, or else the expression itself.
 func items(n *pg.Node) []*pg.Node {
@@ -82,7 +81,7 @@ func items(n *pg.Node) []*pg.Node {
 // constants returns constants as text. ok is false if any item is not a constant.
 func constants(list []*pg.Node) (out []string, ok bool) {
 	for _, n := range list {
-		v, ok := constant(pgquery.Uncast(n))
+		v, ok := constant(pgquery.Uncast(n).GetAConst()) // the parser folds a minus sign into a number
 		if !ok {
 			return nil, false
 		}
@@ -91,12 +90,8 @@ func constants(list []*pg.Node) (out []string, ok bool) {
 	return out, true
 }
 
-func constant(n *pg.Node) (string, bool) {
-	if e := n.GetAExpr(); e != nil && e.Lexpr == nil && pgquery.Last(e.Name) == "-" {
-		v, ok := constant(e.Rexpr)
-		return "-" + v, ok
-	}
-	switch c := n.GetAConst().GetVal().(type) {
+func constant(n *pg.A_Const) (string, bool) {
+	switch c := n.GetVal().(type) {
 	case *pg.A_Const_Ival:
 		return strconv.Itoa(int(c.Ival.Ival)), true
 	case *pg.A_Const_Fval:
@@ -112,15 +107,6 @@ func constant(n *pg.Node) (string, bool) {
 // layouts are the common formats of date and time constants.
 var layouts = []string{"2006-01-02 15:04:05-07", "2006-01-02 15:04:05-07:00", "2006-01-02 15:04:05",
 	"2006-01-02 15:04", "2006-01-02"}
-
-// zoneOf loads a time zone, defaulting to UTC if the name is unknown.
-func zoneOf(name string) *time.Location {
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return time.UTC
-	}
-	return zone
-}
 
 // sameConstant reports whether two constants are certainly equal as text, numbers or times. zone applies to times
 // without one.

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"foreshadow/sql/sqlerr"
@@ -12,74 +13,53 @@ var (
 	metaCommand   = regexp.MustCompile(`^\s*\\([a-z!?]+)`)
 )
 
-// unsupportedMetaCommands lists the psql meta-commands that include other SQL or redirect later statements. A script that uses them
-// cannot be analyzed.
-var unsupportedMetaCommands = map[string]bool{"i": true, "ir": true, "include": true, "include_relative": true, "c": true,
-	"connect": true, "gexec": true, "copy": true,
-	"if": true, "elif": true, "else": true, "endif": true}
+// unsupportedMetaCommands lists the psql meta-commands that include other SQL or redirect later statements. A script
+// that uses them cannot be analyzed.
+var unsupportedMetaCommands = strings.Fields("i ir include include_relative c connect gexec copy if elif else endif")
 
-// rowsOf is the data of a COPY, identified by the offset at which the statement ends.
-type rowsOf struct {
-	end  int
-	data string
+// parseForPsql parses a script with psql meta-commands or COPY data. It rejects a script that only psql can run.
+func parseForPsql(sql string) (*Script, error) {
+	plain, data, commands := forPsql(sql)
+	s, err := parse(plain)
+	if err != nil {
+		return nil, err
+	}
+	if name, ok := first(commands, func(c string) bool { return slices.Contains(unsupportedMetaCommands, c) }); ok {
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "what psql's command \\%s does cannot be read here", name).
+			WithHint("Replace it with the SQL that it would run.")
+	}
+	s.psql = true
+	for _, st := range s.statements {
+		st.data = strings.Join(data[st.end], "")
+	}
+	return s, nil
 }
 
-// forPsql blanks out psql meta-commands and the data of COPY ... FROM STDIN, preserving offsets. ok is false if there
-// are none.
-func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
+// forPsql blanks out psql meta-commands and the data of COPY ... FROM STDIN, preserving offsets. It returns the lines
+// of data by the offset at which their statement ends, and the names of the meta-commands.
+func forPsql(sql string) (plain string, data map[int][]string, commands []string) {
 	var out strings.Builder
-	blank := func(line string) {
-		text := strings.TrimSuffix(line, "\n")
-		out.WriteString(strings.Repeat(" ", len(text)) + line[len(text):])
-	}
-	var copying *rowsOf
-	begun := 0 // output offset of the current statement
+	data = map[int][]string{}
+	begun, copying := 0, 0 // the offsets at which the current statement begins and the COPY that reads data ends
 	for line := range strings.Lines(sql) {
 		bare := strings.TrimRight(line, "\r\n")
-		switch {
-		case copying != nil:
-			blank(line)
-			if bare == `\.` {
-				rows, copying = append(rows, *copying), nil
-				begun = out.Len()
-			} else {
-				copying.data += bare + "\n"
-			}
-		case metaCommand.MatchString(line):
-			blank(line)
-			ok = true
+		switch command := metaCommand.FindStringSubmatch(line); {
+		case copying > 0 && bare == `\.`:
+			copying = 0
+		case copying > 0:
+			data[copying] = append(data[copying], bare+"\n")
+		case command != nil:
+			commands = append(commands, command[1])
 		default:
-			out.WriteString(line)
-			statement := out.String()[begun:]
-			if strings.HasSuffix(strings.TrimSpace(bare), ";") {
-				if copyFromStdin.MatchString(statement) {
-					copying, ok = &rowsOf{end: begun + len(strings.TrimRight(statement, "; \t\r\n"))}, true
+			if out.WriteString(line); strings.HasSuffix(strings.TrimSpace(bare), ";") {
+				if statement := out.String()[begun:]; copyFromStdin.MatchString(statement) {
+					copying = begun + len(strings.TrimRight(statement, "; \t\r\n"))
 				}
 				begun = out.Len()
 			}
+			continue
 		}
+		out.WriteString(strings.Repeat(" ", len(bare)) + line[len(bare):])
 	}
-	if copying != nil {
-		rows = append(rows, *copying)
-	}
-	return out.String(), rows, ok
-}
-
-// attachCopyData attaches the data to each COPY, and rejects a script that only psql can run.
-func (s *Script) attachCopyData(sql string, rows []rowsOf) error {
-	s.psql = true
-	for _, r := range rows {
-		for _, st := range s.statements {
-			if st.end == r.end {
-				st.data = r.data
-			}
-		}
-	}
-	for line := range strings.Lines(sql) {
-		if m := metaCommand.FindStringSubmatch(line); m != nil && unsupportedMetaCommands[m[1]] {
-			return sqlerr.New(sqlerr.FeatureNotSupported, "what psql's command \\%s does cannot be read here", m[1]).
-				WithHint("Replace it with the SQL that it would run.")
-		}
-	}
-	return nil
+	return out.String(), data, commands
 }

@@ -7,6 +7,7 @@ package risk
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -32,26 +33,18 @@ var lockNames = [...]string{"none", "ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE"
 // String returns the mode's name in LOCK TABLE.
 func (l Lock) String() string { return lockNames[l] }
 
+// ParseLock returns the mode that has a name in pg_locks, such as AccessExclusiveLock, or else NoLock.
+func ParseLock(name string) Lock {
+	return Lock(max(0, slices.IndexFunc(lockNames[:], func(mode string) bool {
+		return strings.EqualFold(strings.ReplaceAll(mode, " ", "")+"Lock", name)
+	})))
+}
+
 // BlocksReads reports whether SELECT waits for the lock.
 func (l Lock) BlocksReads() bool { return l == AccessExclusive }
 
 // BlocksWrites reports whether INSERT, UPDATE and DELETE wait for the lock.
 func (l Lock) BlocksWrites() bool { return l >= Share }
-
-// Blocks describes what the lock blocks.
-func (l Lock) Blocks() string {
-	switch {
-	case l.BlocksReads():
-		return "reads and writes"
-	case l.BlocksWrites():
-		return "writes"
-	case l == ShareUpdateExclusive:
-		return "other schema changes"
-	case l == RowExclusive:
-		return "changes of the same rows"
-	}
-	return "nobody"
-}
 
 // Effect is what one statement does to one relation.
 type Effect struct {
@@ -79,9 +72,7 @@ var rated = []string{"", "btree", "hash", "brin"}
 func (e Effect) untimed() string {
 	methods := []string{e.Method}
 	if e.Rewrite {
-		for _, i := range e.Relation.Indexes {
-			methods = append(methods, i.method())
-		}
+		methods = append(methods, collect(e.Relation.Indexes, Index.method)...)
 	}
 	method, _ := first(methods, func(m string) bool { return !slices.Contains(rated, m) })
 	return method
@@ -112,12 +103,16 @@ func (e Effect) BlocksReads() bool { return e.Lock.BlocksReads() || e.Unplanned 
 // Blocks describes what the statement blocks.
 func (e Effect) Blocks() string {
 	switch {
-	case e.Unplanned:
-		return AccessExclusive.Blocks()
-	case e.Changes && !e.Lock.BlocksWrites():
-		return RowExclusive.Blocks()
+	case e.BlocksReads():
+		return "reads and writes"
+	case e.Lock.BlocksWrites():
+		return "writes"
+	case e.Changes || e.Lock == RowExclusive:
+		return "changes of the same rows"
+	case e.Lock == ShareUpdateExclusive:
+		return "other schema changes"
 	}
-	return e.Lock.Blocks()
+	return "nobody"
 }
 
 // BlocksWriters reports whether clients that write to the relation wait, for its lock or for row locks.
@@ -135,6 +130,14 @@ func (e *Effect) merge(o Effect) {
 		e.Method = cmp.Or(o.Method, e.Method)
 	}
 	e.Each = e.Each.add(o.Each)
+}
+
+// building returns the effect with the builds of some indexes added.
+func (e Effect) building(indexes []Index) Effect {
+	for _, i := range indexes {
+		e.merge(Effect{Builds: 1, Method: i.method()})
+	}
+	return e
 }
 
 // Break is a change that can break clients: to a relation, one of its columns, or another named object. Certain is
@@ -182,12 +185,7 @@ type Step struct {
 // clientEffects returns the effects on relations that clients name. An exclusive lock on an index blocks planning, and therefore
 // reads of its table, regardless of the table's own lock.
 func (s *Step) clientEffects() []Effect {
-	var out []Effect
-	for _, e := range s.Effects {
-		if e.Relation.Table == nil {
-			out = append(out, e)
-		}
-	}
+	out := where(s.Effects, func(e Effect) bool { return e.Relation.Table == nil })
 	for _, e := range s.Effects {
 		t := e.Relation.Table
 		if t == nil || e.Relation.Kind == "S" || !e.Lock.BlocksReads() {
@@ -250,15 +248,7 @@ func (s *Step) order() {
 }
 
 func (e Effect) weight() int {
-	w := int(e.Lock)
-	switch e.Work() {
-	case "rewrite", "copy":
-		w += 300
-	case "index build":
-		w += 200
-	case "scan":
-		w += 100
-	}
+	w := int(e.Lock) + map[string]int{"rewrite": 300, "copy": 300, "index build": 200, "scan": 100}[e.Work()]
 	if e.Relation.Kind == "i" || e.Relation.Kind == "I" {
 		w -= 1000
 	}

@@ -54,12 +54,8 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 		if r.Kind != "r" || r.Table != nil {
 			continue
 		}
-		t := &filled{Relation: r}
-		for _, col := range r.Columns {
-			if !col.Generated {
-				t.names = append(t.names, quote.Ident(col.Name))
-			}
-		}
+		stored := where(r.Columns, func(c Column) bool { return !c.Generated })
+		t := &filled{Relation: r, names: collect(stored, func(c Column) string { return quote.Ident(c.Name) })}
 		if err := f.choose(ctx, t); err != nil {
 			return err
 		}
@@ -144,9 +140,11 @@ func (f *filling) drop(t *filled, keep int) {
 // add reads the rows that match a condition, keeps the new ones and returns the number read. An error is recorded in
 // Unread, since the shadow may not have the table or the login may not read it.
 func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (n int, err error) {
-	room := min(wholeBytes, f.left)
-	text, err := f.ask(ctx, fmt.Sprintf("SELECT %s FROM %s%s%s LIMIT %d", strings.Join(t.names, ", "), t.only(),
-		t.quoted(), where, limit), room)
+	room, from := min(wholeBytes, f.left), t.quoted()
+	if len(t.Children) > 0 {
+		from = "ONLY " + from
+	}
+	text, err := f.ask(ctx, fmt.Sprintf("SELECT %s FROM %s%s LIMIT %d", strings.Join(t.names, ", "), from, where, limit), room)
 	if err != nil {
 		if ctx.Err() != nil {
 			return 0, err
@@ -169,27 +167,13 @@ func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (
 	return n, nil
 }
 
-// only returns "ONLY " for a table with children.
-func (r *Relation) only() string {
-	if len(r.Children) > 0 {
-		return "ONLY "
-	}
-	return ""
-}
-
 func (r *Relation) ident() string { return identOf(r.Name) }
 
 // identOf formats schema.name, quoting where necessary.
-func identOf(name string) string {
-	schema, short, _ := strings.Cut(name, ".")
-	return ident(schema) + "." + ident(short)
-}
+func identOf(name string) string { return quote.Join(strings.SplitN(name, ".", 2), ".", ident) }
 
 // quoted returns the relation's fully quoted name.
-func (r *Relation) quoted() string {
-	schema, name, _ := strings.Cut(r.Name, ".")
-	return quote.Qualified(schema, name)
-}
+func (r *Relation) quoted() string { return quote.Qualified(strings.SplitN(r.Name, ".", 2)...) }
 
 // sequences returns statements that advance the table's sequences past its values.
 func (r *Relation) sequences() (out []string) {

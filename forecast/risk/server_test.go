@@ -162,7 +162,7 @@ func (s *server) scripts(t *testing.T) {
 		for _, step := range steps {
 			fmt.Fprintf(&out, "%d %s\n", step.Group, step.Command)
 			for _, e := range step.Effects {
-				fmt.Fprintf(&out, "  %s on %s: %s, blocks %s\n", e.Lock, e.Relation.Name, e.Work(), e.Lock.Blocks())
+				fmt.Fprintf(&out, "  %s on %s: %s, blocks %s\n", e.Lock, e.Relation.Name, e.Work(), risk.Effect{Lock: e.Lock}.Blocks())
 			}
 			for _, b := range step.Breaks {
 				fmt.Fprintf(&out, "  breaks %s: %s\n", b.What(), b.How)

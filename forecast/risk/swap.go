@@ -71,17 +71,12 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 	if col.Default != "" {
 		swap = append(swap, "ALTER TABLE "+table+" ALTER COLUMN "+wide+" SET DEFAULT "+col.Default+";")
 	}
-	for _, s := range a.r.Sequences {
-		if s.Column == col.Number {
-			swap = append(swap, "ALTER SEQUENCE "+identOf(s.Name)+" OWNED BY "+table+"."+wide+";")
-		}
+	for _, s := range a.r.sequencesOf(col.Number) {
+		swap = append(swap, "ALTER SEQUENCE "+identOf(s.Name)+" OWNED BY "+table+"."+wide+";")
 	}
 	swap = append(swap, "ALTER TABLE "+table+" DROP COLUMN "+old+";",
 		"ALTER TABLE "+table+" RENAME COLUMN "+wide+" TO "+old+";")
-	for _, i := range a.r.Indexes {
-		if !slices.Contains(i.Uses, col.Number) {
-			continue
-		}
+	for _, i := range a.r.indexesOn(col.Number) {
 		schema, name, _ := strings.Cut(i.Name, ".")
 		fresh := withSuffix(name, "_new")
 		built := i.over(col.Name, next, fresh)
@@ -90,8 +85,7 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 		}
 		beside = append(beside, built...)
 		if con := a.r.keyOf(i); con != nil {
-			swap = append(swap, "ALTER TABLE "+table+" ADD CONSTRAINT "+ident(name)+" "+con.key()+" USING INDEX "+
-				ident(fresh)+con.Deferral+";")
+			swap = append(swap, con.usingIndex(table, ident(name), ident(fresh)))
 		} else {
 			swap = append(swap, "ALTER INDEX "+ident(schema)+"."+ident(fresh)+" RENAME TO "+ident(name)+";")
 		}
@@ -100,42 +94,32 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 }
 
 // touched reports whether other subcommands affect the same column.
-func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
-	for _, n := range a.cmds {
-		if n.GetAlterTableCmd() != c {
-			pgquery.Each(n, func(other *pg.AlterTableCmd) { found = found || other.Name == c.Name })
-			pgquery.Each(n, func(word *pg.String) { found = found || word.Sval == c.Name })
-		}
-	}
-	return found
+func (a *alteration) touched(c *pg.AlterTableCmd) bool {
+	return slices.ContainsFunc(a.cmds, func(n *pg.Node) bool {
+		other, words := n.GetAlterTableCmd(), collect(nodes[*pg.String](n), (*pg.String).GetSval)
+		return other != c && (other.Name == c.Name || slices.Contains(words, c.Name))
+	})
 }
 
 // over returns a statement that builds the same index concurrently with one column replaced.
 func (i Index) over(column, next, name string) []string {
-	tree, err := pgquery.Parse(i.Definition)
-	if err != nil {
+	s := pgquery.First(i.Definition).GetIndexStmt()
+	if s == nil {
 		return nil
 	}
-	s := tree.Stmts[0].Stmt.GetIndexStmt()
 	s.Idxname, s.Concurrent = name, true
-	pgquery.Each(s, func(m any) {
-		switch m := m.(type) {
-		case *pg.IndexElem:
-			if m.Name == column {
-				m.Name = next
-			}
-		case *pg.ColumnRef:
-			if pgquery.Last(m.Fields) == column {
-				m.Fields = pgquery.ColumnRef(next).GetColumnRef().Fields
-			}
-		}
-	})
-	return deparsed(tree.Stmts[0].Stmt)
+	for _, e := range where(nodes[*pg.IndexElem](s), func(e *pg.IndexElem) bool { return e.Name == column }) {
+		e.Name = next
+	}
+	for _, c := range where(nodes[*pg.ColumnRef](s), func(c *pg.ColumnRef) bool { return pgquery.Last(c.Fields) == column }) {
+		c.Fields = []*pg.Node{pg.MakeStrNode(next)}
+	}
+	return deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: s}})
 }
 
 // ofNew rewrites an expression's columns to refer to a trigger's NEW row.
 func ofNew(expr *pg.Node) *pg.Node {
-	expr = proto.Clone(expr).(*pg.Node)
+	expr = proto.CloneOf(expr)
 	pgquery.Each(expr, func(c *pg.ColumnRef) {
 		c.Fields = pgquery.ColumnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
 	})

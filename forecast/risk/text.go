@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -11,14 +12,7 @@ import (
 )
 
 // ident quotes a name if its characters require it or if it is a reserved word.
-func ident(name string) string {
-	if quote.IdentIfNeeded(name) == name {
-		if tokens, err := pgquery.Scan(name); err == nil && tokens.Tokens[0].KeywordKind != pg.KeywordKind_RESERVED_KEYWORD {
-			return name
-		}
-	}
-	return quote.Ident(name)
-}
+var ident = pgquery.Ident
 
 // withSuffix appends a suffix, shortening name so that PostgreSQL does not truncate the result.
 func withSuffix(name, suffix string) string {
@@ -58,28 +52,19 @@ func typeKey(t *pg.TypeName) string {
 func quoted(list []*pg.Node) string { return quote.Qualified(pgquery.Strings(list)...) }
 
 // columnRefs returns the columns that an expression names.
-func columnRefs(expr *pg.Node) (out []string) {
-	pgquery.Each(expr, func(c *pg.ColumnRef) { out = append(out, pgquery.Last(c.Fields)) })
-	return out
+func columnRefs(expr *pg.Node) []string {
+	return collect(nodes[*pg.ColumnRef](expr), func(c *pg.ColumnRef) string { return pgquery.Last(c.Fields) })
 }
 
 // indexColumns returns the key columns of an index, with "" for an expression.
-func indexColumns(n *pg.IndexStmt) (out []string) {
-	for _, p := range n.IndexParams {
-		out = append(out, p.GetIndexElem().Name)
-	}
-	return out
+func indexColumns(n *pg.IndexStmt) []string {
+	return collect(n.IndexParams, func(p *pg.Node) string { return p.GetIndexElem().Name })
 }
 
 // expression deparses an expression.
 func expression(n *pg.Node) string {
-	tree, _ := pgquery.Parse("SELECT NULL") // cannot fail
-	tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
-	text, err := pgquery.Deparse(tree)
-	if err != nil {
-		return "NULL"
-	}
-	return strings.TrimPrefix(text, "SELECT ")
+	text, _ := pgquery.DeparseExpression(n)
+	return cmp.Or(text, "NULL")
 }
 
 // deparsed deparses a statement, or returns nil on failure.

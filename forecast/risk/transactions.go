@@ -177,12 +177,9 @@ type Part struct {
 
 // Parts returns the script's statements in order, for execution.
 func (s *Script) Parts() []Part {
-	var out []Part
-	for _, st := range s.statements {
-		n := st.node
-		out = append(out, Part{st.text, st.data, n.GetTransactionStmt() != nil, alone(n), isCode(n)})
-	}
-	return out
+	return collect(s.statements, func(st *statement) Part {
+		return Part{st.text, st.data, st.node.GetTransactionStmt() != nil, alone(st.node), isCode(st.node)}
+	})
 }
 
 // isCode reports whether a statement runs procedural code that may end transactions.

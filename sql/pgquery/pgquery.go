@@ -4,9 +4,14 @@
 package pgquery
 
 import (
+	"slices"
+	"strings"
+
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/quote"
 )
 
 // maxMessages bounds the depth of a tree for the deparser. A level of an expression is two protobuf messages.
@@ -32,6 +37,22 @@ func Scan(sql string) (*pg.ScanResult, error) {
 		return nil, err
 	}
 	return pg.Scan(sql)
+}
+
+// Tokens is like Scan, but omits comments.
+func Tokens(sql string) ([]*pg.ScanToken, error) {
+	scan, err := Scan(sql)
+	return slices.DeleteFunc(scan.GetTokens(), func(t *pg.ScanToken) bool {
+		return t.Token == pg.Token_SQL_COMMENT || t.Token == pg.Token_C_COMMENT
+	}), err
+}
+
+// First returns the tree of the first statement in a text. It returns nil if there is none or the text is invalid.
+func First(sql string) *pg.Node {
+	if tree, err := Parse(sql); err == nil && len(tree.Stmts) > 0 {
+		return tree.Stmts[0].Stmt
+	}
+	return nil
 }
 
 // Split returns the statements of a script without the white space around them. It does not check their syntax.
@@ -61,4 +82,20 @@ func Deparse(tree *pg.ParseResult) (string, error) {
 		return "", errTooDeep
 	}
 	return parser.DeparseFromProtobuf(encoded)
+}
+
+// DeparseExpression prints an expression.
+func DeparseExpression(n *pg.Node) (string, error) {
+	tree, _ := Parse("SELECT NULL") // cannot fail
+	tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
+	text, err := Deparse(tree)
+	return strings.TrimPrefix(text, "SELECT "), err
+}
+
+// Ident quotes an identifier only if PostgreSQL requires it.
+func Ident(name string) string {
+	if t, _ := Tokens(name); len(t) != 1 || t[0].KeywordKind > pg.KeywordKind_UNRESERVED_KEYWORD {
+		return quote.Ident(name)
+	}
+	return quote.IdentIfNeeded(name)
 }

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -251,7 +252,7 @@ func (x *index) prefixOf(e catalog.Index) bool {
 
 // on returns the part of CREATE INDEX that follows the index's name.
 func (x *index) on(t *catalog.Table) string {
-	sql := fmt.Sprintf("ON %s (%s)", quote.Join([]string{t.Schema, t.Name}, ".", statement.Ident), strings.Join(x.keys, ", "))
+	sql := fmt.Sprintf("ON %s (%s)", quote.Join([]string{t.Schema, t.Name}, ".", pgquery.Ident), strings.Join(x.keys, ", "))
 	if x.where.Predicate != "" {
 		sql += " WHERE " + x.where.Predicate
 	}

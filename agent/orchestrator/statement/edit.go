@@ -34,15 +34,12 @@ func (x *editor) edited() string {
 	var out strings.Builder
 	at := 0
 	for _, e := range x.edits {
-		if e.from < at {
-			continue // inside a replaced range
+		if e.from >= at { // otherwise it is inside a replaced range
+			out.WriteString(x.text[at:e.from] + e.text)
+			at = e.to
 		}
-		out.WriteString(x.text[at:e.from])
-		out.WriteString(e.text)
-		at = e.to
 	}
-	out.WriteString(x.text[at:])
-	return out.String()
+	return out.String() + x.text[at:]
 }
 
 func (x *editor) token(at int) int {
@@ -83,36 +80,28 @@ func (x *editor) after(kind pg.Token) string {
 // the command.
 func readable(text, command string) string {
 	text, err := pgquery.Normalize(text)
-	if err != nil {
-		return command
-	}
-	scanned, err := pgquery.Scan(text)
-	if err != nil {
+	tokens, scanErr := pgquery.Tokens(text)
+	if err != nil || scanErr != nil {
 		return command
 	}
 	var out strings.Builder
-	end := 0
-	for i, t := range scanned.Tokens {
-		if t.Token == pg.Token_SQL_COMMENT || t.Token == pg.Token_C_COMMENT {
-			continue
-		}
+	for i, t := range tokens {
 		part := text[t.Start:t.End]
 		if t.Token == pg.Token_SCONST || t.Token == pg.Token_USCONST {
 			part = "'...'" // a constant in a utility statement
 		}
-		if i > 0 && int(t.Start) > end && out.Len() > 0 && part != ")" {
+		if i > 0 && t.Start > tokens[i-1].End && part != ")" {
 			out.WriteByte(' ')
 		}
 		out.WriteString(part)
-		end = int(t.End)
 	}
 	return strings.TrimRight(out.String(), "; ")
 }
 
-func (x *editor) cast(p *pg.ParamRef, typ string) {
-	end := x.end(p)
-	if !strings.HasPrefix(x.text[end:], "::") {
-		x.replace(end, end, "::"+typ)
+// cast adds a cast to a node if it is a parameter without one.
+func (x *editor) cast(n *pg.Node, typ string) {
+	if p := n.GetParamRef(); p != nil && !strings.HasPrefix(x.text[x.end(p):], "::") {
+		x.replace(x.end(p), x.end(p), "::"+typ)
 	}
 }
 

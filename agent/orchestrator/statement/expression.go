@@ -13,7 +13,6 @@ import (
 // reader determines how the parameters of one statement are used.
 type reader struct {
 	sql       *editor
-	version   int32 // parser version, required by the deparser
 	params    map[int32]*Parameter
 	nullTests []nullTest
 	negated   bool      // inside an odd number of NOTs
@@ -21,17 +20,13 @@ type reader struct {
 	out       Statement
 }
 
-// use describes how an expression's value is used.
-type use struct {
-	place      Place
-	operator   string
-	column     column
-	expression string
-	ordinal    int
-	element    int
-	distance   string
-	list       bool
-	inArray    bool
+// use describes how an expression's value is used. It is recorded if the expression is a parameter.
+type use = Parameter
+
+// on returns the use with its column set.
+func (u Parameter) on(c column) use {
+	u.Column, u.Relations = c.name, c.relations
+	return u
 }
 
 func (r *reader) each(nodes []*pg.Node, sc *scope) {
@@ -60,7 +55,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.parameter(n.ParamRef, u)
 	case *pg.Node_TypeCast:
 		r.sql.literal(n.TypeCast)
-		u.list = u.list || len(n.TypeCast.TypeName.ArrayBounds) > 0
+		u.List = u.List || len(n.TypeCast.TypeName.ArrayBounds) > 0
 		r.expr(n.TypeCast.Arg, sc, u)
 	case *pg.Node_AArrayExpr:
 		r.elements(n.AArrayExpr, sc, u)
@@ -87,9 +82,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.expr(n.NullTest.Arg, sc, use{})
 	case *pg.Node_RowExpr: // row comparisons are handled in plain
 		for _, a := range n.RowExpr.Args {
-			if p := a.GetParamRef(); p != nil {
-				r.sql.cast(p, "text")
-			}
+			r.sql.cast(a, "text")
 			r.expr(a, sc, use{})
 		}
 	case *pg.Node_SelectStmt:
@@ -128,7 +121,7 @@ func (r *reader) operation(e *pg.A_Expr, sc *scope, u use) {
 	case pg.A_Expr_Kind_AEXPR_OP_ANY, pg.A_Expr_Kind_AEXPR_OP_ALL:
 		r.expr(e.Lexpr, sc, use{})
 		other := r.compared(e.Lexpr, sc, In, op)
-		other.list = true
+		other.List = true
 		r.expr(e.Rexpr, sc, other)
 	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE, pg.A_Expr_Kind_AEXPR_SIMILAR:
 		word := map[pg.A_Expr_Kind]string{pg.A_Expr_Kind_AEXPR_LIKE: "LIKE", pg.A_Expr_Kind_AEXPR_ILIKE: "ILIKE",
@@ -176,11 +169,11 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	if !slices.Contains([]string{"+", "-", "*", "/", "%", "||"}, op) {
 		u = use{}
 	}
-	if op == "||" && u.place == Pattern && !r.withinConcatenation() {
+	if op == "||" && u.Place == Pattern && !r.withinConcatenation() {
 		r.wildcards(concatenation(e))
 	}
-	if u.place != Other && op != "||" && u.distance == "" {
-		u.distance = op
+	if u.Place != Other && op != "||" && u.Distance == "" {
+		u.Distance = op
 	}
 	r.expr(e.Lexpr, sc, u)
 	r.expr(e.Rexpr, sc, u)
@@ -192,7 +185,7 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 	if len(items) == 1 && items[0].GetParamRef() != nil && e.Lexpr.GetRowExpr() == nil {
 		r.sql.anyOf(e)
 		u := r.compared(e.Lexpr, sc, In, pgquery.Last(e.Name))
-		u.list = true
+		u.List = true
 		r.expr(items[0], sc, u)
 		return
 	}
@@ -203,7 +196,7 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 		}
 		for j := range min(len(left), len(right)) {
 			u := r.compared(left[j], sc, In, pgquery.Last(e.Name))
-			u.element = i
+			u.Element = i
 			r.expr(right[j], sc, u)
 		}
 	}
@@ -211,24 +204,15 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 
 // compared returns the use of a value that is compared with the expression with.
 func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string) use {
-	u := use{place: place, operator: operator}
+	u := use{Place: place, Operator: operator}
 	refs, free := columns(with)
-	if len(refs) == 0 {
-		return u
+	if len(refs) > 0 {
+		u = u.on(sc.resolve(refs[0].Fields))
 	}
-	u.column = sc.resolve(refs[0].Fields)
-	if with.GetColumnRef() != nil || u.column.name == "" || !free || len(refs) > 1 {
-		return u
-	}
-	copied, _ := proto.Clone(with).(*pg.Node)
-	refs, _ = columns(copied)
-	refs[0].Fields = []*pg.Node{pg.MakeStrNode(u.column.name)}
-	target := &pg.Node{Node: &pg.Node_ResTarget{ResTarget: &pg.ResTarget{Val: copied}}}
-	query := &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: &pg.SelectStmt{TargetList: []*pg.Node{target},
-		LimitOption: pg.LimitOption_LIMIT_OPTION_DEFAULT, Op: pg.SetOperation_SETOP_NONE}}}
-	text, err := pgquery.Deparse(&pg.ParseResult{Version: r.version, Stmts: []*pg.RawStmt{{Stmt: query}}})
-	if err == nil {
-		u.expression = strings.TrimPrefix(text, "SELECT ")
+	if with.GetColumnRef() == nil && u.Column != "" && free && len(refs) == 1 {
+		copied := proto.CloneOf(with)
+		pgquery.Each(copied, func(ref *pg.ColumnRef) { ref.Fields = []*pg.Node{pg.MakeStrNode(u.Column)} })
+		u.Expression, _ = pgquery.DeparseExpression(copied) // empty on failure
 	}
 	return u
 }
@@ -255,18 +239,18 @@ func columns(node *pg.Node) (refs []*pg.ColumnRef, free bool) {
 
 // elements visits ARRAY[...]. Its parameters get a use only if the array's type is known.
 func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
-	if u.list && len(a.Elements) == 1 && isParam(a.Elements[0]) {
+	if u.List && len(a.Elements) == 1 && isParam(a.Elements[0]) {
 		r.sql.array(a)
 		r.expr(a.Elements[0], sc, u)
 		return
 	}
 	for i, e := range a.Elements {
 		inner := use{}
-		if u.place == In {
+		if u.Place == In {
 			inner = u
-			inner.list, inner.element = false, i
+			inner.List, inner.Element = false, i
 		}
-		inner.inArray = true
+		inner.InArray = true
 		r.expr(e, sc, inner)
 	}
 }
@@ -281,10 +265,11 @@ func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 		tested = row.Args
 	}
 	for i, n := range tested {
-		u := use{place: Equal, operator: "="}
+		u := use{Place: Equal, Operator: "="}
 		if i < len(d.targets) {
-			u.column = d.scope.referred(d.targets[i].GetResTarget().GetVal())
-			r.join(sc.referred(n), u.column)
+			selected := d.scope.referred(d.targets[i].GetResTarget().GetVal())
+			u = u.on(selected)
+			r.join(sc.referred(n), selected)
 		}
 		r.expr(n, sc, u)
 	}

@@ -20,16 +20,15 @@ func (r *reader) parameter(p *pg.ParamRef, u use) {
 	if old != nil && (old.Place == Wildcard || old.Place != Part && old.Column != "" || old.Ordinal > 0) {
 		return
 	}
-	if u.column.name == "" && u.distance == "" && u.place <= In {
+	if u.Column == "" && u.Distance == "" && u.Place <= In {
 		u = r.nearestColumn(u)
 	}
-	if old != nil && (u.place == Other || u.place == Part && old.Place != Other && u.operator == "") {
+	if old != nil && (u.Place == Other || u.Place == Part && old.Place != Other && u.Operator == "") {
 		return
 	}
-	negative := u.operator == "<>" || strings.HasPrefix(u.operator, "!") || strings.HasPrefix(u.operator, "NOT ")
-	r.params[p.Number] = &Parameter{Number: int(p.Number), Place: u.place, Operator: u.operator, Column: u.column.name,
-		Relations: u.column.relations, Expression: u.expression, Ordinal: u.ordinal, Element: u.element, List: u.list,
-		Distance: u.distance, Negated: r.negated != negative, InArray: u.inArray}
+	negative := u.Operator == "<>" || strings.HasPrefix(u.Operator, "!") || strings.HasPrefix(u.Operator, "NOT ")
+	u.Number, u.Negated = int(p.Number), r.negated != negative
+	r.params[p.Number] = &u
 }
 
 // nearestColumn associates a parameter that is not compared with a column with the first column of the closest enclosing
@@ -41,11 +40,11 @@ func (r *reader) nearestColumn(u use) use {
 			continue
 		}
 		e := o.node.GetAExpr()
-		part := use{place: Part, operator: pgquery.Last(e.GetName()), column: o.scope.resolve(refs[0].Fields), inArray: u.inArray}
+		part := use{Place: Part, Operator: pgquery.Last(e.GetName()), InArray: u.InArray}.on(o.scope.resolve(refs[0].Fields))
 		for e = e.GetLexpr().GetAExpr(); pgquery.Last(e.GetName()) == "->"; e = e.Lexpr.GetAExpr() {
-			part.element++
+			part.Element++
 		}
-		if part.column.name != "" {
+		if part.Column != "" {
 			return part
 		}
 		break
@@ -57,7 +56,7 @@ func (r *reader) nearestColumn(u use) use {
 func (r *reader) wildcards(parts []*pg.Node) {
 	for i, n := range parts {
 		if isParam(n) && (i > 0 && i == len(parts)-1 || i == 0 && len(parts) > 2) {
-			r.parameter(n.GetParamRef(), use{place: Wildcard})
+			r.parameter(n.GetParamRef(), use{Place: Wildcard})
 		}
 	}
 }

@@ -3,6 +3,7 @@ package statement
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 )
 
 // Plan is a node in the output of EXPLAIN (FORMAT JSON). The cost and the work include those of the children.
@@ -56,12 +57,10 @@ func (p Plan) Nodes() []Plan {
 }
 
 // Text returns the plan with one indented line per node.
-func (p Plan) Text(line func(Plan) string) string { return p.text(line, "") }
-
-func (p Plan) text(line func(Plan) string, indent string) string {
-	text := indent + line(p)
+func (p Plan) Text(line func(Plan) string) string {
+	text := line(p)
 	for _, child := range p.Plans {
-		text += "\n" + child.text(line, indent+"  ")
+		text += strings.ReplaceAll("\n"+child.Text(line), "\n", "\n  ")
 	}
 	return text
 }

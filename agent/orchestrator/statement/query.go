@@ -89,23 +89,23 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 	for row, n := range s.ValuesLists {
 		for i, v := range n.GetList().Items {
 			u := at(uses, i)
-			u.element = row
+			u.Element = row
 			r.expr(v, sc, u)
 		}
 	}
-	r.each(append(quals, s.WhereClause), sc)
-	r.each(append(slices.Clone(s.GroupClause), s.HavingClause), sc)
-	r.each(append(append(slices.Clone(s.DistinctClause), s.WindowClause...), s.SortClause...), sc)
-	r.expr(s.LimitOffset, sc, use{place: Offset})
-	r.expr(s.LimitCount, sc, use{place: Limit})
+	r.each(slices.Concat(quals, []*pg.Node{s.WhereClause}, s.GroupClause, []*pg.Node{s.HavingClause}, s.DistinctClause,
+		s.WindowClause, s.SortClause), sc)
+	r.expr(s.LimitOffset, sc, use{Place: Offset})
+	r.expr(s.LimitCount, sc, use{Place: Limit})
 	return out
 }
 
-func at(uses []use, i int) use {
-	if i < len(uses) {
-		return uses[i]
+// at returns an item, or zero beyond the end of the list.
+func at[T any](list []T, i int) (item T) {
+	if i < len(list) {
+		return list[i]
 	}
-	return use{}
+	return item
 }
 
 func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
@@ -114,10 +114,10 @@ func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
 	const most = 1600 // maximum number of columns in a table
 	var uses []use
 	for _, c := range s.Cols {
-		uses = append(uses, use{place: Insert, column: column{name: c.GetResTarget().Name, relations: []int{target}}})
+		uses = append(uses, use{Place: Insert, Column: c.GetResTarget().Name, Relations: []int{target}})
 	}
 	for i := 1; len(s.Cols) == 0 && i <= most; i++ {
-		uses = append(uses, use{place: Insert, ordinal: i, column: column{relations: []int{target}}})
+		uses = append(uses, use{Place: Insert, Ordinal: i, Relations: []int{target}})
 	}
 	if s.SelectStmt != nil {
 		inner := &scope{outer: &scope{ctes: sc.ctes, outer: outer}} // the target's columns are not visible here
@@ -142,11 +142,7 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 		r.expr(when.Condition, sc, use{})
 		r.assignments(when.TargetList, sc, target)
 		for i, v := range when.Values {
-			u := use{place: Insert, column: column{relations: []int{target}}}
-			if i < len(when.TargetList) {
-				u.column.name = when.TargetList[i].GetResTarget().Name
-			}
-			r.expr(v, sc, u)
+			r.expr(v, sc, use{Place: Insert, Column: at(when.TargetList, i).GetResTarget().GetName(), Relations: []int{target}})
 		}
 	}
 	return r.returning(s.ReturningList, sc)
@@ -155,16 +151,10 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 func (r *reader) assignments(targets []*pg.Node, sc *scope, relation int) {
 	for _, n := range targets {
 		t := n.GetResTarget()
-		if t.GetVal() == nil {
-			continue
-		}
-		u := use{place: Set, column: column{name: t.Name, relations: []int{relation}}}
-		multi := t.Val.GetMultiAssignRef()
-		if multi == nil {
-			r.expr(t.Val, sc, u)
-			continue
-		}
-		if row := multi.Source.GetRowExpr(); row != nil {
+		u := use{Place: Set, Column: t.GetName(), Relations: []int{relation}}
+		if multi := t.GetVal().GetMultiAssignRef(); multi == nil {
+			r.expr(t.GetVal(), sc, u)
+		} else if row := multi.Source.GetRowExpr(); row != nil {
 			r.expr(row.Args[multi.Colno-1], sc, u)
 		} else if multi.Colno == 1 {
 			r.expr(multi.Source, sc, use{})

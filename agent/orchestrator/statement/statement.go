@@ -4,8 +4,10 @@
 package statement
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math/bits"
 	"regexp"
 	"slices"
@@ -50,11 +52,6 @@ const (
 	Part                  // part of the column's value (key, element, word), or an operand next to the column
 	Wildcard              // the first or last string of a concatenated pattern
 )
-
-func (p Place) String() string {
-	return [...]string{"other", "equal", "range", "pattern", "in", "limit", "offset", "insert", "set", "field", "part",
-		"wildcard"}[p]
-}
 
 // Relation is one reference to a table or view. A self-join has two.
 type Relation struct {
@@ -146,31 +143,20 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	case len(tree.Stmts) != 1:
 		return Statement{}, fmt.Errorf("read statement: there are %d statements in one text", len(tree.Stmts))
 	}
-	scanned, err := pgquery.Scan(text)
-	if err != nil {
-		return Statement{}, fmt.Errorf("read statement: %w", redactError(err))
-	}
-	sql := &editor{text: text, ahead: ahead}
-	for _, t := range scanned.Tokens {
-		if t.Token != pg.Token_SQL_COMMENT && t.Token != pg.Token_C_COMMENT {
-			sql.tokens = append(sql.tokens, t)
-		}
-	}
-	node := tree.Stmts[0].Stmt
+	sql, node := &editor{text: text, ahead: ahead}, tree.Stmts[0].Stmt
+	sql.tokens, _ = pgquery.Tokens(text) // a text that can be parsed can be scanned
 	switch node.Node.(type) {
 	case *pg.Node_PrepareStmt:
 		return ParseAhead(sql.after(pg.Token_AS), ahead)
 	case *pg.Node_DeclareCursorStmt:
 		return ParseAhead(sql.after(pg.Token_FOR), ahead)
 	}
-	return (&reader{sql: sql, version: tree.Version, params: map[int32]*Parameter{}}).read(node)
+	return (&reader{sql: sql, params: map[int32]*Parameter{}}).read(node)
 }
 
 func (r *reader) read(node *pg.Node) (Statement, error) {
 	r.out.Kind, r.out.Command = kind(node)
-	if r.out.Command == "" {
-		r.out.Command = strings.ToUpper(r.sql.word(0))
-	}
+	r.out.Command = cmp.Or(r.out.Command, strings.ToUpper(r.sql.word(0)))
 	r.out.Text = readable(r.sql.text, r.out.Command)
 	r.out.SQL = strings.TrimRight(strings.TrimSpace(r.sql.text), "; \n\t")
 	if r.out.Kind != Read && r.out.Kind != Write {
@@ -187,10 +173,9 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		r.out.Kind = Write
 	}
 	r.out.SQL = strings.TrimRight(strings.TrimSpace(r.sql.edited()), "; \n\t")
-	for _, p := range r.params {
-		r.out.Parameters = append(r.out.Parameters, *p)
+	for _, number := range slices.Sorted(maps.Keys(r.params)) {
+		r.out.Parameters = append(r.out.Parameters, *r.params[number])
 	}
-	slices.SortFunc(r.out.Parameters, func(a, b Parameter) int { return a.Number - b.Number })
 	if _, err := pgquery.Parse(r.out.SQL); err != nil {
 		return Statement{}, fmt.Errorf("make statement runnable: %w", redactError(err))
 	}

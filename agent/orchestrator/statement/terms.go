@@ -9,7 +9,6 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/pgquery"
-	"foreshadow/sql/quote"
 )
 
 // Term is a use of a column in a plan that a B-tree index could serve. It contains no constant.
@@ -46,11 +45,7 @@ func (p Plan) Terms() (conditions, order []Term) {
 
 func expression(text string) *pg.Node {
 	text = strings.NewReplacer("(ANY (", "((", "(ALL (", "((").Replace(subplans.ReplaceAllString(text, "(NULL)"))
-	tree, err := pgquery.Parse("SELECT WHERE " + text)
-	if err != nil {
-		return nil
-	}
-	return tree.Stmts[0].Stmt.GetSelectStmt().GetWhereClause()
+	return pgquery.First("SELECT WHERE " + text).GetSelectStmt().GetWhereClause()
 }
 
 func terms(n *pg.Node) (out []Term) {
@@ -85,9 +80,6 @@ func terms(n *pg.Node) (out []Term) {
 
 // term returns one Term if n is a column, or lower or upper of a column.
 func term(n *pg.Node, place Place) []Term {
-	if n == nil {
-		return nil
-	}
 	n = pgquery.Uncast(n)
 	before, after := "", ""
 	if f := n.GetFuncCall(); len(f.GetArgs()) == 1 && slices.Contains([]string{"lower", "upper"}, pgquery.Last(f.Funcname)) {
@@ -97,15 +89,7 @@ func term(n *pg.Node, place Place) []Term {
 	if len(name) != 2 {
 		return nil
 	}
-	return []Term{{Alias: name[0], Column: name[1], Key: before + Ident(name[1]) + after, Place: place}}
-}
-
-// Ident quotes an identifier only if PostgreSQL requires it.
-func Ident(name string) string {
-	if s, err := pgquery.Scan(name); err != nil || len(s.Tokens) != 1 || s.Tokens[0].KeywordKind > pg.KeywordKind_UNRESERVED_KEYWORD {
-		return quote.Ident(name)
-	}
-	return quote.IdentIfNeeded(name)
+	return []Term{{Alias: name[0], Column: name[1], Key: before + pgquery.Ident(name[1]) + after, Place: place}}
 }
 
 // Bind replaces the parameters that have an entry in values with that SQL.

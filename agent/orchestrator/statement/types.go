@@ -30,23 +30,17 @@ func isParam(n *pg.Node) bool { return n.GetParamRef() != nil }
 
 // typeArithmetic adds casts where both operands are parameters, or where a time needs an interval.
 func (x *editor) typeArithmetic(e *pg.A_Expr, op string) {
-	left, right := e.Lexpr.GetParamRef(), e.Rexpr.GetParamRef()
 	switch {
-	case right == nil:
-	case op == "||" && left != nil:
-		x.cast(left, "text")
+	case !isParam(e.Rexpr):
+	case op == "||":
+		x.cast(e.Lexpr, "text")
 	case !slices.Contains([]string{"+", "-", "*", "/", "%"}, op):
-	case left != nil:
-		x.cast(left, "int")
-	case e.Lexpr == nil:
-		x.cast(right, "int")
-	case op == "+" || op == "-":
-		switch temporal(e.Lexpr) {
-		case "date":
-			x.cast(right, "int")
-		case "timestamp":
-			x.cast(right, "interval")
-		}
+	case isParam(e.Lexpr):
+		x.cast(e.Lexpr, "int")
+	case e.Lexpr == nil, (op == "+" || op == "-") && temporal(e.Lexpr) == "date":
+		x.cast(e.Rexpr, "int")
+	case (op == "+" || op == "-") && temporal(e.Lexpr) == "timestamp":
+		x.cast(e.Rexpr, "interval")
 	}
 }
 
@@ -87,21 +81,13 @@ func (x *editor) clock(n *pg.Node, at int) {
 
 // temporal returns "date" or "timestamp" if an expression evidently has that type.
 func temporal(n *pg.Node) string {
-	if kind := clock(n); kind != "" {
-		return kind
+	if t := n.GetTypeCast().GetTypeName(); t != nil && len(t.ArrayBounds) == 0 {
+		return map[string]string{"date": "date", "timestamp": "timestamp", "timestamptz": "timestamp"}[pgquery.Last(t.Names)]
 	}
-	if c := n.GetTypeCast(); c != nil && len(c.TypeName.ArrayBounds) == 0 {
-		switch pgquery.Last(c.TypeName.Names) {
-		case "date":
-			return "date"
-		case "timestamp", "timestamptz":
-			return "timestamp"
-		}
-	}
-	if f := n.GetFuncCall(); f != nil && (pgquery.Last(f.Funcname) == "timezone" || pgquery.Last(f.Funcname) == "date_trunc") {
+	if f := pgquery.Last(n.GetFuncCall().GetFuncname()); f == "timezone" || f == "date_trunc" {
 		return "timestamp"
 	}
-	return ""
+	return clock(n)
 }
 
 func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
@@ -109,18 +95,18 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	function := pgquery.Last(f.Funcname)
 	r.sql.typeArguments(f, function)
 	r.out.SessionLock = r.out.SessionLock || sessionLock.MatchString(function)
-	if function == "concat" && u.place == Pattern {
+	if function == "concat" && u.Place == Pattern {
 		r.wildcards(f.Args)
 	}
 	for i, a := range f.Args {
 		inner := use{}
 		switch {
 		case i == 0 && (function == "extract" || function == "date_trunc" || function == "date_part"):
-			inner.place = Field
+			inner.Place = Field
 		case function == "unnest":
-			inner, inner.list = u, true
+			inner, inner.List = u, true
 		case len(f.Args) == 1 && !slices.Contains(aggregates, function):
-			inner, inner.expression = u, "" // in lower($1), the parameter is the function's input
+			inner, inner.Expression = u, "" // in lower($1), the parameter is the function's input
 		}
 		r.expr(a, sc, inner)
 	}
@@ -132,38 +118,26 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 }
 
 func (x *editor) typeArguments(f *pg.FuncCall, function string) {
-	if len(f.Args) == 0 {
-		return
-	}
-	if slices.Contains(numeric, function) {
-		if p := f.Args[0].GetParamRef(); p != nil && (len(f.Args) == 1 || isParam(f.Args[1])) {
-			x.cast(p, "int")
-		}
-		if c := f.Args[0].GetCaseExpr(); c != nil {
-			x.typeCase(c)
-		}
-		return
-	}
-	for _, a := range f.Args {
-		if p := a.GetParamRef(); p != nil && slices.Contains(variadic, function) {
-			typ := "text"
-			if function == "unnest" {
-				typ = "text[]"
-			}
-			x.cast(p, typ)
+	for i, a := range f.Args {
+		switch {
+		case function == "unnest":
+			x.cast(a, "text[]")
+		case slices.Contains(variadic, function):
+			x.cast(a, "text")
+		case i > 0 || !slices.Contains(numeric, function):
+		case a.GetCaseExpr() != nil:
+			x.typeCase(a.GetCaseExpr())
+		case len(f.Args) == 1 || isParam(f.Args[1]):
+			x.cast(a, "int")
 		}
 	}
 }
 
 // typeCase makes a CASE expression an integer if all its results are parameters.
 func (x *editor) typeCase(c *pg.CaseExpr) {
-	for _, n := range c.Args {
-		if !isParam(n.GetCaseWhen().Result) {
-			return
-		}
-	}
-	if c.Defresult == nil || isParam(c.Defresult) {
-		x.cast(c.Args[0].GetCaseWhen().Result.GetParamRef(), "int")
+	typed := func(when *pg.Node) bool { return !isParam(when.GetCaseWhen().Result) }
+	if !slices.ContainsFunc(c.Args, typed) && (c.Defresult == nil || isParam(c.Defresult)) {
+		x.cast(c.Args[0].GetCaseWhen().Result, "int")
 	}
 }
 
@@ -175,9 +149,7 @@ func (x *editor) typeCounters(s *pg.SelectStmt) {
 			continue
 		}
 		for _, targets := range parts[:len(parts)-1] {
-			if i < len(targets) && isParam(targets[i].GetResTarget().Val) {
-				x.cast(targets[i].GetResTarget().Val.GetParamRef(), "int")
-			}
+			x.cast(at(targets, i).GetResTarget().GetVal(), "int")
 		}
 	}
 }
