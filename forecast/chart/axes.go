@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/sql/units"
@@ -82,28 +81,4 @@ func Tick(v, step float64, unit string) string {
 		}
 	}
 	return strconv.FormatFloat(v, 'f', -1, 64)
-}
-
-// Date is a tick on the time axis.
-type Date struct {
-	At   time.Time
-	Text string
-}
-
-// Dates returns a limited number of round dates in a time range, spaced by hours, days, weeks, months or years.
-func Dates(from, to time.Time, most int) (marks []Date) {
-	from, to = from.UTC(), to.UTC()
-	for _, k := range ticks {
-		if k.span > 0 && to.Sub(from)/k.span > time.Duration(most) {
-			continue
-		}
-		marks = nil
-		for at := k.before(to); !at.Before(from) && len(marks) <= most; at = k.before(at.Add(-1)) {
-			marks = append([]Date{{at, at.Format(k.layout)}}, marks...)
-		}
-		if len(marks) <= most {
-			return marks
-		}
-	}
-	return nil
 }

@@ -34,19 +34,18 @@ const (
 // labels and the legend. Missing values are left blank. The output is deterministic, and every line ends in a newline.
 func Draw(history forecast.Series, f forecast.Result, width, height int) string {
 	c := &canvas{width: min(max(width, minWidth), maxWidth), height: min(max(height, minHeight), maxHeight)}
-	c.title, c.unit = title(history, f), history.Unit
+	c.unit = history.Unit
 	columns := c.columns(history, f)
 	if len(columns) == 0 {
-		return c.title + "\n(no values to draw)\n"
+		return title(history, f) + "\n(no values to draw)\n"
 	}
 	c.frame(columns)
-	return c.render(columns, f)
+	return cut(title(history, f), c.width) + "\n" + c.render(columns, f)
 }
 
 func title(s forecast.Series, f forecast.Result) string {
-	name := cmp.Or(s.ID, f.Series.ID)
 	var words []string
-	if name != "" {
+	if name := cmp.Or(s.ID, f.Series.ID); name != "" {
 		words = append(words, clean(name))
 	}
 	if s.Unit != "" {
@@ -85,36 +84,29 @@ type column struct {
 
 // canvas is the plot's geometry.
 type canvas struct {
-	title         string
 	width, height int
 	rows          int // height of the plot area
-	label         int // width of the value labels
 	lo, hi        float64
 	step          float64 // distance between value labels
 	unit          string
 }
 
-const valueWidth = 9
+// labelWidth is the width of the value labels.
+const labelWidth = 9
 
 // columns divides the history and the forecast into plot columns.
 func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
-	c.label = valueWidth
-	room := c.width - c.label - 2
-	values := s.Values
-	first := slices.IndexFunc(values, forecast.Finite)
-	ahead := len(f.Points)
+	room, ahead := c.width-labelWidth-2, len(f.Points)
+	first := slices.IndexFunc(s.Values, forecast.Finite)
 	if first < 0 && ahead == 0 {
 		return nil
+	} else if first < 0 {
+		first = len(s.Values)
 	}
-	if first >= 0 {
-		values = values[first:]
-	} else {
-		first, values = len(values), nil
+	if ahead > 0 {
+		first = max(first, len(s.Values)-max(2*ahead, room*2/3))
 	}
-	if ahead > 0 && len(values) > max(2*ahead, room*2/3) {
-		first += len(values) - max(2*ahead, room*2/3)
-		values = values[len(values)-max(2*ahead, room*2/3):]
-	}
+	values := s.Values[first:]
 	total := len(values) + ahead
 	room = min(room, total)
 	back := min(max((len(values)*room+total/2)/total, min(1, len(values))), room-min(1, ahead))
@@ -142,18 +134,13 @@ func connect(columns []column) {
 }
 
 func past(values []float64, from time.Time) column {
-	col := column{past: true, from: from, lo: math.NaN(), mean: math.NaN(), hi: math.NaN()}
-	n := 0
-	for _, v := range values {
-		if !forecast.Finite(v) {
-			continue
-		}
-		if n == 0 {
-			col.lo, col.hi, col.mean = v, v, 0
-		}
-		n++
-		col.lo, col.hi = min(col.lo, v), max(col.hi, v)
-		col.mean += (v - col.mean) / float64(n)
+	values = slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return !forecast.Finite(v) })
+	if len(values) == 0 {
+		return column{past: true, from: from, lo: math.NaN(), mean: math.NaN(), hi: math.NaN()}
+	}
+	col := column{past: true, from: from, lo: slices.Min(values), hi: slices.Max(values)}
+	for i, v := range values {
+		col.mean += (v - col.mean) / float64(i+1)
 	}
 	return col
 }
@@ -199,20 +186,16 @@ func (c *canvas) render(columns []column, f forecast.Result) string {
 		c.mark(grid, x, col)
 	}
 	var b strings.Builder
-	b.WriteString(cut(c.title, c.width) + "\n")
 	labels := c.values()
 	for i, line := range grid {
 		axis := "│"
 		if labels[i] != "" {
 			axis = "┤"
 		}
-		b.WriteString(strings.TrimRight(fmt.Sprintf("%*s %s%s", c.label-1, labels[i], axis, string(line)), " ") + "\n")
+		b.WriteString(strings.TrimRight(fmt.Sprintf("%*s %s%s", labelWidth-1, labels[i], axis, string(line)), " ") + "\n")
 	}
 	ticks, dates := c.dates(columns, f)
-	b.WriteString(strings.Repeat(" ", c.label) + "└" + ticks + "\n")
-	b.WriteString(dates + "\n")
-	b.WriteString(cut(legend(f), c.width) + "\n")
-	return b.String()
+	return b.String() + strings.Repeat(" ", labelWidth) + "└" + ticks + "\n" + dates + "\n" + cut(legend(f), c.width) + "\n"
 }
 
 func (c *canvas) mark(grid [][]rune, x int, col column) {

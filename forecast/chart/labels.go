@@ -3,6 +3,7 @@ package chart
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -44,14 +45,8 @@ func short(v float64) string {
 	case abs < 100:
 		digits = 1
 	}
-	s := strconv.FormatFloat(v, 'f', digits, 64)
-	if strings.Contains(s, ".") {
-		s = strings.TrimRight(strings.TrimRight(s, "0"), ".")
-	}
-	if s == "-0" {
-		return "0"
-	}
-	return s
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'f', digits, 64), 64)
+	return strconv.FormatFloat(rounded, 'f', -1, 64)
 }
 
 // values returns each row's label. Round values label their nearest rows.
@@ -113,32 +108,31 @@ func (k tick) before(at time.Time) time.Time {
 func (c *canvas) dates(columns []column, f forecast.Result) (axis, dates string) {
 	line, below := []rune(strings.Repeat("─", len(columns))), []rune(strings.Repeat(" ", c.width))
 	put := func(x int, text string) {
-		if at := c.label + 1 + x; at+len(text) <= len(below) {
+		if at := labelWidth + 1 + x; at+len(text) <= len(below) {
 			line[x] = '┬'
 			copy(below[at:], []rune(text))
 		}
 	}
-	first := columns[0].from
-	if first.IsZero() || first.Year() <= 1 {
+	fits := slices.IndexFunc(ticks, func(k tick) bool {
+		at := marks(columns, k)
+		return len(at) > 0 && apart(at, len(k.layout)+2)
+	})
+	switch first := columns[0].from; {
+	case first.Year() <= 1:
 		for x := 0; x < len(columns); x += 22 {
 			put(x, fmt.Sprintf("+%d", stepOf(columns, x, f)))
 		}
-		return string(line), strings.TrimRight(string(below), " ")
-	}
-	for _, k := range ticks {
-		at := marks(columns, k)
-		if len(at) == 0 || !apart(at, len(k.layout)+2) {
-			continue
-		}
+	case fits < 0: // the range contains no round date
+		put(0, first.Format(byMinute))
+	default:
+		k := ticks[fits]
 		for _, x := range minor(columns, k) {
 			line[x] = '┴'
 		}
-		for _, x := range at {
+		for _, x := range marks(columns, k) {
 			put(x, k.before(end(columns, x)).Format(k.layout))
 		}
-		return string(line), strings.TrimRight(string(below), " ")
 	}
-	put(0, first.Format(byMinute)) // the range contains no round date
 	return string(line), strings.TrimRight(string(below), " ")
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"foreshadow/forecast"
 )
 
 // Point is a value at a time. NaN leaves a gap in a line.
@@ -64,11 +66,8 @@ const maxCapacityRatio = 2.5
 func (d Lines) Plot(f Size) *Plot {
 	p := &Plot{Width: f.width, Height: f.height, Left: f.left, Right: f.width - beside, Top: above, Bottom: f.height - below}
 	p.lo, p.hi = math.Inf(1), math.Inf(-1)
-	for _, line := range [][]Point{d.History, d.Low, d.High, d.Earlier} {
-		for _, q := range line {
-			if math.IsNaN(q.Value) || math.IsInf(q.Value, 0) {
-				continue
-			}
+	for _, q := range slices.Concat(d.History, d.Low, d.High, d.Earlier) {
+		if forecast.Finite(q.Value) {
 			p.lo, p.hi = min(p.lo, q.Value), max(p.hi, q.Value)
 			if p.from.IsZero() || q.At.Before(p.from) {
 				p.from = q.At
@@ -93,9 +92,7 @@ func (d Lines) Plot(f Size) *Plot {
 		p.Values = append(p.Values, Mark{Y: p.y(v), Text: text})
 		p.Left = max(p.Left, 14+7*utf8.RuneCountInString(text))
 	}
-	for _, date := range Dates(p.from, p.to, f.dates) {
-		p.Dates = append(p.Dates, Mark{X: p.x(date.At), Text: date.Text})
-	}
+	p.Dates = p.dates(f.dates)
 	if near {
 		p.Capacity = &Mark{Y: p.y(d.Capacity), Text: d.CapacityLabel}
 	}
@@ -104,6 +101,20 @@ func (d Lines) Plot(f Size) *Plot {
 	}
 	p.lines(d)
 	return p
+}
+
+// dates returns a limited number of round dates in the plot's range, spaced by hours, days, weeks, months or years.
+func (p *Plot) dates(most int) []Mark {
+	for _, k := range ticks {
+		var marks []Mark
+		for at := k.before(p.to.UTC()); !at.Before(p.from) && len(marks) <= most; at = k.before(at.Add(-1)) {
+			marks = slices.Insert(marks, 0, Mark{X: p.x(at), Text: at.Format(k.layout)})
+		}
+		if len(marks) <= most {
+			return marks
+		}
+	}
+	return nil
 }
 
 func (p *Plot) lines(d Lines) {
@@ -123,15 +134,14 @@ func (p *Plot) path(line []Point) string {
 	var b strings.Builder
 	by, next := max(1, len(line)*3/2/(p.Right-p.Left)), "M"
 	for i, q := range line {
-		if i%by != 0 && i != len(line)-1 {
-			continue
-		}
-		if math.IsNaN(q.Value) || math.IsInf(q.Value, 0) {
+		switch {
+		case i%by != 0 && i != len(line)-1:
+		case forecast.Finite(q.Value):
+			b.WriteString(next + p.x(q.At) + " " + p.y(q.Value))
+			next = "L"
+		default:
 			next = "M"
-			continue
 		}
-		b.WriteString(next + p.x(q.At) + " " + p.y(q.Value))
-		next = "L"
 	}
 	return b.String()
 }

@@ -1,7 +1,6 @@
 package csvfile
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"regexp"
@@ -30,20 +29,12 @@ var (
 func (t *Table) learn(f Format, sample []byte, separator rune, above int) {
 	t.comma, t.decimalKnown = f.Decimal == "comma", f.Decimal == "comma" || f.Decimal == "point"
 	t.month, t.ordered = f.Dates == "mdy", f.Dates == "mdy" || f.Dates == "dmy"
-	r := reader(bytes.NewReader(sample), separator)
-	for i := 0; !t.decimalKnown || !t.ordered; {
-		row, err := r.Read()
-		if err != nil {
+	for i, row := range sampleRows(sample, separator) {
+		if t.decimalKnown && t.ordered {
 			return
 		}
-		if filled(row) == 0 {
-			continue
-		}
-		if i++; i <= above+1 {
-			continue
-		}
-		for _, cell := range row {
-			t.learnFrom(strings.TrimSpace(cell), separator)
+		for k := 0; i > above && k < len(row); k++ {
+			t.learnFrom(strings.TrimSpace(row[k]), separator)
 		}
 	}
 }
@@ -65,18 +56,10 @@ func (t *Table) learnFrom(cell string, separator rune) {
 		return
 	}
 	if m := slashed.FindStringSubmatch(cell); m != nil {
-		switch first, second := number(m[1]), number(m[2]); {
-		case first > 12:
-			t.ordered = true
-		case second > 12:
-			t.month, t.ordered = true, true
-		}
+		first, _ := strconv.Atoi(m[1])
+		second, _ := strconv.Atoi(m[2])
+		t.month, t.ordered = first <= 12 && second > 12, first > 12 || second > 12
 	}
-}
-
-func number(digits string) int {
-	n, _ := strconv.Atoi(digits)
-	return n
 }
 
 // Number parses a cell. An empty cell, NA, NaN and null yield NaN.

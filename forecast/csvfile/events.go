@@ -28,11 +28,11 @@ func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 	}
 	var out []forecast.Event
 	err = t.eachRow(func(row []string, line int) error {
-		cells := make([]string, len(columns))
+		if slices.Max(columns) >= len(row) {
+			return fmt.Errorf("line %d: %d cells where the header has %d", line, len(row), len(t.Header))
+		}
+		var cells [4]string
 		for i, at := range columns {
-			if at >= len(row) {
-				return fmt.Errorf("line %d: %d cells where the header has %d", line, len(row), len(t.Header))
-			}
 			cells[i] = strings.TrimSpace(row[at])
 		}
 		e, err := t.event(cells)
@@ -63,7 +63,7 @@ func eventColumns(header []string) []int {
 	return columns
 }
 
-func (t *Table) event(row []string) (e forecast.Event, err error) {
+func (t *Table) event(row [4]string) (e forecast.Event, err error) {
 	e.Name = row[0]
 	if e.From, err = t.Time(row[1]); err != nil {
 		return e, err
@@ -76,7 +76,7 @@ func (t *Table) event(row []string) (e forecast.Event, err error) {
 			return e, fmt.Errorf("event %q does not end after its start", e.Name)
 		}
 	}
-	if len(row) < 4 || row[3] == "" {
+	if row[3] == "" {
 		return e, nil
 	}
 	if e.Every, err = time.ParseDuration(row[3]); err != nil || e.To.IsZero() || e.Every < e.To.Sub(e.From) {

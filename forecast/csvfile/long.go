@@ -131,17 +131,14 @@ func resample(id string, rows []measured) (forecast.Series, error) {
 				rows[len(rows)-1].line, id, span, step, start.Format(time.DateTime))
 	}
 	at := func(t time.Time) int { return int((t.Sub(start) + step/2) / step) }
-	values := make([]float64, at(rows[len(rows)-1].at)+1)
+	values := slices.Repeat([]float64{math.NaN()}, at(rows[len(rows)-1].at)+1)
 	counts := make([]int, len(values))
 	for _, row := range rows {
 		if i := at(row.at); !math.IsNaN(row.value) {
-			counts[i]++
+			if counts[i]++; counts[i] == 1 {
+				values[i] = 0
+			}
 			values[i] += (row.value - values[i]) / float64(counts[i])
-		}
-	}
-	for i, n := range counts {
-		if n == 0 {
-			values[i] = math.NaN()
 		}
 	}
 	if slices.Max(counts) == 0 {
@@ -162,8 +159,7 @@ func usualStep(rows []measured) time.Duration {
 			counts[d]++
 		}
 	}
-	best := time.Hour
-	found := 0
+	best, found := time.Hour, 0
 	for d, n := range counts {
 		if n > found || n == found && cmp.Less(d, best) {
 			best, found = d, n

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // Format resolves ambiguities in a file's format. The zero value detects everything automatically.
@@ -89,29 +89,31 @@ func reader(in io.Reader, separator rune) *csv.Reader {
 func layout(sample []byte, known func([]string) bool) (separator rune, above int) {
 	separator, most := ',', 0
 	for _, s := range separators {
-		r := reader(bytes.NewReader(sample), s)
-		first := true
-		for i := 0; i < titleRows; {
-			cells, err := r.Read()
-			if err != nil {
+		for i, cells := range sampleRows(sample, s) {
+			if i == titleRows {
 				break
-			}
-			n := filled(cells)
-			if n == 0 {
-				continue
 			}
 			if known != nil && known(cells) {
 				return s, i
 			}
-			if n > 1 && first {
-				if first = false; most == 0 || i < above || i == above && n > most {
-					separator, above, most = s, i, n
-				}
+			if n := filled(cells); n > 1 && (most == 0 || i < above || i == above && n > most) {
+				separator, above, most = s, i, n
 			}
-			i++
 		}
 	}
 	return separator, above
+}
+
+// sampleRows yields the nonempty rows of a sample with their indexes, up to the first error.
+func sampleRows(sample []byte, separator rune) iter.Seq2[int, []string] {
+	return func(yield func(int, []string) bool) {
+		t := &Table{csv: reader(bytes.NewReader(sample), separator)}
+		for i := 0; ; i++ {
+			if row, err := t.next(); err != nil || !yield(i, row) {
+				return
+			}
+		}
+	}
 }
 
 func filled(cells []string) int {
@@ -130,20 +132,22 @@ func (t *Table) Read() ([]string, error) {
 		t.unread = nil
 		return row, nil
 	}
+	row, err := t.next()
+	if i := slices.IndexFunc(row, func(cell string) bool { return !utf8.ValidString(cell) }); i >= 0 {
+		return nil, fmt.Errorf("line %d: %q is not UTF-8; name the file's encoding with --encoding, such as windows-1252",
+			t.Line(), row[i])
+	}
+	return row, err
+}
+
+func (t *Table) next() ([]string, error) {
 	for {
-		row, err := t.csv.Read()
-		if errors.Is(err, io.EOF) {
+		switch row, err := t.csv.Read(); {
+		case errors.Is(err, io.EOF):
 			return nil, io.EOF
-		} else if err != nil {
+		case err != nil:
 			return nil, fmt.Errorf("read CSV: %w", err)
-		}
-		for _, cell := range row {
-			if !utf8.ValidString(cell) {
-				return nil, fmt.Errorf("line %d: %q is not UTF-8; name the file's encoding with --encoding, such as windows-1252",
-					t.Line(), cell)
-			}
-		}
-		if filled(row) > 0 {
+		case filled(row) > 0:
 			return row, nil
 		}
 	}
@@ -175,44 +179,35 @@ func (t *Table) Line() int {
 func decoded(in io.Reader, name string) (io.Reader, error) {
 	buffered := bufio.NewReader(in)
 	start, _ := buffered.Peek(512)
-	unmarked := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	if len(start) > 1 && start[0] == 0 {
-		unmarked = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	}
 	var text io.Reader = buffered
 	switch {
-	case bytes.HasPrefix(start, []byte{0xff, 0xfe}), bytes.HasPrefix(start, []byte{0xfe, 0xff}):
-		text = transform.NewReader(buffered, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder())
 	case bytes.HasPrefix(start, []byte("\ufeff")):
 		_, _ = buffered.Discard(len("\ufeff"))
-	case bytes.Count(start, []byte{0}) > len(start)/4: // UTF-16 without a BOM has many zero bytes
-		text = transform.NewReader(buffered, unmarked.NewDecoder())
+	case bytes.HasPrefix(start, []byte{0xff, 0xfe}), bytes.HasPrefix(start, []byte{0xfe, 0xff}),
+		bytes.Count(start, []byte{0}) > len(start)/4: // UTF-16 without a BOM has many zero bytes
+		order := unicode.LittleEndian // a BOM overrides it
+		if start[0] == 0 {
+			order = unicode.BigEndian
+		}
+		text = unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(buffered)
 	case name != "":
 		encoding, err := htmlindex.Get(name)
 		if err != nil {
 			return nil, fmt.Errorf("encoding %q is not known; use a name such as windows-1252, iso-8859-2 or shift_jis", name)
 		}
-		text = transform.NewReader(buffered, encoding.NewDecoder())
+		text = encoding.NewDecoder().Reader(buffered)
 	}
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
-		text = transform.NewReader(text, lineFeeds{})
+		text = lineFeeds{text}
 	}
 	return text, nil
 }
 
 // lineFeeds converts CR line endings to LF.
-type lineFeeds struct{ transform.NopResetter }
+type lineFeeds struct{ in io.Reader }
 
-// Transform implements transform.Transformer.
-func (lineFeeds) Transform(dst, src []byte, _ bool) (written, read int, err error) {
-	n := copy(dst, src)
-	for i, c := range dst[:n] {
-		if c == '\r' {
-			dst[i] = '\n'
-		}
-	}
-	if n < len(src) {
-		err = transform.ErrShortDst
-	}
-	return n, n, err
+// Read implements io.Reader.
+func (l lineFeeds) Read(to []byte) (int, error) {
+	n, err := l.in.Read(to)
+	return copy(to, bytes.ReplaceAll(to[:n], []byte("\r"), []byte("\n"))), err
 }

@@ -21,8 +21,7 @@ type activity struct{ slow, fast float64 }
 func (h *history) activityAt(at float64) activity {
 	var a activity
 	tables := 0.0
-	for i := range h.tables {
-		l := &h.tables[i]
+	for _, l := range h.tables {
 		if l.born >= at {
 			continue
 		}

@@ -47,8 +47,7 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 	}
 	at := h.day(o.At)
 	basis := forecast.Basis{Model: Name, From: h.epoch, To: o.At, Backtest: defaultModel.backtest(h, at)}
-	shares := h.shares()
-	exists := map[string]bool{}
+	shares, exists := h.shares(), map[string]bool{}
 	for _, t := range o.Tables {
 		exists[t.Name] = true
 	}

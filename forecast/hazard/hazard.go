@@ -49,19 +49,14 @@ func (m *Model) examples(h *history, until float64) []example {
 	return out
 }
 
-// learn adjusts the coefficients to the schema's history before a day.
-func (m *Model) learn(h *history, until float64) coefficients {
+// chances adjusts the coefficients to the schema's history before a day, and returns each existing table's probability
+// of a change within the window.
+func (m *Model) chances(h *history, at float64) map[string]float64 {
 	var precision [size]float64
 	for i, s := range m.spread {
 		precision[i] = 1 / (s * s)
 	}
-	return fit(m.prior, precision, m.examples(h, until))
-}
-
-// chances returns each existing table's probability of a change within the window.
-func (m *Model) chances(h *history, at float64) map[string]float64 {
-	c := m.learn(h, at)
-	a := h.activityAt(at)
+	c, a := fit(m.prior, precision, m.examples(h, at)), h.activityAt(at)
 	out := map[string]float64{}
 	for i := range h.tables {
 		if l := &h.tables[i]; l.alive(at) {
@@ -85,11 +80,8 @@ func daysUntil(p, q float64) float64 {
 	return window * math.Pow(math.Log1p(-q)/math.Log1p(-p), 1/shape)
 }
 
+// life returns the history of a known table.
 func (h *history) life(name string) *tableHistory {
-	i, ok := slices.BinarySearchFunc(h.tables, name,
-		func(l tableHistory, name string) int { return strings.Compare(l.name, name) })
-	if !ok {
-		return nil
-	}
+	i, _ := slices.BinarySearchFunc(h.tables, name, func(l tableHistory, name string) int { return strings.Compare(l.name, name) })
 	return &h.tables[i]
 }

@@ -3,6 +3,7 @@ package limits
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"foreshadow/forecast"
@@ -29,10 +30,9 @@ func Reach(ask Resource, s forecast.Series, fan forecast.Fan) forecast.Limit {
 	limit := forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Current: math.NaN(),
 		Basis: fan.Basis()}
 	at := s.End()
-	for i := len(s.Values) - 1; i >= 0; i-- {
-		if v := s.Values[i]; !math.IsNaN(v) && !math.IsInf(v, 0) {
-			limit.Current = v
-			at = s.Start.Add(time.Duration(i) * s.Step)
+	for i, v := range slices.Backward(s.Values) {
+		if forecast.Finite(v) {
+			limit.Current, at = v, s.Start.Add(time.Duration(i)*s.Step)
 			break
 		}
 	}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -65,8 +66,12 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 		}
 	}
 	var columns [][]float64
-	for _, name := range names(events) {
-		x := during(events, name, s, len(out))
+	byName := map[string][]forecast.Event{}
+	for _, e := range events {
+		byName[e.Name] = append(byName[e.Name], e)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		x := during(byName[name], s, len(out))
 		if slices.ContainsFunc(rows, func(t int) bool { return x[p.first+t] != x[p.first+t-m] }) {
 			columns = append(columns, x)
 		}
@@ -99,21 +104,12 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 	return out
 }
 
-func names(events []forecast.Event) []string {
-	var out []string
-	for _, e := range events {
-		out = append(out, e.Name)
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
-// during returns an indicator that is 1 for the steps that begin within an event of the given name.
-func during(events []forecast.Event, name string, s forecast.Series, steps int) []float64 {
+// during returns an indicator that is 1 for the steps that begin within one of the events.
+func during(events []forecast.Event, s forecast.Series, steps int) []float64 {
 	out := make([]float64, steps)
 	for i := range out {
 		at := s.Start.Add(time.Duration(i) * s.Step)
-		if slices.ContainsFunc(events, func(e forecast.Event) bool { return e.Name == name && e.Covers(at) }) {
+		if slices.ContainsFunc(events, func(e forecast.Event) bool { return e.Covers(at) }) {
 			out[i] = 1
 		}
 	}

@@ -60,11 +60,7 @@ func seasonalNaive(s season) func(*prepared, int, int) []float64 {
 		if m == 0 || origin < m {
 			return nil
 		}
-		out := make([]float64, horizon)
-		for k := range out {
-			out[k] = p.onScale[origin-m+k%m]
-		}
-		return out
+		return repeat(p.onScale[origin-m:origin], horizon)
 	}
 }
 
@@ -75,21 +71,22 @@ func phaseMedian(s season, seasons int) func(*prepared, int, int) []float64 {
 		if m == 0 || origin < 2*m {
 			return nil
 		}
-		out := make([]float64, horizon)
+		out := make([]float64, min(m, horizon))
 		same := make([]float64, 0, seasons)
 		for k := range out {
-			if k >= m {
-				out[k] = out[k-m]
-				continue
-			}
 			same = same[:0]
 			for i := origin - m + k; i >= 0 && len(same) < seasons; i -= m {
 				same = append(same, p.onScale[i])
 			}
 			out[k] = forecast.Median(same)
 		}
-		return out
+		return repeat(out, horizon)
 	}
+}
+
+// repeat repeats a pattern up to the horizon.
+func repeat(pattern []float64, horizon int) []float64 {
+	return slices.Repeat(pattern, (horizon+len(pattern)-1)/len(pattern))[:horizon]
 }
 
 func naive(p *prepared, origin, horizon int) []float64 {
