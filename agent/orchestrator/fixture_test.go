@@ -277,7 +277,7 @@ func (p *primary) source() orchestrator.Source {
 				return planonly.Statistics{}, err
 			}
 			defer conn.Close(ctx)
-			return planonly.Read(ctx, conn, nil)
+			return planonly.Read(ctx, conn)
 		}}
 }
 

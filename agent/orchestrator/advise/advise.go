@@ -177,7 +177,7 @@ func (r *run) read(ctx context.Context, load workload.Options) (err error) {
 		return err
 	}
 	r.server.SearchPath = quote.List(schemas, quote.Ident)
-	if r.stats, err = planonly.Read(ctx, r.server.Conn, nil); err != nil {
+	if r.stats, err = planonly.Read(ctx, r.server.Conn); err != nil {
 		return err
 	}
 	tables, err := catalog.Tables(ctx, catalog.On(r.server.Conn))

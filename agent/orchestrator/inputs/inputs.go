@@ -97,7 +97,7 @@ func readStatistics(ctx context.Context, s *config.Settings, name string) (out p
 		return out, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	return planonly.Read(ctx, conn, nil)
+	return planonly.Read(ctx, conn)
 }
 
 // Schema supplies instances with the mirror's copy of the primary's schema.

@@ -57,18 +57,14 @@ func (s *Server) setProperties(ctx context.Context, database string, d restore.D
 
 // ExecEverywhere runs statements as the owner in each database that accepts connections.
 func (s *Server) ExecEverywhere(ctx context.Context, sql string) error {
-	databases, err := s.databases(ctx)
+	c, err := s.Connect(ctx, "postgres")
+	if err != nil {
+		return err
+	}
+	databases, err := catalog.Values[string](ctx, c, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1")
+	_ = c.Close(context.WithoutCancel(ctx))
 	for i := 0; i < len(databases) && err == nil; i++ {
 		err = s.Exec(ctx, Owner, databases[i], sql)
 	}
 	return err
-}
-
-func (s *Server) databases(ctx context.Context) ([]string, error) {
-	c, err := s.Connect(ctx, "postgres")
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close(context.WithoutCancel(ctx))
-	return catalog.Values[string](ctx, c, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1")
 }

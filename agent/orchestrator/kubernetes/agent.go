@@ -82,14 +82,11 @@ func (p *agentPod) owners(namespace string) []ownerReference {
 	return nil
 }
 
-var perUpgrade = []string{"pod-template-hash", "controller-revision-hash"}
-
 // peers returns the network policy peers that select the agent's pod.
 func (p *agentPod) peers() []api.Object {
 	labels := maps.Clone(p.Metadata.Labels)
-	for _, l := range perUpgrade {
-		delete(labels, l)
-	}
+	delete(labels, "pod-template-hash") // these two change with each upgrade
+	delete(labels, "controller-revision-hash")
 	if name, ok := labels[podNameLabel]; ok { // in a StatefulSet, select exactly this pod
 		labels = map[string]string{podNameLabel: name}
 	}

@@ -34,13 +34,10 @@ func operatorKeys(now time.Time) (keys, error) {
 
 func newKeys(now time.Time) (keys, error) {
 	k := keys{hbaFile: []byte(hba + "\n")}
-	for _, pair := range [][2]string{{serverCert, serverKey}, {agentCert, agentKey}} {
-		var err error
-		if k[pair[0]], k[pair[1]], err = selfSigned(now); err != nil {
-			return nil, err
-		}
-	}
-	return k, nil
+	var serverErr, agentErr error
+	k[serverCert], k[serverKey], serverErr = selfSigned(now)
+	k[agentCert], k[agentKey], agentErr = selfSigned(now)
+	return k, errors.Join(serverErr, agentErr)
 }
 
 // selfSigned makes a certificate that outlives every instance.

@@ -27,10 +27,7 @@ type pod struct {
 type condition struct{ Type, Status, Reason, Message string }
 
 type containerState struct {
-	Waiting, Terminated *struct {
-		Reason, Message string
-		ExitCode        int
-	}
+	Waiting, Terminated *struct{ Reason, Message string }
 }
 
 // runs reports whether the pod is ready and has the settings identified by start. An empty start matches any.

@@ -29,9 +29,6 @@ func (l *Lease) Use() *inside.Lease {
 		Empty: l.Empty, Memory: l.Memory, SocketDir: l.SocketDir(), PID: l.PID(), Release: l.Release}
 }
 
-// SocketDir is the host to connect to.
-func (s *Server) SocketDir() string { return s.pg.SocketDir() }
-
 // DataDir returns the server's data directory.
 func (s *Server) DataDir() string { return s.opts.Dir }
 
@@ -40,19 +37,6 @@ func (s *Server) Clock() postgres.Clock { return s.opts.Clock }
 
 // Size returns the disk usage of the data directory.
 func (s *Server) Size(context.Context) (int64, error) { return Size(s.opts.Dir) }
-
-// Version returns the server's major version.
-func (s *Server) Version() int { return s.pg.Version() }
-
-// Upgrade runs pg_upgrade on the stopped server; see postgres.Server.
-func (s *Server) Upgrade(ctx context.Context, u postgres.Upgrade) error { return s.pg.Upgrade(ctx, u) }
-
-// Kill ends the server as a crash would. Start recovers it.
-func (s *Server) Kill() error { return s.pg.Kill() }
-
-// Freeze suspends all server processes except one, so that the remaining process can report a stable state. See
-// postgres.Server.
-func (s *Server) Freeze(but int) (thaw func()) { return s.pg.Freeze(but) }
 
 // Copy creates and starts a second server with the same data and clock while s keeps running. After a failure, call
 // Remove.
@@ -77,17 +61,17 @@ func (s *Server) backup(ctx context.Context, dir string) error {
 	}
 	defer c.Close(context.WithoutCancel(ctx))
 	start, stop := "pg_backup_start('copy', true)", "pg_backup_stop(false)"
-	if s.pg.Version() < 15 {
+	if s.Version() < 15 {
 		start, stop = "pg_start_backup('copy', true, false)", "pg_stop_backup(false, false)"
 	}
 	const slot = "SELECT pg_create_physical_replication_slot('copy_' || pg_backend_pid(), true, true)"
 	if err := restore.Exec(ctx, c.PgConn(), slot+"; SELECT "+start); err != nil {
 		return err
 	}
-	err = s.pg.CloneFiles(dir)
+	err = s.CloneFiles(dir)
 	var label string
 	if e := c.QueryRow(ctx, "SELECT labelfile FROM "+stop).Scan(&label); e != nil || err != nil {
 		return errors.Join(err, e)
 	}
-	return s.pg.CloneWAL(dir, label)
+	return s.CloneWAL(dir, label)
 }

@@ -32,16 +32,18 @@ type Options struct {
 	Log                            *slog.Logger
 }
 
-// Server is one instance's PostgreSQL.
+// Server is one instance's PostgreSQL: the SQL of all backends, and the control of a local server's processes.
 type Server struct {
 	*inside.Server
+	*processes
 	opts Options
-	pg   *postgres.Server
 }
 
+type processes = postgres.Server
+
 func newServer(o Options, pg *postgres.Server) *Server {
-	s := &Server{opts: o, pg: pg}
-	config := func(role, database string) (*pgx.ConnConfig, error) { return pgx.ParseConfig(s.pg.DSN(role, database)) }
+	s := &Server{opts: o, processes: pg}
+	config := func(role, database string) (*pgx.ConnConfig, error) { return pgx.ParseConfig(s.DSN(role, database)) }
 	s.Server = &inside.Server{Config: config, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	return s
 }
@@ -93,21 +95,12 @@ func Open(o Options) (*Server, error) {
 	return newServer(o, pg), nil
 }
 
-// Start starts the server.
-func (s *Server) Start(ctx context.Context) error { return s.pg.Start(ctx) }
-
 // Stop shuts the server down cleanly and fast.
-func (s *Server) Stop(ctx context.Context) error { return s.pg.Stop(ctx, true) }
-
-// Running reports whether the server runs.
-func (s *Server) Running() bool { return s.pg.Running() }
-
-// PID returns the postmaster's process ID, or 0 if the server is not running.
-func (s *Server) PID() int { return s.pg.PID() }
+func (s *Server) Stop(ctx context.Context) error { return s.processes.Stop(ctx, true) }
 
 // Destroy stops the server immediately and removes its files.
 func (s *Server) Destroy(ctx context.Context) error {
-	return errors.Join(s.pg.Quit(ctx), Remove(ctx, s.opts), s.pg.Destroy(ctx))
+	return errors.Join(s.Quit(ctx), Remove(ctx, s.opts), s.processes.Destroy(ctx))
 }
 
 // Remove deletes a server that was killed or left by an earlier process. The server may be running or incomplete.
@@ -147,7 +140,7 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	if err := s.ExtendFiles(ctx, database); err != nil {
 		return err
 	}
-	if err := s.pg.Stop(ctx, true); err != nil {
+	if err := s.processes.Stop(ctx, true); err != nil {
 		return fmt.Errorf("stop after loading: %w", err)
 	}
 	if err := syncTree(s.opts.Dir); err != nil {
@@ -161,7 +154,7 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	if err := pg.Start(ctx); err != nil {
 		return err
 	}
-	s.pg = pg
+	s.processes = pg
 	return nil
 }
 
@@ -173,7 +166,7 @@ func (s *Server) finishWithoutRestart(ctx context.Context, settings map[string]s
 		return err
 	}
 	s.opts.Settings = settings
-	return s.pg.Reload(settings)
+	return s.Reload(settings)
 }
 
 // syncers is the number of concurrent fsync calls. The file system commits concurrent requests as a group.

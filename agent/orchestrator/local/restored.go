@@ -37,22 +37,22 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 
 // Checkpoint returns the LSN of the latest checkpoint of a stopped server.
 func (s *Server) Checkpoint(ctx context.Context) (history.LSN, error) {
-	f, err := s.pg.ControlFile(ctx)
+	f, err := s.ControlFile(ctx)
 	return f.Checkpoint, err
 }
 
 // Adopt restarts a restored server, adds the role inside.Owner regardless of the backup's superusers, and lets all
 // roles log in.
 func (s *Server) Adopt(ctx context.Context) error {
-	if err := s.pg.Stop(ctx, true); err != nil {
+	if err := s.processes.Stop(ctx, true); err != nil {
 		return err
 	}
-	cmd := s.pg.Command(ctx, "postgres", "--single", "-D", s.opts.Dir, "template1")
+	cmd := s.Command(ctx, "postgres", "--single", "-D", s.opts.Dir, "template1")
 	cmd.Stdin = strings.NewReader("CREATE ROLE " + inside.Owner + " SUPERUSER LOGIN\n")
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("create a role in the restored server: %w", err)
 	}
-	if err := s.pg.Start(ctx); err != nil {
+	if err := s.Start(ctx); err != nil {
 		return err
 	}
 	return s.Exec(ctx, inside.Owner, "template1", restoredSQL)

@@ -1,17 +1,18 @@
 package planonly
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
 )
 
@@ -48,9 +49,8 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	var old []string
 	err := s.Prepare(ctx)
 	if err == nil {
-		err = s.transaction(ctx, func(t *Trial) error {
-			err := t.Install(ctx, to)
-			if err == nil {
+		err = s.transaction(ctx, func(t *Trial) (err error) {
+			if err = t.Install(ctx, to); err == nil {
 				err = t.Tx.Commit(ctx)
 			}
 			if err == nil {
@@ -59,16 +59,11 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 			return err
 		})
 	}
+	if err == nil { // the checkpoint flushes dirty buffers before the old files are removed
+		err = restore.Exec(ctx, s.Conn.PgConn(), s.defaultsSQL(to.Settings), "CHECKPOINT")
+	}
 	if err == nil {
-		err = s.configure(ctx, to.Settings)
-	}
-	if err == nil { // flush dirty buffers before removing the old files
-		_, err = s.Conn.Exec(ctx, "CHECKPOINT")
-	}
-	for _, path := range old {
-		if err == nil {
-			err = remove(s.Dir, path)
-		}
+		err = remove(s.Dir, old...)
 	}
 	if err != nil {
 		return fmt.Errorf("apply statistics: %w", err)
@@ -82,28 +77,20 @@ func (s *Server) Prepare(ctx context.Context) error {
 	var block, segment string
 	err := s.Conn.QueryRow(ctx, "SELECT current_setting('block_size'), current_setting('segment_size')").
 		Scan(&block, &segment)
-	if err == nil && (block != "8192" || segment != "1GB") {
-		return fmt.Errorf("the server has block size %s and segment size %s, but 8192 and 1GB are required", block, segment)
+	if err != nil || block != "8192" || segment != "1GB" {
+		return cmp.Or(err, fmt.Errorf("the server has block size %s and segment size %s, but 8192 and 1GB are required",
+			block, segment))
 	}
-	for _, sql := range []string{"ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()", "CHECKPOINT"} {
-		if err == nil {
-			_, err = s.Conn.Exec(ctx, sql)
-		}
-	}
-	return err
+	return restore.Exec(ctx, s.Conn.PgConn(), "ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()", "CHECKPOINT")
 }
 
-// configure stores the primary's planner settings and the guard settings as database defaults.
-func (s *Server) configure(ctx context.Context, settings map[string]string) error {
+// defaultsSQL stores the primary's planner settings and the guard settings as database defaults.
+func (s *Server) defaultsSQL(settings map[string]string) string {
 	all := maps.Clone(sessionDefaults)
 	maps.Copy(all, settings)
-	database := quote.Ident(s.Conn.Config().Database)
-	var sql strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		fmt.Fprintf(&sql, "ALTER DATABASE %s SET %s = %s;", database, quote.Ident(name), quote.Literal(all[name]))
-	}
-	_, err := s.Conn.Exec(ctx, sql.String())
-	return err
+	return quote.Join(slices.Sorted(maps.Keys(all)), ";", func(name string) string {
+		return "ALTER DATABASE " + quote.Ident(s.Conn.Config().Database) + " SET " + quote.Ident(name) + " = " + quote.Literal(all[name])
+	})
 }
 
 // size is a row for pg_class.
@@ -131,9 +118,8 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	}
 	sizes, columns = []size{}, []column{} // not null in JSON
 	here := map[key]*storage{}
-	for i := range all {
-		s := &all[i]
-		here[key{s.Schema, s.Table, s.Index, s.Toast}] = s
+	for i, s := range all {
+		here[key{s.Schema, s.Table, s.Index, s.Toast}] = &all[i]
 	}
 	add := func(s *storage, z Size, levels int, list []Column) {
 		if s == nil {
@@ -158,36 +144,25 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	return sizes, columns
 }
 
-func store(ctx context.Context, tx pgx.Tx, sizes []size, columns []column) error {
-	if err := findAttributes(ctx, tx, columns); err != nil {
-		return err
+// execWithRows runs statements whose parameter is a JSON array of rows.
+func execWithRows(ctx context.Context, tx pgx.Tx, rows any, statements ...string) error {
+	text, err := json.Marshal(rows)
+	for i := 0; i < len(statements) && err == nil; i++ {
+		_, err = tx.Exec(ctx, statements[i], string(text))
 	}
-	for _, step := range []struct {
-		sql  string
-		rows any
-	}{
-		{sizesSQL, sizes},
-		{"DELETE FROM pg_statistic WHERE starelid IN (SELECT oid FROM json_to_recordset($1) r(oid oid))", sizes},
-		{columnsSQL, columns},
-	} {
-		rows, err := json.Marshal(step.rows)
-		if err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, step.sql, string(rows)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
-// findAttributes looks up table columns by name, and index columns by position.
-func findAttributes(ctx context.Context, tx pgx.Tx, columns []column) error {
+// storeColumns stores column statistics. It looks up table columns by name, and index columns by position.
+func storeColumns(ctx context.Context, tx pgx.Tx, columns []column) error {
 	relations := make([]uint32, len(columns))
 	for i, c := range columns {
 		relations[i] = c.Relation
 	}
 	attributes, err := catalog.Attributes(ctx, tx, slices.Compact(relations))
+	if err != nil {
+		return err
+	}
 	of := map[uint32][]*catalog.Attribute{}
 	for i, a := range attributes {
 		of[a.Relation] = append(of[a.Relation], &attributes[i])
@@ -199,5 +174,5 @@ func findAttributes(ctx context.Context, tx pgx.Tx, columns []column) error {
 			}
 		}
 	}
-	return err
+	return execWithRows(ctx, tx, columns, columnsSQL)
 }

@@ -66,14 +66,12 @@ func treePage(page []byte, level, child uint32, root bool) {
 	put16(page[18:], pageSize|layoutVersion)
 	special := page[pageSize-specialSize:]
 	put32(special[8:], level)
-	var flags uint16
 	if level == 0 {
-		flags |= flagLeaf
+		special[12] |= flagLeaf
 	}
 	if root {
-		flags |= flagRoot
+		special[12] |= flagRoot
 	}
-	put16(special[12:], flags)
 }
 
 // seeds holds the initial values of the 32 partial page checksums (storage/checksum_impl.h).

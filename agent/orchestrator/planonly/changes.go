@@ -3,14 +3,11 @@ package planonly
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/restore"
@@ -33,6 +30,8 @@ type Change struct {
 	Skipped           string    // why the statement has no plan; then only Statement is set
 	Utility           bool      // a utility statement, which never has a plan
 	Share             float64   // as in Statement
+
+	added float64 // cost per second; -Inf without a plan
 }
 
 const notableFactor = 1.2
@@ -50,16 +49,25 @@ type Outlook struct {
 // rows. A plan that changes and then changes back is not detected. The server's statistics and other sessions are not
 // affected.
 func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
-	if err := s.Prepare(ctx); err != nil {
+	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)), used: map[string]bool{}}
+	if err := c.run(ctx); err != nil {
 		return nil, fmt.Errorf("compare plans: %w", err)
 	}
-	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)),
-		now: make([]statement.Plan, len(o.Statements)), used: map[string]bool{}}
-	all := c.parseStatements()
-	now, err := c.plans(ctx, o.From.At, all)
-	var then map[int]statement.Plan
-	if err == nil {
-		then, err = c.plans(ctx, o.Until, slices.Sorted(maps.Keys(now)))
+	slices.SortStableFunc(c.changes, func(a, b Change) int { return cmp.Compare(b.added, a.added) })
+	return c.changes, nil
+}
+
+func (c *comparison) run(ctx context.Context) error {
+	if err := c.server.Prepare(ctx); err != nil {
+		return err
+	}
+	now, err := c.plans(ctx, c.From.At, c.parseStatements())
+	if err != nil {
+		return err
+	}
+	then, err := c.plans(ctx, c.Until, slices.Sorted(maps.Keys(now)))
+	if err != nil {
+		return err
 	}
 	var flips []int
 	for _, i := range slices.Sorted(maps.Keys(then)) {
@@ -69,7 +77,7 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 				c.used[n.Relation] = true
 			}
 		}
-		c.now[i] = a
+		c.changes[i].added = c.Statements[i].Rate * (b.Cost - a.Cost)
 		c.changes[i].PlanNow, c.changes[i].PlanThen = a.Text(describe), b.Text(describe)
 		c.changes[i].CostNow, c.changes[i].CostThen = a.Cost, b.Cost
 		if c.changes[i].What = difference(a, b); c.changes[i].What != "" {
@@ -78,13 +86,7 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 			c.changes[i].What = fmt.Sprintf("%.3g times the cost", factor)
 		}
 	}
-	if err == nil {
-		err = c.bisect(ctx, o.From.At, o.Until, flips)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("compare plans: %w", err)
-	}
-	return c.ranked(), nil
+	return c.bisect(ctx, c.From.At, c.Until, flips)
 }
 
 // Coverage describes how much of the load a plan comparison covered.
@@ -104,7 +106,6 @@ func Coverage(changes []Change) string {
 type comparison struct {
 	Outlook
 	server  *Server
-	now     []statement.Plan
 	changes []Change
 	used    map[string]bool // tables that occur in plans; empty until all are known
 }
@@ -113,7 +114,7 @@ type comparison struct {
 func (c *comparison) parseStatements() []int {
 	var all []int
 	for i, s := range c.Statements {
-		c.changes[i].Statement, c.changes[i].Share = s.Text, s.Share
+		c.changes[i] = Change{Statement: s.Text, Share: s.Share, added: math.Inf(-1)}
 		parsed, err := statement.Parse(s.Text)
 		switch {
 		case err != nil:
@@ -145,7 +146,7 @@ func (c *comparison) bisect(ctx context.Context, from, until time.Time, statemen
 	}
 	var early, late []int
 	for _, i := range statements {
-		if plan, ok := plans[i]; ok && plan.Text(describe) != c.now[i].Text(describe) {
+		if plan, ok := plans[i]; ok && plan.Text(describe) != c.changes[i].PlanNow {
 			early = append(early, i)
 		} else {
 			late = append(late, i)
@@ -184,37 +185,11 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 				return err
 			}
 			if err != nil {
-				c.changes[i].Skipped = reason(err)
+				c.changes[i].Skipped, c.changes[i].added = restore.Failure{Err: err}.Reason(), math.Inf(-1)
 				delete(out, i)
 			}
 		}
 		return nil
 	})
 	return out, err
-}
-
-func reason(err error) string {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return restore.Reason(e)
-	}
-	return err.Error()
-}
-
-func (c *comparison) ranked() []Change {
-	order := make([]int, len(c.changes))
-	for i := range order {
-		order[i] = i
-	}
-	added := func(i int) float64 {
-		if c.changes[i].Skipped != "" {
-			return math.Inf(-1)
-		}
-		return c.Statements[i].Rate * (c.changes[i].CostThen - c.changes[i].CostNow)
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(added(b), added(a)) })
-	out := make([]Change, len(order))
-	for place, i := range order {
-		out[place] = c.changes[i]
-	}
-	return out
 }

@@ -27,18 +27,13 @@ func (p *projector) trend(t *Table, c *Column) *columnTrend {
 		return m
 	}
 	p.trends[key] = constantTrend() // breaks reference cycles
-	m := p.reference(t, c)
-	if m == nil {
-		m = p.clock(t, c)
+	for _, derive := range []func(*Table, *Column) *columnTrend{p.reference, p.clock, p.key, p.sampledTrend} {
+		if m := derive(t, c); m != nil {
+			p.trends[key] = m
+			break
+		}
 	}
-	if m == nil {
-		m = p.key(t, c)
-	}
-	if m == nil {
-		m = p.sampledTrend(t, c)
-	}
-	p.trends[key] = m
-	return m
+	return p.trends[key]
 }
 
 // reference derives the trend of a foreign key from the parent column, consistently with how full instances generate
@@ -78,11 +73,7 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if scales[c.Type].layout == "" {
 		return nil
 	}
-	values := c.values()
-	if len(values) == 0 {
-		return nil
-	}
-	low, high := values.bounds()
+	low, high := c.values().bounds() // the span is negative without values
 	at := float64(p.from.At.Unix())
 	ahead := p.to.At.Sub(p.from.At).Seconds()
 	span := high - low

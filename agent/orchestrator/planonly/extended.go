@@ -24,6 +24,8 @@ var (
 	castsSQL string
 	//go:embed sql/extended.sql
 	fillExtendedSQL string
+	//go:embed sql/clear_extended.sql
+	clearExtendedSQL string
 )
 
 // Extended holds extended statistics on several columns. Expression statistics and MCV lists are not supported, because
@@ -47,22 +49,15 @@ type combination struct {
 
 // combinations parses PostgreSQL's text format and returns the entries in a fixed order.
 func combinations(text string) ([]combination, error) {
-	if text == "" {
-		return nil, nil
-	}
 	var all map[string]float64
-	if err := json.Unmarshal([]byte(text), &all); err != nil {
+	if err := json.Unmarshal([]byte(cmp.Or(text, "{}")), &all); err != nil {
 		return nil, fmt.Errorf("read extended statistics: %w", err)
 	}
 	var out []combination
 	for key, value := range all {
 		c := combination{value: value}
-		for _, n := range strings.Split(strings.ReplaceAll(key, " => ", ", "), ", ") {
-			number, err := strconv.Atoi(n)
-			if err != nil {
-				return nil, fmt.Errorf("read extended statistics: %w", err)
-			}
-			c.columns = append(c.columns, number)
+		if err := json.Unmarshal([]byte("["+strings.ReplaceAll(key, " => ", ", ")+"]"), &c.columns); err != nil {
+			return nil, fmt.Errorf("read extended statistics: %w", err)
 		}
 		out = append(out, c)
 	}
@@ -141,27 +136,17 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 	if len(out) == 0 {
 		return nil
 	}
-	rows, err := json.Marshal(out)
-	if err != nil {
-		return err
-	}
 	fill := fillExtendedSQL
 	if major(tx.Conn()) < 15 {
 		fill = strings.NewReplacer(", stxdinherit", "", ", coalesce(r.inherited, false)", "").Replace(fill)
 	}
-	const clear = `DELETE FROM pg_statistic_ext_data USING json_to_recordset($1) r(schema name, name name)
-		JOIN pg_namespace n ON n.nspname = r.schema JOIN pg_statistic_ext x ON x.stxnamespace = n.oid AND x.stxname = r.name
-		WHERE stxoid = x.oid`
-	if _, err := tx.Exec(ctx, clear, string(rows)); err != nil {
-		return err
-	}
 	if _, err := tx.Exec(ctx, castsSQL); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, fill, string(rows)); err != nil {
+	if err := execWithRows(ctx, tx, out, clearExtendedSQL, fill); err != nil {
 		return err
 	}
-	_, err = tx.Exec(ctx, "DROP CAST (bytea AS pg_ndistinct); DROP CAST (bytea AS pg_dependencies)")
+	_, err := tx.Exec(ctx, "DROP CAST (bytea AS pg_ndistinct); DROP CAST (bytea AS pg_dependencies)")
 	return err
 }
 
@@ -177,20 +162,15 @@ func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error)
 	if err != nil {
 		return out, err
 	}
-	here := map[string]int{}
-	for _, a := range attributes {
-		here[a.Name] = a.Number
-	}
 	numbers := map[int]int{}
-	for i, n := range x.Numbers {
-		numbers[n] = here[x.Columns[i]]
+	for _, a := range attributes {
+		if i := slices.Index(x.Columns, a.Name); i >= 0 && i < len(x.Numbers) {
+			numbers[x.Numbers[i]] = a.Number
+		}
 	}
-	distinct, err := combinations(x.Distinct)
-	if err != nil {
-		return out, err
-	}
+	distinct, distinctErr := combinations(x.Distinct)
 	dependencies, err := combinations(x.Dependencies)
 	out.Distinct = hex.EncodeToString(serialize(distinctMagic, distinct, numbers))
 	out.Dependencies = hex.EncodeToString(serialize(dependencyMagic, dependencies, numbers))
-	return out, err
+	return out, cmp.Or(distinctErr, err)
 }

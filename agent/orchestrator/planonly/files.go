@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -57,10 +58,7 @@ func createFiles(dir string, s *storage, pages int64, levels int, checksums bool
 	}
 	pages = max(pages, int64(len(head)/pageSize))
 	for segment := int64(0); segment == 0 || segment*segmentPages < pages; segment++ {
-		name := filepath.Join(dir, s.path())
-		if segment > 0 {
-			name += "." + strconv.FormatInt(segment, 10)
-		}
+		name := segmentName(filepath.Join(dir, s.path()), segment)
 		if err := createSparseFile(name, info, min(pages-segment*segmentPages, segmentPages)*pageSize, head); err != nil {
 			return err
 		}
@@ -97,23 +95,22 @@ func createSparseFile(name string, model fs.FileInfo, size int64, head []byte) e
 	return errors.Join(err, f.Close())
 }
 
-// remove deletes all segments of a relation, including the free space and visibility maps.
-func remove(dir, path string) error {
-	if path == "" {
-		return nil
-	}
-	base := filepath.Join(dir, path)
-	var errs error
-	for _, fork := range []string{"", "_fsm", "_vm"} {
-		for name, segment := base+fork, 1; ; segment++ {
-			if err := os.Remove(name); errors.Is(err, fs.ErrNotExist) {
-				break
-			} else if err != nil {
-				errs = errors.Join(errs, err)
-				break
+// remove deletes all segments of relations, including the free space and visibility maps.
+func remove(dir string, paths ...string) (errs error) {
+	for _, path := range paths {
+		for _, fork := range []string{"", "_fsm", "_vm"} {
+			var err error
+			for segment := int64(0); err == nil && path != ""; segment++ {
+				err = os.Remove(segmentName(filepath.Join(dir, path+fork), segment))
 			}
-			name = base + fork + "." + strconv.Itoa(segment)
+			if !errors.Is(err, fs.ErrNotExist) {
+				errs = errors.Join(errs, err)
+			}
 		}
 	}
 	return errs
+}
+
+func segmentName(base string, segment int64) string {
+	return strings.TrimSuffix(base+"."+strconv.FormatInt(segment, 10), ".0")
 }

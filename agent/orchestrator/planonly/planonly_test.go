@@ -38,7 +38,11 @@ func emptyCopy(t testing.TB, pg *pgtest.Server, from, name string) *planonly.Ser
 
 func read(t testing.TB, pg *pgtest.Server, db string, mask planonly.Mask) planonly.Statistics {
 	t.Helper()
-	s, err := planonly.Read(within(t), pg.Conn(t, db), mask)
+	conn := pg.Conn(t, db)
+	s, err := planonly.Read(within(t), conn)
+	if err == nil {
+		err = s.Mask(within(t), conn, mask)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +136,7 @@ func TestReadAsRole(t *testing.T) {
 	if _, err := conn.Exec(within(t), "SET ROLE reader"); err != nil {
 		t.Fatal(err)
 	}
-	got, err := planonly.Read(within(t), conn, nil)
+	got, err := planonly.Read(within(t), conn)
 	if err != nil {
 		t.Fatal(err)
 	}

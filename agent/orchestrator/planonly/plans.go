@@ -107,13 +107,10 @@ func difference(now, then statement.Plan) string {
 
 // without returns the multiset difference of all and others.
 func without(all, others []string) []string {
-	others = slices.Clone(others)
-	var left []string
-	for _, s := range all {
-		if i := slices.Index(others, s); i >= 0 {
-			others = slices.Delete(others, i, i+1)
-		} else {
-			left = append(left, s)
+	left := slices.Clone(all)
+	for _, s := range others {
+		if i := slices.Index(left, s); i >= 0 {
+			left = slices.Delete(left, i, i+1)
 		}
 	}
 	return left

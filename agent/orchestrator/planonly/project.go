@@ -52,11 +52,11 @@ func (all tablesByName) target(r *Reference) *Table {
 
 func (p *projector) rows(t *Table) (now, then float64) {
 	now = math.Max(t.Size.Rows, 0)
-	if given, ok := p.to.Rows[t.Relation()]; ok && !t.Partitioned {
-		return now, math.Max(given, 0)
-	}
 	if t.Partitioned {
 		return p.partitioned(t)
+	}
+	if given, ok := p.to.Rows[t.Relation()]; ok {
+		return now, math.Max(given, 0)
 	}
 	if parent := p.tables.target(t.Parent); parent != nil {
 		if given, ok := p.to.Rows[parent.Relation()]; ok && parent.Size.Rows > 0 {
@@ -217,49 +217,41 @@ func btreePages(t *Table, x *Index, rows float64) float64 {
 	return 1 + leaves*(1+(align(8+width)+linePointerLen)/(0.7*pageSize))
 }
 
+// rowBytes returns the mean leaf space per row. The common values of a single column are deduplicated separately.
 func (t *Table) rowBytes(x *Index, rows, width float64) float64 {
-	distinct, common := t.keys(x, rows)
-	if common == nil { // several columns
-		return leafBytes(width, rows/distinct, x.Deduplicated)
+	columns, distinct := append(t.keyColumns(x), x.Expressions...), 1.0
+	for _, c := range columns {
+		distinct *= math.Max(1, c.count(t.Size.Rows))
+	}
+	distinct = math.Max(1, math.Min(distinct, rows))
+	var common []float64
+	if len(columns) == 1 && len(x.Columns) == 1 {
+		common = columns[0].CommonFreqs
 	}
 	var bytes, share float64
-	for _, f := range common.CommonFreqs {
+	for _, f := range common {
 		bytes += f * leafBytes(width, f*rows, x.Deduplicated)
 		share += f
 	}
 	rest := math.Max(0, 1-share)
-	others := math.Max(1, distinct-float64(len(common.CommonFreqs)))
-	return bytes + rest*leafBytes(width, rest*rows/others, x.Deduplicated)
+	return bytes + rest*leafBytes(width, rest*rows/math.Max(1, distinct-float64(len(common))), x.Deduplicated)
 }
 
-// keys returns the number of distinct keys in an index, and the column of a single-column index.
-func (t *Table) keys(x *Index, rows float64) (distinct float64, only *Column) {
-	distinct = 1
-	var columns []*Column
+// keyColumns returns the statistics of an index's key columns, without its expressions.
+func (t *Table) keyColumns(x *Index) (columns []Column) {
 	for _, name := range x.Columns {
 		if c := t.Column(name); c != nil && name != "" {
-			columns = append(columns, c)
+			columns = append(columns, *c)
 		}
 	}
-	for i := range x.Expressions {
-		columns = append(columns, &x.Expressions[i])
-	}
-	for _, c := range columns {
-		distinct *= math.Max(1, c.count(t.Size.Rows))
-	}
-	if len(columns) == 1 && len(x.Columns) == 1 {
-		only = columns[0]
-	}
-	return math.Max(1, math.Min(distinct, rows)), only
+	return columns
 }
 
 // keyWidth is the average size of an index's keys in bytes.
 func (t *Table) keyWidth(x *Index) float64 {
 	var width float64
-	for _, name := range x.Columns {
-		if c := t.Column(name); c != nil && name != "" {
-			width += float64(c.Width) * (1 - c.NullFraction)
-		}
+	for _, c := range t.keyColumns(x) {
+		width += float64(c.Width) * (1 - c.NullFraction)
 	}
 	for _, c := range x.Expressions {
 		width += float64(c.Width)

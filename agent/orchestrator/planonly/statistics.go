@@ -108,8 +108,8 @@ SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL sear
 
 // Read reads the statistics of the connection's database. It reads only catalogs and locks no user table. A
 // non-superuser gets the statistics of the columns that it may read, and the extended statistics of the tables that it
-// owns. mask may be nil.
-func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
+// owns.
+func Read(ctx context.Context, conn *pgx.Conn) (Statistics, error) {
 	var s Statistics
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		var err error
@@ -124,10 +124,7 @@ func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 		}
 		s.At = s.At.UTC()
 		s.Tables, err = catalog.Statistics[Table](ctx, tx, major(conn))
-		if err != nil || mask == nil {
-			return err
-		}
-		return maskTables(ctx, tx, s.Tables, mask)
+		return err
 	})
 	if err != nil {
 		return Statistics{}, fmt.Errorf("read the planner's statistics: %w", err)

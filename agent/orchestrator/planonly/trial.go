@@ -51,9 +51,7 @@ func (s *Server) transaction(ctx context.Context, do func(*Trial) error) (err er
 		if e := tx.Rollback(context.WithoutCancel(ctx)); !errors.Is(e, pgx.ErrTxClosed) {
 			err = errors.Join(err, e)
 		}
-		for _, path := range t.created {
-			err = errors.Join(err, remove(s.Dir, path))
-		}
+		err = errors.Join(err, remove(s.Dir, t.created...))
 	}()
 	return do(t)
 }
@@ -79,7 +77,11 @@ func (t *Trial) Install(ctx context.Context, to Statistics) error {
 			return err
 		}
 	}
-	if err := store(ctx, t.Tx, sizes, columns); err != nil {
+	const clear = "DELETE FROM pg_statistic WHERE starelid IN (SELECT oid FROM json_to_recordset($1) r(oid oid))"
+	if err := execWithRows(ctx, t.Tx, sizes, sizesSQL, clear); err != nil {
+		return err
+	}
+	if err := storeColumns(ctx, t.Tx, columns); err != nil {
 		return err
 	}
 	return storeExtended(ctx, t.Tx, to.Tables)

@@ -60,19 +60,28 @@ func tokenFile(path string) func() (string, error) {
 }
 
 type config struct {
-	Current  string `yaml:"current-context"`
-	Contexts []struct {
-		Name    string
-		Context struct{ Cluster, User, Namespace string }
+	Current                   string `yaml:"current-context"`
+	Contexts, Clusters, Users entries
+}
+
+// entry is a context, a cluster or a user.
+type entry struct {
+	Name    string
+	Context struct{ Cluster, User, Namespace string }
+	Cluster cluster
+	User    user
+}
+
+type entries []entry
+
+// named returns the last entry with a name, or an empty one.
+func (all entries) named(name string) (found entry) {
+	for _, e := range all {
+		if e.Name == name {
+			found = e
+		}
 	}
-	Clusters []struct {
-		Name    string
-		Cluster cluster
-	}
-	Users []struct {
-		Name string
-		User user
-	}
+	return found
 }
 
 type cluster struct {
@@ -102,39 +111,17 @@ func fromFile(path string) (*Client, error) {
 	if err := yaml.Unmarshal(raw, &file); err != nil {
 		return nil, errors.New("the file is not a valid kubeconfig") // the parser's error could reveal a secret
 	}
-	var at cluster
-	var as user
-	out := &Client{}
-	for _, c := range file.Contexts {
-		if c.Name != file.Current {
-			continue
-		}
-		out.namespace = c.Context.Namespace
-		for _, k := range file.Clusters {
-			if k.Name == c.Context.Cluster {
-				at = k.Cluster
-			}
-		}
-		for _, u := range file.Users {
-			if u.Name == c.Context.User {
-				as = u.User
-			}
-		}
-	}
+	current := file.Contexts.named(file.Current).Context
+	at, as := file.Clusters.named(current.Cluster).Cluster, file.Users.named(current.User).User
 	if !strings.HasPrefix(at.Server, "https://") {
 		return nil, errors.New("the current context has no server with an address that begins with https://")
 	}
-	out.server = strings.TrimRight(at.Server, "/")
-	dir := filepath.Dir(path)
-	settings, err := at.tls(dir)
+	settings, err := at.tls(filepath.Dir(path))
 	if err != nil {
 		return nil, err
 	}
-	if out.token, err = as.login(dir, settings); err != nil {
-		return nil, err
-	}
-	out.http = client(settings)
-	return out, nil
+	token, err := as.login(filepath.Dir(path), settings)
+	return &Client{server: strings.TrimRight(at.Server, "/"), namespace: current.Namespace, token: token, http: client(settings)}, err
 }
 
 func (c cluster) tls(dir string) (*tls.Config, error) {
