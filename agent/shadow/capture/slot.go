@@ -60,8 +60,8 @@ func (s *Source) Flush(ctx context.Context) error {
 func (s *Source) slotState(ctx context.Context, c *pgx.Conn) (st SlotState, err error) {
 	var standby, lost bool
 	var current, reason, confirmed string
-	err = c.QueryRow(ctx, slotSQL, s.o.Slot, ownName).Scan(&standby, &st.Exists, &st.Active, &lost, &st.plugin, &st.Database,
-		&current, &reason, &st.Failover, &confirmed, &st.Retained, &st.Behind,
+	err = c.QueryRow(ctx, slotSQL, cachedPlan, s.o.Slot, ownName).Scan(&standby, &st.Exists, &st.Active, &lost,
+		&st.plugin, &st.Database, &current, &reason, &st.Failover, &confirmed, &st.Retained, &st.Behind,
 		&st.Left, &st.Time, &st.Awaited, &st.Needed)
 	switch {
 	case err != nil:

@@ -4,15 +4,16 @@
 package measurements
 
 import (
-	_ "embed"
-	"time"
-
 	"bytes"
+	_ "embed"
 	"encoding/gob"
 	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
-	"sync"
 )
 
 // Schema creates the tables if they do not exist.
@@ -42,6 +43,8 @@ type Journal struct {
 
 	mu   sync.Mutex // held by the writing transaction; guards last
 	last int64      // the last record's number
+
+	forgotten atomic.Int64 // the records up to this number are known to be deleted
 }
 
 // The kinds of journal records. Each record is the gob of the stored value. Segments store these numbers, so never
@@ -101,11 +104,19 @@ func (j *Journal) Continue(last int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = last
+	j.forgotten.Store(0)
 }
 
 // Forget deletes the sealed records up to a number.
 func (j *Journal) Forget(upTo int64) error {
-	return j.transact(func(c *duckdb.Conn) error { return c.Exec("DELETE FROM aside WHERE n <= $1", upTo) })
+	if upTo <= j.forgotten.Load() {
+		return nil
+	}
+	err := j.transact(func(c *duckdb.Conn) error { return c.Exec("DELETE FROM aside WHERE n <= $1", upTo) })
+	if err == nil {
+		j.forgotten.Store(upTo)
+	}
+	return err
 }
 
 func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
