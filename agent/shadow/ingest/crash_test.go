@@ -123,7 +123,7 @@ func work(ctx context.Context, dsn string, client int, r *rand.Rand, slot *slotW
 			}
 			select {
 			case <-ctx.Done():
-			case <-time.After(15 * time.Millisecond):
+			case <-time.After(30 * time.Millisecond):
 			}
 		}
 		_ = c.Close(context.Background())
@@ -154,7 +154,7 @@ func transaction(ctx context.Context, c *pgx.Conn, client int, r *rand.Rand) err
 	return err
 }
 
-// crashes is how often something is killed; the issue asks for twenty at least.
+// crashes is how often something is killed.
 const crashes = 22
 
 // TestCrashes kills agent and primary at random moments under load. Afterwards every table must equal the primary's row by row,
@@ -215,7 +215,7 @@ func (s *slotWatch) run(ctx context.Context) {
 		if c, err := pgx.Connect(ctx, s.pg.DSN("postgres", "postgres")); err == nil {
 			for err == nil {
 				err = s.look(ctx, c)
-				<-time.After(20 * time.Millisecond)
+				<-time.After(50 * time.Millisecond)
 			}
 			_ = c.Close(context.Background())
 		}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,6 +45,16 @@ func (d *disk) resize(mb int) {
 	}
 }
 
+// leave resizes the disk so that some megabytes are free, which a load then fills quickly.
+func (d *disk) leave(mb int) {
+	d.t.Helper()
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(d.dir, &st); err != nil {
+		d.t.Fatal(err)
+	}
+	d.resize(int((st.Blocks-st.Bfree)*uint64(st.Bsize)>>20) + 1 + mb)
+}
+
 // loaded runs the crash test's load, and transactions of some large rows that fill the disk, until the function it gives is called.
 func loaded(t *testing.T, pg *pgtest.Server, seed uint64, rows int) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
@@ -72,21 +83,19 @@ func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
-	size := 60 + int(seed%20)
-	d := mount(t, size)
+	d := mount(t, 250)
 	pg := pgtest.Start(t, "logical_decoding_work_mem=64kB")
 	pg.Exec(t, "postgres", crashSchema+"; CREATE TABLE fill (id int PRIMARY KEY, v text)")
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Seal: 100 * time.Millisecond, Checkpoint: 1 << 20}, Options{})
 	a.catchUp()
 	stop := loaded(t, pg, seed, 500)
-	for range 3 {
+	for round := range 3 {
+		d.leave(2 + int(seed>>(8*round)%8))
 		until(t, "the disk is full", func() bool {
 			free, err := a.store.Free()
 			return err == nil && free < 1<<20 || a.in.Status().State == "retrying"
 		})
 		<-time.After(time.Second) // whatever fails, fails meanwhile
-		size += 15
-		d.resize(size)
 	}
 	stop()
 	d.resize(4000)
@@ -115,6 +124,7 @@ func TestDiskGuard(t *testing.T) {
 	pg.Exec(t, "postgres", crashSchema+"; CREATE TABLE fill (id int PRIMARY KEY, v text)")
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Seal: 100 * time.Millisecond}, Options{MinFree: 150 << 20})
 	a.catchUp()
+	d.leave(150 + 8)
 	stop := loaded(t, pg, seed, 50)
 	until(t, "capture pauses", func() bool { return a.in.Status().State == "paused" })
 	if m := a.in.Status().Message; !strings.Contains(m, "continues when there is space") {

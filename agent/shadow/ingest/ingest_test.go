@@ -204,7 +204,7 @@ func (a *agent) progress(what string, f func() bool) {
 		return fmt.Sprint(s.Received, s.Changes, a.in.Operations())
 	}
 	last, end := state(), time.Now().Add(patience)
-	for !f() {
+	for pause := 5 * time.Millisecond; !f(); pause = min(pause*3/2, 50*time.Millisecond) {
 		if now := state(); now != last {
 			last, end = now, time.Now().Add(patience)
 		}
@@ -212,7 +212,7 @@ func (a *agent) progress(what string, f func() bool) {
 			stacks := make([]byte, 1<<20)
 			a.t.Fatalf("nothing happens any more while waiting until %s: %+v\n%s", what, a.in.Status(), stacks[:runtime.Stack(stacks, true)])
 		}
-		<-time.After(10 * time.Millisecond)
+		<-time.After(pause)
 	}
 }
 

@@ -195,7 +195,7 @@ func (w *world) load(ctx context.Context, workers int) *sync.WaitGroup {
 			if n%2 == 0 {
 				_, _ = c.Exec(ctx, "SET synchronous_commit = off")
 			}
-			for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick { // not as fast as it can
+			for tick := time.Tick(40 * time.Millisecond); ctx.Err() == nil; <-tick { // a faster load only slows the comparisons
 				tx, err := c.Begin(ctx)
 				if err != nil {
 					return

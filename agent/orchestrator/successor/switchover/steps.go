@@ -25,29 +25,30 @@ func (w *attempt) begin(context.Context, *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
 	}
-	return w.old.claim()
-}
-
-// checkpoint flushes a server in advance, to shorten the shutdown during which clients wait. If the role may not run
-// CHECKPOINT, the pause is longer.
-func (w *attempt) checkpoint(ctx context.Context, conn *pgx.Conn) error {
-	if _, err := conn.Exec(ctx, "CHECKPOINT"); err != nil {
-		if ctx.Err() != nil || conn.IsClosed() {
-			return fmt.Errorf("write a checkpoint: %w", err)
-		}
-		w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
-			"error", err)
+	if err := w.old.claim(); err != nil {
+		return err
 	}
-	return nil
+	return w.new.Begin()
 }
 
-func (w *attempt) checkpointNew(ctx context.Context) error {
-	conn, err := w.connectNew(ctx, w.s.database())
+// checkpoint flushes both servers in advance, to shorten the shutdown during which clients wait. If the role may not
+// run CHECKPOINT, the pause is longer.
+func (w *attempt) checkpoint(ctx context.Context, conn *pgx.Conn) error {
+	successor, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
 		return err
 	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	return w.checkpoint(ctx, conn)
+	defer successor.Close(context.WithoutCancel(ctx))
+	for _, server := range []*pgx.Conn{conn, successor} {
+		if _, err := server.Exec(ctx, "CHECKPOINT"); err != nil {
+			if ctx.Err() != nil || server.IsClosed() {
+				return fmt.Errorf("write a checkpoint: %w", err)
+			}
+			w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
+				"error", err)
+		}
+	}
+	return nil
 }
 
 // holdClients pauses the pooler, which finishes running work and queues the rest.
@@ -96,7 +97,7 @@ func (w *attempt) stopOld(ctx context.Context) error {
 
 const pollEvery = 5 * time.Millisecond
 
-// confirm verifies that the old primary shut down cleanly, and that the archive has all its WAL.
+// confirm verifies that the old primary shut down cleanly, and that the archive and the successor have all its WAL.
 func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	last, err := w.old.ControlFile(ctx)
 	if err != nil {
@@ -105,14 +106,13 @@ func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	if last.State != postgres.ShutDown || w.old.Running() {
 		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
 	}
-	commit, err := w.old.lastCommit(ctx, last)
-	if err != nil {
-		w.s.o.Log.Error("could not find the old primary's last commit; the history will have a gap", "error", err)
-	}
-	if err := w.s.write(w.j, func(j *journal) { j.Last, j.LastCommit = last, commit }); err != nil {
+	if err := w.s.write(w.j, func(j *journal) { j.Last = last }); err != nil {
 		return err
 	}
-	return w.old.archived()
+	if err := w.old.archived(); err != nil {
+		return err
+	}
+	return w.replayed(ctx)
 }
 
 // archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
@@ -167,7 +167,7 @@ const readOnlySettings = "default_transaction_read_only = 'on'\nautovacuum = 'of
 
 // planSettings computes the successor's settings before and after the switchover. They are in postgresql.auto.conf,
 // which overrides the other files.
-func (w *attempt) planSettings(ctx context.Context) error {
+func (w *attempt) planSettings(sockets string) error {
 	before, err := w.new.Control().ReadFile(autoConf)
 	if err != nil {
 		return err
@@ -175,15 +175,6 @@ func (w *attempt) planSettings(ctx context.Context) error {
 	w.j.Before, w.j.After = string(before), string(before)
 	if !w.j.Plan.TakeAddress {
 		return nil
-	}
-	conn, err := w.connectNew(ctx, w.s.database())
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var sockets string
-	if err := conn.QueryRow(ctx, "SHOW unix_socket_directories").Scan(&sockets); err != nil {
-		return err
 	}
 	old := w.j.Old
 	w.j.After, err = withSettings(w.j.Before, map[string]string{"port": strconv.Itoa(old.Port), "listen_addresses": old.Listen,
@@ -217,7 +208,7 @@ func withSettings(text string, set map[string]string) (string, error) {
 }
 
 // takeAddress makes the successor read-only and, if planned, gives it the old primary's address.
-func (w *attempt) takeAddress(ctx context.Context) error {
+func (w *attempt) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 	c := w.new.Control()
 	if err := c.WriteFile(autoConf, []byte(w.j.After+readOnlySettings)); err != nil {
 		return err
@@ -270,11 +261,9 @@ func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.old.makeStandby(); err != nil {
 		return err
 	}
-	return w.old.fenced(ctx)
-}
-
-// arm records that the successor may be promoted. It runs only after the old primary has been fenced.
-func (w *attempt) arm(ctx context.Context) error {
+	if err := w.old.fenced(ctx); err != nil {
+		return err
+	}
 	if err := w.replayed(ctx); err != nil { // the successor may have been restarted
 		return err
 	}
@@ -291,9 +280,6 @@ func (p oldPrimary) fenced(ctx context.Context) error {
 }
 
 func (w *attempt) dsn(database string) string {
-	if w.j.coordinates() {
-		return conninfo.With(w.s.dsnAt(w.j.Host, w.j.Port), "dbname", database)
-	}
 	dsn := w.new.DSN(database)
 	now, err := w.new.Control().ReadFile(autoConf)
 	if err != nil || !w.j.Plan.TakeAddress || string(now) == w.j.Before {
