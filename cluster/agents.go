@@ -14,9 +14,10 @@ import (
 
 // Membership states of an agent.
 const (
-	Voting  = "voting"
-	Joining = "joining" // not yet connected, or still copying the log
-	Leaving = "leaving"
+	Voting    = "voting"
+	Joining   = "joining"   // not yet connected, or still copying the log
+	Nonvoting = "nonvoting" // copies and applies the log in a cluster that has more agents than voters
+	Leaving   = "leaving"
 )
 
 // ClusterMember is a row of foreshadow.cluster_members. Reached is false if the agent did not answer.
@@ -28,9 +29,46 @@ type ClusterMember struct {
 	Version      int // state machine version
 }
 
-// ClusterMembers lists the agents and asks each for its applied index, with a timeout of 500 ms.
+// statusTimeout is the timeout for the status of another agent.
+const statusTimeout = 500 * time.Millisecond
+
+// knownMember is a follower's reply to askIndex. It is valid while the leader's contact with the follower lasts.
+type knownMember struct {
+	since time.Time
+	rpcReply
+}
+
+// memberStatus returns the status of this leader and of the followers that it is in contact with. It asks only those
+// that have restarted or were still joining.
+func (l *link) memberStatus(ctx context.Context) map[string]rpcReply {
+	followers, index := l.raft.Followers(), l.fsm.Index()
+	out, unknown := map[string]rpcReply{}, []string(nil)
+	for id, p := range followers {
+		stored, _ := l.known.Load(id)
+		if m, _ := stored.(knownMember); m.since.Equal(p.Since) && !m.Joining {
+			out[id] = rpcReply{Index: min(p.Commit, index), Version: m.Version}
+		} else {
+			unknown = append(unknown, id)
+		}
+	}
+	for id, a := range l.askEach(ctx, unknown, rpcRequest{Ask: askIndex}, statusTimeout) {
+		l.known.Store(id, knownMember{followers[id].Since, a})
+		out[id] = a
+	}
+	return out
+}
+
+// ClusterMembers lists the agents as the leader knows them. It asks every agent only if there is no leader, or if the
+// leader runs an earlier release.
 func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
-	answers := n.link.askAll(ctx, rpcRequest{Ask: askIndex}, 500*time.Millisecond)
+	try, cancel := context.WithTimeout(ctx, 2*statusTimeout)
+	defer cancel()
+	reply, _ := n.link.askOnce(try, rpcRequest{Ask: askMembers}) // Members is nil after an error
+	answers := reply.Members
+	if answers == nil {
+		answers = n.link.askEach(ctx, n.link.others(), rpcRequest{Ask: askIndex}, statusTimeout)
+	}
+	answers[n.id] = n.link.handleRPC(ctx, n.id, rpcRequest{Ask: askIndex})
 	decided := readState(n.fsm, (*state.State).Agents)
 	var out []ClusterMember
 	for _, m := range n.link.raft.Members() {
@@ -41,6 +79,8 @@ func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 			c.Standing = Leaving
 		case m.Voter && !a.Joining:
 			c.Standing = Voting
+		case n.link.raft.Large() && !a.Joining:
+			c.Standing = Nonvoting
 		}
 		out = append(out, c)
 	}
@@ -69,9 +109,40 @@ func (l *link) others() (ids []string) {
 	return slices.DeleteFunc(ids, func(id string) bool { return id == l.id })
 }
 
+// deciders is like others, but omits the non-voters of a large cluster.
+func (l *link) deciders() []string {
+	if !l.raft.Large() {
+		return l.others()
+	}
+	return slices.DeleteFunc(l.raft.Voters(), func(id string) bool { return id == l.id })
+}
+
 // checkAgents rejects a membership request that could not be executed.
-func (n *Node) checkAgents(p state.Propose) error {
-	id := p.Args[state.ArgAgent]
+func (n *Node) checkAgents(ctx context.Context, p state.Propose) error {
+	list := state.Agent{ID: p.Args[state.ArgAgent], Address: p.Args[state.ArgAddress]}.List()
+	if p.Kind != state.AddAgent || list == nil {
+		return n.checkAgent(p, p.Args[state.ArgAgent])
+	}
+	seen := map[string]bool{}
+	for _, a := range list {
+		if seen[a.ID] {
+			return sqlerr.New(sqlerr.DuplicateObject, "agent %q is named twice", a.ID)
+		}
+		seen[a.ID] = true
+		if err := n.checkAgent(p, a.ID); err != nil {
+			return err
+		}
+	}
+	for id, a := range n.link.askEach(ctx, n.link.deciders(), rpcRequest{Ask: askIndex}, attemptTimeout) {
+		if !a.Lists {
+			return sqlerr.New(sqlerr.ObjectNotInState, "agent %q is of an earlier release and cannot add several agents at once", id).
+				WithHint("Upgrade it first, or add one agent per statement.")
+		}
+	}
+	return nil
+}
+
+func (n *Node) checkAgent(p state.Propose, id string) error {
 	m, in := n.link.member(id)
 	switch {
 	case p.Kind != state.AddAgent && p.Kind != state.DropAgent && p.Kind != state.MoveAgent:
@@ -93,9 +164,7 @@ func (n *Node) checkAgents(p state.Propose) error {
 	return nil
 }
 
-func (l *link) voters() int {
-	return len(slices.DeleteFunc(l.raft.Members(), func(m raftnode.Member) bool { return !m.Voter }))
-}
+func (l *link) voters() int { return len(l.raft.Voters()) }
 
 // pollLeader is how often the leader's background loops look for work.
 const pollLeader = 250 * time.Millisecond
@@ -122,9 +191,9 @@ func (l *link) applyMembership(ctx context.Context) error {
 	decided := readState(l.fsm, (*state.State).Agents)
 	var errs []error
 	for _, a := range decided {
-		if _, in := l.member(a.ID); !a.Dropped {
+		if !a.Dropped {
 			errs = append(errs, l.raft.Place(ctx, raftnode.Peer{ID: a.ID, Addr: a.Address}))
-		} else if in {
+		} else if _, in := l.member(a.ID); in {
 			errs = append(errs, l.drop(ctx, a.ID))
 		}
 	}
@@ -144,7 +213,7 @@ func (l *link) applyMembership(ctx context.Context) error {
 
 // drop removes an agent, provided that a majority of the remaining voters answers.
 func (l *link) drop(ctx context.Context, id string) error {
-	if !l.majorityAnswered(l.askAll(ctx, rpcRequest{Ask: askIndex}, 500*time.Millisecond), id) {
+	if !l.majorityAnswered(l.askEach(ctx, l.deciders(), rpcRequest{Ask: askIndex}, statusTimeout), id) {
 		return sqlerr.New(sqlerr.ObjectNotInState, "cannot drop agent %q: too few of the other agents are reachable", id)
 	}
 	return l.raft.Drop(ctx, id)

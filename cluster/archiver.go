@@ -8,6 +8,7 @@ import (
 
 	"foreshadow/cluster/archive"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 )
 
@@ -21,8 +22,11 @@ type archiver struct {
 	saved uint64    // last index covered by a local snapshot
 }
 
-// archiveRetryDelay is the delay after a rejected command (an older agent may not support it) or a failed page copy.
-const archiveRetryDelay = 2 * time.Second
+// retryAt returns the time to retry a rejected command (an older agent may not support it) or a failed page copy. Both
+// ask every agent, so the delay grows with the cluster.
+func (k *archiver) retryAt() time.Time {
+	return time.Now().Add(2 * time.Second * time.Duration(max(1, len(k.link.others())/raftnode.MaxVoters)))
+}
 
 const snapshotEvery = 10 * time.Minute
 
@@ -34,7 +38,7 @@ func (k *archiver) run(ctx context.Context) {
 	for range pace.Ticks(ctx, pollLeader) {
 		if k.link.raft.IsLeader() && time.Now().After(k.write) {
 			if err := k.shrink(ctx); err != nil && ctx.Err() == nil {
-				k.write = time.Now().Add(archiveRetryDelay)
+				k.write = k.retryAt()
 				k.link.log.Debug("could not archive old decisions", "error", err)
 			}
 		}
@@ -46,7 +50,7 @@ func (k *archiver) run(ctx context.Context) {
 			continue
 		}
 		if err := k.fill(ctx); err != nil && ctx.Err() == nil {
-			k.copy = time.Now().Add(archiveRetryDelay)
+			k.copy = k.retryAt()
 			k.link.log.Debug("the archive is still incomplete", "error", err)
 		}
 	}

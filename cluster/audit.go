@@ -21,7 +21,7 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 	}
 	s := readState(n.fsm, (*state.State).Copy)
 	v := s.Verify()
-	answers := n.link.askAll(ctx, rpcRequest{Ask: askAudit, Seq: v.Entries}, auditTimeout)
+	answers := n.link.askEach(ctx, n.link.others(), rpcRequest{Ask: askAudit, Seq: v.Entries}, auditTimeout)
 	if v.Err == nil {
 		v.Err = n.fsm.pages.Verify(ctx, s.Archived())
 	}

@@ -26,31 +26,35 @@ func benchDecision(b *testing.B, peers []raftnode.Peer, tls map[string]*raftnode
 		nodes = append(nodes, n)
 	}
 	n := nodes[len(nodes)-1]
-	bg := context.Background()
-	if _, err := n.Bootstrap(bg, genesis); err != nil {
+	if _, err := n.Bootstrap(ctx, genesis); err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		watching, stop := context.WithCancel(ctx)
-		events := n.Local.Watch(watching)
-		r, err := n.Propose(bg, createRequest("analyst", time.Now().Format("150405.000000000"), ""))
+		decideAndExecute(b, n)
+	}
+}
+
+// decideAndExecute makes one whole decision on an agent.
+func decideAndExecute(b *testing.B, n *Node) {
+	ctx, stop := context.WithCancel(b.Context())
+	defer stop()
+	events := n.Local.Watch(ctx)
+	r, err := n.Propose(ctx, createRequest("analyst", time.Now().Format("150405.000000000"), ""))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for _, login := range []string{"alice", "bob"} {
+		if r, err = n.Show(ctx, r.ID); err == nil {
+			_, err = n.Approve(ctx, login, r.ID, r.Hash)
+		}
 		if err != nil {
 			b.Fatal(err)
 		}
-		for _, login := range []string{"alice", "bob"} {
-			if r, err = n.Show(bg, r.ID); err == nil {
-				_, err = n.Approve(bg, login, r.ID, r.Hash)
-			}
-			if err != nil {
-				b.Fatal(err)
-			}
+	}
+	for e := range events {
+		if e.Request.ID == r.ID && e.Request.Phase == state.Executed {
+			return
 		}
-		for e := range events {
-			if e.Request.ID == r.ID && e.Request.Phase == state.Executed {
-				break
-			}
-		}
-		stop()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,13 +19,14 @@ import (
 
 // RPCs between agents.
 const (
-	askApply = "apply" // commit a command (leader only)
-	askRead  = "read"  // return a read index (leader only)
-	askIndex = "index" // return the applied index and status
-	askAudit = "audit" // return the hash of audit entry Seq
-	askPage  = "page"  // return archive page Seq, starting at Offset
-	askFleet = "fleet" // exchange summaries
-	askCall  = "call"  // call the agent's Service
+	askApply   = "apply"   // commit a command (leader only)
+	askRead    = "read"    // return a read index (leader only)
+	askIndex   = "index"   // return the applied index and status
+	askAudit   = "audit"   // return the hash of audit entry Seq
+	askPage    = "page"    // return archive page Seq, starting at Offset
+	askFleet   = "fleet"   // exchange summaries
+	askMembers = "members" // return the replies of all agents to askIndex (leader only)
+	askCall    = "call"    // call the agent's Service
 )
 
 type rpcRequest struct {
@@ -54,10 +56,12 @@ type rpcReply struct {
 	Leader  string       `json:"leader,omitempty"`
 	Joining bool         `json:"joining,omitempty"` // the responder does not vote yet
 
-	Place    string        `json:"place,omitempty"`    // the sender's registered address
-	Stranger bool          `json:"stranger,omitempty"` // the sender is not a member
-	Fleet    *fleetMessage `json:"fleet,omitempty"`
-	Call     *callMessage  `json:"call,omitempty"`
+	Place    string              `json:"place,omitempty"`    // the sender's registered address
+	Stranger bool                `json:"stranger,omitempty"` // the sender is not a member
+	Fleet    *fleetMessage       `json:"fleet,omitempty"`
+	Lists    bool                `json:"lists,omitempty"` // the responder can add several agents with one request
+	Members  map[string]rpcReply `json:"members,omitempty"`
+	Call     *callMessage        `json:"call,omitempty"`
 }
 
 const (
@@ -92,6 +96,8 @@ type link struct {
 	log    *slog.Logger
 	fsm    *replica
 	fleet  *fleetCache
+	hub    raftnode.Line // used only by exchange
+	known  sync.Map      // knownMember by agent ID
 	calls  Service
 	raft   *raftnode.Node
 	opened chan struct{} // closed once raft is set; RPCs can arrive before New returns
@@ -224,7 +230,7 @@ func (l *link) askOnce(ctx context.Context, q rpcRequest) (rpcReply, error) {
 // detour reaches the leader through another agent. This agent still receives the leader's log entries.
 func (l *link) detour(ctx context.Context, leader string, q rpcRequest) (rpcReply, error) {
 	q.Relay = true
-	for _, id := range l.others() {
+	for _, id := range l.deciders() {
 		if id == leader {
 			continue
 		}
@@ -261,13 +267,15 @@ func (l *link) relay(ctx context.Context, q rpcRequest) rpcReply {
 
 func (l *link) ask(ctx context.Context, id string, q rpcRequest) (a rpcReply, err error) {
 	b, _ := json.Marshal(q) // cannot fail for these field types
-	if b, err = l.raft.Call(ctx, id, b); err != nil {
-		return a, err
+	if q.Ask == askFleet {
+		b, err = l.raft.CallOn(ctx, &l.hub, id, b)
+	} else {
+		b, err = l.raft.Call(ctx, id, b)
 	}
-	if err := json.Unmarshal(b, &a); err != nil {
-		return a, fmt.Errorf("%w: the answer of agent %q cannot be read", raftnode.ErrUnknown, id)
+	if err == nil && json.Unmarshal(b, &a) != nil {
+		err = fmt.Errorf("%w: the answer of agent %q cannot be read", raftnode.ErrUnknown, id)
 	}
-	return a, nil
+	return a, err
 }
 
 // serveRPC decodes and serves an RPC from another agent.
@@ -301,6 +309,7 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 	}
 	switch q.Ask {
 	case askApply:
+		l.raft.Expedite(from)
 		e, err := state.Decode(q.Entry)
 		if err != nil {
 			return rpcReply{Problem: problemBad, Text: err.Error()}
@@ -315,13 +324,22 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 			return rpcReply{Index: l.fsm.Index(), Outcome: state.Outcome{Refusal: refusal}}
 		}
 		res, index, err := l.commit(ctx, e)
+		if err == nil && from != l.id {
+			l.raft.AnnounceCommit()
+		}
 		return rpcReply{Index: index, Outcome: res.Outcome, Problem: problemOf(err)}
 	case askRead:
+		l.raft.Expedite(from)
 		index, err := l.raft.ReadIndex(ctx)
 		return rpcReply{Index: index, Problem: problemOf(err)}
 	case askIndex:
 		return rpcReply{Index: l.fsm.Index(), Version: l.version, Clock: state.At(l.clock()), Leader: l.raft.Leader(),
-			Joining: l.raft.Joining(), Place: m.Addr, Stranger: !in && !l.raft.Joining()}
+			Joining: l.raft.Joining(), Place: m.Addr, Stranger: !in && !l.raft.Joining(), Lists: true}
+	case askMembers:
+		if !l.raft.IsLeader() {
+			return rpcReply{Problem: problemNotLeader}
+		}
+		return rpcReply{Members: l.memberStatus(ctx)}
 	case askAudit:
 		return l.auditAt(q.Seq)
 	case askPage:
@@ -400,23 +418,13 @@ func (l *link) commitTicks(ctx context.Context) {
 	}
 }
 
-// askAll sends an RPC to all agents in parallel, including this one, and returns the replies that arrive in time.
-func (l *link) askAll(ctx context.Context, q rpcRequest, within time.Duration) map[string]rpcReply {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	out := map[string]rpcReply{l.id: l.handleRPC(ctx, l.id, q)}
-	for _, id := range l.others() {
-		wg.Go(func() {
-			if a, err := l.ask(ctx, id, q); err == nil && a.Problem == "" {
-				mu.Lock()
-				defer mu.Unlock()
-				out[id] = a
-			}
-		})
-	}
-	wg.Wait()
+// askEach sends an RPC to this agent and, in parallel, to the given others. It returns the replies that arrive in time.
+func (l *link) askEach(ctx context.Context, others []string, q rpcRequest, within time.Duration) map[string]rpcReply {
+	out, _ := raftnode.AskEach(ctx, others, within, func(ctx context.Context, id string) (rpcReply, error) {
+		return l.ask(ctx, id, q)
+	})
+	maps.DeleteFunc(out, func(_ string, a rpcReply) bool { return a.Problem != "" })
+	out[l.id] = l.handleRPC(ctx, l.id, q)
 	return out
 }
 

@@ -26,7 +26,7 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 			return state.Request{}, sqlerr.New(sqlerr.UndefinedObject, "agent %q is not in the cluster", a)
 		}
 	}
-	if err := n.checkAgents(p); err != nil {
+	if err := n.checkAgents(ctx, p); err != nil {
 		return state.Request{}, err
 	}
 	p.Nonce = randomID()

@@ -51,8 +51,9 @@ type Options struct {
 	Summary func() json.RawMessage
 	Service Service // answers other agents' calls; may be nil
 
-	version int                  // advertised state machine version; for tests
-	uptime  func() time.Duration // for tests
+	version      int                  // advertised state machine version; for tests
+	voterTimeout time.Duration        // for tests
+	uptime       func() time.Duration // for tests
 }
 
 // Node is one agent's interface to the cluster. It submits commands and reads the local replica.
@@ -91,7 +92,7 @@ func New(o Options) (*Node, error) {
 		fleet: &fleetCache{own: fleetCursor{Run: randomID()}, entries: map[string]fleetEntry{}}}
 	l.raft, err = raftnode.New(raftnode.Options{
 		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.serveRPC,
-		Log: o.Log, Heartbeat: o.Heartbeat, Fatal: o.Fatal,
+		Log: o.Log, Heartbeat: o.Heartbeat, VoterTimeout: o.voterTimeout, Fatal: o.Fatal,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the cluster: %w", err)

@@ -80,6 +80,8 @@ type agents struct {
 	stop  map[string]func()
 	clock atomic.Int64 // added to the time that has passed
 
+	voterTimeout time.Duration
+
 	mu      sync.Mutex
 	ahead   map[string]time.Duration // by which the clock of one agent is wrong
 	version map[string]int           // of an agent's state machine, where it is an earlier one
@@ -166,7 +168,7 @@ func (c *agents) start(id string) {
 		ID: id, Peers: c.peers, TLS: c.tls[id], Dir: c.dirs[id], Executor: c.exec[id], Log: testLog(c.t),
 		Clock:     func() time.Time { return c.now(id) },
 		uptime:    func() time.Duration { return time.Since(begun) + time.Duration(c.clock.Load()) },
-		Heartbeat: 400 * time.Millisecond, version: c.version[id],
+		Heartbeat: 400 * time.Millisecond, version: c.version[id], voterTimeout: c.voterTimeout,
 		Fatal: func(err error) { c.t.Errorf("agent %s: %v", id, err) },
 	})
 	if err != nil {

@@ -21,7 +21,7 @@ func (l *link) noLeaderError() error {
 	case l.raft.DiskFull():
 		return fail("Free space in that agent's data-dir. Queries are not affected.", "the disk of this agent is full")
 	}
-	answers := l.askAll(context.Background(), rpcRequest{Ask: askIndex}, time.Second)
+	answers := l.askEach(context.Background(), l.deciders(), rpcRequest{Ask: askIndex}, time.Second)
 	leader := answers[l.id].Leader
 	led := leader != ""
 	delete(answers, l.id)
@@ -46,7 +46,8 @@ func (l *link) noLeaderError() error {
 			"the other agents do not reach this one at its registered address %q", answers[leader].Place)
 	}
 	return sqlerr.New(sqlerr.CannotConnectNow, "the agents have no leader at the moment, so nothing can be decided").
-		WithHint("A majority of the agents must run and reach one another; see foreshadow.cluster_members.")
+		WithHint("A majority of the voting agents must run and reach one another; see foreshadow.cluster_members. " +
+			"If that majority is permanently lost, stop a surviving agent and run foreshadow recover on it.")
 }
 
 // logMissingLeader logs the cause, once, when this agent has had no leader for some time.

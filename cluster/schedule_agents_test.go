@@ -17,7 +17,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// troubled are three real agents that reach one another over wires that can fail. They carry nothing out by themselves:
+// troubled are real agents that reach one another over wires that can fail. They carry nothing out by themselves:
 // the clients do their work too, so that it belongs to the history.
 type troubled struct {
 	*agents
@@ -28,10 +28,12 @@ type troubled struct {
 // nets counts the clusters of this process: each has loopback addresses of its own.
 var nets atomic.Uint32
 
-// startTroubled starts them and sets them up.
-func startTroubled(t *testing.T) *troubled {
+// startTroubled starts them and sets them up. Clients and faults address only the first three agents. The third is
+// listed last, so it is the first to lose its vote in a large cluster, where a voter is replaced after one heartbeat.
+func startTroubled(t *testing.T, size int) *troubled {
 	t.Helper()
-	peers := freePeers(t, 3)
+	peers := freePeers(t, size)
+	peers[2], peers[size-1] = peers[size-1], peers[2]
 	if runtime.GOOS == "linux" { // no other connection may take an agent's port while it is down
 		net := uint32(os.Getpid())*251 + nets.Add(1)
 		for i := range peers {
@@ -53,6 +55,7 @@ func startTroubled(t *testing.T) *troubled {
 	for _, n := range c.nodes {
 		c.until(func() bool { return !n.link.raft.Joining() })
 	}
+	c.until(func() bool { return c.nodes[agentName(0)].link.voters() <= raftnode.MaxVoters })
 	return c
 }
 
@@ -70,7 +73,8 @@ func (c *troubled) until(ok func() bool) {
 func (c *troubled) start(peer raftnode.Peer) {
 	n, err := New(Options{ID: peer.ID, Listen: peer.Addr, Peers: c.wires.seen(peer), TLS: c.tls[peer.ID],
 		Dir: c.dirs[peer.ID], Log: testLog(c.t), Clock: func() time.Time { return c.now(peer.ID) },
-		Heartbeat: *heartbeat, Fatal: func(err error) { c.t.Errorf("agent %s: %v", peer.ID, err) }})
+		Heartbeat: *heartbeat, voterTimeout: *heartbeat,
+		Fatal: func(err error) { c.t.Errorf("agent %s: %v", peer.ID, err) }})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -158,8 +162,8 @@ func (c *troubled) strike(f fault) {
 		c.dirs[a] = c.t.TempDir()
 		c.revive()
 	case transfer:
-		for i := range 3 {
-			if n := c.node(i, false); n.link.raft.IsLeader() {
+		for _, n := range c.nodes {
+			if n.link.raft.IsLeader() {
 				_ = n.link.raft.Drop(wait(c.t), n.id) // a leader that is to drop itself only hands over
 				return
 			}

@@ -25,7 +25,13 @@ var (
 // must keep the promises of DESIGN.md.
 func TestSchedules(t *testing.T) {
 	t.Parallel()
-	playAll(t, *schedules, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t)) })
+	playAll(t, *schedules, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t, 3)) })
+}
+
+// TestSchedulesWithNonVoters does the same on seven agents, whose voters change during the faults.
+func TestSchedulesWithNonVoters(t *testing.T) {
+	t.Parallel()
+	playAll(t, (*schedules+2)/3, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t, 7)) })
 }
 
 // TestSimulatedSchedules does the same on agents without Raft, which are cheap: many more schedules, and the same seed

@@ -53,7 +53,7 @@ func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 	if before != 0 && now <= before+maxClockSkew {
 		return now, nil
 	}
-	for within := 500 * time.Millisecond; ; within *= 2 {
+	for within := statusTimeout; ; within *= 2 {
 		median, most := l.median(ctx, within)
 		switch {
 		case most:
@@ -68,7 +68,7 @@ func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 // Clocks within the tolerance count as equal to the local clock. The second result reports whether a majority answered.
 func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis, most bool) {
 	before := state.At(l.clock())
-	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, within)
+	answers := l.askEach(ctx, l.deciders(), rpcRequest{Ask: askIndex}, within)
 	own := state.At(l.clock())
 	clocks := []state.Millis{own}
 	for id, a := range answers {
@@ -92,7 +92,7 @@ func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis
 // Ahead returns how far the replicated time is ahead of the agents' clocks, or 0 if it is within the tolerance. It is
 // positive only after a leader had a wrong clock.
 func (n *Node) Ahead(ctx context.Context) time.Duration {
-	median, _ := n.link.median(ctx, 500*time.Millisecond)
+	median, _ := n.link.median(ctx, statusTimeout)
 	ahead := n.link.now() - median
 	if ahead <= maxClockSkew {
 		return 0

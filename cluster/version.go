@@ -7,8 +7,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// checkVersion rejects a command that some agent does not support, because that agent would stop at it. The check is
-// skipped once the log contains a command of the same version.
+// checkVersion rejects a command that some agent does not support, because that agent would stop at it, even as a
+// non-voter. The check is skipped once the log contains a command of the same version.
 func (l *link) checkVersion(ctx context.Context, c state.Command) error {
 	need := state.VersionOf(c)
 	if need <= readState(l.fsm, (*state.State).Version) {
@@ -18,7 +18,7 @@ func (l *link) checkVersion(ctx context.Context, c state.Command) error {
 	if p, ok := c.(*state.Propose); ok && p.Kind == state.DropAgent {
 		leaves = p.Args[state.ArgAgent]
 	}
-	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, attemptTimeout)
+	answers := l.askEach(ctx, l.others(), rpcRequest{Ask: askIndex}, attemptTimeout)
 	for _, m := range l.raft.Members() {
 		a, ok := answers[m.ID]
 		switch {

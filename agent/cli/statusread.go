@@ -235,7 +235,8 @@ func (r *agentStatus) attention(all metricSet) []string {
 		say(f.Severity == findings.Critical, "%s", f.Finding)
 	}
 	say(r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
-	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided")
+	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided; "+
+		"if most voting agents are permanently lost, use foreshadow recover")
 	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
 	say(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)

@@ -148,10 +148,7 @@ func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterClus
 		if st.Change == ast.MoveAgent {
 			q.Kind = state.MoveAgent
 		}
-		if host, port, err := net.SplitHostPort(st.Address); err != nil || host == "" || port == "" {
-			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "%q is not an address of the form host:port", st.Address)
-		}
-		q.Args[state.ArgAddress], plan["address"] = st.Address, st.Address
+		return placeAgents(q, append([]ast.AgentAddress{{Agent: st.Agent, Address: st.Address}}, st.More...))
 	case ast.DropAgent:
 		q.Kind = state.DropAgent
 	case ast.ResetTime:
@@ -165,4 +162,26 @@ func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterClus
 			"note": "every other open request becomes stale"}
 	}
 	return plan, nil
+}
+
+// placeAgents sets the arguments of a request that adds or moves agents, and returns its plan.
+func placeAgents(q *state.Propose, agents []ast.AgentAddress) (map[string]any, error) {
+	var names, addresses []string
+	byName := map[string]string{}
+	for _, a := range agents {
+		host, port, err := net.SplitHostPort(a.Address)
+		switch {
+		case err != nil || host == "" || port == "" || strings.Contains(a.Address, state.ListSeparator):
+			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "%q is not an address of the form host:port", a.Address)
+		case strings.Contains(a.Agent, state.ListSeparator):
+			return nil, sqlerr.New(sqlerr.InvalidName, "%q is not the name of an agent", a.Agent)
+		}
+		names, addresses, byName[a.Agent] = append(names, a.Agent), append(addresses, a.Address), a.Address
+	}
+	q.Args[state.ArgAgent] = strings.Join(names, state.ListSeparator)
+	q.Args[state.ArgAddress] = strings.Join(addresses, state.ListSeparator)
+	if len(agents) == 1 {
+		return map[string]any{"agent": names[0], "address": addresses[0]}, nil
+	}
+	return map[string]any{"agents": byName}, nil
 }

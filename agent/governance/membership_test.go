@@ -163,3 +163,19 @@ func TestMembershipAndResolution(t *testing.T) {
 		t.Errorf("%+v is %+v, %v", reads, again, err)
 	}
 }
+
+// A request for several agents lists them in order, and no name or address can pass for two.
+func TestPlaceAgents(t *testing.T) {
+	q := state.Propose{Args: map[string]string{}}
+	a, b := ast.AgentAddress{Agent: "a", Address: "a:1"}, ast.AgentAddress{Agent: "b", Address: "[::1]:2"}
+	plan, err := placeAgents(&q, []ast.AgentAddress{b, a})
+	if listed, _ := plan["agents"].(map[string]string); err != nil || len(listed) != 2 || listed["a"] != "a:1" ||
+		q.Args[state.ArgAgent] != "b,a" || q.Args[state.ArgAddress] != "[::1]:2,a:1" {
+		t.Errorf("plan %v, arguments %v, error %v", plan, q.Args, err)
+	}
+	for _, bad := range []ast.AgentAddress{{Agent: "c,d", Address: "c:1"}, {Agent: "c", Address: "c,d:1"}, {Agent: "c"}} {
+		if _, err := placeAgents(&q, []ast.AgentAddress{a, bad}); err == nil {
+			t.Errorf("%+v was accepted", bad)
+		}
+	}
+}

@@ -37,7 +37,19 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	return n.fsm.fsm.Index(), nil
 }
 
-// await waits for a future or until ctx ends. The goroutine cannot leak: Raft resolves all futures at shutdown.
+// AnnounceCommit makes the followers learn the commit index now. Raft sends it with the next entry, or after 50 to
+// 100 ms without one, so AnnounceCommit appends an empty entry. It does not wait for that entry.
+func (n *Node) AnnounceCommit() { n.raft.Barrier(enqueueTimeout) }
+
+// awaitChange waits for a configuration change even if ctx ends, because Raft never resolves a future that is queued
+// when it shuts down.
+func awaitChange(ctx context.Context, f raft.Future) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), enqueueTimeout)
+	defer cancel()
+	return classify(await(ctx, f))
+}
+
+// await waits for a future or until ctx ends.
 func await(ctx context.Context, f raft.Future) error {
 	ch := make(chan error, 1)
 	go func() { ch <- f.Error() }()

@@ -1,14 +1,14 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,16 +27,15 @@ func (n *Node) Members() []Member {
 	for _, s := range n.net.servers() {
 		m := Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Leader: string(s.ID) == leader,
 			Self: string(s.ID) == n.opts.ID}
-		if a := n.net.addresses(m.ID); len(a) > 0 {
-			m.Addr = a[0]
-		}
+		_, placed, _ := strings.Cut(string(s.Address), "=")
+		m.Addr = cmp.Or(placed, n.net.peers[m.ID])
 		out = append(out, m)
 	}
 	return out
 }
 
-// Place adds an agent as a nonvoter, to be promoted once it has caught up, or changes a member's address. It runs only
-// on the leader. An empty address means that every agent has the address in its settings.
+// Place adds an agent as a nonvoter, which may be promoted once it has caught up, or changes a member's address. It runs
+// only on the leader. An empty address means that every agent has the address in its settings.
 func (n *Node) Place(ctx context.Context, p Peer) error {
 	address := raft.ServerAddress(p.ID)
 	if p.Addr != "" {
@@ -47,8 +46,10 @@ func (n *Node) Place(ctx context.Context, p Peer) error {
 			return nil
 		}
 	}
+	n.changing.Lock()
+	defer n.changing.Unlock()
 	// For an existing voter, AddNonvoter changes only the address.
-	return classify(await(ctx, n.raft.AddNonvoter(raft.ServerID(p.ID), address, 0, enqueueTimeout)))
+	return awaitChange(ctx, n.raft.AddNonvoter(raft.ServerID(p.ID), address, 0, enqueueTimeout))
 }
 
 // Drop removes an agent from the group. It runs only on the leader, which transfers leadership before it can be dropped
@@ -57,7 +58,9 @@ func (n *Node) Drop(ctx context.Context, id string) error {
 	if id == n.opts.ID {
 		return classify(await(ctx, n.raft.LeadershipTransfer()))
 	}
-	return classify(await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout)))
+	n.changing.Lock()
+	defer n.changing.Unlock()
+	return awaitChange(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout))
 }
 
 // enqueueTimeout is the timeout for enqueuing a Raft operation.
@@ -67,7 +70,7 @@ const enqueueTimeout = 2 * time.Second
 const (
 	askStatus = "standing" // status only
 	askCommit = "commit"   // the leader adds its commit index
-	askVote   = "vote"     // the leader promotes the sender, which has caught up
+	askVote   = "vote"     // the leader promotes the sender, which has caught up, unless the group is large
 )
 
 // nodeStatus is a node's reply to a membership RPC.
@@ -81,6 +84,7 @@ type nodeStatus struct {
 	Run    string   `json:"run,omitempty"`    // random ID of this process
 
 	Founders map[string]string `json:"founders,omitempty"` // process IDs of the nodes that bootstrapped the group
+	Joining  bool              `json:"joining,omitempty"`  // the node cannot vote yet; earlier releases omit it
 }
 
 // isNewGroup reports whether the node has no history beyond, at most, the bootstrap of exactly this group.
@@ -97,7 +101,8 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 	if json.Unmarshal(question, &ask) != nil {
 		return nil
 	}
-	s := nodeStatus{Term: n.raft.CurrentTerm(), Last: n.raft.LastIndex(), Leader: n.Leader(), Run: n.run}
+	s := nodeStatus{Term: n.raft.CurrentTerm(), Last: n.raft.LastIndex(), Leader: n.Leader(), Run: n.run,
+		Joining: n.Joining()}
 	if f := n.founders.Load(); f != nil {
 		s.Founders = *f
 	}
@@ -119,8 +124,8 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 			if err = await(ctx, n.raft.Barrier(enqueueTimeout)); err == nil {
 				s.Commit = n.raft.CommitIndex()
 			}
-		case ask == askVote && !vote:
-			err = n.promote(ctx, from)
+		case ask == askVote && !vote && !n.Large():
+			err = n.setVoter(ctx, from, true)
 		}
 		if err != nil {
 			n.opts.Log.Info("could not serve a joining agent; it will retry", "agent", from, "ask", ask, "error", err)
@@ -128,15 +133,6 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 	}
 	b, _ := json.Marshal(s) // cannot fail for these field types
 	return b
-}
-
-func (n *Node) promote(ctx context.Context, id string) error {
-	for _, s := range n.net.servers() {
-		if string(s.ID) == id {
-			return await(ctx, n.raft.AddVoter(s.ID, s.Address, 0, enqueueTimeout))
-		}
-	}
-	return errors.New("it is not in the cluster")
 }
 
 // configuredPeers returns the sorted IDs of the configured peers.
@@ -153,28 +149,10 @@ func (n *Node) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err 
 	return s, nil
 }
 
-// survey asks all other known nodes for their status, and returns the replies and the errors by node.
-func (n *Node) survey(ctx context.Context) (map[string]nodeStatus, map[string]error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*n.opts.Heartbeat)
-	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	replies, failed := map[string]nodeStatus{}, map[string]error{}
-	for _, id := range n.net.agents() {
-		if id == n.opts.ID {
-			continue
-		}
-		wg.Go(func() {
-			s, err := n.askGroup(ctx, id, askStatus)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				failed[id] = err
-			} else {
-				replies[id] = s
-			}
-		})
-	}
-	wg.Wait()
-	return replies, failed
+// survey asks the given nodes, except this one, for their status, and returns the replies and the errors by node.
+func (n *Node) survey(ctx context.Context, ids []string) (map[string]nodeStatus, map[string]error) {
+	others := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == n.opts.ID })
+	return AskEach(ctx, others, 3*n.opts.Heartbeat, func(ctx context.Context, id string) (nodeStatus, error) {
+		return n.askGroup(ctx, id, askStatus)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -14,22 +15,22 @@ import (
 	"foreshadow/cluster/pace"
 )
 
-// maintainVoter makes this node a voter, and does so again if it is dropped and re-added. A node with an empty log
-// bootstraps the group if all other nodes are empty too. Otherwise it copies the log before it votes, because it may
-// have lost its disk and with it the record of its earlier votes.
-func (n *Node) maintainVoter(ctx context.Context) {
+// join makes this node a voter whenever it is a non-voter of a small group; the leader of a large group chooses the
+// voters. A node with an empty log bootstraps the group if all other nodes are empty too. Otherwise it copies the log
+// before it votes, because it may have lost its disk and with it the record of its earlier votes.
+func (n *Node) join(ctx context.Context) {
 	if !n.fresh || !n.bootstrapIfNew(ctx) {
 		n.net.acceptsRaft.Store(true)
 		if n.store.noVoteUntil.Load() == everyTerm {
 			n.catchUp(ctx)
 		}
 	}
-	votes := func(nodeStatus) bool {
-		return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Self && m.Voter })
+	settled := func(nodeStatus) bool {
+		return slices.Contains(n.Voters(), n.opts.ID) || n.Large()
 	}
 	for ctx.Err() == nil {
-		if !votes(nodeStatus{}) {
-			n.retryWithLeader(ctx, askVote, votes)
+		if !settled(nodeStatus{}) {
+			n.retryWithLeader(ctx, askVote, settled)
 		}
 		pace.Sleep(ctx, n.opts.Heartbeat)
 	}
@@ -43,9 +44,13 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 	if alone && !pace.Sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
-	logged := ""
-	for {
-		replies, failed := n.survey(ctx)
+	logged, ids := "", n.sample()
+	for range pace.Backoff(ctx, n.opts.Heartbeat/4, n.opts.Heartbeat/4*time.Duration(max(1, len(group)/2))) {
+		replies, failed := n.survey(ctx, ids)
+		if all := n.net.agents(); len(ids) < len(all) && !replies[ids[0]].hasHistory(group) {
+			ids = all
+			continue
+		}
 		if founders := n.foundedWithUs(replies); founders != nil {
 			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
@@ -78,10 +83,18 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 			logged = now
 			n.opts.Log.Info("a new cluster begins when all its agents have met", "missing", now)
 		}
-		if !pace.Sleep(ctx, n.opts.Heartbeat/4) {
-			return false
-		}
 	}
+	return false
+}
+
+// sample returns the agents to ask about the group: all of them or, if they are many, a random one.
+func (n *Node) sample() []string {
+	ids := n.net.agents()
+	if len(ids) <= MaxVoters {
+		return ids
+	}
+	ids = slices.DeleteFunc(ids, func(id string) bool { return id == n.opts.ID })
+	return []string{ids[rand.N(len(ids))]}
 }
 
 // foundedWithUs returns the founders if another node has already bootstrapped the group with this very process. This
@@ -150,15 +163,18 @@ func (n *Node) catchUp(ctx context.Context) {
 func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
 	logged := ""
 	for range pace.Backoff(ctx, n.opts.Heartbeat/8, 5*time.Second) {
-		replies, failed := n.survey(ctx)
-		leader := ""
+		leader, ids := n.Leader(), n.sample()
+		if leader != "" && leader != n.opts.ID {
+			ids = nil
+		}
+		replies, failed := n.survey(ctx, ids)
 		for _, s := range replies {
 			if s.Leader != "" && s.Leader != n.opts.ID {
 				leader = s.Leader
 			}
 		}
 		problem := "no other agent is the leader; if they are permanently lost, use foreshadow recover"
-		if leader != "" {
+		if leader != "" && leader != n.opts.ID {
 			s, err := n.askGroup(ctx, leader, ask)
 			switch {
 			case err != nil:

@@ -158,7 +158,9 @@ func (n *network) dispatch(raw net.Conn, release func()) {
 	}
 	switch {
 	case kind != streamRaft:
-		n.answer(c, from, n.handlers[kind])
+		for more := true; more; {
+			more = n.answer(c, from, n.handlers[kind])
+		}
 	// An agent without a known address must not become the leader: commands could not be forwarded to it.
 	case n.acceptsRaft.Load() && len(n.addresses(from)) > 0:
 		select {
@@ -201,17 +203,19 @@ func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 	return t, from, first[0], nil
 }
 
-func (n *network) answer(c net.Conn, from string, h Handler) {
+// answer serves one request, and reports whether the connection can carry another.
+func (n *network) answer(c net.Conn, from string, h Handler) bool {
 	_ = c.SetDeadline(time.Now().Add(callTimeout))
 	request, err := readMessage(c)
 	if err != nil || h == nil {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, callTimeout)
 	defer cancel()
-	if err := writeMessage(c, h(ctx, from, request)); err != nil {
+	if err = writeMessage(c, h(ctx, from, request)); err != nil {
 		n.log.Info("an agent did not wait for its answer", "agent", from, "error", err)
 	}
+	return err == nil
 }
 
 // dial opens a stream to another agent, trying its addresses in order. Host names are resolved on every call.
@@ -238,16 +242,16 @@ func (n *network) dial(ctx context.Context, id string, kind byte) (net.Conn, err
 
 // dialAt connects to one address and verifies that the peer is agent id.
 func (n *network) dialAt(ctx context.Context, id, addr string, kind byte) (net.Conn, error) {
-	conf, err := n.tls.config(x509.ExtKeyUsageServerAuth, n.tls.only(id), n.history.Load())
-	if err != nil {
-		return nil, err
-	}
 	var d net.Dialer
 	raw, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("dial agent %q: %w", id, err)
 	}
 	c := n.track(raw)
+	conf, err := n.tls.config(x509.ExtKeyUsageServerAuth, n.tls.only(id), n.history.Load()) // costlier than a refused dial
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	t := tls.Client(c, conf)
 	if err = t.HandshakeContext(ctx); err == nil {
 		if deadline, ok := ctx.Deadline(); ok {

@@ -42,6 +42,7 @@ type Options struct {
 	Handler       Handler // serves other agents' Call; may be nil
 	Log           *slog.Logger
 	Heartbeat     time.Duration // election timeout; default 750 ms, or 100 ms without TLS
+	VoterTimeout  time.Duration // after which a large group replaces a failed voter; default 5 minutes
 	SnapshotEvery uint64        // entries between snapshots; default 1024
 	Fatal         func(error)   // ends the process and should not return; nil logs and exits
 }
@@ -53,14 +54,15 @@ type Node struct {
 	store *guardedStore
 	fsm   *fsmAdapter
 	net   *network
-	trans *raft.NetworkTransport
+	trans *transport
 	fresh bool     // the log was empty at startup
 	leads notifier // signaled when the leader changes
 	run   string   // random ID of this process
 
 	founders atomic.Pointer[map[string]string] // process ID by node, if this process co-founded the group
+	changing sync.Mutex                        // held during a change of the Raft configuration
 	stop     context.CancelFunc
-	work     sync.WaitGroup // runs maintainVoter
+	work     sync.WaitGroup // runs join and maintainVoters
 	close    sync.Once
 	done     error
 }
@@ -86,7 +88,8 @@ func New(o Options) (*Node, error) {
 		_ = n.Close()
 		return nil, err
 	}
-	n.work.Go(func() { n.maintainVoter(ctx) })
+	n.work.Go(func() { n.join(ctx) })
+	n.work.Go(func() { n.maintainVoters(ctx) })
 	return n, nil
 }
 
@@ -107,6 +110,7 @@ func (o *Options) check() error {
 			o.Heartbeat = 100 * time.Millisecond
 		}
 	}
+	o.VoterTimeout = cmp.Or(o.VoterTimeout, 5*time.Minute)
 	o.SnapshotEvery = cmp.Or(o.SnapshotEvery, 1024)
 	if len(o.Peers) == 0 {
 		o.Peers = []Peer{{ID: o.ID}}
@@ -149,7 +153,8 @@ func (n *Node) open() error {
 	if n.net, err = listen(o); err != nil {
 		return err
 	}
-	n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	n.trans = &transport{node: n, progress: map[string]Progress{}, urgent: map[string]time.Time{}}
+	n.trans.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: n.net, MaxPool: 2, Timeout: 10 * time.Second, Logger: logger,
 		MaxRPCsInFlight: 1, // pipelining deadlocks after a follower's disk stalls
 	})

@@ -39,6 +39,7 @@ type guardedStore struct {
 	truncated   atomic.Bool   // the log was truncated or is new; the next append must succeed
 	closed      chan struct{} // ends waits for disk space
 	noVoteUntil atomic.Uint64 // no votes in terms up to this one
+	appended    notifier
 }
 
 // ErrFull means that nothing was done because the disk is full.
@@ -174,6 +175,7 @@ func (g *guardedStore) StoreLogs(logs []*raft.Log) error {
 	err := write("write the raft log", func() error { return g.logStore.StoreLogs(logs) })
 	if err == nil {
 		g.truncated.Store(false)
+		g.appended.broadcast()
 	}
 	return err
 }

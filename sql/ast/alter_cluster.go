@@ -5,7 +5,11 @@ type AlterCluster struct {
 	Change  ClusterChange
 	Agent   string
 	Address string
+	More    []AgentAddress // the further agents of ADD AGENT, after commas
 }
+
+// AgentAddress is agent ADDRESS 'host:port'.
+type AgentAddress struct{ Agent, Address string }
 
 // ClusterChange is the action of an AlterCluster.
 type ClusterChange int

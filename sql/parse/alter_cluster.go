@@ -21,5 +21,10 @@ func alterCluster(p *reader) ast.Statement {
 		p.expect("address")
 		s.Address = p.text()
 	}
+	for s.Change == ast.AddAgent && p.accept(",") {
+		agent := p.valueOf(word, quotedWord, text)
+		p.expect("address")
+		s.More = append(s.More, ast.AgentAddress{Agent: agent, Address: p.text()})
+	}
 	return s
 }
