@@ -59,6 +59,12 @@ func (a *Agent) openCluster() (err error) {
 	c := a.settings.Cluster
 	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log,
 		Summary: func() json.RawMessage { return a.views.Summary(a.options.Version, a.Addr()) }, // opened later
+		Service: func(ctx context.Context, from, method string, body json.RawMessage) (any, error) {
+			if !a.opened.Load() {
+				return nil, fmt.Errorf("agent %q is starting", c.ID)
+			}
+			return a.successors.Serve(ctx, from, method, body)
+		},
 		Executor: governance.NewExecutor(governance.ExecutorOptions{Databases: a.databases, Instances: a.instances,
 			Successors: a.successors, Rehearsals: a.rehearser, Snapshots: a.snapshots})}
 	for _, p := range c.Peers {
@@ -73,6 +79,7 @@ func (a *Agent) openCluster() (err error) {
 		return err
 	}
 	a.closers = append(a.closers, a.cluster.Close)
+	a.successors.Join(governance.Agents{Node: a.cluster}, func() []succession.Partner { return a.views.Partners() })
 	a.masker = rules.New(rules.Options{Settings: a.settings, Governance: a.cluster.Local, Databases: a.databases, Log: a.log})
 	a.webhook = governance.NewWebhook(c.Webhook, a.cluster, a.log)
 	return nil
@@ -234,7 +241,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		Predicted: func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error) {
 			return a.databases.Predicted(ctx, at)
 		},
-		Rehearsed: a.rehearsedAt, RehearsedWithin: s.Successor.Rehearsed,
+		Rehearsed: func() time.Time { return a.views.Rehearsed() }, RehearsedWithin: s.Successor.Rehearsed,
 		Track: func(kind, object string) (func(string, int64, int64, string), func(error)) {
 			return a.instances.Track(kind, object)
 		},
@@ -244,22 +251,13 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		}, Log: a.log}
 	switcher := switchover.Options{Dir: a.dir("switchover"), DSN: dsn, Slots: a.captureSlots,
 		Stop: s.Successor.Stop, Start: s.Successor.Start, Clients: s.Successor.Clients, Pooler: s.Successor.Pooler,
+		CloudNativePG: s.Successor.CloudNativePG, Kubeconfig: s.Instances.Kubeconfig,
 		Patroni: s.Successor.Patroni, Limit: s.Successor.Limit, Log: a.log, PatroniTLS: switchover.TLSFiles{
 			CA: s.Successor.PatroniCAFile, Cert: s.Successor.PatroniCertFile, Key: s.Successor.PatroniKeyFile}}
 	if a.successors, err = succession.Open(ctx, succession.Options{Keeper: keeper, Switcher: switcher}); err == nil {
 		a.closers = append(a.closers, a.successors.Close)
 	}
 	return err
-}
-
-// rehearsedAt returns when a rehearsal last passed.
-func (a *Agent) rehearsedAt() (last time.Time) {
-	for _, p := range a.rehearser.Reports() {
-		if p.Verdict == rehearse.Pass && p.EndedAt.After(last) {
-			last = p.EndedAt
-		}
-	}
-	return last
 }
 
 // captureSlots lists the slots that a switchover must carry over to the new primary.

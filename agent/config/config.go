@@ -166,6 +166,7 @@ type Successor struct {
 	Limit     time.Duration `help:"Timeout for a switchover, after which the old primary resumes." default:"1m"`
 	Rehearsed time.Duration `help:"Maximum age of the last passed rehearsal for a successor to count as ready." default:"168h"`
 
+	CloudNativePG   string `name:"cloudnativepg" help:"CloudNativePG cluster that performs the switchover, if that operator manages the primary." placeholder:"[NAMESPACE/]NAME"`
 	PatroniCAFile   string `name:"patroni-ca-file" help:"Certificate authority of Patroni's REST API (PEM). Defaults to the system CAs." placeholder:"FILE"`
 	PatroniCertFile string `help:"Client certificate for Patroni's REST API (PEM)." placeholder:"FILE"`
 	PatroniKeyFile  string `help:"Private key of that certificate. By default it is read from the certificate file." placeholder:"FILE"`

@@ -206,8 +206,8 @@ type Instances struct{ o InstancesOptions }
 func NewInstances(o InstancesOptions) Instances { return Instances{o: o} }
 
 // Exists reports whether an instance or a successor has the name.
-func (i Instances) Exists(_ context.Context, name string) (bool, error) {
-	return i.o.Orchestrator.Exists(name) || i.o.Successors.Exists(name), nil
+func (i Instances) Exists(ctx context.Context, name string) (bool, error) {
+	return i.o.Orchestrator.Exists(name) || i.o.Successors.Find(ctx, name).State != "", nil
 }
 
 // Connect connects as the login's role, so access is governed by the grants that the instance copied from the primary
@@ -215,7 +215,7 @@ func (i Instances) Exists(_ context.Context, name string) (bool, error) {
 func (i Instances) Connect(
 	ctx context.Context, l engine.Login, name string, s session.Startup,
 ) (*session.Proxy, error) {
-	if i.o.Successors.Exists(name) {
+	if !i.o.Orchestrator.Exists(name) && i.o.Successors.Find(ctx, name).State != "" {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is a successor of the primary and does not accept connections through the agent", name).
 			WithHint("SELECT * FROM foreshadow.successors shows whether it is ready.")
 	}

@@ -22,6 +22,8 @@ import (
 // so the summary of an idle agent must stay the same. Other releases read it, so fields can only be added.
 type summary struct {
 	Version, Host, Port string
+	System              string    `json:",omitempty"` // the primary's system identifier
+	Rehearsed           time.Time `json:",omitzero"`
 	Sources             []sourceSummary
 	Instances           []instanceSummary `json:",omitempty"`
 	Successors          []string          `json:",omitempty"`
@@ -57,6 +59,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		s.Host, _, _ = net.SplitHostPort(v.o.Settings.Server.Listen)
 		_, s.Port, _ = net.SplitHostPort(addr)
 	}
+	s.System, s.Rehearsed = v.o.Databases.SystemID(), v.rehearsedHere()
 	all := v.o.Databases.List()
 	for _, d := range all {
 		one, capture := summarizeFindings(d.Predictor.Findings(), max(1, maxFleetFindings/len(all))), d.Ingest.Status()

@@ -19,7 +19,6 @@ import (
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
-	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -97,7 +96,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"policies":             private(v.o.Policies.Status, func(s policy.Status) string { return s.Source }, policyLine),
 		"policy_runs":          private(v.o.Policies.Runs, func(r policy.Run) string { return r.Source }, runLine),
 		"notices":              private(v.o.Notices.List, func(n notice.Delivery) string { return n.Source }, noticeLine),
-		"successors":           lines(v.o.Successors.List, successorLine),
+		"successors":           v.successors,
 	}
 }
 
@@ -301,10 +300,6 @@ func (v Views) ownInstances(d *database.Database) map[string]bool {
 		own[i.Name] = i.Source == d.Name
 	}
 	return own
-}
-
-func successorLine(s successor.Status) []any {
-	return []any{s.Name, s.State, s.Item, s.OK, nullIfZero(s.Found), nullIfZero(s.Needed), timeOrNull(s.CheckedAt)}
 }
 
 // metricRows is the view foreshadow.metrics.

@@ -51,6 +51,9 @@ func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error)
 	case state.DropSnapshot:
 		return "dropped", e.o.Snapshots.Drop(ctx, r)
 	case state.InitializeModel, state.AlterModel, state.ActivateInstances:
+		if name := r.Args[state.ArgFormer]; name != "" {
+			return "dropped", e.dropFormer(ctx, name)
+		}
 		return "in force", nil // followModel applies the replicated state
 	default:
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot carry out %s", r.Kind)

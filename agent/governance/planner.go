@@ -18,8 +18,6 @@ import (
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/agent/predict"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -59,7 +57,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
-		plan, err = p.create(ctx, in, st)
+		plan, err = p.create(ctx, &q, in, st)
 	case ast.TestRelease:
 		q.Kind, q.Target.Name = state.CreateInstance, releaseName()
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
@@ -68,8 +66,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		q.Kind, q.Target.Name, q.Args = state.AlterInstance, st.Name, st.Params.Map()
 		plan, err = q.Args, p.o.Instances.CheckAlter(st.Name, q.Args)
 	case ast.DropInstance:
-		q.Kind, q.Target.Name = state.DropInstance, st.Name
-		plan = map[string]any{"drop": st.Name, "size_bytes": p.size(st.Name)}
+		plan, err = p.drop(ctx, &q, st.Name)
 	case ast.InitializeModel:
 		q.Kind = state.InitializeModel
 		plan, err = p.model(&q, st.Params)
@@ -126,12 +123,10 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 }
 
 // create plans an instance or a successor.
-func (p Planner) create(ctx context.Context, in engine.Intent, st ast.CreateInstance) (buildPlan, error) {
+func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreateInstance) (buildPlan, error) {
 	params := st.Params.Map()
 	if strings.EqualFold(params["role"], "successor") {
-		c, err := p.o.Successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
-			Params: params})
-		return successorPlan{c}, err
+		return p.successor(ctx, q, in, params)
 	}
 	c, err := p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: params,
 		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
@@ -181,16 +176,6 @@ func (p Planner) size(name string) int64 {
 		}
 	}
 	return 0
-}
-
-// switchOver plans a switchover. The old primary becomes a standby of the successor.
-func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
-	q.Kind, q.Target.Name = state.SwitchOver, st.Name
-	plan, err := p.o.Successors.Switcher.Plan(ctx, st.Name, st.Params.Map())
-	if q.Args = map[string]string{state.ArgStandby: p.o.Successors.StandbyName(st.Name)}; plan.Manager != "" {
-		q.Args = map[string]string{state.ArgManager: plan.Manager}
-	}
-	return plan, err
 }
 
 // grantTest plans GRANT TEST and REVOKE TEST. The instance need not exist, because a policy may build it later.

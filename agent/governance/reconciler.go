@@ -224,20 +224,27 @@ func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 func (d Reconciler) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
 	busy := map[string]bool{}
 	for _, r := range d.o.Cluster.Local.Recent() {
-		if r.Phase == state.Executing || r.Phase == state.Approved {
+		if r.Phase.Claimed() || r.Phase == state.Approved {
 			busy[r.Target.Name] = true
 		}
 	}
+	for _, s := range d.o.Successors.List() {
+		busy[s.Name] = busy[s.Name] || s.State != successor.Primary
+	}
 	now := map[string]bool{}
 	for _, i := range d.o.Cluster.Local.Instances() {
-		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Exists(i.Name) || d.o.Successors.Exists(i.Name) || busy[i.Name] {
+		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Exists(i.Name) || busy[i.Name] {
 			continue
 		}
 		if !before[i.Name] {
 			now[i.Name] = true
 			continue
 		}
-		if err := d.o.Cluster.EndInstance(ctx, i.Name, "its lifetime was over or its data was lost"); err != nil {
+		reason := "its lifetime was over or its data was lost"
+		if d.o.Successors.Exists(i.Name) { // promoted in a switchover that another agent executed
+			reason = "it has become the primary"
+		}
+		if err := d.o.Cluster.EndInstance(ctx, i.Name, reason); err != nil {
 			d.o.Log.Warn("could not record the end of an instance; retrying", "instance", i.Name, "error", err)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster/pace"
@@ -25,6 +27,9 @@ type Service struct {
 	*successor.Keeper
 	Switcher *switchover.Switcher
 	log      *slog.Logger
+	logged   time.Time // the last error of recovered
+	cluster  switchover.Cluster
+	partners func() []Partner // nil before Join
 }
 
 // Open opens the successors, and completes or rolls back an interrupted switchover.
@@ -35,6 +40,8 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	}
 	s := &Service{Keeper: keeper, log: o.Switcher.Log}
 	o.Switcher.Standby, o.Switcher.Ready, o.Switcher.Follow = s.standby, s.items, s.Adopt
+	o.Switcher.Locate = func(ctx context.Context, name string) string { return s.Find(ctx, name).Agent }
+	o.Switcher.Tell = o.Keeper.Tell
 	if s.Switcher, err = switchover.New(o.Switcher); err != nil {
 		return nil, errors.Join(err, keeper.Close())
 	}
@@ -42,8 +49,8 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	return s, nil
 }
 
-// retryInterval is the pause between attempts to recover from an interrupted switchover.
-const retryInterval = 5 * time.Second
+// retryInterval is the pause between attempts to end an unfinished switchover.
+const retryInterval = time.Second
 
 func (s *Service) standby(name string) (switchover.Standby, error) {
 	server, err := s.Server(name)
@@ -73,20 +80,25 @@ func (s *Service) StandbyName(name string) string {
 	return name + "_previous"
 }
 
-// Run maintains the successors, once any interrupted switchover is resolved.
+// Run maintains the successors, once any interrupted switchover is resolved. It also ends switchovers that wait for
+// another agent.
 func (s *Service) Run(ctx context.Context) error {
-	for !s.recovered(ctx) {
-		if !pace.Sleep(ctx, retryInterval) {
-			return nil
+	var keeper errgroup.Group
+	started := false
+	for range pace.Every(ctx, retryInterval) {
+		if (!s.Switcher.Unfinished() || s.recovered(ctx)) && !started {
+			started = true
+			keeper.Go(func() error { return s.Keeper.Run(ctx) })
 		}
 	}
-	return s.Keeper.Run(ctx)
+	return keeper.Wait()
 }
 
-// recovered finishes or rolls back an interrupted switchover, and reports whether that succeeded.
+// recovered finishes or rolls back an unfinished switchover, and reports whether that succeeded.
 func (s *Service) recovered(ctx context.Context) bool {
 	err := s.Switcher.Recover(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, switchover.ErrPending) && time.Since(s.logged) > 5*time.Second {
+		s.logged = time.Now()
 		s.log.Error("could not yet finish or roll back an interrupted switchover", "error", err)
 	}
 	return err == nil

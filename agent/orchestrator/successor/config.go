@@ -14,6 +14,15 @@ type Request struct {
 	Horizon time.Duration     // from now; 0 plans for today's size
 	Params  map[string]string // the WITH list
 	Now     time.Time         // zero means the current time
+
+	// Growth is set by the primary's agent when it asks another agent for the plan, because it has the forecasts.
+	Growth *Growth
+}
+
+// Growth is what the forecasts expect until the horizon.
+type Growth struct {
+	Bytes       int64
+	Connections bool // max_connections will be reached
 }
 
 // Config is the plan of a successor, which is approved and then built. It is hashed, so its JSON is canonical: fixed

@@ -12,15 +12,13 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
-	"foreshadow/forecast"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
 
 // planMachine plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
-func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w requestParams,
-	then []forecast.PredictedState) error {
+func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w requestParams, g *Growth) error {
 	memory, _, err := machine.Memory("/")
 	if err != nil {
 		return err
@@ -30,7 +28,7 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 	m.CPU, m.Memory = cmp.Or(w.cpu, runtime.GOMAXPROCS(0)), cmp.Or(w.memory, memory.Total)
 	growth := float64(c.Size.AtHorizon) / float64(max(c.Size.Now, 1))
 	buffers := max(p.sharedBuffers, min(int64(growth*float64(p.sharedBuffers)), m.Memory/4))
-	if w.memory != 0 {
+	if w.memory != 0 || w.remote { // another host is not shared with the primary
 		buffers = max(p.sharedBuffers, m.Memory/4)
 	}
 	if buffers > memory.Available() {
@@ -45,17 +43,14 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 	m.Settings["shared_buffers"] = units.Megabytes(buffers)
 	m.Settings["effective_cache_size"] = units.Megabytes(max(p.expectedCache, m.Memory/4*3))
 	connections, _ := strconv.Atoi(m.Settings["max_connections"])
-	for _, s := range then {
-		for _, l := range s.RiskAssessment.Limits {
-			if l.Kind == "connections" && !l.P50.IsZero() && !l.P50.After(c.Horizon) {
-				w.connections = max(w.connections, connections+connections/2)
-			}
-		}
+	if g.Connections {
+		w.connections = max(w.connections, connections+connections/2)
 	}
 	m.Settings["max_connections"] = strconv.Itoa(max(connections, w.connections))
-	if w.cpu != 0 {
-		m.Settings["max_worker_processes"] = larger(strconv.Itoa(w.cpu), m.Settings["max_worker_processes"])
-		m.Settings["max_parallel_workers"] = strconv.Itoa(w.cpu)
+	const defaultWorkers = 8
+	if w.cpu != 0 || w.remote && m.CPU > defaultWorkers {
+		m.Settings["max_worker_processes"] = larger(strconv.Itoa(m.CPU), m.Settings["max_worker_processes"])
+		m.Settings["max_parallel_workers"] = strconv.Itoa(m.CPU)
 	}
 	pl.note(c, p, conn.Config().Database)
 	return pl.checkHugePages(ctx, p, m.Settings["shared_buffers"])

@@ -3,6 +3,7 @@ package successor
 import (
 	"cmp"
 	"context"
+	"net"
 	"regexp"
 	"strings"
 	"syscall"
@@ -25,6 +26,13 @@ type requestParams struct {
 	memory           int64
 	cpu, connections int
 	quantile         float64
+	remote           bool // the primary is on another agent's host
+}
+
+func readParams(r Request) (requestParams, error) {
+	w := requestParams{quantile: 0.9, remote: r.Growth != nil}
+	err := parameters.Read(&w, "successor", r.Params)
+	return w, err
 }
 
 // parameters lists the parameters of CREATE PREDICTIVE INSTANCE with role = successor, in the order shown in hints.
@@ -35,6 +43,7 @@ var parameters = parameter.List[requestParams]{
 		}
 		return parameter.Invalid("role", v, "The only valid value is successor.")
 	}},
+	{Name: "agent", Read: func(*requestParams, string) error { return nil }}, // selects the keeper
 	{Name: "memory", Read: func(w *requestParams, v string) error {
 		return parameter.Size(v, "memory", "64MB", "32GB", &w.memory)
 	}},
@@ -54,8 +63,8 @@ type planner struct {
 
 // Plan returns the plan for a request, or an error with a hint if it cannot be built. It has no side effects.
 func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
-	w := requestParams{quantile: 0.9}
-	if err := parameters.Read(&w, "successor", r.Params); err != nil {
+	w, err := readParams(r)
+	if err != nil {
 		return Config{}, err
 	}
 	if err := k.checkName(r.Name); err != nil {
@@ -74,6 +83,10 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 		return c, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+	if w.remote && !k.config.reachable(conn) {
+		return c, sqlerr.New(sqlerr.ObjectNotInState, "other hosts cannot reach a successor at %s", k.opts.Listen).
+			WithHint("On the successor's agent, set successor.listen to the address at which clients will reach the new primary.")
+	}
 	p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot)
 	if err == nil {
 		err = p.validate(k.source.role, c.Burden.Slot)
@@ -89,11 +102,47 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if err := pl.checkFiles(ctx, conn, p, &c); err != nil {
 		return c, err
 	}
-	states, err := pl.size(ctx, &c, p, w)
-	if err != nil {
+	if r.Growth == nil {
+		if r.Growth, err = k.Growth(ctx, r); err != nil {
+			return c, err
+		}
+	}
+	if err := pl.size(&c, p, w, r.Growth); err != nil {
 		return c, err
 	}
-	return c, pl.planMachine(ctx, conn, &c, p, w, states)
+	return c, pl.planMachine(ctx, conn, &c, p, w, r.Growth)
+}
+
+// reachable reports whether the listen address names this host for the primary's host, to which conn leads.
+func (cf *configurer) reachable(conn *pgx.Conn) bool {
+	ip := net.ParseIP(cf.host)
+	if cf.host == "localhost" || ip.IsLoopback() {
+		primary, tcp := conn.PgConn().Conn().RemoteAddr().(*net.TCPAddr)
+		return !tcp || primary.IP.IsLoopback()
+	}
+	return cf.host != "*" && !ip.IsUnspecified()
+}
+
+// Growth evaluates this agent's forecasts at a request's horizon.
+func (k *Keeper) Growth(ctx context.Context, r Request) (*Growth, error) {
+	w, err := readParams(r)
+	if err != nil || r.Horizon < time.Second || k.opts.Predicted == nil {
+		return &Growth{}, err
+	}
+	now := cmp.Or(r.Now, k.opts.Now()).UTC().Truncate(time.Second)
+	horizon := now.Add(r.Horizon.Truncate(time.Second))
+	today, err := k.opts.Predicted(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	then, err := k.opts.Predicted(ctx, horizon)
+	g := &Growth{Bytes: max(0, volume(then, w.quantile)-volume(today, w.quantile))}
+	for _, s := range then {
+		for _, l := range s.RiskAssessment.Limits {
+			g.Connections = g.Connections || l.Kind == "connections" && !l.P50.IsZero() && !l.P50.After(horizon)
+		}
+	}
+	return g, err
 }
 
 var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,49}$`)
@@ -133,6 +182,7 @@ func (pl planner) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *
 		if err == nil && logins {
 			err = refuseIncludes(path, text)
 		} else if !outside { // the base backup contains it
+			c.Notes = append(c.Notes, "Later changes of "+path+" are not copied. "+sqlerr.From(err).Hint)
 			err = nil
 		}
 		if err != nil {
@@ -142,33 +192,23 @@ func (pl planner) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *
 	return pl.checkHost(ctx, conn, p, settings, c)
 }
 
-func (pl planner) size(ctx context.Context, c *Config, p primary, w requestParams) (then []forecast.PredictedState, err error) {
-	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
-	if c.Horizon.After(c.PlannedAt) && pl.opts.Predicted != nil {
-		today, err := pl.opts.Predicted(ctx, c.PlannedAt)
-		if err == nil {
-			then, err = pl.opts.Predicted(ctx, c.Horizon)
-		}
-		if err != nil {
-			return nil, err
-		}
-		c.Size.AtHorizon += max(0, volume(then, w.quantile)-volume(today, w.quantile))
-	}
+func (pl planner) size(c *Config, p primary, w requestParams, g *Growth) (err error) {
+	c.Size = Size{Now: p.size, AtHorizon: p.size + g.Bytes, Quantile: w.quantile}
 	c.Size.Needed = c.Size.AtHorizon + c.Size.AtHorizon/10 + p.maxWAL + diskReserve
 	if p.local && sameDisk(pl.opts.Dir, p.dataDir) {
 		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
 		c.Notes = append(c.Notes, "It is on the primary's disk, which must hold both servers.")
 	}
 	if c.Size.Free, _, err = machine.Disk(pl.opts.Dir); err != nil {
-		return nil, err
+		return err
 	}
 	if c.Size.Needed > c.Size.Free {
-		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
+		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
 			WithDetail("The successor needs %s by its horizon; %s are free in %s.", units.Size(c.Size.Needed),
 				units.Size(c.Size.Free), pl.opts.Dir).
 			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
-	return then, nil
+	return nil
 }
 
 func volume(states []forecast.PredictedState, q float64) int64 {

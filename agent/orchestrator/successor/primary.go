@@ -43,9 +43,10 @@ type primary struct {
 
 // source is the agent's access to the primary. It is immutable.
 type source struct {
-	dsn  string // with the password
-	role string // the agent's role
-	log  *slog.Logger
+	dsn      string // with the password
+	role     string // the agent's role
+	database string
+	log      *slog.Logger
 }
 
 func (src source) connect(ctx context.Context) (*pgx.Conn, error) {

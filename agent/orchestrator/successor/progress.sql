@@ -1,5 +1,8 @@
 -- Returns the progress of the base backup and the WAL retained for it. Byte counts are 0 while they are unknown.
-SELECT coalesce(b.phase, ''), coalesce(b.backup_streamed, 0)::int8, coalesce(b.backup_total, 0)::int8,
+SELECT CASE b.phase WHEN 'waiting for checkpoint to finish'
+    THEN 'waiting for a spread checkpoint on the primary, which can take minutes; CHECKPOINT there ends the wait'
+    ELSE coalesce(b.phase, '') END,
+  coalesce(b.backup_streamed, 0)::int8, coalesce(b.backup_total, 0)::int8,
   coalesce(pg_current_wal_lsn() - s.restart_lsn, 0)::int8
 FROM (SELECT $1::text AS slot) x
 LEFT JOIN pg_replication_slots s ON s.slot_name = x.slot

@@ -99,11 +99,11 @@ type Follower struct {
 // Adopt registers a former primary as a successor, so that the user can switch back. It is idempotent. The server stays
 // under the user's control: the agent does not start, reconfigure or rebuild it, and only updates its password file.
 func (k *Keeper) Adopt(f Follower) error {
-	of, err := k.registry.lookup(f.Of)
-	if err != nil {
-		return err
+	of, here := k.registry.current(f.Of)
+	if !here { // another agent has the new primary
+		of.Config = Config{Role: "successor", Source: k.source.database, Burden: PrimaryLimits{WALKeep: k.opts.WALKeep}}
 	}
-	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: machine.BootID(),
+	r := record{State: Streaming, Config: of.Config, Built: true, Whole: true, Follower: &f, Boot: machine.BootID(),
 		CreatedAt: k.opts.Now().UTC().Truncate(time.Second)}
 	r.Config.Name = f.Of + "_previous"
 	for _, s := range k.registry.all() {

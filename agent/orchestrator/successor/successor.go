@@ -126,7 +126,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return err
 	}
-	k.opts, k.source = o, source{dsn: o.DSN, role: cfg.User, log: o.Log}
+	k.opts, k.source = o, source{dsn: o.DSN, role: cfg.User, database: cmp.Or(cfg.Database, cfg.User), log: o.Log}
 	k.config.source, k.config.agentUser, k.config.serverUser = k.source, me.Username, o.OSUser
 	k.opts.Dir, err = resolve(o.Dir)
 	return err

@@ -76,6 +76,13 @@ func (c *Client) Apply(ctx context.Context, r Resource, name string, o any) erro
 	return c.do(ctx, http.MethodPatch, r.path(name), query, o, nil)
 }
 
+// PatchStatus applies a JSON merge patch to an object's status. If the patch names a resource version, it must match.
+func (c *Client) PatchStatus(ctx context.Context, r Resource, name string, patch Object) error {
+	return c.do(ctx, http.MethodPatch, r.path(name)+"/status", nil, mergePatch(patch), nil)
+}
+
+type mergePatch Object
+
 // Get reads an object.
 func (c *Client) Get(ctx context.Context, r Resource, name string, into any) error {
 	return c.do(ctx, http.MethodGet, r.path(name), nil, nil, into)
@@ -167,7 +174,9 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
+	if _, merge := body.(mergePatch); merge {
+		r.Header.Set("Content-Type", "application/merge-patch+json")
+	} else if method == http.MethodPatch {
 		r.Header.Set("Content-Type", "application/apply-patch+yaml") // JSON is valid YAML
 	}
 	if c.token != nil {

@@ -42,6 +42,9 @@ func (p oldPrimary) claim() error {
 // claimed reports whether this switchover holds the claim. An error means that the data directory is currently
 // unavailable.
 func (p oldPrimary) claimed() (bool, error) {
+	if p.j.Incoming {
+		return false, nil
+	}
 	if _, err := p.ReadFile("PG_VERSION"); err != nil {
 		return false, err
 	}

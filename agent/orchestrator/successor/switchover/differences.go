@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -24,34 +23,24 @@ var comparedSQL string
 
 // noteDifferences adds notes on clients that cannot reach the new primary and on settings that differ. A former
 // primary, the target of a switch back, has kept its own configuration files.
-func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *primary, standby Standby, p *Plan) error {
-	own, err := connect(ctx, standby.DSN(s.database()))
-	if err != nil { // the checklist already reports that
+func (p *Plan) noteDifferences(ctx context.Context, conn *pgx.Conn, old *primary, d *Description) error {
+	if d.Settings == nil {
 		return nil
 	}
-	defer own.Close(context.WithoutCancel(ctx))
-	var listen string
-	if err := own.QueryRow(ctx, "SELECT current_setting('listen_addresses')").Scan(&listen); err != nil {
-		return err
-	}
-	if !p.TakeAddress && remote(old.Listen) && !remote(listen) {
+	if !p.TakeAddress && remote(old.Listen) && !remote(d.Listen) {
 		p.Notes = append(p.Notes, fmt.Sprintf("the new primary listens on this host only, and the old one on %s: set successor.listen "+
 			"to an address that clients reach, or use WITH (address = take)", old.Listen))
 	}
-	if err := p.noteSettings(ctx, conn, own); err != nil {
+	if err := p.noteSettings(ctx, conn, d.Settings); err != nil {
 		return err
 	}
 	control, err := old.control()
 	if err != nil {
 		return err
 	}
-	before, oldErr := hbaLines(ctx, conn, control)
-	after, newErr := hbaLines(ctx, own, standby.Control())
-	if err := cmp.Or(oldErr, newErr); err != nil {
-		return err
-	}
-	p.noteLogins(before, after)
-	return nil
+	before, err := hbaLines(ctx, conn, control)
+	p.noteLogins(before, d.Logins)
+	return err
 }
 
 func (p *Plan) noteLogins(before, after []string) {
@@ -68,10 +57,9 @@ func (p *Plan) noteLogins(before, after []string) {
 }
 
 // noteSettings reports the settings that will differ. It omits their values, because a command may contain a password.
-func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error {
-	old, oldErr := catalog.Map[string, string](ctx, before, comparedSQL)
-	now, newErr := catalog.Map[string, string](ctx, after, comparedSQL)
-	if err := cmp.Or(oldErr, newErr); err != nil {
+func (p *Plan) noteSettings(ctx context.Context, conn *pgx.Conn, now map[string]string) error {
+	old, err := catalog.Map[string, string](ctx, conn, comparedSQL)
+	if err != nil {
 		return err
 	}
 	var differ []string

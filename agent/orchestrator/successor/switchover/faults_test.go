@@ -57,6 +57,7 @@ func beAgent(text string) {
 	if err != nil {
 		panic(err)
 	}
+	s.unready = time.Minute
 	s.at = func(step string) {
 		if step == o.Step {
 			fmt.Println("reached")

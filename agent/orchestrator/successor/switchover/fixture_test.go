@@ -74,6 +74,7 @@ func (p *pair) again() {
 	if p.switcher, err = New(p.options); err != nil {
 		p.t.Fatal(err)
 	}
+	p.switcher.unready = time.Minute // the test machine may be overloaded
 }
 
 func name(server *pgtest.Detached) string { return filepath.Base(filepath.Dir(server.Dir())) }

@@ -16,27 +16,49 @@ import (
 // journal holds everything needed to finish a switchover after a crash. Each entry is written before the action that it
 // announces.
 type journal struct {
-	Request   uint64  `json:"request"`
-	Claim     string  `json:"claim"` // content of claimFile
-	Plan      Plan    `json:"plan"`
-	Old       primary `json:"old"`
-	Promoting bool    `json:"promoting"` // once set, recovery goes forward; before, it rolls back
-	Ended     bool    `json:"ended"`
-	Failed    string  `json:"failed,omitempty"` // reason for the rollback
-	Receipt   string  `json:"receipt,omitempty"`
+	Request   uint64    `json:"request"`
+	Hash      string    `json:"hash,omitempty"` // of the request
+	Claim     string    `json:"claim"`          // content of claimFile
+	Plan      Plan      `json:"plan"`
+	Old       primary   `json:"old"`
+	Promoting bool      `json:"promoting"` // the old primary is fenced, and the successor has all its WAL
+	Ended     bool      `json:"ended"`
+	Failed    string    `json:"failed,omitempty"` // reason for the rollback
+	Receipt   string    `json:"receipt,omitempty"`
+	Before    string    `json:"before"` // the successor's postgresql.auto.conf
+	After     string    `json:"after"`  // the same file after the promotion
+	Opened    time.Time `json:"opened"` // when the new primary began to accept writes
 
-	Before   string               `json:"before"`   // the successor's postgresql.auto.conf
-	After    string               `json:"after"`    // the same file after the promotion
-	Slots    []Slot               `json:"slots"`    // capture slots, possibly unknown after a restart; nil in old journals
-	Standbys []string             `json:"standbys"` // slots of the old primary's other standbys
-	Mark     history.LSN          `json:"mark"`     // the old primary's flush LSN shortly before it stopped
-	Last     postgres.ControlFile `json:"last"`     // the old primary's control file after it stopped
-	Stopped  time.Time            `json:"stopped"`  // when the stop began
-	Opened   time.Time            `json:"opened"`   // when the new primary began to accept writes
-	Handed   bool                 `json:"handed"`   // the new slots exist, and clients may have written since
+	// Between two hosts, each agent has a journal. These fields are set in that of the successor's agent.
+	Incoming bool      `json:"incoming,omitempty"`
+	From     string    `json:"from,omitempty"` // the primary's agent
+	Accepted time.Time `json:"accepted,omitzero"`
 
-	Handovers map[string]capture.Handover `json:"handovers,omitempty"` // by slot
+	oldSide
+	newSide
 }
+
+// oldSide is what the old primary's side determines and the successor's side needs.
+type oldSide struct {
+	Host       string               `json:"host,omitempty"` // the successor's address; missing in old journals
+	Port       int                  `json:"port,omitempty"`
+	Slots      []Slot               `json:"slots"`                 // capture slots, possibly unknown after a restart; nil in old journals
+	Standbys   []string             `json:"standbys"`              // slots of the old primary's other standbys
+	Mark       history.LSN          `json:"mark"`                  // the old primary's flush LSN shortly before it stopped
+	Last       postgres.ControlFile `json:"last"`                  // the old primary's control file after it stopped
+	LastCommit history.LSN          `json:"last_commit,omitempty"` // 0 if it is unknown
+	Stopped    time.Time            `json:"stopped"`               // when the stop began
+}
+
+// newSide is what the successor's side determines and the old primary's side needs.
+type newSide struct {
+	Handed    bool                        `json:"handed"`              // the new slots exist, and clients may have written since
+	Handovers map[string]capture.Handover `json:"handovers,omitempty"` // by slot
+	Minimums  map[string]string           `json:"minimums,omitempty"`  // the settings that its standbys need
+}
+
+// coordinates reports whether this agent has the old primary, and another agent has the successor.
+func (j *journal) coordinates() bool { return j.Plan.Agent != "" && !j.Incoming }
 
 const journalFile = "switchover.json"
 

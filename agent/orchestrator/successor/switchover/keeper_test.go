@@ -81,6 +81,7 @@ func TestKeeper(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.unready = time.Minute // the test machine may be overloaded
 	for i, name := range []string{"next", "next_previous", "next", "next_previous"} {
 		t.Log(s.o.Ready(name))
 		p.until("the successor is ready", func() bool {

@@ -12,19 +12,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-const patroniName = "Patroni"
-
 // managers lists the cluster managers that would revert a switchover made without them. file is a file that the manager
 // keeps, relative to the data directory. way is a hint on how to switch over with the manager.
 var managers = []struct{ name, file, way string }{
-	{"CloudNativePG", "", "Switch with it: kubectl cnpg promote CLUSTER INSTANCE."},
+	{"CloudNativePG", "", "Set successor.cloudnativepg to the name of its cluster, or use kubectl cnpg promote CLUSTER INSTANCE."},
 	{"Crunchy Postgres for Kubernetes", "", "Switch with it: set spec.patroni.switchover of the PostgresCluster and trigger " +
 		"it with its annotation trigger-switchover."},
 	{"the Zalando operator", "", "Switch with it: patronictl switchover, in one of its pods."},
 	{"pg_auto_failover", "postgresql-auto-failover.conf", "Switch with it: pg_autoctl perform switchover."},
 	{"repmgr", "", "Switch with it: repmgr standby switchover, on the standby."},
 	{"Stolon", "../dbstate", "Switch with it: stolonctl failkeeper KEEPER, with the name of the primary's keeper."},
-	{patroniName, "patroni.dynamic.json", "Set successor.patroni to the URL of its REST API, or use patronictl switchover."},
+	{"Patroni", "patroni.dynamic.json", "Set successor.patroni to the URL of its REST API, or use patronictl switchover."},
 }
 
 //go:embed managers.sql

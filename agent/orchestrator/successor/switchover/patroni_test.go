@@ -149,16 +149,16 @@ func TestPatroniTLS(t *testing.T) {
 	ca := file(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	s := &Switcher{o: Options{DSN: "host=" + t.TempDir(), Patroni: server.URL, Limit: stepTimeout}}
 	for _, s.o.PatroniTLS = range []TLSFiles{{}, {CA: ca}, {Cert: cert, Key: key}, {CA: key}} {
-		if _, err := s.planPatroni(t.Context(), "pg2"); err == nil {
+		if _, err := s.planManaged(t.Context(), "pg2"); err == nil {
 			t.Errorf("connected with %+v", s.o.PatroniTLS)
 		}
 	}
 	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
-	plan, err := s.planPatroni(t.Context(), "pg2")
-	if err != nil || plan.Checked[0].OK {
+	plan, err := s.planManaged(t.Context(), "pg2")
+	if sqlerr.Code(err) != sqlerr.ObjectNotInState || len(plan.Checked) == 0 || plan.Checked[0].OK {
 		t.Fatalf("plan for a replica that does not stream: %+v, %v", plan, err)
 	}
-	if _, err := s.executePatroni(t.Context(), plan); err == nil || !strings.Contains(err.Error(), "is not ready") {
+	if _, err := s.executeManaged(t.Context(), plan); err == nil || !strings.Contains(err.Error(), "is not ready") {
 		t.Errorf("switch to a replica that does not stream: %v", err)
 	}
 }

@@ -27,6 +27,7 @@ import (
 type Plan struct {
 	Name     string   `json:"switch_over_to"`
 	Manager  string   `json:"manager,omitempty"` // the cluster manager that performs it, if any
+	Agent    string   `json:"agent,omitempty"`   // the successor's agent, if it is not the primary's
 	SystemID string   `json:"system_id,omitempty"`
 	Timeline int32    `json:"timeline,omitempty"`
 	From     string   `json:"from"` // the primary's current address
@@ -78,17 +79,25 @@ var checkSQL string
 //go:embed notes.sql
 var notesSQL string
 
-// Plan returns the plan for SWITCH OVER TO name, or an error if it cannot be carried out. A successor that is not yet
-// ready is not an error, because readiness is checked again before the switchover begins.
+// Plan returns the plan for SWITCH OVER TO name, or an error if it cannot be carried out or the successor is not ready.
+// A failed check of the primary is only listed, because all checks are repeated before the switchover begins.
 func (s *Switcher) Plan(ctx context.Context, name string, params map[string]string) (Plan, error) {
-	r := request{take: s.o.Clients == "", limit: s.o.Limit}
+	p := Plan{Name: name}
+	if s.o.Locate != nil {
+		p.Agent = s.o.Locate(ctx, name)
+	}
+	r := request{take: s.o.Clients == "" && p.Agent == "", limit: s.o.Limit}
 	if err := parameters.Read(&r, "switch", params); err != nil {
 		return Plan{}, err
 	}
-	if s.o.Patroni != "" {
-		return s.planPatroni(ctx, name)
+	if s.manager() != nil {
+		return s.planManaged(ctx, name)
 	}
-	standby, err := s.o.Standby(name)
+	if r.take && p.Agent != "" {
+		return Plan{}, sqlerr.New(sqlerr.FeatureNotSupported, "a successor on another host cannot take the primary's address").
+			WithHint("Omit the parameter. To move a virtual IP address or a DNS name, set successor.clients.")
+	}
+	d, err := s.describe(ctx, &p)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -112,51 +121,45 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 			WithHint("Write port, listen_addresses and unix_socket_directories into postgresql.conf and restart it, " +
 				"or use WITH (address = keep).")
 	}
-	p := Plan{Name: name, TakeAddress: r.take, Limit: r.limit.String()}
-	if err := p.identify(ctx, &old, standby); err != nil {
+	if err := cmp.Or(p.identify(ctx, &old, &d), refuseUnready(name, d.Ready)); err != nil {
 		return p, err
 	}
-	p.From = formatAddress(old.address())
-	if p.To = formatAddress(standby.Address()); r.take {
+	p.TakeAddress, p.Limit, p.From = r.take, r.limit.String(), formatAddress(old.address())
+	if p.To = formatAddress(d.Host, d.Port); r.take {
 		p.To = p.From
 	}
 	p.Clients = s.describeClientRouting(r.take)
-	if p.Checked, err = s.check(ctx, conn, name, standby.Slot()); err != nil {
+	if p.Checked, err = s.check(ctx, conn, &d); err != nil {
 		return p, err
 	}
-	p.Notes, err = catalog.Values[string](ctx, conn, notesSQL, s.slotNames(), standby.Slot(), r.take)
-	if err == nil {
-		err = s.noteUnlogged(ctx, conn, &p)
+	_, slots := s.captureSlots(&d)
+	if p.Notes, err = catalog.Values[string](ctx, conn, notesSQL, slots, d.Slot, r.take); err != nil {
+		return p, err
 	}
-	if unit := unitOf(standby.Control().PID()); unit != "" {
-		p.Notes = append(p.Notes, unitNotes(unit, killMode(ctx, unit))...)
-	}
-	if !r.take && !s.dsnIncludes(standby) {
+	p.Notes = append(p.Notes, d.Notes...)
+	if !r.take && !s.dsnIncludes(d.Host, d.Port) {
 		p.Notes = append(p.Notes, fmt.Sprintf("source.dsn does not name %s: capture resumes only when its address points to that server",
 			p.To))
 	}
-	if err == nil {
-		err = s.noteDifferences(ctx, conn, &old, standby, &p)
+	if p.Agent != "" && s.cluster.Voters() < 3 {
+		p.Notes = append(p.Notes, "fewer than three agents vote: if one of them fails during the switchover, there may be no "+
+			"primary until it returns")
 	}
-	return p, err
+	return p, cmp.Or(s.noteUnlogged(ctx, conn, &p), p.noteDifferences(ctx, conn, &old, &d))
 }
 
 // identify verifies from the control files that the standby belongs to this primary.
-func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) error {
+func (p *Plan) identify(ctx context.Context, old *primary, d *Description) error {
 	control, err := old.control()
 	if err != nil {
 		return err
 	}
-	a, oldErr := control.ControlFile(ctx)
-	b, newErr := standby.Control().ControlFile(ctx)
-	if err := cmp.Or(oldErr, newErr); err != nil {
-		return err
+	f, err := control.ControlFile(ctx)
+	if err == nil && f.SystemID != d.SystemID {
+		err = sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not a standby of this primary", p.Name)
 	}
-	if a.SystemID != b.SystemID || control.Dir() == standby.Control().Dir() {
-		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not a standby of this primary", p.Name)
-	}
-	p.SystemID, p.Timeline = a.SystemID, old.Timeline
-	return nil
+	p.SystemID, p.Timeline = f.SystemID, old.Timeline
+	return err
 }
 
 func (s *Switcher) describeClientRouting(take bool) string {
@@ -175,28 +178,31 @@ func (s *Switcher) describeClientRouting(take bool) string {
 	return strings.Join(ways, "; ")
 }
 
-func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, name, slot string) ([]Item, error) {
-	own, err := catalog.Rows[Item](ctx, conn, checkSQL, s.slotNames(), slot)
+func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, d *Description) ([]Item, error) {
+	_, slots := s.captureSlots(d)
+	own, err := catalog.Rows[Item](ctx, conn, checkSQL, slots, d.Slot)
 	if err != nil {
 		return nil, fmt.Errorf("check the primary: %w", err)
 	}
-	return append(s.o.Ready(name), own...), nil
+	return slices.Concat(d.Ready, own), nil
 }
 
-func (s *Switcher) slotNames() []string {
-	names := []string{}
-	for _, slot := range s.o.Slots() {
-		names = append(names, slot.Name)
+// captureSlots returns the capture slots of this agent and of the successor's. Either or both may capture the primary.
+func (s *Switcher) captureSlots(d *Description) (slots []Slot, names []string) {
+	names = []string{}
+	for _, slot := range slices.Concat(s.o.Slots(), d.Slots) {
+		if !slices.Contains(names, slot.Name) {
+			slots, names = append(slots, slot), append(names, slot.Name)
+		}
 	}
-	return names
+	return slots, names
 }
 
-func (s *Switcher) dsnIncludes(standby Standby) bool {
+func (s *Switcher) dsnIncludes(host string, port int) bool {
 	cfg, err := conninfo.Parse(s.o.DSN)
 	if err != nil {
 		return false
 	}
-	host, port := standby.Address()
 	return cfg.Host == host && int(cfg.Port) == port ||
 		slices.ContainsFunc(cfg.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host == host && int(f.Port) == port })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -76,10 +77,15 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.switcher.unready = 0
+	r := p.request(nil)
+	p.switcher.unready = time.Hour // applies only to the checks of the primary
 	p.switcher.o.Ready = func(string) []Item { return []Item{{Name: "caches", Found: "20 %", Needed: "80 %"}} }
-	if _, err := p.execute(); err == nil || !strings.Contains(err.Error(), "is not ready: caches: 20 %") {
-		t.Errorf("a successor that is not ready: %v", err)
+	_, planned := p.switcher.Plan(t.Context(), name(p.successor), nil)
+	_, executed := p.switcher.Execute(t.Context(), r)
+	for _, err := range []error{planned, executed} {
+		if err == nil || !strings.Contains(err.Error(), "is not ready: caches: 20 %") {
+			t.Errorf("a successor that is not ready: %v", err)
+		}
 	}
 }
 

@@ -108,7 +108,7 @@ func sameFile(a, b string) bool {
 func notHere(dir string) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "the agent cannot control the primary's server").
 		WithDetail("No local server was found in %q.", dir).
-		WithHint("Run the agent on the primary's host, as root or as the OS user that runs PostgreSQL.")
+		WithHint("Use an agent on the primary's host, which runs as root or as the OS user that runs PostgreSQL.")
 }
 
 // owner returns the OS user that owns a data directory and therefore runs its server.

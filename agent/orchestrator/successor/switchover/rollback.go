@@ -1,6 +1,7 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 		return fmt.Errorf("%w: inspect the old primary: %w", ErrUndecided, err)
 	}
 	restart := false
-	if ours {
+	if ours || w.j.Incoming {
 		promoted, unknown := w.promoted(trying)
 		if unknown != nil {
 			return unknown
@@ -35,20 +36,16 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 		if promoted {
 			return w.acceptExternalPromotion(trying)
 		}
-		if restart, err = w.restoreSuccessorSettings(trying); err == nil {
+		if restart, err = w.restoreSuccessorSettings(trying); err == nil && ours {
 			err = w.restartOld(trying)
 		}
 	}
 	if err != nil {
-		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.old.Dir(), "error", err)
+		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.j.Old.Dir, "error", err)
 		return fmt.Errorf("%w: start the old primary again: %w", ErrUndecided, err)
 	}
 	s.setNoPrimary(false)
-	reason := sqlerr.From(why)
-	text := "there was no switch, and the old primary goes on: " + oneLine(reason.Message)
-	if reason.Hint != "" {
-		text += ". " + oneLine(reason.Hint)
-	}
+	text := cmp.Or(w.j.Failed, failureText(why))
 	if err := w.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
 	}
@@ -65,12 +62,21 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 	return w.giveUp(text)
 }
 
+func failureText(why error) string {
+	reason := sqlerr.From(why)
+	text := "there was no switch, and the old primary goes on: " + oneLine(reason.Message)
+	if reason.Hint != "" {
+		text += ". " + oneLine(reason.Hint)
+	}
+	return text
+}
+
 // promoted reports whether the successor has been promoted, by the agent or manually, even if it has stopped since.
 // Once promotion may have begun, an unreadable control file yields ErrUndecided, because the successor may hold the
 // latest writes.
 func (w *attempt) promoted(ctx context.Context) (bool, error) {
 	if w.new == nil {
-		return false, nil
+		return w.j.coordinates() && !w.j.Stopped.IsZero() && isPrimary(ctx, w.dsn(w.s.database())), nil
 	}
 	f, err := w.new.Control().ControlFile(ctx)
 	if err != nil && w.j.Promoting {
@@ -81,20 +87,26 @@ func (w *attempt) promoted(ctx context.Context) (bool, error) {
 
 // acceptExternalPromotion ends a switchover during which the successor was promoted externally. The old primary is left
 // as it is, except that it must not start as a primary after a reboot.
-func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
-	c := w.new.Control()
-	now, err := c.ReadFile(autoConf)
-	if err == nil && string(now) == w.j.After+readOnlySettings {
-		err = errors.Join(c.WriteFile(autoConf, []byte(w.j.After)), c.Reload())
+func (w *attempt) acceptExternalPromotion(ctx context.Context) (err error) {
+	if w.new != nil {
+		var now []byte
+		if now, err = w.new.Control().ReadFile(autoConf); err == nil && string(now) == w.j.After+readOnlySettings {
+			err = w.letWrite()
+		}
+		err = errors.Join(err, w.new.MarkPromoted())
 	}
-	if !w.old.Running() {
+	if !w.j.Incoming && !w.old.Running() {
 		err = errors.Join(err, w.old.makeStandby())
 	}
-	if err = errors.Join(err, w.new.MarkPromoted()); err != nil {
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
+	return w.leave(ctx, "the successor was promoted externally, and the old primary is left as it is")
+}
+
+// leave ends a switchover in which a person has chosen the primary.
+func (w *attempt) leave(ctx context.Context, text string) error {
 	w.s.setNoPrimary(false)
-	text := "the successor was promoted externally, and the old primary is left as it is"
 	if err := w.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
 	}
@@ -106,8 +118,18 @@ func (w *attempt) giveUp(why string) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Promoting, j.Ended, j.Failed = false, true, why }); err != nil {
 		w.s.o.Log.Warn("could not record the end of a switchover", "error", err)
 	}
-	w.release()
+	w.end("has failed", why)
 	return w.j.failure()
+}
+
+// end cleans up after the journal records the end. Between two agents, the request ended with the decision, so a notice
+// reports the result.
+func (w *attempt) end(outcome, text string) {
+	w.release()
+	if w.j.coordinates() || w.s.advised != "" {
+		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("The switchover of request %d %s", w.j.Request, outcome), text)
+	}
+	w.s.advised = ""
 }
 
 // restoreSuccessorSettings restores the successor's settings. If it was to take the old primary's address, it is

@@ -7,11 +7,12 @@ import (
 	"regexp"
 	"strings"
 
-	"foreshadow/agent/shadow/capture"
-	"foreshadow/sql/history"
-
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/sql/history"
 )
 
 // handOver creates the slots on the new primary while clients cannot yet write: the capture slot of each database, and
@@ -77,14 +78,10 @@ func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[str
 	if next != w.j.Last.NextXID {
 		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots existed", w.j.Last.NextXID, next-1)
 	}
-	from, err := w.old.lastCommit(ctx)
-	if err != nil {
-		return nil, err
-	}
 	found := map[string]capture.Handover{}
 	for i, slot := range slots {
-		if at[i] != 0 {
-			found[slot.Name] = capture.Handover{SystemID: w.j.Last.SystemID, Timeline: timeline, From: from, To: at[i]}
+		if at[i] != 0 && w.j.LastCommit != 0 {
+			found[slot.Name] = capture.Handover{SystemID: w.j.Last.SystemID, Timeline: timeline, From: w.j.LastCommit, To: at[i]}
 		}
 	}
 	return found, nil
@@ -125,14 +122,14 @@ var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
 // lastCommit returns the start LSN of the old primary's last commit. It scans the WAL from shortly before the stop,
 // because a subscriber that seemed up to date may lack commits that were not yet flushed then.
-func (p oldPrimary) lastCommit(ctx context.Context) (history.LSN, error) {
+func (p oldPrimary) lastCommit(ctx context.Context, end postgres.ControlFile) (history.LSN, error) {
 	last := p.j.Mark - 1 // if no commit follows, having everything up to the mark suffices
-	if p.j.Mark >= p.j.Last.Checkpoint {
+	if p.j.Mark >= end.Checkpoint {
 		return last, nil
 	}
 	const header = 64 // pg_waldump needs the header of the final record
-	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", p.j.Last.Timeline),
-		"--start="+p.j.Mark.String(), "--end="+(p.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
+	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", end.Timeline),
+		"--start="+p.j.Mark.String(), "--end="+(end.Checkpoint+header).String(), "--rmgr=Transaction")
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
 	var out, messages strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &messages

@@ -25,30 +25,29 @@ func (w *attempt) begin(context.Context, *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
 	}
-	if err := w.old.claim(); err != nil {
-		return err
-	}
-	return w.new.Begin()
+	return w.old.claim()
 }
 
-// checkpoint flushes both servers in advance, to shorten the shutdown during which clients wait. If the role may not
-// run CHECKPOINT, the pause is longer.
+// checkpoint flushes a server in advance, to shorten the shutdown during which clients wait. If the role may not run
+// CHECKPOINT, the pause is longer.
 func (w *attempt) checkpoint(ctx context.Context, conn *pgx.Conn) error {
-	successor, err := w.connectNew(ctx, w.s.database())
+	if _, err := conn.Exec(ctx, "CHECKPOINT"); err != nil {
+		if ctx.Err() != nil || conn.IsClosed() {
+			return fmt.Errorf("write a checkpoint: %w", err)
+		}
+		w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
+			"error", err)
+	}
+	return nil
+}
+
+func (w *attempt) checkpointNew(ctx context.Context) error {
+	conn, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
 		return err
 	}
-	defer successor.Close(context.WithoutCancel(ctx))
-	for _, server := range []*pgx.Conn{conn, successor} {
-		if _, err := server.Exec(ctx, "CHECKPOINT"); err != nil {
-			if ctx.Err() != nil || server.IsClosed() {
-				return fmt.Errorf("write a checkpoint: %w", err)
-			}
-			w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
-				"error", err)
-		}
-	}
-	return nil
+	defer conn.Close(context.WithoutCancel(ctx))
+	return w.checkpoint(ctx, conn)
 }
 
 // holdClients pauses the pooler, which finishes running work and queues the rest.
@@ -97,7 +96,7 @@ func (w *attempt) stopOld(ctx context.Context) error {
 
 const pollEvery = 5 * time.Millisecond
 
-// confirm verifies that the old primary shut down cleanly, and that the archive and the successor have all its WAL.
+// confirm verifies that the old primary shut down cleanly, and that the archive has all its WAL.
 func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	last, err := w.old.ControlFile(ctx)
 	if err != nil {
@@ -106,13 +105,14 @@ func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	if last.State != postgres.ShutDown || w.old.Running() {
 		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
 	}
-	if err := w.s.write(w.j, func(j *journal) { j.Last = last }); err != nil {
+	commit, err := w.old.lastCommit(ctx, last)
+	if err != nil {
+		w.s.o.Log.Error("could not find the old primary's last commit; the history will have a gap", "error", err)
+	}
+	if err := w.s.write(w.j, func(j *journal) { j.Last, j.LastCommit = last, commit }); err != nil {
 		return err
 	}
-	if err := w.old.archived(); err != nil {
-		return err
-	}
-	return w.replayed(ctx)
+	return w.old.archived()
 }
 
 // archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
@@ -167,7 +167,7 @@ const readOnlySettings = "default_transaction_read_only = 'on'\nautovacuum = 'of
 
 // planSettings computes the successor's settings before and after the switchover. They are in postgresql.auto.conf,
 // which overrides the other files.
-func (w *attempt) planSettings(sockets string) error {
+func (w *attempt) planSettings(ctx context.Context) error {
 	before, err := w.new.Control().ReadFile(autoConf)
 	if err != nil {
 		return err
@@ -175,6 +175,15 @@ func (w *attempt) planSettings(sockets string) error {
 	w.j.Before, w.j.After = string(before), string(before)
 	if !w.j.Plan.TakeAddress {
 		return nil
+	}
+	conn, err := w.connectNew(ctx, w.s.database())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var sockets string
+	if err := conn.QueryRow(ctx, "SHOW unix_socket_directories").Scan(&sockets); err != nil {
+		return err
 	}
 	old := w.j.Old
 	w.j.After, err = withSettings(w.j.Before, map[string]string{"port": strconv.Itoa(old.Port), "listen_addresses": old.Listen,
@@ -208,7 +217,7 @@ func withSettings(text string, set map[string]string) (string, error) {
 }
 
 // takeAddress makes the successor read-only and, if planned, gives it the old primary's address.
-func (w *attempt) takeAddress(ctx context.Context, _ *pgx.Conn) error {
+func (w *attempt) takeAddress(ctx context.Context) error {
 	c := w.new.Control()
 	if err := c.WriteFile(autoConf, []byte(w.j.After+readOnlySettings)); err != nil {
 		return err
@@ -261,9 +270,11 @@ func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.old.makeStandby(); err != nil {
 		return err
 	}
-	if err := w.old.fenced(ctx); err != nil {
-		return err
-	}
+	return w.old.fenced(ctx)
+}
+
+// arm records that the successor may be promoted. It runs only after the old primary has been fenced.
+func (w *attempt) arm(ctx context.Context) error {
 	if err := w.replayed(ctx); err != nil { // the successor may have been restarted
 		return err
 	}
@@ -280,6 +291,9 @@ func (p oldPrimary) fenced(ctx context.Context) error {
 }
 
 func (w *attempt) dsn(database string) string {
+	if w.j.coordinates() {
+		return conninfo.With(w.s.dsnAt(w.j.Host, w.j.Port), "dbname", database)
+	}
 	dsn := w.new.DSN(database)
 	now, err := w.new.Control().ReadFile(autoConf)
 	if err != nil || !w.j.Plan.TakeAddress || string(now) == w.j.Before {

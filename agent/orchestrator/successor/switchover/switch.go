@@ -1,17 +1,17 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"foreshadow/agent/postgres/catalog"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/quote"
@@ -23,8 +23,8 @@ const stepTimeout = 10 * time.Second
 type attempt struct {
 	s   *Switcher
 	j   *journal
-	old oldPrimary
-	new Standby
+	old oldPrimary // unusable if j.Incoming
+	new Standby    // nil if another agent has it, or if its disk is gone
 }
 
 // Execute performs a switchover, at most once per request. After any error other than ErrUndecided, the old primary
@@ -37,19 +37,19 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		return "", err
 	}
 	if plan.Manager != "" {
-		return s.executePatroni(ctx, plan)
+		return s.executeManaged(ctx, plan)
 	}
 	if s.journal != nil && s.journal.Request == r.ID {
 		return s.finish(context.WithoutCancel(ctx))
 	}
-	if s.journal != nil && !s.journal.Ended {
+	if s.Unfinished() {
 		return "", sqlerr.New(sqlerr.ObjectInUse, "the switch of request %d has not ended", s.journal.Request)
 	}
 	limit, err := time.ParseDuration(plan.Limit)
 	if err != nil {
 		return "", err
 	}
-	w, conn, err := s.prepare(ctx, r.ID, plan)
+	w, conn, err := s.prepare(ctx, r, plan)
 	if err != nil {
 		return "", err
 	}
@@ -58,16 +58,20 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	err = w.replace(limited, conn)
 	_ = conn.Close(context.WithoutCancel(ctx))
 	if err != nil {
-		if cause := context.Cause(limited); cause != nil {
-			err = cause
-		}
-		return "", w.rollBack(context.WithoutCancel(ctx), err)
+		err = cmp.Or(context.Cause(limited), err)
 	}
-	return w.forward(context.WithoutCancel(ctx)) // a shutdown of the agent must not interrupt this
+	switch ctx := context.WithoutCancel(ctx); { // a shutdown of the agent must not interrupt the rest
+	case w.j.coordinates():
+		return w.decide(ctx, err)
+	case err != nil:
+		return "", w.rollBack(ctx, err)
+	default:
+		return w.forward(ctx)
+	}
 }
 
-// Recover finishes or rolls back a switchover that an earlier process began. Call it before anything else uses the
-// primary, because there may be no primary until it returns. It needs no other agent.
+// Recover finishes or rolls back an unfinished switchover. Call it before anything else uses the primary, because there
+// may be no primary until it returns. A switchover on one host needs no other agent.
 func (s *Switcher) Recover(ctx context.Context) error {
 	s.working.Lock()
 	defer s.working.Unlock()
@@ -93,19 +97,32 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if j.Ended {
 		return j.Receipt, j.failure()
 	}
-	old, err := j.Old.control()
-	if err != nil {
+	if j.Plan.Agent != "" && s.cluster == nil {
+		return "", fmt.Errorf("%w: the agent has not joined its cluster yet", ErrUndecided)
+	}
+	w := &attempt{s: s, j: j, old: oldPrimary{j: j}}
+	var err error
+	if !j.coordinates() {
+		if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
+			return "", fmt.Errorf("%w: %w", ErrUndecided, err)
+		} else if err != nil { // the successor's disk is gone; a rollback does not need it
+			w.new = nil
+		}
+	}
+	if j.Incoming {
+		return w.obey(ctx)
+	}
+	if w.old.Control, err = j.Old.control(); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	w := &attempt{s: s, j: j, old: oldPrimary{old, j}}
-	if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
-		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
-	}
-	if err != nil { // the successor's disk is gone; a rollback does not need it
-		w.new = nil
-	}
-	ours, err := w.old.claimed()
-	if err == nil && ours && j.Promoting {
+	interrupted := errors.New("the agent stopped during the switchover")
+	switch ours, err := w.old.claimed(); {
+	case err != nil || !ours:
+	case j.coordinates() && j.Promoting && !w.old.resumed(ctx):
+		return w.decide(ctx, nil)
+	case j.coordinates():
+		return w.decide(ctx, interrupted)
+	case j.Promoting:
 		promoted, err := w.promoted(ctx)
 		if err != nil {
 			return "", err
@@ -114,7 +131,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 			return w.forward(ctx)
 		}
 	}
-	return "", w.rollBack(ctx, errors.New("the agent stopped during the switchover"))
+	return "", w.rollBack(ctx, interrupted)
 }
 
 func (j *journal) failure() error {
@@ -125,8 +142,11 @@ func (j *journal) failure() error {
 }
 
 // prepare checks all preconditions again. It has no side effects.
-func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*attempt, *pgx.Conn, error) {
-	standby, err := s.o.Standby(plan.Name)
+func (s *Switcher) prepare(ctx context.Context, r state.Request, plan Plan) (*attempt, *pgx.Conn, error) {
+	d, err := s.describe(ctx, &plan)
+	if err == nil {
+		err = refuseUnready(plan.Name, d.Ready)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,12 +154,12 @@ func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*att
 	if err != nil {
 		return nil, nil, fmt.Errorf("connect to the primary: %w", err)
 	}
-	w := &attempt{s: s, j: &journal{Request: request, Plan: plan}, new: standby}
-	if err = w.compare(ctx, conn); err == nil {
-		err = w.ready(ctx, conn)
+	w := &attempt{s: s, j: &journal{Request: r.ID, Hash: r.Hash, Plan: plan}}
+	if err = w.compare(ctx, conn, &d); err == nil {
+		err = w.ready(ctx, conn, &d)
 	}
 	if err == nil {
-		err = w.remember(ctx, conn)
+		err = w.remember(ctx, conn, &d)
 	}
 	if err != nil {
 		_ = conn.Close(context.WithoutCancel(ctx))
@@ -149,7 +169,7 @@ func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*att
 }
 
 // compare rejects a plan that was approved for another primary or another address.
-func (w *attempt) compare(ctx context.Context, conn *pgx.Conn) (err error) {
+func (w *attempt) compare(ctx context.Context, conn *pgx.Conn, d *Description) (err error) {
 	if w.j.Old, err = findPrimary(ctx, conn); err != nil {
 		return err
 	}
@@ -161,7 +181,7 @@ func (w *attempt) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 		return err
 	}
 	now := Plan{Name: w.j.Plan.Name}
-	if err := now.identify(ctx, &w.j.Old, w.new); err != nil {
+	if err := now.identify(ctx, &w.j.Old, d); err != nil {
 		return err
 	}
 	approved := &w.j.Plan
@@ -176,21 +196,16 @@ func otherPrimary(successor string) error {
 		WithHint("Ask for it again: SWITCH OVER TO %s.", quote.Ident(successor))
 }
 
-// ready waits for transient conditions to clear, such as an open transaction or a pending check. Clients are not
-// blocked meanwhile.
-func (w *attempt) ready(ctx context.Context, conn *pgx.Conn) error {
+// ready waits briefly for a transient condition on the primary to clear, such as a reconnecting WAL receiver. Clients
+// are not blocked meanwhile.
+func (w *attempt) ready(ctx context.Context, conn *pgx.Conn, d *Description) error {
 	for end := time.Now().Add(w.s.unready); ; {
-		items, err := w.s.check(ctx, conn, w.j.Plan.Name, w.new.Slot())
+		items, err := w.s.check(ctx, conn, d)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(items, func(i Item) bool { return !i.OK })
-		if i < 0 {
-			return nil
-		}
-		if time.Now().After(end) {
-			return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not ready: %s: %s", w.j.Plan.Name, items[i].Name,
-				items[i].Found).WithDetail("Needed: %s.", items[i].Needed)
+		if err = refuseUnready(w.j.Plan.Name, items); err == nil || time.Now().After(end) {
+			return err
 		}
 		if !pace.Sleep(ctx, 250*time.Millisecond) {
 			return context.Cause(ctx)
@@ -199,39 +214,46 @@ func (w *attempt) ready(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // remember records the state that cannot be queried once the old primary has stopped.
-func (w *attempt) remember(ctx context.Context, conn *pgx.Conn) error {
-	successor, err := connect(ctx, w.new.DSN(w.s.database()))
-	if err != nil {
-		return fmt.Errorf("connect to the successor: %w", err)
-	}
-	defer successor.Close(context.WithoutCancel(ctx))
-	w.j.Slots = w.s.o.Slots()
-	var sockets string
-	if err := successor.QueryRow(ctx, "SHOW unix_socket_directories").Scan(&sockets); err != nil {
-		return err
-	}
+func (w *attempt) remember(ctx context.Context, conn *pgx.Conn, d *Description) (err error) {
+	w.j.Host, w.j.Port = d.Host, d.Port
+	w.j.Slots, _ = w.s.captureSlots(d)
 	const others = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary AND slot_name <> $1"
-	if w.j.Standbys, err = catalog.Values[string](ctx, conn, others, w.new.Slot()); err != nil {
+	if w.j.Standbys, err = catalog.Values[string](ctx, conn, others, d.Slot); err != nil {
 		return err
 	}
-	return w.planSettings(sockets)
+	if w.j.coordinates() {
+		return nil
+	}
+	if w.new, err = w.s.o.Standby(w.j.Plan.Name); err != nil {
+		return err
+	}
+	return w.planSettings(ctx)
 }
 
-// replace runs all steps before the promotion. Until it succeeds, the switchover can be rolled back.
-func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) error {
+// replace runs all steps before the promotion. Until it succeeds, the switchover can be rolled back. Each step runs on
+// the old primary first, and then on the successor if successorSteps lists it.
+func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) (err error) {
 	for _, step := range []struct {
 		name string
 		do   func(context.Context, *pgx.Conn) error
 	}{
 		{"begin", w.begin}, {"checkpoint", w.checkpoint}, {"clients", w.holdClients}, {"stop", w.stop}, {"confirm", w.confirm},
-		{"address", w.takeAddress}, {"fence", w.fence},
+		{"address", nil}, {"fence", w.fence},
 	} {
-		w.s.enter(step.name)
-		if err := step.do(ctx, conn); err != nil {
+		if w.s.enter(step.name); step.do != nil {
+			err = step.do(ctx, conn)
+		}
+		if err == nil && successorSteps[step.name] != nil {
+			err = w.onSuccessor(ctx, step.name)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	return nil
+	if !w.j.coordinates() {
+		return nil
+	}
+	return w.s.write(w.j, func(j *journal) { j.Promoting = true })
 }
 
 // enter logs the start of a step. The timestamps show what clients waited for.

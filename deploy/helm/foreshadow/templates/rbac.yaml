@@ -10,6 +10,29 @@ metadata:
   {{- end }}
 automountServiceAccountToken: false
 {{- end }}
+{{- with dig "successor" "cloudnativepg" "" .Values.settings }}
+{{- $in := ternary (dir .) $.Release.Namespace (contains "/" .) }}
+---
+# SWITCH OVER sets the target primary of this CloudNativePG cluster.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-switchover
+  namespace: {{ $in }}
+  labels: {{- include "foreshadow.labels" $ | nindent 4 }}
+rules:
+  - {apiGroups: [postgresql.cnpg.io], resources: [clusters], resourceNames: [{{ base . | quote }}], verbs: [get]}
+  - {apiGroups: [postgresql.cnpg.io], resources: [clusters/status], resourceNames: [{{ base . | quote }}], verbs: [patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-switchover
+  namespace: {{ $in }}
+  labels: {{- include "foreshadow.labels" $ | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-switchover}
+subjects: [{kind: ServiceAccount, name: {{ include "foreshadow.serviceAccount" $ }}, namespace: {{ $.Release.Namespace }}}]
+{{- end }}
 {{- if eq .Values.instances.backend "kubernetes" }}
 {{- $namespace := .Values.instances.namespace | default .Release.Namespace }}
 {{- range $in := list $namespace .Release.Namespace | uniq }}

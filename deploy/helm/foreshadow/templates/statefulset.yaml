@@ -27,7 +27,7 @@ spec:
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ include "foreshadow.serviceAccount" . }}
-      automountServiceAccountToken: {{ eq .Values.instances.backend "kubernetes" }}
+      automountServiceAccountToken: {{ or (eq .Values.instances.backend "kubernetes") (ne (dig "successor" "cloudnativepg" "" .Values.settings) "") }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: 120
       {{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "affinity" }}

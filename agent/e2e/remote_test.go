@@ -1,0 +1,202 @@
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"foreshadow/cluster/pace"
+)
+
+var (
+	remoteSwitches = flag.Int("remote-switches", 0, "how many switchovers TestRemoteFaults makes, every second one with a fault")
+	remoteSeed     = flag.Uint64("remote-seed", 1, "seed of the faults of TestRemoteFaults")
+)
+
+const (
+	createRemote   = "CREATE PREDICTIVE INSTANCE next WITH (role = successor, memory = '128MB', agent = 'b')"
+	successorItems = "SELECT name, state, item, ok, found FROM foreshadow.successors"
+)
+
+// buildRemote builds the successor on b, using only the agent a.
+func buildRemote(t *testing.T, a *dbHost) {
+	t.Helper()
+	a.onServer(t, "UPDATE written SET id = id RETURNING ''") // gives the checkpoint something to write
+	request := a.approved(t, createRemote)
+	eventually(t, time.Minute, "the build waits for a checkpoint, or is done", func() bool {
+		out, _ := a.sql(t, "alice", successorItems)
+		return strings.Contains(out, "spread checkpoint") || strings.Contains(out, "streaming")
+	})
+	a.onServer(t, "CHECKPOINT")
+	if out := a.outcome(t, request); !strings.HasPrefix(out, "EXECUTED") {
+		t.Fatal(out)
+	}
+	a.await(t, successorItems, "next|not ready|agent|t|b")
+	a.await(t, "SWITCH OVER TO next", `successor "next" is not ready`)
+	a.execute(t, "CREATE PREDICTIVE INSTANCE copy")
+	if out, err := a.sql(t, "alice", "RUN DRILL ON copy WITH (only_statements = on, "+
+		"statements = '5/s: SELECT * FROM written WHERE id = $1')"); err != nil {
+		t.Fatal(err, out)
+	}
+	a.execute(t, "DROP PREDICTIVE INSTANCE copy")
+	a.await(t, successorItems, "next|ready|")
+}
+
+// switchTo asks from for a switchover to the other host. It asks again if a transient condition refuses it.
+func switchTo(t *testing.T, from, to *dbHost) (request string) {
+	t.Helper()
+	name := map[string]string{"a": "next_previous", "b": "next"}[to.id]
+	eventually(t, time.Minute, "a switchover begins", func() bool {
+		before := strings.Count(from.text(), "step=begin")
+		request = from.approved(t, "SWITCH OVER TO "+name)
+		begun := func() bool { return strings.Count(from.text(), "step=begin") > before }
+		eventually(t, time.Minute, "request "+request+" begins or fails", func() bool {
+			if begun() {
+				return true
+			}
+			out, _ := from.sql(t, "alice", "SELECT state, message FROM foreshadow.requests WHERE request_id = "+request)
+			if strings.HasPrefix(out, "FAILED") {
+				t.Log(out)
+			}
+			return strings.HasPrefix(out, "FAILED")
+		})
+		return begun()
+	})
+	return request
+}
+
+// checkHistory verifies that an agent has captured all rows of the primary, without a gap.
+func checkHistory(t *testing.T, agent, primary *dbHost) {
+	t.Helper()
+	const sum = "SELECT count(*) || ' ' || sum(id) FROM written"
+	agent.await(t, sum, primary.onServer(t, sum))
+	if gaps, err := agent.sql(t, "alice", "SELECT reason FROM foreshadow.capture_gaps"); err != nil || gaps != "" {
+		t.Errorf("the history of agent %s has a gap: %v %s", agent.id, err, gaps)
+	}
+}
+
+// TestRemoteSuccessor builds a successor with another agent, switches over to it and back, and drops it.
+func TestRemoteSuccessor(t *testing.T) {
+	t.Parallel()
+	hosts := startHosts(t, nil, 2, "")
+	a, b := hosts[0], hosts[1]
+	a.await(t, strings.Replace(createRemote, "'b'", "'z'", 1), `agent "z" is not in the cluster`)
+	buildRemote(t, a)
+	a.await(t, "SWITCH OVER TO next WITH (address = take)", "cannot take the primary's address")
+	a.await(t, strings.Replace(createRemote, "next", "second", 1), "has a successor already")
+	app := startApplication(t, a, b)
+	for _, way := range [][2]*dbHost{{a, b}, {b, a}} {
+		from, to := way[0], way[1]
+		request := switchTo(t, from, to)
+		from.await(t, "SELECT subject FROM foreshadow.notices", "request "+request+" is complete")
+		t.Logf("%s; the pause was %s", from.outcome(t, request), app.verify(t, to))
+		to.await(t, successorItems, "|ready|agent|t|"+from.id)
+		if told, _ := os.ReadFile(filepath.Join(a.dir, "..", "clients")); string(told) != fmt.Sprintf("%s:%d\n", to.address, to.serverPort) {
+			t.Errorf("clients were redirected to %q", told)
+		}
+	}
+	app.stop()
+	checkHistory(t, a, a)
+	checkHistory(t, b, a)
+	b.await(t, "DROP PREDICTIVE INSTANCE next_previous", "it is the primary now")
+	a.execute(t, "DROP PREDICTIVE INSTANCE next")
+	if _, err := os.Stat(filepath.Dir(b.socket)); !os.IsNotExist(err) {
+		t.Errorf("the successor's directory is left: %v", err)
+	}
+	if left := a.onServer(t, "SELECT count(*)::text FROM pg_replication_slots WHERE slot_type = 'physical'"); left != "0" {
+		t.Errorf("%s physical slots are left", left)
+	}
+}
+
+// remoteSteps are the steps that the two agents log.
+var remoteSteps = []string{"begin", "checkpoint", "clients", "stop", "confirm", "address", "fence", "decide", "promote",
+	"slots", "open", "lead", "follow"}
+
+// TestRemoteFaults switches between two hosts in network namespaces. In every second switchover it kills one of the two
+// agents or disconnects its host, as soon as an agent logs a chosen step. A third agent keeps the majority.
+func TestRemoteFaults(t *testing.T) {
+	if *remoteSwitches == 0 {
+		t.Skip("SKIPPED: make long runs it")
+	}
+	hosts := startHosts(t, newNetwork(t), 3, "")
+	from, to := hosts[0], hosts[1]
+	buildRemote(t, from)
+	app, random := startApplication(t, from, to), rand.New(rand.NewPCG(*remoteSeed, 0))
+	steps, kinds := random.Perm(len(remoteSteps)), random.Perm(4)
+	var all, plain []time.Duration
+	for i := range *remoteSwitches {
+		what, heal := "no fault", func() {}
+		if i%2 == 1 {
+			step, kind := remoteSteps[steps[i/2%len(steps)]], kinds[i/2%4]
+			lasts := time.Duration(1+random.IntN(14)) * time.Second // some outlast the timeout of a call
+			role := []string{"primary", "successor"}[kind%2]
+			what = fmt.Sprintf("%s of the %s for %s at %s", []string{"partition", "killed agent"}[kind/2], role, lasts, step)
+			heal = injectFault(t, hosts, []*dbHost{from, to}[kind%2], step, kind/2 == 1, lasts)
+		}
+		request := switchTo(t, from, to)
+		heal()
+		outcome := from.outcome(t, request)
+		from.await(t, "SELECT subject FROM foreshadow.notices WHERE subject NOT LIKE '%attention'", "request "+request+" ")
+		if strings.HasPrefix(outcome, "EXECUTED") {
+			from, to = to, from
+		} else if i%2 == 0 {
+			t.Errorf("switchover %d failed without a fault", i+1)
+		}
+		pause := app.verify(t, from)
+		if all = append(all, pause); i%2 == 0 {
+			plain = append(plain, pause)
+		}
+		t.Logf("switchover %d, %s: pause %s: %s", i+1, what, pause.Round(time.Millisecond), outcome)
+		from.await(t, successorItems, "|ready|agent|t|"+to.id)
+	}
+	app.stop()
+	checkHistory(t, hosts[0], from)
+	slices.Sort(all)
+	slices.Sort(plain)
+	t.Logf("%d writes; median pause: %s without a fault (worst %s), %s over all switchovers", len(app.acknowledged),
+		plain[len(plain)/2], plain[len(plain)-1], all[len(all)/2])
+}
+
+// injectFault arranges a fault at a step. The returned function waits for the fault, and ends it after its duration.
+func injectFault(t *testing.T, hosts []*dbHost, victim *dbHost, step string, kill bool, lasts time.Duration) (heal func()) {
+	struck := make(chan struct{})
+	strike := sync.OnceFunc(func() {
+		if kill {
+			_ = victim.cmd.Process.Kill()
+		} else {
+			victim.cut()
+		}
+		close(struck)
+	})
+	trap := func(log string) {
+		if strings.Contains(log, "step="+step+"\n") {
+			strike()
+		}
+	}
+	for _, h := range hosts {
+		h.trap.Store(&trap)
+	}
+	return func() {
+		select {
+		case <-struck:
+		case <-time.After(patience):
+			t.Fatalf("no agent reached step %s", step)
+		}
+		pace.Sleep(t.Context(), lasts)
+		if !kill {
+			victim.join()
+			return
+		}
+		<-victim.ended
+		_ = victim.cmd.Wait()
+		victim.launch(t)
+		victim.waitReady(t)
+	}
+}
