@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/console"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/audit"
@@ -57,6 +58,7 @@ type Agent struct {
 	settings *config.Settings
 	log      *slog.Logger
 
+	group      *group.Member
 	databases  *database.Set
 	mirror     *mirror.Mirror
 	instances  *orchestrator.Orchestrator
@@ -127,7 +129,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"mirror": a.mirror.Run, "databases": a.databases.Run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
 		"webhook": a.webhook.Run, "audit": a.audit.Run, "notices": a.notices.Run, "successors": a.successors.Run,
 		"policies": a.runPolicies, "snapshots": r.ReleaseSnapshots, "follow": r.Run, "ready": a.announce,
-		"history":      a.importHistory,
+		"history": a.importHistory, "group": a.group.Run, "observe": a.observe,
 		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },
 		"password":     func(ctx context.Context) error { return database.RenewPasswords(ctx, s, a.log) },
 		"logins":       func(ctx context.Context) error { return a.logins.Poll(ctx, a.wire.TerminateUser) },
@@ -203,7 +205,7 @@ func (a *Agent) importHistory(ctx context.Context) error {
 func (a *Agent) health() (bool, string) {
 	select {
 	case <-a.ready:
-		return true, "ready"
+		return a.condition()
 	default:
 	}
 	if !a.opened.Load() {
@@ -219,6 +221,39 @@ func (a *Agent) health() (bool, string) {
 	default:
 	}
 	return false, "the initial copy is not done"
+}
+
+// condition describes an agent that has started. It stays ready during a failover, because its history and the
+// decisions remain available. It is not ready if its settings prevent it from ever capturing.
+func (a *Agent) condition() (bool, string) {
+	s := a.settings.Source
+	if s.Group == "" && s.Local == "" && a.group.Report().Server.Role == group.Standby {
+		return false, "source.dsn names a standby, which cannot be captured"
+	}
+	if a.group.Observer() {
+		owner, err := a.group.Owner()
+		if err != nil {
+			return true, "ready as an observer, but " + err.Error()
+		}
+		return true, "ready as an observer; the owner is agent " + owner.ID
+	}
+	if slices.ContainsFunc(a.databases.List(), func(d *database.Database) bool { return d.Status().State == "retrying" }) {
+		return true, "ready, but capture is retrying"
+	}
+	return true, "ready"
+}
+
+// observe reports the server beside the agent. A single agent without source.local has nobody to report to.
+func (a *Agent) observe(ctx context.Context) error {
+	s, interval := a.settings.Source, max(a.settings.Forecast.SampleInterval, time.Second)
+	dsn, err := database.LocalDSN(s)
+	if err != nil || s.Local == "" && len(a.settings.Cluster.Peers) == 0 {
+		return err
+	}
+	if s.Local == "" { // the sampler reads this server already
+		interval *= 6
+	}
+	return a.group.Observe(ctx, dsn, interval)
 }
 
 // DropSlots drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped.

@@ -57,7 +57,7 @@ var systems = []system{
 		`agent/predict`,
 		`agent/predict/report`,
 	}},
-	{"database", "config mirror postgres prediction shadow", []string{`agent/database`}},
+	{"database", "config mirror postgres prediction shadow", []string{`agent/database/group`, `agent/database`}},
 	// A switchover hands over the replication slots, so it needs capture.
 	{"orchestrator", "agent/shadow/capture forecast/risk postgres", []string{
 		`agent/orchestrator/inside agent/orchestrator/kubernetes/api agent/orchestrator/statement`,

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/admin/metrics"
 	"foreshadow/agent/console"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/login"
@@ -40,9 +41,9 @@ func (a *Agent) open(ctx context.Context) error {
 	databases := func() error { return a.openDatabases(ctx) }
 	password := func() error { return database.OpenPassword(a.settings, a.log) }
 	memory := func() error { return database.FitMemory(a.settings, a.log) }
-	for _, step := range []func() error{a.openDataDir, password, successors, a.openAdmin, restore, memory, databases,
-		a.openInstances, a.openNotices, a.openSnapshots, a.openCluster, a.openAudit, a.openLogins, a.openPolicies,
-		a.openEngine, a.openListeners, a.openMetrics} {
+	for _, step := range []func() error{a.openDataDir, password, successors, a.openAdmin, restore, memory,
+		a.openGroup, databases, a.openInstances, a.openNotices, a.openSnapshots, a.openCluster, a.openAudit, a.openLogins,
+		a.openPolicies, a.openEngine, a.openListeners, a.openMetrics} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -82,6 +83,16 @@ func (a *Agent) openAdmin() error {
 	return nil
 }
 
+// openGroup reads this agent's role. The components that the callbacks use are opened later.
+func (a *Agent) openGroup() (err error) {
+	a.group, err = group.New(group.Options{Settings: a.settings, History: database.HasCaptured(a.settings), Log: a.log,
+		Peers:     func() []group.Peer { return a.views.Peers() },
+		Databases: func() []string { return a.databases.Names() },
+		Dropped:   func() bool { return a.cluster.Local.Dropped() },
+		Barrier:   func(ctx context.Context) error { _, err := a.cluster.Bootstrapped(ctx); return err }})
+	return err
+}
+
 func (a *Agent) openDatabases(ctx context.Context) error {
 	server, source := a.settings.Server, a.settings.Source
 	dsn, err := database.SourceDSN(source)
@@ -97,7 +108,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	if a.mirror, err = mirror.New(o); err != nil {
 		return err
 	}
-	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Register: a.addSource,
+	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Group: a.group, Register: a.addSource,
 		Handover: a.successors.Switcher.Handover, StalePins: orchestrator.PinPrefix, Log: a.log, Found: a.notifyFindings,
 		Gap: func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
 	a.closers = append(a.closers, a.databases.Close)
@@ -119,7 +130,7 @@ func (a *Agent) addSource(ctx context.Context, name string) (*database.Database,
 func (a *Agent) openEngine() (err error) {
 	a.views = frontend.NewViews(frontend.ViewsOptions{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
 		Cluster: a.cluster, Instances: a.instances, Rehearsals: a.rehearser, Masker: a.masker, Policies: a.policies,
-		Notices: a.notices, Successors: a.successors, Metrics: a.metrics})
+		Notices: a.notices, Successors: a.successors, Metrics: a.metrics, Group: a.group})
 	instances := frontend.NewInstances(frontend.InstancesOptions{Logins: a.logins, Mirror: a.mirror,
 		Orchestrator: a.instances, Successors: a.successors})
 	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
@@ -174,7 +185,7 @@ func gapNotice(g shadow.Gap) notice.Notice {
 func (a *Agent) openMetrics() error {
 	remove, err := a.metrics.Add(metrics.Options{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
 		Cluster: a.cluster, Instances: a.instances, Successors: a.successors, Policies: a.policies, Notices: a.notices,
-		Audit: a.audit, Wire: a.wire, MaxClients: maxClients, WebhookFailures: a.webhook.Failures})
+		Audit: a.audit, Group: a.group, Wire: a.wire, MaxClients: maxClients, WebhookFailures: a.webhook.Failures})
 	a.closers = append(a.closers, remove)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent"
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 )
 
 // agentGCPercent is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
@@ -39,9 +40,19 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 		return err
 	}
 	notify := serviceManager()
-	if err := c.firstStart(ctx, t, log); err != nil {
-		return err
+	defer context.AfterFunc(ctx, func() { notify("STOPPING=1") })()
+	for {
+		if err := c.firstStart(ctx, t, log); err != nil {
+			return err
+		}
+		if err := c.serve(ctx, users, notify, log); !errors.Is(err, group.ErrRoleChanged) {
+			return err
+		}
+		log.Info("the agent starts again in its new role")
 	}
+}
+
+func (c *runCommand) serve(ctx context.Context, users []config.User, notify func(string), log *slog.Logger) error {
 	a, err := agent.New(ctx, agent.Options{Settings: &c.Settings, Users: users, Version: version, Log: log})
 	if err != nil && ctx.Err() != nil {
 		log.Info("stopped during startup", "at", err)
@@ -52,7 +63,6 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 	}
 	log.Info("serving clients", "addr", a.Addr(), "database", a.Database())
 	notify("READY=1")
-	context.AfterFunc(ctx, func() { notify("STOPPING=1") })
 	return a.Run(ctx)
 }
 
@@ -79,8 +89,14 @@ func configuredDatabases(s config.Source) []string {
 // firstStart rejects a primary that cannot be captured, before any data is stored. It does nothing on later starts,
 // which must not depend on the primary. An unreachable primary causes only a warning.
 func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logger) error {
-	if database.HasHistory(&c.Settings) {
+	if database.HasHistory(&c.Settings) || database.Observer(&c.Settings) {
 		return nil
+	}
+	if dsn, err := database.SourceDSN(c.Source); err == nil && len(c.Cluster.Peers) > 0 { // the others need this agent
+		if s, _, _, _ := group.Read(ctx, dsn); s.Role == group.Standby {
+			log.Warn("source.dsn names a standby, which cannot be captured; list all servers in it, and set source.group")
+			return nil
+		}
 	}
 	names := configuredDatabases(c.Source)
 	refused := 0 // one refused database must not block the others

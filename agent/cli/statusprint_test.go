@@ -38,10 +38,10 @@ func TestStatusFleetScreen(t *testing.T) {
 		{"agent": "b", "source": nil, "attention": false, "complete": nil, "reported_at": nil},
 		{"agent": "c", "attention": false, "complete": true, "reported_at": now.Add(time.Minute)},
 	}}.print(&out, false)
-	const want = `   agent  database  days left  worst finding  kind  object  capture  lag (s)  version  reported
-!  a      sh op     0          -              -     -       -        -        -        1m0s ago
-?  b      -         -          -              -     -       -        -        -        never
-   c      -         -          -              -     -       -        -        -        0s ago
+	const want = `   agent  database  days left  worst finding  kind  object  role  capture  lag (s)  version  reported
+!  a      sh op     0          -              -     -       -     -        -        -        1m0s ago
+?  b      -         -          -              -     -       -     -        -        -        never
+   c      -         -          -              -     -       -     -        -        -        0s ago
 `
 	if out.String() != want {
 		t.Errorf("got:\n%s", &out)

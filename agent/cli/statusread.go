@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/forecast"
 )
@@ -18,6 +19,7 @@ import (
 type agentStatus struct {
 	Agent        string               `json:"agent"`
 	Version      string               `json:"version"`
+	Role         string               `json:"role,omitempty"` // of the server beside the agent
 	At           time.Time            `json:"at"`
 	Attention    []string             `json:"attention"`
 	Unchecked    []string             `json:"unchecked"` // what could not be checked, and why
@@ -143,6 +145,16 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	if err := cmp.Or(
 		readRows(ctx, conn, &all, "SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"),
 		readRows(ctx, conn, &r.Databases, "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"),
+		readRows(ctx, conn, &r.Requests, "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests "+
+			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"),
+		readRows(ctx, conn, &r.Instances, "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"),
+		readRows(ctx, conn, &r.Agents, "SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"),
+	); err != nil {
+		return err
+	}
+	if metricSet(all).bytes("foreshadow_group_observing_bool") > 0 {
+		r.Unchecked = append(r.Unchecked, "this agent is an observer; the owner's status has capture and the findings")
+	} else if err := cmp.Or(
 		readRows(ctx, conn, &r.Findings, "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings "+
 			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"),
 		readRows(ctx, conn, &r.Limits, "SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits "+
@@ -151,10 +163,6 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"),
 		readRows(ctx, conn, &r.gaps, "SELECT source, reason FROM foreshadow.capture_gaps "+
 			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"),
-		readRows(ctx, conn, &r.Requests, "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests "+
-			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"),
-		readRows(ctx, conn, &r.Instances, "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"),
-		readRows(ctx, conn, &r.Agents, "SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"),
 	); err != nil {
 		return err
 	}
@@ -181,6 +189,11 @@ func (r *agentStatus) measure(all metricSet, now time.Time) {
 		free, known := all.find("foreshadow_shadow_free_bytes", "database", d.Name) // absent for an inactive database
 		if known && (r.FreeBytes == 0 || int64(free) < r.FreeBytes) {
 			r.FreeBytes = int64(free)
+		}
+	}
+	for _, role := range group.Roles {
+		if all.bytes("foreshadow_group_server_role", "role", role) > 0 {
+			r.Role = role
 		}
 	}
 	r.Clients = all.bytes("foreshadow_pgwire_connections")
@@ -234,9 +247,12 @@ func (r *agentStatus) attention(all metricSet) []string {
 	for _, f := range r.Findings {
 		say(f.Severity == findings.Critical, "%s", f.Finding)
 	}
-	say(r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided; "+
 		"if most voting agents are permanently lost, use foreshadow recover")
+	observer := all.bytes("foreshadow_group_observing_bool") > 0
+	say(all.bytes("foreshadow_group_owner_missing_bool") > 0, "no agent of the group is known to capture the primary")
+	say(r.Role == group.Unreachable, "the server beside the agent cannot be read")
+	say(!observer && r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
 	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
 	say(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)

@@ -39,6 +39,8 @@ type Source struct {
 	DSN             string `name:"dsn" help:"Connection string of the primary, without a password." placeholder:"DSN"`
 	PasswordFile    string `help:"File that holds the password of the primary's role; read at each connection." placeholder:"FILE"`
 	PasswordCommand string `secret:"" help:"Shell command that prints the password, such as an expiring token. It runs every five minutes." placeholder:"COMMAND"`
+	Group           string `help:"Name shared by the agents beside the servers of one highly available cluster. Only one of them captures the primary." placeholder:"NAME"`
+	Local           string `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
 	// Use Names and All to read Databases.
 	Databases   []string `help:"Databases to follow, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
 	Slot        string   `help:"Replication slot. Additional databases append their names to it." default:"foreshadow"`
@@ -190,6 +192,15 @@ func (s *Settings) Check() error {
 	}
 	if conninfo.HasPassword(s.Source.DSN) {
 		return errors.New("source.dsn holds a password: put it into a file and name that as source.password-file")
+	}
+	if _, err := conninfo.Parse(s.Source.Local); err != nil && s.Source.Local != "" {
+		return fmt.Errorf("source.local: %w", err)
+	}
+	if conninfo.HasPassword(s.Source.Local) {
+		return errors.New("source.local holds a password: the agent uses the password for source.dsn")
+	}
+	if s.Source.Group != "" && len(s.Cluster.Peers) == 0 {
+		return errors.New("source.group needs cluster.peers, because the agents of a group elect the one that captures")
 	}
 	if s.Source.PasswordFile != "" && s.Source.PasswordCommand != "" {
 		return errors.New("source.password-file and source.password-command exclude each other")

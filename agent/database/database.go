@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -43,6 +44,7 @@ type Database struct {
 	offsite   *offsite.Copy  // nil without object storage
 	Iceberg   *iceberg.Table // nil unless configured
 
+	observed    bool         // another agent captures it, so it is inactive and its shadow is empty
 	stop        func()       // stops the workers and waits; nil while stopped
 	inactive    atomic.Bool  // dropped on the primary, or closed to the agent
 	slotDropped bool         // its slot is gone; valid only while inactive
@@ -50,12 +52,27 @@ type Database struct {
 	share       atomic.Int64 // the shadow's memory limit in bytes; 0 means all
 }
 
-// Inactive reports whether the database has been dropped or closed to the agent.
+// Inactive reports whether the database has been dropped, is closed to the agent, or is captured by another.
 func (d *Database) Inactive() bool { return d.inactive.Load() }
+
+// Observing is the state of capture on an agent that leaves it to another.
+const Observing = "observing"
+
+// Status returns the state of capture.
+func (d *Database) Status() ingest.Status {
+	if d.observed {
+		return ingest.Status{Source: d.Name, State: Observing}
+	}
+	return d.Ingest.Status()
+}
 
 // open opens a database's stores and creates its workers.
 func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
-	d, dir := &Database{Name: name}, databaseDir(ds.o.Settings, name)
+	d, dir := &Database{Name: name, observed: ds.o.Group.Observer()}, databaseDir(ds.o.Settings, name)
+	if d.observed { // sessions need a shadow, but an empty one must not be mistaken for a history
+		dir = filepath.Join(ds.o.Settings.Server.DataDir, "observer", "="+url.PathEscape(name))
+		d.inactive.Store(true)
+	}
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
 	}
@@ -66,6 +83,9 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	}
 	if d.offsite, err = offsiteCopy(ds.o.Settings, name, ds.SystemID, ds.o.Log); err != nil {
 		return nil, err
+	}
+	if d.observed {
+		d.offsite, options.Local = nil, 0
 	}
 	options.Offsite = d.offsite
 	if d.Shadow, err = shadow.Open(ctx, options); err != nil {
@@ -99,13 +119,14 @@ func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	source, err := capture.New(o)
 	budget, budgetErr := config.ParseSize(s.Source.WALBudget)
 	free, freeErr := config.ParseSize(s.Shadow.MinFree)
-	if err := cmp.Or(err, budgetErr, freeErr); err != nil {
+	claim, claimErr := ownClaim(s)
+	if err := cmp.Or(err, budgetErr, freeErr, claimErr); err != nil {
 		return err
 	}
 	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,
 		LogFree: func(ctx context.Context) (int64, bool) { return d.Sampler.WALFree(ctx) },
 		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.o.Mirror.Changed,
-		Gap: ds.o.Gap, Handover: ds.o.Handover, Log: ds.o.Log})
+		Gap: ds.o.Gap, Handover: ds.o.Handover, Confirm: ds.o.Group.Confirm, Previous: claim.Previous, Log: ds.o.Log})
 	if err != nil {
 		return err
 	}
@@ -133,6 +154,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	d.Predictor, err = predict.New(predict.Options{Rates: measured, Store: d.Shadow, Ready: d.Ingest.Ready(),
 		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
+		Standbys: func() []findings.Standby { return ds.o.Group.Standbys(ds.SystemID(), d.Name) },
 		Found: func(list findings.List) {
 			if ds.o.Found != nil {
 				ds.o.Found(d.Name, list)
@@ -144,6 +166,9 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 
 // start runs the database's workers until d.end is called.
 func (d *Database) start(ctx context.Context, parts *errgroup.Group) {
+	if d.observed {
+		return
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	d.stop = func() { cancel(); <-ended }

@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/archive"
 	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 )
@@ -110,6 +111,14 @@ func storedNames(s *config.Settings) (names []string) {
 
 // HasHistory reports whether the data directory holds the history of any database.
 func HasHistory(s *config.Settings) bool { return len(storedDirs(s)) > 0 }
+
+// HasCaptured is like HasHistory, but ignores an empty history. An unreadable one counts.
+func HasCaptured(s *config.Settings) bool {
+	return slices.ContainsFunc(storedDirs(s), func(dir string) bool {
+		m, err := archive.Read(filepath.Join(dir, "shadow", "segments"))
+		return m != nil && m.Place.End > 0 || err != nil
+	})
+}
 
 // inboxName is the directory in which import commands leave files for the agent.
 const inboxName = "import"

@@ -42,6 +42,12 @@ func SourceDSN(s config.Source) (string, error) {
 	return s.DSN, nil
 }
 
+// LocalDSN is like SourceDSN for the server beside the agent.
+func LocalDSN(s config.Source) (string, error) {
+	s.DSN = cmp.Or(s.Local, s.DSN)
+	return SourceDSN(s)
+}
+
 // passwordInterval is how often the password command runs. AWS tokens are valid for 15 minutes.
 const passwordInterval = 5 * time.Minute
 

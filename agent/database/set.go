@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/predict/findings"
@@ -31,6 +32,7 @@ import (
 type Options struct {
 	Settings *config.Settings
 	Mirror   *mirror.Mirror
+	Group    *group.Member // may be nil
 	// Register calls Add for a newly discovered database, and makes the database available to clients.
 	Register func(ctx context.Context, name string) (*Database, error)
 	// Handover returns what a planned switchover has verified about a slot.
@@ -123,10 +125,16 @@ func (ds *Set) Close() (err error) {
 	return err
 }
 
+// Elsewhere returns an error that names the agent that captures a database, unless it is this one.
+func (ds *Set) Elsewhere(name string) error { return ds.o.Group.Elsewhere(name) }
+
 // WaitReady blocks until an instance can be built from the database.
 func (ds *Set) WaitReady(ctx context.Context, name string) error {
 	d, err := ds.Lookup(name)
 	if err != nil {
+		return err
+	}
+	if err := ds.Elsewhere(name); err != nil {
 		return err
 	}
 	for _, part := range []<-chan struct{}{ds.o.Mirror.Ready(), d.Ingest.Ready()} {
@@ -232,7 +240,9 @@ func (ds *Set) Run(ctx context.Context) error {
 				ds.update(within, parts, f)
 				ds.finding.Store(false)
 			}
-			ds.slots.freeUnlisted(within, f)
+			if !ds.o.Group.Observer() {
+				ds.slots.freeUnlisted(within, f)
+			}
 			ds.divideMemory(ds.List())
 		}
 	})
@@ -254,6 +264,8 @@ func (ds *Set) update(ctx context.Context, parts *errgroup.Group, f *mirror.Foun
 	}
 	for _, d := range ds.List() {
 		switch follows := f.Follows(d.Name); {
+		case d.observed:
+			continue
 		case follows && d.stop == nil:
 			ds.o.Log.Info("a database is open again and is followed", "database", d.Name)
 			d.start(ctx, parts)

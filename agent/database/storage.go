@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/iceberg"
@@ -30,7 +32,23 @@ func storage(s *config.Settings) (*objectstore.Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("settings of the object storage: %w", err)
 	}
-	return store.Below(s.Cluster.Name, s.Cluster.ID), nil
+	claim, err := ownClaim(s)
+	return store.Below(s.Cluster.Name, cmp.Or(claim.Storage, s.Cluster.ID)), err
+}
+
+// ownClaim returns the stored claim if this agent is the owner of a group, and otherwise an empty one.
+func ownClaim(s *config.Settings) (group.Claim, error) {
+	claim, err := group.Stored(s)
+	if claim.Owner != s.Cluster.ID {
+		return group.Claim{}, err
+	}
+	return claim, err
+}
+
+// Observer reports whether the agent will start as an observer, which captures nothing.
+func Observer(s *config.Settings) bool {
+	claim, _ := ownClaim(s) // the error is reported when the agent is opened
+	return s.Source.Group != "" && claim.Owner == ""
 }
 
 func openStore(o config.Storage, url string) (*objectstore.Store, error) {
@@ -69,7 +87,7 @@ func CheckStorage(ctx context.Context, s *config.Settings) (warning string, err 
 // Restore downloads from object storage the history of every database that has no local history.
 func Restore(ctx context.Context, s *config.Settings, log *slog.Logger) error {
 	store, err := storage(s)
-	if err != nil || store == nil {
+	if err != nil || store == nil || Observer(s) {
 		return err
 	}
 	names := s.Source.Names()

@@ -79,12 +79,12 @@ func (d *dev) readLog(log io.Reader) {
 		line := lines.Text()
 		d.mu.Lock()
 		d.output.WriteString(line + "\n")
-		m := readyIn.FindStringSubmatch(line)
+		m, first := readyIn.FindStringSubmatch(line), d.port == "" // an agent starts again when its role changes
 		if m != nil {
 			d.port = m[1]
 		}
 		d.mu.Unlock()
-		if m != nil {
+		if m != nil && first {
 			close(d.ready)
 		}
 	}

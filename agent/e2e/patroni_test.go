@@ -29,12 +29,9 @@ func TestPatroni(t *testing.T) {
 	if !*withPatroni {
 		t.Skip("make patroni runs this test")
 	}
-	c := startPatroni(t)
+	c := startPatroni(t, "replica", "a", "b")
 	a, b := c.members[0], c.members[1]
-	a.psql(t, "postgres", "-c", "CREATE DATABASE shop")
-	a.psql(t, "shop", "-c", "CREATE TABLE written (id bigint PRIMARY KEY, n int); CREATE ROLE analyst LOGIN; "+
-		"GRANT SELECT ON written TO analyst; CREATE EXTENSION pg_stat_statements",
-		"-v", "password='secret'", "-f", "../../deploy/sql/role.sql", "-f", "../../deploy/sql/publication.sql")
+	a.prepare(t)
 
 	c.ctl(t, "patronictl edit-config --force -s slots.other.type=physical")
 	c.remedy(t, "wal_level is replica")
@@ -92,6 +89,14 @@ func TestPatroni(t *testing.T) {
 	t.Logf("%d transactions were acknowledged; count and sums on both sides: %s", load.commits.Load(), a.value(sum))
 }
 
+func (m *patroniMember) prepare(t *testing.T) {
+	t.Helper()
+	m.psql(t, "postgres", "-c", "CREATE DATABASE shop")
+	m.psql(t, "shop", "-c", "CREATE TABLE written (id bigint PRIMARY KEY, n int); CREATE ROLE analyst LOGIN; "+
+		"GRANT SELECT ON written TO analyst; CREATE EXTENSION pg_stat_statements",
+		"-v", "password='secret'", "-f", "../../deploy/sql/role.sql", "-f", "../../deploy/sql/publication.sql")
+}
+
 func (c *patroniCluster) startAgent(t *testing.T) *dev {
 	t.Helper()
 	dir, passwords := openDir(t), ""
@@ -107,16 +112,18 @@ func (c *patroniCluster) startAgent(t *testing.T) *dev {
 	return a.dev
 }
 
-// settled waits until the agent captures new commits of the primary and the standby's copy of the slot has advanced.
-func (c *patroniCluster) settled(t *testing.T, d *dev, load *patroniLoad, primary, standby *patroniMember) {
+// settled waits until the agent captures new commits of the primary and the standbys' copies of the slot have advanced.
+func (c *patroniCluster) settled(t *testing.T, d *dev, load *patroniLoad, primary *patroniMember, standbys ...*patroniMember) {
 	t.Helper()
-	eventually(t, time.Minute, standby.name+" follows "+primary.name, func() bool { return primary.streams() })
+	eventually(t, time.Minute, "the standbys follow "+primary.name, func() bool { return primary.streams(len(standbys)) })
 	before := load.commits.Load()
-	eventually(t, time.Minute, "clients write", func() bool { return load.commits.Load() > before+200 })
+	eventually(t, time.Minute, "clients write", func() bool { return load.commits.Load() > before+100 })
 	lsn := primary.value("SELECT pg_current_wal_lsn()")
-	eventually(t, time.Minute, "the standby's slot retains no earlier WAL", func() bool {
-		return standby.value("SELECT restart_lsn > '"+lsn+"' FROM pg_replication_slots WHERE slot_name = 'foreshadow_a'") == "true"
-	})
+	for _, standby := range standbys {
+		eventually(t, time.Minute, "the standby's slot retains no earlier WAL", func() bool {
+			return standby.value("SELECT restart_lsn > '"+lsn+"' FROM pg_replication_slots WHERE slot_name = 'foreshadow_a'") == "true"
+		})
+	}
 	if gaps := d.value(t, "alice", "shop", "SELECT reason FROM foreshadow.capture_gaps"); gaps != "" {
 		t.Fatalf("the history has a gap: %s", gaps)
 	}
@@ -125,13 +132,13 @@ func (c *patroniCluster) settled(t *testing.T, d *dev, load *patroniLoad, primar
 	}
 }
 
-type patroniCluster struct{ members [2]*patroniMember }
+type patroniCluster struct{ members []*patroniMember }
 
 type patroniMember struct {
-	name, api, config, bin string
-	port                   int
-	control                *postgres.Control
-	cmd                    *exec.Cmd
+	name, api, config, host string
+	port                    int
+	control                 *postgres.Control
+	cmd                     *exec.Cmd
 }
 
 const patroniConfig = `scope: shop
@@ -142,13 +149,13 @@ watchdog: {mode: "off"}
 bootstrap:
   initdb: [{auth: trust}, {encoding: UTF8}, {locale: C.UTF-8}, no-sync]
   dcs:
-    ttl: 30
-    loop_wait: 2
-    retry_timeout: 14
+    ttl: 45
+    loop_wait: 3
+    retry_timeout: 20
     maximum_lag_on_failover: 1073741824
     postgresql:
       use_pg_rewind: true
-      parameters: {wal_level: replica, fsync: "off", shared_buffers: 32MB, shared_preload_libraries: pg_stat_statements}
+      parameters: {wal_level: %[7]s, fsync: "off", shared_buffers: 32MB, shared_preload_libraries: pg_stat_statements}
 postgresql:
   listen: 127.0.0.1:%[4]d
   connect_address: 127.0.0.1:%[4]d
@@ -160,36 +167,37 @@ postgresql:
   authentication: {superuser: {username: postgres}, replication: {username: replicator}}
 `
 
-func startPatroni(t *testing.T) *patroniCluster {
+func startPatroni(t *testing.T, walLevel string, names ...string) *patroniCluster {
 	t.Helper()
 	bin, err := postgres.FindBinDir()
 	if err != nil {
 		t.Fatal(err)
 	}
-	ports := agentPorts(t, 6)
+	ports := agentPorts(t, 2+2*len(names))
 	address := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
 	background(t, exec.Command("etcd", "--enable-v2", "--data-dir", t.TempDir(),
 		"--listen-client-urls", "http://"+address(0), "--advertise-client-urls", "http://"+address(0),
 		"--listen-peer-urls", "http://"+address(1), "--initial-advertise-peer-urls", "http://"+address(1),
 		"--initial-cluster", "default=http://"+address(1)))
 	c := &patroniCluster{}
-	for i, name := range []string{"a", "b"} {
+	for i, name := range names {
 		dir := pgtest.Dir(t)
-		m := &patroniMember{name: name, api: address(2 + i), port: ports[4+i], bin: bin, config: filepath.Join(dir, "patroni.yaml")}
+		m := &patroniMember{name: name, api: address(2 + 2*i), host: "127.0.0.1", port: ports[3+2*i],
+			config: filepath.Join(dir, "patroni.yaml")}
 		if m.control, err = postgres.NewControl("", filepath.Join(dir, "data"), ""); err == nil {
 			err = m.control.MakeDir(dir)
 		}
 		if err == nil {
-			err = os.WriteFile(m.config, fmt.Appendf(nil, patroniConfig, name, m.api, address(0), m.port, bin, dir), 0o644)
+			err = os.WriteFile(m.config, fmt.Appendf(nil, patroniConfig, name, m.api, address(0), m.port, bin, dir, walLevel), 0o644)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.members[i] = m
+		c.members = append(c.members, m)
 		m.start(t)
 		eventually(t, time.Minute, name+" runs", func() bool { return m.value("SELECT 1") == "1" })
 	}
-	eventually(t, time.Minute, "b follows a", c.members[0].streams)
+	eventually(t, time.Minute, "the standbys follow", func() bool { return c.members[0].streams(len(names) - 1) })
 	return c
 }
 
@@ -225,8 +233,8 @@ func (m *patroniMember) start(t *testing.T) {
 }
 
 // crash kills Patroni and PostgreSQL while clients write. Before that it suspends the agent's WAL sender until the
-// standby has all that was sent: commits that only the agent had received would be lost, which is rightly a gap.
-func (m *patroniMember) crash(t *testing.T, standby *patroniMember) {
+// standbys have all that was sent: commits that only the agent had received would be lost, which is rightly a gap.
+func (m *patroniMember) crash(t *testing.T, standbys ...*patroniMember) {
 	t.Helper()
 	signal := func(pid string, s syscall.Signal) {
 		if n, err := strconv.Atoi(pid); err != nil || n <= 1 || syscall.Kill(n, s) != nil {
@@ -242,15 +250,18 @@ func (m *patroniMember) crash(t *testing.T, standby *patroniMember) {
 	signal(sender, syscall.SIGSTOP)
 	defer signal(sender, syscall.SIGKILL)
 	lsn := m.value("SELECT pg_current_wal_flush_lsn()")
-	eventually(t, time.Minute, "the standby has what the agent has", func() bool {
-		return standby.value("SELECT pg_last_wal_receive_lsn() > '"+lsn+"'") == "true"
-	})
+	for _, standby := range standbys {
+		eventually(t, time.Minute, "the standby has what the agent has", func() bool {
+			return standby.value("SELECT pg_last_wal_receive_lsn() > '"+lsn+"'") == "true"
+		})
+	}
 	signal(strconv.Itoa(m.cmd.Process.Pid), syscall.SIGKILL)
 	signal(postmaster, syscall.SIGKILL)
 }
 
-func (m *patroniMember) streams() bool {
-	return m.value("SELECT count(*) FROM pg_stat_replication WHERE application_name IN ('a', 'b') AND state = 'streaming'") == "1"
+func (m *patroniMember) streams(standbys int) bool {
+	return m.value("SELECT count(*) FROM pg_stat_replication WHERE application_name IN ('a', 'b', 'c') AND state = 'streaming'") ==
+		strconv.Itoa(standbys)
 }
 
 // value returns the only value of a query, or the error's text: members are often down.
@@ -273,20 +284,28 @@ func (m *patroniMember) value(sql string) (text string) {
 }
 
 func (m *patroniMember) dsn(database string) string {
-	return fmt.Sprintf("host=127.0.0.1 port=%d user=postgres dbname=%s", m.port, database)
+	return fmt.Sprintf("host=%s port=%d user=postgres dbname=%s", m.host, m.port, database)
 }
 
 func (m *patroniMember) psql(t *testing.T, database string, args ...string) {
 	t.Helper()
+	bin, err := postgres.FindBinDir()
+	if err != nil {
+		t.Fatal(err)
+	}
 	args = append([]string{"-X", "-v", "ON_ERROR_STOP=1", m.dsn(database)}, args...)
-	if out, err := exec.Command(filepath.Join(m.bin, "psql"), args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(filepath.Join(bin, "psql"), args...).CombinedOutput(); err != nil {
 		t.Fatalf("psql %q: %v\n%s", args, err, out)
 	}
 }
 
 func (c *patroniCluster) dsn(user string) string {
-	return fmt.Sprintf("host=127.0.0.1,127.0.0.1 port=%d,%d user=%s dbname=shop target_session_attrs=read-write",
-		c.members[0].port, c.members[1].port, user)
+	var hosts, ports []string
+	for _, m := range c.members {
+		hosts, ports = append(hosts, m.host), append(ports, strconv.Itoa(m.port))
+	}
+	return fmt.Sprintf("host=%s port=%s user=%s dbname=shop target_session_attrs=read-write",
+		strings.Join(hosts, ","), strings.Join(ports, ","), user)
 }
 
 // ctl runs a line of the shell that calls patronictl.
@@ -339,7 +358,7 @@ func (c *patroniCluster) write(t *testing.T) *patroniLoad {
 	t.Cleanup(load.stop)
 	for range 2 {
 		clients.Go(func() {
-			tick := time.NewTicker(20 * time.Millisecond)
+			tick := time.NewTicker(100 * time.Millisecond)
 			defer tick.Stop()
 			for ; ctx.Err() == nil; <-tick.C {
 				conn, err := pgx.Connect(ctx, c.dsn("postgres"))

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/cluster"
@@ -27,6 +29,7 @@ type summary struct {
 	Sources             []sourceSummary
 	Instances           []instanceSummary `json:",omitempty"`
 	Successors          []string          `json:",omitempty"`
+	Group               group.Report      `json:",omitzero"`
 }
 
 type sourceSummary struct {
@@ -48,11 +51,13 @@ type instanceSummary struct {
 	Size                          int64
 }
 
+const observing = database.Observing
+
 const maxFleetFindings = 200 // in one summary; the agent's databases have equal shares
 
 // Summary returns this agent's contribution to the fleet views. addr is the address of its listener for clients.
 func (v Views) Summary(version, addr string) json.RawMessage {
-	s := summary{Version: version, Successors: slices.Compact(v.o.Successors.Names())}
+	s := summary{Version: version, Group: v.o.Group.Report(), Successors: slices.Compact(v.o.Successors.Names())}
 	if dir, socket := strings.CutPrefix(v.o.Settings.Server.Listen, "unix:"); socket {
 		s.Host, s.Port = dir, "5432"
 	} else { // both addresses are valid, because the agent is listening
@@ -62,8 +67,9 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 	s.System, s.Rehearsed = v.o.Databases.SystemID(), v.rehearsedHere()
 	all := v.o.Databases.List()
 	for _, d := range all {
-		one, capture := summarizeFindings(d.Predictor.Findings(), max(1, maxFleetFindings/len(all))), d.Ingest.Status()
+		one, capture := summarizeFindings(d.Predictor.Findings(), max(1, maxFleetFindings/len(all))), d.Status()
 		one.Name, one.State, one.Lag, one.Complete = d.Name, capture.State, -1, one.Complete && !d.Predictor.Failed()
+		one.Complete = one.Complete || capture.State == observing // the owner reports the findings
 		if lag := max(0, time.Since(capture.Reached)); lag < time.Minute {
 			one.Lag = int64(lag.Seconds()) / 10 * 10
 		} else if !capture.Reached.IsZero() {
@@ -164,7 +170,8 @@ func fleetLines(a fleetAgent) (rows [][]any) {
 		}
 		rows = append(rows, []any{a.ID, nullIfZero(s.Name), nullIfZero(s.State), nullIfNegative(s.Lag), a.daysLeft(s.Due),
 			nullIfZero(worst.Severity), nullIfZero(worst.Kind), nullIfZero(worst.Object), s.Complete,
-			nullIfZero(a.Version), a.Reporting, timeOrNull(a.reported), nullIfZero(a.connection(s.Name))})
+			nullIfZero(a.Version), a.Reporting, timeOrNull(a.reported), nullIfZero(a.connection(s.Name)),
+			nullIfZero(a.Group.Server.Role), nullIfZero(a.Group.Claim.Owner)})
 	}
 	return rows
 }
@@ -198,7 +205,7 @@ func (v Views) Locate(name string, connecting bool) string {
 			}
 		}
 		for _, s := range a.Sources {
-			if s.Name == name || database == "" && slices.Contains(a.Successors, name) {
+			if s.Name == name && s.State != observing || database == "" && slices.Contains(a.Successors, name) {
 				database = s.Name
 			}
 		}

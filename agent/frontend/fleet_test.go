@@ -37,9 +37,9 @@ func TestFleetRows(t *testing.T) {
 		lines func(fleetAgent) [][]any
 		want  string
 	}{
-		"fleet": {fleetLines, `[a shop streaming 0 20 critical integer_key orders.id false v1 false THEN host=db1 port=6543 dbname=shop]` +
-			`[a h r retrying <nil> 0 critical k o true v1 false THEN host=db1 port=6543 dbname='h r']` +
-			`[b <nil> <nil> <nil> <nil> <nil> <nil> <nil> false <nil> false <nil> <nil>]`},
+		"fleet": {fleetLines, `[a shop streaming 0 20 critical integer_key orders.id false v1 false THEN host=db1 port=6543 dbname=shop <nil> <nil>]` +
+			`[a h r retrying <nil> 0 critical k o true v1 false THEN host=db1 port=6543 dbname='h r' <nil> <nil>]` +
+			`[b <nil> <nil> <nil> <nil> <nil> <nil> <nil> false <nil> false <nil> <nil> <nil> <nil>]`},
 		"fleet_findings": {fleetFindingLines, `[a shop critical integer_key orders.id 25 2027-01-26 00:00:00 +0000 UTC <nil> NOW THEN]` +
 			`[a h r critical k o 0 <nil> <nil> NOW THEN]`},
 		"fleet_instances": {fleetInstanceLines, `[a shop spring ready full <nil> 7 <nil> THEN host=db1 port=6543 dbname=spring]`},

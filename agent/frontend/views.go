@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/mirror"
@@ -31,6 +33,7 @@ import (
 type ViewsOptions struct {
 	Settings   *config.Settings
 	Databases  *database.Set
+	Group      *group.Member
 	Mirror     *mirror.Mirror
 	Cluster    *cluster.Node
 	Instances  *orchestrator.Orchestrator
@@ -181,9 +184,12 @@ func nullIfNegative[T int64 | float64](v T) any {
 // captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is
 // set, which it is for the session's own database.
 func (v Views) captureLine(d *database.Database, explained bool) []any {
-	s, verified := d.Ingest.Status(), d.Verifier.Status()
+	s, verified := d.Status(), d.Verifier.Status()
 	sealed, at := d.Shadow.Sealed()
 	stored := d.OffsiteStatus()
+	if e, ok := errors.AsType[*sqlerr.Error](v.o.Group.Elsewhere(d.Name)); ok {
+		s.Trouble = e.Message + ". " + e.Hint
+	}
 	message := s.Trouble
 	if explained {
 		messages := append(v.o.Mirror.Warnings(d.Name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,

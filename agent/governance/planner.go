@@ -52,7 +52,10 @@ func NewPlanner(o PlannerOptions) Planner { return Planner{o: o} }
 func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, error) {
 	q := state.Propose{Target: state.Target{SystemID: p.o.Databases.SystemID(), Source: in.Source}}
 	var plan any
-	var err error
+	err := p.elsewhere(in)
+	if err != nil {
+		return q, err
+	}
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
@@ -120,6 +123,17 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	text, err := json.Marshal(plan)
 	q.Plan = string(text)
 	return q, err
+}
+
+// elsewhere rejects a statement about a source that another agent captures, unless it only removes something.
+func (p Planner) elsewhere(in engine.Intent) error {
+	switch in.Statement.(type) {
+	case ast.Unfreeze, ast.AlterAccount, ast.AlterCluster, ast.ResolveRequest, ast.AlterKey, ast.RequireSignatures,
+		ast.DropInstance, ast.DropPolicy, ast.DropSnapshot:
+		return nil
+	default:
+		return p.o.Databases.Elsewhere(in.Source)
+	}
 }
 
 // create plans an instance or a successor.

@@ -34,6 +34,9 @@ func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast
 		return
 	}
 	input := r.reader.findingsInput(ctx, in.bounds(), found, findings.Defaults)
+	if r.o.Standbys != nil {
+		input.Standbys = r.o.Standbys()
+	}
 	within, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	db, err := findings.Connect(within, r.o.DSN)

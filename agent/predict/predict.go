@@ -62,6 +62,7 @@ type Options struct {
 	Inbox      string                           // directory of queued imports; may be empty
 	Events     string                           // file of known load events, read at every run; may be empty
 	DSN        string                           // the primary, which is checked after each run; empty means no findings
+	Standbys   func() []findings.Standby        // may be nil
 	Ages       Ages                             // may be nil
 	Found      func(findings.List)              // called with the findings of each run; may be nil
 	Interval   time.Duration

@@ -69,9 +69,10 @@ func TestRefusals(t *testing.T) {
 		"source.host=":                         "source.host is missing",
 		"source.host=db1":                      "source.database is missing",
 		"source.host=db1,source.database=shop": "missing",
-		"source.host=db1,source.database=shop,source.secret=primary": "usersSecret is missing",
-		"mode=sidecar,replicas=3":                                    "mode=standalone",
-		"source.options=password=x":                                  "options",
+		"source.host=db1,source.database=shop,source.secret=primary":                           "usersSecret is missing",
+		"mode=sidecar,replicas=3":                                                              "mode=standalone",
+		"source.host=db1,source.database=shop,source.group=shop,source.secret=s,usersSecret=u": "needs several agents",
+		"source.options=password=x":                                                            "options",
 	} {
 		out, err := exec.Command(helm, "template", "shop", "foreshadow", "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
@@ -154,6 +155,26 @@ spec:
 	}
 	if slices.Sort(kinds); !slices.Equal(kinds, []string{"ConfigMap", "Pod"}) {
 		t.Errorf("the charts make %v", kinds)
+	}
+}
+
+// TestGroup checks that all pods of a highly available cluster get the same slot and observe their own server.
+func TestGroup(t *testing.T) {
+	values := "usersSecret=u,source.host=shop-rw,source.database=shop,source.secret=s,source.group=shop," +
+		"cluster.peers={shop-0=shop-0.pods:6545,shop-1=shop-1.pods:6545,shop-2=shop-2.pods:6545},"
+	for more, wanted := range map[string][]string{
+		"mode=embedded":                        {"group: shop", "sslmode=require target_session_attrs=any host=127.0.0.1 "},
+		"replicas=3,source.local=host=shop-ro": {"target_session_attrs=any host=shop-ro ", "value: shop_foreshadow_0}"},
+	} {
+		out := run(t, binary(t), "template", "shop", "foreshadow", "--set", values+more)
+		for _, want := range wanted {
+			if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+				t.Errorf("%s: no %q in:\n%s", more, want, out)
+			}
+		}
+		if more != "mode=embedded" { // which has no container whose variables complete the settings
+			checkSettings(t, documents(t, out))
+		}
 	}
 }
 

@@ -54,7 +54,10 @@ func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, err
 func (d *definer) today(u rewrite.Use) bool { return d.spans[u.Period].To == (history.AsOf{}) }
 
 func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
+	computed := u.Function == "" && u.Relation.Schema == "foreshadow" && d.s.source.Views[u.Relation.Name] != nil
 	switch {
+	case d.s.source.Elsewhere != nil && !computed:
+		return "", d.s.source.Elsewhere()
 	case u.Function == "diff":
 		return d.s.times.diff(ctx, u.Args)
 	case u.Function == "undo" || u.Function == "redo":
@@ -67,8 +70,8 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 			return "", err
 		}
 	}
-	if view := d.s.source.Views[u.Relation.Name]; u.Relation.Schema == "foreshadow" && view != nil {
-		rows, err := view(ctx, d.s.login)
+	if computed {
+		rows, err := d.s.source.Views[u.Relation.Name](ctx, d.s.login)
 		return d.table(u.Relation.Columns, rows), err
 	}
 	sql, err := d.stored(ctx, u)

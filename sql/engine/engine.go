@@ -35,6 +35,8 @@ type Source struct {
 	// Omissions returns notices about rows missing from a relation of schema foreshadow for reasons unknown to the
 	// shadow. It may be nil.
 	Omissions func(relation string, login Login) []*sqlerr.Error
+	// Elsewhere is set if another agent has the history. It returns the error for statements that need more than Views.
+	Elsewhere func() error
 }
 
 // Options configures an Engine. Without Governance, governed statements are rejected, and Planner, Instances and

@@ -70,6 +70,9 @@ type assessor struct {
 func (s assessor) assess(
 	ctx context.Context, ddl string, horizon time.Duration,
 ) (found []risk.Assessment, stats bool, err error) {
+	if s.source.Elsewhere != nil {
+		return nil, false, s.source.Elsewhere()
+	}
 	if s.source.Predictor == nil {
 		return nil, false, errNoForecasts
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/parse"
@@ -71,8 +72,17 @@ func (s *querySession) checkStartup(ctx context.Context, params map[string]strin
 // Fail aborts the transaction after an error that the mirror did not raise.
 func (s *querySession) Fail(ctx context.Context) error { return s.mirror.Fail(ctx) }
 
-func (s *querySession) Proxy() *session.Proxy     { return nil }
-func (s *querySession) Status() map[string]string { return s.mirror.Status() }
+func (s *querySession) Proxy() *session.Proxy { return nil }
+
+// Status presents an agent without the history as a standby, so that libpq's target_session_attrs=primary skips it.
+func (s *querySession) Status() map[string]string {
+	status := s.mirror.Status()
+	if s.source.Elsewhere != nil {
+		status = maps.Clone(status)
+		status["in_hot_standby"] = "on"
+	}
+	return status
+}
 
 func (s *querySession) Settings(ctx context.Context) (map[string]string, error) {
 	return s.mirror.settings(ctx)

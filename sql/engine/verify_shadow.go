@@ -22,6 +22,9 @@ var verdictFields = []result.Field{
 // verifyShadow compares only tables that the login may read, because the result includes the keys of differing rows.
 func verifyShadow(st ast.VerifyShadow) handler {
 	run := func(ctx context.Context, s *querySession, _ string) (outcome, error) {
+		if s.source.Elsewhere != nil {
+			return outcome{}, s.source.Elsewhere()
+		}
 		v := s.source.Comparer
 		if v == nil {
 			return outcome{}, sqlerr.New(sqlerr.ObjectNotInState, "this agent cannot verify the shadow")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
@@ -193,6 +194,12 @@ func (o Options) clusterMetrics() []metric {
 	return []metric{
 		agentMetric("foreshadow_cluster_leader_known_bool", "1 while the cluster has a known leader.",
 			func(to emitFunc) { to(boolValue(o.Cluster.Leader() != "")) }),
+		agentMetric("foreshadow_group_observing_bool", "1 while this agent leaves capture to another agent of its group.",
+			func(to emitFunc) { to(boolValue(o.Group.Observer())) }),
+		agentMetric("foreshadow_group_owner_missing_bool", "1 while this agent is an observer and no owner is reporting.",
+			func(to emitFunc) { to(boolValue(o.Group.OwnerMissing())) }),
+		agentMetric("foreshadow_group_server_role", "1 for the role of the server beside this agent, 0 for the others.",
+			func(to emitFunc) { to.state(o.Group.Report().Server.Role, group.Roles) }, "role"),
 		agentMetric("foreshadow_cluster_leading_bool", "1 while this agent is the leader.",
 			figure(func(f cluster.Metrics) float64 { return boolValue(f.Leading) })),
 		agentMetric("foreshadow_cluster_term", "Raft term, which increases with each election.",

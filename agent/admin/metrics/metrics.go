@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/group"
 	"foreshadow/agent/governance/audit"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
@@ -28,6 +29,7 @@ import (
 type Options struct {
 	Settings        *config.Settings
 	Databases       *database.Set
+	Group           *group.Member
 	Mirror          *mirror.Mirror
 	Cluster         *cluster.Node
 	Instances       *orchestrator.Orchestrator

@@ -70,8 +70,20 @@ type Input struct {
 	At     time.Time
 	Limits []forecast.Limit
 	Tables []Aging
+	// Standbys is what agents report about the standbys. If there are any, an index is called unused only if all
+	// replicas were read.
+	Standbys []Standby
 	// Reach forecasts when the series of a key or of a table's rows reaches a value.
 	Reach func(m series.Measure, object string, value float64) forecast.Limit
+}
+
+// Standby is the load of a standby and its index usage in one database.
+type Standby struct {
+	Agent        string
+	Since        time.Time `json:"-"` // start of the statistics; zero if they are unknown
+	Used         []uint32  `json:"-"` // the indexes that were scanned
+	Connections  int
+	Transactions float64 // per second
 }
 
 // Aging describes a growing table whose old rows might be archived.
@@ -126,10 +138,18 @@ func Find(ctx context.Context, db *conninfo.Reader, in Input) List {
 			read++
 		}
 	}
+	for _, s := range in.Standbys {
+		for _, index := range s.Used {
+			scans[fmt.Sprint(index)]++
+		}
+		if !s.Since.IsZero() && time.Since(s.Since) >= in.MinStatistics {
+			read++
+		}
+	}
 	disk := f.disk()
 	arguments := facts{"MinSeconds": in.MinStatistics.Seconds(), "Large": in.LargeTable, "Tables": in.Tables,
-		"Replicas": read, "Scans": scans, "DiskFills": !disk.P50.IsZero()}
-	for _, check := range []string{"slots", "indexes", "autovacuum", "archive"} {
+		"Replicas": read, "Scans": scans, "Standbys": in.Standbys, "Observed": len(in.Standbys), "DiskFills": !disk.P50.IsZero()}
+	for _, check := range []string{"slots", "indexes", "autovacuum", "archive", "standbys"} {
 		for _, found := range f.query(ctx, db, check, script(check), arguments) {
 			l := forecast.Limit{Kind: found.text("Kind"), Object: found.text("Object")}
 			if rows, later := found["Rows"].(float64); later {

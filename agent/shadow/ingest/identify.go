@@ -157,6 +157,9 @@ func (c *continuity) handedOver(ctx context.Context, sys capture.System, st shad
 // back, LSNs are shifted so that they still increase.
 func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
 	why string) (*capture.SlotSnapshot, error) {
+	if err := c.o.Confirm(ctx); err != nil {
+		return nil, err
+	}
 	// Do this first: creating the slot can take long, and a later session would not know about the restore.
 	if err := detectReusedOIDs(ctx, c.o.Store, &cat, c.rewound); err != nil {
 		return nil, err
@@ -177,7 +180,10 @@ func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys c
 	gap.To, gap.At = snap.LSN, cat.Time
 	gap.Fork = c.fork(sys, st, gap, id.Shift)
 	if st.Identity.SystemID == "" { // the first start
-		gap = nil
+		gap.Reason = fmt.Sprintf("the history that agent %s had captured is not available here", c.o.Previous)
+		if c.o.Previous == "" {
+			gap = nil
+		}
 	}
 	if err := c.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
 		snap.Close()

@@ -50,6 +50,10 @@ type Options struct {
 	Gap func(shadow.Gap)
 	// Handover returns a planned switchover's proof for a slot, and waits while a switchover runs. It may be nil.
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
+	// Confirm fails if the slot may now belong to another agent. It is called before the slot is replaced, and may be nil.
+	Confirm func(context.Context) error
+	// Previous names the agent that captured the source before. If it is set, an empty history begins with a gap.
+	Previous string
 	Log      *slog.Logger
 }
 
@@ -89,6 +93,9 @@ func New(o Options) (*Ingest, error) {
 	}
 	if o.Gap == nil {
 		o.Gap = func(shadow.Gap) {}
+	}
+	if o.Confirm == nil {
+		o.Confirm = func(context.Context) error { return nil }
 	}
 	if o.LogFree == nil {
 		o.LogFree = func(context.Context) (int64, bool) { return 0, false }

@@ -233,6 +233,9 @@ func (l *limits) dropSlot(ctx context.Context) {
 	}
 	for range pace.Backoff(ctx, 100*time.Millisecond, 10*time.Second) {
 		slot, err := l.o.Source.SlotState(ctx)
+		if err == nil && slot.Confirmed > l.progress.now().Received { // another agent may have taken over
+			err = l.o.Confirm(ctx)
+		}
 		if err == nil && slot.Exists {
 			err = l.o.Source.DropSlot(ctx)
 		}

@@ -1,6 +1,6 @@
 # -- How the agent runs: `standalone` beside an existing primary; `sidecar` of a trial PostgreSQL that the chart creates, with logins; `embedded` in the pods of a parent chart.
 mode: standalone
-# -- Number of agents. With 3, governance survives the loss of one; with 5, of two. Each agent has its own replication slot.
+# -- Number of agents. With 3, governance survives the loss of one; with 5, of two. Without `source.group`, each agent has its own replication slot.
 replicas: 1
 
 image:
@@ -32,6 +32,10 @@ source:
   options: ""
   # -- Prefix of the replication slots' names; the release's name when empty.
   slot: ""
+  # -- Name of the agents' group, for an agent in every pod of a cluster. Only one of them captures, through the first slot.
+  group: ""
+  # -- Connection parameters of the server that each agent observes, such as `host=shop-ro`; the pod's own server for an embedded group.
+  local: ""
 
 # -- Secret with the users file under the key `users`, as `foreshadow passwd` writes it.
 usersSecret: ""

@@ -24,6 +24,10 @@
   FROM indexes
   WINDOW equal AS (PARTITION BY shape ORDER BY indisvalid DESC, indisunique DESC, required DESC,
     scans + replica_scans DESC, indexrelid)
+), replicas AS (
+  SELECT greatest((SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid) WHERE a.datid IS NULL),
+    (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical'), (j ->> 'Observed')::int) AS known,
+    (j ->> 'Replicas')::int - coalesce((j -> 'Scans' ->> 'young')::int, 0) AS read FROM arguments
 ), judged AS (
   SELECT r.*, twin, CASE
     WHEN NOT indisvalid THEN CASE WHEN NOT EXISTS (SELECT FROM pg_stat_progress_create_index p -- unless it is being built
@@ -33,16 +37,13 @@
     WHEN scans + replica_scans = 0 AND bytes >= 1 << 20 AND NOT indisunique AND NOT pg_is_in_recovery()
       -- Deleting a referenced row needs an index on the foreign key, even if that happens rarely.
       AND NOT EXISTS (SELECT FROM pg_constraint WHERE contype = 'f' AND conrelid = indrelid AND indkey[0] = ANY (conkey))
-    THEN CASE -- Every write touches the index, so an index with fewer block accesses is younger than the statistics.
+    THEN CASE WHEN (j ->> 'Observed')::int > 0 AND read < known THEN 'unknown'
+      -- Every write touches the index, so an index with fewer block accesses is younger than the statistics.
       WHEN (j ->> 'MinSeconds')::float8 = 0 OR seconds >= (j ->> 'MinSeconds')::float8 AND writes >= 1000
         AND blocks >= writes THEN 'unused_index' ELSE 'young' END
     END AS kind
-  FROM ranked r, arguments, period,
+  FROM ranked r, arguments, period, replicas,
     LATERAL (SELECT kept <> indexrelid AND kept_valid AND (NOT indisunique OR kept_unique AND same_nulls) AS twin) t
-), replicas AS (
-  SELECT greatest((SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid) WHERE a.datid IS NULL),
-    (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical')) AS known,
-    (j ->> 'Replicas')::int - coalesce((j -> 'Scans' ->> 'young')::int, 0) AS read FROM arguments
 )
 (SELECT json_build_object('Kind', kind, 'Object', label, 'Name', indexrelid::regclass, 'On', indrelid::regclass,
   'Severity', CASE kind WHEN 'invalid_index' THEN 'warning' ELSE 'info' END, 'Bytes', bytes, 'Writes', writes,
@@ -57,9 +58,14 @@
     WHERE NOT indisvalid AND judged.relkind = 'I' AND h.inhparent = indrelid AND NOT EXISTS (
       SELECT FROM pg_inherits a JOIN pg_index x ON x.indexrelid = a.inhrelid
       WHERE a.inhparent = judged.indexrelid AND x.indrelid = p.oid)))
-FROM judged, period, replicas, pg_get_indexdef(indexrelid) d WHERE kind <> 'young' ORDER BY bytes DESC, label)
+FROM judged, period, replicas, pg_get_indexdef(indexrelid) d WHERE kind NOT IN ('young', 'unknown') ORDER BY bytes DESC, label)
 UNION ALL
 SELECT json_build_object('Note', format('Indexes without a scan, but not observed for long enough to call them unused: '
   '%s (%s), such as %s. The statistics cover %s days. To list them anyway, use --min-statistics 0d.', count(*),
   pg_size_pretty(sum(bytes)::numeric), (array_agg(label ORDER BY bytes DESC))[1], floor(min(seconds) / 86400)))
 FROM judged, period WHERE kind = 'young' HAVING count(*) > 0
+UNION ALL
+SELECT json_build_object('Note', format('Indexes without a known scan, which are not called unused because the statistics '
+  'of %s of %s standbys are missing or too recent: %s, such as %s.', min(known - read), min(known), count(*),
+  (array_agg(label ORDER BY bytes DESC))[1]))
+FROM judged, replicas WHERE kind = 'unknown' HAVING count(*) > 0

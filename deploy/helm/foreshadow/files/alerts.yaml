@@ -21,6 +21,15 @@ groups:
           description: Answers get older, and the primary keeps its log for the agent.
           runbook_url: docs/alerts.md#foreshadowcapturestopped
 
+      - alert: ForeshadowNoOwner
+        expr: foreshadow_group_owner_missing_bool == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No agent in the group of {{ $labels.instance }} is known to capture the primary
+          description: The history cannot be queried, and the primary retains WAL for the group.
+          runbook_url: docs/alerts.md#foreshadownoowner
+
       - alert: ForeshadowBehind
         expr: time() - foreshadow_capture_reached_timestamp_seconds > 300 and foreshadow_capture_streaming_bool == 1
         for: 10m

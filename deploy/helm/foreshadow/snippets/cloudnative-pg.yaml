@@ -1,6 +1,7 @@
 # CloudNativePG takes no sidecars. The agent runs beside the cluster, and follows its primary through failovers:
 #   helm install shop oci://REGISTRY/foreshadow --set usersSecret=shop-users,source.host=shop-rw,source.database=shop \
 #     --set source.secret=shop-foreshadow,source.caSecret=shop-ca
+# Add --set source.local=host=shop-ro, so that an index that a standby may use is not reported as unused.
 # The Secret shop-foreshadow is of type kubernetes.io/basic-auth, with the username foreshadow and a password.
 apiVersion: postgresql.cnpg.io/v1
 kind: Cluster

@@ -19,7 +19,7 @@ env:
   - name: POD_INDEX
     valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
   - {name: FORESHADOW_CLUSTER_ID, value: $(POD_NAME)}
-  - {name: FORESHADOW_SOURCE_SLOT, value: {{ .Values.source.slot | default (include "foreshadow.name" . | replace "-" "_" | replace "." "_") }}_$(POD_INDEX)}
+  - {name: FORESHADOW_SOURCE_SLOT, value: {{ .Values.source.slot | default (include "foreshadow.name" . | replace "-" "_" | replace "." "_") }}_{{ if .Values.source.group }}0{{ else }}$(POD_INDEX){{ end }}}
   {{- if include "foreshadow.several" . }}
   - {name: FORESHADOW_CLUSTER_CA_FILE, value: /run/foreshadow/$(POD_NAME)/ca.crt}
   - {name: FORESHADOW_CLUSTER_CERT_FILE, value: /run/foreshadow/$(POD_NAME)/agent.crt}

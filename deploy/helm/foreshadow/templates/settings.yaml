@@ -13,6 +13,16 @@
   "listen" ":6543" "admin-listen" ":6544"
   "users-file" (ternary "/run/foreshadow/users" "/etc/foreshadow/users/users" (eq .Values.mode "sidecar"))
   "log" (dict "format" "json") }}
+{{- $local := $source.local }}
+{{- if $source.group }}
+{{- $embedded := eq .Values.mode "embedded" }}
+{{- if not (ternary .Values.cluster.peers (include "foreshadow.several" .) $embedded) }}
+{{- fail "source.group needs several agents: list them in cluster.peers or, with mode=standalone, set replicas" }}
+{{- end }}
+{{- $_ := set $own.source "group" $source.group }}
+{{- if and $embedded (not $local) }}{{ $local = printf "host=127.0.0.1%s" (ternary " sslmode=verify-ca" "" (not (empty $source.caSecret))) }}{{ end }}
+{{- end }}
+{{- with $local }}{{ $_ := set $own.source "local" (printf "%s target_session_attrs=any %s" $dsn .) }}{{ end }}
 {{- if .Values.tlsSecret }}
 {{- $_ := set $own "tls-cert-file" "/etc/foreshadow/tls/tls.crt" }}
 {{- $_ := set $own "tls-key-file" "/etc/foreshadow/tls/tls.key" }}

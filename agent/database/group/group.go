@@ -1,0 +1,273 @@
+// Package group coordinates the agents beside the servers of one highly available cluster. It elects the one agent that
+// captures the primary, and observes the server beside this agent. The agents communicate only through their reports,
+// which must contain no values from tables.
+package group
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/config"
+	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+)
+
+// Claim names the owner of a group: the agent that captures its primary. Every agent of the group stores it.
+type Claim struct {
+	Group, Owner string
+	Epoch        int    // increases with each election
+	Storage      string // the first owner's ID, which names the group's location in object storage
+	Previous     string `json:",omitempty"` // the agent that had the history before
+}
+
+const claimFile = "owner.json"
+
+// Stored returns the claim in the data directory, or an empty one if there is none for the configured group.
+func Stored(s *config.Settings) (c Claim, err error) {
+	text, err := os.ReadFile(filepath.Join(s.Server.DataDir, claimFile))
+	if err == nil {
+		err = json.Unmarshal(text, &c)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, fmt.Errorf("read %s: %w", claimFile, err)
+	}
+	if s.Source.Group != "" && c.Group != s.Source.Group {
+		return Claim{Group: s.Source.Group}, nil
+	}
+	return c, nil
+}
+
+// Report is an agent's part of the fleet summary. Other releases read it, so fields can only be added.
+type Report struct {
+	Claim   Claim  `json:",omitzero"`
+	Choice  string `json:",omitempty"` // the agent that it accepts as the owner; empty while it cannot choose
+	History bool   `json:",omitempty"` // its data directory has a history
+	Slot    string `json:",omitempty"`
+	Server  Server `json:",omitzero"`
+}
+
+// Peer is another agent of the cluster, with its latest report.
+type Peer struct {
+	Report
+	ID               string
+	Known, Reporting bool // Known is false if no summary has arrived
+	Sources          []string
+	Connection       func(database string) string
+}
+
+// Options configures a Member.
+type Options struct {
+	Settings  *config.Settings
+	History   bool
+	Peers     func() []Peer
+	Dropped   func() bool                 // the local replica records that this agent was dropped
+	Barrier   func(context.Context) error // succeeds only if the Raft leader counts this agent as a member
+	Databases func() []string
+	Log       *slog.Logger
+}
+
+// Member is this agent's role in its group. The role is fixed until Run returns. An agent without a group captures.
+type Member struct {
+	o        Options
+	id       string
+	observer bool
+
+	mu      sync.Mutex
+	report  Report
+	waiting string // why there is no owner
+}
+
+// New reads the stored claim.
+func New(o Options) (*Member, error) {
+	s := o.Settings
+	m := &Member{o: o, id: s.Cluster.ID, report: Report{History: o.History, Slot: s.Source.Slot},
+		waiting: "the agents have not elected one yet"}
+	if s.Source.Group == "" {
+		return m, nil
+	}
+	c, err := Stored(s)
+	m.report.Claim, m.report.Choice, m.observer = c, c.Owner, c.Owner != m.id
+	return m, err
+}
+
+// Observer reports whether another agent captures the primary. m may be nil.
+func (m *Member) Observer() bool { return m != nil && m.observer }
+
+// Report returns what the other agents learn about this one.
+func (m *Member) Report() Report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.report
+}
+
+// ErrRoleChanged is returned by Run when the agent must be opened again, as the owner or as an observer.
+var ErrRoleChanged = errors.New("the agent's role in its group has changed")
+
+const electionInterval = 2 * time.Second
+
+// Run takes part in elections until ctx ends or the role changes.
+func (m *Member) Run(ctx context.Context) error {
+	if m.o.Settings.Source.Group == "" {
+		return nil
+	}
+	for range pace.Every(ctx, electionInterval) {
+		own := m.Report()
+		c, choice, waiting := elect(m.id, own, m.o.Peers(), m.o.Databases())
+		if m.o.Dropped() && m.o.Barrier(ctx) != nil { // the barrier succeeds if the agent was added again
+			c, choice, waiting = own.Claim, "", "this agent was dropped from the cluster"
+			c.Owner = ""
+		} else if c.Owner == m.id && m.observer { // a replica that is behind may not list all agents
+			if c, choice, waiting = own.Claim, own.Choice, "the agents have no leader"; m.o.Barrier(ctx) == nil {
+				c, choice, waiting = elect(m.id, own, m.o.Peers(), m.o.Databases())
+			}
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if c != own.Claim {
+			text, _ := json.Marshal(c) // cannot fail for these field types
+			if err := durable.WriteFile(filepath.Join(m.o.Settings.Server.DataDir, claimFile), text, 0o600); err != nil {
+				m.o.Log.Error("could not record the owner of the group; retrying", "error", err)
+				continue
+			}
+			m.o.Log.Info("the owner of the group has changed", "group", c.Group, "owner", c.Owner)
+		}
+		m.mu.Lock()
+		m.report.Claim, m.report.Choice, m.waiting = c, choice, waiting
+		m.mu.Unlock()
+		if m.observer == (c.Owner == m.id) {
+			return ErrRoleChanged
+		}
+	}
+	return nil
+}
+
+// elect returns an agent's new claim and choice, and the reason if there is no owner. An owner remains until it leaves
+// the cluster. A new one must be chosen by every agent of the group, and all of them rank the candidates alike, so
+// outdated reports can delay an election but cannot produce two winners.
+func elect(id string, own Report, peers []Peer, databases []string) (c Claim, choice, waiting string) {
+	c = own.Claim
+	group := []Peer{{ID: id, Report: own}}
+	for _, p := range peers {
+		if p.Claim.Group != c.Group {
+			continue
+		}
+		group = append(group, p)
+		if cmp.Or(cmp.Compare(p.Claim.Epoch, c.Epoch), cmp.Compare(p.Claim.Owner, c.Owner)) > 0 {
+			if c = p.Claim; c.Owner == id && !own.History { // this agent has lost its data directory
+				c.Previous = id
+			}
+		}
+	}
+	if c.Owner == id || slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == c.Owner && !p.left(c.Group) }) {
+		return c, c.Owner, ""
+	}
+	for _, p := range peers {
+		if !p.Known {
+			return c, "", fmt.Sprintf("agent %s has not reported", p.ID)
+		} else if p.Claim.Group != c.Group && p.mayShareSlot(own, databases) {
+			return c, "", fmt.Sprintf("agent %s may use the same replication slot, but is not in the group", p.ID)
+		}
+	}
+	slices.SortFunc(group, func(a, b Peer) int { return cmp.Compare(a.ID, b.ID) })
+	choice = group[max(0, slices.IndexFunc(group, func(p Peer) bool { return p.History }))].ID
+	for _, p := range group {
+		if p.ID != id && p.Choice != choice {
+			return c, choice, fmt.Sprintf("agent %s has not voted for agent %s yet", p.ID, choice)
+		}
+	}
+	if choice != id {
+		return c, choice, fmt.Sprintf("agent %s is about to take over", choice)
+	}
+	return Claim{Group: c.Group, Owner: id, Epoch: c.Epoch + 1, Storage: cmp.Or(c.Storage, id), Previous: c.Owner}, id, ""
+}
+
+// left reports whether an agent is known to be configured without the group.
+func (p Peer) left(group string) bool { return p.Known && p.Claim.Group != group }
+
+// mayShareSlot reports whether an agent outside the group may capture the same primary with the same slot. Earlier
+// releases report neither the slot nor the system identifier.
+func (p Peer) mayShareSlot(own Report, databases []string) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	return !differ(p.Slot, own.Slot) && !differ(p.Server.System, own.Server.System) &&
+		slices.ContainsFunc(p.Sources, func(name string) bool { return slices.Contains(databases, name) })
+}
+
+// Confirm succeeds if this agent is still the owner, and so may create or drop the group's slots. An owner that was
+// dropped while it was down still has its claim, but no longer passes the barrier. m may be nil.
+func (m *Member) Confirm(ctx context.Context) error {
+	if m == nil || m.o.Settings.Source.Group == "" {
+		return nil
+	}
+	if err := m.o.Barrier(ctx); err != nil {
+		return fmt.Errorf("confirm that this agent still owns the replication slot: %w", err)
+	}
+	unknown, accepted := "", false
+	for _, p := range m.o.Peers() {
+		switch {
+		case !p.Known:
+			unknown = p.ID
+		case p.Claim.Group != m.o.Settings.Source.Group || p.Choice == "":
+		case p.Choice == m.id:
+			accepted = true
+		case p.Reporting:
+			return fmt.Errorf("agent %s considers agent %s the owner of the replication slot", p.ID, p.Choice)
+		}
+	}
+	if unknown != "" && !accepted {
+		return fmt.Errorf("confirm that this agent still owns the replication slot: agent %s has not reported", unknown)
+	}
+	return nil
+}
+
+// Owner returns the agent that captures the primary, as seen by an observer. The error explains why there is none.
+func (m *Member) Owner() (Peer, error) {
+	peers := m.o.Peers()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i := slices.IndexFunc(peers, func(p Peer) bool { return p.ID == m.report.Claim.Owner })
+	if i < 0 || m.waiting != "" {
+		return Peer{}, fmt.Errorf("no agent captures the primary: %s", cmp.Or(m.waiting, "its owner has left"))
+	}
+	theirs, ours := peers[i].Server.System, m.report.Server.System
+	if theirs != "" && ours != "" && theirs != ours {
+		return Peer{}, fmt.Errorf("agent %s captures another PostgreSQL cluster: each needs a different source.group", peers[i].ID)
+	}
+	return peers[i], nil
+}
+
+// OwnerMissing reports whether this agent is an observer and no agent is known to capture its primary.
+func (m *Member) OwnerMissing() bool {
+	if !m.Observer() {
+		return false
+	}
+	owner, _ := m.Owner()
+	return !owner.Reporting
+}
+
+// Elsewhere returns the error for a statement that needs a database's history, or nil if this agent has that history.
+func (m *Member) Elsewhere(database string) error {
+	if !m.Observer() {
+		return nil
+	}
+	owner, err := m.Owner()
+	if err != nil {
+		return sqlerr.New(sqlerr.ObjectNotInState, "%s", err).WithHint("foreshadow.fleet shows the agents and their roles.")
+	}
+	e := sqlerr.New(sqlerr.ObjectNotInState, "source %q is captured by agent %s", database, owner.ID)
+	if !owner.Reporting {
+		return e.WithHint("That agent is not reporting. If it is permanently lost, ALTER CLUSTER DROP AGENT lets another take over.")
+	}
+	return e.WithHint("Connect to agent %s: %s", owner.ID, owner.Connection(database))
+}
