@@ -27,7 +27,8 @@ var systems = []system{
 	{"shared", "", []string{
 		`cluster/durable cluster/pace cluster/person cluster/signature deploy deploy/evidence deploy/sql forecast
 		pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
-		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/types sql/units`,
+		`sql/types`,
+		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,
 		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery`,
 		`sql/parse`,
 	}},
