@@ -10,8 +10,7 @@ import (
 // Scratch is a server on which indexes can be tried: a copy of an instance with rows, or a plan-only instance itself.
 type Scratch struct {
 	*local.Lease
-	Sample bool
-	Now    time.Time
+	Now time.Time
 	// Rows returns the expected row count of each table at a time up to the horizon. It is nil if that has passed.
 	Rows func(at time.Time) (map[string]float64, error)
 }
@@ -23,7 +22,7 @@ func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err
 		return s, err
 	}
 	c := i.record.Config
-	s.Sample, s.Now = c.DataSeed.Fidelity == fidelitySample, o.opts.Now()
+	s.Now = o.opts.Now()
 	if c.Horizon.After(s.Now) {
 		source, err := o.opts.Source(c.Source)
 		if err != nil {

@@ -117,8 +117,9 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, err
 
 // lease returns a Lease for a running server. The caller sets Release.
 func lease(c *InstanceConfig, running server) *inside.Lease {
-	l := &inside.Lease{Name: c.Name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
-		Empty: c.DataSeed.Fidelity == fidelityPlan, Memory: c.InstanceSize.Memory}
+	l := &inside.Lease{Details: inside.Details{Name: c.Name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
+		Empty: c.DataSeed.Fidelity == fidelityPlan, Sample: c.DataSeed.Fidelity == fidelitySample,
+		Memory: c.InstanceSize.Memory}}
 	switch s := running.(type) {
 	case *local.Server:
 		l.Server, l.SocketDir, l.PID = s.Server, s.SocketDir(), s.PID()
@@ -146,8 +147,7 @@ func (o *Orchestrator) useLocal(ctx context.Context, name string) (*local.Lease,
 		l.Release()
 		return nil, nil, errUnknownInstance(name)
 	}
-	return &local.Lease{Server: server, Name: name, Source: l.Source, Horizon: l.Horizon, Load: l.Load, Empty: l.Empty,
-		Release: l.Release}, i, nil
+	return &local.Lease{Server: server, Details: l.Details}, i, nil
 }
 
 // lookupLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
@@ -183,9 +183,7 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
 			name).WithDetail("The copy needs about %s, and %s is available.", units.Size(size+size/4), units.Size(room)))
 	}
-	original.Sample = i.record.Config.DataSeed.Fidelity == fidelitySample
-	original.Memory = i.record.Config.InstanceSize.Memory
-	return o.auxiliaryServer(ctx, i, "copy", *original, original.Server.Copy)
+	return o.auxiliaryServer(ctx, i, "copy", original.Details, original.Server.Copy)
 }
 
 // Restore runs a shell command that restores a backup, and returns a stopped server with the settings of the named
@@ -196,7 +194,7 @@ func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*loca
 		return nil, err
 	}
 	source := i.record.Config.Source
-	return o.auxiliaryServer(ctx, i, "restored", local.Lease{Name: source, Source: source},
+	return o.auxiliaryServer(ctx, i, "restored", inside.Details{Name: source, Source: source},
 		func(ctx context.Context, to local.Options) (*local.Server, error) {
 			return local.Restore(ctx, to, command)
 		})
@@ -233,21 +231,21 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 		made, _ := b.server.(*local.Server)
 		return made, err
 	}
-	l, err = o.auxiliaryServer(ctx, i, "rebuilt", local.Lease{Name: c.Name, Source: source}, rebuild)
+	l, err = o.auxiliaryServer(ctx, i, "rebuilt", inside.Details{Name: c.Name, Source: source}, rebuild)
 	op.end(err)
 	return l, at, err
 }
 
 var auxiliaryCount atomic.Int64
 
-// auxiliaryServer creates an auxiliary server with an instance's settings, and returns l with that server. Auxiliary
+// auxiliaryServer creates an auxiliary server with an instance's settings, and leases it with the details l. Auxiliary
 // servers left by an earlier process are removed at startup.
-func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string, l local.Lease,
+func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string, l inside.Details,
 	create func(context.Context, local.Options) (*local.Server, error)) (*local.Lease, error) {
 	c := &i.record.Config
 	options := o.opts.server(fmt.Sprintf("%s.%s%d", c.Name, kind, auxiliaryCount.Add(1)), c.InstanceSize.Settings)
 	server, err := create(ctx, options)
-	l.Server, l.Release = server, func() {
+	l.Release = func() {
 		if server != nil {
 			_ = server.Kill()
 		}
@@ -262,7 +260,7 @@ func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind st
 		l.Release()
 		return nil, err
 	}
-	return &l, nil
+	return &local.Lease{Server: server, Details: l}, nil
 }
 
 func (c *InstanceConfig) approvers() inside.Approvers {

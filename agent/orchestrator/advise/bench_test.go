@@ -112,7 +112,7 @@ func (s *bench) exec(sql string) { must(s.conn.Exec(s.Context(), sql)) }
 
 func (s *bench) Scratch(ctx context.Context, _ string) (orchestrator.Scratch, error) {
 	c, err := s.server.Copy(ctx, serverOptions(s.B))
-	return orchestrator.Scratch{Lease: &local.Lease{Server: c, Name: "postgres", Release: func() { _ = c.Destroy(ctx) }}}, err
+	return orchestrator.Scratch{Lease: &local.Lease{Server: c, Details: inside.Details{Name: "postgres", Release: func() { _ = c.Destroy(ctx) }}}}, err
 }
 
 func (s *bench) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {

@@ -96,12 +96,18 @@ func (s *Server) ReadOnly(ctx context.Context, database string, on bool) error {
 // Lease gives the agent access to an instance on any backend. The holder must call Release.
 type Lease struct {
 	*Server
+	Details
+	SocketDir string // local servers only
+	PID       int    // postmaster; local servers only
+}
+
+// Details describes a leased instance.
+type Details struct {
 	Name, Source string    // instance (and database) name; source database
 	Horizon      time.Time // zero unless the instance is of a future time
 	Load         float64   // factor on the forecast load
 	Empty        bool      // plan-only instance without rows
+	Sample       bool      // has part of the rows, and statistics of all
 	Memory       int64     // in bytes
-	SocketDir    string    // local servers only
-	PID          int       // postmaster; local servers only
 	Release      func()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
@@ -14,19 +13,12 @@ import (
 // Lease gives the agent access to a local server, including its files and processes. The holder must call Release.
 type Lease struct {
 	*Server
-	Name, Source string    // instance (and database) name; source database
-	Horizon      time.Time // zero unless the instance is of a future time
-	Load         float64   // factor on the forecast load
-	Empty        bool      // plan-only instance without rows
-	Sample       bool      // has part of the rows, and statistics of all
-	Memory       int64     // in bytes
-	Release      func()
+	inside.Details
 }
 
 // Use returns the backend-independent part of the lease.
 func (l *Lease) Use() *inside.Lease {
-	return &inside.Lease{Server: l.Server.Server, Name: l.Name, Source: l.Source, Horizon: l.Horizon, Load: l.Load,
-		Empty: l.Empty, Memory: l.Memory, SocketDir: l.SocketDir(), PID: l.PID(), Release: l.Release}
+	return &inside.Lease{Server: l.Server.Server, Details: l.Details, SocketDir: l.SocketDir(), PID: l.PID()}
 }
 
 // DataDir returns the server's data directory.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 )
 
@@ -25,7 +26,7 @@ func TestIndexes(t *testing.T) {
 	for name, kind := range kinds {
 		f.exec("shop", `SET ROLE clerk; CREATE INDEX `+name+` ON public."All kinds" USING `+kind)
 	}
-	lease := &local.Lease{Server: f.server, Name: "shop"}
+	lease := &local.Lease{Server: f.server, Details: inside.Details{Name: "shop"}}
 	conn, err := lease.Connect(t.Context(), "shop")
 	if err != nil {
 		t.Fatal(err)

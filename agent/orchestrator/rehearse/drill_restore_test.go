@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
@@ -92,11 +93,11 @@ func (b *backedUp) drill(command, loss string) (*Report, error) {
 		if err != nil {
 			return nil, errors.Join(err, local.Remove(context.Background(), o))
 		}
-		return &local.Lease{Server: server, Name: "shop", Source: "shop", Release: func() {
+		return &local.Lease{Server: server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {
 			if err := server.Destroy(context.Background()); err != nil {
 				b.t.Error(err)
 			}
-		}}, nil
+		}}}, nil
 	}
 	p, err := r.Drill(b.t.Context(), DrillRequest{Instance: "shop",
 		Params: map[string]string{"kind": "restore", "max_loss": loss}})

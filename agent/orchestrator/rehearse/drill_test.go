@@ -72,7 +72,7 @@ func (f *drilled) exec(database, sql string) {
 }
 
 func (f *drilled) Use(context.Context, string) (*inside.Lease, error) {
-	return (&local.Lease{Server: f.server, Name: "shop", Source: "shop", Release: func() {}}).Use(), nil
+	return (&local.Lease{Server: f.server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {}}}).Use(), nil
 }
 
 func (f *drilled) Copy(ctx context.Context, _ string) (*local.Lease, error) {
@@ -84,11 +84,11 @@ func (f *drilled) Copy(ctx context.Context, _ string) (*local.Lease, error) {
 	if err != nil {
 		return nil, errors.Join(err, local.Remove(context.Background(), o))
 	}
-	return &local.Lease{Server: server, Name: "shop", Source: "shop", Release: func() {
+	return &local.Lease{Server: server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {
 		if err := server.Destroy(context.Background()); err != nil {
 			f.t.Error(err)
 		}
-	}}, nil
+	}}}, nil
 }
 
 func (f *drilled) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {

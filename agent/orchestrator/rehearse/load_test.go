@@ -75,8 +75,8 @@ func (l *loaded) Use(ctx context.Context, name string) (*inside.Lease, error) {
 }
 
 func (l *loaded) Copy(context.Context, string) (*local.Lease, error) {
-	return &local.Lease{Server: l.server, Name: "next", Source: "shop", Horizon: loadedAt, Empty: l.empty,
-		Release: func() {}}, nil
+	return &local.Lease{Server: l.server, Details: inside.Details{Name: "next", Source: "shop", Horizon: loadedAt, Empty: l.empty,
+		Release: func() {}}}, nil
 }
 
 func (l *loaded) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {

@@ -72,7 +72,7 @@ func (i *testInstance) options(name string) local.Options {
 
 // Use gives the instance itself.
 func (i *testInstance) Use(context.Context, string) (*inside.Lease, error) {
-	return (&local.Lease{Server: i.server, Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {}}).Use(), nil
+	return (&local.Lease{Server: i.server, Details: inside.Details{Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {}}}).Use(), nil
 }
 
 // Copy gives a copy.
@@ -81,11 +81,11 @@ func (i *testInstance) Copy(ctx context.Context, _ string) (*local.Lease, error)
 	if err != nil {
 		return nil, err
 	}
-	return &local.Lease{Server: c, Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {
+	return &local.Lease{Server: c, Details: inside.Details{Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {
 		if err := c.Destroy(context.Background()); err != nil {
 			i.t.Error(err)
 		}
-	}}, nil
+	}}}, nil
 }
 
 func (i *testInstance) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
