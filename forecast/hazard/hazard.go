@@ -82,6 +82,7 @@ func daysUntil(p, q float64) float64 {
 
 // life returns the history of a known table.
 func (h *history) life(name string) *tableHistory {
-	i, _ := slices.BinarySearchFunc(h.tables, name, func(l tableHistory, name string) int { return strings.Compare(l.name, name) })
+	compare := func(l tableHistory, name string) int { return strings.Compare(l.name, name) }
+	i, _ := slices.BinarySearchFunc(h.tables, name, compare)
 	return &h.tables[i]
 }

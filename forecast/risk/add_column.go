@@ -117,5 +117,6 @@ func notNullSteps(table, column string) []string {
 
 // isVolatile reports whether an expression can return a different value for each row.
 func (c *Catalog) isVolatile(expr *pg.Node) bool {
-	return overlap(collect(nodes[*pg.FuncCall](expr), func(f *pg.FuncCall) string { return pgquery.Last(f.Funcname) }), c.Volatile)
+	name := func(f *pg.FuncCall) string { return pgquery.Last(f.Funcname) }
+	return overlap(collect(nodes[*pg.FuncCall](expr), name), c.Volatile)
 }

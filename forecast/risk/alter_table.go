@@ -201,11 +201,9 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 
 // optionsLock returns the lock for changing storage parameters. Most do not block reads or writes.
 func optionsLock(c *pg.AlterTableCmd) Lock {
-	for _, o := range c.Def.GetList().GetItems() {
-		switch o.GetDefElem().GetDefname() {
-		case "user_catalog_table", "security_barrier", "security_invoker", "check_option":
-			return AccessExclusive
-		}
+	exclusive := []string{"user_catalog_table", "security_barrier", "security_invoker", "check_option"}
+	if overlap(collect(nodes[*pg.DefElem](c), (*pg.DefElem).GetDefname), exclusive) {
+		return AccessExclusive
 	}
 	return ShareUpdateExclusive
 }

@@ -32,7 +32,8 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 		a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "of another type"})
 		for _, s := range a.r.sequencesOf(col.Number) {
 			if !s.Identity && to.Name == "int8" { // an identity column's sequence follows the column
-				a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
+				a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) +
+					" AS bigint")
 			}
 		}
 	}

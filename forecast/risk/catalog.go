@@ -471,8 +471,10 @@ func (r *Relation) constraint(name string) (Constraint, bool) {
 
 // keyOf returns the primary key or unique constraint that an index backs, or nil.
 func (r *Relation) keyOf(i Index) *Constraint {
-	if c, ok := first(r.Constraints, func(c Constraint) bool { return c.Index == i.OID && (c.Type == "p" || c.Type == "u") }); ok {
-		return &c
+	for _, c := range r.Constraints {
+		if c.Index == i.OID && (c.Type == "p" || c.Type == "u") {
+			return &c
+		}
 	}
 	return nil
 }

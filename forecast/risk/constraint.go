@@ -112,19 +112,15 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 }
 
 // hasForeignKey reports whether a table has a valid foreign key to another with the same definition as con.
-func (r *Relation) hasForeignKey(con *pg.Constraint, other *Relation) (found bool) {
+func (r *Relation) hasForeignKey(con *pg.Constraint, other *Relation) bool {
 	form := func(c *pg.Constraint) string {
 		return fmt.Sprintf("%q %q %s %s %s %t %t", pgquery.Strings(c.FkAttrs), pgquery.Strings(c.PkAttrs), c.FkMatchtype,
 			c.FkUpdAction, c.FkDelAction, c.Deferrable, c.Initdeferred)
 	}
-	for _, c := range r.Constraints {
-		if c.Foreign != "" && c.Valid && c.References == other.OID {
-			pgquery.Each(pgquery.First("ALTER TABLE t ADD "+c.Foreign), func(own *pg.Constraint) {
-				found = found || form(own) == form(con)
-			})
-		}
-	}
-	return found
+	return slices.ContainsFunc(r.Constraints, func(c Constraint) bool {
+		return c.Foreign != "" && c.Valid && c.References == other.OID &&
+			slices.Contains(collect(nodes[*pg.Constraint](pgquery.First("ALTER TABLE t ADD "+c.Foreign)), form), form(con))
+	})
 }
 
 // nullable returns the columns of a primary key that the catalog does not prove to be NOT NULL. It returns nil for

@@ -113,17 +113,15 @@ func (f *filling) added(con *pg.Constraint) link {
 
 // links returns a table's foreign keys, including those that the script adds.
 func (f *filling) links(r *Relation) (out []link) {
-	for _, c := range r.Constraints {
-		if c.Type == "f" {
-			out = append(out, f.kept(r, c))
-		}
+	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == "f" }) {
+		out = append(out, f.kept(r, c))
 	}
 	for _, c := range f.altering(r) {
 		if con := c.GetDef().GetConstraint(); con.GetPktable() != nil { // nil for ALTER CONSTRAINT
 			out = append(out, f.added(con))
 		}
 	}
-	return slices.DeleteFunc(out, func(l link) bool { return !l.whole(r) })
+	return where(out, func(l link) bool { return l.whole(r) })
 }
 
 func (r *Relation) names(numbers []int16) (out []string) {
@@ -193,7 +191,8 @@ func (f *filling) parents(ctx context.Context) error {
 				continue
 			}
 			at := slices.Index(child.names, quote.Ident(l.columns[0]))
-			values := collect(child.lines, func(line string) string { return strings.Split(strings.TrimSuffix(line, "\n"), "\t")[at] })
+			field := func(line string) string { return strings.Split(strings.TrimSuffix(line, "\n"), "\t")[at] }
+			values := collect(child.lines, field)
 			values = distinct(collect(where(values, func(v string) bool { return v != `\N` }), quote.Literal))
 			for some := range slices.Chunk(values, 1000) {
 				if _, err := f.add(ctx, parent,

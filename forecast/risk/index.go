@@ -88,11 +88,8 @@ func (c *Catalog) below(r *Relation, form string) []*Relation {
 
 // usualName returns the name that PostgreSQL generates for an unnamed index.
 func usualName(n *pg.IndexStmt) string {
-	words := []string{n.Relation.Relname}
-	for _, column := range indexColumns(n) {
-		words = append(words, cmp.Or(column, "expr"))
-	}
-	return strings.Join(append(words, "idx"), "_")
+	columns := collect(indexColumns(n), func(column string) string { return cmp.Or(column, "expr") })
+	return n.Relation.Relname + "_" + strings.Join(columns, "_") + "_idx"
 }
 
 // leftover handles CREATE INDEX with the name of an existing index. PostgreSQL does not check whether that index is

@@ -10,8 +10,6 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-
-	"foreshadow/sql/pgquery"
 )
 
 //go:embed observe.sql
@@ -138,23 +136,12 @@ func observedEffects(was, now *snapshot, c *Catalog) map[uint32]Effect {
 }
 
 // sources returns the relations whose rows a statement may read, excluding insert targets.
-func (c *Catalog) sources(n *pg.Node) (out []*Relation) {
-	var targets []*pg.RangeVar
-	pgquery.Each(n, func(m any) {
-		switch m := m.(type) {
-		case *pg.InsertStmt:
-			targets = append(targets, m.Relation)
-		case *pg.MergeStmt:
-			targets = append(targets, m.Relation)
-		case *pg.CopyStmt:
-			targets = append(targets, m.Relation)
-		case *pg.RangeVar:
-			if r := c.named(m); r != nil && !slices.Contains(targets, m) {
-				out = append(out, r)
-			}
-		}
-	})
-	return out
+func (c *Catalog) sources(n *pg.Node) []*Relation {
+	targets := slices.Concat(collect(nodes[*pg.InsertStmt](n), (*pg.InsertStmt).GetRelation),
+		collect(nodes[*pg.MergeStmt](n), (*pg.MergeStmt).GetRelation),
+		collect(nodes[*pg.CopyStmt](n), (*pg.CopyStmt).GetRelation))
+	read := func(rv *pg.RangeVar) bool { return c.named(rv) != nil && !slices.Contains(targets, rv) }
+	return collect(where(nodes[*pg.RangeVar](n), read), c.named)
 }
 
 // copying finds the table from which a statement copies rows, taken to be the largest that it names and reads, and the
@@ -206,24 +193,24 @@ func lost(was, now *snapshot, relation func(shape) *Relation) []Break {
 		if r.Table != 0 || relation(r) == nil || r.Kind == "c" && after.Name == "" {
 			continue
 		}
-		switch {
-		case after.Name == "":
-			out = append(out, Break{Relation: relation(r), How: "dropped", Certain: true})
-			continue
-		case after.Name != r.Name && r.Kind != "c":
-			out = append(out, Break{Relation: relation(r), How: "renamed to " + after.Name, Certain: true})
+		if after.Name != r.Name && r.Kind != "c" {
+			out = append(out, Break{Relation: relation(r), How: became(after.Name), Certain: true})
 		}
 		for _, number := range slices.Sorted(maps.Keys(r.Columns)) {
-			switch name, is := r.Columns[number], after.Columns[number]; is {
-			case name:
-			case "":
-				out = append(out, Break{Relation: relation(r), Column: name, How: "dropped", Certain: true})
-			default:
-				out = append(out, Break{Relation: relation(r), Column: name, How: "renamed to " + is, Certain: true})
+			if name, is := r.Columns[number], after.Columns[number]; is != name && after.Name != "" {
+				out = append(out, Break{Relation: relation(r), Column: name, How: became(is), Certain: true})
 			}
 		}
 	}
 	return out
+}
+
+// became describes the change to a new name, which is empty if the object is gone.
+func became(name string) string {
+	if name == "" {
+		return "dropped"
+	}
+	return "renamed to " + name
 }
 
 // newlyRequired returns the columns that a statement makes mandatory for INSERT. Clients cannot know about those that the

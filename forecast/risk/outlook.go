@@ -130,14 +130,6 @@ func (u *uses) targets(list []*pg.Node) {
 	}
 }
 
-// plain returns a relation's name as written, unquoted.
-func plain(r *pg.RangeVar) string {
-	if r.Schemaname != "" {
-		return r.Schemaname + "." + r.Relname
-	}
-	return r.Relname
-}
-
 // spellings returns the qualified and unqualified names of relations and of the views that read them.
 func (c *Catalog) spellings(all []*Relation) (out []string) {
 	for _, one := range all[:len(all):len(all)] {

@@ -125,16 +125,10 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 }
 
 // computes reports whether a statement does more with values than compare and store them.
-func computes(n *pg.Node) (found bool) {
-	pgquery.Each(n, func(m any) {
-		switch m := m.(type) {
-		case *pg.TypeCast, *pg.FuncCall, *pg.SubLink:
-			found = true
-		case *pg.A_Expr:
-			found = found || !slices.Contains([]string{"=", "<>", "<", ">", "<=", ">="}, pgquery.Last(m.Name))
-		}
-	})
-	return found
+func computes(n *pg.Node) bool {
+	operators := collect(nodes[*pg.A_Expr](n), func(e *pg.A_Expr) string { return pgquery.Last(e.Name) })
+	return len(nodes[*pg.TypeCast](n))+len(nodes[*pg.FuncCall](n))+len(nodes[*pg.SubLink](n)) > 0 ||
+		!containsAll([]string{"=", "<>", "<", ">", "<=", ">="}, operators)
 }
 
 // absent reports whether an error may be caused by rows that were not copied: referenced rows, or rows that the

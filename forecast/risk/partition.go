@@ -94,10 +94,9 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 
 // missingIndexes returns the parent's indexes that child has no match for.
 func missingIndexes(parent, child *Relation) []Index {
-	return slices.DeleteFunc(slices.Clone(parent.Indexes), func(p Index) bool {
-		return slices.ContainsFunc(child.Indexes, func(c Index) bool {
-			return c.Valid && c.form() == p.form() &&
-				(parent.keyOf(p) == nil || child.keyOf(c) != nil)
+	return where(parent.Indexes, func(p Index) bool {
+		return !slices.ContainsFunc(child.Indexes, func(c Index) bool {
+			return c.Valid && c.form() == p.form() && (parent.keyOf(p) == nil || child.keyOf(c) != nil)
 		})
 	})
 }

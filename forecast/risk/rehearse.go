@@ -260,12 +260,10 @@ func (r *rehearsal) run(ctx context.Context, st *statement) error {
 
 // keepKnown restricts a step to relations that existed before the script, since no client uses the others yet.
 func (r *rehearsal) keepKnown(step *Step) {
-	var effects []Effect
-	for _, e := range step.Effects {
-		if e.Relation = r.known(e.Relation); e.Relation != nil {
-			effects = append(effects, e)
-		}
+	for i, e := range step.Effects {
+		step.Effects[i].Relation = r.known(e.Relation)
 	}
+	effects := where(step.Effects, func(e Effect) bool { return e.Relation != nil })
 	for i, e := range effects { // a new table's foreign key checks its few rows without scanning the referenced table
 		if len(effects) < len(step.Effects) && e.Lock == ShareRowExclusive && !e.Check {
 			effects[i].Scan = false
@@ -287,18 +285,14 @@ func (r *rehearsal) keepKnown(step *Step) {
 
 // known returns a relation as it was before the script, or nil if the script created it.
 func (r *rehearsal) known(rel *Relation) *Relation {
-	if rel == nil {
-		return nil
-	}
-	first, ok := r.start.relations[rel.OID]
-	if !ok {
+	if rel == nil || r.start.relations[rel.OID].OID == 0 {
 		return nil
 	}
 	if k := r.all.relation(rel.OID); k != nil {
 		return k
 	}
 	k := *rel
-	k.Name = first.Name
+	k.Name = r.start.relations[rel.OID].Name
 	if k.Kind == "r" {
 		k.Unread = "the script does not name the table"
 	}

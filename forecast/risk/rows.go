@@ -144,7 +144,8 @@ func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (
 	if len(t.Children) > 0 {
 		from = "ONLY " + from
 	}
-	text, err := f.ask(ctx, fmt.Sprintf("SELECT %s FROM %s%s LIMIT %d", strings.Join(t.names, ", "), from, where, limit), room)
+	sql := fmt.Sprintf("SELECT %s FROM %s%s LIMIT %d", strings.Join(t.names, ", "), from, where, limit)
+	text, err := f.ask(ctx, sql, room)
 	if err != nil {
 		if ctx.Err() != nil {
 			return 0, err

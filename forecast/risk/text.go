@@ -25,19 +25,19 @@ func withSuffix(name, suffix string) string {
 }
 
 // written returns a relation's name as in the script, quoted if necessary.
-func written(r *pg.RangeVar) string {
-	if r.Schemaname != "" {
-		return ident(r.Schemaname) + "." + ident(r.Relname)
-	}
-	return ident(r.Relname)
-}
+func written(r *pg.RangeVar) string { return quote.Join(nameParts(r), ".", ident) }
+
+// plain returns a relation's name as written, unquoted.
+func plain(r *pg.RangeVar) string { return strings.Join(nameParts(r), ".") }
 
 // key returns a relation's name in the form that to_regclass accepts.
-func key(r *pg.RangeVar) string {
-	if r.GetSchemaname() != "" {
-		return quote.Qualified(r.Schemaname, r.Relname)
+func key(r *pg.RangeVar) string { return quote.Qualified(nameParts(r)...) }
+
+func nameParts(r *pg.RangeVar) []string {
+	if r.GetSchemaname() == "" {
+		return []string{r.GetRelname()}
 	}
-	return quote.Ident(r.GetRelname())
+	return []string{r.Schemaname, r.Relname}
 }
 
 // typeKey returns a type's name in the form that to_regtype accepts.

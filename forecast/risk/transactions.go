@@ -25,15 +25,12 @@ type place struct {
 // scripts with a statement that cannot run in a transaction block, which must be sent one statement at a time.
 func (s *Script) places() []place {
 	out := make([]place, len(s.statements))
-	apart, several := s.psql, 0
-	for _, st := range s.statements {
-		n := st.node
-		apart = apart || begins(n) || alone(n)
-		if n.GetVariableSetStmt() == nil && n.GetVariableShowStmt() == nil {
-			several++
-		}
-	}
-	group, inside := 0, !apart && several > 1
+	separates := func(st *statement) bool { return begins(st.node) || alone(st.node) }
+	apart := s.psql || slices.ContainsFunc(s.statements, separates)
+	working := where(s.statements, func(st *statement) bool {
+		return st.node.GetVariableSetStmt() == nil && st.node.GetVariableShowStmt() == nil
+	})
+	group, inside := 0, !apart && len(working) > 1
 	if inside {
 		group = 1
 	}

@@ -98,11 +98,8 @@ func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
 			s.figures = append(s.figures, figure{Rows, t.Label(), "", float64(rows)})
 		}
 		for _, k := range t.ForeignKeys {
-			for i, name := range k.Columns {
-				k.Columns[i] = quote.Ident(name)
-			}
 			var mean, p99 float64
-			sql := fmt.Sprintf(fanOutSQL, from, strings.Join(k.Columns, ", "))
+			sql := fmt.Sprintf(fanOutSQL, from, quote.List(k.Columns, quote.Ident))
 			if err := conn.QueryRow(ctx, sql).Scan(&mean, &p99); err != nil {
 				return nil, fmt.Errorf("measure %s of %s: %w", FanOut, t.Label(), err)
 			}

@@ -98,19 +98,18 @@ func operatorLoading(loading map[string]string) {
 }
 
 // loaded reports whether the operator's server runs with the settings identified by start. An empty start matches any.
-func (s *Server) loaded(ctx context.Context, start string) (ok bool, err error) {
+func (s *Server) loaded(ctx context.Context, start string) (ok bool) {
 	role := inside.Owner
 	if start == loadingStart { // adopt has not run yet
 		role = superuser
 	}
 	conn, err := s.connect(ctx, role)
 	if err != nil {
-		return false, err
+		return false
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	err = conn.QueryRow(ctx, `SELECT $1 IN ('', current_setting($2, true)) AND NOT EXISTS (SELECT FROM pg_settings WHERE pending_restart)`,
-		start, startSetting).Scan(&ok)
-	return ok, err
+	const sql = `SELECT $1 IN ('', current_setting($2, true)) AND NOT EXISTS (SELECT FROM pg_settings WHERE pending_restart)`
+	return conn.QueryRow(ctx, sql, start, startSetting).Scan(&ok) == nil && ok
 }
 
 // adopt makes a new operator-managed server match other instances: the bootstrap superuser becomes inside.Owner, and

@@ -56,15 +56,6 @@ func (p *pod) waitReason() string {
 	return "the pod is starting"
 }
 
-// accepts reports whether the server accepts connections and has loaded the settings identified by start.
-func (s *Server) accepts(ctx context.Context, start string) bool {
-	if s.operated {
-		ok, err := s.loaded(ctx, start)
-		return ok && err == nil
-	}
-	return s.Exec(ctx, inside.Owner, "postgres", "SELECT") == nil
-}
-
 // refusalTimeout is how long a rejection of a new pod is tolerated. The quota may still count a terminating pod.
 const refusalTimeout = time.Minute
 
@@ -108,7 +99,10 @@ func (s *Server) ready(ctx context.Context, start string) error {
 			return false, nil
 		}
 		trouble = "PostgreSQL does not accept connections"
-		return s.accepts(waiting, start), nil
+		if s.operated {
+			return s.loaded(waiting, start), nil
+		}
+		return s.Exec(waiting, inside.Owner, "postgres", "SELECT") == nil, nil
 	})
 	if api.Is(err, failedCreate) {
 		return rejectionError(c.pods(), err)

@@ -265,19 +265,12 @@ func onlyClasses(pattern string) bool {
 }
 
 func classes(re *syntax.Regexp) bool {
-	switch re.Op {
-	case syntax.OpLiteral:
+	if re.Op == syntax.OpLiteral {
 		return !hasLetters(string(re.Rune))
-	case syntax.OpCharClass:
+	}
+	for span := range slices.Chunk(re.Rune, 2) { // the ranges of a character class
 		for _, whole := range [][2]rune{{'0', '9'}, {'a', 'z'}, {'A', 'Z'}, {0x80, unicode.MaxRune}} {
-			part, all := 0, false
-			for i := 0; i < len(re.Rune); i += 2 {
-				if re.Rune[i] <= whole[1] && re.Rune[i+1] >= whole[0] {
-					part++
-					all = re.Rune[i] <= whole[0] && re.Rune[i+1] >= whole[1]
-				}
-			}
-			if part > 1 || part == 1 && !all {
+			if span[0] <= whole[1] && span[1] >= whole[0] && (span[0] > whole[0] || span[1] < whole[1]) {
 				return false
 			}
 		}

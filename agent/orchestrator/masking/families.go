@@ -58,8 +58,10 @@ func familyOf(typeName string) (f family, array bool) {
 
 func textLike(typeName string) bool {
 	f, _ := familyOf(typeName)
-	return slices.Contains([]family{unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup}, f)
+	return slices.Contains(textFamilies, f)
 }
+
+var textFamilies = []family{unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup}
 
 // value masks a value in PostgreSQL's text format with the default method for its family.
 func (p *permuter) value(f family, size int, dst, v []byte) []byte {

@@ -88,20 +88,19 @@ func (s *Server) Prepare(ctx context.Context) error {
 func (s *Server) defaultsSQL(settings map[string]string) string {
 	all := maps.Clone(sessionDefaults)
 	maps.Copy(all, settings)
+	alter := "ALTER DATABASE " + quote.Ident(s.Conn.Config().Database)
 	return quote.Join(slices.Sorted(maps.Keys(all)), ";", func(name string) string {
-		return "ALTER DATABASE " + quote.Ident(s.Conn.Config().Database) + " SET " + quote.Ident(name) + " = " + quote.Literal(all[name])
+		return alter + " SET " + quote.Ident(name) + " = " + quote.Literal(all[name])
 	})
 }
 
 // size is a row for pg_class.
 type size struct {
-	OID        uint32  `json:"oid"`
-	File       uint32  `json:"file"`
-	Pages      int64   `json:"pages"`
-	Rows       float64 `json:"rows"`
-	AllVisible int64   `json:"all_visible"`
-	levels     int     // B-tree height; -1 leaves it unchanged
-	from       *storage
+	Size
+	OID    uint32 `json:"oid"`
+	File   uint32 `json:"file"`
+	levels int    // B-tree height; -1 leaves it unchanged
+	from   *storage
 }
 
 // column is a row for pg_statistic.
@@ -125,8 +124,7 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 		if s == nil {
 			return
 		}
-		sizes = append(sizes, size{OID: s.OID, File: s.File, Pages: z.Pages, Rows: z.Rows, AllVisible: z.AllVisible,
-			levels: levels, from: s})
+		sizes = append(sizes, size{Size: z, OID: s.OID, File: s.File, levels: levels, from: s})
 		for _, c := range list {
 			columns = append(columns, column{Relation: s.OID, Column: c})
 		}

@@ -113,20 +113,11 @@ func (x Extended) project(now, then *Table, rows float64) Extended {
 	return x
 }
 
-// extended is a row for pg_statistic_ext_data.
-type extended struct {
-	Schema       string `json:"schema"`
-	Name         string `json:"name"`
-	Inherited    bool   `json:"inherited"`
-	Distinct     string `json:"distinct,omitempty"` // hexadecimal
-	Dependencies string `json:"dependencies,omitempty"`
-}
-
 func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
-	var out []extended
+	var out []Extended
 	for _, t := range tables {
 		for _, x := range t.Extended {
-			row, err := x.row(ctx, tx, t)
+			row, err := x.serialized(ctx, tx, t)
 			if err != nil {
 				return fmt.Errorf("statistics %q: %w", x.Name, err)
 			}
@@ -150,18 +141,15 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 	return err
 }
 
-// row converts x to this server's attribute numbers, which differ from the primary's if columns were dropped there.
-func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error) {
-	out := extended{Schema: x.Schema, Name: x.Name, Inherited: x.Inherited}
+// serialized returns x with its statistics as hexadecimal bytes. They use this server's attribute numbers, which differ
+// from the primary's if columns were dropped there.
+func (x Extended) serialized(ctx context.Context, tx pgx.Tx, t Table) (Extended, error) {
 	relation, err := catalog.Values[uint32](ctx, tx, "SELECT coalesce(to_regclass($1)::oid, 0)",
 		quote.Qualified(t.Schema, t.Name))
 	if err != nil {
-		return out, err
+		return x, err
 	}
 	attributes, err := catalog.Attributes(ctx, tx, relation)
-	if err != nil {
-		return out, err
-	}
 	numbers := map[int]int{}
 	for _, a := range attributes {
 		if i := slices.Index(x.Columns, a.Name); i >= 0 && i < len(x.Numbers) {
@@ -169,8 +157,8 @@ func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error)
 		}
 	}
 	distinct, distinctErr := combinations(x.Distinct)
-	dependencies, err := combinations(x.Dependencies)
-	out.Distinct = hex.EncodeToString(serialize(distinctMagic, distinct, numbers))
-	out.Dependencies = hex.EncodeToString(serialize(dependencyMagic, dependencies, numbers))
-	return out, cmp.Or(distinctErr, err)
+	dependencies, dependenciesErr := combinations(x.Dependencies)
+	x.Distinct = hex.EncodeToString(serialize(distinctMagic, distinct, numbers))
+	x.Dependencies = hex.EncodeToString(serialize(dependencyMagic, dependencies, numbers))
+	return x, cmp.Or(err, distinctErr, dependenciesErr)
 }

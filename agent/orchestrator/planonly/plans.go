@@ -1,20 +1,19 @@
 package planonly
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 )
 
 func parsePlan(answer []byte) (statement.Plan, error) {
 	plans, err := statement.ParsePlans(answer)
-	if err != nil {
-		return statement.Plan{}, err
-	}
 	if len(plans) != 1 {
-		return statement.Plan{}, fmt.Errorf("read a plan: EXPLAIN returned %d plans instead of one", len(plans))
+		return statement.Plan{}, cmp.Or(err, fmt.Errorf("read a plan: EXPLAIN returned %d plans instead of one", len(plans)))
 	}
 	return plans[0], nil
 }
@@ -48,30 +47,19 @@ func describe(n statement.Plan) string {
 
 // scans collects the scan of each table, by alias, in into, and all other nodes in steps.
 func scans(n statement.Plan, into map[string]string, steps *[]string) {
-	if n.Alias != "" {
-		into[n.Alias] = describe(n)
-		for _, c := range n.Plans {
-			if n.Type == "Bitmap Heap Scan" {
-				into[n.Alias] = "Bitmap Scan on " + strings.Join(indexes(c), " and ")
-			} else {
-				scans(c, into, steps)
-			}
-		}
+	switch {
+	case n.Alias == "":
+		*steps = append(*steps, describe(n))
+	case n.Type == "Bitmap Heap Scan" && len(n.Plans) > 0:
+		indexes := slices.DeleteFunc(n.Plans[len(n.Plans)-1].Nodes(), func(p statement.Plan) bool { return p.Index == "" })
+		into[n.Alias] = "Bitmap Scan on " + quote.Join(indexes, " and ", func(p statement.Plan) string { return p.Index })
 		return
+	default:
+		into[n.Alias] = describe(n)
 	}
-	*steps = append(*steps, describe(n))
-	for i := range n.Plans {
-		scans(n.Plans[i], into, steps)
+	for _, child := range n.Plans {
+		scans(child, into, steps)
 	}
-}
-
-func indexes(p statement.Plan) (all []string) {
-	for _, n := range p.Nodes() {
-		if n.Index != "" {
-			all = append(all, n.Index)
-		}
-	}
-	return all
 }
 
 // difference summarizes a plan change: the changed scans, or else the replaced nodes.

@@ -68,9 +68,8 @@ func (p *projector) rows(t *Table) (now, then float64) {
 
 func (p *projector) partitioned(t *Table) (now, then float64) {
 	for i := range p.from.Tables {
-		child := &p.from.Tables[i]
-		if child.Parent != nil && child.Parent.Schema == t.Schema && child.Parent.Table == t.Name {
-			a, b := p.rows(child)
+		if parent := p.from.Tables[i].Parent; parent != nil && parent.Schema == t.Schema && parent.Table == t.Name {
+			a, b := p.rows(&p.from.Tables[i])
 			now, then = now+a, then+b
 		}
 	}

@@ -32,7 +32,7 @@ func (n lockName) onTable() bool {
 // stronger compares locks by mode, then prefers locks on tables, then locks held longer.
 func (l *lockTimes) stronger(than *lockTimes) int {
 	table := func(l *lockTimes) int { return map[bool]int{true: 1}[l.onTable()] }
-	return cmp.Or(cmp.Compare(lockMode(l.mode), lockMode(than.mode)), table(l)-table(than),
+	return cmp.Or(cmp.Compare(risk.ParseLock(l.mode), risk.ParseLock(than.mode)), table(l)-table(than),
 		cmp.Compare(l.held(), than.held()), cmp.Compare(than.relation, l.relation))
 }
 
@@ -191,8 +191,8 @@ func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 func (w *lockWatch) culprit(relation string) int {
 	step, strongest := w.step, risk.NoLock
 	for name, l := range w.locks {
-		if name.relation == relation && lockMode(name.mode) > strongest {
-			step, strongest = l.step, lockMode(name.mode)
+		if name.relation == relation && risk.ParseLock(name.mode) > strongest {
+			step, strongest = l.step, risk.ParseLock(name.mode)
 		}
 	}
 	return step
@@ -218,8 +218,8 @@ func (w *lockWatch) release() []*lockTimes {
 func writer(locks []*lockTimes, table string, last int) int {
 	step, strongest := last, risk.RowExclusive // a rewrite needs a stronger lock
 	for _, l := range locks {
-		if l.relation == table && l.gained && lockMode(l.mode) > strongest {
-			step, strongest = l.step, lockMode(l.mode)
+		if l.relation == table && l.gained && risk.ParseLock(l.mode) > strongest {
+			step, strongest = l.step, risk.ParseLock(l.mode)
 		}
 	}
 	return step
@@ -238,7 +238,7 @@ func (w *lockWatch) fill(steps []Step, rate float64) {
 	}
 	for i, l := range strongest {
 		if l != nil {
-			steps[i].Lock = lockMode(l.mode).String() + " on " + l.relation
+			steps[i].Lock = risk.ParseLock(l.mode).String() + " on " + l.relation
 			steps[i].Waited, steps[i].Held = inMS(l.waited), inMS(l.held())
 		}
 	}
@@ -256,14 +256,4 @@ func (l *lockTimes) held() time.Duration {
 		return 0
 	}
 	return max(0, l.until.Sub(l.since))
-}
-
-// lockMode reads a name such as AccessExclusiveLock.
-func lockMode(name string) risk.Lock {
-	for l := risk.AccessShare; l <= risk.AccessExclusive; l++ {
-		if strings.EqualFold(strings.ReplaceAll(l.String(), " ", "")+"Lock", name) {
-			return l
-		}
-	}
-	return risk.NoLock
 }

@@ -142,7 +142,8 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 		r.expr(when.Condition, sc, use{})
 		r.assignments(when.TargetList, sc, target)
 		for i, v := range when.Values {
-			r.expr(v, sc, use{Place: Insert, Column: at(when.TargetList, i).GetResTarget().GetName(), Relations: []int{target}})
+			name := at(when.TargetList, i).GetResTarget().GetName()
+			r.expr(v, sc, use{Place: Insert, Column: name, Relations: []int{target}})
 		}
 	}
 	return r.returning(s.ReturningList, sc)

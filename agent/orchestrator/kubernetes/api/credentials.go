@@ -121,7 +121,8 @@ func fromFile(path string) (*Client, error) {
 		return nil, err
 	}
 	token, err := as.login(filepath.Dir(path), settings)
-	return &Client{server: strings.TrimRight(at.Server, "/"), namespace: current.Namespace, token: token, http: client(settings)}, err
+	return &Client{server: strings.TrimRight(at.Server, "/"), namespace: current.Namespace, token: token,
+		http: client(settings)}, err
 }
 
 func (c cluster) tls(dir string) (*tls.Config, error) {

@@ -13,6 +13,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 )
 
@@ -127,11 +128,8 @@ func (r Resource) path(name string) string {
 	if r.Version == "v1" {
 		root = "/api/"
 	}
-	path := root + r.Version + "/namespaces/" + url.PathEscape(r.Namespace) + "/" + r.Plural
-	if name == "" {
-		return path
-	}
-	return path + "/" + url.PathEscape(name)
+	collection := root + r.Version + "/namespaces/" + url.PathEscape(r.Namespace) + "/" + r.Plural
+	return strings.TrimSuffix(collection+"/"+url.PathEscape(name), "/")
 }
 
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body, into any) error {
@@ -160,15 +158,12 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 }
 
 func (c *Client) request(ctx context.Context, method, path string, body any) (*http.Request, error) {
-	var content io.Reader
-	if o, ok := body.(Object); body != nil && (!ok || o != nil) {
-		raw, err := json.Marshal(body)
-		if err != nil {
-			return nil, err
-		}
-		content = bytes.NewReader(raw)
+	content, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
 	}
-	r, err := http.NewRequestWithContext(ctx, method, c.server+path, content)
+	content = bytes.TrimPrefix(content, []byte("null")) // a nil body is empty
+	r, err := http.NewRequestWithContext(ctx, method, c.server+path, bytes.NewReader(content))
 	if err != nil {
 		return nil, err
 	}

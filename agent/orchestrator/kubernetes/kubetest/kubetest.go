@@ -48,7 +48,8 @@ func Start(t testing.TB) *ControlPlane {
 		CAFile: filepath.Join(dir, "apiserver.crt"), Kubeconfig: filepath.Join(dir, "kubeconfig"),
 	}
 	key := filepath.Join(dir, "accounts.key")
-	write(t, key, signingKey(t))
+	cert, private := pgtest.Certificate(t)
+	write(t, key, cert+private) // Kubernetes takes the public key from the certificate
 	write(t, filepath.Join(dir, "tokens"), p.Token+`,admin,1,"system:masters"`+"\n")
 	write(t, p.Kubeconfig, fmt.Sprintf(kubeconfig, p.URL, p.CAFile, p.Token))
 

@@ -5,7 +5,6 @@ package rules
 import (
 	"cmp"
 	"context"
-	"foreshadow/agent/postgres/catalog"
 	"log/slog"
 	"math"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/state"
