@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/local"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -82,6 +83,20 @@ func check(name, verdict, detail string) Step {
 	return s
 }
 
+// judged returns a check that fails or is inconclusive for the given reasons, or passes if there are none.
+func judged(name string, failed, unknown []string, passed string) Step {
+	switch {
+	case failed != nil:
+		return check(name, Fail, strings.Join(failed, "; "))
+	case unknown != nil:
+		return check(name, Unknown, strings.Join(unknown, "; "))
+	}
+	return check(name, Pass, passed)
+}
+
+// unjudged returns a check that an error prevented.
+func unjudged(name string, err error) Step { return check(name, Unknown, sqlerr.From(err).Message) }
+
 // judge sets the overall verdict. A drill with an inconclusive check never passes.
 func (d *drill) judge() {
 	p, reasons := d.report, map[string][]string{} // by verdict
@@ -101,4 +116,39 @@ func (d *drill) judge() {
 				units.Duration(d.lost))
 		}
 	}
+}
+
+// server obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
+// returns immediately. Cleanup then continues in the background.
+func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Lease, error)) (*local.Lease, error) {
+	var lease *local.Lease
+	var err error
+	ready := make(chan struct{}) // closed when lease and err are set
+	d.removing.Go(func() {
+		defer close(ready)
+		lease, err = get(ctx)
+	})
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		d.removing.Go(func() {
+			if <-ready; err == nil {
+				lease.Release()
+			}
+		})
+		return nil, ctx.Err()
+	}
+	if err != nil {
+		return nil, err
+	}
+	release := lease.Release
+	lease.Release = func() {
+		if ctx.Err() == nil {
+			release()
+			return
+		}
+		_ = lease.Kill() // release retries on failure
+		d.removing.Go(release)
+	}
+	return lease, nil
 }

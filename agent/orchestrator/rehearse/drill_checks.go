@@ -6,17 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // inventory records the contents of a database for comparison after a recovery.
 type inventory struct {
 	tables []table
 	behind []string // sequences that would generate duplicate keys
+	commit string   // the setting synchronous_commit
 }
 
 // table is a row of sql/drill_tables.sql.
@@ -37,7 +37,7 @@ func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory,
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	var v inventory
-	if v.tables, err = queryRows[table](ctx, conn, sqlFile("drill_tables")); err != nil {
+	if v.tables, err = catalog.Rows[table](ctx, conn, sqlFile("drill_tables")); err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	for i := range v.tables {
@@ -45,6 +45,9 @@ func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory,
 		if err := conn.QueryRow(ctx, "SELECT count(*) FROM ONLY "+t.Name).Scan(&t.rows); err != nil {
 			return nil, fmt.Errorf("count the rows of %s: %w", t.Name, err)
 		}
+	}
+	if err := conn.QueryRow(ctx, "SHOW synchronous_commit").Scan(&v.commit); err != nil {
+		return nil, err
 	}
 	v.behind, err = laggingSequences(ctx, conn)
 	return &v, err
@@ -91,23 +94,11 @@ func (d *drill) compare(ctx context.Context, server *local.Lease, before *invent
 		return ctx.Err()
 	}
 	if err != nil {
-		d.add(check("rows", Unknown, sqlerr.From(err).Message))
+		d.add(unjudged("rows", err))
 	} else {
 		d.add(compareRows(before.tables, after.tables), compareSequences(before.behind, after.behind))
 	}
 	return d.checkIntegrity(ctx, server)
-}
-
-func (d *drill) checkIntegrity(ctx context.Context, server *local.Lease) error {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		d.add(check("constraints", Unknown, sqlerr.From(err).Message))
-		d.add(check("indexes", Unknown, sqlerr.From(err).Message))
-		return ctx.Err()
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	d.add(checkConstraints(ctx, server, conn), checkIndexes(ctx, server, conn))
-	return ctx.Err()
 }
 
 func compareRows(before, after []table) Step {
@@ -128,19 +119,13 @@ func compareRows(before, after []table) Step {
 			written++
 		}
 	}
-	s := check("rows", Pass, fmt.Sprintf("%d tables have as many rows as before", same))
-	if written > 0 {
-		s.Detail += fmt.Sprintf("; the load changed those of %d others until the crash", written)
+	detail := notes{fmt.Sprintf("%d tables have as many rows as before", same)}
+	detail.addIf(written > 0, "the load changed those of %d others until the crash", written)
+	detail.addIf(unlogged != nil, "unlogged, and so emptied by the crash: %s", strings.Join(unlogged, ", "))
+	if unclear != nil {
+		unclear[len(unclear)-1] += ", perhaps by the load"
 	}
-	if unlogged != nil {
-		s.Detail += "; unlogged, and so emptied by the crash: " + strings.Join(unlogged, ", ")
-	}
-	if differ != nil {
-		s.Verdict, s.Detail = Fail, strings.Join(differ, "; ")
-	} else if unclear != nil {
-		s.Verdict, s.Detail = Unknown, strings.Join(unclear, "; ")+", perhaps by the load"
-	}
-	return s
+	return judged("rows", differ, unclear, detail.String())
 }
 
 func compareSequences(before, after []string) Step {

@@ -1,6 +1,7 @@
 package rehearse
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
@@ -35,8 +37,9 @@ func (d *drill) crash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.prepareCanary(ctx, server); err != nil {
-		return err
+	d.commit = cmp.Or(d.commit, before.commit)
+	if err := server.Exec(ctx, inside.Owner, server.Name, canaryTable); err != nil {
+		return fmt.Errorf("create the table of the drill: %w", err)
 	}
 	under, stop := context.WithCancel(ctx)
 	defer stop()
@@ -81,21 +84,6 @@ func (d *drill) crash(ctx context.Context) error {
 		return err
 	}
 	return d.compare(ctx, server, before)
-}
-
-func (d *drill) prepareCanary(ctx context.Context, server *local.Lease) error {
-	conn, err := server.Connect(ctx, server.Name)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	if _, err = conn.Exec(ctx, canaryTable); err != nil {
-		return fmt.Errorf("create the table of the drill: %w", err)
-	}
-	if d.commit == "" {
-		return conn.QueryRow(ctx, "SHOW synchronous_commit").Scan(&d.commit)
-	}
-	return nil
 }
 
 func (d *drill) connectCanary(ctx context.Context, server *local.Lease) (*pgx.Conn, error) {

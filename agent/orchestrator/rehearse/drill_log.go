@@ -43,10 +43,7 @@ var recoveryLine = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{
 func (l serverLog) recovery() (r recoveryLog) {
 	var before time.Time
 	for _, m := range recoveryLine.FindAllStringSubmatch(l.read(), -1) {
-		at, err := time.Parse("2006-01-02 15:04:05.000", m[1])
-		if err != nil {
-			continue
-		}
+		at, _ := time.Parse("2006-01-02 15:04:05.000", m[1]) // the pattern has checked the format
 		lsn, _ := history.ParseLSN(m[3])
 		took := at.Sub(before)
 		switch before = at; m[2] {

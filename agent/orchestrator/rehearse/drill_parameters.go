@@ -1,8 +1,6 @@
 package rehearse
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/sql/parameter"
@@ -37,10 +35,7 @@ var drillList = parameter.List[drillParameters]{
 // choice defines a parameter that has one of the allowed values.
 func choice[T any](name string, field func(*T) *string, allowed ...string) parameter.Definition[T] {
 	return parameter.Definition[T]{Name: name, Read: func(to *T, value string) error {
-		if *field(to) = value; !slices.Contains(allowed, value) {
-			return parameter.Invalid(name, value, "Give "+strings.Join(allowed, " or ")+".")
-		}
-		return nil
+		return parameter.Choice(value, name, field(to), allowed...)
 	}}
 }
 

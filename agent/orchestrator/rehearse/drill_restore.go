@@ -4,11 +4,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -140,7 +144,7 @@ func (d *drill) reportLostTransactions(ctx context.Context, past History, after 
 		return ctx.Err()
 	}
 	if err != nil {
-		d.add(check("lost writes", Unknown, sqlerr.From(err).Message))
+		d.add(unjudged("lost writes", err))
 		return nil
 	}
 	s := check("lost writes", Pass, "no transaction is missing")
@@ -171,7 +175,7 @@ func (d *drill) reportLostTransactions(ctx context.Context, past History, after 
 		d.add(check("lost transaction", "", fmt.Sprintf("%s, xid %d, %s: %s", at, t.XID, t.LSN, t.Changes)))
 	}
 	if unknown != nil {
-		d.add(check("rows", Unknown, sqlerr.From(unknown).Message))
+		d.add(unjudged("rows", unknown))
 		return nil
 	}
 	d.add(compareCounts(after.tables, counts))
@@ -193,12 +197,81 @@ func compareCounts(tables []table, counts map[uint32]int64) Step {
 			differ = append(differ, fmt.Sprintf("the table with OID %d is missing", oid))
 		}
 	}
-	switch {
-	case differ != nil:
-		slices.Sort(differ)
-		return check("rows", Fail, strings.Join(differ, "; "))
-	case same == 0:
+	if slices.Sort(differ); differ == nil && same == 0 {
 		return check("rows", Unknown, "the history has no tables at that LSN")
 	}
-	return check("rows", Pass, fmt.Sprintf("%d tables have as many rows as the primary had at that time", same))
+	return judged("rows", differ, nil, fmt.Sprintf("%d tables have as many rows as the primary had at that time", same))
+}
+
+type phaseTimer struct {
+	mu    sync.Mutex
+	all   []Step
+	last  int
+	since time.Time
+}
+
+// enter ends a phase and begins the next. An empty name ends the last one.
+func (l *phaseTimer) enter(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	if len(l.all) > 0 {
+		l.all[l.last].Duration += float64(now.Sub(l.since)) / float64(time.Millisecond)
+	}
+	l.since = now
+	if name == "" {
+		return
+	}
+	if l.last = slices.IndexFunc(l.all, func(s Step) bool { return s.Phase == name }); l.last < 0 {
+		l.all, l.last = append(l.all, phase(name, 0)), len(l.all)
+	}
+}
+
+// restoreShadow restores the database from the agent's history instead of a backup.
+func (d *drill) restoreShadow(ctx context.Context) error {
+	if d.opts.Rebuild == nil {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot restore a database from its history")
+	}
+	times, began := &phaseTimer{}, time.Now()
+	var last history.LSN
+	server, err := d.server(ctx, func(ctx context.Context) (l *local.Lease, err error) {
+		l, last, err = d.opts.Rebuild(ctx, d.report.Instance, func(phase string) {
+			if times.enter(phase); ctx.Err() == nil {
+				d.step(phase)
+			}
+		})
+		return l, err
+	})
+	if err != nil {
+		return err
+	}
+	defer server.Release()
+	times.enter("")
+	d.add(times.all...)
+	d.restored(server, time.Since(began))
+	return d.judgeRestored(ctx, server, last)
+}
+
+// renumber replaces the table OIDs in the inventory with the primary's, by which the history identifies tables. A
+// server built from a schema dump has different OIDs.
+func renumber(ctx context.Context, conn *pgx.Conn, past History, after *inventory) error {
+	named, ok := past.(interface{ Readable() []change.Relation })
+	if !ok {
+		return nil
+	}
+	oids := map[uint32]uint32{}
+	for _, r := range named.Readable() {
+		var oid *uint32
+		name := quote.Qualified(r.Schema, r.Name)
+		if err := conn.QueryRow(ctx, "SELECT to_regclass($1)::oid", name).Scan(&oid); err != nil {
+			return fmt.Errorf("find table %s: %w", name, err)
+		}
+		if oid != nil {
+			oids[*oid] = r.OID
+		}
+	}
+	for i := range after.tables {
+		after.tables[i].OID = oids[after.tables[i].OID]
+	}
+	return nil
 }

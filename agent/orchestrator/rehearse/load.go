@@ -167,3 +167,22 @@ func (t *trial) dates(ctx context.Context, headroom float64) error {
 	t.report.P10, t.report.P50, t.report.P90 = d.P10, d.P50, d.P90
 	return nil
 }
+
+// Workload returns the load that RUN LOAD would run on an instance with the given parameters, and a function that
+// compares a replay of it with the primary.
+func Workload(ctx context.Context, r *Runner, lease *inside.Lease, params map[string]string) (workload.Options,
+	func(...*workload.Report) *Fidelity, error) {
+	t := &trial{r: r, lease: lease}
+	var err error
+	if t.options, err = readLoadOptions(params); err == nil {
+		t.source, err = r.opts.Source(lease.Source)
+	}
+	if err == nil {
+		t.load, err = r.loadOf(ctx, t.source, lease.Horizon, t.options, false)
+	}
+	if err != nil {
+		return workload.Options{}, nil, err
+	}
+	o, err := t.workload(ctx)
+	return o, t.load.fidelity, err
+}

@@ -61,8 +61,8 @@ func (p *projection) fidelity(runs ...*workload.Report) *Fidelity {
 	for _, r := range runs {
 		for _, s := range r.Statements {
 			rows[s.Index] += s.Rows
-			succeeded[s.Index] += s.Calls - errorCount(s)
-			failed[s.Index] = failed[s.Index] || errorCount(s) > 0
+			succeeded[s.Index] += s.Calls - s.Failed()
+			failed[s.Index] = failed[s.Index] || s.Failed() > 0
 		}
 	}
 	for _, s := range runs[0].Skipped {
@@ -114,16 +114,14 @@ func (f *Fidelity) String() string {
 	return fmt.Sprintf("%s; %d statements could not be planned", text, f.Unplanned)
 }
 
-func (p *projection) line(phase string, s workload.Result, notes ...string) Statement {
-	b, calls := p.baseline(s.Index), s.Calls-errorCount(s)
+func (p *projection) line(phase string, s workload.Result, n notes) Statement {
+	b, calls := p.baseline(s.Index), s.Calls-s.Failed()
 	if b != nil && calls > 0 {
-		if matched, _ := b.compare(s.Rows, calls); !matched {
-			notes = append(notes, fmt.Sprintf("%.3g rows per call, %.3g on the primary", float64(s.Rows)/float64(calls),
-				b.RowsPerCall))
-		}
+		matched, _ := b.compare(s.Rows, calls)
+		n.addIf(!matched, "%.3g rows per call, %.3g on the primary", float64(s.Rows)/float64(calls), b.RowsPerCall)
 	}
-	return Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: errorCount(s), Rows: s.Rows, P50: inMS(s.P50),
-		P95: inMS(s.P95), P99: inMS(s.P99), Plan: s.Plan, Note: joined(notes), Primary: b}
+	return Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: s.Failed(), Rows: s.Rows, P50: inMS(s.P50),
+		P95: inMS(s.P95), P99: inMS(s.P99), Plan: s.Plan, Note: n.String(), Primary: b}
 }
 
 func (p *projection) skipped(phase string, s workload.Skipped) Statement {

@@ -117,3 +117,9 @@ func readStatements(o *loadOptions, v string) (err error) {
 	}
 	return nil
 }
+
+// CheckLoad validates the parameters of a load.
+func CheckLoad(params map[string]string) error {
+	_, err := readLoadOptions(params)
+	return err
+}

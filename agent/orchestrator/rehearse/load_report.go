@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/sql/quote"
 )
 
 func phaseOf(factor float64) string { return fmt.Sprintf("%.3g x", factor) }
@@ -29,7 +31,7 @@ func (t *trial) judge(p *workload.Report) {
 	default:
 		t.report.Verdict, t.report.Reason = Pass, fmt.Sprintf("%.3g calls/s kept the goal %s", p.Rate, t.options.goal)
 	}
-	t.report.Reason += t.describeLoad()
+	t.describeLoad()
 }
 
 // judgeHeadroom fills in the report of a headroom search. It lists individual statements only for the highest passing
@@ -80,24 +82,20 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 			t.report.Verdict, t.report.Reason = Unknown, doubt+"; "+t.report.Reason
 		}
 	}
-	t.report.Reason += t.describeLoad()
+	t.describeLoad()
 }
 
-func (t *trial) describeLoad() (text string) {
+func (t *trial) describeLoad() {
 	if !t.load.hour.IsZero() {
-		text = fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
+		t.report.Reason += fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
 	}
 	if t.report.Fidelity != nil {
-		text += "; " + t.report.Fidelity.String()
+		t.report.Reason += "; " + t.report.Fidelity.String()
 	}
-	return text
 }
 
 func missed(b *workload.Breach) string {
-	if b.Statement == "" {
-		return b.Reason
-	}
-	return b.Reason + ": " + oneLine(b.Statement)
+	return strings.TrimSuffix(b.Reason+": "+oneLine(b.Statement), ": ")
 }
 
 // unexecutedShare returns the fraction of the load that was skipped or failed, and so has no meaningful latency.
@@ -115,14 +113,7 @@ func (p *projection) unexecutedShare(r *workload.Report) float64 {
 	return left / all
 }
 
-func failing(s workload.Result) float64 { return float64(errorCount(s)) / float64(max(1, s.Calls)) }
-
-func errorCount(s workload.Result) (n int64) {
-	for _, e := range s.Errors {
-		n += e
-	}
-	return n
-}
+func failing(s workload.Result) float64 { return float64(s.Failed()) / float64(max(1, s.Calls)) }
 
 // lines returns the report lines of a run: a total, and one line for each executed or skipped statement.
 func (t *trial) lines(p *workload.Report, verdict string) []Statement {
@@ -136,60 +127,51 @@ func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	for _, s := range p.Skipped {
 		out = append(out, t.load.skipped(phase, s))
 	}
-	notes := []string{verdict, fmt.Sprintf("%.3g of %.3g calls/s", p.Rate, p.IntendedRate)}
-	if t.load.unknown > 0 {
-		notes = append(notes, fmt.Sprintf("without %.3g calls/s of statements whose text is not known",
-			t.load.unknown*p.Factor))
-	}
-	out[0].Note = joined(append(notes, cost(p.Server)...))
+	n := notes{verdict, fmt.Sprintf("%.3g of %.3g calls/s", p.Rate, p.IntendedRate)}
+	n.addIf(t.load.unknown > 0, "without %.3g calls/s of statements whose text is not known", t.load.unknown*p.Factor)
+	out[0].Note = append(n, cost(p.Server)...).String()
 	return out
 }
 
-func remarks(s workload.Result) string {
-	var notes []string
-	if s.Unfinished > 0 {
-		notes = append(notes, fmt.Sprintf("%d calls were not answered", s.Unfinished))
-	}
+func remarks(s workload.Result) (n notes) {
+	n.addIf(s.Unfinished > 0, "%d calls were not answered", s.Unfinished)
 	for _, code := range slices.Sorted(maps.Keys(s.Errors)) {
-		notes = append(notes, fmt.Sprintf("%d errors with SQLSTATE %s", s.Errors[code], code))
+		n = append(n, fmt.Sprintf("%d errors with SQLSTATE %s", s.Errors[code], code))
 	}
-	if len(s.Guessed) > 0 {
-		notes = append(notes, fmt.Sprintf("the values of $%s are guesses",
-			strings.Trim(strings.ReplaceAll(fmt.Sprint(s.Guessed), " ", ", $"), "[]")))
-	}
-	if s.Sets > 0 {
-		notes = append(notes, fmt.Sprintf("its calls repeat %d sets of parameters", s.Sets))
-	}
-	return joined(notes)
+	n.addIf(len(s.Guessed) > 0, "the values of $%s are guesses", quote.Join(s.Guessed, ", $", strconv.Itoa))
+	n.addIf(s.Sets > 0, "its calls repeat %d sets of parameters", s.Sets)
+	return n
 }
 
-func cost(s workload.Server) (notes []string) {
-	if s.CPU > 0 {
-		notes = append(notes, fmt.Sprintf("%.3g s of CPU time", s.CPU.Seconds()))
-	}
-	notes = append(notes, fmt.Sprintf("%.3g MB of write-ahead log", float64(s.WAL)/(1<<20)))
-	if blocks := s.Hits + s.Reads; blocks > 0 {
-		notes = append(notes, fmt.Sprintf("%.3g %% of the blocks in shared buffers", 100*float64(s.Hits)/float64(blocks)))
-	}
-	if s.Temp > 0 {
-		notes = append(notes, fmt.Sprintf("%.3g MB of temporary files", float64(s.Temp)/(1<<20)))
-	}
-	if s.Deadlocks > 0 {
-		notes = append(notes, fmt.Sprintf("%d deadlocks", s.Deadlocks))
-	}
+func cost(s workload.Server) (n notes) {
+	n.addIf(s.CPU > 0, "%.3g s of CPU time", s.CPU.Seconds())
+	n = append(n, fmt.Sprintf("%.3g MB of write-ahead log", float64(s.WAL)/(1<<20)))
+	n.addIf(s.Hits+s.Reads > 0, "%.3g %% of the blocks in shared buffers", 100*float64(s.Hits)/float64(s.Hits+s.Reads))
+	n.addIf(s.Temp > 0, "%.3g MB of temporary files", float64(s.Temp)/(1<<20))
+	n.addIf(s.Deadlocks > 0, "%d deadlocks", s.Deadlocks)
 	for _, l := range s.Locks[:min(3, len(s.Locks))] {
 		on := ""
 		if l.Relation != "" {
 			on = " on " + l.Relation
 		}
-		notes = append(notes, fmt.Sprintf("%.3g s of waits for a %s lock%s, %.3g s at most", l.Waited.Seconds(), l.Kind, on,
+		n = append(n, fmt.Sprintf("%.3g s of waits for a %s lock%s, %.3g s at most", l.Waited.Seconds(), l.Kind, on,
 			l.Longest.Seconds()))
 	}
-	return notes
+	return n
 }
 
-func joined(notes []string) string {
-	return strings.Join(slices.DeleteFunc(notes, func(s string) bool { return s == "" }), "; ")
+// notes holds the remarks of one line of a report.
+type notes []string
+
+func (n *notes) addIf(applies bool, format string, args ...any) {
+	if applies {
+		*n = append(*n, fmt.Sprintf(format, args...))
+	}
+}
+
+// String joins the remarks that are not empty.
+func (n notes) String() string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(n), func(s string) bool { return s == "" }), "; ")
 }
 
 func inMS(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

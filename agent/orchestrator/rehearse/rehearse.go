@@ -4,7 +4,9 @@
 package rehearse
 
 import (
+	"cmp"
 	"context"
+	"embed"
 	"errors"
 	"log/slog"
 	"sync"
@@ -12,6 +14,7 @@ import (
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 )
@@ -82,9 +85,32 @@ func New(o Options) (*Runner, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Runner{opts: o}
 	return r, r.load()
+}
+
+//go:embed sql
+var sqlFiles embed.FS
+
+// sqlFile returns the text of a file in the directory sql. TestSQLFiles checks the names.
+func sqlFile(name string) string {
+	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql")
+	return string(text)
+}
+
+// ownerRows runs a query as the owner of a server, on a new connection.
+func ownerRows[T any](ctx context.Context, server *local.Lease, sql string, args ...any) ([]T, error) {
+	conn, err := server.Connect(ctx, server.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	return catalog.Rows[T](ctx, conn, sql, args...)
+}
+
+// Close waits until the servers of canceled drills are removed.
+func (r *Runner) Close() error {
+	r.removing.Wait()
+	return nil
 }

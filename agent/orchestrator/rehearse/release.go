@@ -47,7 +47,7 @@ type release struct {
 	stopped             bool                 // the change failed, so that no load can follow
 	binDir              string               // programs of the version to upgrade to
 	lap                 time.Time            // end of the last recorded step
-	summary             string               // durations of the change, for the verdict
+	summary             notes                // durations of the change, for the verdict
 	differs             map[int]bool         // for each compared statement, whether its result changed
 	replanned           map[int]bool         // statements whose plan changed
 	projection          *projection          // the load

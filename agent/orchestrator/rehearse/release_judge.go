@@ -32,15 +32,13 @@ func (t *release) judge() {
 		p.Fidelity = t.projection.fidelity(unchanged...)
 	}
 	p.Verdict, p.Reason = t.verdict()
-	if t.script == nil {
-		p.Reason = joined([]string{p.Reason, t.summary, t.comparison()})
-	}
-	if p.Needs != nil {
-		p.Reason += "; " + p.Needs.String()
-	}
-	if p.Fidelity != nil {
-		p.Reason += "; " + p.Fidelity.String()
-	}
+	n := notes{p.Reason, t.summary.String()}
+	n.addIf(t.script == nil && slices.ContainsFunc(t.runs, func(r loadRun) bool { return r.migrated }),
+		"statements with a changed plan: %d; with compared results: %d of %d", len(t.replanned), len(t.differs),
+		len(t.projection.statements))
+	n.addIf(p.Needs != nil, "%s", p.Needs)
+	n.addIf(p.Fidelity != nil, "%s", p.Fidelity)
+	p.Reason = n.String()
 }
 
 // unchanged returns the reports of the runs without the change.
@@ -104,15 +102,6 @@ func (t *release) verdict() (verdict, reason string) {
 			units.Milliseconds(worst.LongestBlock), oneLine(worst.Text))
 	}
 	return Pass, "no call was blocked, and no query got slower"
-}
-
-// comparison counts the changed plans and results.
-func (t *release) comparison() string {
-	if !slices.ContainsFunc(t.runs, func(r loadRun) bool { return r.migrated }) {
-		return ""
-	}
-	return fmt.Sprintf("statements with a changed plan: %d; with compared results: %d of %d", len(t.replanned),
-		len(t.differs), len(t.projection.statements))
 }
 
 type slowdown struct {
@@ -191,7 +180,7 @@ func (t *release) broken() string {
 			}
 			if t.fails(q.Index, usual) {
 				return fmt.Sprintf("%s fails after %s, in %d of %d calls (SQLSTATE %s)", oneLine(q.Text), t.subject,
-					errorCount(q), q.Calls, errorCodes(q))
+					q.Failed(), q.Calls, errorCodes(q))
 			}
 		}
 		for _, s := range r.report.Skipped {
@@ -231,23 +220,19 @@ func (t *release) lines() (out []Statement) {
 	t.replanned = map[int]bool{}
 	for _, r := range t.runs {
 		for _, q := range r.report.Statements {
-			var notes []string
-			if errorCount(q) > 0 {
-				notes = append(notes, "SQLSTATE "+errorCodes(q))
-			}
-			switch {
-			case r.phase == "before":
+			if r.phase == "before" {
 				plans[q.Index] = q.PlanHash
-			case r.migrated && plans[q.Index] != "" && plans[q.Index] != q.PlanHash:
-				notes, t.replanned[q.Index] = append(notes, "plan changed"), true
 			}
-			if r.migrated && t.differs[q.Index] {
-				notes = append(notes, "result changed")
+			replanned := r.migrated && plans[q.Index] != "" && plans[q.Index] != q.PlanHash
+			if replanned {
+				t.replanned[q.Index] = true
 			}
-			if q.Calls < minCalls {
-				notes = append(notes, "too few calls to judge")
-			}
-			out = append(out, t.projection.line(r.phase, q, notes...))
+			var n notes
+			n.addIf(q.Failed() > 0, "SQLSTATE %s", errorCodes(q))
+			n.addIf(replanned, "plan changed")
+			n.addIf(r.migrated && t.differs[q.Index], "result changed")
+			n.addIf(q.Calls < minCalls, "too few calls to judge")
+			out = append(out, t.projection.line(r.phase, q, n))
 		}
 		for _, s := range r.report.Skipped {
 			out = append(out, t.projection.skipped(r.phase, s))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 )
@@ -111,7 +112,7 @@ func (w *lockWatch) poll(ctx context.Context) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	asked := time.Now()
-	all, err := queryRows[lockRow](ctx, w.conn, sqlFile("release_locks"), int32(w.pid))
+	all, err := catalog.Rows[lockRow](ctx, w.conn, sqlFile("release_locks"), int32(w.pid))
 	if err != nil {
 		w.err = cmp.Or(w.err, fmt.Errorf("watch locks: %w", err))
 		return w.wal

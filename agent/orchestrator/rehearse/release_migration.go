@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
@@ -30,8 +31,8 @@ type migration struct {
 	locks  *lockWatch
 	idle   float64 // WAL bytes per second from the load alone
 	steps  []Step
-	partOf []int // for each step, an index in parts
-	files  map[uint32]tableFile
+	partOf []int             // for each step, an index in parts
+	nodes  map[uint32]uint32 // the file node of each relation after the last transaction
 }
 
 // retryableCodes lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
@@ -40,7 +41,7 @@ var retryableCodes = []string{"55P03", "40P01", "40001"}
 // run runs the script. It returns a statement's error as refused, and errors unrelated to the migration as err. A
 // transaction that fails with a retryable error is restarted from its beginning.
 func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error) {
-	if m.files, err = tableFiles(ctx, m.watch); err != nil {
+	if err := m.recordRewrites(ctx, nil); err != nil {
 		return nil, err
 	}
 	tries, first := 0, 0
@@ -148,17 +149,23 @@ func (m *migration) send(ctx context.Context, p risk.Part) error {
 
 // afterTransaction runs after each transaction. It records the released locks and the rewritten files.
 func (m *migration) afterTransaction(ctx context.Context) error {
-	locks := m.locks.release()
-	now, err := tableFiles(ctx, m.watch)
+	return m.recordRewrites(ctx, m.locks.release())
+}
+
+// recordRewrites attributes the files that have been replaced since the last call to the steps that held the locks.
+func (m *migration) recordRewrites(ctx context.Context, locks []*lockTimes) error {
+	files, err := catalog.Rows[tableFile](ctx, m.watch, sqlFile("release_files"))
 	if err != nil {
-		return err
+		return fmt.Errorf("read the files of tables: %w", err)
 	}
-	for oid, f := range now {
-		if old, ok := m.files[oid]; ok && old.Node != f.Node && len(m.steps) > 0 {
+	now := map[uint32]uint32{}
+	for _, f := range files {
+		if old, ok := m.nodes[f.OID]; ok && old != f.Node && len(m.steps) > 0 {
 			m.steps[writer(locks, f.Table, len(m.steps)-1)].Rewritten += f.Size
 		}
+		now[f.OID] = f.Node
 	}
-	m.files = now
+	m.nodes = now
 	return nil
 }
 
@@ -181,18 +188,6 @@ type tableFile struct {
 	Size      int64
 }
 
-func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, error) {
-	files, err := queryRows[tableFile](ctx, conn, sqlFile("release_files"))
-	if err != nil {
-		return nil, fmt.Errorf("read the files of tables: %w", err)
-	}
-	out := map[uint32]tableFile{}
-	for _, f := range files {
-		out[f.OID] = f
-	}
-	return out, nil
-}
-
 // superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an
 // instance.
 var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigger AlterSystemSetConfigFile CreateRole
@@ -212,4 +207,44 @@ func environmentCause(e *pgconn.PgError, role string) string {
 		return "instances have no superuser role for clients"
 	}
 	return fmt.Sprintf("the migration ran as role %q, which lacks this privilege on the instance", role)
+}
+
+// estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because
+// its search_path resolves the names.
+func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
+	_, _ = conn.Exec(ctx, "SET jit = off") // compiling the catalog query would take seconds
+	defer func() { _, _ = conn.Exec(ctx, "RESET jit") }()
+	rows, _ := conn.Query(ctx, sqlFile("release_tables")) // ForEachRow returns the error
+	tables := map[string]risk.Table{}
+	var name string
+	var t risk.Table
+	_, err := pgx.ForEachRow(rows, []any{&name, &t.Rows, &t.Heap, &t.Index, &t.Toast}, func() error {
+		tables[name] = t
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the sizes of tables: %w", err)
+	}
+	c, err := script.Catalog(ctx, func(ctx context.Context, sql string, args ...string) ([][]*string, error) {
+		values := make([]any, len(args))
+		for i := range args {
+			values[i] = args[i]
+		}
+		column, err := catalog.Values[*string](ctx, conn, sql, values...)
+		return slices.Collect(slices.Chunk(column, 1)), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return script.Works(c, tables), nil
+}
+
+// timed returns the statements whose work is known, with their durations excluding lock waits.
+func (m *migration) timed(now time.Time) (out []risk.Measured) {
+	for i, part := range m.partOf {
+		if s := m.steps[i]; part < len(m.planned) && m.planned[part] != (risk.Work{}) && s.Verdict == "" {
+			out = append(out, risk.Measured{At: now, Seconds: (s.Duration - s.Waited) / 1000, Work: m.planned[part]})
+		}
+	}
+	return out
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -75,7 +75,7 @@ func (t *release) checkInstance(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, sqlFile("settings_try"), t.Settings); err != nil {
 		return userError(err)
 	}
-	problems, err := queryRows[struct{ Message, Hint string }](ctx, conn, sqlFile("settings_check"), t.Settings, l.Memory)
+	problems, err := catalog.Rows[struct{ Message, Hint string }](ctx, conn, sqlFile("settings_check"), t.Settings, l.Memory)
 	if len(problems) > 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "%s", problems[0].Message).WithHint("%s", problems[0].Hint)
 	}
@@ -165,9 +165,9 @@ func (t *release) record(name, text, verdict, detail string) {
 }
 
 func (t *release) applySettings(ctx context.Context) error {
-	notes, err := ownerRows[struct{ Name, Note string }](ctx, t.candidate, sqlFile("settings_overrides"),
+	overrides, err := ownerRows[struct{ Name, Note string }](ctx, t.candidate, sqlFile("settings_overrides"),
 		slices.Collect(maps.Keys(t.Settings)))
-	for _, n := range notes {
+	for _, n := range overrides {
 		t.record("setting", n.Name+" = "+quote.Literal(t.Settings[n.Name]), "", n.Note)
 	}
 	if err = errors.Join(err, t.candidate.Stop(ctx)); err != nil {
@@ -215,8 +215,9 @@ func (t *release) upgrade(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.lap, t.summary = began, fmt.Sprintf("pg_upgrade %s took %s", strings.Join(args, " "), units.Duration(time.Since(began)))
-	t.record("total", "pg_upgrade "+strings.Join(args, " "), "", "")
+	command := "pg_upgrade " + strings.Join(args, " ")
+	t.lap, t.summary = began, notes{command + " took " + units.Duration(time.Since(began))}
+	t.record("total", command, "", "")
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
@@ -243,7 +244,7 @@ func (t *release) analyze(ctx context.Context) error {
 		t.record("analyze", "ANALYZE", Fail, refusal(e))
 		return nil
 	}
-	t.summary = joined([]string{t.summary, "ANALYZE took " + units.Duration(time.Since(t.lap))})
+	t.summary = append(t.summary, "ANALYZE took "+units.Duration(time.Since(t.lap)))
 	t.record("analyze", "ANALYZE", "", "")
 	return err
 }

@@ -49,14 +49,8 @@ func (g Goal) times() float64 { return cmp.Or(g.Times, 3) }
 
 func (g Goal) percentile() int { return cmp.Or(g.Percentile, 95) }
 
-func (g Goal) of(p50, p95, p99 time.Duration) time.Duration {
-	switch g.percentile() {
-	case 50:
-		return p50
-	case 99:
-		return p99
-	}
-	return p95
+func (g Goal) of(r Result) time.Duration {
+	return map[int]time.Duration{50: r.P50, 95: r.P95, 99: r.P99}[g.percentile()]
 }
 
 // slack is the extra latency that is always allowed, to cover CPU scheduling delays.

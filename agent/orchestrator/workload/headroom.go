@@ -12,8 +12,6 @@ import (
 // Search configures a headroom search.
 type Search struct {
 	Goal Goal // zero value: p95 at most 3 times that of a quiet server
-	// Most is the highest factor to try; 0 means 64.
-	Most float64
 	// Precision ends the search when the ratio of the lowest failing factor to the highest passing one is at most this
 	// value; 0 means 1.1.
 	Precision float64
@@ -23,7 +21,7 @@ type Search struct {
 type Headroom struct {
 	// Factor is the highest passing factor, or 0 if none passed.
 	Factor float64
-	// Broke is the breach at the lowest failing factor. It is nil if all factors up to Search.Most passed.
+	// Broke is the breach at the lowest failing factor. It is nil if all factors up to maxFactor passed.
 	Broke *Breach
 	Steps []Step // in execution order
 }
@@ -48,15 +46,13 @@ const (
 	minCalls   = 20 // calls per statement and step needed for a meaningful percentile
 	quietCalls = 30 // calls per statement on a quiet server
 	minFactor  = 1.0 / 64
+	maxFactor  = 64
 )
 
 // FindHeadroom raises the load, starting at Options.Factor, until the goal is missed, and then bisects. Each step runs
 // for Options.Duration. If ctx ends, it returns the partial result with ctx's error.
 func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
-	s.Most = cmp.Or(s.Most, 64)
-	if s.Precision <= 1 {
-		s.Precision = 1.1
-	}
+	s.Precision = cmp.Or(s.Precision, 1.1)
 	l, err := open(ctx, o)
 	if err != nil {
 		return nil, err
@@ -80,10 +76,10 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 			broken, h.Broke = factor, breach
 		}
 		switch {
-		case h.Factor >= s.Most || h.Factor > 0 && broken/h.Factor <= s.Precision:
+		case h.Factor >= maxFactor || h.Factor > 0 && broken/h.Factor <= s.Precision:
 			return h, nil
 		case math.IsInf(broken, 1):
-			factor = math.Min(2*factor, s.Most)
+			factor = math.Min(2*factor, maxFactor)
 		case h.Factor == 0:
 			factor = broken / 2
 		default:
@@ -96,10 +92,10 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 // left estimates the duration of the steps after the next one.
 func (h *Headroom) left(factor, broken float64, s Search, step time.Duration) time.Duration {
 	steps := 1.0
-	if !math.IsInf(broken, 1) && h.Factor > 0 {
+	if math.IsInf(broken, 1) {
+		steps = math.Log2(maxFactor / factor)
+	} else if h.Factor > 0 {
 		steps = math.Ceil(math.Log2(math.Log(broken/h.Factor) / math.Log(s.Precision)))
-	} else if math.IsInf(broken, 1) {
-		steps = math.Log2(s.Most / factor)
 	}
 	return time.Duration(math.Max(0, steps) * float64(step))
 }
@@ -180,7 +176,7 @@ func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 		if s.Calls+s.Unfinished < minCalls {
 			continue
 		}
-		latency, limit := g.of(s.P50, s.P95, s.P99), g.limit(quiet.tallies[s.Index])
+		latency, limit := g.of(s), g.limit(quiet.tallies[s.Index])
 		if ratio := float64(latency) / float64(limit); ratio > excess {
 			excess = ratio
 			worst = &Breach{Factor: r.Factor, Statement: s.Text, Index: s.Index, Reason: fmt.Sprintf("p%d is %v, more than %v",

@@ -38,10 +38,7 @@ type load struct {
 }
 
 func open(ctx context.Context, o Options) (*load, error) {
-	o.Factor, o.Connections, o.Waiting = cmp.Or(o.Factor, 1), cmp.Or(o.Connections, 20), cmp.Or(o.Waiting, 10_000)
-	if o.Watch == nil {
-		o.Watch = o.Connect
-	}
+	o.Factor, o.Connections = cmp.Or(o.Factor, 1), cmp.Or(o.Connections, 20)
 	if len(o.Statements) == 0 || o.Duration <= 0 || o.Factor < 0 {
 		return nil, errors.New("a load needs statements, a duration and a positive factor")
 	}
@@ -53,7 +50,7 @@ func open(ctx context.Context, o Options) (*load, error) {
 		return nil, err
 	}
 	defer closeSession(conn)
-	if l.watch, err = o.Guard.connect(ctx, o.Watch, "foreshadow load watch"); err != nil {
+	if l.watch, err = o.Guard.connect(ctx, o.Connect, "foreshadow load watch"); err != nil {
 		return nil, err
 	}
 	if err := l.prepare(ctx, conn); err != nil {
@@ -216,12 +213,12 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 
 const connectionLost = "08006"
 
+// code returns the SQLSTATE of a call's error, or "".
 func code(err error) string {
-	var e *pgconn.PgError
-	switch {
-	case err == nil:
+	if err == nil {
 		return ""
-	case errors.As(err, &e):
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return connectionLost
@@ -231,8 +228,7 @@ type session struct {
 	l        *load
 	mu       sync.Mutex // held to replace conn or to close it from another goroutine
 	conn     *pgconn.PgConn
-	prepared []bool
-	names    []string
+	prepared []string // by statement, the name under which it is prepared, or ""
 }
 
 // connect opens a session and prepares the busiest statements in advance.
@@ -241,7 +237,7 @@ func (l *load) connect(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{l: l, conn: conn.PgConn(), prepared: make([]bool, len(l.recipes)), names: make([]string, len(l.recipes))}
+	s := &session{l: l, conn: conn.PgConn(), prepared: make([]string, len(l.recipes))}
 	for _, i := range l.busiest[:min(50, len(l.busiest))] {
 		if err := s.prepare(ctx, i); err != nil {
 			_ = conn.Close(context.WithoutCancel(ctx))
@@ -269,12 +265,13 @@ func (s *session) cut() {
 }
 
 func (s *session) prepare(ctx context.Context, i int) error {
-	if s.prepared[i] {
+	if s.prepared[i] != "" {
 		return nil
 	}
-	s.names[i] = "s" + strconv.Itoa(i)
-	_, err := s.conn.Prepare(ctx, s.names[i], s.l.recipes[i].SQL, s.l.types[i])
-	s.prepared[i] = err == nil
+	p, err := s.conn.Prepare(ctx, "s"+strconv.Itoa(i), s.l.recipes[i].SQL, s.l.types[i])
+	if err == nil {
+		s.prepared[i] = p.Name
+	}
 	return err
 }
 
@@ -285,13 +282,13 @@ func (s *session) execute(i int, d draw) (int64, error) {
 	if err := s.prepare(ctx, i); err != nil {
 		return 0, err
 	}
-	result := s.conn.ExecPrepared(ctx, s.names[i], s.l.recipes[i].values(d), nil, nil)
+	result := s.conn.ExecPrepared(ctx, s.prepared[i], s.l.recipes[i].values(d), nil, nil)
 	for result.NextRow() {
 		continue
 	}
 	tag, err := result.Close()
-	if code(err) == "0A000" && s.conn.Deallocate(ctx, s.names[i]) == nil {
-		s.prepared[i] = false // a schema change altered the result columns; prepare again, as drivers do
+	if code(err) == "0A000" && s.conn.Deallocate(ctx, s.prepared[i]) == nil {
+		s.prepared[i] = "" // a schema change altered the result columns; prepare again, as drivers do
 	}
 	return tag.RowsAffected(), err
 }

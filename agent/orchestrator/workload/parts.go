@@ -20,7 +20,7 @@ import (
 // leaf is one scalar in a value converted to JSON: an object member, an array element, or the value itself. Parameters
 // of the same call and column get the same leaf, so that doc ->> $1 = $2 finds its row.
 type leaf struct {
-	path     [][]byte // keys and indexes
+	path     []string // keys and indexes
 	value    []byte
 	document []byte // the smallest document that contains the leaf
 }
@@ -42,13 +42,13 @@ func (l *leaf) descend(node any, d draw) any {
 	case map[string]any:
 		if len(n) > 0 {
 			key := slices.Sorted(maps.Keys(n))[uint64(d)%uint64(len(n))]
-			l.path = append(l.path, []byte(key))
+			l.path = append(l.path, key)
 			return map[string]any{key: l.descend(n[key], d)}
 		}
 	case []any:
 		if len(n) > 0 {
 			i := uint64(d) % uint64(len(n))
-			l.path = append(l.path, strconv.AppendUint(nil, i, 10))
+			l.path = append(l.path, strconv.FormatUint(i, 10))
 			return []any{l.descend(n[i], d)}
 		}
 	case nil:
@@ -77,11 +77,11 @@ func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramT
 		if len(l.path) == 0 {
 			return nil
 		}
-		return l.path[min(depth, len(l.path)-1)]
+		return []byte(l.path[min(depth, len(l.path)-1)])
 	})
 	switch {
 	case strings.HasPrefix(op, "#>"):
-		return []source{part(func(l leaf) []byte { return array(l.path) })}
+		return []source{part(func(l leaf) []byte { return []byte(quote.Array(l.path)) })}
 	case document(typ.name):
 		return []source{part(func(l leaf) []byte { return l.document })}
 	case typ.category == "A" && strings.HasPrefix(op, "?"):

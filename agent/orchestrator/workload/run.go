@@ -3,11 +3,15 @@ package workload
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"foreshadow/cluster/pace"
 )
 
 type tally struct {
@@ -52,10 +56,13 @@ type run struct {
 
 const drainTimeout = 5 * time.Second
 
+// queueLength is the number of waiting calls beyond which calls are dropped.
+const queueLength = 10_000
+
 func (l *load) run(ctx context.Context, factor float64, duration time.Duration) (*Report, error) {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r := &run{l: l, ctx: running, factor: factor, queue: make(chan call, l.o.Waiting)}
+	r := &run{l: l, ctx: running, factor: factor, queue: make(chan call, queueLength)}
 	for range l.recipes {
 		r.tallies = append(r.tallies, &tally{errors: map[string]int64{}})
 	}
@@ -73,7 +80,8 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	}
 	before := l.counters()
 	r.start = time.Now()
-	w := r.watch(duration)
+	watched := make(chan []Lock, 1)
+	go func() { watched <- r.watch(duration) }()
 	var working sync.WaitGroup
 	for _, s := range sessions {
 		working.Go(func() { r.serve(s) })
@@ -90,7 +98,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	r.ended.Store(true)
 	cancel()
 	elapsed := time.Since(r.start)
-	locks := w.stop()
+	locks := <-watched
 	l.end(sessions)
 	<-done
 	report := r.report(factor, duration, elapsed)
@@ -102,10 +110,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 func (r *run) send(ctx context.Context, calls iter.Seq[call]) {
 	for c := range calls {
 		if wait := c.due - time.Since(r.start); wait > 0 {
-			select {
-			case <-time.After(wait):
-			case <-ctx.Done():
-			}
+			pace.Sleep(ctx, wait)
 		}
 		if ctx.Err() != nil {
 			return
@@ -178,9 +183,7 @@ func (r *run) report(factor float64, duration, elapsed time.Duration) *Report {
 		all.merge(&t.latency)
 		out.Calls += t.calls
 		out.Unfinished += t.unfinished
-		for _, n := range t.errors {
-			out.Errors += n
-		}
+		out.Errors += Result{Errors: t.errors}.Failed()
 		low, high := t.latency.median()
 		out.Statements = append(out.Statements, Result{Index: i, Text: recipe.Text, Calls: t.calls, Unfinished: t.unfinished,
 			Rows: t.rows, Errors: t.errors, P50: t.latency.quantile(0.5), P95: t.latency.quantile(0.95),
@@ -191,5 +194,58 @@ func (r *run) report(factor float64, duration, elapsed time.Duration) *Report {
 	seconds := min(elapsed, duration).Seconds()
 	out.IntendedRate = float64(out.Intended) / seconds
 	out.Rate = float64(out.Calls) / elapsed.Seconds()
+	return out
+}
+
+// call is one scheduled transaction: a statement or a group.
+type call struct {
+	due  time.Duration // since the start of the run
+	unit int
+	seed uint64 // determines the parameter values
+}
+
+// unit is a statement or group that is scheduled as a whole.
+type unit struct {
+	statements []int
+	group      bool
+	rate       float64
+}
+
+// schedule returns Poisson arrivals until end. They are determined by the seed.
+func schedule(units []unit, factor float64, end time.Duration, seed uint64) iter.Seq[call] {
+	return func(yield func(call) bool) {
+		random, total := rand.New(rand.NewPCG(seed, 0)), 0.0
+		sums := make([]float64, len(units)) // cumulative rates
+		for i, u := range units {
+			total += u.rate * factor
+			sums[i] = total
+		}
+		for at := random.ExpFloat64() / total; at < end.Seconds(); at += random.ExpFloat64() / total {
+			i, _ := slices.BinarySearch(sums, random.Float64()*total)
+			if !yield(call{due: time.Duration(at * float64(time.Second)), unit: i, seed: random.Uint64()}) {
+				return
+			}
+		}
+	}
+}
+
+// units returns the groups, plus each statement with the part of its rate that is not in a group.
+func units(o Options, runnable func(int) bool) []unit {
+	within := make([]float64, len(o.Statements))
+	var out []unit
+	for _, g := range o.Groups {
+		if g.Rate <= 0 || slices.ContainsFunc(g.Statements, func(i int) bool { return !runnable(i) }) {
+			continue // its statements run individually
+		}
+		for _, i := range g.Statements {
+			within[i] += g.Rate
+		}
+		out = append(out, unit{g.Statements, true, g.Rate})
+	}
+	for i, s := range o.Statements {
+		if runnable(i) {
+			out = append(out, unit{[]int{i}, false, max(0, s.Rate-within[i])})
+		}
+	}
 	return out
 }

@@ -73,10 +73,7 @@ func cpuTime(pid int) time.Duration {
 	for range 10 {
 		_, self, ended := processStat(own)
 		ticks = self + ended
-		files, err := filepath.Glob("/proc/[0-9]*/stat")
-		if err != nil {
-			return 0
-		}
+		files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
 		for _, file := range files {
 			if parent, child, _ := processStat(file); parent == pid {
 				ticks += child
@@ -92,10 +89,7 @@ func cpuTime(pid int) time.Duration {
 // processStat returns a process's parent and the ticks used by the process and its exited children, or zeros if it is
 // gone.
 func processStat(file string) (parent int, self, ended int64) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return 0, 0, 0
-	}
+	text, _ := os.ReadFile(file)
 	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:]) // starts at the third field
 	if len(fields) < 15 {
 		return 0, 0, 0
@@ -107,51 +101,26 @@ func processStat(file string) (parent int, self, ended int64) {
 	return int(number(1)), number(11) + number(12), number(13) + number(14)
 }
 
-type watcher struct {
-	quit, done chan struct{}
-	locks      map[Lock]Lock // the key has no times
-}
-
 const sampleEvery = 100 * time.Millisecond
 
-func (r *run) watch(duration time.Duration) *watcher {
-	w := &watcher{quit: make(chan struct{}), done: make(chan struct{}), locks: map[Lock]Lock{}}
-	ticker := time.NewTicker(sampleEvery)
+// watch samples the lock waits and reports the progress until the run ends. It returns the waits, longest first.
+func (r *run) watch(duration time.Duration) []Lock {
+	locks := map[Lock]Lock{} // the key has no times
 	var reported time.Time
-	go func() {
-		defer close(w.done)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-w.quit:
-				return
-			case <-ticker.C:
-				w.sample(r.l)
-				if r.l.o.Progress != nil && time.Since(reported) >= time.Second {
-					reported = time.Now()
-					r.l.o.Progress(r.progress(duration))
-				}
-			}
+	for range pace.Ticks(r.ctx, sampleEvery) {
+		r.l.sampleLocks(locks)
+		if r.l.o.Progress != nil && time.Since(reported) >= time.Second {
+			reported = time.Now()
+			elapsed := reported.Sub(r.start)
+			r.l.o.Progress(Progress{Factor: r.factor, Elapsed: elapsed, Rest: max(0, duration-elapsed) + r.l.left})
 		}
-	}()
-	return w
-}
-
-func (r *run) progress(duration time.Duration) Progress {
-	p := Progress{Factor: r.factor, Elapsed: time.Since(r.start)}
-	p.Rest = max(0, duration-p.Elapsed) + r.l.left
-	for _, t := range r.tallies {
-		t.mu.Lock()
-		p.Calls += t.calls
-		for _, n := range t.errors {
-			p.Errors += n
-		}
-		t.mu.Unlock()
 	}
-	return p
+	return slices.SortedFunc(maps.Values(locks), func(a, b Lock) int {
+		return cmp.Or(cmp.Compare(b.Waited, a.Waited), strings.Compare(a.Kind+a.Relation+a.Mode, b.Kind+b.Relation+b.Mode))
+	})
 }
 
-func (w *watcher) sample(l *load) {
+func (l *load) sampleLocks(locks map[Lock]Lock) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	var k Lock
@@ -159,19 +128,11 @@ func (w *watcher) sample(l *load) {
 	var longest float64
 	rows, _ := l.watch.Query(ctx, locksSQL, l.name) // a failed sample is skipped
 	_, _ = pgx.ForEachRow(rows, []any{&k.Kind, &k.Relation, &k.Mode, &waiting, &longest}, func() error {
-		sum := cmp.Or(w.locks[k], k)
+		sum := cmp.Or(locks[k], k)
 		sum.Waited += time.Duration(waiting) * sampleEvery
 		sum.Longest = max(sum.Longest, time.Duration(longest*float64(time.Second)))
-		w.locks[k] = sum
+		locks[k] = sum
 		return nil
-	})
-}
-
-func (w *watcher) stop() []Lock {
-	close(w.quit)
-	<-w.done
-	return slices.SortedFunc(maps.Values(w.locks), func(a, b Lock) int {
-		return cmp.Or(cmp.Compare(b.Waited, a.Waited), strings.Compare(a.Kind+a.Relation+a.Mode, b.Kind+b.Relation+b.Mode))
 	})
 }
 

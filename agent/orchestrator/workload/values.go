@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 )
 
 // source returns a parameter's value for one call, in PostgreSQL's text format.
@@ -114,43 +115,23 @@ func (r *recipe) list(m *mention, expression string, rows float64) source {
 		} else if rows == anyNumber {
 			length = int(math.Pow(1000, share))
 		}
-		var values [][]byte
+		var values []string
 		for e := range min(length, 1000) {
-			row := m.row(d, uint64(e))
-			if row != nil && row[i] != nil && !slices.ContainsFunc(values,
-				func(v []byte) bool { return bytes.Equal(v, row[i]) }) {
-				values = append(values, row[i])
+			if row := m.row(d, uint64(e)); row != nil && row[i] != nil && !slices.Contains(values, string(row[i])) {
+				values = append(values, string(row[i]))
 			}
 		}
-		return array(values)
+		return []byte(quote.Array(values))
 	}
 }
 
 func asArray(value source) source {
 	return func(d draw) []byte {
 		if v := value(d); v != nil && string(v) != "{}" {
-			return array([][]byte{v})
+			return []byte(quote.Array([]string{string(v)}))
 		}
 		return nil
 	}
-}
-
-func array(values [][]byte) []byte {
-	out := []byte{'{'}
-	for i, v := range values {
-		if i > 0 {
-			out = append(out, ',')
-		}
-		out = append(out, '"')
-		for _, b := range v {
-			if b == '"' || b == '\\' {
-				out = append(out, '\\')
-			}
-			out = append(out, b)
-		}
-		out = append(out, '"')
-	}
-	return append(out, '}')
 }
 
 // span describes a range parameter: whether it is the lower bound, whether the range has both bounds, and whether a key

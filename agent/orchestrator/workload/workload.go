@@ -9,6 +9,10 @@ package workload
 import (
 	"context"
 	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -45,7 +49,6 @@ type Guard struct {
 type Options struct {
 	Guard      Guard
 	Connect    Connect // connects as the role that runs the statements
-	Watch      Connect // connects as a role that sees all sessions and tables; defaults to Connect
 	Statements []Statement
 	Groups     []Group
 	Duration   time.Duration
@@ -59,7 +62,6 @@ type Options struct {
 	Goal *Goal // checked by Run; may be nil
 
 	Connections int // number of sessions; 0 means 20
-	Waiting     int // queue length, beyond which calls are dropped; 0 means 10,000
 
 	PID      int            // of the postmaster, to measure CPU time; 0 if unknown
 	Progress func(Progress) // called about once a second; may be nil
@@ -69,7 +71,6 @@ type Options struct {
 type Progress struct {
 	Factor        float64
 	Elapsed, Rest time.Duration
-	Calls, Errors int64
 }
 
 // Report holds the measurements of a run. It contains no constants or parameter values.
@@ -99,6 +100,14 @@ type Result struct {
 	PlanHash                string        // equal for plans of the same shape
 	Guessed                 []int         // numbers of the parameters that got only default values
 	Sets                    int           // number of fixed parameter sets used; 0 if each call drew its own
+}
+
+// Failed returns the number of calls that failed.
+func (r Result) Failed() (calls int64) {
+	for _, n := range r.Errors {
+		calls += n
+	}
+	return calls
 }
 
 // Skipped is a statement that does not run.
@@ -132,4 +141,36 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		r.Breach = o.Goal.breach(r, quiet)
 	}
 	return r, err
+}
+
+var rateText = regexp.MustCompile(`(?m)^[ \t]*([0-9]+(?:\.[0-9]+)?)[ \t]*/[ \t]*(s|min|h)[ \t]*:`)
+
+// ParseStatements parses a list of statements with rates. Each begins on a new line and may span several lines:
+//
+//	5/s: SELECT * FROM orders WHERE id = $1
+//	30/min: UPDATE products SET stock = stock - 1
+//	        WHERE id = $1
+func ParseStatements(text string) ([]Statement, error) {
+	at := rateText.FindAllStringSubmatchIndex(text, -1)
+	if len(at) == 0 || strings.TrimSpace(text[:at[0][0]]) != "" {
+		return nil, errors.New("a list of statements has lines such as 5/s: SELECT * FROM orders WHERE id = $1")
+	}
+	var out []Statement
+	for i, m := range at {
+		end := len(text)
+		if i+1 < len(at) {
+			end = at[i+1][0]
+		}
+		rate, err := strconv.ParseFloat(text[m[2]:m[3]], 64)
+		if err != nil {
+			return nil, fmt.Errorf("read rate %d: %w", i+1, err)
+		}
+		sql := strings.TrimSpace(text[m[1]:end])
+		if sql == "" {
+			return nil, fmt.Errorf("rate %d has no statement", i+1)
+		}
+		seconds := map[string]float64{"s": 1, "min": 60, "h": 3600}[text[m[4]:m[5]]]
+		out = append(out, Statement{Text: sql, Rate: rate / seconds})
+	}
+	return out, nil
 }

@@ -266,8 +266,7 @@ func TestRelease(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", "CREATE TABLE notes AS SELECT 1 AS id; CREATE ROLE app LOGIN; GRANT SELECT ON notes TO app")
-	o.Watch, o.Connect = o.Connect, func(ctx context.Context) (*pgx.Conn,
-		error) {
+	o.Connect = func(ctx context.Context) (*pgx.Conn, error) {
 		return pgx.Connect(ctx, server.DSN("app", "postgres"))
 	}
 	o.Statements, o.Duration = []Statement{{Text: "SELECT * FROM notes WHERE id = $1", Rate: 300}}, time.Second

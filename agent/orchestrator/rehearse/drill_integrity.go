@@ -6,11 +6,80 @@ import (
 	"fmt"
 	"strings"
 
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/sqlerr"
 )
+
+func (d *drill) checkIntegrity(ctx context.Context, server *local.Lease) error {
+	conn, err := server.Connect(ctx, server.Name)
+	if err != nil {
+		d.add(unjudged("constraints", err), unjudged("indexes", err))
+		return ctx.Err()
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	d.add(checkConstraints(ctx, server, conn), checkIndexes(ctx, server, conn))
+	return ctx.Err()
+}
+
+var errUnsafe = errors.New("it calls a function, and the owner of the table is a superuser")
+
+type constraint struct {
+	OID                int64
+	Table, Name, Owner string
+	Unsafe             bool
+}
+
+// checkConstraints revalidates all foreign keys and check constraints, as the owners of their tables.
+func checkConstraints(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
+	all, err := catalog.Rows[constraint](ctx, conn, sqlFile("drill_constraints"))
+	if err != nil {
+		return unjudged("constraints", err)
+	}
+	var violated, unknown []string
+	for _, c := range all {
+		name := strings.Trim(c.Name, `"`) + " of " + c.Table
+		var refused interface{ SQLState() string }
+		switch err := validate(ctx, server, conn, c); {
+		case err == nil:
+		case errors.As(err, &refused) && strings.HasPrefix(refused.SQLState(), "23"):
+			violated = append(violated, name)
+		default:
+			unknown = append(unknown, name+": "+sqlerr.From(err).Message)
+		}
+	}
+	if violated != nil {
+		return check("constraints", Fail, "violated: "+strings.Join(violated, ", "))
+	}
+	return judged("constraints", nil, unknown, fmt.Sprintf("%d foreign keys and checks hold", len(all)))
+}
+
+// validate marks a constraint as not valid, which requires a superuser, and then validates it as the table owner.
+func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constraint) error {
+	if c.Unsafe {
+		return errUnsafe
+	}
+	if _, err := conn.Exec(ctx, "UPDATE pg_constraint SET convalidated = false WHERE oid = $1::int8::oid", c.OID); err != nil {
+		return err
+	}
+	owner, err := connectOwner(ctx, server, c.Owner)
+	if err != nil {
+		return err
+	}
+	defer owner.Close(context.WithoutCancel(ctx))
+	_, err = owner.Exec(ctx, "ALTER TABLE "+c.Table+" VALIDATE CONSTRAINT "+c.Name)
+	return err
+}
+
+func connectOwner(ctx context.Context, server *local.Lease, role string) (*pgx.Conn, error) {
+	if role == inside.Owner {
+		return server.Connect(ctx, server.Name)
+	}
+	return server.ConnectAs(ctx, role, server.Name)
+}
 
 // index is an index of a logged table, or one column of such an index.
 type index struct {
@@ -31,9 +100,9 @@ type index struct {
 // such as page splits, so they need no repair after redo. They are therefore searched only for the most recently
 // written rows, which lie on the replayed pages.
 func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
-	all, err := queryRows[index](ctx, conn, sqlFile("drill_indexes"))
+	all, err := catalog.Rows[index](ctx, conn, sqlFile("drill_indexes"))
 	if err != nil {
-		return check("indexes", Unknown, sqlerr.From(err).Message)
+		return unjudged("indexes", err)
 	}
 	amcheck := findAmcheck(ctx, conn)
 	var damaged, unknown []string
@@ -59,17 +128,11 @@ func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step
 			}
 		}
 	}
-	switch {
-	case damaged != nil:
-		return check("indexes", Fail, strings.Join(damaged, "; "))
-	case unknown != nil:
-		return check("indexes", Unknown, strings.Join(unknown, "; "))
-	}
-	s := check("indexes", Pass, fmt.Sprintf("%d have all rows of their tables", whole))
+	passed := fmt.Sprintf("%d have all rows of their tables", whole)
 	if len(searched) > 0 {
-		s.Detail += fmt.Sprintf("; %d that are not B-trees find the rows that were written last", len(searched))
+		passed += fmt.Sprintf("; %d that are not B-trees find the rows that were written last", len(searched))
 	}
-	return s
+	return judged("indexes", damaged, unknown, passed)
 }
 
 // search looks up the most recently written rows through an index, as the table owner, and returns the number not
@@ -78,7 +141,7 @@ func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step
 func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) (missing int, err error) {
 	switch {
 	case x.Unsafe:
-		return 0, errors.New("it calls a function, and the owner of the table is a superuser")
+		return 0, errUnsafe
 	case x.Operator == "":
 		return 0, fmt.Errorf("no search with access method %s is known that finds a row by its own value", x.Method)
 	}
@@ -110,8 +173,7 @@ func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) 
 		return 0, err
 	}
 	search := fill.Replace(sqlFile("drill_search"))
-	rows, _ := owner.Query(ctx, "EXPLAIN "+search, latest)
-	plan, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	plan, err := catalog.Values[string](ctx, owner, "EXPLAIN "+search, latest)
 	if err != nil {
 		return 0, err
 	}
