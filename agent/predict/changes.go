@@ -60,13 +60,7 @@ func (r *Runner) Expect(ctx context.Context) error {
 	if complete < minSlices {
 		return nil
 	}
-	r.mu.Lock()
-	run := int64(0)
-	if r.last != nil {
-		run = r.last.run.ID
-	}
-	r.mu.Unlock()
-	seen := trailing(counts, end, complete)
+	run, seen := r.lastRun().ID, trailing(counts, end, complete)
 	out := make([]forecast.Expectation, 0, len(relations))
 	for _, rel := range relations {
 		level, half := perMinute(seen[rel.OID], complete)

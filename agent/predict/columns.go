@@ -1,7 +1,9 @@
 package predict
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -152,36 +154,38 @@ func (t *table) columnSamples(at time.Time) []forecast.Sample {
 	return out
 }
 
-// columns forecasts when the columns of a table that are near their bounds will reach them.
-func (b *bounds) columns(ctx context.Context, t *table) error {
-	for i := range t.columns {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		u := &t.columns[i]
-		value, bound := u.value()
-		s := b.samples.useHistory(u, value)
-		falling := len(s.Values) >= minDays && slices.ContainsFunc(s.Values, func(v float64) bool { return v < value })
-		if u.share() < reportShare || u.kind == "not_null" && !falling {
-			continue
-		}
-		l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: atBound}
-		if value < bound {
-			ask := limits.Resource{Kind: u.kind, Object: u.object, Unit: u.unit, Max: bound + lift(s.Values)}
-			var err error
-			if l, err = b.reach(ask, s, len(s.Values), value); err != nil {
-				return err
+// columns forecasts when the columns that are near their bounds will reach them.
+func (b *bounds) columns(ctx context.Context) error {
+	for i := range b.volumes.tables {
+		for _, u := range b.volumes.tables[i].columns {
+			if err := cmp.Or(ctx.Err(), b.column(&u)); err != nil {
+				return fmt.Errorf("%s: %w", u.object, err)
 			}
 		}
-		if l.Current, l.Max = value, u.bound; u.falls {
-			l.Current = -value
-		}
-		if u.kind == "not_null" && l.Note == "" {
-			l.Note = noNulls
-		}
-		b.found = append(b.found, l)
 	}
 	return nil
+}
+
+func (b *bounds) column(u *columnUse) (err error) {
+	value, bound := u.value()
+	s := b.samples.useHistory(u, value)
+	falling := len(s.Values) >= minDays && slices.ContainsFunc(s.Values, func(v float64) bool { return v < value })
+	if u.share() < reportShare || u.kind == "not_null" && !falling {
+		return nil
+	}
+	l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: atBound}
+	if value < bound {
+		ask := limits.Resource{Kind: u.kind, Object: u.object, Unit: u.unit, Max: bound + lift(s.Values)}
+		l, err = b.reach(ask, s, len(s.Values), value)
+	}
+	if l.Current, l.Max = value, u.bound; u.falls {
+		l.Current = -value
+	}
+	if u.kind == "not_null" && l.Note == "" {
+		l.Note = noNulls
+	}
+	b.found = append(b.found, l)
+	return err
 }
 
 // useHistory returns the daily history of a usage. It is derived from the rows' creation times if those cover enough

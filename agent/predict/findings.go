@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -22,11 +23,7 @@ import (
 type Ages func(ctx context.Context, oid uint32, column string, since time.Time) (changed, watched time.Duration, err error)
 
 // Findings returns the findings of the last run. Their time is zero before the first run.
-func (r *Runner) Findings() findings.List {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.found
-}
+func (r *Runner) Findings() findings.List { return *cmp.Or(r.found.Load(), &findings.List{}) }
 
 // renewFindings checks the primary after a run. If the primary cannot be reached, the limits are listed without fixes.
 func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast.Limit) {
@@ -53,9 +50,7 @@ func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast
 	if len(list.Failed) > 0 {
 		r.o.Log.Warn("could not complete the checks for findings", "errors", list.Failed)
 	}
-	r.mu.Lock()
-	r.found = list
-	r.mu.Unlock()
+	r.found.Store(&list)
 	if r.o.Found != nil {
 		r.o.Found(list)
 	}

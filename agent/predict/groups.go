@@ -31,17 +31,22 @@ func (v *volumes) addGroups(partitions []forecast.Reference) {
 		}
 	}
 	names := slices.Sorted(maps.Keys(members))
-	for i := range v.tables {
-		members[total] = append(members[total], i)
-	}
 	if len(v.tables) > 0 {
-		names = append(names, total)
+		names, members[total] = append(names, total), v.all()
 	}
 	for _, name := range names {
 		history := v.sumHistory(name, members[name], series.VolumeRows)
 		whole := table{relation: name, rows: lastKnown(history.Values), history: history}
 		v.groups = append(v.groups, group{whole, members[name]})
 	}
+}
+
+// all returns the indexes of all tables.
+func (v *volumes) all() (members []int) {
+	for i := range v.tables {
+		members = append(members, i)
+	}
+	return members
 }
 
 // sumHistory returns the combined history of several tables for one of amounts. It uses the sums stored by earlier

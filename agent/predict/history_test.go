@@ -113,7 +113,7 @@ func TestHistoryIsKeptOnce(t *testing.T) {
 	if _, err := r.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if h := r.last.in.volumes.tables[0].history.Values; len(h) < 100 || h[len(h)-1] != 1010 || h[0] < 0 {
+	if h := r.last.Load().in.volumes.tables[0].history.Values; len(h) < 100 || h[len(h)-1] != 1010 || h[0] < 0 {
 		t.Errorf("%d values, the last %v", len(h), h[len(h)-1])
 	}
 }

@@ -43,13 +43,9 @@ func ofTablespace(id string) bool {
 
 // filled estimates the history of disk usage from the current usage, assuming that only tables grew.
 func (b *bounds) filled(used float64) forecast.Series {
-	all := make([]int, len(b.volumes.tables))
-	for i := range all {
-		all[i] = i
-	}
 	var grown []float64
 	for _, a := range amounts[1:] {
-		past := b.volumes.sumHistory(total, all, a.Measure).Values
+		past := b.volumes.sumHistory(total, b.volumes.all(), a.Measure).Values
 		grown = append(make([]float64, max(0, len(past)-len(grown))), grown...)
 		for k := range past {
 			grown[len(grown)-1-k] += past[len(past)-1] - past[len(past)-1-k]
@@ -192,14 +188,6 @@ func (b *bounds) byHour(far forecast.Limit, now float64, hours *forecast.Result)
 	return far
 }
 
-// wraparound describes a 32-bit counter of which half is usable, so old values must be frozen in time.
-type wraparound struct{ kind, unit, age, freeze string }
-
-var counters = []wraparound{
-	{"transaction_ids", "transactions", series.LimitXIDAge.Name, series.LimitXIDFreeze.Name},
-	{"multixacts", "multixacts", series.LimitMXIDAge.Name, series.LimitMXIDFreeze.Name},
-}
-
 // maxAge is the age at which PostgreSQL stops assigning IDs, and defaultFreezeAge is the default age of forced freezing. An
 // age is healthy below healthyShare times the freeze age, but never above the default vacuum_failsafe_age.
 const (
@@ -209,26 +197,26 @@ const (
 	failsafeAge      = 1_600_000_000
 )
 
+// wraparounds covers the 32-bit counters of which half is usable, so that old values must be frozen in time.
 func (b *bounds) wraparounds() error {
-	for _, w := range counters {
-		b.wraparound(w)
-	}
+	b.wraparound("transaction_ids", "transactions", series.LimitXIDAge, series.LimitXIDFreeze)
+	b.wraparound("multixacts", "multixacts", series.LimitMXIDAge, series.LimitMXIDFreeze)
 	return nil
 }
 
 // wraparound forecasts dates only if freezing is lagging, since autovacuum lowers a healthy age.
-func (b *bounds) wraparound(w wraparound) {
-	age, known := b.samples.last(w.age)
+func (b *bounds) wraparound(kind, unit string, ages, freezeAges series.Measure) {
+	age, known := b.samples.last(ages.Name)
 	if !known {
 		return
 	}
-	freeze, known := b.samples.last(w.freeze)
+	freeze, known := b.samples.last(freezeAges.Name)
 	if !known {
 		freeze = defaultFreezeAge
 	}
-	s := b.samples.series[w.age]
+	s := b.samples.series[ages.Name]
 	slow, usual, fast := paces(s.Values)
-	l := forecast.Limit{Kind: w.kind, Object: "server", Unit: w.unit, Current: age, Max: maxAge}
+	l := forecast.Limit{Kind: kind, Object: "server", Unit: unit, Current: age, Max: maxAge}
 	switch {
 	case age < min(healthyShare*freeze, failsafeAge):
 		l.Note = limits.NoneInSight + ": autovacuum freezes old rows in time"

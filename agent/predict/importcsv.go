@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
@@ -34,7 +33,10 @@ func (r *Runner) ImportCSV(ctx context.Context, path string) (int, error) {
 	}
 	n := 0
 	err = readHistory(f, func(chunk []forecast.Sample) error {
-		chunk = slices.DeleteFunc(chunk, func(s forecast.Sample) bool { return has(known[s.Series.ID], s.At) })
+		chunk = slices.DeleteFunc(chunk, func(s forecast.Sample) bool {
+			stored := known[s.Series.ID]
+			return measured(valueBefore(stored, s.At.Add(stored.Step)))
+		})
 		if len(chunk) == 0 {
 			return nil
 		}
@@ -45,15 +47,6 @@ func (r *Runner) ImportCSV(ctx context.Context, path string) (int, error) {
 		return nil
 	})
 	return n, err
-}
-
-// has reports whether a series has a value in the step that contains the time.
-func has(s forecast.Series, at time.Time) bool {
-	if s.Step <= 0 || at.Before(s.Start) {
-		return false
-	}
-	i := int(at.Sub(s.Start) / s.Step)
-	return i < len(s.Values) && measured(s.Values[i])
 }
 
 // readHistory parses a three-column file with an optional header and passes it to use in chunks.

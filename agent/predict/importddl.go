@@ -47,18 +47,14 @@ func ReadHistory(f io.Reader, format csvfile.Format, project string, now time.Ti
 	if err := h.header(f, format); err != nil {
 		return History{}, err
 	}
-	for {
-		record, err := h.csv.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			h.bad = append(h.bad, err.Error())
-			break // an unterminated quote
-		}
+	record, err := h.csv.Read()
+	for ; err == nil; record, err = h.csv.Read() {
 		if err := h.row(record); err != nil {
 			h.bad = append(h.bad, fmt.Sprintf("line %d: %s", h.csv.Line(), err))
 		}
+	}
+	if !errors.Is(err, io.EOF) { // an unterminated quote
+		h.bad = append(h.bad, err.Error())
 	}
 	return h.finish()
 }

@@ -44,7 +44,7 @@ func (b *bounds) find(ctx context.Context, kind string, loads []forecast.Result)
 		find  func() error
 	}{
 		{"keys", []string{"integer_key", "sequence", "partition_range"}, func() error { return b.keys(ctx) }},
-		{"columns", forecast.ColumnLimits, func() error { return b.allColumns(ctx) }},
+		{"columns", forecast.ColumnLimits, func() error { return b.columns(ctx) }},
 		{"sizes", []string{"table_size", "toast_size", "toast_values"}, b.sizes},
 		{"disks", []string{"disk"}, func() error { return errors.Join(b.disk(), b.otherDisks()) }},
 		{"host", []string{"connections", "cpu", "memory"}, func() error { return b.busiest(loads) }},
@@ -78,15 +78,6 @@ func (b *bounds) keys(ctx context.Context) error {
 		}
 		if err != nil {
 			return fmt.Errorf("forecast key %s: %w", object, err)
-		}
-	}
-	return nil
-}
-
-func (b *bounds) allColumns(ctx context.Context) error {
-	for i := range b.volumes.tables {
-		if err := b.columns(ctx, &b.volumes.tables[i]); err != nil {
-			return fmt.Errorf("forecast columns of %s: %w", b.volumes.tables[i].relation, err)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package predict
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,9 @@ func (p *partitioned) check(t *testing.T, want map[string]float64) *Runner {
 			continue
 		}
 		delete(want, name)
+		if slices.ContainsFunc(row[2:], func(n any) bool { return n != math.Round(n.(float64)) }) {
+			t.Errorf("%v has fractions of rows", row)
+		}
 		_, alone, err := r.forecastSeries(t.Context(), "volume.rows:public."+name, 90*day, 95)
 		if err != nil {
 			t.Fatal(err)

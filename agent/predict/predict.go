@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"foreshadow/agent/predict/findings"
@@ -77,12 +78,16 @@ type Runner struct {
 	reader reader
 	coming expecting
 
-	mu     sync.Mutex
-	last   *snapshot
-	found  findings.List
-	failed bool // the last periodic run failed
+	last   atomic.Pointer[snapshot] // nil before the first run
+	found  atomic.Pointer[findings.List]
+	failed atomic.Bool // the last periodic run failed
+	model  atomic.Pointer[parsedModel]
+}
+
+// parsedModel is a model with its effective parameters.
+type parsedModel struct {
+	Model
 	params Params
-	model  Model
 }
 
 // Model is the predictive model as decided by governance. Values override the default parameters.
@@ -103,9 +108,7 @@ func New(o Options) (*Runner, error) {
 	if o.Store == nil {
 		return nil, errors.New("predict needs a store")
 	}
-	if o.Interval <= 0 {
-		o.Interval = 15 * time.Minute
-	}
+	o.Interval = cmp.Or(max(o.Interval, 0), 15*time.Minute)
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
@@ -125,13 +128,10 @@ func New(o Options) (*Runner, error) {
 	if o.Ranges == nil {
 		o.Ranges = func() []forecast.PartitionRange { return nil }
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	params, err := readParams(nil)
-	r := &Runner{o: o, params: params}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	r := &Runner{o: o}
 	r.reader = reader{o: &r.o, rows: o.Store, tables: map[uint32]*tableCache{}}
-	return r, err
+	return r, r.SetModel(Model{})
 }
 
 // SetModel sets the parameters for later runs. Invalid ones are rejected and change nothing.
@@ -141,18 +141,12 @@ func (r *Runner) SetModel(m Model) error {
 		return err
 	}
 	m.Values = maps.Clone(m.Values)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.params, r.model = params, m
+	r.model.Store(&parsedModel{m, params})
 	return nil
 }
 
 // Params returns the parameters in effect.
-func (r *Runner) Params() Params {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.params
-}
+func (r *Runner) Params() Params { return r.model.Load().params }
 
 // Run waits for capture to be ready, then forecasts at each interval and stores the expected changes every minute,
 // until ctx is canceled. Failed runs are logged and retried.
@@ -178,9 +172,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		}
 		due = now.Add(r.o.Interval)
 		_, err := r.Refresh(ctx)
-		r.mu.Lock()
-		r.failed = err != nil
-		r.mu.Unlock()
+		r.failed.Store(err != nil)
 		if err != nil && ctx.Err() == nil {
 			r.o.Log.Warn("could not renew forecasts", "error", err)
 			due = now.Add(min(r.o.Interval, time.Minute))
@@ -201,15 +193,12 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	}
 	r.reader.mu.Lock()
 	defer r.reader.mu.Unlock()
-	r.mu.Lock()
-	params, model := r.params, r.model
-	r.mu.Unlock()
-	began := time.Now()
-	in, err := r.reader.gather(ctx, params)
+	model, began := r.model.Load(), time.Now()
+	in, err := r.reader.gather(ctx, model.params)
 	if err != nil {
 		return nil, err
 	}
-	run := forecast.Run{StartedAt: in.samples.at, Horizon: params.Horizon, Version: model.Version,
+	run := forecast.Run{StartedAt: in.samples.at, Horizon: in.p.Horizon, Version: model.Version,
 		Parameters: inForce(model.Values)}
 	volumes, err := in.volumes.results(ctx)
 	if err != nil {
@@ -223,7 +212,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	if run.Limits, err = in.bounds().find(ctx, "", loads); err != nil {
 		return nil, err
 	}
-	run.Schema = in.schemaChanges(params.SchemaWithin, params.LimitHorizon, run.Limits)
+	run.Schema = in.schemaChanges(in.p.SchemaWithin, in.p.LimitHorizon, run.Limits)
 	if err := r.o.Store.AppendSamples(ctx, in.learned); err != nil {
 		return nil, fmt.Errorf("append samples: %w", err)
 	}
@@ -234,9 +223,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	if err := r.o.Store.Thin(ctx, run.StartedAt); err != nil {
 		r.o.Log.Warn("could not remove old samples", "error", err)
 	}
-	r.mu.Lock()
-	r.last = &snapshot{in: in, run: run}
-	r.mu.Unlock()
+	r.last.Store(&snapshot{in: in, run: run})
 	r.o.Log.Info("forecasts renewed", "run", run.ID, "series", len(run.Results), "limits", len(run.Limits),
 		"schema_changes", len(run.Schema), "took", time.Since(began).Round(time.Millisecond))
 	r.renewFindings(ctx, in, run.Limits)
@@ -245,27 +232,18 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 
 // Last returns the time and limits of the latest run, or zero values before the first run since startup.
 func (r *Runner) Last() (at time.Time, limits []forecast.Limit) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.last != nil {
-		at, limits = r.last.run.StartedAt, r.last.run.Limits
-	}
-	return at, limits
+	run := r.lastRun()
+	return run.StartedAt, run.Limits
 }
 
+func (r *Runner) lastRun() forecast.Run { return cmp.Or(r.last.Load(), &snapshot{}).run }
+
 // Failed reports whether the last attempt to renew the forecasts failed.
-func (r *Runner) Failed() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.failed
-}
+func (r *Runner) Failed() bool { return r.failed.Load() }
 
 // latest returns the last run with its inputs, and computes one if there is none yet.
 func (r *Runner) latest(ctx context.Context) (*snapshot, error) {
-	r.mu.Lock()
-	last := r.last
-	r.mu.Unlock()
-	if last != nil {
+	if last := r.last.Load(); last != nil {
 		return last, nil
 	}
 	select {

@@ -136,7 +136,7 @@ func TestDeletedRowsAreDoubt(t *testing.T) {
 		f.sample("volume.rows_deleted:public.log", 0, deleted)
 		r := newRunner(t, f)
 		v := volumeOf(t, state(t, r, 90*day), "public.log")
-		if text := r.last.run.Results[0].Series.Text; strings.Contains(text, "deleted") != (deleted > 0) {
+		if text := r.last.Load().run.Results[0].Series.Text; strings.Contains(text, "deleted") != (deleted > 0) {
 			t.Errorf("%v deleted: the series is %q", deleted, text)
 		}
 		return v, v.Rows.P90 - v.Rows.P10

@@ -1,7 +1,7 @@
 package predict
 
 import (
-	"time"
+	"slices"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -17,26 +17,24 @@ var totalOf = map[series.Measure]series.Measure{
 // smoother and has the longest history. The difference is distributed in proportion to the parts' variances: weighted
 // least squares with independent errors and an exact total (Wickramasuriya et al., 2019).
 func reconcile(results []forecast.Result) {
-	byID := map[string]*forecast.Result{}
 	parts := map[series.Measure][]*forecast.Result{}
 	for i := range results {
 		r := &results[i]
-		byID[r.Series.ID] = r
 		measure, object, _ := series.Parse(r.Series.ID)
 		if _, part := totalOf[measure]; part && object != "" {
 			parts[measure] = append(parts[measure], r)
 		}
 	}
 	for measure, of := range parts {
-		whole := byID[totalOf[measure].Name]
+		whole := resultOf(results, totalOf[measure].Name)
 		if whole == nil {
 			continue
 		}
 		for _, p := range whole.Points {
 			var at []*forecast.Point
 			for _, r := range of {
-				if pt := pointAt(r, p.At); pt != nil {
-					at = append(at, pt)
+				if k, ok := slices.BinarySearchFunc(r.Points, p, byTime); ok {
+					at = append(at, &r.Points[k])
 				}
 			}
 			share(at, p.Mean)
@@ -44,16 +42,7 @@ func reconcile(results []forecast.Result) {
 	}
 }
 
-func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
-	if len(r.Points) == 0 || r.Series.Step <= 0 {
-		return nil
-	}
-	k := int(at.Sub(r.Points[0].At) / r.Series.Step)
-	if k < 0 || k >= len(r.Points) || !r.Points[k].At.Equal(at) {
-		return nil
-	}
-	return &r.Points[k]
-}
+func byTime(a, b forecast.Point) int { return a.At.Compare(b.At) }
 
 // share shifts points with their intervals until they add up to sum. None falls below zero.
 func share(points []*forecast.Point, sum float64) {

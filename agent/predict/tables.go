@@ -2,6 +2,7 @@ package predict
 
 import (
 	"context"
+	"math"
 	"strings"
 	"time"
 
@@ -58,8 +59,8 @@ func (t Tables) predictedState(ctx context.Context, horizon time.Duration) (rows
 	return rows, nil
 }
 
-// stateRows returns the table sizes for predicted_state. Rows that fit no partition's bounds are counted only in the
-// partitioned table.
+// stateRows returns the table sizes for predicted_state, in whole rows and bytes. Rows that fit no partition's bounds are
+// counted only in the partitioned table.
 func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]any, err error) {
 	fans, err := v.forecast(ctx, wholeDays(ahead))
 	if err != nil {
@@ -76,7 +77,7 @@ func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]
 				q := []forecast.Quantiles{sizes[i].Rows, sizes[i].Heap, sizes[i].Index, sizes[i].Toast}[n]
 				now, p10, p50, p90 = now+amounts[n].of(&v.tables[i]).now, p10+q.P10, p50+q.P50, p90+q.P90
 			}
-			rows = append(rows, []any{relation, measure, now, p10, p50, p90})
+			rows = append(rows, []any{relation, measure, math.Round(now), math.Round(p10), math.Round(p50), math.Round(p90)})
 		}
 	}
 	own, all := v.sizes(bounded, ahead), v.sizes(fans, ahead)
@@ -97,19 +98,14 @@ func (t Tables) forecast(ctx context.Context, series string, horizon time.Durati
 	if err != nil {
 		return nil, err
 	}
-	last, err := t.r.latest(ctx)
-	if err != nil {
-		return nil, err
-	}
-	b := r.Backtest
+	run, b := t.r.lastRun().ID, r.Backtest
 	var coverage any // NULL if the history is too short for this horizon
 	if measured(b.Coverage) {
 		coverage = b.Coverage
 	}
 	var rows [][]any
 	for _, p := range r.Points {
-		rows = append(rows, []any{p.At, p.Mean, p.Lo, p.Hi, r.Model, last.run.ID, r.From, r.To,
-			b.Origins, b.MASE, b.Skill, coverage})
+		rows = append(rows, []any{p.At, p.Mean, p.Lo, p.Hi, r.Model, run, r.From, r.To, b.Origins, b.MASE, b.Skill, coverage})
 	}
 	return rows, nil
 }
@@ -160,13 +156,64 @@ func (t Tables) chart(ctx context.Context, series string, horizon time.Duration,
 
 // Models is the view foreshadow.models: every parameter in force.
 func (t Tables) Models(context.Context) (rows [][]any, err error) {
-	t.r.mu.Lock()
-	m := t.r.model
-	t.r.mu.Unlock()
+	m := t.r.model.Load()
 	values := inForce(m.Values)
 	for _, p := range parameters {
 		rows = append(rows, []any{p.model, descriptions[p.model], m.Version, p.name, values[p.name],
 			m.Initialized, m.Active})
 	}
 	return rows, nil
+}
+
+const maxHorizon = catalog.MaxHorizon * day
+
+// PredictedState returns the expected state of the primary at a future time, from the inputs of the last run. The
+// load is that of the 24 hours before it. A time in the past or more than ten years ahead fails with 22023.
+func (r *Runner) PredictedState(ctx context.Context, horizon time.Time) (state forecast.PredictedState, err error) {
+	last, err := r.latest(ctx)
+	if err != nil {
+		return state, err
+	}
+	if err := checkHorizon(horizon.Sub(r.o.Clock())); err != nil {
+		return state, err
+	}
+	in, ahead := last.in, max(horizon.Sub(last.in.samples.at), time.Minute)
+	state = forecast.PredictedState{Horizon: horizon, AsOfLSN: in.lsn.String(), RunID: last.run.ID}
+	if state.ProjectedDataVolume, err = in.volumes.ahead(ctx, ahead); err != nil {
+		return state, err
+	}
+	if state.AnticipatedQueryLoad, err = in.loads.statements(last.run, horizon); err != nil {
+		return state, err
+	}
+	for _, l := range last.run.Limits {
+		if !l.P10.IsZero() && !l.P10.After(horizon) {
+			state.RiskAssessment.Limits = append(state.RiskAssessment.Limits, l)
+		}
+	}
+	state.SchemaChanges, state.RiskAssessment.Changes, err = r.changes(ctx, last, ahead)
+	return state, err
+}
+
+func checkHorizon(ahead time.Duration) error {
+	if ahead <= 0 {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "horizon must be in the future").
+			WithHint("Give a positive interval, such as '90 days'.")
+	}
+	if ahead > maxHorizon {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "horizon is too far ahead").
+			WithHint("The maximum is 3650 days.")
+	}
+	return nil
+}
+
+// LoadGrowth returns the expected load at the end of each day after from, relative to the coming week. The days extend
+// to the later of to and the limit horizon. With less than three weeks of history, there are none.
+func (r *Runner) LoadGrowth(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error) {
+	last, err := r.latest(ctx)
+	if err != nil {
+		return from, nil, err
+	}
+	in := last.in
+	days, err = in.loads.growth(wholeDays(min(max(to.Sub(in.samples.at), in.p.LimitHorizon), maxHorizon)))
+	return in.samples.at, days, err
 }

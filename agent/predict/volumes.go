@@ -274,8 +274,7 @@ func (v *volumes) sizes(fans []forecast.Fan, ahead time.Duration) []forecast.Tab
 
 // between interpolates daily quantiles between the last two days.
 func between(now float64, q []forecast.Quantiles, ahead time.Duration) forecast.Quantiles {
-	to := q[len(q)-1]
-	from := forecast.Quantiles{P10: now, P50: now, P90: now}
+	from, to := forecast.Quantiles{P10: now, P50: now, P90: now}, q[len(q)-1]
 	if len(q) > 1 {
 		from = q[len(q)-2]
 	}

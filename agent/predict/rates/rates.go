@@ -6,6 +6,7 @@ package rates
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/durable"
 	"foreshadow/forecast/risk"
 )
@@ -30,8 +32,8 @@ type Options struct {
 // factor is the assumed error factor of measured rates, which is smaller than that of the default rates.
 const factor = 2
 
-// parents is the number of rows in the table that foreign keys reference.
-const parents = 100_000
+//go:embed tables.sql
+var tablesSQL string
 
 // settings minimize disk I/O and disable parallel workers, which a busy server cannot spare.
 var settings = map[string]string{"shared_buffers": "256MB", "max_wal_size": "8GB", "maintenance_work_mem": "64MB",
@@ -61,17 +63,8 @@ const tries = 3
 
 func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string, float64)) (risk.Rates, error) {
 	r := risk.DefaultRates
-	for _, sql := range []string{
-		fmt.Sprintf(`CREATE TABLE parent AS SELECT generate_series(1, %d) AS id`, parents),
-		`ALTER TABLE parent ADD PRIMARY KEY (id)`,
-		fmt.Sprintf(`CREATE TABLE child AS SELECT i AS id, 1 + i %% %d AS parent, md5(i::text) AS code,
-			now() AS at, i %% 1000 AS kind
-			FROM generate_series(1, %.0f) i ORDER BY random()`, parents, rows),
-		`VACUUM ANALYZE child`,
-	} {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return r, fmt.Errorf("fill the calibration tables: %w", err)
-		}
+	if err := restore.Exec(ctx, conn.PgConn(), fmt.Sprintf(tablesSQL, rows), "VACUUM ANALYZE child"); err != nil {
+		return r, fmt.Errorf("fill the calibration tables: %w", err)
 	}
 	var heap float64
 	if err := conn.QueryRow(ctx, "SELECT pg_relation_size('child')").Scan(&heap); err != nil {

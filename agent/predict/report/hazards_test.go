@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
@@ -73,9 +72,7 @@ func TestStandby(t *testing.T) {
 		return db
 	}
 	await := func(sql string) {
-		for standby.Value(t, "postgres", "SELECT ("+sql+")::text") != "true" {
-			time.Sleep(10 * time.Millisecond)
-		}
+		waitFor(t, sql, func() bool { return standby.Value(t, "postgres", "SELECT ("+sql+")::text") == "true" })
 	}
 	db, replica := connect(primary), connect(standby)
 	find := func(db *conninfo.Reader, replicas ...*conninfo.Reader) string {

@@ -61,7 +61,19 @@ func (d *database) psql(t *testing.T, script string) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s\n%s", err, out, script)
 	}
-	for d.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql'")[0][0] != "0" {
+	waitFor(t, "the end of psql's session", func() bool {
+		return d.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql'")[0][0] == "0"
+	})
+}
+
+// waitFor polls until a condition is true.
+func waitFor(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	deadline := time.Now().Add(2 * time.Minute)
+	for !condition() {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
 		time.Sleep(10 * time.Millisecond)
 	}
 }
