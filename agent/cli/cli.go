@@ -1,4 +1,4 @@
-// Package cli implements the commands of the foreshadow binary, one per file. A command only converts flags to options
+// Package cli implements the commands of the foreshadow binary. A command only converts flags to options
 // and calls the package that does the work.
 package cli
 
@@ -11,6 +11,8 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -79,7 +81,10 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
 		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
 	if file := settingsFile(args); err == nil && file != "" {
-		err = useFile(parser, file)
+		var resolver kong.Resolver
+		if resolver, err = openSettings(file); err == nil {
+			err = kong.Resolvers(resolver).Apply(parser)
+		}
 	}
 	if err != nil {
 		fmt.Fprintln(errOut, "foreshadow:", err)
@@ -139,14 +144,6 @@ func settingsFile(args []string) string {
 	return os.Getenv("FORESHADOW_CONFIG")
 }
 
-func useFile(parser *kong.Kong, name string) error {
-	resolver, err := openSettings(name)
-	if err != nil {
-		return err
-	}
-	return kong.Resolvers(resolver).Apply(parser)
-}
-
 func openSettings(name string) (kong.Resolver, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -188,4 +185,22 @@ func logger(s config.Log, w io.Writer) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(w, options))
 	}
 	return slog.New(slog.NewTextHandler(w, options))
+}
+
+// version is set by release builds.
+var version = "0.1.0-dev"
+
+type versionCommand struct{}
+
+func (versionCommand) Run(t terminal) error {
+	revision := ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				revision = " " + s.Value
+			}
+		}
+	}
+	_, err := fmt.Fprintf(t.out, "foreshadow %s%s (%s, %s/%s)\n", version, revision, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return err
 }

@@ -89,7 +89,7 @@ func readiness(ctx context.Context, address string) (ready bool, why string) {
 	}
 	defer r.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(r.Body, 1000))
-	return r.StatusCode == http.StatusOK, strings.TrimSpace(string(text))
+	return r.StatusCode == http.StatusOK, cmp.Or(strings.TrimSpace(string(text)), r.Status)
 }
 
 // readRows reads a result whose columns are the fields of T.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -144,22 +145,19 @@ func (c importPrometheusCommand) Run(ctx context.Context, t terminal) error {
 
 // header returns the Authorization header, if any.
 func (c importPrometheusCommand) header() (http.Header, error) {
-	secret := func(file string) (string, error) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return "", fmt.Errorf("read the Prometheus credentials: %w", err)
-		}
-		return trimLine(string(text)), nil
-	}
-	switch {
-	case c.TokenFile != "" && c.User != "" || (c.User == "") != (c.PasswordFile == ""):
+	file := cmp.Or(c.TokenFile, c.PasswordFile)
+	if c.TokenFile != "" && c.User != "" || (c.User == "") != (c.PasswordFile == "") {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "give either --token-file, or --user with --password-file")
-	case c.TokenFile != "":
-		token, err := secret(c.TokenFile)
-		return http.Header{"Authorization": {"Bearer " + token}}, err
-	case c.User != "":
-		password, err := secret(c.PasswordFile)
-		return http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+password))}}, err
+	} else if file == "" {
+		return nil, nil
 	}
-	return nil, nil
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read the Prometheus credentials: %w", err)
+	}
+	credentials := "Bearer " + trimLine(string(text))
+	if c.User != "" {
+		credentials = "Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+trimLine(string(text))))
+	}
+	return http.Header{"Authorization": {credentials}}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/restore"
 	deployed "foreshadow/deploy/sql"
 	"foreshadow/sql/quote"
 )
@@ -100,10 +101,8 @@ func (p *primary) exec(ctx context.Context, database string, statements ...strin
 		return fmt.Errorf("connect to the temporary primary: %w", err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
-	for _, s := range statements {
-		if _, err := conn.Exec(ctx, s); err != nil {
-			return fmt.Errorf("prepare the temporary primary: %w", err)
-		}
+	if err := restore.Exec(ctx, conn.PgConn(), statements...); err != nil {
+		return fmt.Errorf("prepare the temporary primary: %w", err)
 	}
 	return nil
 }

@@ -56,8 +56,10 @@ const (
 // planFiles plans the files to write on this host. Existing settings change only if a flag requests it.
 func (s *setup) planFiles(ctx context.Context, password string) error {
 	f, now := &s.files, s.files.settings
-	dsn, err := s.agentDSN()
-	if err != nil {
+	dsn, err := conninfo.As(s.primary.dsn, capture.Role)
+	if s.primary.isAgentRole {
+		dsn = s.primary.dsn
+	} else if err != nil {
 		return err
 	}
 	var pairs [][2]string
@@ -84,13 +86,6 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 		f.put(dir, "", "directory "+dir)
 	}
 	return f.set(pairs)
-}
-
-func (s *setup) agentDSN() (string, error) {
-	if s.primary.isAgentRole {
-		return s.primary.dsn, nil
-	}
-	return conninfo.As(s.primary.dsn, capture.Role)
 }
 
 func missing(name string) bool {
@@ -174,17 +169,14 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 		Verifier: verifier(password)}}, err
 }
 
-// readingRole returns the role on the primary for a read-only login.
-func (s *setup) readingRole(ctx context.Context, login string) (string, error) {
-	if s.ReaderRole != "" {
-		return s.ReaderRole, nil
-	}
-	exists, err := s.primary.hasRole(ctx, login)
-	if err != nil || exists {
-		return login, err
-	}
+// readingRole returns the role on the primary for a read-only login: the one of that name, or else the agent's.
+func (s *setup) readingRole(ctx context.Context, login string) (role string, err error) {
+	agentRole := capture.Role
 	if s.primary.isAgentRole {
-		return s.primary.conn.Config().User, nil
+		agentRole = s.primary.conn.Config().User
 	}
-	return capture.Role, nil
+	err = s.primary.conn.QueryRow(ctx, readingRoleSQL, login, agentRole).Scan(&role)
+	return cmp.Or(s.ReaderRole, role), err
 }
+
+const readingRoleSQL = "SELECT coalesce((SELECT rolname::text FROM pg_roles WHERE rolname = $1), $2)"

@@ -88,11 +88,6 @@ func dialAs(uid int) pgconn.DialFunc {
 	}
 }
 
-func (p *adminSession) hasRole(ctx context.Context, role string) (exists bool, err error) {
-	err = p.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1)", role).Scan(&exists)
-	return exists, err
-}
-
 // prepare runs the steps. Most failures are only printed, because the check that follows determines whether the agent
 // can run.
 func (p *adminSession) prepare(ctx context.Context, out io.Writer) error {

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"embed"
-	"encoding/binary"
 	"fmt"
 	"regexp"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/quote"
-	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -101,43 +99,18 @@ func (r *reader) run(sql string, args []any) ([]row, error) {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
-	return r.texts(portal.Fields(), rows)
-}
-
-// texts reads all rows in text format.
-func (r *reader) texts(fields []result.Field, rows result.Rows) (list []row, err error) {
-	encoder, err := encode.New(fields, nil, func() (*encode.Settings, error) {
-		return encode.ParseSettings(r.session.Status())
-	})
-	if err != nil {
+	var all []row
+	fields := portal.Fields()
+	if err := encode.TextRows(r.ctx, fields, rows, r.session.Status(), func(values [][]byte) {
+		one := row{}
+		for i, f := range fields {
+			one[f.Name] = string(values[i])
+		}
+		all = append(all, one)
+	}); err != nil {
 		return nil, err
 	}
-	var message []byte
-	for batch, err := range result.Batches(r.ctx, rows) {
-		if err == nil {
-			err = encoder.Batch(batch)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for i := range batch.Len {
-			if message, err = encoder.AppendRow(message[:0], batch, i); err != nil {
-				return nil, err
-			}
-			list = append(list, columns(message, fields))
-		}
-	}
-	return list, nil
-}
-
-// columns decodes a DataRow message.
-func columns(message []byte, fields []result.Field) row {
-	out, rest := make(row, len(fields)), message[7:]
-	for _, f := range fields {
-		n := max(0, int32(binary.BigEndian.Uint32(rest))) // -1 for NULL
-		out[f.Name], rest = string(rest[4:4+n]), rest[4+n:]
-	}
-	return out
+	return all, nil
 }
 
 var parameter = regexp.MustCompile(`\$[0-9]+`)

@@ -1,9 +1,14 @@
 package console
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"foreshadow/sql/sqlerr"
@@ -92,4 +97,69 @@ func localRedirect(address string) string {
 		return "/"
 	}
 	return address
+}
+
+// The idle timeout and maximum lifetime of a sign-in, and the number of sign-ins per login.
+const (
+	idleTime  = time.Hour
+	visitTime = 12 * time.Hour
+	maxVisits = 10
+)
+
+// visit is a browser sign-in.
+type visit struct {
+	user     string
+	verifier string // the verifier at sign-in
+	begun    time.Time
+	seen     time.Time
+}
+
+type cookieHash [sha256.Size]byte
+
+func hashOf(cookie string) cookieHash { return sha256.Sum256([]byte(cookie)) }
+
+// visits stores sign-ins by cookie hash. The zero value is ready to use.
+type visits struct {
+	mu  sync.Mutex
+	all map[cookieHash]*visit
+}
+
+// begin starts a visit and returns its cookie. If the login has too many visits, the oldest ends.
+func (v *visits) begin(user, verifier string, now time.Time) (cookie string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.all == nil {
+		v.all = map[cookieHash]*visit{}
+	}
+	maps.DeleteFunc(v.all, func(_ cookieHash, other *visit) bool { return other.expired(now) })
+	own := slices.DeleteFunc(slices.Collect(maps.Keys(v.all)), func(key cookieHash) bool { return v.all[key].user != user })
+	if len(own) >= maxVisits {
+		delete(v.all, slices.MinFunc(own, func(a, b cookieHash) int { return v.all[a].begun.Compare(v.all[b].begun) }))
+	}
+	cookie = rand.Text()
+	v.all[hashOf(cookie)] = &visit{user: user, verifier: verifier, begun: now, seen: now}
+	return cookie
+}
+
+func (v *visit) expired(now time.Time) bool {
+	return now.Sub(v.seen) > idleTime || now.Sub(v.begun) > visitTime
+}
+
+// find returns a cookie's visit and resets its idle timeout.
+func (v *visits) find(cookie string, now time.Time) (found visit, ok bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	known := v.all[hashOf(cookie)]
+	if known == nil || known.expired(now) {
+		delete(v.all, hashOf(cookie))
+		return visit{}, false
+	}
+	known.seen = now
+	return *known, true
+}
+
+func (v *visits) end(cookie string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.all, hashOf(cookie))
 }

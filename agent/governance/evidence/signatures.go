@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
 
+	"foreshadow/cluster/signature"
 	"foreshadow/cluster/state"
 )
 
@@ -105,4 +107,138 @@ func ReadKeys(file string) (keys []string, err error) {
 		return nil, &Inconclusive{"there is no key in " + file}
 	}
 	return keys, nil
+}
+
+// Root on the agent's host can sign with the agent's key. People therefore also sign the checkpoint, with keys that
+// stay on their own machines. Each signature is a file from "ssh-keygen -Y sign", such as CHECKPOINT.alice.sig. The key
+// identifies the signer; the file name is irrelevant.
+const (
+	signatureNamespace = "foreshadow-checkpoint@v1"
+	signatureSuffix    = ".sig"
+)
+
+func isSignature(file string) bool {
+	return strings.HasPrefix(file, CheckpointFile+".") && strings.HasSuffix(file, signatureSuffix) &&
+		!strings.Contains(file, "/")
+}
+
+// Signers maps names to keys. A signature by any one of a person's keys is sufficient.
+type Signers map[string][]string
+
+// ReadSigners reads an OpenSSH allowed signers file, with a name and a public key per line. Patterns and options are
+// rejected, because this program might interpret them differently from OpenSSH.
+func ReadSigners(file string) (Signers, error) {
+	b, err := os.ReadFile(filepath.Clean(file))
+	if err != nil {
+		return nil, &Inconclusive{"the file of signers cannot be read: " + err.Error()}
+	}
+	all, owner := Signers{}, map[string]string{}
+	for line := range strings.Lines(string(b)) {
+		words := strings.Fields(line)
+		if len(words) == 0 || words[0][0] == '#' {
+			continue
+		}
+		name := words[0]
+		k, err := signature.ParseKey(strings.Join(words[1:], " "))
+		switch {
+		case strings.ContainsAny(name, "*?!,\""):
+			return nil, &Inconclusive{fmt.Sprintf("signer %q is a pattern; list each signer on a separate line", name)}
+		case err != nil:
+			return nil, &Inconclusive{fmt.Sprintf("the key of signer %q cannot be used: %v", name, err)}
+		}
+		key := k.String()
+		if before, known := owner[key]; known && before != name {
+			return nil, &Inconclusive{fmt.Sprintf("signers %q and %q have the same key", before, name)}
+		}
+		owner[key], all[name] = name, append(all[name], key)
+	}
+	if len(all) == 0 {
+		return nil, &Inconclusive{"there is no signer in " + file}
+	}
+	return all, nil
+}
+
+// checkSigners verifies that every signature file signs this checkpoint and that every required signer has signed.
+func (e *export) checkSigners() error {
+	if len(e.wanted.Signers) == 0 {
+		e.manifest.Unjudged = len(e.signed)
+		return nil
+	}
+	signed := map[string]bool{}
+	for _, file := range e.signed {
+		text, err := e.read(file, nil)
+		if err != nil {
+			return err
+		}
+		key, err := signature.Verify(string(text), signatureNamespace, string(e.checkpoint))
+		if err != nil {
+			return invalid(file, "%v", err)
+		}
+		signed[key.String()] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.wanted.Signers)) {
+		if !slices.ContainsFunc(e.wanted.Signers[name], func(key string) bool { return signed[key] }) {
+			return &Inconclusive{"it is not signed by " + name}
+		}
+		e.manifest.SignedBy = append(e.manifest.SignedBy, name)
+	}
+	return nil
+}
+
+// checkAfter verifies that the audit log extends the older checkpoint.
+func (e *export) checkAfter() error {
+	if e.wanted.After == "" {
+		return nil
+	}
+	raw, err := os.ReadFile(filepath.Clean(e.wanted.After))
+	if err != nil {
+		return &Inconclusive{"the older checkpoint cannot be read: " + err.Error()}
+	}
+	old, err := e.readTree(e.wanted.After, raw)
+	if err != nil {
+		return err
+	}
+	if old.size > e.tree.size {
+		return invalid(CheckpointFile, "the audit log has %d entries, fewer than %d at the older checkpoint",
+			e.tree.size, old.size)
+	}
+	root, err := e.rootAt(old.size)
+	if err == nil && root != old.root {
+		err = invalid(CheckpointFile, "the audit log does not continue the older checkpoint: it was rewritten")
+	}
+	return err
+}
+
+// rootAt returns the root that the log had at the given size.
+func (e *export) rootAt(size int64) (tlog.Hash, error) {
+	if size <= int64(len(e.log)) {
+		read, err := hashesOf(e.log[:size])
+		if err != nil {
+			return tlog.Hash{}, err
+		}
+		return tlog.TreeHash(size, read)
+	}
+	for i := range e.entries {
+		if one := e.entries[i].audit(); one.Seq == uint64(size) {
+			return rootBefore(leaf(&one), size-1, e.tree.size, e.entries[i].Proof), nil
+		}
+	}
+	return tlog.Hash{}, &Inconclusive{"it has no proof that its audit log continues the older checkpoint; EXPORT AUDIT has"}
+}
+
+// rootBefore computes the root of the tree that ended at leaf n, from the leaf's inclusion proof in a larger tree. The
+// hashes to the left of the leaf are the same in both trees; those to the right came later.
+func rootBefore(leaf tlog.Hash, n, size int64, proof []tlog.Hash) tlog.Hash {
+	if len(proof) == 0 {
+		return leaf
+	}
+	half := int64(1)
+	for half*2 < size {
+		half *= 2
+	}
+	last := len(proof) - 1
+	if n < half {
+		return rootBefore(leaf, n, half, proof[:last])
+	}
+	return tlog.NodeHash(proof[last], rootBefore(leaf, n-half, size-half, proof[:last]))
 }

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/sql/quote"
 )
 
 // sendmail hands mail to the host's mail system, which retries delivery. Postfix, Exim, OpenSMTPD, msmtp and sendmail
@@ -72,15 +73,12 @@ func (s sendmail) take(ctx context.Context, m *message) error {
 
 // write formats a mail with LF line endings. The mail system converts them to CRLF.
 func (s sendmail) write(m *message) []byte {
-	var to []string
-	for _, a := range s.to {
-		to = append(to, a.String())
-	}
 	var b bytes.Buffer
 	what := post.Visible(m.Subject + m.repeated())
 	for _, h := range [][2]string{
-		{"To", strings.Join(to, ",\n ")}, {"Subject", encode("[foreshadow " + m.Agent + "] " + what)}, {"Date", m.At.Format(time.RFC1123Z)},
-		{"Message-ID", "<" + m.Key + "@" + s.host + ">"}, {"Auto-Submitted", "auto-generated"}, {"MIME-Version", "1.0"},
+		{"To", quote.Join(s.to, ",\n ", (*mail.Address).String)}, {"Subject", encode("[foreshadow " + m.Agent + "] " + what)},
+		{"Date", m.At.Format(time.RFC1123Z)}, {"Message-ID", "<" + m.Key + "@" + s.host + ">"},
+		{"Auto-Submitted", "auto-generated"}, {"MIME-Version", "1.0"},
 		{"Content-Type", "text/plain; charset=utf-8"}, {"Content-Transfer-Encoding", "quoted-printable"},
 	} {
 		fmt.Fprintf(&b, "%s: %s\n", h[0], h[1])

@@ -62,13 +62,7 @@ func readEnd(l *limits, v string) error {
 	return nil
 }
 
-func readSize(v string, to *int64) error {
-	n, err := units.ParseSize(v)
-	if *to = n; err != nil || n < 1<<20 {
-		return parameter.Invalid("max_size", v, "Give a size of at least 1MB, such as '20GB'.")
-	}
-	return nil
-}
+func readSize(v string, to *int64) error { return parameter.Size(v, "max_size", "1MB", "20GB", to) }
 
 // readSpan parses an interval between shortest and one year.
 func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {

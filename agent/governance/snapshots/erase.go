@@ -2,13 +2,14 @@ package snapshots
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"text/template"
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/shadow/duckdb"
@@ -16,6 +17,11 @@ import (
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
+
+//go:embed files.sql
+var filesSQL string
+
+var statement = duckdb.Templates(filesSQL, template.FuncMap{"literal": quote.Standard})
 
 // withScratch runs do on an in-memory DuckDB that can read export files. It spills to a temporary directory whose path
 // begins with prefix, which is in the system's temporary directory if it has no slash.
@@ -56,20 +62,13 @@ func Remaining(ctx context.Context, tableDir string) (left int64, err error) {
 		if err != nil {
 			return err
 		}
-		hashes := "SELECT sha256(salt || row_text) AS hash FROM (" + rowTexts(rows, len(columns)-1, "n") + ") JOIN " +
-			salts + " s(salt, n) USING (n)"
-		known := "SELECT hash FROM read_csv(" + quote.Standard(filepath.Join(tableDir, evidence.HashesFile)) +
-			", hive_partitioning = false, header = false, auto_detect = false, columns = {'hash': 'VARCHAR'})"
-		counts, err := c.Rows("SELECT (SELECT count(*) FROM " + rows + "), (SELECT count(*) FROM " + salts +
-			"), (SELECT count(*) FROM (" + hashes + " EXCEPT ALL " + known + "))")
-		if err != nil {
-			return err
+		var salted, unknown int64
+		err = duckdb.First(c.Rows(statement("remaining", "rows", rows, "salts", salts, "texts", rowTexts(rows, len(columns)-1, "n"),
+			"hashes", filepath.Join(tableDir, evidence.HashesFile)))).Scan(&left, &salted, &unknown)
+		if err == nil && (left != salted || unknown != 0) {
+			err = errors.New("a row is not as it was exported")
 		}
-		left = counts[0][0].(int64)
-		if left != counts[0][1].(int64) || counts[0][2].(int64) != 0 {
-			return errors.New("a row is not as it was exported")
-		}
-		return nil
+		return err
 	})
 	return left, err
 }
@@ -124,17 +123,11 @@ func remove(ctx context.Context, from, to string, column int, value string) (n i
 			return err
 		}
 		chosen := quote.Ident(columns[column][0].(string)) + "::VARCHAR IS NOT DISTINCT FROM " + quote.Standard(value)
-		found, err := c.Rows("SELECT count(*) FROM " + rows + " WHERE " + chosen)
-		if err != nil {
+		if n, _, err = duckdb.One[int64](c, "SELECT count(*) FROM "+rows+" WHERE "+chosen); err != nil {
 			return err
 		}
-		n = found[0][0].(int64)
-		kept := "FROM " + rows + " WHERE NOT (" + chosen + ")"
-		return c.ExecAll(
-			"COPY (SELECT * EXCLUDE ("+rowNumber+") "+kept+" ORDER BY "+rowNumber+") TO "+
-				quote.Standard(filepath.Join(to, evidence.RowsFile))+" (FORMAT parquet, COMPRESSION zstd)",
-			"COPY (SELECT salt FROM "+salts+" JOIN (SELECT "+rowNumber+" "+kept+") USING ("+rowNumber+") ORDER BY "+
-				rowNumber+") TO "+quote.Standard(filepath.Join(to, evidence.SaltsFile))+" (FORMAT parquet)")
+		return c.ExecAll(statement("kept rows", "rows", rows, "erased", chosen, "to", filepath.Join(to, evidence.RowsFile)),
+			statement("kept salts", "rows", rows, "salts", salts, "erased", chosen, "to", filepath.Join(to, evidence.SaltsFile)))
 	})
 	if err != nil {
 		return 0, err
@@ -148,19 +141,8 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer in.Close()
-	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
+	return durable.Replace(to, 0o600, func(out *os.File) error {
+		_, err := io.Copy(out, in)
 		return err
-	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Close())
-}
-
-// Condition parses COLUMN=VALUE.
-func Condition(s string) (column, value string, err error) {
-	column, value, ok := strings.Cut(s, "=")
-	if !ok || column == "" {
-		err = sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a condition", s).WithHint("Write it as column=value.")
-	}
-	return column, value, err
+	})
 }

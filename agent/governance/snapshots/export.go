@@ -293,17 +293,12 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 		return err
 	}
 	defer sorted.Close()
-	to, err := os.OpenFile(filepath.Join(tableDir, evidence.HashesFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("write the hashes of a table: %w", err)
-	}
-	count, hash, err := writeHashes(ctx, sorted, to)
-	if err = errors.Join(err, to.Close()); err != nil {
+	return durable.Replace(filepath.Join(tableDir, evidence.HashesFile), 0o600, func(to *os.File) error {
+		count, hash, err := writeHashes(ctx, sorted, to)
+		if err == nil && (count != t.Rows || hash != t.Hash) {
+			err = sqlerr.New(sqlerr.Internal, "table \"%s.%s\" has different rows than when the snapshot was created",
+				t.Schema, t.Name).WithHint("VERIFY SNAPSHOT names all such tables.")
+		}
 		return err
-	}
-	if count != t.Rows || hash != t.Hash {
-		return sqlerr.New(sqlerr.Internal, "table \"%s.%s\" has different rows than when the snapshot was created", t.Schema,
-			t.Name).WithHint("VERIFY SNAPSHOT names all such tables.")
-	}
-	return nil
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -224,11 +223,4 @@ func (k *Keeper) openChecked(r state.Request) (*snapshot, error) {
 			WithHint("A file in the agent's data directory has been modified.")
 	}
 	return s, nil
-}
-
-func ignoreEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return err
 }

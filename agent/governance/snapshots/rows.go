@@ -150,10 +150,9 @@ func (s *snapshot) hash(ctx context.Context, p evidence.Planned) (rows int64, ha
 func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, hash string, err error) {
 	h := sha256.New()
 	both := io.MultiWriter(h, to)
-	for {
-		b, err := rows.Next(ctx)
+	for b, err := range result.Batches(ctx, rows) {
 		if err != nil {
-			return n, hex.EncodeToString(h.Sum(nil)), ignoreEOF(err)
+			return n, "", err
 		}
 		for i := range b.Len {
 			if _, err := both.Write(append(b.Columns[0].Bytes[i][:64:64], '\n')); err != nil {
@@ -162,6 +161,7 @@ func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, 
 		}
 		n += int64(b.Len)
 	}
+	return n, hex.EncodeToString(h.Sum(nil)), nil
 }
 
 // readAll reads a small result into memory.
@@ -171,10 +171,9 @@ func readAll(ctx context.Context, db *shadow.DB, sql string) (out [][]any, err e
 		return nil, err
 	}
 	defer rows.Close()
-	for {
-		b, err := rows.Next(ctx)
+	for b, err := range result.Batches(ctx, rows) {
 		if err != nil {
-			return out, ignoreEOF(err)
+			return nil, err
 		}
 		for i := range b.Len {
 			row := make([]any, len(b.Columns))
@@ -184,4 +183,5 @@ func readAll(ctx context.Context, db *shadow.DB, sql string) (out [][]any, err e
 			out = append(out, row)
 		}
 	}
+	return out, nil
 }

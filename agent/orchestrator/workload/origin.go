@@ -37,23 +37,32 @@ func (m *mention) of(expression string) int {
 	return m.origin.sample.of(expression)
 }
 
+// row is a row of a sample, or nil if the sample is empty.
+type row [][]byte
+
+func (r row) at(column int) []byte {
+	if r == nil {
+		return nil
+	}
+	return r[column]
+}
+
 // row picks the row that a call targets. Other values of element pick further rows, for lists.
-func (m *mention) row(d draw, element uint64) [][]byte {
+func (m *mention) row(d draw, element uint64) row {
 	first := m.origin.members[0]
 	return d.row(m.origin.sample, m.origin.filled, uint64(first.table.oid), first.ordinal, element)
 }
 
 // row picks a row of a sample, preferring one without NULL in the filled columns.
-func (d draw) row(s *sample, filled []int, of ...uint64) [][]byte {
-	var row [][]byte
+func (d draw) row(s *sample, filled []int, of ...uint64) (picked row) {
 	for range min(8, len(s.rows)) {
 		d = draw(d.number(of...))
-		row = s.rows[uint64(d)%uint64(len(s.rows))]
-		if !slices.ContainsFunc(filled, func(i int) bool { return row[i] == nil }) {
+		picked = s.rows[uint64(d)%uint64(len(s.rows))]
+		if !slices.ContainsFunc(filled, func(i int) bool { return picked[i] == nil }) {
 			break
 		}
 	}
-	return row
+	return picked
 }
 
 // isLookup reports whether a parameter searches for single values or parts of them.

@@ -225,12 +225,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	if c.reference && len(c.unique) > 0 {
 		element += uint64(i) << 20 // draw references independently, to get new combinations
 	}
-	donor := func(d draw) []byte {
-		if row := d.row(s, nil, uint64(m.table.oid), m.ordinal, element); row != nil {
-			return row[i]
-		}
-		return nil
-	}
+	donor := func(d draw) []byte { return d.row(s, nil, uint64(m.table.oid), m.ordinal, element).at(i) }
 	value := source(donor)
 	if renewed[c] {
 		value = fresh(c, donor, moment)
@@ -256,7 +251,9 @@ func (r *recipe) renewed() map[*column]bool {
 	for _, p := range r.Parameters {
 		if _, c := r.find(p); c != nil && p.Place == statement.Insert && p.Distance == "" {
 			for _, index := range c.unique {
-				given[index] = append(given[index], c)
+				if !slices.Contains(given[index], c) {
+					given[index] = append(given[index], c)
+				}
 			}
 		}
 	}
@@ -266,21 +263,9 @@ func (r *recipe) renewed() map[*column]bool {
 			continue
 		}
 		for index, columns := range given {
-			var all, best int
-			var choice *column
-			for _, c := range m.table.columns {
-				if slices.Contains(c.unique, index) {
-					all++
-				}
-			}
-			distinct := map[*column]bool{}
-			for _, c := range columns {
-				distinct[c] = true
-				if v := c.renewable(); v > best {
-					best, choice = v, c
-				}
-			}
-			if len(distinct) == all && choice != nil {
+			key := slices.DeleteFunc(slices.Clone(m.table.columns), func(c *column) bool { return !slices.Contains(c.unique, index) })
+			choice := slices.MaxFunc(columns, func(a, b *column) int { return a.renewable() - b.renewable() })
+			if len(key) == len(columns) && choice.renewable() > 0 {
 				out[choice] = true
 			}
 		}

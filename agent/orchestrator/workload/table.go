@@ -182,8 +182,8 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 			continue
 		}
 		from := t.from()
-		if key := t.key(); recent && key != "" {
-			from = fmt.Sprintf("%s ORDER BY %s DESC LIMIT %d", t.name, key, t.sampleSize(newest))
+		if key := slices.IndexFunc(t.columns, func(c *column) bool { return c.leading }); recent && key >= 0 {
+			from = fmt.Sprintf("%s ORDER BY %s DESC LIMIT %d", t.name, quote.Ident(t.columns[key].name), t.sampleSize(newest))
 		}
 		s.rows = query(ctx, conn, "SELECT "+strings.Join(s.expressions, ", ")+" FROM "+from)
 	}
@@ -222,13 +222,4 @@ func (t *table) from() string {
 	one := min(thinned, int(t.rows/n))
 	return fmt.Sprintf("%s TABLESAMPLE SYSTEM (%g) REPEATABLE (1) WHERE abs(hashtext(ctid::text)::bigint) %% %d = 0",
 		t.name, min(100, 100*n*float64(one)/t.rows), one)
-}
-
-func (t *table) key() string {
-	for _, c := range t.columns {
-		if c.leading {
-			return quote.Ident(c.name)
-		}
-	}
-	return ""
 }

@@ -56,25 +56,14 @@ func (r *recipe) fromRow(m *mention, p statement.Parameter, expression string) s
 	if isLookup(p) {
 		m.origin.filled = append(m.origin.filled, i)
 	}
-	element := uint64(p.Element)
-	return func(d draw) []byte {
-		if row := m.row(d, element); row != nil {
-			return row[i]
-		}
-		return nil
-	}
+	return func(d draw) []byte { return m.row(d, uint64(p.Element)).at(i) }
 }
 
 // anyRow returns a source that evaluates an expression on an independently drawn row.
 func (m *mention) anyRow(p statement.Parameter, expression string) source {
 	s := m.table.sampled(false)
 	filled := []int{s.of(expression)}
-	return func(d draw) []byte {
-		if row := d.row(s, filled, unrelatedRow, uint64(p.Number)); row != nil {
-			return row[filled[0]]
-		}
-		return nil
-	}
+	return func(d draw) []byte { return d.row(s, filled, unrelatedRow, uint64(p.Number)).at(filled[0]) }
 }
 
 // different returns a source of values that the target row does not have, so that <> and NOT IN keep that row.
@@ -117,8 +106,8 @@ func (r *recipe) list(m *mention, expression string, rows float64) source {
 		}
 		var values []string
 		for e := range min(length, 1000) {
-			if row := m.row(d, uint64(e)); row != nil && row[i] != nil && !slices.Contains(values, string(row[i])) {
-				values = append(values, string(row[i]))
+			if v := m.row(d, uint64(e)).at(i); v != nil && !slices.Contains(values, string(v)) {
+				values = append(values, string(v))
 			}
 		}
 		return []byte(quote.Array(values))

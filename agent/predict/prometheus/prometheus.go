@@ -196,11 +196,8 @@ func (v *value) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return err
-	}
 	v.at, v.v = time.UnixMilli(int64(math.Round(seconds*1000))).UTC(), n
-	return nil
+	return err
 }
 
 // answer is the envelope of all responses.

@@ -7,6 +7,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,12 +63,7 @@ const keptSnapshots = 50
 func New(o Options) *Table { return &Table{Options: o} }
 
 // Problem returns the error of the last append, if any.
-func (t *Table) Problem() error {
-	if p := t.problem.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
+func (t *Table) Problem() error { return *cmp.Or(t.problem.Load(), new(error)) }
 
 // Run appends periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (t *Table) Run(ctx context.Context) {

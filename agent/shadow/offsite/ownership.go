@@ -54,16 +54,12 @@ func (c *Copy) withHeartbeat(ctx context.Context, m *archive.Manifest, f func(co
 // heartbeat sends one heartbeat. It fails only if another agent has taken over; other errors wait for the next interval.
 func (c *Copy) heartbeat(ctx context.Context, m *archive.Manifest) error {
 	h, _, tag, err := c.head(ctx)
-	if err == nil && h.Writer != c.writer {
+	if err != nil {
+		return nil
+	}
+	if c.tag = tag; h.Writer != c.writer || errors.Is(c.write(ctx, m, false), errTaken) {
 		c.tag = ""
 		return errTaken
-	}
-	if err == nil {
-		c.tag = tag
-		err = c.write(ctx, m, false)
-	}
-	if errors.Is(err, errTaken) {
-		return err
 	}
 	return nil
 }

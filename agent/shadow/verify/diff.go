@@ -173,15 +173,13 @@ func (d *differences) add(rel *change.Relation, key, shown []int, rows map[uint6
 		}
 		pairs[string(of)] = append(pairs[string(of)], f)
 	}
-	all := make([][]*rowCount, 0, len(pairs))
 	for _, p := range pairs {
 		slices.SortFunc(p, func(a, b *rowCount) int { return cmp.Compare(b.primary-b.shadow, a.primary-a.shadow) })
-		all = append(all, p)
 		if d.count++; len(p) == 1 {
 			d.count += max(p[0].primary-p[0].shadow, p[0].shadow-p[0].primary) - 1
 		}
 	}
-	slices.SortFunc(all, func(a, b []*rowCount) int {
+	all := slices.SortedFunc(maps.Values(pairs), func(a, b []*rowCount) int {
 		return cmp.Or(cmp.Compare(len(a[0].shown[0]), len(b[0].shown[0])), slices.Compare(a[0].shown, b[0].shown))
 	})
 	columns := columnNames(rel.Columns)

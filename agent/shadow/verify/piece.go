@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/shadow/capture"
@@ -59,23 +60,15 @@ func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *j
 	name := quote.Ident(column)
 	sql := fmt.Sprintf("SELECT %s FROM ONLY %s%s ORDER BY 1 OFFSET %d LIMIT 1", name, j.table.SQLName(),
 		p.onPrimary(&j.table), v.o.Piece)
-	err = l.Rows(ctx, sql, func(r [][]byte) error {
-		p.upTo = string(r[0])
-		return nil
-	})
+	bound, err := firstColumn(l)(ctx, sql)
+	p.upTo = strings.Join(bound, "") // empty for the last piece
 	return p, err
 }
 
 // pieceColumn returns a NOT NULL integer column that begins a B-tree index, or "". It prefers the primary key, then a
 // unique index.
 func pieceColumn(ctx context.Context, l *capture.TableSnapshot, oid uint32) (column string, err error) {
-	tables, err := catalog.Relations(ctx, func(ctx context.Context, sql string) (rows []string, err error) {
-		err = l.Rows(ctx, sql, func(r [][]byte) error {
-			rows = append(rows, string(r[0]))
-			return nil
-		})
-		return rows, err
-	}, []uint32{oid})
+	tables, err := catalog.Relations(ctx, firstColumn(l), []uint32{oid})
 	if len(tables) == 0 {
 		return "", err
 	}
@@ -89,4 +82,15 @@ func pieceColumn(ctx context.Context, l *capture.TableSnapshot, oid uint32) (col
 		}
 	}
 	return column, nil
+}
+
+// firstColumn returns a function that runs a query in a snapshot and returns its first column.
+func firstColumn(l *capture.TableSnapshot) catalog.Query {
+	return func(ctx context.Context, sql string) (values []string, err error) {
+		err = l.Rows(ctx, sql, func(r [][]byte) error {
+			values = append(values, string(r[0]))
+			return nil
+		})
+		return values, err
+	}
 }

@@ -57,10 +57,10 @@ func (v *Verifier) compareTogether(ctx context.Context, jobs []*job) error {
 
 // handleError decides whether an error concerns one table, and then compares the tables singly, or ends the run.
 func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) error {
-	var pg *pgconn.PgError
+	pg, refused := errors.AsType[*pgconn.PgError](err)
 	waited := errors.Is(err, yield.ErrWaitedFor)
 	behind := errors.Is(err, errBehind)
-	own := waited || behind || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &pg) &&
+	own := waited || behind || errors.Is(err, context.DeadlineExceeded) || refused &&
 		!strings.HasPrefix(pg.Code, "57P") && !strings.HasPrefix(pg.Code, "08")
 	if err == nil || ctx.Err() != nil || !own {
 		return err
@@ -122,17 +122,11 @@ func (v *Verifier) compare(ctx context.Context, l *capture.TableSnapshot, jobs [
 
 // checkHash fails if the primary runs on a big-endian machine, where the hashes differ.
 func checkHash(ctx context.Context, l *capture.TableSnapshot) error {
-	got := ""
-	if err := l.Rows(ctx, `SELECT hashtextextended('foreshadow verifies' COLLATE "C", 1)`, func(r [][]byte) error {
-		got = string(r[0])
-		return nil
-	}); err != nil {
-		return err
-	}
-	if got != strconv.FormatInt(int64(hashBytes([]byte("foreshadow verifies"), 1)), 10) {
+	got, err := firstColumn(l)(ctx, `SELECT hashtextextended('foreshadow verifies' COLLATE "C", 1)`)
+	if err == nil && !slices.Equal(got, []string{fmt.Sprint(int64(hashBytes([]byte("foreshadow verifies"), 1)))}) {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "cannot verify the shadow of a primary on a big-endian machine")
 	}
-	return nil
+	return err
 }
 
 func columnNames(columns []change.Column) []string {

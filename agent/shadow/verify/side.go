@@ -3,15 +3,15 @@ package verify
 import (
 	"context"
 	"encoding/binary"
-
 	"encoding/hex"
 	"fmt"
+	"math/bits"
+	"strconv"
+
 	"foreshadow/agent/shadow"
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
-	"foreshadow/sql/result"
-	"math/bits"
 )
 
 // shadowSide reads the shadow's rows of a piece in the primary's text format.
@@ -30,10 +30,7 @@ type shadowRow struct {
 }
 
 // textSettings match those that capture pins for the stream.
-func textSettings() (*encode.Settings, error) {
-	return encode.ParseSettings(map[string]string{"TimeZone": "UTC", "DateStyle": "ISO, YMD",
-		"IntervalStyle": "postgres"})
-}
+var textSettings = map[string]string{"TimeZone": "UTC", "DateStyle": "ISO, YMD", "IntervalStyle": "postgres"}
 
 func (s *shadowSide) rows(ctx context.Context, row func(*shadowRow)) error {
 	rows, err := s.store.Query(ctx, history.Query{SQL: s.sql})
@@ -41,44 +38,15 @@ func (s *shadowSide) rows(ctx context.Context, row func(*shadowRow)) error {
 		return err
 	}
 	defer rows.Close()
-	e, err := encode.New(rows.Fields(), nil, textSettings)
-	if err != nil {
-		return err
-	}
-	r := &shadowRow{values: make([][]byte, s.columns)}
-	var buf []byte
-	for b, err := range result.Batches(ctx, rows) {
-		if err == nil {
-			err = e.Batch(b)
+	var r shadowRow
+	return encode.TextRows(ctx, rows.Fields(), rows, textSettings, func(values [][]byte) {
+		r.values, r.hash = values[:s.columns], 0
+		r.times, _ = strconv.ParseInt(string(values[s.columns]), 10, 64) // an integer column
+		for _, v := range r.values {
+			r.hash = s.hash.value(v, r.hash)
 		}
-		if err != nil {
-			return err
-		}
-		for i := range b.Len {
-			if buf, err = e.AppendRow(buf[:0], b, i); err != nil {
-				return err
-			}
-			r.times = b.Columns[s.columns].Ints[i]
-			s.parse(r, buf[7:])
-			row(r)
-		}
-	}
-	return nil
-}
-
-// parse reads the values from the body of a DataRow message and computes the row's hash.
-func (s *shadowSide) parse(r *shadowRow, b []byte) {
-	r.hash = 0
-	for i := range r.values {
-		n := int32(binary.BigEndian.Uint32(b))
-		b = b[4:]
-		r.values[i] = nil
-		if n >= 0 {
-			r.values[i] = b[:n:n]
-			b = b[n:]
-		}
-		r.hash = s.hash.value(r.values[i], r.hash)
-	}
+		row(&r)
+	})
 }
 
 // A row's hash is chained over its columns. Each column's text, prefixed with a NULL flag, is hashed with the previous

@@ -99,7 +99,7 @@ func (t *flyway) replace(f File) (string, error) {
 }
 
 // surround adds the callbacks. Per-migration callbacks run in the migration's transaction, the others in separate ones.
-func (t *flyway) surround(files []File) ([]File, error) {
+func (t *flyway) surround(files []File) []File {
 	var out []File
 	add := func(events ...string) {
 		for _, event := range events {
@@ -125,5 +125,5 @@ func (t *flyway) surround(files []File) ([]File, error) {
 		add("afterVersioned")
 	}
 	add("afterMigrateApplied", "afterMigrate")
-	return out, nil
+	return out
 }

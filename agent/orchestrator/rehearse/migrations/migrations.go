@@ -106,7 +106,7 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if len(parts) == 0 {
 		return nil, fmt.Errorf("%s has no migration to test", path)
 	}
-	return tool.surround(parts)
+	return tool.surround(parts), nil
 }
 
 // listMigrations reads the .sql files of a directory in version order, skipping down migrations. It also lists the

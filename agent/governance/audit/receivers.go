@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"foreshadow/agent/governance/notice/post"
 )
 
 // file appends lines to a file. The file is reopened for each batch, so logrotate may rename or truncate it at any
@@ -59,4 +61,18 @@ func unterminated(f *os.File) bool {
 	last := make([]byte, 1)
 	_, err = f.ReadAt(last, info.Size()-1)
 	return err == nil && last[0] != '\n'
+}
+
+// webhook posts one entry per request.
+type webhook string
+
+func newWebhook(to string) (receiver, error) { return webhook(to), post.Check(to) }
+
+func (w webhook) take(ctx context.Context, records []record) (int, error) {
+	for i, r := range records {
+		if err := post.JSON(ctx, string(w), r.text, nil); err != nil {
+			return i, err
+		}
+	}
+	return len(records), nil
 }

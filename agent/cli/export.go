@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/snapshots"
+	"foreshadow/sql/sqlerr"
 )
 
 type verifyExportCommand struct {
@@ -53,4 +55,29 @@ func (c verifyExportCommand) judge(ctx context.Context) (m *evidence.Manifest, e
 		w.Remaining = func(dir string) (int64, error) { return snapshots.Remaining(ctx, dir) }
 	}
 	return evidence.Verify(c.Dir, w)
+}
+
+type eraseExportCommand struct {
+	Dir   string `arg:"" name:"dir" help:"Directory of the export." placeholder:"DIR"`
+	Table string `help:"Schema-qualified table name." required:"" placeholder:"SCHEMA.TABLE"`
+	Where string `help:"Erase the rows in which the column's text equals the value." required:"" placeholder:"COLUMN=VALUE"`
+}
+
+func (eraseExportCommand) Help() string { return help("erase-export") }
+
+// Run prints the number of erased rows. It fails if no row matches.
+func (c eraseExportCommand) Run(ctx context.Context, t terminal) error {
+	column, value, ok := strings.Cut(c.Where, "=")
+	if !ok || column == "" {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a condition", c.Where).WithHint("Write it as column=value.")
+	}
+	n, err := snapshots.Erase(ctx, c.Dir, c.Table, column, value)
+	if err == nil && n == 0 {
+		err = sqlerr.New(sqlerr.InvalidParameterValue, "no row of %s has %s", c.Table, c.Where)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(t.out, "%d rows of %s were erased\n", n, c.Table)
+	return err
 }
