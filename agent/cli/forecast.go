@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"foreshadow/agent/predict"
 	"foreshadow/cluster/durable"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
@@ -45,22 +46,15 @@ type seriesFlags struct {
 const gcPercent = 25
 
 // run calls a command with the input. It applies gcPercent, since the process does nothing but forecast.
-func (f *seriesFlags) run(t terminal, command func(io.Reader) error) error {
+func (f *seriesFlags) run(t terminal, command func(io.Reader) error) (err error) {
 	if isTerminal(t.err) { // a script that merges both streams would find a hint among the lines of CSV
 		f.hints = t.err
 	}
 	if f.Model == modelVolume && (f.Events != "" || len(f.Season) > 0) {
 		return errors.New("--events and --season apply only to --model load")
 	}
-	if f.Events != "" {
-		file, err := os.Open(f.Events)
-		if err != nil {
-			return fmt.Errorf("open events: %w", err)
-		}
-		defer file.Close()
-		if f.events, err = csvfile.Events(file, f.Format); err != nil {
-			return fmt.Errorf("read events: %w", err)
-		}
+	if f.events, err = predict.ReadEvents(f.Events, f.Format); err != nil {
+		return err
 	}
 	debug.SetGCPercent(gcPercent)
 	if f.Input == "-" {

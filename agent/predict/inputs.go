@@ -52,7 +52,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	}
 	in.samples.rename(in.schema)
 	in.loads = loads{samples: in.samples, p: p}
-	if in.loads.events, err = readEvents(r.o.Events); err != nil {
+	if in.loads.events, err = ReadEvents(r.o.Events, csvfile.Format{}); err != nil {
 		r.o.Log.Warn("could not read known events; forecasting without them", "error", err)
 	}
 	return in, r.gatherVolumes(ctx, in)
@@ -95,7 +95,8 @@ func storedSeries(ctx context.Context, store Store) (map[string]forecast.Series,
 	return byID, nil
 }
 
-func readEvents(file string) ([]forecast.Event, error) {
+// ReadEvents reads a CSV file of known load events. It returns none if no file is named.
+func ReadEvents(file string, format csvfile.Format) ([]forecast.Event, error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -104,7 +105,7 @@ func readEvents(file string) ([]forecast.Event, error) {
 		return nil, fmt.Errorf("open events: %w", err)
 	}
 	defer f.Close()
-	events, err := csvfile.Events(f, csvfile.Format{})
+	events, err := csvfile.Events(f, format)
 	if err != nil {
 		return nil, fmt.Errorf("read events in %s: %w", file, err)
 	}

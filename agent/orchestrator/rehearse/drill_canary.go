@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,14 +16,14 @@ import (
 
 // canary continuously inserts numbered rows and records which ones the server acknowledged.
 type canary struct {
-	open   func(context.Context) (*pgx.Conn, error)
-	failed chan outage // receives the first failure after the crash
-	back   chan outage // receives the first successful write after the crash
+	open     func(context.Context) (*pgx.Conn, error)
+	failed   chan outage // receives the first failure after the crash
+	back     chan outage // receives the first successful write after the crash
+	expected atomic.Bool // the server is about to crash
 
-	mu       sync.Mutex
-	acks     []ack
-	expected bool // the server is about to crash
-	outage   outage
+	mu     sync.Mutex
+	acks   []ack
+	outage outage
 }
 
 type ack struct {
@@ -88,17 +89,13 @@ func (c *canary) acknowledge(number int64, began time.Time) {
 }
 
 // expect announces the crash. Earlier failures are not attributed to it.
-func (c *canary) expect() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.expected = true
-}
+func (c *canary) expect() { c.expected.Store(true) }
 
 // fail records the first failure after expect.
 func (c *canary) fail() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.expected && c.outage.failed.IsZero() {
+	if c.expected.Load() && c.outage.failed.IsZero() {
 		c.outage.acks, c.outage.failed = len(c.acks), time.Now()
 		c.failed <- c.outage
 	}

@@ -221,9 +221,9 @@ func (t *release) lines() (out []Statement) {
 	for _, r := range t.runs {
 		for _, q := range r.report.Statements {
 			if r.phase == "before" {
-				plans[q.Index] = q.PlanHash
+				plans[q.Index] = q.Plan
 			}
-			replanned := r.migrated && plans[q.Index] != "" && plans[q.Index] != q.PlanHash
+			replanned := r.migrated && plans[q.Index] != "" && plans[q.Index] != q.Plan
 			if replanned {
 				t.replanned[q.Index] = true
 			}

@@ -25,7 +25,6 @@ type load struct {
 	tables  map[string]*table
 	recipes []*recipe // by statement; nil if skipped
 	types   [][]uint32
-	plans   []plan
 	units   []unit
 	busiest []int // runnable statements, by descending call rate
 	skipped []Skipped
@@ -43,7 +42,7 @@ func open(ctx context.Context, o Options) (*load, error) {
 		return nil, errors.New("a load needs statements, a duration and a positive factor")
 	}
 	l := &load{o: o, moment: time.Now().Unix(), known: map[uint32]*paramType{}, recipes: make([]*recipe, len(o.Statements)),
-		types: make([][]uint32, len(o.Statements)), plans: make([]plan, len(o.Statements))}
+		types: make([][]uint32, len(o.Statements))}
 	l.name = "foreshadow load " + strconv.FormatInt(time.Now().UnixNano(), 36)
 	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
 	if err != nil {
@@ -164,7 +163,7 @@ func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 			continue
 		}
 		l.busiest = append(l.busiest, i)
-		l.plans[i] = explain(ctx, conn.PgConn(), r.SQL, r.values(draw(l.o.Seed)), l.types[i])
+		r.plan = explain(ctx, conn.PgConn(), r.SQL, r.values(draw(l.o.Seed)), l.types[i])
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc64"
-	"hash/fnv"
 	"slices"
 	"strconv"
 	"time"
@@ -171,26 +170,20 @@ func Analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]by
 	return m, nil
 }
 
-// plan is the shape of a statement's plan. Conditions are omitted because they contain values.
-type plan struct{ text, hash string }
-
-// explain returns the plan of a statement for one set of values, or the zero value on failure.
-func explain(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) plan {
+// explain returns the shape of a statement's plan for one set of values, or "" on failure.
+func explain(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) string {
 	result := conn.ExecParams(ctx, "EXPLAIN (FORMAT JSON, COSTS OFF) "+sql, values, types, nil, nil).Read()
 	if result.Err != nil || len(result.Rows) == 0 {
-		return plan{}
+		return ""
 	}
 	plans, _ := statement.ParsePlans(result.Rows[0][0])
 	if len(plans) == 0 {
-		return plan{}
+		return ""
 	}
-	text := plans[0].Text(describeNode)
-	h := fnv.New64a()
-	h.Write([]byte(text))
-	return plan{text, fmt.Sprintf("%016x", h.Sum64())}
+	return plans[0].Text(describeNode)
 }
 
-// describeNode returns a node's line in a plan's text. The format must not change, because the text is hashed.
+// describeNode returns a node's line in a plan's text. Conditions are omitted because they contain values.
 func describeNode(n statement.Plan) string {
 	line := n.Type
 	for _, part := range []struct{ word, value string }{{"", n.Join}, {"", n.Strategy}, {"using ", n.Index},

@@ -187,8 +187,7 @@ func (r *run) report(factor float64, duration, elapsed time.Duration) *Report {
 		low, high := t.latency.median()
 		out.Statements = append(out.Statements, Result{Index: i, Text: recipe.Text, Calls: t.calls, Unfinished: t.unfinished,
 			Rows: t.rows, Errors: t.errors, P50: t.latency.quantile(0.5), P95: t.latency.quantile(0.95),
-			P99: t.latency.quantile(0.99), Low: low, High: high, Plan: r.l.plans[i].text, PlanHash: r.l.plans[i].hash,
-			Guessed: recipe.guessed, Sets: recipe.pool.fixed()})
+			P99: t.latency.quantile(0.99), Low: low, High: high, Plan: recipe.plan, Guessed: recipe.guessed, Sets: recipe.pool.fixed()})
 	}
 	out.P50, out.P95, out.P99 = all.quantile(0.5), all.quantile(0.95), all.quantile(0.99)
 	seconds := min(elapsed, duration).Seconds()

@@ -45,6 +45,7 @@ type recipe struct {
 	choices  [][]source // per parameter, most likely source first
 	pool     pool       // the calibration result; if empty, each first choice is used
 	guessed  []int
+	plan     string
 }
 
 // unrelatedRow is the element number for drawing rows unrelated to those that a statement targets.

@@ -97,7 +97,6 @@ type Result struct {
 	P50, P95, P99           time.Duration
 	Low, High               time.Duration // 99% confidence interval of the median
 	Plan                    string        // plan nodes with tables and indexes, without conditions
-	PlanHash                string        // equal for plans of the same shape
 	Guessed                 []int         // numbers of the parameters that got only default values
 	Sets                    int           // number of fixed parameter sets used; 0 if each call drew its own
 }

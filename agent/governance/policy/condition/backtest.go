@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"foreshadow/forecast"
@@ -102,10 +103,8 @@ func (c Condition) outcome(f Finding, days []forecast.Prospect) Firing {
 }
 
 func limitOf(p forecast.Prospect, object string) (forecast.Limit, bool) {
-	for _, l := range p.Limits {
-		if l.Object == object {
-			return l, true
-		}
+	if i := slices.IndexFunc(p.Limits, func(l forecast.Limit) bool { return l.Object == object }); i >= 0 {
+		return p.Limits[i], true
 	}
 	return forecast.Limit{}, false
 }
