@@ -155,6 +155,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
 		Standbys: func() []findings.Standby { return ds.o.Group.Standbys(ds.SystemID(), d.Name) },
+		Revision: d.Shadow.Revision,
 		Found: func(list findings.List) {
 			if ds.o.Found != nil {
 				ds.o.Found(d.Name, list)

@@ -13,6 +13,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
 )
 
 const (
@@ -198,8 +199,6 @@ func (m *Mirror) switchTo(g *generation) {
 // retire removes an old server once its sessions have moved, or after retireAfter.
 func (m *Mirror) retire(g *generation) {
 	began := time.Now()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	for time.Since(began) < retireAfter && m.generation() != nil {
 		left, connecting := m.sessionsOn(g)
 		for _, s := range left {
@@ -208,11 +207,11 @@ func (m *Mirror) retire(g *generation) {
 		if len(left) == 0 && !connecting {
 			break
 		}
-		<-tick.C
+		time.Sleep(50 * time.Millisecond)
 	}
 	g.stop()
 	for time.Since(began) < keepFiles && m.generation() != nil {
-		<-tick.C
+		<-pace.After(250 * time.Millisecond)
 	}
 	g.destroy()
 }

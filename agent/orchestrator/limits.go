@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	watchEvery      = 300 * time.Millisecond
+	watchEvery      = 250 * time.Millisecond
 	failedRetention = 24 * time.Hour // how long failed builds are listed
 )
 

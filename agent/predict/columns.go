@@ -89,6 +89,10 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 			found, requests = append(found, u), append(requests, u.ColumnRequest)
 		}
 	}
+	same := func(a, b columnUse) bool { return a.object == b.object && a.kind == b.kind && a.bound == b.bound }
+	if !m.due(m.usesAt, in.at, columnInterval) && slices.EqualFunc(found, m.uses, same) {
+		return m.uses, nil
+	}
 	uses, err := r.rows.ColumnUses(ctx, rel.OID, requests, m.created)
 	if err != nil {
 		return nil, err

@@ -26,6 +26,14 @@ type tableCache struct {
 	uses     []columnUse
 	usesAt   time.Time
 
+	// A table is not scanned while its rows are unchanged, except once a day, because rows dated in the future age.
+	revision  uint64
+	changedAt time.Time // the last run that saw a new revision
+	rows      int64
+	start     time.Time
+	counts    []float64 // rows by day of creation, from start
+	countedAt time.Time
+
 	changed, watched time.Duration // results of Ages
 	agesAt           time.Time
 }
@@ -39,12 +47,38 @@ func (r *reader) cacheFor(rel change.Relation) *tableCache {
 	return m
 }
 
+// due reports whether a result must be read again: it is at least an interval old, and the rows have changed since.
+func (m *tableCache) due(readAt, now time.Time, interval time.Duration) bool {
+	age := now.Sub(readAt)
+	return age >= day || age < 0 || age >= interval && (m.revision == 0 || m.changedAt.After(readAt))
+}
+
+// count updates a table's cached row count and its counts by day of creation.
+func (r *reader) count(ctx context.Context, rel change.Relation, partition bool, now time.Time) (m *tableCache, err error) {
+	m = r.cacheFor(rel)
+	if r.o.Revision != nil {
+		if revision := r.o.Revision(rel.OID); revision != m.revision {
+			m.revision, m.changedAt, m.countedAt = revision, now, time.Time{}
+		}
+	}
+	if !m.due(m.countedAt, now, 0) && !m.due(m.chosenAt, now, columnCheck) {
+		return m, nil
+	}
+	if m.rows, err = r.rows.RowCount(ctx, rel.OID); err == nil {
+		m.start, m.counts, err = r.createdCounts(ctx, rel, partition, now)
+	}
+	if err == nil {
+		m.countedAt = now
+	}
+	return m, err
+}
+
 // createdCounts returns row counts by day of creation, or nil if no column provides enough history. A partition's
 // history may be short, because it is part of its table's.
 func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partition bool,
 	now time.Time) (time.Time, []float64, error) {
 	m := r.cacheFor(rel)
-	if now.Sub(m.chosenAt) > columnCheck {
+	if m.due(m.chosenAt, now, columnCheck) {
 		columns, err := r.rows.TimeColumns(ctx, rel.OID)
 		if err != nil {
 			return time.Time{}, nil, err

@@ -114,20 +114,16 @@ func ReadEvents(file string, format csvfile.Format) ([]forecast.Event, error) {
 
 func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relation, partition bool) (table, error) {
 	t := table{relation: rel.Schema + "." + rel.Name}
-	rows, err := r.rows.RowCount(ctx, rel.OID)
+	m, err := r.count(ctx, rel, partition, in.samples.at)
 	if err != nil {
 		return t, err
 	}
-	t.rows = float64(rows)
+	t.rows = float64(m.rows)
 	in.samples.measureSizes(&t)
 	t.history = series.VolumeRows.Series(t.relation)
-	start, counts, err := r.createdCounts(ctx, rel, partition, in.samples.at)
-	if err != nil {
-		return t, err
-	}
-	if len(counts) > 0 {
+	if start, counts := m.start, m.counts; len(counts) > 0 {
 		t.history.Source = "created_at"
-		t.created = creation{rel, r.cacheFor(rel).created, start, counts}
+		t.created = creation{rel, m.created, start, counts}
 		survival := in.samples.survival(t.relation)
 		t.history = cumulate(t.history, start, counts, t.rows, survival, in.samples.at)
 		if survival < 1 {

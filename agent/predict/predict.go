@@ -65,6 +65,7 @@ type Options struct {
 	DSN        string                           // the primary, which is checked after each run; empty means no findings
 	Standbys   func() []findings.Standby        // may be nil
 	Ages       Ages                             // may be nil
+	Revision   func(oid uint32) uint64          // changes with a table's rows; nil or 0 means unknown
 	Found      func(findings.List)              // called with the findings of each run; may be nil
 	Interval   time.Duration
 	Rates      risk.Rates // speeds of schema changes; zero means the defaults

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/agent/predict/sampler"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/forecast/volume"
@@ -109,7 +110,8 @@ func (v *volumes) tableOf(object string) *table {
 	return nil
 }
 
-// forecast returns the daily rows of every table, in the order of the tables.
+// forecast returns the daily rows of every table, in the order of the tables. Only Quantiles is filled, because Points
+// would triple the memory.
 func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -131,6 +133,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 			return nil, fmt.Errorf("forecast rows of %s: %w", t.relation, err)
 		}
 		t.widen(&fan)
+		fan.Points = nil
 		fans[i], own[t] = fan, fan
 	}
 	for i := range v.tables {
@@ -140,6 +143,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 			fans[i] = followParent(t, own[t.parent])
 		default:
 			fans[i] = unchanged(t, days, volumeLevel)
+			fans[i].Points = nil
 		}
 	}
 	fans, err := v.distribute(fans, days, volumeLevel, true)
@@ -222,9 +226,12 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 	if fans, err = v.distribute(fans, days, volumeLevel, false); err != nil {
 		return nil, err
 	}
-	return append(v.tableResults(fans, days), sums...), nil
+	unsampled := func(r forecast.Result) bool { return r.Points == nil }
+	return append(slices.DeleteFunc(v.tableResults(fans, days), unsampled), sums...), nil
 }
 
+// tableResults returns a result for each table and amount. If there are more tables than the sampler measures,
+// the sizes that it omits have no points.
 func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result {
 	var out []forecast.Result
 	for i, fan := range fans {
@@ -236,12 +243,14 @@ func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result 
 				r.Series = a.Series(t.relation)
 				r.Series.Start, r.Series.Source = fan.Series.Start, fan.Series.Source
 			}
+			_, sampled := v.samples.series[r.Series.ID]
+			wanted := sampled || a.Measure == series.VolumeRows || len(fans) <= sampler.MaxObjects
 			for k, q := range fan.Quantiles {
-				if a.Measure != series.VolumeRows {
-					q = each(q, a.of(t).holding)
-				}
-				if k < 7 || (k+1)%7 == 0 || k == days-1 {
-					r.Points = append(r.Points, forecast.Point{At: fan.Points[k].At, Mean: q.P50, Lo: q.P10, Hi: q.P90})
+				if wanted && (k < 7 || (k+1)%7 == 0 || k == days-1) {
+					if a.Measure != series.VolumeRows {
+						q = each(q, a.of(t).holding)
+					}
+					r.Points = append(r.Points, forecast.Point{At: fan.To.Add(time.Duration(k) * day), Mean: q.P50, Lo: q.P10, Hi: q.P90})
 				}
 			}
 			out = append(out, r)

@@ -372,7 +372,7 @@ func TestCopyOfFormat5(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(addPart(l, row("1", "second", "0")),
-		execLocked(d, "ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
+		execLocked(d, "CREATE TABLE n10_2 AS FROM b10_2 LIMIT 0", "CREATE TABLE e10_2 AS SELECT c0, hi FROM h10_2")); err != nil {
 		t.Fatal(err)
 	}
 	d.shut()

@@ -63,11 +63,14 @@ func (df *dbFile) read(sql string, args ...any) ([][]any, error) {
 // readIn is like read, for queries that end with ctx.
 func (df *dbFile) readIn(ctx context.Context) table.Read {
 	return func(sql string, args ...any) ([][]any, error) {
-		c, err := df.connect()
+		c, err := df.db.Load().Borrow()
 		if err != nil {
 			return nil, err
 		}
-		defer c.Close()
+		defer c.Return()
+		if err := c.SetTimeZone("UTC"); err != nil {
+			return nil, err
+		}
 		defer c.Within(ctx)()
 		defer df.archive.Values().Reading()()
 		return c.Rows(sql, args...)

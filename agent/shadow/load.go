@@ -79,7 +79,7 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 		if err := forgetCopies(ld.file.w, rel.OID); err != nil {
 			return err
 		}
-		if err := ld.file.w.ExecAll(l.Gen.Create(rel.OID, table.Keys(rel))...); err != nil {
+		if err := ld.file.w.ExecAll(l.Gen.Create(rel.OID)...); err != nil {
 			return err
 		}
 		return l.note(ld.file.w)

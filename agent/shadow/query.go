@@ -199,7 +199,8 @@ func (rd *reader) columns(oid uint32) (c statistics.Columns, err error) {
 	if t == nil || len(t.Gens) == 0 || !t.Synced || t.Dropped != 0 {
 		return c, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
-	return statistics.Columns{View: t.Stored().View, Relation: *t.Shape(), Types: t.Current().Types}, nil
+	return statistics.Columns{View: t.Stored().View, Relation: *t.Shape(), Types: t.Current().Types,
+		Revision: t.Revision()}, nil
 }
 
 // Count counts the rows of a table as of an LSN; 0 means now.

@@ -127,7 +127,7 @@ func (rt *retention) ended(oid uint32, upTo history.LSN) (bool, error) {
 	if t == nil || upTo <= t.Expired {
 		return false, nil
 	}
-	return t.Writer(rt.file.w).Expires(upTo)
+	return t.Expires(rt.file.w, upTo)
 }
 
 // expireExpectations removes forecast expectations from before the change log begins, since they only serve to score

@@ -189,13 +189,11 @@ func (d *DB) flushOffsite() {
 
 // background merges pending changes periodically, so that reads have little left to merge.
 func (d *DB) background(ctx context.Context) {
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-pace.After(500 * time.Millisecond):
 		case <-d.merger.kick:
 		}
 		d.mu.Lock()

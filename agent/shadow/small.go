@@ -146,7 +146,7 @@ func (l *Load) fill(c *duckdb.Conn, rows []byte) (octal bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if err := c.ExecAll(l.Gen.Create(l.Relation.OID, table.Keys(&l.Relation))...); err != nil || len(values) == 0 {
+	if err := c.ExecAll(l.Gen.Create(l.Relation.OID)...); err != nil || len(values) == 0 {
 		return false, err
 	}
 	w, err := c.Appender(l.base(), len(l.Gen.Types)+1)

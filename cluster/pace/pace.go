@@ -19,6 +19,18 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// grid is the spacing of the instants at which periodic loops run.
+const grid = 250 * time.Millisecond
+
+// After is time.After for periodic loops. If d is a multiple of grid, the wait ends at the nearest instant of the grid,
+// so that all loops share one wakeup. Wakeups take most of an idle agent's CPU time.
+func After(d time.Duration) <-chan time.Time {
+	if now := time.Now(); d > 0 && d%grid == 0 {
+		d = now.Add(d).Round(grid).Sub(now)
+	}
+	return time.After(d)
+}
+
 // Ticks runs a loop once per interval until ctx ends, starting after the first interval. Like time.Ticker, it drops
 // ticks if the loop is slow.
 func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
@@ -32,11 +44,11 @@ func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 
 func ticks(ctx context.Context, interval time.Duration, immediately bool) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
-		ticker := time.NewTicker(interval)
-		defer ticker.Stop()
+		next := After(interval)
 		for more := !immediately || yield(time.Now()); more; {
 			select {
-			case now := <-ticker.C:
+			case now := <-next:
+				next = After(interval)
 				more = yield(now)
 			case <-ctx.Done():
 				return

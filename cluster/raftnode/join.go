@@ -28,11 +28,10 @@ func (n *Node) join(ctx context.Context) {
 	settled := func(nodeStatus) bool {
 		return slices.Contains(n.Voters(), n.opts.ID) || n.Large()
 	}
-	for ctx.Err() == nil {
-		if !settled(nodeStatus{}) {
+	for range pace.Every(ctx, 250*time.Millisecond) {
+		if ctx.Err() == nil && !settled(nodeStatus{}) {
 			n.retryWithLeader(ctx, askVote, settled)
 		}
-		pace.Sleep(ctx, n.opts.Heartbeat)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -167,15 +168,13 @@ func (a *Archive) SealSoon() {
 // Run seals periodically and writes checkpoints when they are due, until ctx ends.
 func (a *Archive) Run(ctx context.Context) {
 	defer a.parts.Wait()
-	tick := time.NewTicker(min(a.Options.Seal, 250*time.Millisecond))
-	defer tick.Stop()
 	last := time.Now()
 	for {
 		now := false
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-pace.After(min(a.Options.Seal, 250*time.Millisecond)):
 		case <-a.sealNow:
 			now = true
 		}

@@ -3,21 +3,39 @@ package measurements
 import (
 	"context"
 	_ "embed"
+	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
-	"fmt"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 	"foreshadow/sql/result"
 )
 
-// AppendSamples stores samples, and creates a series on its first sample.
+// AppendSamples stores samples, and creates a series on its first sample. A size or a key that has not changed is stored
+// once an hour. Only the last sample of each step counts for these, and an idle database has thousands of them.
 func (s *Store) AppendSamples(_ context.Context, samples []forecast.Sample) error {
+	s.appending.Lock()
+	defer s.appending.Unlock()
+	samples = slices.DeleteFunc(slices.Clone(samples), func(p forecast.Sample) bool {
+		if p.Series.Kind != "volume" && p.Series.Kind != "limit" || p.Series.Step < time.Hour ||
+			strings.Contains(p.Series.Unit, "/") {
+			return false
+		}
+		last, now := s.levels[p.Series.ID], level{p.At.Unix() / 3600, p.Value}
+		s.levels[p.Series.ID] = now
+		return now == last
+	})
 	if len(samples) == 0 {
 		return nil
 	}
-	return store(s.journal, kindSamples, samples, writeSamples)
+	err := store(s.journal, kindSamples, samples, writeSamples)
+	if err != nil {
+		clear(s.levels)
+	}
+	return err
 }
 
 func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {

@@ -29,12 +29,21 @@ var Tables = []string{"series", "points", "expectations", "runs", "run_series", 
 type Store struct {
 	journal *Journal
 	thinned time.Time // the day up to which samples are thinned; guarded by Journal.mu
+
+	appending sync.Mutex       // guards levels
+	levels    map[string]level // the last stored sample of each size and key
+}
+
+// level is a sample's value and its hour since the Unix epoch.
+type level struct {
+	hour  int64
+	value float64
 }
 
 // New returns the store and journal of the file that connect opens. Schema must have been run in that file.
 func New(connect func() (*duckdb.Conn, error)) (*Store, *Journal) {
 	j := &Journal{connect: connect}
-	return &Store{journal: j}, j
+	return &Store{journal: j, levels: map[string]level{}}, j
 }
 
 // Journal records all measurements that are stored but not yet sealed.

@@ -27,6 +27,7 @@ type Columns struct {
 	View     string
 	Relation change.Relation
 	Types    []string
+	Revision uint64
 }
 
 // Statistics reads from a shadow's file. Its methods may be called concurrently.
@@ -52,6 +53,12 @@ func (s *Statistics) column(oid uint32, name string) (view string, at int, typ s
 		}
 	}
 	return "", 0, "", sqlerr.New(sqlerr.UndefinedColumn, "column %q does not exist", name)
+}
+
+// Revision returns a number that changes whenever a table's rows may have changed, or 0 if the table is not captured.
+func (s *Statistics) Revision(oid uint32) uint64 {
+	t, _ := s.columns(oid)
+	return t.Revision
 }
 
 // RowCount counts a table's current rows.

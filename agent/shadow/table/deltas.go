@@ -29,11 +29,9 @@ func (f *merger) choose() error {
 		}
 	}
 	var prepare []string
-	if f.t.Delta == 0 && f.t.Merges == 0 { // an earlier release may have created them without merge numbers
-		prepare = f.t.Current().createDeltas(f.t.OID, f.keys)
-	}
-	if f.t.Delta == 0 {
-		prepare = append(prepare, f.t.Layout().createViewSQL(f.t.Layout().withDeltas("current")))
+	if f.t.Delta == 0 { // so no compaction is running
+		prepare = append(f.t.Current().createDeltas(f.t.OID, f.keys),
+			f.t.Layout().createViewSQL(f.t.Layout().withDeltas("current")))
 	}
 	f.useDeltas, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
 	return f.w.conn.ExecAll(prepare...)
@@ -104,11 +102,8 @@ func (w Writer) CompactDue() (bool, error) {
 // to Newer. A row of Base ends at the first entry for its key in Ended, and a row of Newer at the first entry from a
 // later merge.
 
-// createDeltas returns the statements that create the delta tables, or nil for a table without a key.
+// createDeltas returns the statements that create the delta tables of a table with a key.
 func (g *Generation) createDeltas(oid uint32, keys []int) []string {
-	if keys == nil {
-		return nil
-	}
 	s := g.Stored(oid)
 	return []string{"CREATE OR REPLACE TABLE " + s.Newer + " (" + g.Define(nil) + "lo UBIGINT, m UBIGINT)",
 		"CREATE OR REPLACE TABLE " + s.Ended + " (" + g.Define(keys) + "hi UBIGINT, m UBIGINT)"}

@@ -18,7 +18,7 @@ func (w Writer) newGen(version int32) error {
 	g.Version = version
 	w.t.Gens, w.t.Version = append(w.t.Gens, g), version
 	w.t.Changed = true
-	if err := w.conn.ExecAll(g.Create(w.t.OID, Keys(w.t.ShapeVersion(version)))...); err != nil {
+	if err := w.conn.ExecAll(g.Create(w.t.OID)...); err != nil {
 		return err
 	}
 	return w.ShowLarge()
@@ -52,15 +52,15 @@ func (t *Table) NextGen(rel *change.Relation) Generation {
 	return g
 }
 
-// Create returns the statements that create a generation's tables, replacing any left by an interrupted copy.
-func (g *Generation) Create(oid uint32, keys []int) []string {
+// Create returns the statements that create a generation's tables, replacing any left by an interrupted copy. The
+// first merge that needs the delta tables creates them, because most tables never do.
+func (g *Generation) Create(oid uint32) []string {
 	s, cols := g.Stored(oid), g.Define(nil)
-	made := []string{
+	return []string{
 		"CREATE OR REPLACE TABLE " + s.Base + " (" + cols + "lo UBIGINT)",
 		"CREATE OR REPLACE TABLE " + s.Past + " (" + cols + "lo UBIGINT, hi UBIGINT)",
 		"CREATE OR REPLACE VIEW " + s.View + " AS FROM " + s.Base,
 	}
-	return append(made, g.createDeltas(oid, keys)...)
 }
 
 // ExportColumns lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
@@ -167,8 +167,7 @@ func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 		if sameKeys {
 			return nil
 		}
-		// The table of ended keys needs the new key columns.
-		return w.conn.ExecAll(append(w.t.Current().createDeltas(w.t.OID, Keys(to)), w.t.Layout().viewSQL())...)
+		return w.conn.Exec(w.t.Layout().viewSQL()) // the view may still join on the old key
 	}
 	for i, j := range plan {
 		if c := &to.Columns[i]; j < 0 && c.Missing != nil && !duckdb.Fits(FieldType(c).DuckDB, []byte(*c.Missing)) {
@@ -246,23 +245,23 @@ func (t *Table) LostBefore(upTo history.LSN) bool {
 }
 
 // Expires reports whether anything outside the change log ended by upTo and can be removed.
-func (w Writer) Expires(upTo history.LSN) (bool, error) {
-	if w.t.Dropped != 0 && w.t.Dropped <= upTo || w.t.Before > w.t.Expired && w.t.Before <= upTo ||
-		slices.ContainsFunc(w.t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
-		slices.ContainsFunc(w.t.Gens, func(g Generation) bool { return !w.t.fullyExpired(&g) && w.t.Epochs.left(g.N) <= upTo }) {
+func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
+	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
+		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
+		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.fullyExpired(&g) && t.Epochs.left(g.N) <= upTo }) {
 		return true, nil
 	}
 	var ended []string
-	if w.t.LostBefore(upTo) {
-		ended = append(ended, "("+w.t.Layout().uncompacted(w.t.Current())+")")
+	if t.LostBefore(upTo) {
+		ended = append(ended, "("+t.Layout().uncompacted(t.Current())+")")
 	}
-	if w.t.Renewed.LSN > 0 {
-		for _, g := range w.t.Gens {
-			ended = append(ended, fmt.Sprintf("%s WHERE hi <= %d", g.Stored(w.t.OID).Past, uint64(upTo)))
+	if t.Renewed.LSN > 0 {
+		for _, g := range t.Gens {
+			ended = append(ended, fmt.Sprintf("%s WHERE hi <= %d", g.Stored(t.OID).Past, uint64(upTo)))
 		}
 	}
 	for _, rows := range ended {
-		found, err := w.conn.Rows("SELECT 1 FROM " + rows + " LIMIT 1")
+		found, err := conn.Rows("SELECT 1 FROM " + rows + " LIMIT 1")
 		if err != nil || len(found) > 0 {
 			return true, err
 		}
@@ -389,7 +388,7 @@ func (w Writer) Restore(fill func(name, columns string) error) error {
 	w.t.Delta, w.t.Changed = 0, true
 	for i := range w.t.Gens {
 		g, s := &w.t.Gens[i], w.t.Gens[i].Stored(w.t.OID)
-		err := w.conn.ExecAll(g.Create(w.t.OID, Keys(w.t.ShapeVersion(g.Version)))...)
+		err := w.conn.ExecAll(g.Create(w.t.OID)...)
 		if err == nil && !w.t.fullyExpired(g) {
 			if err = fill(s.Past, g.ImportColumns("lo", "hi")); err == nil {
 				err = fill(s.Base, g.ImportColumns("lo"))

@@ -208,7 +208,7 @@ func (l Layout) References() (all []string) {
 		g := &l.gens[n]
 		s := g.Stored(l.oid)
 		tables := []string{s.Base, s.Past}
-		if n == len(l.gens)-1 && Keys(l.shape()) != nil {
+		if n == len(l.gens)-1 && l.deltaRows > 0 {
 			tables = append(tables, s.Newer)
 		}
 		for _, i := range l.large(g) {

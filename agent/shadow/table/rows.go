@@ -254,7 +254,7 @@ var ErrMoved = errors.New("the table's rows in this snapshot can no longer be de
 func (t *Table) Summary(merged history.LSN) string {
 	rel := t.Shape()
 	return statement("summary", "t", t, "name", QualifiedName(rel), "identity", identityNames[rel.Identity],
-		"keyed", Keys(rel) != nil, "merged", merged, "asText", strings.Join(t.AsText, ", "))
+		"merged", merged, "asText", strings.Join(t.AsText, ", "))
 }
 
 var identityNames = map[change.Identity]string{change.IdentityDefault: "default", change.IdentityFull: "full",

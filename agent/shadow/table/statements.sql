@@ -124,7 +124,7 @@ SELECT {{literal .name}}, {{.t.OID}}::UINTEGER, {{.t.Version}}::INTEGER, {{liter
   (SELECT count(*) FROM {{.t.Stored.View}}),
   (SELECT count(*) FROM {{.t.Stored.Base}}){{range .t.Away}} + {{.Rows}}{{end}}
     {{range .t.Gens}} + (SELECT count(*) FROM {{(.Stored $.t.OID).Past}}){{end}}
-    {{if .keyed}} + (SELECT count(*) FROM {{.t.Stored.Newer}}){{end}},
+    {{if .t.Delta}} + (SELECT count(*) FROM {{.t.Stored.Newer}}){{end}},
   {{printf "%d" .merged}}::UBIGINT,
   nullif(concat_ws('; ',
     {{if .t.Note}}{{literal .t.Note}}{{else if not (or .t.Synced .t.Dropped)}}'being copied'{{else}}NULL{{end}}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"foreshadow/agent/shadow/change"
@@ -58,6 +59,7 @@ type Table struct {
 	Changed bool    // modified since it was last stored
 
 	seen       storage     // see SourceChanged
+	revision   uint64      // see Revision; 0 = not assigned
 	rows       int64       // last counted rows of Base, in this process
 	compaction *Compaction // last started compaction, in this process
 	fetchRows  int         // row limit of the next fetch; 0 = firstFetch
@@ -257,7 +259,20 @@ type Writer struct {
 }
 
 // Writer returns a Writer that uses a connection.
-func (t *Table) Writer(conn *duckdb.Conn) Writer { return Writer{t, conn} }
+func (t *Table) Writer(conn *duckdb.Conn) Writer {
+	t.revision = 0
+	return Writer{t, conn}
+}
+
+var revisions atomic.Uint64
+
+// Revision returns a number that changes whenever the table's rows may have changed. It is never 0 and never reused.
+func (t *Table) Revision() uint64 {
+	if t.revision == 0 {
+		t.revision = revisions.Add(1)
+	}
+	return t.revision
+}
 
 // History reads a table as of a point in time.
 type History struct {

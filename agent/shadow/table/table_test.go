@@ -42,7 +42,7 @@ func TestMerge(t *testing.T) {
 		tbl := NewTable(5, &shapes)
 		g := tbl.NextGen(&shapes[0])
 		g.Version = 1
-		if err := c.ExecAll(append(g.Create(5, Keys(&shapes[0])),
+		if err := c.ExecAll(append(g.Create(5),
 			"INSERT INTO b5_1 VALUES (1, 'x', 10), (2, 'y', 10)")...); err != nil {
 			t.Fatal(err)
 		}
