@@ -236,7 +236,7 @@ func TestHouseSize(t *testing.T) {
 func TestSQLFileNames(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
-	for _, dir := range []string{"orchestrator/seed", "predict/sampler"} {
+	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/seed", "predict/sampler"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")
 		for _, path := range sources {

@@ -40,8 +40,8 @@ func (a *Agent) open(ctx context.Context) error {
 	restore := func() error { return database.Restore(ctx, a.settings, a.log) }
 	databases := func() error { return a.openDatabases(ctx) }
 	password := func() error { return database.OpenPassword(a.settings, a.log) }
-	memory := func() error { return database.FitMemory(a.settings, a.log) }
-	for _, step := range []func() error{a.openDataDir, password, successors, a.openAdmin, restore, memory,
+	database.FitMemory(a.settings, a.log)
+	for _, step := range []func() error{a.openDataDir, password, successors, a.openAdmin, restore,
 		a.openGroup, databases, a.openInstances, a.openNotices, a.openSnapshots, a.openCluster, a.openAudit, a.openLogins,
 		a.openPolicies, a.openEngine, a.openListeners, a.openMetrics} {
 		if err := step(); err != nil {
@@ -101,7 +101,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	}
 	o := mirror.Options{All: source.All(), Found: func(f mirror.Found) { a.databases.Found(f) }, Dir: a.dir("mirror"),
 		SourceDSN: dsn, CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser,
-		MaxSessions: maxClients + internalSessions + console.MaxPages, Log: a.log}
+		MaxSessions: maxClients + internalSessions + console.MaxPages, Memory: a.settings.Budget().Mirror, Log: a.log}
 	if len(source.Databases) > 0 {
 		o.Databases = source.Names()
 	}

@@ -138,6 +138,7 @@ func (a *Agent) openInstances() (err error) {
 	if err != nil {
 		return err
 	}
+	limit, _ := config.ParseSize(s.Server.Memory) // 0 for auto, which leaves the choice to the orchestrator
 	cluster := sync.OnceValues(a.kubernetes)
 	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
 	a.instances, err = orchestrator.New(orchestrator.Options{
@@ -150,7 +151,7 @@ func (a *Agent) openInstances() (err error) {
 			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
 		},
 		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
-		Backend: s.Instances.Backend, Kubernetes: cluster,
+		Backend: s.Instances.Backend, Kubernetes: cluster, Memory: min(limit/4, 2<<30),
 	})
 	if err != nil {
 		return err

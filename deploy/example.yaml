@@ -21,7 +21,7 @@ tls-key-file: /etc/foreshadow/server.key
 users-file: /etc/foreshadow/users # read at the first start; made with `foreshadow passwd`
 
 shadow:
-  memory: 1GB
+  memory: auto
   threads: 0                      # 0: one for each core
   queries: 0                      # 0: statements of clients that compute at the same time, two for each core
   seal: 10s                       # how often the history goes into segments; what is not sealed yet the primary keeps

@@ -58,6 +58,7 @@ type Server struct {
 	Listen      string `help:"Address for PostgreSQL clients." default:"127.0.0.1:6543" placeholder:"HOST:PORT"`
 	AdminListen string `help:"Address for metrics and health over HTTP; empty turns it off." default:"127.0.0.1:6544" placeholder:"HOST:PORT" off:""`
 	DataDir     string `help:"Data directory of the agent." default:"/var/lib/foreshadow" placeholder:"DIR"`
+	Memory      string `help:"Memory limit of the whole agent. auto means the limit of its container or service, or else 4GB or four times shadow.memory, whichever is more." default:"auto" placeholder:"SIZE"`
 	TLSCertFile string `name:"tls-cert-file" help:"Server certificate (PEM). By default a self-signed one is generated." placeholder:"FILE"`
 	TLSKeyFile  string `name:"tls-key-file" help:"Key of the server certificate (PEM)." placeholder:"FILE"`
 	UsersFile   string `help:"File of this host's read-only logins and the initial account members, written by foreshadow passwd." placeholder:"FILE"`
@@ -71,7 +72,7 @@ type Server struct {
 
 // Shadow limits the resources of the embedded database.
 type Shadow struct {
-	Memory    string        `help:"Memory limit of the embedded database." default:"1GB" placeholder:"SIZE"`
+	Memory    string        `help:"Memory limit of the embedded database. auto means a quarter of the agent's memory limit." default:"auto" placeholder:"SIZE"`
 	Threads   int           `help:"Threads of the embedded database. 0 means one per core." default:"0"`
 	Queries   int           `help:"Maximum concurrent client statements in the embedded database. 0 means two per core." default:"0"`
 	Seal      time.Duration `help:"How often the history is sealed in segments, after which the primary may remove the WAL." default:"10s"`
@@ -237,11 +238,14 @@ func (s *Settings) checkNumbers() (all error) {
 		key, value string
 		least      float64 // smaller unitless values are assumed to be mistakes
 	}{
-		{"source.wal-budget", s.Source.WALBudget, 16e6}, {"shadow.memory", memory, 16e6},
+		{"source.wal-budget", s.Source.WALBudget, 16e6}, {"shadow.memory", memory, 16e6}, {"memory", s.Server.Memory, 16e6},
 		{"shadow.min-free", s.Shadow.MinFree, 1e6}, {"storage.cache", s.Storage.Cache, 1e6},
 		{"instances.max-size", s.Instances.MaxSize, 1e6}, {"successor.wal-keep", s.Successor.WALKeep, 16e6},
 		{"successor.rate", s.Successor.Rate, 1e4},
 	} {
+		if strings.HasSuffix(size.key, "memory") && strings.EqualFold(size.value, "auto") {
+			continue
+		}
 		if err := checkSize(size.value, size.least); err != nil && (size.key != "storage.cache" || s.Storage.URL != "") {
 			all = errors.Join(all, fmt.Errorf("%s: %w", size.key, err))
 		}

@@ -126,7 +126,7 @@ func TestSpellings(t *testing.T) {
 	age, size, _ := ParseKeep(s.Shadow.Keep)
 	for i, c := range [][2]any{
 		{s.Source.Failover, false}, {s.Source.Triggers, false}, {s.Source.Renew, 90 * time.Minute}, {s.Source.WALBudget, "0"},
-		{s.Server.AdminListen, ""}, {age, 720 * time.Hour}, {size, int64(10 << 30)}, {s.Shadow.MemoryLimit(), "1073741824B"},
+		{s.Server.AdminListen, ""}, {age, 720 * time.Hour}, {size, int64(10 << 30)}, {s.ShadowMemory(), "1073741824B"},
 		{s.Shadow.Seal, 500 * time.Millisecond}, {s.Verify.Interval, time.Duration(0)}, {s.Forecast.Interval, 15 * time.Minute},
 		{s.Instances.TTL, 168 * time.Hour}, {s.Instances.RequireActivation, true}, {s.Instances.Masking, "strict"},
 		{s.Log.Level, "warn"}, {s.Log.Format, "json"},

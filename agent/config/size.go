@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/sql/units"
 )
 
@@ -39,12 +40,29 @@ func checkSize(text string, least float64) error {
 // duckDBMemory matches the spellings of a memory limit that only DuckDB knows.
 var duckDBMemory = regexp.MustCompile(`(?i)^(\d+(\.\d+)?\s*(%|(kilo|mega|giga|tera)?bytes?)|none|-1)$`)
 
-// MemoryLimit returns shadow.memory for DuckDB, which requires a unit.
-func (s Shadow) MemoryLimit() string {
-	if n, ok := withoutUnit(s.Memory); ok && n > 0 {
-		return s.Memory + "B"
+// Budget divides the memory limit, which is the setting memory or the limit of the cgroup, whichever is lower. It is
+// zero if shadow.memory has a form that only DuckDB knows.
+func (s *Settings) Budget() machine.Budget {
+	total, _ := ParseSize(s.Server.Memory) // 0 for auto
+	if all, limited, _ := machine.Memory("/"); limited && (total == 0 || total > all.Total) {
+		total = all.Total
 	}
-	return s.Memory
+	shadow, err := ParseSize(s.Shadow.Memory)
+	if err != nil && !strings.EqualFold(s.Shadow.Memory, "auto") {
+		return machine.Budget{}
+	}
+	return machine.Divide(total, shadow)
+}
+
+// ShadowMemory returns shadow.memory for DuckDB, which requires a unit.
+func (s *Settings) ShadowMemory() string {
+	if strings.EqualFold(s.Shadow.Memory, "auto") {
+		return fmt.Sprintf("%dMB", s.Budget().Shadow>>20)
+	}
+	if n, ok := withoutUnit(s.Shadow.Memory); ok && n > 0 {
+		return s.Shadow.Memory + "B"
+	}
+	return s.Shadow.Memory
 }
 
 // ParseKeep parses a retention limit: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all (the same as

@@ -148,9 +148,7 @@ func Rebuild(
 		return err
 	}
 	defer f.Close()
-	if err := FitMemory(s, log); err != nil {
-		return err
-	}
+	FitMemory(s, log)
 	if err := Restore(ctx, s, log); err != nil {
 		return err
 	}

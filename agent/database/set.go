@@ -18,7 +18,6 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database/group"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
@@ -314,39 +313,22 @@ const (
 	idleTimeout = 5 * time.Minute
 )
 
-// FitMemory adapts to the memory limit of a container or service. The default shadow.memory is capped at a third of the
-// limit, and the Go heap at half of the remainder, which leaves room for the private servers. GOMEMLIMIT takes
-// precedence.
-func FitMemory(s *config.Settings, log *slog.Logger) error {
-	all, limited, err := machine.Memory("/")
-	if err != nil || !limited {
-		return nil // no cgroup files means no limit
+// FitMemory logs the memory budget, and limits the Go heap unless GOMEMLIMIT does.
+func FitMemory(s *config.Settings, log *slog.Logger) {
+	b := s.Budget()
+	if b.Total == 0 {
+		log.Warn("the agent's memory is not limited, because shadow.memory is not a size", "shadow_memory", s.Shadow.Memory)
+		return
 	}
-	usual, err := config.Default()
-	if err != nil {
-		return err
-	}
-	size, err := config.ParseSize(s.Shadow.Memory)
-	if err != nil {
-		return nil // DuckDB accepts more formats and validates the value itself
-	}
-	if s.Shadow.Memory == usual.Shadow.Memory && size > all.Total/3 {
-		size = all.Total / 3
-		s.Shadow.Memory = fmt.Sprintf("%dMB", size>>20)
-	}
-	heap := max(all.Total-size, 0) / 2
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(max(heap, minHeap))
+		debug.SetMemoryLimit(b.Heap)
 	}
-	log.Info("memory is limited", "bytes", all.Total, "shadow_memory", s.Shadow.Memory, "heap_bytes", heap)
-	if size > all.Total*2/3 {
+	log.Info("memory is limited", "bytes", b.Total, "shadow_memory", s.ShadowMemory(), "heap_bytes", b.Heap,
+		"process_bytes", b.Process)
+	if b.Shadow > b.Total*2/3 {
 		log.Warn("shadow.memory leaves too little for the rest of the agent", "shadow_memory", s.Shadow.Memory)
 	}
-	return nil
 }
-
-// minHeap keeps the garbage collector from using all CPU time on an unattainable limit.
-const minHeap = 128 << 20
 
 func (d *Database) idle() bool {
 	return d.inactive.Load() && time.Since(time.Unix(0, d.lastRead.Load())) > idleTimeout
@@ -359,9 +341,8 @@ func (ds *Set) divideMemory(some []*Database) {
 	if len(all) < 2 {
 		return
 	}
-	total, _ := config.ParseSize(ds.o.Settings.Shadow.Memory) // validated by Check
 	used := slices.DeleteFunc(all, (*Database).idle)
-	share := total / max(1, int64(len(used)))
+	share := ds.o.Settings.Budget().Shadow / max(1, int64(len(used)))
 	for _, d := range some {
 		size := share
 		if d.idle() {

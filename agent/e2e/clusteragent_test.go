@@ -48,7 +48,7 @@ audit: {file: %q}
 }
 
 // launch starts the agent's process; waitReady waits for it.
-func (a *clusterAgent) launch(t *testing.T) {
+func (a *clusterAgent) launch(t testing.TB) {
 	t.Helper()
 	d := &dev{dir: a.dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = exec.Command("foreshadow", "run", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
@@ -90,7 +90,7 @@ func (d *dev) readLog(log io.Reader) {
 	}
 }
 
-func (a *clusterAgent) waitReady(t *testing.T) {
+func (a *clusterAgent) waitReady(t testing.TB) {
 	t.Helper()
 	select {
 	case <-a.ready:

@@ -134,6 +134,9 @@ func (d *dev) stop(t testing.TB) {
 	}
 	d.idle = nil
 	d.mu.Unlock()
+	if b, ok := t.(*testing.B); ok {
+		checkPeak(b, d)
+	}
 	_ = d.cmd.Process.Signal(syscall.SIGINT)
 	done := make(chan error, 1)
 	go func() { <-d.ended; done <- d.cmd.Wait() }()

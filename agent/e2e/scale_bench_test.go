@@ -24,10 +24,7 @@ var (
 func BenchmarkScale(b *testing.B) {
 	for _, n := range sizes(b, *scaleTables) {
 		b.Run(fmt.Sprintf("tables=%d", n), func(b *testing.B) {
-			scale(b, fmt.Sprintf(`DO $$ BEGIN FOR i IN 1..%d LOOP
-				EXECUTE format('CREATE TABLE t%%s (id bigint PRIMARY KEY, a text, b numeric(10,2), c timestamptz)', i);
-				EXECUTE format('INSERT INTO t%%s SELECT g, g, g, now() FROM generate_series(1, 10) g', i);
-				IF i %% 500 = 0 THEN COMMIT; END IF; END LOOP; END $$`, n), "SELECT count(b), max(a), max(c) FROM t7")
+			scale(b, manyTables(n), "SELECT count(b), max(a), max(c) FROM t7")
 		})
 	}
 	for _, n := range sizes(b, *scaleColumns) {
@@ -99,4 +96,12 @@ func until(b *testing.B, conn *pgx.Conn, sql string) {
 			return
 		}
 	}
+}
+
+// manyTables returns a statement that creates n tables of ten rows.
+func manyTables(n int) string {
+	return fmt.Sprintf(`DO $$ BEGIN FOR i IN 1..%d LOOP
+		EXECUTE format('CREATE TABLE t%%s (id bigint PRIMARY KEY, a text, b numeric(10,2), c timestamptz)', i);
+		EXECUTE format('INSERT INTO t%%s SELECT g, g, g, now() FROM generate_series(1, 10) g', i);
+		IF i %% 500 = 0 THEN COMMIT; END IF; END LOOP; END $$`, n)
 }

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
@@ -23,13 +22,6 @@ import (
 // Extension functions read their configuration tables; for example, PostGIS reads spatial_ref_sys. These are therefore
 // the only tables with rows on the catalog server. They are loaded into the base, and replaced in place when they
 // change.
-
-var (
-	//go:embed configuration.sql
-	configurationSQL string
-	//go:embed configure.sql
-	configureSQL string
-)
 
 // maxConfiguration is the size in bytes above which a configuration table stays empty. spatial_ref_sys has 7 MB.
 const maxConfiguration = 32 << 20
@@ -95,7 +87,7 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 	if err != nil {
 		return err
 	}
-	tables, err := catalog.Rows[configurationTable](ctx, primary, configurationSQL, maxConfiguration)
+	tables, err := catalog.Rows[configurationTable](ctx, primary, sqlFile("configuration"), maxConfiguration)
 	if err != nil {
 		return fmt.Errorf("list the configuration tables of extensions: %w", err)
 	}
@@ -142,7 +134,7 @@ func (t configurationTable) copy(
 	return g.server.administer(ctx, database, func(conn *pgconn.PgConn) error {
 		owner, err := query(ctx, conn, "SELECT max(relowner::regrole::text) FROM pg_class WHERE oid = $1", t.OID)
 		if err == nil {
-			err = restore.Exec(ctx, conn, configureSQL+"ALTER FUNCTION pg_temp.replace_rows OWNER TO "+owner[0])
+			err = restore.Exec(ctx, conn, sqlFile("configure")+"ALTER FUNCTION pg_temp.replace_rows OWNER TO "+owner[0])
 		}
 		if err == nil {
 			_, err = query(ctx, conn, "SELECT pg_temp.replace_rows($1, $2, $3)", t.Name, t.Columns, string(rows[0][0]))

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
@@ -18,9 +17,6 @@ import (
 
 // When the agent follows several databases, it mirrors those that currently exist on the primary. A dropped database
 // keeps its last schema, so that its history stays readable, until a new database takes its name.
-
-//go:embed databases.sql
-var databasesSQL string
 
 var errNoDatabase = errors.New("the primary has no database to follow that the agent's role may connect to")
 
@@ -115,7 +111,7 @@ func (w *watcher) listDatabases(ctx context.Context, o Options) (names []string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
-	all, err := catalog.Rows[struct{ Name, Closed string }](ctx, conn, databasesSQL, o.All, o.wanted)
+	all, err := catalog.Rows[struct{ Name, Closed string }](ctx, conn, sqlFile("databases"), o.All, o.wanted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the primary's databases: %w", err)
 	}

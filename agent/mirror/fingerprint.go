@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 	"slices"
@@ -11,9 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 )
-
-//go:embed fingerprint.sql
-var fingerprintSQL string
 
 // fingerprint holds a hash for each part of a database's schema. The key is a relation's OID, a function's negated OID,
 // or one of the constants below.
@@ -42,7 +38,7 @@ func readChanges(ctx context.Context, conn *pgx.Conn, last fingerprint, since st
 
 // readFingerprint reads all parts if since is nil.
 func readFingerprint(ctx context.Context, conn *pgx.Conn, since any) (fingerprint, error) {
-	sql := strings.ReplaceAll(fingerprintSQL, ":all", strconv.FormatBool(since == nil)) // each variant needs a different plan
+	sql := strings.ReplaceAll(sqlFile("fingerprint"), ":all", strconv.FormatBool(since == nil)) // each variant needs a different plan
 	return catalog.Map[int64, int64](ctx, conn, sql, since)
 }
 

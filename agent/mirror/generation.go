@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +41,7 @@ type generation struct {
 	connecting int // sessions being opened; guarded by Mirror.mu
 
 	defaults atomic.Pointer[[]*defaults] // per existing database; nil until first read
+	sizes    sync.Map                    // by database index, a hash of the sizes that were last applied
 	changes  atomic.Int64                // counts changes of the default settings
 
 	configured map[string]configured // like info.Configured, but for the running server; used only by Mirror.follow
@@ -89,10 +92,6 @@ func settings(o Options, build bool) map[string]string {
 	return all
 }
 
-// sessionMemory limits the address space of each client's backend. PostgreSQL's planner can need exponential memory for
-// a short statement, and ignores a cancel request meanwhile; at the limit the statement fails with 53200.
-const sessionMemory = 1536 << 20
-
 // binDirFor returns the programs of the primary's major version, or the newest if that is not installed. Only that
 // version's pg_dump writes a schema that an instance of the primary's version can load. g may be nil.
 func (g *generation) binDirFor(primary *pgconn.PgConn) (string, error) {
@@ -109,8 +108,10 @@ func serverOptions(o Options, dir string, build bool) postgres.Options {
 		BinDir: o.BinDir, OSUser: o.OSUser, Dir: filepath.Join(dir, "data"), Settings: settings(o, build),
 		Expendable: true, Log: o.Log,
 	}
+	// PostgreSQL's planner can need exponential memory for a short statement, and ignores a cancel request meanwhile. At
+	// the limit, the statement fails with 53200.
 	if !build {
-		so.Limits = &postgres.Limits{Memory: sessionMemory}
+		so.Limits = &postgres.Limits{Memory: cmp.Or(o.Memory, 1<<30)}
 	}
 	return so
 }

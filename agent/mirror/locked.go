@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/quote"
@@ -20,9 +19,6 @@ import (
 // pg_dump waits for a lock on every table that it dumps. A table that stays locked would delay the whole copy, and
 // privileges revoked on the primary would remain in effect here. Such a table is therefore excluded from the dump, and
 // its definition is taken from the previous generation.
-
-//go:embed locked.sql
-var lockedSQL string
 
 // lockedTable is an exclusively locked relation. Privileges holds the statements that set its owner and ACLs.
 type lockedTable struct{ Name, OID, Privileges string }
@@ -44,7 +40,7 @@ func readLocked(ctx context.Context, conn *pgx.Conn) ([]lockedTable, error) {
 }
 
 func queryLocked(ctx context.Context, conn *pgx.Conn) ([]lockedTable, error) {
-	all, err := catalog.Rows[lockedTable](ctx, conn, lockedSQL)
+	all, err := catalog.Rows[lockedTable](ctx, conn, sqlFile("locked"))
 	if err != nil {
 		return nil, fmt.Errorf("list locked tables: %w", err)
 	}

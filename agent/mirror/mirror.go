@@ -41,6 +41,7 @@ type Options struct {
 	BinDir      string        // "" = the primary's major version if it is installed, otherwise the newest
 	OSUser      string        // runs the server if the agent runs as root
 	MaxSessions int           // 0 = 100
+	Memory      int64         // private memory of the sessions, in bytes; 0 = 1 GB
 	Poll        time.Duration // interval between schema checks; 0 = one second
 	Log         *slog.Logger
 

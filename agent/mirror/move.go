@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"maps"
 	"slices"
 	"strings"
@@ -10,11 +9,6 @@ import (
 
 	"foreshadow/sql/sqlerr"
 )
-
-// sessionState lists what a session has set.
-//
-//go:embed session_state.sql
-var sessionState string
 
 // moveTimeout bounds a session's move to a new server. The move ignores the statement's context: the session has
 // already left the old server, so a statement timeout or cancellation would otherwise end the session.
@@ -63,7 +57,7 @@ func (s *Session) leaveBackend() error {
 	if s.unnamed {
 		return nil
 	}
-	rows, err := s.query(sessionState, strings.Join(slices.Collect(maps.Keys(s.custom)), ","))
+	rows, err := s.query(sqlFile("session_state"), strings.Join(slices.Collect(maps.Keys(s.custom)), ","))
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 	"os/exec"
@@ -16,22 +15,15 @@ import (
 // pg_dump locks every relation that it dumps until it exits. On a primary with very many relations, this would fill the
 // lock table and make the application's statements fail. Such a database is dumped in parts.
 
-var (
-	//go:embed parts.sql
-	partsSQL string
-	//go:embed statistics.sql
-	statisticsSQL string
-)
-
 // maxDumpNames limits the relations per pg_dump call, because the OS limits the length of the arguments.
 const maxDumpNames = 10_000
 
 // readParts determines whether the database must be dumped in parts.
 func (d *database) readParts(ctx context.Context, conn *pgx.Conn) (err error) {
-	if d.Parts, err = catalog.Values[[]string](ctx, conn, partsSQL); err != nil || len(d.Parts) < 2 {
+	if d.Parts, err = catalog.Values[[]string](ctx, conn, sqlFile("parts")); err != nil || len(d.Parts) < 2 {
 		return err
 	}
-	return conn.QueryRow(ctx, statisticsSQL).Scan(&d.Statistics)
+	return conn.QueryRow(ctx, sqlFile("statistics")).Scan(&d.Statistics)
 }
 
 // dumpParts dumps a database, starting with the objects that are not relations. During the restore, entries that depend

@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 
@@ -14,11 +13,6 @@ import (
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
 )
-
-// lockdownSQL revokes everything that would give users access to this host.
-//
-//go:embed lockdown.sql
-var lockdownSQL string
 
 // catalogServer is the PostgreSQL server of a generation or of its base.
 type catalogServer struct{ *postgres.Server }
@@ -127,7 +121,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 		return err
 	}
 	defer conn.Close(ctx)
-	if err := restore.Exec(ctx, conn, sizesSQL+restore.Guard); err != nil {
+	if err := restore.Exec(ctx, conn, sqlFile("sizes")+restore.Guard); err != nil {
 		return fmt.Errorf("prepare the database: %w", err)
 	}
 	r := restore.Run{Conn: conn, SearchPath: d.properties().SearchPath(), BatchSize: entriesPerBatch,
@@ -196,7 +190,7 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 	if err := restore.Exec(ctx, conn, o.CatalogSQL); err != nil {
 		return fmt.Errorf("create schema foreshadow in %q: %w", d.Name, err)
 	}
-	if err := restore.Exec(ctx, conn, lockdownSQL); err != nil {
+	if err := restore.Exec(ctx, conn, sqlFile("lockdown")); err != nil {
 		return fmt.Errorf("restrict access in %q: %w", d.Name, err)
 	}
 	if err := applyDefaults(ctx, conn, &d.Defaults); err != nil {

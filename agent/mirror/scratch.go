@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,9 +18,6 @@ import (
 
 // scratchRole runs the scripts. It is not a superuser.
 const scratchRole = "foreshadow_scratch"
-
-//go:embed scratch.sql
-var scratchSQL string
 
 // Scratch is a disposable copy of a database that a script may change freely. Close drops it, even if it is in use.
 type Scratch struct {
@@ -43,7 +39,7 @@ func PrepareScratch(ctx context.Context, server *postgres.Server, admin, databas
 		return err
 	}
 	defer conn.Close(ctx)
-	if err := restore.Exec(ctx, conn, lockdownSQL+scratchSQL); err != nil {
+	if err := restore.Exec(ctx, conn, sqlFile("lockdown")+sqlFile("scratch")); err != nil {
 		return fmt.Errorf("make %q a template for scratch databases: %w", database, err)
 	}
 	return Publish(ctx, conn, triggers)
@@ -119,9 +115,6 @@ func (s *Scratch) Fill(ctx context.Context, copies [][2]string, after []string) 
 	return nil
 }
 
-//go:embed scratch_checks.sql
-var scratchChecksSQL string
-
 // load copies rows through conn, with the constraints disabled that the primary's rows may violate.
 func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]string) error {
 	admin, err := s.server.connectAdmin(ctx, s.admin, s.name)
@@ -129,7 +122,7 @@ func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]str
 		return err
 	}
 	defer admin.Close(ctx)
-	if _, err := query(ctx, admin, scratchChecksSQL, "false"); err != nil {
+	if _, err := query(ctx, admin, sqlFile("scratch_checks"), "false"); err != nil {
 		return err
 	}
 	for _, c := range copies {
@@ -137,7 +130,7 @@ func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]str
 			return fmt.Errorf("%s: %w", c[0], err)
 		}
 	}
-	_, err = query(ctx, admin, scratchChecksSQL, "true")
+	_, err = query(ctx, admin, sqlFile("scratch_checks"), "true")
 	return err
 }
 

@@ -2,28 +2,21 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
+	"crypto/sha256"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
-	"foreshadow/agent/postgres/restore"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/restore"
 )
 
 // Sessions start with the same settings as a new connection to the primary. These settings can change without a schema
 // change, so they are polled separately.
-
-var (
-	//go:embed source_settings.sql
-	sourceSettings string
-	//go:embed defaults.sql
-	defaultsSQL string
-)
 
 // sessionSettings lists the settings that affect a statement's meaning or result. Custom settings are copied too.
 var sessionSettings = strings.Fields(`timezone datestyle intervalstyle search_path default_text_search_config bytea_output
@@ -46,7 +39,7 @@ type defaults struct {
 }
 
 func (d *defaults) read(ctx context.Context, conn *pgx.Conn) error {
-	return conn.QueryRow(ctx, sourceSettings, sessionSettings, plannerSettings).
+	return conn.QueryRow(ctx, sqlFile("source_settings"), sessionSettings, plannerSettings).
 		Scan(&d.Stored, &d.Server, &d.Triggers, &d.Absent)
 }
 
@@ -89,7 +82,7 @@ func (d *defaults) hidden() []string {
 // applyDefaults stores d in a database of the catalog server, and its server settings for all databases.
 func applyDefaults(ctx context.Context, conn *pgconn.PgConn, d *defaults) error {
 	names := "'{" + strings.Join(sessionSettings, ",") + "}'"
-	stored := strings.NewReplacer(":settings", restore.JSON(d.Stored), ":names", names).Replace(defaultsSQL)
+	stored := strings.NewReplacer(":settings", restore.JSON(d.Stored), ":names", names).Replace(sqlFile("defaults"))
 	if err := restore.Exec(ctx, conn, stored); err != nil {
 		return err
 	}
@@ -138,14 +131,6 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 // Tables on the catalog server are empty, so their files and statistics do not reflect the primary's sizes. The sizes
 // in the primary's pg_class, as of each relation's last VACUUM or ANALYZE, are copied instead, and the size functions
 // use them. Unlike measuring the files, reading pg_class locks no table on the primary.
-var (
-	//go:embed sizes.sql
-	sizesSQL string // runs before the restore, so that objects refer to the new functions
-	//go:embed source_sizes.sql
-	sourceSizes string
-	//go:embed apply_sizes.sql
-	applySizesSQL string
-)
 
 // sizesEvery is the number of schema checks between reads of the sizes.
 const sizesEvery = 60
@@ -160,14 +145,18 @@ func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error
 	began := time.Now()
 	for i, conn := range w.conns {
 		var sizes []byte
-		if err := conn.QueryRow(ctx, sourceSizes).Scan(&sizes); err != nil {
+		if err := conn.QueryRow(ctx, sqlFile("source_sizes")).Scan(&sizes); err != nil {
 			return err
+		}
+		if last, _ := g.sizes.Load(i); last == sha256.Sum256(sizes) {
+			continue
 		}
 		if err := g.server.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error {
 			return g.applySizes(ctx, conn, sizes)
 		}); err != nil {
 			return err
 		}
+		g.sizes.Store(i, sha256.Sum256(sizes))
 	}
 	w.sizesRead, w.sizesCost = time.Now(), time.Since(began)
 	return nil
@@ -178,5 +167,5 @@ func (g *generation) applySizes(ctx context.Context, conn *pgconn.PgConn, sizes 
 	if !g.info.OIDsKept {
 		return nil
 	}
-	return conn.ExecParams(ctx, applySizesSQL, [][]byte{sizes}, nil, nil, nil).Read().Err
+	return conn.ExecParams(ctx, sqlFile("apply_sizes"), [][]byte{sizes}, nil, nil, nil).Read().Err
 }

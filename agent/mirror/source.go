@@ -2,7 +2,7 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,20 +12,6 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/restore"
-)
-
-// Queries that run on the primary.
-var (
-	//go:embed activity.sql
-	activitySQL string
-	//go:embed source_roles.sql
-	sourceRoles string
-	//go:embed source_members.sql
-	sourceMembers string
-	//go:embed source_database.sql
-	sourceDatabase string
-	//go:embed redefined.sql
-	redefinedSQL string
 )
 
 // source holds the data that a build reads from the primary by SQL; pg_dump reads the rest.
@@ -142,13 +128,13 @@ func readSource(ctx context.Context, o Options, old *generation, known []fingerp
 
 // readShared reads the cluster-wide objects: roles and tablespaces.
 func (src *source) readShared(ctx context.Context, conn *pgx.Conn) (err error) {
-	if src.roles, err = catalog.Rows[role](ctx, conn, sourceRoles); err != nil {
+	if src.roles, err = catalog.Rows[role](ctx, conn, sqlFile("source_roles")); err != nil {
 		return err
 	}
 	for i, r := range src.roles {
 		src.roles[i].Name = restore.Role(r.Name)
 	}
-	if src.members, err = catalog.Rows[member](ctx, conn, sourceMembers); err != nil {
+	if src.members, err = catalog.Rows[member](ctx, conn, sqlFile("source_members")); err != nil {
 		return err
 	}
 	for i, m := range src.members {
@@ -161,20 +147,20 @@ func (src *source) readShared(ctx context.Context, conn *pgx.Conn) (err error) {
 
 func (src *source) readDatabase(ctx context.Context, conn *pgx.Conn, name string, whole bool) error {
 	d := database{Name: name}
-	err := conn.QueryRow(ctx, sourceDatabase).Scan(&d.OID, &d.Owner, &d.Collate, &d.Ctype, &d.Provider,
+	err := conn.QueryRow(ctx, sqlFile("source_database")).Scan(&d.OID, &d.Owner, &d.Collate, &d.Ctype, &d.Provider,
 		&d.Locale, &d.Rules, &d.Encoding, &d.HasACL, &d.ACL, &d.Unreadable, &d.Comment)
 	d.Owner = restore.Role(d.Owner)
 	if err == nil {
 		d.Locked, err = readLocked(ctx, conn)
 	}
 	if err == nil {
-		err = conn.QueryRow(ctx, redefinedSQL).Scan(&d.Redefined)
+		err = conn.QueryRow(ctx, sqlFile("redefined")).Scan(&d.Redefined)
 	}
 	if err == nil && whole {
 		err = d.readParts(ctx, conn)
 	}
 	if err == nil && whole {
-		err = conn.QueryRow(ctx, sourceSizes).Scan(&d.Sizes)
+		err = conn.QueryRow(ctx, sqlFile("source_sizes")).Scan(&d.Sizes)
 	}
 	if err == nil {
 		err = d.Defaults.read(ctx, conn)
@@ -212,4 +198,13 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) *e
 		cmd.Env = append(cmd.Env, "PGPASSWORD="+cfg.Password)
 	}
 	return cmd
+}
+
+//go:embed sql
+var sqlFiles embed.FS
+
+// sqlFile returns the text of sql/NAME.sql.
+func sqlFile(name string) string {
+	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
+	return string(text)
 }

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 	"strings"
@@ -13,13 +12,6 @@ import (
 )
 
 // Scripts may refer to invalid indexes and tablespaces, which the dump omits.
-
-var (
-	//go:embed invalid.sql
-	invalidSQL string
-	//go:embed placed.sql
-	placedSQL string
-)
 
 type invalidIndex struct {
 	Name, Schema, OID, File, Definition string
@@ -33,8 +25,8 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	var invalid []invalidIndex
 	var all []placed
 	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {
-		if invalid, err = catalog.Rows[invalidIndex](ctx, tx, invalidSQL, tables); err == nil {
-			all, err = catalog.Rows[placed](ctx, tx, placedSQL, tables)
+		if invalid, err = catalog.Rows[invalidIndex](ctx, tx, sqlFile("invalid"), tables); err == nil {
+			all, err = catalog.Rows[placed](ctx, tx, sqlFile("placed"), tables)
 		}
 		return err
 	}); err != nil {

@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -22,13 +21,6 @@ import (
 // Most schema changes affect only a few relations, functions and roles. An incremental update dumps only those and
 // restores them on a copy of the last generation's base. Other changes, such as of a type or schema, and failed updates
 // cause a full copy.
-
-var (
-	//go:embed foreign_keys.sql
-	foreignKeysSQL string
-	//go:embed drop.sql
-	dropSQL string
-)
 
 // fingerprintsFile holds the fingerprints of the schema that a generation has.
 const fingerprintsFile = "fingerprints.json"
@@ -215,12 +207,12 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 		return err
 	}
 	list := "{" + strings.Join(d.relations, ",") + "}"
-	keys, err := query(ctx, conn, foreignKeysSQL, list)
+	keys, err := query(ctx, conn, sqlFile("foreign_keys"), list)
 	if err != nil {
 		return err
 	}
 	drop := strings.NewReplacer(":relations", quote.Literal(list), ":dropped", textArray(d.dropped),
-		":replaced", textArray(d.replaced)).Replace(dropSQL)
+		":replaced", textArray(d.replaced)).Replace(sqlFile("drop"))
 	if err := restore.Exec(ctx, conn, drop); err != nil {
 		return err
 	}

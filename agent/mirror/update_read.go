@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"foreshadow/agent/postgres/catalog"
 	"slices"
@@ -13,15 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/restore"
-)
-
-var (
-	//go:embed affected.sql
-	affectedSQL string
-	//go:embed owners.sql
-	ownersSQL string
-	//go:embed functions.sql
-	functionsSQL string
 )
 
 // readUpdate finds all affected objects on the server of the last generation, and dumps them from the primary.
@@ -56,7 +46,7 @@ func (s catalogServer) readSizes(ctx context.Context, src *source) error {
 	for i := range src.databases {
 		d := &src.databases[i]
 		d.Locked = nil // the base already has their last definitions
-		sizes, err := s.query(ctx, d.Name, sourceSizes)
+		sizes, err := s.query(ctx, d.Name, sqlFile("source_sizes"))
 		if err != nil {
 			return err
 		}
@@ -101,12 +91,12 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 	if len(u.relations) == 0 {
 		return u, nil
 	}
-	owners, err := catalog.Values[string](ctx, conn, ownersSQL, u.relations)
+	owners, err := catalog.Values[string](ctx, conn, sqlFile("owners"), u.relations)
 	if err != nil {
 		return u, err
 	}
 	list := "{" + strings.Join(append(u.relations, owners...), ",") + "}"
-	if u.relations, err = s.query(ctx, name, affectedSQL, list); err != nil {
+	if u.relations, err = s.query(ctx, name, sqlFile("affected"), list); err != nil {
 		return u, err
 	}
 	if len(u.relations) > max(smallUpdate, len(changed)/updateShare) {
@@ -187,7 +177,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 	changed []int64, u *databaseUpdate) error {
 	var all []function
 	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {
-		all, err = catalog.Rows[function](ctx, tx, functionsSQL)
+		all, err = catalog.Rows[function](ctx, tx, sqlFile("functions"))
 		return err
 	}); err != nil {
 		return err
@@ -205,7 +195,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 		if err := restore.Exec(ctx, conn, "SET search_path = ''"); err != nil {
 			return err
 		}
-		have, err := query(ctx, conn, "SELECT signature FROM ("+functionsSQL+") f")
+		have, err := query(ctx, conn, "SELECT signature FROM ("+sqlFile("functions")+") f")
 		u.dropped = slices.DeleteFunc(have, func(signature string) bool { return exist[signature] })
 		return err
 	}); err != nil || len(wanted) == 0 {

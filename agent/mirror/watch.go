@@ -74,7 +74,7 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 	}
 	counters := make([]int64, len(w.conns))
 	for i, conn := range w.conns {
-		if err := queryQuickly(ctx, conn, activitySQL, &counters[i]); err != nil {
+		if err := queryQuickly(ctx, conn, sqlFile("activity"), &counters[i]); err != nil {
 			return false, 0, err
 		}
 	}

@@ -101,8 +101,9 @@ func (w *wire) idle() bool { return w.tx == 'I' && !w.dirty && w.active == nil &
 // after cancelTimeout. The cancel request is repeated, because one that arrives before the statement has no effect.
 // After the returned function has ended the watch, no further cancel request can arrive.
 func (w *wire) watch(ctx context.Context) func() {
-	if ctx.Done() == nil {
-		return func() {}
+	unguard := func() {}
+	if b := w.running.Load(); b != nil {
+		unguard = b.server.server.GuardMemory(int(b.pid))
 	}
 	over, handled := make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -124,7 +125,7 @@ func (w *wire) watch(ctx context.Context) func() {
 		}
 	})
 	return func() {
-		if stop() {
+		if unguard(); stop() {
 			return
 		}
 		close(over)

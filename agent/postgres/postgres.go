@@ -41,7 +41,7 @@ type Options struct {
 	Log        *slog.Logger
 }
 
-// Limits apply to each process of a server, in bytes. A File of 0 means no limit on files.
+// Limits apply to each process of a server, in bytes. Memory is its private memory. A File of 0 means no limit on files.
 type Limits struct{ Memory, File int64 }
 
 // Server is one data directory and, once started, its process. Methods may be called from several goroutines.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/cluster/pace"
 )
 
 // lowerPriority lowers the priority of a server's current and future processes until the server exits. Failures are ignored.
@@ -18,22 +22,20 @@ import (
 func (p *process) lowerPriority(nice int) {
 	postmaster := p.cmd.Process.Pid
 	lowerProcess(postmaster, nice)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	lowered := map[string]bool{}
-	for {
-		children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", postmaster))
+	for ; p.running(); time.Sleep(100 * time.Millisecond) {
 		before := lowered
 		lowered = map[string]bool{}
-		for _, child := range strings.Fields(string(children)) {
+		for _, child := range children(postmaster) {
 			lowered[child] = before[child] || lowerSession(child, nice)
 		}
-		select {
-		case <-p.done:
-			return
-		case <-tick.C:
-		}
 	}
+}
+
+// children returns the process IDs of a postmaster's children.
+func children(postmaster int) []string {
+	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", postmaster))
+	return strings.Fields(string(list))
 }
 
 // lowerSession lowers the priority of a child and its session. It returns false if it must be retried: a new child is
@@ -63,4 +65,33 @@ func (p *process) raiseOOMScore() {
 	own, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 	score := strconv.Itoa(min(own+oomScoreIncrement, 1000))
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.cmd.Process.Pid), []byte(score), 0)
+}
+
+// memoryCheckInterval is the time after which a statement is watched, and the time between checks.
+const memoryCheckInterval = 50 * time.Millisecond
+
+// GuardMemory applies Limits.Memory to the sum of the server's processes, until stop is called. Above that limit, a
+// large backend may allocate no more, so its statement fails with 53200. A cancel request would not stop its planner.
+func (s *Server) GuardMemory(backend int) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	limit := func(bytes int64) { // as the server's user, because root in a container may not change another user's limits
+		_ = s.Command(context.Background(), "prlimit", fmt.Sprint("--pid=", backend), fmt.Sprintf("--data=%d:", bytes)).Run()
+	}
+	timer := time.AfterFunc(memoryCheckInterval, func() {
+		for range pace.Every(ctx, memoryCheckInterval) {
+			own, sum := machine.Private(strconv.Itoa(backend)), int64(0)
+			if s.opts.Limits == nil || own < s.opts.Limits.Memory/16 {
+				continue
+			}
+			for _, child := range children(s.PID()) {
+				sum += machine.Private(child)
+			}
+			if sum > s.opts.Limits.Memory {
+				limit(own)
+				<-ctx.Done()
+				limit(s.opts.Limits.Memory &^ 1023) // ulimit rounds to kilobytes
+			}
+		}
+	})
+	return func() { timer.Stop(); cancel() }
 }

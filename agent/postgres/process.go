@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"golang.org/x/sys/unix"
 	"io"
 	"os"
 	"os/exec"
@@ -14,6 +13,10 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"foreshadow/cluster/pace"
 )
 
 const logFile = "server.log"
@@ -95,7 +98,7 @@ func (b *Limits) command(path string, args []string) *exec.Cmd {
 	if b == nil {
 		return exec.Command(path, args...)
 	}
-	set := fmt.Sprintf(`ulimit -v %d && exec "$0" "$@"`, b.Memory/1024)
+	set := fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, b.Memory/1024)
 	if b.File > 0 {
 		set = fmt.Sprintf("ulimit -f %d && %s", b.File/512, set)
 	}
@@ -158,21 +161,16 @@ func (p *process) running() bool {
 func (s *Server) waitReady(ctx context.Context, p *process) error {
 	// An earlier server may have had the same PID, as in a container. The lock file uses the server's shifted clock.
 	since := p.started.Add(s.opts.Clock.Offset - 2*time.Second)
-	tick := time.NewTicker(15 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for range pace.Every(ctx, 15*time.Millisecond) {
 		pid, started, status := readLock(s.opts.Dir)
 		if pid == p.cmd.Process.Pid && status == "ready" && !started.Before(since) {
 			return nil
 		}
-		select {
-		case <-p.done:
+		if !p.running() {
 			return fmt.Errorf("server exited: %s", p.cmd.ProcessState)
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
 		}
 	}
+	return ctx.Err()
 }
 
 func (s *Server) Running() bool { return s.PID() != 0 }

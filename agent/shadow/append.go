@@ -45,6 +45,7 @@ type relationCache struct {
 // discards. When Append returns after a part with Last, everything up to that commit is durable. An error discards all
 // uncommitted changes. Append takes ownership of the changes and replaces their large values.
 func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
+	st.file.options.throttle()
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.partsLost {
@@ -132,7 +133,7 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if st.pending.bytes >= maxPendingBytes { // rows can grow far beyond their streamed size; see table.Writer.Complete
+		if st.pending.bytes >= st.pending.maxBytes() { // rows can grow far beyond their streamed size; see table.Writer.Complete
 			if err := st.pending.mergeAll(); err != nil {
 				return err
 			}

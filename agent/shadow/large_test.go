@@ -306,7 +306,7 @@ func TestManyUnchangedValues(t *testing.T) {
 	t.Parallel()
 	d := still(t, Options{Dir: t.TempDir()})
 	const size = 60_000
-	rel, n := items(), maxPendingBytes/size*2/3
+	rel, n := items(), d.pending.maxBytes()/size*2/3
 	var rows [][]change.Value
 	var changes []change.Change
 	for i := range n {
@@ -320,7 +320,7 @@ func TestManyUnchangedValues(t *testing.T) {
 		changes = append(changes, change.Change{Op: change.Update, Relation: rel, After: after})
 	}
 	put(t, d, 20, changes...)
-	if d.pending.bytes > maxPendingBytes {
+	if d.pending.bytes > d.pending.maxBytes() {
 		t.Errorf("%d bytes are pending", d.pending.bytes)
 	}
 	if err := d.Seal(); err != nil {

@@ -175,6 +175,7 @@ type Part struct {
 
 // Part begins a part.
 func (l *Load) Part() (p *Part, err error) {
+	l.loads.options.throttle()
 	p = &Part{l: l, risky: table.Risky(&l.Gen), values: l.loads.file.archive.Values().Writer()}
 	if p.c, err = l.loads.file.connect(); err != nil {
 		return nil, err

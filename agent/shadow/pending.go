@@ -21,7 +21,8 @@ type pendingChanges struct {
 	spare   [][]table.Entry // empty slices for reuse
 }
 
-const maxPendingBytes = 128 << 20
+// maxBytes returns the size at which the writer merges the pending changes itself.
+func (pc *pendingChanges) maxBytes() int { return min(128<<20, int(pc.file.memory/4)) }
 
 // maxSpareSlices is the number of entry slices kept for reuse.
 const maxSpareSlices = 4

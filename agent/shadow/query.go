@@ -143,11 +143,14 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 		args[i] = p
 	}
 	sql, receipts := qs.withReceipts(c, q.SQL, args)
-	r, err := c.QueryIf(ctx, sql, args, q.Fields, func() error { return qs.reader.fresh(ctx) })
-	if err != nil {
-		return nil, queryError(ctx, err)
+	g := newMemoryGuard(ctx, qs.options)
+	g.enter()
+	r, err := c.QueryIf(g.ctx, sql, args, q.Fields, func() error { return qs.reader.fresh(ctx) })
+	if err = g.leave(ctx, err); err != nil {
+		g.cancel(nil)
+		return nil, err
 	}
-	out := &rows{Rows: r}
+	out := &rows{Rows: r, guard: g}
 	if receipts {
 		out.large = qs.file.archive.Values()
 	}
@@ -160,21 +163,24 @@ type rows struct {
 	own   *duckdb.Conn // closed with the rows; nil if the connection is shared
 	clean bool         // the connection has no temporary tables
 	done  func()
+	guard *memoryGuard
 	large *archive.Values // resolves receipts; nil if there are none
 }
 
 // Next returns the next batch, or io.EOF.
 func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
+	r.guard.enter()
 	b, err := r.Rows.Next(ctx)
 	if err == nil && r.large != nil {
 		redeem(r.large, b)
 	}
-	return b, queryError(ctx, err)
+	return b, r.guard.leave(ctx, err)
 }
 
 // Close ends the statement; it may be called more than once.
 func (r *rows) Close() error {
 	err := r.Rows.Close()
+	r.guard.cancel(nil)
 	if r.own == nil {
 		return err
 	}

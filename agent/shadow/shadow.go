@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"time"
 
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
@@ -29,6 +30,9 @@ type Options struct {
 	Dir         string // created if missing
 	MemoryLimit string // in DuckDB's syntax, such as 2GB; empty = half of DuckDB's default
 	Threads     int    // 0 lets DuckDB choose
+	// ProcessMemory is the private memory in bytes that the whole process may use; 0 = no limit. Near it, statements
+	// fail and writers slow down.
+	ProcessMemory int64
 	// Direct is the row count above which changes go to delta tables and are compacted later; 0 = 100,000, < 0 =
 	// always.
 	Direct     int64
@@ -73,6 +77,7 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	d.parts.Go(func() { d.compactor.run(ctx) })
 	d.parts.Go(func() { d.archive.Run(ctx) })
 	d.parts.Go(func() { d.maintainHistory(ctx) })
+	d.parts.Go(func() { d.options.watchMemory(ctx) })
 	if o.Offsite != nil {
 		d.parts.Go(func() { o.Offsite.Run(ctx, d.archive) })
 	}
@@ -267,6 +272,7 @@ func (d *DB) SetMemory(limit string) error {
 func (d *DB) maintainHistory(ctx context.Context) {
 	logged := false
 	for range pace.Ticks(ctx, expireEvery) {
+		duckdb.ReleaseMemory()
 		if err := d.file.boundSpill(); err != nil {
 			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}

@@ -89,7 +89,7 @@ func (o Options) storeMetrics() []metric {
 		agentMetric("foreshadow_shadow_free_limit_bytes", "Free space below which capture pauses (shadow.min-free).",
 			func(to emitFunc) { to.size(o.Settings.Shadow.MinFree) }),
 		agentMetric("foreshadow_shadow_memory_limit_bytes", "Memory limit of the embedded database (shadow.memory).",
-			func(to emitFunc) { to.size(o.Settings.Shadow.Memory) }),
+			func(to emitFunc) { to.size(o.Settings.ShadowMemory()) }),
 		databaseMetric("foreshadow_verify_last_seconds", "How long the last comparison of all tables with the primary took.",
 			func(d *database.Database, to emitFunc) { to(d.Verifier.Status().Took.Seconds()) }),
 		databaseMetric("foreshadow_verify_age_seconds", "Time since the last comparison of all tables with the primary; "+

@@ -5,7 +5,7 @@ package catalog
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -97,9 +97,6 @@ func On(conn *pgx.Conn) Query {
 	}
 }
 
-//go:embed tables.sql
-var tablesSQL string
-
 // Tables returns the ordinary tables, partitioned tables and partitions outside the system schemas, ordered by name.
 func Tables(ctx context.Context, query Query) ([]Table, error) {
 	return read(ctx, query, "c.relkind IN ('r', 'p') AND "+userSchemas)
@@ -122,7 +119,7 @@ func Relations(ctx context.Context, query Query, oids []uint32) ([]Table, error)
 }
 
 func read(ctx context.Context, query Query, condition string) ([]Table, error) {
-	return Decode[Table](ctx, query, fmt.Sprintf(tablesSQL, condition))
+	return Decode[Table](ctx, query, fmt.Sprintf(sqlFile("tables"), condition))
 }
 
 // Decode runs a catalog query that returns one JSON value in each row.
@@ -165,4 +162,13 @@ func (t *Table) Indexed(columns []string) bool {
 	return slices.ContainsFunc(t.Indexes, func(x Index) bool {
 		return x.Predicate == "" && len(x.KeyColumns) >= len(columns) && slices.Equal(x.KeyColumns[:len(columns)], columns)
 	})
+}
+
+//go:embed sql
+var sqlFiles embed.FS
+
+// sqlFile returns the text of sql/NAME.sql.
+func sqlFile(name string) string {
+	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
+	return string(text)
 }

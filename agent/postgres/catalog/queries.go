@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	_ "embed"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -12,24 +11,6 @@ import (
 
 // The queries of this file each read one aspect of a database. They cost far less than Tables, so they can run on the
 // primary repeatedly.
-var (
-	//go:embed attributes.sql
-	attributesSQL string
-	//go:embed integer_keys.sql
-	integerKeysSQL string
-	//go:embed column_checks.sql
-	columnChecksSQL string
-	//go:embed heaps.sql
-	heapsSQL string
-	//go:embed partitions.sql
-	partitionsSQL string
-	//go:embed references.sql
-	referencesSQL string
-	//go:embed dependencies.sql
-	dependenciesSQL string
-	//go:embed statistics.sql
-	statisticsSQL string
-)
 
 // Querier is a connection or a transaction.
 type Querier interface {
@@ -68,7 +49,7 @@ type Attribute struct {
 
 // Attributes returns the columns of the given relations.
 func Attributes(ctx context.Context, q Querier, relations []uint32) ([]Attribute, error) {
-	return Rows[Attribute](ctx, q, attributesSQL, relations)
+	return Rows[Attribute](ctx, q, sqlFile("attributes"), relations)
 }
 
 // IntegerKey is an integer column that a sequence fills or that is a primary key. If Column is empty, it is a sequence
@@ -83,7 +64,7 @@ type IntegerKey struct {
 
 // IntegerKeys returns at most limit keys, ordered by name.
 func IntegerKeys(ctx context.Context, q Querier, limit int) ([]IntegerKey, error) {
-	return Rows[IntegerKey](ctx, q, integerKeysSQL, limit)
+	return Rows[IntegerKey](ctx, q, sqlFile("integer_keys"), limit)
 }
 
 // ColumnCheck is a check constraint on a single column. Table is written as schema.table.
@@ -95,7 +76,7 @@ func ColumnChecks(ctx context.Context, q Querier, major, limit int) ([]ColumnChe
 	if major >= 18 {
 		enforced = "k.conenforced"
 	}
-	return Rows[ColumnCheck](ctx, q, strings.Replace(columnChecksSQL, "{enforced}", enforced, 1), limit)
+	return Rows[ColumnCheck](ctx, q, strings.Replace(sqlFile("column_checks"), "{enforced}", enforced, 1), limit)
 }
 
 // Heap describes how a table stores its rows, as of the last VACUUM or ANALYZE. The slices have an entry per column.
@@ -110,17 +91,17 @@ type Heap struct {
 
 // Heaps returns the largest tables of at least minBytes, at most limit of them.
 func Heaps(ctx context.Context, q Querier, limit, minBytes int) ([]Heap, error) {
-	return Rows[Heap](ctx, q, heapsSQL, limit, minBytes)
+	return Rows[Heap](ctx, q, sqlFile("heaps"), limit, minBytes)
 }
 
 // PartitionRanges returns the partitions of tables that are partitioned by one integer or time column, by parent.
 func PartitionRanges(ctx context.Context, q Querier) ([]forecast.PartitionRange, error) {
-	return Rows[forecast.PartitionRange](ctx, q, partitionsSQL)
+	return Rows[forecast.PartitionRange](ctx, q, sqlFile("partitions"))
 }
 
 // References returns the pairs of tables that a foreign key connects, or a column name such as order_id.
 func References(ctx context.Context, q Querier) ([]forecast.Reference, error) {
-	return Rows[forecast.Reference](ctx, q, referencesSQL)
+	return Rows[forecast.Reference](ctx, q, sqlFile("references"))
 }
 
 // Dependency is an extension, a locale or a user-defined collation, with its version on the server's host.
@@ -128,13 +109,13 @@ type Dependency struct{ Kind, Name, Version string }
 
 // Dependencies returns what a database needs from its host.
 func Dependencies(ctx context.Context, q Querier) ([]Dependency, error) {
-	return Rows[Dependency](ctx, q, dependenciesSQL)
+	return Rows[Dependency](ctx, q, sqlFile("dependencies"))
 }
 
 // Statistics decodes the planner statistics of each table from JSON; see statistics.sql. It locks no user table. major
 // is the server's major version.
 func Statistics[T any](ctx context.Context, q Querier, major int) ([]T, error) {
-	sql := statisticsSQL
+	sql := sqlFile("statistics")
 	if major < 17 { // pg_stats lacks these columns
 		sql = strings.NewReplacer("s.range_length_histogram", "NULL", "s.range_empty_frac", "NULL",
 			"s.range_bounds_histogram", "NULL").Replace(sql)

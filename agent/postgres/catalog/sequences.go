@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	_ "embed"
 )
 
 // SequenceUse is a column that owns a sequence or names it in its default. Names are quoted for use in SQL.
@@ -17,10 +16,7 @@ type SequenceUse struct {
 // Integer reports whether the column's declared type is smallint, integer or bigint.
 func (u SequenceUse) Integer() bool { return isInteger(u.TypeOID) }
 
-//go:embed sequences.sql
-var sequencesSQL string
-
 // SequenceUses returns the uses of sequences by the columns of tables, ordered by sequence and table.
 func SequenceUses(ctx context.Context, query Query) ([]SequenceUse, error) {
-	return Decode[SequenceUse](ctx, query, sequencesSQL)
+	return Decode[SequenceUse](ctx, query, sqlFile("sequences"))
 }

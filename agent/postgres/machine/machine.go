@@ -37,6 +37,14 @@ func Memory(root string) (u Usage, limited bool, err error) {
 	return u, limited, nil
 }
 
+// Private returns the resident memory of a process that is backed by no file, or 0 if it is unknown. pid may be "self".
+func Private(pid string) int64 {
+	text, _ := os.ReadFile("/proc/" + pid + "/statm")
+	var size, resident, shared int64
+	_, _ = fmt.Sscan(string(text), &size, &resident, &shared)
+	return (resident - shared) * int64(os.Getpagesize())
+}
+
 // Host reads meminfo from a directory like /proc, which a container shares with its host.
 func Host(proc string) (u Usage, err error) {
 	found, err := readCounters(filepath.Join(proc, "meminfo"))

@@ -89,7 +89,7 @@ postgresql:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 512Mi}
 
-# -- Resources of the agent. It needs `settings.shadow.memory` (1 GB), a few hundred megabytes more, 3 MB per client, and the memory of local instances.
+# -- Resources of the agent. It divides the memory limit among its parts: half for its process, and a quarter each for its private PostgreSQL server and a local instance.
 resources:
   requests: {cpu: 500m, memory: 4Gi}
   limits: {memory: 4Gi}

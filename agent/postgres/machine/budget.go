@@ -1,0 +1,22 @@
+package machine
+
+import "cmp"
+
+// Budget divides the agent's memory limit, in bytes. docs/operating.md gives the formula.
+type Budget struct {
+	Total   int64
+	Shadow  int64 // DuckDB's memory limit
+	Process int64 // the agent's process: Shadow, Heap, and what DuckDB allocates outside its limit
+	Heap    int64 // Go's soft limit
+	Mirror  int64 // the private PostgreSQL server; local instances have the rest
+}
+
+// Divide returns the budget for a total limit and a limit of DuckDB. Either may be 0 for its default.
+func Divide(total, shadow int64) Budget {
+	total = cmp.Or(total, 4*max(shadow, 1<<30))
+	shadow = cmp.Or(shadow, total/4)
+	rest := max(total-shadow, 384<<20) // unattainable limits would only make every statement fail
+	// In a small budget, the process also takes the share of instances.
+	overhead := max(rest/3, min(rest*2/3, 512<<20))
+	return Budget{Total: total, Shadow: shadow, Process: shadow + overhead, Heap: overhead / 2, Mirror: rest / 3}
+}

@@ -1,0 +1,103 @@
+package shadow
+
+import (
+	"context"
+	"errors"
+	"io"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+)
+
+// errMemory ends a statement that is computing while the process is at its limit.
+var errMemory error = sqlerr.New(sqlerr.OutOfMemory, "out of memory").WithDetail("The agent has reached its memory limit.").
+	WithHint("Read fewer or smaller values at a time, or raise the agent's memory limit.")
+
+// releasing limits how often the process releases freed memory, which takes milliseconds.
+var releasing struct {
+	sync.Mutex
+	next time.Time
+}
+
+// exhausted reports whether the process is near its memory limit even after it has released its freed memory. The
+// margin leaves room for what is allocated until statements have ended.
+func (o *Options) exhausted() bool {
+	near := func() bool { return o.ProcessMemory > 0 && machine.Private("self") > o.ProcessMemory/8*7 }
+	if !near() {
+		return false
+	}
+	releasing.Lock()
+	defer releasing.Unlock()
+	if began := time.Now(); began.After(releasing.next) {
+		duckdb.ReleaseMemory()
+		if near() {
+			debug.FreeOSMemory()
+		}
+		releasing.next = time.Now().Add(4 * time.Since(began))
+	}
+	return near()
+}
+
+// throttle delays a writer while memory is exhausted, so that statements can end and merges and seals can free memory.
+// The delay is limited, because the writer's open transaction may be what holds the memory.
+func (o *Options) throttle() {
+	for i := 0; i < 5 && o.exhausted(); i++ {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// watchMemory releases freed memory near the limit, also during a long commit or checkpoint.
+func (o *Options) watchMemory(ctx context.Context) {
+	for range pace.Ticks(ctx, 250*time.Millisecond) {
+		o.exhausted()
+	}
+}
+
+// memoryGuard cancels a statement that is computing while memory is exhausted. DuckDB's limit does not cover the values
+// in flight between its operators. A statement that is short or waits for its client costs no check.
+type memoryGuard struct {
+	options     *Options
+	ctx         context.Context // the statement's
+	cancel      context.CancelCauseFunc
+	busy, armed atomic.Bool
+}
+
+func newMemoryGuard(ctx context.Context, o *Options) *memoryGuard {
+	g := &memoryGuard{options: o}
+	g.ctx, g.cancel = context.WithCancelCause(ctx)
+	return g
+}
+
+// enter marks the start of a call into DuckDB.
+func (g *memoryGuard) enter() {
+	g.busy.Store(true)
+	g.arm()
+}
+
+// leave marks the end of the call, and converts its error.
+func (g *memoryGuard) leave(ctx context.Context, err error) error {
+	g.busy.Store(false)
+	if err != nil && !errors.Is(err, io.EOF) && errors.Is(context.Cause(g.ctx), errMemory) {
+		return errMemory
+	}
+	return queryError(ctx, err)
+}
+
+func (g *memoryGuard) arm() {
+	if !g.busy.Load() || g.armed.Swap(true) {
+		return
+	}
+	time.AfterFunc(20*time.Millisecond, func() {
+		if g.busy.Load() && g.options.exhausted() {
+			g.cancel(errMemory)
+		}
+		g.armed.Store(false)
+		g.arm()
+	})
+}

@@ -1,0 +1,35 @@
+package shadow
+
+import (
+	"testing"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
+)
+
+// While the process is at its memory limit, a long statement fails with 53200 and changes are still stored.
+func TestProcessMemoryExhausted(t *testing.T) {
+	t.Parallel()
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, ProcessMemory: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	rows, err := d.Query(t.Context(), history.Query{SQL: "SELECT sum(range) FROM range(1000000000000)"})
+	if err == nil {
+		for _, err = range result.Batches(t.Context(), rows) {
+		}
+		_ = rows.Close()
+	}
+	if sqlerr.Code(err) != sqlerr.OutOfMemory {
+		t.Errorf("an endless statement ended with %v", err)
+	}
+	rel := items()
+	load(t, d, rel, 10, row("1", "a", "1"))
+	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("2", "b", "2")})
+	if n, err := d.RowCount(t.Context(), rel.OID); n != 2 || err != nil {
+		t.Errorf("%d rows, %v", n, err)
+	}
+}
