@@ -33,6 +33,8 @@ type dbFile struct {
 	w      *duckdb.Conn // the writer connection
 	memory float64      // DuckDB's memory limit in bytes
 	block  int64        // the block size in bytes
+
+	cachedMeta map[string]string // see meta; nil after a rollback
 }
 
 func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
@@ -40,13 +42,29 @@ func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
 // takeOver continues with the file that n has reopened.
 func (df *dbFile) takeOver(n *dbFile) {
 	df.w, df.memory, df.block, df.options.keepBlockSize = n.w, n.memory, n.block, n.options.keepBlockSize
+	df.cachedMeta = nil
 	df.db.Store(n.db.Load())
+}
+
+// meta returns the table meta as the writer's transaction sees it. Only journal.setMeta may change the result.
+func (df *dbFile) meta() (map[string]string, error) {
+	if df.cachedMeta == nil {
+		rows, err := df.w.Rows("SELECT key, value FROM meta")
+		if err != nil {
+			return nil, err
+		}
+		df.cachedMeta = map[string]string{}
+		for _, r := range rows {
+			df.cachedMeta[r[0].(string)] = r[1].(string)
+		}
+	}
+	return df.cachedMeta, nil
 }
 
 // readMeta decodes the JSON stored under key into to, and returns its text, or "" if the key is missing.
 func (df *dbFile) readMeta(key string, to any) (text string, err error) {
-	text, ok, err := duckdb.One[string](df.w, "SELECT value FROM meta WHERE key = $1", key)
-	if err == nil && ok {
+	meta, err := df.meta()
+	if text = meta[key]; text != "" {
 		err = json.Unmarshal([]byte(text), to)
 	}
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 
@@ -54,13 +53,9 @@ func (st *stream) State(context.Context) (State, error) {
 	p := &st.journal.stored
 	s := State{Commit: p.Last(), End: p.End, CommitTime: p.Time, Proof: p.Proof,
 		Changes: p.Changes, Transactions: p.Transactions, Tables: map[uint32]TableState{}}
-	rows, err := st.file.w.Rows("SELECT key, value FROM meta")
+	meta, err := st.file.meta()
 	if err != nil {
 		return s, err
-	}
-	meta := map[string]string{}
-	for _, r := range rows {
-		meta[r[0].(string)] = r[1].(string)
 	}
 	s.Identity = Identity{SystemID: meta["system_id"], Database: meta["database"], Slot: meta["slot"]}
 	_, _ = fmt.Sscan(meta["timeline"], &s.Identity.Timeline)
@@ -98,10 +93,11 @@ func (st *stream) Follow(_ context.Context, id Identity, from history.LSN, gap *
 		return fmt.Errorf("follow a primary from %s: the shadow is already at %s", from, st.journal.pos.Commit)
 	}
 	return st.merger.transactMerged(func() error {
-		was, _, err := duckdb.One[string](st.file.w, "SELECT value FROM meta WHERE key = 'system_id'")
+		meta, err := st.file.meta()
 		if err != nil {
 			return err
 		}
+		was := meta["system_id"]
 		if err := st.identify(id); err != nil {
 			return err
 		}

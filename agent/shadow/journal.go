@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -228,13 +229,22 @@ func (j *journal) lower(left history.LSN) {
 func (j *journal) last() table.Mark { return table.Mark{LSN: j.pos.Commit, Time: j.pos.Time} }
 
 func (j *journal) setMeta(words map[string]string) error {
+	meta, err := j.file.meta()
+	if err != nil {
+		return err
+	}
 	for k, v := range words {
-		if err := j.file.w.Exec("DELETE FROM meta WHERE key = $1", k); err != nil {
+		old, exists := meta[k]
+		if exists && old == v {
+			continue
+		}
+		if exists {
+			err = j.file.w.Exec("DELETE FROM meta WHERE key = $1", k)
+		}
+		if err = cmp.Or(err, j.file.w.Exec("INSERT INTO meta VALUES ($1, $2)", k, v)); err != nil {
 			return err
 		}
-		if err := j.file.w.Exec("INSERT INTO meta VALUES ($1, $2)", k, v); err != nil {
-			return err
-		}
+		meta[k] = v
 	}
 	return j.addEvent(event{Meta: words})
 }

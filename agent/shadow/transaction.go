@@ -27,6 +27,7 @@ type transactor struct {
 
 // reload reads the committed state, at startup and after a rollback.
 func (tr *transactor) reload() error {
+	tr.file.cachedMeta = nil
 	tr.tables.reset()
 	tr.pending.reset()
 	loadOld := func() error { return tr.old.load(tr.file, tr.journal) }
@@ -96,6 +97,7 @@ func (tr *transactor) rollback() {
 
 // discard drops what the open transaction has not written yet.
 func (tr *transactor) discard() {
+	tr.file.cachedMeta = nil
 	tr.journal.discard()
 	tr.tables.discard()
 }

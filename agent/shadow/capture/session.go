@@ -26,7 +26,7 @@ type sessions struct {
 }
 
 const (
-	idleSessions = 2
+	idleSessions = 3            // as many as a stream uses, so that restarting it opens no new ones
 	ownName      = "foreshadow" // the application_name of sessions without a guard
 )
 
