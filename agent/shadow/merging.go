@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -198,10 +199,7 @@ func (mg *merger) mergeFor(oid uint32) error {
 // afterAppend wakes the background merge if many changes are pending, and merges them itself if there are too many.
 func (mg *merger) afterAppend() error {
 	if mg.full() {
-		select {
-		case mg.kick <- struct{}{}:
-		default:
-		}
+		pace.Wake(mg.kick)
 	}
 	if mg.pending.count >= 400_000 {
 		return mg.mergeAll() // backpressure: the background merge is behind

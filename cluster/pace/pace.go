@@ -1,11 +1,13 @@
-// Package pace provides the sleeps, periodic loops and retry loops of the agent and the cluster. All of them end with
-// a context. It imports only the standard library.
+// Package pace provides the sleeps, periodic loops and retry loops of the agent and the cluster. The loops end
+// with a context. It imports only the standard library.
 package pace
 
 import (
 	"context"
 	"fmt"
 	"iter"
+	"runtime"
+	"syscall"
 	"time"
 )
 
@@ -29,6 +31,24 @@ func After(d time.Duration) <-chan time.Time {
 		d = now.Add(d).Round(grid).Sub(now)
 	}
 	return time.After(d)
+}
+
+// Nap blocks the thread for a short time, precisely and without waking other threads. A Go timer takes at least a
+// millisecond, and the agent's timer slack adds another.
+func Nap(d time.Duration) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(d/4), 0)
+	_ = syscall.Nanosleep(new(syscall.NsecToTimespec(d.Nanoseconds())), nil)         // a signal may end it early
+	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, 0, 0) // restore the default
+}
+
+// Wake leaves a token in a channel of capacity one, unless it already has one.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // Ticks runs a loop once per interval until ctx ends, starting after the first interval. Like time.Ticker, it drops

@@ -158,12 +158,7 @@ func (a *Archive) Sealed() (history.LSN, time.Time) {
 }
 
 // SealSoon requests a seal without waiting for it.
-func (a *Archive) SealSoon() {
-	select {
-	case a.sealNow <- struct{}{}:
-	default:
-	}
-}
+func (a *Archive) SealSoon() { pace.Wake(a.sealNow) }
 
 // Run seals periodically and writes checkpoints when they are due, until ctx ends.
 func (a *Archive) Run(ctx context.Context) {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"foreshadow/cluster/pace"
 )
 
 // The stream is read in large chunks, with a pause before each read. The pause grows while reads are small and shrinks
@@ -119,9 +121,7 @@ type pausingReader struct {
 
 func (u *pausingReader) Read(p []byte) (int, error) {
 	if u.pause >= minPause {
-		// Block the thread directly, because a Go timer would wake other threads.
-		t := unix.NsecToTimeval(u.pause.Nanoseconds())
-		_, _ = unix.Select(0, nil, nil, nil, &t) // a signal may end it early
+		pace.Nap(u.pause) // a backlog fills the socket buffer in about a millisecond
 	}
 	n, err := u.r.Read(p)
 	switch {

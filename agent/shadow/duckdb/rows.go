@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"strconv"
 	"sync"
 	"time"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
-	"golang.org/x/sys/unix"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
@@ -127,7 +126,7 @@ func work(pending duck.PendingResult) bool {
 		case duck.PendingStateResultNotReady:
 			pause = shortest
 		case duck.PendingStateNoTasksAvailable:
-			nap(pause)
+			pace.Nap(pause)
 			pause = min(2*pause, longest)
 		case duck.PendingStateError:
 			return false
@@ -135,17 +134,6 @@ func work(pending duck.PendingResult) bool {
 			return true
 		}
 	}
-}
-
-// nap sleeps precisely for a short time. A Go timer takes at least a millisecond, and the agent's timer slack adds
-// another, which is longer than most statements.
-func nap(d time.Duration) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(d/4), 0, 0, 0)
-	t := unix.NsecToTimespec(d.Nanoseconds())
-	_ = unix.Nanosleep(&t, nil)                        // a signal may end it early
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // restore the default
 }
 
 // Fields describes the columns.

@@ -127,12 +127,7 @@ func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.T
 // heldByTransaction reports whether the agent has confirmed most of the WAL that the slot retains.
 func heldByTransaction(slot capture.SlotState) bool { return slot.Behind < slot.Retained/2 }
 
-func (l *limits) measureSoon() {
-	select {
-	case l.soon <- struct{}{}:
-	default:
-	}
-}
+func (l *limits) measureSoon() { pace.Wake(l.soon) }
 
 // measure updates the time up to which all of the primary's commits are stored. An idle primary has no commit times, so
 // it uses the primary's time of the last observed end of WAL that the stream has since reached.

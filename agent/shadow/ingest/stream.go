@@ -61,20 +61,16 @@ func (q *queue) put(e capture.Event) {
 		q.changes += len(e.Tx.Changes)
 		q.bytes += size(e.Tx)
 	}
-	select {
-	case q.filled <- struct{}{}:
-	default:
-	}
+	pace.Wake(q.filled)
 }
 
 func size(tx *change.Tx) int {
 	n := len(tx.Changes) * int(unsafe.Sizeof(change.Change{}))
 	for i := range tx.Changes {
-		for _, v := range tx.Changes[i].After {
-			n += v.Weight() + 32
-		}
-		for _, v := range tx.Changes[i].Before {
-			n += v.Weight() + 32
+		for _, row := range [...][]change.Value{tx.Changes[i].Before, tx.Changes[i].After} {
+			for _, v := range row {
+				n += v.Weight() + 32
+			}
 		}
 	}
 	return n
