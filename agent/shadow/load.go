@@ -56,9 +56,9 @@ type Load struct {
 type StreamPosition struct{ Commit, End history.LSN }
 
 // Load starts copying a table as of an LSN, and discards any copy in progress. filter identifies the transactions that
-// the copy includes; nil means exactly the commits up to lsn.
+// the copy includes; nil means exactly the commits up to lsn. distinct names columns with few repeated values.
 func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
-	filter *table.Filter) (*Load, error) {
+	filter *table.Filter, distinct ...string) (*Load, error) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
 	if ld.journal.open {
@@ -79,7 +79,7 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 		if err := forgetCopies(ld.file.w, rel.OID); err != nil {
 			return err
 		}
-		if err := ld.file.w.ExecAll(l.Gen.Create(rel.OID)...); err != nil {
+		if err := ld.file.w.ExecAll(append(l.Gen.Create(rel.OID), l.Gen.CreateBase(rel, distinct))...); err != nil {
 			return err
 		}
 		return l.note(ld.file.w)

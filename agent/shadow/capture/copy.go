@@ -30,6 +30,7 @@ type Copied struct {
 	Whole    change.Extent // the whole file
 	Pages    uint32        // pages in the file
 	PageSize int64         // bytes per page, including its TOAST data
+	Distinct []string      // columns in which, by the statistics, nearly all values differ
 	Bounds
 }
 
@@ -184,7 +185,7 @@ func (r *TableReader) takeSnapshot(ctx context.Context, oid uint32, in *SlotSnap
 	if r.Bounds, err = r.s.positions.bounds(ctx, r.leader, in); err != nil {
 		return false, err
 	}
-	err = r.leader.QueryRow(ctx, fileSQL, oid).Scan(&same, &r.Whole.File, &r.Pages, &r.PageSize, &r.Rows)
+	err = r.leader.QueryRow(ctx, fileSQL, oid).Scan(&same, &r.Whole.File, &r.Pages, &r.PageSize, &r.Rows, &r.Distinct)
 	if errors.Is(err, pgx.ErrNoRows) && in != nil {
 		return false, nil
 	}

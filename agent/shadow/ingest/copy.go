@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,7 +16,6 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
-	"foreshadow/sql/history"
 )
 
 // copyTables copies the tables that are not loaded. whole is false if some were deferred. Durable parts of a copy
@@ -163,17 +163,6 @@ func (c *copier) run(ctx context.Context, todo []*capture.Table) error {
 	return group.Wait()
 }
 
-// withCopySlot runs f in one of the copy slots that all sources share.
-func (c *copier) withCopySlot(ctx context.Context, f func(context.Context) error) error {
-	select {
-	case c.o.Copying <- struct{}{}:
-		defer func() { <-c.o.Copying }()
-		return f(ctx)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // update runs f under mu and wakes the workers.
 func (c *copier) update(f func()) {
 	c.mu.Lock()
@@ -189,7 +178,14 @@ func (c *copier) work(ctx context.Context) error {
 		if do == nil {
 			return ctx.Err()
 		}
-		err := c.withCopySlot(ctx, do)
+		var err error
+		select {
+		case c.o.Copying <- struct{}{}: // all sources share these slots
+			err = do(ctx)
+			<-c.o.Copying
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
 		c.update(func() { c.busy-- })
 		if err != nil {
 			return err
@@ -239,12 +235,13 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 		if err != nil {
 			return err
 		}
-		return c.o.Store.Drop(ctx, t.Relation.OID, table.Mark{LSN: snapshotLSN(c.snap), Time: slot.Time})
+		at := cmp.Or(c.snap, &capture.SlotSnapshot{}).LSN // zero without a slot's snapshot
+		return c.o.Store.Drop(ctx, t.Relation.OID, table.Mark{LSN: at, Time: slot.Time})
 	}
 	if err != nil {
 		return c.handleError(t, err)
 	}
-	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds))
+	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds), r.Distinct...)
 	if errors.Is(err, shadow.ErrUnseen) {
 		r.Close()
 		if c.visibilityTimedOut(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
@@ -420,11 +417,4 @@ func filter(b capture.Bounds) *table.Filter {
 		return nil
 	}
 	return &table.Filter{LSN: b.LSN, Xmin: b.Xmin, Xmax: b.Xmax, Xip: b.Xip}
-}
-
-func snapshotLSN(snap *capture.SlotSnapshot) history.LSN {
-	if snap == nil {
-		return 0
-	}
-	return snap.LSN
 }

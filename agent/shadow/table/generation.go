@@ -63,6 +63,18 @@ func (g *Generation) Create(oid uint32) []string {
 	}
 }
 
+// CreateBase returns the statement that recreates the table of current rows without dictionary compression for the
+// distinct columns. DuckDB would build a dictionary for every row group only to find that it does not help.
+func (g Generation) CreateBase(rel *change.Relation, distinct []string) string {
+	g.Types = slices.Clone(g.Types)
+	for i, c := range rel.Columns {
+		if g.Types[i] == "VARCHAR" && slices.Contains(distinct, c.Name) {
+			g.Types[i] += " USING COMPRESSION fsst"
+		}
+	}
+	return "CREATE OR REPLACE TABLE " + g.Stored(rel.OID).Base + " (" + g.Define(nil) + "lo UBIGINT)"
+}
+
 // ExportColumns lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
 // is split into its three parts.
 func (g *Generation) ExportColumns(more ...string) string {
