@@ -75,7 +75,12 @@ func appendText(buf []byte, b *result.Batch, take []int, values []encode.ValueFu
 			if text, err = values[n](text[:0], r); err != nil {
 				return nil, err
 			}
-			buf = appendEscaped(buf, text)
+			for _, ch := range text {
+				if escape := copyEscapes[ch]; escape != 0 {
+					buf, ch = append(buf, '\\'), escape
+				}
+				buf = append(buf, ch)
+			}
 		}
 		buf = append(buf, '\n')
 	}
@@ -83,14 +88,3 @@ func appendText(buf []byte, b *result.Batch, take []int, values []encode.ValueFu
 }
 
 var copyEscapes = [256]byte{'\\': '\\', '\n': 'n', '\r': 'r', '\t': 't'}
-
-func appendEscaped(buf, v []byte) []byte {
-	for _, ch := range v {
-		if escape := copyEscapes[ch]; escape != 0 {
-			buf = append(buf, '\\', escape)
-		} else {
-			buf = append(buf, ch)
-		}
-	}
-	return buf
-}

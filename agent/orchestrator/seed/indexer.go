@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"foreshadow/agent/postgres/restore"
 )
 
@@ -17,15 +19,14 @@ type indexer struct {
 	queue    chan *table
 	complete func()             // closes the queue
 	cancel   context.CancelFunc // nil before start
-	ended    chan struct{}      // closed when the background worker exits
-	err      error              // the worker's result
+	worker   errgroup.Group
 
 	mu   sync.Mutex
 	made map[restore.Entry]bool
 }
 
 func newIndexer(o Options, sh *shape, work *progress) *indexer {
-	x := &indexer{opts: o, progress: work, entries: map[*table][]restore.Entry{}, ended: make(chan struct{}),
+	x := &indexer{opts: o, progress: work, entries: map[*table][]restore.Entry{},
 		queue: make(chan *table, len(sh.tables)), made: map[restore.Entry]bool{}}
 	x.complete = sync.OnceFunc(func() { close(x.queue) })
 	heads := map[string]*table{}
@@ -44,15 +45,14 @@ func newIndexer(o Options, sh *shape, work *progress) *indexer {
 
 func (x *indexer) start(ctx context.Context) {
 	ctx, x.cancel = context.WithCancel(ctx)
-	go func() {
-		defer close(x.ended)
+	x.worker.Go(func() error {
 		db, err := connect(ctx, x.opts.Server, x.opts.Database)
-		if err == nil {
-			defer db.close(ctx)
-			err = x.work(ctx, db, func(restore.Entry) {})
+		if err != nil {
+			return err
 		}
-		x.err = err
-	}()
+		defer db.close(ctx)
+		return x.work(ctx, db, func(restore.Entry) {})
+	})
 }
 
 func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry)) error {
@@ -81,18 +81,15 @@ func (x *indexer) finish(ctx context.Context, db *session) error {
 	x.complete()
 	err := x.work(ctx, db, func(e restore.Entry) { x.progress.step("indexes and constraints", e.Title()) })
 	if err != nil {
-		x.cancel()
+		return err // stop ends the worker
 	}
-	if <-x.ended; err == nil {
-		err = x.err
-	}
-	return err
+	return x.worker.Wait()
 }
 
 func (x *indexer) stop() {
 	if x.cancel != nil {
 		x.cancel()
 		x.complete()
-		<-x.ended
+		_ = x.worker.Wait()
 	}
 }

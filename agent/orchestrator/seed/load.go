@@ -141,12 +141,10 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 
 // partitionsCaptured reports whether a partitioned table is loaded partition by partition.
 func (l *loader) partitionsCaptured(root *table) bool {
-	for _, r := range l.opts.Relations {
-		if p, ok := l.shape.loads[r.Schema+"."+r.Name]; ok && p.root == root && !p.whole {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.opts.Relations, func(r change.Relation) bool {
+		p := l.shape.loads[r.Schema+"."+r.Name]
+		return p.root == root && !p.whole
+	})
 }
 
 func (l *loader) loadOne(ctx context.Context, r relation) error {

@@ -42,8 +42,7 @@ func breakCycle(t *table, done map[*table]bool) *table {
 		path = append(path, t)
 	}
 	cycle := path[slices.Index(path, t):]
-	optional := slices.DeleteFunc(slices.Clone(cycle), func(t *table) bool { return t.awaited(done, true) != nil })
-	if len(optional) > 0 {
+	if optional := filter(cycle, func(t *table) bool { return t.awaited(done, true) == nil }); len(optional) > 0 {
 		cycle = optional
 	}
 	return slices.MinFunc(cycle, func(x, y *table) int { return cmp.Compare(max(x.total, x.source), max(y.total, y.source)) })

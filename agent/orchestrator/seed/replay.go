@@ -82,17 +82,12 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
 	list := quote.Join(shares, ",", func(share float64) string { return strconv.FormatFloat(share, 'g', 6, 64) })
 	_, name, _ := strings.Cut(t.planName, ".")
-	return p.db.execf(ctx, sqlFile("plan"), name, candidates, t.m, list, p.opts.RandomSeed, fixed,
-		t.exposedList(func(name string) string { return t.exposed(name) }))
+	return p.db.execf(ctx, sqlFile("plan"), name, candidates, t.m, list, p.opts.RandomSeed, fixed, t.exposedList(t.exposed))
 }
 
 // exposedList returns an expression for each exposed column, each with a leading comma.
 func (t *table) exposedList(expression func(name string) string) string {
-	var out strings.Builder
-	for _, name := range t.exposes {
-		out.WriteString(", " + expression(name))
-	}
-	return out.String()
+	return quote.Join(t.exposes, "", func(name string) string { return ", " + expression(name) })
 }
 
 // candidates returns the query for the donors in each period, and each week's share of the new rows.

@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -79,12 +80,7 @@ func (t *table) determined(c *column) bool {
 	return slices.ContainsFunc(t.derived, func(d *derived) bool { return d.column == c && !d.bound })
 }
 
-func valueOf(values map[*column]string, c *column) string {
-	if value, ok := values[c]; ok {
-		return value
-	}
-	return "t." + c.ident()
-}
+func valueOf(values map[*column]string, c *column) string { return cmp.Or(values[c], "t."+c.ident()) }
 
 // sharesRows reports whether two derived columns are aggregates over the same rows.
 func (d *derived) sharesRows(other *derived) bool { return d.ref == other.ref && d.via == other.via }

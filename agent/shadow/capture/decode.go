@@ -124,11 +124,8 @@ func (d *decoder) begin(tx change.Tx) {
 // which may be days old, but AS OF needs times in commit order.
 func (d *decoder) adjustTime() {
 	d.tx.Replicated = true
-	for _, at := range []time.Time{d.lastLocal.Add(time.Microsecond), d.timeBefore(d.tx.CommitLSN)} {
-		if d.tx.CommitTime.Before(at) {
-			d.tx.CommitTime = at
-		}
-	}
+	bounds := []time.Time{d.tx.CommitTime, d.lastLocal.Add(time.Microsecond), d.timeBefore(d.tx.CommitLSN)}
+	d.tx.CommitTime = slices.MaxFunc(bounds, time.Time.Compare)
 	if d.tx.CommitTime.After(d.sent) {
 		d.tx.CommitTime = d.sent
 	}

@@ -22,9 +22,8 @@ const maxChangedKeys = 100_000
 // unchanged row keeps its page, so the copied pages differ only in rows whose keys were streamed in between.
 type interrupted struct {
 	job
-	keys       map[string][]change.Value
-	keyColumns map[*change.Relation][]int // key column indexes for each streamed relation
-	unusable   string                     // why the durable parts cannot be used
+	keys     map[string][]change.Value
+	unusable string // why the durable parts cannot be used
 }
 
 // resumeInterrupted resumes interrupted copies and adds all other tables to c.todo. It reads the stream up to the new
@@ -84,8 +83,7 @@ func (c *copier) openInterrupted(ctx context.Context, t *capture.Table) (*interr
 	if err != nil {
 		return nil, err
 	}
-	x := &interrupted{job: job{t: t, r: r, load: load}, keys: map[string][]change.Value{},
-		keyColumns: map[*change.Relation][]int{}}
+	x := &interrupted{job: job{t: t, r: r, load: load}, keys: map[string][]change.Value{}}
 	switch {
 	case load.Lapsed:
 		x.unusable = "it was not published continuously"
@@ -149,11 +147,7 @@ func (x *interrupted) addChange(ch *change.Change) {
 		x.unusable = "it has been truncated"
 		return
 	}
-	places, ok := x.keyColumns[ch.Relation]
-	if !ok {
-		places = x.findKey(ch.Relation)
-		x.keyColumns[ch.Relation] = places
-	}
+	places := x.findKey(ch.Relation)
 	if places == nil {
 		x.unusable = "rows without a key have changed"
 		return
@@ -186,7 +180,6 @@ func (x *interrupted) findKey(rel *change.Relation) (places []int) {
 // addKey stores a row's key as an otherwise empty row. An unchanged TOAST value in the key comes from the old row.
 func (x *interrupted) addKey(row, before []change.Value, places []int) {
 	key := make([]change.Value, len(x.load.Relation.Columns))
-	var name []byte
 	for n, i := range table.Keys(&x.load.Relation) {
 		v := row[places[n]]
 		if v.State != change.Set && before != nil {
@@ -197,9 +190,8 @@ func (x *interrupted) addKey(row, before []change.Value, places []int) {
 			return
 		}
 		key[i] = change.Value{State: change.Set, Text: slices.Clone(v.Text)}
-		name = append(fmt.Appendf(name, "%d ", len(v.Text)), v.Text...)
 	}
-	x.keys[string(name)] = key
+	x.keys[string(table.PackRow(nil, key))] = key
 }
 
 // resumeTable updates the durable parts to the new snapshot, and queues the remaining pages.
@@ -208,11 +200,10 @@ func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
 	if x.unusable == "" {
 		n, err = c.replaceChanged(ctx, x)
 	}
-	var u *capture.Unreadable
 	switch {
 	case errors.Is(err, shadow.ErrAsText):
 		x.unusable = "a changed key does not fit its column's stored type"
-	case errors.Is(err, capture.ErrRetry), errors.As(err, &u):
+	case errors.Is(err, capture.ErrRetry), errors.As(err, new(*capture.Unreadable)):
 		x.unusable = err.Error()
 	case err != nil:
 		x.r.Close()

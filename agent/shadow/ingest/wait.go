@@ -146,10 +146,7 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 		case !at.After(time.Now()) && (!stored.Before(at) || !s.Reached.Before(at)):
 			return nil
 		case waited > reachWait:
-			last := stored
-			if s.Reached.After(last) {
-				last = s.Reached
-			}
+			last := slices.MaxFunc([]time.Time{stored, s.Reached}, time.Time.Compare)
 			return sqlerr.New(sqlerr.SnapshotTooOld, "changes until %s have not been captured yet",
 				at.UTC().Format(time.RFC3339Nano)).
 				WithDetail("The last time that capture has reached is %s.", last.UTC().Format(time.RFC3339Nano)).
