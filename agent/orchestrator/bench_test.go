@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,30 +20,44 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )
 
-var millions = flag.Int("millions", 1, "how many million rows BenchmarkBuildInstance builds")
+var (
+	millions = flag.Int("millions", 1, "how many million rows BenchmarkBuildInstance builds")
+	untimed  = flag.Bool("untimed", false, "the tables of BenchmarkBuildInstance have no creation times")
+)
 
 // benchSQL is a source of 300,000 rows for each million in a shop's proportions.
 const benchSQL = `
-CREATE TABLE customers (id bigserial PRIMARY KEY, email text NOT NULL UNIQUE, created_at timestamptz NOT NULL);
-CREATE TABLE orders (id bigserial PRIMARY KEY, customer_id bigint NOT NULL REFERENCES customers, total numeric(12,2) NOT NULL, status text, created_at timestamptz NOT NULL);
-CREATE TABLE items (id bigserial PRIMARY KEY, order_id bigint NOT NULL REFERENCES orders, product integer, quantity integer, note text);
+CREATE TABLE customers (id bigserial, email text NOT NULL, created_at timestamptz NOT NULL);
+CREATE TABLE orders (id bigserial, customer_id bigint NOT NULL, total numeric(12,2) NOT NULL, status text, created_at timestamptz NOT NULL);
+CREATE TABLE items (id bigserial, order_id bigint NOT NULL, product integer, quantity integer, note text);
+INSERT INTO customers SELECT i, 'c' || i || '@example.com', timestamptz '2025-11-01' + i * interval '26 minutes' / %[1]d FROM generate_series(1, 20000 * %[1]d) i;
+INSERT INTO orders SELECT i, 1 + (i::bigint * 7919) %% (20000 * %[1]d), i %% 1000 + 0.5, (ARRAY['new', 'paid', 'sent'])[1 + i %% 3], timestamptz '2025-11-01' + i * interval '5 minutes' / %[1]d FROM generate_series(1, 100000 * %[1]d) i;
+INSERT INTO items SELECT i, 1 + i %% (100000 * %[1]d), i %% 500, 1 + i %% 4, md5(i::text) FROM generate_series(1, 180000 * %[1]d) i;
+ALTER TABLE customers ADD PRIMARY KEY (id), ADD UNIQUE (email);
+ALTER TABLE orders ADD PRIMARY KEY (id), ADD FOREIGN KEY (customer_id) REFERENCES customers;
+ALTER TABLE items ADD PRIMARY KEY (id), ADD FOREIGN KEY (order_id) REFERENCES orders;
 CREATE INDEX ON orders (customer_id);
 CREATE INDEX ON orders (created_at);
-CREATE INDEX ON items (order_id);
-INSERT INTO customers (email, created_at) SELECT 'c' || i || '@example.com', timestamptz '2025-11-01' + i * interval '26 minutes' / %[1]d FROM generate_series(1, 20000 * %[1]d) i;
-INSERT INTO orders (customer_id, total, status, created_at) SELECT 1 + (i::bigint * 7919) %% (20000 * %[1]d), i %% 1000 + 0.5, (ARRAY['new', 'paid', 'sent'])[1 + i %% 3], timestamptz '2025-11-01' + i * interval '5 minutes' / %[1]d FROM generate_series(1, 100000 * %[1]d) i;
-INSERT INTO items (order_id, product, quantity, note) SELECT 1 + i %% (100000 * %[1]d), i %% 500, 1 + i %% 4, md5(i::text) FROM generate_series(1, 180000 * %[1]d) i;`
+CREATE INDEX ON items (order_id);`
 
 // BenchmarkBuildInstance measures a whole build, growing 300,000 rows to a million, or that for each of -millions, and for comparison the time that
 // the same server needs to make, index and prove the finished rows from a copy of them: COPY in the binary format,
-// then the same indexes and constraints.
+// then the same indexes and constraints. It also reports the peak memory of the agent and the instance during the build, and the
+// instance's peak disk space.
 func BenchmarkBuildInstance(b *testing.B) {
 	size := float64(*millions)
-	p := newPrimary(b, fmt.Sprintf(benchSQL, *millions))
+	p := newPrimary(b, "")
+	sql := fmt.Sprintf(benchSQL, *millions)
+	if *untimed {
+		sql += "ALTER TABLE customers DROP created_at; ALTER TABLE orders DROP created_at"
+	}
+	execSlow(b, p, p.db, sql+"; ANALYZE")
+	p.bytes = 50e6 * size // of each table, with its indexes; determines the instance's memory
 	p.growth = map[string]float64{"public.customers": 60e3 * size, "public.orders": 340e3 * size, "public.items": 600e3 * size}
 	source := p.source()
 	source.Store = captured(b, p)
@@ -52,9 +68,10 @@ func BenchmarkBuildInstance(b *testing.B) {
 			o.Dir, o.Log = dir, slog.New(phases)
 			o.Source = func(string) (orchestrator.Source, error) { return source, nil }
 		})
-		start := time.Now()
+		start, reportPeaks := time.Now(), watchPeaks(b, phases.dir)
 		build(b, o, "bench", nil)
 		took := time.Since(start)
+		reportPeaks()
 		busy := phases.busy
 		reference, referenceBusy := copyAndIndex(b, p, o)
 		b.ReportMetric(1e6*size/took.Seconds(), "rows/s")
@@ -70,6 +87,61 @@ func BenchmarkBuildInstance(b *testing.B) {
 	}
 }
 
+// execSlow runs SQL without a time limit.
+func execSlow(b *testing.B, p *primary, db, sql string) {
+	b.Helper()
+	conn := p.Conn(b, db)
+	defer conn.Close(b.Context())
+	if _, err := conn.Exec(b.Context(), sql); err != nil {
+		b.Fatal(err)
+	}
+}
+
+// watchPeaks samples the memory of this process and of the server in dir, and the size of dir, until report is called.
+// Memory excludes mapped files, and counts shared memory once.
+func watchPeaks(b *testing.B, dir string) (report func()) {
+	debug.FreeOSMemory()
+	var agent, instance, disk int64
+	before := resident("self", "RssAnon:") // mostly DuckDB's cache of the source rows
+	ctx, stop := context.WithCancel(b.Context())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for range pace.Every(ctx, 200*time.Millisecond) {
+			agent = max(agent, resident("self", "RssAnon:"))
+			lock, _ := os.ReadFile(filepath.Join(dir, "postmaster.pid")) // missing while the server is stopped
+			postmaster, _, _ := strings.Cut(string(lock), "\n")
+			children, _ := os.ReadFile("/proc/" + postmaster + "/task/" + postmaster + "/children")
+			var private, shared, files int64
+			for _, pid := range append(strings.Fields(string(children)), postmaster) {
+				private, shared = private+resident(pid, "RssAnon:"), max(shared, resident(pid, "RssShmem:"))
+			}
+			_ = filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error {
+				if err == nil {
+					files += info.Size()
+				}
+				return nil
+			})
+			instance, disk = max(instance, private+shared), max(disk, files)
+		}
+	})
+	return func() {
+		stop()
+		watching.Wait()
+		b.ReportMetric(float64(agent)/1e6, "agent-peak-MB")
+		b.ReportMetric(float64(agent-before)/1e6, "agent-added-MB")
+		b.ReportMetric(float64(instance)/1e6, "instance-peak-MB")
+		b.ReportMetric(float64(disk)/1e6, "disk-peak-MB")
+	}
+}
+
+// resident returns a memory figure of a process in bytes, or 0 if the process has ended.
+func resident(pid, field string) (bytes int64) {
+	status, _ := os.ReadFile("/proc/" + pid + "/status")
+	_, rest, _ := strings.Cut(string(status), field)
+	_, _ = fmt.Sscan(rest, &bytes)
+	return bytes << 10
+}
+
 // shadowed has the rows of a primary in a real shadow: its stand-in would take longer to give them than they take to load.
 type shadowed struct {
 	*primary
@@ -83,7 +155,7 @@ func (s shadowed) Rows(ctx context.Context, oid uint32, _ history.LSN) (result.R
 // captured copies a primary into a shadow.
 func captured(b *testing.B, p *primary) shadowed {
 	b.Helper()
-	db, err := shadow.Open(b.Context(), shadow.Options{Dir: b.TempDir(), MemoryLimit: "1GB"})
+	db, err := shadow.Open(b.Context(), shadow.Options{Dir: b.TempDir(), MemoryLimit: "256MB"})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -144,7 +216,7 @@ func copyAndIndex(b *testing.B, p *primary, o *orchestrator.Orchestrator) (took,
 		_ = from.Close()
 	}
 	load(b, p, "reference", post)
-	p.Exec(b, "reference", "ANALYZE")
+	execSlow(b, p, "reference", "ANALYZE")
 	took = time.Since(start)
 	_ = to.Close(within(b))
 	return took, serverTime(b, p.Dir()) - before

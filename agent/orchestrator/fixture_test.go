@@ -306,8 +306,11 @@ func newOrchestrator(t testing.TB, p *primary, change func(*orchestrator.Options
 	return orch
 }
 
-// within bounds a test.
+// within bounds a test. A benchmark has no time limit.
 func within(t testing.TB) context.Context {
+	if _, bench := t.(*testing.B); bench {
+		return t.Context()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
 	return ctx

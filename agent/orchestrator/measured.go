@@ -72,7 +72,9 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 			}
 		}
 		for j := range t.Indexes {
-			s.IndexBloat[t.Indexes[j].Name] = t.Bloat(&t.Indexes[j])
+			if len(t.Columns) > 0 { // the size of a new index cannot be estimated before the first ANALYZE
+				s.IndexBloat[t.Indexes[j].Name] = t.Bloat(&t.Indexes[j])
+			}
 		}
 		out[t.Relation()] = s
 	}

@@ -101,6 +101,9 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		}
 	}
 	owner := func(column string) string {
+		if len(t.owners) == 1 {
+			return "o0." + column
+		}
 		parts := []string{"NULL"}
 		for i := range t.owners {
 			parts = append(parts, fmt.Sprintf("o%d.%s", i, column))
@@ -110,6 +113,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	var from, period, shift, at string
 	order, weekOf, shares := t.keyOrder(""), "0", []float64{1}
 	sameOwner := owner("r") + ", " + owner("rel")
+	first := "" // true for the first candidate of each owner
 	switch {
 	case t.shifts != nil:
 		t.dated, t.periods = true, len(t.shifts)
@@ -118,6 +122,8 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		from = fmt.Sprintf("%s t JOIN unnest(ARRAY[%s]) WITH ORDINALITY s(shift, period) ON %s > %s AND (%[3]s <= %[5]s "+
 			"OR %[3]s > %[6]s)%[7]s WHERE %[8]s", t.from(), quote.List(t.shifts, interval), at, timestamp(t.since),
 			timestamp(t.until), timestamp(p.opts.To), joins.String(), t.inWindow())
+		order = at + ", " + order
+		first = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY %s) = 1", sameOwner, order)
 		if all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t)); t.rows*int64(t.periods) >= 5*int64(len(all)) {
 			shares = all
 			weekOf = fmt.Sprintf("floor(date_part('epoch', %s - %s) / 604800)::integer", timestamp(t.until), at)
@@ -128,7 +134,10 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 			t.periods = max(t.periods, f.parent.periods)
 		}
 		period, shift, at, order = owner("period"), owner("shift"), owner("at"), sameOwner+", "+order
-		sameOwner = at + ", " + sameOwner // a prefix of the rows' order, which saves a sort
+		if len(t.owners) > 1 { // the rows of one plan are already numbered in time order
+			order = at + ", " + order
+		}
+		first = fmt.Sprintf("(lag(%s) OVER w, lag(%s) OVER w) IS DISTINCT FROM (%s)", owner("r"), owner("rel"), sameOwner)
 		from = fmt.Sprintf("%s t%s WHERE %s > %s", t.from(), joins.String(), at, timestamp(t.since))
 	default:
 		t.dated, t.periods = false, 1
@@ -147,15 +156,14 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	}
 	needed := "false"
 	if t.needed && t.owners != nil {
-		needed = fmt.Sprintf("%s IS NOT NULL AND row_number() OVER (PARTITION BY %s ORDER BY %s, %s) = 1",
-			owner("r"), sameOwner, at, order)
+		needed = owner("r") + " IS NOT NULL AND " + first
 	}
 	if t.tenantRef != nil {
 		needed += " OR o0.r IS NOT NULL"
 	}
-	return fmt.Sprintf(`SELECT row_number() OVER (ORDER BY %[1]s, %[2]s) AS r, t.tableoid AS rel, t.ctid AS tid,
+	return fmt.Sprintf(`SELECT row_number() OVER w AS r, t.tableoid AS rel, t.ctid AS tid,
 		%[3]s AS period, %[4]s AS shift, %[1]s AS at, CASE WHEN %[1]s > %[5]s THEN -1 ELSE %[6]s END AS week,
-		%[7]s::float8 AS owned, %[8]s AS needed%[9]s FROM %[10]s`,
+		%[7]s::float8 AS owned, %[8]s AS needed%[9]s FROM %[10]s WINDOW w AS (ORDER BY %[2]s) ORDER BY %[2]s`,
 		at, order, period, shift, timestamp(t.until), weekOf, owner("copies"), needed,
 		t.exposedList(func(name string) string { return "t." + quote.Ident(name) + " AS " + t.exposed(name) }), from), shares
 }

@@ -117,11 +117,13 @@ func (r copies) from() string {
 	}
 	order := ""
 	if r.t.staggered { // store the rows in time order
-		order = ` ORDER BY d."fs$at", d."fs$u", "fs$j"`
+		order = ` ORDER BY d."fs$at", d."fs$u", d."fs$j"`
+	} else if stages.Len() > 0 && !r.t.staged { // a hash join that exceeds work_mem returns its rows batch by batch
+		order = ` ORDER BY d."fs$j"`
 	}
 	return fmt.Sprintf(`(SELECT d.*, d."fs$before" + 1 + d."fs$u" AS "fs$j"%s
-		FROM (SELECT d.*, generate_series(0, d."fs$copies" - 1) AS "fs$u" FROM (%s) d) d%s OFFSET 0) d%s`,
-		numbers.String(), r.donors(), order, stages.String())
+		FROM (SELECT d.*, generate_series(0, d."fs$copies" - 1) AS "fs$u" FROM (%s) d) d OFFSET 0) d%s%s`,
+		numbers.String(), r.donors(), stages.String(), order)
 }
 
 // donors returns a query for the rows that get copies, with the columns of their plan and their parents' plans.

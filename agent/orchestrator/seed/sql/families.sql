@@ -16,3 +16,4 @@ SELECT c.r, c.rel, c.tid, c.period, c.shift, c.at, least(c.week, 0) AS week, f.c
   c.needed OR u.up IS NOT NULL AS needed%[7]s
 FROM %[1]s c LEFT JOIN members m ON m.r = c.r LEFT JOIN families f ON f.root = m.root
 LEFT JOIN (SELECT DISTINCT up FROM edges) u ON u.up = c.r
+ORDER BY c.r

@@ -1,10 +1,10 @@
 -- Decides how many copies each candidate gets, so that the table gets %[3]d new rows.
 --
 -- A candidate starts with its owner's number of copies, or with the mean of the candidates that have an owner. Each
--- week is then scaled to its share of the new rows. Thinning removes needed rows last. One pass in row order rounds
--- the fractions and numbers the new rows, because sorting the candidates is the main cost.
+-- week is then scaled to its share of the new rows. Thinning removes needed rows last. The candidates must arrive in
+-- the order of r. One more pass in that order rounds the fractions and numbers the new rows.
 CREATE UNLOGGED TABLE foreshadow_seed.next_plan AS
-WITH candidates AS (
+WITH candidates AS MATERIALIZED (
   %[2]s
 ), counts AS (
   SELECT week, needed, sum(owned) AS copies, count(owned) AS owned, count(*) - count(owned) AS unowned
@@ -22,20 +22,29 @@ WITH candidates AS (
   SELECT week, mean, total, kept, CASE WHEN sum(kept) OVER () <= %[3]d AND sum(spare) OVER () > 0
     THEN kept + (%[3]d - sum(kept) OVER ()) * spare / sum(spare) OVER () ELSE due END AS goal
   FROM (SELECT *, CASE WHEN %[6]t AND kept >= total - 1e-6 THEN 0 ELSE greatest(0, due - kept) END AS spare FROM due) s
+), factors AS ( -- arrays by week, because a join would lose the order of the candidates
+  SELECT array_agg(mean ORDER BY week) AS means,
+    array_agg(coalesce(even, least(1, goal / nullif(kept, 0))) ORDER BY week) AS if_needed,
+    array_agg(coalesce(even, greatest(0, goal - kept) / (total - kept)) ORDER BY week) AS if_spare
+  FROM generate_series(0, (SELECT max(week) FROM goals)) week LEFT JOIN (
+    SELECT *, CASE WHEN goal IS NULL THEN 0
+      WHEN kept >= total - 1e-6 OR goal >= total AND NOT %[6]t THEN goal / total END AS even FROM goals) g USING (week)
 ), weighed AS (
-  SELECT c.*, coalesce(coalesce(owned, mean) * CASE
-    WHEN goal IS NULL THEN 0
-    WHEN kept >= total - 1e-6 OR goal >= total AND NOT %[6]t THEN goal / total
-    WHEN needed THEN least(1, goal / nullif(kept, 0))
-    ELSE greatest(0, goal - kept) / (total - kept) END, 0) AS weight
-  FROM candidates c LEFT JOIN goals USING (week) OFFSET 0
+  SELECT *, coalesce(coalesce(owned, (SELECT means FROM factors)[week + 1]) * CASE
+    WHEN needed THEN (SELECT if_needed FROM factors)[week + 1] ELSE (SELECT if_spare FROM factors)[week + 1] END, 0) AS weight
+  FROM candidates OFFSET 0
+), split AS ( -- sums of coarse are exact; one sum of the fractions would drift over millions of rows
+  SELECT *, floor(weight + 1e-9) AS whole, floor(foreshadow_seed.fraction(weight) * 4096) / 4096 AS coarse,
+    foreshadow_seed.fraction(weight) - floor(foreshadow_seed.fraction(weight) * 4096) / 4096 AS fine
+  FROM weighed
 ), summed AS (
-  SELECT *, sum(floor(weight + 1e-9)) OVER w AS whole, sum(foreshadow_seed.fraction(weight)) OVER w AS fractions
-  FROM weighed WINDOW w AS (ORDER BY r ROWS UNBOUNDED PRECEDING)
-), rounded AS (
-  SELECT *, (whole + foreshadow_seed.dither(fractions, %[5]d))::bigint AS upto FROM summed
+  SELECT *, coalesce(sum(whole) OVER w, 0) AS wholes, coalesce(sum(coarse) OVER w, 0) AS coarses,
+    coalesce(sum(fine) OVER w, 0) AS fines
+  FROM split WINDOW w AS (ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
 ), numbered AS (
-  SELECT *, lag(upto, 1, 0::bigint) OVER (ORDER BY r) AS before FROM rounded
+  SELECT *, (wholes + foreshadow_seed.dither(coarses + fines, %[5]d))::bigint AS before,
+    (wholes + whole + foreshadow_seed.dither((coarses + coarse) + (fines + fine), %[5]d))::bigint AS upto
+  FROM summed OFFSET 0
 )
 SELECT r, rel, tid, period, shift, at, week, needed, weight, upto - before AS copies, before%[7]s FROM numbered;
 DROP TABLE IF EXISTS foreshadow_seed.%[1]s;
