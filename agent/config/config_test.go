@@ -172,7 +172,8 @@ func TestInvalidValues(t *testing.T) {
 // TestShown checks that settings are shown under their names in the settings file, and without secrets.
 func TestShown(t *testing.T) {
 	t.Parallel()
-	s := Settings{Source: Source{DSN: "host=db1 password=token", PasswordCommand: "echo token", WALBudget: "1GB"}}
+	s := Settings{Source: Source{DSN: "host=db1 password=token", Local: "host=db2 sslpassword=token",
+		PasswordCommand: "echo token", WALBudget: "1GB"}}
 	shown := s.Shown()
 	for _, want := range [][2]string{{"source.wal-budget", "1GB"}, {"source.password-command", "(set)"},
 		{"notices.command", ""}} {

@@ -28,7 +28,7 @@ func TestPatroniGroup(t *testing.T) {
 	agents, owner := []*clusterAgent{g.a, g.b, g.c}, g.a
 	store, credentials := storetest.Start(t)
 	for _, a := range agents {
-		a.edit(t, "\naudit:", fmt.Sprintf("\nstorage: {url: 's3://bucket/history', endpoint: %q, region: here, credentials-file: %q, "+
+		a.edit(t, "\naudit:", fmt.Sprintf("\nstorage: {url: 's3://history/shop', endpoint: %q, region: here, credentials-file: %q, "+
 			"interval: 3s}\naudit:", store.URL, credentials))
 		a.launch(t)
 	}
@@ -91,7 +91,7 @@ func TestPatroniGroup(t *testing.T) {
 
 	load.stop()
 	owner.answers(t, "analyst", sum, c.members[0].value(sum))
-	if verdict := owner.value(t, "analyst", "shop", "VERIFY SHADOW written"); !strings.Contains(verdict, "|equal|") {
+	if verdict := owner.value(t, "analyst", "shop", "VERIFY SHADOW TABLE written"); !strings.Contains(verdict, "|equal|") {
 		t.Errorf("the shadow differs from the primary: %s", verdict)
 	}
 	if now := owner.value(t, "analyst", "shop", past); now != early || early == "" {

@@ -114,14 +114,15 @@ func (m *Member) Report() Report {
 // ErrRoleChanged is returned by Run when the agent must be opened again, as the owner or as an observer.
 var ErrRoleChanged = errors.New("the agent's role in its group has changed")
 
-const electionInterval = 2 * time.Second
+// The reports are checked at these intervals, without and with an owner.
+const electionInterval, ownerInterval = time.Second, 5 * time.Second
 
 // Run takes part in elections until ctx ends or the role changes.
 func (m *Member) Run(ctx context.Context) error {
 	if m.o.Settings.Source.Group == "" {
 		return nil
 	}
-	for range pace.Every(ctx, electionInterval) {
+	for pause := electionInterval; pace.Sleep(ctx, pause); {
 		own := m.Report()
 		c, choice, waiting := elect(m.id, own, m.o.Peers(), m.o.Databases())
 		if m.o.Dropped() && m.o.Barrier(ctx) != nil { // the barrier succeeds if the agent was added again
@@ -148,6 +149,9 @@ func (m *Member) Run(ctx context.Context) error {
 		m.mu.Unlock()
 		if m.observer == (c.Owner == m.id) {
 			return ErrRoleChanged
+		}
+		if pause = electionInterval; waiting == "" {
+			pause = ownerInterval
 		}
 	}
 	return nil

@@ -100,6 +100,18 @@ func member(t *testing.T, barrier error, peers ...Peer) *Member {
 	return m
 }
 
+// TestLocalWithoutGroup checks that a single agent counts the standby in source.local even if it cannot read it.
+func TestLocalWithoutGroup(t *testing.T) {
+	t.Parallel()
+	for local, want := range map[string]int{"": 0, "host=standby": 1} {
+		m := member(t, nil, Peer{ID: "unrelated"})
+		m.report, m.o.Settings.Source = Report{Server: Server{Role: Unreachable}}, config.Source{Local: local}
+		if got := m.Standbys("1", "postgres"); len(got) != want {
+			t.Errorf("with source.local %q, the standbys are %v", local, got)
+		}
+	}
+}
+
 func TestConfirm(t *testing.T) {
 	t.Parallel()
 	for want, m := range map[string]*Member{
