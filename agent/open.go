@@ -139,7 +139,7 @@ func (a *Agent) openEngine() (err error) {
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
 		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
 		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID,
-		MaxQueries: a.settings.Shadow.Queries, Locate: a.views.Locate, Log: a.log}
+		MaxQueries: a.settings.Shadow.Queries, Locate: a.views.Locate, LocatePolicy: a.views.LocatePolicy, Log: a.log}
 	for _, d := range a.databases.List() {
 		o.Sources = append(o.Sources, a.views.Source(d))
 	}

@@ -60,7 +60,7 @@ func TestClusterLosesItsLeader(t *testing.T) {
 
 // decideWithout gives one approval, kills the leader, and gives the other approval through a survivor. Work for a killed agent must wait
 // until that is back, and be done once then.
-func decideWithout(t *testing.T, agents []*clusterAgent, lost, target *clusterAgent, request, one, other string) {
+func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAgent, request, one, other string) {
 	t.Helper()
 	t.Logf("request %s is for agent %s; agent %s leads and is lost", request, target.id, lost.id)
 	target.decide(t, one, request)
@@ -99,7 +99,7 @@ func decideWithout(t *testing.T, agents []*clusterAgent, lost, target *clusterAg
 }
 
 // checkHistories wants one claim of each request, and one history on all agents, which each of them can verify.
-func checkHistories(t *testing.T, agents []*clusterAgent, requests ...string) {
+func checkHistories(t testing.TB, agents []*clusterAgent, requests ...string) {
 	t.Helper()
 	histories := map[string]string{}
 	for _, a := range agents {
@@ -135,7 +135,7 @@ func checkHistories(t *testing.T, agents []*clusterAgent, requests ...string) {
 }
 
 // leader asks the agents who leads, until they agree.
-func leader(t *testing.T, agents []*clusterAgent) *clusterAgent {
+func leader(t testing.TB, agents []*clusterAgent) *clusterAgent {
 	t.Helper()
 	var found *clusterAgent
 	eventually(t, 30*time.Second, "the agents name one leader", func() bool {
@@ -159,18 +159,23 @@ func leader(t *testing.T, agents []*clusterAgent) *clusterAgent {
 }
 
 // startCluster sets three agents up as deploy/README.md says: roles and publications by deploy/sql, certificates by init, logins by passwd.
-func startCluster(t *testing.T) []*clusterAgent {
+func startCluster(t testing.TB) []*clusterAgent {
+	t.Helper()
+	return startAgents(t, "", pgtest.Start(t), []string{"shop", "billing", "stock"})
+}
+
+// startAgents starts one agent for each database. All of them are founders.
+func startAgents(t testing.TB, program string, primary *pgtest.Server, databases []string) []*clusterAgent {
 	t.Helper()
 	dir := openDir(t)
-	primary := pgtest.Start(t)
-	databases := []string{"shop", "billing", "stock"}
 	preparePrimary(t, primary, databases)
 	var agents []*clusterAgent
 	words := []string{"init", "--cluster", "shops", "--out", filepath.Join(dir, "certs")}
 	for i, port := range agentPorts(t, len(databases)) {
-		id := string(rune('a' + i))
+		id := strings.Repeat(string(rune('a'+i%26)), 1+i/26)
 		words = append(words, fmt.Sprintf("%s=127.0.0.1:%d", id, port))
-		agents = append(agents, &clusterAgent{id: id, database: databases[i], dir: filepath.Join(dir, id), users: filepath.Join(dir, "users")})
+		agents = append(agents, &clusterAgent{id: id, program: program,
+			database: databases[i], dir: filepath.Join(dir, id), users: filepath.Join(dir, "users")})
 	}
 	settings := strings.Split(foreshadow(t, "", words...), "# agent ")[1:]
 	passwords := ""
@@ -200,7 +205,7 @@ func startCluster(t *testing.T) []*clusterAgent {
 }
 
 // preparePrimary fills a database for each agent and runs in it what deploy/sql has for an agent that is no superuser.
-func preparePrimary(t *testing.T, primary *pgtest.Server, databases []string) {
+func preparePrimary(t testing.TB, primary *pgtest.Server, databases []string) {
 	t.Helper()
 	primary.CreateDatabase(t, databases[0])
 	for _, file := range []string{"testdata/shop.sql", "../../deploy/sql/role.sql", "../../deploy/sql/publication.sql"} {
@@ -214,7 +219,7 @@ func preparePrimary(t *testing.T, primary *pgtest.Server, databases []string) {
 }
 
 // psqlFile runs a file of SQL on the primary, read by us: the server's account may not reach it.
-func psqlFile(t *testing.T, primary *pgtest.Server, database, file string) {
+func psqlFile(t testing.TB, primary *pgtest.Server, database, file string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -22,10 +23,11 @@ import (
 type clusterAgent struct {
 	*dev
 	id, database, dir, users string
+	program                  string // if not the current foreshadow
 }
 
 // configure writes the agent's settings: what init printed, and what each agent beside the same primary must have of its own.
-func (a *clusterAgent) configure(t *testing.T, dsn, cluster, passwords string) {
+func (a *clusterAgent) configure(t testing.TB, dsn, cluster, passwords string) {
 	t.Helper()
 	if err := os.Mkdir(a.dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -51,7 +53,7 @@ audit: {file: %q}
 func (a *clusterAgent) launch(t testing.TB) {
 	t.Helper()
 	d := &dev{dir: a.dir, ready: make(chan struct{}), ended: make(chan struct{})}
-	d.cmd = exec.Command("foreshadow", "run", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
+	d.cmd = exec.Command(cmp.Or(a.program, "foreshadow"), "run", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	log, err := d.cmd.StderrPipe()
 	if err != nil {
@@ -102,7 +104,7 @@ func (a *clusterAgent) waitReady(t testing.TB) {
 }
 
 // ask proposes a governed statement for this agent and gives its request's number.
-func (a *clusterAgent) ask(t *testing.T, login, statement string) string {
+func (a *clusterAgent) ask(t testing.TB, login, statement string) string {
 	t.Helper()
 	id := number.FindString(a.value(t, login, a.database, statement))
 	if id == "" {
@@ -112,7 +114,7 @@ func (a *clusterAgent) ask(t *testing.T, login, statement string) string {
 }
 
 // decide shows a request through this agent and approves what was shown.
-func (a *clusterAgent) decide(t *testing.T, login, request string) {
+func (a *clusterAgent) decide(t testing.TB, login, request string) {
 	t.Helper()
 	if out, err := a.psql(t, login, a.database, "-c", "SHOW REQUEST "+request, "-c", "APPROVE REQUEST "+request); err != nil {
 		t.Fatalf("%s approves %s through agent %s: %v\n%s", login, request, a.id, err, out)
@@ -120,13 +122,13 @@ func (a *clusterAgent) decide(t *testing.T, login, request string) {
 }
 
 // shown is a request's state as all agents have it.
-func (a *clusterAgent) shown(t *testing.T, request string) string {
+func (a *clusterAgent) shown(t testing.TB, request string) string {
 	t.Helper()
 	return strings.Split(a.value(t, "alice", a.database, "SHOW REQUEST "+request), "|")[1]
 }
 
 // foreshadow runs a command that ends by itself and gives its standard output.
-func foreshadow(t *testing.T, stdin string, args ...string) string {
+func foreshadow(t testing.TB, stdin string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("foreshadow", args...)
 	cmd.Stdin = strings.NewReader(stdin)
@@ -140,7 +142,7 @@ func foreshadow(t *testing.T, stdin string, args ...string) string {
 }
 
 // agentPorts finds free ports below those that the kernel hands out to connections, since an agent must get its own again after a kill.
-func agentPorts(t *testing.T, n int) []int {
+func agentPorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ports []int
 	for range 1000 {
@@ -158,14 +160,14 @@ func agentPorts(t *testing.T, n int) []int {
 	return nil
 }
 
-func write(t *testing.T, name, text string) {
+func write(t testing.TB, name, text string) {
 	t.Helper()
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func open(t *testing.T, name string) *os.File {
+func open(t testing.TB, name string) *os.File {
 	t.Helper()
 	f, err := os.Open(name)
 	if err != nil {

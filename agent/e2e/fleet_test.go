@@ -28,12 +28,20 @@ func checkFleet(t *testing.T, agents []*clusterAgent, builder *clusterAgent) {
 			return err == nil && strings.HasSuffix(out, want)
 		})
 	}
+	policy := builder.ask(t, "alice", "CREATE PREDICTIVE POLICY monthly EVERY '@monthly' DO CREATE PREDICTIVE INSTANCE monthly")
+	from.decide(t, "alice", policy)
+	from.decide(t, "bob", policy)
 	hint := "Connect to agent " + builder.id + ": host=127.0.0.1 port=" + builder.port + " dbname="
 	for _, c := range [][3]string{
 		{from.database, "CREATE PREDICTIVE INSTANCE x FROM SOURCE " + builder.database + " AT HORIZON '1 day'", builder.database},
 		{from.database, "DROP PREDICTIVE INSTANCE spring", builder.database},
 		{from.database, "DROP PREDICTIVE INSTANCE IF EXISTS spring", builder.database},
 		{from.database, "RUN LOAD ON spring FOR '1 s'", builder.database},
+		{from.database, "DEACTIVATE PREDICTIVE INSTANCES FOR SOURCE " + builder.database, builder.database},
+		{from.database, "PAUSE PREDICTIVE POLICY monthly", builder.database},
+		{from.database, "DROP PREDICTIVE POLICY IF EXISTS monthly", builder.database},
+		{from.database, "CREATE PREDICTIVE POLICY p EVERY '@monthly' DO CREATE PREDICTIVE INSTANCE x FROM SOURCE " +
+			builder.database, builder.database},
 		{from.database, "ADVISE ON spring", builder.database},
 		{from.database, "SELECT * FROM foreshadow.plan_changes('spring')", builder.database},
 		{builder.database, "SELECT 1", builder.database},

@@ -196,20 +196,41 @@ func fleetInstanceLines(a fleetAgent) (rows [][]any) {
 
 // Locate implements engine.Options.Locate.
 func (v Views) Locate(name string, connecting bool) string {
+	return v.locate(func(a fleetAgent) string { return a.databaseOf(name, connecting) })
+}
+
+// databaseOf returns the database to connect to for one of the agent's sources, instances or successors, or "".
+func (a fleetAgent) databaseOf(name string, connecting bool) (database string) {
+	if i := slices.IndexFunc(a.Instances, func(i instanceSummary) bool { return i.Name == name }); i >= 0 {
+		if database = a.Instances[i].Source; connecting { // statements about an instance run in its source
+			database = name
+		}
+	}
+	for _, s := range a.Sources {
+		if s.Name == name && s.State != observing || database == "" && slices.Contains(a.Successors, name) {
+			database = s.Name
+		}
+	}
+	return database
+}
+
+// LocatePolicy implements engine.Options.LocatePolicy.
+func (v Views) LocatePolicy(name string) string {
+	databases := map[string]string{}
+	for _, p := range v.o.Cluster.Local.Policies() {
+		if t := p.Request.Target; t.Name == name {
+			databases[t.Agent] = t.Source
+		}
+	}
+	return v.locate(func(a fleetAgent) string { return databases[a.ID] })
+}
+
+// locate returns a hint that names the other agents for which find returns a database.
+func (v Views) locate(find func(fleetAgent) (database string)) string {
 	var places []string
 	for _, a := range decodeFleet(v.o.Cluster.Fleet(), time.Now()) {
-		database := ""
-		if i := slices.IndexFunc(a.Instances, func(i instanceSummary) bool { return i.Name == name }); i >= 0 {
-			if database = a.Instances[i].Source; connecting { // statements about an instance run in its source
-				database = name
-			}
-		}
-		for _, s := range a.Sources {
-			if s.Name == name && s.State != observing || database == "" && slices.Contains(a.Successors, name) {
-				database = s.Name
-			}
-		}
-		if database == "" {
+		database := find(a)
+		if database == "" || a.Summary == nil { // without a summary, the port is unknown
 			continue
 		} else if a.Self { // the error is about something else
 			return ""

@@ -57,3 +57,15 @@ func TestFleetRows(t *testing.T) {
 		}
 	}
 }
+
+// SWITCH OVER and other statements about an instance run in a source, but a session on an instance does not.
+func TestDatabaseOf(t *testing.T) {
+	t.Parallel()
+	a := fleetAgent{summary: summary{Sources: []sourceSummary{{Name: "shop"}, {Name: "hr"}}, Successors: []string{"next"},
+		Instances: []instanceSummary{{Name: "spring", Source: "hr"}}}}
+	for name, want := range map[string]string{"next": "shop shop", "hr": "hr hr", "spring": "hr spring", "other": " "} {
+		if got := a.databaseOf(name, false) + " " + a.databaseOf(name, true); got != want {
+			t.Errorf("%s is in %q, want %q", name, got, want)
+		}
+	}
+}

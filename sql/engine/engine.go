@@ -58,6 +58,8 @@ type Options struct {
 	// Locate returns a hint with the connection strings of the other agents that have a source or instance, or "".
 	// connecting is set if the client wants a session on it, rather than a statement about it. Locate may be nil.
 	Locate func(name string, connecting bool) string
+	// LocatePolicy is Locate for a policy.
+	LocatePolicy func(name string) string
 }
 
 // Engine creates the SQL sessions of an agent.

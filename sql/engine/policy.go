@@ -82,8 +82,18 @@ func resumePolicy(st ast.ResumePolicy) handler {
 // pausePolicy takes effect immediately, without approval.
 func pausePolicy(st ast.PausePolicy) handler {
 	return immediate("PAUSE PREDICTIVE POLICY", func(ctx context.Context, s *querySession) error {
-		return s.e.o.Governance.PausePolicy(ctx, s.login.Name, st.Name, st.Reason)
+		return s.e.redirectPolicy(s.login, st.Name, s.e.o.Governance.PausePolicy(ctx, s.login.Name, st.Name, st.Reason))
 	})
+}
+
+// redirectPolicy is redirect for a policy.
+func (e *Engine) redirectPolicy(login Login, name string, err error) error {
+	if e.o.LocatePolicy != nil && login.Account != "" && sqlerr.Code(err) == sqlerr.UndefinedObject {
+		if hint := e.o.LocatePolicy(name); hint != "" {
+			return sqlerr.From(err).WithHint("%s", hint)
+		}
+	}
+	return err
 }
 
 // policy sets the intent's source to the policy's database. It skips or fails the statement if the policy does not
@@ -91,8 +101,9 @@ func pausePolicy(st ast.PausePolicy) handler {
 func (s *proposer) policy(name string, ifExists bool, in *Intent) (skip bool, err error) {
 	p, known := s.e.o.Governance.Policy(name)
 	if !known {
-		return skipped(s.mirror, ifExists, sqlerr.New(sqlerr.UndefinedObject, "predictive policy \"%s\" does not exist", name).
-			WithHint("SELECT * FROM foreshadow.policies lists them."))
+		missing := sqlerr.New(sqlerr.UndefinedObject, "predictive policy \"%s\" does not exist", name).
+			WithHint("SELECT * FROM foreshadow.policies lists them.")
+		return skipped(s.mirror, ifExists, sqlerr.From(s.e.redirectPolicy(s.login, name, missing)))
 	}
 	if _, err := s.e.source(p.Request.Target.Source); err == nil { // a policy can outlive its database
 		in.Source = p.Request.Target.Source
