@@ -79,7 +79,7 @@ func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 			c.Standing = Leaving
 		case m.Voter && !a.Joining:
 			c.Standing = Voting
-		case n.link.raft.Large() && !a.Joining:
+		case n.link.raft.Large() && ok && !a.Joining:
 			c.Standing = Nonvoting
 		}
 		out = append(out, c)
