@@ -405,3 +405,14 @@ func TestManyStatements(t *testing.T) {
 		t.Errorf("%d statements in %s", len(found), took)
 	}
 }
+
+// TestSaferWayQuotesKeyWords suggests valid SQL for a column whose name is a key word that is not fully reserved.
+func TestSaferWayQuotesKeyWords(t *testing.T) {
+	t.Parallel()
+	c, o := shop(1e8)
+	c.Relations[0].Columns[1].Name = "left"
+	safer := strings.Join(assess(t, `ALTER TABLE orders ALTER "left" SET NOT NULL`, c, o, 0)[0].Safer, "\n")
+	if _, err := risk.Parse(safer); err != nil || !strings.Contains(safer, `CHECK ("left" IS NOT NULL)`) {
+		t.Errorf("%s: %v", safer, err)
+	}
+}

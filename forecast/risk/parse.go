@@ -224,8 +224,9 @@ func words(code string, depth int) (out []string) {
 		case t.Token == pg.Token_ASCII_46:
 			dot = true
 			continue
-		case t.Token == pg.Token_SCONST: // dynamic SQL
-			out = append(out, words(lexer.Scan(word)[0].Value, depth-1)...)
+		case t.Token == pg.Token_SCONST: // dynamic SQL, whose constant may continue on further lines
+			value := quote.Join(lexer.Scan(word), "", func(part lexer.Token) string { return part.Value })
+			out = append(out, words(value, depth-1)...)
 			word = ""
 		case strings.HasPrefix(word, `"`):
 		case t.Token == pg.Token_IDENT || t.KeywordKind == pg.KeywordKind_UNRESERVED_KEYWORD:
