@@ -174,8 +174,8 @@ func (d Reconciler) built() map[string]int64 {
 		built[i.Name] = d.o.Instances.Request(i.Name)
 	}
 	for _, s := range d.o.Successors.List() {
-		if s.State != successor.Primary && s.State != successor.Switching && (s.Item == "streaming" && s.OK || d.ended(s.Name)) {
-			built[s.Name] = d.o.Successors.Request(s.Name)
+		if s.State != successor.Primary && s.State != successor.Switching && (s.Item == "streaming" && s.OK || d.ended(s)) {
+			built[s.Name] = s.Request
 		}
 	}
 	maps.DeleteFunc(built, func(_ string, request int64) bool { return request == 0 })
@@ -184,16 +184,15 @@ func (d Reconciler) built() map[string]int64 {
 
 // ended reports whether governance has the request that created the successor, and records that the request failed or
 // that the successor was dropped.
-func (d Reconciler) ended(name string) bool {
-	request, hash := d.o.Successors.Request(name), d.o.Successors.Hash(name)
+func (d Reconciler) ended(s successor.Status) bool {
 	made, over := false, false
 	for _, r := range d.o.Cluster.Local.Recent() {
-		if r.Target.Name != name || r.Target.Agent != d.o.Cluster.Local.ID() {
+		if r.Target.Name != s.Name || r.Target.Agent != d.o.Cluster.Local.ID() {
 			continue
 		}
-		made = made || r.Kind == state.CreateInstance && r.Hash == hash
-		over = over || int64(r.ID) == request && r.Phase == state.Failed ||
-			int64(r.ID) > request && r.Kind == state.DropInstance && r.Phase == state.Executed
+		made = made || r.Kind == state.CreateInstance && r.Hash == s.Hash
+		over = over || int64(r.ID) == s.Request && r.Phase == state.Failed ||
+			int64(r.ID) > s.Request && r.Kind == state.DropInstance && r.Phase == state.Executed
 	}
 	return made && over
 }

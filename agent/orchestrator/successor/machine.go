@@ -3,7 +3,7 @@ package successor
 import (
 	"cmp"
 	"context"
-	"net"
+	_ "embed"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/machine"
-	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -52,25 +52,19 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 		m.Settings["max_worker_processes"] = larger(strconv.Itoa(m.CPU), m.Settings["max_worker_processes"])
 		m.Settings["max_parallel_workers"] = strconv.Itoa(m.CPU)
 	}
-	pl.note(c, p, conn.Config().Database)
-	return pl.checkHugePages(ctx, p, m.Settings["shared_buffers"])
+	return cmp.Or(pl.note(ctx, conn, c), pl.checkHugePages(ctx, p, m.Settings["shared_buffers"]))
 }
 
-func (pl planner) note(c *Config, p primary, database string) {
-	add := func(is bool, text string) {
-		if is {
-			c.Notes = append(c.Notes, text)
-		}
+//go:embed notes.sql
+var notesSQL string
+
+func (pl planner) note(ctx context.Context, conn *pgx.Conn, c *Config) error {
+	if !pl.config.loopback() {
+		c.Notes = append(c.Notes, "It accepts remote connections: every role that may log in to the primary can read it.")
 	}
-	ip := net.ParseIP(pl.config.host)
-	add(pl.config.host != "localhost" && (ip == nil || !ip.IsLoopback()),
-		"It accepts remote connections: every role that may log in to the primary can read it.")
-	add(p.slotKeep == -1,
-		"max_slot_wal_keep_size is unlimited on the primary: the retained WAL is limited only while the agent runs.")
-	add(p.synchronous != "", "synchronous_standby_names is not copied, because these standbys follow the old primary.")
-	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not copied until you run this on "+
-		"the primary, in database "+quote.Ident(database)+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
-		quote.Ident(pl.source.role)+";")
-	add(p.unlogged, "Unlogged tables will be empty after a switchover, because their rows are not in the WAL.")
-	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
+	notes, err := catalog.Values[string](ctx, conn, notesSQL)
+	if c.Notes = append(c.Notes, notes...); !c.Machine.Prewarm {
+		c.Notes = append(c.Notes, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
+	}
+	return err
 }

@@ -92,12 +92,12 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 		err = p.validate(k.source.role, c.Burden.Slot)
 	}
 	if err == nil {
-		p.systemID, err = k.source.identify(ctx)
+		c.Of.SystemID, err = k.source.identify(ctx)
 	}
 	if err != nil {
 		return c, err
 	}
-	c.Of = Identity{SystemID: p.systemID, Version: p.version, Where: conninfo.Where(k.opts.DSN)}
+	c.Of.Version, c.Of.Where = p.version, conninfo.Where(k.opts.DSN)
 	pl := planner{k.opts, k.source, k.config}
 	if err := pl.checkFiles(ctx, conn, p, &c); err != nil {
 		return c, err
@@ -115,12 +115,15 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 
 // reachable reports whether the listen address names this host for the primary's host, to which conn leads.
 func (cf *configurer) reachable(conn *pgx.Conn) bool {
-	ip := net.ParseIP(cf.host)
-	if cf.host == "localhost" || ip.IsLoopback() {
+	if cf.loopback() {
 		primary, tcp := conn.PgConn().Conn().RemoteAddr().(*net.TCPAddr)
 		return !tcp || primary.IP.IsLoopback()
 	}
-	return cf.host != "*" && !ip.IsUnspecified()
+	return cf.host != "*" && !net.ParseIP(cf.host).IsUnspecified()
+}
+
+func (cf *configurer) loopback() bool {
+	return cf.host == "localhost" || net.ParseIP(cf.host).IsLoopback()
 }
 
 // Growth evaluates this agent's forecasts at a request's horizon.

@@ -31,14 +31,10 @@ type primary struct {
 	size                         int64
 	synchronous                  string
 	maxWAL                       int64
-	slotKeep                     int64 // in MB; -1 means unlimited
 	sharedBuffers, expectedCache int64
 	dataDir, hbaFile, identFile  string
 	local                        bool // runs on this host
-	unlogged                     bool // has unlogged tables
 	hugePages                    string
-	custom                       bool // the role may read custom settings
-	systemID                     string
 }
 
 // source is the agent's access to the primary. It is immutable.
@@ -64,9 +60,8 @@ var primarySQL string
 func (src source) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (p primary, err error) {
 	var pid int
 	err = conn.QueryRow(ctx, primarySQL, slot).Scan(&p.version, &p.major, &p.standby, &p.replicates, &p.reads, &p.walLevel,
-		&p.senders, &p.slots, &p.slotTaken, &p.tablespaces, &p.managed, &p.size, &p.synchronous, &p.maxWAL, &p.slotKeep,
-		&p.sharedBuffers, &p.expectedCache, &p.dataDir, &p.hbaFile, &p.identFile, &pid,
-		&p.unlogged, &p.hugePages, &p.custom)
+		&p.senders, &p.slots, &p.slotTaken, &p.tablespaces, &p.managed, &p.size, &p.synchronous, &p.maxWAL,
+		&p.sharedBuffers, &p.expectedCache, &p.dataDir, &p.hbaFile, &p.identFile, &pid, &p.hugePages)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InsufficientPrivilege {
 		return p, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read the primary's settings and sizes", src.role).
 			WithHint("On the primary: GRANT pg_monitor TO %s;", quote.Ident(src.role))

@@ -12,8 +12,6 @@ SELECT current_setting('server_version'), current_setting('server_version_num'):
   (SELECT sum(pg_database_size(oid)) FROM pg_database)::int8,
   coalesce(current_setting('synchronous_standby_names', true), ''),
   pg_size_bytes(current_setting('max_wal_size')),
-  (SELECT setting::int8 FROM pg_settings WHERE name = 'max_slot_wal_keep_size'),
   pg_size_bytes(current_setting('shared_buffers')), pg_size_bytes(current_setting('effective_cache_size')),
   current_setting('data_directory'), current_setting('hba_file'), current_setting('ident_file'),
-  pg_backend_pid(), EXISTS (SELECT FROM pg_class WHERE relpersistence = 'u'), current_setting('huge_pages'),
-  has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')
+  pg_backend_pid(), current_setting('huge_pages')

@@ -106,9 +106,7 @@ func (g *registry) add(r record) error {
 	if err != nil {
 		return err
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.successors[r.Config.Name] = s
+	g.locked(func() { g.successors[r.Config.Name] = s })
 	return nil
 }
 
@@ -163,7 +161,7 @@ func (g *registry) list() []Status {
 			items = []Status{{Item: "checks", Found: "not checked yet", Needed: "that both servers answer"}}
 		}
 		for _, i := range items {
-			i.Name, i.State = name, s.record.State
+			i.Name, i.State, i.Request, i.Hash = name, s.record.State, s.record.RequestID, s.record.Hash
 			out = append(out, i)
 		}
 	}
@@ -199,9 +197,8 @@ func (g *registry) claim(c Config, hash string, request int64, cancel context.Ca
 
 // await waits for the running build and returns its result. It returns nil for a successor built by an earlier process.
 func (g *registry) await(ctx context.Context, s *successor) error {
-	g.mu.Lock()
-	done := s.done
-	g.mu.Unlock()
+	var done chan struct{}
+	g.locked(func() { done = s.done })
 	if done == nil {
 		return nil
 	}

@@ -27,18 +27,6 @@ func (k *Keeper) Exists(name string) bool {
 	return ok
 }
 
-// Request returns the ID of the request that created a successor, or 0 if the successor does not exist.
-func (k *Keeper) Request(name string) int64 {
-	r, _ := k.registry.current(name)
-	return r.RequestID
-}
-
-// Hash returns the hash of the request that created a successor, or "" if the successor does not exist.
-func (k *Keeper) Hash(name string) string {
-	r, _ := k.registry.current(name)
-	return r.Hash
-}
-
 // List returns the checklist of each successor, sorted by name.
 func (k *Keeper) List() []Status { return k.registry.list() }
 

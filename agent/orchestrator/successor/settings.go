@@ -23,18 +23,6 @@ import (
 	"foreshadow/sql/units"
 )
 
-// uncopiedSettings lists the settings that are not copied from the primary. They name locations, or standbys that
-// follow the primary rather than the successor.
-var uncopiedSettings = []string{
-	"application_name", "client_encoding",
-	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "stats_temp_directory",
-	"listen_addresses", "port", "unix_socket_directories", "unix_socket_group", "unix_socket_permissions", "bonjour",
-	"bonjour_name", "cluster_name", "log_directory", "logging_collector",
-	"primary_conninfo", "primary_slot_name", "restore_command", "archive_cleanup_command", "recovery_end_command",
-	"promote_trigger_file", "synchronous_standby_names", "synchronized_standby_slots", "sync_replication_slots",
-	"recovery_min_apply_delay", "hot_standby_feedback", // would delay replay or block VACUUM on the primary
-}
-
 //go:embed settings.sql
 var settingsSQL string
 
@@ -53,18 +41,14 @@ func (src source) readSettings(ctx context.Context) (map[string]string, error) {
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	rows, err := catalog.Rows[struct {
-		Name, Scope, Value string
-		Overridden         bool
+		Name, Value string
+		Overridden  bool
 	}](ctx, conn, settingsSQL)
 	all := map[string]string{}
 	var hidden, ask []string
 	for _, r := range rows {
-		switch {
-		case slices.Contains(uncopiedSettings, r.Name) || strings.HasPrefix(r.Name, "recovery_target"):
-		case r.Overridden:
+		if all[r.Name] = r.Value; r.Overridden {
 			hidden, ask = append(hidden, r.Name), append(ask, "SHOW "+r.Name)
-		default:
-			all[r.Name] = r.Value
 		}
 	}
 	if err == nil {

@@ -62,6 +62,8 @@ type Status struct {
 	OK                bool
 	Found, Needed     string
 	CheckedAt         time.Time
+	Request           int64  // the request that created the successor; 0 for a former primary
+	Hash              string // of that request
 }
 
 // Keeper manages an agent's successors. It is safe for concurrent use.

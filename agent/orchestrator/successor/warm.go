@@ -51,12 +51,9 @@ func (src source) hot(ctx context.Context, c Config) ([]pages, error) {
 	}
 	var all []pages
 	err := src.eachDatabase(ctx, func(_ string, conn *pgx.Conn) error {
-		rows, err := conn.Query(ctx, hotSQL)
-		if err != nil {
-			return err
-		}
+		rows, _ := conn.Query(ctx, hotSQL) // ForEachRow returns the error
 		var p pages
-		_, err = pgx.ForEachRow(rows, []any{&p.database, &p.tablespace, &p.file, &p.to, &p.heat}, func() error {
+		_, err := pgx.ForEachRow(rows, []any{&p.database, &p.tablespace, &p.file, &p.to, &p.heat}, func() error {
 			all = append(all, p)
 			return nil
 		})

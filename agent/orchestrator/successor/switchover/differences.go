@@ -39,19 +39,15 @@ func (p *Plan) noteDifferences(ctx context.Context, conn *pgx.Conn, old *primary
 		return err
 	}
 	before, err := hbaLines(ctx, conn, control)
-	p.noteLogins(before, d.Logins)
+	p.noteLogins("has a line that the old one lacks", d.Logins, before)
+	p.noteLogins("lacks a line of the old one", before, d.Logins)
 	return err
 }
 
-func (p *Plan) noteLogins(before, after []string) {
-	for _, line := range after {
-		if !slices.Contains(before, line) {
-			p.Notes = append(p.Notes, "pg_hba.conf of the new primary has a line that the old one lacks: "+redactHBALine(line))
-		}
-	}
-	for _, line := range before {
-		if !slices.Contains(after, line) {
-			p.Notes = append(p.Notes, "pg_hba.conf of the new primary lacks a line of the old one: "+redactHBALine(line))
+func (p *Plan) noteLogins(difference string, lines, others []string) {
+	for _, line := range lines {
+		if !slices.Contains(others, line) {
+			p.Notes = append(p.Notes, "pg_hba.conf of the new primary "+difference+": "+redactHBALine(line))
 		}
 	}
 }
@@ -124,10 +120,14 @@ func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) er
 		return err
 	}
 	for _, database := range databases {
-		tables, err := s.unlogged(ctx, database)
-		refusal := (*pgconn.PgError)(nil)
+		var tables string
+		other, err := connect(ctx, conninfo.With(s.o.DSN, "dbname", database))
+		if err == nil {
+			err = other.QueryRow(ctx, unloggedSQL).Scan(&tables)
+			_ = other.Close(context.WithoutCancel(ctx))
+		}
 		switch {
-		case errors.As(err, &refusal):
+		case errors.As(err, new(*pgconn.PgError)):
 			p.Notes = append(p.Notes, fmt.Sprintf("unlogged tables of database %s, which the agent may not inspect, will be empty",
 				database))
 		case err != nil:
@@ -137,14 +137,4 @@ func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) er
 		}
 	}
 	return nil
-}
-
-func (s *Switcher) unlogged(ctx context.Context, database string) (tables string, err error) {
-	conn, err := connect(ctx, conninfo.With(s.o.DSN, "dbname", database))
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	err = conn.QueryRow(ctx, unloggedSQL).Scan(&tables)
-	return tables, err
 }

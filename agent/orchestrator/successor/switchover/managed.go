@@ -3,12 +3,18 @@ package switchover
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -163,4 +169,23 @@ func (s *Switcher) executeManaged(ctx context.Context, p Plan) (string, error) {
 		return "", sqlerr.New(sqlerr.ObjectNotInState, "%s did not make %s its leader: %v", manager, p.Name, context.Cause(ctx)).
 			WithHint("Look at %s.", command)
 	}
+}
+
+//go:embed managers.sql
+var managersSQL string
+
+// refuseManaged returns an error if a cluster manager that is not configured runs the primary in dir.
+func refuseManaged(ctx context.Context, conn *pgx.Conn, dir string) error {
+	managers, err := catalog.Rows[struct{ Name, Trace, File, Hint string }](ctx, conn, managersSQL)
+	for _, m := range managers {
+		file := filepath.Join(dir, m.File)
+		if _, err := os.Stat(file); err == nil && m.File != "" {
+			m.Trace = cmp.Or(m.Trace, "file "+file)
+		}
+		if m.Trace != "" {
+			return sqlerr.New(sqlerr.FeatureNotSupported, "%s decides which server is the primary", m.Name).
+				WithDetail("The agent found %s.", m.Trace).WithHint("%s", m.Hint)
+		}
+	}
+	return err
 }

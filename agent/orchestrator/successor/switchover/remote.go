@@ -197,16 +197,13 @@ func (w *attempt) obey(ctx context.Context) (string, error) {
 	switch {
 	case err == nil && r.Phase.Final() && (r.Phase != state.Executed || r.Hash != j.Hash):
 		return "", w.rollBack(ctx, fmt.Errorf("request %d is %s", r.ID, r.Phase))
-	case r.Phase == state.Executed && !j.Promoting: // only RESOLVE REQUEST leads here
+	case !j.Promoting && (promoted || r.Phase == state.Executed): // by a person, or by RESOLVE REQUEST
 		return "", w.rollBack(ctx, errors.New("the old primary was never confirmed stopped"))
-	case r.Phase == state.Executed && !promoted && isPrimary(ctx, w.s.o.DSN):
+	case !promoted && r.Phase == state.Executed && isPrimary(ctx, w.s.o.DSN):
 		return "", w.rollBack(ctx, errors.New("another server is running as the primary"))
-	case r.Phase == state.Executed:
+	case promoted || r.Phase == state.Executed: // after a restart, the replica may not have the decision yet
 		return w.forward(ctx)
-	case promoted: // manually
-		err = w.letWrite()
-	}
-	if time.Since(j.Accepted) < patience {
+	case time.Since(j.Accepted) < patience:
 		return "", ErrPending
 	}
 	advice := "The old primary has not been confirmed stopped, so nothing is promoted."

@@ -1,0 +1,143 @@
+package switchover
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/state"
+)
+
+// agents is a cluster with one request, whose links a test can cut. The pair's switcher is the primary's agent.
+type agents struct {
+	*pair
+	other              *Switcher // the successor's agent
+	request            state.Request
+	noQuorum, noAnswer bool
+	notices            []string
+}
+
+func (a *agents) ID() string                            { return "b" }
+func (a *agents) Host(string) string                    { return a.successor.Host }
+func (a *agents) Voters() int                           { return 3 }
+func (a *agents) Request(uint64) (state.Request, error) { return a.request, nil }
+
+func (a *agents) Show(context.Context, uint64) (state.Request, error) { return a.request, nil }
+
+func (a *agents) End(_ context.Context, _ uint64, _, failure string) (state.Request, error) {
+	switch {
+	case a.request.Phase.Final():
+	case a.noQuorum:
+		return a.request, errors.New("no leader")
+	case failure != "":
+		a.request.Phase = state.Failed
+	default:
+		a.request.Phase = state.Executed
+	}
+	return a.request, nil
+}
+
+func (a *agents) Call(ctx context.Context, _, method string, in, out any) (err error) {
+	var result any
+	switch {
+	case a.noAnswer:
+		return errors.New("no answer")
+	case method == CallDescribe:
+		result, err = a.other.Describe(ctx, in.(string))
+	default:
+		result, err = a.other.Step(ctx, "a", in.(StepCall))
+	}
+	text, _ := json.Marshal(result)
+	return errors.Join(err, json.Unmarshal(text, out))
+}
+
+// restart reopens both agents from their journals.
+func (a *agents) restart(otherDir string) {
+	a.again()
+	o := a.options
+	o.Dir, o.Locate = otherDir, nil
+	var err error
+	if a.other, err = New(o); err != nil {
+		a.t.Fatal(err)
+	}
+	a.switcher.Join(a)
+	a.other.Join(a)
+}
+
+// TestDecision interrupts switchovers between two agents. No server may become the primary without the committed decision.
+func TestDecision(t *testing.T) {
+	t.Parallel()
+	a, otherDir := &agents{}, pgtest.Dir(t)
+	a.pair = start(t, func(o *Options) {
+		o.Locate = func(context.Context, string) string { return "b" }
+		o.Tell = func(_, subject, text string) { a.notices = append(a.notices, subject+": "+text) }
+	})
+	for i, c := range []struct {
+		name, step string
+		noAnswer   bool
+		resolved   state.Phase // by both accounts, before the quorum returns to the primary's agent
+		promoted   bool
+	}{
+		{name: "the successor's agent is lost", step: "confirm", noAnswer: true},
+		{name: "resolved as failed", step: "decide", resolved: state.Failed},
+		{name: "the quorum is lost", step: "decide", promoted: true},
+		{name: "resolved as executed", step: "decide", resolved: state.Executed, promoted: true},
+	} {
+		a.restart(otherDir)
+		old, next, w := a.primary, a.successor, a.write(int64(i)*1_000_000_000)
+		a.request, a.notices = a.pair.request(nil), nil
+		a.request.Kind, a.request.Phase, a.request.Target.Agent, a.request.Hash = state.SwitchOver, state.Executing, "a", c.name
+		a.at(c.step, func() { a.noQuorum, a.noAnswer = true, c.noAnswer })
+		_, err := a.switcher.Execute(t.Context(), a.request)
+		a.restart(otherDir)
+		for _, err := range []error{err, a.switcher.Recover(t.Context()), a.other.Recover(t.Context())} {
+			if !errors.Is(err, ErrUndecided) {
+				t.Fatalf("%s: without a decision: %v", c.name, err)
+			}
+		}
+		if old.Running() || next.Value(t, "postgres", "SELECT pg_is_in_recovery()::text") != "true" {
+			t.Fatalf("%s: there is a primary without a decision", c.name)
+		}
+		if !slices.ContainsFunc(a.notices, func(n string) bool { return strings.Contains(n, "Restore a majority") }) {
+			t.Errorf("%s: notices: %q", c.name, a.notices)
+		}
+		if _, err := a.other.Step(t.Context(), "c", StepCall{Request: a.request.ID, Step: "fence"}); err == nil {
+			t.Errorf("%s: an agent without the claim ran a step", c.name)
+		}
+		if c.resolved != "" { // the successor's agent acts without the other one
+			a.request.Phase = c.resolved
+			if err := a.other.Recover(t.Context()); err != nil {
+				t.Fatalf("%s: %v", c.name, err)
+			}
+		}
+		a.noQuorum, a.noAnswer = false, false
+		if err := errors.Join(a.switcher.Recover(t.Context()), a.other.Recover(t.Context())); err != nil || c.promoted != (a.primary == next) {
+			t.Fatalf("%s: promoted: %t, %v", c.name, a.primary == next, err)
+		}
+		a.oneOf()
+		w.stop()
+		a.kept(w)
+	}
+
+	// A request that is wrongly resolved as executed promotes nothing, and ends when a person starts the old primary.
+	a.restart(otherDir)
+	a.request.ID, a.request.Plan, a.request.Phase, a.request.Hash = 9, a.pair.request(nil).Plan, state.Executing, "wrong"
+	a.at("address", func() { a.request.Phase, a.noAnswer = state.Executed, true })
+	if _, err := a.switcher.Execute(t.Context(), a.request); !errors.Is(err, ErrUndecided) {
+		t.Fatal(err)
+	}
+	a.noAnswer = false
+	if err := a.switcher.Recover(t.Context()); !errors.Is(err, ErrUndecided) || a.primary.Running() || a.other.Unfinished() {
+		t.Fatalf("the agents acted on a promotion that they had not prepared: %v", err)
+	}
+	if err := errors.Join(a.primary.Start(t.Context()), a.switcher.Recover(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if a.successor.Value(t, "postgres", "SELECT pg_is_in_recovery()::text") != "true" {
+		t.Error("there are two primaries")
+	}
+}
