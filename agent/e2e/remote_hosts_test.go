@@ -160,8 +160,8 @@ func (h *dbHost) onServer(t *testing.T, sql string, args ...any) (text string) {
 	return text
 }
 
-// startHosts starts a primary on the first host, and an agent on each host. settings are added to the section source.
-func startHosts(t *testing.T, n *network, count int, settings string) (hosts []*dbHost) {
+// startHosts starts a primary on the first host, and an agent on each host. Without a group, all of them capture.
+func startHosts(t *testing.T, n *network, count int, group bool) (hosts []*dbHost) {
 	t.Helper()
 	dir, ports := openDir(t), agentPorts(t, 2*count)
 	words := []string{"init", "--cluster", "shops", "--out", filepath.Join(dir, "certs")}
@@ -198,12 +198,15 @@ func startHosts(t *testing.T, n *network, count int, settings string) (hosts []*
 		if err != nil {
 			t.Fatal(err)
 		}
-		write(t, file, strings.Replace(string(text), "source:\n", "source:\n"+settings, 1))
+		if group {
+			write(t, file, strings.Replace(string(text), "slot: foreshadow_"+h.id, "group: shop", 1))
+		}
 		h.launch(t)
 	}
 	for _, h := range hosts {
 		h.waitReady(t)
 	}
+	a.await(t, "SELECT 'rows ' || count(*) FROM written", "rows 100") // a group elects its first agent
 	return hosts
 }
 

@@ -85,7 +85,7 @@ func checkHistory(t *testing.T, agent, primary *dbHost) {
 // TestRemoteSuccessor builds a successor with another agent, switches over to it and back, and drops it.
 func TestRemoteSuccessor(t *testing.T) {
 	t.Parallel()
-	hosts := startHosts(t, nil, 2, "")
+	hosts := startHosts(t, nil, 2, false)
 	a, b := hosts[0], hosts[1]
 	a.await(t, strings.Replace(createRemote, "'b'", "'z'", 1), `agent "z" is not in the cluster`)
 	buildRemote(t, a)
@@ -125,7 +125,7 @@ func TestRemoteFaults(t *testing.T) {
 	if *remoteSwitches == 0 {
 		t.Skip("SKIPPED: make long runs it")
 	}
-	hosts := startHosts(t, newNetwork(t), 3, "")
+	hosts := startHosts(t, newNetwork(t), 3, true)
 	from, to := hosts[0], hosts[1]
 	buildRemote(t, from)
 	app, random := startApplication(t, from, to), rand.New(rand.NewPCG(*remoteSeed, 0))

@@ -13,9 +13,9 @@ import (
 
 // sharers returns the other agents that follow this agent's primary.
 func (v Views) sharers() []fleetAgent {
-	own := v.o.Databases.SystemID()
+	system, group := v.o.Databases.SystemID(), v.o.Settings.Source.Group // an observer has no system identifier
 	return slices.DeleteFunc(decodeFleet(v.o.Cluster.Fleet(), time.Now()), func(a fleetAgent) bool {
-		return a.Self || own == "" || a.System != own
+		return a.Self || (system == "" || a.System != system) && (group == "" || a.Group.Claim.Group != group)
 	})
 }
 

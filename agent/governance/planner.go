@@ -125,11 +125,11 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	return q, err
 }
 
-// elsewhere rejects a statement about a source that another agent captures, unless it only removes something.
+// elsewhere rejects a statement about a source that another agent captures, unless it needs no history.
 func (p Planner) elsewhere(in engine.Intent) error {
 	switch in.Statement.(type) {
 	case ast.Unfreeze, ast.AlterAccount, ast.AlterCluster, ast.ResolveRequest, ast.AlterKey, ast.RequireSignatures,
-		ast.DropInstance, ast.DropPolicy, ast.DropSnapshot:
+		ast.DropInstance, ast.DropPolicy, ast.DropSnapshot, ast.SwitchOver, ast.ActivateInstances:
 		return nil
 	default:
 		return p.o.Databases.Elsewhere(in.Source)

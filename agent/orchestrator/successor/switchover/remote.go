@@ -150,7 +150,7 @@ func (w *attempt) decide(ctx context.Context, why error) (string, error) {
 	switch {
 	case err != nil || r.Hash != j.Hash:
 		return "", w.wait("The old primary is stopped, and the agents cannot commit whether to promote the successor or "+
-			"to restart the old primary. Restore a majority of the agents; the switchover then ends by itself.", err)
+			"to restart the old primary. Restore a majority of the agents; the switchover then ends automatically.", err)
 	case r.Phase != state.Executed:
 		return "", w.rollBack(ctx, errors.New(r.Message))
 	case w.old.resumed(ctx):
@@ -177,7 +177,7 @@ func (w *attempt) awaitTakeOver(ctx context.Context) error {
 	}
 	if err != nil {
 		return w.wait(fmt.Sprintf("The promotion is decided, but agent %s has not confirmed it. Start that agent or "+
-			"restore the network; the switchover then ends by itself.", w.j.Plan.Agent), err)
+			"restore the network; the switchover then ends automatically.", w.j.Plan.Agent), err)
 	}
 	return w.s.write(w.j, func(j *journal) { j.newSide = r.New })
 }
