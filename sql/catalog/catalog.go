@@ -5,7 +5,6 @@ package catalog
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/sql/sqlerr"
@@ -15,18 +14,15 @@ import (
 // Relation is created as an empty table in the mirror.
 type Relation struct {
 	Name, Comment string
+	Params        []Param // only of a Function
 	Columns       []Column
 }
 
 // Column is a column of a relation or function result. Type is the PostgreSQL type name.
 type Column struct{ Name, Type, Comment string }
 
-// Function is a table function. On the mirror it returns no rows.
-type Function struct {
-	Name, Comment string
-	Params        []Param
-	Columns       []Column
-}
+// Function is a table function: a relation with parameters. On the mirror it returns no rows.
+type Function = Relation
 
 // Param is a function parameter. Default is SQL text; without it the argument is required. Numbers must be between Min
 // and Max. Intervals must be positive and at most Max days.
@@ -57,6 +53,9 @@ type Args struct {
 	Notice    func(text string) // sends the caller a notice; may be nil
 }
 
+// MaxHorizon is the longest forecast horizon, in days.
+const MaxHorizon = 3650
+
 // AnyTime is the type of a parameter that accepts a timestamp, an LSN, or either as text. Each gets an overload.
 const AnyTime = "text, timestamptz, pg_lsn"
 
@@ -72,18 +71,6 @@ func (c Column) OID() uint32 { return oids[c.Type] }
 // OID returns the OID of the parameter's type, or 0 for AnyTime.
 func (p Param) OID() uint32 { return oids[p.Type] }
 
-// columns parses lines of the form "name type, name type" or "name type -- comment".
-func columns(lines ...string) (out []Column) {
-	for _, line := range lines {
-		line, said, _ := strings.Cut(line, " -- ")
-		for _, c := range strings.Split(line, ", ") {
-			name, typ, _ := strings.Cut(c, " ")
-			out = append(out, Column{name, typ, said})
-		}
-	}
-	return out
-}
-
 // RelationNamed returns a relation, which must exist.
 func RelationNamed(name string) Relation {
 	return Relations[slices.IndexFunc(Relations, func(r Relation) bool { return r.Name == name })]
@@ -96,4 +83,14 @@ func FunctionNamed(name string) (f Function, ok bool) {
 		return f, false
 	}
 	return Functions[i], true
+}
+
+// ByTransaction returns the variant of a function that takes a transaction ID, or else the function itself.
+func (f Function) ByTransaction() Function {
+	for _, other := range Functions {
+		if other.Name == f.Name && other.Params[0].Name == "xid" {
+			return other
+		}
+	}
+	return f
 }

@@ -39,19 +39,15 @@ func comment(kind, name, text string) string {
 }
 
 func list(columns []Column) string {
-	items := make([]string, len(columns))
-	for i, c := range columns {
-		items[i] = c.Name + " " + c.Type
-	}
-	return strings.Join(items, ", ")
+	return quote.List(columns, func(c Column) string { return c.Name + " " + c.Type })
 }
 
 // create returns the function's DDL, with one overload per time type if it takes AnyTime. Only the first gets the
 // comment.
 func (f Function) create() (out []string) {
-	said := f.Comment
+	said, nulls := f.Comment, quote.List(f.Columns, func(c Column) string { return "NULL::" + c.Type })
 	for _, time := range []string{"text", "timestamptz", "pg_lsn"} {
-		var params, kinds, nulls []string
+		var params, kinds []string
 		again := false
 		for _, p := range f.Params {
 			kind := p.Type
@@ -64,11 +60,8 @@ func (f Function) create() (out []string) {
 			}
 			params, kinds = append(params, param), append(kinds, kind)
 		}
-		for _, c := range f.Columns {
-			nulls = append(nulls, "NULL::"+c.Type)
-		}
 		out = append(out, "CREATE FUNCTION foreshadow."+f.Name+"("+strings.Join(params, ", ")+
-			") RETURNS TABLE ("+list(f.Columns)+") LANGUAGE sql AS 'SELECT "+strings.Join(nulls, ", ")+" WHERE false';",
+			") RETURNS TABLE ("+list(f.Columns)+") LANGUAGE sql AS 'SELECT "+nulls+" WHERE false';",
 			comment("FUNCTION", f.Name+"("+strings.Join(kinds, ", ")+")", said))
 		if said = ""; !again {
 			break

@@ -2,10 +2,4 @@ package parse
 
 import "foreshadow/sql/ast"
 
-func advise(p *reader) ast.Statement {
-	s := ast.Advise{Name: p.name()}
-	if p.accept("with") {
-		s.Params = p.params()
-	}
-	return s
-}
+func advise(p *reader) ast.Statement { return ast.Advise{Name: p.name(), Params: p.with()} }

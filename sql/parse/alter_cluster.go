@@ -15,16 +15,13 @@ func alterCluster(p *reader) ast.Statement {
 	default:
 		p.expect("add")
 	}
-	p.expect("agent")
-	s.Agent = p.valueOf(word, quotedWord, text) // a string allows dashes, as in shop-1
+	s.Agent = p.after("agent").valueOf(word, quotedWord, text) // a string allows dashes, as in shop-1
 	if s.Change != ast.DropAgent {
-		p.expect("address")
-		s.Address = p.text()
+		s.Address = p.after("address").text()
 	}
 	for s.Change == ast.AddAgent && p.accept(",") {
 		agent := p.valueOf(word, quotedWord, text)
-		p.expect("address")
-		s.More = append(s.More, ast.AgentAddress{Agent: agent, Address: p.text()})
+		s.More = append(s.More, ast.AgentAddress{Agent: agent, Address: p.after("address").text()})
 	}
 	return s
 }

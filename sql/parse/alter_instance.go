@@ -3,8 +3,5 @@ package parse
 import "foreshadow/sql/ast"
 
 func alterInstance(p *reader) ast.Statement {
-	s := ast.AlterInstance{IfExists: p.ifClause("exists"), Name: p.name()}
-	p.expect("set")
-	s.Params = p.params()
-	return s
+	return ast.AlterInstance{IfExists: p.ifClause("exists"), Name: p.name(), Params: p.after("set").params()}
 }

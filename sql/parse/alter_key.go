@@ -8,8 +8,6 @@ func alterKey(p *reader) ast.Statement {
 	if !s.Add && !p.accept("drop") || !p.accept("key") {
 		return nil
 	}
-	s.Key = p.text()
-	p.expect("for")
-	s.Member = p.name()
+	s.Key, s.Member = p.text(), p.after("for").name()
 	return s
 }

@@ -2,7 +2,4 @@ package parse
 
 import "foreshadow/sql/ast"
 
-func alterModel(p *reader) ast.Statement {
-	p.expect("set")
-	return ast.AlterModel{Params: p.params()}
-}
+func alterModel(p *reader) ast.Statement { return ast.AlterModel{Params: p.after("set").params()} }

@@ -9,9 +9,7 @@ func alterPolicy(p *reader) ast.Statement {
 		p.fail()
 	}
 	s.When, s.Every, s.TimeZone = p.trigger()
-	if p.accept("set") {
-		s.Params = p.params()
-	}
+	s.Params = optional(p, p.params, "set")
 	if p.next("do") {
 		s.Do, s.Action, s.Notice = p.action()
 	}

@@ -11,24 +11,13 @@ func (p *reader) condition() *ast.Condition {
 	var c ast.Condition
 	switch {
 	case p.accept("limit"):
-		c.Kind, c.Value = "limit", p.object()
-		if p.accept("of") {
-			c.Object = p.object()
-		}
+		c.Kind, c.Value, c.Object = "limit", p.object(), optional(p, p.object, "of")
 		p.expect("reached")
 	case p.accept("volume"):
-		c.Kind = "volume"
-		p.expect("(")
-		c.Object = p.object()
-		if p.accept(",") {
-			c.Measure = p.object()
-		}
-		p.expect(")", ">")
-		c.Value = p.quantity()
+		c.Kind, c.Object, c.Measure = "volume", p.after("(").object(), optional(p, p.object, ",")
+		c.Value = p.after(")", ">").quantity()
 	case p.accept("load"):
-		c.Kind, c.Measure = "load", p.object()
-		p.expect(">")
-		c.Value = p.quantity()
+		c.Kind, c.Measure, c.Value = "load", p.object(), p.after(">").quantity()
 	case p.accept("risk"):
 		c.Kind, c.Object = "risk", p.text()
 		p.expect("is")
@@ -37,18 +26,12 @@ func (p *reader) condition() *ast.Condition {
 			p.expect(c.Value)
 		}
 	case p.accept("plan_changes"):
-		c.Kind = "plan_changes"
-		p.expect("in")
-		c.Object = p.object()
-		if p.accept(">") {
-			c.Value = p.quantity()
-		}
+		c.Kind, c.Object, c.Value = "plan_changes", p.after("in").object(), optional(p, p.quantity, ">")
 	default:
 		p.err = unexpected(p.sql, p.peek()).
 			WithHint("A condition begins with LIMIT, VOLUME, LOAD, RISK or PLAN_CHANGES.")
 	}
-	p.expect("within")
-	c.Within = p.typed("interval")
+	c.Within = p.after("within").typed("interval")
 	return &c
 }
 

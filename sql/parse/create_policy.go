@@ -14,14 +14,8 @@ func createPolicy(p *reader) ast.Statement {
 
 // trigger reads an optional WHEN condition or EVERY 'cron' [TIME ZONE 'zone'].
 func (p *reader) trigger() (when *ast.Condition, every, zone string) {
-	switch {
-	case p.accept("when"):
-		return p.condition(), "", ""
-	case p.accept("every"):
-		every = p.nonEmptyText()
-		if p.accept("time", "zone") {
-			zone = p.nonEmptyText()
-		}
+	if p.accept("every") {
+		return nil, p.nonEmptyText(), optional(p, p.nonEmptyText, "time", "zone")
 	}
-	return nil, every, zone
+	return optional(p, p.condition, "when"), "", ""
 }

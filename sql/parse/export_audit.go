@@ -2,7 +2,4 @@ package parse
 
 import "foreshadow/sql/ast"
 
-func exportAudit(p *reader) ast.Statement {
-	p.expect("to")
-	return ast.ExportAudit{Directory: p.text()}
-}
+func exportAudit(p *reader) ast.Statement { return ast.ExportAudit{Directory: p.after("to").text()} }

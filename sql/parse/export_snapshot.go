@@ -3,8 +3,5 @@ package parse
 import "foreshadow/sql/ast"
 
 func exportSnapshot(p *reader) ast.Statement {
-	s := ast.ExportSnapshot{Name: p.name()}
-	p.expect("to")
-	s.Directory = p.text()
-	return s
+	return ast.ExportSnapshot{Name: p.name(), Directory: p.after("to").text()}
 }

@@ -3,13 +3,9 @@ package parse
 import "foreshadow/sql/ast"
 
 func grantTest(p *reader) ast.Statement {
-	instance := p.name()
-	p.expect("to")
-	return ast.GrantTest{Instance: instance, Login: p.name()}
+	return ast.GrantTest{Instance: p.name(), Login: p.after("to").name()}
 }
 
 func revokeTest(p *reader) ast.Statement {
-	instance := p.name()
-	p.expect("from")
-	return ast.GrantTest{Instance: instance, Login: p.name(), Revoke: true}
+	return ast.GrantTest{Instance: p.name(), Login: p.after("from").name(), Revoke: true}
 }

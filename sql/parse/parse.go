@@ -112,16 +112,12 @@ func foreign(sql string, tokens []token) (ast.Statement, error) {
 	if !ours {
 		return ast.Postgres{Text: sql}, nil
 	}
-	longest := 0
+	rest := tokens
 	for _, s := range statements {
-		n := 0
-		for _, k := range strings.Fields(s.lead) {
-			if tokens[n].kind != word || tokens[n].value != k {
-				break
-			}
-			n++
+		p := &reader{sql: sql, tokens: tokens}
+		if p.expect(strings.Fields(s.lead)...); len(p.tokens) < len(rest) {
+			rest = p.tokens
 		}
-		longest = max(longest, n)
 	}
-	return nil, unexpected(sql, tokens[longest])
+	return nil, unexpected(sql, rest[0])
 }

@@ -62,6 +62,20 @@ func (p *reader) expect(keywords ...string) {
 	}
 }
 
+// after is like expect, but returns the reader, as in p.after("to").name().
+func (p *reader) after(keywords ...string) *reader {
+	p.expect(keywords...)
+	return p
+}
+
+// optional calls read if the keywords come next, and otherwise returns the zero value.
+func optional[T any](p *reader, read func() T, keywords ...string) (value T) {
+	if p.accept(keywords...) {
+		return read()
+	}
+	return value
+}
+
 // name takes an identifier, folded to lower case unless it was quoted.
 func (p *reader) name() string { return p.valueOf(word, quotedWord) }
 
@@ -146,12 +160,7 @@ func (p *reader) params() ast.Params {
 }
 
 // with reads an optional WITH (name = value, ...).
-func (p *reader) with() ast.Params {
-	if !p.accept("with") {
-		return nil
-	}
-	return p.params()
-}
+func (p *reader) with() ast.Params { return optional(p, p.params, "with") }
 
 // value takes a string, a number, a word such as on, or interval '...'.
 func (p *reader) value() string {
@@ -163,19 +172,9 @@ func (p *reader) value() string {
 	return p.valueOf(word, quotedWord, text, number)
 }
 
-func (p *reader) source(preposition string) string {
-	if !p.accept(preposition, "source") {
-		return ""
-	}
-	return p.name()
-}
+func (p *reader) source(preposition string) string { return optional(p, p.name, preposition, "source") }
 
-func (p *reader) reason() string {
-	if !p.accept("reason") {
-		return ""
-	}
-	return p.text()
-}
+func (p *reader) reason() string { return optional(p, p.text, "reason") }
 
 // finish fails if tokens remain, and returns the first error.
 func (p *reader) finish() error {

@@ -3,8 +3,5 @@ package parse
 import "foreshadow/sql/ast"
 
 func runLoad(p *reader) ast.Statement {
-	s := ast.RunLoad{Name: p.name()}
-	p.expect("for")
-	s.Duration, s.Params = p.typed("interval"), p.with()
-	return s
+	return ast.RunLoad{Name: p.name(), Duration: p.after("for").typed("interval"), Params: p.with()}
 }

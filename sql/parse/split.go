@@ -19,7 +19,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 	if strings.IndexByte(sql, 0) >= 0 || !utf8.ValidString(sql) {
 		return nil, sqlerr.New("22021", "invalid byte sequence for encoding \"UTF8\"")
 	}
-	scan, err := pgquery.Scan(meant)
+	tokens, err := pgquery.Tokens(meant)
 	if err != nil {
 		return nil, syntaxError(err)
 	}
@@ -38,10 +38,8 @@ func Split(sql, meant string) ([]session.Text, error) {
 		from, used = to+1, false
 		return nil
 	}
-	for _, t := range scan.Tokens {
+	for _, t := range tokens {
 		switch t.Token {
-		case pg.Token_SQL_COMMENT, pg.Token_C_COMMENT:
-			continue
 		case pg.Token_ASCII_40:
 			depth++
 		case pg.Token_ASCII_41:

@@ -46,18 +46,12 @@ func takeSystemTime(sql, meant string) (Plain, error) {
 		!strings.Contains(low, "of") {
 		return p, nil
 	}
-	scan, err := pgquery.Scan(meant)
+	tokens, err := pgquery.Tokens(meant)
 	if err != nil {
 		return p, syntaxError(err)
 	}
-	c := &clause{sql: meant, out: [2][]byte{[]byte(sql), []byte(meant)}, periods: map[int]ast.Period{}}
-	for _, t := range scan.Tokens {
-		if t.Token != pg.Token_SQL_COMMENT && t.Token != pg.Token_C_COMMENT {
-			c.tokens = append(c.tokens, t)
-		}
-	}
+	c := &clause{sql: meant, tokens: tokens, out: [2][]byte{[]byte(sql), []byte(meant)}, periods: map[int]ast.Period{}}
 	for i := 1; i+1 < len(c.tokens); i++ {
-		var err error
 		switch {
 		case c.is(i, "for") && c.is(i+1, "system_time"):
 			err = c.take(i, i+2)

@@ -19,8 +19,7 @@ func testClauses(p *reader, s ast.TestRelease) ast.Statement {
 	if p.accept("on") {
 		s.Name = p.name()
 	} else {
-		p.expect("at", "horizon")
-		s.Horizon = p.typed("interval")
+		s.Horizon = p.after("at", "horizon").typed("interval")
 	}
 	s.Params = p.with()
 	return s
