@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"math/big"
+	"slices"
 	"strconv"
 )
 
@@ -26,45 +27,28 @@ var (
 // Parse reads a finite number as PostgreSQL writes it.
 func (z *Number) Parse(text []byte) error {
 	digits, negative := bytes.CutPrefix(text, []byte("-"))
-	var small uint64
-	point, n := -1, 0
-	z.Units.SetUint64(0)
-	for i, c := range digits {
-		switch {
-		case c == '.' && point < 0:
-			point = i
-			continue
-		case c < '0' || c > '9':
-			return ErrText
-		case n == wordDigits:
-			z.push(small, n)
-			small, n = 0, 0
-		}
-		small, n = 10*small+uint64(c-'0'), n+1
-	}
-	if n == 0 {
+	whole, fraction, _ := bytes.Cut(digits, []byte("."))
+	if len(whole)+len(fraction) == 0 {
 		return ErrText
 	}
-	if z.push(small, n); negative {
-		z.Units.Neg(&z.Units)
+	z.Units.SetUint64(0)
+	for _, part := range [][]byte{whole, fraction} {
+		for word := range slices.Chunk(part, wordDigits) {
+			n, err := strconv.ParseUint(string(word), 10, 64)
+			if err != nil {
+				return ErrText
+			}
+			z.Units.Add(z.a.Mul(&z.Units, power(len(word))), z.b.SetUint64(n))
+		}
 	}
-	if z.Scale = 0; point >= 0 {
-		z.Scale = len(digits) - point - 1
+	if z.Scale = len(fraction); negative {
+		z.Units.Neg(&z.Units)
 	}
 	return nil
 }
 
 // wordDigits is the number of decimal digits that always fit in a uint64.
 const wordDigits = 19
-
-// push appends n decimal digits to Units.
-func (z *Number) push(digits uint64, n int) {
-	if z.Units.Sign() == 0 {
-		z.Units.SetUint64(digits)
-		return
-	}
-	z.Units.Add(z.a.Mul(&z.Units, power(n)), z.b.SetUint64(digits))
-}
 
 // Append writes the number as PostgreSQL does.
 func (z *Number) Append(b []byte) []byte {
@@ -141,32 +125,34 @@ func (z *Number) Div(x, y *Number) error {
 	if y.Units.Sign() == 0 {
 		return ErrDivision
 	}
-	xWeight, xFirst := x.leading()
-	yWeight, yFirst := y.leading()
-	weight := xWeight - yWeight
-	if xFirst <= yFirst {
-		weight--
-	}
-	z.Scale = min(max(16-4*weight, x.Scale, y.Scale), maxScale)
+	z.Scale = quotientScale(x.leading(), y.leading(), max(x.Scale, y.Scale))
 	n := z.Scale + y.Scale - x.Scale
 	z.quotient(shifted(&z.a, &x.Units, max(n, 0)), shifted(&z.b, &y.Units, max(-n, 0)), Nearest)
 	return nil
 }
 
-// leading returns the weight and value of the first base-10000 digit, or 0 and 0 for zero.
-func (z *Number) leading() (weight int, first uint64) {
+func quotientScale(x, y leadingDigit, least int) int {
+	weight := x.weight - y.weight
+	if x.value <= y.value {
+		weight--
+	}
+	return min(max(16-4*weight, least), maxScale)
+}
+
+// leadingDigit is the first base-10000 digit of a number. Both fields are 0 for zero.
+type leadingDigit struct {
+	weight int
+	value  uint64
+}
+
+func (z *Number) leading() leadingDigit {
 	if z.Units.Sign() == 0 {
-		return 0, 0
+		return leadingDigit{}
 	}
-	weight = (digits(&z.Units) - 1 - z.Scale) >> 2
+	weight := (digits(&z.Units) - 1 - z.Scale) >> 2
 	cut := z.Scale + 4*weight
-	switch z.a.Abs(&z.Units); {
-	case cut < 0:
-		return weight, z.a.Uint64() * power(-cut).Uint64()
-	case z.a.IsUint64():
-		return weight, z.a.Uint64() / power(cut).Uint64()
-	}
-	return weight, z.b.Quo(&z.a, power(cut)).Uint64()
+	z.b.Quo(shifted(&z.a, &z.Units, max(-cut, 0)), power(max(cut, 0)))
+	return leadingDigit{weight, z.b.Abs(&z.b).Uint64()}
 }
 
 // Rounding is a rounding mode.
@@ -180,6 +166,11 @@ const (
 	Up
 	Exact
 )
+
+// away reports whether an inexact result is rounded away from zero. half means that at least half a unit remains.
+func (how Rounding) away(negative, half bool) bool {
+	return how == Nearest && half || how == Down && negative || how == Up && !negative
+}
 
 // Round sets z to x rounded to scale.
 func (z *Number) Round(x *Number, scale int, how Rounding) error {
@@ -197,7 +188,7 @@ func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
 	if z.Units.QuoRem(n, d, &z.a); z.a.Sign() == 0 {
 		return true
 	}
-	if how == Nearest && z.a.Lsh(&z.a, 1).CmpAbs(d) >= 0 || how == Down && sign < 0 || how == Up && sign > 0 {
+	if how.away(sign < 0, z.a.Lsh(&z.a, 1).CmpAbs(d) >= 0) {
 		z.Units.Add(&z.Units, z.a.SetInt64(int64(sign)))
 	}
 	return false

@@ -1,6 +1,8 @@
 package rewrite
 
 import (
+	"strings"
+
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/pgquery"
@@ -96,14 +98,25 @@ func sumVarying(c *converter, v value, run aggregateCall) value {
 		scale = run("max", firstScale([]string{number.sql}, []string{scale}))
 		return withDisplayScale(total, scale)
 	}
-	shown := func(v value) value {
-		return dynamic(numeric("exact", unscale(run("sum", units(v, sumScale)), sumScale).sql, run("max", "("+v.sql+").s")))
-	}
+	shown := func(v value) value { return fromUnits(run("sum", units(v, sumScale)), run("max", scaleOf(v))) }
 	if c.numerics.narrow() {
 		return shown(v)
 	}
 	whole := rounded("trunc", v, 0)
 	return c.numerics.arithmetic("+", inDecimal(run("sum", whole.sql), 38, 0), shown(c.numerics.arithmetic("-", v, whole)))
+}
+
+// scaleOf prints a numeric's display scale, as the argument of an aggregate.
+func scaleOf(v value) string {
+	if strings.HasPrefix(v.operand(), "numeric_") { // already a struct
+		return v.operand() + ".s"
+	}
+	return numeric("of", v.operand()) + ".s"
+}
+
+// fromUnits returns the numeric with the given unscaled value at sumScale, and a display scale.
+func fromUnits(units, scale string) value {
+	return computed("exact", numeric("mul", units, unit(sumScale)), scale)
 }
 
 // bounded wraps a float aggregate so that it fails if an input is large enough for PostgreSQL's sum or sum of squares
@@ -124,7 +137,7 @@ func average(c *converter, v value, run aggregateCall) value {
 	case !isNumber(v.oid):
 		unsupported(v.at, "avg of this type")
 	case v.amount().dyn:
-		counted = "(" + v.sql + ").v"
+		counted = scaleOf(v)
 	}
 	total := inDecimal(run("sum", v.sql), 38, 0)
 	if v.oid == types.Numeric {
@@ -140,6 +153,9 @@ func extreme(f string) aggregate {
 		}
 		ranked := c.enumRank(v)
 		c.checkComparable(ranked, true)
+		if v.amount().dyn && c.numerics.narrow() { // much faster than comparing structs
+			return fromUnits(run(f, units(v, sumScale)), run("arg_"+f, scaleOf(v)+", "+units(v, sumScale)))
+		}
 		v.konst, v.shifted = false, false // the result is NULL for no rows
 		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql

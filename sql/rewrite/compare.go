@@ -135,7 +135,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 func (c *converter) compare(op string, l, r value) value {
 	l, r = c.comparands(op, l, r)
 	if l.dyn && strings.ContainsAny(op, "<>") && op != "<>" {
-		return of(types.Bool, "("+numeric("compare", l.operand(), r.operand())+".v "+op+" 0)")
+		return of(types.Bool, "("+guarded(numeric("compare", l.operand(), r.operand())+".v")+" "+op+" 0)")
 	}
 	return of(types.Bool, "("+l.key()+" "+op+" "+r.key()+")")
 }

@@ -17,13 +17,12 @@ var decidingAggregates = map[string][]string{"<>": {"min", "max"}, "<": {"min"},
 
 var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
-// byExtremes rewrites such an EXISTS using min and max. It returns nil for any other subquery.
-func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
+// byExtremes rewrites such an EXISTS using min and max. It returns "" for any other subquery.
+func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 	n := subquery.GetSelectStmt()
 	names, plain := itemNames(n.FromClause)
-	// The subquery may be printed twice, which would also double any nested queries.
 	if own := e.convert.in.Own; !plain || !filtersOnly(n) || hasSubquery(subquery) || own["min"] || own["max"] || own["::"] {
-		return nil
+		return ""
 	}
 	// side is 1 for a column of the subquery and -1 for an outer column.
 	side := func(c *pg.Node) int {
@@ -62,19 +61,34 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 		if v.oid == types.TimestampTZ { // local times sort differently around a DST change
 			inner = castNode(inner, builtInType("timestamptz"))
 		}
-		var tests []*pg.Node
+		query := &pg.SelectStmt{FromClause: n.FromClause, Op: pg.SetOperation_SETOP_NONE,
+			WhereClause: pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, all, x.Location)}
 		for _, f := range decidingAggregates[op] {
 			extreme := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(f)}, []*pg.Node{inner}, x.Location)
-			query := &pg.SelectStmt{TargetList: []*pg.Node{pg.MakeResTargetNodeWithVal(extreme, x.Location)},
-				FromClause: n.FromClause, WhereClause: pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, all, x.Location),
-				Op: pg.SetOperation_SETOP_NONE}
-			value := &pg.Node{Node: &pg.Node_SubLink{SubLink: &pg.SubLink{SubLinkType: pg.SubLinkType_EXPR_SUBLINK,
-				Subselect: &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: query}}}}}
-			tests = append(tests, pg.MakeAExprNode(x.Kind, []*pg.Node{pg.MakeStrNode(op)}, value, outer, x.Location))
+			query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithVal(extreme, x.Location))
 		}
-		return pg.MakeBoolExprNode(pg.BoolExprType_OR_EXPR, tests, x.Location)
+		refuseIf(e.convert.in.Own[op], x.Location, ownOperator, op)
+		named := len(e.named)
+		rel := e.query(query, s)
+		for _, c := range e.named[named:] { // COLLATE must not hide a conflict
+			v.Collation = v.with(c)
+		}
+		return e.compareAny(op, rel, v)
 	}
-	return nil
+	return ""
+}
+
+// compareAny tests whether a comparison with v is true for any column of a query that has one row.
+func (e *expressions) compareAny(op string, rel *table, v value) string {
+	e.shape.addSubquery(rel.shape, true)
+	if len(rel.cols) == 1 {
+		return e.convert.compare(op, rel.cols[0].as("("+rel.sql+")"), v).sql
+	}
+	var tests []string
+	for _, c := range rel.plain() {
+		tests = append(tests, e.convert.compare(op, c.as("x.r."+c.sql), v.as("x.v")).sql)
+	}
+	return let("{v: "+v.sql+", r: (SELECT "+rel.alias+" FROM ("+rel.sql+") AS "+rel.alias+")}", anyOf(tests))
 }
 
 // filtersOnly reports whether a SELECT returns one row for each input row that passes WHERE.

@@ -19,6 +19,7 @@ type expressions struct {
 	depth         int                                 // current nesting depth, including queries
 	named         []Collation                         // of the columns referenced so far
 	filters       map[*pg.BoolExpr]bool               // conditions in which NULL acts as false
+	conditions    map[*pg.Node]string                 // the latest translation of each condition
 	constantNodes constantCache
 	inlined       int   // sum of value.inlined over the referenced columns
 	shape         shape // of the current query
@@ -59,7 +60,8 @@ func (e *expressions) list(s *scope, nodes []*pg.Node) []value {
 }
 
 func (e *expressions) boolean(s *scope, n *pg.Node) string {
-	return e.convert.as(e.value(s, n), types.Bool).sql
+	e.conditions[n] = e.convert.as(e.value(s, n), types.Bool).sql
+	return e.conditions[n]
 }
 
 // filter translates a condition in which NULL and false are equivalent.
@@ -277,8 +279,8 @@ func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 
 func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	if n.SubLinkType == pg.SubLinkType_EXISTS_SUBLINK {
-		if test := e.byExtremes(s, n.Subselect); test != nil {
-			return of(types.Bool, call("coalesce", e.boolean(s, test), "FALSE"))
+		if test := e.byExtremes(s, n.Subselect); test != "" {
+			return of(types.Bool, call("coalesce", test, "FALSE"))
 		}
 	}
 	rel := e.query(n.Subselect.GetSelectStmt(), s)

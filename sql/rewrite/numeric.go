@@ -17,10 +17,18 @@ import (
 // let prints body with x bound to in. Repeating in would double the text at each nesting level.
 func let(in, body string) string { return "list_transform([" + in + "], lambda x: " + body + ")[1]" }
 
-// numeric prints a call of a shadow function that returns the struct. It wraps the call in list_extract, which DuckDB
-// knows can fail (unlike [1]); otherwise DuckDB would move the call ahead of the conditions that guard it.
-func numeric(f string, args ...string) string {
-	return call("list_extract", "["+call("numeric_"+f, args...)+"]", "1")
+// numeric prints a call of a shadow function that returns the struct. It must be inside guarded or an aggregate.
+func numeric(f string, args ...string) string { return call("numeric_"+f, args...) }
+
+// guarded wraps an expression in list_extract, which DuckDB knows can fail (unlike [1]). Otherwise DuckDB would move a
+// shadow function ahead of the conditions that guard it.
+func guarded(sql string) string { return call("list_extract", "["+sql+"]", "1") }
+
+// computed returns the result of a shadow function. Other such functions use it without a separate guard.
+func computed(f string, args ...string) value {
+	v := dynamic(guarded(numeric(f, args...)))
+	v.origin = origin{sql: v.sql, operand: numeric(f, args...)}
+	return v
 }
 
 // numericText returns PostgreSQL's text of a numeric. For a DECIMAL without integer digits, DuckDB's cast omits the
@@ -45,8 +53,8 @@ func varying(v value) value {
 	if v.dyn {
 		return v
 	}
-	n := dynamic(numeric("of", v.operand()))
-	n.at, n.konst, n.origin = v.at, v.konst, origin{sql: n.sql, operand: v.operand()}
+	n := computed("of", v.operand())
+	n.at, n.konst, n.origin.operand = v.at, v.konst, v.operand()
 	return n
 }
 
@@ -187,7 +195,7 @@ func floatOperator(op string, l, r value) string {
 			" WHEN x.r = 0 AND x.l THEN "+fail("22003", "value out of range: underflow")+" ELSE x.r END")
 }
 
-func divide(l, r value) value { return dynamic(numeric("div", l.operand(), r.operand())) }
+func divide(l, r value) value { return computed("div", l.operand(), r.operand()) }
 
 // arithmetic adds, subtracts and multiplies numerics.
 func (c *numerics) arithmetic(op string, l, r value) value {
@@ -200,7 +208,7 @@ func (c *numerics) arithmetic(op string, l, r value) value {
 	if op == "*" {
 		scales = "(%s + %s)"
 	}
-	out := dynamic(numeric(f, l.operand(), r.operand()))
+	out := computed(f, l.operand(), r.operand())
 	a, aScale, aSplit := l.split()
 	b, bScale, bSplit := r.split()
 	if !aSplit || !bSplit || a.p+b.p >= 38 {
@@ -228,7 +236,7 @@ func (c *numerics) decimals(op string, l, r value) value {
 		refuseIf(l.s+r.s > 38, l.at, "this product has more digits than the shadow can hold")
 		p, s = l.p+r.p, l.s+r.s
 	case "%": // DuckDB's % treats wide decimals as floats
-		in := "{a: " + units(l, s) + ", b: " + units(r, s) + "}"
+		in := "{a: " + guarded(units(l, s)) + ", b: " + guarded(units(r, s)) + "}"
 		rest := let(in, "CASE WHEN x.b = 0 THEN "+fail("22012", "division by zero")+" ELSE x.a % x.b END")
 		return unscale(rest, s)
 	}
@@ -261,10 +269,10 @@ func round(v value, scale int, truncate bool) value {
 
 // rounded converts an exact number to a scale using the shadow function f.
 func rounded(f string, v value, scale int) value {
-	return unscale(numeric(f, v.operand(), strconv.Itoa(scale))+".v", scale)
+	return unscale(guarded(numeric(f, v.operand(), strconv.Itoa(scale))+".v"), scale)
 }
 
-// units returns an exact number's unscaled value at a scale. Losing a digit is an error.
+// units returns an exact number's unscaled value at a scale. Losing a digit is an error. It is not guarded.
 func units(v value, scale int) string {
 	return numeric("exact", v.operand(), strconv.Itoa(scale)) + ".v"
 }
@@ -275,8 +283,12 @@ func unscale(v string, scale int) value {
 	if scale == 0 {
 		return fixed(v, 38, 0)
 	}
-	return fixed(fmt.Sprintf("(%s * CAST('0.%s1' AS DECIMAL(%d,%d)))", v, strings.Repeat("0", scale-1), scale+1,
-		scale), 38, scale)
+	return fixed("("+v+" * "+unit(scale)+")", 38, scale)
+}
+
+// unit prints 10^-scale.
+func unit(scale int) string {
+	return cast("'0."+strings.Repeat("0", scale-1)+"1'", decimal(scale+1, scale))
 }
 
 // float turns an exact number into a double, correctly rounded.
@@ -297,5 +309,5 @@ func fromFloat(v value) value {
 		fail("0A000", "NaN and infinity as numeric are not supported by the shadow")+" END")
 	parts := let(text, "{m: split_part(x, 'e', 1), e: coalesce(TRY_CAST(split_part(x, 'e', 2) AS INTEGER), 0)}")
 	plain := let(parts, "{s: CAST(length(split_part(x.m, '.', 2)) - x.e AS INTEGER), v: CAST(replace(x.m, '.', '') AS HUGEINT)}")
-	return dynamic(let(plain, "CASE WHEN x.v IS NOT NULL THEN "+numeric("exact", "x", "greatest(x.s, 0)")+" END"))
+	return dynamic(let(plain, "CASE WHEN x.v IS NOT NULL THEN "+guarded(numeric("exact", "x", "greatest(x.s, 0)"))+" END"))
 }

@@ -169,7 +169,7 @@ func unary(op string, v value, at int32) value {
 		unsupported(at, "operator %s", op)
 	case op == "+":
 	case v.dyn:
-		return dynamic(numeric("sub", "0", v.operand()))
+		return computed("sub", "0", v.operand())
 	default:
 		v.sql = "(-" + v.sql + ")"
 	}

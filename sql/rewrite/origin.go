@@ -13,19 +13,19 @@ type origin struct {
 	sql     string // the result's SQL; the origin is invalid once that changes
 	number  *value // the value as a DECIMAL of its largest possible scale, or nil
 	scale   string // SQL for the display scale of number
-	operand string // the DECIMAL or text that the struct was converted from
+	operand string // an equivalent argument for the shadow's numeric functions
 	micros  string // the timestamp difference that an interval was built from
 }
 
 // withOrigin records the DECIMAL and display scale of a struct.
 func (v value) withOrigin(number value, scale string) value {
-	v.origin = origin{sql: v.sql, number: &number, scale: scale}
+	v.origin = origin{sql: v.sql, number: &number, scale: scale, operand: v.validOrigin().operand}
 	return v
 }
 
 // withDisplayScale builds the struct for a DECIMAL with a display scale that drops only zeros.
 func withDisplayScale(number value, scale string) value {
-	return dynamic(numeric("exact", number.sql, scale)).withOrigin(number, scale)
+	return computed("exact", number.sql, scale).withOrigin(number, scale)
 }
 
 // validOrigin returns the origin of v, which may be empty.

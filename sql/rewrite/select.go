@@ -212,6 +212,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	condition := ""
 	if n.WhereClause != nil {
 		condition = t.exprs.filter(s, n.WhereClause)
+		condition += t.exprs.restrictions(s, n.WhereClause)
 		t.from.bound(s, n.WhereClause)
 	}
 	clauses += t.where(n, condition)

@@ -161,7 +161,8 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		convert.collation = convert.collation.with(r.Default)
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
-	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, constantNodes: constantCache{}}
+	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, constantNodes: constantCache{},
+		conditions: map[*pg.Node]string{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return dependsOnInputOrder(sel) })}
 	t := &translator{from: from, exprs: exprs, convert: convert, aliases: names,

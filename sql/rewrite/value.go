@@ -180,7 +180,7 @@ func padded(v value) value {
 func (v value) key() string {
 	switch {
 	case v.dyn:
-		return numeric("key", v.operand())
+		return guarded(numeric("key", v.operand()))
 	case v.oid == types.BPChar:
 		return v.trimmed()
 	case v.equal == ByLowerCase:

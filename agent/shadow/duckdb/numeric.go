@@ -1,13 +1,13 @@
 package duckdb
 
 import (
+	"cmp"
 	"errors"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
 
 	"foreshadow/sql/numeric"
-	"math/big"
 )
 
 // numericFunction is an SQL function with PostgreSQL's numeric semantics. Its arguments are DECIMALs, numeric strings,
@@ -15,20 +15,22 @@ import (
 // cannot declare that a function may fail, so the caller must keep it behind its guard conditions.
 type numericFunction struct {
 	args int
-	do   func(z, x, y *numeric.Number) error // nil returns the argument as text
+	do   func(z, x, y *numeric.Number) error            // nil returns the argument as text
+	fast func(x, y numeric.Small) (numeric.Small, bool) // is tried before do; may be nil
 	// volatile keeps a repeated call from being evaluated for all rows, even inside a coalesce.
 	volatile bool
 }
 
 var numericFunctions = map[string]numericFunction{
-	"numeric_of":      {args: 1, do: func(z, x, _ *numeric.Number) error { return z.Round(x, x.Scale, numeric.Exact) }},
+	"numeric_of": {args: 1, do: func(z, x, _ *numeric.Number) error { return z.Round(x, x.Scale, numeric.Exact) },
+		fast: func(x, _ numeric.Small) (numeric.Small, bool) { return x, true }},
 	"numeric_key":     {args: 1, do: func(z, x, _ *numeric.Number) error { return z.Key(x) }},
 	"numeric_text":    {args: 1},
-	"numeric_add":     infallible((*numeric.Number).Add),
-	"numeric_sub":     infallible((*numeric.Number).Sub),
-	"numeric_mul":     infallible((*numeric.Number).Mul),
-	"numeric_compare": infallible((*numeric.Number).Compare),
-	"numeric_div":     {args: 2, do: (*numeric.Number).Div, volatile: true},
+	"numeric_add":     infallible((*numeric.Number).Add, numeric.Small.Add),
+	"numeric_sub":     infallible((*numeric.Number).Sub, numeric.Small.Sub),
+	"numeric_mul":     infallible((*numeric.Number).Mul, numeric.Small.Mul),
+	"numeric_compare": infallible((*numeric.Number).Compare, numeric.Small.Compare),
+	"numeric_div":     {args: 2, do: (*numeric.Number).Div, fast: numeric.Small.Div, volatile: true},
 	"numeric_round":   rounding(numeric.Nearest),
 	"numeric_trunc":   rounding(numeric.TowardZero),
 	"numeric_floor":   rounding(numeric.Down),
@@ -36,13 +38,15 @@ var numericFunctions = map[string]numericFunction{
 	"numeric_exact":   rounding(numeric.Exact),
 }
 
-func infallible(do func(z, x, y *numeric.Number)) numericFunction {
-	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { do(z, x, y); return nil }}
+func infallible(do func(z, x, y *numeric.Number), fast func(x, y numeric.Small) (numeric.Small, bool)) numericFunction {
+	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { do(z, x, y); return nil }, fast: fast}
 }
 
 // rounding takes the scale as its second argument.
 func rounding(how numeric.Rounding) numericFunction {
-	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
+	return numericFunction{args: 2,
+		do:   func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) },
+		fast: func(x, y numeric.Small) (numeric.Small, bool) { return x.Round(int(hugeintOf(y).lower), how) }}
 }
 
 func numericScalars() (all []scalar) {
@@ -81,61 +85,92 @@ func (f numericFunction) compute(n int, in duck.DataChunk, out duck.Vector) erro
 }
 
 func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err error) {
-	args, vectors := make([]numberReader, f.args), make([]duck.Vector, f.args)
-	for k := range args {
+	args := [2]operand{1: {small: func(int) (numeric.Small, bool) { return numeric.Small{}, true }}}
+	vectors := make([]duck.Vector, f.args)
+	for k := range vectors {
 		vectors[k] = duck.DataChunkGetVector(in, duck.IdxT(k))
-		if args[k], err = newNumberReader(vectors[k], n); err != nil {
-			return err
+		if args[k].small, args[k].texts = numberReader(vectors[k], n); args[k].small == nil {
+			return errors.New("the argument is not numeric")
 		}
 	}
 	null := nullsOf(n, vectors...)
-	write := f.writer(out, n, null)
-	var x [2]numeric.Number
+	if setNulls(out, null); f.do == nil {
+		return args[0].print(n, null, out)
+	}
+	for k := range duck.IdxT(2) {
+		setNulls(duck.StructVectorGetChild(out, k), null)
+	}
+	scales, units := structFields(out, n)
+	var general numeric.Number
 	for i := range n {
 		if isSet(null, i) {
 			continue
 		}
-		for k, read := range args {
-			if err := read(&x[k], i); err != nil {
+		x, xFits := args[0].small(i)
+		y, yFits := args[1].small(i)
+		z, ok := x, false
+		if xFits && yFits && f.fast != nil {
+			z, ok = f.fast(x, y)
+		}
+		if !ok {
+			if err := cmp.Or(args[0].load(i), args[1].load(i)); err != nil {
 				return err
 			}
+			if err := f.do(&general, &args[0].Number, &args[1].Number); err != nil {
+				return err
+			}
+			if z, ok = general.Small(); !ok {
+				return errDigits
+			}
 		}
-		if err := write(i, &x[0], &x[1]); err != nil {
-			return err
-		}
+		scales[i], units[i] = int32(z.Scale), hugeintOf(z)
 	}
 	return nil
 }
 
-// writer sets the rows in null to NULL, and returns a function that computes one of the other rows.
-func (f numericFunction) writer(out duck.Vector, n int, null []uint64) func(i int, x, y *numeric.Number) error {
-	if setNulls(out, null); f.do == nil {
-		var text []byte
-		return func(i int, x, _ *numeric.Number) error {
-			text = x.Append(text[:0])
-			duck.UnsafeVectorAssignStringElementLen(out, duck.IdxT(i), text)
-			return nil
-		}
-	}
-	part := func(k duck.IdxT) unsafe.Pointer {
-		v := duck.StructVectorGetChild(out, k)
-		setNulls(v, null)
-		return duck.VectorGetData(v)
-	}
-	scales, units := unsafe.Slice((*int32)(part(0)), n), unsafe.Slice((*hugeint)(part(1)), n)
-	var z numeric.Number
-	return func(i int, x, y *numeric.Number) error {
-		if err := f.do(&z, x, y); err != nil {
-			return err
-		}
-		scales[i] = int32(z.Scale)
-		return units[i].set(&z.Units)
-	}
+// operand reads the rows of an argument.
+type operand struct {
+	small func(i int) (numeric.Small, bool) // fails only for texts
+	texts []stringT
+	numeric.Number
 }
 
-type numberReader func(z *numeric.Number, i int) error
+// load sets Number to the value of row i.
+func (o *operand) load(i int) error {
+	x, ok := o.small(i)
+	if !ok {
+		return o.Parse(o.texts[i].bytes())
+	}
+	x.Big(&o.Units)
+	o.Scale = x.Scale
+	return nil
+}
 
-func newNumberReader(v duck.Vector, n int) (numberReader, error) {
+// print writes the rows that are not NULL as text.
+func (o *operand) print(n int, null []uint64, out duck.Vector) error {
+	to := newOutput(out, n)
+	defer to.close()
+	var text []byte
+	for i := range n {
+		if isSet(null, i) {
+			continue
+		}
+		if err := o.load(i); err != nil {
+			return err
+		}
+		text = o.Append(text[:0])
+		to.set(i, text)
+	}
+	return nil
+}
+
+func structFields(v duck.Vector, n int) (scales []int32, units []hugeint) {
+	data := func(k duck.IdxT) unsafe.Pointer { return duck.VectorGetData(duck.StructVectorGetChild(v, k)) }
+	return unsafe.Slice((*int32)(data(0)), n), unsafe.Slice((*hugeint)(data(1)), n)
+}
+
+// numberReader returns the fields of an operand, or nil if the vector is not numeric.
+func numberReader(v duck.Vector, n int) (small func(i int) (numeric.Small, bool), texts []stringT) {
 	t := duck.VectorGetColumnType(v)
 	defer duck.DestroyLogicalType(&t)
 	id, scale := duck.GetTypeId(t), 0
@@ -144,26 +179,25 @@ func newNumberReader(v duck.Vector, n int) (numberReader, error) {
 	}
 	switch data := duck.VectorGetData(v); id {
 	case duck.TypeSmallInt:
-		return unitsOf(unsafe.Slice((*int16)(data), n), scale), nil
+		small = unitsOf(unsafe.Slice((*int16)(data), n), scale)
 	case duck.TypeInteger:
-		return unitsOf(unsafe.Slice((*int32)(data), n), scale), nil
+		small = unitsOf(unsafe.Slice((*int32)(data), n), scale)
 	case duck.TypeBigInt:
-		return unitsOf(unsafe.Slice((*int64)(data), n), scale), nil
+		small = unitsOf(unsafe.Slice((*int64)(data), n), scale)
 	case duck.TypeHugeInt:
 		all := unsafe.Slice((*hugeint)(data), n)
-		return func(z *numeric.Number, i int) error { all[i].get(&z.Units); z.Scale = scale; return nil }, nil
+		small = func(i int) (numeric.Small, bool) { return all[i].small(scale), true }
 	case duck.TypeVarchar:
-		all := unsafe.Slice((*stringT)(data), n)
-		return func(z *numeric.Number, i int) error { return z.Parse(all[i].bytes()) }, nil
+		texts = unsafe.Slice((*stringT)(data), n)
+		small = func(i int) (numeric.Small, bool) { return numeric.ParseSmall(texts[i].bytes()) }
 	case duck.TypeStruct:
 		if duck.StructTypeChildCount(t) == 2 && hasType(duck.StructVectorGetChild(v, 0), duck.TypeInteger) &&
 			hasType(duck.StructVectorGetChild(v, 1), duck.TypeHugeInt) {
-			scales := unsafe.Slice((*int32)(duck.VectorGetData(duck.StructVectorGetChild(v, 0))), n)
-			all := unsafe.Slice((*hugeint)(duck.VectorGetData(duck.StructVectorGetChild(v, 1))), n)
-			return func(z *numeric.Number, i int) error { all[i].get(&z.Units); z.Scale = int(scales[i]); return nil }, nil
+			scales, units := structFields(v, n)
+			small = func(i int) (numeric.Small, bool) { return units[i].small(int(scales[i])), true }
 		}
 	}
-	return nil, errors.New("the argument is not numeric")
+	return small, texts
 }
 
 func hasType(v duck.Vector, id duck.Type) bool {
@@ -172,11 +206,14 @@ func hasType(v duck.Vector, id duck.Type) bool {
 	return duck.GetTypeId(t) == id
 }
 
-func unitsOf[T int16 | int32 | int64](all []T, scale int) numberReader {
-	return func(z *numeric.Number, i int) error { z.Units.SetInt64(int64(all[i])); z.Scale = scale; return nil }
+func unitsOf[T int16 | int32 | int64](all []T, scale int) func(i int) (numeric.Small, bool) {
+	return func(i int) (numeric.Small, bool) {
+		v := int64(all[i])
+		return hugeint{uint64(v), v >> 63}.small(scale), true
+	}
 }
 
-// hugeint is DuckDB's 128-bit integer. big.Word has 64 bits on all platforms that DuckDB supports.
+// hugeint is DuckDB's 128-bit integer.
 type hugeint struct {
 	lower uint64
 	upper int64
@@ -184,28 +221,19 @@ type hugeint struct {
 
 var errDigits = errors.New("a number has more digits than the shadow can hold")
 
-func (h hugeint) get(z *big.Int) *big.Int {
+func (h hugeint) small(scale int) numeric.Small {
 	negative := h.upper < 0
 	if negative {
 		h = h.negated()
 	}
-	if z.SetBits(append(z.Bits()[:0], big.Word(h.lower), big.Word(h.upper))); negative {
-		z.Neg(z)
-	}
-	return z
+	return numeric.Small{Hi: uint64(h.upper), Lo: h.lower, Negative: negative, Scale: scale}
 }
 
-func (h *hugeint) set(z *big.Int) error {
-	if z.BitLen() > 127 {
-		return errDigits
+func hugeintOf(x numeric.Small) hugeint {
+	if x.Negative {
+		return hugeint{x.Lo, int64(x.Hi)}.negated()
 	}
-	var words [2]big.Word
-	copy(words[:], z.Bits())
-	*h = hugeint{uint64(words[0]), int64(words[1])}
-	if z.Sign() < 0 {
-		*h = h.negated()
-	}
-	return nil
+	return hugeint{x.Lo, int64(x.Hi)}
 }
 
 func (h hugeint) negated() hugeint {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,8 @@ import (
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+
+	"foreshadow/sql/numeric"
 
 	"foreshadow/sql/result"
 )
@@ -130,14 +131,17 @@ func putDecimal(c *cell, i int, v []byte) error {
 		}
 		return c.integer(i, n)
 	}
-	n, ok := new(big.Int).SetString(digits, 10)
-	if !ok {
+	var wide numeric.Number
+	_, valid := wide.Units.SetString(digits, 10)
+	n, fits := wide.Small()
+	if !valid || !fits {
 		return malformed(v)
 	}
 	if c.inner != duck.TypeHugeInt {
-		return c.integer(i, n.Int64())
+		return c.integer(i, wide.Units.Int64())
 	}
-	return place[hugeint](c, i).set(n)
+	at(c, i, hugeintOf(n))
+	return nil
 }
 
 func (c *cell) integer(i int, n int64) error {

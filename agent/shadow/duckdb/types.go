@@ -143,7 +143,7 @@ func readDecimal(d *codec, data unsafe.Pointer, n int, c *result.Column) {
 	default:
 		c.Kind, c.Bigs = result.Decimal, grow(c.Bigs, n)
 		for i, v := range unsafe.Slice((*hugeint)(data), n) {
-			c.Bigs[i] = v.get(new(big.Int))
+			c.Bigs[i] = v.small(0).Big(new(big.Int))
 		}
 	}
 	c.Scale = d.scale

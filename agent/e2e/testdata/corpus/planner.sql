@@ -152,3 +152,9 @@ SELECT count(*) FROM unknowns WHERE n = 1 OR NOT (n IS NOT DISTINCT FROM 2);
 
 WITH RECURSIVE a AS (SELECT id FROM spans UNION ALL (WITH RECURSIVE b AS (SELECT id FROM spans UNION ALL (TABLE a UNION ALL TABLE b)) TABLE b))
 SELECT count(*) FROM (SELECT FROM a LIMIT 20) s;
+
+-- translated
+SELECT a.id, b.id FROM tame a LEFT JOIN wild b ON b.g = a.g WHERE (a.g = 1 AND b.i4 IS NULL AND a.id > 3) OR (a.s = 'apple' AND b.id < 9 AND a.id <> b.id) OR (a.i4 IS NULL AND b.id IS NULL) ORDER BY 1, 2;
+
+-- translated
+SELECT a.id, b.id FROM tame a, tame b WHERE b.parent = a.id AND ((a.g = 1 AND b.g <> 1) OR a.id = b.g OR (a.g IS DISTINCT FROM 2 AND b.id > 20)) ORDER BY 1, 2;
