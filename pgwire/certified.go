@@ -11,8 +11,6 @@ type Certifier interface {
 	Certificate(user string) (name string, alone bool)
 }
 
-// certified reports whether the client's certificate is sufficient, and returns the verifier to use otherwise. If a
-// required certificate is missing, the verifier is empty, so that the failure looks like a wrong password.
 func (s *Server) certificate(user string) (name string, alone bool) {
 	if h, ok := s.o.Handler.(Certifier); ok {
 		return h.Certificate(user)
@@ -20,12 +18,8 @@ func (s *Server) certificate(user string) (name string, alone bool) {
 	return "", false
 }
 
-// namesOf returns the common name and alternative names of a verified chain's leaf.
-func namesOf(chain []*x509.Certificate) []string {
-	if len(chain) == 0 {
-		return nil
-	}
-	leaf := chain[0]
+// namesOf returns the common name and alternative names of a certificate.
+func namesOf(leaf *x509.Certificate) []string {
 	names := slices.Concat(leaf.DNSNames, leaf.EmailAddresses)
 	for _, u := range leaf.URIs {
 		names = append(names, u.String())

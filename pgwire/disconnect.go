@@ -20,15 +20,11 @@ func onDisconnect(nc net.Conn, f func()) (stop func()) {
 	if !ok {
 		return func() {}
 	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return func() {}
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		for range pace.Ticks(ctx, disconnectPollInterval) {
-			if hungUp(raw) {
+			if hungUp(socket) {
 				f()
 			}
 		}
@@ -37,12 +33,12 @@ func onDisconnect(nc net.Conn, f func()) (stop func()) {
 }
 
 // hungUp polls for a disconnect, even with unread input, like PostgreSQL's client_connection_check_interval.
-func hungUp(raw syscall.RawConn) bool {
-	gone := false
-	err := raw.Control(func(fd uintptr) {
-		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, err := unix.Poll(fds, 0)
-		gone = err == nil && n > 0
-	})
-	return err == nil && gone
+func hungUp(socket syscall.Conn) (gone bool) {
+	if raw, err := socket.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // fails only if the server has closed the connection
+			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+			gone = err == nil && n > 0
+		})
+	}
+	return gone
 }

@@ -77,9 +77,6 @@ func (c *client) settings(ctx context.Context) (*encode.Settings, error) {
 		return c.set, nil
 	}
 	set, err := encode.ParseSettings(status)
-	if err != nil {
-		return nil, err
-	}
 	c.set, c.setFor = set, key
-	return set, nil
+	return set, err
 }

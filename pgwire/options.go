@@ -55,7 +55,7 @@ const (
 	maxStartup    = 10_000
 	maxBeforeAuth = 8_000
 	flushSize     = 64 << 10
-	readChunk     = 64 << 10
+	keptBuffer    = 64 << 10
 )
 
 func (o Options) withDefaults() (Options, error) {

@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ var errLength = errors.New("invalid message length")
 // reader splits a client's stream into messages. It allocates as bytes arrive, not according to the claimed length.
 type reader struct {
 	r    *bufio.Reader
-	body []byte
+	body bytes.Buffer
 }
 
 func newReader(nc net.Conn) *reader { return &reader{r: bufio.NewReaderSize(nc, 8<<10)} }
@@ -52,18 +53,9 @@ func (r *reader) take(length uint32, limit, least int) ([]byte, error) {
 	if n > limit {
 		return nil, fmt.Errorf("%w: %d bytes", errTooLong, n)
 	}
-	if cap(r.body) > readChunk {
-		r.body = nil // release the memory of a large message
+	if r.body.Reset(); r.body.Cap() > keptBuffer {
+		r.body = bytes.Buffer{} // release the memory of a large message
 	}
-	body := r.body[:0]
-	for len(body) < n {
-		step := min(n-len(body), readChunk)
-		at := len(body)
-		body = append(body, make([]byte, step)...)
-		if _, err := io.ReadFull(r.r, body[at:]); err != nil {
-			return nil, err
-		}
-	}
-	r.body = body
-	return body, nil
+	_, err := io.CopyN(&r.body, r.r, int64(n))
+	return r.body.Bytes(), err
 }

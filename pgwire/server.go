@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -155,25 +153,17 @@ func (s *Server) drain(cancel context.CancelFunc) {
 		_ = c.raw.SetReadDeadline(expiredDeadline)
 	}
 	s.mu.Unlock()
-	finished := make(chan struct{})
-	go func() {
-		s.done.Wait()
-		close(finished)
-	}()
-	select {
-	case <-finished:
-		return
-	case <-time.After(s.o.DrainTimeout):
-	}
-	cancel()
-	s.mu.Lock()
-	left := slices.Collect(maps.Keys(s.conns))
-	s.mu.Unlock()
-	for _, c := range left {
-		_ = c.raw.SetDeadline(time.Now().Add(time.Second)) // time for a final message
-		c.work.cancel()
-	}
-	<-finished
+	timeout := time.AfterFunc(s.o.DrainTimeout, func() {
+		cancel()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for c := range s.conns {
+			_ = c.raw.SetDeadline(time.Now().Add(time.Second)) // time for a final message
+			c.work.cancel()
+		}
+	})
+	defer timeout.Stop()
+	s.done.Wait()
 }
 
 // Connections returns the number of authenticated clients.

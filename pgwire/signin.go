@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/pgwire/auth"
 	"foreshadow/sql/sqlerr"
 )
@@ -61,15 +62,10 @@ func (a attempt) slowDown(ctx context.Context) (waited bool, err error) {
 		return false, sqlerr.New(sqlerr.InvalidAuthorization, "too many failed passwords from this address").
 			WithHint("Try again in some minutes.")
 	}
-	if wait == 0 {
-		return false, nil
-	}
-	select {
-	case <-time.After(wait):
-		return true, nil
-	case <-ctx.Done():
+	if wait > 0 && !pace.Sleep(ctx, wait) {
 		return false, ctx.Err()
 	}
+	return wait > 0, nil
 }
 
 // failed records a wrong password, or an unknown user, and returns the error for the client.

@@ -40,7 +40,7 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 	}
 	c.nc, c.in, c.out.nc, c.startup.TLS = tc, newReader(tc), tc, true
 	if chains := tc.ConnectionState().VerifiedChains; len(chains) > 0 {
-		c.names = namesOf(chains[0])
+		c.names = namesOf(chains[0][0])
 	}
 	var err error
 	if c.binding, err = auth.BindingOf(presented); err != nil {

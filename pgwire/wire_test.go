@@ -152,7 +152,7 @@ func (w *wire) connect(t *testing.T, d *datadriven.TestData) string {
 		}
 		switch a.Key {
 		case "tls":
-			c, err := wiretest.AskTLS(nc)
+			c, err := askTLS(nc)
 			if err != nil {
 				d.Fatalf(t, "TLS: %v", err)
 			}
@@ -213,4 +213,22 @@ func text(messages []string, err error) string {
 		fmt.Fprintf(&b, "error: %v\n", err)
 	}
 	return b.String()
+}
+
+// askTLS sends an SSLRequest and does the handshake.
+func askTLS(nc net.Conn) (*wiretest.Client, error) {
+	request := pgproto3.NewFrontend(nc, nc)
+	request.Send(&pgproto3.SSLRequest{})
+	if err := request.Flush(); err != nil {
+		return nil, err
+	}
+	answer := make([]byte, 1)
+	if _, err := io.ReadFull(nc, answer); err != nil {
+		return nil, err
+	}
+	if answer[0] != 'S' {
+		return nil, fmt.Errorf("the server answers %c to an SSLRequest", answer[0])
+	}
+	tc := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // these tests do not check certificates
+	return wiretest.NewClient(tc), tc.Handshake()
 }

@@ -32,7 +32,7 @@ var tpchTimes = flag.Int("tpch", 250, "scale of TPC-H in the benchmarks, in 0.00
 
 // BenchmarkTPCH compares the 22 queries of TPC-H through the agent with the primary itself, and with the same DuckDB SQL without the agent around it.
 // Then it compares the ends of the range: five million rows at once in both formats, and one row by its key. Every time is the median of three, the
-// primary's that of one run after one that warms it.
+// primary's that of one run after one that warms it. Finally, it repeats the 22 queries, each directly after changes to the largest tables.
 func BenchmarkTPCH(b *testing.B) {
 	pg := pgtest.Start(b, "shared_buffers=1GB", "work_mem=64MB", "max_wal_size=8GB")
 	setup, err := corpusFiles.ReadFile("testdata/tpch.setup.sql")
@@ -56,13 +56,15 @@ func BenchmarkTPCH(b *testing.B) {
 		pull(b, c, "SET search_path = tpch", 0)
 	}
 	for b.Loop() {
-		var faster, slower []float64
+		var faster, slower, pending []float64
+		var directs []time.Duration
 		for i, q := range readCorpus(b, "testdata/corpus/tpch.sql") {
 			pull(b, primary, q.sql, 0)
 			direct := timed(1, func() { pull(b, primary, q.sql, 0) })
 			through := timed(3, func() { pull(b, agent, q.sql, 0) })
 			bare := timed(3, func() { told.again(b) })
 			faster, slower = append(faster, direct.Seconds()/through.Seconds()), append(slower, through.Seconds()/bare.Seconds())
+			directs = append(directs, direct)
 			b.Logf("query %2d: primary %6.3f s, agent %6.3f s, DuckDB alone %6.3f s", i+1, direct.Seconds(), through.Seconds(), bare.Seconds())
 		}
 		b.ReportMetric(geometricMean(faster), "x-faster-than-primary")
@@ -77,7 +79,42 @@ func BenchmarkTPCH(b *testing.B) {
 		through, direct := timed(200, func() { pull(b, agent, one, 0) }), timed(200, func() { pull(b, primary, one, 0) })
 		b.ReportMetric((through-direct).Seconds()*1000, "ms-more-than-primary-for-one-row-p50")
 		b.ReportMetric(slowReaders(b, addr), "MB-for-8-slow-readers")
+		for i, q := range readCorpus(b, "testdata/corpus/tpch.sql") {
+			var times []time.Duration
+			for range 3 { // each run includes the merge, and reads the tables before they are compacted
+				changeSome(b, owner, db)
+				times = append(times, timed(1, func() { pull(b, agent, q.sql, 0) }))
+			}
+			slices.Sort(times)
+			pending = append(pending, directs[i].Seconds()/times[1].Seconds())
+			b.Logf("query %2d: agent %6.3f s with pending changes", i+1, times[1].Seconds())
+		}
+		b.ReportMetric(geometricMean(pending), "x-faster-with-pending-changes")
+		b.ReportMetric(slices.Min(pending), "x-faster-worst-with-pending-changes")
 	}
+}
+
+// changeSome updates rows that are spread evenly over the largest tables, and waits until the shadow has stored them.
+func changeSome(b *testing.B, primary *pgconn.PgConn, db *shadow.DB) {
+	b.Helper()
+	var sql string
+	for table, key := range map[string]string{"lineitem": "l_orderkey", "orders": "o_orderkey", "partsupp": "ps_partkey",
+		"part": "p_partkey", "customer": "c_custkey"} {
+		sql += fmt.Sprintf("UPDATE tpch.%[1]s SET %[2]s = %[2]s WHERE %[2]s = ANY "+
+			"(ARRAY(SELECT generate_series(1, max(%[2]s), max(%[2]s) / 50) FROM tpch.%[1]s));", table, key)
+	}
+	results, err := primary.Exec(b.Context(), sql+"SELECT pg_current_wal_insert_lsn()").ReadAll()
+	if err != nil {
+		b.Fatal(err)
+	}
+	written, err := history.ParseLSN(string(results[len(results)-1].Rows[0][0]))
+	for end := time.Now().Add(time.Minute); err == nil && time.Now().Before(end); <-time.After(time.Millisecond) {
+		var stored history.LSN
+		if stored, _, err = db.Position(b.Context()); stored >= written {
+			return
+		}
+	}
+	b.Fatalf("the shadow has not stored the changes: %v", err)
 }
 
 // captured is a shadow of the primary by a capture of its own, after the initial copy.

@@ -31,15 +31,15 @@ type representation struct {
 }
 
 var binaryFuncs = map[representation]appendFunc{
-	{result.Bool, types.Bool}:             binaryBool,
-	{result.Int, types.Int2}:              binaryInt2,
-	{result.Int, types.Int4}:              binaryInt4,
+	{result.Bool, types.Bool}:             boolean(1, 0),
+	{result.Int, types.Int2}:              binaryInt[int16](2, "smallint"),
+	{result.Int, types.Int4}:              binaryInt[int32](4, "integer"),
 	{result.Int, types.Int8}:              binaryInt8,
 	{result.Int, types.LSN}:               binaryInt8,
 	{result.Int, oidXID8}:                 binaryInt8,
-	{result.Int, types.OID}:               binaryUint4,
-	{result.Int, oidXID}:                  binaryUint4,
-	{result.Int, oidCID}:                  binaryUint4,
+	{result.Int, types.OID}:               binaryInt[uint32](4, "OID"),
+	{result.Int, oidXID}:                  binaryInt[uint32](4, "OID"),
+	{result.Int, oidCID}:                  binaryInt[uint32](4, "OID"),
 	{result.Int, types.Numeric}:           binaryDecimal,
 	{result.Decimal, types.Numeric}:       binaryDecimal,
 	{result.Float, types.Float4}:          binaryFloat4,
@@ -71,39 +71,18 @@ func Binary(f result.Field) bool {
 	return false
 }
 
-func binaryBool(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if c.Ints[i] != 0 {
-		return append(dst, 1), nil
-	}
-	return append(dst, 0), nil
-}
-
 func binaryInt8(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	return binary.BigEndian.AppendUint64(dst, uint64(c.Ints[i])), nil
 }
 
-func binaryInt4(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	v := c.Ints[i]
-	if v < math.MinInt32 || v > math.MaxInt32 {
-		return dst, sqlerr.New(sqlerr.NumericOutOfRange, "integer out of range")
+// binaryInt returns the encoder of an integer type of size bytes, which T represents.
+func binaryInt[T int16 | int32 | uint32](size int, name string) appendFunc {
+	return func(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+		if v := c.Ints[i]; v == int64(T(v)) {
+			return binary.BigEndian.AppendUint64(dst, uint64(v)<<(64-8*size))[:len(dst)+size], nil
+		}
+		return dst, sqlerr.New(sqlerr.NumericOutOfRange, "%s out of range", name)
 	}
-	return binary.BigEndian.AppendUint32(dst, uint32(v)), nil
-}
-
-func binaryInt2(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	v := c.Ints[i]
-	if v < math.MinInt16 || v > math.MaxInt16 {
-		return dst, sqlerr.New(sqlerr.NumericOutOfRange, "smallint out of range")
-	}
-	return binary.BigEndian.AppendUint16(dst, uint16(v)), nil
-}
-
-func binaryUint4(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	v := c.Ints[i]
-	if v < 0 || v > math.MaxUint32 {
-		return dst, sqlerr.New(sqlerr.NumericOutOfRange, "OID out of range")
-	}
-	return binary.BigEndian.AppendUint32(dst, uint32(v)), nil
 }
 
 func binaryFloat4(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {

@@ -31,20 +31,20 @@ func appendPadded(dst []byte, v, width int) []byte {
 
 func append2(dst []byte, v int) []byte { return append(dst, byte('0'+v/10), byte('0'+v%10)) }
 
-func appendInfinity(dst []byte, v int64) (out []byte, ok bool) {
-	switch v {
-	case math.MaxInt64:
-		return append(dst, "infinity"...), true
-	case math.MinInt64:
-		return append(dst, "-infinity"...), true
+// orInfinity adds the infinities to an encoder of dates or timestamps.
+func orInfinity(finite appendFunc) appendFunc {
+	return func(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+		switch c.Ints[i] {
+		case math.MaxInt64:
+			return append(dst, "infinity"...), nil
+		case math.MinInt64:
+			return append(dst, "-infinity"...), nil
+		}
+		return finite(e, dst, c, i)
 	}
-	return dst, false
 }
 
 func textDate(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if out, ok := appendInfinity(dst, c.Ints[i]); ok {
-		return out, nil
-	}
 	dst, era := e.set.appendDate(dst, c.Ints[i])
 	return append(dst, era...), nil
 }
@@ -98,17 +98,11 @@ func appendFraction(dst []byte, micros int64) []byte {
 }
 
 func textTimestamp(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if out, ok := appendInfinity(dst, c.Ints[i]); ok {
-		return out, nil
-	}
 	return e.set.appendTimestamp(dst, c.Ints[i], false, 0, ""), nil
 }
 
 func textTimestampTZ(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	v := c.Ints[i]
-	if out, ok := appendInfinity(dst, v); ok {
-		return out, nil
-	}
 	offset, abbrev := e.zone.at(floorDiv(v, microsPerSecond) + epochUnix)
 	return e.set.appendTimestamp(dst, v+int64(offset)*microsPerSecond, true, offset, abbrev), nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
+	"slices"
 	"strconv"
 
 	"foreshadow/sql/result"
@@ -60,20 +61,9 @@ func appendFloat(dst []byte, v float64, f *floatFormat) []byte {
 
 // scientific returns Go's shortest digits and the decimal exponent of the first digit.
 func scientific(buf []byte, v float64, f *floatFormat) (digits []byte, exp int) {
-	buf = strconv.AppendFloat(buf, v, 'e', -1, f.bits)
-	e := bytes.LastIndexByte(buf, 'e')
-	for _, d := range buf[e+2:] {
-		exp = exp*10 + int(d-'0')
-	}
-	if buf[e+1] == '-' {
-		exp = -exp
-	}
-	digits = buf[:e]
-	if len(digits) > 1 { // drop the point
-		copy(digits[1:], digits[2:])
-		digits = digits[:len(digits)-1]
-	}
-	return digits, exp
+	digits, power, _ := bytes.Cut(strconv.AppendFloat(buf, v, 'e', -1, f.bits), []byte("e"))
+	exp, _ = strconv.Atoi(string(power))
+	return slices.Delete(digits, 1, min(2, len(digits))), exp // drop the point
 }
 
 // split decomposes v into m * 2^e, where 2^e is the unit in the last place.
@@ -100,19 +90,13 @@ func exactShortest(v float64, n, exp int, f *floatFormat) ([]byte, int) {
 	}
 	for ; ; n++ {
 		unit := exp - n + 1 // candidates are whole multiples of 10^unit
-		scale := big.NewInt(1)
-		value, low, high := big.NewInt(0).SetUint64(4*m), big.NewInt(0).SetUint64(4*m-below), big.NewInt(0).SetUint64(4*m+2)
-		power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(unit, -unit))), nil)
-		if unit > 0 {
-			scale.Mul(scale, power)
+		// scaled multiplies by the nonnegative ones of these powers, so that all values become integers.
+		scaled := func(x uint64, tens, twos int) *big.Int {
+			z := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(tens)), nil)
+			return z.Lsh(z.Mul(z, new(big.Int).SetUint64(x)), uint(max(twos, 0)))
 		}
-		for _, x := range []*big.Int{value, low, high} {
-			if unit < 0 {
-				x.Mul(x, power)
-			}
-			x.Lsh(x, uint(max(e-2, 0)))
-		}
-		scale.Lsh(scale, uint(max(2-e, 0)))
+		value, low, high := scaled(4*m, -unit, e-2), scaled(4*m-below, -unit, e-2), scaled(4*m+2, -unit, e-2)
+		scale := scaled(1, unit, 2-e)
 		if found := nearest(value, low, high, scale); found != nil {
 			digits := found.Append(nil, 10)
 			return bytes.TrimRight(digits, "0"), unit + len(digits) - 1

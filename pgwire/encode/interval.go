@@ -59,37 +59,36 @@ func (s *span) clock(dst []byte, width int) []byte {
 	return s.seconds(append(append2(dst, int(abs(s.min))), ':'), 2)
 }
 
+// units names the fields that parts returns.
+var units = [...]string{"year", "mon", "day", "hour", "min"}
+
+func (s *span) parts() []int64 { return []int64{s.year, s.mon, s.day, s.hour, s.min} }
+
 func (s *span) postgres(dst []byte) []byte {
-	dst = s.postgresPart(dst, s.year, "year")
-	dst = s.postgresPart(dst, s.mon, "mon")
-	dst = s.postgresPart(dst, s.day, "day")
+	for i, v := range s.parts()[:3] {
+		if v != 0 {
+			dst = appendUnit(s.separate(dst, v < 0), v, units[i])
+		}
+	}
 	if s.started && s.timeIsZero() {
 		return dst
 	}
-	if s.started {
-		dst = append(dst, ' ')
-	}
-	if s.timeIsNegative() {
+	if dst = s.separate(dst, s.timeIsNegative()); s.negative {
 		dst = append(dst, '-')
-	} else if s.negative {
-		dst = append(dst, '+')
 	}
 	return s.clock(dst, 2)
 }
 
-// postgresPart writes one field. A positive field after a negative one gets a plus sign.
-func (s *span) postgresPart(dst []byte, v int64, unit string) []byte {
-	if v == 0 {
-		return dst
-	}
+// separate begins a field. A positive field after a negative one gets a plus sign.
+func (s *span) separate(dst []byte, negative bool) []byte {
 	if s.started {
 		dst = append(dst, ' ')
 	}
-	if s.negative && v > 0 {
+	if s.negative && !negative {
 		dst = append(dst, '+')
 	}
-	s.started, s.negative = true, v < 0
-	return appendUnit(dst, v, unit)
+	s.started, s.negative = true, negative
+	return dst
 }
 
 func appendUnit(dst []byte, v int64, unit string) []byte {
@@ -102,11 +101,15 @@ func appendUnit(dst []byte, v int64, unit string) []byte {
 
 func (s *span) verbose(dst []byte) []byte {
 	dst = append(dst, '@')
-	dst = s.verbosePart(dst, s.year, "year")
-	dst = s.verbosePart(dst, s.mon, "mon")
-	dst = s.verbosePart(dst, s.day, "day")
-	dst = s.verbosePart(dst, s.hour, "hour")
-	dst = s.verbosePart(dst, s.min, "min")
+	for i, v := range s.parts() { // the first field's sign determines "ago", and later signs are relative to it
+		if v == 0 {
+			continue
+		}
+		if s.negative = s.negative || !s.started && v < 0; s.negative {
+			v = -v
+		}
+		s.started, dst = true, appendUnit(append(dst, ' '), v, units[i])
+	}
 	if s.sec != 0 || s.fraction != 0 {
 		dst = append(dst, ' ')
 		switch minus := s.sec < 0 || s.fraction < 0; {
@@ -130,35 +133,19 @@ func (s *span) verbose(dst []byte) []byte {
 	return dst
 }
 
-// verbosePart writes one field. The first field's sign determines "ago", and later signs are relative to it.
-func (s *span) verbosePart(dst []byte, v int64, unit string) []byte {
-	if v == 0 {
-		return dst
-	}
-	if !s.started {
-		s.negative = v < 0
-	}
-	if s.negative {
-		v = -v
-	}
-	s.started = true
-	return appendUnit(append(dst, ' '), v, unit)
-}
-
 func (s *span) iso(dst []byte) []byte {
 	if s.year == 0 && s.mon == 0 && s.day == 0 && s.timeIsZero() {
 		return append(dst, "PT0S"...)
 	}
 	dst = append(dst, 'P')
-	dst = isoPart(dst, s.year, 'Y')
-	dst = isoPart(dst, s.mon, 'M')
-	dst = isoPart(dst, s.day, 'D')
-	if s.timeIsZero() {
-		return dst
+	for i, v := range s.parts() {
+		if units[i] == "hour" && !s.timeIsZero() {
+			dst = append(dst, 'T')
+		}
+		if v != 0 {
+			dst = append(strconv.AppendInt(dst, v, 10), "YMDHM"[i])
+		}
 	}
-	dst = append(dst, 'T')
-	dst = isoPart(dst, s.hour, 'H')
-	dst = isoPart(dst, s.min, 'M')
 	if s.sec == 0 && s.fraction == 0 {
 		return dst
 	}
@@ -166,13 +153,6 @@ func (s *span) iso(dst []byte) []byte {
 		dst = append(dst, '-')
 	}
 	return append(s.seconds(dst, 1), 'S')
-}
-
-func isoPart(dst []byte, v int64, unit byte) []byte {
-	if v == 0 {
-		return dst
-	}
-	return append(strconv.AppendInt(dst, v, 10), unit)
 }
 
 func (s *span) standard(dst []byte) []byte {

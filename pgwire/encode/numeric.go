@@ -3,8 +3,10 @@ package encode
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"strconv"
 
+	"foreshadow/sql/numeric"
 	"foreshadow/sql/result"
 )
 
@@ -31,27 +33,7 @@ func AppendDecimal(dst []byte, c *result.Column, i int) []byte {
 	} else {
 		dst = strconv.AppendInt(dst, c.Ints[i], 10)
 	}
-	return placePoint(dst, at, c.Scale)
-}
-
-// placePoint puts a decimal point before the last scale digits of the integer that starts at dst[at].
-func placePoint(dst []byte, at, scale int) []byte {
-	if scale <= 0 {
-		return dst
-	}
-	if dst[at] == '-' {
-		at++
-	}
-	for missing := scale + 1 - (len(dst) - at); missing > 0; missing-- {
-		dst = append(dst, 0)
-		copy(dst[at+1:], dst[at:])
-		dst[at] = '0'
-	}
-	point := len(dst) - scale
-	dst = append(dst, 0)
-	copy(dst[point+1:], dst[point:])
-	dst[point] = '.'
-	return dst
+	return numeric.PlacePoint(dst, at, c.Scale)
 }
 
 func binaryDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -74,55 +56,25 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 		sign, text = numericNegative, text[1:]
 	}
 	whole, frac, _ := bytes.Cut(text, []byte{'.'})
-	if len(whole)+len(frac) == 0 || !allDigits(whole) || !allDigits(frac) {
+	digits := append(append(append(make([]byte, 0, 64), "000"[:-len(whole)&3]...), whole...), frac...)
+	digits = append(digits, "000"[:-len(frac)&3]...)
+	if len(digits) == 0 || slices.ContainsFunc(digits, func(c byte) bool { return c-'0' > 9 }) {
 		return dst, malformedText("numeric")
 	}
-	whole = bytes.TrimLeft(whole, "0")
-	head := len(dst)
-	dst = appendNumericHead(dst, 0, 0, 0, 0)
-	body, weight := len(dst), (len(whole)+3)/4-1
-	dst = appendGroups(dst, whole, frac)
-	skip := body
-	for ; skip < len(dst) && dst[skip] == 0 && dst[skip+1] == 0; skip += 2 {
+	weight := (len(whole)+3)/4 - 1
+	for ; bytes.HasPrefix(digits, []byte("0000")); digits = digits[4:] {
 		weight--
 	}
-	if skip > body {
-		dst = append(dst[:body], dst[skip:]...)
-	}
-	for len(dst) > body && dst[len(dst)-1] == 0 && dst[len(dst)-2] == 0 {
-		dst = dst[:len(dst)-2]
-	}
-	if len(dst) == body {
+	groups := (len(bytes.TrimRight(digits, "0")) + 3) / 4
+	if groups == 0 {
 		weight, sign = 0, numericPositive
 	}
-	appendNumericHead(dst[:head], (len(dst)-body)/2, weight, sign, len(frac))
+	dst = appendNumericHead(dst, groups, weight, sign, len(frac))
+	for i := range groups {
+		d := digits[4*i:]
+		dst = binary.BigEndian.AppendUint16(dst, uint16(d[0]&15)*1000+uint16(d[1]&15)*100+uint16(d[2]&15*10+d[3]&15))
+	}
 	return dst, nil
-}
-
-func appendGroups(dst, whole, frac []byte) []byte {
-	for len(whole) > 0 {
-		n := (len(whole)-1)%4 + 1
-		dst = binary.BigEndian.AppendUint16(dst, group(whole[:n], n))
-		whole = whole[n:]
-	}
-	for len(frac) > 0 {
-		n := min(4, len(frac))
-		dst = binary.BigEndian.AppendUint16(dst, group(frac[:n], 4))
-		frac = frac[n:]
-	}
-	return dst
-}
-
-// group parses digits as a number, padded on the right with zeros to width digits.
-func group(digits []byte, width int) uint16 {
-	var v uint16
-	for k := range width {
-		v *= 10
-		if k < len(digits) {
-			v += uint16(digits[k] - '0')
-		}
-	}
-	return v
 }
 
 func appendNumericHead(dst []byte, groups, weight int, sign uint16, scale int) []byte {
@@ -130,13 +82,4 @@ func appendNumericHead(dst []byte, groups, weight int, sign uint16, scale int) [
 	dst = binary.BigEndian.AppendUint16(dst, uint16(int16(weight)))
 	dst = binary.BigEndian.AppendUint16(dst, sign)
 	return binary.BigEndian.AppendUint16(dst, uint16(scale))
-}
-
-func allDigits(s []byte) bool {
-	for _, c := range s {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
 }

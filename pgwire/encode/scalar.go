@@ -3,7 +3,6 @@ package encode
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"math"
 	"net/netip"
 	"strconv"
@@ -27,8 +26,7 @@ var converters = map[uint32]converter{
 	types.OID: integer(4, strconv.ParseUint), oidXID8: integer(8, strconv.ParseUint),
 	oidXID: integer(4, strconv.ParseUint), oidCID: integer(4, strconv.ParseUint),
 	types.Float4: floatBits(32), types.Float8: floatBits(64), types.Numeric: appendNumeric, types.Money: appendMoney,
-	types.Bool: appendBool, types.Bytea: appendBytea, oidTimeTZ: appendTimeTZ,
-	oidInet: address(0), oidCIDR: address(1),
+	oidTimeTZ: appendTimeTZ, oidInet: address(0), oidCIDR: address(1),
 }
 
 // appendVersioned writes a version byte of 1, followed by the text.
@@ -66,26 +64,6 @@ func floatBits(bits int) converter {
 		}
 		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v)), nil
 	}
-}
-
-func appendBool(dst, text []byte) ([]byte, error) {
-	switch string(text) {
-	case "t", "true":
-		return append(dst, 1), nil
-	case "f", "false":
-		return append(dst, 0), nil
-	}
-	return dst, malformedText("boolean")
-}
-
-// appendBytea accepts only the hex format.
-func appendBytea(dst, text []byte) ([]byte, error) {
-	digits, isHex := bytes.CutPrefix(text, []byte(`\x`))
-	out, err := hex.AppendDecode(dst, digits)
-	if !isHex || err != nil {
-		return dst, malformedText("bytea")
-	}
-	return out, nil
 }
 
 // appendTimeTZ converts HH:MM:SS[.ffffff]±HH[:MM[:SS]]. PostgreSQL stores the offset as seconds west of UTC.

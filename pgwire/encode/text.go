@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"bytes"
 	"encoding/hex"
 	"strconv"
 
@@ -9,9 +10,10 @@ import (
 	"foreshadow/sql/types"
 )
 
-var textFuncs = [...]appendFunc{result.Text: encoded, result.Bool: textBool, result.Int: textInt,
-	result.Float: textFloat8, result.Decimal: textDecimal, result.Bytea: textBytea, result.Date: textDate,
-	result.Time: textTime, result.Timestamp: textTimestamp, result.Interval: textInterval, result.UUID: textUUID}
+var textFuncs = [...]appendFunc{result.Text: encoded, result.Bool: boolean('t', 'f'), result.Int: textInt,
+	result.Float: textFloat8, result.Decimal: textDecimal, result.Bytea: textBytea, result.Date: orInfinity(textDate),
+	result.Time: textTime, result.Timestamp: orInfinity(textTimestamp),
+	result.Interval: textInterval, result.UUID: textUUID}
 
 func pickText(kind result.Kind, f result.Field) (appendFunc, error) {
 	switch {
@@ -20,18 +22,21 @@ func pickText(kind result.Kind, f result.Field) (appendFunc, error) {
 	case kind == result.Float && f.TypeOID == types.Float4:
 		return textFloat4, nil
 	case kind == result.Timestamp && f.TypeOID == types.TimestampTZ:
-		return textTimestampTZ, nil
+		return orInfinity(textTimestampTZ), nil
 	case int(kind) < len(textFuncs):
 		return textFuncs[kind], nil
 	}
 	return nil, sqlerr.New(sqlerr.Internal, "column %q has an unknown kind %d", f.Name, kind)
 }
 
-func textBool(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if c.Ints[i] != 0 {
-		return append(dst, 't'), nil
+// boolean returns the encoder that writes one of two bytes.
+func boolean(yes, no byte) appendFunc {
+	return func(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+		if c.Ints[i] != 0 {
+			return append(dst, yes), nil
+		}
+		return append(dst, no), nil
 	}
-	return append(dst, 'f'), nil
 }
 
 func textInt(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -39,20 +44,10 @@ func textInt(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 }
 
 func textLSN(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	dst = append(appendUpperHex(dst, uint32(c.Ints[i]>>32)), '/')
-	return appendUpperHex(dst, uint32(c.Ints[i])), nil
-}
-
-// appendUpperHex is the format %X without an allocation.
-func appendUpperHex(dst []byte, v uint32) []byte {
 	at := len(dst)
-	dst = strconv.AppendUint(dst, uint64(v), 16)
-	for i := at; i < len(dst); i++ {
-		if dst[i] >= 'a' {
-			dst[i] -= 'a' - 'A'
-		}
-	}
-	return dst
+	dst = append(strconv.AppendUint(dst, uint64(c.Ints[i])>>32, 16), '/')
+	dst = strconv.AppendUint(dst, uint64(uint32(c.Ints[i])), 16)
+	return append(dst[:at], bytes.ToUpper(dst[at:])...), nil
 }
 
 func textBytea(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {

@@ -3,9 +3,7 @@ package wiretest
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -34,24 +32,6 @@ type Login struct {
 func NewClient(nc net.Conn) *Client {
 	_ = nc.SetDeadline(time.Now().Add(30 * time.Second)) // end a hung test
 	return &Client{Conn: nc, Frontend: pgproto3.NewFrontend(nc, nc)}
-}
-
-// AskTLS sends an SSLRequest and does the handshake.
-func AskTLS(nc net.Conn) (*Client, error) {
-	request := pgproto3.NewFrontend(nc, nc)
-	request.Send(&pgproto3.SSLRequest{})
-	if err := request.Flush(); err != nil {
-		return nil, err
-	}
-	answer := make([]byte, 1)
-	if _, err := io.ReadFull(nc, answer); err != nil {
-		return nil, err
-	}
-	if answer[0] != 'S' {
-		return nil, fmt.Errorf("the server answers %c to an SSLRequest", answer[0])
-	}
-	tc := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // these tests do not check certificates
-	return NewClient(tc), tc.Handshake()
 }
 
 // Start performs startup and authentication, and returns all messages as text, up to ReadyForQuery or EOF.

@@ -28,37 +28,27 @@ func Encode(line string) ([]byte, error) {
 		}
 		return words[i]
 	}
-	var m pgproto3.FrontendMessage
-	switch name {
-	case "Query":
-		m = &pgproto3.Query{String: rest}
-	case "Parse":
-		m = &pgproto3.Parse{Name: word(0), ParameterOIDs: numbers[uint32](word(1)),
-			Query: strings.Join(words[min(2, len(words)):], " ")}
-	case "Bind":
-		m = withValues(&pgproto3.Bind{DestinationPortal: word(0), PreparedStatement: word(1)}, words)
-	case "Describe":
-		m = &pgproto3.Describe{ObjectType: words[0][0], Name: word(1)}
-	case "Close":
-		m = &pgproto3.Close{ObjectType: words[0][0], Name: word(1)}
-	case "Execute":
-		limit, _ := strconv.Atoi(word(1))
-		m = &pgproto3.Execute{Portal: word(0), MaxRows: uint32(limit)}
-	case "Sync":
-		m = &pgproto3.Sync{}
-	case "Flush":
-		m = &pgproto3.Flush{}
-	case "Terminate":
-		m = &pgproto3.Terminate{}
-	case "CopyData":
-		m = &pgproto3.CopyData{Data: []byte(rest)}
-	case "CopyDone":
-		m = &pgproto3.CopyDone{}
-	case "CopyFail":
-		m = &pgproto3.CopyFail{Message: rest}
-	case "Raw":
+	if name == "Raw" {
 		return hex.DecodeString(strings.ReplaceAll(rest, " ", ""))
-	default:
+	}
+	limit, _ := strconv.Atoi(word(1))
+	kind := (word(0) + " ")[0]
+	m := map[string]pgproto3.FrontendMessage{
+		"Query": &pgproto3.Query{String: rest},
+		"Parse": &pgproto3.Parse{Name: word(0), ParameterOIDs: numbers[uint32](word(1)),
+			Query: strings.Join(words[min(2, len(words)):], " ")},
+		"Bind":      withValues(&pgproto3.Bind{DestinationPortal: word(0), PreparedStatement: word(1)}, words),
+		"Describe":  &pgproto3.Describe{ObjectType: kind, Name: word(1)},
+		"Close":     &pgproto3.Close{ObjectType: kind, Name: word(1)},
+		"Execute":   &pgproto3.Execute{Portal: word(0), MaxRows: uint32(limit)},
+		"Sync":      &pgproto3.Sync{},
+		"Flush":     &pgproto3.Flush{},
+		"Terminate": &pgproto3.Terminate{},
+		"CopyData":  &pgproto3.CopyData{Data: []byte(rest)},
+		"CopyDone":  &pgproto3.CopyDone{},
+		"CopyFail":  &pgproto3.CopyFail{Message: rest},
+	}[name]
+	if m == nil {
 		return nil, fmt.Errorf("no message is called %q", name)
 	}
 	return m.Encode(nil)

@@ -23,18 +23,8 @@ type fold struct {
 	constants []rewrite.Constant
 }
 
-// settings are the first values of the fold query.
-var settings = []string{
-	"nullif(pg_catalog.current_setting('foreshadow.as_of', true), '')",
-	"pg_catalog.current_setting('TimeZone')",
-	"(pg_catalog.current_setting('DateStyle') LIKE 'ISO%')::text",
-	"(extract(epoch FROM pg_catalog.current_setting('statement_timeout')::interval) * 1000)::bigint::text",
-	"(pg_catalog.current_setting('extra_float_digits')::int > 0 AND " +
-		"pg_catalog.current_setting('bytea_output') = 'hex')::text",
-	"(pg_catalog.current_setting('IntervalStyle') = 'postgres')::text",
-	"pg_catalog.array_append(pg_catalog.current_schemas(true), current_user)::text",
-	"(pg_catalog.current_setting('lc_monetary') ~ '^(C|POSIX|en_US)([.]|$)')::text",
-}
+// settings are the first values of the fold query. The file has one in each line.
+var settings = strings.Split(strings.TrimSpace(embedded("settings.sql")), ",\n")
 
 // runValues holds the values that are determined for each execution of a statement.
 type runValues struct {

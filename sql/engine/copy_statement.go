@@ -23,7 +23,13 @@ func (s *querySession) prepareCopy(
 	if err != nil {
 		return nil, err
 	}
-	return &copyStatement{query, s.mirror, c}, nil
+	st, oid := &outerStatement{Statement: query}, uint32(types.Text) // the columns' type indicates the format
+	if c.Binary {
+		st.formats, oid = []int16{1}, types.Bytea
+	}
+	st.copied = collect(query.Fields(), func(f result.Field) result.Field { return column(f.Name, oid, -1) })
+	st.start = func(ctx context.Context, p *outerPortal) (result.Rows, error) { return startCopy(ctx, s.mirror, p, c) }
+	return st, nil
 }
 
 func (s *querySession) copiedQuery(
@@ -82,56 +88,16 @@ func checkCopyColumns(n *resolvedRelation, columns []string) error {
 	return nil
 }
 
-type copyStatement struct {
-	session.Statement
-	mirror *backend
-	format rewrite.CopyOut
-}
-
-// Fields returns nil, because Describe reports no columns for COPY.
-func (c *copyStatement) Fields() []result.Field { return nil }
-
-func (c *copyStatement) Bind(ctx context.Context, params []session.Param, _ []int16) (session.Portal, error) {
-	p, err := c.Statement.Bind(ctx, params, c.formats())
-	if err != nil {
-		return nil, err
-	}
-	return &copyPortal{Portal: p, st: c}, nil
-}
-
-func (c *copyStatement) formats() []int16 {
-	if c.format.Binary {
-		return []int16{1}
-	}
-	return nil
-}
-
-type copyPortal struct {
-	session.Portal
-	st *copyStatement
-}
-
-func (p *copyPortal) Copy() bool { return true }
-
-// Fields returns one field per copied column. Its type indicates the format.
-func (p *copyPortal) Fields() []result.Field {
-	oid := uint32(types.Text)
-	if p.st.format.Binary {
-		oid = types.Bytea
-	}
-	return collect(p.Portal.Fields(), func(f result.Field) result.Field { return column(f.Name, oid, -1) })
-}
-
-func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
+func startCopy(ctx context.Context, mirror *backend, p *outerPortal, format rewrite.CopyOut) (result.Rows, error) {
 	fields := p.Portal.Fields()
 	settings := func() (*encode.Settings, error) {
-		status, err := p.st.mirror.settings(ctx)
+		status, err := mirror.settings(ctx)
 		if err != nil {
 			return nil, err
 		}
 		return encode.ParseSettings(status)
 	}
-	enc, err := encode.New(fields, p.st.formats(), settings)
+	enc, err := encode.New(fields, p.formats, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +105,9 @@ func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &lineWriter{format: p.st.format}
+	w := &lineWriter{format: format}
 	for _, f := range fields {
-		w.force = append(w.force, p.st.format.ForceAll || slices.Contains(p.st.format.Force, f.Name))
+		w.force = append(w.force, format.ForceAll || slices.Contains(format.Force, f.Name))
 		w.names = append(w.names, []byte(f.Name))
 	}
 	return &copyRows{Rows: rows, enc: enc, w: w}, nil

@@ -11,7 +11,9 @@ import (
 type outerStatement struct {
 	session.Statement
 	fields      []result.Field
-	sameFormats bool // the inner statement returns the client's result formats instead of text
+	copied      []result.Field // set only for COPY, whose portal has columns although Describe reports none
+	formats     []int16        // of the inner statement's result
+	sameFormats bool           // use the client's result formats instead
 	start       func(context.Context, *outerPortal) (result.Rows, error)
 }
 
@@ -19,7 +21,7 @@ func (o *outerStatement) Fields() []result.Field { return o.fields }
 
 func (o *outerStatement) Bind(ctx context.Context, params []session.Param, formats []int16) (session.Portal, error) {
 	if !o.sameFormats {
-		formats = nil
+		formats = o.formats
 	}
 	inner, err := o.Statement.Bind(ctx, params, formats)
 	if err != nil {
@@ -35,8 +37,15 @@ type outerPortal struct {
 	released bool    // a cursor has taken over the inner portal, and closes it
 }
 
-func (p *outerPortal) Fields() []result.Field                        { return p.st.fields }
+func (p *outerPortal) Copy() bool                                    { return p.st.copied != nil }
 func (p *outerPortal) Rows(ctx context.Context) (result.Rows, error) { return p.st.start(ctx, p) }
+
+func (p *outerPortal) Fields() []result.Field {
+	if p.Copy() {
+		return p.st.copied
+	}
+	return p.st.fields
+}
 
 func (p *outerPortal) Close() error {
 	if p.released {

@@ -32,7 +32,7 @@ func pointInTime(ctx context.Context, mirror *backend, value string) (history.As
 	return history.AsOf{Time: time.UnixMicro(us).UTC()}, nil
 }
 
-// asOfSetting selects the time that a session reads at. The name also appears in surroundings.sql and settings.
+// asOfSetting selects the time that a session reads at. The name also appears in surroundings.sql and settings.sql.
 const asOfSetting = "foreshadow.as_of"
 
 // readSetting parses a value of foreshadow.as_of. "" and "now" mean the present.

@@ -13,12 +13,9 @@ import (
 // script implements foreshadow.undo and foreshadow.redo. The arguments are two times or a transaction ID, and the tables.
 func (l timeline) script(ctx context.Context, u rewrite.Use) (sql string, err error) {
 	r := history.Script{Redo: u.Function == "redo", RawBytes: l.mirror.Status()["server_encoding"] == "SQL_ASCII",
-		Catalog: func(ctx context.Context, sql string) (texts []string, _ error) {
+		Catalog: func(ctx context.Context, sql string) ([]string, error) {
 			rows, err := l.mirror.Query(ctx, sql)
-			for _, row := range rows {
-				texts = append(texts, text(row[0]))
-			}
-			return texts, err
+			return collect(rows, func(row []*string) string { return text(row[0]) }), err
 		},
 		MayRead: func(oid uint32, name string, columns []int16) error {
 			return mayRead(ctx, l.mirror, oid, name, columns)

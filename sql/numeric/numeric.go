@@ -26,55 +26,36 @@ var (
 
 // Parse reads a finite number as PostgreSQL writes it.
 func (z *Number) Parse(text []byte) error {
-	digits, negative := bytes.CutPrefix(text, []byte("-"))
-	whole, fraction, _ := bytes.Cut(digits, []byte("."))
-	if len(whole)+len(fraction) == 0 {
+	whole, fraction, _ := bytes.Cut(text, []byte("."))
+	if _, ok := z.Units.SetString(string(whole)+string(fraction), 10); !ok || bytes.ContainsAny(fraction, "+-") {
 		return ErrText
 	}
-	z.Units.SetUint64(0)
-	for _, part := range [][]byte{whole, fraction} {
-		for word := range slices.Chunk(part, wordDigits) {
-			n, err := strconv.ParseUint(string(word), 10, 64)
-			if err != nil {
-				return ErrText
-			}
-			z.Units.Add(z.a.Mul(&z.Units, power(len(word))), z.b.SetUint64(n))
-		}
-	}
-	if z.Scale = len(fraction); negative {
-		z.Units.Neg(&z.Units)
-	}
+	z.Scale = len(fraction)
 	return nil
 }
 
-// wordDigits is the number of decimal digits that always fit in a uint64.
-const wordDigits = 19
-
 // Append writes the number as PostgreSQL does.
 func (z *Number) Append(b []byte) []byte {
-	if z.Units.Sign() < 0 {
-		b = append(b, '-')
+	if z.Units.IsInt64() {
+		return PlacePoint(strconv.AppendInt(b, z.Units.Int64(), 10), len(b), z.Scale)
 	}
-	var room [40]byte
-	digits := room[:0]
-	if z.a.Abs(&z.Units).IsUint64() {
-		digits = strconv.AppendUint(digits, z.a.Uint64(), 10)
-	} else {
-		digits = z.a.Append(digits, 10)
+	return PlacePoint(z.Units.Append(b, 10), len(b), z.Scale)
+}
+
+var zeros = bytes.Repeat([]byte("0"), 256)
+
+// PlacePoint puts a decimal point before the last scale digits of the integer that starts at dst[at].
+func PlacePoint(dst []byte, at, scale int) []byte {
+	if scale <= 0 {
+		return dst
 	}
-	whole := len(digits) - z.Scale
-	if whole > 0 {
-		b, digits = append(b, digits[:whole]...), digits[whole:]
-	} else {
-		b = append(b, '0')
+	if dst[at] == '-' {
+		at++
 	}
-	if z.Scale > 0 {
-		b = append(b, '.')
+	for missing := scale + 1 - (len(dst) - at); missing > 0; missing -= len(zeros) {
+		dst = slices.Insert(dst, at, zeros[:min(missing, len(zeros))]...)
 	}
-	for range -whole {
-		b = append(b, '0')
-	}
-	return append(b, digits...)
+	return slices.Insert(dst, len(dst)-scale, '.')
 }
 
 // aligned returns the units of x and y at the larger of their scales, and sets z to that scale.

@@ -30,21 +30,26 @@ func (z *Number) Small() (Small, bool) {
 	return Small{uint64(words[1]), uint64(words[0]), z.Units.Sign() < 0, z.Scale}, z.Units.BitLen() <= 127
 }
 
-// ParseSmall is like Number.Parse for short texts.
+// ParseSmall is like Number.Parse for texts of up to 38 characters.
 func ParseSmall(text []byte) (x Small, ok bool) {
 	text, x.Negative = bytes.CutPrefix(text, []byte("-"))
 	for i, c := range text {
 		switch {
 		case c-'0' <= 9:
-			x.Lo = 10*x.Lo + uint64(c-'0')
+			carry, lo := bits.Mul64(x.Lo, 10)
+			lo, over := bits.Add64(lo, uint64(c-'0'), 0)
+			x.Hi, x.Lo = 10*x.Hi+carry+over, lo
 		case c == '.' && x.Scale == 0 && i < len(text)-1:
 			x.Scale = len(text) - i - 1
 		default:
 			return x, false
 		}
 	}
-	return x, len(text) > 0 && len(text) <= wordDigits
+	return x, len(text) > 0 && len(text) <= 2*wordDigits
 }
+
+// wordDigits is the number of decimal digits that always fit in a uint64.
+const wordDigits = 19
 
 var tens = [wordDigits + 1]uint64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
 	1e16, 1e17, 1e18, 1e19}
@@ -113,12 +118,11 @@ func (x Small) Compare(y Small) (Small, bool) {
 
 // Mul returns x * y.
 func (x Small) Mul(y Small) (Small, bool) {
-	z, ok := Small{x.Hi | y.Hi, x.Lo, x.Negative != y.Negative, x.Scale + y.Scale}, x.Hi == 0 || y.Hi == 0
 	if y.Hi != 0 {
-		z.Lo, y.Lo = y.Lo, x.Lo
+		x, y = y, x
 	}
-	z, fits := z.times(y.Lo)
-	return z, ok && fits && z.Scale <= storedScale
+	z, ok := Small{x.Hi, x.Lo, x.Negative != y.Negative, x.Scale + y.Scale}.times(y.Lo)
+	return z, ok && y.Hi == 0 && z.Scale <= storedScale
 }
 
 // Div returns x / y.

@@ -20,7 +20,11 @@ var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=
 // byExtremes rewrites such an EXISTS using min and max. It returns "" for any other subquery.
 func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 	n := subquery.GetSelectStmt()
-	names, plain := itemNames(n.FromClause)
+	items, _ := fromItems(n.FromClause)
+	named := func(name string) bool {
+		return slices.ContainsFunc(items, func(item *pg.Node) bool { return itemName(item) == name })
+	}
+	plain := !named("") && !anywhere(n, func(j *pg.JoinExpr) bool { return j.Alias != nil || j.JoinUsingAlias != nil })
 	if own := e.convert.in.Own; !plain || !filtersOnly(n) || hasSubquery(subquery) || own["min"] || own["max"] || own["::"] {
 		return ""
 	}
@@ -29,7 +33,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 		switch parts := pgquery.Strings(c.GetColumnRef().GetFields()); {
 		case len(parts) != 2:
 			return 0
-		case slices.Contains(names, parts[0]):
+		case named(parts[0]):
 			return 1
 		}
 		return -1
@@ -97,25 +101,4 @@ func filtersOnly(n *pg.SelectStmt) bool {
 	return n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
 		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0 &&
 		!slices.ContainsFunc(n.TargetList, calls)
-}
-
-// itemNames returns the visible names of the tables and subqueries in FROM. plain is false if there are other items.
-func itemNames(items []*pg.Node) (names []string, plain bool) {
-	for _, item := range items {
-		switch x := pgquery.Content(item).(type) {
-		case *pg.RangeVar:
-			names = append(names, visibleName(x))
-		case *pg.RangeSubselect:
-			names = append(names, x.Alias.GetAliasname())
-		case *pg.JoinExpr:
-			joined, plain := itemNames([]*pg.Node{x.Larg, x.Rarg})
-			if !plain || x.Alias != nil || x.JoinUsingAlias != nil {
-				return nil, false
-			}
-			names = append(names, joined...)
-		default:
-			return nil, false
-		}
-	}
-	return names, true
 }

@@ -1,10 +1,10 @@
 package rewrite
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -109,21 +109,14 @@ func plainDecimal(s string) string {
 		return ""
 	}
 	whole, frac, _ := strings.Cut(strings.TrimLeft(m, "+-"), ".")
-	if strings.Trim(whole+frac, "0123456789") != "" || whole+frac == "" {
+	if strings.Trim(whole+frac, "0123456789") != "" || len(m) > maxRepeated {
 		return ""
 	}
-	point := len(whole) + e
-	digits := strings.Repeat("0", max(-point, 0)) + whole + frac
-	digits += strings.Repeat("0", max(point-len(digits), 0))
-	point = max(point, 0)
-	whole = cmp.Or(strings.TrimLeft(digits[:point], "0"), "0")
-	if frac = digits[point:]; frac != "" {
-		whole += "." + frac
+	n, _ := new(big.Rat).SetString(m + "e" + strconv.Itoa(e))
+	if n == nil {
+		return ""
 	}
-	if strings.HasPrefix(m, "-") {
-		return "-" + whole
-	}
-	return whole
+	return n.FloatString(max(len(frac)-e, 0))
 }
 
 // list reads a constant array into its elements; ok is false for a NULL array.

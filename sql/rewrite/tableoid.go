@@ -78,6 +78,12 @@ func fromItems(from []*pg.Node) (items []*pg.Node, plain bool) {
 	return items, plain
 }
 
+// itemName returns the visible name of an item of FROM, or "" if that is not evident.
+func itemName(item *pg.Node) string {
+	return cmp.Or(item.GetRangeVar().GetAlias().GetAliasname(), item.GetRangeVar().GetRelname(),
+		item.GetRangeSubselect().GetAlias().GetAliasname(), item.GetRangeFunction().GetAlias().GetAliasname())
+}
+
 // expandStars replaces the stars in a select list with a table's columns, and reports whether no other reference to the
 // whole row remains.
 func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Relation) bool {
@@ -101,8 +107,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 			add(pgquery.Last(ref.Fields[:len(ref.Fields)-1]))
 		default:
 			for _, item := range items {
-				add(cmp.Or(item.GetRangeVar().GetAlias().GetAliasname(), item.GetRangeVar().GetRelname(),
-					item.GetRangeSubselect().GetAlias().GetAliasname(), item.GetRangeFunction().GetAlias().GetAliasname()))
+				add(itemName(item))
 			}
 		}
 	}

@@ -96,18 +96,15 @@ func numeric(typmod int32) Type {
 const FirstUnstableOID = 10000
 
 // Class is equal for types whose stored values can be read as each other's.
-type Class struct {
-	oid    uint32
-	typmod int32
-}
+type Class [2]int32
 
 // ClassOf returns the class of a type. All types that are not built in have one class.
 func ClassOf(oid uint32, typmod int32) Class {
 	switch oid {
 	case Numeric, BPChar:
-		return Class{oid, typmod}
+		return Class{int32(oid), typmod}
 	case Varchar:
-		return Class{oid: Text}
+		return Class{Text}
 	}
-	return Class{oid: min(oid, FirstUnstableOID)}
+	return Class{int32(min(oid, FirstUnstableOID))}
 }

@@ -306,3 +306,16 @@ SELECT f8::int FROM edges WHERE id = 1;
 
 -- translated
 SELECT f4::smallint, f8::int FROM edges WHERE id = 2;
+
+-- translated
+SELECT g, min(p / 7), max(p / 7), max(q / nullif(i4, 0)), sum(q / nullif(i4, 0)), avg(p / 3), min(-(p / 3) * q) FILTER (WHERE b) FROM tame GROUP BY g ORDER BY g;
+
+-- translated
+SELECT max(i8 * 1e12 / 7), min(p / 3e15), max(p / 7) FILTER (WHERE id < 0), sum(i8 * 1e12 / 7) FROM tame;
+
+-- translated
+SELECT min(nn), max(nn), sum(nn), avg(nn) FROM odd WHERE id IN (1, 3, 4);
+
+SELECT min(nn), max(nn), sum(nn) FROM odd WHERE id IN (4, 9);
+
+SELECT min(nn), max(nn), sum(nn) FROM odd WHERE id > 3;
