@@ -15,11 +15,10 @@ const (
 )
 
 func floorDiv(a, b int64) int64 {
-	q := a / b
 	if a%b < 0 {
-		q--
+		return a/b - 1
 	}
-	return q
+	return a / b
 }
 
 func appendPadded(dst []byte, v, width int) []byte {
@@ -131,10 +130,7 @@ func (s *Settings) appendTimestamp(dst []byte, micros int64, zoned bool, offset 
 
 // appendOffset writes seconds east of UTC as +HH, with minutes and seconds when there are any.
 func appendOffset(dst []byte, offset int) []byte {
-	sign := byte('+')
-	if offset < 0 {
-		sign, offset = '-', -offset
-	}
+	sign, offset := signOf(offset < 0), max(offset, -offset)
 	dst = append2(append(dst, sign), offset/3600)
 	if offset%3600 != 0 {
 		dst = append2(append(dst, ':'), offset/60%60)

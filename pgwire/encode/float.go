@@ -40,15 +40,11 @@ func appendFloat(dst []byte, v float64, f *floatFormat) []byte {
 	switch {
 	case math.IsNaN(v):
 		return append(dst, "NaN"...)
+	case math.Signbit(v):
+		return appendFloat(append(dst, '-'), -v, f)
 	case math.IsInf(v, 1):
 		return append(dst, "Infinity"...)
-	case math.IsInf(v, -1):
-		return append(dst, "-Infinity"...)
-	}
-	if math.Signbit(v) {
-		dst, v = append(dst, '-'), -v
-	}
-	if v == 0 {
+	case v == 0:
 		return append(dst, '0')
 	}
 	var buf [32]byte

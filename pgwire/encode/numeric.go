@@ -27,13 +27,10 @@ func textDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error
 
 // AppendDecimal appends the text of row i of a Decimal column.
 func AppendDecimal(dst []byte, c *result.Column, i int) []byte {
-	at := len(dst)
 	if c.Bigs != nil {
-		dst = c.Bigs[i].Append(dst, 10)
-	} else {
-		dst = strconv.AppendInt(dst, c.Ints[i], 10)
+		return numeric.PlacePoint(c.Bigs[i].Append(dst, 10), len(dst), c.Scale)
 	}
-	return numeric.PlacePoint(dst, at, c.Scale)
+	return numeric.PlacePoint(strconv.AppendInt(dst, c.Ints[i], 10), len(dst), c.Scale)
 }
 
 func binaryDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {

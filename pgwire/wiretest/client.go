@@ -36,8 +36,7 @@ func NewClient(nc net.Conn) *Client {
 
 // Start performs startup and authentication, and returns all messages as text, up to ReadyForQuery or EOF.
 func (c *Client) Start(l Login) ([]string, error) {
-	start := &pgproto3.StartupMessage{ProtocolVersion: 3<<16 | l.Minor, Parameters: l.Params}
-	c.Frontend.Send(start)
+	c.Frontend.Send(&pgproto3.StartupMessage{ProtocolVersion: 3<<16 | l.Minor, Parameters: l.Params})
 	if err := c.Frontend.Flush(); err != nil {
 		return nil, err
 	}

@@ -175,15 +175,12 @@ func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
 	return false
 }
 
-// KeyDigits is the number of significant digits in a Key.
-const KeyDigits = 38
-
 // Key sets z to a sort key for x: Scale encodes the sign and magnitude, and Units the significant digits. Equal numbers
 // have equal keys.
 func (z *Number) Key(x *Number) error {
-	const positive = 1 << 30
+	const positive, significant = 1 << 30, 38
 	n := digits(&x.Units)
-	err := z.Round(x, x.Scale+KeyDigits-n, Exact)
+	err := z.Round(x, x.Scale+significant-n, Exact)
 	z.Scale = x.Units.Sign() * (positive + n - x.Scale)
 	return err
 }

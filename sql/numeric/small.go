@@ -30,12 +30,12 @@ func (z *Number) Small() (Small, bool) {
 	return Small{uint64(words[1]), uint64(words[0]), z.Units.Sign() < 0, z.Scale}, z.Units.BitLen() <= 127
 }
 
-// ParseSmall is like Number.Parse for texts of up to 38 characters.
+// ParseSmall is like Number.Parse. It handles all numbers of up to 38 digits.
 func ParseSmall(text []byte) (x Small, ok bool) {
 	text, x.Negative = bytes.CutPrefix(text, []byte("-"))
 	for i, c := range text {
 		switch {
-		case c-'0' <= 9:
+		case c-'0' <= 9 && x.Hi < 1<<59: // another digit fits
 			carry, lo := bits.Mul64(x.Lo, 10)
 			lo, over := bits.Add64(lo, uint64(c-'0'), 0)
 			x.Hi, x.Lo = 10*x.Hi+carry+over, lo
@@ -45,7 +45,7 @@ func ParseSmall(text []byte) (x Small, ok bool) {
 			return x, false
 		}
 	}
-	return x, len(text) > 0 && len(text) <= 2*wordDigits
+	return x, len(text) > 0
 }
 
 // wordDigits is the number of decimal digits that always fit in a uint64.

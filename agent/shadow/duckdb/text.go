@@ -119,26 +119,13 @@ func parseFloat[T float32 | float64](s string) (T, bool) {
 
 // putDecimal reads a numeric of at most 38 digits whose text has exactly the column's scale.
 func putDecimal(c *cell, i int, v []byte) error {
-	whole, frac, _ := strings.Cut(text(v), ".")
-	if len(frac) > c.scale {
-		return malformed(v)
-	}
-	digits := whole + frac + strings.Repeat("0", c.scale-len(frac))
-	if len(digits) <= 18 {
-		n, err := strconv.ParseInt(digits, 10, 64)
-		if err != nil {
-			return malformed(v)
-		}
-		return c.integer(i, n)
-	}
-	var wide numeric.Number
-	_, valid := wide.Units.SetString(digits, 10)
-	n, fits := wide.Small()
-	if !valid || !fits {
+	given, valid := numeric.ParseSmall(v)
+	n, fits := given.Round(c.scale, numeric.Exact)
+	if !valid || !fits || given.Scale > c.scale {
 		return malformed(v)
 	}
 	if c.inner != duck.TypeHugeInt {
-		return c.integer(i, wide.Units.Int64())
+		return c.integer(i, int64(hugeintOf(n).lower))
 	}
 	at(c, i, hugeintOf(n))
 	return nil
