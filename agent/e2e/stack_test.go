@@ -102,8 +102,12 @@ func load(t *testing.T, pg *pgtest.Server, db *shadow.DB, schema, table string) 
 	rel := &change.Relation{Schema: schema, Name: table, Identity: change.IdentityDefault, Version: 1}
 	name := pgx.Identifier{schema, table}.Sanitize()
 	var names []string
-	for _, r := range pg.Query(t, "postgres", `SELECT a.attrelid::bigint, a.attname, a.atttypid::bigint, a.atttypmod, format_type(a.atttypid, a.atttypmod), coalesce(a.attnum = ANY (i.indkey), false)
-		FROM pg_attribute a LEFT JOIN pg_index i ON i.indrelid = a.attrelid AND i.indisprimary WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND a.attgenerated = '' ORDER BY a.attnum`, name) {
+	for _, r := range pg.Query(t, "postgres", `SELECT a.attrelid::bigint, a.attname, b.typ::bigint, b.mod, format_type(b.typ, b.mod), coalesce(a.attnum = ANY (i.indkey), false)
+		FROM pg_attribute a CROSS JOIN LATERAL ( -- capture records a domain's base type
+			WITH RECURSIVE base (typ, mod, depth) AS (SELECT a.atttypid, a.atttypmod, 0 UNION ALL
+				SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type t ON t.oid = typ AND typtype = 'd')
+			SELECT typ, mod FROM base ORDER BY depth DESC LIMIT 1) b
+		LEFT JOIN pg_index i ON i.indrelid = a.attrelid AND i.indisprimary WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND a.attgenerated = '' ORDER BY a.attnum`, name) {
 		oid, _ := strconv.ParseUint(r[0], 10, 32)
 		typ, _ := strconv.ParseUint(r[2], 10, 32)
 		mod, _ := strconv.Atoi(r[3])
