@@ -112,3 +112,18 @@ tests:
               description: It copies every table again. Times in the gap cannot be queried.
               runbook_url: docs/alerts.md#foreshadowgap
       - {eval_time: 26h, alertname: ForeshadowGap, exp_alerts: []}
+
+  - name: an observer whose group loses its owner
+    interval: 1m
+    input_series:
+      - {series: 'foreshadow_group_owner_missing_bool{job="foreshadow", instance="a"}', values: '0x30 1x30'}
+    alert_rule_test:
+      - {eval_time: 35m, alertname: ForeshadowNoOwner, exp_alerts: []}
+      - eval_time: 45m
+        alertname: ForeshadowNoOwner
+        exp_alerts:
+          - exp_labels: {severity: warning, job: foreshadow, instance: a}
+            exp_annotations:
+              summary: No agent in the group of a is known to capture the primary
+              description: The history cannot be queried, and the primary retains WAL for the group.
+              runbook_url: docs/alerts.md#foreshadownoowner
