@@ -55,26 +55,22 @@ func EngineSource(name string, m *mirror.Mirror, db *shadow.DB, in *ingest.Inges
 
 // mirrors adapts the mirror to engine.Mirror.
 type mirrors struct {
-	mirror   *mirror.Mirror
+	*mirror.Mirror
 	database string
 }
 
 func (m mirrors) Session(ctx context.Context, role string, startup map[string]string) (engine.MirrorSession, error) {
 	params := maps.Collect(maps.All(startup)) // unlike maps.Clone, never nil
 	params["database"] = m.database
-	s, err := m.mirror.Session(ctx, role, params)
+	s, err := m.Mirror.Session(ctx, role, params)
 	if err != nil { // a nil *Session must not become a non-nil interface
 		return nil, err
 	}
 	return s, nil
 }
 
-func (m mirrors) MaySignal(role, other string, inherits bool) bool {
-	return m.mirror.MaySignal(role, other, inherits)
-}
-
 func (m mirrors) Scratch(ctx context.Context, database string, settings map[string]string) (engine.Scratch, error) {
-	s, err := m.mirror.Scratch(ctx, database, settings)
+	s, err := m.Mirror.Scratch(ctx, database, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -226,12 +222,7 @@ func (i Instances) Connect(
 	if err != nil {
 		return nil, err
 	}
-	c, err := i.o.Orchestrator.Dial(ctx, name, role, s.Params)
-	if err != nil {
-		return nil, err
-	}
-	c.Proxy.Cancel = c.Cancel
-	return c.Proxy, nil
+	return i.o.Orchestrator.Dial(ctx, name, role, s.Params)
 }
 
 // role returns a user's role in an instance. The role must still exist on the primary and be allowed to connect to the

@@ -168,37 +168,37 @@ func (k *kubernetesBackend) remove(ctx context.Context, c *InstanceConfig, _ ser
 }
 
 // sweep deletes Kubernetes objects left behind by interrupted builds or failed removals.
-func (o *Orchestrator) sweep(ctx context.Context) error {
+func (k *kubernetesBackend) sweep(ctx context.Context, known *registry) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	namespaces := map[string]*InstanceConfig{}
-	if o.opts.Backend == onKubernetes {
+	if k.opts.Backend == onKubernetes {
 		namespaces[""] = &InstanceConfig{}
 	}
-	for _, i := range o.all() {
-		if c := o.recordOf(i).Config; c.Kubernetes != nil {
+	for _, i := range known.all() {
+		if c := i.record.Config; c.Kubernetes != nil {
 			namespaces[c.Kubernetes.Namespace] = &c
 		}
 	}
 	var errs []error
 	for _, c := range namespaces {
-		errs = append(errs, o.sweepNamespace(ctx, c))
+		errs = append(errs, k.sweepNamespace(ctx, c, known))
 	}
 	return errors.Join(errs...)
 }
 
 // sweepNamespace sweeps the namespace of the instance like.
-func (o *Orchestrator) sweepNamespace(ctx context.Context, like *InstanceConfig) error {
-	in, err := o.cluster.client(like)
+func (k *kubernetesBackend) sweepNamespace(ctx context.Context, like *InstanceConfig, known *registry) error {
+	in, err := k.client(like)
 	if err != nil {
 		return err
 	}
-	o.cluster.changing.Lock()
-	defer o.cluster.changing.Unlock()
+	k.changing.Lock()
+	defer k.changing.Unlock()
 	found, err := in.Instances(ctx)
 	for _, name := range found {
-		if !o.Exists(name) {
-			o.opts.Log.Warn("removing orphaned Kubernetes objects of an instance", "instance", name)
+		if !known.Exists(name) {
+			k.opts.Log.Warn("removing orphaned Kubernetes objects of an instance", "instance", name)
 			err = errors.Join(err, in.Remove(ctx, name))
 		}
 	}

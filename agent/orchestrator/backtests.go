@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
@@ -97,30 +98,47 @@ func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows
 	return err
 }
 
-func (o *Orchestrator) loadBacktests() error {
-	all, err := o.backtests.load()
+// backtests holds the latest backtest result of each instance name.
+type backtests struct {
+	files records
+
+	mu      sync.Mutex
+	results map[string]*BacktestResult
+}
+
+func (s *backtests) loadBacktests(now time.Time) error {
+	all, err := s.files.load()
 	for name, r := range all {
-		if r.Backtest != nil && o.opts.Now().Sub(r.Backtest.Today) < backtestRetention {
-			o.results[name] = r.Backtest
+		if r.Backtest != nil && now.Sub(r.Backtest.Today) < backtestRetention {
+			s.results[name] = r.Backtest
 		} else {
-			err = errors.Join(err, o.backtests.remove(name))
+			err = errors.Join(err, s.files.remove(name))
 		}
 	}
 	return err
 }
 
+func (s *backtests) storeBacktest(r *BacktestResult) error {
+	return s.files.save(func() record {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.results[r.Name] = r
+		return record{Config: InstanceConfig{Name: r.Name}, Backtest: r}
+	})
+}
+
 // Backtests returns the latest result for each instance name, newest first.
-func (o *Orchestrator) Backtests() []*BacktestResult {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.SortedFunc(maps.Values(o.results), func(a, b *BacktestResult) int {
+func (s *backtests) Backtests() []*BacktestResult {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Values(s.results), func(a, b *BacktestResult) int {
 		return cmp.Or(b.Today.Compare(a.Today), strings.Compare(a.Name, b.Name))
 	})
 }
 
 // quoteBacktest returns the verdict of the source's backtest with the most similar horizon. The newest one wins a tie.
-func (o *Orchestrator) quoteBacktest(source string, horizon time.Duration) string {
-	all := slices.DeleteFunc(o.Backtests(), func(r *BacktestResult) bool { return r.Source != source })
+func (s *backtests) quoteBacktest(source string, horizon time.Duration) string {
+	all := slices.DeleteFunc(s.Backtests(), func(r *BacktestResult) bool { return r.Source != source })
 	if len(all) == 0 {
 		return "No backtest has measured the accuracy of predictions for this database yet; WITH (backtest = on) runs one."
 	}

@@ -47,7 +47,7 @@ func enter(t testing.TB, o *orchestrator.Orchestrator, name, role string) *pgcon
 	if err != nil {
 		t.Fatal(err)
 	}
-	if start := string(c.Proxy.Start); !strings.Contains(start, "server_version") ||
+	if start := string(c.Start); !strings.Contains(start, "server_version") ||
 		!strings.HasSuffix(start, "Z\x00\x00\x00\x05I") {
 		t.Fatalf("start bytes are %q", start)
 	}
@@ -55,7 +55,7 @@ func enter(t testing.TB, o *orchestrator.Orchestrator, name, role string) *pgcon
 	if err != nil {
 		t.Fatal(err)
 	}
-	pg, err := pgconn.Construct(&pgconn.HijackedConn{Conn: c.Proxy.Conn, TxStatus: 'I',
+	pg, err := pgconn.Construct(&pgconn.HijackedConn{Conn: c.Conn, TxStatus: 'I',
 		ParameterStatuses: map[string]string{"standard_conforming_strings": "on", "client_encoding": "UTF8"},
 		Config:            cfg})
 	if err != nil {

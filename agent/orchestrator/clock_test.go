@@ -95,8 +95,8 @@ func startMessages(t *testing.T, o *orchestrator.Orchestrator, name string) stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = c.Proxy.Conn.Close() }()
-	return string(c.Proxy.Start)
+	defer func() { _ = c.Conn.Close() }()
+	return string(c.Start)
 }
 
 func TestClockInPlan(t *testing.T) {

@@ -114,10 +114,5 @@ func (o *Orchestrator) finishBacktest(ctx context.Context, run *comparison, b *b
 	r.Verdict = backtest.Verdict(subject, r.Lines)
 	report.Rows = append(report.Rows, seed.Row{SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
 		Check: "backtest", Result: r.Verdict})
-	return o.backtests.save(func() record {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.results[c.Name] = r
-		return record{Config: InstanceConfig{Name: c.Name}, Backtest: r}
-	})
+	return o.storeBacktest(r)
 }

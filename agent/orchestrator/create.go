@@ -28,53 +28,24 @@ func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string
 	}
 	building, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	i, mine, err := o.claim(c, hash, requestID, cancel)
+	now := o.opts.Now().UTC().Truncate(time.Second)
+	i := &instance{cancel: cancel, done: make(chan struct{}),
+		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
+			ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max}}
+	first, err := o.claim(i)
 	if err != nil {
 		return err
 	}
-	if !mine {
-		return await(ctx, i)
-	}
-	err = o.construct(building, i)
-	o.mu.Lock()
-	i.err, i.cancel = err, nil
-	o.mu.Unlock()
-	close(i.done)
-	return err
-}
-
-// claim reserves the instance name. mine is false if an instance with this hash is already building or ready.
-func (o *Orchestrator) claim(c InstanceConfig, hash string, requestID int64, cancel context.CancelCauseFunc) (
-	i *instance, mine bool, err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if old, ok := o.instances[c.Name]; ok && old.record.State != Failed {
-		if old.record.Hash == hash && old.record.State != Dropping {
-			return old, false, nil
+	if first == i {
+		if o.open.Err() != nil {
+			cancel(errStopping)
 		}
-		return nil, false, errInstanceExists(c.Name)
+		i.err = o.construct(building, i)
+		close(i.done)
+	} else if err := first.wait(ctx); err != nil {
+		return err
 	}
-	now := o.opts.Now().UTC().Truncate(time.Second)
-	i = &instance{cancel: cancel, done: make(chan struct{}),
-		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
-			ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max}}
-	o.instances[c.Name] = i
-	if o.open.Err() != nil {
-		cancel(errStopping)
-	}
-	return i, true, nil
-}
-
-func await(ctx context.Context, i *instance) error {
-	if i.done == nil { // built by an earlier process
-		return nil
-	}
-	select {
-	case <-i.done:
-		return i.err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return first.err
 }
 
 func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
@@ -101,11 +72,7 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 func (o *Orchestrator) discard(i *instance, why error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	i.mu.Lock()
-	running := i.server
-	i.server = nil
-	i.mu.Unlock()
-	err := o.backend(&i.record).remove(ctx, &i.record.Config, running)
+	err := o.backend(&i.record).remove(ctx, &i.record.Config, i.setServer(nil))
 	message := sqlerr.From(why).Message
 	if detail := sqlerr.From(why).Detail; detail != "" {
 		message += ": " + detail
@@ -167,12 +134,6 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 func (b *build) runFor(ctx context.Context, i *instance, in backend) (seed.Report, error) {
 	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.setMessage) },
 		func() { i.setServer(b.server) })
-}
-
-func (i *instance) setServer(s server) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.server = s
 }
 
 // run creates and loads a server. It calls created as soon as the server accepts connections.

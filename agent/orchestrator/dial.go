@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,15 +20,9 @@ import (
 	"foreshadow/sql/units"
 )
 
-// Connection is a client connection to an instance. Cancel sends a cancel request.
-type Connection struct {
-	Proxy  *session.Proxy
-	Cancel func()
-}
-
 // Dial connects to an instance as a role and forwards the startup parameters that a client may set. It returns 57P03 if
 // the instance is not ready, 55000 if its build failed, and 53300 at the connection limit.
-func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[string]string) (*Connection, error) {
+func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[string]string) (*session.Proxy, error) {
 	i, release, err := o.acquireSlot(name)
 	if err != nil {
 		return nil, err
@@ -59,29 +52,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 	if notice := clockNotice(&i.record.Config, server); notice != "" {
 		client.Start = append(inside.Notice(notice), client.Start...)
 	}
-	return &Connection{Proxy: &session.Proxy{Conn: &countedConn{client.Conn, release}, Start: client.Start},
-		Cancel: client.Cancel}, nil
-}
-
-// acquireSlot takes one of the instance's connection slots until release is called.
-func (o *Orchestrator) acquireSlot(name string) (i *instance, release func(), err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	i, ok := o.instances[name]
-	switch {
-	case !ok:
-		return nil, nil, errUnknownInstance(name)
-	case i.record.State == Failed:
-		return nil, nil, sqlerr.New(sqlerr.ObjectNotInState, "build of predictive instance %q failed", name).
-			WithDetail("%s", i.record.Message)
-	case i.record.State != Ready:
-		return nil, nil, sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not ready: %s", name,
-			i.record.State).WithHint("See foreshadow.operations for the progress.")
-	case i.open >= i.record.Config.NetworkConfiguration.MaxConnections:
-		return nil, nil, sqlerr.New(sqlerr.TooManyConnections, "too many connections to predictive instance %q", name)
-	}
-	i.open++
-	return i, sync.OnceFunc(func() { o.mu.Lock(); i.open--; o.mu.Unlock() }), nil
+	return &session.Proxy{Conn: &countedConn{client.Conn, release}, Start: client.Start, Cancel: client.Cancel}, nil
 }
 
 type countedConn struct {
@@ -148,16 +119,6 @@ func (o *Orchestrator) useLocal(ctx context.Context, name string) (*local.Lease,
 		return nil, nil, errUnknownInstance(name)
 	}
 	return &local.Lease{Server: server, Details: l.Details}, i, nil
-}
-
-// lookupLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
-func (o *Orchestrator) lookupLocal(name string) (*instance, error) {
-	i, err := o.lookup(name)
-	if err == nil && i.record.Config.Backend == onKubernetes {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes and cannot be copied",
-			name).WithHint("Create one with backend = local.")
-	}
-	return i, err
 }
 
 // Copy copies a ready instance to a separate server, which Release removes. Run Copy and all work on the copy under

@@ -4,13 +4,11 @@ import "foreshadow/sql/sqlerr"
 
 // Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
 func (o *Orchestrator) Cancel(name string) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	i, ok := o.instances[name]
-	if !ok {
-		return errUnknownInstance(name)
+	i, err := o.lookup(name)
+	if err != nil {
+		return err
 	}
-	if i.cancel == nil {
+	if state := o.recordOf(i).State; state != Planned && state != Building {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q is not being built", name)
 	}
 	i.cancel(sqlerr.New(sqlerr.QueryCanceled, "canceling build due to user request"))

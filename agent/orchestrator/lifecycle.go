@@ -1,11 +1,8 @@
 package orchestrator
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/sql/sqlerr"
@@ -22,16 +19,6 @@ func errInstanceExists(name string) error {
 		WithHint("Drop it first, or choose another name.")
 }
 
-func (o *Orchestrator) lookup(name string) (*instance, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	i, ok := o.instances[name]
-	if !ok {
-		return nil, errUnknownInstance(name)
-	}
-	return i, nil
-}
-
 // Drop cancels any running build and removes the instance. An unknown name fails with 42704, which a retrying caller
 // can treat as success.
 func (o *Orchestrator) Drop(ctx context.Context, name string) error {
@@ -39,17 +26,9 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	o.mu.Lock()
-	if i.cancel != nil {
-		i.cancel(sqlerr.New(sqlerr.QueryCanceled, "predictive instance was dropped during its build"))
-	}
-	o.mu.Unlock()
-	if i.done != nil {
-		select {
-		case <-i.done:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	i.cancel(sqlerr.New(sqlerr.QueryCanceled, "predictive instance was dropped during its build"))
+	if err := i.wait(ctx); err != nil {
+		return err
 	}
 	if err := o.update(i, func(r *record) { r.State = Dropping }); err != nil {
 		return err
@@ -112,32 +91,4 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, params map[string
 		o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
 	}
 	return nil
-}
-
-// List returns all instances, sorted by name. Failed builds are listed for one day.
-func (o *Orchestrator) List() []Instance {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	out := make([]Instance, 0, len(o.instances))
-	for _, i := range o.instances {
-		r := i.record
-		out = append(out, Instance{Name: r.Config.Name, State: r.State, Source: r.Config.Source,
-			Fidelity: r.Config.DataSeed.Fidelity, Horizon: r.Config.Horizon, AsOfLSN: r.Config.DataSeed.LSN,
-			RequestID: r.RequestID, SizeBytes: r.SizeBytes, MaxSize: r.MaxSize, CreatedAt: r.CreatedAt,
-			ExpiresAt: r.ExpiresAt, Message: r.Message, Connections: i.open, Volume: r.Config.Volume,
-			Share: r.Config.DataSeed.Share, Load: r.Config.Load,
-			Backend: cmp.Or(r.Config.Backend, onHost)})
-	}
-	slices.SortFunc(out, func(a, b Instance) int { return strings.Compare(a.Name, b.Name) })
-	return out
-}
-
-// Reports returns the fidelity reports of all instances, sorted by name.
-func (o *Orchestrator) Reports() []ReportRow {
-	var out []ReportRow
-	for _, i := range o.all() {
-		out = append(out, o.recordOf(i).Report...)
-	}
-	slices.SortStableFunc(out, func(a, b ReportRow) int { return strings.Compare(a.Name, b.Name) })
-	return out
 }

@@ -197,7 +197,7 @@ func TestLifeOfAnInstance(t *testing.T) {
 	until(t, func() bool {
 		conn, err := o.Dial(ctx, "one", "postgres", nil)
 		if err == nil {
-			_ = conn.Proxy.Conn.Close()
+			_ = conn.Conn.Close()
 		}
 		return err == nil
 	})

@@ -27,11 +27,7 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	if err != nil {
 		return err
 	}
-	o.mu.Lock()
-	i.record.SizeBytes = size
-	limit := i.record.MaxSize
-	o.mu.Unlock()
-	if size > limit {
+	if limit := o.change(i, func(r *record) { r.SizeBytes = size }).MaxSize; size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
 			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
@@ -98,7 +94,7 @@ func (o *Orchestrator) stopForDiskSpace(ctx context.Context, i *instance) {
 }
 
 func (o *Orchestrator) check(ctx context.Context) {
-	if err := o.sweep(ctx); err != nil && ctx.Err() == nil {
+	if err := o.cluster.sweep(ctx, &o.registry); err != nil && ctx.Err() == nil {
 		o.opts.Log.Warn("could not check for orphaned Kubernetes objects", "error", err)
 	}
 	for name, i := range o.all() {
@@ -107,9 +103,7 @@ func (o *Orchestrator) check(ctx context.Context) {
 		}
 		if err := o.checkOne(ctx, name, i); err != nil && ctx.Err() == nil {
 			o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
-			o.mu.Lock()
-			i.record.Message = sqlerr.From(err).Message
-			o.mu.Unlock()
+			o.change(i, func(r *record) { r.Message = sqlerr.From(err).Message })
 		}
 	}
 }

@@ -15,8 +15,8 @@ type operations struct {
 	now func() time.Time
 	log *slog.Logger
 
-	mu  sync.Mutex
-	all []*operation // oldest first
+	mu     sync.Mutex
+	recent []*operation // oldest first
 }
 
 // operation is guarded by of.mu.
@@ -33,12 +33,12 @@ func (o *operations) begin(kind, object string) *operation {
 		UpdatedAt: now}}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.all) >= keptOperations {
-		if i := slices.IndexFunc(o.all, func(p *operation) bool { return p.Finished }); i >= 0 {
-			o.all = slices.Delete(o.all, i, i+1)
+	if len(o.recent) >= keptOperations {
+		if i := slices.IndexFunc(o.recent, func(p *operation) bool { return p.Finished }); i >= 0 {
+			o.recent = slices.Delete(o.recent, i, i+1)
 		}
 	}
-	o.all = append(o.all, op)
+	o.recent = append(o.recent, op)
 	return op
 }
 
@@ -76,20 +76,20 @@ func (op *operation) end(err error) {
 }
 
 // Operations returns running and recent operations, the oldest first.
-func (o *Orchestrator) Operations() []Operation {
-	o.operations.mu.Lock()
-	defer o.operations.mu.Unlock()
-	out := make([]Operation, len(o.operations.all))
-	for i, op := range o.operations.all {
+func (o *operations) Operations() []Operation {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	out := make([]Operation, len(o.recent))
+	for i, op := range o.recent {
 		out[i] = op.Operation
 	}
 	return out
 }
 
 // Track registers an operation on an instance. Call step to report progress and end to finish it.
-func (o *Orchestrator) Track(kind, object string) (step func(phase string, done, total int64, unit string),
+func (o *operations) Track(kind, object string) (step func(phase string, done, total int64, unit string),
 	end func(error)) {
-	op := o.operations.begin(kind, object)
+	op := o.begin(kind, object)
 	return func(phase string, done, total int64, unit string) { op.step(phase, done, total, unit, "") }, op.end
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -47,29 +46,14 @@ type Options struct {
 
 // Orchestrator manages the lifecycle of an agent's predictive instances. It is safe for concurrent use.
 type Orchestrator struct {
-	opts       Options
-	operations operations
-	records    records
-	backtests  records
-	cluster    kubernetesBackend
-	open       context.Context // ends with Close
-	close      context.CancelFunc
+	registry
+	operations
+	backtests
 
-	mu        sync.Mutex
-	instances map[string]*instance
-	results   map[string]*BacktestResult // by instance name; results outlive instances
-}
-
-// instance is a stored record plus its runtime state. Orchestrator.mu guards all fields except server.
-type instance struct {
-	record record                  // record.Config is immutable
-	cancel context.CancelCauseFunc // cancels the running build
-	done   chan struct{}           // closed when the build ends
-	err    error                   // result of the build
-	open   int                     // proxied connections
-
-	mu     sync.Mutex // serializes starting, stopping and destroying the server
-	server server
+	opts    Options
+	cluster kubernetesBackend
+	open    context.Context // ends with Close
+	close   context.CancelFunc
 }
 
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
@@ -88,11 +72,11 @@ func New(o Options) (*Orchestrator, error) {
 		}
 	}
 	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log},
-		records: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
-		backtests: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}
+		registry:  registry{files: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{}},
+		backtests: backtests{files: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}}
 	orch.cluster.opts = &orch.opts
 	orch.open, orch.close = context.WithCancel(context.Background())
-	if err := errors.Join(orch.recover(), orch.loadBacktests()); err != nil {
+	if err := errors.Join(orch.recover(&o), orch.loadBacktests(o.Now())); err != nil {
 		return nil, fmt.Errorf("recover predictive instances: %w", err)
 	}
 	return orch, nil
@@ -154,45 +138,6 @@ func (o *Options) server(name string, settings map[string]string) local.Options 
 		Settings: settings, Log: o.Log}
 }
 
-// Exists reports whether an instance with this name exists or is being built.
-func (o *Orchestrator) Exists(name string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	i, ok := o.instances[name]
-	return ok && i.record.State != Failed
-}
-
-// Request returns the ID of the request that created the instance, or 0 if the instance does not exist.
-func (o *Orchestrator) Request(name string) int64 {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if i, ok := o.instances[name]; ok && i.record.State != Failed {
-		return i.record.RequestID
-	}
-	return 0
-}
-
-func (o *Orchestrator) all() map[string]*instance {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return maps.Clone(o.instances)
-}
-
-func (o *Orchestrator) recordOf(i *instance) record {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return i.record
-}
-
-// Source returns the name of an instance's source database.
-func (o *Orchestrator) Source(name string) (string, error) {
-	i, err := o.lookup(name)
-	if err != nil {
-		return "", err
-	}
-	return i.record.Config.Source, nil
-}
-
 // Run starts the ready instances, then periodically checks their age, size and health. It returns nil when ctx ends.
 func (o *Orchestrator) Run(ctx context.Context) error {
 	ticking, stop := context.WithCancel(ctx)
@@ -209,15 +154,11 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 
 // Close cancels and cleans up running builds and stops all servers. The next Run restarts the ready instances.
 func (o *Orchestrator) Close() error {
-	o.mu.Lock()
-	o.close()
-	all := maps.Clone(o.instances)
+	o.close() // before the instances are listed, so that Create cancels any later build
+	all := o.all()
 	for _, i := range all {
-		if i.cancel != nil {
-			i.cancel(errStopping)
-		}
+		i.cancel(errStopping)
 	}
-	o.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var errs []error

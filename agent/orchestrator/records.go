@@ -64,12 +64,12 @@ func (d *records) load() (map[string]record, error) {
 
 // recover loads the records of ready and failed instances. It removes incomplete instances and data directories without
 // a record. The executor then rebuilds approved requests.
-func (o *Orchestrator) recover() error {
-	all, err := o.records.load()
+func (g *registry) recover(o *Options) error {
+	all, err := g.files.load()
 	if err != nil {
 		return err
 	}
-	dirs, err := os.ReadDir(filepath.Join(o.opts.Dir, "data"))
+	dirs, err := os.ReadDir(filepath.Join(o.Dir, "data"))
 	if err != nil {
 		return err
 	}
@@ -80,36 +80,18 @@ func (o *Orchestrator) recover() error {
 		if all[d.Name()].State == Ready {
 			continue
 		}
-		o.opts.Log.Warn("removing an incomplete instance of an earlier run", "instance", d.Name())
-		errs = append(errs, local.Remove(ctx, o.opts.server(d.Name(), nil)))
+		o.Log.Warn("removing an incomplete instance of an earlier run", "instance", d.Name())
+		errs = append(errs, local.Remove(ctx, o.server(d.Name(), nil)))
 	}
 	for name, r := range all {
 		if r.State != Ready && r.Config.Backend == onKubernetes { // the API server may be down, so leave the removal to sweep
 			r.State, r.Message = Failed, cmp.Or(r.Message, "the agent stopped during the operation")
 		}
 		if r.State == Ready || r.State == Failed {
-			o.instances[name] = &instance{record: r}
+			g.instances[name] = &instance{record: r, cancel: func(error) {}}
 		} else {
-			errs = append(errs, o.records.remove(name))
+			errs = append(errs, g.files.remove(name))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func (o *Orchestrator) update(i *instance, change func(r *record)) error {
-	return o.records.save(func() record {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		change(&i.record)
-		return i.record
-	})
-}
-
-func (o *Orchestrator) forget(name string, i *instance) error {
-	o.mu.Lock()
-	if o.instances[name] == i {
-		delete(o.instances, name)
-	}
-	o.mu.Unlock()
-	return o.records.remove(name)
 }

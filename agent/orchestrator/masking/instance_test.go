@@ -299,7 +299,7 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 		t.Fatal(err)
 	}
 	cfg, _ := pgconn.ParseConfig("host=/nowhere user=x sslmode=disable")
-	conn, err := pgconn.Construct(&pgconn.HijackedConn{Conn: dialled.Proxy.Conn, TxStatus: 'I', Config: cfg,
+	conn, err := pgconn.Construct(&pgconn.HijackedConn{Conn: dialled.Conn, TxStatus: 'I', Config: cfg,
 		ParameterStatuses: map[string]string{"standard_conforming_strings": "on", "client_encoding": "UTF8"}})
 	if err != nil {
 		t.Fatal(err)
