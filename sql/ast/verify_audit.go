@@ -1,6 +1,0 @@
-package ast
-
-// VerifyAudit is VERIFY AUDIT, which recomputes the hash chain.
-type VerifyAudit struct{}
-
-func (VerifyAudit) statement() {}

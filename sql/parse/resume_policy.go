@@ -1,5 +1,0 @@
-package parse
-
-import "foreshadow/sql/ast"
-
-func resumePolicy(p *reader) ast.Statement { return ast.ResumePolicy{Name: p.name()} }

@@ -1,5 +1,0 @@
-package parse
-
-import "foreshadow/sql/ast"
-
-func verifyAudit(*reader) ast.Statement { return ast.VerifyAudit{} }
