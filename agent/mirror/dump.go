@@ -109,9 +109,9 @@ func (in *info) describe(o Options, src *source) {
 	}
 }
 
-// writeInstanceFiles writes the SQL files for predictive instances: the roles, and two sections per database. If the
-// base matches the primary exactly, the sections are written on demand instead.
-func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *generation, src *source) error {
+// writeInstanceFiles writes the SQL files for predictive instances: the roles, and two sections per database. If exact
+// is set, the base matches the primary, and the sections are written on demand instead.
+func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *generation, src *source, exact bool) error {
 	if err := durable.WriteFile(g.dir.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 		var err error
 		var all []string
 		switch {
-		case db.dropped == nil && g.info.Exact:
+		case db.dropped == nil && exact:
 			err = durable.WriteJSON(g.dir.updatedFile(i), db)
 		case db.dropped == nil:
 			err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) (err error) {

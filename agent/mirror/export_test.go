@@ -81,7 +81,7 @@ func (m *Mirror) Updated() bool { return !exists(m.generation().dir.databaseFile
 func (m *Mirror) Dump(ctx context.Context, name string) ([]restore.Entry, error) {
 	o := m.opts
 	o.SourceDSN = m.generation().server.DSN(adminRole, name)
-	sql, err := dumpPart(ctx, o, name, []string{"--binary-upgrade"})
+	sql, err := runTool(dumpCommand(ctx, o, database{Name: name}, "--binary-upgrade"))
 	return restore.Entries(sql), err
 }
 

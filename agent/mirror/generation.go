@@ -185,7 +185,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	}
 	g.info.Exact = g.info.OIDsKept && len(g.info.Warnings) == warnings
 	files, within := errgroup.WithContext(ctx)
-	files.Go(func() error { return g.writeInstanceFiles(within, o, old, src) })
+	files.Go(func() error { return g.writeInstanceFiles(within, o, old, src, g.info.Exact) })
 	files.Go(func() error { return g.open(within, o, src) })
 	return files.Wait()
 }

@@ -46,11 +46,7 @@ func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec
 	}
 	for _, names := range db.Parts {
 		for names := range slices.Chunk(names, maxDumpNames) {
-			var tables []string
-			for _, name := range names {
-				tables = append(tables, "-t", name)
-			}
-			part, err := dump(tables...)
+			part, err := dump(eachOption("-t", names)...)
 			if err != nil {
 				return nil, err
 			}
@@ -61,4 +57,12 @@ func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec
 	}
 	all[len(all)-1] += db.Statistics
 	return all, nil
+}
+
+// eachOption repeats a command-line option for each value.
+func eachOption(option string, values []string) (args []string) {
+	for _, v := range values {
+		args = append(args, option, v)
+	}
+	return args
 }

@@ -287,9 +287,7 @@ func (r *rows) Close() error {
 		if err := r.readBatch(); err != nil {
 			break
 		}
-		r.held, r.size = nil, 0
 	}
-	r.held = nil
 	if !r.named && !r.done && r.err == nil && r.wire.dead == nil && r.txEpoch == r.wire.txEpoch {
 		r.wire.be.fe.Send(&pgproto3.Close{ObjectType: 'P', Name: r.portal})
 	}

@@ -184,9 +184,7 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) *e
 	}
 	args = append(args, "--schema-only", "--encoding=UTF8", "--no-publications", "--no-subscriptions",
 		"--no-security-labels", "--no-tablespaces", "-N", "foreshadow", "--lock-wait-timeout=10000", "-d", dsn)
-	for _, rel := range db.Unreadable {
-		args = append(args, "-T", rel)
-	}
+	args = append(args, eachOption("-T", db.Unreadable)...)
 	for _, t := range db.Locked {
 		args = append(args, "-T", t.Name)
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 )
 
@@ -40,8 +39,3 @@ func (g *generation) continueXIDs(ctx context.Context, o Options, old *generatio
 
 // maxConsumedXIDs limits how many transaction IDs an update consumes. This many take about two seconds.
 const maxConsumedXIDs = 200_000
-
-// consumeXIDsSQL returns a statement that consumes the transaction IDs below next, and fails if there are too many.
-func consumeXIDsSQL(next int) string {
-	return fmt.Sprintf(sqlFile("consume_xids"), next-maxConsumedXIDs, next)
-}

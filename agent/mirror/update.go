@@ -167,15 +167,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 		}
 	}
 	g.info.OIDsKept, g.info.Configured = true, old.info.Configured
-	if err := durable.WriteFile(g.dir.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
-		return err
-	}
-	for i, db := range src.databases {
-		if err := durable.WriteJSON(g.dir.updatedFile(i), db); err != nil {
-			return err
-		}
-	}
-	return nil
+	return g.writeInstanceFiles(ctx, o, old, src, true)
 }
 
 // apply makes the changes on a base, which runs in binary-upgrade mode.
@@ -186,7 +178,7 @@ func (s catalogServer) apply(ctx context.Context, u *update) error {
 		}
 		return s.exec(ctx, "template1", sql)
 	}
-	if err := alter(consumeXIDsSQL(u.after)); err != nil {
+	if err := alter(fmt.Sprintf(sqlFile("consume_xids"), u.after-maxConsumedXIDs, u.after)); err != nil {
 		return fmt.Errorf("skip transaction IDs: %w", err)
 	}
 	if err := alter(u.roles); err != nil {

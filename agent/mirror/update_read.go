@@ -84,7 +84,7 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 		}
 	}
 	if len(functions) > 0 {
-		if err := s.readFunctions(ctx, o, conn, name, functions, &u); err != nil {
+		if err := s.readFunctions(ctx, o, conn, functions, &u); err != nil {
 			return u, err
 		}
 	}
@@ -108,7 +108,7 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 }
 
 // dumpRelations dumps the given relations, skipping those that no longer exist.
-func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database string, oids []string) (
+func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, name string, oids []string) (
 	[]restore.Entry, error) {
 	const names = `SELECT pg_catalog.format('%I.%I', nspname, relname) FROM pg_catalog.pg_class c
 		JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY ($1::pg_catalog.text[]::pg_catalog.oid[])`
@@ -125,23 +125,12 @@ func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database stri
 			return nil, fmt.Errorf("%w: %s is locked", errFullCopy, t.Name)
 		}
 	}
-	args := []string{"--binary-upgrade"}
-	for _, name := range found {
-		args = append(args, "-t", name)
-	}
-	sql, err := dumpPart(ctx, o, database, args)
-	if err == nil {
-		sql, err = addUndumped(ctx, conn, sql, oids)
-	}
-	return attachLater(restore.Entries(sql)), err
-}
-
-func dumpPart(ctx context.Context, o Options, name string, args []string) (string, error) {
-	sql, err := runTool(dumpCommand(ctx, o, database{Name: name}, args...))
+	dump, err := dumpParts(ctx, o, database{Name: name}, wholeDump, append(eachOption("-t", found), "--binary-upgrade")...)
 	if err != nil {
-		return "", fmt.Errorf("dump a part of the schema of %q: %w", name, err)
+		return nil, err
 	}
-	return sql, nil
+	sql, err := addUndumped(ctx, conn, dump[0], oids)
+	return attachLater(restore.Entries(sql)), err
 }
 
 // attachLater moves each ATTACH PARTITION after the partition's indexes. Otherwise a partitioned table that already has
@@ -173,8 +162,8 @@ func (f function) owns(e restore.Entry) bool {
 }
 
 // readFunctions records dropped functions in u, and dumps new and changed ones.
-func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, database string,
-	changed []int64, u *databaseUpdate) error {
+func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, changed []int64,
+	u *databaseUpdate) error {
 	var all []function
 	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {
 		all, err = catalog.Rows[function](ctx, tx, sqlFile("functions"))
@@ -191,7 +180,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 			u.replaced = append(u.replaced, f.Signature)
 		}
 	}
-	if err := s.administer(ctx, database, func(conn *pgconn.PgConn) error {
+	if err := s.administer(ctx, u.name, func(conn *pgconn.PgConn) error {
 		if err := restore.Exec(ctx, conn, "SET search_path = ''"); err != nil {
 			return err
 		}
@@ -201,12 +190,12 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 	}); err != nil || len(wanted) == 0 {
 		return err
 	}
-	sql, err := dumpPart(ctx, o, database, []string{"--binary-upgrade", "-T", "*.*"})
+	dump, err := dumpParts(ctx, o, database{Name: u.name}, wholeDump, "--binary-upgrade", "-T", "*.*")
 	if err != nil {
 		return err
 	}
 	found := 0
-	for _, e := range restore.Entries(sql) {
+	for _, e := range restore.Entries(dump[0]) {
 		if e.Kind != "" && !slices.ContainsFunc(wanted, func(f function) bool { return f.owns(e) }) {
 			continue
 		}
