@@ -84,12 +84,8 @@ func (c *conn) open(ctx context.Context) error {
 		c.work.proxied(ctx, p.Cancel) // only the other server knows when it is idle
 		return c.proxy(ctx, p)
 	}
-	if n, ok := sess.(session.Notifier); ok {
-		n.OnNotify(c.client.notified)
-	}
-	if p, ok := sess.(session.Prepares); ok {
-		p.OnExecute(c.client.parsed)
-	}
+	sess.OnNotify(c.client.notified)
+	sess.OnExecute(c.client.parsed)
 	c.client.sendStatus()
 	c.out.send(key)
 	return c.client.ready()

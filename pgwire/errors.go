@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -22,10 +21,8 @@ func isFatal(err error) bool {
 // reportError reports an error and aborts the open transaction, even for a protocol-level error.
 func (c *client) reportError(ctx context.Context, err error) {
 	ctx = c.work.renewed(ctx)
-	if f, ok := c.sess.(session.Failer); ok {
-		if err := f.Fail(ctx); err != nil {
-			c.log.Warn("cannot fail a transaction", "error", err)
-		}
+	if err := c.sess.Fail(ctx); err != nil {
+		c.log.Warn("cannot fail a transaction", "error", err)
 	}
 	for _, p := range c.portals { // running portals end with the transaction
 		if p.rows != nil && p.name == "" {

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"foreshadow/pgwire/encode"
-	"foreshadow/sql/session"
 )
 
 // notified is called from another goroutine when the session has notifications. An idle client gets them immediately,
@@ -26,11 +25,7 @@ func (c *client) notified() {
 }
 
 func (c *client) sendNotifications() {
-	n, ok := c.sess.(session.Notifier)
-	if !ok {
-		return
-	}
-	for _, m := range n.Notifications() {
+	for _, m := range c.sess.Notifications() {
 		c.out.send(&pgproto3.NotificationResponse{PID: m.PID, Channel: clean(m.Channel), Payload: clean(m.Payload)})
 	}
 }
@@ -65,12 +60,9 @@ func (c *client) sendStatus() {
 
 // settings returns the current output formatting parameters.
 func (c *client) settings(ctx context.Context) (*encode.Settings, error) {
-	status := c.sess.Status()
-	if s, ok := c.sess.(session.Setting); ok {
-		var err error
-		if status, err = s.Settings(ctx); err != nil {
-			return nil, err
-		}
+	status, err := c.sess.Settings(ctx)
+	if err != nil {
+		return nil, err
 	}
 	key := [3]string{status["TimeZone"], status["DateStyle"], status["IntervalStyle"]}
 	if c.set != nil && c.setFor == key {

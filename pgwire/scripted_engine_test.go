@@ -90,7 +90,18 @@ type scriptedSession struct {
 	notify  func()
 }
 
-var _ session.Notifier = (*scriptedSession)(nil)
+// Settings returns the reported parameters.
+func (s *scriptedSession) Settings(context.Context) (map[string]string, error) {
+	return s.Status(), nil
+}
+
+// Prepared finds nothing, because scripts have no PREPARE.
+func (s *scriptedSession) Prepared(context.Context, string) (session.Statement, error) {
+	return nil, nil
+}
+
+// OnExecute does nothing, because scripts have no EXECUTE.
+func (s *scriptedSession) OnExecute(func(string) session.Statement) {}
 
 // OnNotify registers the notification callback.
 func (s *scriptedSession) OnNotify(f func()) {

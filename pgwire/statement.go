@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 
 	"foreshadow/sql/session"
@@ -30,22 +31,18 @@ func (s *statement) params() []uint32 {
 
 // useStatement looks up a statement created by Parse or by PREPARE. The caller must release it.
 func (c *client) useStatement(ctx context.Context, name string) (*statement, error) {
-	s, known := c.statements[name]
-	if !known && name == "" {
+	if s, known := c.statements[name]; known {
+		s.refs++
+		return s, nil
+	}
+	if name == "" {
 		return nil, sqlerr.New(sqlerr.InvalidStatementName, "unnamed prepared statement does not exist")
 	}
-	if prepares, ok := c.sess.(session.Prepares); ok && !known {
-		prepared, err := prepares.Prepared(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		s, known = &statement{session: prepared}, prepared != nil
+	prepared, err := c.sess.Prepared(ctx, name)
+	if err != nil || prepared == nil {
+		return nil, cmp.Or(err, unprepared(name))
 	}
-	if !known {
-		return nil, unprepared(name)
-	}
-	s.refs++
-	return s, nil
+	return &statement{session: prepared, refs: 1}, nil
 }
 
 func unprepared(name string) error {

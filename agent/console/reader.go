@@ -59,9 +59,7 @@ func (r *reader) Read(name string, args ...any) answer {
 	a := answer{SQL: inlineParams(sql, args) + ";"}
 	if a.Rows, err = r.run(sql, args); err != nil {
 		a.Error = sqlerr.From(err)
-		if f, ok := r.session.(session.Failer); ok {
-			_ = f.Fail(r.ctx)
-		}
+		_ = r.session.Fail(r.ctx)
 	}
 	if err := r.session.Sync(r.ctx); err != nil && a.Error == nil {
 		a.Error = sqlerr.From(err)

@@ -225,7 +225,7 @@ func runWithin(
 func end(t *testing.T, s session.Session, failed bool) {
 	t.Helper()
 	if failed {
-		if err := s.(session.Failer).Fail(t.Context()); err != nil {
+		if err := s.Fail(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

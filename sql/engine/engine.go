@@ -217,6 +217,13 @@ func (p *proxySession) TxStatus() byte             { return 'I' }
 func (p *proxySession) Notices() []*sqlerr.Error   { return nil }
 func (p *proxySession) Close() error               { return p.proxy.Conn.Close() }
 func (p *proxySession) Sync(context.Context) error { return nil }
+func (p *proxySession) Fail(context.Context) error { return nil }
+
+func (p *proxySession) OnNotify(func())                                             {}
+func (p *proxySession) OnExecute(func(string) session.Statement)                    {}
+func (p *proxySession) Notifications() []session.Notification                       { return nil }
+func (p *proxySession) Settings(context.Context) (map[string]string, error)         { return nil, errJoined }
+func (p *proxySession) Prepared(context.Context, string) (session.Statement, error) { return nil, nil }
 
 func (p *proxySession) Parse(context.Context, string) ([]session.Text, error) { return nil, errJoined }
 

@@ -445,7 +445,7 @@ func execute(ctx context.Context, s session.Session, sql string, b io.Writer) {
 		fmt.Fprintf(b, "%s: %s\n", n.Severity, n.Message)
 	}
 	if err != nil {
-		_ = s.(session.Failer).Fail(ctx)
+		_ = s.Fail(ctx)
 		e := sqlerr.From(err)
 		fmt.Fprintf(b, "%s at %d: %s\n", e.Code, e.Position, e.Message)
 		if e.Detail != "" {

@@ -34,13 +34,6 @@ type querySession struct {
 	settings string // shared fold query of statements without times or constants
 }
 
-var (
-	_ session.Session  = (*querySession)(nil)
-	_ session.Failer   = (*querySession)(nil)
-	_ session.Setting  = (*querySession)(nil)
-	_ session.Prepares = (*querySession)(nil)
-)
-
 func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *querySession {
 	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}

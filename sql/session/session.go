@@ -41,32 +41,33 @@ type Text struct {
 type Session interface {
 	// Status returns the parameters to report. It is called at startup and after each Sync.
 	Status() map[string]string
+	// Settings returns the current TimeZone, DateStyle and IntervalStyle. They can change before Status reports them, as
+	// when one message sets them and reads rows.
+	Settings(ctx context.Context) (map[string]string, error)
 	// Parse splits a query string into statements. As in PostgreSQL, a syntax error anywhere rejects the whole string.
 	Parse(ctx context.Context, sql string) ([]Text, error)
 	// Prepare analyzes one statement. Missing and zero OIDs are inferred.
 	Prepare(ctx context.Context, t Text, paramOIDs []uint32) (Statement, error)
+	// Prepared returns a statement created by PREPARE, or nil. The caller must close it. Such statements share a
+	// namespace with those of Parse messages.
+	Prepared(ctx context.Context, name string) (Statement, error)
+	// OnExecute is called once, at startup, with the function by which EXECUTE finds statements of Parse messages (nil
+	// if unknown).
+	OnExecute(parsed func(name string) Statement)
+	// Fail aborts an open transaction block, or ends the implicit transaction. It is called after every error, including
+	// protocol errors such as an unknown statement name.
+	Fail(ctx context.Context) error
 	// Sync ends the implicit transaction: at the end of a simple query and at each Sync message, also after an error.
 	Sync(ctx context.Context) error
 	// TxStatus is I, T or E as in ReadyForQuery.
 	TxStatus() byte
 	// Notices returns and clears the pending notices.
 	Notices() []*sqlerr.Error
+	Notifier
 	// Proxy is non-nil for a session on a predictive instance. The connection sends Start to the client and then copies
 	// bytes in both directions.
 	Proxy() *Proxy
 	Close() error
-}
-
-// Failer may be implemented by a Session. Fail aborts an open transaction block, or ends the implicit transaction. It
-// is called after every error, including protocol errors such as an unknown statement name.
-type Failer interface {
-	Fail(ctx context.Context) error
-}
-
-// Setting may be implemented by a Session whose parameters can change before Status reports them, as when one message
-// sets them and reads rows. Settings returns the current TimeZone, DateStyle and IntervalStyle.
-type Setting interface {
-	Settings(ctx context.Context) (map[string]string, error)
 }
 
 // Cursors may be implemented by a Session with SQL cursors. They share a namespace with portals, and both can be read
@@ -82,23 +83,13 @@ type Cursors interface {
 	Drop(name string)
 }
 
-// Prepares may be implemented by a Session that supports PREPARE, whose statements share a namespace with those of
-// Parse messages.
-type Prepares interface {
-	// Prepared returns a statement created by PREPARE, or nil. The caller must close it.
-	Prepared(ctx context.Context, name string) (Statement, error)
-	// OnExecute is called once, at startup, with the function by which EXECUTE finds statements of Parse messages (nil
-	// if unknown).
-	OnExecute(parsed func(name string) Statement)
-}
-
 // Notification is a message on a LISTEN channel.
 type Notification struct {
 	PID              uint32 // of the sending backend; 0 for the agent
 	Channel, Payload string
 }
 
-// Notifier may be implemented by a Session that supports LISTEN. Notifications returns and clears the pending
+// Notifier is the part of a Session that supports LISTEN. Notifications returns and clears the pending
 // notifications; it is called outside transactions. OnNotify is called once, at startup, with a callback that any
 // goroutine may call when a notification arrives.
 type Notifier interface {
