@@ -76,7 +76,7 @@ func TestAllIsWell(t *testing.T) {
 		{"! shop: the forecasts are not being renewed", agentStatus{}, metricSet{{lastRun, "{}", ago(3 * time.Hour)}}},
 		{"! shop: a limit of kind integer_key, not listed here", agentStatus{}, metricSet{run,
 			{"foreshadow_predict_limit_timestamp_seconds", `{"kind": "integer_key", "date": "early"}`, ago(-time.Hour)}}},
-		{", 1 client connected", agentStatus{}, metricSet{{"foreshadow_pgwire_connections", "{}", 1}}},
+		{" 1 client connected", agentStatus{}, metricSet{{"foreshadow_pgwire_connections", "{}", 1}}},
 		{"! It runs out.", agentStatus{Findings: []findingStatus{{Severity: "critical", Finding: "It runs out."}}}, metricSet{run}},
 		{"Nothing is urgent", agentStatus{Findings: []findingStatus{{Severity: "warning"}}}, metricSet{run}},
 		{"? shop: limits have not been forecast", agentStatus{}, nil},
