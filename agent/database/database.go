@@ -210,7 +210,7 @@ func (d *Database) OffsiteStatus() (s offsite.Status) {
 
 func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Options, error) {
 	o := shadow.Options{Dir: filepath.Join(dir, "shadow"), MemoryLimit: s.ShadowMemory(),
-		Threads: cmp.Or(s.Shadow.Threads, runtime.GOMAXPROCS(0)), ProcessMemory: s.Budget().Process,
+		Threads: cmp.Or(s.Shadow.Threads, runtime.GOMAXPROCS(0)), ProcessMemory: s.Budget().Threshold(),
 		Seal: s.Shadow.Seal, Local: s.Storage.Local, Log: log, KeepTables: map[string]shadow.Limit{}}
 	var err error
 	if o.MinFree, err = config.ParseSize(s.Shadow.MinFree); err != nil {

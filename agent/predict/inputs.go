@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -71,7 +72,7 @@ func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
 	}
 	for _, rel := range relations {
 		t, err := r.gatherTable(ctx, in, rel, isPartition[rel.Schema+"."+rel.Name])
-		if err != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil { // the scans of thousands of tables must not delay a shutdown
 			return fmt.Errorf("read history of %s.%s: %w", rel.Schema, rel.Name, err)
 		}
 		v.tables = append(v.tables, t)

@@ -3,12 +3,13 @@ package shadow
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
-	"errors"
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
@@ -28,6 +29,7 @@ type dbFile struct {
 	archive   *archive.Archive
 	db        atomic.Pointer[duckdb.DB] // replaced when the file is reopened
 	replaying bool                      // the file is being rebuilt from the segments
+	limiting  sync.Mutex                // held while DuckDB's memory limit changes
 
 	// The writer lock guards these fields.
 	w      *duckdb.Conn // the writer connection

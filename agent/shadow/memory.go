@@ -3,6 +3,7 @@ package shadow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"runtime/debug"
 	"sync"
@@ -12,7 +13,9 @@ import (
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/cluster/pace"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // errMemory ends a statement that is computing while the process is at its limit.
@@ -25,10 +28,9 @@ var releasing struct {
 	next time.Time
 }
 
-// exhausted reports whether the process is near its memory limit even after it has released its freed memory. The
-// margin leaves room for what is allocated until statements have ended.
+// exhausted reports whether the process exceeds ProcessMemory even after it has released its freed memory.
 func (o *Options) exhausted() bool {
-	near := func() bool { return o.ProcessMemory > 0 && machine.Private("self") > o.ProcessMemory/8*7 }
+	near := func() bool { return o.ProcessMemory > 0 && machine.Private("self") > o.ProcessMemory }
 	if !near() {
 		return false
 	}
@@ -52,10 +54,28 @@ func (o *Options) throttle() {
 	}
 }
 
-// watchMemory releases freed memory near the limit, also during a long commit or checkpoint.
-func (o *Options) watchMemory(ctx context.Context) {
+// watchMemory frees memory while it is exhausted, also during a long commit or checkpoint.
+func (df *dbFile) watchMemory(ctx context.Context) {
 	for range pace.Ticks(ctx, 250*time.Millisecond) {
-		o.exhausted()
+		if df.options.exhausted() {
+			df.evict()
+		}
+	}
+}
+
+// evict makes DuckDB drop or spill a quarter of its buffers, by lowering its limit for a moment. If too many buffers are
+// in use, DuckDB refuses the lower limit.
+func (df *dbFile) evict() {
+	c, err := df.connect()
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	df.limiting.Lock()
+	defer df.limiting.Unlock()
+	if limit, err := units.ParseSize(df.options.MemoryLimit); err == nil {
+		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", limit/4*3,
+			quote.Standard(df.options.MemoryLimit)))
 	}
 }
 

@@ -26,6 +26,15 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.OutOfMemory {
 		t.Errorf("an endless statement ended with %v", err)
 	}
+	d.file.evict()
+	d.file.limiting.Lock()
+	d.mu.Lock()
+	before := d.file.memory
+	if err := d.file.readMemory(); err != nil || d.file.memory != before {
+		t.Errorf("DuckDB's limit is %v instead of %v: %v", d.file.memory, before, err)
+	}
+	d.mu.Unlock()
+	d.file.limiting.Unlock()
 	rel := items()
 	load(t, d, rel, 10, row("1", "a", "1"))
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("2", "b", "2")})

@@ -30,8 +30,8 @@ type Options struct {
 	Dir         string // created if missing
 	MemoryLimit string // in DuckDB's syntax, such as 2GB; empty = half of DuckDB's default
 	Threads     int    // 0 lets DuckDB choose
-	// ProcessMemory is the private memory in bytes that the whole process may use; 0 = no limit. Near it, statements
-	// fail and writers slow down.
+	// ProcessMemory is the private memory in bytes of the whole process above which statements fail and writers slow
+	// down; 0 = no limit.
 	ProcessMemory int64
 	// Direct is the row count above which changes go to delta tables and are compacted later; 0 = 100,000, < 0 =
 	// always.
@@ -77,7 +77,7 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	d.parts.Go(func() { d.compactor.run(ctx) })
 	d.parts.Go(func() { d.archive.Run(ctx) })
 	d.parts.Go(func() { d.maintainHistory(ctx) })
-	d.parts.Go(func() { d.options.watchMemory(ctx) })
+	d.parts.Go(func() { d.file.watchMemory(ctx) })
 	if o.Offsite != nil {
 		d.parts.Go(func() { o.Offsite.Run(ctx, d.archive) })
 	}
@@ -261,6 +261,8 @@ func (d *DB) reopen() error {
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.file.limiting.Lock()
+	defer d.file.limiting.Unlock()
 	if err := d.file.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
 		return err
 	}

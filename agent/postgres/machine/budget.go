@@ -20,3 +20,7 @@ func Divide(total, shadow int64) Budget {
 	overhead := max(rest/3, min(rest*2/3, 512<<20))
 	return Budget{Total: total, Shadow: shadow, Process: shadow + overhead, Heap: overhead / 2, Mirror: rest / 3}
 }
+
+// Threshold returns the size at which the process must stop growing. It leaves a margin for running statements, and
+// always exceeds Shadow, which DuckDB fills with its cache.
+func (b Budget) Threshold() int64 { return b.Process - b.Heap/2 }

@@ -20,5 +20,8 @@ func TestDivide(t *testing.T) {
 		if got := (Budget{b.Total >> 20, b.Shadow >> 20, b.Process >> 20, b.Heap >> 20, b.Mirror >> 20}); got != c.want {
 			t.Errorf("%d MB with %d MB for DuckDB: %+v, want %+v", c.total, c.shadow, got, c.want)
 		}
+		if b.Threshold() < b.Shadow+b.Heap || b.Threshold() >= b.Process {
+			t.Errorf("%+v has the threshold %d", b, b.Threshold())
+		}
 	}
 }
