@@ -114,7 +114,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 		}
 	}
 	if len(s.Group) == 0 {
-		s.Group = n.configuredPeers()
+		s.Group = n.net.configuredPeers()
 	}
 	slices.Sort(s.Group)
 	if n.IsLeader() {
@@ -136,10 +136,10 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 }
 
 // configuredPeers returns the sorted IDs of the configured peers.
-func (n *Node) configuredPeers() []string { return slices.Sorted(maps.Keys(n.net.peers)) }
+func (n *network) configuredPeers() []string { return slices.Sorted(maps.Keys(n.peers)) }
 
-func (n *Node) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err error) {
-	b, err := n.net.call(ctx, id, streamGroup, strconv.AppendQuote(nil, ask)) // a JSON string
+func (n *network) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err error) {
+	b, err := n.call(ctx, id, streamGroup, strconv.AppendQuote(nil, ask)) // a JSON string
 	if err != nil {
 		return s, err
 	}
@@ -153,6 +153,6 @@ func (n *Node) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err 
 func (n *Node) survey(ctx context.Context, ids []string) (map[string]nodeStatus, map[string]error) {
 	others := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == n.opts.ID })
 	return AskEach(ctx, others, 3*n.opts.Heartbeat, func(ctx context.Context, id string) (nodeStatus, error) {
-		return n.askGroup(ctx, id, askStatus)
+		return n.net.askGroup(ctx, id, askStatus)
 	})
 }

@@ -38,19 +38,19 @@ func (n *Node) join(ctx context.Context) {
 // bootstrapIfNew bootstraps a new group once all configured peers report that they have no history. It returns false if
 // one of them has.
 func (n *Node) bootstrapIfNew(ctx context.Context) bool {
-	group := n.configuredPeers()
+	group := n.net.configuredPeers()
 	alone := len(group) == 1 && n.opts.TLS != nil
 	if alone && !pace.Sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
-	logged, ids := "", n.sample()
+	logged, ids := "", n.net.sample()
 	for range pace.Backoff(ctx, n.opts.Heartbeat/4, n.opts.Heartbeat/4*time.Duration(max(1, len(group)/2))) {
 		replies, failed := n.survey(ctx, ids)
 		if all := n.net.agents(); len(ids) < len(all) && !replies[ids[0]].hasHistory(group) {
 			ids = all
 			continue
 		}
-		if founders := n.foundedWithUs(replies); founders != nil {
+		if founders := foundedWith(replies, n.opts.ID, n.run); founders != nil {
 			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
 		}
@@ -87,21 +87,21 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 }
 
 // sample returns the agents to ask about the group: all of them or, if they are many, a random one.
-func (n *Node) sample() []string {
-	ids := n.net.agents()
+func (n *network) sample() []string {
+	ids := n.agents()
 	if len(ids) <= MaxVoters {
 		return ids
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return id == n.opts.ID })
+	ids = slices.DeleteFunc(ids, func(id string) bool { return id == n.id })
 	return []string{ids[rand.N(len(ids))]}
 }
 
-// foundedWithUs returns the founders if another node has already bootstrapped the group with this very process. This
-// node has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first
+// foundedWith returns the founders if another node has already bootstrapped the group with the process run of node id.
+// That node has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first
 // seconds.
-func (n *Node) foundedWithUs(replies map[string]nodeStatus) map[string]string {
+func foundedWith(replies map[string]nodeStatus, id, run string) map[string]string {
 	for _, s := range replies {
-		if s.Founders[n.opts.ID] == n.run {
+		if s.Founders[id] == run {
 			return s.Founders
 		}
 	}
@@ -162,7 +162,7 @@ func (n *Node) catchUp(ctx context.Context) {
 func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
 	logged := ""
 	for range pace.Backoff(ctx, n.opts.Heartbeat/8, 5*time.Second) {
-		leader, ids := n.Leader(), n.sample()
+		leader, ids := n.Leader(), n.net.sample()
 		if leader != "" && leader != n.opts.ID {
 			ids = nil
 		}
@@ -174,7 +174,7 @@ func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(node
 		}
 		problem := "no other agent is the leader; if they are permanently lost, use foreshadow recover"
 		if leader != "" && leader != n.opts.ID {
-			s, err := n.askGroup(ctx, leader, ask)
+			s, err := n.net.askGroup(ctx, leader, ask)
 			switch {
 			case err != nil:
 				problem = err.Error()
