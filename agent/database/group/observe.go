@@ -96,9 +96,11 @@ func (m *Member) Standbys(system, database string) (all []findings.Standby) {
 	}
 	own := m.Report()
 	var seen []time.Time // several agents may observe the same server
-	for _, p := range append(m.o.Peers(), Peer{ID: m.id, Report: own, Reporting: true}) {
+	for _, p := range append(m.o.Peers(), Peer{ID: m.id, Report: own, Known: true, Reporting: true}) {
 		s, local := p.Server, p.ID == m.id && m.o.Settings.Source.Local != ""
 		switch {
+		case !p.Known && own.Claim.Group != "": // after a restart, the group of an agent is unknown until it reports
+			all = append(all, findings.Standby{Agent: p.ID})
 		case p.Claim.Group != own.Claim.Group, cmp.Or(s.System, system) != system:
 		case s.Role == Primary && p.Reporting:
 		case own.Claim.Group == "" && s.Role != Standby && !local: // nothing suggests that it is beside a standby

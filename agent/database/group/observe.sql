@@ -6,7 +6,9 @@ SELECT json_build_object('Role', CASE WHEN pg_is_in_recovery() THEN 'standby' EL
       WHERE datid > 0 AND usesysid > 0 AND usename <> current_user
         AND coalesce(backend_type, 'client backend') = 'client backend') END),
   -- Unique indexes are never reported as unused. A physical standby has the OIDs of its primary.
-  json_build_object('Since', coalesce(stats_reset, pg_postmaster_start_time()),
+  -- A backend's crash discards the statistics without restarting the postmaster. Only the shared ones record that time.
+  json_build_object('Since',
+    coalesce(stats_reset, greatest(pg_postmaster_start_time(), (SELECT stats_reset FROM pg_stat_archiver))),
     'Used', (SELECT json_agg(indexrelid::int8 ORDER BY indexrelid) FROM pg_index
       WHERE pg_is_in_recovery() AND NOT indisunique AND indexrelid >= 16384 AND pg_stat_get_numscans(indexrelid) > 0)),
   (SELECT sum(xact_commit + xact_rollback)::float8 FROM pg_stat_database)

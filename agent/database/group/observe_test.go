@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -67,6 +68,7 @@ func TestStandbyFindings(t *testing.T) {
 		{[]Peer{report}, "[standby_load b unused_index public.idle]", ""},
 		{[]Peer{report, report}, "[standby_load b unused_index public.idle]", ""},
 		{[]Peer{silent}, "[]", "1 of 1 standbys"},
+		{[]Peer{{ID: "b"}}, "[]", "1 of 1 standbys"}, // the owner has just started
 		{[]Peer{report, down}, "[standby_load b]", "1 of 2 standbys"},
 	} {
 		owner := member(t, nil, c.peers...)
@@ -83,6 +85,32 @@ func TestStandbyFindings(t *testing.T) {
 		}
 		if fmt.Sprint(found) != c.want || len(list.Failed) > 0 || !strings.Contains(fmt.Sprint(list.Notes), c.note) {
 			t.Errorf("got %v with notes %q and errors %q, want %s and %q", found, list.Notes, list.Failed, c.want, c.note)
+		}
+	}
+}
+
+// TestCrashRestartsStatistics kills a backend, which discards the statistics although the postmaster keeps running.
+func TestCrashRestartsStatistics(t *testing.T) {
+	t.Parallel()
+	dsn := pgtest.StartDetached(t, 5432).DSN("postgres")
+	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer stop()
+	conn, err := pgx.Connect(ctx, dsn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	crashed := time.Now()
+	if err := syscall.Kill(int(conn.PgConn().PID()), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		s, usage, _, err := Read(ctx, dsn)
+		if err == nil && s.Started.Before(crashed) && usage.Since.After(crashed) {
+			return
+		}
+		if !pace.Sleep(ctx, 50*time.Millisecond) {
+			t.Fatalf("after a crash at %s, the statistics begin at %s: %v", crashed, usage.Since, err)
 		}
 	}
 }
