@@ -88,7 +88,7 @@ func (a *Agent) openGroup() (err error) {
 	a.group, err = group.New(group.Options{Settings: a.settings, History: database.HasCaptured(a.settings), Log: a.log,
 		Peers:     func() []group.Peer { return a.views.Peers() },
 		Databases: func() []string { return a.databases.Names() },
-		Dropped:   func() bool { return a.cluster.Local.Dropped() },
+		Dropped:   func() bool { return a.cluster.Dropped() },
 		Barrier:   func(ctx context.Context) error { _, err := a.cluster.Bootstrapped(ctx); return err }})
 	return err
 }

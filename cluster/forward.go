@@ -105,6 +105,7 @@ type link struct {
 	version     int // state machine version
 	pace        clockExtrapolator
 	clockSkewed atomic.Bool // the local clock disagrees with the other agents
+	removed     atomic.Bool // this agent has no leader, and another agent reports that it is not a member
 }
 
 // submit commits a command through the leader and waits until this agent has applied it. All retries carry the same

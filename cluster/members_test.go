@@ -395,9 +395,14 @@ func TestMovedAndDropped(t *testing.T) {
 	vote(t, n, 2)
 	c.start(lost)
 	eventually(t, says("this agent was taken out of the cluster", "ALTER CLUSTER ADD AGENT"))
+	eventually(t, func() bool {
+		c.clock.Add(int64(time.Second)) // shortens leaderTimeout
+		return c.nodes[lost].Dropped()
+	})
 	decide(t, n, state.Propose{By: "alice", Kind: state.AddAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
 	vote(t, n, 3)
+	eventually(t, func() bool { return !c.nodes[lost].Dropped() && !n.Dropped() })
 }
 
 // An agent that cannot be dropped yet, since too few of the others answer, keeps no other change from being made: here

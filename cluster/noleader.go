@@ -2,12 +2,24 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
-	"foreshadow/sql/sqlerr"
-
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/sqlerr"
 )
+
+var errRemoved = sqlerr.New(sqlerr.CannotConnectNow, "this agent was taken out of the cluster, so nothing can be decided here").
+	WithHint("To add it again, run ALTER CLUSTER ADD AGENT on another agent.")
+
+// Dropped reports whether this agent was dropped from the cluster. An agent that was down at the time never receives
+// the decision, and learns it from the others after leaderTimeout.
+func (n *Node) Dropped() bool {
+	return n.link.removed.Load() || slices.ContainsFunc(readState(n.fsm, (*state.State).Agents),
+		func(a state.Agent) bool { return a.ID == n.id && a.Dropped })
+}
 
 // noLeaderError returns the error for a command that reached no leader. It queries the other agents to find the cause.
 func (l *link) noLeaderError() error {
@@ -33,8 +45,7 @@ func (l *link) noLeaderError() error {
 		leader = a.Leader
 		hint = "Decide on another agent, such as \"" + id + "\", until the two reach one another again."
 		if a.Stranger {
-			return fail("To add it again, run ALTER CLUSTER ADD AGENT on another agent.",
-				"this agent was taken out of the cluster")
+			return errRemoved
 		}
 	}
 	_, reached := answers[leader]
@@ -56,9 +67,12 @@ func (l *link) logMissingLeader(ctx context.Context) {
 	for range pace.Ticks(ctx, time.Second) {
 		if l.raft.Leader() != "" || l.raft.Joining() { // a joining agent logs its own status
 			logged, since = "", l.pace.uptime()
+			l.removed.Store(false)
 		} else if l.pace.uptime()-since >= leaderTimeout {
 			since = l.pace.uptime()
-			if err := sqlerr.From(l.noLeaderError()); err.Message != logged && ctx.Err() == nil {
+			cause := l.noLeaderError()
+			l.removed.Store(errors.Is(cause, errRemoved))
+			if err := sqlerr.From(cause); err.Message != logged && ctx.Err() == nil {
 				logged = err.Message
 				l.log.Warn("this agent has no leader", "problem", err.Message, "hint", err.Hint)
 			}

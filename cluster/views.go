@@ -212,11 +212,6 @@ func (v Views) Frozen() (reason string, frozen bool) {
 // ClusterID is the cluster's random id; "" before Bootstrap.
 func (v Views) ClusterID() string { return readState(v.fsm, (*state.State).Cluster) }
 
-// Dropped reports whether an approved request has removed this agent from the cluster.
-func (v Views) Dropped() bool {
-	return slices.ContainsFunc(readState(v.fsm, (*state.State).Agents), func(a state.Agent) bool { return a.ID == v.id && a.Dropped })
-}
-
 // ID is this agent's id.
 func (v Views) ID() string { return v.id }
 

@@ -152,6 +152,7 @@ func TestGroup(t *testing.T) {
 	}
 	a.launch(t)
 	a.waitReady(t)
+	b.answers(t, "analyst", "SELECT count(*) FROM written", "this agent was dropped from the cluster")
 	admin.psql(t, "shop", "-c", "INSERT INTO written VALUES (3, 0)")
 	a.answers(t, "analyst", "SELECT 'rows: ' || count(*) FROM written", "rows: 3")
 	a.answers(t, "alice", "SELECT count(*) || ' gaps' FROM foreshadow.capture_gaps", "1 gaps")

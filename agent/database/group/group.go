@@ -71,7 +71,7 @@ type Options struct {
 	Settings  *config.Settings
 	History   bool
 	Peers     func() []Peer
-	Dropped   func() bool                 // the local replica records that this agent was dropped
+	Dropped   func() bool                 // this agent was dropped from the cluster, as far as it knows
 	Barrier   func(context.Context) error // succeeds only if the Raft leader counts this agent as a member
 	Databases func() []string
 	Log       *slog.Logger
@@ -144,6 +144,9 @@ func (m *Member) Run(ctx context.Context) error {
 			}
 			m.o.Log.Info("the owner of the group has changed", "group", c.Group, "owner", c.Owner)
 		}
+		if waiting != "" && waiting != m.waiting { // only Run writes m.waiting
+			m.o.Log.Info("the group has no owner", "group", c.Group, "reason", waiting)
+		}
 		m.mu.Lock()
 		m.report.Claim, m.report.Choice, m.waiting = c, choice, waiting
 		m.mu.Unlock()
@@ -179,7 +182,7 @@ func elect(id string, own Report, peers []Peer, databases []string) (c Claim, ch
 	}
 	for _, p := range peers {
 		if !p.Known {
-			return c, "", fmt.Sprintf("agent %s has not reported", p.ID)
+			return c, "", fmt.Sprintf("agent %s has not reported, and must be running or be dropped", p.ID)
 		} else if p.Claim.Group != c.Group && p.mayShareSlot(own, databases) {
 			return c, "", fmt.Sprintf("agent %s may use the same replication slot, but is not in the group", p.ID)
 		}
@@ -187,7 +190,11 @@ func elect(id string, own Report, peers []Peer, databases []string) (c Claim, ch
 	slices.SortFunc(group, func(a, b Peer) int { return cmp.Compare(a.ID, b.ID) })
 	choice = group[max(0, slices.IndexFunc(group, func(p Peer) bool { return p.History }))].ID
 	for _, p := range group {
-		if p.ID != id && p.Choice != choice {
+		switch {
+		case p.ID == id || p.Choice == choice:
+		case !p.Reporting:
+			return c, choice, fmt.Sprintf("agent %s is not reporting, and must be started or dropped", p.ID)
+		default:
 			return c, choice, fmt.Sprintf("agent %s has not voted for agent %s yet", p.ID, choice)
 		}
 	}
