@@ -124,12 +124,7 @@ func Valid(verifier string) bool {
 
 // Matches reports whether a password matches a verifier. Callers use it to reject empty passwords.
 func Matches(verifier, password string) bool {
-	c, err := parse(verifier)
-	if err != nil {
-		return false
-	}
-	same, err := derive(password, []byte(c.Salt), c.Iters)
-	return err == nil && subtle.ConstantTimeCompare(same.StoredKey, c.StoredKey) == 1
+	return Valid(verifier) && new(Server).Matches("", verifier, password)
 }
 
 // Matches reports whether a password matches a user's verifier. It takes equally long for an unknown user, whose verifier

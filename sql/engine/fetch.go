@@ -150,7 +150,7 @@ type fetchRows struct {
 
 func (r *fetchRows) Fields() []result.Field { return r.c.fields }
 func (r *fetchRows) Tag() string            { return "FETCH " + strconv.FormatInt(r.done, 10) }
-func (r *fetchRows) Rest()                  { result.Pause(r.c.rows) }
+func (r *fetchRows) Pause()                 { result.Pause(r.c.rows) }
 
 func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 	switch {
@@ -163,7 +163,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 	if errors.Is(err, io.EOF) {
 		r.ended = true
 		r.finish()
-		r.Rest()
+		r.Pause()
 		return nil, io.EOF
 	}
 	encoded := func(c result.Column) bool { return c.Kind == result.Encoded }
@@ -181,7 +181,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 func (r *fetchRows) Close() error {
 	if !r.ended {
 		r.ended, r.c.abandoned = true, true
-		r.Rest()
+		r.Pause()
 	}
 	return nil
 }

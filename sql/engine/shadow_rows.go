@@ -37,8 +37,8 @@ func (r *running) startTimeout() {
 	}
 }
 
-// Rest stops the timeout while the client is not reading.
-func (r *running) Rest() {
+// Pause stops the timeout while the client is not reading.
+func (r *running) Pause() {
 	if r.timer != nil {
 		r.timer.Stop()
 		r.timer = nil
@@ -46,7 +46,7 @@ func (r *running) Rest() {
 }
 
 func (r *running) stop() {
-	r.Rest()
+	r.Pause()
 	r.end(nil)
 }
 
@@ -78,11 +78,11 @@ type shadowRows struct {
 	idleTimer   *time.Timer   // nil while the client reads
 }
 
-// Rest replaces the statement timeout with the idle timeout.
-func (r *shadowRows) Rest() {
+// Pause replaces the statement timeout with the idle timeout.
+func (r *shadowRows) Pause() {
 	r.reading.Lock()
 	defer r.reading.Unlock()
-	r.running.Rest()
+	r.running.Pause()
 	r.stopIdleTimer()
 	r.idleTimer = time.AfterFunc(r.idleTimeout, r.leave)
 }

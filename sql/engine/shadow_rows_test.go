@@ -33,12 +33,12 @@ func rested(t *testing.T, s *querySession, rows int, want string) {
 	t.Helper()
 	inner := &leavingRows{wideRows{left: rows}, make(chan struct{})}
 	r := &shadowRows{Rows: &prefetchedRows{Rows: inner}, running: begin(t.Context()), s: s, idleTimeout: time.Hour}
-	r.Rest()
+	r.Pause()
 	if _, err := r.Next(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	r.idleTimeout = time.Millisecond
-	r.Rest()
+	r.Pause()
 	<-inner.left
 	if _, err := r.Next(t.Context()); want == "" && !errors.Is(err, io.EOF) || want != "" && sqlerr.Code(err) != want {
 		t.Errorf("after the rest, of %d batches: %v", rows, err)

@@ -97,9 +97,9 @@ func Batches(ctx context.Context, r Rows) iter.Seq2[*Batch, error] {
 // Live may be implemented by slowly arriving Rows. Each batch is flushed to the client before the next is read.
 type Live interface{ Live() bool }
 
-// Pauser may be implemented by Rows with a timeout. Rest signals that reading pauses until the next call to Next, as
+// Pauser may be implemented by Rows with a timeout. Pause signals that reading pauses until the next call to Next, as
 // when a portal is suspended.
-type Pauser interface{ Rest() }
+type Pauser interface{ Pause() }
 
 // SnapshotReleaser may be implemented by Rows that hold a snapshot. Leave releases it and discards all rows after the current
 // batch; ended reports that there were none.
@@ -117,8 +117,8 @@ func ReleaseSnapshot(r Rows) (ended bool, err error) {
 
 // Pause calls r.Pause if r implements Pauser.
 func Pause(r Rows) {
-	if resting, ok := r.(Pauser); ok {
-		resting.Rest()
+	if p, ok := r.(Pauser); ok {
+		p.Pause()
 	}
 }
 
