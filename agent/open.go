@@ -131,8 +131,7 @@ func (a *Agent) openEngine() (err error) {
 	a.views = frontend.NewViews(frontend.ViewsOptions{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
 		Cluster: a.cluster, Instances: a.instances, Rehearsals: a.rehearser, Masker: a.masker, Policies: a.policies,
 		Notices: a.notices, Successors: a.successors, Metrics: a.metrics, Group: a.group})
-	instances := frontend.NewInstances(frontend.InstancesOptions{Logins: a.logins, Mirror: a.mirror,
-		Orchestrator: a.instances, Successors: a.successors})
+	instances := frontend.Instances{Logins: a.logins, Mirror: a.mirror, Orchestrator: a.instances, Successors: a.successors}
 	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
 		Policies: a.runtime, Rehearsals: a.rehearser, Limits: a.settings.Instances})

@@ -190,23 +190,17 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	return rows, err
 }
 
-// InstancesOptions configures an Instances.
-type InstancesOptions struct {
+// Instances connects sessions to predictive instances.
+type Instances struct {
 	Logins       login.Logins
 	Mirror       *mirror.Mirror
 	Orchestrator *orchestrator.Orchestrator
 	Successors   *succession.Service
 }
 
-// Instances connects sessions to predictive instances.
-type Instances struct{ o InstancesOptions }
-
-// NewInstances returns an Instances.
-func NewInstances(o InstancesOptions) Instances { return Instances{o: o} }
-
 // Exists reports whether an instance or a successor has the name.
 func (i Instances) Exists(ctx context.Context, name string) (bool, error) {
-	return i.o.Orchestrator.Exists(name) || i.o.Successors.Find(ctx, name).State != "", nil
+	return i.Orchestrator.Exists(name) || i.Successors.Find(ctx, name).State != "", nil
 }
 
 // Connect connects as the login's role, so access is governed by the grants that the instance copied from the primary
@@ -214,7 +208,7 @@ func (i Instances) Exists(ctx context.Context, name string) (bool, error) {
 func (i Instances) Connect(
 	ctx context.Context, l engine.Login, name string, s session.Startup,
 ) (*session.Proxy, error) {
-	if !i.o.Orchestrator.Exists(name) && i.o.Successors.Find(ctx, name).State != "" {
+	if !i.Orchestrator.Exists(name) && i.Successors.Find(ctx, name).State != "" {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is a successor of the primary and does not accept connections through the agent", name).
 			WithHint("SELECT * FROM foreshadow.successors shows whether it is ready.")
 	}
@@ -222,35 +216,35 @@ func (i Instances) Connect(
 	if err != nil {
 		return nil, err
 	}
-	return i.o.Orchestrator.Dial(ctx, name, role, s.Params)
+	return i.Orchestrator.Dial(ctx, name, role, s.Params)
 }
 
 // role returns a user's role in an instance. The role must still exist on the primary and be allowed to connect to the
 // instance's source database.
 func (i Instances) role(ctx context.Context, user, name string) (string, error) {
-	source, err := i.o.Orchestrator.Source(name)
+	source, err := i.Orchestrator.Source(name)
 	if err != nil {
 		return "", err
 	}
-	l, err := i.o.Logins.Login(ctx, user)
+	l, err := i.Logins.Login(ctx, user)
 	if err != nil || l.Role == catalog.Approver {
 		return l.Role, err
 	}
-	return l.Role, i.o.Mirror.MayConnect(ctx, l.Role, source)
+	return l.Role, i.Mirror.MayConnect(ctx, l.Role, source)
 }
 
 // mayTest checks that a read-only login may test on an instance. FREEZE suspends the grant, so that one person can stop
 // testing. The grant lapses if the users file assigns the login another role.
 func (i Instances) mayTest(login engine.Login, name string) error {
-	source, err := i.o.Orchestrator.Source(name)
+	source, err := i.Orchestrator.Source(name)
 	if err != nil {
 		return err
 	}
 	denied := sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instance %q", name)
 	hint := "Both accounts can approve GRANT TEST ON PREDICTIVE INSTANCE " + quote.Ident(name) + " TO " +
 		quote.Ident(login.User) + "."
-	g, ok := state.FindTestGrant(i.o.Logins.TestGrants(), state.TestGrant{Source: source, Instance: name, Login: login.User})
-	_, frozen := i.o.Logins.Frozen()
+	g, ok := state.FindTestGrant(i.Logins.TestGrants(), state.TestGrant{Source: source, Instance: name, Login: login.User})
+	_, frozen := i.Logins.Frozen()
 	switch {
 	case !ok:
 		return denied.WithHint("%s", hint)

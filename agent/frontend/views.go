@@ -21,7 +21,6 @@ import (
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
-	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
@@ -251,7 +250,7 @@ func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
 		if o.Phase == "done" && time.Since(o.Updated) > copiesShown {
 			continue
 		}
-		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o), o.Started, o.Updated,
+		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o.Done, o.Total), o.Started, o.Updated,
 			eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	own := v.ownInstances(d)
@@ -259,17 +258,17 @@ func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
 		if !member && !own[o.Object] {
 			o.Message = ""
 		}
-		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, nullIfNegative(o.Percent()),
+		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o.Done, o.Total),
 			o.StartedAt, o.UpdatedAt, eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	return rows
 }
 
-func percent(o ingest.Operation) any {
-	if o.Total <= 0 {
+func percent(done, total int64) any {
+	if total <= 0 {
 		return nil
 	}
-	return min(100, 100*float64(o.Done)/float64(o.Total))
+	return min(100, 100*float64(done)/float64(total))
 }
 
 // instanceReports covers only the current database's instances, since reports name tables.

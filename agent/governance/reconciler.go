@@ -171,7 +171,9 @@ func (d Reconciler) dropUnknown(ctx context.Context) {
 func (d Reconciler) built() map[string]int64 {
 	built := map[string]int64{}
 	for _, i := range d.o.Instances.List() {
-		built[i.Name] = d.o.Instances.Request(i.Name)
+		if built[i.Name] = i.RequestID; i.State == orchestrator.Failed {
+			built[i.Name] = 0
+		}
 	}
 	for _, s := range d.o.Successors.List() {
 		if s.State != successor.Primary && s.State != successor.Switching && (s.Item == "streaming" && s.OK || d.ended(s)) {

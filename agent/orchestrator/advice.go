@@ -24,11 +24,7 @@ func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err
 	c := i.record.Config
 	s.Now = o.opts.Now()
 	if c.Horizon.After(s.Now) {
-		source, err := o.opts.Source(c.Source)
-		if err != nil {
-			return s, err
-		}
-		state, err := source.Predictor.PredictedState(ctx, c.Horizon)
+		source, state, err := o.opts.predict(ctx, c.Source, c.Horizon)
 		if err != nil {
 			return s, err
 		}

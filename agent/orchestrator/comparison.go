@@ -27,11 +27,7 @@ type comparison struct {
 // growth. Each copy temporarily acts as the instance's server, so the instance's limits and crash cleanup apply.
 // measureReferences then completes the forecast in c.
 func (o *Orchestrator) measureReferences(ctx context.Context, i *instance, c *InstanceConfig) (*comparison, error) {
-	source, err := o.opts.Source(c.Source)
-	if err != nil {
-		return nil, err
-	}
-	state, err := source.Predictor.PredictedState(ctx, o.opts.Now().Add(24*time.Hour))
+	source, state, err := o.opts.predict(ctx, c.Source, o.opts.Now().Add(24*time.Hour))
 	if err != nil {
 		return nil, err
 	}

@@ -45,12 +45,13 @@ func (m Masking) plan(ctx context.Context, source string, wanted masking.Options
 	return &p, nil
 }
 
+// decisions describes the method of each masked column, as "method NAME".
 func decisions(p masking.Plan) map[string]string {
 	out := map[string]string{}
 	for _, t := range p.Tables {
 		for _, c := range t.Columns {
 			if c.Using != string(masking.Keep) {
-				out[t.Relation+"."+c.Name] = c.Using
+				out[t.Relation+"."+c.Name] = "method " + c.Using
 			}
 		}
 	}
@@ -113,19 +114,13 @@ func checkMaskingUnchanged(approved, now masking.Plan) error {
 	for _, column := range slices.Sorted(maps.Keys(either)) {
 		if was[column] != is[column] {
 			what = "the masking of " + column
-			detail = fmt.Sprintf("The plan has %s, but the current rules give %s.", method(was[column]), method(is[column]))
+			detail = fmt.Sprintf("The plan has %s, but the current rules give %s.",
+				cmp.Or(was[column], "no method"), cmp.Or(is[column], "no method"))
 			break
 		}
 	}
 	return sqlerr.New(sqlerr.ObjectNotInState, "%s has changed since the plan was made", what).WithDetail("%s", detail).
 		WithHint("Propose the instance again.")
-}
-
-func method(using string) string {
-	if using == "" {
-		return "no method"
-	}
-	return "method " + using
 }
 
 var generated = regexp.MustCompile(`(?m)^    "?(.+?)"? .* GENERATED ALWAYS AS (\(.*)$`)

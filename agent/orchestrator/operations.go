@@ -93,14 +93,6 @@ func (o *operations) Track(kind, object string) (step func(phase string, done, t
 	return func(phase string, done, total int64, unit string) { op.step(phase, done, total, unit, "") }, op.end
 }
 
-// Percent is the progress of the phase, -1 if unknown.
-func (p Operation) Percent() float64 {
-	if p.Total <= 0 {
-		return -1
-	}
-	return min(100, 100*float64(p.Done)/float64(p.Total))
-}
-
 // ETA estimates the remaining time from the speed so far; ok is false if it is unknown.
 func (p Operation) ETA() (left time.Duration, ok bool) {
 	if p.Finished || p.Done <= 0 || p.Total < p.Done {

@@ -90,11 +90,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no query plans for a future time", name).
 			WithHint("Create one AT HORIZON with fidelity = plan.")
 	}
-	source, err := o.opts.Source(c.Source)
-	if err != nil {
-		return nil, err
-	}
-	state, err := source.Predictor.PredictedState(ctx, c.Horizon)
+	source, state, err := o.opts.predict(ctx, c.Source, c.Horizon)
 	if err != nil {
 		return nil, err
 	}
@@ -126,6 +122,14 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 		return nil, fmt.Errorf("compare plans of predictive instance %q: %w", name, err)
 	}
 	return all, nil
+}
+
+// predict looks up a source and forecasts its state.
+func (o *Options) predict(ctx context.Context, name string, at time.Time) (s Source, state forecast.PredictedState, err error) {
+	if s, err = o.Source(name); err == nil {
+		state, err = s.Predictor.PredictedState(ctx, at)
+	}
+	return s, state, err
 }
 
 // statements returns the statements of the forecast load, with their average rate and their share of execution time.

@@ -117,16 +117,6 @@ func (g *registry) Exists(name string) bool {
 	return ok && i.record.State != Failed
 }
 
-// Request returns the ID of the request that created the instance, or 0 if the instance does not exist.
-func (g *registry) Request(name string) int64 {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if i, ok := g.instances[name]; ok && i.record.State != Failed {
-		return i.record.RequestID
-	}
-	return 0
-}
-
 // Source returns the name of an instance's source database.
 func (g *registry) Source(name string) (string, error) {
 	i, err := g.lookup(name)
