@@ -200,7 +200,7 @@ func (l *limited) obeysTimeout(t *testing.T) {
 func (l *limited) mirrorIsLimited(t *testing.T) {
 	pid, err := firstRows(t.Context(), l.agent, "SELECT pg_backend_pid()")
 	if text, _ := os.ReadFile("/proc/" + strings.Trim(pid, `["]`) + "/limits"); err != nil ||
-		!regexp.MustCompile(`Max address space +\d`).Match(text) {
+		!regexp.MustCompile(`Max data size +\d`).Match(text) {
 		t.Fatalf("the backend has no limit on its memory: %v\n%s", err, text)
 	}
 }
