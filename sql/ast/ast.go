@@ -1,4 +1,4 @@
-// Package ast defines the statements that a session can run. Package parse produces them and package
+// Package ast defines the statements that a session can run, one per file. Package parse produces them and package
 // engine executes them. The set is closed: a switch over Statement must name every case.
 package ast
 

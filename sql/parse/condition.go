@@ -6,46 +6,6 @@ import (
 	"foreshadow/sql/ast"
 )
 
-func createPolicy(p *reader) ast.Statement {
-	s := ast.CreatePolicy{IfNotExists: p.ifClause("not", "exists"), Name: p.name()}
-	if s.When, s.Every, s.TimeZone = p.trigger(); s.When == nil && s.Every == "" {
-		p.fail()
-	}
-	s.Params = p.with()
-	s.Do, s.Action, s.Notice = p.action()
-	return s
-}
-
-// trigger reads an optional WHEN condition or EVERY 'cron' [TIME ZONE 'zone'].
-func (p *reader) trigger() (when *ast.Condition, every, zone string) {
-	if p.accept("every") {
-		return nil, p.nonEmptyText(), optional(p, p.nonEmptyText, "time", "zone")
-	}
-	return optional(p, p.condition, "when"), "", ""
-}
-
-// alterPolicy requires at least one clause, in the order of CREATE.
-func alterPolicy(p *reader) ast.Statement {
-	s := ast.AlterPolicy{Name: p.name()}
-	if p.peek().kind == end {
-		p.fail()
-	}
-	s.When, s.Every, s.TimeZone = p.trigger()
-	s.Params = optional(p, p.params, "set")
-	if p.next("do") {
-		s.Do, s.Action, s.Notice = p.action()
-	}
-	return s
-}
-
-func dropPolicy(p *reader) ast.Statement {
-	return ast.DropPolicy{IfExists: p.ifClause("exists"), Name: p.name()}
-}
-
-func pausePolicy(p *reader) ast.Statement { return ast.PausePolicy{Name: p.name(), Reason: p.reason()} }
-
-func resumePolicy(p *reader) ast.Statement { return ast.ResumePolicy{Name: p.name()} }
-
 // condition parses a WHEN clause, including WITHIN.
 func (p *reader) condition() *ast.Condition {
 	var c ast.Condition

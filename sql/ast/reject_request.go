@@ -1,0 +1,9 @@
+package ast
+
+// RejectRequest is REJECT REQUEST n [REASON '...'].
+type RejectRequest struct {
+	ID     uint64
+	Reason string
+}
+
+func (RejectRequest) statement() {}
