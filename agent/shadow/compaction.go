@@ -25,7 +25,6 @@ type compactor struct {
 	compactedAt       time.Time
 	took              time.Duration // duration of the last compaction
 	checkpointChecked int64         // the committed record number at the last successful checkpointIfDue
-	quietAt           time.Time     // when to check again if nothing is stored; zero after that check
 }
 
 // stepTime is the target time for which a compaction step holds the lock to commit. The longer idleStepTime applies while
@@ -158,32 +157,21 @@ func (cp *compactor) endStep(m *table.Compaction, rows int64, failed error) (nex
 // checkpoint, which blocks readers.
 const maxDuckDBWAL = 256e6
 
-// quietMemory is how much memory unwritten rows may keep once nothing has been stored for quietTime. DuckDB holds about
-// 100 kB for each small table until a checkpoint.
-const (
-	quietMemory = 32 << 20
-	quietTime   = 10 * time.Second
-)
-
 // checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
 func (cp *compactor) checkpointIfDue() {
-	limit, quietAt := cp.file.memory/4, time.Now().Add(quietTime)
 	if cp.checkpointChecked == cp.journal.stored.N {
-		if cp.quietAt.IsZero() || time.Now().Before(cp.quietAt) {
-			return
-		}
-		limit, quietAt = min(limit, quietMemory), time.Time{}
+		return
 	}
 	used, _, err := duckdb.One[float64](cp.file.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
 		"'IN_MEMORY_TABLE'")
-	if err == nil && (used > limit || cp.file.size(".wal") > maxDuckDBWAL) {
+	if err == nil && (used > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
 		cp.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
 		return
 	}
-	cp.checkpointChecked, cp.quietAt = cp.journal.stored.N, quietAt
+	cp.checkpointChecked = cp.journal.stored.N
 }
 
 // withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
