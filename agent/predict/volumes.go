@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/predict/sampler"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/forecast/volume"
@@ -226,12 +225,9 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 	if fans, err = v.distribute(fans, days, volumeLevel, false); err != nil {
 		return nil, err
 	}
-	unsampled := func(r forecast.Result) bool { return r.Points == nil }
-	return append(slices.DeleteFunc(v.tableResults(fans, days), unsampled), sums...), nil
+	return append(v.tableResults(fans, days), sums...), nil
 }
 
-// tableResults returns a result for each table and amount. If there are more tables than the sampler measures,
-// the sizes that it omits have no points.
 func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result {
 	var out []forecast.Result
 	for i, fan := range fans {
@@ -243,10 +239,8 @@ func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result 
 				r.Series = a.Series(t.relation)
 				r.Series.Start, r.Series.Source = fan.Series.Start, fan.Series.Source
 			}
-			_, sampled := v.samples.series[r.Series.ID]
-			wanted := sampled || a.Measure == series.VolumeRows || len(fans) <= sampler.MaxObjects
 			for k, q := range fan.Quantiles {
-				if wanted && (k < 7 || (k+1)%7 == 0 || k == days-1) {
+				if k < 7 || (k+1)%7 == 0 || k == days-1 {
 					if a.Measure != series.VolumeRows {
 						q = each(q, a.of(t).holding)
 					}

@@ -28,7 +28,7 @@ func (s *Sampler) Held() map[string]Held {
 }
 
 // readLocks samples how long transactions have held each table. The mean age is the expected wait of a conflicting
-// lock. At most MaxObjects tables are followed.
+// lock. At most maxObjects tables are followed.
 func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
 	rows, _ := s.conn.Query(ctx, sqlFile("locks")) // ForEachRow returns the error
 	held := map[string]Held{}

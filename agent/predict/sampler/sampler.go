@@ -47,7 +47,7 @@ type Options struct {
 
 const (
 	topSeries  = 80   // statements, users and applications with separate series; the rest is "other"
-	MaxObjects = 2000 // the tables, and the keys, that are measured
+	maxObjects = 2000 // the tables, and the keys, that are measured
 )
 
 // A reading is canceled after timeout. One that takes longer than slow runs less often.
@@ -121,7 +121,7 @@ func New(o Options) (*Sampler, error) {
 		statements: &statements{top: topSeries, texts: map[int64]string{}, score: map[int64]score{}},
 		activity:   &activity{top: topSeries, users: map[string]float64{}, applications: map[string]float64{}},
 		searched:   make(chan struct{}), sampled: make(chan struct{}),
-		objects: MaxObjects, lookups: maxLookups, lookupTime: slow,
+		objects: maxObjects, lookups: maxLookups, lookupTime: slow,
 	}
 	s.endSearch = sync.OnceFunc(func() { close(s.searched) })
 	s.markSampled = sync.OnceFunc(func() { close(s.sampled) })
