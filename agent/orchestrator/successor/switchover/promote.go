@@ -139,7 +139,7 @@ func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, w.letWrite()))
 	}
 	if w.j.Incoming { // the decision is final
-		return w.wait("The promotion is decided, but the successor cannot be promoted. See its server log.", why)
+		return w.wait("Promotion failed", "The promotion is decided, but the successor cannot be promoted. See its server log.", why)
 	}
 	if err := c.Kill(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)

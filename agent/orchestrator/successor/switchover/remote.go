@@ -149,8 +149,8 @@ func (w *attempt) decide(ctx context.Context, why error) (string, error) {
 		"promotes it, and a notice reports the result", j.Plan.Name, j.Plan.Agent), j.Failed)
 	switch {
 	case err != nil || r.Hash != j.Hash:
-		return "", w.wait("The old primary is stopped, and the agents cannot commit whether to promote the successor or "+
-			"to restart the old primary. Restore a majority of the agents; the switchover then ends automatically.", err)
+		return "", w.wait("No majority", "The old primary is stopped, and the agents cannot commit whether to promote the "+
+			"successor or to restart the old primary. Restore a majority of the agents; the switchover then ends automatically.", err)
 	case r.Phase != state.Executed:
 		return "", w.rollBack(ctx, errors.New(r.Message))
 	case w.old.resumed(ctx):
@@ -159,10 +159,11 @@ func (w *attempt) decide(ctx context.Context, why error) (string, error) {
 	return w.forward(ctx)
 }
 
-// resumed reports whether the old primary has run as a primary since its confirmed stop.
+// resumed reports whether the old primary has run as a primary since its confirmed stop. Without a confirmed stop, it
+// reports whether it runs as a primary now.
 func (p oldPrimary) resumed(ctx context.Context) bool {
 	now, err := p.ControlFile(ctx)
-	return err == nil && now != p.j.Last && !now.Standby()
+	return err == nil && now != p.j.Last && !now.Standby() && (p.j.Last.State != "" || p.Running())
 }
 
 // awaitTakeOver waits for the successor's agent to promote the successor.
@@ -173,11 +174,12 @@ func (w *attempt) awaitTakeOver(ctx context.Context) error {
 		if promoted, _ := w.promoted(ctx); promoted {
 			return w.acceptExternalPromotion(ctx)
 		}
-		err = errors.New(r.Failed)
+		return w.wait("Promotion refused", "The successor will not be promoted. If no other server is the primary, stop the "+
+			"old primary, remove standby.signal from its data directory, and start it.", errors.New(r.Failed))
 	}
 	if err != nil {
-		return w.wait(fmt.Sprintf("The promotion is decided, but agent %s has not confirmed it. Start that agent or "+
-			"restore the network; the switchover then ends automatically.", w.j.Plan.Agent), err)
+		return w.wait("Promotion not confirmed", fmt.Sprintf("The promotion is decided, but agent %s has not confirmed it. "+
+			"Start that agent or restore the network; the switchover then ends automatically.", w.j.Plan.Agent), err)
 	}
 	return w.s.write(w.j, func(j *journal) { j.newSide = r.New })
 }
@@ -206,12 +208,12 @@ func (w *attempt) obey(ctx context.Context) (string, error) {
 	case time.Since(j.Accepted) < patience:
 		return "", ErrPending
 	}
-	advice := "The old primary has not been confirmed stopped, so nothing is promoted."
+	problem, advice := "Stop not confirmed", "The old primary has not been confirmed stopped, so nothing is promoted."
 	if j.Promoting {
-		advice = fmt.Sprintf("The old primary has stopped, and the successor has all its WAL. If that agent is lost, "+
-			"RESOLVE REQUEST %d AS EXECUTED promotes the successor.", j.Request)
+		problem, advice = "No decision", fmt.Sprintf("The old primary has stopped, and the successor has all its WAL. "+
+			"If that agent is lost, RESOLVE REQUEST %d AS EXECUTED promotes the successor.", j.Request)
 	}
-	return "", w.wait(fmt.Sprintf("No decision has arrived from agent %s. Start that agent or restore the network. %s",
+	return "", w.wait(problem, fmt.Sprintf("No decision has arrived from agent %s. Start that agent or restore the network. %s",
 		j.From, advice), err)
 }
 
@@ -227,12 +229,13 @@ func isPrimary(ctx context.Context, dsn string) (is bool) {
 	return conn.QueryRow(ctx, "SELECT NOT pg_is_in_recovery()").Scan(&is) == nil && is
 }
 
-// wait returns ErrUndecided, and sends each advice once.
-func (w *attempt) wait(advice string, cause error) error {
+// wait returns ErrUndecided, and reports each problem once. The problem is part of the subject, because a notice that
+// repeats the previous subject is suppressed.
+func (w *attempt) wait(problem, advice string, cause error) error {
 	cause = cmp.Or(cause, errors.New("no decision is known"))
-	if w.s.advised != advice {
-		w.s.advised = advice
-		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("The switchover of request %d needs attention", w.j.Request), advice+
+	if w.s.advised != problem && w.s.cluster != nil { // notices cannot be sent before Join
+		w.s.advised = problem
+		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("%s: the switchover of request %d needs attention", problem, w.j.Request), advice+
 			" Do not start or promote a server manually before you have read \"If the agents cannot finish\" in the manual."+
 			"\nCause: "+oneLine(cause.Error()))
 	}

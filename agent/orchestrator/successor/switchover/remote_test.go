@@ -4,10 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/state"
 )
@@ -82,7 +86,7 @@ func TestDecision(t *testing.T) {
 		resolved   state.Phase // by both accounts, before the quorum returns to the primary's agent
 		promoted   bool
 	}{
-		{name: "the successor's agent is lost", step: "confirm", noAnswer: true},
+		{name: "the successor's agent is lost", step: "fence", noAnswer: true},
 		{name: "resolved as failed", step: "decide", resolved: state.Failed},
 		{name: "the quorum is lost", step: "decide", promoted: true},
 		{name: "resolved as executed", step: "decide", resolved: state.Executed, promoted: true},
@@ -123,10 +127,22 @@ func TestDecision(t *testing.T) {
 		a.kept(w)
 	}
 
+	// Before the fence, the old primary restarts without a majority.
+	a.restart(otherDir)
+	a.request.ID, a.request.Plan, a.request.Phase, a.request.Hash = 8, a.pair.request(nil).Plan, state.Executing, "alone"
+	a.at("confirm", func() { a.noQuorum, a.noAnswer = true, true })
+	if _, err := a.switcher.Execute(t.Context(), a.request); err == nil || errors.Is(err, ErrUndecided) || !a.primary.Running() {
+		t.Fatalf("the old primary was not restarted: %v", err)
+	}
+	a.noQuorum, a.noAnswer, a.request.Phase = false, false, state.Failed
+	if err := a.other.Recover(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
 	// A request that is wrongly resolved as executed promotes nothing, and ends when a person starts the old primary.
 	a.restart(otherDir)
 	a.request.ID, a.request.Plan, a.request.Phase, a.request.Hash = 9, a.pair.request(nil).Plan, state.Executing, "wrong"
-	a.at("address", func() { a.request.Phase, a.noAnswer = state.Executed, true })
+	a.at("fence", func() { a.request.Phase, a.noAnswer = state.Executed, true })
 	if _, err := a.switcher.Execute(t.Context(), a.request); !errors.Is(err, ErrUndecided) {
 		t.Fatal(err)
 	}
@@ -134,10 +150,41 @@ func TestDecision(t *testing.T) {
 	if err := a.switcher.Recover(t.Context()); !errors.Is(err, ErrUndecided) || a.primary.Running() || a.other.Unfinished() {
 		t.Fatalf("the agents acted on a promotion that they had not prepared: %v", err)
 	}
-	if err := errors.Join(a.primary.Start(t.Context()), a.switcher.Recover(t.Context())); err != nil {
+	last := a.notices[len(a.notices)-2:]
+	if !strings.HasPrefix(last[0], "Promotion not confirmed: ") || !strings.HasPrefix(last[1], "Promotion refused: ") {
+		t.Errorf("each problem needs its own subject: %q", last)
+	}
+	if err := errors.Join(os.Remove(filepath.Join(a.primary.Dir(), postgres.StandbySignal)), a.primary.Start(t.Context()),
+		a.switcher.Recover(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	if a.successor.Value(t, "postgres", "SELECT pg_is_in_recovery()::text") != "true" {
 		t.Error("there are two primaries")
+	}
+}
+
+// TestFailedRollback checks that a notice reports an old primary that cannot be restarted. The request may be FAILED by
+// then, so nothing else would.
+func TestFailedRollback(t *testing.T) {
+	t.Parallel()
+	var subjects []string
+	s := &Switcher{cluster: &agents{}, o: Options{Log: slog.New(slog.DiscardHandler),
+		Tell: func(_, subject, _ string) { subjects = append(subjects, subject) }}}
+	control, err := postgres.NewControl("/", t.TempDir(), "") // has no postgresql.auto.conf
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := &journal{Request: 3, Claim: "ours", Plan: Plan{Agent: "b"}}
+	w := &attempt{s: s, j: j, old: oldPrimary{Control: control, j: j}}
+	if err := errors.Join(control.WriteFile("PG_VERSION", nil), w.old.claim()); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if err := w.rollBack(t.Context(), errors.New("interrupted")); !errors.Is(err, ErrUndecided) {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(subjects, []string{"Rollback failed: the switchover of request 3 needs attention"}) {
+		t.Errorf("notices: %q", subjects)
 	}
 }

@@ -42,7 +42,8 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 	}
 	if err != nil {
 		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.j.Old.Dir, "error", err)
-		return fmt.Errorf("%w: start the old primary again: %w", ErrUndecided, err)
+		return w.wait("Rollback failed", "The rollback is retried, and there may be no primary until it succeeds. See the "+
+			"server log.", fmt.Errorf("start the old primary again: %w", err))
 	}
 	s.setNoPrimary(false)
 	text := cmp.Or(w.j.Failed, failureText(why))

@@ -25,6 +25,8 @@ type attempt struct {
 	j   *journal
 	old oldPrimary // unusable if j.Incoming
 	new Standby    // nil if another agent has it, or if its disk is gone
+
+	armed bool // this attempt has asked the successor's side to record that it may be promoted
 }
 
 // Execute performs a switchover, at most once per request. After any error other than ErrUndecided, the old primary
@@ -61,7 +63,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		err = cmp.Or(context.Cause(limited), err)
 	}
 	switch ctx := context.WithoutCancel(ctx); { // a shutdown of the agent must not interrupt the rest
-	case w.j.coordinates():
+	case w.j.coordinates() && w.armed: // before that, no decision can promote the successor
 		return w.decide(ctx, err)
 	case err != nil:
 		return "", w.rollBack(ctx, err)
@@ -244,6 +246,7 @@ func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) (err error) {
 			err = step.do(ctx, conn)
 		}
 		if err == nil && successorSteps[step.name] != nil {
+			w.armed = step.name == "fence"
 			err = w.onSuccessor(ctx, step.name)
 		}
 		if err != nil {

@@ -79,7 +79,7 @@ type Switcher struct {
 	o       Options
 	cluster Cluster    // nil before Join
 	working sync.Mutex // held during a switchover
-	advised string     // the last notice about a switchover that cannot proceed; guarded by working
+	advised string     // the last reported problem of a switchover; guarded by working
 
 	mu      sync.Mutex
 	journal *journal      // of the last switchover; nil before the first
