@@ -2,6 +2,7 @@ package switchover
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -69,7 +70,10 @@ func (m cloudNativePG) switchOver(ctx context.Context, c cluster, to string) err
 			"status": api.Object{"targetPrimary": to, "phase": "Switchover in progress", "phaseReason": "Switching over to " + to,
 				"targetPrimaryTimestamp": time.Now().UTC().Format("2006-01-02T15:04:05.000000Z07:00")}})
 	}
-	if err == nil || api.IsTransient(err) && !api.Is(err, "Conflict") { // the patch may have been applied
+	if api.Is(err, "Conflict") { // the next attempt checks the Cluster again
+		return fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	if err == nil || api.IsTransient(err) { // the patch may have been applied
 		return err
 	}
 	return m.refused(err)

@@ -23,7 +23,7 @@ import (
 type manager interface {
 	names() (manager, command string) // command shows its view of the cluster
 	members(ctx context.Context) (cluster, error)
-	// switchOver asks for a switchover. An *sqlerr.Error is a refusal; after any other error the outcome is unknown.
+	// switchOver returns an *sqlerr.Error to refuse, or ErrUndecided to be asked again. Other errors mean an unknown outcome.
 	switchOver(ctx context.Context, c cluster, to string) error
 }
 
@@ -89,7 +89,7 @@ func (s *Switcher) streaming(ctx context.Context, m member) Item {
 }
 
 // planManaged plans a switchover to one of the manager's replicas. It cannot promote a server that is not a member.
-func (s *Switcher) planManaged(ctx context.Context, name string) (Plan, error) {
+func (s *Switcher) planManaged(ctx context.Context, name string, limit time.Duration) (Plan, error) {
 	manager, _ := s.manager().names()
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -114,7 +114,7 @@ func (s *Switcher) planManaged(ctx context.Context, name string) (Plan, error) {
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "%q is the leader already", name)
 	}
 	p := Plan{Name: name, Manager: manager, Timeline: from.Timeline, From: formatAddress(from.Host, from.Port),
-		To: formatAddress(to.Host, to.Port), Clients: manager + " redirects them", Limit: s.o.Limit.String(),
+		To: formatAddress(to.Host, to.Port), Clients: manager + " redirects them", Limit: limit.String(),
 		Checked: []Item{s.streaming(ctx, to)},
 		Notes:   []string{"capture continues without a gap only if " + manager + " keeps its slots on the replicas"}}
 	return p, refuseUnready(name, p.Checked)
@@ -145,7 +145,7 @@ func (s *Switcher) executeManaged(ctx context.Context, p Plan) (string, error) {
 			return "", sqlerr.New(sqlerr.ObjectNotInState, "replica %q is not ready: it is %s", p.Name,
 				cmp.Or(item.Found, "no longer a member")).WithHint("Look at %s.", command)
 		}
-		if err := s.manager().switchOver(ctx, c, p.Name); errors.As(err, new(*sqlerr.Error)) {
+		if err := s.manager().switchOver(ctx, c, p.Name); errors.As(err, new(*sqlerr.Error)) || errors.Is(err, ErrUndecided) {
 			return "", err
 		} else if err != nil {
 			s.o.Log.Warn("the cluster manager did not confirm the switchover; checking its cluster state", "error", err)

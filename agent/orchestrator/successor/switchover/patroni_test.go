@@ -97,6 +97,9 @@ func TestPatroni(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	if plan, err := s.Plan(t.Context(), "pg2", map[string]string{"limit": "5 minutes"}); err != nil || plan.Limit != "5m0s" {
+		t.Errorf("the parameter limit: %q, %v", plan.Limit, err)
+	}
 	request := func(name string) state.Request {
 		plan, err := s.Plan(t.Context(), name, nil)
 		if err != nil {
@@ -149,12 +152,12 @@ func TestPatroniTLS(t *testing.T) {
 	ca := file(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	s := &Switcher{o: Options{DSN: "host=" + t.TempDir(), Patroni: server.URL, Limit: stepTimeout}}
 	for _, s.o.PatroniTLS = range []TLSFiles{{}, {CA: ca}, {Cert: cert, Key: key}, {CA: key}} {
-		if _, err := s.planManaged(t.Context(), "pg2"); err == nil {
+		if _, err := s.Plan(t.Context(), "pg2", nil); err == nil {
 			t.Errorf("connected with %+v", s.o.PatroniTLS)
 		}
 	}
 	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
-	plan, err := s.planManaged(t.Context(), "pg2")
+	plan, err := s.Plan(t.Context(), "pg2", nil)
 	if sqlerr.Code(err) != sqlerr.ObjectNotInState || len(plan.Checked) == 0 || plan.Checked[0].OK {
 		t.Fatalf("plan for a replica that does not stream: %+v, %v", plan, err)
 	}

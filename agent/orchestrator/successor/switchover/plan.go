@@ -91,7 +91,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 		return Plan{}, err
 	}
 	if s.manager() != nil {
-		return s.planManaged(ctx, name)
+		return s.planManaged(ctx, name, r.limit)
 	}
 	if r.take && p.Agent != "" {
 		return Plan{}, sqlerr.New(sqlerr.FeatureNotSupported, "a successor on another host cannot take the primary's address").
