@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -141,4 +142,19 @@ func (s *Service) Find(ctx context.Context, name string) (found Status) {
 		}
 	}
 	return found
+}
+
+// limitUnattended protects the primary's disk while a standby's agent does not report, and after a promotion.
+func (s *Service) limitUnattended(ctx context.Context) {
+	for range pace.Ticks(ctx, time.Minute) {
+		names := s.Names()
+		for _, p := range s.partners() {
+			if !p.Reporting {
+				names = append(names, p.Successors...)
+			}
+		}
+		if len(names) > 0 {
+			s.log.Debug("checked the slots of disconnected standbys", "error", s.LimitUnattended(ctx, names))
+		}
+	}
 }

@@ -84,6 +84,7 @@ func (s *Service) StandbyName(name string) string {
 // another agent.
 func (s *Service) Run(ctx context.Context) error {
 	var keeper errgroup.Group
+	keeper.Go(func() error { s.limitUnattended(ctx); return nil })
 	started := false
 	for range pace.Every(ctx, retryInterval) {
 		if (!s.Switcher.Unfinished() || s.recovered(ctx)) && !started {

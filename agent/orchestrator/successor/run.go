@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/cluster/pace"
 )
@@ -224,6 +225,24 @@ func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	if conn != nil {
 		_ = conn.Close(context.WithoutCancel(ctx))
 	}
+}
+
+//go:embed unattended.sql
+var unattendedSQL string
+
+// LimitUnattended limits the WAL retained for the named successors and for a former primary, whose own agents may be
+// lost with their hosts.
+func (k *Keeper) LimitUnattended(ctx context.Context, names []string) error {
+	conn, err := k.source.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	dropped, err := catalog.Values[string](ctx, conn, unattendedSQL, FollowerSlot, slotName(""), names, k.opts.WALKeep)
+	for _, slot := range dropped {
+		k.opts.Tell(slot, "Slot "+slot+" was dropped", "It was inactive and retained more WAL than successor.wal-keep.")
+	}
+	return err
 }
 
 // giveUp drops a successor's slot and schedules a rebuild. A former primary is not rebuilt.

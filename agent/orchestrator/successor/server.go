@@ -85,6 +85,9 @@ func (s *Server) MarkPromoted() error {
 	return s.k.registry.update(s.s, func(r *record) { r.State = Primary })
 }
 
+// FollowerSlot is a former primary's slot on the new primary.
+const FollowerSlot = "foreshadow_previous"
+
 // Follower is a former primary that replicates from the new primary after a switchover.
 type Follower struct {
 	Of             string // the successor that took over

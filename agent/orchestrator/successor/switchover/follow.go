@@ -14,19 +14,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/cluster/pace"
 )
-
-// followerSlot is the old primary's slot on the new primary.
-const followerSlot = "foreshadow_previous"
 
 // follow makes the old primary a standby of the new one. Its WAL ends exactly where the new timeline begins, so
 // pg_rewind is not needed.
 func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it does not stream after a minute"))
 	defer cancel()
-	f := Follower{Of: w.j.Plan.Name, Dir: w.j.Old.Dir, BinDir: w.j.Old.BinDir, OSUser: w.j.Old.OSUser, Slot: followerSlot}
+	f := Follower{Of: w.j.Plan.Name, Dir: w.j.Old.Dir, BinDir: w.j.Old.BinDir, OSUser: w.j.Old.OSUser, Slot: successor.FollowerSlot}
 	if f.Host, f.Port = w.j.Old.address(); w.j.Plan.TakeAddress {
 		f.Host, f.Port = w.newAddress()
 	}
@@ -43,7 +41,7 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 		}
 	}
 	for streams := false; err == nil && !streams; {
-		err = conn.QueryRow(ctx, "SELECT active FROM pg_replication_slots WHERE slot_name = $1", followerSlot).Scan(&streams)
+		err = conn.QueryRow(ctx, "SELECT active FROM pg_replication_slots WHERE slot_name = $1", successor.FollowerSlot).Scan(&streams)
 		if err == nil && !streams && !pace.Sleep(ctx, 20*time.Millisecond) {
 			err = context.Cause(ctx)
 		}
@@ -115,7 +113,7 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 		host, port = w.host(cfg), w.j.Old.Port
 	}
 	dsn := conninfo.With(conninfo.WithoutPassword(w.s.o.DSN), "host", host, "port", strconv.Itoa(port),
-		"application_name", followerSlot, "target_session_attrs", "any")
+		"application_name", successor.FollowerSlot, "target_session_attrs", "any")
 	if cfg.Password != "" {
 		dir := filepath.Join(w.s.o.Dir, "follower")
 		if err := w.old.MakeDir(dir); err != nil {

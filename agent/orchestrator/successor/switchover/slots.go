@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/sql/history"
@@ -37,7 +38,7 @@ func (w *attempt) handOver(ctx context.Context, conn *pgx.Conn) {
 // makeStandbySlots creates a slot for the old primary. If the new primary takes over the address, it also creates the
 // slots of the other standbys.
 func (w *attempt) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
-	names := []string{followerSlot}
+	names := []string{successor.FollowerSlot}
 	if w.j.Plan.TakeAddress {
 		names = append(names, w.j.Standbys...)
 	}
