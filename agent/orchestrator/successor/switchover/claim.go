@@ -20,6 +20,7 @@ const claimFile = "foreshadow_switchover"
 // oldPrimary is the server that a switchover replaces.
 type oldPrimary struct {
 	*postgres.Control
+	s *Switcher
 	j *journal
 }
 
@@ -56,12 +57,12 @@ func (p oldPrimary) claimed() (bool, error) {
 }
 
 // release removes the claim after the journal records the end of the switchover.
-func (w *attempt) release() {
-	ours, err := w.old.claimed()
+func (p oldPrimary) release() {
+	ours, err := p.claimed()
 	if ours {
-		err = durable.Remove(filepath.Join(w.old.Dir(), claimFile))
+		err = durable.Remove(filepath.Join(p.Dir(), claimFile))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.s.o.Log.Warn("could not remove the switchover claim from the old primary's data directory", "file", claimFile, "error", err)
+		p.s.o.Log.Warn("could not remove the switchover claim from the old primary's data directory", "file", claimFile, "error", err)
 	}
 }

@@ -74,7 +74,8 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 		plan, err = s.Plan(t.Context(), "shop-2", nil)
 		return err == nil
 	})
-	if _, err := s.executeManaged(t.Context(), plan); !errors.Is(err, ErrUndecided) || !strings.Contains(err.Error(), "has been modified") {
+	if _, err := s.executeManaged(t.Context(), plan); !errors.Is(err, ErrUndecided) ||
+		!strings.Contains(err.Error(), "has been modified") {
 		t.Errorf("a cluster that changed meanwhile: %v", err)
 	}
 	o.mu.Lock()

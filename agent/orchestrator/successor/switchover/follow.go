@@ -28,12 +28,12 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	if f.Host, f.Port = w.j.Old.address(); w.j.Plan.TakeAddress {
 		f.Host, f.Port = w.newAddress()
 	}
-	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.host(cfg), "/") {
-		f.Host = w.host(cfg) // its pg_hba.conf may admit the agent only on the socket
+	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.old.host(cfg), "/") {
+		f.Host = w.old.host(cfg) // its pg_hba.conf may admit the agent only on the socket
 	}
 	err := w.convert(ctx, &f)
 	if err == nil {
-		err = w.startOld(ctx)
+		err = w.old.start(ctx)
 	}
 	if err == nil && conn == nil {
 		if conn, err = w.connectNew(ctx, w.s.database()); err == nil {
@@ -55,7 +55,7 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 // convert configures a stopped primary as a standby, and removes the slots that would retain WAL forever.
 func (w *attempt) convert(ctx context.Context, f *Follower) error {
 	if w.old.Running() { // a service manager may have started it as a standby
-		if err := w.stopOld(ctx); err != nil {
+		if err := w.old.shutDown(ctx); err != nil {
 			return err
 		}
 	}
@@ -110,7 +110,7 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 	}
 	host, port := w.newAddress()
 	if w.j.Plan.TakeAddress {
-		host, port = w.host(cfg), w.j.Old.Port
+		host, port = w.old.host(cfg), w.j.Old.Port
 	}
 	dsn := conninfo.With(conninfo.WithoutPassword(w.s.o.DSN), "host", host, "port", strconv.Itoa(port),
 		"application_name", successor.FollowerSlot, "target_session_attrs", "any")
@@ -129,9 +129,9 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 }
 
 // host returns the host in the agent's connection string that belongs to the old primary's port.
-func (w *attempt) host(cfg *pgx.ConnConfig) string {
+func (p oldPrimary) host(cfg *pgx.ConnConfig) string {
 	for _, f := range cfg.Fallbacks {
-		if int(cfg.Port) != w.j.Old.Port && int(f.Port) == w.j.Old.Port {
+		if int(cfg.Port) != p.j.Old.Port && int(f.Port) == p.j.Old.Port {
 			return f.Host
 		}
 	}

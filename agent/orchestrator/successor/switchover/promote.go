@@ -36,7 +36,7 @@ func (w *attempt) forward(ctx context.Context) (string, error) {
 	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
 	s.o.Log.Info("the successor is the primary now", "successor", w.j.Plan.Name, "pause", pause)
 	s.enter("lead")
-	notes := []error{w.redirectClients(ctx), w.releaseClients(ctx)}
+	notes := []error{w.redirectClients(ctx), w.s.releaseClients(ctx)}
 	if w.new != nil {
 		notes = append(notes, w.new.MarkPromoted())
 	}

@@ -55,15 +55,6 @@ type StepResult struct {
 	Failed string // why the successor will never be promoted by this switchover
 }
 
-// onSuccessor runs one of successorSteps, in this agent or in the successor's.
-func (w *attempt) onSuccessor(ctx context.Context, step string) error {
-	if !w.j.coordinates() {
-		return successorSteps[step](w, ctx)
-	}
-	_, err := w.call(ctx, step)
-	return err
-}
-
 func (w *attempt) call(ctx context.Context, step string) (r StepResult, err error) {
 	if !w.j.Stopped.IsZero() { // clients are waiting
 		var cancel context.CancelFunc
@@ -159,8 +150,7 @@ func (w *attempt) decide(ctx context.Context, why error) (string, error) {
 	return w.forward(ctx)
 }
 
-// resumed reports whether the old primary has run as a primary since its confirmed stop. Without a confirmed stop, it
-// reports whether it runs as a primary now.
+// resumed reports whether the old primary has run as a primary since its confirmed stop or, without one, runs now.
 func (p oldPrimary) resumed(ctx context.Context) bool {
 	now, err := p.ControlFile(ctx)
 	return err == nil && now != p.j.Last && !now.Standby() && (p.j.Last.State != "" || p.Running())

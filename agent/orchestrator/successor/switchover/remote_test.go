@@ -175,7 +175,7 @@ func TestFailedRollback(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := &journal{Request: 3, Claim: "ours", Plan: Plan{Agent: "b"}}
-	w := &attempt{s: s, j: j, old: oldPrimary{Control: control, j: j}}
+	w := &attempt{s: s, j: j, old: oldPrimary{control, s, j}}
 	if err := errors.Join(control.WriteFile("PG_VERSION", nil), w.old.claim()); err != nil {
 		t.Fatal(err)
 	}

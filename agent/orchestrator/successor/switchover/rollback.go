@@ -37,17 +37,16 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 			return w.acceptExternalPromotion(trying)
 		}
 		if restart, err = w.restoreSuccessorSettings(trying); err == nil && ours {
-			err = w.restartOld(trying)
+			err = w.old.restart(trying)
 		}
 	}
 	if err != nil {
-		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.j.Old.Dir, "error", err)
 		return w.wait("Rollback failed", "The rollback is retried, and there may be no primary until it succeeds. See the "+
-			"server log.", fmt.Errorf("start the old primary again: %w", err))
+			"server log.", fmt.Errorf("start the old primary in %q again: %w", w.j.Old.Dir, err))
 	}
 	s.setNoPrimary(false)
 	text := cmp.Or(w.j.Failed, failureText(why))
-	if err := w.releaseClients(ctx); err != nil {
+	if err := w.s.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
 	}
 	if restart {
@@ -108,7 +107,7 @@ func (w *attempt) acceptExternalPromotion(ctx context.Context) (err error) {
 // leave ends a switchover in which a person has chosen the primary.
 func (w *attempt) leave(ctx context.Context, text string) error {
 	w.s.setNoPrimary(false)
-	if err := w.releaseClients(ctx); err != nil {
+	if err := w.s.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
 	}
 	return w.giveUp(text)
@@ -126,7 +125,7 @@ func (w *attempt) giveUp(why string) error {
 // end cleans up after the journal records the end. Between two agents, the request ended with the decision, so a notice
 // reports the result.
 func (w *attempt) end(outcome, text string) {
-	w.release()
+	w.old.release()
 	if w.j.coordinates() || w.s.advised != "" {
 		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("The switchover of request %d %s", w.j.Request, outcome), text)
 	}
@@ -164,40 +163,40 @@ func stopOrKill(ctx context.Context, c *postgres.Control) error {
 	return c.Kill()
 }
 
-// restartOld makes the old primary accept clients again, whether it is running, stopping or stopped.
-func (w *attempt) restartOld(ctx context.Context) error {
+// restart makes the old primary accept clients again, whether it is running, stopping or stopped.
+func (p oldPrimary) restart(ctx context.Context) error {
 	var last error
 	for {
-		if err := w.old.makePrimary(); err != nil {
+		if err := p.makePrimary(); err != nil {
 			return err
 		}
-		switch status := w.old.Status(); status {
+		switch status := p.Status(); status {
 		case "ready", "standby", "stopping": // a hot standby also reports "ready"
 			var f postgres.ControlFile
-			if f, last = w.old.ControlFile(ctx); last != nil {
+			if f, last = p.ControlFile(ctx); last != nil {
 				break
 			}
 			if status == "ready" && !f.Standby() {
 				return nil
 			}
-			last = stopOrKill(ctx, w.old.Control)
+			last = stopOrKill(ctx, p.Control)
 		case "":
-			last = w.startOld(ctx)
+			last = p.start(ctx)
 		}
 		if ctx.Err() != nil {
 			return errors.Join(context.Cause(ctx), last)
 		}
 		if last != nil {
-			w.s.o.Log.Error("the old primary does not start; trying again", "error", last)
+			p.s.o.Log.Error("the old primary does not start; trying again", "error", last)
 		}
 		pace.Sleep(ctx, 200*time.Millisecond)
 	}
 }
 
-// startOld starts the old primary with the configured command, or else with its previous options.
-func (w *attempt) startOld(ctx context.Context) error {
-	if command := w.s.startCommand(&w.j.Old); command != "" {
+// start starts the old primary with the configured command, or else with its previous options.
+func (p oldPrimary) start(ctx context.Context) error {
+	if command := p.s.startCommand(&p.j.Old); command != "" {
 		return run(ctx, command)
 	}
-	return w.old.StartAgain(ctx, w.j.Old.Log)
+	return p.StartAgain(ctx, p.j.Old.Log)
 }

@@ -51,13 +51,13 @@ func (s *Switcher) execPooler(ctx context.Context, command string) error {
 }
 
 // releaseClients undoes holdClients. It is safe to call if holdClients never ran.
-func (w *attempt) releaseClients(ctx context.Context) error {
-	if w.s.o.Pooler == "" {
+func (s *Switcher) releaseClients(ctx context.Context) error {
+	if s.o.Pooler == "" {
 		return nil
 	}
 	var err error
 	for range 10 {
-		err = w.s.execPooler(ctx, "RESUME")
+		err = s.execPooler(ctx, "RESUME")
 		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // a PgError means that it was not paused
 			return nil
 		}
@@ -65,6 +65,6 @@ func (w *attempt) releaseClients(ctx context.Context) error {
 			break
 		}
 	}
-	w.s.o.Log.Error("clients still wait in PgBouncer: run RESUME on its console", "error", err)
+	s.o.Log.Error("clients still wait in PgBouncer: run RESUME on its console", "error", err)
 	return fmt.Errorf("clients still wait in PgBouncer, run RESUME on its console: %w", err)
 }

@@ -21,21 +21,21 @@ import (
 )
 
 // begin is the first step that recovery would have to undo.
-func (w *attempt) begin(context.Context, *pgx.Conn) error {
-	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
+func (p oldPrimary) begin(context.Context, *pgx.Conn) error {
+	if err := p.s.write(p.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
 	}
-	return w.old.claim()
+	return p.claim()
 }
 
 // checkpoint flushes a server in advance, to shorten the shutdown during which clients wait. If the role may not run
 // CHECKPOINT, the pause is longer.
-func (w *attempt) checkpoint(ctx context.Context, conn *pgx.Conn) error {
+func (s *Switcher) checkpoint(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, "CHECKPOINT"); err != nil {
 		if ctx.Err() != nil || conn.IsClosed() {
 			return fmt.Errorf("write a checkpoint: %w", err)
 		}
-		w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
+		s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
 			"error", err)
 	}
 	return nil
@@ -47,17 +47,17 @@ func (w *attempt) checkpointNew(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	return w.checkpoint(ctx, conn)
+	return w.s.checkpoint(ctx, conn)
 }
 
 // holdClients pauses the pooler, which finishes running work and queues the rest.
-func (w *attempt) holdClients(ctx context.Context, _ *pgx.Conn) error {
-	if w.s.o.Pooler == "" {
+func (s *Switcher) holdClients(ctx context.Context, _ *pgx.Conn) error {
+	if s.o.Pooler == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := w.s.execPooler(ctx, "PAUSE"); err != nil {
+	if err := s.execPooler(ctx, "PAUSE"); err != nil {
 		if ctx.Err() != nil {
 			return sqlerr.New(sqlerr.ObjectInUse, "clients of PgBouncer did not finish within %s", stepTimeout)
 		}
@@ -67,26 +67,26 @@ func (w *attempt) holdClients(ctx context.Context, _ *pgx.Conn) error {
 }
 
 // stop shuts the old primary down cleanly, which sends all WAL to its standbys and subscribers.
-func (w *attempt) stop(ctx context.Context, conn *pgx.Conn) error {
+func (p oldPrimary) stop(ctx context.Context, conn *pgx.Conn) error {
 	var mark history.LSN
 	if err := conn.QueryRow(ctx, "SELECT (pg_current_wal_flush_lsn() - '0/0')::int8").Scan(&mark); err != nil {
 		return err
 	}
-	if err := w.s.write(w.j, func(j *journal) { j.Mark, j.Stopped = mark, time.Now() }); err != nil {
+	if err := p.s.write(p.j, func(j *journal) { j.Mark, j.Stopped = mark, time.Now() }); err != nil {
 		return err
 	}
-	return w.stopOld(ctx)
+	return p.shutDown(ctx)
 }
 
-func (w *attempt) stopOld(ctx context.Context) error {
-	command := w.s.stopCommand(&w.j.Old)
+func (p oldPrimary) shutDown(ctx context.Context) error {
+	command := p.s.stopCommand(&p.j.Old)
 	if command == "" {
-		return w.old.Stop(ctx)
+		return p.Stop(ctx)
 	}
 	if err := run(ctx, command); err != nil {
 		return fmt.Errorf("stop the primary with %s: %w", command, err)
 	}
-	for w.old.Running() {
+	for p.Running() {
 		if !pace.Sleep(ctx, pollEvery) {
 			return context.Cause(ctx)
 		}
@@ -97,22 +97,22 @@ func (w *attempt) stopOld(ctx context.Context) error {
 const pollEvery = 5 * time.Millisecond
 
 // confirm verifies that the old primary shut down cleanly, and that the archive has all its WAL.
-func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
-	last, err := w.old.ControlFile(ctx)
+func (p oldPrimary) confirm(ctx context.Context, _ *pgx.Conn) error {
+	last, err := p.ControlFile(ctx)
 	if err != nil {
 		return err
 	}
-	if last.State != postgres.ShutDown || w.old.Running() {
+	if last.State != postgres.ShutDown || p.Running() {
 		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
 	}
-	commit, err := w.old.lastCommit(ctx, last)
+	commit, err := p.lastCommit(ctx, last)
 	if err != nil {
-		w.s.o.Log.Error("could not find the old primary's last commit; the history will have a gap", "error", err)
+		p.s.o.Log.Error("could not find the old primary's last commit; the history will have a gap", "error", err)
 	}
-	if err := w.s.write(w.j, func(j *journal) { j.Last, j.LastCommit = last, commit }); err != nil {
+	if err := p.s.write(p.j, func(j *journal) { j.Last, j.LastCommit = last, commit }); err != nil {
 		return err
 	}
-	return w.old.archived()
+	return p.archived()
 }
 
 // archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
@@ -266,11 +266,11 @@ func (p oldPrimary) makePrimary() error {
 
 // fence ensures that the old primary starts as a standby from now on, for example under a service manager or after a
 // reboot.
-func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
-	if err := w.old.makeStandby(); err != nil {
+func (p oldPrimary) fence(ctx context.Context, _ *pgx.Conn) error {
+	if err := p.makeStandby(); err != nil {
 		return err
 	}
-	return w.old.fenced(ctx)
+	return p.fenced(ctx)
 }
 
 // arm records that the successor may be promoted. It runs only after the old primary has been fenced.
@@ -303,7 +303,7 @@ func (w *attempt) dsn(database string) string {
 	own, err1 := conninfo.Parse(dsn)
 	agent, err2 := conninfo.Parse(w.s.o.DSN)
 	if err1 == nil && err2 == nil && !strings.HasPrefix(own.Host, "/") { // it may no longer listen on that host
-		dsn = conninfo.With(dsn, "host", w.host(agent))
+		dsn = conninfo.With(dsn, "host", w.old.host(agent))
 	}
 	return dsn
 }

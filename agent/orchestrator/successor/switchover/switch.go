@@ -21,12 +21,11 @@ import (
 const stepTimeout = 10 * time.Second
 
 type attempt struct {
-	s   *Switcher
-	j   *journal
-	old oldPrimary // unusable if j.Incoming
-	new Standby    // nil if another agent has it, or if its disk is gone
-
-	armed bool // this attempt has asked the successor's side to record that it may be promoted
+	s     *Switcher
+	j     *journal
+	old   oldPrimary // unusable if j.Incoming
+	new   Standby    // nil if another agent has it, or if its disk is gone, which does not prevent a rollback
+	armed bool       // this attempt has asked the successor's agent to record that the successor may be promoted
 }
 
 // Execute performs a switchover, at most once per request. After any error other than ErrUndecided, the old primary
@@ -63,7 +62,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		err = cmp.Or(context.Cause(limited), err)
 	}
 	switch ctx := context.WithoutCancel(ctx); { // a shutdown of the agent must not interrupt the rest
-	case w.j.coordinates() && w.armed: // before that, no decision can promote the successor
+	case w.armed: // before that, no decision can promote the successor
 		return w.decide(ctx, err)
 	case err != nil:
 		return "", w.rollBack(ctx, err)
@@ -82,7 +81,7 @@ func (s *Switcher) Recover(ctx context.Context) error {
 	}
 	if s.journal.Ended {
 		if old, err := s.journal.Old.control(); err == nil {
-			(&attempt{s: s, j: s.journal, old: oldPrimary{old, s.journal}}).release()
+			oldPrimary{old, s, s.journal}.release()
 		}
 		return nil
 	}
@@ -102,13 +101,11 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if j.Plan.Agent != "" && s.cluster == nil {
 		return "", fmt.Errorf("%w: the agent has not joined its cluster yet", ErrUndecided)
 	}
-	w := &attempt{s: s, j: j, old: oldPrimary{j: j}}
+	w := &attempt{s: s, j: j, old: oldPrimary{s: s, j: j}}
 	var err error
 	if !j.coordinates() {
 		if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
 			return "", fmt.Errorf("%w: %w", ErrUndecided, err)
-		} else if err != nil { // the successor's disk is gone; a rollback does not need it
-			w.new = nil
 		}
 	}
 	if j.Incoming {
@@ -175,7 +172,7 @@ func (w *attempt) compare(ctx context.Context, conn *pgx.Conn, d *Description) (
 	if w.j.Old, err = findPrimary(ctx, conn); err != nil {
 		return err
 	}
-	w.old.j = w.j
+	w.old.s, w.old.j = w.s, w.j
 	if w.old.Control, err = w.j.Old.control(); err != nil {
 		return err
 	}
@@ -239,15 +236,19 @@ func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) (err error) {
 		name string
 		do   func(context.Context, *pgx.Conn) error
 	}{
-		{"begin", w.begin}, {"checkpoint", w.checkpoint}, {"clients", w.holdClients}, {"stop", w.stop}, {"confirm", w.confirm},
-		{"address", nil}, {"fence", w.fence},
+		{"begin", w.old.begin}, {"checkpoint", w.s.checkpoint}, {"clients", w.s.holdClients}, {"stop", w.old.stop},
+		{"confirm", w.old.confirm}, {"address", nil}, {"fence", w.old.fence},
 	} {
 		if w.s.enter(step.name); step.do != nil {
 			err = step.do(ctx, conn)
 		}
-		if err == nil && successorSteps[step.name] != nil {
+		switch do := successorSteps[step.name]; {
+		case err != nil || do == nil:
+		case w.j.coordinates():
 			w.armed = step.name == "fence"
-			err = w.onSuccessor(ctx, step.name)
+			_, err = w.call(ctx, step.name)
+		default:
+			err = do(w, ctx)
 		}
 		if err != nil {
 			return err

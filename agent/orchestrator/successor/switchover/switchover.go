@@ -49,7 +49,7 @@ type Options struct {
 	Dir     string                                                // for the journal
 	DSN     string                                                // of the primary, with the password
 	Slots   func() []Slot                                         // returns the capture slots
-	Standby func(name string) (Standby, error)                    // finds a successor
+	Standby func(name string) (Standby, error)                    // finds a successor; nil after an error
 	Ready   func(name string) []Item                              // returns the keeper's checklist
 	Follow  func(Follower) error                                  // registers the old primary; must be idempotent; may be nil
 	Locate  func(ctx context.Context, name string) (agent string) // returns "" for a successor on this host; may be nil
