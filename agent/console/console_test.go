@@ -156,7 +156,8 @@ func TestContents(t *testing.T) {
 	}
 	expect("", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
 		"SELECT fix FROM", "Limits by days left")
-	expect("fleet", "on agent a", "Critical", "20 s behind", "on agent b", "unknown", "not reporting")
+	expect("fleet", "on agent a", "Critical", "Primary", "20 s behind", "on agent b", "unknown", "not reporting",
+		"Standby", "captured by agent a")
 	expect("tables", "Growth", "+27 %", "6.2 MB")
 	expect("series", "Query ID -18", "25 %", "<code>&#34;a&#39;&amp;&lt;script", "75 %", "6 ms")
 	expect("requests/17", "What is being approved", "rows: about 12", "APPROVE REQUEST 17", "<details><summary>Full plan")
