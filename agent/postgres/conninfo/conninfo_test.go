@@ -117,6 +117,9 @@ func TestPasswords(t *testing.T) {
 	if got := Where("postgres://u:secret@h:1/d"); got != "host=h port=1 user=u dbname=d" {
 		t.Error(got)
 	}
+	if got := Where("host=a,b,b port=1,1,2 user=u dbname=d sslmode=prefer"); got != "host=a,b,b port=1,1,2 user=u dbname=d" {
+		t.Error(got)
+	}
 }
 
 func TestAs(t *testing.T) {

@@ -98,13 +98,19 @@ func HasPassword(dsn string) bool {
 	return userinfo.MatchString(rest) || parameter.MatchString(rest)
 }
 
-// Where returns only the host, port, user and database of a connection string.
+// Where returns only the hosts, ports, user and database of a connection string.
 func Where(dsn string) string {
 	c, err := Parse(dsn)
 	if err != nil {
 		return "not a connection string"
 	}
-	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", c.Host, c.Port, c.User, c.Database)
+	host, port, hosts, ports := c.Host, c.Port, c.Host, fmt.Sprint(c.Port)
+	for _, f := range c.Fallbacks {
+		if f.Host != host || f.Port != port { // a server is listed once for each TLS mode
+			host, port, hosts, ports = f.Host, f.Port, hosts+","+f.Host, fmt.Sprint(ports, ",", f.Port)
+		}
+	}
+	return fmt.Sprintf("host=%s port=%s user=%s dbname=%s", hosts, ports, c.User, c.Database)
 }
 
 // As returns a connection string without a password for another role on the same primary. Server parameters from the
