@@ -128,12 +128,15 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 	return dsn, nil
 }
 
-// host returns the host in the agent's connection string that belongs to the old primary's port.
+// host returns the only host in the connection string that has the old primary's port, or else its listen address.
 func (p oldPrimary) host(cfg *pgx.ConnConfig) string {
+	host := cfg.Host
 	for _, f := range cfg.Fallbacks {
-		if int(cfg.Port) != p.j.Old.Port && int(f.Port) == p.j.Old.Port {
+		if f.Host != cfg.Host && f.Port == cfg.Port {
+			host, _ = p.j.Old.address()
+		} else if int(cfg.Port) != p.j.Old.Port && int(f.Port) == p.j.Old.Port {
 			return f.Host
 		}
 	}
-	return cfg.Host
+	return host
 }

@@ -200,11 +200,8 @@ func (s *Switcher) captureSlots(d *Description) (slots []Slot, names []string) {
 
 func (s *Switcher) dsnIncludes(host string, port int) bool {
 	cfg, err := conninfo.Parse(s.o.DSN)
-	if err != nil {
-		return false
-	}
-	return cfg.Host == host && int(cfg.Port) == port ||
-		slices.ContainsFunc(cfg.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host == host && int(f.Port) == port })
+	return err == nil && (cfg.Host == host && int(cfg.Port) == port ||
+		slices.ContainsFunc(cfg.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host == host && int(f.Port) == port }))
 }
 
 func formatAddress(host string, port int) string {
