@@ -109,7 +109,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 		return err
 	}
 	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Group: a.group, Register: a.addSource,
-		Handover: a.successors.Switcher.Handover, StalePins: orchestrator.PinPrefix, Log: a.log, Found: a.notifyFindings,
+		Handover: a.successors.Handover, StalePins: orchestrator.PinPrefix, Log: a.log, Found: a.notifyFindings,
 		Gap: func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
 	a.closers = append(a.closers, a.databases.Close)
 	return a.databases.OpenKnown(ctx)

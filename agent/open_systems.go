@@ -266,8 +266,10 @@ func (a *Agent) captureSlots() (all []switchover.Slot) {
 	var names []string
 	if a.databases == nil { // recovery runs before the databases are open
 		names = database.KnownNames(a.settings)
-	} else {
+	} else if !a.group.Observer() {
 		names = a.databases.Captured()
+	} else if owner, _ := a.group.Owner(); owner.Reporting { // the owner may be on neither of the two hosts
+		names = owner.Captured
 	}
 	for _, name := range names {
 		all = append(all, switchover.Slot{Database: name, Name: database.SlotName(a.settings, name)})

@@ -64,7 +64,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		s.Host, _, _ = net.SplitHostPort(v.o.Settings.Server.Listen)
 		_, s.Port, _ = net.SplitHostPort(addr)
 	}
-	s.System, s.Rehearsed = v.o.Databases.SystemID(), v.rehearsedHere()
+	s.System, s.Rehearsed, s.Group.Captured = v.o.Databases.SystemID(), v.rehearsedHere(), v.o.Databases.Captured()
 	all := v.o.Databases.List()
 	for _, d := range all {
 		one, capture := summarizeFindings(d.Predictor.Findings(), max(1, maxFleetFindings/len(all))), d.Status()

@@ -50,11 +50,12 @@ func Stored(s *config.Settings) (c Claim, err error) {
 
 // Report is an agent's part of the fleet summary. Other releases read it, so fields can only be added.
 type Report struct {
-	Claim   Claim  `json:",omitzero"`
-	Choice  string `json:",omitempty"` // the agent that it accepts as the owner; empty while it cannot choose
-	History bool   `json:",omitempty"` // its data directory has a history
-	Slot    string `json:",omitempty"`
-	Server  Server `json:",omitzero"`
+	Claim    Claim    `json:",omitzero"`
+	Choice   string   `json:",omitempty"` // the agent that it accepts as the owner; empty while it cannot choose
+	History  bool     `json:",omitempty"` // its data directory has a history
+	Slot     string   `json:",omitempty"`
+	Server   Server   `json:",omitzero"`
+	Captured []string `json:",omitempty"` // the databases whose slots it reads
 }
 
 // Peer is another agent of the cluster, with its latest report.

@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -28,8 +29,9 @@ func (s *Service) Join(c switchover.Cluster, partners func() []Partner) {
 }
 
 const (
-	callPlan = "plan successor"
-	callList = "list successors"
+	callPlan     = "plan successor"
+	callList     = "list successors"
+	callHandover = "read handover"
 )
 
 // Serve answers the calls of other agents. Only a step of an approved switchover has side effects.
@@ -39,6 +41,11 @@ func (s *Service) Serve(ctx context.Context, from, method string, body json.RawM
 		return decode(ctx, body, s.Plan)
 	case callList:
 		return s.List(), nil
+	case callHandover:
+		return decode(ctx, body, func(ctx context.Context, slot string) (capture.Handover, error) {
+			h, _ := s.Switcher.Handover(ctx, slot)
+			return h, ctx.Err()
+		})
 	case switchover.CallDescribe:
 		return decode(ctx, body, s.Switcher.Describe)
 	case switchover.CallStep:
@@ -56,6 +63,20 @@ func decode[In, Out any](ctx context.Context, body json.RawMessage, do func(cont
 		return nil, err
 	}
 	return do(ctx, in)
+}
+
+// Handover returns the latest proof for a capture slot, also from a switchover between two other agents.
+func (s *Service) Handover(ctx context.Context, slot string) (capture.Handover, bool) {
+	last, _ := s.Switcher.Handover(ctx, slot)
+	for _, p := range s.partners() {
+		within, cancel := context.WithTimeout(ctx, 30*time.Second) // the call waits for a running switchover
+		var h capture.Handover
+		if p.Reporting && s.cluster.Call(within, p.Agent, callHandover, slot, &h) == nil && h.Timeline > last.Timeline {
+			last = h
+		}
+		cancel()
+	}
+	return last, last.Timeline > 0 && ctx.Err() == nil
 }
 
 // PlanOn plans a successor of the primary with the given system identifier on an agent's host; "" means this agent.
