@@ -40,6 +40,10 @@ func checkSize(text string, least float64) error {
 // duckDBMemory matches the spellings of a memory limit that only DuckDB knows.
 var duckDBMemory = regexp.MustCompile(`(?i)^(\d+(\.\d+)?\s*(%|(kilo|mega|giga|tera)?bytes?)|none|-1)$`)
 
+// formerShadowMemory was the default of shadow.memory, and earlier example files contain it. Earlier releases reduced it
+// in a small container, where it would otherwise cause the kernel to kill the agent.
+const formerShadowMemory = "1GB"
+
 // Budget divides the memory limit, which is the setting memory or the limit of the cgroup, whichever is lower. It is
 // zero if shadow.memory has a form that only DuckDB knows.
 func (s *Settings) Budget() machine.Budget {
@@ -51,13 +55,17 @@ func (s *Settings) Budget() machine.Budget {
 	if err != nil && !strings.EqualFold(s.Shadow.Memory, "auto") {
 		return machine.Budget{}
 	}
+	if s.Shadow.Memory == formerShadowMemory && total > 0 {
+		shadow = min(shadow, total/3)
+	}
 	return machine.Divide(total, shadow)
 }
 
 // ShadowMemory returns shadow.memory for DuckDB, which requires a unit.
 func (s *Settings) ShadowMemory() string {
-	if strings.EqualFold(s.Shadow.Memory, "auto") {
-		return fmt.Sprintf("%dMB", s.Budget().Shadow>>20)
+	written, _ := ParseSize(s.Shadow.Memory) // 0 for auto, and for the forms that only DuckDB knows
+	if size := s.Budget().Shadow; size != written {
+		return fmt.Sprintf("%dMB", size>>20)
 	}
 	if n, ok := withoutUnit(s.Shadow.Memory); ok && n > 0 {
 		return s.Shadow.Memory + "B"
