@@ -75,7 +75,9 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 		named := len(e.named)
 		rel := e.query(query, s)
 		for _, c := range e.named[named:] { // COLLATE must not hide a conflict
-			v.Collation = v.with(c)
+			if text {
+				v.Collation = v.with(c)
+			}
 		}
 		return e.compareAny(op, rel, v)
 	}
