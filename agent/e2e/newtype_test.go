@@ -54,3 +54,32 @@ func TestNewType(t *testing.T) {
 	pg.Exec(t, "postgres", "ALTER TABLE lamps ALTER watts TYPE int USING length(watts); CREATE VIEW power AS SELECT watts FROM lamp")
 	check("SELECT watts FROM power")
 }
+
+// TestReplacedColumn checks that a column that was dropped and added again never shows the values of the dropped one,
+// which its grants do not cover, while the shadow is behind the mirror.
+func TestReplacedColumn(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE TABLE cards (id int PRIMARY KEY, pin text) PARTITION BY RANGE (id);
+		CREATE TABLE card (pin text, id int PRIMARY KEY); ALTER TABLE cards ATTACH PARTITION card DEFAULT;
+		INSERT INTO cards VALUES (1, 's3cret')`)
+	var held gate
+	source, _ := live(t, pg, held.pass)
+	t.Cleanup(held.open)
+	source.Shadow = behind{source.Shadow, held.open}
+	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
+	check := func(query, want string) {
+		t.Helper()
+		if got := run(t, s, query); got.err != "" || fmt.Sprint(got.rows) != want {
+			t.Errorf("%s: got %v %s, want %s", query, got.rows, got.err, want)
+		}
+	}
+	check("SELECT pin FROM cards", "[[s3cret]]")
+	for i, table := range []string{"cards", "card"} {
+		held.shut()
+		// The new view makes the session move to the new schema.
+		pg.Exec(t, "postgres", fmt.Sprintf(`ALTER TABLE cards DROP pin CASCADE; ALTER TABLE cards ADD pin text DEFAULT 'new %[1]d';
+			CREATE VIEW pins%[1]d AS SELECT pin FROM %[2]s`, i, table))
+		check(fmt.Sprintf("SELECT pin FROM pins%d", i), fmt.Sprintf("[[new %d]]", i))
+	}
+}

@@ -99,7 +99,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 		return shadow.Source(ctx, ref)
 	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
-		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(), Types: u.Types(),
+		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(), Expected: u.Expected(),
 		TableOID: slices.ContainsFunc(u.Relation.Columns, func(c rewrite.Column) bool { return c.Name == "tableoid" })}
 	if d.today(u) {
 		for _, n := range shadow.Renew(ctx, ref.OID) {

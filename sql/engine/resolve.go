@@ -152,7 +152,7 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 		n.Sequence = n.kind == "S"
 		n.Default = rewrite.Collation{Collated: isTrue(r[11]), Cased: isTrue(r[12]), Recoded: text(r[13]) != "UTF8",
 			Bytewise: text(r[13]) == "SQL_ASCII"}
-		if err := decode(r, map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas}); err != nil {
+		if err := decode(r, map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas, 20: &n.Numbers}); err != nil {
 			return err
 		}
 		n.denied = outside && n.Schema != "foreshadow"

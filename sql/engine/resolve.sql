@@ -89,7 +89,15 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
         SELECT pg_catalog.string_agg(pg_catalog.quote_ident(attname), ', ' ORDER BY attnum) FROM pg_catalog.pg_attribute
         WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped), name), ' UNION ALL ' ORDER BY oid)
       FILTER (WHERE relkind <> 'p')
-    FROM members HAVING pg_catalog.count(DISTINCT generated) > 1) END
+    FROM members HAVING pg_catalog.count(DISTINCT generated) > 1) END,
+  -- The attribute numbers of the columns in the table and in each of its descendants, which can number them differently.
+  CASE WHEN c.relkind IN ('r', 'p', 'm') AND ns.nspname NOT IN ('pg_catalog', 'foreshadow') THEN (
+    WITH RECURSIVE tree (oid) AS (
+      SELECT c.oid UNION SELECT i.inhrelid FROM pg_catalog.pg_inherits i JOIN tree ON i.inhparent = tree.oid)
+    SELECT pg_catalog.json_object_agg(tree.oid, ARRAY(
+      SELECT (SELECT a.attnum FROM pg_catalog.pg_attribute a WHERE a.attrelid = tree.oid AND a.attname = p.attname)
+      FROM pg_catalog.pg_attribute p WHERE p.attrelid = c.oid AND p.attnum > 0 AND NOT p.attisdropped
+      ORDER BY p.attnum))::text FROM tree) END
 FROM pg_catalog.unnest($1::text[]) AS n(name)
 JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name)
 JOIN pg_catalog.pg_namespace ns ON ns.oid = c.relnamespace

@@ -58,6 +58,23 @@ type AsOf struct {
 	LSN  LSN
 }
 
+// Expected describes the columns that a statement reads, as they were when its privileges were checked.
+type Expected struct {
+	Types   map[string]types.Class // by name
+	Places  map[string]int         // by name, the index into each value of Numbers
+	Numbers map[uint32][]int16     // attribute numbers, by table
+}
+
+// Contradicts reports whether a table's column has another type than expected, or is another column of the same name.
+// A grant on a column that was dropped and added again must not reveal the values of the dropped one.
+func (e Expected) Contradicts(table uint32, name string, number int16, class types.Class) bool {
+	if want, ok := e.Types[name]; ok && want != class {
+		return true
+	}
+	place, ok := e.Places[name]
+	return ok && number != 0 && place < len(e.Numbers[table]) && e.Numbers[table][place] != number
+}
+
 // Ref requests the rows of a captured table, by OID, or of a relation of schema foreshadow, by Name.
 type Ref struct {
 	OID      uint32
@@ -71,8 +88,7 @@ type Ref struct {
 	Only     bool     // exclude partitions and child tables
 	TableOID bool     // add a tableoid column
 	Readable []uint32 // tables visible in a relation of schema foreshadow; nil means all
-	// Types has the types in which the statement reads columns, by name. If one differs, the error is ErrColumns.
-	Types    map[string]types.Class
+	Expected Expected // if the table's columns differ, the error is ErrColumns
 	Unread   []string // unused columns, which may be omitted or hold any value
 	Within   Within   // schema foreshadow only: rows outside it may hold any value
 	Approver bool     // show the limits of all tables, even those not Readable

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -42,6 +43,8 @@ type Relation struct {
 	Name    string
 	Columns []Column
 	Key     []string // names of the primary key's columns
+	// Numbers has the attribute numbers of Columns in the table and in each partition or child table, by OID.
+	Numbers map[uint32][]int16
 	// Hidden maps the columns that the login may not see to the SQL condition under which they are NULL.
 	Hidden     map[string]string
 	Parent     bool      // partitioned or has child tables
@@ -111,15 +114,18 @@ func (u *Use) Unread() (names []string) {
 	return names
 }
 
-// Types returns the types of the referenced columns, by name.
-func (u *Use) Types() map[string]types.Class {
-	all := map[string]types.Class{}
+// Expected describes the referenced columns as the mirror has them.
+func (u *Use) Expected() history.Expected {
+	e := history.Expected{Types: map[string]types.Class{}, Places: map[string]int{}, Numbers: u.Relation.Numbers}
 	for i, c := range u.Relation.Columns {
+		if u.Read[i] {
+			e.Places[c.Name] = i
+		}
 		if u.Read[i] && !c.TextDomain {
-			all[c.Name] = types.ClassOf(c.OID, c.TypMod)
+			e.Types[c.Name] = types.ClassOf(c.OID, c.TypMod)
 		}
 	}
-	return all
+	return e
 }
 
 // Plan is a translated statement that still lacks the definitions of Uses.

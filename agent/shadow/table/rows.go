@@ -54,7 +54,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		return h.versions(p)
 	}
 	for _, c := range h.t.Shape().Columns {
-		if want, ok := p.Types[c.Name]; ok && !p.Historic && want != types.ClassOf(c.TypeOID, c.TypMod) {
+		if !p.Historic && p.Expected.Contradicts(h.t.OID, c.Name, c.AttNum, types.ClassOf(c.TypeOID, c.TypMod)) {
 			return Rows{}, history.ErrColumns
 		}
 	}
