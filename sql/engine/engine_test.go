@@ -126,7 +126,7 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 			if !strings.Contains(args[0], `\"`+r.name+`\"`) {
 				continue
 			}
-			row := make([]*string, 20) // as resolve.sql gives them
+			row := make([]*string, 21) // as resolve.sql gives them
 			copy(row, []*string{p(`"` + r.name + `"`), &r.oid, &r.schema, &r.name, &r.kind, &r.system, &r.secured})
 			row[9], row[13] = p(`[{"name":"id","oid":20,"typmod":-1}]`), p("UTF8")
 			if r.view != "" {

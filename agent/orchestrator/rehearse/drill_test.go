@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -166,13 +167,15 @@ func TestCrash(t *testing.T) {
 func TestLostWrites(t *testing.T) {
 	t.Parallel()
 	f := newDrilled(t)
-	for _, sql := range []string{"ALTER SYSTEM SET wal_writer_delay = '10s'", "ALTER SYSTEM SET bgwriter_lru_maxpages = 0",
+	// With a delay equal to loadBeforeCrash, the WAL writer would flush just before the crash.
+	for _, sql := range []string{"ALTER SYSTEM SET wal_writer_delay = '7s'", "ALTER SYSTEM SET bgwriter_lru_maxpages = 0",
 		"ALTER SYSTEM SET wal_writer_flush_after = '1GB'", "SELECT pg_reload_conf()"} {
 		f.exec("shop", sql)
 	}
 	p := f.run(map[string]string{"damage": "wal", "synchronous_commit": "off"})
 	s := stepOf(t, p, "lost writes")
-	if p.Verdict != Fail || s.Duration <= 0 || !strings.Contains(s.Detail, "-") {
+	listed := regexp.MustCompile(`synchronous_commit = off: \d+(-\d+)?$`) // one row, if WAL was flushed just before the crash
+	if p.Verdict != Fail || s.Duration <= 0 || !listed.MatchString(s.Detail) {
 		t.Errorf("%s: %s; %s", p.Verdict, p.Reason, s.Detail)
 	}
 }
