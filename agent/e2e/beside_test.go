@@ -88,6 +88,21 @@ func TestReadersBesideMigrations(t *testing.T) {
 	stop()
 	clients.Wait()
 
+	// The table would be created with fewer columns than the prepared query returns.
+	if _, err := copier.Prepare(t.Context(), "copy", "CREATE TEMP TABLE y AS SELECT * FROM a", nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := primary.Exec(t.Context(), "ALTER TABLE a DROP f"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, time.Minute, "the column is gone", func() bool {
+		return d.value(t, "analyst", "shop", "SELECT count(*) FROM pg_attribute WHERE attrelid = 'a'::regclass AND attname = 'f'") == "0"
+	})
+	err := copier.ExecPrepared(t.Context(), "copy", nil, nil, nil).Read().Err
+	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != "0A000" {
+		t.Errorf("a copy that was prepared for other columns: %v", err)
+	}
+
 	reader := d.connect(t, "analyst", "shop")
 	for range 3 { // the log moves on without a change, more often than that is stored
 		var at string

@@ -140,6 +140,10 @@ func (p *fillingPortal) Rows(ctx context.Context) (result.Rows, error) {
 // fill returns the command tag.
 func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 	f, mirror, c := p.f, p.f.s.mirror, p.f.change
+	// The transaction may use a newer schema than the query was prepared with, and the table is created from that schema.
+	if err := f.query.revalidate(ctx); err != nil {
+		return "", err
+	}
 	word := "INSERT 0 "
 	if c.Makes {
 		word = "SELECT "
