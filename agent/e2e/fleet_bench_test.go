@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,8 +18,8 @@ import (
 var fleetSize = flag.Int("agents", 25, "the number of processes in BenchmarkFleet; at least 6")
 
 // BenchmarkFleet runs a cluster of real processes, each with its own database of one primary. It reports medians of 9,
-// measured through SQL on a non-voter. A decision lasts from the proposal until the request is executed, and includes
-// SHOW REQUEST and APPROVE REQUEST by two members. The queries are repeated after an agent is killed.
+// measured through SQL on a non-voter. A decision lasts from the proposal until a listener is notified of the execution,
+// and includes SHOW REQUEST and APPROVE REQUEST by two members. The queries are repeated after an agent is killed.
 func BenchmarkFleet(b *testing.B) {
 	size, databases := *fleetSize, []string{"shop"}
 	for i := 1; i < size; i++ {
@@ -46,6 +48,10 @@ func BenchmarkFleet(b *testing.B) {
 		slices.Sort(times)
 		b.ReportMetric(times[len(times)/2].Seconds()*1000, unit)
 	}
+	listener := on.connect(b, "alice", on.database)
+	if _, err := listener.Exec(b.Context(), "LISTEN foreshadow_requests"); err != nil {
+		b.Fatal(err)
+	}
 	statement := "INITIALIZE PREDICTIVE MODEL WITH (quantile = 0.8)"
 	median("ms/decision", func() {
 		request := firstValue(b, alice, statement)
@@ -53,11 +59,7 @@ func BenchmarkFleet(b *testing.B) {
 			firstValue(b, conn, "SHOW REQUEST "+request)
 			firstValue(b, conn, "APPROVE REQUEST "+request)
 		}
-		for firstValue(b, bob, "SELECT state FROM foreshadow.requests WHERE request_id = "+request) != "EXECUTED" {
-			if state := firstValue(b, bob, "SELECT count(*) FROM foreshadow.requests WHERE state IN ('FAILED', 'STALE')"); state != "0" {
-				b.Fatalf("request %s was not executed", request)
-			}
-		}
+		awaitExecution(b, listener)
 		statement = "ALTER PREDICTIVE MODEL SET (quantile = 0.8" + request + ")"
 	})
 	queries := func(suffix string) {
@@ -69,6 +71,22 @@ func BenchmarkFleet(b *testing.B) {
 	id = firstValue(b, alice, "SELECT min(agent) FROM foreshadow.cluster_members WHERE NOT leader AND NOT self")
 	agents[slices.IndexFunc(agents, func(a *clusterAgent) bool { return a.id == id })].kill(b)
 	queries("-one-down")
+}
+
+// awaitExecution reads notifications until one reports that a request was executed.
+func awaitExecution(b *testing.B, listener *pgx.Conn) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
+	defer cancel()
+	for {
+		n, err := listener.WaitForNotification(ctx)
+		if err != nil {
+			b.Fatalf("no request was executed: %v", err)
+		}
+		if strings.Contains(n.Payload, `"EXECUTED"`) {
+			return
+		}
+	}
 }
 
 // firstValue runs a statement and returns the first column of its first row.
