@@ -20,6 +20,7 @@ type expressions struct {
 	named         []Collation                         // of the columns referenced so far
 	filters       map[*pg.BoolExpr]bool               // conditions in which NULL acts as false
 	conditions    map[*pg.Node]string                 // the latest translation of each condition
+	candidates    map[*pg.SelectStmt]string           // see findCandidates
 	constantNodes constantCache
 	inlined       int   // sum of value.inlined over the referenced columns
 	shape         shape // of the current query

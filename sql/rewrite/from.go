@@ -70,7 +70,10 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 		cols[i].read, cols[i].stored = &u.Read[i], cols[i].sql
 	}
 	item := f.add(s, n.Relname, n.Alias, u.place(), cols)
-	u.named(s.tables[len(s.tables)-1])
+	added := s.tables[len(s.tables)-1]
+	if u.named(added); u.inlined() {
+		added.item = item
+	}
 	return item
 }
 

@@ -10,7 +10,8 @@ import (
 
 var tableAlias = regexp.MustCompile(`\bt\d+\.`)
 
-// readsOnly reports whether an expression seems to reference no other table. The answer affects only speed.
+// readsOnly reports whether an expression references no other table. A string constant can make it return false
+// wrongly, or true for an expression that references no table at all.
 func readsOnly(sql string, t *table) bool {
 	return slices.Equal(slices.Compact(tableAlias.FindAllString(sql, -1)), []string{t.alias + "."})
 }

@@ -20,6 +20,7 @@ type table struct {
 	name  string
 	alias string
 	sql   string // a SELECT, for subqueries and CTEs
+	item  string // the FROM item, for a stored relation
 	cols  []col
 	// ordered means that the rows are sorted. In a FROM item, column n holds the row numbers.
 	ordered bool

@@ -211,8 +211,9 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	condition := ""
 	if n.WhereClause != nil {
+		t.exprs.findCandidates(s, n.WhereClause)
 		condition = t.exprs.filter(s, n.WhereClause)
-		condition += t.exprs.restrictions(s, n.WhereClause)
+		condition = t.exprs.amongCandidates(s, n) + condition + t.exprs.restrictions(s, n.WhereClause)
 		t.from.bound(s, n.WhereClause)
 	}
 	clauses += t.where(n, condition)

@@ -168,7 +168,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
 	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, constantNodes: constantCache{},
-		conditions: map[*pg.Node]string{}}
+		conditions: map[*pg.Node]string{}, candidates: map[*pg.SelectStmt]string{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return dependsOnInputOrder(sel) })}
 	t := &translator{from: from, exprs: exprs, convert: convert, aliases: names,

@@ -158,3 +158,56 @@ SELECT a.id, b.id FROM tame a LEFT JOIN wild b ON b.g = a.g WHERE (a.g = 1 AND b
 
 -- translated
 SELECT a.id, b.id FROM tame a, tame b WHERE b.parent = a.id AND ((a.g = 1 AND b.g <> 1) OR a.id = b.g OR (a.g IS DISTINCT FROM 2 AND b.id > 20)) ORDER BY 1, 2;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.g <> 1 AND a.id IN (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.id > 2 AND a.parent IN (SELECT b.g FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id, d.id FROM tame a, tame d WHERE d.g = a.g AND d.id < 9 AND a.id IN (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1, 2;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.g <> 1 AND a.id NOT IN (SELECT b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.g <> 1 AND a.id < ANY (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.g = 1 OR a.id IN (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.id > 5 AND a.id IN (SELECT b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g) ORDER BY b.id LIMIT 4) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.id > 9 AND a.id IN (SELECT DISTINCT ON (b.g) b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g) ORDER BY b.g, b.id) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a WHERE a.id > 2 AND a.id IN (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g) AND b.g <> a.g) ORDER BY 1;
+
+-- translated
+SELECT a.id, d.id FROM tame a LEFT JOIN tame d ON d.parent = a.id
+WHERE d.g IS NULL AND a.id > 1 AND a.id IN (SELECT b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1, 2;
+
+-- translated
+SELECT a.id, d.id FROM tame a LEFT JOIN tame d ON d.parent = a.id WHERE d.id > 3 AND d.id IN (SELECT b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1, 2;
+
+-- translated
+SELECT id FROM tame a JOIN tame d USING (id) WHERE d.g <> 1 AND id > 3 AND id IN (SELECT b.id FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id FROM tame a TABLESAMPLE BERNOULLI (100) WHERE a.g <> 1 AND a.id IN (SELECT b.parent FROM tame b
+  WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
