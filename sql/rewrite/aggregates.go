@@ -63,6 +63,10 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	if filter != "" && fallible(n.Args[0]) { // DuckDB evaluates the argument even for filtered rows
 		v.sql = "CASE WHEN " + filter + " THEN " + v.sql + " END"
 	}
+	// A division that is the whole argument runs for every row, so DuckDB may share it between the value and the scale.
+	if args, ok := strings.CutPrefix(v.operand(), "numeric_div("); ok {
+		v.origin.operand = "numeric_shared_div(" + args
+	}
 	distinct := ""
 	if n.AggDistinct {
 		e.convert.checkGroupable(v)
