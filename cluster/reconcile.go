@@ -33,8 +33,6 @@ type worker struct {
 // run claims approved requests and executes claimed ones, including those claimed before a restart.
 func (w *worker) run(ctx context.Context) {
 	defer w.work.Wait()
-	t := time.NewTicker(pollInterval)
-	defer t.Stop()
 	for {
 		for _, r := range w.due() {
 			w.work.Go(func() {
@@ -48,7 +46,7 @@ func (w *worker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-w.node.fsm.changed:
-		case <-t.C:
+		case <-pace.After(pollInterval):
 		}
 	}
 }

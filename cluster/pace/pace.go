@@ -12,9 +12,14 @@ import (
 )
 
 // Sleep waits for d. It returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
+func Sleep(ctx context.Context, d time.Duration) bool { return wait(ctx, time.After(d)) }
+
+// Tick is Sleep for periodic loops; see After.
+func Tick(ctx context.Context, d time.Duration) bool { return wait(ctx, After(d)) }
+
+func wait(ctx context.Context, timer <-chan time.Time) bool {
 	select {
-	case <-time.After(d):
+	case <-timer:
 		return true
 	case <-ctx.Done():
 		return false

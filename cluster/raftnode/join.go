@@ -25,6 +25,10 @@ func (n *Node) join(ctx context.Context) {
 			n.catchUp(ctx)
 		}
 	}
+	if n.opts.TLS == nil { // this node is the only voter
+		n.electNow()
+		return
+	}
 	settled := func(nodeStatus) bool {
 		return slices.Contains(n.Voters(), n.opts.ID) || n.Large()
 	}

@@ -41,7 +41,7 @@ type Options struct {
 	FSM           FSM
 	Handler       Handler // serves other agents' Call; may be nil
 	Log           *slog.Logger
-	Heartbeat     time.Duration // election timeout; default 750 ms, or 100 ms without TLS
+	Heartbeat     time.Duration // election timeout; default 750 ms, or 5 s without TLS
 	VoterTimeout  time.Duration // after which a large group replaces a failed voter; default 5 minutes
 	SnapshotEvery uint64        // entries between snapshots; default 1024
 	Fatal         func(error)   // ends the process and should not return; nil logs and exits
@@ -106,8 +106,8 @@ func (o *Options) check() error {
 	}
 	if o.Heartbeat == 0 {
 		o.Heartbeat = 750 * time.Millisecond
-		if o.TLS == nil { // no other node can ever join
-			o.Heartbeat = 100 * time.Millisecond
+		if o.TLS == nil { // no other node can ever join, so timers would only cost CPU time; see electNow
+			o.Heartbeat = 5 * time.Second
 		}
 	}
 	o.VoterTimeout = cmp.Or(o.VoterTimeout, 5*time.Minute)
@@ -250,6 +250,15 @@ func (o *Options) raftConfig(logger hclog.Logger) *raft.Config {
 	c.ShutdownOnRemove = false // a dropped agent still serves reads
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = o.Heartbeat, o.Heartbeat, o.Heartbeat
 	return c
+}
+
+// electNow makes a node without a leader start an election immediately, which Raft does when its heartbeat timeout is
+// reduced. If that fails, the election starts after the timeout.
+func (n *Node) electNow() {
+	c := n.raft.ReloadableConfig()
+	longer := c
+	longer.HeartbeatTimeout, longer.ElectionTimeout = 2*c.HeartbeatTimeout, 2*c.ElectionTimeout
+	_, _ = n.raft.ReloadConfig(longer), n.raft.ReloadConfig(c)
 }
 
 // claimDir creates the directory and records the agent's ID in it. It rejects another agent's directory.

@@ -54,7 +54,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 				}
 				last, seen, same = now.hash, now, fingerprint{}
 			}
-			if !pace.Sleep(ctx, max(every, watchShare*took)) {
+			if !pace.Tick(ctx, max(every, watchShare*took)) {
 				return ctx.Err()
 			}
 		}

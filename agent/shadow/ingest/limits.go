@@ -90,7 +90,7 @@ func (l *limits) watchBudget(ctx context.Context) (exceeded string) {
 		case <-ctx.Done():
 			return ""
 		case <-l.soon:
-		case <-time.After(min(budgetInterval, 2*l.o.Watch)):
+		case <-pace.After(min(budgetInterval, 2*l.o.Watch)):
 		}
 	}
 }

@@ -163,7 +163,7 @@ func (g *Ingest) confirm(ctx context.Context) error {
 		if pause = min(2*pause, quietConfirmInterval); lsn != last {
 			last, pause = lsn, confirmInterval
 		}
-		if !pace.Sleep(ctx, pause) {
+		if !pace.Tick(ctx, pause) {
 			return ctx.Err()
 		}
 	}

@@ -31,15 +31,15 @@ func (s *Store) AppendSamples(_ context.Context, samples []forecast.Sample) erro
 	if len(samples) == 0 {
 		return nil
 	}
-	err := store(s.journal, kindSamples, samples, writeSamples)
+	err := store(s.journal, kindSamples, samples, s.journal.writeSamples)
 	if err != nil {
 		clear(s.levels)
 	}
 	return err
 }
 
-func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
-	if err := describe(c, samples); err != nil {
+func (j *Journal) writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
+	if err := j.describe(c, samples); err != nil {
 		return err
 	}
 	rows := make([][]any, len(samples))
@@ -50,19 +50,21 @@ func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
 }
 
 // describe stores the descriptions of new series, and fills in missing texts of known ones.
-func describe(c *duckdb.Conn, samples []forecast.Sample) error {
-	rows, err := c.Rows("SELECT id, text <> '' FROM series")
-	if err != nil {
-		return err
-	}
-	hasText := make(map[string]bool, len(rows)) // whether a series has a text
-	for _, r := range rows {
-		hasText[r[0].(string)] = r[1].(bool)
+func (j *Journal) describe(c *duckdb.Conn, samples []forecast.Sample) error {
+	if j.hasText == nil {
+		rows, err := c.Rows("SELECT id, text <> '' FROM series")
+		if err != nil {
+			return err
+		}
+		j.hasText = make(map[string]bool, len(rows))
+		for _, r := range rows {
+			j.hasText[r[0].(string)] = r[1].(bool)
+		}
 	}
 	var fresh [][]any
 	for i := range samples {
 		s := &samples[i].Series
-		text, known := hasText[s.ID]
+		text, known := j.hasText[s.ID]
 		switch {
 		case !known:
 			fresh = append(fresh, []any{s.ID, s.Kind, s.Object, s.Measure, s.Unit, s.Source, s.Text, s.Step.Microseconds()})
@@ -73,7 +75,7 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 		default:
 			continue
 		}
-		hasText[s.ID] = s.Text != ""
+		j.hasText[s.ID] = s.Text != ""
 	}
 	return c.Insert("series", fresh)
 }

@@ -50,8 +50,9 @@ func New(connect func() (*duckdb.Conn, error)) (*Store, *Journal) {
 type Journal struct {
 	connect func() (*duckdb.Conn, error)
 
-	mu   sync.Mutex // held by the writing transaction; guards last
-	last int64      // the last record's number
+	mu      sync.Mutex      // held by the writing transaction; guards the next two fields
+	last    int64           // the last record's number
+	hasText map[string]bool // whether each stored series has a text; nil until it is read, and after a failure
 
 	forgotten atomic.Int64 // the records up to this number are known to be deleted
 }
@@ -69,7 +70,7 @@ const (
 func (j *Journal) Restore(kind uint8, record []byte) error {
 	switch kind {
 	case kindSamples:
-		return restore(j, record, writeSamples)
+		return restore(j, record, j.writeSamples)
 	case kindRun:
 		return restore(j, record, func(c *duckdb.Conn, run forecast.Run) error {
 			_, err := writeRun(c, run)
@@ -112,7 +113,7 @@ func (j *Journal) Last() int64 {
 func (j *Journal) Continue(last int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.last = last
+	j.last, j.hasText = last, nil
 	j.forgotten.Store(0)
 }
 
@@ -138,11 +139,14 @@ func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
 	defer c.Close()
 	before := j.last
 	if err := f(c); err != nil {
-		j.last = before
+		j.last, j.hasText = before, nil
 		_ = c.Rollback()
 		return err
 	}
-	return c.Commit()
+	if err = c.Commit(); err != nil {
+		j.hasText = nil
+	}
+	return err
 }
 
 func (j *Journal) note(c *duckdb.Conn, kind uint8, v any) error {
