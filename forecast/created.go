@@ -12,9 +12,11 @@ const (
 	maxNullShare   = 0.02
 	maxFutureShare = 0.001
 	minCreatedDays = 14
-	minCreatedRows = 50
 	minBatchDays   = 3 // days with rows, if they span minCreatedDays
 )
+
+// MinCreatedRows is the number of rows below which no column has enough history.
+const MinCreatedRows = 50
 
 // CreatedColumn selects the column that records when rows were created. It must have almost no NULLs or future times.
 // Columns are ranked by sufficient history, then by name, then by number of days. The name is empty if none qualifies.
@@ -28,7 +30,7 @@ func CreatedColumn(columns []TimeColumn) (name string, history bool) {
 		}
 		score += math.Min(float64(c.Days)/1e5, 0.5) - float64(c.Nulls)/rows
 		batches := createdName(c.Name) > 0 && c.Days >= minBatchDays && c.Last.Sub(c.First).Hours() >= 24*minCreatedDays
-		long := c.Rows >= minCreatedRows && (c.Days >= minCreatedDays || batches)
+		long := c.Rows >= MinCreatedRows && (c.Days >= minCreatedDays || batches)
 		if long == history && score > best || long && !history {
 			name, best, history = c.Name, score, long
 		}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/pgtest"
 )
@@ -76,6 +78,7 @@ func scale(b *testing.B, schema, query string) {
 			until(b, agent, fmt.Sprintf(`SELECT 1 FROM pg_class WHERE relname = 'new%d'`, id))
 		}).Seconds(), "s-new-table")
 		b.ReportMetric(float64(private(b, d.cmd.Process.Pid))/1024, "MB")
+		b.ReportMetric(peak(b, d.cmd.Process.Pid), "MB-peak-of-process")
 		d.stop(b)
 		began = time.Now()
 		d = startDev(b, dir, "--source", pg.DSN("postgres", "shop"))
@@ -84,12 +87,13 @@ func scale(b *testing.B, schema, query string) {
 	}
 }
 
-// until repeats a query until it returns a row.
+// until repeats a query until it returns a row. It tolerates the errors of an agent at its memory limit.
 func until(b *testing.B, conn *pgx.Conn, sql string) {
 	b.Helper()
 	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {
 		r := conn.PgConn().ExecParams(b.Context(), sql, nil, nil, nil, nil).Read()
-		if r.Err != nil || time.Now().After(end) {
+		failed, _ := errors.AsType[*pgconn.PgError](r.Err)
+		if r.Err != nil && (failed == nil || failed.Code != "53200") || time.Now().After(end) {
 			b.Fatalf("%s: %d rows, %v", sql, len(r.Rows), r.Err)
 		}
 		if len(r.Rows) > 0 {

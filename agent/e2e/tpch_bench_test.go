@@ -18,6 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
@@ -117,11 +118,13 @@ func changeSome(b *testing.B, primary *pgconn.PgConn, db *shadow.DB) {
 	b.Fatalf("the shadow has not stored the changes: %v", err)
 }
 
-// captured is a shadow of the primary by a capture of its own, after the initial copy.
+// captured is a shadow of the primary by a capture of its own, after the initial copy. It has the default memory limit.
 func captured(b *testing.B, pg *pgtest.Server) *shadow.DB {
 	b.Helper()
 	dir := b.TempDir()
-	db, err := shadow.Open(b.Context(), shadow.Options{Dir: dir, MemoryLimit: "4GB", Log: slog.New(slog.DiscardHandler)})
+	budget := machine.Divide(0, 0)
+	db, err := shadow.Open(b.Context(), shadow.Options{Dir: dir, MemoryLimit: fmt.Sprintf("%dB", budget.Shadow),
+		ProcessMemory: budget.Threshold(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

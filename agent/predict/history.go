@@ -78,6 +78,9 @@ func (r *reader) count(ctx context.Context, rel change.Relation, partition bool,
 func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partition bool,
 	now time.Time) (time.Time, []float64, error) {
 	m := r.cacheFor(rel)
+	if m.due(m.chosenAt, now, columnCheck) && m.rows < forecast.MinCreatedRows && !partition {
+		m.created, m.chosenAt = "", now // no column can qualify, so the scan is skipped
+	}
 	if m.due(m.chosenAt, now, columnCheck) {
 		columns, err := r.rows.TimeColumns(ctx, rel.OID)
 		if err != nil {

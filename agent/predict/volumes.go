@@ -229,12 +229,12 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 }
 
 func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result {
-	var out []forecast.Result
+	out := make([]forecast.Result, 0, len(fans)*len(amounts))
 	for i, fan := range fans {
 		t := &v.tables[i]
 		for _, a := range amounts {
 			r := fan.Result
-			r.Points = nil
+			r.Points = make([]forecast.Point, 0, 7+days/7) // thousands of tables keep these in memory
 			if a.Measure != series.VolumeRows {
 				r.Series = a.Series(t.relation)
 				r.Series.Start, r.Series.Source = fan.Series.Start, fan.Series.Source

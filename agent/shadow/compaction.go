@@ -25,6 +25,8 @@ type compactor struct {
 	compactedAt       time.Time
 	took              time.Duration // duration of the last compaction
 	checkpointChecked int64         // the committed record number at the last successful checkpointIfDue
+	storedAt          time.Time     // when that number last changed
+	trimmedAt         time.Time     // when trimMemory last ran a checkpoint
 }
 
 // stepTime is the target time for which a compaction step holds the lock to commit. The longer idleStepTime applies while
@@ -162,16 +164,16 @@ func (cp *compactor) checkpointIfDue() {
 	if cp.checkpointChecked == cp.journal.stored.N {
 		return
 	}
-	used, _, err := duckdb.One[float64](cp.file.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
-		"'IN_MEMORY_TABLE'")
-	if err == nil && (used > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
+	u, err := cp.file.memoryUsage()
+	cp.file.unwritten = float64(u.unwritten)
+	if err == nil && (cp.file.unwritten > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
 		cp.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
 		return
 	}
-	cp.checkpointChecked = cp.journal.stored.N
+	cp.checkpointChecked, cp.storedAt = cp.journal.stored.N, time.Now()
 }
 
 // withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.

@@ -35,6 +35,9 @@ type dbFile struct {
 	w      *duckdb.Conn // the writer connection
 	memory float64      // DuckDB's memory limit in bytes
 	block  int64        // the block size in bytes
+	// unwritten estimates the memory in bytes of rows that await a DuckDB checkpoint: the last measurement, plus what
+	// merges may have added since.
+	unwritten float64
 
 	cachedMeta map[string]string // see meta; nil after a rollback
 }
@@ -190,7 +193,7 @@ func (df *dbFile) createSchema() error {
 		Scan(&df.block)
 }
 
-// smallBlock is the block size of a file with very wide tables. While inserting, DuckDB holds two blocks per column in
+// smallBlock is the block size of a file with very many or very wide tables. While inserting, DuckDB holds two blocks per column in
 // memory: 800 MB for 1,600 columns at the default 256 kB. Other files keep the default, which compresses floats better.
 const smallBlock = 64 << 10
 
@@ -267,7 +270,7 @@ func (reg *registry) checkBlockSize() error {
 // shrinkBlocks rewrites the shadow's file with small blocks. The file must not be open.
 func shrinkBlocks(o Options) error {
 	file, rewritten := filepath.Join(o.Dir, fileName), filepath.Join(o.Dir, rebuildName)
-	o.Log.Info("rewriting the shadow's file with smaller blocks for a table with many columns", "file", file)
+	o.Log.Info("rewriting the shadow's file with smaller blocks for many tables or columns", "file", file)
 	if err := removeFile(o.Dir, rebuildName); err != nil {
 		return err
 	}

@@ -58,14 +58,25 @@ func (o *Options) throttle() {
 func (df *dbFile) watchMemory(ctx context.Context) {
 	for range pace.Ticks(ctx, 250*time.Millisecond) {
 		if df.options.exhausted() {
-			df.evict()
+			df.evict(func(limit int64) int64 { return limit / 4 * 3 })
 		}
 	}
 }
 
-// evict makes DuckDB drop or spill a quarter of its buffers, by lowering its limit for a moment. If too many buffers are
-// in use, DuckDB refuses the lower limit.
-func (df *dbFile) evict() {
+// memoryUsage is DuckDB's memory in bytes. The total includes cached blocks of the file and rows that await a checkpoint.
+type memoryUsage struct{ total, cached, unwritten int64 }
+
+// memoryUsage measures DuckDB's memory. The caller holds the writer lock.
+func (df *dbFile) memoryUsage() (u memoryUsage, err error) {
+	err = duckdb.First(df.w.Rows("SELECT sum(bytes)::BIGINT, max(bytes) FILTER (tag = 'BASE_TABLE'), max(bytes) FILTER "+
+		"(tag = 'IN_MEMORY_TABLE') FROM (SELECT tag, memory_usage_bytes AS bytes FROM duckdb_memory())")).
+		Scan(&u.total, &u.cached, &u.unwritten)
+	return u, err
+}
+
+// evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks of the file, and spills other buffers if that
+// is not enough. If too many buffers are in use, it refuses the lower limit.
+func (df *dbFile) evict(lowered func(limit int64) int64) {
 	c, err := df.connect()
 	if err != nil {
 		return
@@ -74,7 +85,7 @@ func (df *dbFile) evict() {
 	df.limiting.Lock()
 	defer df.limiting.Unlock()
 	if limit, err := units.ParseSize(df.options.MemoryLimit); err == nil {
-		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", limit/4*3,
+		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", min(lowered(limit), limit),
 			quote.Standard(df.options.MemoryLimit)))
 	}
 }

@@ -60,7 +60,8 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 			}
 			rest = tl.Split(until)
 		}
-		if err := t.Writer(pc.file.w).Merge(tl, pc.options.Direct); err != nil {
+		pc.file.unwritten += insertMemory(len(tl.Shape.Columns), pc.file.block)
+		if err := t.Writer(pc.file.w).Merge(tl, pc.options.Direct, pc.file.unwritten < pc.file.memory/8); err != nil {
 			return fmt.Errorf("merge changes of %s.%s: %w", tl.Shape.Schema, tl.Shape.Name, err)
 		}
 		pc.count -= len(tl.Entries)

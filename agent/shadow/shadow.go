@@ -206,6 +206,7 @@ func (d *DB) background(ctx context.Context) {
 			d.tryReopen()
 		} else if !d.journal.open {
 			d.compactor.checkpointIfDue()
+			d.compactor.trimMemory()
 		}
 		due := d.merger.due()
 		d.mu.Unlock()

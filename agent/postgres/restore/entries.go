@@ -37,9 +37,15 @@ var excludedKinds = map[string]bool{
 func Entries(dump string) []Entry {
 	out := []Entry{{}}
 	for before, sql := range lexer.Statements(dump) {
-		before = restrictLine.ReplaceAllString(before, "")
+		if strings.Contains(before, "restrict ") { // much faster than the regular expressions
+			before = restrictLine.ReplaceAllString(before, "")
+		}
 		e := &out[len(out)-1]
-		for h := entryHeader.FindStringSubmatchIndex(before); h != nil; h = entryHeader.FindStringSubmatchIndex(before) {
+		for strings.Contains(before, "-- Name: ") {
+			h := entryHeader.FindStringSubmatchIndex(before)
+			if h == nil {
+				break
+			}
 			e.SQL += before[:h[0]]
 			out = append(out, Entry{Name: before[h[2]:h[3]], Kind: before[h[4]:h[5]], SQL: before[h[0]:h[1]]})
 			e, before = &out[len(out)-1], before[h[1]:]
@@ -111,6 +117,9 @@ var (
 func Role(name string) string { return privateRole.ReplaceAllString(name, "${1}_of_primary") }
 
 func renameOwner(sql string) string {
+	if !strings.Contains(sql, "foreshadow_") {
+		return sql
+	}
 	m := privateOwner.FindStringSubmatchIndex(sql)
 	if m == nil {
 		return sql

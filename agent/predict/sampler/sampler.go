@@ -171,7 +171,12 @@ func (s *Sampler) Sample(ctx context.Context) error {
 	if len(b.samples) == 0 {
 		return nil
 	}
-	if err := s.o.Store.AppendSamples(ctx, b.samples); err != nil {
+	err := s.o.Store.AppendSamples(ctx, b.samples)
+	// The store may be reopening its file, and the first forecast needs the first round's keys and sizes.
+	if err != nil && pace.Sleep(ctx, s.o.Interval/4) {
+		err = s.o.Store.AppendSamples(ctx, b.samples)
+	}
+	if err != nil {
 		return fmt.Errorf("append samples: %w", err)
 	}
 	return nil

@@ -192,12 +192,13 @@ func (m *move) run(ctx context.Context, c *pgx.Conn, wait time.Duration) error {
 
 // moveTables moves all of the tables or none.
 func moveTables(ctx context.Context, c *pgx.Conn, group []move, wait time.Duration) error {
-	var locks, changes strings.Builder
+	var tables []*Table
+	var changes strings.Builder
 	for _, m := range group {
-		locks.WriteString(lockSQL(m.t))
+		tables = append(tables, m.t)
 		changes.WriteString(m.sql())
 	}
-	err := transact(ctx, c, wait, locks.String(), changes.String())
+	err := transact(ctx, c, wait, lockSQL(tables...), changes.String())
 	if err != nil {
 		_, _ = c.Exec(ctx, "ROLLBACK")
 	}
@@ -246,10 +247,13 @@ var identitySQL = func() string {
 
 func identityOf(t *Table) string { return identitySQL + strconv.FormatUint(uint64(t.Relation.OID), 10) }
 
-// lockSQL returns SQL that locks a table and fails if it gained or lost a usable replica identity.
-func lockSQL(t *Table) string {
-	return fmt.Sprintf("LOCK TABLE ONLY %s IN SHARE UPDATE EXCLUSIVE MODE; SELECT 1 / coalesce((%s) = %t, false)::int; ",
-		quotedName(&t.Relation), identityOf(t), t.hasIdentity)
+// lockSQL returns SQL that locks tables and fails if one gained or lost a usable replica identity. One query checks all
+// of them, because planning it takes longer than publishing a table.
+func lockSQL(tables ...*Table) string {
+	return fmt.Sprintf("LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE; "+
+		"SELECT 1 / coalesce((%s t.relid) = t.expected, false)::int FROM (VALUES %s) t (relid, expected); ",
+		quote.Join(tables, ", ", func(t *Table) string { return "ONLY " + quotedName(&t.Relation) }), identitySQL,
+		quote.Join(tables, ", ", func(t *Table) string { return fmt.Sprintf("(%d::oid, %t)", t.Relation.OID, t.hasIdentity) }))
 }
 
 // transact locks tables before publications, in the same order as a schema change. It sends all statements at once, so

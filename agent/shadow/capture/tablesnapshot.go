@@ -148,6 +148,11 @@ func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool
 // Rows runs a query in the snapshot and calls row for each row in text format. The values are valid until the next
 // call. The query may use SetPrintingPath as a condition.
 func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte) error) error {
+	return l.rowsOf(ctx, l.Tables, sql, row)
+}
+
+// rowsOf is Rows for a query that names only the given tables.
+func (l *TableSnapshot) rowsOf(ctx context.Context, tables []Table, sql string, row func([][]byte) error) error {
 	rows, _ := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
 	defer rows.Close()
 	for rows.Next() {
@@ -161,18 +166,18 @@ func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte)
 	if _, err := l.conn.Exec(ctx, printingEnds); err != nil {
 		return err
 	}
-	return l.checkNames(ctx)
+	return l.checkNames(ctx, tables)
 }
 
 // checkNames fails if a table has been renamed: a query with the old name may have read another table.
-func (l *TableSnapshot) checkNames(ctx context.Context) error {
-	oids, names := make([]uint32, len(l.Tables)), make([]string, len(l.Tables))
-	for i, t := range l.Tables {
+func (l *TableSnapshot) checkNames(ctx context.Context, tables []Table) error {
+	oids, names := make([]uint32, len(tables)), make([]string, len(tables))
+	for i, t := range tables {
 		oids[i], names[i] = t.Relation.OID, t.sqlName
 	}
 	var same bool
 	err := l.conn.QueryRow(ctx, "SELECT ARRAY(SELECT o::oid::regclass::text FROM unnest($1::int8[]) o) = $2::text[]",
-		oids, names).Scan(&same)
+		cachedPlan, oids, names).Scan(&same)
 	if err == nil && !same {
 		err = errRenamed
 	}
@@ -194,7 +199,7 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 	} else {
 		sql += "false" // reading an unpopulated view is an error
 	}
-	return l.Rows(ctx, sql, func(values [][]byte) error {
+	return l.rowsOf(ctx, []Table{*t}, sql, func(values [][]byte) error {
 		for i, v := range values {
 			if out[i] = (change.Value{Text: v, State: change.Set}); v == nil {
 				out[i] = change.Value{}

@@ -204,6 +204,9 @@ func (g *Ingest) session(ctx context.Context) error {
 	if err := checkSameTables(cat, sys, st); err != nil {
 		return err
 	}
+	if err := g.o.Store.ExpectSmallTables(ctx, countSmall(cat.Tables)); err != nil {
+		return err
+	}
 	published, err := g.fillPublications(ctx, cat)
 	if err != nil {
 		return err

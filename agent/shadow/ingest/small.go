@@ -18,6 +18,15 @@ const (
 	smallHold   = 10 * time.Second // timeout of one snapshot
 )
 
+func countSmall(tables []capture.Table) (n int) {
+	for i := range tables {
+		if tables[i].Rows <= smallRows {
+			n++
+		}
+	}
+	return n
+}
+
 // divide groups the small tables, which are copied first, and returns the others.
 func (c *copier) divide(todo []*capture.Table) (others []*capture.Table) {
 	var small []*capture.Table

@@ -57,11 +57,7 @@ func (f *merger) apply(entries []Entry) error {
 			}
 		}
 	}
-	// Large deltas are not worth counting, and a running compaction needs its tables to stay.
-	if err := f.write(); err != nil || f.t.Delta > 2*maxRewriteRows || f.t.Compacting() != nil {
-		return err
-	}
-	return rewriteSmall(f.w.conn, f.added...)
+	return f.write()
 }
 
 // maxRewriteRows is the row count up to which a table is rewritten after an insert.
@@ -333,12 +329,20 @@ func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 }
 
 // Merge applies pending changes in the open transaction. If the table has more than direct rows, they go to its deltas.
-func (w Writer) Merge(p *Pending, direct int64) error {
+// If spareMemory is set, small deltas are not rewritten, which halves the time; see rewriteSmall.
+func (w Writer) Merge(p *Pending, direct int64, spareMemory bool) error {
 	f := &merger{t: w.t, w: w, direct: direct, keys: Keys(p.Shape)}
 	if err := f.choose(); err != nil {
 		return err
 	}
-	return f.apply(p.Entries)
+	if err := f.apply(p.Entries); err != nil {
+		return err
+	}
+	// Large deltas are not worth counting, and a running compaction needs its tables to stay.
+	if f.useDeltas && spareMemory || f.t.Delta > 2*maxRewriteRows || f.t.Compacting() != nil {
+		return nil
+	}
+	return rewriteSmall(w.conn, f.added...)
 }
 
 // Correct inserts each row times[k] times, or ends that many equal rows if the count is negative. Values are in the

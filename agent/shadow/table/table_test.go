@@ -54,7 +54,7 @@ func TestMerge(t *testing.T) {
 		p.Add(Entry{N: 1, LSN: 20, Op: change.Update, After: PackRow(nil, row("2", "z"))})
 		p.Add(Entry{N: 2, LSN: 30, Op: change.Delete, Before: PackRow(nil, row("1", ""))})
 		p.Add(Entry{N: 3, LSN: 30, Op: change.Insert, After: PackRow(nil, row("3", "w"))})
-		if err := w.Merge(p, direct); err != nil {
+		if err := w.Merge(p, direct, false); err != nil {
 			t.Fatal(err)
 		}
 		check := func(when string) {

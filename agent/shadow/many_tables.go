@@ -1,0 +1,53 @@
+package shadow
+
+import (
+	"context"
+	"time"
+
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/pace"
+)
+
+// DuckDB gives each table at least one block, in the file and in its cache. From manyTables tables on, these blocks are
+// too expensive: they take 512 MB at the default size, however few rows they hold.
+const manyTables = 2000
+
+// ExpectSmallTables prepares the shadow for a number of small tables. If they are many and nothing is stored yet, it
+// switches the file to small blocks.
+func (ld *loads) ExpectSmallTables(ctx context.Context, n int) error {
+	ld.mu.Lock()
+	rewrite := n >= manyTables && len(ld.tables.all) == 0 && ld.file.block > smallBlock && ld.file.hasRoom()
+	if rewrite {
+		ld.options.small = true
+		ld.file.db.Load().Invalidate()
+		pace.Wake(ld.merger.kick)
+	}
+	ld.mu.Unlock()
+	for rewrite && ld.file.db.Load().Invalid() {
+		if !pace.Sleep(ctx, 10*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// keptCache is the size in bytes to which trimMemory reduces the cache. Statements that run meanwhile can use this memory.
+const keptCache = 32 << 20
+
+// trimMemory frees what copies and forecast runs leave in the memory of a shadow with many tables: cached blocks and,
+// once capture is quiet, unwritten rows. It does nothing while clients are reading. The caller holds the writer lock.
+func (cp *compactor) trimMemory() {
+	if len(cp.tables.all) < manyTables || !cp.merger.idle() {
+		return
+	}
+	u, err := cp.file.memoryUsage()
+	switch {
+	case err != nil:
+	case u.cached > 2*keptCache:
+		cp.file.evict(func(int64) int64 { return u.total - u.cached + keptCache })
+		duckdb.ReleaseMemory()
+	case u.unwritten > 2*keptCache && time.Since(cp.storedAt) > 5*time.Second && time.Since(cp.trimmedAt) > time.Minute:
+		cp.trimmedAt = time.Now()
+		_ = cp.withReaders((*duckdb.Conn).Checkpoint) // fails if another transaction is writing
+	}
+}
