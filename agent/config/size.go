@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"foreshadow/agent/postgres/machine"
@@ -44,16 +45,25 @@ var duckDBMemory = regexp.MustCompile(`(?i)^(\d+(\.\d+)?\s*(%|(kilo|mega|giga|te
 // in a small container, where it would otherwise cause the kernel to kill the agent.
 const formerShadowMemory = "1GB"
 
-// Budget divides the memory limit, which is the setting memory or the limit of the cgroup, whichever is lower. It is
-// zero if shadow.memory has a form that only DuckDB knows.
-func (s *Settings) Budget() machine.Budget {
+// systemMemory returns the memory of the host or cgroup, and whether it is a cgroup's. It is read once, because the
+// parts of the agent must keep using the same budget.
+var systemMemory = sync.OnceValues(func() (int64, bool) {
+	all, limited, _ := machine.Memory("/")
+	return all.Total, limited
+})
+
+// Budget divides the memory limit, which is the setting memory or the limit of the cgroup, whichever is lower, and at
+// most the host's memory. It is zero if shadow.memory has a form that only DuckDB knows.
+func (s *Settings) Budget() machine.Budget { return s.budgetWithin(systemMemory()) }
+
+func (s *Settings) budgetWithin(system int64, limited bool) machine.Budget {
 	total, _ := ParseSize(s.Server.Memory) // 0 for auto
-	if all, limited, _ := machine.Memory("/"); limited && (total == 0 || total > all.Total) {
-		total = all.Total
-	}
 	shadow, err := ParseSize(s.Shadow.Memory)
 	if err != nil && !strings.EqualFold(s.Shadow.Memory, "auto") {
 		return machine.Budget{}
+	}
+	if limited && total == 0 || system > 0 && machine.Divide(total, shadow).Total > system {
+		total = system
 	}
 	if s.Shadow.Memory == formerShadowMemory && total > 0 {
 		shadow = min(shadow, total/3)

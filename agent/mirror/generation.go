@@ -100,6 +100,9 @@ func (g *generation) binDirFor(primary *pgconn.PgConn) (string, error) {
 	if g != nil && g.info.Dropped > 0 {                                        // an older version might reject the saved schemas of dropped databases
 		major = max(major, g.server.Version())
 	}
+	if g != nil && g.server.Version() == major && exists(filepath.Join(g.server.BinDir(), "postgres")) {
+		return g.server.BinDir(), nil // saves a search at every poll
+	}
 	return postgres.FindMajor(major)
 }
 

@@ -24,6 +24,7 @@ type compactor struct {
 
 	compactedAt       time.Time
 	took              time.Duration // duration of the last compaction
+	noDeltasAt        int64         // a committed record number at which no table had deltas
 	checkpointChecked int64         // the committed record number at the last successful checkpointIfDue
 	storedAt          time.Time     // when that number last changed
 	trimmedAt         time.Time     // when trimMemory last ran a checkpoint
@@ -62,6 +63,10 @@ func (cp *compactor) run(ctx context.Context) {
 // While compaction is cheap, it is also due if it is being read, or if its history must expire or be offloaded, which
 // requires compaction.
 func (cp *compactor) nextToCompact() (*table.Table, error) {
+	if cp.noDeltasAt == cp.journal.stored.N { // an idle shadow need not visit its tables
+		return nil, nil
+	}
+	cp.noDeltasAt = cp.journal.stored.N
 	cheap := !cp.merger.full() && (cp.took == 0 || time.Since(cp.compactedAt) >= 2*time.Second+20*cp.took)
 	stays := cp.options.Offsite == nil && cp.options.Keep == (Limit{}) && len(cp.options.KeepTables) == 0
 	var due *table.Table
@@ -69,6 +74,7 @@ func (cp *compactor) nextToCompact() (*table.Table, error) {
 		if t.Delta == 0 || due != nil && t.Delta <= due.Delta {
 			continue
 		}
+		cp.noDeltasAt = 0
 		if read := !cp.merger.idle() && time.Since(cp.merger.asked[oid]) < recentReadWindow; cheap && (read || !stays) {
 			due = t
 		} else if many, err := t.Writer(cp.file.w).CompactDue(); err != nil {
@@ -164,7 +170,7 @@ func (cp *compactor) checkpointIfDue() {
 	if cp.checkpointChecked == cp.journal.stored.N {
 		return
 	}
-	u, err := cp.file.memoryUsage()
+	u, err := readUsage(cp.file.w)
 	cp.file.unwritten = float64(u.unwritten)
 	if err == nil && (cp.file.unwritten > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)

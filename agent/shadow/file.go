@@ -30,6 +30,8 @@ type dbFile struct {
 	db        atomic.Pointer[duckdb.DB] // replaced when the file is reopened
 	replaying bool                      // the file is being rebuilt from the segments
 	limiting  sync.Mutex                // held while DuckDB's memory limit changes
+	memoryLow chan struct{}             // wakes watchMemory
+	computing atomic.Int32              // the statements that are inside DuckDB
 
 	// The writer lock guards these fields.
 	w      *duckdb.Conn // the writer connection

@@ -31,20 +31,17 @@ func (ld *loads) ExpectSmallTables(ctx context.Context, n int) error {
 	return nil
 }
 
-// keptCache is the size in bytes to which trimMemory reduces the cache. Statements that run meanwhile can use this memory.
-const keptCache = 32 << 20
-
 // trimMemory frees what copies and forecast runs leave in the memory of a shadow with many tables: cached blocks and,
 // once capture is quiet, unwritten rows. It does nothing while clients are reading. The caller holds the writer lock.
 func (cp *compactor) trimMemory() {
-	if len(cp.tables.all) < manyTables || !cp.merger.idle() {
+	if len(cp.tables.all) < manyTables || !cp.merger.idle() || cp.file.computing.Load() > 0 {
 		return
 	}
-	u, err := cp.file.memoryUsage()
+	u, err := readUsage(cp.file.w)
 	switch {
 	case err != nil:
 	case u.cached > 2*keptCache:
-		cp.file.evict(func(int64) int64 { return u.total - u.cached + keptCache })
+		cp.file.evict(func(_ int64, u memoryUsage) int64 { return u.total - u.cached + keptCache })
 		duckdb.ReleaseMemory()
 	case u.unwritten > 2*keptCache && time.Since(cp.storedAt) > 5*time.Second && time.Since(cp.trimmedAt) > time.Minute:
 		cp.trimmedAt = time.Now()

@@ -54,29 +54,61 @@ func (o *Options) throttle() {
 	}
 }
 
-// watchMemory frees memory while it is exhausted, also during a long commit or checkpoint.
+// watchMemory frees memory while it is exhausted, also during a long commit or checkpoint. It checks less often while the
+// process is far below its limit.
 func (df *dbFile) watchMemory(ctx context.Context) {
-	for range pace.Ticks(ctx, 250*time.Millisecond) {
-		if df.options.exhausted() {
-			df.evict(func(limit int64) int64 { return limit / 4 * 3 })
+	for pause := time.Second; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-pace.After(pause):
+		case <-df.memoryLow:
+		}
+		if pause = time.Second; machine.Private("self") > df.options.ProcessMemory/4 {
+			pause = 250 * time.Millisecond
+			df.makeRoom()
 		}
 	}
 }
 
+// makeRoom makes DuckDB give up half of its cache and keep at most three quarters of its limit, if memory is exhausted.
+func (df *dbFile) makeRoom() {
+	if !df.options.exhausted() {
+		return
+	}
+	df.evict(func(limit int64, u memoryUsage) int64 {
+		if u.cached < 2*keptCache {
+			return limit / 4 * 3
+		}
+		return min(limit/4*3, u.total-u.cached/2)
+	})
+}
+
+// keptCache is the cache size in bytes that evictions leave, so that the statements that run meanwhile can use it.
+const keptCache = 32 << 20
+
 // memoryUsage is DuckDB's memory in bytes. The total includes cached blocks of the file and rows that await a checkpoint.
 type memoryUsage struct{ total, cached, unwritten int64 }
 
-// memoryUsage measures DuckDB's memory. The caller holds the writer lock.
-func (df *dbFile) memoryUsage() (u memoryUsage, err error) {
-	err = duckdb.First(df.w.Rows("SELECT sum(bytes)::BIGINT, max(bytes) FILTER (tag = 'BASE_TABLE'), max(bytes) FILTER "+
-		"(tag = 'IN_MEMORY_TABLE') FROM (SELECT tag, memory_usage_bytes AS bytes FROM duckdb_memory())")).
-		Scan(&u.total, &u.cached, &u.unwritten)
+func readUsage(c *duckdb.Conn) (u memoryUsage, err error) {
+	rows, err := duckdb.Collect[struct {
+		Tag   string
+		Bytes int64
+	}](c.Rows("SELECT tag, memory_usage_bytes FROM duckdb_memory()"))
+	for _, r := range rows {
+		switch u.total += r.Bytes; r.Tag {
+		case "BASE_TABLE":
+			u.cached = r.Bytes
+		case "IN_MEMORY_TABLE":
+			u.unwritten = r.Bytes
+		}
+	}
 	return u, err
 }
 
-// evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks of the file, and spills other buffers if that
-// is not enough. If too many buffers are in use, it refuses the lower limit.
-func (df *dbFile) evict(lowered func(limit int64) int64) {
+// evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks of the file, spills other buffers if that is
+// not enough, and releases the memory. If too many buffers are in use, it refuses the lower limit.
+func (df *dbFile) evict(lowered func(limit int64, u memoryUsage) int64) {
 	c, err := df.connect()
 	if err != nil {
 		return
@@ -84,35 +116,39 @@ func (df *dbFile) evict(lowered func(limit int64) int64) {
 	defer c.Close()
 	df.limiting.Lock()
 	defer df.limiting.Unlock()
-	if limit, err := units.ParseSize(df.options.MemoryLimit); err == nil {
-		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", min(lowered(limit), limit),
-			quote.Standard(df.options.MemoryLimit)))
+	u, unknown := readUsage(c)
+	limit, err := units.ParseSize(df.options.MemoryLimit)
+	if to := lowered(limit, u); err == nil && unknown == nil && to < u.total {
+		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", to, quote.Standard(df.options.MemoryLimit)))
 	}
 }
 
 // memoryGuard cancels a statement that is computing while memory is exhausted. DuckDB's limit does not cover the values
 // in flight between its operators. A statement that is short or waits for its client costs no check.
 type memoryGuard struct {
-	options     *Options
+	file        *dbFile
 	ctx         context.Context // the statement's
 	cancel      context.CancelCauseFunc
 	busy, armed atomic.Bool
+	warned      bool // memory was exhausted at the last check; only the armed timer uses it
 }
 
-func newMemoryGuard(ctx context.Context, o *Options) *memoryGuard {
-	g := &memoryGuard{options: o}
+func newMemoryGuard(ctx context.Context, file *dbFile) *memoryGuard {
+	g := &memoryGuard{file: file}
 	g.ctx, g.cancel = context.WithCancelCause(ctx)
 	return g
 }
 
 // enter marks the start of a call into DuckDB.
 func (g *memoryGuard) enter() {
+	g.file.computing.Add(1)
 	g.busy.Store(true)
 	g.arm()
 }
 
 // leave marks the end of the call, and converts its error.
 func (g *memoryGuard) leave(ctx context.Context, err error) error {
+	g.file.computing.Add(-1)
 	g.busy.Store(false)
 	if err != nil && !errors.Is(err, io.EOF) && errors.Is(context.Cause(g.ctx), errMemory) {
 		return errMemory
@@ -125,9 +161,13 @@ func (g *memoryGuard) arm() {
 		return
 	}
 	time.AfterFunc(20*time.Millisecond, func() {
-		if g.busy.Load() && g.options.exhausted() {
+		exhausted := g.busy.Load() && g.file.options.exhausted()
+		if exhausted && g.warned {
 			g.cancel(errMemory)
+		} else if exhausted {
+			pace.Wake(g.file.memoryLow) // the cache goes first
 		}
+		g.warned = exhausted
 		g.armed.Store(false)
 		g.arm()
 	})

@@ -26,7 +26,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.OutOfMemory {
 		t.Errorf("an endless statement ended with %v", err)
 	}
-	d.file.evict()
+	d.file.makeRoom()
 	d.file.limiting.Lock()
 	d.mu.Lock()
 	before := d.file.memory

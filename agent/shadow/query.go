@@ -143,7 +143,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 		args[i] = p
 	}
 	sql, receipts := qs.withReceipts(c, q.SQL, args)
-	g := newMemoryGuard(ctx, qs.options)
+	g := newMemoryGuard(ctx, qs.file)
 	g.enter()
 	r, err := c.QueryIf(g.ctx, sql, args, q.Fields, func() error { return qs.reader.fresh(ctx) })
 	if err = g.leave(ctx, err); err != nil {

@@ -391,3 +391,19 @@ func (nopStore) GetUint64([]byte) (uint64, error) { return 0, errors.New("not fo
 
 // SetUint64 forgets.
 func (nopStore) SetUint64([]byte, uint64) error { return nil }
+
+// A node without peers leads without waiting for its heartbeat timeout, at its first start and at the next.
+func TestSingleNodeElectsImmediately(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for range 2 {
+		n, err := New(Options{ID: "a", Dir: dir, FSM: &listFSM{}, Heartbeat: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, n.IsLeader)
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

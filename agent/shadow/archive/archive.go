@@ -178,7 +178,7 @@ func (a *Archive) Run(ctx context.Context) {
 		}
 		last = time.Now()
 		a.grown.Store(0)
-		err := a.Seal()
+		err := a.seal(!now)
 		a.unsealed.Store(&err)
 		if err == nil {
 			a.CheckpointIfDue(ctx)
@@ -197,13 +197,19 @@ func (a *Archive) SealError() error {
 }
 
 // Seal writes the new journal records to a segment. When it returns, they are durable outside the DuckDB file.
-func (a *Archive) Seal() error {
+func (a *Archive) Seal() error { return a.seal(false) }
+
+// measurementSeals is the number of periodic seals that measurements wait for if nothing else is new. The primary
+// retains no WAL for them, and sealing would be the largest cost of an idle agent.
+const measurementSeals = 6
+
+func (a *Archive) seal(periodic bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.needsCheckpoint.Load() {
 		return nil // segments need a preceding checkpoint
 	}
-	if err := a.sealOnce(); err != nil {
+	if err := a.sealOnce(periodic); err != nil {
 		return fmt.Errorf("seal the journal: %w", err)
 	}
 	a.OnStep("sealed")
@@ -216,7 +222,7 @@ func (a *Archive) Seal() error {
 	return nil
 }
 
-func (a *Archive) sealOnce() error {
+func (a *Archive) sealOnce(periodic bool) error {
 	low := a.lowered.Load()
 	c, err := duckdb.Begun(a.source.Connect())
 	if err != nil {
@@ -228,7 +234,8 @@ func (a *Archive) sealOnce() error {
 	if err != nil {
 		return err
 	}
-	if to.N == now.Place.N && to.Aside == now.Place.Aside && to.End == now.Place.End && to.Commit == now.Place.Commit {
+	canWait := to.Aside == now.Place.Aside || periodic && time.Since(now.SealedAt).Abs() < measurementSeals*a.Options.Seal
+	if canWait && to.N == now.Place.N && to.End == now.Place.End && to.Commit == now.Place.Commit {
 		return nil
 	}
 	next := now.clone()

@@ -91,7 +91,7 @@ func launchAs(t testing.TB, pg *pgtest.Server, dsn string, so shadow.Options, o 
 // launchFrom starts an agent whose slot has a name of its own too.
 func launchFrom(t testing.TB, pg *pgtest.Server, co capture.Options, so shadow.Options, o Options) *agent {
 	t.Helper()
-	so.MemoryLimit, so.Threads = cmp.Or(so.MemoryLimit, "2GB"), 2
+	so.MemoryLimit, so.Threads = cmp.Or(so.MemoryLimit, "1GB"), 2
 	if _, bench := t.(*testing.B); !bench {
 		so.Seal, so.Direct = cmp.Or(so.Seal, 200*time.Millisecond), -1 // small tables go the way of large ones
 		so.Large = 500                                                 // and small values too

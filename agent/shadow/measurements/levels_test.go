@@ -1,10 +1,13 @@
 package measurements
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
@@ -24,5 +27,22 @@ func TestUnchangedLevels(t *testing.T) {
 	rows, err := s.read("SELECT string_agg(minute(ts), ' ' ORDER BY ts) FROM points GROUP BY id ORDER BY id")
 	if got := fmt.Sprint(rows); err != nil || got != "[[0 15 30 45 0 15] [0 30 45 0]]" {
 		t.Errorf("minutes of the stored samples: %s, %v", got, err)
+	}
+}
+
+// A series whose first sample was rolled back is described by its next sample.
+func TestSeriesAfterRollback(t *testing.T) {
+	t.Parallel()
+	s, j := start(t)
+	samples := []forecast.Sample{{Series: series.LoadCalls.Series("7"), At: monday, Value: 1}}
+	failed := errors.New("disk full")
+	if err := j.transact(func(c *duckdb.Conn) error { return cmp.Or(j.writeSamples(c, samples), failed) }); !errors.Is(err, failed) {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.AppendSamples(t.Context(), samples), s.AppendSamples(t.Context(), samples)); err != nil {
+		t.Fatal(err)
+	}
+	if rows, err := s.read("SELECT id FROM series"); err != nil || len(rows) != 1 {
+		t.Errorf("series: %v, %v", rows, err)
 	}
 }

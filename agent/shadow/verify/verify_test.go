@@ -49,7 +49,7 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 	looked := make(chan struct{})
 	log := slog.New(&firstLook{Handler: slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}), looked: looked})
 	dir := t.TempDir()
-	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "2GB", Threads: 2, Direct: -1, Keep: keep})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Direct: -1, Keep: keep})
 	if err != nil {
 		t.Fatal(err)
 	}

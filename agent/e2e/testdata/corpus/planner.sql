@@ -211,3 +211,16 @@ SELECT id FROM tame a JOIN tame d USING (id) WHERE d.g <> 1 AND id > 3 AND id IN
 -- translated
 SELECT a.id FROM tame a TABLESAMPLE BERNOULLI (100) WHERE a.g <> 1 AND a.id IN (SELECT b.parent FROM tame b
   WHERE b.id >= (SELECT min(c.id) + 1 FROM tame c WHERE c.g = b.g)) ORDER BY 1;
+
+-- translated
+SELECT a.id, b.id FROM tame a JOIN tame b ON b.parent = a.id
+WHERE (a.g = 1 AND b.id < 20 AND b.i4 IS NOT NULL) OR (a.g IN (2, 3) AND b.id > 10 AND b.i4 IS NOT NULL) ORDER BY 1, 2;
+
+-- translated
+SELECT sum(p / g), avg(p / g), min(p / g), max(p / g), count(p / g) FROM tame WHERE g <> 0;
+
+-- translated
+SELECT b, sum(p / g) FILTER (WHERE g <> 0), avg(CASE WHEN g <> 0 THEN p / g END) FROM tame GROUP BY b ORDER BY b;
+
+-- translated
+SELECT id, sum(p / g) OVER (ORDER BY id) FROM tame WHERE g <> 0 ORDER BY id;
