@@ -13,6 +13,7 @@ import (
 func TestManySmallTables(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
+	defer d.Close()
 	if err := d.ExpectSmallTables(t.Context(), manyTables); err != nil {
 		t.Fatal(err)
 	}
@@ -50,6 +51,7 @@ func TestManySmallTables(t *testing.T) {
 func TestManySmallTablesLater(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
+	defer d.Close()
 	load(t, d, items(), 10, row("1", "one", "1"))
 	before := d.file.db.Load()
 	if err := d.ExpectSmallTables(t.Context(), manyTables); err != nil || d.file.db.Load() != before {

@@ -42,3 +42,21 @@ func TestProcessMemoryExhausted(t *testing.T) {
 		t.Errorf("%d rows, %v", n, err)
 	}
 }
+
+// A stream of strings is computed only a chunk ahead of its reader. The error in a later row shows how far it is.
+func TestReadAheadOfStrings(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	const sql = "SELECT CASE WHEN range < 10000 THEN range::VARCHAR ELSE error('too far') END FROM range(20000)"
+	for _, ahead := range []bool{false, true, false} {
+		rows, err := d.Query(t.Context(), history.Query{SQL: sql, ReadAhead: ahead})
+		if err == nil {
+			_, err = rows.Next(t.Context())
+			_ = rows.Close()
+		}
+		if (err != nil) != ahead {
+			t.Errorf("the first batch with ReadAhead = %t: %v", ahead, err)
+		}
+	}
+}

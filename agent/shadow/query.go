@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"text/template"
 
 	"foreshadow/agent/shadow/archive"
@@ -130,7 +131,9 @@ func (rd *reader) fields(oid uint32) []result.Field {
 }
 
 func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query) (*rows, error) {
-	if err := c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")); err != nil {
+	mayBeLong := func(f result.Field) bool { return f.TypeSize < 0 && f.TypeOID != types.Numeric }
+	limit := !q.ReadAhead && (q.Fields == nil || slices.ContainsFunc(q.Fields, mayBeLong))
+	if err := cmp.Or(c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")), c.LimitReadAhead(limit)); err != nil {
 		return nil, queryError(ctx, err)
 	}
 	for _, t := range q.Tables {

@@ -200,6 +200,7 @@ func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *runValu
 	if err != nil {
 		return nil, err
 	}
+	query.ReadAhead = plan.Narrow
 	rows, err := p.st.s.source.Shadow.Query(ctx, query)
 	if err != nil {
 		return nil, err

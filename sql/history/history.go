@@ -144,4 +144,6 @@ type Query struct {
 	Fields   []result.Field
 	Tables   []result.Table
 	TimeZone string
+	// ReadAhead computes many rows before the first is returned, so that the caller can still retry after an error.
+	ReadAhead bool
 }

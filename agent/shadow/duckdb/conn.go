@@ -20,12 +20,13 @@ import (
 
 // Conn is a DuckDB connection. Only Interrupt may be called concurrently with other methods.
 type Conn struct {
-	db       *DB
-	c        duck.Connection
-	zone     string               // the session's TimeZone
-	ordered  bool                 // see inOrder
-	begun    bool                 // a transaction is open
-	controls map[string]*prepared // see control
+	db          *DB
+	c           duck.Connection
+	zone        string               // the session's TimeZone
+	ordered     bool                 // see inOrder
+	smallBuffer bool                 // see LimitReadAhead
+	begun       bool                 // a transaction is open
+	controls    map[string]*prepared // see control
 
 	mu              sync.Mutex // guards the fields below against Interrupt
 	closed          bool
@@ -56,6 +57,23 @@ func (c *Conn) SetTimeZone(zone string) error {
 	err := c.ExecAlone("SET TimeZone = " + quote.Standard(zone))
 	if err == nil {
 		c.zone = zone
+	}
+	return err
+}
+
+// LimitReadAhead limits the rows that a stream computes in advance to about one chunk, or removes that limit. DuckDB
+// counts every string in its buffer of 1 MB as 16 bytes, so long strings would take gigabytes outside its memory limit.
+func (c *Conn) LimitReadAhead(on bool) error {
+	if c.smallBuffer == on {
+		return nil
+	}
+	sql := "RESET streaming_buffer_size"
+	if on {
+		sql = "SET streaming_buffer_size = '32KiB'"
+	}
+	err := c.ExecAlone(sql)
+	if err == nil {
+		c.smallBuffer = on
 	}
 	return err
 }
