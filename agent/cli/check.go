@@ -163,6 +163,6 @@ func copyCost(dir, maxSize string) string {
 		return "note: could not measure the cost of copying an instance: " + err.Error()
 	}
 	return fmt.Sprintf("note: %s does not support reflinks, so a drill copies all files of an instance, and a test does so "+
-		"twice.\n  At the maximum size, each copy takes %s of disk and roughly %s. To avoid this, use XFS or Btrfs.",
+		"twice.\n  At instances.max-size, each copy takes %s of disk and roughly %s. To avoid this, use XFS or Btrfs.",
 		dir, units.Size(size), units.Seconds(time.Since(began).Seconds()*float64(size)/sample))
 }

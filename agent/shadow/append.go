@@ -51,6 +51,9 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 	if st.partsLost {
 		return errors.New("the first parts of a transaction were lost when the shadow's file was opened again")
 	}
+	if st.file.db.Load().Invalid() { // the position in memory may include a commit that failed
+		return duckdb.ErrInvalid
+	}
 	began := st.journal.open
 	for i := range txs {
 		tx := &txs[i]
@@ -60,11 +63,13 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 		}
 		if !began {
 			if err := st.file.w.Begin(); err != nil {
+				st.file.claimMemory(err)
 				return err
 			}
 			began = true
 		}
 		if err := st.appendTx(ctx, txs[i:]); err != nil {
+			st.file.claimMemory(err)
 			st.tx.rollback()
 			return fmt.Errorf("append transaction at %s: %w", tx.CommitLSN, err)
 		}
@@ -110,7 +115,13 @@ func (st *stream) Passed(to history.LSN) {
 func (st *stream) Advance(_ context.Context, to history.LSN) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return st.journal.advance(to)
+	if st.journal.open {
+		return errors.New("advance the position: a transaction is open")
+	}
+	if to <= st.journal.pos.End {
+		return nil
+	}
+	return st.tx.run(func() error { st.journal.pos.End = to; return nil })
 }
 
 // appendTx appends txs[0]. The other transactions are only used to prefetch the values that they will need.

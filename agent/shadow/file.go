@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/change"
@@ -26,16 +27,18 @@ import (
 type dbFile struct {
 	options *Options
 
-	archive   *archive.Archive
-	db        atomic.Pointer[duckdb.DB] // replaced when the file is reopened
-	replaying bool                      // the file is being rebuilt from the segments
-	limiting  sync.Mutex                // held while DuckDB's memory limit changes
-	memoryLow chan struct{}             // wakes watchMemory
-	computing atomic.Int32              // the statements that are inside DuckDB
+	archive      *archive.Archive
+	db           atomic.Pointer[duckdb.DB] // replaced when the file is reopened
+	replaying    bool                      // the file is being rebuilt from the segments
+	limiting     sync.Mutex                // held while DuckDB's memory limit changes
+	checkMemory  chan struct{}             // wakes watchMemory
+	computing    atomic.Int32              // the statements that are inside DuckDB
+	cancelUntil  atomic.Pointer[time.Time] // until when long statements are canceled for lack of memory
+	limitChanged atomic.Bool               // DuckDB's limit is not the configured one
 
 	// The writer lock guards these fields.
 	w      *duckdb.Conn // the writer connection
-	memory float64      // DuckDB's memory limit in bytes
+	memory float64      // DuckDB's memory limit in bytes; holders of limiting may read it too
 	block  int64        // the block size in bytes
 	// unwritten estimates the memory in bytes of rows that await a DuckDB checkpoint: the last measurement, plus what
 	// merges may have added since.
@@ -48,6 +51,9 @@ func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
 
 // takeOver continues with the file that n has reopened.
 func (df *dbFile) takeOver(n *dbFile) {
+	df.limiting.Lock()
+	defer df.limiting.Unlock()
+	df.limitChanged.Store(false)
 	df.w, df.memory, df.block, df.options.keepBlockSize = n.w, n.memory, n.block, n.options.keepBlockSize
 	df.cachedMeta = nil
 	df.db.Store(n.db.Load())

@@ -3,7 +3,6 @@ package shadow
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -161,10 +160,14 @@ func (j *journal) saveEvents() error {
 	return j.writeEvents()
 }
 
+// savePosition replaces the position in the open transaction. It avoids UPDATE: if DuckDB 1.5.6 runs out of memory while
+// it cleans up after one, the row keeps a dangling pointer, and the next access crashes the process.
 func (j *journal) savePosition() error {
+	if err := j.file.w.Exec("DELETE FROM position"); err != nil {
+		return err
+	}
 	p := j.pos
-	return j.file.w.Exec("UPDATE position SET commit_lsn = $1, end_lsn = $2, commit_time = $3, folded_lsn = $4, changes = "+
-		"$5, transactions = $6, looked_lsn = $7, looked_time = $8, n = $9, folded_n = $10, proof_lsn = $11",
+	return j.file.w.Exec("INSERT INTO position VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
 		uint64(p.Commit), uint64(p.End), p.Time, uint64(p.merged), p.Changes, p.Transactions, uint64(j.polled.LSN),
 		j.polled.Time, p.N, p.mergedN, uint64(p.Proof))
 }
@@ -187,22 +190,6 @@ func (j *journal) closeWriter() {
 // takeOver continues at the position that n has loaded from the reopened file.
 func (j *journal) takeOver(n *journal) {
 	j.pos, j.stored, j.events, j.deleted = n.pos, n.stored, n.events, 0
-}
-
-// advance stores an LSN that the stream has reached without new changes.
-func (j *journal) advance(to history.LSN) error {
-	if j.open {
-		return errors.New("advance the position: a transaction is open")
-	}
-	if to <= j.pos.End {
-		return nil
-	}
-	err := j.file.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
-		uint64(j.polled.LSN), j.polled.Time)
-	if err == nil {
-		j.pos.End, j.stored.End = to, to
-	}
-	return err
 }
 
 // complete moves the position past a transaction whose last part has been appended.

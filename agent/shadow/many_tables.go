@@ -41,7 +41,9 @@ func (cp *compactor) trimMemory() {
 	switch {
 	case err != nil:
 	case u.cached > 2*keptCache:
-		cp.file.evict(func(_ int64, u memoryUsage) int64 { return u.total - u.cached + keptCache })
+		cp.file.limiting.Lock()
+		defer cp.file.limiting.Unlock()
+		cp.file.evict(cp.file.w, u.total-u.cached+keptCache)
 		duckdb.ReleaseMemory()
 	case u.unwritten > 2*keptCache && time.Since(cp.storedAt) > 5*time.Second && time.Since(cp.trimmedAt) > time.Minute:
 		cp.trimmedAt = time.Now()

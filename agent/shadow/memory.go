@@ -3,7 +3,6 @@ package shadow
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"runtime/debug"
 	"sync"
@@ -13,9 +12,7 @@ import (
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/cluster/pace"
-	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
-	"foreshadow/sql/units"
 )
 
 // errMemory ends a statement that is computing while the process is at its limit.
@@ -54,74 +51,8 @@ func (o *Options) throttle() {
 	}
 }
 
-// watchMemory frees memory while it is exhausted, also during a long commit or checkpoint. It checks less often while the
-// process is far below its limit.
-func (df *dbFile) watchMemory(ctx context.Context) {
-	for pause := time.Second; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pace.After(pause):
-		case <-df.memoryLow:
-		}
-		if pause = time.Second; machine.Private("self") > df.options.ProcessMemory/4 {
-			pause = 250 * time.Millisecond
-			df.makeRoom()
-		}
-	}
-}
-
-// makeRoom makes DuckDB give up half of its cache and keep at most three quarters of its limit, if memory is exhausted.
-func (df *dbFile) makeRoom() {
-	if !df.options.exhausted() {
-		return
-	}
-	df.evict(func(limit int64, u memoryUsage) int64 {
-		if u.cached < 2*keptCache {
-			return limit / 4 * 3
-		}
-		return min(limit/4*3, u.total-u.cached/2)
-	})
-}
-
-// keptCache is the cache size in bytes that evictions leave, so that the statements that run meanwhile can use it.
-const keptCache = 32 << 20
-
-// memoryUsage is DuckDB's memory in bytes. The total includes cached blocks of the file and rows that await a checkpoint.
-type memoryUsage struct{ total, cached, unwritten int64 }
-
-func readUsage(c *duckdb.Conn) (u memoryUsage, err error) {
-	rows, err := duckdb.Collect[struct {
-		Tag   string
-		Bytes int64
-	}](c.Rows("SELECT tag, memory_usage_bytes FROM duckdb_memory()"))
-	for _, r := range rows {
-		switch u.total += r.Bytes; r.Tag {
-		case "BASE_TABLE":
-			u.cached = r.Bytes
-		case "IN_MEMORY_TABLE":
-			u.unwritten = r.Bytes
-		}
-	}
-	return u, err
-}
-
-// evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks of the file, spills other buffers if that is
-// not enough, and releases the memory. If too many buffers are in use, it refuses the lower limit.
-func (df *dbFile) evict(lowered func(limit int64, u memoryUsage) int64) {
-	c, err := df.connect()
-	if err != nil {
-		return
-	}
-	defer c.Close()
-	df.limiting.Lock()
-	defer df.limiting.Unlock()
-	u, unknown := readUsage(c)
-	limit, err := units.ParseSize(df.options.MemoryLimit)
-	if to := lowered(limit, u); err == nil && unknown == nil && to < u.total {
-		_ = c.ExecAlone(fmt.Sprintf("SET memory_limit = '%dB'; SET memory_limit = %s", to, quote.Standard(df.options.MemoryLimit)))
-	}
-}
+// guardInterval is the time between the memory checks of a statement.
+const guardInterval = 20 * time.Millisecond
 
 // memoryGuard cancels a statement that is computing while memory is exhausted. DuckDB's limit does not cover the values
 // in flight between its operators. A statement that is short or waits for its client costs no check.
@@ -153,6 +84,9 @@ func (g *memoryGuard) leave(ctx context.Context, err error) error {
 	if err != nil && !errors.Is(err, io.EOF) && errors.Is(context.Cause(g.ctx), errMemory) {
 		return errMemory
 	}
+	if duckdb.Is(err, duckdb.Interrupted) && g.file.db.Load().Invalid() {
+		err = duckdb.ErrInvalid // the client did not cancel it
+	}
 	return queryError(ctx, err)
 }
 
@@ -160,12 +94,14 @@ func (g *memoryGuard) arm() {
 	if !g.busy.Load() || g.armed.Swap(true) {
 		return
 	}
-	time.AfterFunc(20*time.Millisecond, func() {
-		exhausted := g.busy.Load() && g.file.options.exhausted()
-		if exhausted && g.warned {
-			g.cancel(errMemory)
-		} else if exhausted {
-			pace.Wake(g.file.memoryLow) // the cache goes first
+	time.AfterFunc(guardInterval, func() {
+		exhausted := false
+		if g.busy.Load() {
+			pace.Wake(g.file.checkMemory)
+			exhausted = g.file.options.exhausted() // the cache is evicted before the next check
+			if until := g.file.cancelUntil.Load(); exhausted && g.warned || until != nil && time.Now().Before(*until) {
+				g.cancel(errMemory)
+			}
 		}
 		g.warned = exhausted
 		g.armed.Store(false)

@@ -26,9 +26,9 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.OutOfMemory {
 		t.Errorf("an endless statement ended with %v", err)
 	}
-	d.file.makeRoom()
-	d.file.limiting.Lock()
 	d.mu.Lock()
+	d.file.limiting.Lock()
+	d.file.evict(d.file.w, 100<<20)
 	before := d.file.memory
 	if err := d.file.readMemory(); err != nil || d.file.memory != before {
 		t.Errorf("DuckDB's limit is %v instead of %v: %v", d.file.memory, before, err)

@@ -56,7 +56,7 @@ type DB struct {
 func newDB(o Options) *DB {
 	d := &DB{log: o.Log, options: &o, mu: &writerLock{}, old: &oldTexts{}, readings: &readings{all: map[*reading]bool{}},
 		stop: func() {}}
-	d.file = &dbFile{options: d.options, memoryLow: make(chan struct{}, 1)}
+	d.file = &dbFile{options: d.options, checkMemory: make(chan struct{}, 1)}
 	d.Store, d.measured = measurements.New(d.file.connect)
 	d.journal = &journal{file: d.file, lastCommitAt: time.Now()}
 	d.tables = &registry{log: o.Log, options: d.options, file: d.file, journal: d.journal,

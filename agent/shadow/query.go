@@ -36,7 +36,7 @@ type queries struct {
 func (qs *queries) Query(ctx context.Context, q history.Query) (result.Rows, error) {
 	c, err := qs.file.db.Load().Borrow()
 	if err != nil {
-		return nil, err
+		return nil, queryError(ctx, err)
 	}
 	done := qs.readingOf(q.SQL)
 	r, err := qs.startQuery(ctx, c, q)
@@ -201,6 +201,9 @@ func (r *rows) Close() error {
 func (rd *reader) columns(oid uint32) (c statistics.Columns, err error) {
 	rd.mu.Read()
 	defer rd.mu.Unlock()
+	if rd.file.db.Load().Invalid() {
+		return c, duckdb.ErrInvalid
+	}
 	if err := rd.merger.mergeFor(oid); err != nil {
 		return c, err
 	}

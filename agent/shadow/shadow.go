@@ -268,6 +268,7 @@ func (d *DB) SetMemory(limit string) error {
 		return err
 	}
 	d.options.MemoryLimit = limit
+	d.file.limitChanged.Store(false)
 	return d.file.readMemory()
 }
 

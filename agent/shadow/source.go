@@ -85,7 +85,10 @@ func (rd *reader) fetched(ctx context.Context, past bool, write func(table.Log) 
 	var files []archive.File
 	sql, err := func() (string, error) {
 		rd.mu.ReadFor(past)
-		defer rd.mu.Unlock() // a panic must not leave the lock held
+		defer rd.mu.Unlock()             // a panic must not leave the lock held
+		if rd.file.db.Load().Invalid() { // the list of tables may be incomplete
+			return "", duckdb.ErrInvalid
+		}
 		log := rd.tables.history()
 		log.Fetch = func(a *table.OffloadedFile) string {
 			f := offloadedFile(a)
@@ -96,6 +99,12 @@ func (rd *reader) fetched(ctx context.Context, past bool, write func(table.Log) 
 		}
 		return write(log)
 	}()
+	if duckdb.Is(err, duckdb.OutOfMemory) {
+		return "", errMemory
+	}
+	if duckdb.Is(err, duckdb.Transaction, duckdb.Fatal) && rd.file.db.Load().Invalid() { // the merge could not commit
+		return "", duckdb.ErrInvalid
+	}
 	if err != nil || len(files) == 0 {
 		return sql, err
 	}

@@ -67,12 +67,15 @@ func (tr *transactor) compute(t *table.Table, all []change.Generated, at table.M
 // finish runs f in the open transaction, saves the state and commits. An error rolls the transaction back.
 func (tr *transactor) finish(f func() error) error {
 	if err := inOrder(f, tr.journal.saveEvents, tr.tables.save, tr.journal.savePosition); err != nil {
+		tr.file.claimMemory(err)
 		tr.rollback()
 		return err
 	}
 	tr.tables.beforeCommit()
 	if err := tr.file.w.Commit(); err != nil {
-		tr.file.db.Load().Invalidate() // only reopening the file reveals whether the commit is durable
+		if !tr.file.claimMemory(err) { // after a lack of memory, Commit knows whether DuckDB refused it
+			tr.file.db.Load().Invalidate() // only reopening the file reveals whether the commit is durable
+		}
 		tr.rollback()
 		return err
 	}
@@ -89,7 +92,11 @@ func (tr *transactor) rollback() {
 	if tr.file.db.Load().Invalid() {
 		return // reopen reads the state
 	}
-	if err := tr.reload(); err != nil {
+	err := tr.reload()
+	for try := 0; try < 3 && tr.file.claimMemory(err); try++ {
+		err = tr.reload()
+	}
+	if err != nil {
 		tr.file.db.Load().Invalidate()
 		tr.log.Error("could not read the shadow's state after a rollback", "error", err)
 	}

@@ -60,7 +60,8 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 	pg, refused := errors.AsType[*pgconn.PgError](err)
 	waited := errors.Is(err, yield.ErrWaitedFor)
 	behind := errors.Is(err, errBehind)
-	own := waited || behind || errors.Is(err, context.DeadlineExceeded) || refused &&
+	memory := sqlerr.Code(err) == sqlerr.OutOfMemory
+	own := waited || behind || memory || errors.Is(err, context.DeadlineExceeded) || refused &&
 		!strings.HasPrefix(pg.Code, "57P") && !strings.HasPrefix(pg.Code, "08")
 	if err == nil || ctx.Err() != nil || !own {
 		return err
@@ -77,6 +78,9 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 			j.retry("comparing it blocked the application each time")
 		case pg != nil:
 			j.fail("error on the primary: %s", pg.Message)
+		case memory:
+			j.fail("the agent has too little memory to read it")
+			j.out.Hint = "Try again when fewer queries are running, or raise the agent's memory limit."
 		default:
 			j.fail("reading it takes longer than verify.snapshot allows (%s)", v.o.Hold)
 		}

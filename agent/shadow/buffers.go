@@ -1,0 +1,121 @@
+package shadow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/quote"
+)
+
+// keptCache is the cache size in bytes that evictions leave, so that the statements that run meanwhile can use it.
+const keptCache = 32 << 20
+
+// memoryUsage is DuckDB's memory in bytes.
+type memoryUsage struct {
+	total       int64
+	cached      int64 // blocks of the file
+	unwritten   int64 // rows that await a checkpoint
+	unspillable int64 // such as the states of aggregates
+}
+
+func readUsage(c *duckdb.Conn) (u memoryUsage, err error) {
+	rows, err := c.Rows("SELECT tag, memory_usage_bytes FROM duckdb_memory()")
+	by := map[any]int64{}
+	for _, r := range rows {
+		by[r[0]] = r[1].(int64)
+		u.total += by[r[0]]
+	}
+	return memoryUsage{u.total, by["BASE_TABLE"], by["IN_MEMORY_TABLE"], by["ALLOCATOR"]}, err
+}
+
+// watchMemory adjusts DuckDB's buffers periodically, and whenever the guard of a long statement asks for it. It runs
+// less often while the process is far below its limit.
+func (df *dbFile) watchMemory(ctx context.Context) {
+	for pause := time.Second; ; {
+		asked := false
+		select {
+		case <-ctx.Done():
+			return
+		case <-pace.After(pause):
+		case <-df.checkMemory:
+			asked = true
+		}
+		if pause = time.Second; asked || machine.Private("self") > df.options.ProcessMemory/4 {
+			pause = 250 * time.Millisecond
+		}
+		if exhausted := pause < time.Second && df.options.exhausted(); asked || exhausted || df.limitChanged.Load() {
+			df.adjustBuffers(exhausted)
+		}
+	}
+}
+
+// adjustBuffers evicts buffers if the process's memory is exhausted, and keeps statements from filling DuckDB's limit
+// with memory that cannot be spilled. DuckDB 1.5.6 needs memory to destroy a spilled aggregate or to revert a commit,
+// and aborts the process if there is none. Its limit is therefore extended while statements approach it, and they are
+// canceled just before they reach the configured one.
+func (df *dbFile) adjustBuffers(exhausted bool) {
+	c, err := df.db.Load().Borrow()
+	if err != nil {
+		return
+	}
+	defer c.Return()
+	df.limiting.Lock()
+	defer df.limiting.Unlock()
+	limit := int64(df.memory)
+	switch u, err := readUsage(c); {
+	case err != nil:
+		df.claimMemory(err)
+	case u.unspillable > limit/2 && df.computing.Load() > 0:
+		if !df.limitChanged.Load() {
+			df.limitChanged.Store(df.setLimit(c, limit/8*11) == nil)
+		}
+		if u.unspillable > limit/8*7 {
+			df.cancelUntil.Store(new(time.Now().Add(2 * guardInterval)))
+		}
+	case df.limitChanged.Load():
+		df.limitChanged.Store(df.setLimit(c, 0) != nil)
+	case exhausted && u.cached > 2*keptCache:
+		df.evict(c, min(limit/4*3, u.total-u.cached/2))
+	case exhausted && u.total > limit/4*3:
+		df.evict(c, limit/4*3)
+	}
+}
+
+// setLimit sets DuckDB's limit in bytes, or restores the configured one for 0. The caller holds limiting.
+func (df *dbFile) setLimit(c *duckdb.Conn, bytes int64) error {
+	limit := df.options.MemoryLimit
+	if bytes > 0 || limit == "" {
+		limit = fmt.Sprintf("%dB", cmp.Or(bytes, int64(df.memory)))
+	}
+	return c.ExecAlone("SET memory_limit = " + quote.Standard(limit))
+}
+
+// evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks, spills other buffers if that is not enough,
+// and releases the memory. If too many buffers are in use, it refuses the lower limit. The caller holds limiting.
+func (df *dbFile) evict(c *duckdb.Conn, to int64) {
+	if df.setLimit(c, to) == nil {
+		df.limitChanged.Store(df.setLimit(c, 0) != nil) // adjustBuffers tries again
+	}
+}
+
+// claimTime is how long the writer has priority after it ran out of memory. It covers capture's first retries.
+const claimTime = time.Second
+
+// claimMemory reports whether the writer's error is a lack of memory. If so, it ends the statements that are computing,
+// because the writer shares DuckDB's limit with them and needs memory even to roll back.
+func (df *dbFile) claimMemory(err error) bool {
+	if !duckdb.Is(err, duckdb.OutOfMemory) {
+		return false
+	}
+	until := time.Now().Add(claimTime)
+	df.cancelUntil.Store(&until)
+	for df.computing.Load() > 0 && time.Until(until) > claimTime/2 {
+		time.Sleep(5 * time.Millisecond)
+	}
+	return true
+}
