@@ -16,8 +16,9 @@ import (
 )
 
 var (
-	idleTime = flag.Duration("idle-time", 15*time.Minute+20*time.Second, "duration of BenchmarkIdle; the default covers one forecast run")
-	wideRows = flag.Int("wide-rows", 20_000, "rows of BenchmarkWideRows")
+	idleTime   = flag.Duration("idle-time", 15*time.Minute+20*time.Second, "duration of BenchmarkIdle; the default covers one forecast run")
+	idleTables = flag.String("idle-tables", "100,1000", "numbers of tables for BenchmarkIdle")
+	wideRows   = flag.Int("wide-rows", 20_000, "rows of BenchmarkWideRows")
 )
 
 // checkPeak fails a benchmark whose agent has exceeded the process's share of the default memory limit.
@@ -55,11 +56,11 @@ func BenchmarkWideRows(b *testing.B) {
 // BenchmarkIdle reports the cost of agents with default settings, including their private servers, beside idle primaries
 // with 100 and 1,000 tables. It begins after the first forecast run. Disk growth is extrapolated, without thinning.
 func BenchmarkIdle(b *testing.B) {
-	tables := []int{100, 1000}
+	tables := sizes(b, *idleTables)
 	var counters []func() [3]float64
 	var agents []*clusterAgent
 	for _, n := range tables {
-		pg, a := pgtest.Start(b), &clusterAgent{dir: openDir(b)}
+		pg, a := pgtest.Start(b, "max_locks_per_transaction=1024"), &clusterAgent{dir: openDir(b)}
 		pg.CreateDatabase(b, "shop")
 		pg.Exec(b, "shop", manyTables(n))
 		data := filepath.Join(a.dir, "data")
@@ -82,7 +83,10 @@ func BenchmarkIdle(b *testing.B) {
 		})
 	}
 	for b.Loop() {
-		before := [][3]float64{counters[0](), counters[1]()}
+		var before [][3]float64
+		for _, read := range counters {
+			before = append(before, read())
+		}
 		<-time.After(*idleTime)
 		for i, n := range tables {
 			now := counters[i]()
