@@ -192,6 +192,10 @@ func (cp *compactor) withReaders(f func(*duckdb.Conn) error) error {
 		return err
 	}
 	defer c.Close()
-	cp.mu.whileReadOnly(func() { err = f(c) })
+	cp.mu.whileReadOnly(func() {
+		cp.file.loading.Lock()
+		defer cp.file.loading.Unlock()
+		err = f(c)
+	})
 	return err
 }

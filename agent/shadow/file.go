@@ -36,6 +36,10 @@ type dbFile struct {
 	cancelUntil  atomic.Pointer[time.Time] // until when long statements are canceled for lack of memory
 	limitChanged atomic.Bool               // DuckDB's limit is not the configured one
 
+	// loading is shared by the transactions that store small tables, and exclusive for a checkpoint. DuckDB refuses a
+	// checkpoint while they overlap, so their rows would fill its memory.
+	loading sync.RWMutex
+
 	// The writer lock guards these fields.
 	w      *duckdb.Conn // the writer connection
 	memory float64      // DuckDB's memory limit in bytes; holders of limiting may read it too

@@ -2,8 +2,11 @@ package shadow
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
@@ -26,7 +29,12 @@ func TestManySmallTables(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := d.LoadSmall(all, 10, stamp(10), nil); err != nil {
+	var loads errgroup.Group
+	loads.SetLimit(3)
+	for group := range slices.Chunk(all, 64) {
+		loads.Go(func() error { return d.LoadSmall(group, 10, stamp(10), nil) })
+	}
+	if err := loads.Wait(); err != nil {
 		t.Fatal(err)
 	}
 	for end := time.Now().Add(2 * time.Minute); ; <-time.After(100 * time.Millisecond) {

@@ -122,6 +122,8 @@ func (l *Load) fit(t *table.Table, rows []byte) error {
 
 // storeSmall stores the rows, which stay invisible until they are installed.
 func (ld *loads) storeSmall(all []*Small, copies []*Load) error {
+	ld.file.loading.RLock()
+	defer ld.file.loading.RUnlock()
 	c, err := duckdb.Begun(ld.file.connect())
 	if err != nil {
 		return err

@@ -80,6 +80,10 @@ func (c *Conn) LimitReadAhead(on bool) error {
 
 // Close rolls back any open transaction and closes the connection. It is idempotent.
 func (c *Conn) Close() {
+	// Disconnecting would hide a failed rollback, after which the transaction's tables conflict with every later one.
+	if c.begun {
+		_ = c.Rollback() // a failure invalidates the database
+	}
 	c.disconnect()
 	c.db.mu.Lock()
 	defer c.db.mu.Unlock()

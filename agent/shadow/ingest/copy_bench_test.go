@@ -68,7 +68,7 @@ func BenchmarkInitialCopy(b *testing.B) {
 		b.ReportMetric((copying.server+copying.agent)/(file.server+file.agent), "x-COPY-CPU")
 		peak := float64(peakMemory(b, os.Getpid())) / (1 << 20)
 		b.ReportMetric(peak, "peak-MB")
-		fmt.Printf("initial copy of %d rows: %.0f rows/s, COPY to a file: %.0f rows/s, %.2f times its time; CPU seconds for one: server %.1f and agent %.1f, COPY %.1f; at most %.0f MB of memory\n",
+		b.Logf("initial copy of %d rows: %.0f rows/s, COPY to a file: %.0f rows/s, %.2f times its time; CPU seconds for one: server %.1f and agent %.1f, COPY %.1f; at most %.0f MB of memory",
 			rows, rate(copying), rate(file), copying.wall/file.wall, copying.server/rounds, copying.agent/rounds, (file.server+file.agent)/rounds, peak)
 	}
 }
