@@ -17,13 +17,19 @@ const manyTables = 2000
 func (ld *loads) ExpectSmallTables(ctx context.Context, n int) error {
 	ld.mu.Lock()
 	rewrite := n >= manyTables && len(ld.tables.all) == 0 && ld.file.block > smallBlock && ld.file.hasRoom()
-	if rewrite {
-		ld.options.small = true
-		ld.file.db.Load().Invalidate()
-		pace.Wake(ld.merger.kick)
-	}
 	ld.mu.Unlock()
-	for rewrite && ld.file.db.Load().Invalid() {
+	if !rewrite {
+		return nil
+	}
+	// A file that is reopened without any segment gets an archive checkpoint, whose snapshot would block DuckDB's.
+	if err := ld.file.archive.Seal(); err != nil {
+		return err
+	}
+	ld.mu.Lock()
+	ld.options.small = true
+	ld.file.db.Load().Invalidate()
+	ld.mu.Unlock()
+	for pace.Wake(ld.merger.kick); ld.file.db.Load().Invalid(); {
 		if !pace.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}

@@ -20,6 +20,9 @@ func TestManySmallTables(t *testing.T) {
 	if err := d.ExpectSmallTables(t.Context(), manyTables); err != nil {
 		t.Fatal(err)
 	}
+	if _, at := d.Sealed(); at.IsZero() {
+		t.Error("the archive waits for a checkpoint")
+	}
 	all := make([]*Small, manyTables)
 	for i := range all {
 		rel := items()
