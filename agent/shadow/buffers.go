@@ -71,8 +71,8 @@ func (df *dbFile) adjustBuffers(exhausted bool) {
 	case err != nil:
 		df.claimMemory(err)
 	case u.unspillable > limit/2 && df.computing.Load() > 0:
-		if !df.limitChanged.Load() {
-			df.limitChanged.Store(df.setLimit(c, limit/8*11) == nil)
+		if !df.limitChanged.Swap(true) {
+			_ = df.setLimit(c, limit/8*11) // fails only if memory is full already
 		}
 		if u.unspillable > limit/8*7 {
 			df.cancelUntil.Store(new(time.Now().Add(2 * guardInterval)))
@@ -98,9 +98,13 @@ func (df *dbFile) setLimit(c *duckdb.Conn, bytes int64) error {
 // evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks, spills other buffers if that is not enough,
 // and releases the memory. If too many buffers are in use, it refuses the lower limit. The caller holds limiting.
 func (df *dbFile) evict(c *duckdb.Conn, to int64) {
-	if df.setLimit(c, to) == nil {
-		df.limitChanged.Store(df.setLimit(c, 0) != nil) // adjustBuffers tries again
+	_ = df.setLimit(c, to) // can fail after it has taken effect, because the statement itself needs memory
+	err := df.setLimit(c, 0)
+	for try := 0; try < 100 && duckdb.Is(err, duckdb.OutOfMemory); try++ {
+		time.Sleep(time.Millisecond)
+		err = df.setLimit(c, 0)
 	}
+	df.limitChanged.Store(err != nil) // adjustBuffers tries again
 }
 
 // claimTime is how long the writer has priority after it ran out of memory. It covers capture's first retries.

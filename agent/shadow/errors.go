@@ -44,7 +44,8 @@ var staleStorageError = regexp.MustCompile(`^Values list "s" does not have a col
 // integers matches the type names in an overflow error. The last one is the target type.
 var integers = regexp.MustCompile(`INT(16|32|64)\b`)
 
-const hintMemory = "Sort, group or aggregate fewer rows or smaller values at a time, or raise shadow.memory."
+const hintMemory = "Sort, group or aggregate fewer rows or smaller values at a time, or raise the agent's memory limit " +
+	"(the settings memory and shadow.memory)."
 
 // postgresError maps a DuckDB error to a PostgreSQL error, by its type and then by its message with values removed.
 func postgresError(e *duckdb.Error) error {

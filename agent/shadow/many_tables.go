@@ -47,6 +47,11 @@ func (cp *compactor) trimMemory() {
 	switch {
 	case err != nil:
 	case u.cached > 2*keptCache:
+		cp.file.loading.Lock()
+		defer cp.file.loading.Unlock()
+		if cp.file.db.Load().Dedicated() > 1 { // a seal, a copy or a compaction may need more than keptCache
+			return
+		}
 		cp.file.limiting.Lock()
 		defer cp.file.limiting.Unlock()
 		cp.file.evict(cp.file.w, u.total-u.cached+keptCache)

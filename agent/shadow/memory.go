@@ -17,7 +17,7 @@ import (
 
 // errMemory ends a statement that is computing while the process is at its limit.
 var errMemory error = sqlerr.New(sqlerr.OutOfMemory, "out of memory").WithDetail("The agent has reached its memory limit.").
-	WithHint("Read fewer or smaller values at a time, or raise the agent's memory limit.")
+	WithHint(hintMemory)
 
 // releasing limits how often the process releases freed memory, which takes milliseconds.
 var releasing struct {

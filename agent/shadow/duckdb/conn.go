@@ -25,6 +25,7 @@ type Conn struct {
 	zone        string               // the session's TimeZone
 	ordered     bool                 // see inOrder
 	smallBuffer bool                 // see LimitReadAhead
+	pooled      bool                 // has been returned before; guarded by DB.mu
 	begun       bool                 // a transaction is open
 	controls    map[string]*prepared // see control
 
@@ -45,7 +46,7 @@ func (c *Conn) Return() {
 		return
 	}
 	delete(d.conns, c)
-	d.idle = append(d.idle, c)
+	d.idle, c.pooled = append(d.idle, c), true
 	d.mu.Unlock()
 }
 

@@ -117,6 +117,18 @@ func (d *DB) Interrupt(but *Conn) (others int) {
 	return others
 }
 
+// Dedicated counts the open connections that do not come from the pool.
+func (d *DB) Dedicated() (n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for c := range d.conns {
+		if !c.pooled {
+			n++
+		}
+	}
+	return n
+}
+
 // Connect opens a connection, in the time zone UTC.
 func (d *DB) Connect() (*Conn, error) {
 	c := &Conn{db: d, controls: map[string]*prepared{}}
