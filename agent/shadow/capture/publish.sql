@@ -5,12 +5,13 @@ WITH rel AS (
   SELECT r.prrelid, format('%s/%s/%s/%s/', p.oid, p.xmin, r.oid, p.pubowner) AS key,
     coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL AS complete
   FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid WHERE p.pubname = $1
+), ancestors AS MATERIALIZED ( -- otherwise outdated statistics can cause a scan of pg_class for each listed table
+  SELECT c.oid, a.relid, a.n FROM pg_class c CROSS JOIN LATERAL pg_partition_ancestors(c.oid) WITH ORDINALITY a (relid, n)
+  WHERE c.relispartition AND c.relkind = 'r' AND a.relid <> c.oid AND c.oid NOT IN (SELECT prrelid FROM rel)
 )
 SELECT prrelid::int8, key, complete, true FROM rel
 UNION ALL
-SELECT c.oid::int8, rel.key || (SELECT string_agg(i.xmin::text, ',' ORDER BY p.n)
-  FROM pg_partition_ancestors(c.oid) WITH ORDINALITY p (relid, n) JOIN pg_inherits i ON i.inhrelid = p.relid
+SELECT a.oid::int8, rel.key || (SELECT string_agg(i.xmin::text, ',' ORDER BY p.n)
+  FROM pg_partition_ancestors(a.oid) WITH ORDINALITY p (relid, n) JOIN pg_inherits i ON i.inhrelid = p.relid
   WHERE p.n < a.n), rel.complete, false
-FROM pg_class c CROSS JOIN LATERAL pg_partition_ancestors(c.oid) WITH ORDINALITY a (relid, n)
-JOIN rel ON rel.prrelid = a.relid
-WHERE c.relispartition AND c.relkind = 'r' AND a.relid <> c.oid AND c.oid NOT IN (SELECT prrelid FROM rel)
+FROM ancestors a JOIN rel ON rel.prrelid = a.relid
