@@ -253,8 +253,9 @@ func (k *Keeper) giveUp(ctx context.Context, s *successor, why string) error {
 		return err
 	}
 	k.opts.Log.Warn("rebuilding a successor", "successor", c.Name, "reason", why)
+	err := k.registry.update(s, func(r *record) { r.State, r.Slot = Building, false }) // first, so that the status matches
 	k.opts.Tell(c.Name, fmt.Sprintf("Successor %s is being rebuilt", c.Name), why)
-	return k.registry.update(s, func(r *record) { r.State, r.Slot = Building, false })
+	return err
 }
 
 // Close cancels and cleans up running builds. Servers keep running.
