@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
@@ -60,7 +61,7 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 	pg, refused := errors.AsType[*pgconn.PgError](err)
 	waited := errors.Is(err, yield.ErrWaitedFor)
 	behind := errors.Is(err, errBehind)
-	memory := sqlerr.Code(err) == sqlerr.OutOfMemory
+	memory := sqlerr.Code(err) == sqlerr.OutOfMemory || duckdb.Is(err, duckdb.OutOfMemory)
 	own := waited || behind || memory || errors.Is(err, context.DeadlineExceeded) || refused &&
 		!strings.HasPrefix(pg.Code, "57P") && !strings.HasPrefix(pg.Code, "08")
 	if err == nil || ctx.Err() != nil || !own {

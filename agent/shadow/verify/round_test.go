@@ -1,9 +1,12 @@
 package verify
 
 import (
+	"strings"
 	"testing"
 
 	"foreshadow/agent/postgres/yield"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/sqlerr"
 )
 
 // TestWaitedFor holds that tables which the application needed while they were compared are compared again, first each by itself, and not for ever.
@@ -23,5 +26,17 @@ func TestWaitedFor(t *testing.T) {
 	}
 	if j := jobs[0]; !j.done || j.out.State != NotVerified {
 		t.Errorf("at last: %+v", j)
+	}
+}
+
+// A lack of memory in the agent fails one table, not the run, and is not attributed to the primary.
+func TestOutOfMemoryFailsOneTable(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []error{sqlerr.New(sqlerr.OutOfMemory, "out of memory"), &duckdb.Error{Type: duckdb.OutOfMemory}} {
+		j := &job{alone: true}
+		err := (&Verifier{}).handleError(t.Context(), cause, []*job{j})
+		if err != nil || j.out.State != NotVerified || !strings.Contains(j.out.Detail, "too little memory") {
+			t.Errorf("%T: %v, %+v", cause, err, j.out)
+		}
 	}
 }
