@@ -48,7 +48,7 @@ func (df *dbFile) watchMemory(ctx context.Context) {
 		if pause = time.Second; asked || machine.Private("self") > df.options.ProcessMemory/4 {
 			pause = 250 * time.Millisecond
 		}
-		if exhausted := pause < time.Second && df.options.exhausted(); asked || exhausted || df.limitChanged.Load() {
+		if exhausted := pause < time.Second && df.options.exhausted(); asked || exhausted || df.interimLimit.Load() != 0 {
 			df.adjustBuffers(exhausted)
 		}
 	}
@@ -67,18 +67,21 @@ func (df *dbFile) adjustBuffers(exhausted bool) {
 	df.limiting.Lock()
 	defer df.limiting.Unlock()
 	limit := int64(df.memory)
+	if interim := df.interimLimit.Load(); interim > 0 && interim < limit {
+		_ = df.setLimit(c, 0) // first, because reading the usage needs memory too
+	}
 	switch u, err := readUsage(c); {
 	case err != nil:
 		df.claimMemory(err)
 	case u.unspillable > limit/2 && df.computing.Load() > 0:
-		if !df.limitChanged.Swap(true) {
+		if df.interimLimit.Load() < limit {
 			_ = df.setLimit(c, limit/8*11) // fails only if memory is full already
 		}
 		if u.unspillable > limit/8*7 {
-			df.cancelUntil.Store(new(time.Now().Add(2 * guardInterval)))
+			df.cancelStatements(time.Now().Add(2 * guardInterval))
 		}
-	case df.limitChanged.Load():
-		df.limitChanged.Store(df.setLimit(c, 0) != nil)
+	case df.interimLimit.Load() != 0:
+		_ = df.setLimit(c, 0) // watchMemory retries
 	case exhausted && u.cached > 2*keptCache:
 		df.evict(c, min(limit/4*3, u.total-u.cached/2))
 	case exhausted && u.total > limit/4*3:
@@ -92,19 +95,27 @@ func (df *dbFile) setLimit(c *duckdb.Conn, bytes int64) error {
 	if bytes > 0 || limit == "" {
 		limit = fmt.Sprintf("%dB", cmp.Or(bytes, int64(df.memory)))
 	}
-	return c.ExecAlone("SET memory_limit = " + quote.Standard(limit))
+	err := c.ExecAlone("SET memory_limit = " + quote.Standard(limit))
+	if err == nil || bytes > 0 { // the statement needs memory itself, so it can fail after it has taken effect
+		df.interimLimit.Store(bytes)
+	}
+	return err
 }
 
 // evict lowers DuckDB's limit for a moment. DuckDB then drops cached blocks, spills other buffers if that is not enough,
 // and releases the memory. If too many buffers are in use, it refuses the lower limit. The caller holds limiting.
 func (df *dbFile) evict(c *duckdb.Conn, to int64) {
-	_ = df.setLimit(c, to) // can fail after it has taken effect, because the statement itself needs memory
-	err := df.setLimit(c, 0)
-	for try := 0; try < 100 && duckdb.Is(err, duckdb.OutOfMemory); try++ {
+	_ = df.setLimit(c, to)
+	for try := 0; try < 100 && duckdb.Is(df.setLimit(c, 0), duckdb.OutOfMemory); try++ { // then watchMemory retries
 		time.Sleep(time.Millisecond)
-		err = df.setLimit(c, 0)
 	}
-	df.limitChanged.Store(err != nil) // adjustBuffers tries again
+}
+
+// cancelStatements extends the period in which long statements are canceled.
+func (df *dbFile) cancelStatements(until time.Time) {
+	for old := df.cancelUntil.Load(); old == nil || old.Before(until); old = df.cancelUntil.Load() {
+		df.cancelUntil.CompareAndSwap(old, &until)
+	}
 }
 
 // claimTime is how long the writer has priority after it ran out of memory. It covers capture's first retries.
@@ -117,7 +128,7 @@ func (df *dbFile) claimMemory(err error) bool {
 		return false
 	}
 	until := time.Now().Add(claimTime)
-	df.cancelUntil.Store(&until)
+	df.cancelStatements(until)
 	for df.computing.Load() > 0 && time.Until(until) > claimTime/2 {
 		time.Sleep(5 * time.Millisecond)
 	}

@@ -34,7 +34,7 @@ type dbFile struct {
 	checkMemory  chan struct{}             // wakes watchMemory
 	computing    atomic.Int32              // the statements that are inside DuckDB
 	cancelUntil  atomic.Pointer[time.Time] // until when long statements are canceled for lack of memory
-	limitChanged atomic.Bool               // DuckDB's limit is not the configured one
+	interimLimit atomic.Int64              // DuckDB's limit in bytes while it is not the configured one
 
 	// loading is shared by the transactions that store small tables, and exclusive for a checkpoint. DuckDB refuses a
 	// checkpoint while they overlap, so their rows would fill its memory.
@@ -57,7 +57,7 @@ func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
 func (df *dbFile) takeOver(n *dbFile) {
 	df.limiting.Lock()
 	defer df.limiting.Unlock()
-	df.limitChanged.Store(false)
+	df.interimLimit.Store(0)
 	df.w, df.memory, df.block, df.options.keepBlockSize = n.w, n.memory, n.block, n.options.keepBlockSize
 	df.cachedMeta = nil
 	df.db.Store(n.db.Load())

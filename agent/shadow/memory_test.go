@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"testing"
+	"time"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
@@ -57,6 +58,42 @@ func TestReadAheadOfStrings(t *testing.T) {
 		}
 		if (err != nil) != ahead {
 			t.Errorf("the first batch with ReadAhead = %t: %v", ahead, err)
+		}
+	}
+}
+
+// A limit that an eviction or a large aggregate has left behind is restored.
+func TestInterimLimitIsRestored(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	configured := d.file.memory
+	for _, interim := range []float64{configured / 2, configured * 2} {
+		d.file.limiting.Lock()
+		err := d.file.setLimit(d.file.w, int64(interim))
+		d.file.limiting.Unlock()
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.file.adjustBuffers(false)
+		d.file.limiting.Lock()
+		if err := d.file.readMemory(); err != nil || d.file.memory != configured || d.file.interimLimit.Load() != 0 {
+			t.Errorf("after a limit of %v, the limit is %v instead of %v: %v", interim, d.file.memory, configured, err)
+		}
+		d.file.limiting.Unlock()
+	}
+}
+
+// The writer keeps its priority even if a shorter cancellation is requested meanwhile.
+func TestCancellationIsOnlyExtended(t *testing.T) {
+	t.Parallel()
+	df, now := &dbFile{}, time.Now()
+	for _, c := range []struct{ asked, want time.Duration }{{2, 2}, {1, 2}, {3, 3}} {
+		df.cancelStatements(now.Add(c.asked))
+		if got := df.cancelUntil.Load().Sub(now); got != c.want {
+			t.Errorf("after asking for %v: %v, want %v", c.asked, got, c.want)
 		}
 	}
 }

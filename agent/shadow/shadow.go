@@ -268,7 +268,7 @@ func (d *DB) SetMemory(limit string) error {
 		return err
 	}
 	d.options.MemoryLimit = limit
-	d.file.limitChanged.Store(false)
+	d.file.interimLimit.Store(0)
 	return d.file.readMemory()
 }
 
