@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/shadow"
 	"foreshadow/pgwire"
 	"foreshadow/sql/catalog"
@@ -26,12 +27,8 @@ import (
 	"foreshadow/sql/session"
 )
 
-// maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs internalSessions for the
-// agent's internal queries.
-const (
-	maxClients       = 200
-	internalSessions = 20
-)
+// internalSessions is the number of the mirror's backends for the agent's own queries. Each client can use another.
+const internalSessions = 20
 
 // open opens the components in dependency order, starting with those that applications may be waiting for. Close
 // releases whatever was opened, even after an error.
@@ -101,7 +98,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	}
 	o := mirror.Options{All: source.All(), Found: func(f mirror.Found) { a.databases.Found(f) }, Dir: a.dir("mirror"),
 		SourceDSN: dsn, CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser,
-		MaxSessions: maxClients + internalSessions + console.MaxPages, Memory: a.settings.Budget().Mirror, Log: a.log}
+		MaxSessions: machine.MaxClients + internalSessions + console.MaxPages, Memory: a.settings.Budget().Mirror, Log: a.log}
 	if len(source.Databases) > 0 {
 		o.Databases = source.Names()
 	}
@@ -159,7 +156,7 @@ func (a *Agent) openListeners() error {
 	}
 	entry := a.logins.Authenticator(a.engine)
 	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: secure, Handler: entry, Secret: secret,
-		MaxConnections: maxClients, Ran: a.metrics.StatementRan, Slow: a.settings.Log.Slow, Log: a.log})
+		MaxConnections: a.settings.Budget().Clients(), Ran: a.metrics.StatementRan, Slow: a.settings.Log.Slow, Log: a.log})
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)
 	}
@@ -184,7 +181,8 @@ func gapNotice(g shadow.Gap) notice.Notice {
 func (a *Agent) openMetrics() error {
 	remove, err := a.metrics.Add(metrics.Options{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
 		Cluster: a.cluster, Instances: a.instances, Successors: a.successors, Policies: a.policies, Notices: a.notices,
-		Audit: a.audit, Group: a.group, Wire: a.wire, MaxClients: maxClients, WebhookFailures: a.webhook.Failures})
+		Audit: a.audit, Group: a.group, Wire: a.wire, MaxClients: a.settings.Budget().Clients(),
+		WebhookFailures: a.webhook.Failures})
 	a.closers = append(a.closers, remove)
 	return err
 }

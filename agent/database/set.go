@@ -324,7 +324,7 @@ func FitMemory(s *config.Settings, log *slog.Logger) {
 		debug.SetMemoryLimit(b.Heap)
 	}
 	log.Info("memory is limited", "bytes", b.Total, "shadow_memory", s.ShadowMemory(), "heap_bytes", b.Heap,
-		"process_bytes", b.Process)
+		"process_bytes", b.Process, "max_clients", b.Clients())
 	if b.Shadow > b.Total*2/3 {
 		log.Warn("shadow.memory leaves too little for the rest of the agent", "shadow_memory", s.Shadow.Memory)
 	}

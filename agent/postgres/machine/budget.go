@@ -24,3 +24,16 @@ func Divide(total, shadow int64) Budget {
 // Threshold returns the size at which the process must stop growing. It leaves a margin for running statements, and
 // always exceeds Shadow, which DuckDB fills with its cache.
 func (b Budget) Threshold() int64 { return b.Process - b.Heap/2 }
+
+// MaxClients is the number of concurrent clients if memory suffices.
+const MaxClients = 200
+
+// Clients returns how many clients' backends in the private server fit beside the agent's process. Their catalog caches
+// remain between statements, so canceling statements cannot limit this memory.
+func (b Budget) Clients() int {
+	const backend, fewest = 6 << 20, 20
+	if b.Total == 0 {
+		return MaxClients
+	}
+	return int(min(max((b.Total-b.Process)/backend, fewest), MaxClients))
+}

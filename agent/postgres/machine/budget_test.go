@@ -25,3 +25,13 @@ func TestDivide(t *testing.T) {
 		}
 	}
 }
+
+func TestClients(t *testing.T) {
+	t.Parallel()
+	for budget, want := range map[Budget]int{{}: 200, Divide(0, 0): 200, Divide(2400<<20, 0): 200, Divide(2<<30, 0): 170,
+		Divide(1<<30, 0): 42, Divide(1<<30, 2<<30): 20} {
+		if got := budget.Clients(); got != want {
+			t.Errorf("%+v allows %d clients, want %d", budget, got, want)
+		}
+	}
+}
