@@ -151,7 +151,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	err := clients.Wait()
 	stopInner()
 	partsErr := parts.Wait()
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(partsErr, err) {
 		err = nil
 	}
 	return errors.Join(partsErr, err, a.Close())
