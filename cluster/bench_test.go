@@ -29,9 +29,14 @@ func benchDecision(b *testing.B, peers []raftnode.Peer, tls map[string]*raftnode
 	if _, err := n.Bootstrap(ctx, genesis); err != nil {
 		b.Fatal(err)
 	}
+	decideAndExecute(b, n) // opens the connections
+	const rounds = 20
 	for b.Loop() {
-		decideAndExecute(b, n)
+		for range rounds {
+			decideAndExecute(b, n)
+		}
 	}
+	b.ReportMetric(b.Elapsed().Seconds()*1000/float64(b.N*rounds), "ms/decision")
 }
 
 // decideAndExecute makes one whole decision on an agent.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -120,6 +121,13 @@ func BenchmarkHistory(b *testing.B) {
 	defer runtime.UnlockOSThread()
 	const members = 64
 	dir, ctx := b.TempDir(), context.Background()
+	first, err := New(Options{ID: "agent-1", Dir: dir}) // a snapshot without a Raft log would be refused
+	if err == nil {
+		err = errors.Join(first.link.barrier(ctx), first.Close())
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
 	pages, err := archive.Open(filepath.Join(dir, "archive"))
 	if err != nil {
 		b.Fatal(err)

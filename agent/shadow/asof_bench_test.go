@@ -72,8 +72,10 @@ func BenchmarkAsOf(b *testing.B) {
 			b.Run(q.name+"/"+m.name, func(b *testing.B) {
 				var now, past []time.Duration
 				for b.Loop() {
-					now = append(now, took(history.Ref{OID: 9}, q.sql))
-					past = append(past, took(history.Ref{OID: 9, AsOf: m.at, Historic: true}, q.sql))
+					for range 15 {
+						now = append(now, took(history.Ref{OID: 9}, q.sql))
+						past = append(past, took(history.Ref{OID: 9, AsOf: m.at, Historic: true}, q.sql))
+					}
 				}
 				b.ReportMetric(median(past)*1000, "ms-as-of")
 				b.ReportMetric(median(now)*1000, "ms-current")

@@ -23,7 +23,10 @@ func BenchmarkMillionRowSelect(b *testing.B) {
 	sql := "SELECT i::INTEGER, i * 7, (i % 100)::SMALLINT, i::DOUBLE / 3, (i / 4)::DECIMAL(12,2), 'customer name ' || " +
 		"i, md5(i::VARCHAR), i % 3 = 0, " +
 		"TIMESTAMPTZ '2026-01-01' + to_seconds(i), DATE '2026-01-01' + (i % 365)::INTEGER FROM range(1000000) t(i)"
-	if err := d.file.w.Exec("CREATE TABLE million AS " + sql); err != nil {
+	d.mu.Lock()
+	err := d.file.w.Exec("CREATE TABLE million AS " + sql)
+	d.mu.Unlock()
+	if err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
