@@ -169,7 +169,7 @@ func (n *Node) open() error {
 		err = store.abstain(everyTerm)
 	}
 	if err != nil {
-		return fmt.Errorf("write the raft log: %w", err)
+		return fmt.Errorf("prepare the raft log: %w", err)
 	}
 	if h, err := store.Get(keyHistory); err == nil {
 		n.net.history.Store(new(string(h)))

@@ -287,7 +287,16 @@ func TestRefusedAtStart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(damaged, "raft.db"), []byte(strings.Repeat("not a database ", 4000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	onlySnapshot := t.TempDir()
+	snaps, err := raft.NewFileSnapshotStore(onlySnapshot, 1, t.Output())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sink, err := snaps.Create(raft.SnapshotVersionMax, 5, 2, raft.Configuration{}, 1, nil); err != nil || sink.Close() != nil {
+		t.Fatal("could not write a snapshot:", err)
+	}
 	for want, o := range map[string]Options{
+		"raft.db was lost":           {ID: "a", Dir: onlySnapshot},
 		"is not the agent expected":  {ID: "a", Peers: g.peers, TLS: g.tls["b"], Dir: t.TempDir()},
 		"belongs to agent":           {ID: "b", Peers: g.peers, TLS: g.tls["b"], Dir: g.dirs["b"]},
 		"over TLS only":              {ID: "a", Peers: g.peers, Dir: t.TempDir()},

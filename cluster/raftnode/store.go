@@ -125,6 +125,10 @@ func (g *guardedStore) abstain(upTo uint64) error {
 // entry). It rolls back an interrupted bootstrap, which is safe because no votes are cast in term 1.
 func (g *guardedStore) bootstrapped() (bool, error) {
 	term, err := g.GetUint64(keyTerm)
+	if errors.Is(err, raftboltdb.ErrKeyNotFound) { // the node has forgotten its votes and its latest entries
+		return true, errors.New("raft.db was lost, and only snapshots remain; restore the directory cluster from a backup, " +
+			"or remove it if other agents have a copy")
+	}
 	last, lastErr := g.LastIndex()
 	if err = errors.Join(err, lastErr); err != nil || term != 1 || last > 0 {
 		return true, err
