@@ -205,9 +205,8 @@ func (p *pair) oneOf() {
 	if err := p.successor.Start(p.t.Context()); err != nil {
 		p.t.Fatal(err)
 	}
+	before := p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
 	p.until("clients write again", func() bool {
-		before := p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
-		pace.Sleep(p.t.Context(), 20*time.Millisecond)
 		return before != p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
 	})
 	p.until("the other server follows", func() bool {

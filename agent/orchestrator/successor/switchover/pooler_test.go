@@ -84,10 +84,13 @@ func TestPooler(t *testing.T) {
 	t.Parallel()
 	c := startConsole(t)
 	p := start(t, func(o *Options) { o.Pooler = c.dsn() })
+	w := p.write(1)
 	if _, err := p.execute(); err != nil {
 		t.Fatal(err)
 	}
 	p.oneOf()
+	w.stop()
+	p.kept(w)
 	r := p.request(nil)
 	p.at("stop", func() { loseConnections(p) })
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil {
