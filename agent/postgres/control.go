@@ -72,10 +72,15 @@ func (c *Control) Start(ctx context.Context) error {
 
 // Stop performs a fast shutdown. If ctx ends first, the server may keep running or stop later.
 func (c *Control) Stop(ctx context.Context) error {
-	if !c.Running() {
+	pid := c.PID()
+	if pid == 0 {
 		return nil
 	}
-	return c.ctl(ctx, "stop", "--mode=fast")
+	err := c.ctl(ctx, "stop", "--mode=fast", "--no-wait") // pg_ctl would also wait for a server that is restarted at once
+	for ; err == nil && c.PID() == pid; time.Sleep(20 * time.Millisecond) {
+		err = context.Cause(ctx)
+	}
+	return err
 }
 
 // Reload makes the server reload its configuration.

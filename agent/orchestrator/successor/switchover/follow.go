@@ -33,7 +33,9 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	}
 	err := w.convert(ctx, &f)
 	if err == nil {
-		err = w.old.start(ctx)
+		if err = w.old.start(ctx); w.old.Running() { // a service manager may have been faster
+			err = nil
+		}
 	}
 	if err == nil && conn == nil {
 		if conn, err = w.connectNew(ctx, w.s.database()); err == nil {
@@ -52,15 +54,15 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	return errors.Join(err, w.s.o.Follow(f))
 }
 
-// convert configures a stopped primary as a standby, and removes the slots that would retain WAL forever.
+// convert configures the old primary as a standby, and removes the slots that would retain WAL forever.
 func (w *attempt) convert(ctx context.Context, f *Follower) error {
+	if err := w.configureFollower(f); err != nil { // before the stop, after which a service manager may restart it at once
+		return err
+	}
 	if w.old.Running() { // a service manager may have started it as a standby
 		if err := w.old.shutDown(ctx); err != nil {
 			return err
 		}
-	}
-	if err := w.old.makeStandby(); err != nil {
-		return err
 	}
 	if err := w.old.AllowTablespaces(false); err != nil {
 		return err
@@ -75,6 +77,13 @@ func (w *attempt) convert(ctx context.Context, f *Follower) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+func (w *attempt) configureFollower(f *Follower) error {
+	if err := w.old.makeStandby(); err != nil {
+		return err
 	}
 	conninfo, err := w.conninfo(f)
 	if err != nil {

@@ -102,7 +102,10 @@ func (p oldPrimary) confirm(ctx context.Context, _ *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	if last.State != postgres.ShutDown || p.Running() {
+	if p.Running() {
+		return errStartedAgain
+	}
+	if last.State != postgres.ShutDown {
 		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
 	}
 	commit, err := p.lastCommit(ctx, last)
