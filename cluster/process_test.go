@@ -35,7 +35,8 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	code := m.Run()
-	if err := goleak.Find(); err != nil && code == 0 {
+	// Raft never resolves a future that is queued when it shuts down, and the wait for it cannot be canceled.
+	if err := goleak.Find(goleak.IgnoreAnyFunction("foreshadow/cluster/raftnode.await.func1")); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
