@@ -59,7 +59,11 @@ func (ar *archived) Place(c *duckdb.Conn, aside int64) (archive.Place, error) {
 var placeSQL string
 
 func readPlace(c *duckdb.Conn, aside int64) (p archive.Place, err error) {
-	err = duckdb.First(c.Rows(placeSQL, aside)).Scan(&p.N, &p.Commit, &p.End, &p.Time, &p.Changes, &p.Transactions,
+	rows, err := c.Rows(placeSQL, aside)
+	if err == nil && len(rows) == 0 {
+		return p, errors.New("could not read the shadow's position; a checkpoint may have moved its row")
+	}
+	err = duckdb.First(rows, err).Scan(&p.N, &p.Commit, &p.End, &p.Time, &p.Changes, &p.Transactions,
 		&p.Looked.LSN, &p.Looked.Time, &p.Proof, &p.Aside, &p.Expired)
 	return p, err
 }

@@ -160,10 +160,10 @@ func (j *journal) saveEvents() error {
 	return j.writeEvents()
 }
 
-// savePosition replaces the position in the open transaction. It avoids UPDATE: if DuckDB 1.5.6 runs out of memory while
-// it cleans up after one, the row keeps a dangling pointer, and the next access crashes the process.
+// savePosition replaces the position in the open transaction. An updated row could crash DuckDB 1.5.6 after a lack of
+// memory. The empty UPDATE only takes the lock that keeps the commit from overlapping with a checkpoint.
 func (j *journal) savePosition() error {
-	if err := j.file.w.Exec("DELETE FROM position"); err != nil {
+	if err := j.file.w.Exec("UPDATE position SET n = 0 WHERE false; DELETE FROM position"); err != nil {
 		return err
 	}
 	p := j.pos
