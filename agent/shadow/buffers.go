@@ -75,7 +75,7 @@ func (df *dbFile) adjustBuffers(exhausted bool) {
 		df.claimMemory(err)
 	case u.unspillable > limit/2 && df.computing.Load() > 0:
 		if df.interimLimit.Load() < limit {
-			_ = df.setLimit(c, limit/8*11) // fails only if memory is full already
+			_ = df.setLimit(c, extendedLimit(limit, df.options.ProcessMemory)) // fails only if memory is full already
 		}
 		if u.unspillable > limit/8*7 {
 			df.cancelStatements(time.Now().Add(2 * guardInterval))
@@ -87,6 +87,14 @@ func (df *dbFile) adjustBuffers(exhausted bool) {
 	case exhausted && u.total > limit/4*3:
 		df.evict(c, limit/4*3)
 	}
+}
+
+// extendedLimit stays below the limit of the process, because DuckDB fills the extension with its cache.
+func extendedLimit(limit, process int64) int64 {
+	if process <= limit {
+		return limit / 8 * 11
+	}
+	return min(limit/8*11, (limit+process)/2)
 }
 
 // setLimit sets DuckDB's limit in bytes, or restores the configured one for 0. The caller holds limiting.

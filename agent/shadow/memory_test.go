@@ -97,3 +97,12 @@ func TestCancellationIsOnlyExtended(t *testing.T) {
 		}
 	}
 }
+
+func TestExtendedLimit(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ limit, process, want int64 }{{1024, 1792, 1408}, {2048, 2560, 2304}, {256, 640, 352}, {1024, 0, 1408}} {
+		if got := extendedLimit(c.limit<<20, c.process<<20) >> 20; got != c.want {
+			t.Errorf("%d MB in a process of %d MB are extended to %d MB, want %d", c.limit, c.process, got, c.want)
+		}
+	}
+}
