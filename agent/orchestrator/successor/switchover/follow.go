@@ -78,6 +78,9 @@ func (w *attempt) convert(ctx context.Context, f *Follower) error {
 			}
 		}
 	}
+	if w.old.Running() { // it was restarted meanwhile, and may have loaded the slots
+		return w.old.shutDown(ctx)
+	}
 	return nil
 }
 
