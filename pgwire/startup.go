@@ -56,7 +56,8 @@ const reservedSlots = 3
 // Reserver may be implemented by a Handler. Reserved reports whether a login may use a reserved connection slot.
 type Reserver interface{ Reserved(user string) bool }
 
-var errTooMany = sqlerr.New(sqlerr.TooManyConnections, "sorry, too many clients already")
+var errTooMany = sqlerr.New(sqlerr.TooManyConnections, "sorry, too many clients already").
+	WithHint("Close idle connections. An agent with a low memory limit accepts fewer clients.")
 
 // takeSlot takes a connection slot. It runs after authentication, so that anonymous clients cannot exhaust the slots.
 func (c *conn) takeSlot() error {
