@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"foreshadow/cluster/archive"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -46,12 +47,7 @@ func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 	return res, nil
 }
 
-func (r *replica) signalChange() {
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
-}
+func (r *replica) signalChange() { pace.Wake(r.changed) }
 
 // notifyWatchers sends an event to every watcher whose buffer is not full.
 func (r *replica) notifyWatchers(req state.Request) {

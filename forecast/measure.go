@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -53,12 +54,7 @@ func SelectQuantile(values []float64, p float64) float64 {
 	if at <= float64(i) || i == len(values)-1 {
 		return below
 	}
-	above := values[i+1]
-	for _, v := range values[i+2:] {
-		if v < above {
-			above = v
-		}
-	}
+	above := slices.Min(values[i+1:])
 	return below + (at-float64(i))*(above-below)
 }
 

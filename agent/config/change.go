@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -79,9 +80,7 @@ func replaceScalar(line string, old *yaml.Node, scalar string) (string, error) {
 	}
 	before, rest := string(runes[:old.Column-1]), string(runes[old.Column-1:])
 	written := quotedScalar.FindString(rest)
-	if written == "" {
-		written = old.Value
-	}
+	written = cmp.Or(written, old.Value)
 	after, found := strings.CutPrefix(rest, written)
 	if !found {
 		return "", errLayout

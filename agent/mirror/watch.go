@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
 )
 
 const (
@@ -157,12 +159,7 @@ const (
 )
 
 // Changed schedules an early check because the primary's schema has probably changed. It does not block.
-func (m *Mirror) Changed() {
-	select {
-	case m.hint <- struct{}{}:
-	default:
-	}
-}
+func (m *Mirror) Changed() { pace.Wake(m.hint) }
 
 // WaitCurrent waits until the copy matches the primary's current schema. It returns false if it cannot confirm this in
 // time.

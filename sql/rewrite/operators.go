@@ -92,9 +92,7 @@ func (e *expressions) plainOperator(s *scope, n *pg.A_Expr, op string) value {
 		return e.jsonOperator(s, n, op)
 	}
 	l, r := e.value(s, n.Lexpr), e.value(s, n.Rexpr)
-	if l.at == 0 {
-		l.at = n.Location
-	}
+	l.at = cmp.Or(l.at, n.Location)
 	if op == "=" && (l.null || r.null) && e.nullEquals() {
 		tested := n.Lexpr
 		if l.null {

@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
 )
 
 const (
@@ -129,10 +130,7 @@ func (s *Sender) Send(n Notice) {
 	s.logWriteError(k, s.store.add(k))
 	s.publish(k.notifyPayload())
 	for _, o := range s.outlets {
-		select {
-		case o.wake <- struct{}{}:
-		default:
-		}
+		pace.Wake(o.wake)
 	}
 }
 
