@@ -1,6 +1,7 @@
 package mirror_test
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -26,6 +27,22 @@ var traceless = []string{
 	`BEGIN; SAVEPOINT a; GRANT SELECT ON r@ TO reader; SAVEPOINT b; REVOKE ALL ON customers FROM reader; RELEASE a; COMMIT`,
 }
 
+// removals runs each kind of traceless change in a valid order, because random names rarely match an existing object.
+var removals = []string{
+	`CREATE TABLE a (id int CONSTRAINT k UNIQUE, m int DEFAULT 1); CREATE INDEX i ON a (m); CREATE POLICY p ON a USING (m > 1);
+	 COMMENT ON COLUMN a.id IS 'x'; CREATE TABLE heir (LIKE a); CREATE MATERIALIZED VIEW v AS TABLE a;
+	 CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT`,
+	`COMMENT ON INDEX i IS 'y'`, `ALTER INDEX i RENAME TO j`, `DROP INDEX j`,
+	`CREATE TRIGGER g BEFORE INSERT ON a FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`, `DROP TRIGGER g ON a`,
+	`ALTER TABLE a ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES customers NOT VALID`, `ALTER TABLE a DROP CONSTRAINT f`,
+	`DROP POLICY p ON a`, `COMMENT ON TABLE a IS 'x'`, `COMMENT ON TABLE a IS NULL`, `COMMENT ON COLUMN a.id IS NULL`,
+	`CREATE RULE u AS ON DELETE TO a DO INSTEAD NOTHING`, `DROP RULE u ON a`, `ALTER TABLE a ALTER COLUMN m DROP DEFAULT`,
+	`ALTER TABLE whole DETACH PARTITION part`, `ALTER TABLE heir INHERIT a`, `ALTER TABLE heir NO INHERIT a`,
+	`ALTER TABLE a DROP CONSTRAINT k`, `TRUNCATE a`, `CREATE ROLE o; GRANT SELECT ON a TO o`, `ALTER ROLE o RENAME TO renamed`,
+	`CREATE TEMP TABLE t (a int PRIMARY KEY)`, `REFRESH MATERIALIZED VIEW v`,
+	`BEGIN; SAVEPOINT a; GRANT SELECT ON a TO reader; SAVEPOINT b; REVOKE ALL ON a FROM renamed; RELEASE a; COMMIT`,
+}
+
 // TestLooksSeeEveryChange holds that a look at what has changed since the last one knows the same as one at everything, also
 // while a transaction stays open that began before the changes.
 func TestLooksSeeEveryChange(t *testing.T) {
@@ -44,7 +61,11 @@ func TestLooksSeeEveryChange(t *testing.T) {
 		_, err := conn.Exec(t.Context(), sql, pgx.QueryExecModeSimpleProtocol)
 		return err
 	}
-	made := map[string]bool{}
+	for _, sql := range removals {
+		if err := cmp.Or(run(conn, sql), look()); err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
+	}
 	rounds := 1500
 	if testing.Short() {
 		rounds = 200
@@ -66,7 +87,6 @@ func TestLooksSeeEveryChange(t *testing.T) {
 			continue
 		}
 		number++
-		made[change] = true
 		switch number % 20 {
 		case 7:
 			err = run(slow, "BEGIN; CREATE TABLE slow"+strconv.Itoa(number)+" (); SELECT 1")
@@ -80,12 +100,9 @@ func TestLooksSeeEveryChange(t *testing.T) {
 			t.Fatalf("after %s: %v", sql, err)
 		}
 	}
-	for _, change := range traceless {
-		if !made[change] && !testing.Short() {
-			t.Errorf("never succeeded: %s", change)
-		}
+	if number < rounds/10 {
+		t.Errorf("only %d of %d random changes succeeded", number, rounds)
 	}
-	t.Logf("%d changes", number)
 }
 
 // TestSmallThingsChangeTheFingerprint holds that a change is noticed that alters nothing of a table but one property, and
