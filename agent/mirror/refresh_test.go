@@ -474,3 +474,20 @@ func TestPrefersPrimarysVersion(t *testing.T) {
 		f.stop()
 	}
 }
+
+// A generated column survives when its function is replaced or renamed.
+func TestFunctionOfGeneratedColumnChanges(t *testing.T) {
+	t.Parallel()
+	f := start(t, `CREATE FUNCTION scaled(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 2 * $1';
+		CREATE TABLE numbers (n int, g int GENERATED ALWAYS AS (scaled(n)) STORED)`)
+	s := f.session(t, "postgres")
+	const function = "SELECT proname, prosrc FROM pg_proc WHERE pronamespace = 'public'::regnamespace"
+	for _, change := range []string{
+		"CREATE OR REPLACE FUNCTION scaled(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 3 * $1'",
+		"ALTER FUNCTION scaled RENAME TO tripled",
+	} {
+		f.primary.Exec(t, "shop", change)
+		eventually(t, func() bool { return equal(must(t, s, function), f.primary.Query(t, "shop", function)) })
+		must(t, s, "SELECT g FROM numbers")
+	}
+}

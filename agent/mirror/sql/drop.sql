@@ -15,6 +15,8 @@ DECLARE
     (SELECT count(*) FROM pg_catalog.pg_policy WHERE NOT polrelid = ANY ($1)),
     (SELECT count(*) FROM pg_catalog.pg_type WHERE typrelid = 0 AND typcategory <> 'A'),
     (SELECT count(*) FROM pg_catalog.pg_proc), (SELECT count(*) FROM pg_catalog.pg_statistic_ext))$q$;
+  dropped pg_catalog.text[] := :dropped;
+  columns pg_catalog.text := 'SELECT count(*) FROM pg_catalog.pg_attrdef';
   before pg_catalog.text;
   after pg_catalog.text;
   r pg_catalog.record;
@@ -32,13 +34,18 @@ BEGIN
   IF after <> before THEN
     RAISE EXCEPTION 'other objects depend on what was dropped: % instead of %', after, before;
   END IF;
-  FOREACH f IN ARRAY :dropped::pg_catalog.text[] LOOP
-    EXECUTE 'DROP ROUTINE ' || f;
-  END LOOP;
-  FOREACH f IN ARRAY :replaced::pg_catalog.text[] LOOP
+  FOREACH f IN ARRAY dropped || :replaced::pg_catalog.text[] LOOP
     BEGIN
+      EXECUTE columns INTO before;
       EXECUTE 'DROP ROUTINE IF EXISTS ' || f;
+      EXECUTE columns INTO after;
+      IF after <> before THEN -- PostgreSQL 14 drops a generated column with its function, even without CASCADE
+        RAISE dependent_objects_still_exist USING MESSAGE = 'a generated column depends on ' || f;
+      END IF;
     EXCEPTION WHEN dependent_objects_still_exist THEN
+      IF f = ANY (dropped) THEN
+        RAISE;
+      END IF;
       FOR r IN SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::pg_catalog.regrole::text END AS grantee
         FROM pg_catalog.pg_proc, pg_catalog.aclexplode(proacl) WHERE oid = f::pg_catalog.regprocedure LOOP
         EXECUTE pg_catalog.format('REVOKE ALL ON ROUTINE %s FROM %s CASCADE', f, r.grantee);
