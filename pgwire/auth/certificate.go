@@ -24,9 +24,8 @@ func SelfSigned(hosts []string, from, until time.Time) (cert, key []byte, err er
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, h)
 		}
+		template.DNSNames = append(template.DNSNames, h) // libpq before version 15 also looks for addresses here
 	}
 	return SelfSign(template)
 }

@@ -151,8 +151,8 @@ COPY (SELECT id, t, by, ai, at, n FROM kinds ORDER BY id) TO STDOUT;
 COPY kinds TO STDOUT CSV;
 \echo == explain
 EXPLAIN (COSTS off) SELECT 1;
-\getenv then FORESHADOW_THEN
-\if :{?then}
+\set then `echo "$FORESHADOW_THEN"`
+\if `test -n "$FORESHADOW_THEN" && echo on || echo off`
 \set QUIET on
 \pset tuples_only on
 \echo == foreshadow
