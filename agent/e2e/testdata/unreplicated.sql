@@ -20,9 +20,15 @@ ALTER TEXT SEARCH CONFIGURATION books ALTER MAPPING FOR asciiword WITH simple;
 INSERT INTO titles VALUES (2, '2026-01-02', 'The Road');
 INSERT INTO blurbs VALUES ('running dogs');
 
-CREATE TABLE lines (net int, gross int);
+-- From version 16, a child's column can be generated only if its parent's is. Before, only if it is not.
+SELECT current_setting('server_version_num')::int >= 160000 AS generated_parent \gset
+\if :generated_parent
+CREATE TABLE lines (net int, gross int GENERATED ALWAYS AS (net) STORED);
+\else
+CREATE TABLE lines (net int, gross int DEFAULT 50);
+\endif
 CREATE TABLE taxed (rate int, gross int GENERATED ALWAYS AS (net + rate) STORED) INHERITS (lines);
-INSERT INTO lines VALUES (50, 50);
+INSERT INTO lines VALUES (50);
 INSERT INTO taxed (net, rate) VALUES (100, 19);
 CREATE VIEW all_lines AS SELECT * FROM lines;
 
