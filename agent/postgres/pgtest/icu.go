@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// HasICU reports whether the server was built with ICU, which some builds before PostgreSQL 16 were not.
+// HasICU reports whether the server was built with ICU. From version 16, the collation "unicode" exists even without it.
 func (s *Server) HasICU(t testing.TB) bool {
 	t.Helper()
-	return s.Query(t, "postgres", "SELECT count(*) > 0 FROM pg_collation WHERE collprovider = 'i'")[0][0] == "t"
+	return s.Query(t, "postgres", "SELECT count(*) > 0 FROM pg_collation WHERE collname = 'und-x-icu'")[0][0] == "t"
 }
 
 var icuCollation = regexp.MustCompile(`(?i)\(provider = icu, [^)]*\)`)
