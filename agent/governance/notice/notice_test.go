@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -69,7 +70,10 @@ type hook struct {
 }
 
 func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	b, _ := io.ReadAll(r.Body)
+	b, err := io.ReadAll(r.Body)
+	if err != nil { // the sender died in the middle of the request
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	code := 200
@@ -308,18 +312,20 @@ func TestFullDisk(t *testing.T) {
 // whose answer was lost may come twice.
 func TestKill(t *testing.T) {
 	t.Parallel()
+	stored := func(s *Sender) int { // without the test notices for new receivers
+		return len(slices.DeleteFunc(s.List(), func(d Delivery) bool { return d.Topic == "notices" }))
+	}
 	if dir := os.Getenv("NOTICE_TEST_DIR"); dir != "" {
 		s, _ := start(t, Options{Dir: dir, Webhook: os.Getenv("NOTICE_TEST_URL")})
-		for i := len(s.List()) - 1; ; i++ { // but the first
+		for i := stored(s); ; i++ {
 			s.Send(Notice{Object: fmt.Sprint(i), Subject: fmt.Sprint(i)})
 			fmt.Println("taken", i)
 		}
 	}
 	h := &hook{}
-	server := httptest.NewServer(h)
-	defer server.Close()
 	dir, taken := t.TempDir(), 0
 	for range 5 {
+		server := httptest.NewServer(h)
 		cmd := exec.Command(os.Args[0], "-test.run=^TestKill$")
 		cmd.Env = append(os.Environ(), "NOTICE_TEST_DIR="+dir, "NOTICE_TEST_URL="+server.URL)
 		out, err := cmd.StdoutPipe()
@@ -333,7 +339,10 @@ func TestKill(t *testing.T) {
 		}
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
+		server.Close() // waits for the last request, which those of the next process could otherwise overtake
 	}
+	server := httptest.NewServer(h)
+	defer server.Close()
 	s, _ := start(t, Options{Dir: dir, Webhook: server.URL})
 	eventually(t, "all are sent", func() bool { return !strings.Contains(states(s, "webhook"), "waiting") })
 	got := strings.Split(h.subjects(t), ", ")
@@ -347,7 +356,7 @@ func TestKill(t *testing.T) {
 			t.Fatalf("%s comes after %d", subject, next-1)
 		}
 	}
-	if next <= taken || next != len(s.List())-1 || twice > 5 {
-		t.Errorf("%d arrived, %d of them twice; %d were taken and %d are kept", next, twice, taken+1, len(s.List()))
+	if next <= taken || next != stored(s) || twice > 5 {
+		t.Errorf("%d arrived, %d of them twice; %d were taken and %d are kept", next, twice, taken+1, stored(s))
 	}
 }
