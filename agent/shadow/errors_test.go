@@ -102,10 +102,7 @@ func TestPartsLostWithTheFile(t *testing.T) {
 	if err := part(0, false); err != nil {
 		t.Fatal(err)
 	}
-	d.file.db.Load().Invalidate()
-	for end := time.Now().Add(time.Minute); d.file.db.Load().Invalid() && time.Now().Before(end); {
-		time.Sleep(10 * time.Millisecond)
-	}
+	forceReopen(t, d)
 	if err := part(5, true); err == nil {
 		t.Error("a transaction was stored without its first parts")
 	}
@@ -134,5 +131,17 @@ func TestOutOfMemory(t *testing.T) {
 	}
 	if e := sqlerr.From(err); e.Code != sqlerr.OutOfMemory || e.Hint != hintMemory {
 		t.Errorf("%+v", e)
+	}
+}
+
+// forceReopen invalidates the file as a fatal error does, and waits until the shadow has reopened it. That takes
+// several attempts if a background job has a connection open.
+func forceReopen(t *testing.T, d *DB) {
+	t.Helper()
+	d.file.db.Load().Invalidate()
+	for end := time.Now().Add(time.Minute); d.file.db.Load().Invalid(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the file was not reopened")
+		}
 	}
 }

@@ -206,12 +206,7 @@ func TestReopenUnmaps(t *testing.T) {
 	if got := bodies(t, d); got != "first first first" || mapped() != 1 {
 		t.Fatalf("%s, %d files are mapped", got, mapped())
 	}
-	d.mu.Lock()
-	err := d.reopen()
-	d.mu.Unlock()
-	if err != nil {
-		t.Fatal(err)
-	}
+	forceReopen(t, d)
 	if n := mapped(); n != 0 {
 		t.Errorf("%d files are still mapped", n)
 	}

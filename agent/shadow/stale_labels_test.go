@@ -74,8 +74,9 @@ func TestOldTexts(t *testing.T) {
 					d.mu.Lock()
 					putText(d.old.Texts, c.typ, "a", words[1])
 					d.old.Until = at
-					err = errors.Join(err, d.reopen())
+					d.file.db.Load().Invalidate() // before a background job can commit the rename
 					d.mu.Unlock()
+					forceReopen(t, d)
 				case "look":
 					now := change.Labels{LSN: at, Texts: map[uint32]map[uint32]string{c.typ: {}}, Written: map[uint32]uint32{}}
 					for n, text := range words[1:] {
