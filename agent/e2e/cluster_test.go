@@ -187,6 +187,11 @@ func startAgents(t testing.TB, program string, primary *pgtest.Server, databases
 		_, lines, _ := strings.Cut(settings[i], "\n")
 		a.configure(t, primary.DSN("foreshadow", a.database), lines, passwords)
 		a.launch(t)
+		if len(agents) > 5 { // many simultaneous runs of initdb would starve the first election of CPU and disk
+			eventually(t, patience, "agent "+a.id+" has copied the schema", func() bool {
+				return strings.Contains(a.text(), "copied the primary's schema")
+			})
+		}
 	}
 	for _, a := range agents {
 		a.waitReady(t)
