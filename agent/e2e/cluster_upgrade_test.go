@@ -14,7 +14,7 @@ var allVoting = flag.String("all-voting", "", "the program of a release in which
 // TestClusterUpgradeLimitsVoters upgrades six voters one at a time, and makes decisions on both releases meanwhile.
 func TestClusterUpgradeLimitsVoters(t *testing.T) {
 	if *allVoting == "" {
-		t.Skip("needs an earlier release: pass -all-voting PROGRAM")
+		t.Skip("SKIPPED: needs an earlier release: pass -all-voting PROGRAM")
 	}
 	agents := startAgents(t, *allVoting, pgtest.Start(t, "max_connections=120", "max_wal_senders=20", "max_replication_slots=20"),
 		[]string{"shop", "s2", "s3", "s4", "s5", "s6"})

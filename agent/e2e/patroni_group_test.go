@@ -15,7 +15,7 @@ import (
 // agent takes over with the history in object storage.
 func TestPatroniGroup(t *testing.T) {
 	if !*withPatroni {
-		t.Skip("make patroni runs this test")
+		t.Skip("SKIPPED: make patroni runs this test")
 	}
 	c := startPatroni(t, "logical", "a", "b", "c")
 	c.members[0].prepare(t)

@@ -27,7 +27,7 @@ var withPatroni = flag.Bool("patroni", false, "run TestPatroni, which needs the 
 // while clients write: the history must have no gap, and no member may retain WAL for an abandoned slot.
 func TestPatroni(t *testing.T) {
 	if !*withPatroni {
-		t.Skip("make patroni runs this test")
+		t.Skip("SKIPPED: make patroni runs this test")
 	}
 	c := startPatroni(t, "replica", "a", "b")
 	a, b := c.members[0], c.members[1]

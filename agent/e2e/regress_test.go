@@ -41,7 +41,7 @@ const (
 // up once for all files, and the waiting queries run on both servers.
 func TestRegress(t *testing.T) {
 	if *regressSuite == "" {
-		t.Skip("make regress runs this test")
+		t.Skip("SKIPPED: make regress runs this test")
 	}
 	r := newRegressRun(t)
 	for round := 1; len(r.files) > 0; round++ {

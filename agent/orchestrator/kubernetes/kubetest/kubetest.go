@@ -39,7 +39,7 @@ type ControlPlane struct {
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("make kubernetes runs it")
+		t.Skip("SKIPPED: make kubernetes runs it")
 	}
 	dir := t.TempDir()
 	etcd, peers, port := pgtest.FreePort(t), pgtest.FreePort(t), pgtest.FreePort(t)
