@@ -144,6 +144,12 @@ func (n *Node) EndInstance(ctx context.Context, name, reason string) error {
 	return err
 }
 
+// RecordCopy audits an operation on a copy of one of this agent's instances; see state.RecordCopy.
+func (n *Node) RecordCopy(ctx context.Context, by, action, instance, name string) error {
+	_, err := n.link.submit(ctx, &state.RecordCopy{Agent: n.id, By: by, Action: action, Instance: instance, Copy: name})
+	return err
+}
+
 // Bootstrap initializes the cluster with two accounts, their members (at least one each, and different people) and the
 // read-only logins. It reports whether this call did the initialization; any agent may call it at every start.
 func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {

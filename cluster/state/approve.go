@@ -16,6 +16,9 @@ func (x *step) approve(c *Approve, signature string) (uint64, *Refusal) {
 	if refusal != nil {
 		return c.ID, refusal
 	}
+	if r.Kind.IsRevocation() {
+		return c.ID, x.approveRevocation(r, m, c.Hash)
+	}
 	if refusal := x.mayApprove(r, m); refusal != nil {
 		return c.ID, refusal
 	}

@@ -31,6 +31,7 @@ var commands = []Command{
 	35: &LimitLogins{}, 36: &Archive{}, 37: &Stop{},
 	38: &PausePolicy{}, 39: &ApproveByPolicy{},
 	40: &SignedVouch{},
+	41: &RecordCopy{},
 }
 
 func numberOf(c Command) uint16 {

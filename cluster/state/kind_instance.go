@@ -7,8 +7,27 @@ func checkCreate(d *data, r *Request) *Refusal {
 	if in, ok := d.Instances[instanceKey(r.Target)]; ok && in.Exists {
 		return refuse(codeDuplicate, "predictive instance %q already exists", r.Target.Name)
 	}
-	if !d.modelOrDefault(r.Target).Active(d.RequireActivation) {
-		return refuse(codeNotInState, "predictive instances of source %q are not active", r.Target.Source).
+	return d.checkActive(r.Target)
+}
+
+func checkReconfigure(d *data, r *Request) *Refusal {
+	if r.Args[ArgRebuild] != "" {
+		return checkRebuild(d, r)
+	}
+	return checkInstance(d, r)
+}
+
+// checkRebuild requires an existing instance of a source whose instances are active.
+func checkRebuild(d *data, r *Request) *Refusal {
+	if refusal := checkInstance(d, r); refusal != nil {
+		return refusal
+	}
+	return d.checkActive(Target{Agent: r.Target.Agent, Source: d.Instances[instanceKey(r.Target)].Source})
+}
+
+func (d *data) checkActive(t Target) *Refusal {
+	if !d.modelOrDefault(t).Active(d.RequireActivation) {
+		return refuse(codeNotInState, "predictive instances of source %q are not active", t.Source).
 			hint("ACTIVATE PREDICTIVE INSTANCES asks both accounts for it.")
 	}
 	return nil

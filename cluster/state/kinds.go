@@ -34,6 +34,11 @@ const (
 	DropPolicy        Kind = "DROP PREDICTIVE POLICY"
 	ResumePolicy      Kind = "RESUME PREDICTIVE POLICY"
 	SwitchOver        Kind = "SWITCH OVER" // to the successor that the target names
+
+	Erase               Kind = "ERASE"
+	ReconfigureInstance Kind = "ALTER PREDICTIVE INSTANCE SET" // AlterInstance sets only ttl and max_size
+	RefreshInstance     Kind = "ALTER PREDICTIVE INSTANCE REFRESH"
+	ResetInstance       Kind = "ALTER PREDICTIVE INSTANCE RESET"
 )
 
 // Names of the arguments that the state machine reads.
@@ -49,6 +54,7 @@ const (
 	ArgBack    = "back"    // ResetTime: milliseconds
 	ArgKey     = "key"     // AddKey: the line of a .pub file; DropKey also takes a fingerprint
 	ArgKeys    = "keys"    // RequireSignatures: State.KeyList
+	ArgRebuild = "rebuild" // ReconfigureInstance: not empty if the instance is built again
 )
 
 // Explicit activation states of a source.
@@ -59,12 +65,16 @@ const (
 
 // kindRule defines the dependencies, preconditions and effect of one kind of request.
 type kindRule struct {
-	internal bool // affects only the replicated state; no agent claims it
-	signed   bool // always needs signed approvals
-	locks    keys // the objects that no other claimed request may be working on
-	base     keys // the versions that the request depends on
-	check    func(*data, *Request) *Refusal
-	effect   func(*step, *Request) string // returns the receipt of an internal kind
+	version    int  // the first version of the state machine that has the kind
+	revocation bool // an internal kind that one member decides
+	stoppable  bool // a build, which one member can stop
+	internal   bool // affects only the replicated state; no agent claims it
+	signed     bool // always needs signed approvals
+	locks      keys // the objects that no other claimed request may be working on
+	base       keys // the versions that the request depends on
+	check      func(*data, *Request) *Refusal
+	effect     func(*step, *Request) string // returns the receipt of an internal kind
+	describe   func(*Request) string        // the text of the proposal's audit entry, if the kind and target do not suffice
 	// within checks a request against a policy's envelope. It is nil if policies cannot approve the kind.
 	within func(e envelope, policy, r *Request) *Refusal
 }
@@ -75,16 +85,26 @@ type keys []func(Target) string
 // global returns the key of an object that does not depend on the target.
 func global(key string) keys { return keys{func(Target) string { return key }} }
 
-var kinds map[Kind]kindRule
+var kinds = map[Kind]kindRule{}
+
+// declareKinds adds the kinds that a version of the state machine introduced.
+func declareKinds(version int, rules map[Kind]kindRule) {
+	for kind, rule := range rules {
+		rule.version = version
+		kinds[kind] = rule
+	}
+}
 
 func init() { // not a literal: the effects refer back to the table
 	model, activation, instance := keys{modelKey}, keys{activationKey}, keys{instanceKey}
 	snapshot, policy, agents := keys{snapshotKey}, keys{policyKey}, global(agentsKey)
-	kinds = map[Kind]kindRule{
+	build := keys{instanceKey, modelKey, activationKey}
+
+	declareKinds(1, map[Kind]kindRule{
 		InitializeModel:   {locks: model, base: model, check: checkInitialize, effect: setParams},
 		AlterModel:        {locks: model, base: model, check: checkAlterModel, effect: setParams},
 		ActivateInstances: {locks: activation, base: activation, check: checkActivate, effect: activate},
-		CreateInstance: {locks: instance, base: keys{instanceKey, modelKey, activationKey}, check: checkCreate,
+		CreateInstance: {stoppable: true, locks: instance, base: build, check: checkCreate,
 			effect: createInstance, within: withinInstance},
 		AlterInstance:  {locks: instance, base: instance, check: checkInstance, effect: alterInstance},
 		DropInstance:   {locks: instance, base: instance, check: checkInstance, effect: dropInstance},
@@ -92,28 +112,48 @@ func init() { // not a literal: the effects refer back to the table
 		AddMember:      {internal: true, check: checkAddMember, effect: addMember},
 		DropMember:     {internal: true, check: checkDropMember, effect: dropMember},
 		ResolveRequest: {internal: true, check: checkResolve, effect: resolve},
-		AddAgent:       {internal: true, base: agents, check: checkAgent, effect: placeAgent},
-		DropAgent:      {internal: true, base: agents, check: checkAgent, effect: placeAgent},
-		MoveAgent:      {internal: true, base: agents, check: checkAgent, effect: placeAgent},
-		ResetTime:      {internal: true, check: checkTime, effect: resetTime},
-		AddPerson:      {internal: true, check: checkAddPerson, effect: addPerson},
-		ResetPassword:  {internal: true, check: checkMember, effect: resetPassword},
-		AddKey:         {internal: true, check: checkAddKey, effect: addKey},
-		DropKey:        {internal: true, check: checkDropKey, effect: dropKey},
+	})
+
+	declareKinds(2, map[Kind]kindRule{
+		AddAgent:      {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		DropAgent:     {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		MoveAgent:     {internal: true, base: agents, check: checkAgent, effect: placeAgent},
+		ResetTime:     {internal: true, check: checkTime, effect: resetTime},
+		AddPerson:     {internal: true, check: checkAddPerson, effect: addPerson},
+		ResetPassword: {internal: true, check: checkMember, effect: resetPassword},
+		AddKey:        {internal: true, check: checkAddKey, effect: addKey},
+		DropKey:       {internal: true, check: checkDropKey, effect: dropKey},
 		RequireSignatures: {internal: true, signed: true, base: global(keysKey), check: checkRequireSignatures,
 			effect: requireSignatures},
 		WaiveSignatures: {internal: true, signed: true, check: checkWaiveSignatures, effect: waiveSignatures},
 		CreateSnapshot: {locks: snapshot, base: snapshot, check: checkCreateSnapshot, effect: changeSnapshot,
 			within: withinSnapshot},
 		DropSnapshot: {locks: snapshot, base: snapshot, check: checkSnapshot, effect: changeSnapshot},
+	})
+
+	declareKinds(3, map[Kind]kindRule{
 		CreatePolicy: {internal: true, base: policy, check: checkCreatePolicy, effect: setPolicy},
 		AlterPolicy:  {internal: true, base: policy, check: checkAlterPolicy, effect: setPolicy},
 		DropPolicy:   {internal: true, base: policy, check: checkPolicy, effect: dropPolicy},
 		ResumePolicy: {internal: true, base: keys{policyKey, pauseKey}, check: checkResumePolicy, effect: resumePolicy},
 		SwitchOver: {locks: keys{primaryKey, instanceKey}, base: keys{instanceKey, primaryKey}, check: checkSwitchOver,
 			effect: switchOver},
-	}
+	})
+
+	declareKinds(6, map[Kind]kindRule{
+		Erase: {locks: keys{historyKey}, check: noCheck, effect: noEffect, describe: describeErasure},
+		ReconfigureInstance: {stoppable: true, locks: instance, base: instance, check: checkReconfigure,
+			effect: alterInstance, describe: describeWithArgs},
+		RefreshInstance: {stoppable: true, locks: instance, base: build, check: checkRebuild, effect: alterInstance},
+		ResetInstance:   {stoppable: true, locks: instance, base: instance, check: checkInstance, effect: alterInstance},
+	})
 }
+
+// noCheck is the check of a kind whose preconditions only the agent knows.
+func noCheck(*data, *Request) *Refusal { return nil }
+
+// noEffect is the effect of a kind that changes only the agent's own data.
+func noEffect(*step, *Request) string { return "" }
 
 // Known reports whether this version supports the kind. Check it before proposing: an unknown kind in the log stops the
 // node.

@@ -73,6 +73,10 @@ func (x *step) spend(login string, text int) {
 // runs, which need no approver, are not counted.
 func (x *step) checkLoginLimits(c *Propose) *Refusal {
 	reader := x.d.Members[c.By].Account == ""
+	if !reader && c.Kind.IsRevocation() { // it is executed immediately
+		return nil
+	}
+
 	own, readers := 0, 0
 	for _, r := range x.d.Requests {
 		if !r.Phase.Open() || r.Policy != 0 {
@@ -111,6 +115,8 @@ func (s *State) Admit(e Envelope) *Refusal {
 	case *ProposePerson:
 		_, refusal := c.check(&step{d: &s.d})
 		return refusal
+	case *RecordCopy:
+		return c.check(&step{d: &s.d})
 	case *Approve:
 		text = len(c.Hash)
 	case *Vouch:

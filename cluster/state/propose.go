@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// Propose opens a request. Any login may propose; proposing does not count as an approval.
+// Propose opens a request. Any login may propose; proposing counts as an approval only for a revocation.
 type Propose struct {
 	By        string            `json:"by"`
 	Kind      Kind              `json:"kind"`
@@ -29,6 +29,12 @@ func (c *Propose) apply(x *step) (uint64, *Refusal) {
 	x.spend(c.By, c.size())
 	x.d.Requests = append(x.d.Requests, r)
 	x.touch(r, c.By, "PROPOSE", r.describe()+" hash "+r.Hash)
+
+	if r.Kind.IsRevocation() {
+		if m, refusal := x.decider(c.By, "revoke privileges"); refusal == nil {
+			x.executeRevocation(r, m)
+		}
+	}
 	return r.ID, nil
 }
 
@@ -38,7 +44,7 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 		return nil, refusal
 	}
 	rule := kinds[c.Kind]
-	if x.d.Frozen && c.Kind != Unfreeze {
+	if x.d.Frozen && c.Kind != Unfreeze && !rule.revocation {
 		return nil, x.frozen()
 	}
 	if refusal := c.checkForm(rule); refusal != nil {
@@ -68,16 +74,28 @@ func textSize(statement, plan string, args map[string]string) int {
 	return n
 }
 
-// describe summarizes a request in one line for the audit log.
+// describe summarizes a request in one line for the audit log. The text is hashed, so it never changes for a kind.
 func (r *Request) describe() string {
-	s := string(r.Kind)
-	if t := r.Target.String(); t != "" {
-		s += " " + t
+	switch rule := kinds[r.Kind]; {
+	case rule.describe != nil:
+		return rule.describe(r)
+	case rule.internal:
+		return describeWithArgs(r)
 	}
-	if kinds[r.Kind].internal {
-		for _, k := range sortedKeys(r.Args) {
-			s += " " + k + "=" + truncate(r.Args[k])
-		}
+	return describeTarget(r)
+}
+
+func describeTarget(r *Request) string {
+	if t := r.Target.String(); t != "" {
+		return string(r.Kind) + " " + t
+	}
+	return string(r.Kind)
+}
+
+func describeWithArgs(r *Request) string {
+	s := describeTarget(r)
+	for _, k := range sortedKeys(r.Args) {
+		s += " " + k + "=" + truncate(r.Args[k])
 	}
 	return s
 }

@@ -16,7 +16,7 @@ func (c *Stop) apply(x *step) (uint64, *Refusal) {
 	if !r.Phase.Claimed() {
 		return c.ID, notPending(r)
 	}
-	if r.Kind != CreateInstance {
+	if !kinds[r.Kind].stoppable {
 		return c.ID, refuse(codeNotInState, "request %d has begun and cannot be stopped: only builds can", r.ID).
 			hint("Undo it by a request of its own.")
 	}

@@ -91,7 +91,7 @@ func (s *proposer) propose(ctx context.Context, in Intent, text string) (state.R
 	if err != nil {
 		return state.Request{}, err
 	}
-	p.By, p.Statement, p.TTL = s.login.Name, text, ttl
+	p.By, p.Statement, p.TTL = s.login.Name, cmp.Or(p.Statement, text), ttl // the planner can withhold values
 	r, err := s.e.o.Governance.Propose(ctx, p)
 	if err == nil {
 		s.shown[r.ID] = r.Hash
