@@ -33,8 +33,12 @@ type ReleaseRequest struct {
 // drainTime is how long the load continues after the migration, so that blocked calls can complete.
 const drainTime = 300 * time.Millisecond
 
-// calibrationTime limits the search for parameters that return as many rows as on the primary.
-const calibrationTime = 8 * time.Second
+// These limit the search for parameters that return as many rows as on the primary. A release test makes only a few
+// calls of each statement, and needs fewer sets than a load test.
+const (
+	calibrationTime = 4 * time.Second
+	calibrationSets = 16
+)
 
 // release holds the state of a release test. Every statement is called before and after the change on a copy of the
 // instance, the candidate. A change of the server also needs an unchanged copy, the baseline.
@@ -186,7 +190,8 @@ func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Option
 	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection, tester: t.Tester}
 	o, err := l.workload(ctx)
 	o.Duration, o.Connections, o.Progress = t.options.duration, min(o.Connections, t.sessions()), nil
-	o.Calibration.Limit, o.RollBack = calibrationTime, t.script != nil
+	o.Calibration.Limit, o.Calibration.Sets = calibrationTime, calibrationSets
+	o.RollBack = t.script != nil
 	return o, err
 }
 

@@ -19,6 +19,7 @@ import (
 // same calls, so their latencies are comparable. Such runs must not start concurrently.
 type Calibration struct {
 	Limit time.Duration // total time for trial calls, at most 1/12 per statement; 0 means 1 minute
+	Sets  int           // the search for a statement ends when this many parameter sets fit; 0 means 100
 	pools map[int]pool  // by statement
 }
 
@@ -35,7 +36,6 @@ type candidate struct {
 const (
 	firstTrials = 32 // calls with the most likely sources
 	maxTrials   = 500
-	poolSize    = 100 // the search ends when this many candidates fit
 )
 
 func (r *recipe) values(d draw) [][]byte {
@@ -94,7 +94,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 		r, allowed := l.recipes[i], min(limit/12, time.Until(end)/time.Duration(len(order)-n))
 		query(ctx, conn, fmt.Sprintf("SET statement_timeout = %d", max(allowed, time.Second).Milliseconds()))
 		s := search{recipe: r, conn: conn, types: l.types[i], random: rand.New(rand.NewPCG(l.o.Seed, 1)), want: r.expected,
-			deadline: time.Now().Add(allowed)}
+			deadline: time.Now().Add(allowed), poolSize: cmp.Or(c.Sets, 100)}
 		if s.anyRows = !r.measured || r.Aggregate; s.anyRows {
 			s.want = 1
 		}
@@ -113,6 +113,7 @@ type search struct {
 	types    []uint32
 	random   *rand.Rand
 	deadline time.Time
+	poolSize int
 	want     float64
 	anyRows  bool // the row count is unknown, so any non-empty result counts as one row
 	trials   int
@@ -134,7 +135,7 @@ func (s *search) run(ctx context.Context) pool {
 		below, above := s.closest()
 		chosen := s.mix(below, above)
 		fitting := len(chosen) > 0 && distance(chosen.mean(), s.want) < math.Log(1.3)
-		if fitting && len(chosen) >= poolSize {
+		if fitting && len(chosen) >= s.poolSize {
 			break
 		}
 		parents := [][]candidate{below, above}[s.random.IntN(2)]

@@ -18,7 +18,7 @@ import (
 
 const (
 	probeCalls = 8
-	probeTime  = 200 * time.Millisecond // no further call of a statement starts after this time
+	probeTime  = 150 * time.Millisecond // no further call of a statement starts after this time
 	// ProbeTimeout limits one call, unless the server has its own statement_timeout.
 	ProbeTimeout = 10 * time.Second
 )

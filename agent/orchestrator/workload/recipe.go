@@ -113,7 +113,7 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	if expression != quote.Ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
 		// The cast must succeed for all rows: not every text is a valid number.
-		if query(ctx, conn, "SELECT count("+expression+") FROM (SELECT * FROM "+m.table.from()+") s") == nil {
+		if !m.table.canEvaluate(ctx, conn, expression) {
 			return nil
 		}
 	}

@@ -34,6 +34,7 @@ type table struct {
 
 	samples map[bool]*sample // false: uniform; true: the newest rows
 	ranges  map[string]*ordered
+	valid   map[string]bool // results of canEvaluate
 }
 
 type column struct {
@@ -78,7 +79,7 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 	rows, _ := conn.Query(ctx, relationsSQL, names) // ForEachRow returns its error
 	_, err := pgx.ForEachRow(rows, []any{&name, &found.oid, &found.name, &found.rows, &found.width}, func() error {
 		if t := found; byOID[t.oid] == nil {
-			t.samples, t.ranges = map[bool]*sample{}, map[string]*ordered{}
+			t.samples, t.ranges, t.valid = map[bool]*sample{}, map[string]*ordered{}, map[string]bool{}
 			byOID[t.oid] = &t
 		}
 		out[name] = byOID[found.oid]
@@ -175,6 +176,14 @@ func query(ctx context.Context, conn *pgconn.PgConn, sql string, values ...[]byt
 	return result.Rows
 }
 
+// canEvaluate reports whether an expression succeeds for all sampled rows.
+func (t *table) canEvaluate(ctx context.Context, conn *pgconn.PgConn, expression string) bool {
+	if _, known := t.valid[expression]; !known {
+		t.valid[expression] = query(ctx, conn, "SELECT count("+expression+") FROM (SELECT * FROM "+t.from()+") s") != nil
+	}
+	return t.valid[expression]
+}
+
 // read fills the samples of a table. A sample that cannot be read stays empty, and its parameters get constants.
 func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 	for recent, s := range t.samples {
@@ -220,6 +229,6 @@ func (t *table) from() string {
 		return t.name
 	}
 	one := min(thinned, int(t.rows/n))
-	return fmt.Sprintf("%s TABLESAMPLE SYSTEM (%g) REPEATABLE (1) WHERE abs(hashtext(ctid::text)::bigint) %% %d = 0",
+	return fmt.Sprintf("%s TABLESAMPLE SYSTEM (%g) REPEATABLE (1) WHERE hashtid(ctid) %% %d = 0",
 		t.name, min(100, 100*n*float64(one)/t.rows), one)
 }
