@@ -170,12 +170,16 @@ type Part struct {
 	Alone bool
 	// Code is set for DO and CALL, which may end transactions.
 	Code bool
+	// RollsBack is set for ROLLBACK, but not for ROLLBACK TO SAVEPOINT.
+	RollsBack bool
 }
 
 // Parts returns the script's statements in order, for execution.
 func (s *Script) Parts() []Part {
 	return collect(s.statements, func(st *statement) Part {
-		return Part{st.text, st.data, st.node.GetTransactionStmt() != nil, alone(st.node), isCode(st.node)}
+		control := st.node.GetTransactionStmt()
+		return Part{Text: st.text, Data: st.data, Control: control != nil, Alone: alone(st.node), Code: isCode(st.node),
+			RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
 	})
 }
 

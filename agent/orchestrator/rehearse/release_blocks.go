@@ -88,7 +88,7 @@ func (t *release) blockedBy(h lockHold) string {
 
 // Code reports no row counts. If it commits, it is assumed to work in batches.
 var (
-	runsCode    = regexp.MustCompile(`(?i)^\s*(DO|SELECT|WITH)\b`)
+	runsCode    = regexp.MustCompile(`(?i)^\s*(DO|CALL|SELECT|WITH)\b`)
 	codeCommits = regexp.MustCompile(`(?i)\bCOMMIT\s*;`)
 )
 

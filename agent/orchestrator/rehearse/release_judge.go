@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	minJudgedShare   = 0.95 // of the primary's time, for a pass
-	listedStatements = 10   // failed statements, and unjudged ones, that are also listed as steps
+	minJudgedShare   = 0.95    // of the primary's time, for a pass
+	listedStatements = 10      // failed statements, and unjudged ones, that are also listed as steps
+	notableDisk      = 1 << 20 // the reason leaves out a need of fewer bytes
 )
 
 // Phases of the steps that explain a verdict. They follow the steps of the change.
@@ -68,7 +69,7 @@ func (t *release) judge(ctx context.Context) {
 	}
 	n.addIf(t.script == nil && len(t.compared) > 0, "statements with a changed plan: %d; with compared results: %d of %d",
 		covered.replanned, covered.results, covered.total)
-	n.addIf(p.Needs != nil && (p.Needs.DiskPeak > 0 || p.Needs.ReplicaLag >= 1), "%s", p.Needs)
+	n.addIf(p.Needs != nil && (p.Needs.DiskPeak >= notableDisk || p.Needs.ReplicaLag >= 1), "%s", p.Needs)
 	p.Reason = n.String()
 
 	for i, problem := range t.blocks {

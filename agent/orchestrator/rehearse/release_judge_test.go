@@ -10,7 +10,7 @@ import (
 	"foreshadow/forecast"
 )
 
-const forumSQL = `SET search_path = public; SET ROLE foreshadow_approver;
+const forumSQL = `SET search_path = public; CREATE ROLE web; SET ROLE foreshadow_approver;
 CREATE TABLE authors AS SELECT i id, 'a' || i AS name, 0 karma FROM generate_series(1, 5000) i;
 ALTER TABLE authors ADD PRIMARY KEY (id);
 CREATE TABLE posts AS SELECT i id, 1 + i % 5000 author, 's' || i slug FROM generate_series(1, 20000) i;
@@ -18,6 +18,7 @@ ALTER TABLE posts ADD PRIMARY KEY (id), ADD FOREIGN KEY (author) REFERENCES auth
 CREATE INDEX by_author ON posts (author);
 CREATE INDEX by_slug ON posts (slug);
 CREATE VIEW open_orders AS SELECT id FROM orders;
+GRANT SELECT ON posts, open_orders TO web;
 ANALYZE authors, posts`
 
 // forumUsage returns statements that the primary knows, but that have no forecast rate.
@@ -32,7 +33,7 @@ func forumUsage() (usage []forecast.RoleUsage) {
 		"VACUUM posts",
 	} {
 		usage = append(usage, forecast.RoleUsage{Fingerprint: fmt.Sprint(i), Text: text, Calls: 1, Rows: 1, Ms: 20,
-			LastCall: time.Now()})
+			Role: "web", LastCall: time.Now()})
 	}
 	return append(usage, forecast.RoleUsage{Fingerprint: "old", Text: "CALL archive()", Calls: 1, Ms: 25,
 		LastCall: time.Now().Add(-30 * time.Hour)})
@@ -56,6 +57,12 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 				"prepare their statements again"}},
 		{"lost rows", "TRUNCATE posts", "retries", "0", Unknown, []string{"slug = $1 finds no rows"}},
 		{"no commit", "BEGIN; DROP INDEX by_slug", "retries", "0", Unknown, []string{"without committing"}},
+		{"rollback", "BEGIN; DROP INDEX by_slug; ROLLBACK", "retries", "0", Unknown, []string{"without committing"}},
+		{"lost privileges", `REVOKE ALL ON posts FROM web; DROP VIEW open_orders;
+			CREATE VIEW open_orders AS SELECT id FROM orders`, "retries", "0", Unknown,
+			[]string{`role "web" loses SELECT on public.open_orders`, "2 privileges are lost"}},
+		{"backfill in a procedure", `CREATE PROCEDURE p() LANGUAGE plpgsql AS 'BEGIN UPDATE authors SET karma = 1; END';
+			CALL p()`, "max_block", "1ms", Unknown, []string{"unknown number of rows of public.authors"}},
 		{"backfill in code", "DO $$BEGIN UPDATE authors SET karma = 1; END$$", "max_block", "1ms", Unknown,
 			[]string{"unknown number of rows of public.authors"}},
 		{"dead rows", "UPDATE posts SET slug = id WHERE id % 9 = 0", "statements",

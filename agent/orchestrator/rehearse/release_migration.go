@@ -30,6 +30,11 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	}
 	defer owner.Close(context.WithoutCancel(ctx))
 
+	privileges, err := t.readPrivileges(ctx, owner)
+	if err != nil {
+		return err
+	}
+
 	disk := &diskWatch{}
 	stopDisk, err := disk.start(ctx, t.candidate.DataDir())
 	if err != nil {
@@ -53,7 +58,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	t.holds = slices.SortedFunc(maps.Values(locks.holds), func(a, b lockHold) int { return cmp.Compare(a.oid, b.oid) })
 	t.report.Needs = disk.needs(t.report.Steps, t.runner.replayRate())
 	t.timed = script.timed(t.report.Steps, t.runner.opts.Now().UTC())
-	return nil
+	return t.checkPrivileges(ctx, owner, privileges)
 }
 
 // runScript runs the script with m and adds its steps to the report.
@@ -81,7 +86,7 @@ func (t *release) runScript(ctx context.Context, m *migration) (err error) {
 		t.report.Steps = append(t.report.Steps, check("omitted step", Unknown, risk.OmittedReason))
 	}
 	if m.uncommitted {
-		t.report.Steps = append(t.report.Steps, check("commit", Unknown, "the script ends without committing"))
+		t.report.Steps = append(t.report.Steps, check("commit", Unknown, "the script ends a transaction without committing it"))
 	}
 	return err
 }
@@ -99,7 +104,7 @@ type migration struct {
 	steps  []Step
 	partOf []int // for each step, an index in parts
 
-	uncommitted bool // the script ended inside a transaction
+	uncommitted bool // the script rolled back, or ended inside a transaction
 }
 
 // retryableCodes lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
@@ -140,7 +145,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 		}
 		tries, i, refused = tries+1, first-1, nil
 	}
-	m.uncommitted = !m.idleSession()
+	m.uncommitted = m.uncommitted || !m.idleSession()
 	return nil, m.abandon(ctx)
 }
 
@@ -160,6 +165,7 @@ func (m *migration) abandon(ctx context.Context) error {
 func (m *migration) statement(ctx context.Context, part, tries int) error {
 	p := m.parts[part]
 	if p.Control {
+		m.uncommitted = m.uncommitted || p.RollsBack
 		return m.control(ctx, p.Text)
 	}
 	step := Step{Phase: "migration", Text: p.Text}
