@@ -81,7 +81,7 @@ var systems = []system{
 	{"interfaces", `cluster config database forecast/chart governance mirror orchestrator orchestrator-inputs postgres
 		prediction shadow sql`, []string{`agent/admin agent/admin/metrics agent/console agent/frontend`}},
 	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres
-		prediction shadow sql`, []string{`agent`, `agent/cli`, `agent/cmd/foreshadow`}},
+		prediction shadow sql`, []string{`agent agent/cli/sidecar`, `agent/cli`, `agent/cmd/foreshadow`}},
 }
 
 // testOnly lists the packages that only tests may import. They may import any package.
@@ -101,6 +101,7 @@ var owners = map[string][]string{
 	"github.com/sajari/regression":      {"forecast"},
 	"github.com/xdg-go/scram":           {"pgwire"},
 	"github.com/alecthomas/kong":        {"agent/config", "agent/cli"},
+	"k8s.io/":                           {"agent/orchestrator/kubernetes"},
 	"golang.org/x/crypto/":              {"cluster/signature"},
 	"golang.org/x/mod/sumdb":            {"agent/governance/evidence"},
 }

@@ -28,6 +28,7 @@ type commands struct {
 	Report       reportCommand       `cmd:"" help:"Report what breaks first in a database, when, and how to fix it. Needs no agent."`
 	Setup        setupCommand        `cmd:"" help:"Set up an agent interactively, starting from a connection string."`
 	Run          runCommand          `cmd:"" help:"Run the agent beside a primary."`
+	Supervise    superviseCommand    `cmd:"" help:"Run the agent as a sidecar, and restart it whenever it exits."`
 	Dev          devCommand          `cmd:"" help:"Run a trial agent with generated settings and logins."`
 	Check        checkCommand        `cmd:"" help:"Check that a primary can be captured, and print the statements that fix any problems."`
 	Status       statusCommand       `cmd:"" help:"Show the status of a running agent."`
@@ -73,6 +74,10 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	defer stop()
 	if strings.HasPrefix(os.Getenv("FORESHADOW_PORT"), "tcp://") { // Kubernetes sets this for a Service named foreshadow
 		_ = os.Unsetenv("FORESHADOW_PORT")
+	}
+	if len(args) > 0 && args[0] == "supervise" && !slices.Contains(args, "--help") && !slices.Contains(args, "-h") {
+		// kong would exit on an invalid flag, variable or settings file.
+		return status((&superviseCommand{Flags: args[1:]}).Run(ctx, terminal{in, out, errOut}), errOut)
 	}
 	exit := -1
 	var c commands

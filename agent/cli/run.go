@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 
 	"foreshadow/agent"
+	"foreshadow/agent/cli/sidecar"
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/database/group"
@@ -30,6 +31,7 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(agentGCPercent)
 	}
+	defer sidecar.StartHeartbeat()()
 	log := logger(c.Log, t.err)
 	agent.RevivePrimary(ctx, &c.Settings, log)
 	if err := c.Check(); err != nil {

@@ -37,6 +37,19 @@ func Memory(root string) (u Usage, limited bool, err error) {
 	return u, limited, nil
 }
 
+// MemoryPressure returns the fraction of its cgroup's memory limit that the kernel cannot reclaim without killing a
+// process, or 0 without a limit. root is as for Memory.
+func MemoryPressure(root string) (fraction float64) {
+	for _, g := range groups(root) {
+		if limit, ok := g.number(g.limit); ok {
+			stat, _ := readCounters(filepath.Join(g.dir, "memory.stat"))
+			used := max(stat["anon"]+stat["shmem"], stat["total_rss"]+stat["total_shmem"]) // versions 2 and 1
+			fraction = max(fraction, float64(used)/float64(limit))
+		}
+	}
+	return fraction
+}
+
 // Private returns the resident memory of a process that is backed by no file, or 0 if it is unknown. pid may be "self".
 func Private(pid string) int64 {
 	text, _ := os.ReadFile("/proc/" + pid + "/statm")

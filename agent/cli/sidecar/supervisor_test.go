@@ -1,0 +1,63 @@
+package sidecar
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/cluster/pace"
+)
+
+// shellAgent returns the options for a script that gets the path of its settings file as $0.
+func shellAgent(t *testing.T, script string, pressure float64) Options {
+	file := filepath.Join(t.TempDir(), "settings")
+	return Options{Command: []string{"/bin/sh", "-c", script, file}, SettingsFile: file,
+		MemoryPressure: func() float64 { return pressure }, Log: slog.New(slog.DiscardHandler)}
+}
+
+func TestReasonForRestartIsReported(t *testing.T) {
+	t.Parallel()
+	for want, o := range map[string]Options{
+		"exit status 0":    shellAgent(t, "true", 0),
+		"signal: killed":   shellAgent(t, "kill -9 $$", 0),
+		"out of memory":    shellAgent(t, "exec sleep 600", 0.99),
+		"file has changed": shellAgent(t, `echo new >"$0"; exec sleep 600`, 0.9),
+		"no such file":     {Command: []string{filepath.Join(t.TempDir(), "missing")}},
+	} {
+		if got := o.runAgent(t.Context()); !strings.Contains(got.Error(), want) {
+			t.Errorf("reason = %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCrashLoopIsSurvivedAndSlowShutdownIsKilled(t *testing.T) {
+	t.Parallel()
+	o := shellAgent(t, `trap '' TERM; echo $$ >>"$0.pids"; [ $(wc -l <"$0.pids") = 3 ] && exec sleep 600`, 0)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	readPIDs := func() []string {
+		text, _ := os.ReadFile(o.SettingsFile + ".pids")
+		return strings.Fields(string(text))
+	}
+	go func() {
+		for range pace.Ticks(ctx, checkInterval) {
+			if len(readPIDs()) == 3 {
+				cancel()
+			}
+		}
+	}()
+
+	Supervise(ctx, o)
+
+	pids := readPIDs()
+	if len(pids) != 3 {
+		t.Fatalf("started %v, want three agents", pids)
+	}
+	if arguments, _ := os.ReadFile("/proc/" + pids[2] + "/cmdline"); len(arguments) > 0 {
+		t.Errorf("%q is still running, want it killed", arguments)
+	}
+}
