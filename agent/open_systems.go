@@ -153,6 +153,7 @@ func (a *Agent) openInstances() (err error) {
 		},
 		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
 		Backend: s.Instances.Backend, Kubernetes: cluster, Memory: min(limit/4, 2<<30),
+		LocalMemory: config.LocalInstanceMemory(),
 	})
 	if err != nil {
 		return err
@@ -199,12 +200,17 @@ func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	scheduling, err := kubernetes.ParseScheduling(s.NodeSelector, s.Tolerations, s.AntiAffinity)
+	if err != nil {
+		return nil, err
+	}
 	operator := s.Operator
 	if operator == "none" {
 		operator = ""
 	}
 	return kubernetes.New(kubernetes.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
-		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Operator: operator, Log: a.log}), nil
+		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Scheduling: scheduling, Operator: operator,
+		Log: a.log}), nil
 }
 
 // successorsDir returns the directory of all successors, including one that has become the primary.

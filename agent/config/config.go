@@ -143,6 +143,9 @@ type Instances struct {
 	Namespace         string        `help:"Kubernetes namespace for instances. Defaults to the agent's namespace." placeholder:"NAME"`
 	StorageClass      string        `help:"Storage class of instance volumes. Defaults to the cluster's default." placeholder:"NAME"`
 	PriorityClass     string        `help:"Priority class of instance pods. Defaults to the cluster's default." placeholder:"NAME"`
+	NodeSelector      []string      `help:"Labels that the nodes of instance pods must have." placeholder:"KEY=VALUE"`
+	Tolerations       []string      `help:"Taints that instance pods tolerate, each as KEY[=VALUE][:EFFECT]." placeholder:"TAINT"`
+	AntiAffinity      []string      `help:"Labels of the primary's pods. Instance pods are not scheduled on their nodes." placeholder:"KEY=VALUE"`
 	Image             string        `help:"PostgreSQL image for instances. Defaults to the agent's image." placeholder:"IMAGE"`
 	Operator          string        `help:"Kubernetes operator that runs instances: none or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
 	UpgradeBin        string        `help:"Directories of newer PostgreSQL programs for TEST UPGRADE, separated by colons. Packaged versions are found without it." env:"FORESHADOW_INSTANCES_UPGRADE_BIN" placeholder:"DIR"`

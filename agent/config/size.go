@@ -71,6 +71,15 @@ func (s *Settings) budgetWithin(system int64, limited bool) machine.Budget {
 	return machine.Divide(total, shadow)
 }
 
+// LocalInstanceMemory returns the total memory that local instances may have, or 0 if no cgroup limits the agent. It
+// is twice their share of the limit, because about half of an instance's memory is file cache, which can be reclaimed.
+func LocalInstanceMemory() int64 {
+	if total, limited := systemMemory(); limited {
+		return total / 2
+	}
+	return 0
+}
+
 // ShadowMemory returns shadow.memory for DuckDB, which requires a unit.
 func (s *Settings) ShadowMemory() string {
 	written, _ := ParseSize(s.Shadow.Memory) // 0 for auto, and for the forms that only DuckDB knows

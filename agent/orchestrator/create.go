@@ -58,7 +58,7 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 		o.opts.Log.Debug("could not measure the size of an instance", "instance", name, "error", err)
 		return nil
 	}
-	err := pace.Watch(ctx, watchEvery, tooLarge, func(ctx context.Context) error { return o.build(ctx, i, op) })
+	err := pace.Watch(ctx, watchEvery, tooLarge, func(ctx context.Context) error { return o.buildWithRetries(ctx, i, op) })
 	if err != nil {
 		err = fmt.Errorf("build predictive instance %q: %w", name, restore.Explain(err))
 		err = errors.Join(err, o.discard(i, err))
@@ -101,6 +101,9 @@ type build struct {
 func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) error {
 	c := i.record.Config
 	if err := o.opts.checkCapacity(c); err != nil {
+		return err
+	}
+	if err := o.checkMemory(c); err != nil {
 		return err
 	}
 	if err := o.update(i, func(r *record) { r.State = Building }); err != nil {
@@ -184,6 +187,9 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 	}
 	for _, object := range properties.Absent {
 		report.Note(object, "left out: statements that it rejects on the primary succeed here")
+	}
+	if pod, ok := b.server.(evictable); ok && pod.Evicted(ctx) { // between two sessions, so no statement failed
+		return report, errEvicted
 	}
 	b.op.enter("finish")
 	return report, b.server.Finish(ctx, c.Name, properties, c.approvers(), c.InstanceSize.Settings)

@@ -109,17 +109,33 @@ func (o *Orchestrator) stopForDiskSpace(ctx context.Context, i *instance) {
 	o.opts.Log.Warn("disk space is low; an instance was stopped", "instance", i.record.Config.Name, "error", err)
 }
 
-func (o *Orchestrator) check(ctx context.Context) {
-	if err := o.cluster.sweep(ctx, &o.registry); err != nil && ctx.Err() == nil {
-		o.opts.Log.Warn("could not check for orphaned Kubernetes objects", "error", err)
-	}
-	for name, i := range o.all() {
-		if ctx.Err() != nil {
-			return
+func (o *Orchestrator) sweepCluster(ctx context.Context) {
+	for range pace.Every(ctx, o.opts.CheckEvery) {
+		if err := o.cluster.sweep(ctx, &o.registry); err != nil && ctx.Err() == nil {
+			o.opts.Log.Warn("could not check for orphaned Kubernetes objects", "error", err)
 		}
-		if err := o.checkOne(ctx, name, i); err != nil && ctx.Err() == nil {
-			o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
-			o.change(i, func(r *record) { r.Message = sqlerr.From(err).Message })
+	}
+}
+
+// checkInstances checks each instance periodically until ctx ends. The checks are independent, because one can wait
+// indefinitely, for example for the deletion of a pod on a lost node.
+func (o *Orchestrator) checkInstances(ctx context.Context) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
+
+	var busy sync.Map
+	for range pace.Every(ctx, o.opts.CheckEvery) {
+		for name, i := range o.all() {
+			if _, running := busy.LoadOrStore(i, true); running || ctx.Err() != nil {
+				continue
+			}
+			checks.Go(func() {
+				defer busy.Delete(i)
+				if err := o.checkOne(ctx, name, i); err != nil && ctx.Err() == nil {
+					o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
+					o.change(i, func(r *record) { r.Message = sqlerr.From(err).Message })
+				}
+			})
 		}
 	}
 }

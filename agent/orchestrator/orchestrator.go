@@ -17,7 +17,6 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
-	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -35,6 +34,7 @@ type Options struct {
 	TTL            time.Duration // default 7 days
 	MaxSize        int64         // upper limit of max_size; default 100 GB
 	Memory         int64         // limit per instance; default is the lesser of 2 GB and a quarter of the agent's memory
+	LocalMemory    int64         // total memory of the local instances; 0 means no limit
 	CPU            int
 	MaxConnections int                                 // through the agent, per instance; default 20
 	Nice           int                                 // CPU priority of builds; see postgres.Options
@@ -146,9 +146,8 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 	defer context.AfterFunc(o.open, stop)()
 	var guard sync.WaitGroup
 	guard.Go(func() { o.guardDisk(ticking) })
-	for range pace.Every(ticking, o.opts.CheckEvery) {
-		o.check(ctx)
-	}
+	guard.Go(func() { o.sweepCluster(ticking) })
+	o.checkInstances(ticking)
 	guard.Wait()
 	return nil
 }

@@ -78,6 +78,9 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	if err == nil && c.Backend == onKubernetes {
 		err = o.cluster.place(ctx, &c)
 	}
+	if err == nil && c.Backend == onKubernetes && w.cpu == 0 {
+		c.Kubernetes.CPURequest, _ = o.opts.podCPU(c.StorageCapacity.Estimate)
+	}
 	if err == nil {
 		c.Masking, err = o.opts.Masking.plan(ctx, r.Source, w.masking)
 	}
@@ -86,6 +89,9 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	}
 	if err == nil && !r.Later {
 		err = o.opts.checkCapacity(c)
+	}
+	if err == nil && !r.Later {
+		err = o.checkMemory(c)
 	}
 	return c, err
 }
@@ -209,6 +215,8 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 	least, most := int64(256<<20), o.Memory
 	if w.backend == onKubernetes { // a pod is killed at its memory limit, and is not limited by this host
 		least, most = 512<<20, max(most, 2<<30)
+		_, limit := o.podCPU(estimate)
+		cpu = cmp.Or(w.cpu, limit)
 	}
 	memory := cmp.Or(w.memory, min(max(estimate/4, least), most)) >> 20 << 20
 	c.InstanceSize = InstanceSize{CPU: cpu, Memory: memory, Settings: settings(cpu, memory, connections)}

@@ -59,6 +59,9 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 }
 
 func connectError(err error) error {
+	if reason, ok := errors.AsType[*sqlerr.Error](err); ok { // from the backend's dial function
+		return reason
+	}
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return sqlerr.New(sqlerr.CannotConnectNow, "could not connect to the predictive instance")

@@ -31,6 +31,7 @@ type Options struct {
 	Image         string // defaults to the agent's image, which includes PostgreSQL
 	StorageClass  string // the cluster's default when empty
 	PriorityClass string
+	Scheduling    Scheduling
 	Operator      string // CloudNativePG, or empty for none
 	Log           *slog.Logger
 }
@@ -62,6 +63,9 @@ type Place struct {
 	Volume        int64  `json:"volume_bytes"`
 	Operator      string `json:"operator,omitempty"`
 	Reaches       string `json:"reaches,omitempty"` // permitted egress; none if empty
+
+	Scheduling Scheduling `json:"scheduling,omitzero"`
+	CPURequest int        `json:"cpu_request_millicores,omitempty"` // 0 requests the limit
 }
 
 // UIDs that run PostgreSQL in the agent's image and in the official PostgreSQL image.
@@ -73,7 +77,7 @@ const (
 // Place returns the placement for an instance with a volume of the given size.
 func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	p := Place{Namespace: c.opts.Namespace, Image: c.opts.Image, User: postgresUser, StorageClass: c.opts.StorageClass,
-		PriorityClass: c.opts.PriorityClass, Volume: volume}
+		PriorityClass: c.opts.PriorityClass, Scheduling: c.opts.Scheduling, Volume: volume}
 	if p.Operator = c.opts.Operator; p.Operator == CloudNativePG {
 		p.Image = cmp.Or(p.Image, fmt.Sprintf("ghcr.io/cloudnative-pg/postgresql:%d-standard-trixie", c.opts.Major))
 		p.User, p.Reaches = operatorUser, operatorEgress

@@ -14,9 +14,15 @@ metadata:
     {{end}}
 {{end}}
 
-{{/* The requests equal the limits. */}}
 {{define "resources" -}}
-{requests: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}, limits: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}}
+{requests: {cpu: "{{with .CPURequest}}{{.}}m{{else}}{{.CPU}}{{end}}", memory: "{{.Memory}}"},
+  {{- " "}}limits: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}}
+{{- end}}
+
+{{/* The data is the labels of the pods to avoid, which may be in any namespace. */}}
+{{define "antiAffinity" -}}
+{requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, namespaceSelector: {},
+  {{- " "}}labelSelector: {matchLabels: {{json .}}}}]}
 {{- end}}
 
 {{/* The policy admits only the agent and denies egress. Under the operator, it also admits the operator's status
@@ -74,6 +80,9 @@ spec:
       terminationGracePeriodSeconds: 60
       {{with .PullSecrets}}imagePullSecrets: {{json .}}{{end}}
       {{with .PriorityClass}}priorityClassName: {{json .}}{{end}}
+      {{with .Scheduling.NodeSelector}}nodeSelector: {{json .}}{{end}}
+      {{with .Scheduling.Tolerations}}tolerations: {{json .}}{{end}}
+      {{with .Scheduling.AntiAffinity}}affinity: {podAntiAffinity: {{template "antiAffinity" .}}}{{end}}
       securityContext:
         runAsNonRoot: true
         runAsUser: {{.User}}
@@ -125,6 +134,12 @@ spec:
   resources: {{template "resources" .}}
   {{with .PullSecrets}}imagePullSecrets: {{json .}}{{end}}
   {{with .PriorityClass}}priorityClassName: {{json .}}{{end}}
+  {{with .Scheduling}}
+  {{if or .NodeSelector .Tolerations .AntiAffinity}}affinity:{{end}}
+    {{with .NodeSelector}}nodeSelector: {{json .}}{{end}}
+    {{with .Tolerations}}tolerations: {{json .}}{{end}}
+    {{with .AntiAffinity}}additionalPodAntiAffinity: {{template "antiAffinity" .}}{{end}}
+  {{end}}
   storage:
     size: "{{.Volume}}"
     {{with .StorageClass}}storageClass: {{json .}}{{end}}

@@ -14,11 +14,11 @@ import (
 
 type pod struct {
 	Metadata struct {
-		Annotations       map[string]string
-		DeletionTimestamp string
+		Annotations            map[string]string
+		UID, DeletionTimestamp string
 	}
 	Status struct {
-		PodIP             string
+		PodIP, Phase      string
 		Conditions        []condition
 		ContainerStatuses []struct{ State, LastState containerState }
 	}
@@ -35,11 +35,44 @@ func (p *pod) runs(start string) bool {
 	if p.Metadata.DeletionTimestamp != "" || start != "" && p.Metadata.Annotations[startAnnotation] != start {
 		return false
 	}
-	return slices.ContainsFunc(p.Status.Conditions, func(c condition) bool { return c.Type == "Ready" && c.Status == "True" })
+	return p.hasCondition("Ready")
+}
+
+func (p *pod) hasCondition(name string) bool {
+	return slices.ContainsFunc(p.Status.Conditions, func(c condition) bool { return c.Type == name && c.Status == "True" })
+}
+
+// terminating reports whether the pod was deleted, preempted or evicted.
+func (p *pod) terminating() bool {
+	return p.Metadata.DeletionTimestamp != "" || p.Status.Phase == "Failed" || p.hasCondition("DisruptionTarget")
+}
+
+// Evicted reports whether the pod in which the build began is terminating or gone.
+func (s *Server) Evicted(ctx context.Context) bool {
+	if s.buildPod == "" {
+		return false
+	}
+
+	var p pod
+	if err := s.cluster.opts.Client.Get(ctx, s.cluster.pods(), s.pod, &p); err != nil {
+		return api.Is(err, "NotFound")
+	}
+	return p.Metadata.UID != s.buildPod || p.terminating()
+}
+
+// dialTimeout ends a connection attempt to a pod on a lost node.
+const dialTimeout = 10 * time.Second
+
+func (s *Server) errNotRunning(reason string) error {
+	return sqlerr.New(sqlerr.CannotConnectNow, "pod %q is not running: %s", s.pod, reason).
+		WithHint("For details, run kubectl describe pod -n %s %s.", s.cluster.opts.Namespace, s.pod)
 }
 
 // waitReason returns the reason, as Kubernetes reports it, why the pod is not ready.
 func (p *pod) waitReason() string {
+	if p.terminating() {
+		return "the pod is terminating"
+	}
 	for _, c := range p.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Reason != "" && w.Reason != "ContainerCreating" {
 			if t := c.LastState.Terminated; t != nil {
@@ -98,7 +131,7 @@ func (s *Server) ready(ctx context.Context, start string) error {
 			s.onWait(trouble)
 			return false, nil
 		}
-		trouble = "PostgreSQL does not accept connections"
+		trouble, s.buildPod = "PostgreSQL does not accept connections", p.Metadata.UID
 		if s.operated {
 			return s.loaded(waiting, start), nil
 		}

@@ -42,6 +42,7 @@ type Server struct {
 	objects   *objects // nil after Open
 	onWait    func(string)
 	address   atomic.Pointer[string] // last known pod IP
+	buildPod  string                 // UID of the pod in which the build began
 
 	mu       sync.Mutex // guards the fields below
 	bytes    int64
@@ -148,7 +149,7 @@ func rejectionError(kind api.Resource, err error) error {
 		WithDetail("%s", e.Message).WithHint("Check the agent's role and the namespace's quota and policies.")
 }
 
-// Open finds the server of a ready instance and waits for its pod.
+// Open finds the server of a ready instance. It does not wait for the pod: connections fail with its reason.
 func (c *Cluster) Open(ctx context.Context, instance string) (*Server, error) {
 	var secret struct{ Data keys }
 	name := c.object(instance)
@@ -163,7 +164,7 @@ func (c *Cluster) Open(ctx context.Context, instance string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, s.ready(ctx, "")
+	return s, nil
 }
 
 func (c *Cluster) server(name string, operated bool, k keys) (*Server, error) {
@@ -205,12 +206,21 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	}
 	ip := s.address.Load()
 	switch {
+	case api.Is(err, "NotFound"):
+		reason, _ := s.noPod(asking, false)
+		return nil, s.errNotRunning(reason)
 	case err != nil && (ip == nil || !api.IsTransient(err)):
 		return nil, err
 	case *ip == "":
-		return nil, fmt.Errorf("pod %q is not running: %s", s.pod, p.waitReason())
+		return nil, s.errNotRunning(p.waitReason())
 	}
-	return (&net.Dialer{}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
+
+	unready := err == nil && !p.runs("")
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
+	if err != nil && unready {
+		return nil, s.errNotRunning(p.waitReason())
+	}
+	return conn, err
 }
 
 func (s *Server) kind() api.Resource {
@@ -221,6 +231,7 @@ func (s *Server) kind() api.Resource {
 }
 
 func (s *Server) apply(ctx context.Context, start string, settings map[string]string) error {
+	s.buildPod = "" // new settings replace the pod
 	s.objects.Start, s.objects.Settings = start, settings
 	return s.cluster.apply(ctx, s.kind(), s.objects)
 }

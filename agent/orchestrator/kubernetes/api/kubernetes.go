@@ -1,6 +1,6 @@
 // Package api is a minimal Kubernetes API client that sends JSON over HTTPS. Object kinds are defined by its caller,
 // agent/orchestrator/kubernetes. Credentials come only from the agent's pod or from an explicitly configured kubeconfig
-// file.
+// file, and client-go handles them.
 package api
 
 import (
@@ -60,7 +60,6 @@ const requestTimeout = 30 * time.Second
 type Client struct {
 	server    string // without a trailing slash
 	http      *http.Client
-	token     func() (string, error) // nil without token authentication
 	namespace string
 	inPod     bool
 }
@@ -173,13 +172,6 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 		r.Header.Set("Content-Type", "application/merge-patch+json")
 	} else if method == http.MethodPatch {
 		r.Header.Set("Content-Type", "application/apply-patch+yaml") // JSON is valid YAML
-	}
-	if c.token != nil {
-		token, err := c.token()
-		if err != nil {
-			return nil, err
-		}
-		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	return r, nil
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,32 +60,6 @@ func write(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// TestInPod holds that a pod's token is the one of now, as it is replaced before it expires.
-func TestInPod(t *testing.T) {
-	t.Parallel()
-	s, ca := server(t)
-	at, err := url.Parse(s.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	if _, err := inCluster(at.Hostname(), at.Port(), dir); err == nil {
-		t.Error("a pod without an account is accepted")
-	}
-	write(t, dir, map[string]string{"ca.crt": string(ca), "namespace": "ours\n", "token": "first\n"})
-	c, err := inCluster(at.Hostname(), at.Port(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := shown(t, c); got != "Bearer first" || c.Namespace() != "ours" {
-		t.Errorf("shown %q from %q", got, c.Namespace())
-	}
-	write(t, dir, map[string]string{"token": "second"})
-	if got := shown(t, c); got != "Bearer second" {
-		t.Errorf("shown %q after the token was replaced", got)
-	}
-}
-
 func TestKubeconfig(t *testing.T) {
 	t.Parallel()
 	s, ca := server(t)
@@ -96,18 +69,15 @@ func TestKubeconfig(t *testing.T) {
 	for user, want := range map[string]string{
 		"{token: plain}": "Bearer plain", "{tokenFile: token}": "Bearer from a file",
 		"{client-certificate-data: " + base64.StdEncoding.EncodeToString([]byte(cert)) + ", client-key: client.key}": "certificate",
-		"{exec: {command: login}}": "neither a token nor a certificate",
-		"{}":                       "neither a token nor a certificate",
+		`{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: ['{"kind":
+			"ExecCredential", "apiVersion": "client.authentication.k8s.io/v1", "status": {"token": "new"}}']}}`: "Bearer new",
 	} {
 		write(t, dir, map[string]string{"config": `{current-context: b, contexts: [{name: a, context: {cluster: x}},
 			{name: b, context: {cluster: k, user: u, namespace: theirs}}], users: [{name: u, user: ` + user + `}],
 			clusters: [{name: k, cluster: {server: "` + s.URL + `/", certificate-authority: ca.crt}}]}`})
 		c, err := New(filepath.Join(dir, "config"))
 		if err != nil {
-			if !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: %v", user, err)
-			}
-			continue
+			t.Fatalf("%s: %v", user, err)
 		}
 		if got := shown(t, c); got != want || c.Namespace() != "theirs" {
 			t.Errorf("%s: shown %q from %q", user, got, c.Namespace())

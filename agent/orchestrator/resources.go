@@ -1,0 +1,36 @@
+package orchestrator
+
+import (
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
+)
+
+// podCPU returns the default CPU request of a pod, in thousandths of a core, and its limit in cores. The request is a
+// quarter of a core for each gigabyte of data, but leaves half of a node like the agent's to other pods.
+func (o *Options) podCPU(bytes int64) (request, limit int) {
+	request = min(250*int(1+bytes>>30), 500*o.CPU)
+	return request, min(4+request/500, o.CPU)
+}
+
+// checkMemory returns an error if a local instance does not fit into the container beside the other ones.
+func (o *Orchestrator) checkMemory(c InstanceConfig) error {
+	if c.Backend == onKubernetes || o.opts.LocalMemory == 0 {
+		return nil
+	}
+
+	available := o.opts.LocalMemory
+	for name, i := range o.all() {
+		if r := o.recordOf(i); name != c.Name && r.State != Failed && r.Config.Backend != onKubernetes {
+			available -= r.Config.InstanceSize.Memory
+		}
+	}
+	if c.InstanceSize.Memory <= available {
+		return nil
+	}
+
+	return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for predictive instance %q", c.Name).
+		WithDetail("The instance needs %s. Local instances may have %s in total, of which %s is available.",
+			units.Size(c.InstanceSize.Memory), units.Size(o.opts.LocalMemory), units.Size(max(available, 0))).
+		WithHint("Decrease memory, drop another instance, use backend = kubernetes, " +
+			"or raise the memory limit of the agent's container or service.")
+}
