@@ -34,6 +34,8 @@ type sealing interface {
 	SealError() error
 	Checkpoint(context.Context) error
 	CheckpointError() error
+	CheckFiles(context.Context) []string
+	DamagedFiles() []string
 }
 
 // archived implements archive.Source.

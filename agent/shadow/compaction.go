@@ -68,7 +68,8 @@ func (cp *compactor) nextToCompact() (*table.Table, error) {
 	}
 	cp.noDeltasAt = cp.journal.stored.N
 	cheap := !cp.merger.full() && (cp.took == 0 || time.Since(cp.compactedAt) >= 2*time.Second+20*cp.took)
-	stays := cp.options.Offsite == nil && cp.options.Keep == (Limit{}) && len(cp.options.KeepTables) == 0
+	stays := cp.options.Offsite == nil && cp.options.Keep == (Limit{}) && len(cp.options.KeepTables) == 0 &&
+		cp.options.Budget == 0
 	var due *table.Table
 	for oid, t := range cp.tables.all {
 		if t.Delta == 0 || due != nil && t.Delta <= due.Delta {
@@ -167,12 +168,13 @@ const maxDuckDBWAL = 256e6
 
 // checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
 func (cp *compactor) checkpointIfDue() {
-	if cp.checkpointChecked == cp.journal.stored.N {
+	full := cp.file.size(".wal") > cp.options.withinBudget(maxDuckDBWAL) // measurements fill it too
+	if cp.checkpointChecked == cp.journal.stored.N && !full {
 		return
 	}
 	u, err := readUsage(cp.file.w)
 	cp.file.unwritten = float64(u.unwritten)
-	if err == nil && (cp.file.unwritten > cp.file.memory/4 || cp.file.size(".wal") > maxDuckDBWAL) {
+	if err == nil && (cp.file.unwritten > cp.file.memory/4 || full) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
@@ -180,6 +182,20 @@ func (cp *compactor) checkpointIfDue() {
 		return
 	}
 	cp.checkpointChecked, cp.storedAt = cp.journal.stored.N, time.Now()
+}
+
+// freeDeletedRows runs a checkpoint, which empties DuckDB's WAL and makes the blocks of deleted rows reusable.
+func (cp *compactor) freeDeletedRows() {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+
+	free, err := cp.file.free()
+	if err != nil || cp.journal.open || free < cp.file.size(".wal")+cp.file.archive.PurgeReserve() {
+		return
+	}
+	if err := cp.withReaders((*duckdb.Conn).Checkpoint); err != nil {
+		cp.log.Debug("a checkpoint was postponed", "error", err)
+	}
 }
 
 // withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.

@@ -90,8 +90,9 @@ type loaded struct {
 type expired struct {
 	OID  uint32
 	UpTo table.Mark
-	Gone bool `json:",omitempty"`
-	Lost bool `json:",omitempty"`
+	Gone bool              `json:",omitempty"`
+	Lost bool              `json:",omitempty"`
+	Held []table.HeldState `json:",omitempty"`
 }
 
 // addEvent queues an event, which is written to the journal when the transaction ends.

@@ -90,7 +90,7 @@ func newDB(o Options) *DB {
 	source := &archived{mu: d.mu, file: d.file, measured: d.measured, journal: d.journal, tables: d.tables, tx: d.tx,
 		merger: d.merger}
 	d.archive = archive.Open(archive.Options{Dir: filepath.Join(o.Dir, "segments"), Seal: o.Seal, Checkpoint: o.Checkpoint,
-		MinFree: o.MinFree, Log: o.Log}, source)
+		MinFree: o.MinFree, Thin: o.Offsite != nil && o.Offsite.Thin, Log: o.Log}, source)
 	d.file.archive, d.sealing = d.archive, d.archive
 	d.Statistics = statistics.New(d.file.read, d.reader.columns)
 	return d

@@ -144,43 +144,72 @@ func (p Progress) Percent() int64 { return 100 * p.Done / max(p.Total, 1) }
 // Rebuild recreates the DuckDB file from the checkpoint and the segments, and returns the LSN that it reaches. The
 // shadow must not be open. The old file is kept under another name. On error, nothing changes.
 func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.LSN, error) {
-	o = o.withDefaults()
-	dir := filepath.Join(o.Dir, "segments")
-	m, err := archive.Read(dir)
+	m, err := rebuildBeside(ctx, o.withDefaults(), progress)
 	if err != nil {
 		return 0, err
 	}
-	if m == nil {
-		return 0, fmt.Errorf("there are no segments in %s to rebuild from", dir)
-	}
-	if o.Offsite != nil {
-		if err := o.Offsite.Complete(ctx, dir, m); err != nil {
-			return 0, err
-		}
-	}
-	report := reporter(m, progress)
-	for _, f := range m.Files() {
-		err := ctx.Err()
-		if err == nil && !f.Large() { // large values are verified when they are read
-			err = f.Verify(dir)
-		}
-		if err != nil {
-			return 0, err
-		}
-		report("verify", f.Bytes)
-	}
-	err = build(ctx, o, m, report)
-	if errors.Is(err, errBlocks) {
-		o.small = true
-		err = build(ctx, o, m, report)
-	}
-	if err != nil {
-		return 0, errors.Join(err, removeFile(o.Dir, rebuildName))
-	}
-	if err := m.Upgrade(dir); err != nil {
+	if err := m.Upgrade(filepath.Join(o.Dir, "segments")); err != nil {
 		return 0, err
 	}
 	return m.Place.End, replace(o.Dir)
+}
+
+// TryRebuild is like Rebuild, but discards the new file.
+func TryRebuild(ctx context.Context, o Options, progress func(Progress)) error {
+	if _, err := rebuildBeside(ctx, o.withDefaults(), progress); err != nil {
+		return err
+	}
+	return removeFile(o.Dir, rebuildName)
+}
+
+// rebuildBeside verifies the archive and builds the file rebuildName from it, leaving MinFree of the disk free.
+func rebuildBeside(ctx context.Context, o Options, progress func(Progress)) (*archive.Manifest, error) {
+	dir := filepath.Join(o.Dir, "segments")
+	m, err := archive.Read(dir)
+	if err != nil {
+		return nil, err
+	}
+	if m == nil {
+		return nil, fmt.Errorf("there are no segments in %s to rebuild from", dir)
+	}
+	if o.Offsite != nil {
+		if err := o.Offsite.Complete(ctx, dir, m); err != nil {
+			return nil, err
+		}
+	}
+
+	report := reporter(m, progress)
+	for _, f := range m.Files() {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if !f.Large() { // large values are verified when they are read
+			if err := f.Verify(dir); err != nil {
+				return nil, fmt.Errorf("%w; a running agent repairs it if %s is intact; otherwise restore a backup, or move "+
+					"the segment away if object storage has a copy", err, fileName)
+			}
+		}
+		report("verify", f.Bytes)
+	}
+
+	if err := removeFile(o.Dir, rebuildName); err != nil {
+		return nil, err
+	}
+	// The new file is rarely smaller than the Parquet files.
+	if err := archive.CheckFree(o.Dir, o.MinFree+archive.Size(m.Files())-archive.Size(m.Values)); err != nil {
+		return nil, err
+	}
+	err = archive.WithDiskReserve(ctx, o.Dir, o.MinFree, func(ctx context.Context) error {
+		if err := build(ctx, o, m, report); !errors.Is(err, errBlocks) {
+			return err
+		}
+		o.small = true
+		return build(ctx, o, m, report)
+	})
+	if err != nil {
+		return nil, errors.Join(err, removeFile(o.Dir, rebuildName))
+	}
+	return m, nil
 }
 
 // reporter sums the bytes of each step, and reports progress at the start of a step and after each tenth.
@@ -209,6 +238,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, report func(stri
 		return err
 	}
 	defer d.shut()
+	defer d.file.w.Within(ctx)()
 	d.file.replaying = true
 	d.archive.Start(m, false)
 	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}

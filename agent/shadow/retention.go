@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"foreshadow/agent/shadow/duckdb"
@@ -28,14 +27,6 @@ type retention struct {
 	readings *readings
 }
 
-// Pin keeps all history from an LSN onward from expiring.
-type Pin struct {
-	Name string
-	LSN  history.LSN
-	At   time.Time // when it was set
-	Off  bool      `json:",omitempty"` // in the journal: the pin was removed
-}
-
 // expireEvery is the interval between expiry runs. Changes newer than minRetention never expire, because a snapshot of the
 // primary may not show them yet and VERIFY then needs them from the change log.
 const (
@@ -45,17 +36,12 @@ const (
 
 // Expire removes the history that exceeds its age or size limit at now, except for pinned history.
 func (rt *retention) Expire(ctx context.Context, now time.Time) error {
-	rt.mu.Lock()
-	limits, kept := map[uint32]Limit{}, rt.tables.retentionLimits(rt.options)
-	for oid, t := range rt.tables.all {
-		if l := kept.of(t); l != (Limit{}) && !t.Forgotten() {
-			limits[oid] = l
-		}
-	}
-	rt.mu.Unlock()
-	if rt.options.Keep != (Limit{}) {
-		limits[noTable] = rt.options.Keep
-	}
+	return rt.expireAll(ctx, now, table.Mark{})
+}
+
+// expireAll is like Expire, but also removes the history up to the commit overBudget, unless that is zero.
+func (rt *retention) expireAll(ctx context.Context, now time.Time, overBudget table.Mark) error {
+	limits := rt.limitsByTable(overBudget)
 	if len(limits) == 0 {
 		return nil
 	}
@@ -64,21 +50,29 @@ func (rt *retention) Expire(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	pin, err := rt.pinned()
+	pinned, err := readPins(rt.file.read)
 	if err != nil {
 		return err
 	}
+	unpinned, err := pinned.lastUnpinned(rt.file.read)
+	if err != nil {
+		return err
+	}
+
 	for oid, l := range limits {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		upTo, err := all.beyond(oid, l, logged[oid].bytes)
-		if pin != nil && pin.LSN < upTo.LSN {
-			upTo = *pin
+		upTo, err := all.beyond(oid, l.Limit, logged[oid].bytes)
+		if l.overBudget.LSN > upTo.LSN {
+			upTo = l.overBudget
+		}
+		if unpinned.LSN < upTo.LSN {
+			upTo = unpinned
 		}
 		due := logged[oid].rows > 0 && logged[oid].first <= upTo.LSN
 		if err == nil && !due {
-			due, err = rt.ended(oid, upTo.LSN)
+			due, err = rt.ended(oid, upTo.LSN, pinned)
 		}
 		if err == nil && due {
 			err = rt.expireUpTo(oid, upTo)
@@ -90,6 +84,33 @@ func (rt *retention) Expire(ctx context.Context, now time.Time) error {
 	return rt.expireExpectations(now)
 }
 
+// tableLimit is a table's own limit, and the commit up to which the budget expires its history.
+type tableLimit struct {
+	Limit
+	overBudget table.Mark
+}
+
+// limitsByTable returns the limits of the tables in which something may expire.
+func (rt *retention) limitsByTable(overBudget table.Mark) map[uint32]tableLimit {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+
+	limits, kept := map[uint32]tableLimit{}, rt.tables.retentionLimits(rt.options)
+	for oid, t := range rt.tables.all {
+		l := tableLimit{Limit: kept.of(t)}
+		if !kept.keepsAll(t) {
+			l.overBudget = overBudget
+		}
+		if (l != tableLimit{} || len(t.Held) > 0) && !t.Forgotten() {
+			limits[oid] = l
+		}
+	}
+	if l := (tableLimit{rt.options.Keep, overBudget}); l != (tableLimit{}) {
+		limits[noTable] = l
+	}
+	return limits
+}
+
 // logged summarizes a table's rows in the change log.
 type logged struct {
 	first       history.LSN
@@ -97,18 +118,18 @@ type logged struct {
 }
 
 // logged scans as much of the change log as the limits require: all of it for a size limit, else only the old part.
-func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
+func (c cutoffs) logged(limits map[uint32]tableLimit) (map[uint32]logged, error) {
 	upTo := history.LSN(0)
 	for _, l := range limits {
 		if l.Bytes > 0 {
 			upTo = maxLSN
 			break
 		}
-		m, err := c.aged(l.Age)
+		m, err := c.beyond(noTable, l.Limit, 0)
 		if err != nil {
 			return nil, err
 		}
-		upTo = max(upTo, m.LSN)
+		upTo = max(upTo, m.LSN, l.overBudget.LSN)
 	}
 	rows, err := c.file.read("SELECT oid, min(lsn), count(*), coalesce(sum(bytes), 0)::BIGINT FROM log WHERE lsn <= $1 GROUP BY oid",
 		uint64(upTo))
@@ -119,11 +140,14 @@ func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 	return all, err
 }
 
-// ended reports whether a table has history outside the change log that ended by upTo.
-func (rt *retention) ended(oid uint32, upTo history.LSN) (bool, error) {
+// ended reports whether a table has history outside the change log that ended by upTo or is no longer pinned.
+func (rt *retention) ended(oid uint32, upTo history.LSN, pinned pins) (bool, error) {
 	rt.mu.Read()
 	defer rt.mu.Unlock()
 	t := rt.tables.all[oid]
+	if t != nil && pinned.released(t) {
+		return true, nil
+	}
 	if t == nil || upTo <= t.Expired {
 		return false, nil
 	}
@@ -134,7 +158,7 @@ func (rt *retention) ended(oid uint32, upTo history.LSN) (bool, error) {
 // changes. For history that is only in object storage, the age limit applies.
 func (rt *retention) expireExpectations(now time.Time) error {
 	keep := rt.options.Keep
-	if keep == (Limit{}) || keep.Age == 0 && rt.options.Local > 0 {
+	if keep == (Limit{}) && rt.options.Budget == 0 || keep.Age == 0 && rt.options.Local > 0 {
 		return nil
 	}
 	var first time.Time
@@ -146,16 +170,6 @@ func (rt *retention) expireExpectations(now time.Time) error {
 		first = oldest
 	}
 	return rt.measured.ForgetExpectations(first)
-}
-
-// pinned returns the last commit up to which history is unpinned, or nil if there are no pins.
-func (rt *retention) pinned() (*table.Mark, error) {
-	rows, err := rt.file.read("SELECT min(p.lsn), coalesce((SELECT max(commit_time) FROM log WHERE lsn <= (SELECT min(lsn) " +
-		"FROM pins)), min(p.moment)) FROM pins p")
-	if err != nil || rows[0][0] == nil {
-		return nil, err
-	}
-	return &table.Mark{LSN: lsn(rows[0][0]), Time: duckdb.Time(rows[0][1])}, nil
 }
 
 // cutoffs computes and caches the commits up to which history exceeds its limits.
@@ -217,13 +231,23 @@ func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	t := rt.tables.all[oid]
-	if rt.journal.open || rt.readings.held(upTo.LSN) || oid != noTable && (t == nil || upTo.LSN <= t.Expired) {
+	if rt.journal.open || oid != noTable && t == nil {
 		return nil
 	}
-	pins, err := rt.file.w.Rows("SELECT 1 FROM pins WHERE lsn < $1 LIMIT 1", uint64(upTo.LSN))
-	if err != nil || len(pins) > 0 { // pinned since the cutoff was computed
+	pinned, err := readPins(rt.file.w.Rows) // they may have changed since the cutoff was computed
+	if err != nil {
 		return err
 	}
+	if t != nil && upTo.LSN <= t.Expired {
+		if !pinned.released(t) {
+			return nil
+		}
+		upTo = table.Mark{LSN: t.Expired, Time: t.SinceTime}
+	}
+	if rt.readings.held(upTo.LSN) || pinned.horizon().LSN < upTo.LSN {
+		return nil
+	}
+
 	last, _, err := duckdb.One[int64](rt.file.w, "SELECT max(n) FROM changes WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo.LSN))
 	if err != nil || last > rt.file.archive.Manifest().Place.N {
 		return err
@@ -239,7 +263,15 @@ func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
 	if oid == noTable || len(t.Gens) == 0 && !gone { // not journaled: these rows expire again after a rebuild
 		return rt.tx.run(func() error { return errors.Join(rt.expireLog(oid, upTo.LSN), rt.noteExpired()) })
 	}
-	return rt.expire(t, expired{OID: oid, UpTo: upTo, Gone: gone, Lost: t.LostBefore(upTo.LSN)})
+
+	e := expired{OID: oid, UpTo: upTo}
+	if e.Held, err = t.StatesToHold(rt.file.w.Rows, pinned.positions(t), upTo); err != nil {
+		return err
+	}
+	if len(e.Held) == 0 {
+		e.Gone, e.Lost = gone, t.LostBefore(upTo.LSN)
+	}
+	return rt.expire(t, e)
 }
 
 func (rt *retention) expire(t *table.Table, e expired) error {
@@ -248,7 +280,7 @@ func (rt *retention) expire(t *table.Table, e expired) error {
 		if err == nil && e.Gone {
 			err = rt.forget(t, e.UpTo.LSN)
 		} else if err == nil {
-			err = t.Writer(rt.file.w).Expire(e.UpTo, e.Lost)
+			err = t.Writer(rt.file.w).Expire(e.UpTo, e.Lost, e.Held)
 		}
 		if err != nil {
 			return err
@@ -281,51 +313,6 @@ func (rt *retention) expireLog(oid uint32, upTo history.LSN) error {
 		}
 	}
 	return nil
-}
-
-// Pin keeps all history from an LSN onward until Unpin, also across restarts. It fails if the LSN has expired.
-func (rt *retention) Pin(ctx context.Context, name string, at history.LSN) error {
-	return rt.PinFor(ctx, name, at, nil)
-}
-
-// PinFor is like Pin, but only fails if the history of one of the given tables has expired; nil means all tables.
-func (rt *retention) PinFor(ctx context.Context, name string, at history.LSN, tables []uint32) error {
-	if err := rt.tx.lockBetweenTransactions(ctx); err != nil {
-		return err
-	}
-	defer rt.mu.Unlock()
-	for _, t := range rt.tables.all {
-		if t.Synced && t.Expired > at && (tables == nil || slices.Contains(tables, t.OID)) {
-			return t.TooOld()
-		}
-	}
-	return rt.setPin(Pin{Name: name, LSN: at, At: time.Now().UTC()})
-}
-
-// Unpin removes a pin.
-func (rt *retention) Unpin(ctx context.Context, name string) error {
-	if err := rt.tx.lockBetweenTransactions(ctx); err != nil {
-		return err
-	}
-	defer rt.mu.Unlock()
-	return rt.setPin(Pin{Name: name, Off: true})
-}
-
-func (rt *retention) setPin(p Pin) error {
-	return rt.tx.run(func() error {
-		if err := rt.file.w.Exec("DELETE FROM pins WHERE name = $1", p.Name); err != nil {
-			return err
-		}
-		if err := rt.journal.addEvent(event{Pin: &p}); err != nil || p.Off {
-			return err
-		}
-		return rt.file.w.Exec("INSERT INTO pins VALUES ($1, $2, $3)", p.Name, uint64(p.LSN), p.At)
-	})
-}
-
-// Pins lists the pins, sorted by name.
-func (rt *retention) Pins(context.Context) ([]Pin, error) {
-	return duckdb.Collect[Pin](rt.file.read("SELECT name, lsn, moment FROM pins ORDER BY name"))
 }
 
 // confirmed returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire

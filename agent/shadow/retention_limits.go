@@ -51,12 +51,24 @@ func (k *retentionLimits) unknown() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(k.named)), func(name string) bool { return len(k.named[name]) > 0 })
 }
 
-// of returns a table's limit: the one for its name, or else the widest for its former names and its current or former
-// parents.
+// of returns a table's limit.
 func (k *retentionLimits) of(t *table.Table) Limit {
+	l, _ := k.lookup(t)
+	return l
+}
+
+// keepsAll reports whether KeepTables asks for all of a table's history, which exempts it from the budget.
+func (k *retentionLimits) keepsAll(t *table.Table) bool {
+	l, listed := k.lookup(t)
+	return listed && l == Limit{}
+}
+
+// lookup returns the limit for a table's name, or else the widest for its former names and its current or former
+// parents, or else the default.
+func (k *retentionLimits) lookup(t *table.Table) (_ Limit, listed bool) {
 	if rel := t.Latest(); rel != nil {
 		if l, ok := k.KeepTables[rel.Schema+"."+rel.Name]; ok {
-			return l
+			return l, true
 		}
 	}
 	widest, found := k.Keep, false
@@ -70,5 +82,5 @@ func (k *retentionLimits) of(t *table.Table) Limit {
 			widest, found = l, true
 		}
 	}
-	return widest
+	return widest, found
 }

@@ -41,3 +41,4 @@ CREATE TABLE IF NOT EXISTS gaps (source VARCHAR, relation VARCHAR, from_lsn UBIG
 -- Renewals that found differences. Earlier releases kept only the last one, in the table's state.
 CREATE TABLE IF NOT EXISTS renewals (oid UINTEGER, lsn UBIGINT, read_at TIMESTAMPTZ);
 CREATE TABLE IF NOT EXISTS pins (name VARCHAR, lsn UBIGINT, moment TIMESTAMPTZ);
+ALTER TABLE pins ADD COLUMN IF NOT EXISTS oids VARCHAR; -- Pin.Tables as JSON

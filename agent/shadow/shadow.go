@@ -40,6 +40,7 @@ type Options struct {
 	Seal       time.Duration    // interval between seals; 0 = ten seconds
 	Checkpoint int64            // minimum segment bytes that trigger a checkpoint; 0 = 256 MB
 	MinFree    int64            // free disk bytes that capture needs; background work leaves more
+	Budget     int64            // the bytes that EnforceBudget is called with; 0 = no budget
 	Keep       Limit            // default retention of each table
 	KeepTables map[string]Limit // retention by schema.table; see retentionLimits
 	Offsite    *offsite.Copy    // copies the archive to object storage; may be nil
@@ -89,10 +90,18 @@ func (o Options) withDefaults() Options {
 	o.Direct = cmp.Or(o.Direct, table.Direct)
 	o.Large = cmp.Or(max(o.Large, 0), table.Large)
 	o.Seal = cmp.Or(max(o.Seal, 0), 10*time.Second)
-	o.Checkpoint = cmp.Or(max(o.Checkpoint, 0), 256<<20)
+	o.Checkpoint = cmp.Or(max(o.Checkpoint, 0), o.withinBudget(256<<20))
 	o.Cache = cmp.Or(max(o.Cache, 0), 10<<30)
 	o.Piece = cmp.Or(max(o.Piece, 0), o.Cache/40)
 	return o
+}
+
+// withinBudget limits the size of files that await a checkpoint to a small part of the budget.
+func (o *Options) withinBudget(bytes int64) int64 {
+	if o.Budget == 0 {
+		return bytes
+	}
+	return min(bytes, o.Budget/8)
 }
 
 // openAt opens or creates a DuckDB file in the shadow's directory, without starting background work.
@@ -283,6 +292,9 @@ func (d *DB) maintainHistory(ctx context.Context) {
 		logged = logged || d.logUnknownKeepTables()
 		if err := d.Expire(ctx, d.retention.confirmed()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not remove expired history; retrying", "error", err)
+		}
+		if free, err := d.Free(); err == nil && free < d.archive.Reserve() {
+			d.compactor.freeDeletedRows()
 		}
 		if err := d.Offload(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not move older history to object storage; keeping it locally and retrying", "error", err)

@@ -127,14 +127,16 @@ func within(ref history.Ref, view string) string {
 // view returns the SELECT for a relation of schema foreshadow that the shadow provides.
 func (rd *reader) view(ref history.Ref) (string, error) {
 	name := strings.TrimPrefix(ref.Name, "foreshadow.")
-	if name == "tables" && !ref.Omissions {
+	if (name == "tables" || name == "history_sizes") && !ref.Omissions {
 		rd.mu.waitWritable()
 		if !rd.journal.open {
 			if err := rd.merger.mergeAll(); err != nil {
 				return "", err
 			}
 		}
-		return rd.tablesView(ref), nil
+		if name == "tables" {
+			return rd.tablesView(ref), nil
+		}
 	}
 	file := name
 	if ref.Omissions {
@@ -180,7 +182,12 @@ func (rd *reader) placeholders(ref history.Ref, name string) *strings.Replacer {
 		keys = append(tables.Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) }),
 			rd.tables.parents.Names(ref.Readable)...)
 	}
+	versions := ""
+	if name == "history_sizes" {
+		versions = versionSizesSQL(tables, ref.Readable)
+	}
 	return strings.NewReplacer(
+		"/*versions*/", versions,
 		"/*readable*/", list, // the tables whose changes may be shown
 		// Whether a change may be shown. Hidden values must be NULL, because DuckDB may evaluate a user's condition
 		// before it filters out hidden rows, and an error could then reveal their values.

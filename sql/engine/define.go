@@ -106,6 +106,9 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 			d.s.mirror.notice(n)
 		}
 	}
+	if ref.Versions && (at.From == (history.AsOf{}) || d.today(u)) { // MINVALUE and MAXVALUE ask for whatever is known
+		ref.Incomplete = d.s.mirror.warnOnce
+	}
 	sql, err := shadow.Source(ctx, ref)
 	code := sqlerr.Code(err)
 	unknown := code == sqlerr.UndefinedTable || code == sqlerr.ObjectNotInState

@@ -52,11 +52,22 @@ func (b *backend) noticeOnce(ctx context.Context, notices ...*sqlerr.Error) erro
 		return err
 	}
 	for _, n := range notices {
-		if !slices.ContainsFunc(b.notices, func(queued *sqlerr.Error) bool { return queued.Message == n.Message }) {
-			b.notice(n)
-		}
+		b.queueOnce(n)
 	}
 	return nil
+}
+
+// warnOnce queues an error as a warning, unless the statement has already raised it.
+func (b *backend) warnOnce(reason *sqlerr.Error) {
+	warning := *reason
+	warning.Severity, warning.Code = "WARNING", "01000"
+	b.queueOnce(&warning)
+}
+
+func (b *backend) queueOnce(n *sqlerr.Error) {
+	if !slices.ContainsFunc(b.notices, func(queued *sqlerr.Error) bool { return queued.Message == n.Message }) {
+		b.notice(n)
+	}
 }
 
 func (b *backend) excludesNotices(ctx context.Context) (bool, error) {

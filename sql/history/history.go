@@ -94,6 +94,8 @@ type Ref struct {
 	Approver bool     // show the limits of all tables, even those not Readable
 	// Omissions requests, instead of a foreshadow relation's rows, a message and hint for each kind of omitted rows.
 	Omissions bool
+	// Incomplete, if set, lets Versions span gaps in the history. It is called with the reason for each missing part.
+	Incomplete func(*sqlerr.Error)
 }
 
 // Within holds inclusive time bounds as DuckDB SQL constants. An empty string means unbounded.

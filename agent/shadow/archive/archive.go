@@ -59,6 +59,7 @@ type Options struct {
 	Seal       time.Duration // interval between seals
 	Checkpoint int64         // minimum segment bytes that trigger a checkpoint
 	MinFree    int64         // free disk bytes that capture needs; see Reserve
+	Thin       bool          // checkpoints are kept only in object storage
 	Log        *slog.Logger
 	OnStep     func(string) // crash point for tests; may be nil
 }
@@ -80,6 +81,7 @@ type Archive struct {
 	unsealed        atomic.Pointer[error]   // error of the last seal
 	failed          atomic.Pointer[failure] // failure of the last checkpoint, or nil
 	exporting       sync.Mutex              // held while a checkpoint is written
+	damaged         sync.Map                // the Files that failed a check
 	sealNow         chan struct{}
 	parts           sync.WaitGroup
 
@@ -292,6 +294,9 @@ func (a *Archive) merge() error {
 	old := now.Segments[first:]
 	if len(old) < MergeSegments || size > mergeBytes || a.checkFree(a.Reserve()) != nil {
 		return nil
+	}
+	if slices.ContainsFunc(old, func(s Segment) bool { return a.checkDamaged(s.File) }) {
+		return nil // the merged file would give damaged records a valid checksum
 	}
 	c, err := a.source.Connect()
 	if err != nil {

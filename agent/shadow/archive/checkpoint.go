@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -23,13 +24,24 @@ type failure struct {
 
 const longestPause = time.Hour
 
-// CheckpointIfDue starts a checkpoint if the segments have grown enough, or if expired data is due to be purged and the
-// disk has room for two checkpoints. After a failure, it backs off exponentially from five seconds.
+// A purge rewrites the whole history, so files may keep expired data for long, unless the disk is nearly full.
+const (
+	purgeInterval       = 24 * time.Hour
+	urgentPurgeInterval = time.Minute
+)
+
+func (a *Archive) purgeDue() bool {
+	m := a.manifest.Load()
+	return m.purgeDue(purgeInterval) || m.purgeDue(urgentPurgeInterval) && a.checkFree(a.Reserve()) != nil
+}
+
+// CheckpointIfDue starts a checkpoint if the segments have grown enough, if expired data is due to be purged, or if a
+// file is damaged. After a failure, it backs off exponentially from five seconds.
 func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	m := a.manifest.Load()
 	segments, worth := m.checkpointSizes()
 	due := a.needsCheckpoint.Load() || segments > max(a.Options.Checkpoint, worth) ||
-		m.purgeDue(time.Now()) && a.checkFree(a.Reserve()+Size(m.Checkpoint.Files())) == nil
+		a.purgeDue() || len(a.DamagedFiles()) > 0
 	last := a.failed.Load()
 	if !due || last != nil && time.Now().Before(last.next) || a.checkpointing.Swap(true) {
 		return
@@ -61,18 +73,33 @@ func (a *Archive) CheckpointError() error {
 
 // Checkpoint exports a consistent snapshot of the shadow and drops the segments that it covers. It blocks neither
 // readers nor the writer.
-func (a *Archive) Checkpoint(ctx context.Context) error { return a.checkpoint(ctx, false) }
-
-// FullCheckpoint is like Checkpoint, but reuses no files of the last checkpoint.
-func (a *Archive) FullCheckpoint(ctx context.Context) error { return a.checkpoint(ctx, true) }
-
-func (a *Archive) checkpoint(ctx context.Context, anew bool) error {
-	a.exporting.Lock()
-	defer a.exporting.Unlock()
-	return a.WithDiskReserve(ctx, a.Reserve(), func(ctx context.Context) error { return a.export(ctx, anew) })
+func (a *Archive) Checkpoint(ctx context.Context) error {
+	return a.checkpoint(ctx, len(a.DamagedFiles()) > 0, a.purgeDue())
 }
 
-func (a *Archive) export(ctx context.Context, anew bool) error {
+// FullCheckpoint is like Checkpoint, but reuses no files of the last checkpoint, and so purges all expired data.
+func (a *Archive) FullCheckpoint(ctx context.Context) error { return a.checkpoint(ctx, true, true) }
+
+// Purge writes a checkpoint now if the files contain expired data.
+func (a *Archive) Purge(ctx context.Context) error {
+	if err := a.Seal(); err != nil || !a.manifest.Load().purgeDue(0) {
+		return err
+	}
+	return a.checkpoint(ctx, false, true)
+}
+
+func (a *Archive) checkpoint(ctx context.Context, anew, purge bool) error {
+	a.exporting.Lock()
+	defer a.exporting.Unlock()
+
+	reserve := a.Reserve()
+	if purge {
+		reserve = a.PurgeReserve()
+	}
+	return a.WithDiskReserve(ctx, reserve, func(ctx context.Context) error { return a.export(ctx, anew, purge) })
+}
+
+func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 	c, err := a.source.Connect()
 	if err != nil {
 		return err
@@ -88,14 +115,18 @@ func (a *Archive) export(ctx context.Context, anew bool) error {
 	if next.Place, err = a.source.Place(c, now.Place.Aside); err != nil {
 		return err
 	}
-	old, purge := now.Checkpoint, now.purgeDue(time.Now())
+	old := now.Checkpoint
 	if old != nil {
 		next.Purged, next.PurgedAt = old.Purged, old.PurgedAt
 	}
+	if old != nil && old.Place.N == next.Place.N && old.Place.Aside == next.Place.Aside {
+		if !anew && !purge {
+			return nil // nothing changed
+		}
+		next.suffix = "." + rand.Text()[:8]
+	}
 	if anew {
 		old = nil
-	} else if old != nil && old.Place.N == next.Place.N && old.Place.Aside == next.Place.Aside {
-		return nil // nothing changed; do not overwrite the manifest's files
 	}
 	if purge {
 		next.PurgedAt = time.Now().UTC()
@@ -206,7 +237,7 @@ func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (
 }
 
 func (c *Checkpoint) name(table string) string {
-	return fmt.Sprintf("%s-%d.%d.parquet", table, c.Place.N, c.Place.Aside)
+	return fmt.Sprintf("%s-%d.%d%s.parquet", table, c.Place.N, c.Place.Aside, c.suffix)
 }
 
 // adopt replaces the covered segments in the manifest with a checkpoint, and the value files were with values.
@@ -234,6 +265,7 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 		return err
 	}
 	a.needsCheckpoint.Store(false)
+	a.failed.Store(nil)
 	a.OnStep("checkpointed")
 	a.discardBut(m, slices.Concat(now.Files(), were))
 	return nil

@@ -22,10 +22,17 @@ func Free(dir string) (int64, error) {
 // capture pauses below MinFree.
 func (a *Archive) Reserve() int64 { return a.MinFree + a.MinFree/4 }
 
-func (a *Archive) checkFree(reserve int64) error {
-	free, err := Free(a.Dir)
+// PurgeReserve is like Reserve, for work that frees space. Such work must be possible while capture is paused.
+func (a *Archive) PurgeReserve() int64 { return a.MinFree / 4 }
+
+func (a *Archive) checkFree(reserve int64) error { return CheckFree(a.Dir, reserve) }
+
+// CheckFree fails if a directory's disk has less than reserve bytes free.
+func CheckFree(dir string, reserve int64) error {
+	free, err := Free(dir)
 	if err == nil && free < reserve {
-		err = fmt.Errorf("the disk of %s has only %d MB left", a.Dir, free>>20)
+		err = fmt.Errorf("the disk of %s has only %d MB left, but needs %d MB; see shadow.min-free", dir, free>>20,
+			reserve>>20)
 	}
 	return err
 }
@@ -34,7 +41,12 @@ const diskPollInterval = 100 * time.Millisecond
 
 // WithDiskReserve runs f and cancels it if the free disk space falls below reserve.
 func (a *Archive) WithDiskReserve(ctx context.Context, reserve int64, f func(context.Context) error) error {
-	return within(ctx, func() error { return a.checkFree(reserve) }, f)
+	return WithDiskReserve(ctx, a.Dir, reserve, f)
+}
+
+// WithDiskReserve is like Archive.WithDiskReserve, for any directory.
+func WithDiskReserve(ctx context.Context, dir string, reserve int64, f func(context.Context) error) error {
+	return within(ctx, func() error { return CheckFree(dir, reserve) }, f)
 }
 
 func within(ctx context.Context, room func() error, f func(context.Context) error) error {

@@ -92,17 +92,17 @@ type Checkpoint struct {
 	// Purged and PurgedAt are the record number and time at which expired data was last purged from the files.
 	Purged   int64     `json:",omitempty"`
 	PurgedAt time.Time `json:",omitzero"`
+
+	suffix string // distinguishes its file names from those of an earlier checkpoint at the same place
 }
 
-// purgeAfter is how long files may keep expired data. It is long because a purge rewrites the whole history.
-const purgeAfter = 24 * time.Hour
-
-func (m *Manifest) purgeDue(now time.Time) bool {
+// purgeDue reports whether the files contain expired data, and the last purge is at least an interval ago.
+func (m *Manifest) purgeDue(interval time.Duration) bool {
 	purged, at := int64(0), time.Time{}
 	if m.Checkpoint != nil {
 		purged, at = m.Checkpoint.Purged, m.Checkpoint.PurgedAt
 	}
-	return m.Place.Expired > purged && now.Sub(at).Abs() >= purgeAfter // the clock may have been ahead
+	return m.Place.Expired > purged && time.Since(at).Abs() >= interval // the clock may have been ahead
 }
 
 // checkpointSizes returns the bytes added since the last checkpoint, and the threshold for writing a new checkpoint.

@@ -60,12 +60,12 @@ func TestThinning(t *testing.T) {
 	if fresh != 30 {
 		t.Errorf("%d new runs are kept", fresh)
 	}
-	// Five weeks of all runs are kept without their points, before them one a week.
+	// After a day, only the runs that keep their points keep their models.
 	rows, err = s.read("SELECT count(*) FILTER (run_id > 50), count(*) FILTER (run_id <= 49) FROM run_series")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if late, early := rows[0][0].(int64), rows[0][1].(int64); late != 70 || early < 3 || early > 5 {
+	if late, early := rows[0][0].(int64), rows[0][1].(int64); late != 50 || early < 3 || early > 5 {
 		t.Errorf("%d late and %d early runs keep what chose their models", late, early)
 	}
 }
@@ -88,7 +88,7 @@ func TestStatementOfOneRound(t *testing.T) {
 		if err != nil || len(got) != 1 || !reflect.DeepEqual(got[0].Values, []float64{10}) {
 			t.Errorf("thinned %d times: %+v, %v; want the value 10", thinned, got, err)
 		}
-		s.thinned = time.Time{}
+		clear(s.thinned[:])
 		if err := s.Thin(t.Context(), monday.AddDate(0, 0, 3)); err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"math"
 	"time"
 
 	"foreshadow/agent/shadow/duckdb"
@@ -12,7 +13,7 @@ import (
 )
 
 // The last keptRuns runs keep their points. For later comparison with actual values, so does the first run of each day
-// for keptDays, and of each week for keptWeeks. Other runs keep their model selection for keptDays.
+// for keptDays, and of each week for keptWeeks. Other runs keep their model selection and limits for a day.
 const (
 	keptRuns  = 30
 	keptDays  = 35
@@ -103,9 +104,22 @@ func writePoints(c *duckdb.Conn, id int64, results []forecast.Result) error {
 	return w.Flush()
 }
 
+// IdleTables is the OID of the one stored expectation that stands for all tables without expected changes in a minute.
+const IdleTables = math.MaxUint32
+
 // SaveExpectations stores a run's expected changes per minute, against which the change log is scored.
 func (s *Store) SaveExpectations(_ context.Context, es []forecast.Expectation) error {
-	return store(s.journal, kindExpectations, es, writeExpectations)
+	var distinct []forecast.Expectation
+	seen := map[forecast.Expectation]bool{}
+	for _, e := range es {
+		if e.Expected == 0 && e.Hi == 0 {
+			e.OID = IdleTables
+		}
+		if !seen[e] {
+			seen[e], distinct = true, append(distinct, e)
+		}
+	}
+	return store(s.journal, kindExpectations, distinct, writeExpectations)
 }
 
 func writeExpectations(c *duckdb.Conn, es []forecast.Expectation) error {

@@ -154,52 +154,71 @@ const (
 	examinedDays = 60
 )
 
-// Thin downsamples samples older than yesterday to one per hour, a few days per call. Series with a shorter step, which
-// only imports have, are left alone.
+const day = 24 * time.Hour
+
+// thinningStages lists the statements that merge samples, and the age from which each applies. No stage changes what
+// Series returns. Forecasts of limits examine the single samples of the last 70 days.
+var thinningStages = [...]struct {
+	statement string
+	age       time.Duration
+}{{"hours", day}, {"unchangedDays", 3 * day}, {"days", 70 * day}}
+
+// Thin downsamples old samples to one per hour and later one per day, a few days per call, but never to less than one
+// per step of their series.
 func (s *Store) Thin(_ context.Context, now time.Time) error {
-	const day = 24 * time.Hour
-	err := s.journal.transact(func(c *duckdb.Conn) error {
-		next, end := s.thinned, now.Truncate(day).Add(-day)
-		if next.IsZero() {
-			first, known, err := duckdb.One[time.Time](c, "SELECT min(ts) FROM points")
-			if err != nil || !known {
-				return err
-			}
-			next = first.Truncate(day)
+	s.thinning.Lock()
+	defer s.thinning.Unlock()
+
+	for i, stage := range thinningStages {
+		next := s.thinned[i]
+		err := s.journal.transact(func(c *duckdb.Conn) (err error) {
+			next, err = thinDays(c, statement(stage.statement), next, now.Truncate(day).Add(-stage.age))
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("thin samples: %w", err)
 		}
-		for thinned, looked := 0, 0; next.Before(end) && thinned < thinnedDays && looked < examinedDays; looked++ {
-			found, err := thinDay(c, next, next.Add(day))
-			if err != nil {
-				return err
-			}
-			if found {
-				thinned++
-			}
-			next = next.Add(day)
-		}
-		s.thinned = next
-		return nil
-	})
-	if err != nil {
-		s.thinned = time.Time{}
-		return fmt.Errorf("thin samples: %w", err)
+		s.thinned[i] = next
 	}
 	return nil
 }
 
-func thinDay(c *duckdb.Conn, from, to time.Time) (found bool, err error) {
-	if err := c.Exec(statement("hours"), from, to); err != nil {
+// thinDays thins some days from next, or from the first sample if next is zero. It returns the day to continue with.
+func thinDays(c *duckdb.Conn, merge string, next, end time.Time) (time.Time, error) {
+	if next.IsZero() {
+		first, known, err := duckdb.One[time.Time](c, "SELECT min(ts) FROM points")
+		if err != nil || !known {
+			return next, err
+		}
+		next = first.Truncate(day)
+	}
+
+	for thinned, examined := 0, 0; next.Before(end) && thinned < thinnedDays && examined < examinedDays; examined++ {
+		found, err := thinDay(c, merge, next, next.Add(day))
+		if err != nil {
+			return next, err
+		}
+		if found {
+			thinned++
+		}
+		next = next.Add(day)
+	}
+	return next, nil
+}
+
+func thinDay(c *duckdb.Conn, merge string, from, to time.Time) (found bool, err error) {
+	if err := c.Exec(merge, from, to); err != nil {
 		return false, err
 	}
-	n, _, err := duckdb.One[int64](c, "SELECT count(*) FROM hours")
+	n, _, err := duckdb.One[int64](c, "SELECT count(*) FROM merged")
 	if err != nil || n == 0 {
 		return false, err
 	}
-	if err := c.Exec("DELETE FROM points USING hours h WHERE points.ts >= $1 AND points.ts < $2 AND points.id = h.id "+
+	if err := c.Exec("DELETE FROM points USING merged h WHERE points.ts >= $1 AND points.ts < $2 AND points.id = h.id "+
 		"AND points.ts BETWEEN h.first AND h.last", from, to); err != nil {
 		return false, err
 	}
-	return true, c.Exec(duckdb.InsertSQL("points", "SELECT id, last, value FROM hours", n))
+	return true, c.Exec(duckdb.InsertSQL("points", "SELECT id, last, value FROM merged", n))
 }
 
 // ForgetExpectations deletes the expectations for minutes that ended by a time.

@@ -9,9 +9,11 @@ points p JOIN series s ON s.id = p.id LEFT JOIN (
 part of "other" in the remaining rounds, so its mean must count those as zero. */}}
 {{define "weight"}}greatest(count(*), max(rounds.n) FILTER (s.source = 'sample' AND s.id LIKE 'load.%:%')){{end}}
 
+{{define "averaged"}}(s.kind IN ('load', 'host') OR contains(s.unit, '/')){{end}}
+
 {{/* The aggregate of samples: the mean for loads, rates and host metrics, and the last sample for levels. */}}
 {{define "value"}}
-CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN sum(p.value) / {{template "weight"}}
+CASE WHEN any_value({{template "averaged"}}) THEN sum(p.value) / {{template "weight"}}
   ELSE arg_max(p.value, p.ts) END
 {{end}}
 
@@ -24,8 +26,19 @@ GROUP BY p.id, step ORDER BY p.id, step
 
 {{/* The aggregate of each hour between two times that has several samples, and the range that it replaces. */}}
 {{define "hours"}}
-CREATE OR REPLACE TEMP TABLE hours AS
+CREATE OR REPLACE TEMP TABLE merged AS
 SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, {{template "value"}} AS value FROM {{template "points"}}
 WHERE s.step_us >= 3600000000 AND p.ts >= $1 AND p.ts < $2
 GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING {{template "weight"}} > 1
 {{end}}
+
+{{/* Like hours, for the last sample of each daily level in one day. */}}
+{{define "days"}}
+CREATE OR REPLACE TEMP TABLE merged AS
+SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, arg_max(p.value, p.ts) AS value
+FROM points p JOIN series s ON s.id = p.id
+WHERE s.step_us = 86400000000 AND NOT {{template "averaged"}} AND p.ts >= $1 AND p.ts < $2
+GROUP BY p.id HAVING count(*) > 1
+{{end}}
+
+{{define "unchangedDays"}}{{template "days"}} AND min(p.value) = max(p.value){{end}}

@@ -28,7 +28,9 @@ var Tables = []string{"series", "points", "expectations", "runs", "run_series", 
 // Store reads and writes measurements. Its methods may be called concurrently.
 type Store struct {
 	journal *Journal
-	thinned time.Time // the day up to which samples are thinned; guarded by Journal.mu
+
+	thinning sync.Mutex                     // guards thinned
+	thinned  [len(thinningStages)]time.Time // the day up to which each stage is done
 
 	appending sync.Mutex       // guards levels
 	levels    map[string]level // the last stored sample of each size and key

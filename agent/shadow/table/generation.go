@@ -249,7 +249,9 @@ func (w Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err 
 }
 
 // fullyExpired reports whether all of an earlier generation has expired.
-func (t *Table) fullyExpired(g *Generation) bool { return t.Epochs.left(g.N) <= t.Expired }
+func (t *Table) fullyExpired(g *Generation) bool {
+	return t.Epochs.left(g.N) <= t.Expired && len(t.heldIn(g.N, t.Held)) == 0
+}
 
 // LostBefore reports whether the table's rows have been unknown since before a commit.
 func (t *Table) LostBefore(upTo history.LSN) bool {
@@ -258,18 +260,19 @@ func (t *Table) LostBefore(upTo history.LSN) bool {
 
 // Expires reports whether anything outside the change log ended by upTo and can be removed.
 func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
-	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
-		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
-		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.fullyExpired(&g) && t.Epochs.left(g.N) <= upTo }) {
+	due := func(ended history.LSN) bool { return t.Expired < ended && ended <= upTo }
+	if due(t.Dropped) || t.Dropped != 0 && t.Dropped <= upTo && len(t.Held) == 0 || due(t.Before) ||
+		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return due(a.Last) }) ||
+		slices.ContainsFunc(t.Gens, func(g Generation) bool { return due(t.Epochs.left(g.N)) }) {
 		return true, nil
 	}
 	var ended []string
-	if t.LostBefore(upTo) {
+	if t.LostBefore(upTo) && len(t.Held) == 0 {
 		ended = append(ended, "("+t.Layout().uncompacted(t.Current())+")")
 	}
 	if t.Renewed.LSN > 0 {
 		for _, g := range t.Gens {
-			ended = append(ended, fmt.Sprintf("%s WHERE hi <= %d", g.Stored(t.OID).Past, uint64(upTo)))
+			ended = append(ended, fmt.Sprintf("%s WHERE hi > %d AND hi <= %d", g.Stored(t.OID).Past, t.Expired, upTo))
 		}
 	}
 	for _, rows := range ended {
@@ -281,8 +284,14 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 	return false, nil
 }
 
-// Expire removes the versions that ended by upTo and, if lost is set, the last known rows.
-func (w Writer) Expire(upTo Mark, lost bool) error {
+// Expire removes the versions that ended by upTo and, if lost is set, the last known rows. The versions of the held
+// states remain.
+func (w Writer) Expire(upTo Mark, lost bool, held []HeldState) error {
+	if len(held) > 0 { // a later compaction would drop all expired versions
+		if err := w.CompactEnded(upTo.LSN); err != nil {
+			return err
+		}
+	}
 	if lost {
 		if err := w.Compact(); err != nil {
 			return err
@@ -292,20 +301,18 @@ func (w Writer) Expire(upTo Mark, lost bool) error {
 		if w.t.fullyExpired(&g) {
 			continue
 		}
-		s := g.Stored(w.t.OID)
-		expired := []string{fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", s.Past, uint64(upTo.LSN))}
-		if lost || w.t.Epochs.left(g.N) <= upTo.LSN { // also rows that were current at a column change
-			expired = append(expired, "DELETE FROM "+s.Base)
-		}
-		if err := w.conn.ExecAll(expired...); err != nil {
+		if err := w.conn.ExecAll(w.t.expireSQL(&g, upTo.LSN, lost, held)...); err != nil {
 			return err
 		}
 	}
 	if upTo.LSN > w.t.Since && len(w.t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
 		w.t.Since, w.t.SinceTime = upTo.LSN, upTo.Time
 	}
-	w.t.Away = slices.DeleteFunc(w.t.Away, func(a OffloadedFile) bool { return a.Last <= upTo.LSN })
-	w.t.Expired, w.t.Changed = upTo.LSN, true
+	w.t.Away = slices.DeleteFunc(w.t.Away, func(a OffloadedFile) bool {
+		contains := func(at history.LSN) bool { return a.First <= at && at < a.Last }
+		return a.Last <= upTo.LSN && !slices.ContainsFunc(w.t.heldIn(a.N, held), contains)
+	})
+	w.t.Expired, w.t.Held, w.t.Changed = upTo.LSN, held, true
 	return nil
 }
 

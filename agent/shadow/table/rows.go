@@ -30,7 +30,7 @@ func (r *Rows) typeOf(column string) string {
 
 // Rows returns the SELECT of the table's rows, excluding partitions and child tables.
 func (h History) Rows(p history.Ref) (Rows, error) {
-	lost := h.t.Lost != nil && p.AsOf != (history.AsOf{}) && !h.t.LostBefore(h.t.Expired)
+	lost := h.t.Lost != nil && p.AsOf != (history.AsOf{}) && (!h.t.LostBefore(h.t.Expired) || len(h.t.Held) > 0)
 	if lost && !notAfter(p.AsOf, h.t.Lost.Looked) {
 		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", h.t.Shape().Name,
 			formatTime(h.t.Lost.Looked.Time), reason(h.t.Note)).

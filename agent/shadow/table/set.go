@@ -110,8 +110,9 @@ func (s Set) PartsOf(oid uint32) (parts []*Table) {
 
 // partsAt returns all current and former partitions of a table, and in show those at a point in time.
 func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
+	attached := func(p part) bool { return p.Of == oid && (p.NotYet == (Mark{}) || !notAfter(at, p.NotYet)) }
 	for _, t := range s {
-		if t.Forgotten() && t.Parts.Had(oid) && at != (history.AsOf{}) && !notBefore(at, t.droppedAt()) {
+		if t.Forgotten() && at != (history.AsOf{}) && slices.ContainsFunc(t.Parts, attached) && !notBefore(at, t.droppedAt()) {
 			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose history has "+
 				"expired", formatTime(t.DroppedTime)).WithHint("Use a later AS OF time.")
 		}

@@ -49,6 +49,8 @@ type Table struct {
 	Renewed  Mark            // when the rows were last reread
 	Trace    *change.Trace   `json:",omitempty"` // last catalog trace of the current definition
 	Epochs   Epochs          // oldest first
+	// Held lists the states before Since that pins keep readable.
+	Held []HeldState `json:",omitempty"`
 	// Generated lists the generated columns, which are not stored.
 	Generated []Generated `json:",omitempty"`
 	// Shaped is the transaction that first delivered the current definition in a session.

@@ -240,6 +240,9 @@ func (h History) position(a history.AsOf) (history.LSN, error) {
 	if a == (history.AsOf{}) { // now
 		return max(h.log.Commit, h.t.Epochs[len(h.t.Epochs)-1].In.LSN, h.t.Renewed.LSN), nil
 	}
+	if held, ok := h.t.HeldAt(a); ok {
+		return held, nil
+	}
 	if !a.Time.IsZero() {
 		if err := RefuseFuture(a); err != nil {
 			return 0, err

@@ -38,6 +38,10 @@ func (h History) versions(p history.Ref) (Rows, error) {
 			continue
 		}
 		cols, err := h.carried(g, shape, &r)
+		if err != nil && p.Incomplete != nil {
+			p.Incomplete(sqlerr.From(err).WithDetail("The versions with the other type are not shown."))
+			continue
+		}
 		if err != nil {
 			return r, err
 		}
@@ -65,7 +69,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 	return r, nil
 }
 
-// interval returns an interval's LSNs and the epoch at its end. It fails unless the rows are known throughout. An
+// interval returns an interval's LSNs and the epoch at its end. It fails at a gap, unless p.Incomplete is set. An
 // interval that ends before it begins is empty; a time and an LSN are compared by the commits between them.
 func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error) {
 	if to, i, err = h.within(p.AsOf); err != nil {
@@ -75,11 +79,25 @@ func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error
 	if since == (history.AsOf{}) {
 		since.LSN = h.t.Since
 	}
+	if _, held := h.t.HeldAt(since); held || to < h.t.Since { // the versions around a held state have expired
+		return 0, 0, 0, h.t.TooOld()
+	}
+
 	for k := range h.t.Gaps {
-		if g := &h.t.Gaps[k]; (p.AsOf == (history.AsOf{}) || !notAfter(p.AsOf, g.From)) && !notBefore(since, g.To) {
+		g := &h.t.Gaps[k]
+		if p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, g.From) || notBefore(since, g.To) {
+			continue
+		}
+		if p.Incomplete == nil {
 			return 0, 0, 0, h.notKnown(g)
 		}
+		p.Incomplete(sqlerr.From(h.notKnown(g)).WithDetail("Versions within this gap are missing. All earlier versions " +
+			"are shown as ending with the gap, and all rows as beginning again there."))
+		if !notAfter(since, g.From) {
+			since = history.AsOf{LSN: g.To.LSN}
+		}
 	}
+
 	if from, err = h.position(since); err != nil || from <= to && !backwards(&p) {
 		return from, to, i, err
 	}

@@ -1,12 +1,8 @@
-WITH expected AS (
-  SELECT oid, bucket, max(run_id) AS run_id, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo,
-    arg_max(hi, run_id) AS hi
-  FROM expectations WHERE bucket /*within*/ GROUP BY oid, bucket
+WITH stored AS (FROM expectations WHERE bucket /*within*/), actual AS (
+  SELECT oid, minute_of(commit_time) AS bucket, count(*) AS n FROM log WHERE commit_time /*within*/ GROUP BY oid, bucket
 ), counted AS (
-  SELECT e.oid, e.bucket, e.run_id, surprise_of(count(*), e.bucket, e.expected, e.lo, e.hi) AS surprise
-  FROM log l JOIN expected e ON e.oid = l.oid AND e.bucket = minute_of(l.commit_time)
-  WHERE l.commit_time /*within*/
-  GROUP BY e.oid, e.bucket, e.run_id, e.expected, e.lo, e.hi
+  SELECT e.oid, e.bucket, e.run_id, surprise_of(a.n, e.bucket, e.expected, e.lo, e.hi) AS surprise
+  FROM actual a JOIN (/*views/expected.sql*/) e ON e.oid = a.oid AND e.bucket = a.bucket
 )
 SELECT l.commit_time, l.lsn, l.seq, l.xid, s.relation, ['insert', 'update', 'delete', 'truncate', 'message',
   'ddl'][l.op] AS transaction_type,

@@ -3,15 +3,14 @@ WITH actual AS (
     count(*) FILTER (op = 2) AS updates,
     count(*) FILTER (op = 3) AS deletes, sum(bytes)::BIGINT AS bytes, count(*) AS n
   FROM log l WHERE l.oid IN (/*readable*/) AND /*shown*/ AND commit_time /*within*/ GROUP BY oid, bucket
-), expected AS (
-  SELECT oid, bucket, max(run_id) AS run_id, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo,
-    arg_max(hi, run_id) AS hi
-  FROM expectations WHERE oid IN (/*readable*/) AND bucket /*within*/
+), stored AS (
+  FROM expectations WHERE (oid IN (/*readable*/) OR oid = 4294967295) AND bucket /*within*/
     -- never without a condition: see the design of agent/shadow/duckdb
     AND bucket <= (SELECT max(commit_time) FROM (
       (SELECT commit_time FROM changes WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)
       UNION ALL (SELECT commit_time FROM older_log WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)))
-  GROUP BY oid, bucket
+), expected AS (
+  /*views/expected.sql*/
 ), names AS (SELECT oid, arg_max(relation, version) AS relation FROM shapes GROUP BY oid)
 SELECT names.relation, coalesce(a.bucket, e.bucket) AS bucket, coalesce(a.inserts, 0) AS inserts, coalesce(a.updates,
   0) AS updates,

@@ -5,9 +5,12 @@ WITH counted AS MATERIALIZED (
   FROM log l
   WHERE op <= 4 AND l.xid <> 0 AND /*shown*/ AND l.commit_time > now() - INTERVAL 24 HOUR AND l.commit_time /*within*/
   GROUP BY lsn, oid
+), actual AS (
+  SELECT DISTINCT oid, minute_of(commit_time) AS bucket FROM counted
+), stored AS (
+  FROM expectations WHERE bucket > now() - INTERVAL 25 HOUR
 ), expected AS (
-  SELECT oid, bucket, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo, arg_max(hi, run_id) AS hi
-  FROM expectations WHERE bucket > now() - INTERVAL 25 HOUR GROUP BY oid, bucket
+  /*views/expected.sql*/
 ), scored AS (
   -- A transaction gets its share of the minute's excess, so that small ones beside an accident do not stand out.
   SELECT c.*, surprise_of(greatest(total, e.expected), e.bucket, e.expected, e.lo, e.hi) * changes / total AS surprise
