@@ -62,7 +62,9 @@ var systems = []system{
 	// A switchover hands over the replication slots, so it needs capture.
 	{"orchestrator", "agent/shadow/capture forecast/risk postgres", []string{
 		`agent/orchestrator/inside agent/orchestrator/kubernetes/api`,
-		`agent/orchestrator/backtest agent/orchestrator/kubernetes agent/orchestrator/local agent/orchestrator/masking
+		`agent/orchestrator/host`,
+		`agent/orchestrator/local agent/orchestrator/remote`,
+		`agent/orchestrator/backtest agent/orchestrator/kubernetes agent/orchestrator/masking
 		agent/orchestrator/planonly agent/orchestrator/rehearse/migrations agent/orchestrator/seed
 		agent/orchestrator/successor agent/orchestrator/workload`,
 		`agent/orchestrator agent/orchestrator/rehearse agent/orchestrator/successor/switchover`,
@@ -85,7 +87,8 @@ var systems = []system{
 }
 
 // testOnly lists the packages that only tests may import. They may import any package.
-var testOnly = strings.Fields(`agent/e2e agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest
+var testOnly = strings.Fields(`agent/e2e agent/orchestrator/host/hosttest
+	agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest
 	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
 
 // owners maps third-party modules to the packages that may import them, with their subpackages, so that each module

@@ -22,10 +22,10 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/advise"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inputs"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/kubernetes/api"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
@@ -167,7 +167,7 @@ func (a *Agent) openInstances() (err error) {
 	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
 		Rebuild: a.instances.Rebuild, UpgradeBin: s.Instances.UpgradeBin, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
-		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
+		o.Restore = func(ctx context.Context, instance string) (*host.Lease, error) {
 			return a.instances.Restore(ctx, instance, command)
 		}
 	}
@@ -210,7 +210,7 @@ func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
 	}
 	return kubernetes.New(kubernetes.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
 		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Scheduling: scheduling, Operator: operator,
-		Log: a.log}), nil
+		AgentImage: s.AgentImage, Log: a.log}), nil
 }
 
 // successorsDir returns the directory of all successors, including one that has become the primary.

@@ -44,6 +44,7 @@ type commands struct {
 	Rebuild   rebuildCommand   `cmd:"" help:"Rebuild the shadow's database file from its sealed segments."`
 	Recover   recoverCommand   `cmd:"" help:"Recover a cluster from one agent after permanently losing a majority."`
 	Passwd    passwdCommand    `cmd:"" help:"Add a login to a users file, or change its password."`
+	Host      hostCommand      `cmd:"" hidden:"" help:"Run the servers of an instance's pod for the agent."`
 	Version   versionCommand   `cmd:"" help:"Print the version, as --version does."`
 	Calibrate calibrateCommand `cmd:"" help:"Benchmark this host to calibrate the durations that EXPLAIN RISK estimates."`
 }

@@ -146,7 +146,8 @@ type Instances struct {
 	NodeSelector      []string      `help:"Labels that the nodes of instance pods must have." placeholder:"KEY=VALUE"`
 	Tolerations       []string      `help:"Taints that instance pods tolerate, each as KEY[=VALUE][:EFFECT]." placeholder:"TAINT"`
 	AntiAffinity      []string      `help:"Labels of the primary's pods. Instance pods are not scheduled on their nodes." placeholder:"KEY=VALUE"`
-	Image             string        `help:"PostgreSQL image for instances. Defaults to the agent's image." placeholder:"IMAGE"`
+	Image             string        `help:"PostgreSQL image for instances, or primary for that of a sidecar's primary. Defaults to the agent's image." placeholder:"IMAGE"`
+	AgentImage        string        `help:"Foreshadow's image, which rehearsals in pods need. Set it if the agent runs outside the cluster." placeholder:"IMAGE"`
 	Operator          string        `help:"Kubernetes operator that runs instances: none or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
 	UpgradeBin        string        `help:"Directories of newer PostgreSQL programs for TEST UPGRADE, separated by colons. Packaged versions are found without it." env:"FORESHADOW_INSTANCES_UPGRADE_BIN" placeholder:"DIR"`
 	RestoreCommand    string        `secret:"" help:"Shell command that restores a backup of the primary into the empty directory %d, for drills." placeholder:"COMMAND"`

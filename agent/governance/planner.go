@@ -165,6 +165,11 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 	c, err := p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
 		Params: map[string]string{"ttl": "1 day"},
 		Apply:  &orchestrator.Apply{Script: q.Script, Upgrade: q.Upgrade, Settings: q.Settings, With: q.Params, Drop: true}})
+
+	// A pod's image can be examined only once it runs, unless it is the agent's.
+	if pod := c.Kubernetes; err == nil && q.Upgrade != 0 && (pod == nil || pod.Image == pod.AgentImage) {
+		err = p.o.Rehearsals.CheckUpgrade(q.Upgrade)
+	}
 	return releaseTestPlan{c}, err
 }
 

@@ -4,18 +4,18 @@ import (
 	"context"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 )
 
 // Scratch is a server on which indexes can be tried: a copy of an instance with rows, or a plan-only instance itself.
 type Scratch struct {
-	*local.Lease
+	*host.Lease
 	Now time.Time
 	// Rows returns the expected row count of each table at a time up to the horizon. It is nil if that has passed.
 	Rows func(at time.Time) (map[string]float64, error)
 }
 
-// Scratch returns a server for index advice on an instance. Run it and all work on the server under WithDiskGuard.
+// Scratch returns a server for index advice on an instance. Run it and all work on the server under WithHostDiskGuard.
 func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err error) {
 	i, err := o.lookup(name)
 	if err != nil {
@@ -32,7 +32,7 @@ func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err
 		s.Rows = func(at time.Time) (map[string]float64, error) { all := rows(at); return all, *failed }
 	}
 	if c.DataSeed.Fidelity == fidelityPlan {
-		s.Lease, _, err = o.useLocal(ctx, name)
+		s.Lease, err = o.Use(ctx, name)
 	} else {
 		s.Lease, err = o.Copy(ctx, name)
 	}

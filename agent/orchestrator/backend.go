@@ -1,21 +1,15 @@
 package orchestrator
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/postgres"
-	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -25,99 +19,69 @@ const (
 	onKubernetes = "kubernetes"
 )
 
-type server interface {
-	seed.Server
-	Prepare(ctx context.Context, database string, d restore.Database, roles, pre string) ([]restore.Note, error)
-	Finish(ctx context.Context, database string, d restore.Database, a inside.Approvers, settings map[string]string) error
-	Dial(ctx context.Context, database, role string, params map[string]string) (*inside.Client, error)
-	AddApprover(ctx context.Context, database string, a inside.Approvers) error
-	ReadOnly(ctx context.Context, database string, on bool) error
-	Size(ctx context.Context) (int64, error)
-	Running() bool
-	Stop(ctx context.Context) error
-}
-
+// backend provides the hosts of instances. All else is done through host.Host.
 type backend interface {
-	// create starts a server that is configured for bulk loading. After a failure the caller must call remove. The
-	// backend may call onWait to report why it is waiting.
-	create(ctx context.Context, c *InstanceConfig, onWait func(string)) (server, error)
-	// open starts the server of a ready instance if it is not running.
-	open(ctx context.Context, c *InstanceConfig) (server, error)
-	// remove deletes an instance's server and all its resources, in any state. running is nil unless this process
-	// started the server.
-	remove(ctx context.Context, c *InstanceConfig, running server) error
+	// create returns the host for a new instance. After a failure the caller must call remove. The backend may call
+	// onWait to report why it is waiting.
+	create(ctx context.Context, c *InstanceConfig, onWait func(string)) (host.Host, error)
+	// open returns the host of a ready instance.
+	open(ctx context.Context, c *InstanceConfig) (host.Host, error)
+	// remove deletes an instance's server and all its resources, in any state.
+	remove(ctx context.Context, c *InstanceConfig) error
+	// expireAfter arranges that the instance ends after the remaining time even without the agent.
+	expireAfter(ctx context.Context, c *InstanceConfig, remaining time.Duration) error
 }
 
 func (o *Orchestrator) backend(r *record) backend {
 	if r.Config.Backend == onKubernetes {
 		return &o.cluster
 	}
-	return hostBackend{&o.opts, o.opts.clock(r)}
+	return localBackend{&o.opts}
 }
 
-type hostBackend struct {
-	opts  *Options
-	clock postgres.Clock
+// hostName names the server that a plan builds, and its objects in Kubernetes.
+func (c *InstanceConfig) hostName() string { return c.Name }
+
+// hosted reports whether the instance's host offers more than SQL; see kubernetes.ErrSQLOnly.
+func (c *InstanceConfig) hosted() bool { return c.Kubernetes == nil || c.Kubernetes.Hosted() }
+
+// serverOn returns a handle for a record's server.
+func (o *Options) serverOn(h host.Host, r *record) *host.Server {
+	c := &r.Config
+	return host.NewServer(h, c.hostName(), host.Spec{Settings: c.InstanceSize.Settings,
+		ClockOffset: time.Duration(r.ClockOffset) * time.Second, Empty: c.DataSeed.Fidelity == fidelityPlan}, o.Log)
 }
 
-func (h hostBackend) create(ctx context.Context, c *InstanceConfig, _ func(string)) (server, error) {
-	to := h.opts.server(c.Name, c.InstanceSize.Settings)
-	to.Nice, to.Clock = h.opts.Nice, h.clock
-	return h.opts.createLocal(ctx, c, to)
-}
-
-// createLocal creates a server on this host. Except for plan-only instances, it is configured for bulk loading.
-func (o *Options) createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (server, error) {
-	properties := o.Schema.Properties(c.Source)
-	to.BinDir = cmp.Or(to.BinDir, properties.BinDir)
+// createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.
+func (o *Options) createServer(ctx context.Context, s *host.Server, c *InstanceConfig) error {
+	properties, spec := o.Schema.Properties(c.Source), s.Spec
+	spec.BinDir, spec.Locales = properties.BinDir, properties.Locales
 	if slices.Contains(properties.Extensions, "pg_cron") {
-		to.Settings = withIdleCron(to, c.Name)
+		spec.CronDatabase = c.Name
 	}
-	if to.Light = c.DataSeed.Fidelity == fidelityPlan; !to.Light {
-		to.Settings = inside.BulkLoadSettings(to.Settings, c.InstanceSize.Memory)
+	if !spec.Empty {
+		spec.Settings = inside.BulkLoadSettings(spec.Settings, c.InstanceSize.Memory)
 	}
-	s, err := local.Create(ctx, to)
-	if err != nil { // a nil *Server must not become a non-nil interface
-		return nil, err
-	}
-	return s, nil
+	return s.Create(ctx, spec)
 }
 
-// withIdleCron adds the settings without which pg_cron cannot be created, if it is installed. No job ever runs: its
-// scheduler gets no worker process, and the instance's final settings do not load it.
-func withIdleCron(server local.Options, database string) map[string]string {
-	host, err := postgres.FindInstallation(server.BinDir, 0)
-	if err != nil || !host.HasExtension("pg_cron") {
-		return server.Settings // the restore reports the extension
-	}
-	settings := maps.Collect(maps.All(server.Settings))
-	settings["shared_preload_libraries"] = "pg_cron"
-	settings["cron.database_name"] = database
-	settings["max_worker_processes"] = "0"
-	return settings
+// localBackend runs all instances on the agent's host.
+type localBackend struct{ opts *Options }
+
+func (l localBackend) create(context.Context, *InstanceConfig, func(string)) (host.Host, error) {
+	return l.opts.local, nil
 }
 
-func (h hostBackend) open(ctx context.Context, c *InstanceConfig) (server, error) {
-	if err := h.opts.requireDiskSpace(restartDiskSpace); err != nil {
-		return nil, err
-	}
-	options := h.opts.server(c.Name, c.InstanceSize.Settings)
-	options.Clock = h.clock
-	s, err := local.Open(options)
-	if err != nil {
-		return nil, err
-	}
-	return s, s.Start(ctx)
+func (l localBackend) open(ctx context.Context, _ *InstanceConfig) (host.Host, error) {
+	return l.opts.local, requireDiskSpace(ctx, l.opts.local, restartDiskSpace)
 }
 
-func (h hostBackend) remove(ctx context.Context, c *InstanceConfig, running server) error {
-	if s, ok := running.(*local.Server); ok {
-		if err := s.Destroy(ctx); err != nil {
-			return err
-		}
-	}
-	return errors.Join(local.Remove(ctx, h.opts.server(c.Name, nil)), os.RemoveAll(h.opts.schemaDir(c.Name)))
+func (l localBackend) remove(ctx context.Context, c *InstanceConfig) error {
+	return l.opts.local.Control(c.hostName()).Remove(ctx)
 }
+
+// expireAfter does nothing, because local servers end with the agent.
+func (localBackend) expireAfter(context.Context, *InstanceConfig, time.Duration) error { return nil }
 
 type kubernetesBackend struct {
 	opts *Options
@@ -138,6 +102,13 @@ func (k *kubernetesBackend) client(c *InstanceConfig) (*kubernetes.Cluster, erro
 	return all.InNamespace(c.Kubernetes.Namespace), nil
 }
 
+// The room for rehearsals in a pod.
+const (
+	podServers   = 3       // the instance, a baseline and a candidate
+	podCopies    = 4       // the state as built, a baseline, a candidate, and the files that its change rewrites
+	podSpareDisk = 2 << 30 // for their WAL, and the reserve of host.Disk
+)
+
 // place adds the instance's placement to a plan. The volume is 25% larger than max_size, because writes continue until
 // the next size check.
 func (k *kubernetesBackend) place(ctx context.Context, c *InstanceConfig) error {
@@ -147,19 +118,24 @@ func (k *kubernetesBackend) place(ctx context.Context, c *InstanceConfig) error 
 	}
 	limit := c.StorageCapacity.Max
 	p, err := in.Place(ctx, (limit+limit/4)>>20<<20)
+	if p.Hosted() {
+		p.Volume += (podCopies*c.StorageCapacity.Estimate + podSpareDisk) >> 20 << 20
+		p.MemoryLimit = podServers * c.InstanceSize.Memory
+	}
 	c.Kubernetes, c.NetworkConfiguration.Listen = &p, "port 5432 of its pod, TLS, for the agent only"
 	return err
 }
 
-func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, onWait func(string)) (server, error) {
+func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, onWait func(string)) (host.Host, error) {
 	in, err := k.client(c)
 	if err != nil {
 		return nil, err
 	}
 	size := c.InstanceSize
 	k.changing.Lock()
-	made, err := in.Create(ctx, kubernetes.Instance{Name: c.Name, Place: *c.Kubernetes, CPU: size.CPU,
-		Memory: size.Memory, Settings: size.Settings, Locales: k.opts.Schema.Properties(c.Source).Locales, OnWait: onWait})
+	made, err := in.Create(ctx, kubernetes.Instance{Name: c.hostName(), Place: *c.Kubernetes, CPU: size.CPU,
+		Memory: size.Memory, Settings: size.Settings, Locales: k.opts.Schema.Properties(c.Source).Locales,
+		TTL: time.Duration(c.TTLSeconds) * time.Second, OnWait: onWait})
 	k.changing.Unlock()
 	if err != nil {
 		return nil, err
@@ -167,24 +143,32 @@ func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, onWai
 	return made, made.Wait(ctx)
 }
 
-func (k *kubernetesBackend) open(ctx context.Context, c *InstanceConfig) (server, error) {
+func (k *kubernetesBackend) open(ctx context.Context, c *InstanceConfig) (host.Host, error) {
 	in, err := k.client(c)
 	if err != nil {
 		return nil, err
 	}
-	s, err := in.Open(ctx, c.Name)
+	s, err := in.Open(ctx, c.hostName(), *c.Kubernetes)
 	if err != nil {
 		return nil, err
 	}
-	return s, nil
+	return s, k.opts.removeAbandoned(ctx, s)
 }
 
-func (k *kubernetesBackend) remove(ctx context.Context, c *InstanceConfig, _ server) error {
+func (k *kubernetesBackend) remove(ctx context.Context, c *InstanceConfig) error {
 	in, err := k.client(c)
 	if err != nil {
 		return err
 	}
-	return errors.Join(in.Remove(ctx, c.Name), os.RemoveAll(k.opts.schemaDir(c.Name)))
+	return in.Remove(ctx, c.hostName())
+}
+
+func (k *kubernetesBackend) expireAfter(ctx context.Context, c *InstanceConfig, remaining time.Duration) error {
+	in, err := k.client(c)
+	if err != nil {
+		return err
+	}
+	return in.ExpireAfter(ctx, c.hostName(), remaining)
 }
 
 // sweep deletes Kubernetes objects left behind by interrupted builds or failed removals.

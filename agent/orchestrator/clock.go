@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
@@ -21,7 +20,7 @@ const (
 	clockReal    = "real"
 )
 
-const noClockLibrary = "the package datefudge is not installed on the agent's host"
+const noClockLibrary = "the package datefudge is not installed on the instance's host"
 
 // planClock chooses the clock of an instance. If the horizon's clock is not available, the plan states the reason, or
 // the request fails if it asked for that clock explicitly.
@@ -35,9 +34,9 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 	case requested == clockReal:
 		c.Clock = clockReal
 		return nil
-	case c.Backend == onKubernetes:
-		c.ClockReason = "backend \"kubernetes\" cannot shift the clock"
-	case o.ClockLibrary() == "":
+	case !c.hosted():
+		c.ClockReason = "the instance's pod offers only SQL"
+	case c.Backend == onHost && o.ClockLibrary() == "": // the agent's image has it
 		c.ClockReason = noClockLibrary
 	default:
 		_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
@@ -122,20 +121,13 @@ func clockOffset(c InstanceConfig) int64 {
 	return c.Horizon.Unix() - time.Now().Unix()
 }
 
-// clock returns the clock for a record's server. It returns the real clock if the library was uninstalled after
-// planning.
-func (o *Options) clock(r *record) postgres.Clock {
-	if library := o.ClockLibrary(); library != "" && r.Config.Clock == clockHorizon {
-		return postgres.Clock{Library: library, Offset: time.Duration(r.ClockOffset) * time.Second}
-	}
-	return postgres.Clock{}
-}
-
 // clockNotice returns the notice for clients of an instance that has the real clock as a fallback, or "".
-func clockNotice(c *InstanceConfig, running server) string {
+func clockNotice(ctx context.Context, c *InstanceConfig, running *host.Server) string {
 	reason := c.ClockReason
-	if s, ok := running.(*local.Server); ok && c.Clock == clockHorizon && s.Clock().Library == "" {
-		reason = noClockLibrary
+	if running.Spec.ClockOffset != 0 {
+		if status, err := running.Status(ctx); err == nil && !status.ShiftedClock {
+			reason = noClockLibrary
+		}
 	}
 	if reason == "" {
 		return ""

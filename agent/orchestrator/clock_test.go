@@ -56,7 +56,7 @@ func TestClockShowsHorizon(t *testing.T) {
 	}
 	defer copied.Release()
 	check("copy", copied.Connect)
-	if err := copied.Kill(); err != nil {
+	if err := copied.Kill(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := copied.Start(within(t)); err != nil {

@@ -52,15 +52,15 @@ func (o *Orchestrator) measureReference(ctx context.Context, i *instance, run *c
 	op := o.operations.begin(kind, c.Name)
 	defer func() { op.end(err) }()
 	b := &build{opts: &o.opts, config: c, op: op}
-	backend := o.backend(&record{Config: c, ClockOffset: clockOffset(c)})
-	if _, err = b.runFor(ctx, i, backend); err == nil {
+	r := &record{Config: c, ClockOffset: clockOffset(c)}
+	if _, err = o.buildServer(ctx, i, b, r); err == nil {
 		s, err = run.measure(ctx, b)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", kind, err) // the caller removes the server
 	}
 	i.setServer(nil)
-	return s, backend.remove(ctx, &c, b.server)
+	return s, o.backend(r).remove(ctx, &c)
 }
 
 // measure measures the server of a finished build, as the role that sees all rows.
@@ -68,7 +68,7 @@ func (run *comparison) measure(ctx context.Context, b *build) (*backtest.Snapsho
 	b.op.enter("backtest")
 	l := lease(&b.config, b.server)
 	o := workload.Options{Statements: run.statements, Seed: 1, Horizon: b.config.Horizon,
-		Guard:   workload.Guard{SocketDir: l.SocketDir, Primary: run.source.SystemID, Postmaster: l.PID},
+		Guard:   workload.NewGuard(l.Control, run.source.SystemID),
 		Connect: func(ctx context.Context) (*pgx.Conn, error) { return l.ConnectForLoad(ctx, inside.Approver, l.Name) }}
 	conn, err := o.Connect(ctx)
 	if err != nil {

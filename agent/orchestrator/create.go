@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/restore"
@@ -71,7 +72,8 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 func (o *Orchestrator) discard(i *instance, why error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	err := o.backend(&i.record).remove(ctx, &i.record.Config, i.setServer(nil))
+	i.setServer(nil)
+	err := o.backend(&i.record).remove(ctx, &i.record.Config)
 	message := sqlerr.From(why).Message
 	if detail := sqlerr.From(why).Detail; detail != "" {
 		message += ": " + detail
@@ -86,7 +88,7 @@ type build struct {
 	config         InstanceConfig
 	op             *operation
 	masker         *masking.Masker // nil masks nothing
-	server         server
+	server         *host.Server
 	searchPath     string            // the database's search_path
 	post           string            // path of the post-data dump
 	code           map[string]string // SQL of functions, views and generated columns, by name
@@ -118,7 +120,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 			return err
 		}
 	}
-	report, err := b.runFor(ctx, i, o.backend(&i.record))
+	report, err := o.buildServer(ctx, i, b, &i.record)
 	if err == nil && run != nil {
 		err = o.finishBacktest(ctx, run, b, &report)
 	}
@@ -133,16 +135,22 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	})
 }
 
-// runFor builds a server and registers it with the instance, so that its size is monitored and a failed build removes
-// it.
-func (b *build) runFor(ctx context.Context, i *instance, in backend) (seed.Report, error) {
-	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.setMessage) },
-		func() { i.setServer(b.server) })
+// buildServer builds the server of a record, and registers it with the instance so that its size is monitored.
+func (o *Orchestrator) buildServer(ctx context.Context, i *instance, b *build, r *record) (seed.Report, error) {
+	return b.run(ctx, func(ctx context.Context) (*host.Server, error) {
+		h, err := o.backend(r).create(ctx, &b.config, b.op.setMessage)
+		if err != nil {
+			return nil, err
+		}
+		server := o.opts.serverOn(h, r)
+		server.Spec.Nice = o.opts.Nice
+		i.setServer(server)
+		return server, nil
+	})
 }
 
-// run creates and loads a server. It calls created as soon as the server accepts connections.
-func (b *build) run(ctx context.Context, create func(context.Context) (server, error), created func()) (
-	report seed.Report, err error) {
+// run creates and loads the server that place returns.
+func (b *build) run(ctx context.Context, place func(context.Context) (*host.Server, error)) (report seed.Report, err error) {
 	c := b.config
 	if c.DataSeed.Fidelity != fidelityPlan {
 		stop := b.startMeasurements(ctx)
@@ -160,10 +168,12 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 		return report, err
 	}
 	b.op.enter("server")
-	if b.server, err = create(ctx); err != nil {
+	if b.server, err = place(ctx); err != nil {
 		return report, err
 	}
-	created()
+	if err := b.opts.createServer(ctx, b.server, &c); err != nil {
+		return report, err
+	}
 	b.op.enter("schema")
 	properties := b.maskProperties(b.opts.Schema.Properties(c.Source))
 	b.searchPath = properties.SearchPath()
@@ -188,11 +198,11 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 	for _, object := range properties.Absent {
 		report.Note(object, "left out: statements that it rejects on the primary succeed here")
 	}
-	if pod, ok := b.server.(evictable); ok && pod.Evicted(ctx) { // between two sessions, so no statement failed
+	if pod, ok := b.server.Host.(evictable); ok && pod.Evicted(ctx) { // between two sessions, so no statement failed
 		return report, errEvicted
 	}
 	b.op.enter("finish")
-	return report, b.server.Finish(ctx, c.Name, properties, c.approvers(), c.InstanceSize.Settings)
+	return report, b.server.Finish(ctx, c.Name, properties, c.approvers())
 }
 
 // schema copies the dump files, because the source may replace them before the build ends. Values of masked columns in

@@ -15,7 +15,7 @@ const (
 	evictionDelay = 5 * time.Second
 )
 
-// evictable is a server whose pod Kubernetes can remove.
+// evictable is a host whose pod Kubernetes can remove.
 type evictable interface {
 	Evicted(ctx context.Context) bool
 }
@@ -45,9 +45,11 @@ func (o *Orchestrator) buildWithRetries(ctx context.Context, i *instance, op *op
 
 // wasEvicted reports whether an eviction explains a failed build.
 func (i *instance) wasEvicted(ctx context.Context) bool {
-	i.mu.Lock()
-	pod, inPod := i.server.(evictable)
-	i.mu.Unlock()
+	server := i.currentServer()
+	if server == nil {
+		return false
+	}
+	pod, inPod := server.Host.(evictable)
 	if !inPod {
 		return false
 	}

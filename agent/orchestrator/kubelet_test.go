@@ -3,11 +3,14 @@ package orchestrator_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -16,10 +19,25 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/postgres"
 )
 
 type object = api.Object
+
+// TestMain acts as "foreshadow host DIR SECRET IP" when kubelet runs this program under that name.
+func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) != "foreshadow" {
+		m.Run()
+		return
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	fmt.Println(kubernetes.ServeHost(ctx, kubernetes.HostOptions{Dir: os.Args[2], SecretDir: os.Args[3], IP: os.Args[4],
+		Log: slog.Default()}))
+}
 
 // kubelet runs single-container pods as local processes, each on its own loopback address. Volumes are directories, and
 // mount paths in the pod's arguments are rewritten to point to them.
@@ -66,6 +84,11 @@ type volume struct {
 func runPods(t testing.TB, client *api.Client, dir, bin string,
 	command func(ctx context.Context, tool string, args ...string) *exec.Cmd) {
 	k := &kubelet{t: t, client: client, dir: dir, bin: bin, command: command, running: map[string]*container{}}
+	program, err := os.Executable()
+	if err = errors.Join(err, os.Symlink(program, filepath.Join(dir, "foreshadow"))); err != nil {
+		t.Fatal(err)
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -160,7 +183,11 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 		}
 	}
 	here := strings.NewReplacer(append(paths, "$(POD_IP)", ip)...)
-	cmd.Env = []string{"PATH=" + k.bin + ":" + os.Getenv("PATH"), "POD_IP=" + ip}
+	cmd.Env = []string{"PATH=" + k.dir + ":" + k.bin + ":" + os.Getenv("PATH"), "POD_IP=" + ip}
+	if slices.Contains(c.Args, "foreshadow") { // only the test's user can run its program
+		cmd.SysProcAttr.Credential = nil
+		cmd.Env = append(cmd.Env, postgres.EnvBin+"="+k.bin, "HOME="+os.Getenv("HOME"))
+	}
 	for _, e := range c.Env {
 		if e.Value != "" {
 			cmd.Env = append(cmd.Env, e.Name+"="+here.Replace(e.Value))

@@ -85,8 +85,10 @@ func login(t testing.TB, p *kubetest.ControlPlane) string {
 	return path
 }
 
+const agentImage = "foreshadow:test"
+
 // inKubernetes lets instances run in a cluster of which the test's host is the only node.
-func inKubernetes(t testing.TB, p *primary, admin, agent string) func(o *orchestrator.Options) {
+func inKubernetes(t testing.TB, p *primary, admin, agent string, pods kubernetes.Options) func(o *orchestrator.Options) {
 	t.Helper()
 	node, err := api.New(admin)
 	if err != nil {
@@ -96,12 +98,13 @@ func inKubernetes(t testing.TB, p *primary, admin, agent string) func(o *orchest
 	if err != nil {
 		t.Fatal(err)
 	}
+	pods.Client, pods.Agent, pods.Major = client, "test", p.Version()
 	runPods(t, node, pgtest.Dir(t), p.BinDir(), p.Command)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	return func(o *orchestrator.Options) {
 		o.Dir, o.Backend = dir, "kubernetes"
 		o.Kubernetes = func() (*kubernetes.Cluster, error) {
-			return kubernetes.New(kubernetes.Options{Client: client, Agent: "test", Major: p.Version()}), nil
+			return kubernetes.New(pods), nil
 		}
 	}
 }
@@ -111,7 +114,7 @@ func TestKubernetes(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newCluster(t)
-	options := inKubernetes(t, p, admin, agent)
+	options := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	o := newOrchestrator(t, p, options)
 	c := build(t, o, "next_quarter", map[string]string{"max_size": "1GB"})
 	if c.Kubernetes == nil || c.Kubernetes.Namespace != "default" || c.Kubernetes.Volume != 5<<28 {
@@ -156,7 +159,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 		t.Fatal(err)
 	}
 	runOperator(t, operator)
-	elsewhere := inKubernetes(t, p, admin, agent)
+	elsewhere := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	options := func(o *orchestrator.Options) {
 		elsewhere(o)
 		o.Kubernetes = func() (*kubernetes.Cluster, error) {
@@ -192,7 +195,7 @@ func TestKubernetesAfterKill(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newCluster(t)
-	options := inKubernetes(t, p, admin, agent)
+	options := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	first := newOrchestrator(t, p, options)
 	plan, err := first.Plan(within(t), orchestrator.Request{Name: "cut_off", Source: "shop"})
 	if err != nil {

@@ -43,7 +43,7 @@ func TestCopy(t *testing.T) {
 		}
 	}
 	count(100)
-	if err := c.Kill(); err != nil {
+	if err := c.Kill(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Start(within(t)); err != nil {
@@ -56,7 +56,7 @@ func TestCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer original.Release()
-	c.Server.Server = original.Server
+	c.Server = original.Server
 	count(100)
 	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) != 1 {
 		t.Errorf("%d folders, want that of the instance: %v", len(left), err)

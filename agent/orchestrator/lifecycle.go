@@ -42,7 +42,7 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 func (o *Orchestrator) removeInstance(ctx context.Context, name string, i *instance) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := o.backend(&i.record).remove(ctx, &i.record.Config, i.server); err != nil {
+	if err := o.backend(&i.record).remove(ctx, &i.record.Config); err != nil {
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
 	i.server = nil

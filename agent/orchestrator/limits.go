@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -17,13 +19,11 @@ const (
 
 // checkSize measures an instance and returns an error if it exceeds max_size or disk space is low.
 func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
-	i.mu.Lock()
-	running := i.server
-	i.mu.Unlock()
+	running := i.currentServer()
 	if running == nil { // not created yet
 		return nil
 	}
-	size, err := running.Size(ctx)
+	size, err := running.Size(ctx, ".")
 	if err != nil {
 		return err
 	}
@@ -32,10 +32,7 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
-	if i.record.Config.Backend == onKubernetes { // it has a dedicated volume
-		return nil
-	}
-	return o.opts.requireDiskSpace(0)
+	return requireDiskSpace(ctx, running.Host, 0)
 }
 
 // throttledSizeCheck returns a checkSize for frequent calls. Measuring visits every file, so with thousands of tables it
@@ -45,8 +42,8 @@ func (o *Orchestrator) throttledSizeCheck(i *instance) func(context.Context) err
 	var next time.Time
 	return func(ctx context.Context) error {
 		began := time.Now()
-		if began.Before(next) && i.record.Config.Backend != onKubernetes {
-			return o.opts.requireDiskSpace(0)
+		if running := i.currentServer(); running != nil && began.Before(next) {
+			return requireDiskSpace(ctx, running.Host, 0)
 		}
 		err := o.checkSize(ctx, i)
 		next = began.Add(min(20*time.Since(began), maxPause))
@@ -54,21 +51,18 @@ func (o *Orchestrator) throttledSizeCheck(i *instance) func(context.Context) err
 	}
 }
 
-// availableDisk returns the number of bytes that may still be written. The primary and the agent may share the disk, so
-// 3% of it (at least 256 MB, at most 10 GB) is reserved.
-func (o *Options) availableDisk() (int64, error) {
-	free, all, err := o.Disk()
-	return max(0, free-min(max(all*3/100, 256<<20), 10<<30)), err
-}
-
 // restartDiskSpace is the disk space required to restart an instance, so that it is not immediately stopped again.
 const restartDiskSpace = 256 << 20
 
 // requireDiskSpace returns an error unless more than least bytes may still be written.
-func (o *Options) requireDiskSpace(least int64) error {
-	room, err := o.availableDisk()
-	if err != nil || room > least {
+func requireDiskSpace(ctx context.Context, h host.Host, least int64) error {
+	disk, err := h.Disk(ctx)
+	if err != nil || disk.Available() > least {
 		return err
+	}
+	if _, inPod := h.(*kubernetes.Server); inPod {
+		return sqlerr.New(sqlerr.DiskFull, "the volume of the instance's pod is nearly full").
+			WithHint("Create the instance with a larger max_size.")
 	}
 	return sqlerr.New(sqlerr.DiskFull, "disk space is low").
 		WithDetail("The remaining space is reserved for the primary and the agent.").
@@ -77,14 +71,30 @@ func (o *Options) requireDiskSpace(least int64) error {
 
 // WithDiskGuard runs do and cancels its context when disk space runs low.
 func (o *Orchestrator) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return pace.Watch(ctx, watchEvery, func() error { return o.opts.requireDiskSpace(0) }, do)
+	return pace.Watch(ctx, watchEvery, func() error { return requireDiskSpace(ctx, o.opts.local, 0) }, do)
+}
+
+// WithHostDiskGuard is like WithDiskGuard for the disk of an instance's host.
+func (o *Orchestrator) WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error {
+	instance, err := o.Use(ctx, name)
+	if err != nil {
+		return err
+	}
+	instance.Release()
+
+	// A lost host also ends the work, so that its failed statements do not become a verdict.
+	check := func() error { return requireDiskSpace(ctx, instance.Host, 0) }
+	if err := pace.Watch(ctx, watchEvery, check, do); err != nil {
+		return err
+	}
+	return check()
 }
 
 // guardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is
 // available. All other writers are guarded by pace.Watch.
 func (o *Orchestrator) guardDisk(ctx context.Context) {
 	for range pace.Ticks(ctx, watchEvery) {
-		if sqlerr.Code(o.opts.requireDiskSpace(0)) != sqlerr.DiskFull {
+		if sqlerr.Code(requireDiskSpace(ctx, o.opts.local, 0)) != sqlerr.DiskFull {
 			continue
 		}
 		var stopping sync.WaitGroup
@@ -100,7 +110,7 @@ func (o *Orchestrator) guardDisk(ctx context.Context) {
 func (o *Orchestrator) stopForDiskSpace(ctx context.Context, i *instance) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if o.recordOf(i).State != Ready || i.server == nil || !i.server.Running() {
+	if o.recordOf(i).State != Ready || i.server == nil || !i.server.Running(ctx) {
 		return
 	}
 	within, cancel := context.WithTimeout(ctx, 5*time.Second) // then the server is killed
@@ -154,6 +164,10 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 		o.opts.Log.Info("instance expired", "instance", name)
 		return o.Drop(ctx, name)
 	}
+
+	if err := o.backend(&r).expireAfter(ctx, &r.Config, r.ExpiresAt.Sub(now)); err != nil && ctx.Err() == nil {
+		o.opts.Log.Warn("could not update the expiry of an instance in Kubernetes", "instance", name, "error", err)
+	}
 	if _, err := o.ensureRunning(ctx, i); err != nil {
 		return err
 	}
@@ -162,18 +176,22 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 
 // ensureRunning returns a ready instance's server, and starts it after a crash or an agent restart. It returns nil if
 // the instance is no longer ready.
-func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, error) {
+func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (*host.Server, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if o.recordOf(i).State != Ready {
 		return nil, nil
 	}
-	if i.server != nil && i.server.Running() {
+	if i.server != nil && i.server.Running(ctx) {
 		return i.server, nil
 	}
 	c := &i.record.Config
-	s, err := o.backend(&i.record).open(ctx, c)
+	h, err := o.backend(&i.record).open(ctx, c)
 	if err != nil {
+		return nil, err
+	}
+	s := o.opts.serverOn(h, &i.record)
+	if err := s.Start(ctx); err != nil {
 		return nil, err
 	}
 	i.server = s

@@ -3,13 +3,14 @@ package orchestrator
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,6 +44,10 @@ type Options struct {
 	ClockLibrary   func() string                       // default postgres.FindClockLibrary
 	Now            func() time.Time
 	Log            *slog.Logger
+
+	local     *local.Host
+	runID     string    // differs after each start of the agent
+	abandoned *sync.Map // names of auxiliary servers that could not be removed
 }
 
 // Orchestrator manages the lifecycle of an agent's predictive instances. It is safe for concurrent use.
@@ -67,7 +72,7 @@ func New(o Options) (*Orchestrator, error) {
 	if err := defaults(&o); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"records", "data", "backtests"} {
+	for _, name := range []string{"records", "backtests"} {
 		if err := os.MkdirAll(filepath.Join(o.Dir, name), 0o755); err != nil {
 			return nil, err
 		}
@@ -114,30 +119,15 @@ func defaults(o *Options) error {
 		o.Now = time.Now
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if o.Disk == nil {
-		o.Disk = func() (free, all int64, err error) { return machine.Disk(dir) }
-	}
-	return nil
-}
 
-func (o *Options) dataDir(name string) string { return filepath.Join(o.Dir, "data", name) }
+	o.runID, o.abandoned = strings.ToLower(rand.Text()[:5]), &sync.Map{}
+	o.local, err = local.New(local.Options{Dir: o.Dir, BinDir: o.BinDir, OSUser: o.OSUser, Locales: o.Locales,
+		Disk: o.Disk, ClockLibrary: o.ClockLibrary, Log: o.Log})
+	return err
+}
 
 // schemaDir holds the dump during a build. It is next to the data directories so that the same cleanup covers it.
-func (o *Options) schemaDir(name string) string { return o.dataDir(name) + ".schema" }
-
-// socketDir returns an instance's socket directory. It is stable across restarts and short enough for a socket path.
-func (o *Options) socketDir(name string) string {
-	dir := filepath.Join(o.Dir, "run", name)
-	if len(dir) <= postgres.LongestSocketDir {
-		return dir
-	}
-	return filepath.Join("/tmp", fmt.Sprintf("fspi-%x", sha256.Sum256([]byte(o.dataDir(name))))[:24])
-}
-
-func (o *Options) server(name string, settings map[string]string) local.Options {
-	return local.Options{Dir: o.dataDir(name), SocketDir: o.socketDir(name), BinDir: o.BinDir, OSUser: o.OSUser,
-		Settings: settings, Locales: o.Locales, Log: o.Log}
-}
+func (o *Options) schemaDir(name string) string { return o.local.DataDir(name) + ".schema" }
 
 // Run starts the ready instances, then periodically checks their age, size and health. It returns nil when ctx ends.
 func (o *Orchestrator) Run(ctx context.Context) error {
@@ -152,7 +142,7 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close cancels and cleans up running builds and stops all servers. The next Run restarts the ready instances.
+// Close cancels and cleans up running builds and stops the local servers. The next Run restarts the ready instances.
 func (o *Orchestrator) Close() error {
 	o.close() // before the instances are listed, so that Create cancels any later build
 	all := o.all()
@@ -161,17 +151,10 @@ func (o *Orchestrator) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	var errs []error
 	for _, i := range all {
 		if i.done != nil {
 			<-i.done
 		}
-		i.mu.Lock()
-		if i.server != nil {
-			errs = append(errs, i.server.Stop(ctx))
-			i.server = nil
-		}
-		i.mu.Unlock()
 	}
-	return errors.Join(errs...)
+	return o.opts.local.StopAll(ctx)
 }

@@ -40,7 +40,7 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	if err != nil {
 		return c, err
 	}
-	if err := o.opts.chooseBackend(&w, r.Apply != nil); err != nil {
+	if err := o.chooseBackend(ctx, &w, r.Apply != nil); err != nil {
 		return c, err
 	}
 	now := cmp.Or(r.Now, o.opts.Now()).UTC().Truncate(time.Second)
@@ -269,11 +269,11 @@ func (o *Options) checkCapacity(c InstanceConfig) error {
 	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
 		return nil
 	}
-	room, err := o.availableDisk()
+	disk, err := o.local.Disk(context.Background())
 	if err != nil {
 		return err
 	}
-	if peak := need + need/4; peak > room { // index builds sort on disk
+	if peak, room := need+need/4, disk.Available(); peak > room { // index builds sort on disk
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
 			WithDetail("The build needs about %s, and %s is available.", units.Size(peak), units.Size(room)).
 			WithHint("Free disk space, drop another instance, or choose a nearer horizon or a lower quantile.")

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/seed"
@@ -46,7 +45,7 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	if err != nil {
 		return report, err
 	}
-	server := b.server.(*local.Server) // plan-only instances are always local
+	server := b.server
 	b.op.enter("indexes and constraints")
 	notes, err := server.Complete(ctx, c.Name, b.searchPath, b.post)
 	if err != nil {
@@ -74,7 +73,7 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 		}
 		to = to.Project(planonly.Projection{At: c.Horizon, Rows: rows})
 	}
-	return report, (&planonly.Server{Conn: conn, Dir: server.DataDir()}).Apply(ctx, to)
+	return report, (&planonly.Server{Conn: conn, Files: server}).Apply(ctx, to)
 }
 
 // PlanChanges compares the query plans of a source's statements today and at the horizon of a plan-only instance,
@@ -122,7 +121,7 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 	if err != nil {
 		return nil, err
 	}
-	lease, _, err := o.useLocal(ctx, name)
+	lease, err := o.Use(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +142,7 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 	if err != nil {
 		return nil, err
 	}
-	server := planonly.Server{Conn: conn, Dir: lease.DataDir(), SearchPath: o.opts.Schema.Properties(c.Source).SearchPath()}
+	server := planonly.Server{Conn: conn, Files: lease, SearchPath: o.opts.Schema.Properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := examine(&server, ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
 	if err := cmp.Or(err, *failed); err != nil {

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/cluster/durable"
 )
@@ -93,7 +92,7 @@ func (g *registry) recover(o *Options) error {
 			continue
 		}
 		o.Log.Warn("removing an incomplete instance of an earlier run", "instance", d.Name())
-		errs = append(errs, local.Remove(ctx, o.server(d.Name(), nil)))
+		errs = append(errs, o.local.Control(d.Name()).Remove(ctx))
 	}
 	for name, r := range all {
 		if r.State != Ready && r.Config.Backend == onKubernetes { // the API server may be down, so leave the removal to sweep

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -20,7 +21,7 @@ type instance struct {
 	open   int                     // proxied connections
 
 	mu     sync.Mutex // serializes starting, stopping and destroying the server
-	server server
+	server *host.Server
 }
 
 // wait waits for the end of the build.
@@ -36,12 +37,18 @@ func (i *instance) wait(ctx context.Context) error {
 	}
 }
 
-// setServer replaces the instance's server and returns the previous one.
-func (i *instance) setServer(s server) (old server) {
+// currentServer returns the instance's server, or nil.
+func (i *instance) currentServer() *host.Server {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	old, i.server = i.server, s
-	return old
+	return i.server
+}
+
+// setServer replaces the instance's server.
+func (i *instance) setServer(s *host.Server) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.server = s
 }
 
 // registry holds the instances by name and stores their records. It does not start or stop servers.
@@ -91,16 +98,6 @@ func (g *registry) lookup(name string) (*instance, error) {
 		return nil, errUnknownInstance(name)
 	}
 	return i, nil
-}
-
-// lookupLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
-func (g *registry) lookupLocal(name string) (*instance, error) {
-	i, err := g.lookup(name)
-	if err == nil && i.record.Config.Backend == onKubernetes {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes and cannot be copied",
-			name).WithHint("Create one with backend = local.")
-	}
-	return i, err
 }
 
 func (g *registry) all() map[string]*instance {

@@ -1,6 +1,8 @@
 package orchestrator
 
 import (
+	"cmp"
+	"context"
 	"math"
 	"regexp"
 	"slices"
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
@@ -120,26 +123,22 @@ func readSeed(w *requestParams, v string) (err error) {
 	return nil
 }
 
-// chooseBackend decides where an instance runs. Features that need the server's files select the local backend, and
-// fail if the request names Kubernetes.
-func (o *Options) chooseBackend(w *requestParams, tested bool) error {
-	onlyHere := ""
-	switch {
-	case w.fidelity == fidelityPlan:
-		onlyHere = "fidelity = plan"
-	case tested || w.apply != "":
-		onlyHere = "a test of a release"
+// chooseBackend decides where an instance runs. If pods offer only SQL, a request that needs the server's files selects
+// the local backend, or fails if it names Kubernetes.
+func (o *Orchestrator) chooseBackend(ctx context.Context, w *requestParams, tested bool) error {
+	named, needsFiles := w.backend != "", w.fidelity == fidelityPlan || tested || w.apply != ""
+	if w.backend = cmp.Or(w.backend, o.opts.Backend); w.backend == onHost || !needsFiles {
+		return nil
 	}
-	if w.backend == onKubernetes && onlyHere != "" {
-		return sqlerr.New(sqlerr.FeatureNotSupported, "backend \"kubernetes\" does not support %s", onlyHere).
-			WithDetail("This feature needs access to the files of the instance's server.").WithHint("Use backend = local.")
+
+	var trial InstanceConfig
+	if err := o.cluster.place(ctx, &trial); err != nil || trial.hosted() {
+		return err
 	}
-	if w.backend == "" {
-		w.backend = o.Backend
-		if onlyHere != "" {
-			w.backend = onHost
-		}
+	if named {
+		return kubernetes.ErrSQLOnly
 	}
+	w.backend = onHost
 	return nil
 }
 

@@ -31,7 +31,7 @@ import (
 // Instances gives access to the agent's predictive instances.
 type Instances interface {
 	Scratch(ctx context.Context, name string) (orchestrator.Scratch, error)
-	WithDiskGuard(ctx context.Context, do func(context.Context) error) error
+	WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error
 	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
 }
 
@@ -105,7 +105,9 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 	}
 	step, end := a.Instances.Track("advice", instance)
 	r.step = step
-	err = a.Instances.WithDiskGuard(ctx, func(ctx context.Context) error { return userError(r.run(ctx, instance, params)) })
+	err = a.Instances.WithHostDiskGuard(ctx, instance, func(ctx context.Context) error {
+		return userError(r.run(ctx, instance, params))
+	})
 	if ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
@@ -130,7 +132,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 	}
 	defer r.Release()
 	r.step("parameters", 0, 0, "")
-	load, fidelity, err := rehearse.Workload(ctx, r.Loads, r.Use(), params)
+	load, fidelity, err := rehearse.Workload(ctx, r.Loads, r.Lease, params)
 	if err != nil {
 		return err
 	}
@@ -138,7 +140,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		return err
 	}
 	defer r.session.Close(context.WithoutCancel(ctx))
-	r.server.Dir = r.DataDir()
+	r.server.Files = r.Control
 	if r.server.Conn, err = r.Connect(ctx, r.Name); err != nil {
 		return err
 	}

@@ -17,11 +17,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/workload"
-	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/pgquery"
 )
 
@@ -81,7 +81,7 @@ func worst(after, before []float64) (ratio float64) {
 type bench struct {
 	*testing.B
 	rehearse.Instances
-	server  *local.Server
+	server  *host.Server
 	conn    *pgx.Conn
 	queries []string
 	plain   []workload.Measurement // of each query without indexes
@@ -94,15 +94,10 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func serverOptions(b *testing.B) local.Options {
-	dir := pgtest.Dir(b)
-	return local.Options{Dir: filepath.Join(dir, "data"), SocketDir: filepath.Join(dir, "s"),
-		Settings: map[string]string{"fsync": "off", "autovacuum": "off", "jit": "off", "max_parallel_workers_per_gather": "0"}}
-}
-
 func newBench(b *testing.B) *bench {
-	s := &bench{B: b, server: must(local.Create(b.Context(), serverOptions(b)))}
-	b.Cleanup(func() { _ = s.server.Destroy(context.Background()) })
+	server := hosttest.New(b, "postgres", host.Spec{
+		Settings: map[string]string{"fsync": "off", "autovacuum": "off", "jit": "off", "max_parallel_workers_per_gather": "0"}})
+	s := &bench{B: b, Instances: server, server: server.Server}
 	s.conn = must(s.server.ConnectAs(b.Context(), inside.Owner, "postgres"))
 	s.exec("CREATE ROLE reader; CREATE ROLE " + inside.Approver + " LOGIN IN ROLE pg_read_all_data")
 	return s
@@ -111,16 +106,8 @@ func newBench(b *testing.B) *bench {
 func (s *bench) exec(sql string) { must(s.conn.Exec(s.Context(), sql)) }
 
 func (s *bench) Scratch(ctx context.Context, _ string) (orchestrator.Scratch, error) {
-	c, err := s.server.Copy(ctx, serverOptions(s.B))
-	return orchestrator.Scratch{Lease: &local.Lease{Server: c, Details: inside.Details{Name: "postgres", Release: func() { _ = c.Destroy(ctx) }}}}, err
-}
-
-func (s *bench) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return do(ctx)
-}
-
-func (s *bench) Track(string, string) (func(string, int64, int64, string), func(error)) {
-	return func(string, int64, int64, string) {}, func(error) {}
+	c, err := s.Copy(ctx, "")
+	return orchestrator.Scratch{Lease: c}, err
 }
 
 // loadTPCH loads scale 0.008.

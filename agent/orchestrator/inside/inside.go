@@ -6,12 +6,11 @@ package inside
 import (
 	"context"
 	"fmt"
-	"foreshadow/agent/postgres/restore"
 	"log/slog"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
 )
 
@@ -91,23 +90,4 @@ func (s *Server) ReadOnly(ctx context.Context, database string, on bool) error {
 	}
 	return s.Exec(ctx, Owner, database, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "+
 		"WHERE datname = current_database() AND pid <> pg_backend_pid()")
-}
-
-// Lease gives the agent access to an instance on any backend. The holder must call Release.
-type Lease struct {
-	*Server
-	Details
-	SocketDir string // local servers only
-	PID       int    // postmaster; local servers only
-}
-
-// Details describes a leased instance.
-type Details struct {
-	Name, Source string    // instance (and database) name; source database
-	Horizon      time.Time // zero unless the instance is of a future time
-	Load         float64   // factor on the forecast load
-	Empty        bool      // plan-only instance without rows
-	Sample       bool      // has part of the rows, and statistics of all
-	Memory       int64     // in bytes
-	Release      func()
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -57,15 +58,33 @@ func (c *Cluster) agent(ctx context.Context) (*agentPod, error) {
 // container returns the agent's container, identified by its client port. In a primary's pod there are other
 // containers.
 func (p *agentPod) container() container {
-	all := slices.Concat(p.Spec.Containers, p.Spec.InitContainers) // sidecars are init containers
-	for _, c := range all {
+	if c, ok := p.containerWithPort(6543); ok {
+		return c
+	}
+	return p.Spec.Containers[0]
+}
+
+// containerWithPort finds the container that declares a port. p may be nil.
+func (p *agentPod) containerWithPort(number int) (container, bool) {
+	if p == nil {
+		return container{}, false
+	}
+	for _, c := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) { // sidecars are init containers
 		for _, port := range c.Ports {
-			if port.ContainerPort == 6543 {
-				return c
+			if port.ContainerPort == number {
+				return c, true
 			}
 		}
 	}
-	return all[0]
+	return container{}, false
+}
+
+// userOf returns the UID of a container, or else that of its image. p may be nil.
+func (p *agentPod) userOf(c container, ofImage int64) int64 {
+	if p == nil {
+		return ofImage
+	}
+	return cmp.Or(c.SecurityContext.RunAsUser, p.Spec.SecurityContext.RunAsUser, ofImage)
 }
 
 // owners returns the owner references that delete an instance when the agent's workload is uninstalled. A ReplicaSet is

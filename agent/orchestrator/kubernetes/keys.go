@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
 	"foreshadow/agent/orchestrator/inside"
@@ -58,4 +60,23 @@ func (k keys) client() (*tls.Config, error) {
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, ServerName: inside.ServerName, RootCAs: roots,
 		Certificates: []tls.Certificate{own}}, nil
+}
+
+// readServerIdentity returns the pod's side of the TLS connection from the mounted secret.
+func readServerIdentity(dir string) (*tls.Config, error) {
+	own, err := tls.LoadX509KeyPair(filepath.Join(dir, serverCert), filepath.Join(dir, serverKey))
+	if err != nil {
+		return nil, err
+	}
+	agent, err := os.ReadFile(filepath.Join(dir, agentCert))
+	if err != nil {
+		return nil, err
+	}
+
+	clients := x509.NewCertPool()
+	if !clients.AppendCertsFromPEM(agent) {
+		return nil, errors.New(agentCert + " has no certificate")
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, ClientCAs: clients,
+		ClientAuth: tls.RequireAndVerifyClientCert}, nil
 }

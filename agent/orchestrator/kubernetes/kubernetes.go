@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
 )
 
 // Options configures a Cluster. Client, Agent and Major are required.
@@ -28,7 +29,8 @@ type Options struct {
 	Agent         string // ID of the owning agent; see Identity
 	Major         int    // PostgreSQL major version that the image must provide
 	Namespace     string // for the instances; defaults to the agent's
-	Image         string // defaults to the agent's image, which includes PostgreSQL
+	Image         string // defaults to the agent's image, which includes PostgreSQL; see PrimaryImage
+	AgentImage    string // defaults to the image of the agent's container, if it has one
 	StorageClass  string // the cluster's default when empty
 	PriorityClass string
 	Scheduling    Scheduling
@@ -64,9 +66,23 @@ type Place struct {
 	Operator      string `json:"operator,omitempty"`
 	Reaches       string `json:"reaches,omitempty"` // permitted egress; none if empty
 
+	// AgentImage provides the program that runs ServeHost. Without it the pod offers only SQL.
+	AgentImage  string `json:"agent_image,omitempty"`
+	MemoryLimit int64  `json:"memory_limit_bytes,omitempty"` // with room for copies; 0 means the instance's memory
+
 	Scheduling Scheduling `json:"scheduling,omitzero"`
 	CPURequest int        `json:"cpu_request_millicores,omitempty"` // 0 requests the limit
 }
+
+// Hosted reports whether the pod offers all of host.Host.
+func (p Place) Hosted() bool { return p.AgentImage != "" }
+
+// PrimaryImage, as Options.Image, selects the image of the PostgreSQL container in the agent's pod.
+const PrimaryImage = "primary"
+
+var errNoPrimaryImage = sqlerr.New(sqlerr.ObjectNotInState, "could not determine the primary's image").
+	WithDetail("instances.image = primary needs a container with port 5432 in the agent's pod, and no instances.operator.").
+	WithHint("Set instances.image to the name of the image.")
 
 // UIDs that run PostgreSQL in the agent's image and in the official PostgreSQL image.
 const (
@@ -79,6 +95,9 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	p := Place{Namespace: c.opts.Namespace, Image: c.opts.Image, User: postgresUser, StorageClass: c.opts.StorageClass,
 		PriorityClass: c.opts.PriorityClass, Scheduling: c.opts.Scheduling, Volume: volume}
 	if p.Operator = c.opts.Operator; p.Operator == CloudNativePG {
+		if p.Image == PrimaryImage {
+			return p, errNoPrimaryImage
+		}
 		p.Image = cmp.Or(p.Image, fmt.Sprintf("ghcr.io/cloudnative-pg/postgresql:%d-standard-trixie", c.opts.Major))
 		p.User, p.Reaches = operatorUser, operatorEgress
 		return p, nil
@@ -87,12 +106,23 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	if err != nil {
 		return p, err
 	}
-	if pod == nil { // the agent runs outside the cluster
-		p.Image = cmp.Or(p.Image, fmt.Sprintf("postgres:%d", c.opts.Major))
-		return p, nil
+
+	if p.Image == PrimaryImage {
+		primary, ok := pod.containerWithPort(port)
+		if !ok {
+			return p, errNoPrimaryImage
+		}
+		p.Image, p.User = primary.Image, pod.userOf(primary, postgresUser)
 	}
-	if own := pod.container(); p.Image == "" || p.Image == own.Image {
-		p.Image, p.User = own.Image, cmp.Or(own.SecurityContext.RunAsUser, pod.Spec.SecurityContext.RunAsUser, agentUser)
+
+	own := container{Image: c.opts.AgentImage}
+	if pod != nil {
+		own = pod.container()
+	}
+	p.AgentImage = cmp.Or(c.opts.AgentImage, own.Image)
+	p.Image = cmp.Or(p.Image, p.AgentImage, fmt.Sprintf("postgres:%d", c.opts.Major))
+	if p.Image == p.AgentImage {
+		p.User = pod.userOf(own, agentUser)
 	}
 	return p, nil
 }
@@ -197,6 +227,11 @@ func (c *Cluster) Remove(ctx context.Context, instance string) error {
 		if err != nil {
 			return fmt.Errorf("wait until %s %q is gone in Kubernetes: %w", step.gone.Plural, step.last, err)
 		}
+	}
+
+	err = c.opts.Client.Delete(ctx, c.jobs(), name, api.Object{"propagationPolicy": "Background"})
+	if err != nil && !lacksTimer(err) {
+		return fmt.Errorf("delete job %q in Kubernetes: %w", name, err)
 	}
 	return nil
 }

@@ -2,13 +2,14 @@ package kubernetes
 
 import (
 	"bytes"
-	_ "embed" // for go:embed
+	"embed"
 	"encoding/json"
-	"go.yaml.in/yaml/v3"
 	"maps"
 	"slices"
 	"strconv"
 	"text/template"
+
+	"go.yaml.in/yaml/v3"
 
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
@@ -31,15 +32,15 @@ const (
 const hba = "hostssl all all all trust clientcert=verify-ca"
 
 var (
-	//go:embed start.sh
-	startScript string
+	//go:embed *.sh
+	scripts embed.FS
 	//go:embed objects.yaml
 	objectsYAML string
 
 	templates = template.Must(template.New("").Funcs(template.FuncMap{
-		"json":        func(v any) (string, error) { text, err := json.Marshal(v); return string(text), err },
-		"startScript": func() string { return startScript },
-		"hba":         func() string { return hba },
+		"json":   func(v any) (string, error) { text, err := json.Marshal(v); return string(text), err },
+		"script": func(name string) (string, error) { text, err := scripts.ReadFile(name); return string(text), err },
+		"hba":    func() string { return hba },
 	}).Parse(objectsYAML))
 )
 
@@ -57,10 +58,14 @@ type objects struct {
 	Peers, PullSecrets []api.Object
 	Settings           map[string]string
 	Start              string // identifies Settings
+	DeadlineSeconds    int64  // of the timer
 }
 
 // Operated reports whether CloudNativePG manages the instance.
 func (o *objects) Operated() bool { return o.Operator == CloudNativePG }
+
+// InstallsHost reports whether the agent's program has to be copied into another image.
+func (o *objects) InstallsHost() bool { return o.Hosted() && o.Image != o.AgentImage }
 
 // render returns the instance's object of a resource type.
 func (o *objects) render(kind api.Resource) (api.Object, error) {

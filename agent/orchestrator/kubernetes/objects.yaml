@@ -16,7 +16,7 @@ metadata:
 
 {{define "resources" -}}
 {requests: {cpu: "{{with .CPURequest}}{{.}}m{{else}}{{.CPU}}{{end}}", memory: "{{.Memory}}"},
-  {{- " "}}limits: {cpu: "{{.CPU}}", memory: "{{.Memory}}"}}
+  {{- " "}}limits: {cpu: "{{.CPU}}", memory: "{{or .MemoryLimit .Memory}}"}}
 {{- end}}
 
 {{/* The data is the labels of the pods to avoid, which may be in any namespace. */}}
@@ -43,6 +43,26 @@ spec:
       from: [{namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: cloudnative-pg}}}]
     {{end}}
   egress: [{{if .Operated}}{{json .Egress}}{{end}}]
+{{end}}
+
+{{define "restricted" -}}
+{allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+{{- end}}
+
+{{/* The timer; see expiry.go. Its pod is never created, but has to pass admission. */}}
+{{define "jobs"}}
+kind: Job
+{{template "metadata" .}}
+spec:
+  parallelism: 0
+  completions: 1
+  activeDeadlineSeconds: {{.DeadlineSeconds}}
+  ttlSecondsAfterFinished: 0
+  template:
+    spec:
+      restartPolicy: Never
+      securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      containers: [{name: unused, image: {{json .Image}}, securityContext: {{template "restricted"}}}]
 {{end}}
 
 {{define "secrets"}}
@@ -90,26 +110,49 @@ spec:
         fsGroup: {{.User}}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      {{if .InstallsHost}}
+      initContainers:
+        - name: install
+          image: {{json .AgentImage}}
+          command: [sh, -c, {{script "install.sh" | json}}]
+          resources: {{template "resources" .}}
+          securityContext: {{template "restricted"}}
+          volumeMounts: [{name: program, mountPath: /foreshadow}]
+      {{end}}
       containers:
         - name: postgres
           image: {{json .Image}}
-          command: [sh, -c, {{json startScript}}, postgres]
+          {{if .Hosted}}
+          command: [sh, -c, {{script "host.sh" | json}}, sh]
+          {{if .InstallsHost}}
+          args: [/foreshadow/ld.so, --library-path, /foreshadow, /foreshadow/foreshadow, host,
+            --clock-library=/foreshadow/datefudge.so,
+          {{else}}
+          args: [foreshadow, host,
+          {{end}}
+            /var/lib/postgresql/data, /etc/foreshadow-instance, $(POD_IP)]
+          env:
+          {{else}}
+          command: [sh, -c, {{script "start.sh" | json}}, postgres]
           args: {{json .Arguments}}
           env:
             - {name: PGDATA, value: /var/lib/postgresql/data/instance}
             - {name: MAJOR, value: "{{.Major}}"}
             - {name: LOCALES, value: {{json .Locales}}}
+          {{end}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           ports: [{name: postgresql, containerPort: 5432, protocol: TCP}]
           readinessProbe: {tcpSocket: {port: 5432}, periodSeconds: 2}
           resources: {{template "resources" .}}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          securityContext: {{template "restricted"}}
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql/data}
             - {name: secret, mountPath: /etc/foreshadow-instance, readOnly: true}
             - {name: tmp, mountPath: /tmp}
             - {name: shm, mountPath: /dev/shm}
+            {{if .InstallsHost}}- {name: program, mountPath: /foreshadow, readOnly: true}{{end}}
       volumes:
+        {{if .InstallsHost}}- {name: program, emptyDir: {}}{{end}}
         - {name: data, persistentVolumeClaim: {claimName: {{json .Name}}}}
         - name: secret
           secret:

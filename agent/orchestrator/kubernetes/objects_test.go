@@ -54,6 +54,7 @@ func TestObjects(t *testing.T) {
 			continue
 		}
 		o := cluster.Object(path)
+		delete(o["metadata"].(api.Object), "creationTimestamp")
 		if data, ok := o["data"].(api.Object); ok {
 			for name := range data {
 				data[name] = "..."

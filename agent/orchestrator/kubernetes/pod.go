@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/sql/sqlerr"
 )
@@ -131,11 +130,8 @@ func (s *Server) ready(ctx context.Context, start string) error {
 			s.onWait(trouble)
 			return false, nil
 		}
-		trouble, s.buildPod = "PostgreSQL does not accept connections", p.Metadata.UID
-		if s.operated {
-			return s.loaded(waiting, start), nil
-		}
-		return s.Exec(waiting, inside.Owner, "postgres", "SELECT") == nil, nil
+		trouble, s.buildPod = "the pod does not accept connections", p.Metadata.UID
+		return s.answers(waiting, start), nil
 	})
 	if api.Is(err, failedCreate) {
 		return rejectionError(c.pods(), err)

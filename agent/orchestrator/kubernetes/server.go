@@ -4,21 +4,19 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"maps"
 	"net"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/remote"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Instance specifies an instance to create.
@@ -28,25 +26,23 @@ type Instance struct {
 	CPU      int
 	Memory   int64 // bytes
 	Settings map[string]string
-	Locales  []string          // compiled in the pod if its image lacks one
+	Locales  []string // compiled in the pod if its image lacks one
+	TTL      time.Duration
 	OnWait   func(text string) // receives the reason why the pod is waiting
 }
 
-// Server is one instance's PostgreSQL.
+// Server is an instance's pod, as the host of its PostgreSQL servers.
 type Server struct {
-	*inside.Server
+	host.Host
 	cluster   *Cluster
 	name, pod string
 	operated  bool // managed by CloudNativePG
+	hosted    bool // runs ServeHost
 	identity  *tls.Config
 	objects   *objects // nil after Open
 	onWait    func(string)
 	address   atomic.Pointer[string] // last known pod IP
 	buildPod  string                 // UID of the pod in which the build began
-
-	mu       sync.Mutex // guards the fields below
-	bytes    int64
-	measured time.Time
 }
 
 // loadingStart identifies the bulk-load settings.
@@ -55,7 +51,7 @@ const loadingStart = "loading"
 // startTimeout is generous because the cluster may first have to add a node and pull the image.
 const startTimeout = 10 * time.Minute
 
-// Create creates an instance with bulk-load settings, replacing any remains of an earlier one. The caller must then
+// Create creates an instance's objects, replacing any remains of an earlier one. The caller must then
 // call Wait, or Remove after a failure.
 func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err := c.Remove(ctx, i.Name); err != nil {
@@ -65,6 +61,10 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.createTimer(ctx, o, i.TTL); err != nil {
+		return nil, err
+	}
+
 	kinds := []api.Resource{c.policies(), c.secrets()}
 	if !o.Operated() { // the operator creates the claim itself
 		kinds = append(kinds, c.claims())
@@ -74,11 +74,15 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 			return nil, err
 		}
 	}
-	s, err := c.server(o.Name, o.Operated(), o.Keys)
+	s, err := c.server(i.Name, i.Place, o.Keys)
 	if err != nil {
 		return nil, err
 	}
 	s.objects, s.onWait = o, i.OnWait
+	if s.hosted {
+		return s, s.apply(ctx, loadingStart, nil)
+	}
+
 	loading := inside.BulkLoadSettings(i.Settings, i.Memory)
 	loading["maintenance_work_mem"] = loading["work_mem"] // more could exceed the pod's memory limit
 	loading["max_wal_size"] = i.Place.maxWALSize(4 << 30)
@@ -150,53 +154,73 @@ func rejectionError(kind api.Resource, err error) error {
 }
 
 // Open finds the server of a ready instance. It does not wait for the pod: connections fail with its reason.
-func (c *Cluster) Open(ctx context.Context, instance string) (*Server, error) {
+func (c *Cluster) Open(ctx context.Context, instance string, p Place) (*Server, error) {
 	var secret struct{ Data keys }
 	name := c.object(instance)
 	if err := c.opts.Client.Get(ctx, c.secrets(), name, &secret); err != nil {
 		return nil, err
 	}
-	operated, err := c.operated(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	s, err := c.server(name, operated, secret.Data)
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
+	return c.server(instance, p, secret.Data)
 }
 
-func (c *Cluster) server(name string, operated bool, k keys) (*Server, error) {
+func (c *Cluster) server(instance string, p Place, k keys) (*Server, error) {
 	identity, err := k.client()
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cluster: c, name: name, pod: podName(name, operated), operated: operated, identity: identity,
-		onWait: func(string) {}}
-	s.Server = &inside.Server{Log: c.opts.Log, Config: func(role, database string) (*pgx.ConnConfig, error) {
-		if s.operated && role == superuser {
-			role = renamedSuperuser
-		}
-		return s.config(role, database)
-	}}
+
+	name, operated := c.object(instance), p.Operator == CloudNativePG
+	s := &Server{cluster: c, name: name, pod: podName(name, operated), operated: operated, hosted: p.Hosted(),
+		identity: identity, onWait: func(string) {}}
+	if s.hosted {
+		s.Host = remote.NewHost(s.dialHost)
+	} else {
+		s.Host = newSQLOnlyHost(s, instance)
+	}
 	return s, nil
 }
 
+// config returns the settings for a pod whose port is PostgreSQL's.
 func (s *Server) config(role, database string) (*pgx.ConnConfig, error) {
-	cfg, err := pgx.ParseConfig("host=" + inside.ServerName + " port=" + strconv.Itoa(port) + " sslmode=disable")
+	config, err := remote.ConnConfig(role, database, s.dial)
+	if err == nil {
+		config.TLSConfig = s.identity
+	}
+	return config, err
+}
+
+// dialHost connects to ServeHost. It tries the last address before it asks the API server, because drills reconnect many
+// times a second. Another pod at that address fails the handshake.
+func (s *Server) dialHost(ctx context.Context) (net.Conn, error) {
+	if ip := s.address.Load(); ip != nil && *ip != "" {
+		quick := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Second}, Config: s.identity}
+		if conn, err := quick.DialContext(ctx, "tcp", net.JoinHostPort(*ip, strconv.Itoa(port))); err == nil {
+			return conn, nil
+		}
+	}
+
+	conn, err := s.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cfg.User, cfg.Database, cfg.Password, cfg.TLSConfig = role, database, "", s.identity
-	cfg.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
-	cfg.DialFunc = s.dial
-	return cfg, nil
+	return tls.Client(conn, s.identity), nil
+}
+
+// answers reports whether the pod serves the agent, with the settings identified by start.
+func (s *Server) answers(ctx context.Context, start string) bool {
+	if s.operated {
+		return s.loaded(ctx, start)
+	}
+	if s.hosted {
+		_, err := s.Disk(ctx)
+		return err == nil
+	}
+	return (&inside.Server{Config: s.config}).Exec(ctx, inside.Owner, "postgres", "SELECT") == nil
 }
 
 // dial connects to the pod's current IP address, which changes with each start. If the API server is unavailable, it
 // uses the last known address.
-func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) {
+func (s *Server) dial(ctx context.Context) (net.Conn, error) {
 	asking, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var p pod
@@ -216,7 +240,7 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	}
 
 	unready := err == nil && !p.runs("")
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(*ip, strconv.Itoa(port)))
 	if err != nil && unready {
 		return nil, s.errNotRunning(p.waitReason())
 	}
@@ -234,54 +258,4 @@ func (s *Server) apply(ctx context.Context, start string, settings map[string]st
 	s.buildPod = "" // new settings replace the pod
 	s.objects.Start, s.objects.Settings = start, settings
 	return s.cluster.apply(ctx, s.kind(), s.objects)
-}
-
-// Finish locks the instance down, and gives it its final settings.
-func (s *Server) Finish(ctx context.Context, database string, d restore.Database, approvers inside.Approvers,
-	settings map[string]string) error {
-	if err := s.LockDown(ctx, database, d, approvers); err != nil {
-		return err
-	}
-	if err := s.ExtendFiles(ctx, database); err != nil {
-		return err
-	}
-	if s.operated {
-		if err := s.Exec(ctx, inside.Owner, "postgres", releaseSQL); err != nil {
-			return fmt.Errorf("restore the operator's role: %w", err)
-		}
-	}
-	settings = maps.Clone(settings)
-	settings["max_wal_size"] = s.objects.maxWALSize(1 << 30) // PostgreSQL's default
-	s.mu.Lock()                                              // blocks Size during the restart
-	defer s.mu.Unlock()
-	if err := s.apply(ctx, "ready", settings); err != nil {
-		return err
-	}
-	return s.ready(ctx, "ready")
-}
-
-// Running always returns true, because Kubernetes restarts the pod.
-func (s *Server) Running() bool { return true }
-
-// Stop does nothing, because the instance outlives the agent's process.
-func (s *Server) Stop(context.Context) error { return nil }
-
-// Size returns the size of the databases and the WAL. The result is cached for five seconds.
-func (s *Server) Size(ctx context.Context) (int64, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(s.measured) < 5*time.Second {
-		return s.bytes, nil
-	}
-	conn, err := s.Connect(ctx, "postgres")
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	err = conn.QueryRow(ctx, `SELECT (SELECT sum(pg_database_size(oid)) FROM pg_database)::bigint
-		+ (SELECT coalesce(sum(size), 0) FROM pg_ls_waldir())::bigint`).Scan(&s.bytes)
-	if err == nil {
-		s.measured = time.Now()
-	}
-	return s.bytes, err
 }

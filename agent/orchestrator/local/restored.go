@@ -4,9 +4,9 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
-	"maps"
 	"strings"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
 	"foreshadow/sql/history"
@@ -22,37 +22,42 @@ var restoredSettings = map[string]string{
 	"max_logical_replication_workers": "0", "archive_mode": "off", "primary_conninfo": "",
 }
 
-// Restore creates a server from the backup that a shell command fetches; see postgres.Restore. The caller must then
-// call Start and Adopt, or Remove after a failure.
-func Restore(ctx context.Context, o Options, command string) (*Server, error) {
-	settings := maps.Clone(restoredSettings)
-	maps.Copy(settings, o.Settings)
-	o.Settings = settings
-	pg, err := postgres.Restore(ctx, o.postgresOptions(), command)
+func (s *server) Restore(ctx context.Context, command string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.restored = true
+	_, err := postgres.Restore(ctx, s.options(host.Spec{}), command)
+	return err
+}
+
+func (s *server) Checkpoint(ctx context.Context) (history.LSN, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pg, err := postgres.Open(s.options(host.Spec{}))
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	return newServer(o, pg), nil
+	file, err := pg.ControlFile(ctx)
+	return file.Checkpoint, err
 }
 
-// Checkpoint returns the LSN of the latest checkpoint of a stopped server.
-func (s *Server) Checkpoint(ctx context.Context) (history.LSN, error) {
-	f, err := s.ControlFile(ctx)
-	return f.Checkpoint, err
-}
-
-// Adopt restarts a restored server, adds the role inside.Owner regardless of the backup's superusers, and lets all
-// roles log in.
-func (s *Server) Adopt(ctx context.Context) error {
-	if err := s.processes.Stop(ctx, true); err != nil {
+func (s *server) Adopt(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.started.Load()
+	if p == nil {
+		return errNotStarted
+	}
+	if err := s.Stop(ctx); err != nil {
 		return err
 	}
-	cmd := s.Command(ctx, "postgres", "--single", "-D", s.opts.Dir, "template1")
+
+	cmd := p.Command(ctx, "postgres", "--single", "-D", s.dir(), "template1")
 	cmd.Stdin = strings.NewReader("CREATE ROLE " + inside.Owner + " SUPERUSER LOGIN\n")
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("create a role in the restored server: %w", err)
 	}
-	if err := s.Start(ctx); err != nil {
+	if err := p.Start(ctx); err != nil {
 		return err
 	}
 	return s.Exec(ctx, inside.Owner, "template1", restoredSQL)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
@@ -27,8 +28,8 @@ var (
 
 // Server is an agent-owned server whose database has the primary's schema and no rows.
 type Server struct {
-	Conn *pgx.Conn // superuser connection to that database
-	Dir  string    // the data directory
+	Conn  *pgx.Conn // superuser connection to that database
+	Files host.Files
 	// SearchPath is the search_path for statements, in SET syntax. Empty means "$user", public.
 	SearchPath string
 }
@@ -63,7 +64,7 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 		err = restore.Exec(ctx, s.Conn.PgConn(), s.defaultsSQL(to.Settings), "CHECKPOINT")
 	}
 	if err == nil {
-		err = remove(s.Dir, old...)
+		err = s.Files.RemoveRelations(ctx, old)
 	}
 	if err != nil {
 		return fmt.Errorf("apply statistics: %w", err)

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/restore"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // TestInstance holds that it works on the server of a predictive instance, for a client without any privilege but those
@@ -40,13 +40,8 @@ func TestInstance(t *testing.T) {
 		}
 		return keep(section, out)
 	}
-	o := local.Options{Dir: filepath.Join(dir, "plan"), SocketDir: filepath.Join(dir, "s"), Settings: inside.BulkLoadSettings(nil, 1<<30)}
-	server, err := local.Create(within(t), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Destroy(within(t))
-	_, err = server.Prepare(within(t), "plan", restore.Database{},
+	server := hosttest.New(t, "plan", host.Spec{Settings: inside.BulkLoadSettings(nil, 1<<30)})
+	_, err := server.Prepare(within(t), "plan", restore.Database{},
 		keep("roles", []byte("CREATE ROLE postgres; CREATE ROLE clerk LOGIN;")), dump("pre-data"))
 	if err != nil {
 		t.Fatal(err)
@@ -64,17 +59,18 @@ func TestInstance(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := read(t, pg, "shop", nil)
-	s := planonly.Server{Conn: conn, Dir: o.Dir}
+	s := planonly.Server{Conn: conn, Files: server}
 	if err := s.Apply(within(t), now.Project(planonly.Projection{At: now.At.AddDate(0, 0, 90),
 		Rows: map[string]float64{"public.orders": 1e9}})); err != nil {
 		t.Fatal(err)
 	}
 	conn.Close(within(t))
-	err = server.Finish(within(t), "plan", restore.Database{}, inside.Approvers{}, map[string]string{"jit": "off"})
+	server.Spec.Settings = map[string]string{"jit": "off"}
+	err = server.Finish(within(t), "plan", restore.Database{}, inside.Approvers{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := pgx.Connect(within(t), "host="+o.SocketDir+" user=clerk dbname=plan")
+	client, err := server.ConnectAs(within(t), "clerk", "plan")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +88,7 @@ func TestInstance(t *testing.T) {
 	if e := new(pgconn.PgError); !errors.As(err, &e) || e.Code != "25006" {
 		t.Errorf("an UPDATE gives %v", err)
 	}
-	if size, err := local.Size(o.Dir); err != nil || size > 100e6 {
+	if size, err := server.Size(within(t), "."); err != nil || size > 100e6 {
 		t.Errorf("the instance occupies %d bytes, %v", size, err)
 	}
 }

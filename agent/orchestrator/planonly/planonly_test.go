@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/postgres/pgtest"
 )
@@ -33,7 +34,7 @@ func emptyCopy(t testing.TB, pg *pgtest.Server, from, name string) *planonly.Ser
 	if out, err := load.CombinedOutput(); err != nil {
 		t.Fatalf("load schema: %v: %s", err, out)
 	}
-	return &planonly.Server{Conn: pg.Conn(t, name), Dir: pg.Dir()}
+	return &planonly.Server{Conn: pg.Conn(t, name), Files: local.Files(pg.Dir())}
 }
 
 func read(t testing.TB, pg *pgtest.Server, db string, mask planonly.Mask) planonly.Statistics {
@@ -155,7 +156,7 @@ func TestReadAsRole(t *testing.T) {
 func TestExplainReleasesSavepoints(t *testing.T) {
 	t.Parallel()
 	pg, ctx := pgtest.Start(t), within(t)
-	s := &planonly.Server{Conn: pg.Conn(t, "postgres"), Dir: pg.Dir()}
+	s := &planonly.Server{Conn: pg.Conn(t, "postgres"), Files: local.Files(pg.Dir())}
 	var locks int
 	err := s.Try(ctx, nil, func(trial *planonly.Trial) error {
 		for _, sql := range []string{"SELECT 1", "SELECT missing", "SELECT 2"} {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/catalog"
 )
@@ -19,7 +20,7 @@ var explainSQL string
 // Trial is a superuser's transaction in which statistics are installed and statements are planned.
 type Trial struct {
 	Tx           pgx.Tx
-	dir          string
+	files        host.Files
 	created, old []string // relation files
 }
 
@@ -46,12 +47,12 @@ func (s *Server) transaction(ctx context.Context, do func(*Trial) error) (err er
 	if err != nil {
 		return err
 	}
-	t := &Trial{Tx: tx, dir: s.Dir}
+	t := &Trial{Tx: tx, files: s.Files}
 	defer func() {
 		if e := tx.Rollback(context.WithoutCancel(ctx)); !errors.Is(e, pgx.ErrTxClosed) {
 			err = errors.Join(err, e)
 		}
-		err = errors.Join(err, remove(s.Dir, t.created...))
+		err = errors.Join(err, s.Files.RemoveRelations(context.WithoutCancel(ctx), t.created))
 	}()
 	return do(t)
 }
@@ -73,7 +74,7 @@ func (t *Trial) Install(ctx context.Context, to Statistics) error {
 			continue
 		}
 		t.created, t.old = append(t.created, x.from.path()), append(t.old, x.from.Path)
-		if err := createFiles(t.dir, x.from, x.Pages, x.levels, checksums); err != nil {
+		if err := createFiles(ctx, t.files, x.from, x.Pages, x.levels, checksums); err != nil {
 			return err
 		}
 	}

@@ -20,12 +20,12 @@ func BenchmarkCopyInstance(b *testing.B) {
 	i := newTestInstance(b)
 	content := bytes.Repeat([]byte{1}, 256<<20)
 	for n := range *copyGB * 4 {
-		path := filepath.Join(i.server.DataDir(), "base", "1", fmt.Sprint("999999.", n+1))
+		path := filepath.Join(i.Dir, i.ID, "base", "1", fmt.Sprint("999999.", n+1))
 		if err := os.WriteFile(path, content, 0o600); err != nil || durable.Sync(path) != nil {
 			b.Fatal("could not write ", path, err)
 		}
 	}
-	b.Log("reflinks:", postgres.Reflinks(i.dir))
+	b.Log("reflinks:", postgres.Reflinks(i.Dir))
 	for b.Loop() {
 		c, err := i.Copy(b.Context(), "next")
 		if err != nil {

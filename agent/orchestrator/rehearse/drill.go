@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
@@ -39,7 +39,7 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	case d.kind == "restore":
 		run = d.restore
 	}
-	err := r.opts.Instances.WithDiskGuard(ctx, run)
+	err := r.opts.Instances.WithHostDiskGuard(ctx, q.Instance, run)
 	if err == nil {
 		d.judge()
 		d.estimateDates(ctx)
@@ -121,8 +121,8 @@ func (d *drill) judge() {
 
 // server obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
 // returns immediately. Cleanup then continues in the background.
-func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Lease, error)) (*local.Lease, error) {
-	var lease *local.Lease
+func (d *drill) server(ctx context.Context, get func(context.Context) (*host.Lease, error)) (*host.Lease, error) {
+	var lease *host.Lease
 	var err error
 	ready := make(chan struct{}) // closed when lease and err are set
 	d.removing.Go(func() {
@@ -148,7 +148,6 @@ func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Le
 			release()
 			return
 		}
-		_ = lease.Kill() // release retries on failure
 		d.removing.Go(release)
 	}
 	return lease, nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 )
 
@@ -30,7 +30,7 @@ type table struct {
 	written bool // modified during the drill
 }
 
-func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory, error) {
+func (d *drill) inventory(ctx context.Context, server *host.Lease) (*inventory, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func laggingSequences(ctx context.Context, conn *pgx.Conn) (out []string, err er
 }
 
 // written marks the tables that the load modifies, whose row counts may change until the crash.
-func (d *drill) written(ctx context.Context, server *local.Lease, before *inventory) error {
+func (d *drill) written(ctx context.Context, server *host.Lease, before *inventory) error {
 	now, err := ownerRows[table](ctx, server, sqlFile("drill_tables"))
 	for _, t := range now {
 		if i := slices.IndexFunc(before.tables, func(b table) bool { return b.Name == t.Name }); i >= 0 {
@@ -88,7 +88,7 @@ func (d *drill) written(ctx context.Context, server *local.Lease, before *invent
 }
 
 // compare checks the database against the earlier inventory, and checks its integrity.
-func (d *drill) compare(ctx context.Context, server *local.Lease, before *inventory) error {
+func (d *drill) compare(ctx context.Context, server *host.Lease, before *inventory) error {
 	after, err := d.inventory(ctx, server)
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -24,7 +24,7 @@ const (
 
 func (d *drill) crash(ctx context.Context) error {
 	d.step("copy")
-	server, err := d.server(ctx, func(ctx context.Context) (*local.Lease, error) {
+	server, err := d.server(ctx, func(ctx context.Context) (*host.Lease, error) {
 		return d.opts.Instances.Copy(ctx, d.report.Instance)
 	})
 	if err != nil {
@@ -86,7 +86,7 @@ func (d *drill) crash(ctx context.Context) error {
 	return d.compare(ctx, server, before)
 }
 
-func (d *drill) connectCanary(ctx context.Context, server *local.Lease) (*pgx.Conn, error) {
+func (d *drill) connectCanary(ctx context.Context, server *host.Lease) (*pgx.Conn, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return nil, err
@@ -99,9 +99,8 @@ func (d *drill) connectCanary(ctx context.Context, server *local.Lease) (*pgx.Co
 }
 
 // recover crashes the server, restarts it and waits for the first write. The measured phases add up to the RTO.
-func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (back outage, crashed time.Time, err error) {
+func (d *drill) recover(ctx context.Context, server *host.Lease, c *canary) (back outage, crashed time.Time, err error) {
 	d.step("crash")
-	l := openLog(server.DataDir())
 	var power *powerCut
 	if d.damage == "wal" {
 		if power, err = cutPower(ctx, server); err != nil {
@@ -110,7 +109,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	}
 	c.expect()
 	crashed = time.Now()
-	if err := server.Kill(); err != nil {
+	if err := server.Kill(ctx); err != nil {
 		return back, crashed, fmt.Errorf("crash the server: %w", err)
 	}
 	var down outage
@@ -121,7 +120,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	}
 	detected := max(0, down.failed.Sub(crashed))
 	if power != nil {
-		if err := power.cut(server.DataDir()); err != nil {
+		if err := power.cut(ctx, server); err != nil {
 			return back, crashed, err
 		}
 		d.add(check("damage", "", fmt.Sprintf("%d bytes of WAL were not flushed to disk and were removed", power.lost)))
@@ -142,7 +141,10 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	if back.connected.Before(ready) {
 		ready = back.connected
 	}
-	log := l.recovery()
+	log, err := readRecoveryLog(ctx, server)
+	if err != nil {
+		return back, crashed, err
+	}
 	d.add(phase("detect", detected))
 	d.phases(log, ready.Sub(starting))
 	d.add(phase("first connection", back.connected.Sub(ready)), phase("first write", back.wrote.Sub(back.connected)))
@@ -190,7 +192,7 @@ func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Du
 }
 
 // checkLostWrites checks the recovery point: it reports acknowledged writes that are missing.
-func (d *drill) checkLostWrites(ctx context.Context, server *local.Lease, c *canary, crashed time.Time) error {
+func (d *drill) checkLostWrites(ctx context.Context, server *host.Lease, c *canary, crashed time.Time) error {
 	found, err := ownerRows[struct{ Numbers []int64 }](ctx, server, canaryRead)
 	if err != nil {
 		return fmt.Errorf("read the rows of the drill: %w", err)

@@ -4,15 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 )
 
 // TestIndexes holds that indexes of every kind are judged: they are sound, until they lack a row.
 func TestIndexes(t *testing.T) {
 	t.Parallel()
 	f := newDrilled(t)
-	f.exec("shop", `CREATE SCHEMA foreshadow_drill; CREATE EXTENSION pg_trgm SCHEMA public; SET ROLE clerk;
+	f.Run("shop", `CREATE SCHEMA foreshadow_drill; CREATE EXTENSION pg_trgm SCHEMA public; SET ROLE clerk;
 		CREATE FUNCTION public.first(text) RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT left($1, 2)$$;
 		CREATE TABLE public."All kinds" (id int, "Value" text, words tsvector, tags text[], document jsonb, place point,
 		  span int4range, at int);
@@ -24,9 +23,9 @@ func TestIndexes(t *testing.T) {
 		"spgist": `spgist ("Value")`, "brin": "brin (at)", "partial": "gist (span) WHERE at > 10",
 		"expression": `hash (public.first("Value"))`, "collated": `spgist ("Value" COLLATE "C")`}
 	for name, kind := range kinds {
-		f.exec("shop", `SET ROLE clerk; CREATE INDEX `+name+` ON public."All kinds" USING `+kind)
+		f.Run("shop", `SET ROLE clerk; CREATE INDEX `+name+` ON public."All kinds" USING `+kind)
 	}
-	lease := &local.Lease{Server: f.server, Details: inside.Details{Name: "shop"}}
+	lease := &host.Lease{Server: f.Server, Details: host.Details{Name: "shop"}}
 	conn, err := lease.Connect(t.Context(), "shop")
 	if err != nil {
 		t.Fatal(err)
@@ -37,10 +36,10 @@ func TestIndexes(t *testing.T) {
 		t.Errorf("%s: %s", s.Verdict, s.Detail)
 	}
 	const those = ` WHERE indrelid = 'public."All kinds"'::regclass`
-	f.exec("shop", "UPDATE pg_index SET indisvalid = true, indisready = false"+those)
-	f.exec("shop", `INSERT INTO public."All kinds"
+	f.Run("shop", "UPDATE pg_index SET indisvalid = true, indisready = false"+those)
+	f.Run("shop", `INSERT INTO public."All kinds"
 		SELECT 9999, 'new', 'new', '{new}', '{"new": 1}', '(-1,-1)', '[-9,-8]', 9999`)
-	f.exec("shop", "UPDATE pg_index SET indisready = true"+those)
+	f.Run("shop", "UPDATE pg_index SET indisready = true"+those)
 	s = checkIndexes(t.Context(), lease, conn)
 	for name := range kinds {
 		if !strings.Contains(s.Detail, "public."+name+" does not find 1 of the last rows") {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/sqlerr"
 )
 
-func (d *drill) checkIntegrity(ctx context.Context, server *local.Lease) error {
+func (d *drill) checkIntegrity(ctx context.Context, server *host.Lease) error {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		d.add(unjudged("constraints", err), unjudged("indexes", err))
@@ -34,7 +34,7 @@ type constraint struct {
 }
 
 // checkConstraints revalidates all foreign keys and check constraints, as the owners of their tables.
-func checkConstraints(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
+func checkConstraints(ctx context.Context, server *host.Lease, conn *pgx.Conn) Step {
 	all, err := catalog.Rows[constraint](ctx, conn, sqlFile("drill_constraints"))
 	if err != nil {
 		return unjudged("constraints", err)
@@ -58,7 +58,7 @@ func checkConstraints(ctx context.Context, server *local.Lease, conn *pgx.Conn) 
 }
 
 // validate marks a constraint as not valid, which requires a superuser, and then validates it as the table owner.
-func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constraint) error {
+func validate(ctx context.Context, server *host.Lease, conn *pgx.Conn, c constraint) error {
 	if c.Unsafe {
 		return errUnsafe
 	}
@@ -74,7 +74,7 @@ func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constr
 	return err
 }
 
-func connectOwner(ctx context.Context, server *local.Lease, role string) (*pgx.Conn, error) {
+func connectOwner(ctx context.Context, server *host.Lease, role string) (*pgx.Conn, error) {
 	if role == inside.Owner {
 		return server.Connect(ctx, server.Name)
 	}
@@ -99,7 +99,7 @@ type index struct {
 // support other index types. PostgreSQL logs those page by page too, and their searches tolerate interrupted operations
 // such as page splits, so they need no repair after redo. They are therefore searched only for the most recently
 // written rows, which lie on the replayed pages.
-func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step {
+func checkIndexes(ctx context.Context, server *host.Lease, conn *pgx.Conn) Step {
 	all, err := catalog.Rows[index](ctx, conn, sqlFile("drill_indexes"))
 	if err != nil {
 		return unjudged("indexes", err)
@@ -138,7 +138,7 @@ func checkIndexes(ctx context.Context, server *local.Lease, conn *pgx.Conn) Step
 // search looks up the most recently written rows through an index, as the table owner, and returns the number not
 // found. It marks all other indexes of the table invalid, which is acceptable because the server is discarded after the
 // drill.
-func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) (missing int, err error) {
+func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (missing int, err error) {
 	switch {
 	case x.Unsafe:
 		return 0, errUnsafe

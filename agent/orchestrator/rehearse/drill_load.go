@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
 )
@@ -22,7 +22,7 @@ type backgroundLoad struct {
 
 // startLoad runs the projected load and the user's statements until ctx ends. If there is no forecast yet, the
 // projected load is omitted.
-func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*backgroundLoad, error) {
+func (d *drill) startLoad(ctx context.Context, server *host.Lease) (*backgroundLoad, error) {
 	l := &backgroundLoad{begun: make(chan struct{}), done: make(chan struct{})}
 	source, err := d.opts.Source(server.Source)
 	if err != nil {
@@ -31,7 +31,7 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*background
 	if l.load, err = d.loadOf(ctx, source, server.Horizon, d.background, true); err != nil {
 		return nil, err
 	}
-	t := &trial{r: d.Runner, options: d.background, lease: server.Use(), source: source, load: l.load}
+	t := &trial{r: d.Runner, options: d.background, lease: server, source: source, load: l.load}
 	if len(l.load.statements) == 0 {
 		close(l.done)
 		return l, nil

@@ -1,34 +1,13 @@
 package rehearse
 
 import (
-	"os"
-	"path/filepath"
+	"context"
 	"regexp"
 	"time"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/sql/history"
 )
-
-type serverLog struct {
-	path string
-	from int64
-}
-
-func openLog(dataDir string) serverLog {
-	l := serverLog{path: filepath.Join(dataDir, "server.log")}
-	if st, err := os.Stat(l.path); err == nil {
-		l.from = st.Size()
-	}
-	return l
-}
-
-func (l serverLog) read() string {
-	text, _ := os.ReadFile(l.path) // Start truncates a large log
-	if int64(len(text)) >= l.from {
-		text = text[l.from:]
-	}
-	return string(text)
-}
 
 type recoveryLog struct {
 	// PostgreSQL syncs all files before redo and writes a checkpoint afterward.
@@ -39,10 +18,11 @@ type recoveryLog struct {
 var recoveryLine = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}) .*` +
 	`(database system was interrupted|redo starts|redo done|database system is ready)(?: at ([0-9A-F]+/[0-9A-F]+))?`)
 
-// recovery parses the startup log. If log_line_prefix does not begin with a timestamp, the result is zero.
-func (l serverLog) recovery() (r recoveryLog) {
+// readRecoveryLog parses the startup log. If log_line_prefix does not begin with a timestamp, the result is zero.
+func readRecoveryLog(ctx context.Context, server *host.Lease) (r recoveryLog, err error) {
+	text, err := server.StartLog(ctx)
 	var before time.Time
-	for _, m := range recoveryLine.FindAllStringSubmatch(l.read(), -1) {
+	for _, m := range recoveryLine.FindAllStringSubmatch(text, -1) {
 		at, _ := time.Parse("2006-01-02 15:04:05.000", m[1]) // the pattern has checked the format
 		lsn, _ := history.ParseLSN(m[3])
 		took := at.Sub(before)
@@ -57,5 +37,5 @@ func (l serverLog) recovery() (r recoveryLog) {
 			}
 		}
 	}
-	return r
+	return r, err
 }

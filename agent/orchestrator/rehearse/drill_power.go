@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
@@ -28,7 +25,7 @@ const flushedSQL = `SELECT f::text, (pg_current_wal_insert_lsn() - f)::bigint, t
   pg_size_bytes(current_setting('wal_segment_size')) FROM pg_control_checkpoint(), pg_current_wal_flush_lsn() f`
 
 // cutPower suspends the server and records its flush LSN. The server stays suspended, and the caller must kill it.
-func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
+func cutPower(ctx context.Context, server *host.Lease) (*powerCut, error) {
 	for range 10 {
 		p, err := readFlushLSN(ctx, server)
 		if err == nil || ctx.Err() != nil {
@@ -39,7 +36,7 @@ func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	return nil, errors.New("read the WAL flush LSN: suspended server processes held locks in every attempt")
 }
 
-func readFlushLSN(ctx context.Context, server *local.Lease) (*powerCut, error) {
+func readFlushLSN(ctx context.Context, server *host.Lease) (*powerCut, error) {
 	conn, err := server.Connect(ctx, "postgres")
 	if err != nil {
 		return nil, err
@@ -53,7 +50,9 @@ func readFlushLSN(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	if err := ask(ctx); err != nil { // warm the catalog caches before freezing
 		return nil, err
 	}
-	thaw := server.Freeze(int(conn.PgConn().PID()))
+	if err := server.Freeze(ctx, conn.PgConn().PID()); err != nil {
+		return nil, err
+	}
 	soon, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
 	err = ask(soon)
@@ -61,35 +60,14 @@ func readFlushLSN(ctx context.Context, server *local.Lease) (*powerCut, error) {
 		p.flushed, err = history.ParseLSN(lsn)
 	}
 	if err != nil {
-		thaw()
-		return nil, err
+		return nil, errors.Join(err, server.Thaw(ctx))
 	}
 	return &p, nil
 }
 
-var segmentName = regexp.MustCompile(`^[0-9A-F]{24}$`)
-
 // cut removes the unflushed WAL from the files of a stopped server.
-func (p *powerCut) cut(dataDir string) error {
-	dir := filepath.Join(dataDir, "pg_wal")
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
+func (p *powerCut) cut(ctx context.Context, files host.Files) error {
 	number, perID := int64(p.flushed)/p.segment, int64(1<<32)/p.segment
 	last := fmt.Sprintf("%08X%08X%08X", p.timeline, number/perID, number%perID)
-	for _, f := range files {
-		path := filepath.Join(dir, f.Name())
-		switch {
-		case !segmentName.MatchString(f.Name()) || f.Name() < last:
-		case f.Name() == last: // zero the rest of the segment
-			err = errors.Join(os.Truncate(path, int64(p.flushed)%p.segment), os.Truncate(path, p.segment))
-		default: // a later or recycled segment
-			err = os.Remove(path)
-		}
-		if err != nil {
-			return fmt.Errorf("remove unflushed WAL: %w", err)
-		}
-	}
-	return nil
+	return files.CutWAL(ctx, last, int64(p.flushed)%p.segment)
 }

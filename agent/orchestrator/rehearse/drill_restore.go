@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
@@ -48,28 +48,32 @@ func (d *drill) restore(ctx context.Context) error {
 	if d.opts.Restore == nil {
 		return sqlerr.New(sqlerr.ObjectNotInState, "no restore command is set").
 			WithHint("Set instances.restore-command in the agent's settings. " +
-				"The command cannot be given in SQL, because it runs a program on the agent's host.")
+				"The command cannot be given in SQL, because it runs a program on the instance's host.")
 	}
 	d.step("restore")
 	began := time.Now()
-	server, err := d.server(ctx, func(ctx context.Context) (*local.Lease, error) {
+	server, err := d.server(ctx, func(ctx context.Context) (*host.Lease, error) {
 		return d.opts.Restore(ctx, d.report.Instance)
 	})
 	if err != nil {
 		return err
 	}
 	defer server.Release()
-	d.restored(server, time.Since(began))
+	d.restored(ctx, server, time.Since(began))
 	last, err := server.Checkpoint(ctx)
 	if err != nil {
 		return fmt.Errorf("read the restored control file: %w", err)
 	}
 	d.step("recovery")
-	l, starting := openLog(server.DataDir()), time.Now()
+	starting := time.Now()
 	if err := server.Start(ctx); err != nil {
 		return fmt.Errorf("start the restored server: %w", err)
 	}
-	log, started := l.recovery(), time.Since(starting)
+	started := time.Since(starting)
+	log, err := readRecoveryLog(ctx, server)
+	if err != nil {
+		return err
+	}
 	d.phases(log, started)
 	d.rto += started
 	if err := server.Adopt(ctx); err != nil { // not timed, because a real restore does not need it
@@ -79,17 +83,17 @@ func (d *drill) restore(ctx context.Context) error {
 }
 
 // restored records the end of the restore.
-func (d *drill) restored(server *local.Lease, took time.Duration) {
+func (d *drill) restored(ctx context.Context, server *host.Lease, took time.Duration) {
 	d.report.Source, d.rto = server.Source, took
 	s := phase("restore", took)
-	if size, err := local.Size(server.DataDir()); err == nil {
+	if size, err := server.Size(ctx, "."); err == nil {
 		s.Rewritten = size
 	}
 	d.add(s)
 }
 
 // judgeRestored times the first write on a restored server, and checks its data, which ends at the LSN last.
-func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last history.LSN) error {
+func (d *drill) judgeRestored(ctx context.Context, server *host.Lease, last history.LSN) error {
 	began := time.Now()
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
@@ -234,7 +238,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	}
 	times, began := &phaseTimer{}, time.Now()
 	var last history.LSN
-	server, err := d.server(ctx, func(ctx context.Context) (l *local.Lease, err error) {
+	server, err := d.server(ctx, func(ctx context.Context) (l *host.Lease, err error) {
 		l, last, err = d.opts.Rebuild(ctx, d.report.Instance, func(phase string) {
 			if times.enter(phase); ctx.Err() == nil {
 				d.step(phase)
@@ -248,7 +252,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	defer server.Release()
 	times.enter("")
 	d.add(times.all...)
-	d.restored(server, time.Since(began))
+	d.restored(ctx, server, time.Since(began))
 	return d.judgeRestored(ctx, server, last)
 }
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/history"
@@ -60,7 +60,7 @@ func (b *backedUp) add() {
 
 func newBackedUp(t *testing.T) *backedUp {
 	t.Helper()
-	b := &backedUp{drilled: &drilled{t: t, dir: pgtest.Dir(t)}, Server: pgtest.Start(t)}
+	b := &backedUp{drilled: &drilled{t: t, Instance: hosttest.New(t, "shop", host.Spec{})}, Server: pgtest.Start(t)}
 	b.CreateDatabase(t, "shop")
 	b.Exec(t, "shop", "CREATE TABLE orders (id serial PRIMARY KEY, total int CHECK (total > 0))")
 	b.add()
@@ -69,9 +69,9 @@ func newBackedUp(t *testing.T) *backedUp {
 	var n uint32
 	_, _ = fmt.Sscan(oid, &n)
 	b.counts = map[uint32]int64{n: 2}
-	to := filepath.Join(b.dir, "backup")
+	to := filepath.Join(b.Instance.Dir, "backup")
 	if err := errors.Join(os.Mkdir(to, 0), os.Chmod(to, 0o777),
-		os.Chmod(filepath.Join(b.Dir(), "server.log"), 0o644)); err != nil { // the server's OS user may be another
+		os.Chmod(filepath.Join(b.Server.Dir(), "server.log"), 0o644)); err != nil { // the server's OS user may be another
 		t.Fatal(err)
 	}
 	backup := b.Command(t.Context(), "pg_basebackup", "-U", postgres.Superuser, "-D", to, "-R", "-c", "fast")
@@ -87,17 +87,8 @@ func (b *backedUp) drill(command, loss string) (*Report, error) {
 	r := b.runner()
 	id := b.Query(b.t, "shop", "SELECT system_identifier::text FROM pg_control_system()")[0][0]
 	r.opts.Source = func(string) (Source, error) { return Source{SystemID: id, Past: b, Raised: raised}, nil }
-	r.opts.Restore = func(ctx context.Context, _ string) (*local.Lease, error) {
-		o := b.options("restored")
-		server, err := local.Restore(ctx, o, command)
-		if err != nil {
-			return nil, errors.Join(err, local.Remove(context.Background(), o))
-		}
-		return &local.Lease{Server: server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {
-			if err := server.Destroy(context.Background()); err != nil {
-				b.t.Error(err)
-			}
-		}}}, nil
+	r.opts.Restore = func(ctx context.Context, _ string) (*host.Lease, error) {
+		return b.Auxiliary("restored", func(s *host.Server) error { return s.Restore(ctx, command) })
 	}
 	p, err := r.Drill(b.t.Context(), DrillRequest{Instance: "shop",
 		Params: map[string]string{"kind": "restore", "max_loss": loss}})
@@ -112,7 +103,7 @@ func (b *backedUp) drill(command, loss string) (*Report, error) {
 func TestRestore(t *testing.T) {
 	t.Parallel()
 	b := newBackedUp(t)
-	command := "cp -a " + filepath.Join(b.dir, "backup") + "/. %d"
+	command := "cp -a " + filepath.Join(b.Instance.Dir, "backup") + "/. %d"
 	p, err := b.drill(command, "1 ms")
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +138,7 @@ func TestRestore(t *testing.T) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}
-	if left, err := filepath.Glob(filepath.Join(b.dir, "restored*")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(b.Instance.Dir, "restored*")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v %v", left, err)
 	}
 	r := b.runner()

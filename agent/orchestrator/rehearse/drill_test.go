@@ -2,32 +2,22 @@ package rehearse
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"math"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // drilled is an instance of a small shop, without an orchestrator.
 type drilled struct {
-	t       *testing.T
-	dir     string
-	server  *local.Server
-	mu      sync.Mutex
-	copies  int
-	reached func(phase string) // may be nil
+	t *testing.T
+	*hosttest.Instance
 }
 
 const drilledSQL = `CREATE ROLE clerk LOGIN; CREATE ROLE foreshadow_approver LOGIN; GRANT clerk TO foreshadow_approver;
@@ -42,65 +32,11 @@ CREATE INDEX ON public.orders USING brin (id)`
 
 func newDrilled(t *testing.T) *drilled {
 	t.Helper()
-	f := &drilled{t: t, dir: pgtest.Dir(t)}
-	server, err := local.Create(t.Context(), f.options("shop"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Destroy(context.Background()) })
-	f.server = server
-	f.exec("postgres", "CREATE DATABASE shop")
-	f.exec("shop", drilledSQL)
+	f := &drilled{t, hosttest.New(t, "shop", host.Spec{
+		Settings: map[string]string{"shared_buffers": "16MB", "max_connections": "40"}})}
+	f.Run("postgres", "CREATE DATABASE shop")
+	f.Run("shop", drilledSQL)
 	return f
-}
-
-func (f *drilled) options(name string) local.Options {
-	return local.Options{Dir: filepath.Join(f.dir, name), SocketDir: filepath.Join(f.dir, name+".s"),
-		Settings: map[string]string{"shared_buffers": "16MB", "max_connections": "40"}}
-}
-
-func (f *drilled) exec(database, sql string) {
-	f.t.Helper()
-	conn, err := f.server.Connect(f.t.Context(), database)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	defer conn.Close(context.Background())
-	if _, err := conn.Exec(f.t.Context(), sql, pgx.QueryExecModeSimpleProtocol); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-func (f *drilled) Use(context.Context, string) (*inside.Lease, error) {
-	return (&local.Lease{Server: f.server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {}}}).Use(), nil
-}
-
-func (f *drilled) Copy(ctx context.Context, _ string) (*local.Lease, error) {
-	f.mu.Lock()
-	f.copies++
-	o := f.options(fmt.Sprint("copy", f.copies))
-	f.mu.Unlock()
-	server, err := f.server.Copy(ctx, o)
-	if err != nil {
-		return nil, errors.Join(err, local.Remove(context.Background(), o))
-	}
-	return &local.Lease{Server: server, Details: inside.Details{Name: "shop", Source: "shop", Release: func() {
-		if err := server.Destroy(context.Background()); err != nil {
-			f.t.Error(err)
-		}
-	}}}, nil
-}
-
-func (f *drilled) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return do(ctx)
-}
-
-func (f *drilled) Track(string, string) (func(string, int64, int64, string), func(error)) {
-	return func(phase string, _, _ int64, _ string) {
-		if f.reached != nil {
-			f.reached(phase)
-		}
-	}, func(error) {}
 }
 
 // run runs a drill that succeeds and logs its report.
@@ -125,7 +61,7 @@ func (f *drilled) log(p *Report) {
 
 func (f *drilled) runner() *Runner {
 	f.t.Helper()
-	r, err := New(Options{Dir: filepath.Join(f.dir, "reports"), Instances: f,
+	r, err := New(Options{Dir: filepath.Join(f.Dir, "reports"), Instances: f,
 		Source: func(string) (Source, error) { return Source{SystemID: "1"}, nil }})
 	if err != nil {
 		f.t.Fatal(err)
@@ -169,7 +105,7 @@ func TestLostWrites(t *testing.T) {
 	// With a delay equal to loadBeforeCrash, the WAL writer would flush just before the crash.
 	for _, sql := range []string{"ALTER SYSTEM SET wal_writer_delay = '7s'", "ALTER SYSTEM SET bgwriter_lru_maxpages = 0",
 		"ALTER SYSTEM SET wal_writer_flush_after = '1GB'", "SELECT pg_reload_conf()"} {
-		f.exec("shop", sql)
+		f.Run("shop", sql)
 	}
 	p := f.run(map[string]string{"damage": "wal", "synchronous_commit": "off"})
 	s := stepOf(t, p, "lost writes")
@@ -187,7 +123,7 @@ func TestCancelDrill(t *testing.T) {
 	for _, at := range []string{"copy", "load", "recovery"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		var cancelled time.Time
-		f.reached = func(phase string) {
+		f.OnPhase = func(phase string) {
 			if phase == at {
 				cancelled = time.Now()
 				cancel()
@@ -201,7 +137,7 @@ func TestCancelDrill(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Error(err)
 	}
-	if left, err := filepath.Glob(filepath.Join(f.dir, "copy*")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(f.Dir, "copy*")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v %v", left, err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
@@ -29,7 +30,7 @@ type trial struct {
 	r       *Runner
 	options loadOptions
 	tester  Tester
-	lease   *inside.Lease
+	lease   *host.Lease
 	source  Source
 	load    *projection
 	step    func(phase string, done, total int64, unit string)
@@ -115,9 +116,9 @@ func (t *trial) search(ctx context.Context, o workload.Options, duration time.Du
 // because several roles may send the same statement. Progress is reported in seconds.
 func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	begun := t.r.opts.Now()
-	o := workload.Options{Guard: workload.Guard{SocketDir: t.lease.SocketDir, Primary: t.source.SystemID,
-		Postmaster: t.lease.PID}, Connect: t.connect, Statements: t.load.statements, Groups: t.load.groups,
-		Factor: t.factor(), Seed: 1, PID: t.lease.PID, Horizon: t.lease.Horizon, Calibration: &workload.Calibration{},
+	o := workload.Options{Guard: workload.NewGuard(t.lease.Control, t.source.SystemID),
+		Connect: t.connect, Statements: t.load.statements, Groups: t.load.groups,
+		Factor: t.factor(), Seed: 1, Meter: t.lease, Horizon: t.lease.Horizon, Calibration: &workload.Calibration{},
 		Progress: func(p workload.Progress) {
 			done := t.r.opts.Now().Sub(begun)
 			t.step(phaseOf(p.Factor), int64(done.Seconds()), int64((done + p.Rest).Seconds()), "s")
@@ -170,7 +171,7 @@ func (t *trial) dates(ctx context.Context, headroom float64) error {
 
 // Workload returns the load that RUN LOAD would run on an instance with the given parameters, and a function that
 // compares a replay of it with the primary.
-func Workload(ctx context.Context, r *Runner, lease *inside.Lease, params map[string]string) (workload.Options,
+func Workload(ctx context.Context, r *Runner, lease *host.Lease, params map[string]string) (workload.Options,
 	func(...*workload.Report) *Fidelity, error) {
 	t := &trial{r: r, lease: lease}
 	var err error

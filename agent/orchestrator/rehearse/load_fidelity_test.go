@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -32,7 +32,7 @@ func TestFidelity(t *testing.T) {
 				{Index: 2, Calls: 20}, {Index: 4, Calls: 20}}}
 		plain := &trial{load: load, report: &Report{}}
 		plain.judge(run)
-		headroom := &trial{load: load, report: &Report{}, options: loadOptions{factor: 1}, lease: &inside.Lease{}}
+		headroom := &trial{load: load, report: &Report{}, options: loadOptions{factor: 1}, lease: &host.Lease{}}
 		headroom.judgeHeadroom(&workload.Headroom{Factor: 1, Steps: []workload.Step{{Factor: 1, Report: run}}})
 		for _, p := range []*Report{plain.report, headroom.report} {
 			if p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) {

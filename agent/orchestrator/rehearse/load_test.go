@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast"
@@ -20,11 +20,8 @@ import (
 
 // loaded is an instance without an orchestrator, and the forecast of its load.
 type loaded struct {
-	t      *testing.T
-	server *local.Server
-	empty  bool
-	phase  func(phase string) // may be nil
-	ended  error
+	t *testing.T
+	*hosttest.Instance
 }
 
 const loadedSQL = `CREATE ROLE clerk LOGIN; CREATE ROLE foreshadow_approver LOGIN; GRANT clerk TO foreshadow_approver;
@@ -37,58 +34,12 @@ INSERT INTO shop.orders (total) SELECT i FROM generate_series(1, 1000) i; INSERT
 
 func newLoaded(t *testing.T) *loaded {
 	t.Helper()
-	dir := pgtest.Dir(t)
-	server, err := local.Create(t.Context(), local.Options{Dir: filepath.Join(dir, "data"),
-		SocketDir: filepath.Join(dir, "s"),
-		Settings:  map[string]string{"shared_buffers": "16MB", "max_connections": "20"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Destroy(context.Background()) })
-	l := &loaded{t: t, server: server}
-	l.query("postgres", "CREATE DATABASE next")
-	l.query("next", loadedSQL)
+	l := &loaded{t, hosttest.New(t, "next", host.Spec{
+		Settings: map[string]string{"shared_buffers": "16MB", "max_connections": "20"}})}
+	l.Horizon = loadedAt
+	l.Run("postgres", "CREATE DATABASE next")
+	l.Run("next", loadedSQL)
 	return l
-}
-
-// query gives the first value of the last result.
-func (l *loaded) query(database, sql string) string {
-	l.t.Helper()
-	conn, err := l.server.Connect(l.t.Context(), database)
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	defer conn.Close(context.Background())
-	results, err := conn.PgConn().Exec(l.t.Context(), sql).ReadAll()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if rows := results[len(results)-1].Rows; len(rows) > 0 {
-		return string(rows[0][0])
-	}
-	return ""
-}
-
-func (l *loaded) Use(ctx context.Context, name string) (*inside.Lease, error) {
-	c, err := l.Copy(ctx, name)
-	return c.Use(), err
-}
-
-func (l *loaded) Copy(context.Context, string) (*local.Lease, error) {
-	return &local.Lease{Server: l.server, Details: inside.Details{Name: "next", Source: "shop", Horizon: loadedAt, Empty: l.empty,
-		Release: func() {}}}, nil
-}
-
-func (l *loaded) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return do(ctx)
-}
-
-func (l *loaded) Track(string, string) (func(string, int64, int64, string), func(error)) {
-	return func(phase string, _, _ int64, _ string) {
-		if l.phase != nil {
-			l.phase(phase)
-		}
-	}, func(err error) { l.ended = err }
 }
 
 // loadedAt is the horizon, 30 days ahead; the hour before noon is the busiest.
@@ -169,7 +120,7 @@ func TestLoad(t *testing.T) {
 		read.Primary.RowsPerCall != 1 || !strings.HasSuffix(p.Reason, "1 statement could not be planned") {
 		t.Errorf("%+v: %s", f, p.Reason)
 	}
-	if got := l.query("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
+	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
 		"load%'"); got != "0" {
 		t.Errorf("%s sessions are left", got)
 	}
@@ -220,7 +171,7 @@ func TestLoadHeadroom(t *testing.T) {
 	load := &projection{hour: loadedAt.Add(-13 * time.Hour), high: 1}
 	broke := &workload.Breach{Factor: 4, Reason: "p95 is 2s, more than 50ms", Statement: "SELECT 1"}
 	held := &workload.Report{Factor: 2, Calls: 10}
-	one := &trial{r: r, source: s, load: load, lease: &inside.Lease{}, report: &Report{}}
+	one := &trial{r: r, source: s, load: load, lease: &host.Lease{}, report: &Report{}}
 	one.load.statements = []workload.Statement{{Text: "SELECT 1", Rate: 1}}
 	one.judgeHeadroom(&workload.Headroom{Factor: 2, Broke: broke, Steps: []workload.Step{{Factor: 2, Report: held},
 		{Factor: 4, Breach: broke, Report: &workload.Report{Factor: 4}}}})
@@ -243,7 +194,7 @@ func TestLoadEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var cancelled time.Time
 	var beside error
-	l.phase = func(phase string) {
+	l.OnPhase = func(phase string) {
 		if phase == "quiet server" {
 			_, beside = r.Load(ctx, LoadRequest{Instance: "next", Duration: time.Hour})
 			time.AfterFunc(2*time.Second, func() { cancelled = time.Now(); cancel() })
@@ -251,8 +202,8 @@ func TestLoadEnds(t *testing.T) {
 	}
 	_, err := r.Load(ctx, LoadRequest{Instance: "next", Duration: time.Hour, Params: map[string]string{
 		"statements": "100/s: SELECT pg_sleep(100)"}})
-	if sqlerr.Code(err) != sqlerr.QueryCanceled || sqlerr.Code(l.ended) != sqlerr.QueryCanceled {
-		t.Errorf("%v, %v", err, l.ended)
+	if sqlerr.Code(err) != sqlerr.QueryCanceled || sqlerr.Code(l.Ended) != sqlerr.QueryCanceled {
+		t.Errorf("%v, %v", err, l.Ended)
 	}
 	if took := time.Since(cancelled); took > 3*time.Second {
 		t.Errorf("it took %v to end", took)
@@ -260,11 +211,11 @@ func TestLoadEnds(t *testing.T) {
 	if err := beside; sqlerr.Code(err) != sqlerr.ObjectInUse {
 		t.Errorf("another load at the same time: %v", err)
 	}
-	if got := l.query("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
+	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
 		"load%'"); got != "0" || len(r.Reports()) > 0 {
 		t.Errorf("%s sessions and %d reports are left", got, len(r.Reports()))
 	}
-	l.empty = true
+	l.Empty = true
 	if _, err := r.Load(t.Context(), LoadRequest{Instance: "next",
 		Duration: time.Hour}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Errorf("an instance without rows: %v", err)

@@ -12,8 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
@@ -22,11 +21,11 @@ import (
 // Instances gives access to the agent's predictive instances.
 type Instances interface {
 	// Use leases a ready instance.
-	Use(ctx context.Context, name string) (*inside.Lease, error)
+	Use(ctx context.Context, name string) (*host.Lease, error)
 	// Copy copies an instance to a separate server, which Release removes.
-	Copy(ctx context.Context, name string) (*local.Lease, error)
-	// WithDiskGuard runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
-	WithDiskGuard(ctx context.Context, do func(context.Context) error) error
+	Copy(ctx context.Context, name string) (*host.Lease, error)
+	// WithHostDiskGuard runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
+	WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error
 	// Track shows work in foreshadow.operations.
 	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
 }
@@ -61,10 +60,10 @@ type Options struct {
 	Instances Instances
 	Source    func(name string) (Source, error)
 	// Restore runs the configured restore command and returns a stopped server. It is nil if no command is set.
-	Restore func(ctx context.Context, instance string) (*local.Lease, error)
+	Restore func(ctx context.Context, instance string) (*host.Lease, error)
 	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its
 	// data. It calls entered at the start of each phase. Rebuild may be nil.
-	Rebuild    func(ctx context.Context, instance string, entered func(phase string)) (*local.Lease, history.LSN, error)
+	Rebuild    func(ctx context.Context, instance string, entered func(phase string)) (*host.Lease, history.LSN, error)
 	UpgradeBin string // directories of other PostgreSQL versions; see postgres.FindUpgrade
 	Now        func() time.Time
 	Log        *slog.Logger
@@ -103,7 +102,7 @@ func sqlFile(name string) string {
 }
 
 // ownerRows runs a query as the owner of a server, on a new connection.
-func ownerRows[T any](ctx context.Context, server *local.Lease, sql string, args ...any) ([]T, error) {
+func ownerRows[T any](ctx context.Context, server *host.Lease, sql string, args ...any) ([]T, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
@@ -48,7 +48,7 @@ type release struct {
 	options             releaseOptions
 	script              *risk.Script // nil unless the change is a migration
 	source              Source
-	baseline, candidate *local.Lease
+	baseline, candidate *host.Lease
 	runs                map[string]*workload.Report // of the load at its forecast rates, by phase
 	refused             *pgconn.PgError             // the error that aborted the migration
 	refusedStep         int                         // the step that raised it
@@ -86,7 +86,7 @@ func (r *Runner) newRelease(q ReleaseRequest) (t *release, err error) {
 	}
 	switch {
 	case q.Upgrade != 0:
-		t.report.Kind, t.subject, err = Upgrade, "the upgrade", t.findUpgrade()
+		t.report.Kind, t.subject = Upgrade, "the upgrade"
 	case len(q.Settings) > 0:
 		t.report.Kind, t.subject, err = Settings, "the change", t.checkSettings()
 	case q.command != nil:
@@ -109,7 +109,7 @@ func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error)
 	t.report.StartedAt = r.opts.Now().UTC()
 	step, end := r.opts.Instances.Track(t.report.Kind, q.Instance)
 	t.step = step
-	if err = r.opts.Instances.WithDiskGuard(ctx, t.run); ctx.Err() != nil {
+	if err = r.opts.Instances.WithHostDiskGuard(ctx, q.Instance, t.run); ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
 	end(err)
@@ -133,8 +133,6 @@ func (t *release) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.candidate.Release()
-	// Release would kill an upgraded server without freeing its shared memory. It does retry a failed removal.
-	defer func() { _ = t.candidate.Destroy(context.WithoutCancel(ctx)) }()
 	t.report.Source, t.report.Horizon = t.candidate.Source, t.candidate.Horizon
 	if t.source, err = t.runner.opts.Source(t.report.Source); err != nil {
 		return err
@@ -186,8 +184,8 @@ func (t *release) testMigration(ctx context.Context) (err error) {
 
 // workload returns the options of the load on a copy. The load of a migration is rolled back, so that only the
 // migration changes the rows between the compared calls.
-func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Options, error) {
-	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection, tester: t.Tester}
+func (t *release) workload(ctx context.Context, c *host.Lease) (workload.Options, error) {
+	l := trial{r: t.runner, options: t.options.load, lease: c, source: t.source, load: t.projection, tester: t.Tester}
 	o, err := l.workload(ctx)
 	o.Duration, o.Connections, o.Progress = t.options.duration, min(o.Connections, t.sessions()), nil
 	o.Calibration.Limit, o.Calibration.Sets = calibrationTime, calibrationSets
@@ -196,7 +194,7 @@ func (t *release) workload(ctx context.Context, c *local.Lease) (workload.Option
 }
 
 // measure runs the load on a copy at its forecast rates.
-func (t *release) measure(ctx context.Context, phase string, c *local.Lease) error {
+func (t *release) measure(ctx context.Context, phase string, c *host.Lease) error {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return err

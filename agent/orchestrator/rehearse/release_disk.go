@@ -4,27 +4,25 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/units"
 )
 
 // diskWatch measures the disk space of tables, indexes and temporary files during a migration.
 type diskWatch struct {
-	dir                string
+	files              host.Files
 	before, peak, last int64
 }
 
 // start measures periodically until stop is called. stop returns the first error.
-func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() error, err error) {
-	w.dir = filepath.Join(dataDir, "base")
-	if err := w.measure(); err != nil {
+func (w *diskWatch) start(ctx context.Context) (stop func() error, err error) {
+	if err := w.measure(ctx); err != nil {
 		return nil, err
 	}
 	w.before, w.peak = w.last, w.last
@@ -34,19 +32,19 @@ func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() erro
 		const often = 50 * time.Millisecond
 		for rest := often; err == nil && pace.Sleep(running, rest); {
 			began := time.Now()
-			err = w.measure()
+			err = w.measure(ctx)
 			rest = max(often, 9*time.Since(began))
 		}
 		return err
 	})
 	return func() error {
 		cancel()
-		return errors.Join(watcher.Wait(), w.measure())
+		return errors.Join(watcher.Wait(), w.measure(ctx))
 	}, nil
 }
 
-func (w *diskWatch) measure() (err error) {
-	w.last, err = local.Size(w.dir)
+func (w *diskWatch) measure(ctx context.Context) (err error) {
+	w.last, err = w.files.Size(ctx, "base")
 	w.peak = max(w.peak, w.last)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast"
 )
@@ -42,8 +43,8 @@ func forumUsage() (usage []forecast.RoleUsage) {
 func TestReleaseJudgesRareStatements(t *testing.T) {
 	t.Parallel()
 	instance := newTestInstance(t)
-	instance.exec("next", forumSQL)
-	instance.exec("next", "VACUUM public.posts")
+	instance.Run("next", forumSQL)
+	instance.Run("next", "VACUUM public.posts")
 	r := newTestRunner(t, instance)
 	r.opts.Source = func(string) (Source, error) { return Source{SystemID: "1", Usage: forumUsage}, nil }
 
@@ -110,7 +111,7 @@ func TestWaitsForCPUDoNotFailALock(t *testing.T) {
 		{3000 * ms, 5 * ms, 40 * ms, Fail}, // idle in a transaction
 		{1600 * ms, 100 * ms, 400 * ms, Unknown},
 	} {
-		h := lockHold{held: c.held, used: workload.CPUTimes{Running: c.running, Waiting: c.waiting}}
+		h := lockHold{held: c.held, used: host.CPUTimes{Running: c.running, Waiting: c.waiting}}
 		if got := h.verdict(time.Second); got != c.want {
 			t.Errorf("verdict of %+v = %s, want %s", h, got, c.want)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
@@ -48,7 +48,7 @@ type lockTimes struct {
 	waited        time.Duration
 	waits, gained bool
 	oid           uint32
-	cpu           workload.CPUTimes // of the session, at since
+	cpu           host.CPUTimes // of the session, at since
 }
 
 // lockHold is the longest time for which a step held a lock that can block others.
@@ -58,8 +58,8 @@ type lockHold struct {
 	relation string
 	mode     risk.Lock
 	held     time.Duration
-	used     workload.CPUTimes // by the session meanwhile
-	rows     int64             // of the table, updated or deleted by the transaction
+	used     host.CPUTimes // by the session meanwhile
+	rows     int64         // of the table, updated or deleted by the transaction
 }
 
 type holdKey struct {
@@ -83,7 +83,7 @@ type watchedSession struct {
 	writers map[string]*lockTimes   // the transaction's strongest lock on each relation that it can have rewritten
 	rows    map[string]int64        // updated or deleted by the transaction, by unqualified table name
 	longest []holdKey               // the holds that the transaction has set
-	cpu     workload.CPUTimes       // at the last poll
+	cpu     host.CPUTimes           // at the last poll
 }
 
 // lockWatch polls the locks of a migration's sessions and the calls that they block. It attributes these, the WAL and
@@ -91,6 +91,8 @@ type watchedSession struct {
 type lockWatch struct {
 	full int     // number of load sessions; if all wait, the load stalls
 	idle float64 // WAL bytes per second from the load alone
+
+	readCPU func(pid uint32) host.CPUTimes
 
 	querying  sync.Mutex // guards the next four fields; taken before mu, so that repetitions need not wait for a poll
 	conn      *pgx.Conn
@@ -111,8 +113,8 @@ type lockWatch struct {
 	wal       map[int]int64
 }
 
-func newLockWatch(conn *pgx.Conn, full int, idle float64) *lockWatch {
-	return &lockWatch{full: full, idle: idle, conn: conn, sessions: map[uint32]*watchedSession{},
+func newLockWatch(conn *pgx.Conn, full int, idle float64, readCPU func(pid uint32) host.CPUTimes) *lockWatch {
+	return &lockWatch{full: full, idle: idle, readCPU: readCPU, conn: conn, sessions: map[uint32]*watchedSession{},
 		takenBy: map[lockName]int{}, strongest: map[int]*lockTimes{}, blocks: map[string]*blockedCall{},
 		stalled: map[int]time.Duration{}, wal: map[int]int64{}, rewritten: map[int]int64{},
 		holds: map[holdKey]lockHold{}}
@@ -158,7 +160,7 @@ func (w *lockWatch) setStep(pid uint32, step int, repeats bool) {
 	s := w.sessions[pid]
 	if s == nil {
 		s = &watchedSession{locks: map[lockName]*lockTimes{}, writers: map[string]*lockTimes{},
-			rows: map[string]int64{}, cpu: workload.ReadCPUTimes(pid)}
+			rows: map[string]int64{}, cpu: w.readCPU(pid)}
 		w.sessions[pid] = s
 	}
 	s.step, s.repeats, s.active, s.polled = step, repeats, true, s.polled || !repeats
@@ -226,7 +228,7 @@ func (w *lockWatch) poll(ctx context.Context) {
 			w.recordLocks(at, pid, all)
 		}
 		if s.active || s.ended.After(w.asked) {
-			working, s.cpu = max(working, s.step), workload.ReadCPUTimes(pid)
+			working, s.cpu = max(working, s.step), w.readCPU(pid)
 		}
 	}
 	if working >= 0 {
@@ -350,7 +352,7 @@ func (w *lockWatch) endTransaction(ctx context.Context, pid uint32) {
 
 	s.ended = time.Now()
 	if len(s.locks) > 0 {
-		s.cpu = workload.ReadCPUTimes(pid)
+		s.cpu = w.readCPU(pid)
 	}
 	for _, l := range s.locks {
 		l.until = w.at.Add(s.ended.Sub(w.asked)) // the server's clock may be shifted to the horizon

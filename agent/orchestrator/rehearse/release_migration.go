@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace"
@@ -35,12 +36,15 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 		return err
 	}
 
-	disk := &diskWatch{}
-	stopDisk, err := disk.start(ctx, t.candidate.DataDir())
+	disk := &diskWatch{files: t.candidate}
+	stopDisk, err := disk.start(ctx)
 	if err != nil {
 		return fmt.Errorf("measure disk space: %w", err)
 	}
-	locks := newLockWatch(owner, t.sessions(), idle)
+	locks := newLockWatch(owner, t.sessions(), idle, func(pid uint32) host.CPUTimes {
+		times, _ := t.candidate.CPUTimes(ctx, pid) // without them, a lock is judged by the clock alone
+		return times
+	})
 	stopLocks := locks.start(ctx)
 
 	script := &migration{locks: locks, retries: t.options.retries, pause: time.Second}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
 )
 
 // probeAll calls every statement on a copy.
-func (t *release) probeAll(ctx context.Context, phase string, c *local.Lease) (map[int]*workload.Probe, error) {
+func (t *release) probeAll(ctx context.Context, phase string, c *host.Lease) (map[int]*workload.Probe, error) {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return nil, err
@@ -102,15 +102,18 @@ func (t *release) probeAgain(ctx context.Context, include func(index int) bool) 
 // whereas a real slowdown persists.
 func (t *release) confirmSlowCalls(ctx context.Context) error {
 	const confirmations = 3
-	postmaster := t.candidate.Use().PID
-	host := workload.ReadHostUsage(postmaster)
+	before, err := t.candidate.Usage(ctx)
+	if err != nil {
+		return err
+	}
 	for range confirmations {
 		if err := t.probeAgain(ctx, func(i int) bool { return t.judgeStatement(t.compared[i]).timed }); err != nil {
 			return err
 		}
 	}
-	t.saturated = workload.ReadHostUsage(postmaster).SaturatedSince(host)
-	return nil
+	after, err := t.candidate.Usage(ctx)
+	t.saturated = after.Since(before).Saturated()
+	return err
 }
 
 // redrawKeys chooses new parameters for the statements that violate a key only after the change. Written values are

@@ -15,7 +15,7 @@ import (
 func TestReleaseCorrectsRates(t *testing.T) {
 	t.Parallel()
 	data, instance := pgtest.Dir(t), newTestInstance(t)
-	instance.exec("next", "INSERT INTO public.orders SELECT i, 'new', i FROM generate_series(20001, 400000) i; ANALYZE")
+	instance.Run("next", "INSERT INTO public.orders SELECT i, 'new', i FROM generate_series(20001, 400000) i; ANALYZE")
 	wrong := risk.DefaultRates
 	wrong.Scan, wrong.Rewrite, wrong.Index = 20*wrong.Scan, 20*wrong.Rewrite, 20*wrong.Index
 	wrong.Measured = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/catalog"
@@ -42,13 +43,18 @@ func (t *release) checkSettings() error {
 	return nil
 }
 
-func (t *release) findUpgrade() error {
-	if t.binDir = postgres.FindUpgrade(t.Upgrade, t.runner.opts.UpgradeBin); t.binDir == "" {
-		return sqlerr.New(sqlerr.ObjectNotInState, "PostgreSQL %d is not installed on the agent's host", t.Upgrade).
-			WithHint("Install postgresql-%d (Debian) or postgresql%[1]d-server and postgresql%[1]d-contrib (RPM), or set "+
-				"instances.upgrade-bin to the directory of its pg_upgrade.", t.Upgrade)
+// CheckUpgrade returns an error unless a major version is installed on the agent's host.
+func (r *Runner) CheckUpgrade(major int) error {
+	if postgres.FindUpgrade(major, r.opts.UpgradeBin) == "" {
+		return errNotInstalled(major)
 	}
 	return nil
+}
+
+func errNotInstalled(major int) error {
+	return sqlerr.New(sqlerr.ObjectNotInState, "PostgreSQL %d is not installed on the instance's host", major).
+		WithHint("Install postgresql-%d (Debian) or postgresql%[1]d-server and postgresql%[1]d-contrib (RPM), or set "+
+			"instances.upgrade-bin to the directory of its pg_upgrade. A pod needs it in instances.image.", major)
 }
 
 // checkInstance rejects a version or a setting that does not suit the instance, before anything is copied.
@@ -58,6 +64,15 @@ func (t *release) checkInstance(ctx context.Context) error {
 		return err
 	}
 	defer l.Release()
+	if t.Upgrade != 0 {
+		if t.binDir, err = l.Host.FindUpgrade(ctx, t.Upgrade, t.runner.opts.UpgradeBin); err != nil {
+			return err
+		}
+		if t.binDir == "" {
+			return errNotInstalled(t.Upgrade)
+		}
+	}
+
 	conn, err := l.Connect(ctx, l.Name)
 	if err != nil {
 		return err
@@ -195,7 +210,9 @@ func (t *release) applySettings(ctx context.Context) error {
 	if err = errors.Join(err, t.candidate.Stop(ctx)); err != nil {
 		return err
 	}
-	if err := t.candidate.Start(ctx); err != nil {
+	if err := t.candidate.Start(ctx); sqlerr.Code(err) == host.ErrUnreachable.Code {
+		return err
+	} else if err != nil {
 		t.stopped = true
 		t.record("restart", "", Fail, err.Error())
 		return ctx.Err()
@@ -225,18 +242,18 @@ func (t *release) upgrade(ctx context.Context) error {
 	t.record("stop", "", "", "")
 	var began time.Time
 	args := []string{"--" + t.options.mode, "--jobs=" + strconv.Itoa(t.options.jobs)}
-	err = c.Upgrade(ctx, postgres.Upgrade{BinDir: t.binDir, Superuser: inside.Owner, InitArgs: initArgs, Args: args,
-		Step: func(name, output string) {
+	rejection, err := c.Upgrade(ctx, host.Upgrade{BinDir: t.binDir, InitArgs: initArgs, Args: args},
+		func(name, output string) {
 			if began.IsZero() {
 				t.record(name, "", "", primaryInitArgs)
 				began = t.lap
 			} else {
 				t.record("pg_upgrade", name, "", strings.TrimPrefix(output, "ok"))
 			}
-		}})
-	if output, ok := errors.AsType[postgres.UpgradeRefusal](err); ok {
+		})
+	if rejection != "" {
 		t.stopped = true
-		t.record("pg_upgrade", "", Fail, string(output))
+		t.record("pg_upgrade", "", Fail, rejection)
 		return nil
 	}
 	if err != nil {

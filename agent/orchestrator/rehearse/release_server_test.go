@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
@@ -52,7 +53,7 @@ func TestUnsafeSettingsAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	err := r.CheckRelease(ReleaseRequest{Upgrade: 99})
+	err := r.CheckUpgrade(99)
 	if e := sqlerr.From(err); e.Code != sqlerr.ObjectNotInState || !strings.Contains(e.Hint, "postgresql-99") {
 		t.Errorf("upgrade to a missing version: %v", err)
 	}
@@ -65,7 +66,7 @@ func TestUnsafeSettingsAreRefused(t *testing.T) {
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	i := newTestInstance(t)
-	i.exec("next", "ALTER DATABASE next SET enable_indexscan = on")
+	i.Run("next", "ALTER DATABASE next SET enable_indexscan = on")
 	r := newTestRunner(t, i)
 	type settings = map[string]string
 	test := func(s settings, load string) (*Report, error) {
@@ -89,12 +90,12 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%v: %v", s, err)
 		}
 	}
-	major := i.server.Version()
+	major := pgtest.Major(t)
 	same := &release{ReleaseRequest: ReleaseRequest{Instance: "next", Upgrade: major}, runner: r}
 	if err := same.run(t.Context()); err == nil || !strings.Contains(err.Error(), "already runs PostgreSQL") {
 		t.Errorf("an upgrade to version %d: %v", major, err)
 	}
-	if n := i.copies.Load(); n != 0 {
+	if n := i.Copies.Load(); n != 0 {
 		t.Errorf("the refused tests made %d copies", n)
 	}
 	valid := &release{runner: r, ReleaseRequest: ReleaseRequest{Settings: settings{"work_mem": "65536B", "fsync": "Off",
@@ -131,7 +132,7 @@ func TestSettings(t *testing.T) {
 
 // canceling cancels a test when it enters a phase.
 type canceling struct {
-	*testInstance
+	*hosttest.Instance
 	phase  string
 	cancel func()
 }
@@ -175,7 +176,7 @@ func TestUpgrade(t *testing.T) {
 
 	// The generated column makes the restore call a user's function. The load sees whether the guard was removed, and
 	// whether the settings and the clock were kept.
-	i.exec("next", `SET search_path = public;
+	i.Run("next", `SET search_path = public;
 		CREATE FUNCTION of_superuser() RETURNS name LANGUAGE sql AS 'SELECT current_user';
 		CREATE FUNCTION harmless() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
 		  IF session_user = public.of_superuser() AND current_setting('server_version_num')::int >= 180000 THEN
@@ -185,19 +186,19 @@ func TestUpgrade(t *testing.T) {
 		END $$;
 		ALTER FUNCTION harmless OWNER TO foreshadow_approver;
 		CREATE TABLE generated (a int GENERATED ALWAYS AS (harmless()) STORED)`)
-	i.exec("next", "ALTER SYSTEM SET random_page_cost = 1.5")
-	i.exec("next", "CREATE EXTENSION citext SCHEMA public; CREATE EXTENSION dblink SCHEMA public")
+	i.Run("next", "ALTER SYSTEM SET random_page_cost = 1.5")
+	i.Run("next", "CREATE EXTENSION citext SCHEMA public; CREATE EXTENSION dblink SCHEMA public")
 	if pgtest.Major(t) < 17 {
-		i.exec("next", "ALTER SYSTEM SET trace_recovery_messages = notice")
-		i.exec("next", "CREATE EXTENSION adminpack")
+		i.Run("next", "ALTER SYSTEM SET trace_recovery_messages = notice")
+		i.Run("next", "CREATE EXTENSION adminpack")
 	}
 	disarm, err := os.ReadFile("../inside/disarm.sql") // replaces the functions of both extensions, as in any instance
 	if err != nil {
 		t.Fatal(err)
 	}
-	i.exec("next", string(disarm))
+	i.Run("next", string(disarm))
 	// The host's release is newer than both the primary's and the target's.
-	i.exec("next", `UPDATE pg_attribute SET attoptions = attoptions || '{pg_of_next_year=1}'
+	i.Run("next", `UPDATE pg_attribute SET attoptions = attoptions || '{pg_of_next_year=1}'
 		WHERE attrelid = 'public.orders'::regclass AND attnum > 0`)
 	p := upgrade(`
 		90/s: SELECT total FROM orders WHERE id = $1
@@ -227,7 +228,7 @@ func TestUpgrade(t *testing.T) {
 		t.Errorf("canceled upgrade: %v", err)
 	}
 
-	i.exec("next", "CREATE TABLE public.handlers (f regproc)")
+	i.Run("next", "CREATE TABLE public.handlers (f regproc)")
 	primary.InternalOptions = []string{"pg_of_next_year"}
 	if p = upgrade(""); p.Verdict != Fail || !hasStep(p, "tables_using_reg.txt:") || !hasStep(p, "public.handlers.f") {
 		t.Error("the refusal does not name the column")
@@ -235,12 +236,12 @@ func TestUpgrade(t *testing.T) {
 	if want := "install the newest minor release of PostgreSQL 18"; !strings.Contains(p.Reason, want) {
 		t.Errorf("reason = %q, want %q in it", p.Reason, want)
 	}
-	i.exec("next", "CREATE DOMAIN public.reader AS text CHECK (pg_read_file(VALUE) <> '')")
+	i.Run("next", "CREATE DOMAIN public.reader AS text CHECK (pg_read_file(VALUE) <> '')")
 	_, err = r.Release(t.Context(), ReleaseRequest{Instance: "next", Upgrade: target})
 	if sqlerr.Code(err) != sqlerr.FeatureNotSupported || !strings.Contains(err.Error(), "public.reader calls pg_read_file") {
 		t.Errorf("a domain that reads files: %v", err)
 	}
-	if left, _ := filepath.Glob(filepath.Join(i.dir, "*copy*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(i.Dir, "*copy*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 }

@@ -2,16 +2,13 @@ package rehearse
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/postgres"
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast"
 )
@@ -26,75 +23,12 @@ ALTER TABLE customers OWNER TO foreshadow_approver;
 GRANT CREATE ON SCHEMA public TO foreshadow_approver;
 ANALYZE`
 
-// testInstance is an instance without an orchestrator.
-type testInstance struct {
-	Instances // what a release test does not use
-	t         testing.TB
-	dir       string
-	server    *local.Server
-	copies    atomic.Int64
-}
-
-func newTestInstance(t testing.TB) *testInstance {
-	i := &testInstance{t: t, dir: pgtest.Dir(t)}
-	server, err := local.Create(t.Context(), i.options("shop"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := server.Destroy(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	i.server = server
-	i.exec("postgres", "CREATE DATABASE next")
-	i.exec("next", "SET search_path = public; "+shopSQL)
+func newTestInstance(t testing.TB) *hosttest.Instance {
+	i := hosttest.New(t, "next", host.Spec{ClockOffset: 90 * 24 * time.Hour,
+		Settings: map[string]string{"fsync": "off", "max_connections": "40", "shared_buffers": "16MB", "autovacuum": "off"}})
+	i.Run("postgres", "CREATE DATABASE next")
+	i.Run("next", "SET search_path = public; "+shopSQL)
 	return i
-}
-
-func (i *testInstance) exec(database, sql string) {
-	i.t.Helper()
-	conn, err := i.server.Connect(i.t.Context(), database)
-	if err == nil {
-		_, err = conn.PgConn().Exec(i.t.Context(), sql).ReadAll()
-		_ = conn.Close(i.t.Context())
-	}
-	if err != nil {
-		i.t.Fatal(err)
-	}
-}
-
-func (i *testInstance) options(name string) local.Options {
-	return local.Options{Dir: filepath.Join(i.dir, name), SocketDir: filepath.Join(i.dir, "s"+name),
-		Clock:    postgres.Clock{Library: postgres.FindClockLibrary(), Offset: 90 * 24 * time.Hour},
-		Settings: map[string]string{"fsync": "off", "max_connections": "40", "shared_buffers": "16MB", "autovacuum": "off"}}
-}
-
-// Use gives the instance itself.
-func (i *testInstance) Use(context.Context, string) (*inside.Lease, error) {
-	return (&local.Lease{Server: i.server, Details: inside.Details{Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {}}}).Use(), nil
-}
-
-// Copy gives a copy.
-func (i *testInstance) Copy(ctx context.Context, _ string) (*local.Lease, error) {
-	c, err := i.server.Copy(ctx, i.options(fmt.Sprint("copy", i.copies.Add(1))))
-	if err != nil {
-		return nil, err
-	}
-	return &local.Lease{Server: c, Details: inside.Details{Name: "next", Source: "shop", Memory: 256 << 20, Release: func() {
-		if err := c.Destroy(context.Background()); err != nil {
-			i.t.Error(err)
-		}
-	}}}, nil
-}
-
-func (i *testInstance) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return do(ctx)
-}
-
-// Track tells nobody.
-func (i *testInstance) Track(string, string) (func(string, int64, int64, string), func(error)) {
-	return func(string, int64, int64, string) {}, func(error) {}
 }
 
 // noLoad forecasts none.

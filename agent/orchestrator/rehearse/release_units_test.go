@@ -4,10 +4,11 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast/risk"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // TestRefusals holds that the reason of a refusal has no value of a row, and that a missing extension says nothing of
@@ -54,7 +55,7 @@ func TestMigrationWaits(t *testing.T) {
 		}
 		conn := server.Conn(t, "postgres")
 		m := &migration{parts: s.Parts(), singleTransaction: options.singleTransaction(s.Parts()), retries: options.retries, conn: conn,
-			locks: newLockWatch(server.Conn(t, "postgres"), 1, 0)}
+			locks: newLockWatch(server.Conn(t, "postgres"), 1, 0, noCPUTimes)}
 		stop := m.locks.start(t.Context())
 		refused, err := m.run(t.Context())
 		stop()
@@ -96,3 +97,5 @@ func TestMigrationWaits(t *testing.T) {
 		t.Error("what failed was not rolled back")
 	}
 }
+
+func noCPUTimes(uint32) host.CPUTimes { return host.CPUTimes{} }

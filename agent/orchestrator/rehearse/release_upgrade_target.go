@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/catalog"
 )
 
@@ -34,7 +33,7 @@ func (t *release) checkUpgradeTarget(ctx context.Context) (initArgs []string, re
 		}
 	}
 
-	rejected, err := postgres.UnknownOptions(t.binDir, primary.InternalOptions)
+	rejected, err := t.candidate.Host.UnknownOptions(ctx, t.binDir, primary.InternalOptions)
 	if err != nil {
 		return nil, "", err
 	}
@@ -43,7 +42,7 @@ func (t *release) checkUpgradeTarget(ctx context.Context) (initArgs []string, re
 	}
 
 	// The copy is upgraded in any case, so that one test shows all obstacles.
-	rejected, err = postgres.UnknownOptions(t.binDir, copied.InternalOptions)
+	rejected, err = t.candidate.Host.UnknownOptions(ctx, t.binDir, copied.InternalOptions)
 	if err != nil {
 		return nil, "", err
 	}

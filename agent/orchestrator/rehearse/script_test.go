@@ -54,7 +54,7 @@ func TestLocksOfGrowth(t *testing.T) {
 	}
 	conn := server.Conn(t, "postgres")
 	m := &migration{parts: script.Parts(), conn: conn,
-		locks: newLockWatch(server.Conn(t, "postgres"), 1, 0)}
+		locks: newLockWatch(server.Conn(t, "postgres"), 1, 0, noCPUTimes)}
 	stop := m.locks.start(t.Context())
 	refused, err := m.run(t.Context())
 	stop()
@@ -74,7 +74,7 @@ func (fullDisk) Track(string, string) (func(string, int64, int64, string), func(
 	return func(string, int64, int64, string) {}, func(error) {}
 }
 
-func (fullDisk) WithDiskGuard(context.Context, func(context.Context) error) error {
+func (fullDisk) WithHostDiskGuard(context.Context, string, func(context.Context) error) error {
 	return sqlerr.New(sqlerr.DiskFull, "disk space is low")
 }
 

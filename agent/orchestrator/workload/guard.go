@@ -8,10 +8,17 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"foreshadow/agent/orchestrator/inside"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/inside"
 )
+
+// NewGuard returns the guard of a running server. primary is the primary's system identifier.
+func NewGuard(server host.Control, primary string) Guard {
+	dir, postmaster := server.Socket()
+	return Guard{SocketDir: dir, Primary: primary, Postmaster: postmaster}
+}
 
 // connect opens a connection with the given application_name, and rejects it unless the server is an instance.
 func (g Guard) connect(ctx context.Context, open Connect, application string) (*pgx.Conn, error) {

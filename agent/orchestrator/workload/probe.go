@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 )
 
@@ -136,7 +137,7 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
 	if _, err := conn.Exec(ctx, "SAVEPOINT call"); err != nil {
 		return err
 	}
-	if err := p.makeCalls(ctx, conn, s.SQL, r.calls[p.Index], types); err != nil {
+	if err := p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, r.calls[p.Index], types); err != nil {
 		return err
 	}
 	if err := p.readLocks(ctx, conn); err != nil {
@@ -165,7 +166,8 @@ func (l *load) describeColumns(ctx context.Context, conn *pgconn.PgConn, sql str
 	return columns, nil
 }
 
-func (p *Probe) makeCalls(ctx context.Context, conn *pgx.Conn, sql string, calls [][][]byte, types []uint32) error {
+func (p *Probe) makeCalls(ctx context.Context, meter host.Meter, conn *pgx.Conn, sql string, calls [][][]byte,
+	types []uint32) error {
 	var buffers, rows int64
 	if err := conn.QueryRow(ctx, workSQL).Scan(&buffers, &rows); err != nil {
 		return err
@@ -173,7 +175,7 @@ func (p *Probe) makeCalls(ctx context.Context, conn *pgx.Conn, sql string, calls
 
 	var spent time.Duration
 	for _, values := range calls {
-		c, err := timeCall(ctx, conn.PgConn(), sql, values, types)
+		c, err := timeCall(ctx, meter, conn.PgConn(), sql, values, types)
 		if err == nil && c.Err == nil && !c.TimedOut {
 			err = p.readLocks(ctx, conn)
 		}
@@ -206,13 +208,24 @@ func (p *Probe) readLocks(ctx context.Context, conn *pgx.Conn) (err error) {
 }
 
 // timeCall makes one call. It returns an error only if the connection fails.
-func timeCall(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (Outcome, error) {
-	began, before := time.Now(), ReadCPUTimes(conn.PID())
+func timeCall(ctx context.Context, meter host.Meter, conn *pgconn.PgConn, sql string, values [][]byte,
+	types []uint32) (Outcome, error) {
+	before, err := meter.CPUTimes(ctx, conn.PID())
+	if err != nil {
+		return Outcome{}, err
+	}
+
+	began := time.Now()
 	result := conn.ExecParams(ctx, sql, values, types, nil, nil)
 	sum := checksumRows(result)
 	tag, err := result.Close()
-	used := ReadCPUTimes(conn.PID()).Since(before)
 	elapsed := time.Since(began)
+
+	after, meterErr := meter.CPUTimes(ctx, conn.PID())
+	if meterErr != nil {
+		return Outcome{}, meterErr
+	}
+	used := after.Since(before)
 
 	c := Outcome{CPU: used.Running, Time: max(used.Running, elapsed-used.Waiting), Rows: tag.RowsAffected()}
 	switch {

@@ -1,34 +1,31 @@
 package workload
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/cluster/pace"
 )
 
 // Server holds the server resources that a run used.
 type Server struct {
-	CPU         time.Duration // all server processes; 0 if the postmaster is unknown
+	CPU         time.Duration // all server processes; 0 if unknown
 	WAL         int64         // bytes
 	Hits, Reads int64         // shared buffer hits and misses
 	Temp        int64         // bytes of temporary files
 	Deadlocks   int64
 	Locks       []Lock // lock waits of the load, longest first
-	Saturated   bool   // see HostUsage.SaturatedSince
+	Saturated   bool   // see host.Usage.Saturated
 
-	host HostUsage
+	usage host.Usage
 }
 
 // Lock is a lock that the load's sessions waited for. A wait for a row appears as a wait for the writing transaction.
@@ -55,53 +52,16 @@ func (l *load) counters() Server {
 	defer cancel()
 	var s Server
 	_ = l.watch.QueryRow(ctx, countersSQL).Scan(&s.WAL, &s.Hits, &s.Reads, &s.Temp, &s.Deadlocks)
-	s.host = ReadHostUsage(l.o.PID)
+	if l.o.Meter != nil {
+		s.usage, _ = l.o.Meter.Usage(ctx)
+	}
 	return s
 }
 
 func (s Server) since(b Server) Server {
-	return Server{CPU: s.host.server - b.host.server, WAL: s.WAL - b.WAL, Hits: s.Hits - b.Hits, Reads: s.Reads - b.Reads,
-		Temp: s.Temp - b.Temp, Deadlocks: s.Deadlocks - b.Deadlocks, Saturated: s.host.SaturatedSince(b.host)}
-}
-
-// tick is the unit of times in /proc on Linux.
-const tick = 10 * time.Millisecond
-
-func cpuTime(pid int) time.Duration {
-	if pid <= 0 {
-		return 0
-	}
-	own := filepath.Join("/proc", strconv.Itoa(pid), "stat")
-	var ticks int64
-	for range 10 {
-		_, self, ended := processStat(own)
-		ticks = self + ended
-		files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-		for _, file := range files {
-			if parent, child, _ := processStat(file); parent == pid {
-				ticks += child
-			}
-		}
-		if _, _, now := processStat(own); now == ended {
-			break // otherwise a child exited meanwhile and was miscounted
-		}
-	}
-	return time.Duration(ticks) * tick
-}
-
-// processStat returns a process's parent and the ticks used by the process and its exited children, or zeros if it is
-// gone.
-func processStat(file string) (parent int, self, ended int64) {
-	text, _ := os.ReadFile(file)
-	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:]) // starts at the third field
-	if len(fields) < 15 {
-		return 0, 0, 0
-	}
-	number := func(i int) int64 {
-		n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
-		return n
-	}
-	return int(number(1)), number(11) + number(12), number(13) + number(14)
+	used := s.usage.Since(b.usage)
+	return Server{CPU: used.Server, WAL: s.WAL - b.WAL, Hits: s.Hits - b.Hits, Reads: s.Reads - b.Reads,
+		Temp: s.Temp - b.Temp, Deadlocks: s.Deadlocks - b.Deadlocks, Saturated: used.Saturated()}
 }
 
 const sampleEvery = 100 * time.Millisecond

@@ -17,6 +17,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
 )
 
 // Statement is one statement of the load.
@@ -66,7 +68,7 @@ type Options struct {
 
 	Connections int // number of sessions; 0 means 20
 
-	PID      int            // of the postmaster, to measure CPU time; 0 if unknown
+	Meter    host.Meter     // measures CPU time; required by probes
 	Progress func(Progress) // called about once a second; may be nil
 }
 

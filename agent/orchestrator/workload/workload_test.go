@@ -12,11 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/postgres"
-	"foreshadow/agent/postgres/pgtest"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // shop is a server with a small shop, and options for a load on it.
@@ -35,7 +36,7 @@ func shop(t testing.TB) (*pgtest.Server, Options) {
 func plain(t testing.TB) (*pgtest.Server, Options) {
 	t.Helper()
 	server := pgtest.Start(t)
-	return server, Options{Seed: 1, Connections: 4, PID: server.PID(),
+	return server, Options{Seed: 1, Connections: 4, Meter: local.Meter(server.PID),
 		Guard:   Guard{SocketDir: server.SocketDir(), Primary: "1"},
 		Connect: plainConnect(server)}
 }

@@ -76,6 +76,11 @@ func (c *Client) Apply(ctx context.Context, r Resource, name string, o any) erro
 	return c.do(ctx, http.MethodPatch, r.path(name), query, o, nil)
 }
 
+// Patch applies a JSON merge patch to an object.
+func (c *Client) Patch(ctx context.Context, r Resource, name string, patch Object) error {
+	return c.do(ctx, http.MethodPatch, r.path(name), nil, mergePatch(patch), nil)
+}
+
 // PatchStatus applies a JSON merge patch to an object's status. If the patch names a resource version, it must match.
 func (c *Client) PatchStatus(ctx context.Context, r Resource, name string, patch Object) error {
 	return c.do(ctx, http.MethodPatch, r.path(name)+"/status", nil, mergePatch(patch), nil)

@@ -71,6 +71,8 @@ func (a *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodPatch && ofStatus && known != nil:
 		known["status"] = body["status"]
+	case r.Header.Get("Content-Type") == "application/merge-patch+json" && known != nil:
+		maps.Copy(at(known, "spec"), at(body, "spec"))
 	case r.Method == http.MethodPatch && !ofStatus:
 		a.store(path, body)
 	case r.Method == http.MethodGet && r.URL.Query().Has("labelSelector"):
@@ -101,6 +103,7 @@ func (a *Memory) store(path string, o object) {
 func (a *Memory) identify(o object) {
 	a.made++
 	at(o, "metadata")["uid"] = fmt.Sprint("uid-", a.made)
+	at(o, "metadata")["creationTimestamp"] = time.Now().UTC().Format(time.RFC3339)
 }
 
 func (a *Memory) list(below, selector string) []object {

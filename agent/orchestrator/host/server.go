@@ -1,0 +1,76 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/postgres/restore"
+)
+
+// Server is a server on a host: its SQL, and the control of its files and processes.
+type Server struct {
+	*inside.Server
+	Control
+	Host Host
+	ID   string // its name on the host
+	Spec Spec
+}
+
+// NewServer returns a handle without contacting the host.
+func NewServer(h Host, id string, spec Spec, log *slog.Logger) *Server {
+	control := h.Control(id)
+	return &Server{Server: &inside.Server{Config: control.ConnConfig, Log: log}, Control: control, Host: h, ID: id, Spec: spec}
+}
+
+// Sibling returns a handle for another server with the same host and Spec.
+func (s *Server) Sibling(id string) *Server { return NewServer(s.Host, id, s.Spec, s.Log) }
+
+// Start starts the server with its Spec, unless it is running.
+func (s *Server) Start(ctx context.Context) error { return s.Control.Start(ctx, s.Spec) }
+
+// StartCopyOf creates the server as a copy of a sibling, and starts it. After a failure, call Remove.
+func (s *Server) StartCopyOf(ctx context.Context, original *Server) error {
+	if err := s.CopyFrom(ctx, original.ID); err != nil {
+		return fmt.Errorf("copy instance server: %w", err)
+	}
+	return s.Start(ctx)
+}
+
+// Running reports whether the host answers and the server runs.
+func (s *Server) Running(ctx context.Context) bool {
+	status, err := s.Status(ctx)
+	return err == nil && status.Running
+}
+
+// Finish ends a build: it restricts the roles, sets the database's properties and applies the final settings.
+func (s *Server) Finish(ctx context.Context, database string, d restore.Database, approvers inside.Approvers) error {
+	if err := s.LockDown(ctx, database, d, approvers); err != nil {
+		return err
+	}
+	if !s.Spec.Empty {
+		if err := s.ExtendFiles(ctx, database); err != nil {
+			return err
+		}
+	}
+	return s.EndLoading(ctx, s.Spec)
+}
+
+// Lease gives the agent access to a server. The holder must call Release.
+type Lease struct {
+	*Server
+	Details
+}
+
+// Details describes a leased instance.
+type Details struct {
+	Name, Source string    // instance (and database) name; source database
+	Horizon      time.Time // zero unless the instance is of a future time
+	Load         float64   // factor on the forecast load
+	Empty        bool      // plan-only instance without rows
+	Sample       bool      // has part of the rows, and statistics of all
+	Memory       int64     // in bytes
+	Release      func()
+}
