@@ -68,7 +68,9 @@ var systems = []system{
 		agent/orchestrator/planonly agent/orchestrator/rehearse/migrations agent/orchestrator/seed
 		agent/orchestrator/successor agent/orchestrator/workload`,
 		`agent/orchestrator agent/orchestrator/rehearse agent/orchestrator/successor/switchover`,
-		`agent/orchestrator/advise agent/orchestrator/succession`,
+		`agent/orchestrator/rehearse/load`,
+		`agent/orchestrator/advise agent/orchestrator/rehearse/drill agent/orchestrator/rehearse/release
+		agent/orchestrator/succession`,
 	}},
 	{"orchestrator-inputs", "config database mirror orchestrator postgres prediction shadow sql/engine", []string{
 		`agent/orchestrator/inputs agent/orchestrator/masking/rules`,

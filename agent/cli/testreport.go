@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/orchestrator/statement"
 )
 
@@ -16,10 +17,10 @@ const longestSteps = 8
 func (s releaseStep) Name() string { return cmp.Or(statement.Fold(value(s.Statement), 160), s.Phase) }
 
 // Advice returns the safer way to write the migration, if there is one.
-func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(rehearse.PhaseAdvice) }
+func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(release.PhaseAdvice) }
 
 // Findings returns the application's statements that failed or were not judged.
-func (r *releaseReport) Findings() []releaseStep { return r.stepsOf(rehearse.PhaseStatement) }
+func (r *releaseReport) Findings() []releaseStep { return r.stepsOf(release.PhaseStatement) }
 
 func (r *releaseReport) stepsOf(phase string) []releaseStep {
 	return slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool { return s.Phase != phase })
@@ -28,7 +29,7 @@ func (r *releaseReport) stepsOf(phase string) []releaseStep {
 // MainSteps returns the steps of the change that have a finding, and the longest ones, preferring those with a lock.
 func (r *releaseReport) MainSteps() []releaseStep {
 	steps := slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool {
-		return s.Phase == rehearse.PhaseAdvice || s.Phase == rehearse.PhaseStatement
+		return s.Phase == release.PhaseAdvice || s.Phase == release.PhaseStatement
 	})
 	longest := slices.SortedStableFunc(slices.Values(steps), func(a, b releaseStep) int {
 		return cmp.Or(cmp.Compare(value(b.Held), value(a.Held)), cmp.Compare(value(b.Duration), value(a.Duration)))
@@ -64,7 +65,7 @@ func (r *releaseReport) Suite() junitSuite {
 	}
 
 	for _, s := range r.Steps {
-		if s.Phase == rehearse.PhaseAdvice {
+		if s.Phase == release.PhaseAdvice {
 			continue
 		}
 		name := s.Name()

@@ -3,7 +3,7 @@ package frontend
 import (
 	"context"
 
-	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
 )
@@ -20,8 +20,8 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 		return nil, err
 	}
 
-	request := rehearse.ReleaseRequest{Instance: st.Name, Role: role, Tester: tester, Params: st.Params.Map()}
-	test, err := r.runner.StartCommand(ctx, request, func() error {
+	request := release.Request{Instance: st.Name, Role: role, Tester: tester, Params: st.Params.Map()}
+	test, err := release.StartCommand(ctx, r.runner, request, func() error {
 		if login.Account == "" {
 			return r.instances.mayTest(login, st.Name)
 		}
@@ -34,7 +34,7 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 	return openTest{test}, nil
 }
 
-type openTest struct{ *rehearse.CommandTest }
+type openTest struct{ *release.CommandTest }
 
 func (t openTest) Finish(ctx context.Context, status int) ([][]any, string, error) {
 	report, err := t.CommandTest.Finish(ctx, status)

@@ -16,6 +16,9 @@ import (
 	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/drill"
+	"foreshadow/agent/orchestrator/rehearse/load"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/findings"
@@ -294,9 +297,9 @@ func (r Rehearser) Rehearse(
 	var err error
 	switch st := st.(type) {
 	case ast.RunLoad:
-		q := rehearse.LoadRequest{Instance: st.Name, Duration: d, Params: st.Params.Map()}
+		q := load.Request{Instance: st.Name, Duration: d, Params: st.Params.Map()}
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
-			p, err = r.runner.Load(ctx, q)
+			p, err = load.Run(ctx, r.runner, q)
 		}
 	case ast.Advise:
 		if login.Account == "" { // the advice shows the statements of all roles, and the sizes and writes of all tables
@@ -309,15 +312,15 @@ func (r Rehearser) Rehearse(
 			return nil, "", sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instances").
 				WithDetail("Only members of the two accounts may run drills.")
 		}
-		p, err = r.runner.Drill(ctx, rehearse.DrillRequest{Instance: st.Name, Params: st.Params.Map()})
+		p, err = drill.Run(ctx, r.runner, drill.Request{Instance: st.Name, Params: st.Params.Map()})
 	case ast.TestRelease:
-		q := rehearse.ReleaseRequest{Instance: st.Name, Script: st.Script, Upgrade: st.Upgrade,
+		q := release.Request{Instance: st.Name, Script: st.Script, Upgrade: st.Upgrade,
 			Settings: st.Settings.Map(), Params: st.Params.Map()}
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
 			q.Role, err = r.instances.role(ctx, login.User, st.Name) // can differ from the session's role, as members need none to connect
 		}
 		if err == nil {
-			p, err = r.runner.Release(ctx, q)
+			p, err = release.Run(ctx, r.runner, q)
 		}
 	}
 	if err != nil {

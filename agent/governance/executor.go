@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
@@ -83,7 +84,7 @@ func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r s
 
 // test runs the release test that an instance was built for. The report outlives the instance.
 func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearse.Report, error) {
-	return e.o.Rehearsals.Release(ctx, rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script,
+	return release.Run(ctx, e.o.Rehearsals, release.Request{Instance: c.Name, Script: c.Apply.Script,
 		Upgrade: c.Apply.Upgrade, Settings: c.Apply.Settings, Params: c.Apply.With})
 }
 

@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/predict"
 	"foreshadow/cluster"
@@ -145,7 +146,7 @@ func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent,
 	c, err := p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: params,
 		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
 	if err == nil && c.Apply != nil {
-		err = p.o.Rehearsals.CheckRelease(rehearse.ReleaseRequest{Script: c.Apply.Script})
+		err = release.Check(release.Request{Script: c.Apply.Script})
 	}
 	return instancePlan{c}, err
 }
@@ -157,9 +158,9 @@ func releaseName() string {
 
 // release plans a temporary instance for a release test.
 func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelease, name string) (buildPlan, error) {
-	q := rehearse.ReleaseRequest{Script: st.Script, Upgrade: st.Upgrade, Settings: st.Settings.Map(),
+	q := release.Request{Script: st.Script, Upgrade: st.Upgrade, Settings: st.Settings.Map(),
 		Params: st.Params.Map()}
-	if err := p.o.Rehearsals.CheckRelease(q); err != nil {
+	if err := release.Check(q); err != nil {
 		return nil, err
 	}
 	c, err := p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
@@ -168,7 +169,7 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 
 	// A pod's image can be examined only once it runs, unless it is the agent's.
 	if pod := c.Kubernetes; err == nil && q.Upgrade != 0 && (pod == nil || pod.Image == pod.AgentImage) {
-		err = p.o.Rehearsals.CheckUpgrade(q.Upgrade)
+		err = release.CheckUpgrade(p.o.Rehearsals, q.Upgrade)
 	}
 	return releaseTestPlan{c}, err
 }

@@ -205,7 +205,7 @@ func copyAndIndex(b *testing.B, p *primary, o *orchestrator.Orchestrator) (took,
 		b.Fatal(err)
 	}
 	start, before := time.Now(), serverTime(b, p.Dir())
-	load(b, p, "reference", pre)
+	runFile(b, p, "reference", pre)
 	to := p.Conn(b, "reference")
 	for _, table := range []string{"customers", "orders", "items"} {
 		from := openFile(b, filepath.Join(dir, table))
@@ -215,7 +215,7 @@ func copyAndIndex(b *testing.B, p *primary, o *orchestrator.Orchestrator) (took,
 		}
 		_ = from.Close()
 	}
-	load(b, p, "reference", post)
+	runFile(b, p, "reference", post)
 	execSlow(b, p, "reference", "ANALYZE")
 	took = time.Since(start)
 	_ = to.Close(within(b))
@@ -290,8 +290,8 @@ func readFile(b *testing.B, path string) []byte {
 	return content
 }
 
-// load runs a file of SQL through psql.
-func load(b *testing.B, p *primary, db, path string) {
+// runFile runs a file of SQL through psql.
+func runFile(b *testing.B, p *primary, db, path string) {
 	b.Helper()
 	cmd := p.Command(within(b), "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", db, "-f", "-")
 	cmd.Stdin = openFile(b, path)

@@ -19,6 +19,9 @@ import (
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/drill"
+	"foreshadow/agent/orchestrator/rehearse/load"
+	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/postgres"
 	"foreshadow/sql/sqlerr"
 )
@@ -158,25 +161,27 @@ func (s rehearsals) checkCancel(t *testing.T) {
 }
 
 func (s rehearsals) checkLoad(t *testing.T) {
-	report, err := s.runner.Load(within(t), rehearse.LoadRequest{Instance: "next", Duration: time.Second,
+	report, err := load.Run(within(t), s.runner, load.Request{Instance: "next", Duration: time.Second,
 		Params: visitsLoad("goal", "p95 < 5000 ms", "connections", "4", "load", "3")})
 	wantReport(t, report, err, `"calls":[1-9]\d*,"errors":0`, "s of CPU time")
 }
 
 func (s rehearsals) checkRelease(t *testing.T) {
-	report, err := s.runner.Release(within(t), rehearse.ReleaseRequest{Instance: "next", Params: visitsLoad("duration", "200 ms"),
-		Script: "ALTER TABLE visits ALTER id TYPE bigint, DROP page"})
+	report, err := release.Run(within(t), s.runner,
+		release.Request{Instance: "next", Params: visitsLoad("duration", "200 ms"),
+			Script: "ALTER TABLE visits ALTER id TYPE bigint, DROP page"})
 	wantReport(t, report, err, `"verdict":"fail"`, "42703", "ACCESS EXCLUSIVE on public.visits", `"disk_peak":\d{6}`)
 }
 
 func (s rehearsals) checkSettings(t *testing.T) {
-	report, err := s.runner.Release(within(t), rehearse.ReleaseRequest{Instance: "next", Params: visitsLoad("duration", "200 ms"),
-		Settings: map[string]string{"work_mem": "8MB"}})
+	report, err := release.Run(within(t), s.runner,
+		release.Request{Instance: "next", Params: visitsLoad("duration", "200 ms"),
+			Settings: map[string]string{"work_mem": "8MB"}})
 	wantReport(t, report, err, `"phase":"restart"[^}]*"wal":-1}`, `"calls":[1-9]\d*,"errors":0`)
 }
 
 func (s rehearsals) checkUpgrade(t *testing.T) {
-	report, err := s.runner.Release(within(t), rehearse.ReleaseRequest{Instance: "next", Upgrade: 18})
+	report, err := release.Run(within(t), s.runner, release.Request{Instance: "next", Upgrade: 18})
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState {
 		t.Skip("SKIPPED:", err)
 	}
@@ -184,7 +189,8 @@ func (s rehearsals) checkUpgrade(t *testing.T) {
 }
 
 func (s rehearsals) checkCrash(t *testing.T) {
-	report, err := s.runner.Drill(within(t), rehearse.DrillRequest{Instance: "next", Params: map[string]string{"damage": "wal"}})
+	report, err := drill.Run(within(t), s.runner,
+		drill.Request{Instance: "next", Params: map[string]string{"damage": "wal"}})
 	wantReport(t, report, err, `"verdict":"pass","reason":"writes again`, "were not flushed", `"phase":"redo"[^}]*"wal":[1-9]`)
 }
 
@@ -193,7 +199,7 @@ func (s rehearsals) checkRestore(t *testing.T) {
 		t.Skip("SKIPPED: creates and checks two more servers")
 	}
 	for _, source := range []string{"backup", "shadow"} {
-		report, err := s.runner.Drill(within(t), rehearse.DrillRequest{Instance: "next",
+		report, err := drill.Run(within(t), s.runner, drill.Request{Instance: "next",
 			Params: map[string]string{"kind": "restore", "source": source}})
 		wantReport(t, report, err, `"phase":"restore"[^}]*"rewritten":\d{7}`, `"phase":"first write"`)
 	}

@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/load"
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/agent/postgres/catalog"
@@ -100,7 +101,7 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 	}
 	params = maps.Clone(params)
 	delete(params, "max_size")
-	if err := rehearse.CheckLoad(params); err != nil {
+	if err := load.Check(params); err != nil {
 		return nil, "", err // before the instance is copied
 	}
 	step, end := a.Instances.Track("advice", instance)
@@ -132,11 +133,11 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 	}
 	defer r.Release()
 	r.step("parameters", 0, 0, "")
-	load, fidelity, err := rehearse.Workload(ctx, r.Loads, r.Lease, params)
+	replay, fidelity, err := load.Workload(ctx, r.Loads, r.Lease, params)
 	if err != nil {
 		return err
 	}
-	if r.session, err = load.Connect(ctx); err != nil {
+	if r.session, err = replay.Connect(ctx); err != nil {
 		return err
 	}
 	defer r.session.Close(context.WithoutCancel(ctx))
@@ -145,10 +146,10 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		return err
 	}
 	defer r.server.Conn.Close(context.WithoutCancel(ctx))
-	if err := r.read(ctx, load); err != nil {
+	if err := r.read(ctx, replay); err != nil {
 		return err
 	}
-	if err := r.try(ctx, nil, func(t *planonly.Trial) error { return r.propose(ctx, t, load) }); err != nil {
+	if err := r.try(ctx, nil, func(t *planonly.Trial) error { return r.propose(ctx, t, replay) }); err != nil {
 		return err
 	}
 	if !r.Empty {
@@ -172,7 +173,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 }
 
 // read reads the instance's tables and statistics, and gives the statements their parameter values.
-func (r *run) read(ctx context.Context, load workload.Options) (err error) {
+func (r *run) read(ctx context.Context, replay workload.Options) (err error) {
 	var now time.Time
 	var schemas []string
 	if err := r.session.QueryRow(ctx, "SELECT current_schemas(false), now()").Scan(&schemas, &now); err != nil {
@@ -187,8 +188,8 @@ func (r *run) read(ctx context.Context, load workload.Options) (err error) {
 		return err
 	}
 	r.tables = partitionTrees(tables, r.stats)
-	for _, s := range load.Statements {
-		q := &query{rate: s.Rate * load.Factor}
+	for _, s := range replay.Statements {
+		q := &query{rate: s.Rate * replay.Factor}
 		q.Statement, err = statement.ParseAhead(s.Text, cmp.Or(r.Horizon, now).Sub(now))
 		if r.Empty && err == nil && q.Kind <= statement.Write {
 			q.calls = []string{r.assume(q.Statement, s.Rows)}
@@ -198,8 +199,8 @@ func (r *run) read(ctx context.Context, load workload.Options) (err error) {
 	if r.Empty {
 		return nil
 	}
-	load.Duration = time.Second // required, but nothing runs on a schedule
-	calls, err := workload.Calls(ctx, load, callsPerStatement)
+	replay.Duration = time.Second // required, but nothing runs on a schedule
+	calls, err := workload.Calls(ctx, replay, callsPerStatement)
 	for _, c := range calls {
 		if q := r.queries[c.Index]; !slices.Contains(q.calls, c.Text) {
 			q.calls = append(q.calls, c.Text)

@@ -22,7 +22,8 @@ type Server struct {
 // NewServer returns a handle without contacting the host.
 func NewServer(h Host, id string, spec Spec, log *slog.Logger) *Server {
 	control := h.Control(id)
-	return &Server{Server: &inside.Server{Config: control.ConnConfig, Log: log}, Control: control, Host: h, ID: id, Spec: spec}
+	return &Server{Server: &inside.Server{Config: control.ConnConfig, Log: log}, Control: control, Host: h, ID: id,
+		Spec: spec}
 }
 
 // Sibling returns a handle for another server with the same host and Spec.

@@ -57,5 +57,6 @@ func (c *Cluster) ExpireAfter(ctx context.Context, instance string, remaining ti
 	if math.Abs(deadline-job.Spec.ActiveDeadlineSeconds) < expiryGrace.Seconds()/4 {
 		return nil
 	}
-	return c.opts.Client.Patch(ctx, c.jobs(), name, api.Object{"spec": api.Object{"activeDeadlineSeconds": max(1, int64(deadline))}})
+	return c.opts.Client.Patch(ctx, c.jobs(), name,
+		api.Object{"spec": api.Object{"activeDeadlineSeconds": max(1, int64(deadline))}})
 }

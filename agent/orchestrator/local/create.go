@@ -13,7 +13,8 @@ import (
 )
 
 // fastLoading holds the bulk-load settings that can be reverted without a restart.
-var fastLoading = map[string]string{"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "autovacuum": "off"}
+var fastLoading = map[string]string{"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off",
+	"autovacuum": "off"}
 
 func (s *server) Create(ctx context.Context, spec host.Spec) error {
 	s.mu.Lock()

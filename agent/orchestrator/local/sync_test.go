@@ -20,7 +20,8 @@ func TestSyncTree(t *testing.T) {
 	if err := syncFile(filepath.Join(dir, "vanished")); err != nil {
 		t.Error(err)
 	}
-	if err := syncTree(filepath.Join(dir, "base", "1", "1259", "no folder")); err == nil || errors.Is(err, fs.ErrNotExist) {
+	if err := syncTree(filepath.Join(dir, "base", "1", "1259", "no folder")); err == nil || errors.Is(err,
+		fs.ErrNotExist) {
 		t.Errorf("flushing what cannot be read gives %v", err)
 	}
 }

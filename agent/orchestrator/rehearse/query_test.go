@@ -1,9 +1,11 @@
 package rehearse
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -11,19 +13,19 @@ import (
 func TestSQLFiles(t *testing.T) {
 	t.Parallel()
 	used := map[string]bool{}
-	sources, _ := filepath.Glob("*.go")
+	sources, _ := filepath.Glob("*/*.go")
 	for _, path := range sources {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range regexp.MustCompile(`sqlFile\("(.*?)"\)`).FindAllStringSubmatch(string(text), -1) {
-			if used[m[1]] = true; sqlFile(m[1]) == "" {
-				t.Errorf("%s: there is no file %s", path, m[1])
-			}
+			used[filepath.Join(filepath.Dir(path), "sql", m[1]+".sql")] = true
 		}
 	}
-	if files, err := sqlFiles.ReadDir("sql"); err != nil || len(files) != len(used) {
-		t.Errorf("%d of %d files are used: %v", len(used), len(files), err)
+
+	files, _ := filepath.Glob("*/sql/*")
+	if want := slices.Sorted(maps.Keys(used)); !slices.Equal(files, want) {
+		t.Errorf("files = %v, want %v", files, want)
 	}
 }

@@ -1,12 +1,11 @@
-// Package rehearse runs tests on predictive instances: the projected load, a release's migration, and disaster drills.
-// It implements RUN LOAD, TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN DRILL. Each run produces a report that
-// outlives the instance. The package never connects to the primary and does not decide on approvals.
+// Package rehearse holds what the tests on predictive instances share: their inputs, and their reports, which outlive
+// the instance. Its subpackages load, release and drill run the tests. They never connect to the primary and do not
+// decide on approvals.
 package rehearse
 
 import (
 	"cmp"
 	"context"
-	"embed"
 	"errors"
 	"log/slog"
 	"sync"
@@ -69,9 +68,9 @@ type Options struct {
 	Log        *slog.Logger
 }
 
-// Runner runs rehearsals and stores their reports. It is safe for concurrent use.
+// Runner gives rehearsals their instances and stores their reports. It is safe for concurrent use.
 type Runner struct {
-	opts     Options
+	Options
 	loaded   sync.Map       // names of the instances on which a load runs
 	removing sync.WaitGroup // background cleanup of canceled drills
 
@@ -88,21 +87,12 @@ func New(o Options) (*Runner, error) {
 		o.Now = time.Now
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	r := &Runner{opts: o}
+	r := &Runner{Options: o}
 	return r, r.load()
 }
 
-//go:embed sql
-var sqlFiles embed.FS
-
-// sqlFile returns the text of a file in the directory sql. TestSQLFiles checks the names.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql")
-	return string(text)
-}
-
-// ownerRows runs a query as the owner of a server, on a new connection.
-func ownerRows[T any](ctx context.Context, server *host.Lease, sql string, args ...any) ([]T, error) {
+// OwnerRows runs a query as the owner of a server, on a new connection.
+func OwnerRows[T any](ctx context.Context, server *host.Lease, sql string, args ...any) ([]T, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return nil, err
@@ -110,6 +100,15 @@ func ownerRows[T any](ctx context.Context, server *host.Lease, sql string, args 
 	defer conn.Close(context.WithoutCancel(ctx))
 	return catalog.Rows[T](ctx, conn, sql, args...)
 }
+
+// Reserve reserves an instance for one load, because concurrent loads would distort each other's latencies.
+func (r *Runner) Reserve(instance string) (unreserve func(), free bool) {
+	_, busy := r.loaded.LoadOrStore(instance, true)
+	return func() { r.loaded.Delete(instance) }, !busy
+}
+
+// Go runs work that may outlast a canceled rehearsal.
+func (r *Runner) Go(work func()) { r.removing.Go(work) }
 
 // Close waits until the servers of canceled drills are removed.
 func (r *Runner) Close() error {

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/cluster/durable"
 	"foreshadow/forecast/risk"
+	"foreshadow/sql/units"
 )
 
 const reportRetention = 400 * 24 * time.Hour
@@ -68,6 +69,18 @@ type Needs struct {
 	ReplicaLag float64 `json:"replica_lag"` // ms that a replica needs to replay the WAL; -1 if unknown
 }
 
+// String formats the needs for the reason of a verdict.
+func (n *Needs) String() string {
+	text := "it takes " + units.Size(float64(n.DiskPeak)) + " of disk at most"
+	if n.DiskGrowth > 0 {
+		text += ", " + units.Size(float64(n.DiskGrowth)) + " permanently"
+	}
+	if n.ReplicaLag < 0 {
+		return text + "; how far replicas fall behind is unknown until RUN DRILL has measured it"
+	}
+	return text + "; replicas fall " + units.Milliseconds(n.ReplicaLag) + " behind"
+}
+
 // Statement is the result of one load statement in one phase of a run. An empty Text denotes the total.
 type Statement struct {
 	Phase         string    `json:"phase"`
@@ -97,8 +110,8 @@ type Step struct {
 	Detail       string  `json:"detail,omitempty"`
 }
 
-// step returns the first step of a phase, or the zero value.
-func (p *Report) step(phase string) Step {
+// FindStep returns the first step of a phase, or the zero value.
+func (p *Report) FindStep(phase string) Step {
 	if i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Phase == phase }); i >= 0 {
 		return p.Steps[i]
 	}
@@ -112,10 +125,11 @@ func (r *Runner) Reports() []Report {
 	return slices.Clone(r.reports)
 }
 
-func (r *Runner) save(p *Report) error {
+// Save numbers and stores a finished report.
+func (r *Runner) Save(p *Report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p.ID, p.EndedAt = 1, r.opts.Now().UTC()
+	p.ID, p.EndedAt = 1, r.Now().UTC()
 	if n := len(r.reports); n > 0 {
 		p.ID = r.reports[n-1].ID + 1
 	}
@@ -126,15 +140,15 @@ func (r *Runner) save(p *Report) error {
 	return nil
 }
 
-func (r *Runner) path(id int64) string { return filepath.Join(r.opts.Dir, fmt.Sprint(id, ".json")) }
+func (r *Runner) path(id int64) string { return filepath.Join(r.Dir, fmt.Sprint(id, ".json")) }
 
 func (r *Runner) load() error {
-	all, err := durable.Records[Report]{Dir: r.opts.Dir}.Load()
+	all, err := durable.Records[Report]{Dir: r.Dir}.Load()
 	if err != nil {
 		return fmt.Errorf("read reports: %w", err)
 	}
 	for _, p := range all {
-		if r.opts.Now().Sub(p.EndedAt) > reportRetention {
+		if r.Now().Sub(p.EndedAt) > reportRetention {
 			_ = os.Remove(r.path(p.ID))
 			continue
 		}
@@ -151,41 +165,57 @@ const measuredFile = "measured"
 // keptMeasured is the number of timings retained, enough to cover every kind of work.
 const keptMeasured = 100
 
-// saveTimings stores timings. A failure is only logged, because it does not affect the rehearsal.
-func (r *Runner) saveTimings(timed ...risk.Measured) {
+// SaveTimings stores timings. A failure is only logged, because it does not affect the rehearsal.
+func (r *Runner) SaveTimings(timed ...risk.Measured) {
 	if len(timed) == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	path := filepath.Join(r.opts.Dir, measuredFile)
+	path := filepath.Join(r.Dir, measuredFile)
 	var all []risk.Measured
 	if err := durable.ReadJSON(path, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.opts.Log.Warn("could not read stored rehearsal timings; starting a new file", "error", err)
+		r.Log.Warn("could not read stored rehearsal timings; starting a new file", "error", err)
 		all = nil
 	}
 	all = append(all, timed...)
 	if err := durable.WriteJSON(path, all[max(0, len(all)-keptMeasured):]); err != nil {
-		r.opts.Log.Warn("could not store rehearsal timings for schema change estimates", "error", err)
+		r.Log.Warn("could not store rehearsal timings for schema change estimates", "error", err)
 	}
 }
 
-// replayedWAL returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the
+// ReplayedWAL returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the
 // replay was too short to measure, or if the drill was a restore.
-func replayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
+func ReplayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
-	_, crashed := recoverySampleOf(p)
-	redo := p.step("redo")
+	_, crashed := RecoverySampleOf(p)
+	redo := p.FindStep("redo")
 	took = time.Duration(redo.Duration * float64(time.Millisecond))
 	return redo.WAL, took, crashed && redo.WAL > 0 && took >= exact
 }
 
-// replayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.
-func (r *Runner) replayRate() float64 {
+// ReplayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.
+func (r *Runner) ReplayRate() float64 {
 	for _, p := range slices.Backward(r.Reports()) {
-		if bytes, took, ok := replayedWAL(p); ok {
+		if bytes, took, ok := ReplayedWAL(p); ok {
 			return float64(bytes) / took.Seconds()
 		}
 	}
 	return 0
+}
+
+// RecoverySample is a recovery time, measured with the database size of a given date.
+type RecoverySample struct {
+	At   time.Time
+	Took time.Duration
+}
+
+// RecoverySampleOf extracts the recovery time from the report of a crash drill. ok is false for other reports.
+func RecoverySampleOf(p Report) (s RecoverySample, ok bool) {
+	if s.At = p.Horizon; s.At.IsZero() {
+		s.At = p.StartedAt
+	}
+	recovery := p.FindStep("recovery time")
+	s.Took = time.Duration(recovery.Duration * float64(time.Millisecond))
+	return s, p.Kind == Drill && recovery.Phase != "" && p.FindStep("restore").Phase == ""
 }

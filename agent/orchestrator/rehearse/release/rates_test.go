@@ -1,0 +1,94 @@
+package release
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/predict/rates"
+	"foreshadow/forecast/risk"
+)
+
+// TestReleaseCorrectsRates holds that the durations that are foretold come nearer to what the test of a release has
+// measured, that they stay so after a restart, and that the report has what the release needs.
+func TestReleaseCorrectsRates(t *testing.T) {
+	t.Parallel()
+	data, instance := pgtest.Dir(t), newTestInstance(t)
+	instance.Run("next", "INSERT INTO public.orders SELECT i, 'new', i FROM generate_series(20001, 400000) i; ANALYZE")
+	wrong := risk.DefaultRates
+	wrong.Scan, wrong.Rewrite, wrong.Index = 20*wrong.Scan, 20*wrong.Rewrite, 20*wrong.Index
+	wrong.Measured = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	if err := rates.Write(data, wrong); err != nil {
+		t.Fatal(err)
+	}
+	options := rehearse.Options{Dir: filepath.Join(data, "rehearsals"), Instances: instance, // as an agent has them
+		Source: func(string) (rehearse.Source, error) { return rehearse.Source{SystemID: "1", Predictor: noLoad{}}, nil }}
+	r, err := rehearse.New(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	inUse, err := rates.Read(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	orders := &risk.Relation{OID: 1, Name: "public.orders", Kind: "r", Indexes: make([]risk.Index, 1)}
+	foretold := func(r risk.Rates) float64 {
+		o := &risk.Outlook{Rates: r,
+			Tables: map[string]risk.Table{"public.orders": {Rows: 400_000, Heap: 20e6, Index: 9e6}}}
+		step := risk.Step{Effects: []risk.Effect{{Relation: orders, Lock: risk.AccessExclusive, Rewrite: true}}}
+		return risk.Assess([]risk.Step{step}, &risk.Catalog{Relations: []*risk.Relation{orders}}, o,
+			0)[0].Findings[0].Hold.P50
+	}
+	before := foretold(inUse)
+	p, err := Run(t.Context(), r, Request{Instance: "next",
+		Script: "SET search_path = public; ALTER TABLE orders ALTER total TYPE bigint; DROP TABLE customers"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	took := p.Steps[1].Duration / 1000
+	after := foretold(inUse)
+	t.Logf("foretold %.3f s, took %.3f s, now foretold %.3f s; %s", before, took, after, p.Reason)
+	if after < 1.2*before || after > took {
+		t.Errorf("foretold %v s before and %v s after it took %v s", before, after, took)
+	}
+	if n := p.Needs; n.DiskPeak < p.Steps[1].Rewritten || n.DiskGrowth >= n.DiskPeak || n.ReplicaLag != -1 {
+		t.Errorf("%+v", n)
+	}
+	if _, err := rehearse.New(options); err != nil { // which reads the folder
+		t.Fatal(err)
+	}
+	restarted, err := rates.Read(data)
+	if err != nil || foretold(restarted) != after {
+		t.Errorf("after a restart %v s are foretold, not %v: %v", foretold(restarted), after, err)
+	}
+}
+
+// TestReplicaLag holds that the lag of replicas follows from the last drill that has replayed enough.
+func TestReplicaLag(t *testing.T) {
+	t.Parallel()
+	r := newTestRunner(t, fullDisk{})
+	drilled := func(bytes int64, took time.Duration, restored bool) {
+		redo := rehearse.NewStep("redo", took)
+		redo.WAL = bytes
+		p := rehearse.Report{Kind: rehearse.Drill, Steps: []rehearse.Step{redo, rehearse.NewStep("recovery time", 2*took)}}
+		if restored {
+			p.Steps = append(p.Steps, rehearse.NewStep("restore", took))
+		}
+		if err := r.Save(&p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	steps := []rehearse.Step{{WAL: 30e6}, {WAL: 10e6}}
+	if n := (&diskWatch{}).needs(steps, r.ReplayRate()); n.ReplicaLag != -1 {
+		t.Errorf("without a drill: %v ms", n.ReplicaLag)
+	}
+	drilled(50e6, time.Second, false)
+	drilled(20e6, time.Second, false)
+	drilled(90e6, time.Second, true) // from an archive
+	drilled(1000, time.Millisecond, false)
+	if n := (&diskWatch{}).needs(steps, r.ReplayRate()); n.ReplicaLag != 2000 {
+		t.Errorf("%v ms, want 2 s", n.ReplicaLag)
+	}
+}

@@ -1,0 +1,96 @@
+package release
+
+import (
+	"context"
+	"testing"
+
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/rehearse/drill"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
+)
+
+// TestScripts holds that a release may change rows only, also by a function, and that a test needs something to run.
+func TestScripts(t *testing.T) {
+	t.Parallel()
+	for script, code := range map[string]string{
+		"UPDATE orders SET total = 0":                                  "",
+		"SELECT fill_totals()":                                         "",
+		"WITH old AS (DELETE FROM orders RETURNING 1) SELECT FROM old": "",
+		"SET search_path = shop; SELECT setval('orders_id_seq', 10)":   "",
+		"-- nothing yet":                                               sqlerr.FeatureNotSupported,
+		"UPDAT orders":                                                 sqlerr.SyntaxError,
+		"\\i orders.sql\n":                                             sqlerr.FeatureNotSupported,
+	} {
+		if err := Check(Request{Script: script}); sqlerr.Code(err) != code {
+			t.Errorf("%s: %v", script, err)
+		}
+	}
+}
+
+// TestComments holds that a report names a statement by its own text, not by the comments that a tool writes before it.
+func TestComments(t *testing.T) {
+	t.Parallel()
+	script, err := risk.Parse("--\n-- Add a note; é\n--\n/* by hand */ ALTER TABLE orders ADD note text; -- done\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if parts := script.Parts(); len(parts) != 1 || parts[0].Text != "ALTER TABLE orders ADD note text" {
+		t.Errorf("%+v", parts)
+	}
+	_, err = risk.Parse("-- é\nALTR TABLE orders")
+	if e := sqlerr.From(err); e == nil || e.Position != 6 {
+		t.Errorf("the place of an error behind a comment: %+v", e)
+	}
+}
+
+// TestLocksOfGrowth holds that a table that grows is not said to be locked: for a moment, its file is.
+func TestLocksOfGrowth(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", "CREATE TABLE orders (id int)")
+	script, err := risk.Parse("INSERT INTO orders SELECT generate_series(1, 300000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := server.Conn(t, "postgres")
+	m := &migration{parts: script.Parts(), conn: conn,
+		locks: newLockWatch(server.Conn(t, "postgres"), 1, 0, noCPUTimes)}
+	stop := m.locks.start(t.Context())
+	refused, err := m.run(t.Context())
+	stop()
+	if refused != nil || err != nil {
+		t.Fatal(refused, err)
+	}
+	m.locks.fill(m.steps, 0)
+	if got := m.steps[0].Lock; got != "ROW EXCLUSIVE on orders" {
+		t.Errorf("an INSERT took %s", got)
+	}
+}
+
+// fullDisk has no room for a copy.
+type fullDisk struct{ rehearse.Instances }
+
+func (fullDisk) Track(string, string) (func(string, int64, int64, string), func(error)) {
+	return func(string, int64, int64, string) {}, func(error) {}
+}
+
+func (fullDisk) WithHostDiskGuard(context.Context, string, func(context.Context) error) error {
+	return sqlerr.New(sqlerr.DiskFull, "disk space is low")
+}
+
+// TestSparesDisk holds that all work on copies ends with the room on the disk.
+func TestSparesDisk(t *testing.T) {
+	t.Parallel()
+	r, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: fullDisk{},
+		Source: func(string) (rehearse.Source, error) { return rehearse.Source{}, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, release := Run(t.Context(), r, Request{Instance: "next", Script: "CREATE TABLE a (b int)"})
+	_, drilled := drill.Run(t.Context(), r, drill.Request{Instance: "next"})
+	if sqlerr.Code(release) != sqlerr.DiskFull || sqlerr.Code(drilled) != sqlerr.DiskFull {
+		t.Errorf("release: %v; drill: %v", release, drilled)
+	}
+}

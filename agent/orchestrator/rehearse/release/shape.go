@@ -1,0 +1,109 @@
+package release
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/lexer"
+)
+
+// statementKind classifies a statement by its keywords. A text with several statements has the highest kind.
+type statementKind int
+
+const (
+	transactionControl statementKind = iota
+	setting
+	reading
+	rowChange
+	schemaChange
+)
+
+func kindOfStatement(tokens []lexer.Token) statementKind {
+	if len(tokens) == 0 {
+		return transactionControl
+	}
+
+	switch tokens[0].Value {
+	case ";", "begin", "start", "commit", "end", "rollback", "abort", "savepoint", "release", "deallocate", "close":
+		return transactionControl
+	case "set", "reset", "show", "discard":
+		return setting
+	case "select", "(", "values", "table", "declare", "fetch", "move", "explain", "prepare", "execute", "lock":
+		return reading // pg_dump, which Rails can call, uses the last three and never commits
+	case "insert", "update", "delete", "merge", "copy", "call":
+		return rowChange
+	case "with":
+		writes := func(t lexer.Token) bool { return t.Is("insert") || t.Is("set") || t.Is("delete") }
+		if slices.ContainsFunc(tokens, writes) {
+			return rowChange
+		}
+		return reading
+	}
+	return schemaChange
+}
+
+// hasRowValues reports whether the constants of such a statement can come from rows.
+func (k statementKind) hasRowValues() bool { return k == reading || k == rowChange }
+
+// classifyStatement returns a text's kind and shape. The shape of a query or row change consists of its distinct names
+// and keywords, so it depends neither on constants nor on the length of a list.
+func classifyStatement(sql string) (kind statementKind, shape string) {
+	var names []string
+	seen := map[string]bool{"null": true, "true": true, "false": true}
+	for _, statement := range lexer.Statements(sql) {
+		tokens := lexer.Scan(statement)
+		kind = max(kind, kindOfStatement(tokens))
+		for _, token := range tokens {
+			if token.Name() && !seen[token.Value] {
+				names, seen[token.Value] = append(names, token.Value), true
+			}
+		}
+	}
+
+	if !kind.hasRowValues() {
+		return kind, sql
+	}
+	return kind, strings.Join(names, "\x00")
+}
+
+// reportedText removes the constants of queries and row changes, because drivers write row values into them.
+func reportedText(sql string) string {
+	var out strings.Builder
+	for before, statement := range lexer.Statements(strings.ToValidUTF8(sql, "?")) {
+		if out.Len() > 0 || statement == "" {
+			out.WriteString(before)
+		}
+
+		tokens := lexer.Scan(statement)
+		hide, copied, parameters := kindOfStatement(tokens).hasRowValues(), 0, 0
+		for _, token := range tokens {
+			isParameter := token.Kind == lexer.Mark && strings.HasPrefix(token.Value, "$")
+			if hide && (token.Kind == lexer.Literal || token.Kind == lexer.Numeral || isParameter) {
+				parameters++
+				fmt.Fprintf(&out, "%s$%d", statement[copied:token.From], parameters)
+				copied = token.To
+			}
+		}
+		out.WriteString(statement[copied:])
+	}
+	return strings.TrimRight(out.String(), "; \t\r\n")
+}
+
+// changedTables returns the unqualified names of the tables in which a text updates or deletes rows.
+func changedTables(sql string) map[string]bool {
+	tokens := slices.DeleteFunc(lexer.Scan(sql), func(t lexer.Token) bool {
+		return t.Kind == lexer.Comment || t.Is("from") || t.Is("into") || t.Is("only")
+	})
+
+	tables := map[string]bool{}
+	for i := 1; i < len(tokens); i++ {
+		if verb := tokens[i-1]; verb.Is("update") || verb.Is("delete") || verb.Is("merge") {
+			for i+2 < len(tokens) && tokens[i+1].Is(".") {
+				i += 2
+			}
+			tables[tokens[i].Value] = true
+		}
+	}
+	return tables
+}
