@@ -31,7 +31,7 @@ test: setup ## run the tests, except those of make long and make clients; RAPID_
 	RAPID_SEED=$(or $(RAPID_SEED),1) scripts/in-memory $(GO) test -short -vet=off $(GOLD) -timeout 25m -parallel 4 $(TESTFLAGS) ./...
 	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make ci and make long run"
 	@echo "not among them: psycopg2, asyncpg, SQLAlchemy, pandas, psqlODBC and node-postgres, which make clients runs"
-	@echo "not among them: the tests on a Kubernetes API server, which make kubernetes runs"
+	@echo "not among them: the tests on a Kubernetes cluster, which make kubernetes runs"
 	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
 
 quick: ## run the tests that need no database, with the race detector
@@ -59,9 +59,9 @@ console: build ## test the web console in Chromium: by keyboard, light and dark,
 matrix: setup ## run the core tests on several PostgreSQL major versions; MAJORS="14 18" selects them (default 14 to 18)
 	@scripts/majors $(MAJORS)
 
-kubernetes: setup ## run the tests on a real Kubernetes API server, with Helm 3 and 4; builds them once, in about 20 minutes
-	@scripts/kubernetes/build
-	$(GO) test -vet=off -count=1 -timeout 30m -p 1 -v -run '^TestKubernetes' $(TESTFLAGS) $$(git grep -l 'func TestKubernetes' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+kubernetes: build ## test the image and the chart on a temporary cluster with a real kubelet; needs root and cgroup v1
+	@$(GO) mod download
+	scripts/kubernetes/run $(GO) test -vet=off -count=1 -timeout 30m -p 1 -v -run '^TestKubernetes' $(TESTFLAGS) $$(git grep -l 'func TestKubernetes' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 
 patroni: setup ## test the Patroni instructions on a real cluster with etcd: switchovers and a failover under load
 	@scripts/patroni $(TESTFLAGS)

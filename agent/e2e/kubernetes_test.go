@@ -2,152 +2,166 @@ package e2e
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
-	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
 )
 
-// TestKubernetesCluster installs the chart with three agents. They form a cluster by themselves, decide, and go on
-// deciding after all their pods have been deleted and have come back with other addresses.
-func TestKubernetesCluster(t *testing.T) {
-	plane := kubetest.Start(t)
-	if os.Getuid() != 0 {
-		t.Fatal("needs root: each agent sees a hosts file of its own")
-	}
-	primary := pgtest.Start(t)
-	preparePrimary(t, primary, []string{"shop"})
-	k := &kubelet{plane: plane, namespace: "databases", dir: openDir(t), running: map[string]*podProcess{}}
-	plane.Node(t, "one")
-	plane.Apply(t, "/api/v1/namespaces/databases", `{apiVersion: v1, kind: Namespace, metadata: {name: databases,
-  labels: {pod-security.kubernetes.io/enforce: restricted}}}`)
-	for i := range 3 {
-		plane.Apply(t, fmt.Sprintf("/api/v1/persistentvolumes/disk-%d", i), fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume,
-  metadata: {name: disk-%d}, spec: {capacity: {storage: 50Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /none}}}`, i))
-	}
-	k.secret(t, "primary", "password", "secret of the agent\n")
-	users := filepath.Join(k.dir, "users")
-	for _, u := range [][]string{{"alice", "--account", "data_owner"}, {"bob", "--account", "platform_owner"}} {
-		foreshadow(t, "secret of "+u[0]+"\n", append([]string{"passwd", "--file", users}, u...)...)
-	}
-	lines, err := os.ReadFile(users)
-	if err != nil {
-		t.Fatal(err)
-	}
-	k.secret(t, "users", "users", string(lines))
+// These tests are sequential, because they share one small node.
 
-	helm(t, plane, "install", "shops", "../../deploy/helm/foreshadow", "-n", "databases", "--set", fmt.Sprintf(
-		"replicas=3,usersSecret=users,source.secret=primary,source.host=%s,source.port=%d,source.database=shop,settings.shadow.memory=256MB",
-		primary.SocketDir(), primary.Port()))
-	k.settle(t, 3)
-	first := k.decide(t, "INITIALIZE PREDICTIVE MODEL WITH (quantile = 0.8)")
+const instancePods = "--selector=app.kubernetes.io/component=predictive-instance"
 
-	for i := range 3 {
-		if _, text, err := plane.Do("DELETE", k.path(fmt.Sprintf("pods/shops-foreshadow-%d", i)), nil); err != nil {
-			t.Fatalf("%s %v", text, err)
-		}
+func TestKubernetesSidecarNeverInterruptsPrimary(t *testing.T) {
+	r := installTrial(t, "resources.limits.memory=1Gi,resources.requests.memory=1Gi")
+	r.helm(t, "test", "shop")
+	r.mustQuery(t, "postgres", "CREATE TABLE probes (id serial PRIMARY KEY)")
+	awaitAgent := func() {
+		last := r.mustQuery(t, "postgres", "INSERT INTO probes DEFAULT VALUES RETURNING id")
+		r.await(t, "analyst", "SELECT 'captured' FROM public.probes WHERE id = "+last, "captured")
 	}
-	k.settle(t, 6)
-	if state := k.ask(t, 0, "alice", "SELECT state FROM foreshadow.requests WHERE request_id = "+first); state != "EXECUTED" {
-		t.Errorf("request %s is %q after the pods came back", first, state)
-	}
-	k.decide(t, "ALTER PREDICTIVE MODEL SET (quantile = 0.9)")
-}
-
-// settle waits until so many pods were started and three are ready, and all three vote.
-func (k *kubelet) settle(t *testing.T, started int) {
-	t.Helper()
-	defer func() {
-		if t.Failed() {
-			for _, p := range k.running {
-				t.Logf("%s at %s:\n%s", p.name, p.address, p.text())
-			}
-		}
-	}()
-	eventually(t, 2*time.Minute, fmt.Sprintf("%d pods were started, and three are ready", started), func() bool {
-		k.work(t)
-		ready := 0
-		for _, p := range k.running {
-			if p.ready {
-				ready++
-			}
-		}
-		return k.started == started && ready == 3
-	})
-	for i := range 3 {
-		eventually(t, time.Minute, "the agents have a leader", func() bool {
-			members, err := k.query(t, i, "alice", "SELECT count(*) FILTER (WHERE voter) || ' ' || count(*) FILTER (WHERE leader) FROM foreshadow.cluster_members")
-			return err == nil && members == "3 1"
+	awaitLog := func(text string) {
+		eventually(t, time.Minute, "the sidecar logs "+text, func() bool {
+			return strings.Contains(r.kubectl(t, "logs", trialPod, "-c", "foreshadow"), text)
 		})
 	}
-}
+	stopProbes := r.probePrimary(t)
+	defer stopProbes()
 
-// decide has a statement asked for through one agent, approved through the two others, and carried out.
-func (k *kubelet) decide(t *testing.T, statement string) string {
-	t.Helper()
-	id := number.FindString(k.ask(t, 0, "alice", statement))
-	for i, login := range []string{"alice", "bob"} {
-		k.ask(t, i+1, login, "SHOW REQUEST "+id+"; APPROVE REQUEST "+id)
+	for n := range 20 {
+		r.signalAgent(t, []string{"KILL", "KILL", "TERM", "SEGV"}[n%4])
+		awaitAgent()
 	}
-	eventually(t, time.Minute, "the request is carried out", func() bool {
-		return k.ask(t, 0, "alice", "SELECT state FROM foreshadow.requests WHERE request_id = "+id) == "EXECUTED"
-	})
-	return id
-}
 
-func (k *kubelet) ask(t *testing.T, agent int, login, sql string) string {
-	t.Helper()
-	answer, err := k.query(t, agent, login, sql)
-	if err != nil {
-		t.Fatalf("%s: %v", sql, err)
+	r.signalAgent(t, "STOP")
+	awaitLog("does not respond")
+	awaitAgent()
+
+	r.helm(t, "upgrade", "shop", chartDir, "--reuse-values", "--set", "settings.shadow.keep=mistyped")
+	awaitLog("mistyped")
+	r.helm(t, "rollback", "shop")
+	awaitAgent()
+
+	stopProbes()
+	const checksum = "SELECT count(*) || ' rows, ' || sum(id) FROM public.probes"
+	r.await(t, "analyst", checksum, r.mustQuery(t, "postgres", checksum))
+	if got := r.kubectl(t, "get", "pod", trialPod, "-o=jsonpath={..restartCount}"); got != "0 0 0" {
+		t.Errorf("restarts of the containers = %s, want none", got)
 	}
-	return answer
+	r.await(t, "alice", "CREATE PREDICTIVE INSTANCE large WITH (memory = '16GB')", "SQLSTATE 53200")
+
+	for _, signal := range []string{"0", "STOP"} {
+		r.signalAgent(t, signal)
+		began := time.Now()
+		r.kubectl(t, "delete", "pod", trialPod, "--timeout=50s") // less than wal_sender_timeout and the grace period
+		t.Logf("after signal %s to the agent, the pod stopped in %v", signal, time.Since(began))
+		r.await(t, "analyst", checksum, " rows, ")
+	}
+
+	// PostgreSQL also starts beside an agent that cannot.
+	r.helm(t, "upgrade", "shop", chartDir, "--reuse-values", "--wait",
+		"--set", "tlsSecret=absent,env[0].name=FORESHADOW_SHADOW_THREADS,env[0].value=many")
+	r.kubectl(t, "rollout", "status", "statefulset/shop-foreshadow", "--timeout=3m")
+	awaitLog("exit status 2")
+	r.await(t, "postgres", checksum, " rows, ")
 }
 
-// query gives the first value that an agent answers to the last of the statements.
-func (k *kubelet) query(t *testing.T, agent int, login, sql string) (string, error) {
-	t.Helper()
-	address := ""
-	for _, p := range k.running {
-		if strings.HasSuffix(p.name, fmt.Sprintf("-%d", agent)) {
-			address = p.address
+// probePrimary inserts a row through a new connection to the Service ten times a second, until stop is called.
+func (r helmRelease) probePrimary(t *testing.T) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var probes sync.WaitGroup
+	probes.Go(func() {
+		count := 0
+		for range pace.Ticks(ctx, 100*time.Millisecond) {
+			count++
+			probes.Go(func() {
+				if _, err := r.query(t, "postgres", "INSERT INTO probes DEFAULT VALUES"); err != nil {
+					t.Errorf("a connection to the primary failed: %v", err)
+				}
+			})
 		}
+		t.Logf("%d connections to the primary", count)
+	})
+	return func() {
+		cancel()
+		probes.Wait()
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	conn, err := pgx.Connect(ctx, fmt.Sprintf("host=%s port=6543 dbname=shop user=%s password='secret of %[2]s' sslmode=require", address, login))
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close(ctx)
-	results, err := conn.PgConn().Exec(ctx, sql).ReadAll()
-	if err != nil || len(results) == 0 || len(results[len(results)-1].Rows) == 0 {
-		return "", err
-	}
-	return string(results[len(results)-1].Rows[0][0]), nil
 }
 
-func (k *kubelet) secret(t *testing.T, name, key, text string) {
-	t.Helper()
-	k.plane.Apply(t, k.path("secrets/"+name), fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: %s}, data: {%s: %s}}",
-		name, key, base64.StdEncoding.EncodeToString([]byte(text))))
+func TestKubernetesInstanceSurvivesPendingAndEviction(t *testing.T) {
+	r := installTrial(t, "instances.backend=kubernetes,instances.nodeSelector.pool=tests,instances.antiAffinity.role=db,"+
+		"instances.tolerations[0].key=spot,instances.tolerations[0].operator=Exists")
+	r.kubectl(t, "taint", "node", "node", "spot:NoSchedule")
+	defer r.kubectl(t, "taint", "node", "node", "spot-")
+	const progress = "SELECT concat(phase, ': ', message) FROM foreshadow.operations WHERE object = 'away'"
+
+	// A build that waits for a node says so, and does not delay another build.
+	id := r.approve(t, "CREATE PREDICTIVE INSTANCE away AT HORIZON '3650 days'")
+	r.await(t, "alice", progress, "node affinity/selector")
+	r.execute(t, "CREATE PREDICTIVE INSTANCE here WITH (backend = local)")
+	r.kubectl(t, "label", "node", "node", "pool=tests")
+	defer r.kubectl(t, "label", "node", "node", "pool-")
+
+	r.await(t, "alice", "SELECT 'loading' FROM foreshadow.operations WHERE object = 'away' AND phase <> 'server'", "loading")
+	r.kubectl(t, "delete", "pod", instancePods, "--wait=false")
+	r.await(t, "alice", "SELECT message FROM foreshadow.instances WHERE name = 'away'", "attempt 2")
+	r.awaitExecution(t, id)
+	r.await(t, "alice@away", "SELECT count(*) FROM public.orders WHERE id <= 50000", "50000")
+
+	// A new agent finds the pod Pending.
+	r.kubectl(t, "label", "pod", trialPod, "role=db")
+	r.kubectl(t, "delete", "pod", instancePods)
+	r.signalAgent(t, "KILL")
+	r.await(t, "alice@away", "SELECT 1", "anti-affinity")
+	r.await(t, "alice", "SELECT message FROM foreshadow.instances WHERE name = 'away'", "anti-affinity")
+	r.execute(t, "ALTER PREDICTIVE INSTANCE here SET (ttl = '3 seconds')")
+	r.await(t, "alice", "SELECT 'only ' || string_agg(name, ' and ') || '.' FROM foreshadow.instances", "only away.")
+	r.execute(t, "DROP PREDICTIVE INSTANCE away")
+	if got := r.kubectl(t, "get", "pods,pvc,secrets", instancePods, "-o=name"); got != "" {
+		t.Errorf("objects after DROP = %s, want none", got)
+	}
 }
 
-// helm runs Helm 4 against the control plane.
-func helm(t *testing.T, plane *kubetest.ControlPlane, args ...string) {
-	t.Helper()
-	cmd := exec.Command(kubetest.Program("helm4"), args...)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+plane.Kubeconfig, "HELM_CACHE_HOME="+t.TempDir())
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("helm %s: %v\n%s", strings.Join(args, " "), err, out)
+// TestKubernetesAgentsFormCluster checks that three agents decide, also after all have returned at new addresses.
+func TestKubernetesAgentsFormCluster(t *testing.T) {
+	r := installTrial(t, "resources.requests.memory=1Gi")
+	r.kubectl(t, "create", "secret", "generic", "users", "--from-literal=users="+r.shell(t, "cat /run/foreshadow/users"))
+	r.helm(t, "install", "three", chartDir, "--wait", "--set", "replicas=3,image.tag=test,image.pullPolicy=Never,"+
+		"resources.requests.cpu=100m,resources.requests.memory=512Mi,usersSecret=users,source.host=shop-foreshadow,"+
+		"source.database=shop,source.secret=shop-foreshadow-logins,source.options=sslmode=disable")
+	const members = `SELECT count(*) FILTER (WHERE voter) || ' voters, ' || count(*) FILTER (WHERE leader)
+		FROM foreshadow.cluster_members`
+	agent := func(n int) helmRelease {
+		pod := r
+		pod.host = fmt.Sprintf("three-foreshadow-%d.three-foreshadow-agents", n)
+		pod.await(t, "alice", members, "3 voters, 1")
+		return pod
+	}
+
+	id := agent(0).approve(t, "INITIALIZE PREDICTIVE MODEL WITH (quantile = 0.8)")
+	agent(1).awaitExecution(t, id)
+
+	r.kubectl(t, "delete", "pod", "--selector=app.kubernetes.io/instance=three")
+	agent(2).awaitExecution(t, id)
+	agent(0).awaitExecution(t, agent(1).approve(t, "ALTER PREDICTIVE MODEL SET (quantile = 0.9)"))
+}
+
+// BenchmarkKubernetesBuild builds the same instance on both backends, with default resources. The time runs from the
+// second approval, and includes the start of the pod.
+func BenchmarkKubernetesBuild(b *testing.B) {
+	r := installTrial(b, "instances.backend=kubernetes,settings.instances.nice=0")
+	for _, backend := range []string{"local", "kubernetes"} {
+		b.Run(backend, func(b *testing.B) {
+			id := r.approve(b, "CREATE PREDICTIVE INSTANCE large WITH (volume = 'orders=x100', backend = "+backend+")")
+			b.ResetTimer()
+			r.awaitExecution(b, id)
+			b.StopTimer()
+
+			b.Log("orders:", r.mustQuery(b, "alice@large", "SELECT count(*) FROM public.orders"))
+			r.execute(b, "DROP PREDICTIVE INSTANCE large")
+		})
 	}
 }

@@ -23,12 +23,15 @@ func TestKubernetesInstall(t *testing.T) {
 		define(t, plane, kind)
 	}
 	plane.Apply(t, "/api/v1/namespaces/instances", "{apiVersion: v1, kind: Namespace, metadata: {name: instances}}")
-	for _, helm := range []string{"helm4", "helm3"} {
+	for _, helm := range []int{4, 3} {
 		for name, file := range examples(t) {
-			t.Run(helm+"/"+name, func(t *testing.T) { install(t, plane, helm, name, file) })
+			t.Run(fmt.Sprintf("helm%d/%s", helm, name), func(t *testing.T) { install(t, plane, helm, name, file) })
 		}
 	}
 }
+
+// noPulls keeps the pods unscheduled, because the examples name images and servers that do not exist.
+const noPulls = "nodeSelector.absent=label"
 
 // define makes a kind of resource whose fields are not checked.
 func define(t *testing.T, plane *kubetest.ControlPlane, kind string) {
@@ -50,28 +53,26 @@ spec:
       schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}`, plural, group, kind))
 }
 
-func install(t *testing.T, plane *kubetest.ControlPlane, helm, name, file string) {
-	namespace := name + "-" + helm
-	plane.Apply(t, "/api/v1/namespaces/"+namespace, fmt.Sprintf(`{apiVersion: v1, kind: Namespace, metadata: {name: %s,
-  labels: {pod-security.kubernetes.io/enforce: restricted}}}`, namespace))
-	program := kubetest.Program(helm)
+func install(t *testing.T, plane *kubetest.ControlPlane, helm int, name, file string) {
+	namespace := plane.Namespace(t)
+	program := kubetest.Helm(helm)
 	args := func(command string, more ...string) []string {
 		return append([]string{command, "shop", "-n", namespace}, more...)
 	}
 	run(t, program, args("install", "foreshadow", "-f", file, "--dry-run=server")...)
-	run(t, program, args("install", "foreshadow", "-f", file)...)
+	run(t, program, args("install", "foreshadow", "-f", file, "--set", noPulls)...)
 	for end := time.Now().Add(time.Minute); len(list(t, plane, namespace, "pods")) == 0; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("no pod was admitted: %v", list(t, plane, namespace, "events"))
 		}
 	}
 	made := list(t, plane, namespace, "secrets")
-	for _, o := range documents(t, run(t, program, args("template", "foreshadow", "-f", file, "--kube-version", "1.37.0")...)) {
+	for _, o := range documents(t, run(t, program, args("template", "foreshadow", "-f", file, "--kube-version", "1.34.0")...)) {
 		if o["kind"] == "Secret" {
 			keepsSecret(t, plane, namespace, o)
 		}
 	}
-	run(t, program, args("upgrade", "foreshadow", "-f", file, "--set", "podLabels.upgraded=yes")...)
+	run(t, program, args("upgrade", "foreshadow", "-f", file, "--set", noPulls+",podLabels.upgraded=yes")...)
 	for secret, data := range made {
 		if now := list(t, plane, namespace, "secrets")[secret]; now != data && !strings.HasPrefix(secret, "sh.helm.") {
 			t.Errorf("an upgrade changed the secret %s", secret)

@@ -18,15 +18,15 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// binary finds Helm: the one that make kubernetes has built, or the machine's.
+// binary finds Helm: the one that make kubernetes has installed, or the machine's.
 func binary(t *testing.T) string {
 	t.Helper()
-	if file := kubetest.Program("helm4"); file != "" {
+	if file := kubetest.Helm(4); file != "" {
 		return file
 	}
 	file, err := exec.LookPath("helm")
 	if err != nil {
-		t.Skip("SKIPPED: templates are not rendered: this machine has no Helm; make kubernetes builds it")
+		t.Skip("SKIPPED: templates are not rendered: this machine has no Helm; make kubernetes installs it")
 	}
 	return file
 }
@@ -64,6 +64,11 @@ func TestTemplates(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	helm := binary(t)
 	for values, want := range map[string]string{
+		"mode=sidecar,settings.instances.maxsize=1GB":          "maxsize",
+		"mode=sidecar,settings.shadows.keep=1d":                "shadows",
+		"mode=sidecar,settings.memory.limit=1GB":               "memory",
+		"mode=sidecar,settings.log=debug":                      "log",
+		"mode=sidecar,env[0].name=GOMEMLIMIT,env[0].value=2GB": "env",
 		"replicas=2":                           "replicas",
 		"sources.host=x":                       "sources",
 		"source.host=":                         "source.host is missing",
@@ -151,6 +156,9 @@ spec:
 		kinds = append(kinds, o["kind"].(string))
 		if o["kind"] == "Pod" && agent(o)["restartPolicy"] != "Always" {
 			t.Errorf("the pod has no sidecar: %v", o)
+		}
+		if o["kind"] == "Pod" {
+			checkSupervised(t, "embedded", agent(o))
 		}
 	}
 	if slices.Sort(kinds); !slices.Equal(kinds, []string{"ConfigMap", "Pod"}) {

@@ -13,11 +13,13 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"foreshadow/agent/config"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the expected outputs, the tables of values and the chart's copies of files anew")
 
-// TestValues holds the tables of values in the docs to values.yaml, whose comments are their text, and the schema to its
+// TestValues holds the table of values in the README to values.yaml, whose comments are its text, and the schema to its
 // keys.
 func TestValues(t *testing.T) {
 	t.Parallel()
@@ -31,15 +33,43 @@ func TestValues(t *testing.T) {
 	}
 	delete(schema.Properties, "global") // Helm's own
 	rows := "| value | default | meaning |\n|---|---|---|\n" + table(t, document.Content[0], "", schema)
-	for _, page := range []string{"foreshadow/README.md", "../../docs/kubernetes.md"} {
-		text := read(t, page)
-		before, rest, _ := strings.Cut(text, "<!-- values -->\n")
-		_, after, found := strings.Cut(rest, "<!-- end -->")
-		if !found {
-			t.Fatalf("%s has no table of values", page)
-		}
-		same(t, page, before+"<!-- values -->\n"+rows+"<!-- end -->"+after)
+	const page = "foreshadow/README.md"
+	text := read(t, page)
+	before, rest, _ := strings.Cut(text, "<!-- values -->\n")
+	_, after, found := strings.Cut(rest, "<!-- end -->")
+	if !found {
+		t.Fatalf("%s has no table of values", page)
 	}
+	same(t, page, before+"<!-- values -->\n"+rows+"<!-- end -->"+after)
+}
+
+// TestSchemaListsSettings generates the schema of the value settings. Like the agent, it accepts both log.level and
+// log-level.
+func TestSchemaListsSettings(t *testing.T) {
+	sections := map[string][]string{}
+	for _, setting := range (config.Settings{}).Shown() {
+		section, key, nested := strings.Cut(setting[0], ".")
+		if !nested {
+			section, key = "", section
+		}
+		sections[section] = append(sections[section], key)
+	}
+
+	const value = `{"not": {"type": "object"}}`
+	var rules []string
+	for _, section := range slices.Sorted(maps.Keys(sections)) {
+		keys := "(" + strings.Join(sections[section], "|") + ")"
+		rules = append(rules, fmt.Sprintf(`"^%s$": %s`, strings.TrimPrefix(section+"-"+keys, "-"), value))
+		if section != "" {
+			rules = append(rules, fmt.Sprintf(`"^%s$": {"type": ["object", "null"], "additionalProperties": false,
+          "patternProperties": {"^%s$": %s}}`, section, keys, value))
+		}
+	}
+
+	const file, begin, end = "foreshadow/values.schema.json", "\"patternProperties\": {\n        ", "\n      }\n"
+	before, rest, _ := strings.Cut(read(t, file), begin)
+	_, after, _ := strings.Cut(rest, end)
+	same(t, file, before+begin+strings.Join(rules, ",\n        ")+end+after)
 }
 
 type property struct{ Properties map[string]property }
@@ -97,17 +127,31 @@ func TestSnippets(t *testing.T) {
 				break
 			}
 			if c := agent(document); c != nil {
-				text, err := yaml.Marshal([]any{c["image"], c["args"], c["ports"], c["livenessProbe"], c["resources"], c["securityContext"]})
+				text, err := yaml.Marshal([]any{c["image"], c["args"], c["ports"], c["resources"], c["securityContext"]})
 				if err != nil {
 					t.Fatal(err)
 				}
 				found[string(text)] = append(found[string(text)], filepath.Base(file))
+				checkSupervised(t, file, c)
 				checkOperatorRules(t, filepath.Base(file), read(t, file), c)
 			}
 		}
 	}
 	if len(found) != 1 || len(slices.Collect(maps.Values(found))[0]) != 5 {
 		t.Errorf("the agent's containers differ, or are not in all five: %v", slices.Collect(maps.Values(found)))
+	}
+}
+
+// checkSupervised checks that the state of the agent cannot affect the readiness of PostgreSQL's pod.
+func checkSupervised(t *testing.T, source string, container map[string]any) {
+	t.Helper()
+	if got := container["args"].([]any)[0]; got != "supervise" {
+		t.Errorf("%s: command = %v, want supervise", source, got)
+	}
+	for field := range container {
+		if strings.HasSuffix(field, "Probe") {
+			t.Errorf("%s: the sidecar has a %s, want no probes", source, field)
+		}
 	}
 }
 

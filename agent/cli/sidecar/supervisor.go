@@ -22,7 +22,7 @@ const (
 	stopTimeout   = time.Second // PostgreSQL's restart waits for this, and the agent recovers from being killed
 	reloadTimeout = 2 * time.Minute
 	firstPause    = 250 * time.Millisecond
-	longestPause  = 30 * time.Second
+	longestPause  = 5 * time.Second
 	stableAfter   = 10 * time.Second // an agent that ran this long is not in a crash loop
 
 	// maxMemoryPressure anticipates the kernel, which with cgroup v2 kills all processes of a container together.

@@ -42,7 +42,7 @@ usersSecret: ""
 # -- Secret of type `kubernetes.io/tls` with the certificate that clients see; the agent generates one when empty.
 tlsSecret: ""
 
-# -- All other settings, as in `foreshadow.yaml`.
+# -- All other settings, as in `foreshadow.yaml`. Unknown keys are rejected.
 settings: {}
 
 cluster:
@@ -64,6 +64,12 @@ instances:
   storageClass: ""
   # -- Priority class of the instances' pods. Choose one below production's.
   priorityClass: ""
+  # -- Node selector of the instances' pods.
+  nodeSelector: {}
+  # -- Tolerations of the instances' pods, without `tolerationSeconds`.
+  tolerations: []
+  # -- Labels of the primary's pods, in any namespace. Instances are not scheduled on their nodes.
+  antiAffinity: {}
   # -- Image of the instances; the agent's image when empty.
   image: ""
   # -- Operator that runs the instances: `none`, or `cloudnativepg` if it is installed.

@@ -202,6 +202,7 @@ spec:
                   name: foreshadow-run
                 - configMap:
                     name: shop-foreshadow
+                    optional: false
                   name: foreshadow-settings
                 - name: foreshadow-primary
                   projected:
@@ -212,13 +213,16 @@ spec:
                                 - key: password
                                   path: password
                             name: shop-foreshadow
+                            optional: false
                 - name: foreshadow-users
                   secret:
                     defaultMode: 288
+                    optional: false
                     secretName: shop-users
                 - name: foreshadow-tls
                   secret:
                     defaultMode: 288
+                    optional: false
                     secretName: shop-tls
                 - name: foreshadow-authority
                   secret:
@@ -228,6 +232,7 @@ spec:
                           path: ca.crt
                         - key: tls.key
                           path: ca.key
+                    optional: false
                     secretName: agents
                 - configMap:
                     name: events
@@ -353,11 +358,15 @@ metadata:
 spec:
     automountServiceAccountToken: false
     containers:
-        - command:
+        - args:
+            - until /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543; do sleep 1; done
+          command:
+            - timeout
+            - "240"
             - sh
             - -c
-            - /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543 -t 30
           image: foreshadow@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+          imagePullPolicy: IfNotPresent
           name: connect
           resources:
             limits:

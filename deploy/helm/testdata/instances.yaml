@@ -16,7 +16,7 @@ spec:
     template:
         metadata:
             annotations:
-                checksum/settings: d4f00b7fc076052b77338b82af70ad0f9ddddf550a3ea36e4ffc828025cd6e5e
+                checksum/settings: ec93ef68144469a9efb3818ca415713a804443eb0a18b5a7498b140bc9bc8b38
             labels:
                 app.kubernetes.io/instance: shop
                 app.kubernetes.io/name: foreshadow
@@ -129,6 +129,7 @@ spec:
                   name: foreshadow-run
                 - configMap:
                     name: shop-foreshadow
+                    optional: false
                   name: foreshadow-settings
                 - name: foreshadow-primary
                   projected:
@@ -139,9 +140,11 @@ spec:
                                 - key: password
                                   path: password
                             name: shop-foreshadow
+                            optional: false
                 - name: foreshadow-users
                   secret:
                     defaultMode: 288
+                    optional: false
                     secretName: shop-users
     volumeClaimTemplates:
         - apiVersion: v1
@@ -249,6 +252,15 @@ rules:
         - patch
         - delete
     - apiGroups:
+        - batch
+      resources:
+        - jobs
+      verbs:
+        - get
+        - create
+        - patch
+        - delete
+    - apiGroups:
         - networking.k8s.io
       resources:
         - networkpolicies
@@ -298,10 +310,17 @@ data:
     foreshadow.yaml: |
         admin-listen: :6544
         instances:
+          anti-affinity:
+          - cnpg.io/cluster=shop
           backend: kubernetes
           namespace: instances
+          node-selector:
+          - pool=tests
           priority-class: low
           storage-class: fast
+          tolerations:
+          - pool=tests:NoSchedule
+          - spot
         listen: :6543
         log:
           format: json
@@ -323,11 +342,15 @@ metadata:
 spec:
     automountServiceAccountToken: false
     containers:
-        - command:
+        - args:
+            - until /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543; do sleep 1; done
+          command:
+            - timeout
+            - "240"
             - sh
             - -c
-            - /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543 -t 30
           image: foreshadow:0.1.0
+          imagePullPolicy: IfNotPresent
           name: connect
           resources:
             limits:

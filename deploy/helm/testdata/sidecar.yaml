@@ -15,8 +15,7 @@ spec:
     serviceName: shop-foreshadow-agents
     template:
         metadata:
-            annotations:
-                checksum/settings: 7ea5c19ba9fef944b2d1ebbed843422b315616a37f3ebf4146fb2abdf83fff4f
+            annotations: null
             labels:
                 app.kubernetes.io/instance: shop
                 app.kubernetes.io/name: foreshadow
@@ -48,6 +47,9 @@ spec:
                             - pg_isready
                             - -h
                             - 127.0.0.1
+                            - -t
+                            - "10"
+                    timeoutSeconds: 10
                   resources:
                     limits:
                         memory: 512Mi
@@ -73,6 +75,7 @@ spec:
                             - 127.0.0.1
                     failureThreshold: 150
                     periodSeconds: 2
+                    timeoutSeconds: 10
                   volumeMounts:
                     - mountPath: /var/lib/postgresql/data
                       name: postgresql-data
@@ -121,7 +124,7 @@ spec:
                     - mountPath: /logins
                       name: foreshadow-logins
                 - args:
-                    - run
+                    - supervise
                     - --config
                     - /etc/foreshadow/settings/foreshadow.yaml
                   env:
@@ -139,13 +142,6 @@ spec:
                       value: shop_foreshadow_$(POD_INDEX)
                   image: foreshadow:0.1.0
                   imagePullPolicy: IfNotPresent
-                  livenessProbe:
-                    failureThreshold: 6
-                    httpGet:
-                        path: /livez
-                        port: admin
-                    periodSeconds: 10
-                    timeoutSeconds: 5
                   name: foreshadow
                   ports:
                     - containerPort: 6543
@@ -172,12 +168,6 @@ spec:
                     runAsUser: 65532
                     seccompProfile:
                         type: RuntimeDefault
-                  startupProbe:
-                    failureThreshold: 120
-                    httpGet:
-                        path: /startupz
-                        port: admin
-                    periodSeconds: 5
                   volumeMounts:
                     - mountPath: /var/lib/foreshadow
                       name: foreshadow-data
@@ -219,6 +209,7 @@ spec:
                   name: foreshadow-run
                 - configMap:
                     name: shop-foreshadow
+                    optional: true
                   name: foreshadow-settings
                 - name: foreshadow-primary
                   projected:
@@ -229,6 +220,7 @@ spec:
                                 - key: password
                                   path: password
                             name: shop-foreshadow-logins
+                            optional: true
                 - name: foreshadow-logins
                   secret:
                     defaultMode: 288
@@ -306,6 +298,7 @@ metadata:
 ---
 apiVersion: v1
 data:
+    0-data.sql: '...'
     1-role.sh: |
         psql -v ON_ERROR_STOP=1 -U postgres -d "$POSTGRES_DB" -v password="'$(cat /run/logins/password)'" <<'END'
         -- Creates the agent's role on the primary, or grants it what it lacks. Run in psql as a superuser, or as the
@@ -326,7 +319,30 @@ data:
           FROM unnest(ARRAY['pg_monitor', 'pg_read_all_data', 'rds_replication', 'pg_checkpoint']) granted
           WHERE to_regrole(granted) IS NOT NULL
             AND NOT coalesce(pg_has_role(to_regrole('foreshadow'), to_regrole(granted), 'MEMBER'), false)
+            AND (granted <> 'pg_read_all_data' OR to_regrole('neon_superuser') IS NULL
+              OR pg_has_role('pg_read_all_data', 'MEMBER WITH ADMIN OPTION'))
             AND (granted <> 'pg_checkpoint' OR (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)) \gexec
+        -- An administrator who may not grant pg_read_all_data, as on Neon, grants access by schema. Default privileges cover
+        -- what the present owners create later.
+        WITH owned AS (
+          SELECT relnamespace::regnamespace AS schema, relowner AS owner,
+            has_table_privilege(to_regrole('foreshadow'), oid, 'SELECT')
+              AND has_schema_privilege(to_regrole('foreshadow'), relnamespace, 'USAGE') AS readable
+          FROM pg_class WHERE relkind IN ('r', 'p', 'm', 'S') AND relpersistence <> 't' AND pg_has_role(relowner, 'USAGE')),
+        grants (statement) AS (
+          SELECT format('GRANT %s SCHEMA %s TO foreshadow', what, schema)
+            FROM owned, unnest(ARRAY['USAGE ON', 'SELECT ON ALL TABLES IN', 'SELECT ON ALL SEQUENCES IN']) what
+            WHERE readable IS NOT TRUE
+          UNION
+          SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s TO foreshadow', rolname, what)
+            FROM pg_roles r, unnest(ARRAY['USAGE ON SCHEMAS', 'SELECT ON TABLES', 'SELECT ON SEQUENCES']) what
+            WHERE (rolname = current_user OR r.oid IN (SELECT owner FROM owned)) AND NOT EXISTS (
+              SELECT FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclrole = r.oid AND grantee = to_regrole('foreshadow')))
+        SELECT statement FROM grants
+          WHERE NOT pg_has_role('pg_read_all_data', 'MEMBER WITH ADMIN OPTION')
+            AND (current_setting('server_version_num')::int >= 160000 OR to_regrole('neon_superuser') IS NOT NULL)
+            AND NOT coalesce(pg_has_role(to_regrole('foreshadow'), 'pg_read_all_data', 'USAGE'), false)
+          ORDER BY 1 \gexec
         SELECT format('GRANT CONNECT, CREATE ON DATABASE %I TO foreshadow', current_database())
           WHERE NOT coalesce(has_database_privilege(to_regrole('foreshadow'), current_database(), 'CREATE'), false) \gexec
         -- This lets the agent check the size of the statement texts before it reads them.
@@ -392,11 +408,15 @@ metadata:
 spec:
     automountServiceAccountToken: false
     containers:
-        - command:
+        - args:
+            - until /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543; do sleep 1; done
+          command:
+            - timeout
+            - "240"
             - sh
             - -c
-            - /usr/lib/postgresql/*/bin/pg_isready -h shop-foreshadow -p 6543 -t 30
           image: foreshadow:0.1.0
+          imagePullPolicy: IfNotPresent
           name: connect
           resources:
             limits:

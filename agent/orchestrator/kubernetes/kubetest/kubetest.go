@@ -1,78 +1,87 @@
-// Package kubetest runs a real Kubernetes control plane for tests: etcd, the API server, the controllers and the
-// scheduler, on free loopback ports. There is no kubelet: pods are scheduled on the node that Node creates, and count
-// as running once the test sets their status.
-//
-// `make kubernetes` builds the programs and runs the tests named TestKubernetes*, which `make test` skips.
+// Package kubetest connects tests to the one-node cluster of scripts/kubernetes/run, and never to any other cluster.
+// `make kubernetes` runs the tests named TestKubernetes* there. For `make test`, it has an API server in memory.
 package kubetest
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
-	"foreshadow/agent/postgres/pgtest"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
 )
 
-// version must match scripts/kubernetes/go.mod.
-const version = "1.37.2"
-
-// startTimeout is generous because the machine may be overloaded.
-const startTimeout = 10 * time.Minute
-
-// ControlPlane is a running control plane that stops when its test ends.
+// ControlPlane gives administrator access to the cluster, which all tests share.
 type ControlPlane struct {
-	URL, Token string // Token has administrator privileges
-	CAFile     string // verifies the server's certificate
-	Kubeconfig string // file with URL, Token and CAFile
-	client     *http.Client
+	URL, Token    string
+	Kubeconfig    string
+	AgentImage    string
+	PostgresImage string // imitates the official image
+	client        *http.Client
 }
 
-// Start runs a control plane for the test. It takes about five seconds and 600 MB of memory, so subtests should share
-// it and use separate namespaces.
+// Start connects to the cluster, or skips the test if there is none.
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
-	if testing.Short() {
+	dir := os.Getenv("FORESHADOW_TEST_CLUSTER")
+	if dir == "" {
 		t.Skip("SKIPPED: make kubernetes runs it")
 	}
-	dir := t.TempDir()
-	etcd, peers, port := pgtest.FreePort(t), pgtest.FreePort(t), pgtest.FreePort(t)
-	p := &ControlPlane{
-		URL: fmt.Sprintf("https://127.0.0.1:%d", port), Token: "administrator",
-		CAFile: filepath.Join(dir, "apiserver.crt"), Kubeconfig: filepath.Join(dir, "kubeconfig"),
-	}
-	key := filepath.Join(dir, "accounts.key")
-	cert, private := pgtest.Certificate(t)
-	write(t, key, cert+private) // Kubernetes takes the public key from the certificate
-	write(t, filepath.Join(dir, "tokens"), p.Token+`,admin,1,"system:masters"`+"\n")
-	write(t, p.Kubeconfig, fmt.Sprintf(kubeconfig, p.URL, p.CAFile, p.Token))
 
-	run(t, dir, "etcd", "--data-dir="+filepath.Join(dir, "etcd"), "--unsafe-no-fsync",
-		fmt.Sprintf("--listen-client-urls=http://127.0.0.1:%d", etcd), fmt.Sprintf("--advertise-client-urls=http://127.0.0.1:%d", etcd),
-		fmt.Sprintf("--listen-peer-urls=http://127.0.0.1:%d", peers))
-	run(t, dir, "kube-apiserver", fmt.Sprintf("--etcd-servers=http://127.0.0.1:%d", etcd), fmt.Sprintf("--secure-port=%d", port),
-		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir="+dir,
-		"--token-auth-file="+filepath.Join(dir, "tokens"), "--authorization-mode=RBAC", "--allow-privileged=true",
-		"--service-account-issuer=https://kubernetes.default.svc.cluster.local", "--service-account-key-file="+key,
-		"--service-account-signing-key-file="+key, "--service-cluster-ip-range=10.96.0.0/16")
-	p.wait(t, "/readyz")
-	for _, program := range []string{"kube-controller-manager", "kube-scheduler"} {
-		args := []string{"--kubeconfig=" + p.Kubeconfig, "--bind-address=127.0.0.1", "--leader-elect=false",
-			fmt.Sprintf("--secure-port=%d", pgtest.FreePort(t)), "--cert-dir=" + filepath.Join(dir, program)}
-		if program == "kube-controller-manager" {
-			args = append(args, "--service-account-private-key-file="+key, "--root-ca-file="+p.CAFile,
-				"--node-monitor-grace-period=24h") // test nodes send no heartbeats
-		}
-		run(t, dir, program, args...)
+	path := filepath.Join(dir, "kubeconfig")
+	config, err := clientcmd.BuildConfigFromFlags("", path)
+	if err != nil {
+		t.Fatal(err)
 	}
-	p.wait(t, "/api/v1/namespaces/default/serviceaccounts/default") // required before pods are admitted
-	return p
+	client, err := rest.HTTPClientFor(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &ControlPlane{URL: config.Host, Token: config.BearerToken, Kubeconfig: path, client: client,
+		AgentImage: "foreshadow:test", PostgresImage: "postgres:" + os.Getenv("MAJOR")}
+}
+
+// Helm returns the path of Helm 3 or 4, or "" if scripts/kubernetes/run has not installed it.
+func Helm(major int) string {
+	cache, _ := os.UserCacheDir()
+	dir := map[int]string{3: "helm-3", 4: "kubernetes-1.34"}[major]
+	path, _ := exec.LookPath(filepath.Join(cache, "foreshadow", dir, "bin", "helm"))
+	return path
+}
+
+// Run runs kubectl or helm, and returns its output.
+func (p *ControlPlane) Run(t testing.TB, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(program, append([]string{"--kubeconfig", p.Kubeconfig}, args...)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// Namespace creates a namespace that admits only restricted pods. It is deleted after the test.
+func (p *ControlPlane) Namespace(t testing.TB) string {
+	t.Helper()
+	name := "test-" + strings.ToLower(rand.Text()[:8])
+	p.Apply(t, "/api/v1/namespaces/"+name, fmt.Sprintf(`{apiVersion: v1, kind: Namespace,
+  metadata: {name: %s, labels: {pod-security.kubernetes.io/enforce: restricted}}}`, name))
+
+	t.Cleanup(func() {
+		defer p.Run(t, "kubectl", "delete", "namespace", name, "--wait=false")
+		if t.Failed() {
+			t.Log(p.Run(t, "kubectl", "-n", name, "get", "pods,events"))
+			t.Log(p.Run(t, "kubectl", "-n", name, "logs", "-l", "statefulset.kubernetes.io/pod-name", "--all-containers",
+				"--ignore-errors", "--tail=30"))
+		}
+	})
+	return name
 }
 
 const kubeconfig = `apiVersion: v1
@@ -92,15 +101,6 @@ func (p *ControlPlane) Apply(t testing.TB, path, manifest string) {
 	}
 }
 
-// Node creates a schedulable node.
-func (p *ControlPlane) Node(t testing.TB, name string) {
-	t.Helper()
-	p.Apply(t, "/api/v1/nodes/"+name, fmt.Sprintf("{apiVersion: v1, kind: Node, metadata: {name: %s}}", name))
-	p.Apply(t, "/api/v1/nodes/"+name+"/status", fmt.Sprintf(`{apiVersion: v1, kind: Node, metadata: {name: %s}, status: {
-  capacity: {cpu: 64, memory: 256Gi, pods: 110}, allocatable: {cpu: 64, memory: 256Gi, pods: 110},
-  conditions: [{type: Ready, status: "True"}]}}`, name))
-}
-
 // Do sends a request as the administrator and returns the response's status and body. The request body is JSON or, for
 // PATCH, a YAML manifest to apply.
 func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error) {
@@ -108,7 +108,6 @@ func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error)
 	if err != nil {
 		return 0, nil, err
 	}
-	r.Header.Set("Authorization", "Bearer "+p.Token)
 	r.Header.Set("Content-Type", "application/json")
 	if method == http.MethodPatch {
 		r.Header.Set("Content-Type", "application/apply-patch+yaml")
@@ -122,29 +121,9 @@ func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error)
 	return answer.StatusCode, text, err
 }
 
-// wait polls a path until it returns 200. The CA file exists only once the server has started.
-func (p *ControlPlane) wait(t testing.TB, path string) {
+func write(t testing.TB, name, text string) {
 	t.Helper()
-	last := ""
-	for end := time.Now().Add(startTimeout); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if p.client == nil && !p.trust() {
-			continue
-		}
-		status, text, err := p.Do(http.MethodGet, path, nil)
-		if status == http.StatusOK {
-			return
-		}
-		last = fmt.Sprintf("%d %s %v", status, text, err)
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	t.Fatalf("the control plane did not get ready: %s: %s", path, last)
-}
-
-func (p *ControlPlane) trust() bool {
-	pem, err := os.ReadFile(p.CAFile)
-	roots := x509.NewCertPool()
-	if err != nil || !roots.AppendCertsFromPEM(pem) {
-		return false
-	}
-	p.client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	return true
 }

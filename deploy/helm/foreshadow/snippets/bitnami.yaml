@@ -10,8 +10,8 @@ primary:
   initContainers:
     - name: foreshadow
       restartPolicy: Always # a native sidecar: it starts before PostgreSQL and receives its final WAL
-      image: foreshadow:0.1.0
-      args: [run]
+      image: foreshadow:0.1.0 # replace with the image that you pushed
+      args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
       env:
         - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=prefer}
         - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
@@ -19,7 +19,6 @@ primary:
         - {name: FORESHADOW_LISTEN, value: ":6543"}
         - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}
       ports: [{name: foreshadow, containerPort: 6543}]
-      livenessProbe: {httpGet: {path: /livez, port: 6544}, initialDelaySeconds: 60, failureThreshold: 6}
       resources: {requests: {cpu: 500m, memory: 4Gi}, limits: {memory: 4Gi}}
       securityContext:
         runAsNonRoot: true
@@ -35,7 +34,7 @@ primary:
         - {name: foreshadow-tmp, mountPath: /tmp}
   extraVolumes:
     - {name: foreshadow, persistentVolumeClaim: {claimName: shop-foreshadow}}
-    - {name: foreshadow-secret, secret: {secretName: shop-foreshadow, defaultMode: 0440}}
+    - {name: foreshadow-secret, secret: {secretName: shop-foreshadow, defaultMode: 0440, optional: true}}
     - {name: foreshadow-tmp, emptyDir: {}}
 extraDeploy:
   - apiVersion: v1

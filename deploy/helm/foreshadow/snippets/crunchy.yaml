@@ -12,7 +12,7 @@ spec:
   users: [{name: shop, databases: [shop]}]
   config:
     parameters: {wal_level: logical}
-    files: [{secret: {name: shop-foreshadow}}] # the only way to bring a Secret into the pod: PostgreSQL's container has it too
+    files: [{secret: {name: shop-foreshadow, optional: true}}] # the only way to bring a Secret into the pod: PostgreSQL's container has it too
   instances:
     - name: instance1
       replicas: 1
@@ -21,8 +21,8 @@ spec:
         additional: [{name: foreshadow, claimName: shop-foreshadow, containers: [foreshadow]}] # at /volumes/foreshadow
       containers:
         - name: foreshadow
-          image: foreshadow:0.1.0
-          args: [run]
+          image: foreshadow:0.1.0 # replace with the image that you pushed
+          args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
           env:
             - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
             - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
@@ -34,7 +34,6 @@ spec:
             - {name: FORESHADOW_LISTEN, value: ":6543"}
             - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}
           ports: [{name: foreshadow, containerPort: 6543}]
-          livenessProbe: {httpGet: {path: /livez, port: 6544}, initialDelaySeconds: 60, failureThreshold: 6}
           resources: {requests: {cpu: 500m, memory: 4Gi}, limits: {memory: 4Gi}}
           securityContext:
             runAsNonRoot: true

@@ -15,8 +15,8 @@ spec:
     persistentVolume: {size: 10Gi}
     customContainers: # StackGres puts c- before the names of volumes
       - name: foreshadow
-        image: foreshadow:0.1.0
-        args: [run]
+        image: foreshadow:0.1.0 # replace with the image that you pushed
+        args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
         env:
           - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
           - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
@@ -25,7 +25,6 @@ spec:
           - {name: FORESHADOW_LISTEN, value: ":6543"}
           - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}
         ports: [{name: foreshadow, containerPort: 6543}]
-        livenessProbe: {httpGet: {path: /livez, port: 6544}, initialDelaySeconds: 60, failureThreshold: 6}
         resources: {requests: {cpu: 500m, memory: 4Gi}, limits: {memory: 4Gi}}
         securityContext:
           runAsNonRoot: true
@@ -41,7 +40,7 @@ spec:
           - {name: c-foreshadow-tmp, mountPath: /tmp}
     customVolumes:
       - {name: foreshadow, emptyDir: {}}
-      - {name: foreshadow-secret, secret: {secretName: shop-foreshadow, defaultMode: 0440}}
+      - {name: foreshadow-secret, secret: {secretName: shop-foreshadow, defaultMode: 0440, optional: true}}
       - {name: foreshadow-tmp, emptyDir: {}}
 ---
 apiVersion: v1

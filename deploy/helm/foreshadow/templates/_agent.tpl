@@ -1,6 +1,6 @@
 {{- /*
 The agent as a native sidecar, for spec.initContainers of a pod: the kubelet starts it before PostgreSQL, and stops it after, so that it
-gets the last changes. It has no readiness probe there, or the primary would leave its Service while the agent copies.
+gets the last changes. It is supervised and has no probes, because PostgreSQL leaves its Service while any container is down.
 A parent chart includes it with .Subcharts.foreshadow, and "foreshadow.prepare" before it, "foreshadow.volumes" in spec.volumes.
 */ -}}
 {{- define "foreshadow.sidecar" -}}
@@ -12,7 +12,7 @@ A parent chart includes it with .Subcharts.foreshadow, and "foreshadow.prepare" 
 name: foreshadow
 image: {{ include "foreshadow.image" . }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-args: [run, --config, /etc/foreshadow/settings/foreshadow.yaml]
+args: [{{ ternary "run" "supervise" (eq .Values.mode "standalone") }}, --config, /etc/foreshadow/settings/foreshadow.yaml]
 env:
   - name: POD_NAME
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -33,16 +33,6 @@ ports:
   {{- if .Values.service.console }}
   - {name: console, containerPort: 6547}
   {{- end }}
-# The probes need neither the primary nor a leader, so losing either does not restart an agent.
-startupProbe:
-  httpGet: {path: /startupz, port: admin}
-  periodSeconds: 5
-  failureThreshold: 120 # a damaged database file is rebuilt first
-livenessProbe:
-  httpGet: {path: /livez, port: admin}
-  periodSeconds: 10
-  timeoutSeconds: 5
-  failureThreshold: 6
 resources: {{- toYaml .Values.resources | nindent 2 }}
 securityContext: {{- include "foreshadow.restricted" . | nindent 2 }}
 volumeMounts:
@@ -77,6 +67,9 @@ seccompProfile: {type: RuntimeDefault}
 - name: certificate
   image: {{ include "foreshadow.image" . }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
+  {{- if eq .Values.mode "embedded" }}
+  command: [sh, -c, 'foreshadow "$@" || true', sh] # PostgreSQL must start even if the agent gets no certificate
+  {{- end }}
   # Only this container mounts the CA key.
   args: [init, --cluster, {{ .Values.cluster.name | quote }}, --ca, /authority, --out, /run/foreshadow, --renew, $(POD_NAME)=$(POD_NAME)]
   env:
@@ -107,11 +100,13 @@ seccompProfile: {type: RuntimeDefault}
 {{- end }}
 {{- end }}
 
+{{- /* In PostgreSQL's pod, a missing Secret or ConfigMap must stop only the agent. */ -}}
 {{- define "foreshadow.volumes" -}}
+{{- $optional := ne .Values.mode "standalone" -}}
 - {name: foreshadow-tmp, emptyDir: {}}
 - {name: foreshadow-shm, emptyDir: {medium: Memory, sizeLimit: 256Mi}}
 - {name: foreshadow-run, emptyDir: {}}
-- {name: foreshadow-settings, configMap: {name: {{ include "foreshadow.name" . }}}}
+- {name: foreshadow-settings, configMap: {name: {{ include "foreshadow.name" . }}, optional: {{ $optional }}}}
 - name: foreshadow-primary
   projected:
     defaultMode: 0440
@@ -119,16 +114,17 @@ seccompProfile: {type: RuntimeDefault}
       - secret:
           name: {{ if eq .Values.mode "sidecar" }}{{ include "foreshadow.logins" . }}{{ else }}{{ include "foreshadow.password" . }}{{ end }}
           items: [{key: password, path: password}]
+          optional: {{ $optional }}
       {{- with .Values.source.caSecret }}
-      - secret: {name: {{ . }}, items: [{key: ca.crt, path: ca.crt}]}
+      - secret: {name: {{ . }}, items: [{key: ca.crt, path: ca.crt}], optional: {{ $optional }}}
       {{- end }}
 {{- if eq .Values.mode "sidecar" }}
 - {name: foreshadow-logins, secret: {secretName: {{ include "foreshadow.logins" . }}, defaultMode: 0440}}
 {{- else }}
-- {name: foreshadow-users, secret: {secretName: {{ include "foreshadow.users" . }}, defaultMode: 0440}}
+- {name: foreshadow-users, secret: {secretName: {{ include "foreshadow.users" . }}, defaultMode: 0440, optional: {{ $optional }}}}
 {{- end }}
 {{- with .Values.tlsSecret }}
-- {name: foreshadow-tls, secret: {secretName: {{ . }}, defaultMode: 0440}}
+- {name: foreshadow-tls, secret: {secretName: {{ . }}, defaultMode: 0440, optional: {{ $optional }}}}
 {{- end }}
 {{- if include "foreshadow.several" . }}
 - name: foreshadow-authority
@@ -136,6 +132,7 @@ seccompProfile: {type: RuntimeDefault}
     secretName: {{ include "foreshadow.authority" . }}
     defaultMode: 0440
     items: [{key: tls.crt, path: ca.crt}, {key: tls.key, path: ca.key}]
+    optional: {{ $optional }}
 {{- end }}
 {{- with .Values.volumes }}
 {{ toYaml . }}

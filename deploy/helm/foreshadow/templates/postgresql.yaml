@@ -12,9 +12,11 @@
   startupProbe:
     exec: {command: [pg_isready, -h, 127.0.0.1]}
     periodSeconds: 2
+    timeoutSeconds: 10
     failureThreshold: 150
   readinessProbe:
-    exec: {command: [pg_isready, -h, 127.0.0.1]}
+    exec: {command: [pg_isready, -h, 127.0.0.1, -t, "10"]}
+    timeoutSeconds: 10 # with the default of one second, a busy node removes PostgreSQL from its Service
   resources: {{- toYaml .Values.postgresql.resources | nindent 4 }}
   securityContext:
     {{- include "foreshadow.restricted" . | replace "65532" "999" | nindent 4 }}
@@ -33,6 +35,8 @@ metadata:
   labels: {{- include "foreshadow.labels" . | nindent 4 }}
 data:
   # Run once, in alphabetical order.
+  0-data.sql: |
+    {{- .Files.Get "files/trial.sql" | nindent 4 }}
   1-role.sh: |
     psql -v ON_ERROR_STOP=1 -U postgres -d "$POSTGRES_DB" -v password="'$(cat /run/logins/password)'" <<'END'
     {{- .Files.Get "files/role.sql" | nindent 4 }}

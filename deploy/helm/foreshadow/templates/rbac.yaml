@@ -50,6 +50,7 @@ rules:
   - {apiGroups: [""], resources: [secrets, persistentvolumeclaims], verbs: [get, create, patch, delete]}
   - {apiGroups: [""], resources: [events], verbs: [list]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, create, patch, delete]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [get, create, patch, delete]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, create, patch, delete]}
   {{- if eq $.Values.instances.operator "cloudnativepg" }}
   - {apiGroups: [postgresql.cnpg.io], resources: [clusters], verbs: [get, create, patch, delete]}

@@ -44,6 +44,17 @@
 {{- with .Values.instances.storageClass }}{{ $_ := set $instances "storage-class" . }}{{ end }}
 {{- with .Values.instances.priorityClass }}{{ $_ := set $instances "priority-class" . }}{{ end }}
 {{- if ne .Values.instances.operator "none" }}{{ $_ := set $instances "operator" .Values.instances.operator }}{{ end }}
+{{- range $key, $labels := dict "node-selector" .Values.instances.nodeSelector "anti-affinity" .Values.instances.antiAffinity }}
+{{- range $label, $value := $labels }}
+{{- $_ := set $instances $key (append (get $instances $key | default list) (printf "%s=%s" $label $value)) }}
+{{- end }}
+{{- end }}
+{{- range .Values.instances.tolerations }}
+{{- $taint := .key | default "*" }}
+{{- if ne (.operator | default "Equal") "Exists" }}{{ $taint = printf "%s=%v" $taint (.value | default "") }}{{ end }}
+{{- with .effect }}{{ $taint = printf "%s:%s" $taint . }}{{ end }}
+{{- $_ := set $instances "tolerations" (append ($instances.tolerations | default list) $taint) }}
+{{- end }}
 {{- $_ := set $own "instances" $instances }}
 {{- end }}
 {{- toYaml (mustMergeOverwrite $own (deepCopy .Values.settings)) }}

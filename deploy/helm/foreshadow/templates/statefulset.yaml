@@ -22,8 +22,10 @@ spec:
         {{- include "foreshadow.selectorLabels" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
+        {{- if not $sidecar }}{{/* The supervisor applies new settings without restarting PostgreSQL. */}}
         # New settings restart the agents, one after the other.
         checksum/settings: {{ include "foreshadow.settings" . | sha256sum }}
+        {{- end }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ include "foreshadow.serviceAccount" . }}
@@ -58,6 +60,16 @@ spec:
         {{- include "foreshadow.postgresql" . | nindent 8 }}
         {{- else }}
         - {{ include "foreshadow.container" . | nindent 10 | trim }}
+          # These two need neither the primary nor a leader, so losing either does not restart an agent.
+          startupProbe:
+            httpGet: {path: /startupz, port: admin}
+            periodSeconds: 5
+            failureThreshold: 120 # a damaged database file is rebuilt first
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5

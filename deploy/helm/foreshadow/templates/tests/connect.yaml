@@ -16,7 +16,9 @@ spec:
     - name: connect
       image: {{ include "foreshadow.image" . }}
       # Debian's pg_isready in PATH is a Perl wrapper, and the image has no Perl.
-      command: [sh, -c, "/usr/lib/postgresql/*/bin/pg_isready -h {{ include "foreshadow.name" . }} -p 6543 -t 30"]
+      command: [timeout, "240", sh, -c]
+      args: ["until /usr/lib/postgresql/*/bin/pg_isready -h {{ include "foreshadow.name" . }} -p 6543; do sleep 1; done"]
+      imagePullPolicy: {{ .Values.image.pullPolicy }}
       resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 64Mi}}
       securityContext: {{- include "foreshadow.restricted" . | nindent 8 }}
 {{- end }}
