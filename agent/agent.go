@@ -22,6 +22,7 @@ import (
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/audit"
+	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
@@ -71,6 +72,7 @@ type Agent struct {
 	notices    *notice.Sender
 	webhook    *governance.Webhook
 	snapshots  *snapshots.Keeper
+	erasures   *erasure.Service
 	runtime    governance.PolicyRuntime
 	policies   *policy.Runner
 	logins     login.Logins
@@ -130,6 +132,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"webhook": a.webhook.Run, "audit": a.audit.Run, "notices": a.notices.Run, "successors": a.successors.Run,
 		"policies": a.runPolicies, "snapshots": r.ReleaseSnapshots, "follow": r.Run, "ready": a.announce,
 		"history": a.importHistory, "group": a.group.Run, "observe": a.observe, "cliffs": a.watchCliffs,
+		"erasures":     a.erasures.Run,
 		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },
 		"password":     func(ctx context.Context) error { return database.RenewPasswords(ctx, s, a.log) },
 		"logins":       func(ctx context.Context) error { return a.logins.Poll(ctx, a.wire.TerminateUser) },

@@ -80,6 +80,7 @@ var systems = []system{
 		agent/governance/policy/cron`,
 		`agent/governance/audit agent/governance/notice`,
 		`agent/governance/login agent/governance/policy agent/governance/snapshots`,
+		`agent/governance/erasure`,
 		`agent/governance`,
 	}},
 	{"interfaces", `cluster config database forecast/chart governance mirror orchestrator orchestrator-inputs postgres

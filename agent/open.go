@@ -138,9 +138,10 @@ func (a *Agent) openEngine() (err error) {
 	instances := frontend.Instances{Logins: a.logins, Mirror: a.mirror, Orchestrator: a.instances, Successors: a.successors}
 	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
-		Policies: a.runtime, Rehearsals: a.rehearser, Limits: a.settings.Instances})
+		Policies: a.runtime, Rehearsals: a.rehearser, Erasures: a.erasures, Limits: a.settings.Instances})
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
-		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
+		ErasedKeys: a.erasures.Keys,
+		Instances:  instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
 		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID,
 		MaxQueries: a.settings.Shadow.Queries, Locate: a.views.Locate, LocatePolicy: a.views.LocatePolicy, Log: a.log}
 	for _, d := range a.databases.List() {

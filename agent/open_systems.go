@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/audit"
+	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
@@ -48,6 +49,8 @@ func (a *Agent) openNotices() (err error) {
 }
 
 func (a *Agent) openSnapshots() (err error) {
+	a.erasures = &erasure.Service{Dir: a.dir("erasures"), Exports: a.dir("exports"), Databases: a.databases, Mirror: a.mirror,
+		Instances: a.instances, Requests: func() []state.Request { return a.cluster.Local.Recent() }, Log: a.log}
 	a.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
 		Agent: a.settings.Cluster.ID, Sparing: a.instances.WithDiskGuard, Log: a.log,
 		Refusals: func(after uint64) []audit.Refusal { return a.audit.List(after) }, // opened later
@@ -66,7 +69,7 @@ func (a *Agent) openCluster() (err error) {
 			return a.successors.Serve(ctx, from, method, body)
 		},
 		Executor: governance.NewExecutor(governance.ExecutorOptions{Databases: a.databases, Instances: a.instances,
-			Successors: a.successors, Rehearsals: a.rehearser, Snapshots: a.snapshots})}
+			Successors: a.successors, Rehearsals: a.rehearser, Snapshots: a.snapshots, Erasures: a.erasures})}
 	for _, p := range c.Peers {
 		id, addr, _ := strings.Cut(p, "=")
 		o.Peers = append(o.Peers, raftnode.Peer{ID: id, Addr: addr})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"foreshadow/agent/database"
+	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/rehearse"
@@ -25,6 +26,7 @@ type ExecutorOptions struct {
 	Successors *succession.Service
 	Rehearsals *rehearse.Runner
 	Snapshots  *snapshots.Keeper
+	Erasures   *erasure.Service
 }
 
 // Executor carries out approved requests. Executing a request is idempotent.
@@ -49,6 +51,8 @@ func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error)
 		return e.switchOver(ctx, r)
 	case state.CreateSnapshot:
 		return e.createSnapshot(ctx, r)
+	case state.Erase:
+		return e.o.Erasures.Execute(ctx, r)
 	case state.DropSnapshot:
 		return "dropped", e.o.Snapshots.Drop(ctx, r)
 	case state.InitializeModel, state.AlterModel, state.ActivateInstances:

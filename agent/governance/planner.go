@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
@@ -34,6 +35,7 @@ type PlannerOptions struct {
 	Successors *succession.Service
 	Rehearsals *rehearse.Runner
 	Snapshots  *snapshots.Keeper
+	Erasures   *erasure.Service
 	Masker     rules.Masker
 	Logins     login.Logins
 	Policies   PolicyRuntime
@@ -86,6 +88,8 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		plan = map[string]any{"activate": in.Source}
 	case ast.CreateSnapshot:
 		plan, err = p.planSnapshot(ctx, &q, in, st.Name)
+	case ast.Erase:
+		plan, err = p.o.Erasures.Plan(ctx, &q, in, st)
 	case ast.DropSnapshot:
 		plan, err = p.planDrop(&q, st.Name)
 	case ast.SwitchOver:

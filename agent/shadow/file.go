@@ -36,6 +36,9 @@ type dbFile struct {
 	cancelUntil  atomic.Pointer[time.Time] // until when long statements are canceled for lack of memory
 	interimLimit atomic.Int64              // DuckDB's limit in bytes while it is not the configured one
 
+	// replaced is closed when the last erasure has finished replacing the file.
+	replaced atomic.Pointer[chan struct{}]
+
 	// loading is shared by the transactions that store small tables, and exclusive for a checkpoint. DuckDB refuses a
 	// checkpoint while they overlap, so their rows would fill its memory.
 	loading sync.RWMutex
@@ -98,7 +101,7 @@ func (df *dbFile) read(sql string, args ...any) ([][]any, error) {
 // readIn is like read, for queries that end with ctx.
 func (df *dbFile) readIn(ctx context.Context) table.Read {
 	return func(sql string, args ...any) ([][]any, error) {
-		c, err := df.db.Load().Borrow()
+		c, err := df.borrow(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -109,6 +112,23 @@ func (df *dbFile) readIn(ctx context.Context) table.Read {
 		defer c.Within(ctx)()
 		defer df.archive.Values().Reading()()
 		return c.Rows(sql, args...)
+	}
+}
+
+// borrow returns a connection for one query. It waits while an erasure replaces the file.
+func (df *dbFile) borrow(ctx context.Context) (*duckdb.Conn, error) {
+	for {
+		replaced := df.replaced.Load()
+		if replaced != nil {
+			select {
+			case <-*replaced:
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
+		if c, err := df.db.Load().Borrow(); err == nil || df.replaced.Load() == replaced {
+			return c, err
+		}
 	}
 }
 
@@ -279,21 +299,21 @@ func (reg *registry) checkBlockSize() error {
 	return nil
 }
 
-// shrinkBlocks rewrites the shadow's file with small blocks. The file must not be open.
-func shrinkBlocks(o Options) error {
+// rewriteFile replaces the shadow's file with a copy of its contents in blocks of a size. The file must not be open.
+func rewriteFile(ctx context.Context, o Options, block int64) error {
 	file, rewritten := filepath.Join(o.Dir, fileName), filepath.Join(o.Dir, rebuildName)
-	o.Log.Info("rewriting the shadow's file with smaller blocks for many tables or columns", "file", file)
+	o.Log.Info("rewriting the shadow's file", "file", file, "block_bytes", block)
 	if err := removeFile(o.Dir, rebuildName); err != nil {
 		return err
 	}
-	if err := copyFile(o, file, rewritten); err != nil {
-		return errors.Join(fmt.Errorf("write the shadow's file in smaller blocks: %w", err), removeFile(o.Dir, rebuildName))
+	if err := copyFile(ctx, o, file, rewritten, block); err != nil {
+		return errors.Join(fmt.Errorf("rewrite the shadow's file: %w", err), removeFile(o.Dir, rebuildName))
 	}
 	return durable.Rename(rewritten, file)
 }
 
-// copyFile copies a DuckDB file into a new one with small blocks, and leaves no WAL for either.
-func copyFile(o Options, from, to string) error {
+// copyFile copies a DuckDB file into a new one, and leaves no WAL for either.
+func copyFile(ctx context.Context, o Options, from, to string, block int64) error {
 	settings := o.settings()
 	settings["threads"] = "1" // each thread holds extra blocks, and some tables rely on row order
 	db, err := duckdb.Open(from, settings)
@@ -306,8 +326,9 @@ func copyFile(o Options, from, to string) error {
 		return err
 	}
 	defer c.Close()
+	defer c.Within(ctx)()
 	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS rewritten (BLOCK_SIZE %d)", quote.Standard(to),
-		smallBlock)); err != nil {
+		block)); err != nil {
 		return err
 	}
 	inserts, err := duckdb.Collect[string](c.Rows("SELECT printf('INSERT INTO rewritten.%s FROM shadow.%s', table_name, " +

@@ -125,6 +125,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 	}
 	types := []string{"UINTEGER", "INTEGER", "UTINYINT", "BLOB"}
 	return errors.Join(
+		f.defineErasing(c),
 		c.Define("change_row", types, one(true, (*form).row)),
 		c.Define("change_key", types, one(true, (*form).key)),
 		c.Define("change_unknown", types, one(false, (*form).unknown)),
@@ -154,4 +155,44 @@ func appendMessage(b []byte, op change.Op, row []change.Value) []byte {
 		b = table.AppendJSONString(append(b, `, "bytes": `...), []byte("\\x"+hex.EncodeToString(content)))
 	}
 	return append(b, '}')
+}
+
+// defineErasing registers the functions through which table.Eraser reads and edits packed rows. A function can only return
+// text, so rows are returned in hexadecimal.
+func (f *forms) defineErasing(c *duckdb.Conn) error {
+	onColumn := func(do func(b []byte, row []change.Value, v *change.Value) []byte) duckdb.Function {
+		return func(args []result.Column, i int, b []byte) ([]byte, error) {
+			if args[0].Null(i) {
+				return nil, nil
+			}
+			row, err := table.Unpack(nil, args[0].Bytes[i])
+			if column := int(args[1].Ints[i]); column < len(row) {
+				return do(b, row, &row[column]), nil
+			}
+			return nil, err
+		}
+	}
+	value := onColumn(func(b []byte, _ []change.Value, v *change.Value) []byte {
+		if v.State != change.Set {
+			return nil
+		}
+		return append(b, duckdb.Octal(v.Text, `\`)...)
+	})
+	without := onColumn(func(b []byte, row []change.Value, v *change.Value) []byte {
+		v.State = change.Unchanged // the change log lists the column as unknown
+		return hex.AppendEncode(b, table.PackRow(nil, row))
+	})
+	packed := func(args []result.Column, i int, b []byte) ([]byte, error) {
+		form := f.of(shapeKey{uint32(args[0].Ints[i]), int32(args[1].Ints[i])})
+		if form == nil || args[2].Null(i) {
+			return nil, nil
+		}
+		row, err := table.PackJSON(form.cols, args[2].Bytes[i])
+		return hex.AppendEncode(b, row), err
+	}
+
+	return errors.Join(
+		c.Define("change_value", []string{"BLOB", "INTEGER"}, value),
+		c.Define("change_without", []string{"BLOB", "INTEGER"}, without),
+		c.Define("change_packed", []string{"UINTEGER", "INTEGER", "VARCHAR"}, packed))
 }

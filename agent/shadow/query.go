@@ -35,7 +35,7 @@ type queries struct {
 // Query runs a SELECT on a dedicated connection and streams its batches. Canceling ctx interrupts it at any time. A
 // column stored as text, because DuckDB's type cannot hold its values, has kind Text regardless of Fields.
 func (qs *queries) Query(ctx context.Context, q history.Query) (result.Rows, error) {
-	c, err := qs.file.db.Load().Borrow()
+	c, err := qs.file.borrow(ctx)
 	if err != nil {
 		return nil, queryError(ctx, err)
 	}

@@ -51,7 +51,7 @@ func openOrRebuild(ctx context.Context, o Options) (*DB, error) {
 	if m == nil || !errors.Is(err, os.ErrNotExist) {
 		d, err := openMatching(o, m)
 		if errors.Is(err, errBlocks) {
-			if err = shrinkBlocks(o); err != nil {
+			if err = rewriteFile(ctx, o, smallBlock); err != nil {
 				o.Log.Warn("could not rewrite the shadow's file; keeping its block size", "error", err)
 				o.keepBlockSize = true
 			}

@@ -57,6 +57,9 @@ func numberedTx(at history.LSN) change.Tx {
 // sealer appends transactions from where the shadow stands, seals after each few, and says what may be confirmed. At
 // its n-th step of a name it hangs, to be killed.
 func sealer(dir, step string) error {
+	if step, erases := strings.CutPrefix(step, "erase "); erases {
+		return eraseUntilKilled(dir, step)
+	}
 	name, count, _ := strings.Cut(step, ":")
 	o := Options{Dir: dir, MemoryLimit: "500MB", Threads: 1, Seal: time.Hour}
 	if strings.HasPrefix(name, "checkpoint") {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/cluster/state"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -34,6 +35,8 @@ type Source struct {
 	// Omissions returns notices about rows missing from a relation of schema foreshadow for reasons unknown to the
 	// shadow. It may be nil.
 	Omissions func(relation string, login Login) []*sqlerr.Error
+	// ErasureNote describes what was erased from a table's history, or returns "". It may be nil.
+	ErasureNote func(oid uint32) string
 	// Elsewhere is set if another agent has the history. It returns the error for statements that need more than Views.
 	Elsewhere func() error
 }
@@ -41,6 +44,9 @@ type Source struct {
 // Options configures an Engine. Without Governance, governed statements are rejected, and Planner, Instances and
 // Rehearser are not needed.
 type Options struct {
+	// ErasedKeys, if set, returns the keys of an open ERASE request, which the request does not contain.
+	ErasedKeys func(state.Request) string
+
 	Sources      []Source
 	Logins       Logins
 	Governance   Governance

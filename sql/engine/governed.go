@@ -342,6 +342,7 @@ func showRequest(st ast.ShowRequest) handler {
 			if err != nil {
 				return outcome{}, err
 			}
+			showErasedKeys(s, r)
 			if st.Plan || st.Summary {
 				lines := visible[0].Plan
 				if st.Summary {

@@ -157,7 +157,8 @@ type Intent struct {
 	By        string        // the login
 	Horizon   time.Duration // AT HORIZON of CreateInstance and TestRelease, WITHIN of a policy's condition, FOR of RunLoad
 	AsOf      history.AsOf  // CreateInstance AS OF
-	Tables    []uint32      // of CreateSnapshot; nil means all
+	Tables    []uint32      // of CreateSnapshot and Erase; nil means all
+	Readable  []uint32      // for Erase, the tables that the login may read; nil means all
 	Action    *Intent       // a policy's action; nil for NOTIFY, or if ALTER keeps one that makes no request
 }
 

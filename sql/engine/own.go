@@ -132,6 +132,8 @@ func handlerOf(st ast.Statement) handler {
 		return governed("GRANT", st, "", nil)
 	case ast.MaskColumn:
 		return maskColumn(st)
+	case ast.Erase:
+		return erase(st)
 	case ast.CreateSnapshot:
 		return createSnapshot(st)
 	case ast.DropSnapshot:

@@ -48,6 +48,8 @@ var statements = []row{
 	{"verify snapshot", verifySnapshot},
 	{"export snapshot", exportSnapshot},
 	{"export audit", exportAudit},
+	{"erase from", eraseRows},
+	{"erase column", eraseColumn},
 	{"run load on", runLoad},
 	{"run drill on", runDrill},
 	{"advise on", advise},
@@ -71,7 +73,7 @@ var statements = []row{
 // leads lists first words that start no PostgreSQL statement, so errors after them are reported against this grammar.
 var leads = map[string]bool{
 	"initialize": true, "activate": true, "deactivate": true, "approve": true, "reject": true, "withdraw": true,
-	"verify": true, "run": true, "test": true, "mask": true, "unmask": true, "resolve": true,
+	"verify": true, "run": true, "test": true, "mask": true, "unmask": true, "resolve": true, "erase": true,
 	"export": true, "pause": true, "resume": true, "switch": true, "advise": true, "finish": true,
 }
 

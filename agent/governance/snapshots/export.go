@@ -42,6 +42,13 @@ func (k *Keeper) Snapshot(
 	if err != nil {
 		return err
 	}
+	for _, t := range s.plan.Tables {
+		if request := s.erasedBy(t, r.ID); request != 0 {
+			return sqlerr.New(sqlerr.ObjectNotInState, "request %d erased data from table %q of this snapshot", request, t.Name).
+				WithHint("Create a new snapshot as of position %s, and export that.", s.at.LSN)
+		}
+	}
+
 	m := &evidence.Manifest{Kind: evidence.KindSnapshot, Versions: versions(), Snapshot: &evidence.Snapshot{
 		Name: r.Target.Name, Request: r.ID, Source: s.plan.Source, Tables: s.Tables, Excluded: s.plan.Excluded}}
 	if m.Snapshot.Gaps, err = gapsOf(ctx, s.Source); err != nil {

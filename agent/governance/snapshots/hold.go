@@ -22,7 +22,8 @@ import (
 // pinPrefix is the name prefix of the shadow's pins for snapshots. The request ID follows.
 const pinPrefix = "snapshot:"
 
-func pin(request uint64) string { return fmt.Sprint(pinPrefix, request) }
+// PinName returns the name of the pin for the snapshot that a request created.
+func PinName(request uint64) string { return fmt.Sprint(pinPrefix, request) }
 
 // Release removes a database's pins for snapshots that governance does not know, as after reinitialization. held
 // returns the IDs of the known snapshots, including those being created.
@@ -37,7 +38,7 @@ func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64,
 		return 0, err
 	}
 	for _, p := range all {
-		if slices.ContainsFunc(requests, func(id uint64) bool { return pin(id) == p.Name }) {
+		if slices.ContainsFunc(requests, func(id uint64) bool { return PinName(id) == p.Name }) {
 			continue
 		}
 		if err := db.Unpin(ctx, p.Name); err != nil {
@@ -61,7 +62,7 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 	for i, t := range s.plan.Tables {
 		tables[i] = t.OID
 	}
-	if err := s.Shadow.PinFor(ctx, pin(r.ID), s.at.LSN, tables); err != nil {
+	if err := s.Shadow.PinFor(ctx, PinName(r.ID), s.at.LSN, tables); err != nil {
 		return "", err
 	}
 	s.Request = r.Hash
@@ -72,7 +73,7 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 		err = durable.WriteJSON(k.file(r.ID), s.record)
 	}
 	if err != nil {
-		return "", errors.Join(err, s.Shadow.Unpin(context.WithoutCancel(ctx), pin(r.ID)))
+		return "", errors.Join(err, s.Shadow.Unpin(context.WithoutCancel(ctx), PinName(r.ID)))
 	}
 	return evidence.Receipt(s.Tables)
 }
@@ -169,7 +170,7 @@ func (k *Keeper) Drop(ctx context.Context, r state.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Shadow.Unpin(ctx, pin(d.Request)); err != nil {
+	if err := s.Shadow.Unpin(ctx, PinName(d.Request)); err != nil {
 		return err
 	}
 	return durable.Remove(k.file(d.Request))
@@ -198,6 +199,10 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 			}
 			if hash != t.Hash {
 				line.State, line.Detail = "different", fmt.Sprintf("it had %d rows with another hash", t.Rows)
+				if request := s.erasedBy(s.plan.Tables[i], r.ID); request != 0 {
+					line.State = "erased"
+					line.Detail = fmt.Sprintf("request %d erased data from its %d rows, so the rest cannot be verified", request, t.Rows)
+				}
 			}
 			if err := each(line); err != nil {
 				return err
@@ -205,6 +210,18 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 		}
 		return nil
 	})
+}
+
+// erasedBy returns a request that erased data from a table of the snapshot with an ID, or 0.
+func (s *snapshot) erasedBy(p evidence.Planned, id uint64) uint64 {
+	for _, t := range s.Shadow.Erasing().Tables(p.OID, "", "") {
+		for _, e := range t.Erased {
+			if slices.Contains(e.Pins, PinName(id)) && (t.OID == p.OID || !p.Only) {
+				return e.Request
+			}
+		}
+	}
+	return 0
 }
 
 // openChecked is like open, but also loads the record and checks it against the audit log.

@@ -233,7 +233,7 @@ func TestRelabeled(t *testing.T) {
 		t.Fatal(err)
 	}
 	db.CatalogPolled(table.Mark{LSN: 45, Time: time.Now()})  // the copy is of long before any rename
-	if err := db.Pin(t.Context(), pin(99), 40); err != nil { // of a snapshot before
+	if err := db.Pin(t.Context(), PinName(99), 40); err != nil { // of a snapshot before
 		t.Fatal(err)
 	}
 	relabel("open", "done")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -107,6 +108,9 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 	defer c.Close()
 	defer c.Within(ctx)()
 	all, err := a.source.Snapshot(c)
+	if err == nil && anew && (all == nil || len(all.Values) > 0 && all.References == nil) {
+		return errors.New("a large transaction or a table copy is being stored")
+	}
 	if err != nil || all == nil {
 		return err
 	}
@@ -136,7 +140,7 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 	}
 	var values []File
 	if err = a.exportAll(ctx, c, old, next, all.Tables, purge); err == nil {
-		values, err = a.needed(ctx, c, all)
+		values, err = a.needed(ctx, c, all, anew)
 	}
 	if err != nil {
 		a.discardBut(now, next.Files()) // failed attempts must not accumulate files
@@ -147,7 +151,7 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 }
 
 // needed returns the files of the large values that a snapshot references. It may write new files.
-func (a *Archive) needed(ctx context.Context, c *duckdb.Conn, all *Snapshot) ([]File, error) {
+func (a *Archive) needed(ctx context.Context, c *duckdb.Conn, all *Snapshot, exact bool) ([]File, error) {
 	if len(all.Values) == 0 || all.References == nil {
 		return all.Values, nil
 	}
@@ -163,7 +167,7 @@ func (a *Archive) needed(ctx context.Context, c *duckdb.Conn, all *Snapshot) ([]
 			return nil, fmt.Errorf("find the large values that are needed: %w", err)
 		}
 	}
-	return a.Values().collect(ctx, all.Values, live)
+	return a.Values().collect(ctx, all.Values, live, exact)
 }
 
 // exportAll writes the files of a checkpoint. Even after an error, next lists the files written.

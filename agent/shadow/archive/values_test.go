@@ -29,7 +29,7 @@ func TestNoRoomForValues(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if left, err := a.Values().collect(ctx, a.Values().List(), live); !errors.Is(err, context.Canceled) {
+	if left, err := a.Values().collect(ctx, a.Values().List(), live, false); !errors.Is(err, context.Canceled) {
 		t.Errorf("%d files are kept: %v", len(left), err)
 	}
 	if files, err := os.ReadDir(a.Dir); len(files) != 2 || err != nil {
@@ -63,7 +63,7 @@ func TestValueOnce(t *testing.T) {
 	write(value)
 	write(value)
 	sum := write([]byte("other"), []byte("other"), value)
-	left, err := v.collect(t.Context(), v.List(), map[[sha256.Size]byte]bool{sum: true})
+	left, err := v.collect(t.Context(), v.List(), map[[sha256.Size]byte]bool{sum: true}, false)
 	if err != nil || len(left) != 1 {
 		t.Fatalf("%d files are kept: %v", len(left), err)
 	}
@@ -74,5 +74,22 @@ func TestValueOnce(t *testing.T) {
 	}
 	if got, err := v.read(v.at[sum][0]); err != nil || !bytes.Equal(got, value) {
 		t.Errorf("the value has %d bytes: %v", len(got), err)
+	}
+}
+
+func TestExactCollectionRemovesDeadValueFromLargeFile(t *testing.T) {
+	t.Parallel()
+	v := Open(Options{Dir: t.TempDir()}, nil).Values()
+	w := v.Writer()
+	live, liveErr := w.Add(bytes.NewReader(make([]byte, valuesSmall)))
+	_, deadErr := w.Add(strings.NewReader("dead"))
+	files, err := w.Finish()
+	if err := errors.Join(liveErr, deadErr, err); err != nil {
+		t.Fatal(err)
+	}
+
+	left, err := v.collect(t.Context(), files, map[[sha256.Size]byte]bool{live.Sum: true}, true)
+	if err != nil || len(left) != 1 || left[0].Rows != 1 {
+		t.Errorf("files = %+v, %v; want one with one value", left, err)
 	}
 }

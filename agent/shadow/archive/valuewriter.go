@@ -128,8 +128,8 @@ type liveValues struct {
 }
 
 // collect garbage-collects value files for a checkpoint. It drops files without live values, and combines small and
-// mostly dead files into a new one. live holds the referenced values.
-func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Size]byte]bool) (left []File, err error) {
+// mostly dead files into a new one. live holds the referenced values. If exact is set, no dead value remains.
+func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Size]byte]bool, exact bool) (left []File, err error) {
 	var again []liveValues
 	var lost []File
 	for _, f := range files {
@@ -150,7 +150,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 		}
 		switch {
 		case bytes == 0:
-		case f.Bytes < valuesSmall || bytes < f.Bytes/2:
+		case f.Bytes < valuesSmall || bytes < f.Bytes/2 || exact && len(k.entries) < len(all):
 			again = append(again, k)
 		default:
 			left = append(left, f)

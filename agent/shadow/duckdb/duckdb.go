@@ -161,3 +161,14 @@ func (d *DB) Borrow() (*Conn, error) {
 	d.mu.Unlock()
 	return d.Connect()
 }
+
+// InvalidateIfAlone calls Invalidate if only one connection is in use, and reports whether it did.
+func (d *DB) InvalidateIfAlone() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.conns) > 1 {
+		return false
+	}
+	d.Invalidate()
+	return true
+}

@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -24,6 +25,7 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"
+	"foreshadow/sql/history"
 )
 
 // Store is the object storage location of the table.
@@ -32,6 +34,7 @@ type Store interface {
 	Read(ctx context.Context, name string) (io.ReadCloser, string, error)
 	Swap(ctx context.Context, name string, content []byte, tag string) (now string, ok bool, err error)
 	Delete(ctx context.Context, name string) error
+	List(ctx context.Context) ([]string, error)
 	String() string
 }
 
@@ -216,4 +219,22 @@ func (t *Table) read(ctx context.Context, name string) ([]byte, error) {
 	}
 	defer r.Close()
 	return io.ReadAll(r)
+}
+
+// DataFiles lists, in LSN order, the data files that can contain changes between two commits.
+func (t *Table) DataFiles(ctx context.Context, first, last history.LSN) (files []string, err error) {
+	names, err := t.Store.List(ctx)
+	slices.Sort(names)
+	var previous uint64
+	for _, name := range names {
+		var begins uint64
+		if _, err := fmt.Sscanf(name, "data/%16x-", &begins); err != nil || begins > uint64(last) {
+			continue
+		}
+		if begins <= uint64(first) && begins > previous { // a failed append can leave a second file with the same start
+			files = nil
+		}
+		files, previous = append(files, name), begins
+	}
+	return files, err
 }

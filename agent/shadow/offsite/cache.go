@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -175,4 +176,20 @@ func (c *Cache) Reading(sql string) (done func()) {
 			f.used = time.Now()
 		}
 	})
+}
+
+// Retain evicts all files but the given ones.
+func (c *Cache) Retain(files []archive.File) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name := range c.files {
+		if slices.ContainsFunc(files, func(f archive.File) bool { return object(&f) == name }) {
+			continue
+		}
+		if err := os.Remove(filepath.Join(c.dir, name)); err != nil {
+			return fmt.Errorf("remove fetched history: %w", err)
+		}
+		delete(c.files, name)
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"unicode/utf8"
 
 	"foreshadow/agent/shadow/change"
@@ -170,4 +171,32 @@ func AppendJSONString(b, s []byte) []byte {
 		}
 	}
 	return append(append(b, s[start:]...), '"')
+}
+
+// PackJSON is the reverse of AppendJSON.
+func PackJSON(cols []JSONColumn, text []byte) (Packed, error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(text, &members); err != nil {
+		return nil, err
+	}
+
+	row := make([]change.Value, len(cols))
+	for i, c := range cols {
+		var name, unquoted string
+		if err := json.Unmarshal(bytes.TrimSuffix(c.name, []byte(": ")), &name); err != nil {
+			return nil, err
+		}
+		row[i] = change.Value{State: change.Set, Text: members[name]}
+		switch v := &row[i]; {
+		case v.Text == nil:
+			v.State = change.NotSent
+		case string(v.Text) == "null":
+			v.State = change.Null
+		case c.form == jsonBoolean:
+			v.Text = v.Text[:1]
+		case c.form != jsonRaw && json.Unmarshal(v.Text, &unquoted) == nil:
+			v.Text = []byte(unquoted)
+		}
+	}
+	return PackRow(nil, row), nil
 }

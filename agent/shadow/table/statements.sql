@@ -129,6 +129,7 @@ SELECT {{literal .name}}, {{.t.OID}}::UINTEGER, {{.t.Version}}::INTEGER, {{liter
   nullif(concat_ws('; ',
     {{if .t.Note}}{{literal .t.Note}}{{else if not (or .t.Synced .t.Dropped)}}'being copied'{{else}}NULL{{end}}
     {{if .t.AsText}}, 'kept as text: ' || {{literal .asText}}{{end}}
+    {{with .t.ErasureNote}}, {{literal .}}{{end}}
     {{if .t.Octal}}, 'has text that is not valid UTF-8, whose bytes are shown in octal digits'{{end}}
     {{if .t.Unknown}}, '{{.t.Unknown}} large values of its changes are not known'{{end}}), '')
 {{end}}

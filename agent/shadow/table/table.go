@@ -53,6 +53,8 @@ type Table struct {
 	Held []HeldState `json:",omitempty"`
 	// Generated lists the generated columns, which are not stored.
 	Generated []Generated `json:",omitempty"`
+	// Erased lists the erasures from the history, oldest first.
+	Erased []Erased `json:",omitempty"`
 	// Shaped is the transaction that first delivered the current definition in a session.
 	Shaped *Xact `json:",omitempty"`
 

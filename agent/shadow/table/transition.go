@@ -89,6 +89,12 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 		tr.Note = "is not fully replicated, so its updates and deletes are known only as of the times when it was reread; " +
 			"to include them, name it in tables and end the range after that"
 	}
+	if warning, harmful := t.erasedWithin(s); harmful && !s.Named {
+		tr.Note, tr.Omitted = warning+"; name it in tables to include it", true
+		return tr, nil
+	} else if warning != "" {
+		tr.note(warning)
+	}
 	if !s.Logged && !s.Reread {
 		dropped := t.droppedWithin(s)
 		if dropped == "" {

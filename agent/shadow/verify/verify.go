@@ -114,6 +114,9 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 				}
 				continue
 			}
+			if note := v.o.Store.Erasing().Note(j.out.OID); note != "" {
+				j.out.Detail = strings.TrimPrefix(j.out.Detail+"; "+note, "; ")
+			}
 			v.recordTable(j.out)
 			all = append(all, j.out)
 			if err := each(j.out); err != nil {

@@ -14,6 +14,10 @@ SELECT 'changes during gaps in capture are missing', 'foreshadow.capture_gaps li
 WHERE /*relation*/ IN ('change_log', 'change_profile', 'recent_transactions')
   AND EXISTS (FROM gaps WHERE noticed_at >= (FROM asked) AND reason NOT LIKE '%; its changes are in the log')
 UNION ALL
+SELECT 'the values of erased changes are omitted', 'The notes in foreshadow.tables name the requests.'
+WHERE /*relation*/ = 'change_log'
+  AND EXISTS (FROM tables WHERE oid IN (/*readable*/) AND contains(state, '"Erased":['))
+UNION ALL
 SELECT 'changes that have expired are omitted', 'The settings shadow.keep and shadow.keep-table limit the history.'
 WHERE /*relation*/ IN ('change_log', 'change_profile') AND /*expired*/ > epoch_us((FROM asked))
   OR /*relation*/ = 'recent_transactions' AND /*expired*/ > epoch_us(now() - INTERVAL 24 HOUR)

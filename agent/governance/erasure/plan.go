@@ -1,0 +1,145 @@
+package erasure
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"foreshadow/agent/database"
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/governance/snapshots"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/durable"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/engine"
+	"foreshadow/sql/quote"
+)
+
+// Plan is what the approvers of an erasure see.
+type Plan struct {
+	Action     string      `json:"action"`
+	Digest     string      `json:"salted_hash"`
+	Tables     []string    `json:"tables"`
+	Versions   int64       `json:"row_versions"`
+	Changes    int64       `json:"changes"`
+	Kept       int64       `json:"current_rows_not_erased"`
+	Dependents []Dependent `json:"dependent_rows_not_erased"`
+	Copies     []string    `json:"copies_not_erased"`
+	Snapshots  []string    `json:"snapshots_that_lose_data"`
+	Notes      []string    `json:"notes"`
+}
+
+// Dependent counts the rows that reference the erased ones, directly or through other rows.
+type Dependent struct {
+	Table    string   `json:"table"`
+	Columns  []string `json:"columns"`
+	Versions int64    `json:"row_versions"`
+	Current  int64    `json:"current_rows"`
+	Problem  string   `json:"not_examined,omitempty"`
+}
+
+const notExamined = "anything in other tables, logical messages, reports of tests, backups, other agents, or " +
+	"object versions that a bucket retains"
+
+// statement returns the statement without its keys.
+func (o *order) statement() string {
+	name, columns := quote.IdentIfNeeded(o.Schema)+"."+quote.IdentIfNeeded(o.Name), quote.List(o.Columns, quote.IdentIfNeeded)
+	if o.Keys == nil {
+		return "ERASE COLUMN " + name + "." + columns
+	}
+	return fmt.Sprintf("ERASE FROM %s WHERE (%s) IN (/* %d withheld */)", name, columns, len(o.Keys))
+}
+
+// Plan describes an erasure, stores its keys, and fills in the proposal.
+func (s *Service) Plan(ctx context.Context, q *state.Propose, in engine.Intent, st ast.Erase) (*Plan, error) {
+	d, err := s.Databases.Lookup(in.Source)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Notes: []string{"This cannot be undone. Capture and queries pause while the database file is rewritten.",
+		"Not examined: " + notExamined + "."}}
+	if d.Ingest.Reached(ctx, time.Now()) != nil {
+		p.Notes = append(p.Notes, "Capture is behind the primary, so the counts lack the newest changes.")
+	}
+
+	o := &order{Version: orderVersion, Salt: rand.Text(), OID: in.Tables[0], Schema: st.Table[0], Name: st.Table[1],
+		Selection: table.Selection{Columns: st.Columns, Keys: st.Keys}}
+	search := &search{history: d.Shadow.Erasing(), followed: map[string]bool{}}
+	tables := search.history.Tables(o.OID, o.Schema, o.Name)
+	if err := search.bind(ctx, s.Mirror, in, o, tables); err != nil {
+		return nil, err
+	}
+	total, err := search.count(ctx, o.OID, tables, o.Selection)
+	if err != nil {
+		return nil, err
+	}
+
+	p.Action, p.Digest, p.Versions, p.Changes, p.Kept = o.statement(), o.digest(), total.Versions, total.Changes, total.Kept
+	p.Dependents, p.Copies = search.dependents, s.copies(ctx, d, tables, total)
+	for _, t := range tables {
+		p.Tables = append(p.Tables, table.QualifiedName(t.Latest()))
+	}
+	for _, r := range s.Requests() {
+		if !slices.Contains(total.Pins, snapshots.PinName(r.ID)) {
+			continue
+		}
+		held, _, err := snapshots.PlanOf(r)
+		if err != nil || slices.ContainsFunc(held.Tables, func(h evidence.Planned) bool {
+			return slices.ContainsFunc(tables, func(t *table.Table) bool { return t.OID == h.OID || t.Parts.Had(h.OID) })
+		}) {
+			p.Snapshots = append(p.Snapshots, r.Target.Name)
+		}
+	}
+	if p.Snapshots != nil {
+		p.Notes = append(p.Notes, "The listed snapshots cannot be exported afterward. Export them first, and use erase-export.")
+	}
+	if p.Kept > 0 {
+		p.Notes = append(p.Notes, "Current rows stay as they are on the primary. Delete or anonymize them there first.")
+	}
+
+	q.Kind, q.Target.Name, q.Statement = state.Erase, o.Schema+"."+o.Name, p.Action
+	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("store the keys: %w", err)
+	}
+	return p, durable.WriteJSON(filepath.Join(s.Dir, p.Digest), o)
+}
+
+// copies lists the instances, exports and Iceberg files that may hold the data.
+func (s *Service) copies(ctx context.Context, d *database.Database, tables []*table.Table, m table.Matches) (all []string) {
+	for _, i := range s.Instances.List() { // even one without rows has values in its planner statistics
+		if i.Source == d.Name {
+			all = append(all, "instance "+i.Name)
+		}
+	}
+
+	overlaps := func(e evidence.Table) bool { // a partition may have been exported under any name of a parent
+		return slices.ContainsFunc(tables, func(t *table.Table) bool { return t.Had(e.Schema, e.Name) || len(t.Parts) > 0 })
+	}
+	exports, _ := os.ReadDir(s.Exports) // missing before the first export
+	for _, dir := range exports {
+		manifest, err := evidence.Read(filepath.Join(s.Exports, dir.Name()))
+		if err != nil || manifest.Snapshot != nil && manifest.Snapshot.Source.Database == d.Name &&
+			slices.ContainsFunc(manifest.Snapshot.Tables, overlaps) {
+			all = append(all, "export "+dir.Name())
+		}
+	}
+
+	if d.Iceberg == nil {
+		return all
+	}
+	if slices.ContainsFunc(tables, func(t *table.Table) bool { return t.Expired > 0 || len(t.Erased) > 0 }) {
+		m.First, m.Last = 0, math.MaxUint64 // the files have changes that the history no longer shows
+	}
+	if files, err := d.Iceberg.DataFiles(ctx, m.First, m.Last); err != nil {
+		all = append(all, fmt.Sprintf("Iceberg files in %s, which could not be listed", d.Iceberg.Store))
+	} else if len(files) > 0 {
+		all = append(all, fmt.Sprintf("%d Iceberg files in %s, from %s to %s", len(files), d.Iceberg.Store, files[0], files[len(files)-1]))
+	}
+	return all
+}

@@ -1,0 +1,272 @@
+package shadow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+)
+
+// Erasing removes data from the history and from every file that contains it. It replaces the DuckDB file, so it works on
+// the whole DB.
+type Erasing struct{ d *DB }
+
+// Erasing returns the shadow's interface for erasures.
+func (d *DB) Erasing() Erasing { return Erasing{d} }
+
+// Tables returns copies of the tables that store a relation's history: the table itself, dropped tables that had its
+// name, and their current and former partitions and children. oid is 0 if the relation no longer exists.
+func (er Erasing) Tables(oid uint32, schema, name string) (tables []*table.Table) {
+	er.d.mu.Read()
+	defer er.d.mu.Unlock()
+	all := er.d.tables.committed()
+	roots := append(all.OIDs(func(t *table.Table) bool { return t.Dropped != 0 && t.Had(schema, name) }), oid)
+	for _, oid := range all.OIDs(func(t *table.Table) bool { return t.Latest() != nil }) {
+		t := all[oid]
+		hadParent := func(p table.Parent) bool { return p.Schema == schema && p.Name == name && t.Parts.Had(p.OID) }
+		if slices.Contains(roots, oid) || slices.ContainsFunc(roots, t.Parts.Had) ||
+			t.Dropped != 0 && slices.ContainsFunc(er.d.tables.parents, hadParent) {
+			tables = append(tables, detach(t))
+		}
+	}
+	return tables
+}
+
+// Note returns the ErasureNote of a table or of one of its partitions.
+func (er Erasing) Note(oid uint32) string {
+	er.d.mu.Read()
+	defer er.d.mu.Unlock()
+	all := er.d.tables.all
+	if erased := all.OIDs(func(t *table.Table) bool { return t.Erased != nil && (t.OID == oid || t.Parts.Had(oid)) }); erased != nil {
+		return all[erased[0]].ErasureNote()
+	}
+	return ""
+}
+
+// detach returns a copy of a table that can be read without the lock.
+func detach(t *table.Table) *table.Table {
+	c := table.Set{t.OID: t}.Copy()[t.OID]
+	c.Shapes, c.Away = new(slices.Clone(*t.Shapes)), slices.Clone(t.Away)
+	return c
+}
+
+// Find searches a snapshot of a table without holding the lock, and calls found, unless the whole table has expired.
+func (er Erasing) Find(ctx context.Context, oid uint32, s table.Selection, found func(*table.Eraser, table.Matches) error) error {
+	d := er.d
+	if err := d.Seal(); err != nil {
+		return err
+	}
+	c, err := d.file.connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
+	if err := d.tx.lockBetweenTransactions(ctx); err != nil {
+		return err
+	}
+	err = inOrder(d.merger.mergeAll, func() error { return beginSnapshot(c) })
+	e := &table.Eraser{Selection: s, Table: detach(d.tables.tableOf(oid)), Conn: c, Sealed: d.archive.Manifest().Place.N}
+	d.mu.Unlock()
+	if err != nil || e.Table.Latest() == nil {
+		return err
+	}
+
+	cache := d.options.offloadCache
+	e.Fetch = func(f *table.OffloadedFile) string { return duckdb.ReadParquet(cache.Path(new(offloadedFile(f)))) }
+	for i := range e.Table.Away {
+		if err := cache.Fetch(ctx, offloadedFiles(e.Table.Away[i:i+1])); err != nil {
+			return err
+		}
+		defer cache.Reading(e.Fetch(&e.Table.Away[i]))()
+	}
+
+	defer c.Within(ctx)()
+	m, err := e.Find()
+	if err != nil {
+		return err
+	}
+	return found(e, m)
+}
+
+// Erase removes the selected data from tables, and then rewrites the files. It waits while it is obstructed, and reports
+// each phase and obstacle to progress. The deletion is not journaled, because that would store the keys, so the caller
+// must repeat an interrupted erasure. record needs only its request.
+func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Selection, record table.Erased, progress func(string)) error {
+	d := er.d
+	retry := func(phase string, step func(context.Context) error) {
+		progress(phase)
+		for range pace.Backoff(ctx, 100*time.Millisecond, 30*time.Second) {
+			if ctx.Err() != nil {
+				return
+			}
+			err := step(ctx)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			d.log.Warn("an erasure is delayed; retrying", "request", record.Request, "phase", phase, "error", err)
+			progress(fmt.Sprintf("%s: waiting, because %v", phase, err))
+		}
+	}
+
+	var failed error
+	retry("checking object storage", er.updateOffsite)
+	for _, t := range tables {
+		retry("deleting", func(ctx context.Context) error {
+			d.offloader.moving.Lock()
+			defer d.offloader.moving.Unlock()
+			err := er.Find(ctx, t.OID, s, func(e *table.Eraser, m table.Matches) error {
+				record.Matches = m
+				return er.eraseFound(ctx, e, record)
+			})
+			if slices.Contains([]string{sqlerr.ObjectInUse, sqlerr.CannotConnectNow, sqlerr.ConnectionFailure}, sqlerr.Code(err)) {
+				return err
+			}
+			failed = errors.Join(failed, queryError(ctx, err))
+			return nil
+		})
+	}
+
+	// The files are rewritten even if nothing was found, because they can contain expired data.
+	retry("rewriting the segments", d.archive.FullCheckpoint)
+	retry("updating object storage", er.updateOffsite)
+	retry("rewriting the database file", er.rewriteDatabase)
+	if lost := d.archive.Values().Lost(); len(lost) > 0 {
+		failed = errors.Join(failed, fmt.Errorf("the damaged file %s could not be rewritten", lost[0].Name))
+	}
+	return errors.Join(ctx.Err(), failed)
+}
+
+var errHistoryInUse = sqlerr.New(sqlerr.ObjectInUse, "the history is in use")
+
+// eraseFound uploads replacements for a table's offloaded files, and then deletes the local data.
+func (er Erasing) eraseFound(ctx context.Context, e *table.Eraser, record table.Erased) error {
+	d := er.d
+	if record.Versions+record.Changes+record.Kept == 0 {
+		return nil
+	}
+
+	var added []table.OffloadedFile
+	defer func() { d.offloader.discard(added...) }()
+	away := slices.Clone(e.Table.Away)
+	err := e.RewriteOffloaded(func(old *table.OffloadedFile, g *table.Generation, sql string) error {
+		f, err := d.offloader.exportFile(e.Conn, fmt.Sprintf("past-%d_%d-%.16s", e.Table.OID, g.N, old.SHA256), g, sql)
+		if i := slices.Index(away, *old); f == nil {
+			away = slices.Delete(away, i, i+1)
+		} else {
+			away[i], added = *f, append(added, *f)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	// The seal precedes the next upload, which deletes the replaced objects.
+	commit := func() error { return inOrder(func() error { return er.deleteLocal(ctx, *e, away, record) }, d.Seal) }
+	if d.options.Offsite == nil {
+		return commit()
+	}
+	return d.options.Offsite.Add(ctx, d.archive.Dir, offloadedFiles(added), commit)
+}
+
+// deleteLocal applies what e has found to the live table, and replaces its list of offloaded files.
+func (er Erasing) deleteLocal(ctx context.Context, e table.Eraser, away []table.OffloadedFile, record table.Erased) error {
+	d := er.d
+	if err := d.tx.lockBetweenTransactions(ctx); err != nil {
+		return err
+	}
+	defer d.mu.Unlock()
+	t := d.tables.tableOf(e.Table.OID)
+	if t.Latest() == nil || !slices.Equal(t.Away, e.Table.Away) || d.readings.held(maxLSN) {
+		return errHistoryInUse
+	}
+
+	w := t.Writer(d.file.w)
+	if err := d.merger.transactMerged(w.Compact); err != nil {
+		return err
+	}
+	e.Table, e.Conn, e.Fetch, record.At = t, d.file.w, nil, d.tables.reach()
+	if e.Keys == nil {
+		record.Column = e.Columns[0]
+	}
+	return d.tx.run(func() error {
+		t.Away = away
+		return e.Erase(record)
+	})
+}
+
+// updateOffsite uploads the archive, and deletes the objects and fetched files that it no longer needs.
+func (er Erasing) updateOffsite(ctx context.Context) error {
+	o := er.d.options
+	if o.Offsite == nil {
+		return nil
+	}
+	if err := o.Offsite.Update(ctx, er.d.archive); err != nil {
+		return err
+	}
+	away, err := er.d.archive.Away()
+	if err != nil {
+		return err
+	}
+	return o.offloadCache.Retain(away)
+}
+
+// drainTime is how long new statements are held back to let the running ones end.
+const drainTime = 2 * time.Second
+
+// rewriteDatabase copies the DuckDB file, because deleted data remains in its WAL, its free blocks, its partly deleted
+// row groups and its statistics. It cancels no statement, but nothing can be read or stored during the copy.
+func (er Erasing) rewriteDatabase(ctx context.Context) error {
+	d := er.d
+	need := d.file.size("") + d.file.size(".wal") + d.archive.Reserve()
+	if free, err := d.file.free(); err != nil || free < need {
+		return errors.Join(err, fmt.Errorf("%d MB of free disk space are needed", need>>20))
+	}
+	if err := d.tx.lockBetweenTransactions(ctx); err != nil {
+		return err
+	}
+	defer d.mu.Unlock()
+
+	err := d.merger.transactMerged(func() error {
+		for _, t := range d.tables.all {
+			if err := t.Writer(d.file.w).DropLeftovers(); err != nil {
+				return err
+			}
+		}
+		return d.file.w.Exec("DELETE FROM journal WHERE n <= $1", d.archive.Manifest().Place.N) // it has rows of small tables
+	})
+	if err != nil {
+		return err
+	}
+
+	replaced := make(chan struct{})
+	d.file.replaced.Store(&replaced)
+	defer close(replaced)
+	for began := time.Now(); !d.file.db.Load().InvalidateIfAlone(); {
+		if time.Since(began) > drainTime || !pace.Sleep(ctx, 5*time.Millisecond) {
+			return errHistoryInUse
+		}
+	}
+
+	d.shut()
+	return errors.Join(rewriteFile(ctx, *d.options, d.file.block), removeOldFiles(d.options.Dir), d.reopen())
+}
+
+// removeOldFiles removes the database files that rebuilds have kept, and the temporary files that a crash has left.
+func removeOldFiles(dir string) error {
+	names, err := fs.Glob(os.DirFS(dir), fileName+".damaged-*")
+	for _, name := range append(names, "tmp") {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+	}
+	return err
+}

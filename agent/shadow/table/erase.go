@@ -1,0 +1,397 @@
+package table
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+//go:embed erase.sql
+var eraseSQL string
+
+var eraseFragment = duckdb.Templates(eraseSQL, nil)
+
+// Selection identifies the data to erase: the rows that ever had one of the Keys in the Columns or, without Keys, all
+// values of one column.
+type Selection struct {
+	Columns []string
+	Keys    [][]string // in PostgreSQL's text format
+
+	lifetimes [][]any // see erase.sql
+}
+
+// Matches counts the selected data.
+type Matches struct {
+	Versions, Changes int64
+	Kept              int64       // current rows and unsealed changes, which are not erased
+	First, Last       history.LSN // the range of their commits
+	Pins              []string    `json:",omitempty"` // the pins at which an erased version was visible
+}
+
+// Add includes the matches of another table.
+func (m *Matches) Add(o Matches) {
+	if o.Last > 0 && (m.Last == 0 || o.First < m.First) {
+		m.First = o.First
+	}
+	m.Versions, m.Changes, m.Kept = m.Versions+o.Versions, m.Changes+o.Changes, m.Kept+o.Kept
+	m.Last, m.Pins = max(m.Last, o.Last), union(m.Pins, o.Pins)
+}
+
+// Erased is the permanent record of an erasure from a table. It contains no values.
+type Erased struct {
+	Matches
+	Request uint64
+	Hash    string // of the request, whose number is unique only within a cluster
+	Column  string `json:",omitempty"` // set if a column was erased
+	At      Mark
+}
+
+// ErasureNote describes the erasures from the table's history, or returns "" if there were none.
+func (t *Table) ErasureNote() string {
+	if len(t.Erased) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("part of its history was erased, last by request %d", t.Erased[len(t.Erased)-1].Request)
+}
+
+// LastColumnNamed returns the column that had a name most recently, or nil.
+func (t *Table) LastColumnNamed(name string) *change.Column {
+	if c := columnNamed(t.Latest(), name); c != nil {
+		return c
+	}
+	for _, rel := range slices.Backward(*t.Shapes) {
+		if c := columnNamed(&rel, name); c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// columnsFor returns the indexes in rel, oldest column first, of a named column and of its dropped namesakes. It follows
+// renames.
+func (t *Table) columnsFor(rel *change.Relation, name string) (indexes []int) {
+	last := t.LastColumnNamed(name)
+	for _, shape := range *t.Shapes {
+		c := columnNamed(&shape, name)
+		if c == nil || c.AttNum != 0 && c.AttNum != last.AttNum && origin(t.Latest(), c) >= 0 {
+			continue
+		}
+		if i := origin(rel, c); i >= 0 {
+			indexes = append(indexes, i)
+		}
+	}
+	slices.Sort(indexes)
+	return slices.Compact(indexes)
+}
+
+// WasKey reports whether a column was ever part of the table's key.
+func (t *Table) WasKey(name string) bool {
+	return slices.ContainsFunc(*t.Shapes, func(rel change.Relation) bool {
+		return slices.ContainsFunc(t.columnsFor(&rel, name), func(i int) bool { return rel.Columns[i].Key })
+	})
+}
+
+// knownKey is like PrimaryKey. Under REPLICA IDENTITY FULL, a definition lacks its key if the catalog was not read in time.
+func (t *Table) knownKey(rel *change.Relation) []int {
+	key := PrimaryKey(rel)
+	for _, other := range *t.Shapes {
+		if key == nil && rel.Trace == nil && SameShape(rel, &other) {
+			key = PrimaryKey(&other)
+		}
+	}
+	return key
+}
+
+// Eraser finds and removes the selected data of one table.
+type Eraser struct {
+	Selection
+	Table  *Table
+	Conn   *duckdb.Conn
+	Sealed int64                       // the last sealed record; later changes are still needed for a segment
+	Fetch  func(*OffloadedFile) string // as in Log; nil skips the offloaded files
+}
+
+// place is a set of row versions or changes that have the same definition.
+type place struct {
+	Rows   string // a SELECT with the columns of erase.sql
+	Logged bool
+
+	table   string // the table to modify; "" if the rows are current or offloaded
+	replace string // the REPLACE list that blanks a row; "" deletes it
+	gen     *Generation
+	file    *OffloadedFile
+}
+
+// rowSQL holds the expressions for a row's key, and for whether the row meets the selection's condition.
+type rowSQL struct{ Key, Matches string }
+
+// describeRow generates the expressions for rows of a definition. text returns the expression for a column's text.
+func (e *Eraser) describeRow(rel *change.Relation, text func(column int) string) rowSQL {
+	row := rowSQL{Key: "NULL::VARCHAR", Matches: "false"}
+	if e.Keys == nil {
+		for _, i := range e.Table.columnsFor(rel, e.Columns[0]) {
+			row.Matches += " OR (" + text(i) + ") IS NOT NULL"
+		}
+		return row
+	}
+
+	normalize := func(i int, value string) string {
+		c := &rel.Columns[i]
+		return eraseFragment("comparable", "c", value, "stored", FieldType(c).DuckDB, "type", FieldType(c).Name,
+			"caseless", strings.HasSuffix(c.TypeName, "citext"))
+	}
+	if key := e.Table.knownKey(rel); key != nil {
+		row.Key = quote.Join(key, " || ", func(i int) string {
+			name := rel.Columns[i].Name // distinguishes this key from one that the table had at another time
+			if k := origin(e.Table.Latest(), &rel.Columns[i]); k >= 0 {
+				name = e.Table.Latest().Columns[k].Name
+			}
+			return fmt.Sprintf("'%x' || %s", name, normalize(i, text(i)))
+		})
+	}
+
+	var stored, wanted []string
+	for n, name := range e.Columns {
+		found := e.Table.columnsFor(rel, name)
+		if found == nil {
+			return row
+		}
+		stored = append(stored, normalize(found[0], text(found[0])))
+		wanted = append(wanted, normalize(found[0], fmt.Sprintf("k[%d]", n+1)))
+	}
+	row.Matches = fmt.Sprintf("(%s) IN (SELECT %s FROM erased_keys)", strings.Join(stored, " || "), strings.Join(wanted, " || "))
+	return row
+}
+
+func (g *Generation) text(column int) string {
+	return pgText(fmt.Sprintf("c%d", column), g.Types[column])
+}
+
+// versionPlaces lists the places of a generation's row versions.
+func (e *Eraser) versionPlaces(g *Generation) (all []place) {
+	t, stored := e.Table, g.Stored(e.Table.OID)
+	rel, replace := t.ShapeVersion(g.Version), ""
+	if e.Keys == nil {
+		replace = quote.List(t.columnsFor(rel, e.Columns[0]), func(i int) string {
+			return fmt.Sprintf("NULL::%s AS c%d", g.Types[i], i)
+		})
+	}
+	add := func(table, rows string, file *OffloadedFile) {
+		rows = eraseFragment("versions", "rows", rows, "row", e.describeRow(rel, g.text))
+		all = append(all, place{Rows: eraseFragment("selected", "rows", rows), table: table, replace: replace, gen: g, file: file})
+	}
+
+	add(stored.Past, "SELECT *, rowid AS r FROM "+stored.Past, nil)
+	if g.N == t.Current().N && (t.Synced || t.Delta > 0) {
+		add("", t.Layout().uncompacted(g), nil)
+	} else { // the last rows before a column change, or before capture of the table ended
+		add(stored.Base, fmt.Sprintf("SELECT *, rowid AS r, %d::UBIGINT AS hi FROM %s", uint64(t.Epochs.left(g.N)), stored.Base), nil)
+	}
+	for _, f := range t.Away {
+		if f.N == g.N && e.Fetch != nil {
+			add("", statement("offloaded", "types", g.Types, "columns", g.ImportColumns("lo", "hi"), "file", e.Fetch(&f)), &f)
+		}
+	}
+	return all
+}
+
+// changePlaces lists the places of a definition's changes. An erased change loses only its values, because the change log
+// also maps times to positions.
+func (e *Eraser) changePlaces(version int32) []place {
+	rel := e.Table.ShapeVersion(version)
+	describe := func(packed string) rowSQL {
+		return e.describeRow(rel, func(i int) string { return fmt.Sprintf("change_value(%s, %d)", packed, i) })
+	}
+	rows := func(log, sealed, before, after string) string {
+		return eraseFragment("selected", "rows", eraseFragment("changes", "log", log, "oid", e.Table.OID, "version", version,
+			"sealed", sealed, "before", describe(before), "after", describe(after)))
+	}
+	blank := func(packed string) string {
+		if e.Keys != nil {
+			return "NULL::BLOB"
+		}
+		for _, i := range e.Table.columnsFor(rel, e.Columns[0]) {
+			packed = fmt.Sprintf("unhex(change_without(%s, %d))", packed, i)
+		}
+		return packed
+	}
+
+	const before, after = "unhex(change_packed(oid, version, before))", "unhex(change_packed(oid, version, after))"
+	older := fmt.Sprintf("change_row(oid, version, op, %s) AS before, change_row(oid, version, op, %s) AS after, "+
+		"CASE WHEN %t THEN pk END AS pk", blank(before), blank(after), e.Keys == nil)
+	packed := quote.List([]string{"row_before", "row_after", "told_before", "told_after"},
+		func(column string) string { return blank(column) + " AS " + column })
+	return []place{
+		{Rows: rows("changes", fmt.Sprint("n <= ", e.Sealed), "row_before", "row_after"), Logged: true, table: "changes", replace: packed},
+		{Rows: rows("older_log", "true", before, after), Logged: true, table: "older_log", replace: older},
+	}
+}
+
+func (e *Eraser) places() (all []place) {
+	for i := range e.Table.Gens {
+		all = append(all, e.versionPlaces(&e.Table.Gens[i])...)
+	}
+	for i := range *e.Table.Shapes {
+		all = append(all, e.changePlaces(int32(i+1))...)
+	}
+	return all
+}
+
+// load copies the selection into temporary tables.
+func (e *Eraser) load() error {
+	for fragment, rows := range map[string]any{"keys": e.Keys, "lifetimes": e.lifetimes} {
+		text, err := json.Marshal(rows)
+		if err != nil {
+			return err
+		}
+		if err := e.Conn.Exec(eraseFragment(fragment), string(text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check fails if the selection cannot be erased from the table.
+func (e *Eraser) check() error {
+	t := e.Table
+	if !t.Synced && t.Dropped == 0 && !t.Unlogged && reason(t.Note) == "" {
+		return sqlerr.New(sqlerr.ObjectInUse, "table %q is being copied from the primary", t.Latest().Name).
+			WithHint("Try again when foreshadow.operations shows the copy as done.")
+	}
+	if e.Keys == nil && t.WasKey(e.Columns[0]) {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "column %q is or was part of the key of table %q", e.Columns[0], t.Latest().Name).
+			WithHint("Erase the rows with ERASE FROM instead.")
+	}
+	return nil
+}
+
+// Find extends the selection to all versions of the matching rows, across changes of their keys, and counts them.
+func (e *Eraser) Find() (m Matches, err error) {
+	if err := e.check(); err != nil {
+		return m, err
+	}
+
+	places := e.places()
+	for known := -1; len(e.lifetimes) > known; {
+		known = len(e.lifetimes)
+		if err := e.load(); err != nil {
+			return m, err
+		}
+		if e.Keys == nil {
+			break
+		}
+		if e.lifetimes, err = e.Conn.Rows(eraseFragment("follow", "places", places)); err != nil {
+			return m, err
+		}
+	}
+
+	err = duckdb.First(e.Conn.Rows(eraseFragment("count", "places", places))).Scan(&m.Versions, &m.Changes, &m.Kept, &m.First, &m.Last)
+	if err == nil && m.Versions > 0 {
+		m.Pins, err = duckdb.Collect[string](e.Conn.Rows(eraseFragment("pins", "places", places)))
+	}
+	return m, err
+}
+
+// Values returns what the selected versions have in some columns, omitting those with a NULL. Call Find first.
+func (e *Eraser) Values(columns []string) (values [][]string, err error) {
+	for _, p := range e.places() {
+		if p.Logged {
+			continue
+		}
+		list := quote.List(columns, func(name string) string {
+			if found := e.Table.columnsFor(e.Table.ShapeVersion(p.gen.Version), name); found != nil {
+				return p.gen.text(found[0])
+			}
+			return "NULL::VARCHAR"
+		})
+		rows, err := e.Conn.Rows("FROM (SELECT DISTINCT " + list + " FROM (" + p.Rows + ") WHERE selected) WHERE COLUMNS(*) IS NOT NULL")
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			texts := make([]string, len(row))
+			for i := range row {
+				texts[i], _ = row[i].(string)
+			}
+			values = append(values, texts)
+		}
+	}
+	return values, nil
+}
+
+// RewriteOffloaded calls write for each offloaded file that has selected data, with a SELECT of what remains of it in
+// export format. Call Find first.
+func (e *Eraser) RewriteOffloaded(write func(old *OffloadedFile, g *Generation, sql string) error) error {
+	for _, p := range e.places() {
+		if p.file == nil {
+			continue
+		}
+		rest := "FROM (" + p.Rows + ") WHERE NOT selected"
+		if p.replace != "" {
+			rest = "SELECT * REPLACE (" + p.replace + ") FROM (" + p.Rows + ")"
+		}
+		found, _, err := duckdb.One[bool](e.Conn, "SELECT bool_or(selected) FROM ("+p.Rows+")")
+		if err == nil && found {
+			err = write(p.file, p.gen, "SELECT "+p.gen.ExportColumns("lo", "hi")+" FROM ("+rest+")")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Erase removes the selected local data of a compacted table in the open transaction, and adds the record to the table.
+func (e *Eraser) Erase(record Erased) error {
+	if err := e.load(); err != nil {
+		return err
+	}
+
+	for _, p := range e.places() {
+		if p.table == "" {
+			continue
+		}
+		n, _, err := duckdb.One[int64](e.Conn,
+			"CREATE OR REPLACE TEMP TABLE victims AS SELECT r FROM ("+p.Rows+") WHERE selected AND hi IS NOT NULL")
+		victims := " FROM " + p.table + " WHERE rowid IN (FROM victims)"
+		if err == nil && n > 0 && p.replace != "" { // an UPDATE would hold all new values in memory
+			err = e.Conn.Exec(duckdb.InsertSQL(p.table, "SELECT * REPLACE ("+p.replace+")"+victims, n))
+		}
+		if err == nil && n > 0 {
+			err = e.Conn.Exec("DELETE" + victims)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	t := e.Table
+	if !slices.ContainsFunc(t.Erased, func(earlier Erased) bool { return earlier.Hash == record.Hash }) {
+		t.Erased = append(t.Erased, record)
+	}
+	t.Changed = true
+	return e.Conn.Exec("DROP TABLE victims; DROP TABLE erased_keys; DROP TABLE lifetimes")
+}
+
+// erasedWithin returns a warning if an erasure has removed data from a span. harmful is true if reversing the span could
+// then destroy data: a row without its past looks newly inserted, and an erased value looks like NULL.
+func (t *Table) erasedWithin(s Span) (warning string, harmful bool) {
+	for _, e := range t.Erased {
+		if notBefore(s.From, e.At) || !s.Logged && !s.Reread && !s.Restore {
+			continue
+		}
+		warning = fmt.Sprintf("lacks the history that request %d erased", e.Request)
+		if e.Kept > 0 || e.Column != "" && columnNamed(t.Latest(), e.Column) != nil {
+			return warning + ", so the script could delete those rows or set those values to NULL", true
+		}
+	}
+	return warning, false
+}

@@ -1,0 +1,65 @@
+{{/* The statements of an erasure. A key can pass to another row, so a row is identified by its key and a lifetime: from the
+change that assigned the key until the next such change. pos orders changes and versions. */}}
+
+{{/* Loads a Selection from JSON. */}}
+{{define "keys"}}CREATE OR REPLACE TEMP TABLE erased_keys AS SELECT unnest($1::JSON::VARCHAR[][]) AS k{{end}}
+{{define "lifetimes"}}
+CREATE OR REPLACE TEMP TABLE lifetimes AS SELECT l[1] AS key, l[2]::HUGEINT AS since, l[3]::HUGEINT AS until
+FROM (SELECT unnest($1::JSON::VARCHAR[][]) AS l)
+{{end}}
+
+{{/* The text .c of a value, spelled alike in the tables, the change log and the statement. NULL stays NULL. */}}
+{{define "comparable"}}
+hex(
+  {{if eq .stored "BOOLEAN"}}left({{.c}}, 1)
+  {{else if eq .stored "FLOAT" "DOUBLE"}}TRY_CAST({{.c}} AS {{.stored}})::VARCHAR
+  {{else if eq .type "numeric"}}regexp_replace({{.c}}, '\.0*$|(\.\d*[1-9])0+$', '\1')
+  {{else if eq .type "character"}}rtrim({{.c}}, ' ')
+  {{else if .caseless}}lower({{.c}})
+  {{else}}{{.c}}{{end}}) || ','
+{{end}}
+
+{{define "versions"}}
+SELECT *, lo::HUGEINT * 4294967296 + 4294967295 AS pos, {{.row.Key}} AS new_key, NULL::VARCHAR AS old_key, false AS assigns,
+  {{.row.Matches}} AS matches
+FROM ({{.rows}})
+{{end}}
+
+{{/* Like a current row, a change that cannot be erased yet has no hi. */}}
+{{define "changes"}}
+SELECT *, op = 1 OR old_key <> new_key AS assigns FROM (
+  SELECT *, rowid AS r, lsn AS lo, CASE WHEN {{.sealed}} THEN lsn END AS hi, lsn::HUGEINT * 4294967296 + seq AS pos,
+    {{.after.Key}} AS new_key, {{.before.Key}} AS old_key, {{.after.Matches}} OR {{.before.Matches}} AS matches
+  FROM {{.log}} WHERE oid = {{.oid}} AND version = {{.version}})
+{{end}}
+
+{{/* Adds the column selected to versions or changes. The lifetimes of a key do not overlap. */}}
+{{define "selected"}}
+SELECT x.*, coalesce(matches, false) OR a.key IS NOT NULL OR b.key IS NOT NULL AS selected FROM ({{.rows}}) x
+LEFT JOIN lifetimes a ON a.key = new_key AND pos >= a.since AND pos < a.until
+LEFT JOIN lifetimes b ON b.key = old_key AND pos >= b.since AND pos < b.until
+{{end}}
+
+{{define "all"}}
+{{range $n, $p := .places}}{{if $n}}UNION ALL{{end}}
+SELECT lo, hi, pos, new_key, old_key, assigns, selected, {{$p.Logged}} AS logged FROM ({{$p.Rows}})
+{{end}}
+{{end}}
+
+{{/* The lifetimes that the selected versions and changes belong to. */}}
+{{define "follow"}}
+SELECT DISTINCT s.key, coalesce(max(a.pos) FILTER (a.pos <= s.pos), 0)::VARCHAR,
+  coalesce(min(a.pos) FILTER (a.pos > s.pos), 1::HUGEINT << 100)::VARCHAR
+FROM (SELECT unnest([new_key, old_key]) AS key, pos FROM ({{template "all" .}}) WHERE selected) s
+LEFT JOIN (SELECT new_key, pos FROM ({{template "all" .}}) WHERE assigns) a ON a.new_key = s.key
+WHERE s.key IS NOT NULL GROUP BY s.key, s.pos
+{{end}}
+
+{{define "count"}}
+SELECT count(hi) FILTER (NOT logged), count(hi) FILTER (logged), count(*) - count(hi), min(lo), max(coalesce(hi, lo))
+FROM ({{template "all" .}}) WHERE selected
+{{end}}
+
+{{define "pins"}}
+SELECT DISTINCT p.name FROM pins p JOIN ({{template "all" .}}) ON lo <= p.lsn AND p.lsn < hi WHERE selected
+{{end}}

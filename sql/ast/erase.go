@@ -1,0 +1,10 @@
+package ast
+
+// Erase is ERASE FROM table WHERE condition or, without Keys, ERASE COLUMN table.column. It is governed.
+type Erase struct {
+	Table   []string // optionally schema-qualified
+	Columns []string
+	Keys    [][]string // each has a value for every column
+}
+
+func (Erase) statement() {}

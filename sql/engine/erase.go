@@ -1,0 +1,57 @@
+package engine
+
+import (
+	"context"
+
+	"foreshadow/cluster/state"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/rewrite"
+	"foreshadow/sql/sqlerr"
+)
+
+// showErasedKeys sends an approver the keys of an open erasure.
+func showErasedKeys(s *querySession, r state.Request) {
+	if r.Kind != state.Erase || !r.Phase.Open() || s.login.Account == "" || s.e.o.ErasedKeys == nil {
+		return
+	}
+	if keys := s.e.o.ErasedKeys(r); keys != "" {
+		s.mirror.notice(sqlerr.Notice("request %d has the keys %s", r.ID, describeValue("", keys)))
+	}
+}
+
+// reportErasure sends a notice if a query reads the past of a table from which data was erased.
+func (d *definer) reportErasure(ctx context.Context, u rewrite.Use) error {
+	if d.s.source.ErasureNote == nil || u.Period.Kind == ast.AsOf && d.today(u) {
+		return nil
+	}
+	if note := d.s.source.ErasureNote(u.Relation.OID); note != "" {
+		return d.s.mirror.noticeOnce(ctx, sqlerr.Notice("table %q: %s", u.Relation.Name, note))
+	}
+	return nil
+}
+
+// erase resolves the table's name. A table that no longer exists has OID 0, and the planner looks for it in the history.
+func erase(st ast.Erase) handler {
+	return governed("ERASE", st, "", func(ctx context.Context, s *proposer, in *Intent) (bool, error) {
+		if s.login.Account == "" { // checked before planning, which searches the history
+			return false, sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to erase history").
+				WithDetail("Only members of the two accounts may propose an erasure.")
+		}
+
+		name, found := quote.Qualified(st.Table...), map[string]*resolvedRelation{}
+		if err := lookUp(ctx, s.mirror, []string{name}, found); err != nil {
+			return false, err
+		}
+		resolved, oid := st, uint32(0)
+		if r := found[name]; r != nil {
+			resolved.Table, oid = []string{r.Schema, r.Name}, r.OID
+		} else if len(st.Table) == 1 {
+			resolved.Table = []string{"public", st.Table[0]}
+		}
+
+		rt, err := rightsOf(ctx, s.mirror)
+		in.Statement, in.Tables, in.Readable = resolved, []uint32{oid}, rt.readable
+		return false, err
+	})
+}
