@@ -346,7 +346,13 @@ func (l *Load) failed(err error) error {
 // Commit makes the copied rows the table's current rows, and moves the previous rows to its history.
 func (l *Load) Commit() error {
 	ld, oid := l.loads, l.Relation.OID
-	file, err := l.export()
+	c, err := ld.file.connect()
+	if err != nil {
+		return l.failed(err)
+	}
+	defer c.Close() // until then the file is not reopened, which would remove the export as unreferenced
+
+	file, err := l.export(c)
 	if err != nil {
 		return l.failed(err)
 	}
@@ -414,12 +420,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 }
 
 // export writes the rows of a finished copy to a file before any change is applied to them.
-func (l *Load) export() (*archive.File, error) {
-	c, err := l.loads.file.connect()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
+func (l *Load) export(c *duckdb.Conn) (*archive.File, error) {
 	return l.loads.file.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
 		"SELECT "+l.Gen.ExportColumns("lo")+" FROM "+l.base())
 }
