@@ -116,7 +116,7 @@ func TestShopGrows(t *testing.T) {
 	p := newPrimary(t, shopSQL(t))
 	p.growth = map[string]float64{"public.customers": 800, "public.products": 61, "public.orders": 4321,
 		"public.order_items": 9000, "public.item_notes": 1500,
-		"public.customer_profiles": 650, "public.wishes": 2500, "public.employees": 130, "public.product_days": 3100,
+		"public.customer_profiles": 800, "public.wishes": 2500, "public.employees": 130, "public.product_days": 3100,
 		"public.logs": 4000, "public.events": 5555, "public.countries": 9, "public.visits": 1300, "public.pages": 2400,
 		"public.sessions": 1000, "public.messages": 1200}
 	expireAll(p)

@@ -282,11 +282,11 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	report, err := seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
-		Targets: targets, Expected: expected, Expiring: measured.expiring, From: from, To: c.Horizon,
+		Targets: targets, Expected: expected, Deleted: measured.deleted, From: from, To: c.Horizon,
 		Rewind: c.Backtest != nil && c.Backtest.Basis == fromCreationTimes, LoadedAt: c.PlannedAt,
 		LastWeek: lastWeekRows(c.DataSeed.Growth), Storage: measured.storage, RandomSeed: c.DataSeed.RandomSeed,
-		TimedPolicies: b.timedPolicies,
-		Progress:      func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
+		TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, ExactTargets: c.Volume != "",
+		Progress: func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
 	if measured.storage == nil && source.Statistics != nil && c.Backtest == nil {
 		report.Note("", "tables lack the primary's free space and dead rows, because its statistics could not be read")
@@ -309,7 +309,7 @@ func reportRows(c InstanceConfig, r seed.Report, size int64) []ReportRow {
 		planned[g.Relation] = g.Bytes
 	}
 	rows := make([]ReportRow, 0, len(r.Rows)+1)
-	for _, s := range r.Rows {
+	for _, s := range r.RulesFirst() {
 		row := ReportRow{Name: c.Name, Relation: s.Relation, SourceRows: s.SourceRows, ProjectedRows: s.ProjectedRows,
 			ActualRows: s.ActualRows, SizeBytes: s.Bytes, CheckName: s.Check, Result: s.Result}
 		// Below 1 MB, page granularity and empty indexes dominate the size.

@@ -49,7 +49,7 @@ func lastWeekRows(growth []TableGrowth) map[string]int64 {
 // measurements holds what a build needs to know about the primary besides its schema and rows; see seed.Options.
 type measurements struct {
 	counters map[string]int64
-	expiring map[string]bool
+	deleted  map[string]float64
 	storage  map[string]seed.Storage
 }
 
@@ -79,7 +79,7 @@ func (b *build) readMeasurements(ctx context.Context) (m measurements, err error
 	if m.counters, err = lastValues(ctx, source.Store, series.KeyLast, until); err != nil {
 		return m, err
 	}
-	if m.expiring, err = expiring(ctx, source.Store, until); err != nil {
+	if m.deleted, err = deletedShares(ctx, source.Store, until); err != nil {
 		return m, err
 	}
 	m.storage, err = b.storage(ctx, source)
@@ -122,18 +122,19 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 	return out, err
 }
 
-// expiring returns the tables in which, according to the primary's statistics, at least 90% of the inserted rows are
-// later deleted. With fewer deletions, the deleted rows are not necessarily the oldest.
-func expiring(ctx context.Context, store Store, until time.Time) (map[string]bool, error) {
+// deletedShares returns the share of each table's inserted rows that the primary's statistics count as deleted.
+func deletedShares(ctx context.Context, store Store, until time.Time) (map[string]float64, error) {
 	const enough = 1000 // inserted rows
 	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted, until)
 	if err != nil {
 		return nil, err
 	}
 	deleted, err := lastValues(ctx, store, series.VolumeRowsDeleted, until)
-	out := map[string]bool{}
+	out := map[string]float64{}
 	for table, n := range inserted {
-		out[table] = n >= enough && deleted[table] >= n-n/10
+		if n >= enough {
+			out[table] = float64(deleted[table]) / float64(n)
+		}
 	}
 	return out, err
 }

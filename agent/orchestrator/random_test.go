@@ -211,6 +211,8 @@ func (t *randomTable) plausible(rows func(*randomTable) int) error {
 	switch {
 	case got == t.target:
 		return nil
+	case t.kind == sameKey && t.ref.target > t.ref.n && got >= min(t.n, t.target) && got <= rows(t.ref):
+		return nil // it follows its parent
 	case t.target < t.n && got > t.target && got <= t.n:
 		return nil // held by rows that refer to them
 	case t.target > t.n && got < t.target && got >= t.n:

@@ -29,7 +29,7 @@ var consistent = map[string]string{
 
 // replayed are statements that must answer t in an instance of testdata/tracker.sql, 90 days ahead.
 var replayed = map[string]string{
-	"half of the new issues are by new users": `SELECT avg((i.created_at - u.created_at < '7 days')::int) BETWEEN 0.45 AND 0.55
+	"new users, who are fewer, write as much": `SELECT avg((i.created_at - u.created_at < '7 days')::int) BETWEEN 0.4 AND 0.5
 		FROM issues i JOIN users u ON u.id = author_id WHERE i.id > 4000`,
 	"popular old issues get further votes": "SELECT count(*) > 100 FROM votes WHERE issue_id <= 20 AND created_at > ago(0)",
 	"the last week has the forecast rate":  "SELECT count(*) BETWEEN 80 AND 102 FROM issues WHERE created_at > ago(-83)",
@@ -104,7 +104,7 @@ func TestReplay(t *testing.T) {
 }
 
 // buildSeed builds a database from a primary, without an instance around it.
-func buildSeed(t *testing.T, p *primary, database string, o seed.Options) {
+func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (report seed.Report) {
 	t.Helper()
 	_, pre, post, err := p.SchemaDump(within(t), "")
 	if err == nil {
@@ -114,12 +114,17 @@ func buildSeed(t *testing.T, p *primary, database string, o seed.Options) {
 	if err == nil {
 		err = bare{p}.Load(within(t), database, pre, true)
 	}
-	if o.Server, o.Database, o.Post, o.Store = (bare{p}), database, post, p; err == nil {
-		_, err = seed.Build(within(t), o)
+	o.Server, o.Database, o.Post = bare{p}, database, post
+	if o.Store == nil {
+		o.Store = p
+	}
+	if err == nil {
+		report, err = seed.Build(within(t), o)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
+	return report
 }
 
 // TestTenants checks that growing and rewinding neither join tenants, nor invent values, nor grant access.

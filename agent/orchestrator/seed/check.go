@@ -203,6 +203,9 @@ func (r *Report) addTable(t *table, size int64, p constraintCounts) {
 	verdict := "exact"
 	if t.actual != projected {
 		verdict = fmt.Sprintf("%+d against the projection", t.actual-projected)
+		if t.countFollows != nil {
+			verdict += ", to match the rows of " + t.countFollows.label()
+		}
 	}
 	if t.sampled {
 		verdict += fmt.Sprintf("; a sample of %.2g %%, %.2g %% of it only because other rows refer to it",
@@ -216,55 +219,4 @@ func (r *Report) addTable(t *table, size int64, p constraintCounts) {
 	line(CheckSize, "", size)
 	line(CheckUnique, fmt.Sprintf("%d valid, %d not", p.keys-p.badKeys, p.badKeys), -1)
 	line(CheckFK, fmt.Sprintf("%d valid, %d not", p.fks-p.badFKs, p.badFKs), -1)
-}
-
-// fanOutLimit is the largest table whose fan-outs are measured, because measuring is expensive.
-const fanOutLimit = 500_000
-
-// fanOut describes how the rows of a foreign key are distributed over the parents.
-type fanOut struct {
-	ref          *foreignKey
-	share, mean  float64 // fraction of parents with children; their mean number of children
-	parents, all int64
-}
-
-func measureFanOut(ctx context.Context, db *session, t *table, ref *foreignKey) (fanOut, error) {
-	out := fanOut{ref: ref}
-	var with int64
-	err := db.row(ctx, `SELECT count(*), coalesce(sum(n), 0)::bigint, (SELECT count(*) FROM %s)
-		FROM (SELECT count(*) AS n FROM %s WHERE %s IS NOT NULL GROUP BY %[3]s) s`, ref.parent.from(), t.from(),
-		quote.Ident(ref.columns[0])).Scan(&with, &out.all, &out.parents)
-	if with > 0 && out.parents > 0 {
-		out.share, out.mean = float64(with)/float64(out.parents), float64(out.all)/float64(with)
-	}
-	return out, err
-}
-
-func (f *finisher) fanOutsBefore(ctx context.Context) error {
-	return f.db.runParallel(ctx, f.report, len(f.tables), func(ctx context.Context, db *session, _ *Report, i int) error {
-		t := f.tables[i]
-		for _, ref := range t.fks {
-			if t.m == 0 || ref.frozen || len(ref.columns) > 1 || ref.tag != "" || t.n+t.m > fanOutLimit {
-				continue
-			}
-			m, err := measureFanOut(ctx, db, t, ref)
-			if err != nil {
-				return fmt.Errorf("measure fan-out of %s: %w", ref.name, err)
-			}
-			t.fanOuts = append(t.fanOuts, m)
-		}
-		return nil
-	})
-}
-
-func reportFanOuts(ctx context.Context, db *session, report *Report, t *table) error {
-	for _, was := range t.fanOuts {
-		is, err := measureFanOut(ctx, db, t, was.ref)
-		if err != nil {
-			return fmt.Errorf("measure fan-out of %s: %w", was.ref.name, err)
-		}
-		report.note(t, CheckFanOut, "%s: %.1f %% of %s have rows, %.2f each; on the source %.1f %%, %.2f each",
-			was.ref.name, 100*is.share, was.ref.parent.label(), is.mean, 100*was.share, was.mean)
-	}
-	return nil
 }

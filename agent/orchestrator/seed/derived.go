@@ -75,7 +75,7 @@ func (p *planner) findDerived(ctx context.Context, child *table) error {
 
 func (p *planner) changes(t *table) bool {
 	target, ok := p.projected(p.opts.Targets, t)
-	return p.opts.Rewind || p.expires(t) || ok && target != max(t.n, t.total)
+	return p.opts.Rewind || t.expires() || ok && target != max(t.n, t.total)
 }
 
 // updatable reports whether a column can change without affecting a key, a foreign key, the row's partition or row

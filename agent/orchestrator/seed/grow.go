@@ -27,6 +27,9 @@ func (g *grower) grow(ctx context.Context) error {
 			if err := g.growTable(ctx, t); err != nil {
 				return fmt.Errorf("grow %s: %w", t.label(), err)
 			}
+			if err := g.dropMissingHeirs(ctx, t); err != nil {
+				return err
+			}
 			t.grown = !t.failed
 			g.progress.done.Add(t.m)
 			g.progress.step("grow", t.label())
@@ -104,7 +107,7 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 func (g *grower) insert(ctx context.Context, r copies) error {
 	t := r.t
 	list, values, rows := quote.List(t.stored(), (*column).ident), quote.List(t.stored(), r.value), r.from()
-	if !t.staged {
+	if !t.staged && !t.expiresByAge {
 		return g.db.execf(ctx, "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.ident(),
 			list, values, rows)
 	}
@@ -112,6 +115,9 @@ func (g *grower) insert(ctx context.Context, r copies) error {
 		ALTER TABLE %[1]s ADD COLUMN "fs$j" bigint;
 		INSERT INTO %[1]s (%[3]s, "fs$j") SELECT %[4]s, d."fs$j" FROM %[5]s`, t.stageName, t.ident(), list, values, rows)
 	if err := g.db.exec(ctx, sql); err != nil {
+		return err
+	}
+	if err := g.expire(ctx, t); err != nil {
 		return err
 	}
 	if err := (&repairer{g.db, t, g.opts.RandomSeed, g.shape.secured, g.report}).repair(ctx); err != nil {
@@ -155,7 +161,7 @@ func (g *grower) shrink(ctx context.Context) error {
 	for _, t := range slices.Backward(g.shape.parentsFirst()) {
 		for range shrinkRounds {
 			excess := t.n - (t.target - t.renewed)
-			if t.target < 0 || excess <= 0 {
+			if t.target < 0 || excess <= 0 || t.expiresByAge {
 				break
 			}
 			g.progress.step("shrink", t.label())
@@ -168,7 +174,7 @@ func (g *grower) shrink(ctx context.Context) error {
 				break
 			}
 		}
-		if t.renewed > 0 { // so that new rows reuse the space
+		if t.renewed > 0 && t.shrunk { // so that new rows reuse the space
 			if _, err := g.db.admin.Exec(ctx, "VACUUM "+t.ident()); err != nil {
 				return fmt.Errorf("vacuum %s: %w", t.label(), err)
 			}

@@ -28,6 +28,7 @@ type growth struct {
 	window
 	replay
 	turnover
+	aging
 
 	fresh        map[string]*fresh // columns whose new value is a function of the donor's value and j
 	spans        map[string]*span  // columns whose values must not overlap
@@ -40,10 +41,8 @@ type growth struct {
 	pathKey      *column             // the key that the paths contain
 	derived      []*derived          // columns that aggregate other tables
 	summarizedBy []*derived          // candidates for the derived columns of its parents
-	updates      map[*column]string  // SQL for last-modified times at the horizon, for row t
-	settled      map[*column]string  // SQL for final states and their event times
 
-	planName, stageName, moveName string // support objects
+	planName, stageName, moveName, heirsName string // support objects
 
 	firstXID int64 // rows from this transaction onward are new
 	shrunk   bool  // rows were deleted
@@ -86,8 +85,12 @@ func (p *planner) inspect(ctx context.Context) error {
 	for i, t := range p.shape.tables {
 		t.n, t.firstXID = t.source, math.MaxInt64
 		t.planName, t.stageName = fmt.Sprintf("foreshadow_seed.plan_%d", i), fmt.Sprintf("foreshadow_seed.new_%d", i)
-		t.moveName = fmt.Sprintf("foreshadow_seed.move_%d", i)
+		t.moveName, t.heirsName = fmt.Sprintf("foreshadow_seed.move_%d", i), fmt.Sprintf("foreshadow_seed.heirs_%d", i)
+		t.updates = map[*column]string{}
 		t.fresh, t.spans, t.lineages = map[string]*fresh{}, map[string]*span{}, map[string]*lineage{}
+	}
+	for name, place := range p.shape.loads {
+		place.root.deleted = max(place.root.deleted, p.opts.Deleted[name])
 	}
 	if len(p.opts.Targets) == 0 && !p.opts.Rewind {
 		return nil
@@ -187,11 +190,19 @@ func (p *planner) projected(figures map[string]int64, t *table) (sum int64, ok b
 // plan decides how many rows each table gets and how their keys stay valid. It runs after shrinking, when the counts
 // are final.
 func (p *planner) plan(ctx context.Context) error {
-	for _, t := range p.shape.tables {
+	// Parents come first, because children depend on their plans.
+	ordered := p.shape.parentsFirst()
+	for _, t := range ordered {
 		t.m = max(0, t.target-t.n)
+		if t.expiresByAge {
+			t.m = max(t.m, t.renewed)
+		}
+		if f := t.inheritance(); f != nil && f.parent.m > 0 && t.n > 0 && !t.moved {
+			t.m = max(t.m, 1) // fitCount finds the number
+		}
+
 		switch {
-		case t.target < 0 || t.m == 0:
-			t.m = 0
+		case t.m == 0:
 		case t.n == 0:
 			p.report.note(t, CheckNote, "not grown: the table is empty")
 			t.m = 0
@@ -204,9 +215,8 @@ func (p *planner) plan(ctx context.Context) error {
 		t.freeze()
 	}
 
-	// Parents come first, because children depend on their plans.
-	growing := filter(p.shape.parentsFirst(), func(t *table) bool { return t.m > 0 })
-	if err := p.planWindows(ctx, growing); err != nil {
+	growing := filter(ordered, func(t *table) bool { return t.m > 0 })
+	if err := p.planWindows(ctx, filter(ordered, func(t *table) bool { return t.n > 0 })); err != nil {
 		return err
 	}
 	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
@@ -222,8 +232,15 @@ func (p *planner) plan(ctx context.Context) error {
 		}
 		t.linkParents()
 	}
-	return p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
-		return runSteps(ctx, t, p.planReplay, p.readSpans)
+	if err := p.readSubjects(ctx, growing); err != nil {
+		return err
+	}
+
+	return p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
+		if t.m == 0 {
+			return p.planAging(ctx, t)
+		}
+		return runSteps(ctx, t, p.planReplay, p.readSpans, p.planAging)
 	})
 }
 
@@ -253,8 +270,8 @@ func (t *table) reference(column string) *foreignKey {
 // linkParents decides how a table's new rows find their new parents. The parent's plan gives the number of the new
 // parent. The key is computed from that number where possible, and read from the parent's staged rows otherwise.
 func (t *table) linkParents() {
-	if t.pathKey != nil {
-		t.expose(t.pathKey.name)
+	if t.pathKey != nil || t.canAge() {
+		t.expose(t.primaryKey().name)
 	}
 	for _, f := range t.fks {
 		if f.frozen {

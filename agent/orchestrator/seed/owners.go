@@ -37,6 +37,14 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 	}
 	var best ownership
 	for _, o := range found {
+		if s := t.subject; s != nil && o.refs[0] == s.foreignKey {
+			s.late = s.late && s.parent.hasHeirs
+			if s.late || s.foreignKey == t.inheritance() {
+				best = *o
+				break
+			}
+		}
+
 		expected := o.copies
 		if t.shifts != nil {
 			expected *= float64(t.rows) / float64(max(1, o.rows))
@@ -64,7 +72,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 			i := slices.IndexFunc(f.parent.fks, func(g *foreignKey) bool {
 				return g.parent == own.parent && g.tag == "" && slices.Equal(g.refColumns, own.refColumns)
 			})
-			if i < 0 || own.frozen || own.parent.tenant || own.parent == t || own.parent == f.parent || own.tag != "" ||
+			if i < 0 || own.parent.tenant || own.parent == t || own.parent == f.parent || own.tag != "" ||
 				len(own.columns) > 1 {
 				continue
 			}

@@ -170,5 +170,11 @@ func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) e
 	if len(k.columns) == 1 {
 		return r.db.execf(ctx, sqlFile("unused_parents"), r.t.stageName, fk, ref, f.parent.from(), r.t.from())
 	}
-	return r.db.execf(ctx, sqlFile("random_parents"), r.t.stageName, fk, ref, f.parent.from(), r.randomSeed+int64(round))
+
+	parentTime, rowTime := "NULL::timestamptz", "NULL"
+	if r.t.created() && f.parent.created() && round < repairRounds/2 { // prefer parents that precede the row
+		parentTime, rowTime = f.parent.time.at("p"), r.t.time.at("n")
+	}
+	return r.db.execf(ctx, sqlFile("random_parents"), r.t.stageName, fk, ref, f.parent.from(), r.randomSeed+int64(round),
+		parentTime, rowTime)
 }

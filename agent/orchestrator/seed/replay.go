@@ -51,9 +51,13 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 	if err := p.chooseOwners(ctx, t); err != nil {
 		return err
 	}
+	if err := p.fitCount(ctx, t); err != nil {
+		return err
+	}
+
 	for {
 		candidates, shares := p.candidates(t)
-		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil); err != nil {
+		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil || t.limitsKinds()); err != nil {
 			return err
 		}
 		if err := p.keepFamilies(ctx, t); err != nil {
@@ -92,24 +96,7 @@ func (t *table) exposedList(expression func(name string) string) string {
 
 // candidates returns the query for the donors in each period, and each week's share of the new rows.
 func (p *planner) candidates(t *table) (query string, shares []float64) {
-	var joins strings.Builder
-	for i, f := range t.owners {
-		owner := fmt.Sprintf("o%d", i)
-		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parent.planName, owner, f.inPlan(owner))
-		if t.shifts != nil {
-			fmt.Fprintf(&joins, " AND %s.shift = s.shift", owner)
-		}
-	}
-	owner := func(column string) string {
-		if len(t.owners) == 1 {
-			return "o0." + column
-		}
-		parts := []string{"NULL"}
-		for i := range t.owners {
-			parts = append(parts, fmt.Sprintf("o%d.%s", i, column))
-		}
-		return "coalesce(" + strings.Join(parts, ", ") + ")"
-	}
+	joins, owner := t.joinOwners(), t.ownerColumn
 	var from, period, shift, at string
 	order, weekOf, shares := t.keyOrder(""), "0", []float64{1}
 	sameOwner := owner("r") + ", " + owner("rel")
@@ -121,10 +108,14 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		// Candidates beyond the horizon get no copies, but stay in the plan so that references to them can be cleared.
 		from = fmt.Sprintf("%s t JOIN unnest(ARRAY[%s]) WITH ORDINALITY s(shift, period) ON %s > %s AND (%[3]s <= %[5]s "+
 			"OR %[3]s > %[6]s)%[7]s WHERE %[8]s", t.from(), quote.List(t.shifts, interval), at, timestamp(t.since),
-			timestamp(t.until), timestamp(p.opts.To), joins.String(), t.inWindow())
+			timestamp(t.until), timestamp(p.opts.To), joins, t.inWindow())
+		if t.expiresByAge { // the rows of earlier periods have expired by then
+			from += fmt.Sprintf(" AND s.period = %d", t.periods)
+		}
 		order = at + ", " + order
 		first = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY %s) = 1", sameOwner, order)
-		if all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t)); t.rows*int64(t.periods) >= 5*int64(len(all)) {
+		all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t))
+		if t.rows*int64(t.periods) >= 5*int64(len(all)) && !t.limitsKinds() && !t.expiresByAge {
 			shares = all
 			weekOf = fmt.Sprintf("floor(date_part('epoch', %s - %s) / 604800)::integer", timestamp(t.until), at)
 		}
@@ -138,7 +129,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 			order = at + ", " + order
 		}
 		first = fmt.Sprintf("(lag(%s) OVER w, lag(%s) OVER w) IS DISTINCT FROM (%s)", owner("r"), owner("rel"), sameOwner)
-		from = fmt.Sprintf("%s t%s WHERE %s > %s", t.from(), joins.String(), at, timestamp(t.since))
+		from = fmt.Sprintf("%s t%s WHERE %s > %s", t.from(), joins, at, timestamp(t.since))
 	default:
 		t.dated, t.periods = false, 1
 		rows := min(t.n, t.m)
@@ -161,11 +152,47 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	if t.tenantRef != nil {
 		needed += " OR o0.r IS NOT NULL"
 	}
+	if t.limitsKinds() {
+		needed += " OR " + t.subject.isOnce()
+	}
+
+	owned := owner("copies")
+	if t.followsHeirs() {
+		owned = fmt.Sprintf("coalesce(%s, heir.heirs, CASE WHEN %s IS NOT NULL THEN 0 END)", owned, t.subject.row("t"))
+	}
 	return fmt.Sprintf(`SELECT row_number() OVER w AS r, t.tableoid AS rel, t.ctid AS tid,
 		%[3]s AS period, %[4]s AS shift, %[1]s AS at, CASE WHEN %[1]s > %[5]s THEN -1 ELSE %[6]s END AS week,
 		%[7]s::float8 AS owned, %[8]s AS needed%[9]s FROM %[10]s WINDOW w AS (ORDER BY %[2]s) ORDER BY %[2]s`,
-		at, order, period, shift, timestamp(t.until), weekOf, owner("copies"), needed,
+		at, order, period, shift, timestamp(t.until), weekOf, owned, needed,
 		t.exposedList(func(name string) string { return "t." + quote.Ident(name) + " AS " + t.exposed(name) }), from), shares
+}
+
+// joinOwners returns the joins of a donor t with the plans of its owners.
+func (t *table) joinOwners() string {
+	var joins strings.Builder
+	for i, f := range t.owners {
+		owner := fmt.Sprintf("o%d", i)
+		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parent.planName, owner, f.inPlan(owner))
+		if t.shifts != nil {
+			fmt.Fprintf(&joins, " AND %s.shift = s.shift", owner)
+		}
+	}
+	if t.followsHeirs() {
+		joins.WriteString(t.subject.joinHeir("t", "s.shift", "0"))
+	}
+	return joins.String()
+}
+
+// ownerColumn returns SQL for a column of the plan of a donor's owner.
+func (t *table) ownerColumn(name string) string {
+	if len(t.owners) == 1 {
+		return "o0." + name
+	}
+	parts := []string{"NULL"}
+	for i := range t.owners {
+		parts = append(parts, fmt.Sprintf("o%d.%s", i, name))
+	}
+	return "coalesce(" + strings.Join(parts, ", ") + ")"
 }
 
 func (t *table) keyOrder(direction string) string {

@@ -38,9 +38,12 @@ type Options struct {
 	Relations  []change.Relation
 	Store      Store
 	LSN        history.LSN
-	Share      float64 // sample fraction, which requires a Sampler; 0 or 1 for all rows
+	LSNAt      func(context.Context, time.Time) (history.LSN, error) // fails outside the history; may be nil
+	Share      float64                                               // sample fraction, which requires a Sampler; 0 or 1 for all rows
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
+	// ExactTargets means that a user chose the row counts, so that they are not adjusted to each other.
+	ExactTargets bool
 	// LastWeek holds the new rows that the forecast expects in the week before To. Unlisted tables grow at a constant
 	// rate.
 	LastWeek map[string]int64
@@ -52,9 +55,9 @@ type Options struct {
 	TimedPolicies bool
 	Storage       map[string]Storage // by "schema.table"; if unset, tables and indexes have no bloat
 	RandomSeed    int64
-	Counters      map[string]int64 // last values by "schema.sequence", for sequences that no column uses
-	Expected      map[string]int64 // row counts of tables without a target, for progress reporting
-	Expiring      map[string]bool  // tables in which most rows are eventually deleted
+	Counters      map[string]int64   // last values by "schema.sequence", for sequences that no column uses
+	Expected      map[string]int64   // row counts of tables without a target, for progress reporting
+	Deleted       map[string]float64 // the share of inserted rows that are eventually deleted
 	Progress      func(phase, object string, done, total int64)
 }
 
@@ -68,6 +71,7 @@ const (
 	CheckFanOut   = "fan-out"
 	CheckDerived  = "derived column"
 	CheckInferred = "inferred reference"
+	CheckRule     = "rule not kept"
 	CheckNote     = "note"
 )
 
@@ -134,7 +138,7 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}
 	for _, step := range []func(context.Context) error{prove.deferChecks, load.load, plan.inspect, grow.rewind, plan.count,
-		grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, plan.planAging, end.fanOutsBefore, prove.start, grow.grow,
+		grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, end.fanOutsBefore, prove.start, grow.grow,
 		prove.validate, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
 		if err := step(ctx); err != nil {
 			return Report{}, err

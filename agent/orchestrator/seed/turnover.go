@@ -18,12 +18,19 @@ import (
 // turnover describes how the rows of a table with expiring rows are replaced until the horizon. The primary deletes old
 // rows as new ones arrive, so the row count does not show this.
 type turnover struct {
+	deleted  float64 // see Options.Deleted
 	rounds   float64 // number of times that all rows are replaced
 	renewed  int64   // number of oldest rows to replace
 	moved    bool    // all rows are shifted in time instead, because few of today's would remain
 	keysOnly bool    // fallback for the current batch: shift only the keys
 	step     int64   // offset added to the key
+
+	// expiresByAge means that the remaining rows are chosen by their ages, after they have served as donors.
+	expiresByAge bool
 }
+
+// mostlyDeleted is the share of deletions from which the deleted rows are taken to be the oldest.
+const mostlyDeleted = 0.9
 
 // turnOver plans the state of tables with expiring rows at the horizon. If at least half of today's rows remain, shrink
 // and grow replace the rest. Otherwise all rows are shifted in time.
@@ -34,13 +41,19 @@ func (p *planner) turnOver(ctx context.Context) error {
 	p.progress.step("plan", "")
 	var moving []*table
 	for _, t := range p.shape.parentsFirst() {
-		if t.n == 0 || !p.expires(t) {
+		if t.n == 0 || !t.expires() {
 			continue
 		}
 		if err := p.readRounds(ctx, t); err != nil {
 			return fmt.Errorf("estimate row lifetime of %s: %w", t.label(), err)
 		}
 		switch {
+		case p.canExpireByAge(t):
+			if err := p.planExpiry(ctx, t); err != nil {
+				return fmt.Errorf("count the young rows of %s: %w", t.label(), err)
+			}
+		case t.deleted < mostlyDeleted:
+			t.rounds = 0
 		case t.rounds > 0.5:
 			if p.canMove(ctx, t) {
 				moving = append(moving, t)
@@ -67,14 +80,7 @@ func (p *planner) turnOver(ctx context.Context) error {
 }
 
 // expires reports whether the primary eventually deletes most rows of a table.
-func (p *planner) expires(t *table) bool {
-	for name, place := range p.shape.loads {
-		if place.root == t && p.opts.Expiring[name] {
-			return true
-		}
-	}
-	return false
-}
+func (t *table) expires() bool { return t.deleted >= 0.5 }
 
 // clock returns the column that indicates a row's age: the creation time, or else an expiry time.
 func (t *table) clock() *column {
@@ -121,7 +127,7 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 		return false
 	}
 	for child, f := range p.shape.referencesTo(t) { // the child's rows would have to be shifted too
-		if !p.expires(child) && slices.ContainsFunc(f.refColumns, func(c string) bool {
+		if child.deleted < mostlyDeleted && slices.ContainsFunc(f.refColumns, func(c string) bool {
 			return timed(t.column(c)) || t.column(c).ticks > 0
 		}) {
 			return false

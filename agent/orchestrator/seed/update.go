@@ -12,15 +12,15 @@ import (
 	"foreshadow/sql/quote"
 )
 
-func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.settled) > 0 }
+func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.aged) > 0 }
 
-// update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the final
+// update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the new
 // states, because the schema may tie them to other columns.
 func (g *grower) update(ctx context.Context, t *table) error {
 	values := maps.Clone(t.updates)
-	joins := t.recompute(values) + inPlace
-	if len(t.settled) > 0 {
-		all := maps.Clone(t.settled)
+	joins := t.recompute(values) + t.ageJoin + inPlace
+	if len(t.aged) > 0 {
+		all := maps.Clone(t.aged)
 		maps.Copy(all, values)
 		if done, err := g.rewrite(ctx, t, all, joins, "pending rows keep their state"); done || err != nil {
 			return err
@@ -112,7 +112,7 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
 		t.ident(), list, expressions, t.isNew("t"), t.from(), clauses)
 	if causedByRow(err) {
-		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(serverError(err)))
+		g.report.note(t, CheckRule, "%s: %s", consequence, restore.Reason(serverError(err)))
 		return false, nil
 	}
 	if err != nil {

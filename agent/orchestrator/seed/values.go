@@ -55,6 +55,9 @@ func (r copies) newParent(c *column) string {
 			fmt.Fprintf(&cases, " WHEN %s IS NOT NULL THEN (%s)::%s", number,
 				f.parent.fresh[f.refColumns[n]].value(own, number), c.typeName)
 		}
+		if r.usesHeirs() && f == r.t.subject.foreignKey {
+			fmt.Fprintf(&cases, " WHEN heir.key IS NOT NULL THEN heir.key::%s", c.typeName)
+		}
 		// The reference was set later, like a question's accepted answer, and its target has no copy.
 		if r.censored && !r.secured && r.t.dated && f.parent.dated && !c.notNull && len(f.columns) == 1 {
 			fmt.Fprintf(&cases, ` WHEN d."fs$later%d" THEN NULL`, i)
@@ -64,6 +67,10 @@ func (r copies) newParent(c *column) string {
 		return own
 	}
 	return "CASE" + cases.String() + " ELSE " + own + " END"
+}
+
+func (r copies) usesHeirs() bool {
+	return r.t.followsHeirs() && slices.Contains(r.active, r.t.subject.foreignKey)
 }
 
 // newTime returns SQL for a time in a new row. All times of a row are shifted by the same amount.
@@ -115,6 +122,10 @@ func (r copies) from() string {
 			}
 		}
 	}
+	if r.usesHeirs() {
+		stages.WriteString(r.t.subject.joinHeir("d", `d."fs$shift"`, `d."fs$u" % d."fs$heirs"`))
+	}
+
 	order := ""
 	if r.t.staggered { // store the rows in time order
 		order = ` ORDER BY d."fs$at", d."fs$u", d."fs$j"`
@@ -144,6 +155,11 @@ func (r copies) donors() string {
 			fmt.Fprintf(&joins, " AND %s.at <= p.at", plan)
 		}
 	}
+	if r.usesHeirs() {
+		columns.WriteString(`, heir.heirs AS "fs$heirs"`)
+		joins.WriteString(t.subject.joinHeir("t", "p.shift", "0"))
+	}
+
 	shift := "p.shift"
 	if t.time != nil && t.shifts == nil {
 		shift = fmt.Sprintf("CASE WHEN isfinite(%s) THEN p.at - %[1]s ELSE p.shift END", t.time.at("t"))

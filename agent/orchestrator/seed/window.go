@@ -45,17 +45,18 @@ func (p *planner) readAges(ctx context.Context, t *table) error {
 	return nil
 }
 
-func (p *planner) planWindows(ctx context.Context, growing []*table) error {
-	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
+func (p *planner) planWindows(ctx context.Context, tables []*table) error {
+	err := p.eachInParallel(ctx, tables, func(ctx context.Context, p *planner, t *table) error {
 		return runSteps(ctx, t, p.planPeriod, p.readAges)
 	})
 	if err != nil {
 		return err
 	}
 
-	dated := filter(growing, func(t *table) bool { return !t.oldest.IsZero() })
+	dated := filter(tables, func(t *table) bool { return !t.oldest.IsZero() })
 	var first, latest time.Time
-	for _, t := range dated {
+	anyGrows := slices.ContainsFunc(dated, func(t *table) bool { return t.m > 0 })
+	for _, t := range filter(dated, func(t *table) bool { return t.m > 0 || !anyGrows }) {
 		if first.IsZero() || t.oldest.Before(first) {
 			first = t.oldest
 		}
@@ -77,7 +78,7 @@ func (p *planner) planWindows(ctx context.Context, growing []*table) error {
 
 	return p.eachInParallel(ctx, dated, func(ctx context.Context, p *planner, t *table) error {
 		own := length
-		if history := end.Sub(t.oldest); history < length {
+		if history := end.Sub(t.oldest); history < length && !t.expiresByAge {
 			own = wholePeriod(history)
 		}
 		return p.planWindow(ctx, t, own)
@@ -100,7 +101,7 @@ func wholePeriod(d time.Duration) time.Duration {
 // planWindow sets a table's window, unless the window is empty or has far more rows than needed, as after a bulk
 // import.
 func (p *planner) planWindow(ctx context.Context, t *table, length time.Duration) error {
-	if length == 0 {
+	if length <= 0 {
 		return nil
 	}
 	t.start, t.end = p.end.Add(-length), p.end
@@ -124,7 +125,7 @@ func (t *table) inWindow() string {
 // planPeriod sets the time range of a table's new rows: up to the horizon, but within existing partitions.
 func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	t.since, t.until = p.opts.From.UTC(), p.opts.To.UTC()
-	if t.time == nil || t.time.ticks > 0 || t.time.name != t.partitionColumn() {
+	if t.m == 0 || t.time == nil || t.time.ticks > 0 || t.time.name != t.partitionColumn() {
 		return nil
 	}
 	low, high, ok := t.lastRange()

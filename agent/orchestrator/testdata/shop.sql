@@ -51,7 +51,7 @@ UPDATE customers SET favourite = 1 + id % 50 WHERE id % 3 = 0;
 UPDATE products SET first_order = id * 3 WHERE id < 40;
 INSERT INTO order_items SELECT o, l, 1 + (o * l) % 50, 1 + l FROM generate_series(1, 3000) o, generate_series(1, 3) l WHERE (o + l) % 4 > 0;
 INSERT INTO item_notes (order_id, line, note) SELECT order_id, line, CASE WHEN line = 1 THEN 'a note' END FROM order_items WHERE order_id % 10 = 0;
-INSERT INTO customer_profiles SELECT i, 'bio ' || i FROM generate_series(1, 200) i;
+INSERT INTO customer_profiles SELECT i, 'bio ' || i FROM generate_series(1, 500) i;
 INSERT INTO wishes SELECT c, p, '2026-01-01' FROM generate_series(1, 300) c, generate_series(1, 3) p;
 INSERT INTO employees (boss, name) SELECT CASE WHEN i > 1 THEN i / 2 END, 'Employee ' || i FROM generate_series(1, 40) i;
 INSERT INTO product_days SELECT p, date '2026-10-01' + d, p * d FROM generate_series(1, 50) p, generate_series(0, 49) d;

@@ -1,12 +1,12 @@
--- Returns a column's transient states, the most common other state, and the seconds that rows stay in the former. A
--- state is transient if 19 in 20 of its rows are in the newest tenth of the table's history.
+-- Returns the states of a column from the earliest to the latest in a row's life, and those that rows leave. Rows in
+-- such a state are younger than chance explains: the mean of their age ranks is three standard errors below the middle.
+-- Arguments: the column, the creation time, the rows.
 WITH states AS (
-  SELECT t.%[1]s::text AS state, count(*) AS n,
-    percentile_disc(0.95) WITHIN GROUP (ORDER BY date_part('epoch', %[4]s) - date_part('epoch', %[2]s)) AS age
-  FROM %[3]s WHERE isfinite(%[2]s) AND t.%[1]s IS NOT NULL GROUP BY 1
-), pending AS (
-  SELECT * FROM states WHERE (SELECT count(*) FROM states) <= %[5]d AND n >= 3 AND age < (SELECT max(age) FROM states) / 10
+  SELECT state, count(*) AS n, avg(age) AS age
+  FROM (SELECT t.%[1]s::text AS state,
+          (percent_rank() OVER by_age + cume_dist() OVER by_age) / 2 AS age
+        FROM %[3]s WHERE isfinite(%[2]s) AND t.%[1]s IS NOT NULL WINDOW by_age AS (ORDER BY %[2]s DESC)) ranked
+  GROUP BY state
 )
-SELECT ARRAY(SELECT state FROM pending ORDER BY state),
-  (SELECT state FROM states WHERE state NOT IN (SELECT state FROM pending) ORDER BY n DESC, state LIMIT 1),
-  (SELECT greatest(0, max(age)) FROM pending)
+SELECT ARRAY(SELECT state FROM states ORDER BY age, state),
+  ARRAY(SELECT state FROM states WHERE n >= 3 AND age < 0.5 - least(0.45, greatest(0.03, 3 / sqrt(12 * n))) ORDER BY state)
