@@ -22,6 +22,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster"
 	"foreshadow/pgwire"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
@@ -81,13 +82,18 @@ func (a *Agent) openAdmin() error {
 	return nil
 }
 
+// groupCluster implements group.Cluster.
+type groupCluster struct {
+	*cluster.Node
+	cluster.Views
+}
+
 // openGroup reads this agent's role. The components that the callbacks use are opened later.
 func (a *Agent) openGroup() (err error) {
 	a.group, err = group.New(group.Options{Settings: a.settings, History: database.HasCaptured(a.settings), Log: a.log,
 		Peers:     func() []group.Peer { return a.views.Peers() },
 		Databases: func() []string { return a.databases.Names() },
-		Dropped:   func() bool { return a.cluster.Dropped() },
-		Barrier:   func(ctx context.Context) error { _, err := a.cluster.Bootstrapped(ctx); return err }})
+		Cluster:   func() group.Cluster { return groupCluster{a.cluster, a.cluster.Local} }})
 	return err
 }
 
@@ -138,7 +144,8 @@ func (a *Agent) openEngine() (err error) {
 	instances := frontend.Instances{Logins: a.logins, Mirror: a.mirror, Orchestrator: a.instances, Successors: a.successors}
 	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
-		Policies: a.runtime, Rehearsals: a.rehearser, Erasures: a.erasures, Limits: a.settings.Instances})
+		Policies: a.runtime, Rehearsals: a.rehearser, Erasures: a.erasures, Limits: a.settings.Instances,
+		ObjectStorage: a.settings.Storage.URL != ""})
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
 		ErasedKeys: a.erasures.Keys,
 		Instances:  instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
@@ -163,7 +170,7 @@ func (a *Agent) openListeners() error {
 		return err
 	}
 	entry := a.logins.Authenticator(a.engine)
-	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: secure, Handler: entry, Secret: secret,
+	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: secure, Handler: entry, Secret: secret, Relay: a.relayToOwner,
 		MaxConnections: a.settings.Budget().Clients(), Ran: a.metrics.StatementRan, Slow: a.settings.Log.Slow, Log: a.log})
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)

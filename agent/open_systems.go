@@ -60,11 +60,14 @@ func (a *Agent) openSnapshots() (err error) {
 
 func (a *Agent) openCluster() (err error) {
 	c := a.settings.Cluster
-	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log,
+	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log, Owner: a.group.Holder, Streams: a.serveRelayed,
 		Summary: func() json.RawMessage { return a.views.Summary(a.options.Version, a.Addr()) }, // opened later
 		Service: func(ctx context.Context, from, method string, body json.RawMessage) (any, error) {
 			if !a.opened.Load() {
 				return nil, fmt.Errorf("agent %q is starting", c.ID)
+			}
+			if method == snapshots.CallRecord && a.group.Includes(from) {
+				return a.snapshots.ServeRecord(body)
 			}
 			return a.successors.Serve(ctx, from, method, body)
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -53,6 +54,11 @@ func (n *Node) Call(ctx context.Context, agent, method string, in, out any) erro
 		return a.Call.Error
 	}
 	return json.Unmarshal(a.Call.Body, out)
+}
+
+// OpenStream connects to another agent's Options.Streams, over mutual TLS.
+func (n *Node) OpenStream(ctx context.Context, agent string, header []byte) (net.Conn, error) {
+	return n.link.raft.OpenStream(ctx, agent, header)
 }
 
 // End completes a request that this agent has claimed or, if failure is not empty, fails it. An Executor calls it when

@@ -26,6 +26,13 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 			return state.Request{}, sqlerr.New(sqlerr.UndefinedObject, "agent %q is not in the cluster", a)
 		}
 	}
+	if p.Kind.IsRevocation() { // it must work while the owner is down
+		owner, err := n.opts.Owner()
+		if err != nil {
+			return state.Request{}, err
+		}
+		p.Target.Agent = owner
+	}
 	if err := n.checkAgents(ctx, p); err != nil {
 		return state.Request{}, err
 	}
@@ -121,14 +128,22 @@ func (n *Node) Freeze(ctx context.Context, by, reason string) error {
 // Deactivate immediately forbids new predictive instances of one of this agent's sources; one member of either account
 // is enough.
 func (n *Node) Deactivate(ctx context.Context, by, source string) error {
-	_, err := n.link.submit(ctx, &state.Deactivate{By: by, Agent: n.id, Source: source})
+	owner, err := n.opts.Owner()
+	if err != nil {
+		return err
+	}
+	_, err = n.link.submit(ctx, &state.Deactivate{By: by, Agent: owner, Source: source})
 	return err
 }
 
-// PausePolicy immediately stops a policy of this agent, including requests that it has approved but not started; one
+// PausePolicy immediately stops a policy of the owner, including requests that it has approved but not started; one
 // member of either account is enough.
 func (n *Node) PausePolicy(ctx context.Context, by, name, reason string) error {
-	_, err := n.link.submit(ctx, &state.PausePolicy{By: by, Agent: n.id, Name: name, Reason: reason})
+	owner, err := n.opts.Owner()
+	if err != nil {
+		return err
+	}
+	_, err = n.link.submit(ctx, &state.PausePolicy{By: by, Agent: owner, Name: name, Reason: reason})
 	return err
 }
 

@@ -49,7 +49,10 @@ type Options struct {
 	Fatal     func(error)      // ends the process; nil logs and exits
 	// Summary returns what Fleet shows about this agent on all agents. If it is nil, the agent does not report.
 	Summary func() json.RawMessage
-	Service Service // answers other agents' calls; may be nil
+	// Owner returns the agent that holds the decisions about this agent's sources. If it is nil, this agent does.
+	Owner   func() (string, error)
+	Service Service                // answers other agents' calls; may be nil
+	Streams raftnode.StreamHandler // serves other agents' OpenStream; may be nil
 
 	version      int                  // advertised state machine version; for tests
 	voterTimeout time.Duration        // for tests
@@ -72,6 +75,9 @@ func New(o Options) (*Node, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
+	if o.Owner == nil {
+		o.Owner = func() (string, error) { return o.ID, nil }
+	}
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
@@ -92,7 +98,7 @@ func New(o Options) (*Node, error) {
 		fleet: &fleetCache{own: fleetCursor{Run: randomID()}, entries: map[string]fleetEntry{}}}
 	l.raft, err = raftnode.New(raftnode.Options{
 		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.serveRPC,
-		Log: o.Log, Heartbeat: o.Heartbeat, VoterTimeout: o.voterTimeout, Fatal: o.Fatal,
+		Log: o.Log, Heartbeat: o.Heartbeat, VoterTimeout: o.voterTimeout, Fatal: o.Fatal, Streams: o.Streams,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the cluster: %w", err)

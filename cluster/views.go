@@ -163,14 +163,6 @@ func (v Views) Model(source string) state.Model {
 	return readState(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
-// ModelKind returns the kind of request that sets the parameters of a source's model.
-func (v Views) ModelKind(source string) state.Kind {
-	if v.Model(source).Initialized {
-		return state.AlterModel
-	}
-	return state.InitializeModel
-}
-
 // TestGrants returns the read-only logins that may test on this agent's instances.
 func (v Views) TestGrants() []state.TestGrant {
 	return readState(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })

@@ -75,7 +75,7 @@ func (s *Server) register(c *conn) {
 }
 
 // cancelRequest cancels another connection's statement if the key matches. It never sends a response.
-func (c *conn) cancelRequest(body []byte) {
+func (c *conn) cancelRequest(ctx context.Context, body []byte) {
 	if len(body) < 12 {
 		return
 	}
@@ -83,8 +83,11 @@ func (c *conn) cancelRequest(body []byte) {
 	s.mu.Lock()
 	other := s.keys[binary.BigEndian.Uint32(body[4:])]
 	s.mu.Unlock()
+	if other == nil && c.relay(ctx, "", body) {
+		return
+	}
 	if other == nil || subtle.ConstantTimeCompare(other.key, body[8:]) != 1 {
-		s.o.Log.Warn("a cancel request has a wrong key", "remote", c.raw.RemoteAddr().String())
+		s.o.Log.Warn("a cancel request has a wrong key", "remote", c.remote())
 		return
 	}
 	other.work.cancel()

@@ -31,7 +31,9 @@ type conn struct {
 	key     []byte
 	counted bool
 	binding auth.Binding
-	names   []string // of the client's certificate
+	names   []string     // of the client's certificate
+	chain   []byte       // the client's certificates in DER
+	relayed *relayHeader // nil unless another server has relayed the client
 	startup session.Startup
 	work    cancelScope
 	client  *client                      // nil until authenticated

@@ -16,6 +16,9 @@ const disconnectPollInterval = time.Second
 
 // onDisconnect calls f when the client disconnects, which would otherwise go unnoticed until the next write.
 func onDisconnect(nc net.Conn, f func()) (stop func()) {
+	if wrapper, ok := nc.(interface{ NetConn() net.Conn }); ok { // a relayed connection
+		return onDisconnect(wrapper.NetConn(), f)
+	}
 	socket, ok := nc.(syscall.Conn)
 	if !ok {
 		return func() {}

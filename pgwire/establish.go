@@ -29,6 +29,9 @@ func (c *conn) establish(ctx context.Context) error {
 	if err := c.checkPlain(); err != nil {
 		return err
 	}
+	if !m.declinesRelay() && c.relay(early, m.params["database"], m.body) {
+		return errDone
+	}
 	if err := c.admit(m); err != nil {
 		return err
 	}
@@ -45,6 +48,10 @@ func (c *conn) establish(ctx context.Context) error {
 
 // negotiate handles encryption and cancel requests until a startup message arrives.
 func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
+	if c.relayed != nil {
+		return c.begin(ctx, c.relayed.Startup)
+	}
+
 	first, err := c.in.r.Peek(1)
 	if err != nil {
 		return nil, errDone // a port scan or a health check
@@ -63,14 +70,20 @@ func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
 			askedSSL, err = true, c.sslRequest(ctx)
 		case code == codeGSSENC && !askedGSS && len(body) == 4:
 			askedGSS, err = true, c.answer("GSSAPI", 'N')
-		case code == codeCancel:
-			c.cancelRequest(body)
-			return nil, errDone
 		default:
-			return parseStartup(body)
+			return c.begin(ctx, body)
 		}
 	}
 	return nil, err
+}
+
+// begin handles a cancel request, or parses a startup message.
+func (c *conn) begin(ctx context.Context, body []byte) (*startupMessage, error) {
+	if binary.BigEndian.Uint32(body) == codeCancel {
+		c.cancelRequest(ctx, body)
+		return nil, errDone
+	}
+	return parseStartup(body)
 }
 
 // answer responds to an encryption request. It rejects already buffered input, which an attacker could have injected.
@@ -88,7 +101,7 @@ func (c *conn) answer(request string, with byte) error {
 // checkPlain allows unencrypted connections only on Unix sockets and, with AllowPlain, on loopback.
 func (c *conn) checkPlain() error {
 	a, tcp := c.raw.RemoteAddr().(*net.TCPAddr)
-	if c.startup.TLS || c.server.unix || c.server.o.AllowPlain && tcp && a.IP.IsLoopback() {
+	if c.startup.TLS || c.relayed != nil || c.server.unix || c.server.o.AllowPlain && tcp && a.IP.IsLoopback() {
 		return nil
 	}
 	return sqlerr.New(sqlerr.InvalidAuthorization, "connections without TLS are not allowed").

@@ -32,6 +32,7 @@ type Options struct {
 	// AllowPlain lets clients on the loopback interface connect without TLS.
 	AllowPlain bool
 	Handler    Handler
+	Relay      Relay // may be nil
 	Log        *slog.Logger
 	// Ran receives each statement's duration and SQLSTATE (00000 on success). It must not block.
 	Ran func(took time.Duration, code string)

@@ -24,8 +24,9 @@ type Server struct {
 	throttle *auth.Throttle
 
 	mu       sync.Mutex
-	conns    map[*conn]struct{} // all open connections
-	keys     map[uint32]*conn   // cancelable connections, by process ID
+	conns    map[*conn]struct{}              // all open connections
+	keys     map[uint32]*conn                // cancelable connections, by process ID
+	running  atomic.Pointer[context.Context] // the context of connections; nil before Run
 	draining atomic.Bool
 	live     atomic.Int64 // authenticated connections
 	done     sync.WaitGroup
@@ -96,6 +97,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = s.listener.Close() })
 	defer stop()
+	s.running.Store(&base)
 	err := s.accept(base)
 	if ctx.Err() != nil {
 		err = nil
@@ -116,10 +118,10 @@ func (s *Server) accept(ctx context.Context) error {
 			continue
 		}
 		if c := newConn(s, nc); s.add(c) {
-			s.done.Go(func() {
+			go func() {
 				defer s.remove(c)
 				c.serve(ctx)
-			})
+			}()
 		} else {
 			_ = nc.Close()
 		}
@@ -131,10 +133,11 @@ func (s *Server) accept(ctx context.Context) error {
 func (s *Server) add(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.conns) >= 2*s.o.MaxConnections+16 {
+	if s.draining.Load() || len(s.conns) >= 2*s.o.MaxConnections+16 {
 		return false
 	}
 	s.conns[c] = struct{}{}
+	s.done.Add(1)
 	return true
 }
 
@@ -143,6 +146,7 @@ func (s *Server) remove(c *conn) {
 	defer s.mu.Unlock()
 	delete(s.conns, c)
 	delete(s.keys, c.id)
+	s.done.Done()
 }
 
 // drain ends all connections and waits for them.

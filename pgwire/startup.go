@@ -18,6 +18,7 @@ const newestMinor = 2
 const protocol3 = 3 << 16
 
 type startupMessage struct {
+	body    []byte // valid until the next message is read
 	minor   uint32
 	params  map[string]string
 	unknown []string // _pq_.* options in the client's order; none is supported
@@ -30,7 +31,7 @@ func parseStartup(body []byte) (*startupMessage, error) {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "unsupported frontend protocol %d.%d: server supports 3.0 to 3.%d",
 			version>>16, version&0xffff, newestMinor)
 	}
-	m := &startupMessage{minor: version & 0xffff, params: map[string]string{}}
+	m := &startupMessage{body: body, minor: version & 0xffff, params: map[string]string{}}
 	rest := body[4:]
 	for {
 		name, after, ok := bytes.Cut(rest, []byte{0})
@@ -101,6 +102,7 @@ func (c *conn) admit(m *startupMessage) error {
 	default:
 		return sqlerr.New(sqlerr.FeatureNotSupported, "replication connections are not supported")
 	}
+	delete(m.params, RelaySetting)
 	delete(m.params, "user")
 	delete(m.params, "database")
 	delete(m.params, "replication")
@@ -108,9 +110,7 @@ func (c *conn) admit(m *startupMessage) error {
 		s.Encoding, m.params["client_encoding"] = known.Name, "UTF8"
 	}
 	s.Params = m.params
-	if s.Remote = c.raw.RemoteAddr().String(); c.server.unix {
-		s.Remote = "local"
-	}
+	s.Remote = c.remote()
 	if c.server.full() {
 		return errTooMany
 	}

@@ -41,6 +41,9 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 	c.nc, c.in, c.out.nc, c.startup.TLS = tc, newReader(tc), tc, true
 	if chains := tc.ConnectionState().VerifiedChains; len(chains) > 0 {
 		c.names = namesOf(chains[0][0])
+		for _, certificate := range tc.ConnectionState().PeerCertificates {
+			c.chain = append(c.chain, certificate.Raw...)
+		}
 	}
 	var err error
 	if c.binding, err = auth.BindingOf(presented); err != nil {

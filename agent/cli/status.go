@@ -25,6 +25,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/cluster/pace"
+	"foreshadow/pgwire"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -123,6 +124,7 @@ func (c statusCommand) ask(ctx context.Context) (statusReport, error) {
 	}
 	r := &agentStatus{Agent: net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { r.Unchecked = append(r.Unchecked, n.Message) }
+	config.RuntimeParams[pgwire.RelaySetting] = "off" // an observer reports its own status
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, err

@@ -111,6 +111,9 @@ func (a *netAgent) sql(login string, statements ...string) (string, error) {
 	}
 	cmd := exec.Command("ip", args...)
 	cmd.Env = append(os.Environ(), "PGPASSFILE="+filepath.Join(a.dir, "pgpass"))
+	if strings.HasPrefix(statements[0], "SELECT") { // the agent's own notices, also while its owner is cut off
+		cmd.Env = append(cmd.Env, "PGOPTIONS=-c foreshadow.relay=off")
+	}
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }

@@ -112,34 +112,32 @@ func TestGroup(t *testing.T) {
 	a.answers(t, "alice", groupRoles, "a standby observing b, b primary streaming b, c standby observing b")
 	b.answers(t, "alice", "SELECT count(*) || ' gaps' FROM foreshadow.capture_gaps", "0 gaps")
 	g.expectReady(t, a, http.StatusOK)
-	for _, sql := range []string{"SELECT * FROM written", "SELECT * FROM foreshadow.change_log", "SELECT * FROM foreshadow.findings",
-		"SELECT * FROM written FOR SYSTEM_TIME AS OF now()", "VERIFY SHADOW", "EXPLAIN RISK ALTER TABLE written ADD x int",
-		"CREATE PREDICTIVE INSTANCE x FROM SOURCE shop AT HORIZON '1 day'"} {
-		login := map[bool]string{true: "alice", false: "analyst"}[strings.HasPrefix(sql, "CREATE")]
-		if out, err := a.psql(t, login, "shop", "-c", sql); err == nil || !strings.Contains(out, "host=127.0.0.1 port="+b.port) {
-			t.Errorf("%s on an observer: %v\n%s", sql, err, out)
-		}
+	checkObserver(t, a, b)
+
+	t.Log("decisions through an observer apply to the owner")
+	moment := a.value(t, "alice", "shop", "SELECT now()")
+	for _, sql := range []string{"GRANT TEST ON PREDICTIVE INSTANCE nightly TO analyst", "CREATE SNAPSHOT early AS OF '" + moment + "'",
+		"CREATE PREDICTIVE POLICY monthly EVERY '@monthly' DO CREATE SNAPSHOT month AS OF 'today'"} {
+		a.dev.decide(t, sql)
 	}
-	anyAgent := fmt.Sprintf("host=127.0.0.1,127.0.0.1 port=%s,%s user=analyst dbname=shop target_session_attrs=primary", a.port, b.port)
-	if out, err := a.psql(t, "analyst", "shop", "-At", "-c", `\c "`+anyAgent+`"`, "-c", "SELECT 'rows: ' || count(*) FROM written"); err != nil ||
-		!strings.Contains(out, "rows: 1") {
-		t.Errorf("libpq does not find the owner: %v\n%s", err, out)
-	}
-	for want, out := range map[string]string{"beside the agent: standby": a.status(), "standby  observing": a.status("--fleet")} {
-		if t.Log(out); !strings.Contains(out, want) || strings.Contains(out, "\n!") {
-			t.Errorf("the status lacks %q, or asks for attention", want)
-		}
-	}
+	a.waitForSnapshotRecord(t)
 
 	t.Log("b is lost and dropped, so a takes over")
 	b.kill(t)
 	admin.psql(t, "shop", "-c", "INSERT INTO written VALUES (2, 0)")
-	a.answers(t, "alice", "ALTER CLUSTER DROP AGENT b", "PENDING")
-	request := a.value(t, "alice", "shop", "SELECT max(request_id) FROM foreshadow.requests")
+	c.answers(t, "alice", "DEACTIVATE PREDICTIVE INSTANCES", "DEACTIVATE")
+	c.answers(t, "alice", "PAUSE PREDICTIVE POLICY monthly", "PAUSE")
+	c.answers(t, "alice", "REVOKE TEST ON PREDICTIVE INSTANCE nightly FROM analyst", "EXECUTED")
+	c.answers(t, "alice", "ALTER CLUSTER DROP AGENT b", "lost: the captured history; snapshot early")
+	request := c.value(t, "alice", "shop", "SELECT max(request_id) FROM foreshadow.requests")
 	a.decide(t, "alice", request)
 	c.decide(t, "bob", request)
 	c.answers(t, "alice", groupRoles, "a standby streaming a, c standby observing a")
 	a.answers(t, "alice", "SELECT reason FROM foreshadow.capture_gaps", "the history that agent b had captured")
+	c.answers(t, "alice", "SELECT name, agent, state FROM foreshadow.policies", "monthly|a|paused")
+	c.answers(t, "alice", "CREATE PREDICTIVE INSTANCE x", "are not active")
+	c.answers(t, "alice", "VERIFY SNAPSHOT early", "ERROR")
+	c.dev.decide(t, "DROP SNAPSHOT early")
 
 	t.Log("b returns with its old claim while the slot is idle, and leaves the slot alone")
 	a.stop(t)
@@ -168,4 +166,36 @@ func (g *agentGroup) expectReady(t *testing.T, a *clusterAgent, want int) {
 	if answer.StatusCode != want {
 		t.Errorf("the readiness of agent %s is %s, want %d", a.id, answer.Status, want)
 	}
+}
+
+// checkObserver checks that observer a relays sessions to owner b, unless the client declines.
+func checkObserver(t *testing.T, a, b *clusterAgent) {
+	t.Helper()
+	a.answers(t, "analyst", "SELECT 'rows: ' || count(*) FROM written", "rows: 1")
+	for _, sql := range []string{"SELECT * FROM written", "SELECT * FROM foreshadow.change_log", "SELECT * FROM foreshadow.findings",
+		"SELECT * FROM written FOR SYSTEM_TIME AS OF now()", "VERIFY SHADOW", "EXPLAIN RISK ALTER TABLE written ADD x int",
+		"CREATE PREDICTIVE INSTANCE x FROM SOURCE shop AT HORIZON '1 day'"} {
+		login := map[bool]string{true: "alice", false: "analyst"}[strings.HasPrefix(sql, "CREATE")]
+		if out, err := a.psql(t, login, "shop options='-c foreshadow.relay=off'", "-c", sql); err == nil || !strings.Contains(out, "host=127.0.0.1 port="+b.port) {
+			t.Errorf("%s on an observer: %v\n%s", sql, err, out)
+		}
+	}
+	anyAgent := fmt.Sprintf("host=127.0.0.1,127.0.0.1 port=%s,%s user=analyst dbname=shop target_session_attrs=primary", a.port, b.port)
+	if out, err := a.psql(t, "analyst", "shop", "-At", "-c", `\c "`+anyAgent+`"`, "-c", "SELECT 'rows: ' || count(*) FROM written"); err != nil ||
+		!strings.Contains(out, "rows: 1") {
+		t.Errorf("libpq does not find the owner: %v\n%s", err, out)
+	}
+	for want, out := range map[string]string{"beside the agent: standby": a.status(), "standby  observing": a.status("--fleet")} {
+		if t.Log(out); !strings.Contains(out, want) || strings.Contains(out, "\n!") {
+			t.Errorf("the status lacks %q, or asks for attention", want)
+		}
+	}
+}
+
+func (a *clusterAgent) waitForSnapshotRecord(t *testing.T) {
+	t.Helper()
+	eventually(t, time.Minute, "agent "+a.id+" has a snapshot's record", func() bool {
+		files, _ := filepath.Glob(filepath.Join(a.dir, "data", "evidence", "snapshot-*.json"))
+		return len(files) == 1
+	})
 }

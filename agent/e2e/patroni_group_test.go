@@ -114,6 +114,7 @@ func TestPatroniGroup(t *testing.T) {
 	g.b.answers(t, "analyst", sum, c.members[0].value(sum))
 	g.b.answers(t, "analyst", past, early)
 	g.b.answers(t, "alice", "SELECT count(*) || ' rules' FROM foreshadow.masking_rules", "1 rules")
+	g.c.answers(t, "alice", "VERIFY SNAPSHOT early", "|equal|")
 	t.Log("gaps after the takeover:", g.b.value(t, "alice", "shop", "SELECT reason FROM foreshadow.capture_gaps"))
 }
 

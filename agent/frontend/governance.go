@@ -1,7 +1,9 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,9 +29,17 @@ func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 // audit hides the details of requests whose messages the requests view hides, since the text is the same.
 func (v Views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	member, entries := login.Account != "", v.o.Cluster.Local.Audit()
+	requests := v.o.Cluster.Local.Requests()
+	for i, e := range entries {
+		byID := func(r state.Request, id uint64) int { return cmp.Compare(r.ID, id) }
+		if at, found := slices.BinarySearchFunc(requests, e.Request, byID); found {
+			entries[i].Detail = requests[at].InterpretDetail(e)
+		}
+	}
+
 	shown := map[uint64]bool{0: true}
 	if !member {
-		told, err := login.Redact(ctx, v.o.Cluster.Local.Requests()...)
+		told, err := login.Redact(ctx, requests...)
 		if err != nil {
 			return nil, err
 		}

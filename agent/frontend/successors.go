@@ -24,7 +24,7 @@ func (v Views) Partners() (all []succession.Partner) {
 	const reportDelay = time.Minute
 	busy := map[string]bool{}
 	for _, r := range v.o.Cluster.Local.Recent() {
-		if (r.Kind == state.CreateInstance || r.Kind == state.SwitchOver) && time.Since(r.ChangedAt.Time()) < reportDelay {
+		if (r.Kind.Family() == state.CreateInstance || r.Kind == state.SwitchOver) && time.Since(r.ChangedAt.Time()) < reportDelay {
 			busy[r.Target.Agent] = true
 		}
 	}

@@ -2,7 +2,6 @@ package governance
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -36,13 +35,15 @@ func NewExecutor(o ExecutorOptions) *Executor { return &Executor{o: o} }
 
 // Execute returns a receipt. If it returns an error, the work has been undone.
 func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error) {
-	switch r.Kind {
+	switch r.Interpreted().Kind {
 	case state.CreateInstance:
-		plan, err := decodeBuildPlan(r.Plan)
-		if err != nil {
-			return "", err
-		}
-		return plan.execute(ctx, e, r)
+		return e.createInstance(ctx, r)
+	case state.TestRelease, state.TestUpgrade, state.TestSettings:
+		return e.testRelease(ctx, r)
+	case state.CreateSuccessor:
+		return e.createSuccessor(ctx, r)
+	case state.DropFormerPrimary:
+		return "dropped", e.dropFormer(ctx, r.Target.Name)
 	case state.AlterInstance:
 		return "altered", e.o.Instances.Alter(ctx, r.Target.Name, r.Args)
 	case state.DropInstance:
@@ -55,11 +56,9 @@ func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error)
 		return e.o.Erasures.Execute(ctx, r)
 	case state.DropSnapshot:
 		return "dropped", e.o.Snapshots.Drop(ctx, r)
-	case state.InitializeModel, state.AlterModel, state.ActivateInstances:
-		if name := r.Args[state.ArgFormer]; name != "" {
-			return "dropped", e.dropFormer(ctx, name)
-		}
-		return "in force", nil // followModel applies the replicated state
+	case state.InitializeModel, state.AlterModel, state.ActivateInstances, state.MaskColumn, state.UnmaskColumn,
+		state.GrantTest, state.RevokeTest:
+		return "in force", nil // only the replicated state changes
 	default:
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot carry out %s", r.Kind)
 	}
@@ -112,51 +111,19 @@ func (e *Executor) createSnapshot(ctx context.Context, r state.Request) (string,
 	return e.o.Snapshots.Create(ctx, r)
 }
 
-// buildPlan is the plan of a CreateInstance request: an instancePlan, a releaseTestPlan or a successorPlan.
-//
-// The three share one request kind, and their JSON has no field for the type, because agents of earlier releases reject
-// unknown kinds and fields.
-type buildPlan interface {
-	// execute carries out the approved request r, and returns its receipt.
-	execute(ctx context.Context, e *Executor, r state.Request) (string, error)
-}
+// createInstance builds an instance that is kept. If the plan has a migration, the migration is then tested.
+func (e *Executor) createInstance(ctx context.Context, r state.Request) (string, error) {
+	p, err := orchestrator.ParseConfig(r.Plan)
+	if err != nil {
+		return "", err
+	}
 
-type (
-	// instancePlan builds an instance that is kept. If the plan has a migration, the migration is then tested.
-	instancePlan struct{ orchestrator.InstanceConfig }
-	// releaseTestPlan builds a temporary instance, tests a migration on it, and drops it.
-	releaseTestPlan struct{ orchestrator.InstanceConfig }
-	// successorPlan builds a standby that can replace the primary.
-	successorPlan struct{ successor.Config }
-)
-
-// decodeBuildPlan parses the plan of a CreateInstance request.
-func decodeBuildPlan(text string) (buildPlan, error) {
-	var header struct {
-		Role  string             `json:"role"`
-		Apply orchestrator.Apply `json:"apply"`
-	}
-	if err := json.Unmarshal([]byte(text), &header); err != nil {
-		return nil, fmt.Errorf("read plan: %w", err)
-	}
-	if header.Role != "" {
-		c, err := successor.ParseConfig(text)
-		return successorPlan{c}, err
-	}
-	c, err := orchestrator.ParseConfig(text)
-	if header.Apply.Drop {
-		return releaseTestPlan{c}, err
-	}
-	return instancePlan{c}, err
-}
-
-func (p instancePlan) execute(ctx context.Context, e *Executor, r state.Request) (string, error) {
-	if err := e.build(ctx, p.InstanceConfig, r); err != nil {
+	if err := e.build(ctx, p, r); err != nil {
 		return "", err
 	}
 	ready := fmt.Sprintf("predictive instance %s is ready", p.Name)
 	if p.Apply != nil {
-		report, err := e.test(ctx, p.InstanceConfig)
+		report, err := e.test(ctx, p)
 		if err != nil {
 			return fmt.Sprintf("%s; its release could not be tested: %v", ready, err), nil
 		}
@@ -170,25 +137,37 @@ func (p instancePlan) execute(ctx context.Context, e *Executor, r state.Request)
 	return ready, nil
 }
 
-func (p releaseTestPlan) execute(ctx context.Context, e *Executor, r state.Request) (string, error) {
+// testRelease builds a temporary instance, runs a test on it, and drops it.
+func (e *Executor) testRelease(ctx context.Context, r state.Request) (string, error) {
+	p, err := orchestrator.ParseConfig(r.Plan)
+	if err != nil {
+		return "", err
+	}
+
 	// The name is never reused, so a report with this name comes from an attempt before a crash.
 	for _, report := range e.o.Rehearsals.Reports() {
 		if report.Kind != rehearse.Load && report.Kind != rehearse.Drill && report.Instance == p.Name {
 			return receipt(&report), e.drop(ctx, p.Name)
 		}
 	}
-	if err := e.build(ctx, p.InstanceConfig, r); err != nil {
+	if err := e.build(ctx, p, r); err != nil {
 		return "", err
 	}
-	report, err := e.test(ctx, p.InstanceConfig)
+	report, err := e.test(ctx, p)
 	if err = errors.Join(err, e.drop(context.WithoutCancel(ctx), p.Name)); err != nil {
 		return "", err
 	}
 	return receipt(report), nil
 }
 
-func (p successorPlan) execute(ctx context.Context, e *Executor, r state.Request) (string, error) {
-	if err := e.o.Successors.Create(ctx, p.Config, r.Hash, int64(r.ID)); err != nil {
+// createSuccessor builds a standby that can replace the primary.
+func (e *Executor) createSuccessor(ctx context.Context, r state.Request) (string, error) {
+	p, err := successor.ParseConfig(r.Plan)
+	if err != nil {
+		return "", err
+	}
+
+	if err := e.o.Successors.Create(ctx, p, r.Hash, int64(r.ID)); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("successor %s streams; foreshadow.successors says when it is ready", p.Name), nil

@@ -2,12 +2,15 @@ package governance
 
 import (
 	"encoding/json"
-	"reflect"
 	"strings"
 	"testing"
+
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/cluster/state"
 )
 
-// Plans as they were stored before the plan types existed.
+// Plans as earlier releases stored them.
 const (
 	storedInstance = `{"name":"next","source":"shop","backend":"local","planned_at":"2026-01-02T03:04:05Z",` +
 		`"horizon":"2026-04-02T03:04:05Z","ttl_seconds":86400,"forecast_run":7,` +
@@ -23,28 +26,33 @@ const (
 		`"burden":{"slot":"next","wal_keep_bytes":1,"rate_bytes_per_second":0,"connections":2},"access":"","notes":[]}`
 )
 
-// TestBuildPlans checks that stored plans decode to their types, and that each type encodes to the same bytes again.
-// Agents of the previous release can therefore read new plans: they reject any field that they do not know.
-func TestBuildPlans(t *testing.T) {
+// Before version 6 of the state, all of these plans belonged to CreateInstance requests.
+func TestStoredPlansKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]buildPlan{
-		storedInstance + `}`: instancePlan{},
-		storedInstance + `,"apply":{"script":"DROP TABLE t"}}`:                                          instancePlan{},
-		storedInstance + `,"apply":{"script":"DROP TABLE t","with":{"transaction":"off"},"drop":true}}`: releaseTestPlan{},
-		storedSuccessor: successorPlan{},
+	for text, want := range map[string]state.Kind{
+		storedInstance + `}`: state.CreateInstance,
+		storedInstance + `,"apply":{"script":"DROP TABLE t"}}`:              state.CreateInstance,
+		storedInstance + `,"apply":{"script":"DROP TABLE t","drop":true}}`:  state.TestRelease,
+		storedInstance + `,"apply":{"script":"","drop":true,"upgrade":18}}`: state.TestUpgrade,
+		storedSuccessor: state.CreateSuccessor,
 	} {
-		plan, err := decodeBuildPlan(text)
-		if err != nil || reflect.TypeOf(plan) != reflect.TypeOf(want) {
-			t.Fatalf("%s: got %T, %v; want %T", text, plan, err, want)
+		r := state.Request{Kind: state.CreateInstance, Plan: text}
+		if got := r.Interpreted().Kind; got != want {
+			t.Errorf("%s: kind = %s, want %s", text, got, want)
 		}
-		if again, err := json.Marshal(plan); err != nil || string(again) != text {
+
+		parse := func(text string) (any, error) {
+			if want == state.CreateSuccessor {
+				return successor.ParseConfig(text)
+			}
+			return orchestrator.ParseConfig(text)
+		}
+		plan, err := parse(text)
+		if again, _ := json.Marshal(plan); err != nil || string(again) != text {
 			t.Errorf("%T is encoded as\n%s, %v; want\n%s", plan, again, err, text)
 		}
-		if _, err := decodeBuildPlan(strings.Replace(text, "{", `{"unknown":1,`, 1)); err == nil {
+		if _, err := parse(strings.Replace(text, "{", `{"unknown":1,`, 1)); err == nil {
 			t.Errorf("%T with an unknown field was accepted", plan)
 		}
-	}
-	if _, err := decodeBuildPlan("not JSON"); err == nil {
-		t.Error("invalid JSON was accepted")
 	}
 }

@@ -150,7 +150,7 @@ func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterClus
 		}
 		return placeAgents(q, append([]ast.AgentAddress{{Agent: st.Agent, Address: st.Address}}, st.More...))
 	case ast.DropAgent:
-		q.Kind = state.DropAgent
+		q.Kind, plan = state.DropAgent, p.dropAgent(st.Agent)
 	case ast.ResetTime:
 		ahead := p.o.Cluster.Ahead(ctx)
 		if ahead == 0 {

@@ -40,6 +40,8 @@ type PlannerOptions struct {
 	Logins     login.Logins
 	Policies   PolicyRuntime
 	Limits     config.Instances // the default size and lifetime of instances
+
+	ObjectStorage bool // the history is copied to object storage
 }
 
 // Planner computes what a governed statement would do, so that approvers approve exactly that.
@@ -65,7 +67,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 		plan, err = p.create(ctx, &q, in, st)
 	case ast.TestRelease:
-		q.Kind, q.Target.Name = state.CreateInstance, releaseName()
+		q.Kind, q.Target.Name = state.KindOfTest(st.Upgrade, st.Settings.Map()), releaseName()
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 		plan, err = p.release(ctx, in, st, q.Target.Name)
 	case ast.AlterInstance:
@@ -93,7 +95,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.DropSnapshot:
 		plan, err = p.planDrop(&q, st.Name)
 	case ast.SwitchOver:
-		plan, err = p.switchOver(ctx, &q, st)
+		plan, err = p.switchOver(ctx, &q, st, in.Via)
 	case ast.CreatePolicy:
 		plan, err = p.createPolicy(ctx, &q, in, st)
 	case ast.AlterPolicy:
@@ -132,6 +134,9 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 
 // elsewhere rejects a statement about a source that another agent captures, unless it needs no history.
 func (p Planner) elsewhere(in engine.Intent) error {
+	if st, ok := in.Statement.(ast.GrantTest); ok && st.Revoke {
+		return nil
+	}
 	switch in.Statement.(type) {
 	case ast.Unfreeze, ast.AlterAccount, ast.AlterCluster, ast.ResolveRequest, ast.AlterKey, ast.RequireSignatures,
 		ast.DropInstance, ast.DropPolicy, ast.DropSnapshot, ast.SwitchOver, ast.ActivateInstances:
@@ -142,7 +147,7 @@ func (p Planner) elsewhere(in engine.Intent) error {
 }
 
 // create plans an instance or a successor.
-func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreateInstance) (buildPlan, error) {
+func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreateInstance) (any, error) {
 	params := st.Params.Map()
 	if strings.EqualFold(params["role"], "successor") {
 		return p.successor(ctx, q, in, params)
@@ -152,7 +157,7 @@ func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent,
 	if err == nil && c.Apply != nil {
 		err = release.Check(release.Request{Script: c.Apply.Script})
 	}
-	return instancePlan{c}, err
+	return c, err
 }
 
 // releaseName returns a unique name. Policies can start several tests in one second.
@@ -161,7 +166,7 @@ func releaseName() string {
 }
 
 // release plans a temporary instance for a release test.
-func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelease, name string) (buildPlan, error) {
+func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelease, name string) (any, error) {
 	q := release.Request{Script: st.Script, Upgrade: st.Upgrade, Settings: st.Settings.Map(),
 		Params: st.Params.Map()}
 	if err := release.Check(q); err != nil {
@@ -175,7 +180,7 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 	if pod := c.Kubernetes; err == nil && q.Upgrade != 0 && (pod == nil || pod.Image == pod.AgentImage) {
 		err = release.CheckUpgrade(p.o.Rehearsals, q.Upgrade)
 	}
-	return releaseTestPlan{c}, err
+	return c, err
 }
 
 // build plans an instance. The quantile defaults to the model's.
@@ -204,27 +209,23 @@ func (p Planner) size(name string) int64 {
 
 // grantTest plans GRANT TEST and REVOKE TEST. The instance need not exist, because a policy may build it later.
 func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (map[string]string, error) {
-	g := state.TestGrant{Source: q.Target.Source, Instance: st.Instance, Login: st.Login}
-	plan := map[string]string{"login": g.Login, "instance": g.Instance, "database": g.Source, "may": "nothing more"}
+	q.Kind, q.Target.Name, q.Args = state.RevokeTest, st.Instance, map[string]string{state.ArgLogin: st.Login}
+	plan := map[string]string{"login": st.Login, "instance": st.Instance, "database": q.Target.Source, "may": "nothing more"}
 	if st.Revoke {
-		if _, ok := state.FindTestGrant(p.o.Cluster.Local.TestGrants(), g); !ok {
-			return nil, sqlerr.New(sqlerr.UndefinedObject, "login %q has no right to test on predictive instance %q", g.Login,
-				g.Instance).WithHint("foreshadow.test_grants lists the rights in this database.")
-		}
-	} else {
-		login, err := p.o.Logins.Login(ctx, st.Login)
-		if err != nil || login.Account != "" || login.User != st.Login {
-			return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a read-only login of this agent", st.Login).
-				WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
-		}
-		if source, err := p.o.Instances.Source(st.Instance); err == nil && source != g.Source {
-			return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q belongs to another database", st.Instance).
-				WithHint("Connect to the database that it was built from.")
-		}
-		g.Role = login.Role
-		plan["role"], plan["may"] = g.Role, "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, also after a rebuild"
+		return plan, nil
 	}
-	q.SetTestGrant(g)
-	q.Kind = p.o.Cluster.Local.ModelKind(q.Target.Source)
+
+	login, err := p.o.Logins.Login(ctx, st.Login)
+	if err != nil || login.Account != "" || login.User != st.Login {
+		return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a read-only login of this agent", st.Login).
+			WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
+	}
+	if source, err := p.o.Instances.Source(st.Instance); err == nil && source != q.Target.Source {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q belongs to another database", st.Instance).
+			WithHint("Connect to the database that it was built from.")
+	}
+
+	q.Kind, q.Args[state.ArgTestRole], plan["role"] = state.GrantTest, login.Role, login.Role
+	plan["may"] = "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, also after a rebuild"
 	return plan, nil
 }

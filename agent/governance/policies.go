@@ -245,7 +245,7 @@ func (p Planner) planAction(
 		action.Statement, p.later = st, true
 		made, err = p.Plan(ctx, action)
 	}
-	if err != nil || made.Kind != state.CreateInstance {
+	if err != nil || made.Kind.Family() != state.CreateInstance {
 		return nil, err
 	}
 	return state.Masked(made.Plan), nil

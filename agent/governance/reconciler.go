@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
@@ -27,6 +28,7 @@ type ReconcilerOptions struct {
 	Databases         *database.Set
 	Instances         *orchestrator.Orchestrator
 	Successors        *succession.Service
+	Snapshots         *snapshots.Keeper
 	RequireActivation bool
 	Log               *slog.Logger
 }
@@ -192,7 +194,7 @@ func (d Reconciler) ended(s successor.Status) bool {
 		if r.Target.Name != s.Name || r.Target.Agent != d.o.Cluster.Local.ID() {
 			continue
 		}
-		made = made || r.Kind == state.CreateInstance && r.Hash == s.Hash
+		made = made || r.Kind.Family() == state.CreateInstance && r.Hash == s.Hash
 		over = over || int64(r.ID) == s.Request && r.Phase == state.Failed ||
 			int64(r.ID) > s.Request && r.Kind == state.DropInstance && r.Phase == state.Executed
 	}
@@ -203,7 +205,7 @@ func (d Reconciler) ended(s successor.Status) bool {
 func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 	known := map[string]uint64{}
 	for _, r := range node.Local.Recent() { // read before the instances, so a request that finishes now is not missed
-		if r.Kind == state.CreateInstance && r.Target.Agent == node.Local.ID() && r.Phase.Claimed() {
+		if r.Kind.Family() == state.CreateInstance && r.Target.Agent == node.Local.ID() && r.Phase.Claimed() {
 			known[r.Target.Name] = r.ID
 		}
 	}

@@ -3,10 +3,10 @@ package governance
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"net"
 	"slices"
 
+	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster"
@@ -18,7 +18,8 @@ import (
 )
 
 // successor plans a successor. The request targets the agent that will host it.
-func (p Planner) successor(ctx context.Context, q *state.Propose, in engine.Intent, params map[string]string) (buildPlan, error) {
+func (p Planner) successor(ctx context.Context, q *state.Propose, in engine.Intent, params map[string]string) (any, error) {
+	q.Kind = state.CreateSuccessor
 	local := p.o.Cluster.Local
 	if agent, given := params["agent"]; given && agent == "" {
 		return nil, parameter.Invalid("agent", agent, "Give the ID of an agent in foreshadow.cluster_members.")
@@ -29,9 +30,8 @@ func (p Planner) successor(ctx context.Context, q *state.Propose, in engine.Inte
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instances of source %q are not active", in.Source).
 			WithHint("ACTIVATE PREDICTIVE INSTANCES asks both accounts for it.")
 	}
-	c, err := p.o.Successors.PlanOn(ctx, q.Target.Agent, q.Target.SystemID,
+	return p.o.Successors.PlanOn(ctx, q.Target.Agent, q.Target.SystemID,
 		successor.Request{Name: q.Target.Name, Source: in.Source, Horizon: in.Horizon, Params: params})
-	return successorPlan{c}, err
 }
 
 // drop plans DROP PREDICTIVE INSTANCE, for the agent that has the instance.
@@ -50,8 +50,7 @@ func (p Planner) drop(ctx context.Context, q *state.Propose, name string) (map[s
 		return i.Exists && i.Agent == q.Target.Agent && i.Name == name
 	})
 	if !recorded && found.State != "" && found.State != successor.Building {
-		q.Kind, q.Args = state.InitializeModel, map[string]string{state.ArgFormer: name}
-		q.Target.Source = "former primary " + rand.Text() // a model is initialized only once
+		q.Kind = state.DropFormerPrimary
 		plan["data"] = "removed only if an agent built this server"
 	}
 	return plan, nil
@@ -73,17 +72,19 @@ func (e *Executor) dropFormer(ctx context.Context, name string) error {
 	return nil
 }
 
-// switchOver plans a switchover. The old primary becomes a standby of the successor.
-func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
-	q.Kind, q.Target.Name = state.SwitchOver, st.Name
-	plan, err := p.o.Successors.Switcher.Plan(ctx, st.Name, st.Params.Map())
+// switchOver plans a switchover. The old primary becomes a standby of the successor. Only the agent on the primary's
+// host can stop it, so the request targets the agent that the client connected to, even if that agent relays the session.
+func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver, via string) (switchover.Plan, error) {
+	q.Kind, q.Target.Name, q.Target.Agent = state.SwitchOver, st.Name, via
+	planned, err := p.o.Successors.PlanSwitchOn(ctx, via, succession.SwitchRequest{Name: st.Name, Params: st.Params.Map()})
+	plan := planned.Plan
 	switch {
 	case plan.Manager != "":
 		q.Args = map[string]string{state.ArgManager: plan.Manager}
 	case plan.Agent != "":
 		q.Args = map[string]string{state.ArgManager: "agent " + plan.Agent}
 	default:
-		q.Args = map[string]string{state.ArgStandby: p.o.Successors.StandbyName(st.Name)}
+		q.Args = map[string]string{state.ArgStandby: planned.Standby}
 	}
 	return plan, err
 }

@@ -27,9 +27,10 @@ type Handler func(ctx context.Context, from string, request []byte) []byte
 
 // The first byte of a connection selects the stream type.
 const (
-	streamRaft  = 'R'
-	streamCall  = 'F'
-	streamGroup = 'G' // membership RPCs, served by the node itself
+	streamRaft    = 'R'
+	streamCall    = 'F'
+	streamGroup   = 'G' // membership RPCs, served by the node itself
+	streamSession = 'S' // see OpenStream
 )
 
 // Network limits. maxHandshakes bounds the connections that are not yet authenticated.
@@ -47,6 +48,7 @@ type network struct {
 	peers       map[string]string // configured address by agent ID
 	tls         *TLS
 	handlers    map[byte]Handler // by stream type
+	streams     StreamHandler
 	log         *slog.Logger
 	group       atomic.Pointer[raft.Raft] // source of the current membership; nil before Raft starts
 	history     atomic.Pointer[string]    // history ID of the local log, or nil
@@ -71,7 +73,7 @@ func (a idAddr) String() string { return string(a) }
 func listen(o Options) (*network, error) {
 	n := &network{
 		id: o.ID, peers: map[string]string{}, tls: o.TLS, handlers: map[byte]Handler{streamCall: o.Handler}, log: o.Log,
-		raft: make(chan net.Conn),
+		raft: make(chan net.Conn), streams: o.Streams,
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	for _, p := range o.Peers {
@@ -157,6 +159,8 @@ func (n *network) dispatch(raw net.Conn, release func()) {
 		return
 	}
 	switch {
+	case kind == streamSession:
+		n.serveStream(c, from)
 	case kind != streamRaft:
 		for more := true; more; {
 			more = n.answer(c, from, n.handlers[kind])
@@ -323,6 +327,9 @@ func (t *tracked) closeAtExpiry(certificates ...*x509.Certificate) {
 	timer := time.AfterFunc(time.Until(first.NotAfter), t.cancel)
 	context.AfterFunc(t.ctx, func() { timer.Stop() })
 }
+
+// NetConn returns the socket, like the method of tls.Conn.
+func (t *tracked) NetConn() net.Conn { return t.Conn }
 
 func (t *tracked) Close() error {
 	defer t.cancel()

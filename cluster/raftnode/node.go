@@ -39,7 +39,8 @@ type Options struct {
 	Dir           string // log, votes and snapshots
 	TLS           *TLS   // required when there are other peers
 	FSM           FSM
-	Handler       Handler // serves other agents' Call; may be nil
+	Handler       Handler       // serves other agents' Call; may be nil
+	Streams       StreamHandler // may be nil
 	Log           *slog.Logger
 	Heartbeat     time.Duration // election timeout; default 750 ms, or 5 s without TLS
 	VoterTimeout  time.Duration // after which a large group replaces a failed voter; default 5 minutes

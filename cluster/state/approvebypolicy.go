@@ -35,7 +35,7 @@ func (c *ApproveByPolicy) apply(x *step) (uint64, *Refusal) {
 	if refusal := x.d.policyApproves(c.Policy, r); refusal != nil {
 		return c.ID, refusal
 	}
-	made := x.d.find(c.Policy)
+	made := x.d.transferred(x.d.find(c.Policy))
 	p, e := x.d.Policies[policyKey(made.Target)], envelopeOf(made)
 	if why := p.usedUp(e); why != "" {
 		return c.ID, exceedsPolicy(made, "%s", why)

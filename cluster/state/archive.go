@@ -21,6 +21,7 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	for _, r := range x.d.Requests {
 		if r.ID <= c.Requests && over(r) && !x.changed[r.ID] {
 			p.Requests = append(p.Requests, r)
+			delete(x.d.Transfers, r.ID)
 		} else {
 			rest = append(rest, r)
 		}
@@ -49,7 +50,7 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 // snapshot, nor a policy that is in force or has approved a request that must stay.
 func (d *data) archivable() func(*Request) bool {
 	held := d.retainedSnapshots()
-	done := func(r *Request) bool { return r.Phase.Final() && held[snapshotKey(r.Target)] != r }
+	done := func(r *Request) bool { return r.Phase.Final() && held[snapshotKey(d.transferred(r).Target)] != r }
 	policies := map[uint64]bool{}
 	for _, p := range d.Policies {
 		policies[p.Request] = true

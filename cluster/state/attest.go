@@ -41,7 +41,7 @@ func (c *Attest) apply(x *step) (uint64, *Refusal) {
 		if refusal != nil {
 			return 0, refusal
 		}
-		if r.Target.Agent != c.Agent || x.d.snapshot(r.Target) != r {
+		if t := x.d.transferred(r).Target; t.Agent != c.Agent || x.d.snapshot(t) != r {
 			return 0, refuse(codeUndefined, "request %d made no snapshot that agent %q holds", r.ID, c.Agent)
 		}
 		action = ExportSnapshot

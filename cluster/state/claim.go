@@ -50,5 +50,8 @@ func (r *Request) objects() (keys []string) {
 	for _, key := range kinds[r.Kind].locks {
 		keys = append(keys, key(r.Target))
 	}
+	if object := kinds[r.Kind].object; object != nil {
+		keys = append(keys, object(r))
+	}
 	return keys
 }

@@ -31,7 +31,7 @@ var commands = []Command{
 	35: &LimitLogins{}, 36: &Archive{}, 37: &Stop{},
 	38: &PausePolicy{}, 39: &ApproveByPolicy{},
 	40: &SignedVouch{},
-	41: &RecordCopy{},
+	41: &RecordCopy{}, 42: &JoinGroup{}, 43: &RecordOwner{},
 }
 
 func numberOf(c Command) uint16 {

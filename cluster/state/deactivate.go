@@ -14,8 +14,7 @@ func (c *Deactivate) apply(x *step) (uint64, *Refusal) {
 		return 0, refusal
 	}
 	t := Target{Agent: c.Agent, Source: c.Source}
-	x.model(t).Activation = inactive
-	x.bump(activationKey(t))
+	x.setActivation(t, inactive)
 	x.audit(c.By, "DEACTIVATE", 0, t.String()+" by account "+m.Account)
 	return 0, nil
 }

@@ -89,7 +89,7 @@ func Covers(p, r *Request) *Refusal {
 	switch {
 	case p.Kind != CreatePolicy && p.Kind != AlterPolicy || within == nil:
 		return exceedsPolicy(p, "it approves no statement at all")
-	case r.Kind != e.action || statement(r.Statement) != e.do:
+	case r.Kind.Family() != e.action || statement(r.Statement) != e.do:
 		return exceedsPolicy(p, "it approves another statement")
 	case r.Target.Agent != p.Target.Agent || r.Target.SystemID != p.Target.SystemID || r.Target.Source != p.Target.Source:
 		return exceedsPolicy(p, "it is for another database")
@@ -133,6 +133,8 @@ func withinInstance(e envelope, p, r *Request) *Refusal {
 	switch {
 	case plan.Role != "":
 		return exceedsPolicy(p, "the instance would be a %s", plan.Role)
+	case r.Kind == CreateSuccessor:
+		return exceedsPolicy(p, "the instance would be a successor")
 	case plan.Storage.Max < 1 || plan.Storage.Max > e.maxSize:
 		return exceedsPolicy(p, "the instance may take %d bytes, and max_size is %d", plan.Storage.Max, e.maxSize)
 	case plan.TTLSeconds < 1 || plan.TTLSeconds > e.lifetime/1000:

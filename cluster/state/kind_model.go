@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"maps"
+	"slices"
 )
 
 // modelOrDefault returns a source's model without creating it.
@@ -18,6 +19,13 @@ func (x *step) model(t Target) *Model {
 	m := cmp.Or(x.d.Models[modelKey(t)], &Model{Agent: t.Agent, Source: t.Source})
 	x.d.Models[modelKey(t)] = m
 	return m
+}
+
+// modelsOf returns the models of an agent's sources, without those that legacy.go interprets.
+func (d *data) modelsOf(agent string) []Model {
+	return slices.DeleteFunc(values(d.Models), func(m Model) bool {
+		return m.Agent != agent || m.Params[legacySource] != "" || m.Params[legacyFormer] != ""
+	})
 }
 
 func checkInitialize(d *data, r *Request) *Refusal {
@@ -57,7 +65,6 @@ func checkActivate(d *data, r *Request) *Refusal {
 }
 
 func activate(x *step, r *Request) string {
-	x.model(r.Target).Activation = active
-	x.bump(activationKey(r.Target))
+	x.setActivation(r.Target, active)
 	return ""
 }

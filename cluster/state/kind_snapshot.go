@@ -8,13 +8,23 @@ func snapshotKey(t Target) string { return "snapshot/" + t.Agent + "/" + t.Name 
 // retainedSnapshots returns the creating requests of the retained snapshots, by snapshot key.
 func (d *data) retainedSnapshots() map[string]*Request {
 	made := map[string]*Request{}
+	var transferred []*Request
 	for _, r := range d.Requests {
 		switch {
 		case r.Phase != Executed:
+		case r.Kind == CreateSnapshot && d.transferred(r) != r:
+			transferred = append(transferred, r)
 		case r.Kind == CreateSnapshot:
 			made[snapshotKey(r.Target)] = r
 		case r.Kind == DropSnapshot:
 			delete(made, snapshotKey(r.Target))
+		}
+	}
+
+	// The new owner's earlier requests for the same name do not concern a transferred snapshot.
+	for _, r := range transferred {
+		if t := d.Transfers[r.ID]; !t.Dropped {
+			made[snapshotKey(t.Target)] = r
 		}
 	}
 	return made
@@ -46,12 +56,22 @@ func changeSnapshot(x *step, r *Request) string {
 	return ""
 }
 
-// Snapshots returns the creating requests of the retained snapshots, in ID order.
+func dropSnapshot(x *step, r *Request) string {
+	for id, t := range x.d.Transfers {
+		if snapshotKey(t.Target) == snapshotKey(r.Target) && x.d.find(id).Kind == CreateSnapshot {
+			t.Dropped = true
+			x.d.Transfers[id] = t
+		}
+	}
+	return changeSnapshot(x, r)
+}
+
+// Snapshots returns the creating requests of the retained snapshots with their current targets, in ID order.
 func (s *State) Snapshots() (out []Request) {
 	held := s.d.retainedSnapshots()
 	for _, r := range s.d.Requests {
-		if held[snapshotKey(r.Target)] == r {
-			out = append(out, r.clone())
+		if current := s.d.transferred(r); held[snapshotKey(current.Target)] == r {
+			out = append(out, current.clone())
 		}
 	}
 	return out

@@ -7,10 +7,6 @@ const ArgStandby = "standby"
 // "" means the target agent.
 const ArgManager = "manager"
 
-// ArgFormer names a former primary to drop. A switchover between two agents cannot record the former primary as an
-// instance, so the request is stored like a masking rule, as the parameter of a model whose source does not exist.
-const ArgFormer = "former_primary"
-
 // primaryKey versions the identity of an agent's primary.
 func primaryKey(t Target) string { return "primary/" + t.Agent }
 

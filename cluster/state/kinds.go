@@ -35,6 +35,15 @@ const (
 	ResumePolicy      Kind = "RESUME PREDICTIVE POLICY"
 	SwitchOver        Kind = "SWITCH OVER" // to the successor that the target names
 
+	MaskColumn          Kind = "MASK COLUMN"
+	UnmaskColumn        Kind = "UNMASK COLUMN"
+	GrantTest           Kind = "GRANT TEST"
+	RevokeTest          Kind = "REVOKE TEST"
+	TestRelease         Kind = "TEST RELEASE" // on an instance that is built for it, like the next two
+	TestUpgrade         Kind = "TEST UPGRADE"
+	TestSettings        Kind = "TEST SETTINGS"
+	CreateSuccessor     Kind = "CREATE PREDICTIVE INSTANCE (successor)"
+	DropFormerPrimary   Kind = "DROP PREDICTIVE INSTANCE (former primary)" // which is not recorded as an instance
 	Erase               Kind = "ERASE"
 	ReconfigureInstance Kind = "ALTER PREDICTIVE INSTANCE SET" // AlterInstance sets only ttl and max_size
 	RefreshInstance     Kind = "ALTER PREDICTIVE INSTANCE REFRESH"
@@ -65,13 +74,14 @@ const (
 
 // kindRule defines the dependencies, preconditions and effect of one kind of request.
 type kindRule struct {
-	version    int  // the first version of the state machine that has the kind
-	revocation bool // an internal kind that one member decides
-	stoppable  bool // a build, which one member can stop
-	internal   bool // affects only the replicated state; no agent claims it
-	signed     bool // always needs signed approvals
-	locks      keys // the objects that no other claimed request may be working on
-	base       keys // the versions that the request depends on
+	version    int                   // the first version of the state machine that has the kind
+	revocation bool                  // an internal kind that one member decides
+	stoppable  bool                  // a build, which one member can stop
+	internal   bool                  // affects only the replicated state; no agent claims it
+	signed     bool                  // always needs signed approvals
+	locks      keys                  // the objects that no other claimed request may be working on
+	base       keys                  // the versions that the request depends on
+	object     func(*Request) string // a key to lock and depend on, if the target does not identify the object
 	check      func(*data, *Request) *Refusal
 	effect     func(*step, *Request) string // returns the receipt of an internal kind
 	describe   func(*Request) string        // the text of the proposal's audit entry, if the kind and target do not suffice
@@ -128,7 +138,7 @@ func init() { // not a literal: the effects refer back to the table
 		WaiveSignatures: {internal: true, signed: true, check: checkWaiveSignatures, effect: waiveSignatures},
 		CreateSnapshot: {locks: snapshot, base: snapshot, check: checkCreateSnapshot, effect: changeSnapshot,
 			within: withinSnapshot},
-		DropSnapshot: {locks: snapshot, base: snapshot, check: checkSnapshot, effect: changeSnapshot},
+		DropSnapshot: {locks: snapshot, base: snapshot, check: checkSnapshot, effect: dropSnapshot},
 	})
 
 	declareKinds(3, map[Kind]kindRule{
@@ -140,8 +150,20 @@ func init() { // not a literal: the effects refer back to the table
 			effect: switchOver},
 	})
 
+	masking := kindRule{object: maskingKey, check: checkMasking, effect: setMasking, describe: describeMasking}
+	create := kindRule{stoppable: true, locks: instance, base: build, check: checkCreate, effect: createInstance}
 	declareKinds(6, map[Kind]kindRule{
-		Erase: {locks: keys{historyKey}, check: noCheck, effect: noEffect, describe: describeErasure},
+		MaskColumn:   masking,
+		UnmaskColumn: masking,
+		GrantTest:    {object: grantKey, check: noCheck, effect: grantTest, describe: describeGrant},
+		RevokeTest: {internal: true, revocation: true, check: checkRevokeTest, effect: revokeTest,
+			describe: describeGrant},
+		TestRelease:       create,
+		TestUpgrade:       create,
+		TestSettings:      create,
+		CreateSuccessor:   create,
+		DropFormerPrimary: {locks: instance, base: instance, check: noCheck, effect: noEffect},
+		Erase:             {locks: keys{historyKey}, check: noCheck, effect: noEffect, describe: describeErasure},
 		ReconfigureInstance: {stoppable: true, locks: instance, base: instance, check: checkReconfigure,
 			effect: alterInstance, describe: describeWithArgs},
 		RefreshInstance: {stoppable: true, locks: instance, base: build, check: checkRebuild, effect: alterInstance},
@@ -165,6 +187,25 @@ func (k Kind) Known() bool {
 // Internal reports whether the state machine executes the kind itself, without a target agent.
 func (k Kind) Internal() bool { return kinds[k].internal }
 
+// Family returns CreateInstance for every kind that builds a new server, and otherwise k. Policies approve a family.
+func (k Kind) Family() Kind {
+	if k == TestRelease || k == TestUpgrade || k == TestSettings || k == CreateSuccessor {
+		return CreateInstance
+	}
+	return k
+}
+
+// KindOfTest returns the kind of a test of a major version, of settings, or otherwise of a migration.
+func KindOfTest(upgrade int, settings map[string]string) Kind {
+	switch {
+	case upgrade != 0:
+		return TestUpgrade
+	case len(settings) > 0:
+		return TestSettings
+	}
+	return TestRelease
+}
+
 // Keys of base versions. The part before the first slash is the object type.
 func modelKey(t Target) string      { return "model/" + t.Agent + "/" + t.Source }
 func activationKey(t Target) string { return "activation/" + t.Agent + "/" + t.Source }
@@ -183,6 +224,7 @@ var bases = map[string]string{
 	"snapshot": "snapshot ",
 	"policy":   "predictive policy ", "pause": "the pause of predictive policy ",
 	"primary": "the primary of agent ",
+	"masking": "the masking of ", "grant": "the test privilege of ",
 }
 
 func describeBase(key string) string {

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -16,21 +15,20 @@ func TestMaskingRules(t *testing.T) {
 	execute := func(agent string, p Propose) {
 		request++
 		p.Target.Agent = agent
-		setParams(&step{d: &s.d}, &Request{ID: request, Target: p.Target, Args: p.Args})
+		kinds[p.Kind].effect(&step{d: &s.d}, &Request{ID: request, Target: p.Target, Args: p.Args})
 	}
 	set := func(agent, source string, replace bool, rules ...MaskingRule) {
 		p := Propose{Target: Target{Source: source, SystemID: primaries[agent]}}
-		if err := p.SetMaskingRules(rules, replace); err != nil {
-			t.Fatal(err)
-		}
+		p.SetMaskingRules(rules, replace)
 		execute(agent, p)
 	}
 	setByEarlierVersion := func(agent, column, statement string) {
-		execute(agent, Propose{Target: MaskingTarget("shop", column),
-			Args: map[string]string{ArgMasking: statement, ArgSource: "shop", ArgPrimary: primaries[agent]}})
+		execute(agent, Propose{Kind: AlterModel, Target: Target{Source: legacyMaskingPrefix + column + " in shop"},
+			Args: map[string]string{legacyMasking: statement, legacySource: "shop", legacyPrimary: primaries[agent],
+				ArgRules: `[{"column":"outdated","rule":"mask"}]`}})
 	}
 	const keep = "x USING keep"
-	set("a", "shop", true, MaskingRule{Column: "t.a", Statement: "overwritten", Table: 7, Number: 1})
+	setByEarlierVersion("a", "t.a", "overwritten")
 	set("a", "shop", true, MaskingRule{Column: "t.a", Statement: "mask", Table: 7, Number: 1})
 	set("a", "shop", false, MaskingRule{Column: "t.a", Table: 8, Number: 1})
 	set("b", "shop", true, MaskingRule{Column: "t.b", Statement: keep, Table: 7, Number: 2},
@@ -38,7 +36,7 @@ func TestMaskingRules(t *testing.T) {
 	set("a", "stock", true, MaskingRule{Column: "t.a", Statement: "another database"})
 	set("other", "shop", true, MaskingRule{Column: "t.d", Statement: "mask", Table: 7, Number: 4},
 		MaskingRule{Column: "t.e", Statement: keep}, MaskingRule{Column: "t.f"})
-	set("a", "shop", true, MaskingRule{Column: "t.g", Statement: "mask", Table: 7, Number: 7})
+	setByEarlierVersion("a", "t.g", "mask")
 	setByEarlierVersion("a", "t.g", keep)
 	shared := []MaskingRule{{"t.a", "mask", 7, 1, 2, false}, {"t.a", "", 8, 1, 3, false}, {"t.b", keep, 7, 2, 4, false},
 		{"t.c", "mask", 7, 3, 4, false}, {"t.d", "mask", 0, 0, 6, true}, {"t.g", keep, 0, 0, 8, false}}
@@ -51,24 +49,27 @@ func TestMaskingRules(t *testing.T) {
 			t.Errorf("agent %s of primary %s: %+v", c.agent, c.primary, rules)
 		}
 	}
-	delete(s.d.Models[modelKey(Target{Agent: "a", Source: MaskingTarget("shop", "t.g").Source})].Params, ArgPrimary)
+	delete(s.d.Models[legacyMaskingKey(Target{Agent: "a", Source: "shop", Name: "t.g"})].Params, legacyPrimary)
 	s.d.Requests = []*Request{{ID: 8, Target: Target{SystemID: "1"}}}
 	if rules := s.MaskingRules("b", "1", "shop"); !slices.Equal(rules, shared) {
 		t.Errorf("with a rule whose primary is only in its request: %+v", rules)
 	}
 }
 
-// TestRuleSetOnEarlierVersions holds that a set of rules needs no new version of the state machine, and that an earlier
-// version finds it where it looks for rules, in a form that it refuses.
-func TestRuleSetOnEarlierVersions(t *testing.T) {
+func TestAuditNamesEveryColumnAndGrantee(t *testing.T) {
 	t.Parallel()
-	p := Propose{Kind: InitializeModel, Target: Target{Source: "shop"}}
-	if err := p.SetMaskingRules([]MaskingRule{{Column: "t.a"}, {Column: "t.b", Statement: "mask"}}, true); err != nil {
-		t.Fatal(err)
-	}
-	r := Request{Kind: p.Kind, Target: p.Target, Args: p.Args}
-	if VersionOf(&p) != 1 || !strings.HasPrefix(p.Target.Source, "masking of ") || p.Args[ArgMasking] != ruleSet ||
-		r.Title() != "MASK COLUMN" || r.Target.Name != "2 columns" {
-		t.Errorf("%s: %+v", r.Title(), p)
+	masking := proposeOn("a", "", "", nil)
+	masking.SetMaskingRules([]MaskingRule{{Column: "t.a"}, {Column: "t.b", Statement: "MASK COLUMN t.b"}}, true)
+	for want, p := range map[string]*Propose{
+		"UNMASK COLUMN t.a; MASK COLUMN t.b in shop@a":                   masking,
+		"GRANT TEST ON PREDICTIVE INSTANCE n TO ci (role app) in shop@a": proposeOn("a", GrantTest, "n", testerArgs),
+		"DROP PREDICTIVE INSTANCE (former primary) old@a":                proposeOn("a", DropFormerPrimary, "old", nil),
+	} {
+		m := newMachine(t)
+		before := m.s.Entries()
+		r := m.execute(p)
+		if got := m.s.Audit(before)[0].Detail; got != want+" hash "+r.Hash || m.s.Version() != 6 {
+			t.Errorf("got %q in version %d, want %q in version 6", got, m.s.Version(), want)
+		}
 	}
 }

@@ -4,7 +4,7 @@ import "cmp"
 
 // Policy is a standing approval of automatic runs. Its request defines the limits; see envelope.
 type Policy struct {
-	Request  Request // the request that created or last altered the policy
+	Request  Request // the request that created or last altered the policy, with its current target
 	Paused   bool
 	PausedBy string // a login
 	Reason   string
@@ -31,8 +31,10 @@ func (s *State) Policies() (out []Policy) {
 	for _, key := range sortedKeys(s.d.Policies) {
 		p := s.d.Policies[key]
 		r := s.d.find(p.Request)
-		out = append(out, Policy{Request: r.clone(), Paused: p.Paused, PausedBy: p.PausedBy, Reason: p.Reason,
-			Runs: p.Runs, Instances: s.d.instancesOf(r.Target, nil),
+		current := s.d.transferred(r).clone()
+		current.ChangedAt = max(r.ChangedAt, s.d.Transfers[r.ID].At) // a new owner must not repeat scheduled runs
+		out = append(out, Policy{Request: current, Paused: p.Paused, PausedBy: p.PausedBy, Reason: p.Reason,
+			Runs: p.Runs, Instances: s.d.instancesOf(current.Target, nil),
 			Waits: cmp.Or(s.d.inactiveReason(r), p.usedUp(envelopeOf(r)))})
 	}
 	return out

@@ -15,13 +15,14 @@ func (d *data) policyApproves(id uint64, r *Request) *Refusal {
 	if made == nil || made.Kind != CreatePolicy && made.Kind != AlterPolicy {
 		return refuse(codeUndefined, "request %d has no predictive policy in force", id)
 	}
-	if refusal := Covers(made, r); refusal != nil {
+	current := d.transferred(made)
+	if refusal := Covers(current, r); refusal != nil {
 		return refusal
 	}
 	if why := d.inactiveReason(made); why != "" {
 		return exceedsPolicy(made, "%s", why)
 	}
-	if most := envelopeOf(made).instances; r.Kind == CreateInstance && d.instancesOf(made.Target, r) >= most {
+	if most := envelopeOf(made).instances; r.Kind.Family() == CreateInstance && d.instancesOf(current.Target, r) >= most {
 		return exceedsPolicy(made, "it has as many instances as it may, %d", most)
 	}
 	return nil
@@ -46,7 +47,7 @@ func (x *step) isPolicyRun(c *Propose) bool {
 
 // inactiveReason returns why a policy currently approves nothing, or "".
 func (d *data) inactiveReason(made *Request) string {
-	p := d.Policies[policyKey(made.Target)]
+	p := d.Policies[policyKey(d.transferred(made).Target)]
 	switch {
 	case p == nil || p.Request != made.ID:
 		return "it was altered or dropped"
@@ -86,8 +87,8 @@ func (d *data) instancesOf(policy Target, but *Request) (n int) {
 		}
 	}
 	for _, r := range d.Requests {
-		if r.Policy != 0 && r.Kind == CreateInstance && !r.Phase.Final() && r != but &&
-			policyKey(d.find(r.Policy).Target) == policyKey(policy) {
+		if r.Policy != 0 && r.Kind.Family() == CreateInstance && !r.Phase.Final() && r != but &&
+			r.Target.Agent == policy.Agent && d.find(r.Policy).Target.Name == policy.Name {
 			n++
 		}
 	}

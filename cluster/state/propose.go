@@ -162,6 +162,9 @@ func tooManyOpen(login string, open int) *Refusal {
 // with the plan.
 func (x *step) pinBase(r *Request, given map[string]uint64) *Refusal {
 	r.Base = x.d.versions(r.Kind, r.Target)
+	if object := kinds[r.Kind].object; object != nil {
+		r.Base[object(r)] = x.d.Versions[object(r)]
+	}
 	for _, a := range x.d.Accounts {
 		r.Base[accountKey(a.Name)] = x.d.Versions[accountKey(a.Name)]
 	}

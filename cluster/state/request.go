@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -120,6 +121,12 @@ type Request struct {
 type Event struct {
 	Request Request
 	Missed  bool
+}
+
+// Title returns the name of the SQL statement that the request represents.
+func (r *Request) Title() string {
+	title, _, _ := strings.Cut(string(r.Interpreted().Kind), " (")
+	return title
 }
 
 // ActiveApprovals returns the approvals that are not revoked.

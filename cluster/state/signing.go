@@ -90,7 +90,7 @@ func (s *State) VerifyApprovals(r *Request) *Refusal {
 	if refusal := s.VerifyApprovals(withFence(made, r.Fence)); refusal != nil {
 		return refusal
 	}
-	if refusal := Covers(made, r); refusal != nil {
+	if refusal := Covers(s.d.transferred(made), r); refusal != nil {
 		return refusal
 	}
 	return s.d.verifyApprovals(r)

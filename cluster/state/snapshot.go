@@ -26,6 +26,8 @@ func (s *State) Copy() *State {
 	}
 	d.Versions, d.Ops, d.Spent = maps.Clone(d.Versions), maps.Clone(d.Ops), maps.Clone(d.Spent)
 	d.Agents, d.Keys = maps.Clone(d.Agents), slices.Clone(d.Keys)
+	d.Masking, d.Grants = maps.Clone(d.Masking), maps.Clone(d.Grants)
+	d.Groups, d.Owners, d.Transfers = maps.Clone(d.Groups), maps.Clone(d.Owners), maps.Clone(d.Transfers)
 	return &State{d: d} // audit entries are immutable
 }
 
@@ -58,6 +60,10 @@ func Restore(b []byte) (*State, error) {
 	}
 	if s.d.Format != 1 {
 		return nil, fmt.Errorf("read the state: unknown format %d", s.d.Format)
+	}
+	if s.d.Version > Version {
+		return nil, fmt.Errorf("read the state: unknown version %d: this agent is older than the one that wrote it",
+			s.d.Version)
 	}
 	if v := s.Verify(); v.Err != nil {
 		return nil, fmt.Errorf("read the state: %w", v.Err)

@@ -100,7 +100,22 @@ type data struct {
 
 	Policies map[string]*policy `json:"policies,omitempty"` // since version 3
 
+	// Since version 6. The values are replaced, never modified.
+	Masking   map[string]*maskingDecision `json:"masking,omitempty"`
+	Grants    map[string]*TestGrant       `json:"grants,omitempty"`
+	Groups    map[string]string           `json:"groups,omitempty"`    // by agent
+	Owners    map[string]Ownership        `json:"owners,omitempty"`    // by group
+	Transfers map[uint64]transfer         `json:"transfers,omitempty"` // by request
+
 	recent []recentOp // keys of Ops, in time order
+}
+
+// put stores a value in one of the maps that stay nil until they are needed.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
 }
 
 // State is the state machine. It is not safe for concurrent use.

@@ -231,7 +231,7 @@ def check_policy(p, r, entries):
     item, args, target = f"request {r['id']}", p["args"], p["target"]
     want(p["kind"] in ("CREATE PREDICTIVE POLICY", "ALTER PREDICTIVE POLICY") and args["action"] == r["kind"]
          and args["do"].strip("; \t\r\n") == r["statement"].strip("; \t\r\n")
-         and all(target.get(k) == r["target"].get(k) for k in ("agent", "system_id", "source")), item,
+         and all(target.get(k) == r["target"].get(k) for k in ("system_id", "source")), item,
          "its policy approves another statement")
     at = {(e["request"], e["action"]): i for i, e in enumerate(entries)}
     ruled = entries[at[p["id"], "EXECUTE"]:at[r["id"], "CLAIM"] + 1]
@@ -240,9 +240,14 @@ def check_policy(p, r, entries):
          "an entry of the time in which the policy was in force is missing")
     decided = [e for e in ruled[:-1] if e["request"] == r["id"]]
     want(decided and lets(p["id"], r, decided[-1]), item, "its policy did not approve it")
-    name = f"policy {target['name']}@{target['agent']}"
+    agent = target["agent"]
+    name = f"policy {target['name']}@{agent}"
     effects, rests = effects_on(p, name), {"it was paused": ruled[0]["detail"] != name + " is in force"}
     for e in ruled[1:]:
+        if e["action"] == "TRANSFER" and e["request"] == p["id"]:  # to the new owner of a group
+            agent = e["detail"].rpartition("@")[2]
+            name = f"policy {target['name']}@{agent}"
+            effects = effects_on(p, name)
         if e["action"] == "RECOVER" or e["action"] == "PAUSE POLICY" and e["detail"].startswith(name + " by account "):
             rests["it was paused"] = True
         if e["action"] in ("RECOVER", "FREEZE"):
@@ -250,6 +255,7 @@ def check_policy(p, r, entries):
         if e["action"] == "EXECUTE" and e["actor"] == "cluster" and e["detail"] in effects:
             why, now = effects[e["detail"]]
             rests[why] = now
+    want(agent == r["target"].get("agent"), item, "its policy belongs to another agent")
     rests["its end had passed"] = ruled[-1]["at"] >= int(args["ends"])
     rests["its runs were used up"] = sum(is_run(p["id"], e) for e in ruled) > int(args["runs"])
     for why in sorted(rests):

@@ -6,6 +6,7 @@ import (
 	_ "crypto/sha512"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"fmt"
 
 	"github.com/xdg-go/scram"
@@ -48,4 +49,13 @@ func (b Binding) usable() bool { return len(b.hash) > 0 }
 
 func (b Binding) value() scram.ChannelBinding {
 	return scram.ChannelBinding{Type: scram.ChannelBindingTLSServerEndpoint, Data: b.hash}
+}
+
+// MarshalText encodes the binding for a server that authenticates a relayed client.
+func (b Binding) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, b.hash), nil }
+
+// UnmarshalText is the inverse of MarshalText.
+func (b *Binding) UnmarshalText(text []byte) (err error) {
+	b.hash, err = hex.AppendDecode(nil, text)
+	return err
 }

@@ -240,8 +240,7 @@ func (w *fakeWorld) request(id uint64) (state.Request, error) {
 	}
 	r := state.Request{ID: id, Phase: state.Pending, Hash: "abc", Kind: "create_instance", Plan: `{"a":1}`, ExpiresAt: 1000}
 	if id == 5 {
-		r.Target = state.MaskingTarget("stock", "public.staff.salary")
-		r.Args = map[string]string{state.ArgSource: "stock", state.ArgMasking: "null"}
+		r.Kind, r.Target = state.MaskColumn, state.Target{Source: "stock", Name: "public.staff.salary"}
 	}
 	return r, nil
 }

@@ -46,7 +46,7 @@ func governed(tag string, st ast.Statement, source string,
 ) handler {
 	return handler{fields: proposalFields, outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, text string) (outcome, error) {
-			in := Intent{Statement: st, Source: cmp.Or(source, s.source.Name), By: s.login.Name}
+			in := Intent{Statement: st, Source: cmp.Or(source, s.source.Name), By: s.login.Name, Via: s.client.Via}
 			if evaluate != nil {
 				if skip, err := evaluate(ctx, &s.proposer, &in); err != nil || skip {
 					return outcome{tag: tag}, err
@@ -142,19 +142,19 @@ func hasScript(r state.Request) bool {
 	return HasScript(r.Statement) || strings.Contains(r.Plan, `"do":`) && HasScript(r.Plan)
 }
 
-// redacted returns the public part of a request, without statement, plan, message or masked column.
+// redacted returns the public part of a request, without statement, plan, message or the name of a table.
 func redacted(r state.Request) state.Request {
+	r = *r.Interpreted()
 	r.Statement, r.Plan, r.Message = "", "", ""
-	if _, masks := r.Args[state.ArgMasking]; masks {
+	if r.Kind == state.MaskColumn || r.Kind == state.UnmaskColumn || r.Kind == state.Erase {
 		r.Target = databaseOf(&r)
 	}
 	return r
 }
 
-// databaseOf returns the database, agent and primary of a request. Masking rules keep the database in an argument.
+// databaseOf returns the database, agent and primary of a request.
 func databaseOf(r *state.Request) state.Target {
-	return state.Target{Agent: r.Target.Agent, SystemID: r.Target.SystemID,
-		Source: cmp.Or(r.Args[state.ArgSource], r.Target.Source)}
+	return state.Target{Agent: r.Target.Agent, SystemID: r.Target.SystemID, Source: r.Interpreted().Target.Source}
 }
 
 // onOwnPrimary reports whether a target is on this agent's primary, which other agents may also follow.

@@ -155,6 +155,7 @@ type Intent struct {
 	Statement ast.Statement
 	Source    string
 	By        string        // the login
+	Via       string        // the agent that relays the session, or ""
 	Horizon   time.Duration // AT HORIZON of CreateInstance and TestRelease, WITHIN of a policy's condition, FOR of RunLoad
 	AsOf      history.AsOf  // CreateInstance AS OF
 	Tables    []uint32      // of CreateSnapshot and Erase; nil means all

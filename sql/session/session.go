@@ -21,6 +21,7 @@ type Startup struct {
 	Params         map[string]string // the startup message's other parameters
 	Encoding       string            // the client encoding that the connection converts; "" is UTF8
 	Remote         string            // client address, for auditing
+	Via            string            // the agent that relays the connection, or ""
 	TLS            bool
 	ChannelBound   bool // SCRAM-SHA-256-PLUS was used
 

@@ -1,6 +1,6 @@
-// Package group coordinates the agents beside the servers of one highly available cluster. It elects the one agent that
-// captures the primary, and observes the server beside this agent. The agents communicate only through their reports,
-// which must contain no values from tables.
+// Package group coordinates the agents beside the servers of one highly available cluster. It chooses the one agent
+// that captures the primary, and observes the server beside this agent. The agents' reports must contain no values from
+// tables.
 package group
 
 import (
@@ -20,16 +20,12 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
 
-// Claim names the owner of a group: the agent that captures its primary. Every agent of the group stores it.
-type Claim struct {
-	Group, Owner string
-	Epoch        int    // increases with each election
-	Storage      string // the first owner's ID, which names the group's location in object storage
-	Previous     string `json:",omitempty"` // the agent that had the history before
-}
+// Claim names the owner of a group. Each agent stores a copy, because it needs its role before it opens the Raft log.
+type Claim = state.Ownership
 
 const claimFile = "owner.json"
 
@@ -72,8 +68,7 @@ type Options struct {
 	Settings  *config.Settings
 	History   bool
 	Peers     func() []Peer
-	Dropped   func() bool                 // this agent was dropped from the cluster, as far as it knows
-	Barrier   func(context.Context) error // succeeds only if the Raft leader counts this agent as a member
+	Cluster   func() Cluster // opened after New
 	Databases func() []string
 	Log       *slog.Logger
 }
@@ -118,22 +113,22 @@ var ErrRoleChanged = errors.New("the agent's role in its group has changed")
 // The reports are checked at these intervals, without and with an owner.
 const electionInterval, ownerInterval = time.Second, 5 * time.Second
 
-// Run takes part in elections until ctx ends or the role changes.
+// Run follows the group's ownership until ctx ends or the role changes.
 func (m *Member) Run(ctx context.Context) error {
-	if m.o.Settings.Source.Group == "" {
+	if len(m.o.Settings.Cluster.Peers) == 0 {
 		return nil
 	}
 	for pause := electionInterval; pace.Sleep(ctx, pause); {
-		own := m.Report()
-		c, choice, waiting := elect(m.id, own, m.o.Peers(), m.o.Databases())
-		if m.o.Dropped() && m.o.Barrier(ctx) != nil { // the barrier succeeds if the agent was added again
-			c, choice, waiting = own.Claim, "", "this agent was dropped from the cluster"
-			c.Owner = ""
-		} else if c.Owner == m.id && m.observer { // a replica that is behind may not list all agents
-			if c, choice, waiting = own.Claim, own.Choice, "the agents have no leader"; m.o.Barrier(ctx) == nil {
-				c, choice, waiting = elect(m.id, own, m.o.Peers(), m.o.Databases())
-			}
+		if err := m.register(ctx); err != nil {
+			m.o.Log.Debug("could not record the agent's group; retrying", "error", err)
 		}
+		if m.o.Settings.Source.Group == "" {
+			pause = min(2*pause, ownerInterval)
+			continue
+		}
+
+		own, s := m.Report(), m.resolveOwner(ctx)
+		c, choice, waiting := s.claim, s.choice, s.waiting
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -161,50 +156,6 @@ func (m *Member) Run(ctx context.Context) error {
 	return nil
 }
 
-// elect returns an agent's new claim and choice, and the reason if there is no owner. An owner remains until it leaves
-// the cluster. A new one must be chosen by every agent of the group, and all of them rank the candidates alike, so
-// outdated reports can delay an election but cannot produce two winners.
-func elect(id string, own Report, peers []Peer, databases []string) (c Claim, choice, waiting string) {
-	c = own.Claim
-	group := []Peer{{ID: id, Report: own}}
-	for _, p := range peers {
-		if p.Claim.Group != c.Group {
-			continue
-		}
-		group = append(group, p)
-		if cmp.Or(cmp.Compare(p.Claim.Epoch, c.Epoch), cmp.Compare(p.Claim.Owner, c.Owner)) > 0 {
-			if c = p.Claim; c.Owner == id && !own.History { // this agent has lost its data directory
-				c.Previous = id
-			}
-		}
-	}
-	if c.Owner == id || slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == c.Owner && !p.left(c.Group) }) {
-		return c, c.Owner, ""
-	}
-	for _, p := range peers {
-		if !p.Known {
-			return c, "", fmt.Sprintf("agent %s has not reported, and must be running or be dropped", p.ID)
-		} else if p.Claim.Group != c.Group && p.mayShareSlot(own, databases) {
-			return c, "", fmt.Sprintf("agent %s may use the same replication slot, but is not in the group", p.ID)
-		}
-	}
-	slices.SortFunc(group, func(a, b Peer) int { return cmp.Compare(a.ID, b.ID) })
-	choice = group[max(0, slices.IndexFunc(group, func(p Peer) bool { return p.History }))].ID
-	for _, p := range group {
-		switch {
-		case p.ID == id || p.Choice == choice:
-		case !p.Reporting:
-			return c, choice, fmt.Sprintf("agent %s is not reporting, and must be started or dropped", p.ID)
-		default:
-			return c, choice, fmt.Sprintf("agent %s has not voted for agent %s yet", p.ID, choice)
-		}
-	}
-	if choice != id {
-		return c, choice, fmt.Sprintf("agent %s is about to take over", choice)
-	}
-	return Claim{Group: c.Group, Owner: id, Epoch: c.Epoch + 1, Storage: cmp.Or(c.Storage, id), Previous: c.Owner}, id, ""
-}
-
 // left reports whether an agent is known to be configured without the group.
 func (p Peer) left(group string) bool { return p.Known && p.Claim.Group != group }
 
@@ -222,9 +173,16 @@ func (m *Member) Confirm(ctx context.Context) error {
 	if m == nil || m.o.Settings.Source.Group == "" {
 		return nil
 	}
-	if err := m.o.Barrier(ctx); err != nil {
+	if _, err := m.o.Cluster().Bootstrapped(ctx); err != nil {
 		return fmt.Errorf("confirm that this agent still owns the replication slot: %w", err)
 	}
+	if recorded := m.o.Cluster().Ownership(m.o.Settings.Source.Group); recorded.Owner == m.id {
+		return nil
+	} else if recorded.Owner != "" {
+		return fmt.Errorf("agent %s owns the replication slot", recorded.Owner)
+	}
+
+	// The owner is not recorded while the cluster has an agent of an earlier release.
 	unknown, accepted := "", false
 	for _, p := range m.o.Peers() {
 		switch {
@@ -257,6 +215,27 @@ func (m *Member) Owner() (Peer, error) {
 		return Peer{}, fmt.Errorf("agent %s captures another PostgreSQL cluster: each needs a different source.group", peers[i].ID)
 	}
 	return peers[i], nil
+}
+
+// Holder returns the agent that holds the decisions about the group's databases. After the owner was dropped, that is
+// still the same agent until another takes over.
+func (m *Member) Holder() (string, error) {
+	if m.o.Settings.Source.Group == "" {
+		return m.id, nil
+	}
+	if owner := m.latestClaim(m.Report(), m.o.Peers()).Owner; owner != "" {
+		return owner, nil
+	}
+	return "", sqlerr.New(sqlerr.ObjectNotInState, "group %q has no owner yet", m.o.Settings.Source.Group).
+		WithHint("Try again when foreshadow.fleet shows one. FREEZE needs no owner.")
+}
+
+// Includes reports whether another agent is in the cluster and in this agent's group.
+func (m *Member) Includes(agent string) bool {
+	name := m.o.Settings.Source.Group
+	return name != "" && slices.ContainsFunc(m.o.Peers(), func(p Peer) bool {
+		return p.ID == agent && (p.Claim.Group == name || m.o.Cluster().GroupOf(agent) == name)
+	})
 }
 
 // OwnerMissing reports whether this agent is an observer and no agent is known to capture its primary.

@@ -17,7 +17,44 @@ func inGroup(id, choice string, c Claim) Peer {
 	return Peer{ID: id, Known: true, Reporting: true, Report: Report{Claim: c, Choice: choice}}
 }
 
-func TestElect(t *testing.T) {
+// fakeCluster is the replicated state. Unless it records groups, it has an agent of an earlier release.
+type fakeCluster struct {
+	Cluster
+	records bool
+	owner   Claim
+	barrier error
+}
+
+func (c *fakeCluster) Bootstrapped(context.Context) (bool, error) { return true, c.barrier }
+func (c *fakeCluster) Dropped() bool                              { return false }
+func (c *fakeCluster) RecordsGroups() bool                        { return c.records }
+func (c *fakeCluster) GroupOf(string) string                      { return "g" }
+func (c *fakeCluster) Ownership(string) Claim                     { return c.owner }
+
+func (c *fakeCluster) RecordOwner(_ context.Context, next Claim) error {
+	c.owner = next
+	return nil
+}
+
+// resolve runs one round of an agent.
+func (c *fakeCluster) resolve(id string, own Report, peers []Peer) (claim Claim, choice, waiting string) {
+	m := &Member{id: id, report: own, observer: own.Claim.Owner != id, o: Options{Cluster: func() Cluster { return c },
+		Peers: func() []Peer { return peers }, Databases: func() []string { return []string{"shop"} }}}
+	s := m.resolveOwner(context.Background())
+	return s.claim, s.choice, s.waiting
+}
+
+func TestRecordedTakeoverDoesNotWaitForStoppedAgents(t *testing.T) {
+	t.Parallel()
+	first := Claim{Group: "g", Owner: "a", Epoch: 1, Storage: "a"}
+	cluster := &fakeCluster{records: true, owner: first}
+	got, _, _ := cluster.resolve("c", Report{Claim: first}, []Peer{{ID: "b", Known: true, Report: Report{Claim: first}}, {ID: "d"}})
+	if want := (Claim{Group: "g", Owner: "c", Epoch: 2, Storage: "a", Previous: "a"}); got != want || cluster.owner != want {
+		t.Errorf("claim = %v, recorded as %v, want %v", got, cluster.owner, want)
+	}
+}
+
+func TestElectionDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	first := Claim{Group: "g", Owner: "a", Epoch: 1, Storage: "a"}
 	withHistory := inGroup("c", "c", Claim{})
@@ -32,11 +69,11 @@ func TestElect(t *testing.T) {
 		want     string // claim, choice and reason
 	}{
 		{"unanimous", "a", Claim{}, []Peer{inGroup("b", "a", Claim{})}, "{g a 1 a } a "},
-		{"no vote yet", "a", Claim{}, []Peer{inGroup("b", "", Claim{})}, "{g  0  } a agent b has not voted for agent a yet"},
+		{"no vote yet", "a", Claim{}, []Peer{inGroup("b", "", Claim{})}, "{g  0  } a agent b has not voted for agent a, and must be running or be dropped"},
 		{"a history wins", "a", Claim{}, []Peer{withHistory}, "{g  0  } c agent c is about to take over"},
 		{"unknown agent", "a", Claim{}, []Peer{{ID: "b"}}, "{g  0  }  agent b has not reported, and must be running or be dropped"},
 		{"a voter is down", "b", first, []Peer{{ID: "c", Known: true, Report: Report{Claim: first, Choice: "a"}}},
-			"{g a 1 a } b agent c is not reporting, and must be started or dropped"},
+			"{g a 1 a } b agent c has not voted for agent b, and must be running or be dropped"},
 		{"earlier release", "a", Claim{}, []Peer{outside}, "{g  0  }  agent x may use the same replication slot, but is not in the group"},
 		{"unrelated agents", "a", Claim{}, []Peer{otherSlot, otherServer}, "{g a 1 a } a "},
 		{"the owner is down", "b", first, []Peer{{ID: "a"}}, "{g a 1 a } a "},
@@ -45,7 +82,7 @@ func TestElect(t *testing.T) {
 		{"a former owner returns", "a", first, []Peer{inGroup("b", "b", Claim{Owner: "b", Epoch: 2})}, "{g b 2  } b "},
 	} {
 		c.claim.Group = "g"
-		claim, choice, waiting := elect(c.id, Report{Claim: c.claim, Slot: "s", Server: Server{System: "1"}}, c.peers, []string{"shop"})
+		claim, choice, waiting := new(fakeCluster).resolve(c.id, Report{Claim: c.claim, Slot: "s", Server: Server{System: "1"}}, c.peers)
 		if got := fmt.Sprint(claim, " ", choice, " ", waiting); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
@@ -56,6 +93,7 @@ func TestElect(t *testing.T) {
 func TestOneOwner(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(300) {
+		cluster := &fakeCluster{records: seed%2 == 0}
 		random := rand.New(rand.NewPCG(seed, 0))
 		ids, sent := []string{"a", "b", "c", "d"}, map[string][]Report{}
 		for _, id := range ids {
@@ -77,7 +115,7 @@ func TestOneOwner(t *testing.T) {
 					}
 				}
 				r := last(id)
-				r.Claim, r.Choice, _ = elect(id, r, peers, nil)
+				r.Claim, r.Choice, _ = cluster.resolve(id, r, peers)
 				if sent[id] = append(sent[id], r); r.Claim.Owner == id && !slices.Contains(owners, id) {
 					owners = append(owners, id)
 				}
@@ -95,7 +133,7 @@ func member(t *testing.T, barrier error, peers ...Peer) *Member {
 	s := &config.Settings{Source: config.Source{Group: "g"}, Cluster: config.Cluster{ID: "a"},
 		Server: config.Server{DataDir: t.TempDir()}}
 	m, err := New(Options{Settings: s, Peers: func() []Peer { return slices.Clone(peers) },
-		Databases: func() []string { return []string{"postgres"} }, Barrier: func(context.Context) error { return barrier }})
+		Databases: func() []string { return []string{"postgres"} }, Cluster: func() Cluster { return &fakeCluster{barrier: barrier} }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,13 +33,30 @@ func isRun(policy uint64, e *state.AuditEntry) bool {
 	return e.Action == "APPROVE" && strings.HasPrefix(e.Detail, fmt.Sprintf("by request %d, run ", policy))
 }
 
+// followTransfer returns a policy's request with its new agent if the entry transfers it, and otherwise p.
+func followTransfer(p *state.Request, e *state.AuditEntry) *state.Request {
+	if e.Request != p.ID || e.Action != state.TransferAction {
+		return p
+	}
+	moved := *p
+	moved.Target.Agent = e.Detail[strings.LastIndex(e.Detail, "@")+1:]
+	return &moved
+}
+
 // checkPolicy verifies that a policy covers a request and was in force when the request was claimed.
 func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 	item := fmt.Sprintf("request %d", r.ID)
-	if refusal := state.Covers(p, r); refusal != nil {
+	first, last := PolicyEntryRange(log, p.ID, r.ID)
+	current := p
+	for i := range log {
+		if log[i].Seq < last {
+			current = followTransfer(current, &log[i])
+		}
+	}
+	if refusal := state.Covers(current, r); refusal != nil {
 		return invalid(item, "%s", refusal.Message)
 	}
-	first, last := PolicyEntryRange(log, p.ID, r.ID)
+
 	from := slices.IndexFunc(log, func(e state.AuditEntry) bool { return e.Seq == first })
 	if from < 0 || last < first {
 		return invalid(item, "its policy was not in force")
@@ -76,6 +93,10 @@ func inactiveReason(p *state.Request, log []state.AuditEntry) string {
 	for i := range log[1:] {
 		e := &log[i+1]
 		switch {
+		case e.Action == state.TransferAction:
+			p = followTransfer(p, e)
+			name = "policy " + p.Target.String()
+			effects = effectsOn(p, name)
 		case isRun(p.ID, e):
 			runs++
 		case e.Action == "PAUSE POLICY" && strings.HasPrefix(e.Detail, name+" by account "):

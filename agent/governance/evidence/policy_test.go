@@ -227,6 +227,7 @@ func TestPolicies(t *testing.T) {
 		"other action":  arg(state.ArgAction, string(state.CreateInstance)),
 		"no action":     arg(state.ArgAction, ""),
 		"no policy":     func(f *forged) { f.policy.Kind = state.DropPolicy },
+		"other agent":   func(f *forged) { f.made.Target.Agent = "x" },
 		"other source":  func(f *forged) { f.made.Target.Source = "x" },
 		"other primary": func(f *forged) { f.policy.Target.SystemID = "8" },
 		"paused":        func(f *forged) { f.sooner("PAUSE POLICY", "policy nightly@a1") },
@@ -272,5 +273,25 @@ func TestPolicies(t *testing.T) {
 		if code(err) != want || got[i] != want {
 			t.Errorf("%s: %v, and %d by the other verifier, want %d", names[i], err, got[i], want)
 		}
+	}
+}
+
+func TestTransferredPolicyApprovesForTheNewOwner(t *testing.T) {
+	t.Parallel()
+	d := decided(t)
+	k, file := newTestKey(t, "a1")
+	d.policy = d.both("bob", state.CreatePolicy, state.Target{Agent: "a0", SystemID: "7", Source: "shop", Name: "nightly"},
+		map[string]string{state.ArgEnds: "9000000", state.ArgRuns: "1", state.ArgAction: string(state.CreateSnapshot),
+			state.ArgDo: "CREATE SNAPSHOT"})
+	d.apply(&state.PausePolicy{By: "bob", Agent: "a0", Name: "nightly"})
+	for i, agent := range []string{"a0", "a1"} {
+		d.apply(&state.JoinGroup{Agent: agent, Group: "g"})
+		d.apply(&state.RecordOwner{Agent: agent, Ownership: state.Ownership{Group: "g", Owner: agent, Epoch: i + 1}})
+	}
+	d.allow(state.ResumePolicy, "nightly", nil)
+
+	export := asked{Dir: d.snapshot(t, k, "q1"), Key: file}
+	if err, other := judge(export), python(t, []asked{export}); err != nil || other[0] != 0 {
+		t.Errorf("got %v, and %d by the other verifier, want a valid export", err, other[0])
 	}
 }

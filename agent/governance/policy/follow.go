@@ -91,7 +91,7 @@ func (r *Runner) findRequest(requests []state.Request, run Run) uint64 {
 		}
 	}
 	for _, q := range requests {
-		if q.Statement == run.Statement && q.Kind == run.Kind && q.Target.Agent == r.o.Agent &&
+		if q.Statement == run.Statement && q.Kind.Family() == run.Kind && q.Target.Agent == r.o.Agent &&
 			slices.Contains(by, q.Proposer) && !taken[q.ID] && q.ProposedAt.Time().After(run.At.Add(-skew)) {
 			return q.ID
 		}

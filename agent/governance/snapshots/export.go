@@ -59,6 +59,7 @@ func (k *Keeper) Snapshot(
 		return err
 	}
 	requests := slices.DeleteFunc(all, func(o state.Request) bool { return o.ID != r.ID && o.ID != r.Policy })
+	m.Snapshot.Name = requests[len(requests)-1].Target.Name // as approved; a takeover can rename a snapshot
 	m.Audit.Entries = provenEntries(log, requests)
 	total := int64(0)
 	path, err := k.export(ctx, name, func(ctx context.Context, dir string) error {

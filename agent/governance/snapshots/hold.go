@@ -234,7 +234,7 @@ func (k *Keeper) openChecked(r state.Request) (*snapshot, error) {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "the agent's record of snapshot \"%s\" is lost",
 			r.Target.Name).WithHint("Restore %s from a backup, or drop the snapshot and create it again.", k.o.Dir)
 	}
-	if receipt, err := evidence.Receipt(s.Tables); err != nil || receipt != r.Message {
+	if !s.matches(r) {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState,
 			"the agent's record of snapshot \"%s\" does not match the audit log", r.Target.Name).
 			WithHint("A file in the agent's data directory has been modified.")

@@ -29,9 +29,10 @@ func (s *Service) Join(c switchover.Cluster, partners func() []Partner) {
 }
 
 const (
-	callPlan     = "plan successor"
-	callList     = "list successors"
-	callHandover = "read handover"
+	callPlan       = "plan successor"
+	callPlanSwitch = "plan switchover"
+	callList       = "list successors"
+	callHandover   = "read handover"
 )
 
 // Serve answers the calls of other agents. Only a step of an approved switchover has side effects.
@@ -39,6 +40,8 @@ func (s *Service) Serve(ctx context.Context, from, method string, body json.RawM
 	switch method {
 	case callPlan:
 		return decode(ctx, body, s.Plan)
+	case callPlanSwitch:
+		return decode(ctx, body, s.planSwitch)
 	case callList:
 		return s.List(), nil
 	case callHandover:
@@ -178,4 +181,30 @@ func (s *Service) limitUnattended(ctx context.Context) {
 			s.log.Debug("checked the slots of disconnected standbys", "error", s.LimitUnattended(ctx, names))
 		}
 	}
+}
+
+// SwitchRequest is a SWITCH OVER statement.
+type SwitchRequest struct {
+	Name   string
+	Params map[string]string
+}
+
+// PlannedSwitch is the plan of a switchover, with the name that the old primary gets as a standby.
+type PlannedSwitch struct {
+	Plan    switchover.Plan
+	Standby string
+}
+
+// PlanSwitchOn plans a switchover that an agent will execute; "" means this agent.
+func (s *Service) PlanSwitchOn(ctx context.Context, agent string, r SwitchRequest) (p PlannedSwitch, err error) {
+	if agent == "" {
+		return s.planSwitch(ctx, r)
+	}
+	err = s.cluster.Call(ctx, agent, callPlanSwitch, r, &p)
+	return p, err
+}
+
+func (s *Service) planSwitch(ctx context.Context, r SwitchRequest) (PlannedSwitch, error) {
+	plan, err := s.Switcher.Plan(ctx, r.Name, r.Params)
+	return PlannedSwitch{plan, s.StandbyName(r.Name)}, err
 }

@@ -33,7 +33,6 @@ var maskingSession = conninfo.Settings{
 // Governance provides the approved rules. cluster.Views implements it.
 type Governance interface {
 	MaskingRules(systemID, source string) []state.MaskingRule
-	ModelKind(source string) state.Kind
 }
 
 // Options configures a Masker. Settings provide the default mode and the connection to the primary.
@@ -164,13 +163,10 @@ func (m Masker) PlanRules(ctx context.Context, q *state.Propose, st ast.MaskColu
 		return nil, err
 	}
 	plans, stored, replace, err := s.change(st.Rules)
-	if err == nil {
-		err = q.SetMaskingRules(stored, replace)
-	}
 	if err != nil {
 		return nil, err
 	}
-	q.Kind = m.o.Governance.ModelKind(q.Target.Source)
+	q.SetMaskingRules(stored, replace)
 	if len(plans) == 1 {
 		return plans[0], nil
 	}

@@ -1,0 +1,91 @@
+package governance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"foreshadow/cluster/state"
+)
+
+// dropAgent plans ALTER CLUSTER DROP AGENT. It lists what is lost, and what a new owner inherits.
+func (p Planner) dropAgent(agent string) map[string]any {
+	local := p.o.Cluster.Local
+	held, group := local.Holdings(agent), local.GroupOf(agent)
+	owner := local.Ownership(group).Owner
+	hasHeir := false
+	for _, other := range p.o.Cluster.Fleet() {
+		hasHeir = hasHeir || owner == agent && other.ID != agent && local.GroupOf(other.ID) == group
+	}
+
+	lost, transferred := held.Local, held.Decisions
+	history := append([]string{"the captured history"}, held.Snapshots...)
+	plan := map[string]any{"agent": agent}
+	switch {
+	case owner != "" && owner != agent: // an observer
+		transferred = nil
+	case !hasHeir:
+		lost, transferred = slices.Concat(history, held.Decisions, lost), nil
+	case local.GroupOf(local.ID()) != group: // this agent's settings do not apply
+		plan["lost_without_object_storage"] = history
+	case p.o.ObjectStorage:
+		transferred = append(history, transferred...)
+		lost = append(lost, "history that has not reached object storage")
+	default:
+		lost = append(history, lost...)
+	}
+
+	plan["lost"] = append(lost, "the agent's reports, exports and undelivered notices")
+	if len(transferred) > 0 {
+		plan["transferred_to_the_next_owner"] = transferred
+	}
+	return plan
+}
+
+// ReplicateSnapshots keeps the records of the group's snapshots on this agent.
+func (d Reconciler) ReplicateSnapshots(ctx context.Context) error {
+	events := d.o.Cluster.Local.Watch(ctx)
+	tick := time.NewTicker(reconcileInterval)
+	defer tick.Stop()
+	done := map[uint64]bool{} // by request; false after a logged failure
+	for ctx.Err() == nil {
+		if group := d.o.Cluster.Local.GroupOf(d.o.Cluster.Local.ID()); group != "" {
+			d.replicateRecords(ctx, group, done)
+		}
+		select {
+		case <-events: // closed when ctx ends
+		case <-tick.C:
+		}
+	}
+	return nil
+}
+
+func (d Reconciler) replicateRecords(ctx context.Context, group string, done map[uint64]bool) {
+	local := d.o.Cluster.Local
+	var agents []string
+	for _, a := range d.o.Cluster.Fleet() {
+		if a.ID != local.ID() && a.Reporting && local.GroupOf(a.ID) == group {
+			agents = append(agents, a.ID)
+		}
+	}
+	drops := slices.DeleteFunc(local.Recent(), func(r state.Request) bool {
+		return r.Kind != state.DropSnapshot || r.Phase != state.Executed
+	})
+
+	for _, r := range append(local.Snapshots(), drops...) {
+		finished, tried := done[r.ID]
+		var err error
+		switch {
+		case finished || local.GroupOf(r.Target.Agent) != group:
+			continue
+		case r.Kind == state.DropSnapshot:
+			err = d.o.Snapshots.RemoveRecord(r)
+		default:
+			err = d.o.Snapshots.FetchRecord(ctx, r, d.o.Cluster, agents)
+		}
+		if err != nil && !tried {
+			d.o.Log.Warn("could not replicate the record of a snapshot; retrying", "request", r.ID, "error", err)
+		}
+		done[r.ID] = err == nil
+	}
+}
