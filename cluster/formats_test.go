@@ -1,32 +1,40 @@
 package cluster
 
 import (
-	"context"
+	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"foreshadow/cluster/state"
 )
 
+// openFormat runs a single agent on a copy of a stored cluster directory.
+func openFormat(t *testing.T, version int, agent string) *Node {
+	t.Helper()
+	dir, file := t.TempDir(), fmt.Sprintf("testdata/format-%d.tar.xz", version)
+	out, err := exec.CommandContext(t.Context(), "tar", "-xJf", file, "-C", dir).CombinedOutput()
+	if err != nil {
+		t.Fatalf("unpack: %v: %s", err, out)
+	}
+	n, err := New(Options{ID: agent, Dir: filepath.Join(dir, "cluster")})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	done := make(chan error, 1)
+	go func() { done <- n.Run(t.Context()) }()
+	t.Cleanup(func() { <-done; _ = n.Close() })
+	return n
+}
+
 // TestFormat2 goes on from the decisions of a released version: testdata/format-2.tar.xz is what an agent alone has left
 // after a new member, a key, a held snapshot and a rejected instance. docs/formats.md names its commit.
 func TestFormat2(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	out, err := exec.CommandContext(t.Context(), "tar", "-xJf", "testdata/format-2.tar.xz", "-C", dir).CombinedOutput()
-	if err != nil {
-		t.Fatalf("unpack: %v: %s", err, out)
-	}
-	n, err := New(Options{ID: "agent-1", Dir: filepath.Join(dir, "cluster")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- n.Run(ctx) }()
-	defer func() { cancel(); <-done; _ = n.Close() }()
+	n, ctx := openFormat(t, 2, "agent-1"), t.Context()
 	for id, want := range map[uint64]state.Phase{1: state.Executed, 2: state.Executed, 3: state.Executed, 4: state.Rejected} {
 		if r, err := n.Show(ctx, id); err != nil || r.Phase != want {
 			t.Errorf("request %d: %s, %v, want %s", id, r.Phase, err, want)
@@ -44,5 +52,47 @@ func TestFormat2(t *testing.T) {
 	decide(t, n, policyRequest(state.CreatePolicy, 1, time.Now()))
 	if v := readState(n.fsm, (*state.State).Version); len(n.Local.Policies()) != 1 || v != 3 {
 		t.Errorf("version %d with policies %+v", v, n.Local.Policies())
+	}
+}
+
+// Release 7bbae4bf wrote format 3, with masking rules and a grant stored as models. Format 6 continues that directory:
+// the agent joined a group, masked a column, granted a test privilege and revoked the earlier one.
+func TestStoredRulesAndGrantsKeepTheirMeaning(t *testing.T) {
+	t.Parallel()
+	type contents struct{ masked, granted, owner string }
+	for version, want := range map[int]contents{
+		3: {"public.t.name public.t.phone ", "nightly", ""},
+		6: {"public.t.name public.t.phone public.t.email ", "weekly", "a1"},
+	} {
+		n := openFormat(t, version, "a1")
+		report, err := n.VerifyAudit(t.Context())
+		if got := readState(n.fsm, (*state.State).Version); err != nil || !report.OK || got != version {
+			t.Fatalf("got version %d with %+v, %v; want version %d with an intact audit log", got, report, err, version)
+		}
+
+		got := contents{owner: n.Local.Ownership("main").Owner}
+		for _, rule := range n.Local.MaskingRules("", "postgres") {
+			if rule.Statement != "" {
+				got.masked += rule.Column + " "
+			}
+		}
+		for _, g := range n.Local.TestGrants() {
+			got.granted += g.Instance
+		}
+		if got != want {
+			t.Errorf("format %d has %+v, want %+v", version, got, want)
+		}
+
+		log := ""
+		for _, e := range n.Local.Audit() {
+			if r, err := n.Local.Request(e.Request); err == nil {
+				log += r.InterpretDetail(e) + "\n"
+			}
+		}
+		for _, want := range []string{"UNMASK COLUMN public.t.email", "MASK COLUMN public.t.phone", "nightly TO analyst"} {
+			if !strings.Contains(log, want) || strings.Contains(log, "PREDICTIVE MODEL") {
+				t.Errorf("format %d is displayed as\n%swant %q and no model", version, log, want)
+			}
+		}
 	}
 }
