@@ -41,7 +41,7 @@ var systems = []system{
 	{"postgres", "", []string{
 		`agent/postgres/catalog agent/postgres/conninfo agent/postgres/ledger agent/postgres/machine
 		agent/postgres/restore agent/postgres/yield agent/orchestrator/statement`,
-		`agent/postgres`,
+		`agent/postgres agent/postgres/exclusion`,
 	}},
 	{"config", "postgres", []string{`agent/config`}},
 	{"mirror", "postgres", []string{`agent/mirror`}},

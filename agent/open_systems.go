@@ -250,7 +250,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 	if err := cmp.Or(err, badKeep, badRate); err != nil {
 		return err
 	}
-	keeper := successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen,
+	keeper := successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen, Excludes: len(s.Source.Exclude) > 0,
 		BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, DSN: dsn, WALKeep: keep, Rate: rate,
 		Predicted: func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error) {
 			return a.databases.Predicted(ctx, at)

@@ -19,7 +19,6 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
@@ -37,6 +36,7 @@ type devCommand struct {
 	Database string     `help:"Database name on the temporary primary." default:"shop"`
 	Init     []string   `help:"SQL files to load into the temporary primary." placeholder:"FILE" type:"existingfile" sep:","`
 	History  string     `help:"CSV file of load history (series,at,value) to import." placeholder:"FILE" type:"existingfile"`
+	Exclude  []string   `help:"Schemas, tables and columns whose values are never stored; see source.exclude." placeholder:"NAME"`
 	Log      config.Log `embed:"" prefix:"log-"`
 }
 
@@ -63,7 +63,11 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := preflight(ctx, capture.Options{DSN: source, Slot: settings.Source.Slot, Failover: true, Triggers: true}, t.err); err != nil {
+	options, err := database.CaptureOptions(settings, settings.Source.Database())
+	if err != nil {
+		return err
+	}
+	if err := preflight(ctx, options, t.err); err != nil {
 		return err
 	}
 	if c.Source != "" {
@@ -149,7 +153,7 @@ func (c devCommand) settings(source, dir string) (*config.Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Source.DSN, s.Log = source, c.Log
+	s.Source.DSN, s.Source.Exclude, s.Log = source, c.Exclude, c.Log
 	s.Server.Listen, s.Server.AdminListen, s.Server.ConsoleListen = c.Listen, "127.0.0.1:0", "127.0.0.1:0"
 	s.Server.DataDir = filepath.Join(dir, devAgent)
 	s.Cluster.Listen = "127.0.0.1:0"

@@ -26,7 +26,7 @@ func (c verifyCommand) Run(ctx context.Context, t terminal) error {
 		return failure{2}
 	case states["different"]:
 		return failure{1}
-	case len(states) == 0:
+	case len(states) == 0, len(states) == 1 && states["excluded"]:
 		fmt.Fprintln(t.err, "foreshadow: there is no table to compare that this login may read")
 		return failure{2}
 	case states["not verified"]:

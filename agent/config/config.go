@@ -44,6 +44,7 @@ type Source struct {
 	Local           string `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
 	// Use Names and All to read Databases.
 	Databases   []string `help:"Databases to follow, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
+	Exclude     []string `help:"Schemas, tables and columns whose values are never stored, as schema.*, schema.table or schema.table.column." placeholder:"NAME"`
 	Slot        string   `help:"Replication slot. Additional databases append their names to it." default:"foreshadow"`
 	Publication string   `help:"Publication, created when missing." default:"foreshadow"`
 	WALBudget   string   `name:"wal-budget" help:"Maximum WAL that the primary may retain for this agent. Beyond it, the slot is dropped and all tables are copied again. 0 means no limit." default:"16GB" placeholder:"SIZE" off:"0"`
@@ -67,6 +68,8 @@ type Server struct {
 	OSUser      string `name:"os-user" help:"Unprivileged OS user that runs PostgreSQL servers when the agent is root." default:"postgres"`
 
 	ClientCAFile string `name:"client-ca-file" help:"CA for client certificates (PEM), used for logins that have a certificate name in the users file." placeholder:"FILE"`
+
+	ProposalColumns int `help:"Columns in the result of a statement that needs approval: 6, or 5 to omit the summary." enum:"5,6" default:"6"`
 
 	ConsoleListen string `help:"Address of the web console; empty turns it off. It uses TLS except on the loopback interface." default:"127.0.0.1:6547" placeholder:"HOST:PORT" off:""`
 }
@@ -208,6 +211,9 @@ func (s *Settings) Check() error {
 	}
 	if _, err := forecast.ParseAcknowledgments(s.Forecast.Acknowledge); err != nil {
 		return fmt.Errorf("forecast.acknowledge: %w", err)
+	}
+	if err := s.Source.checkExclusions(); err != nil {
+		return err
 	}
 	if s.Source.Group != "" && len(s.Cluster.Peers) == 0 {
 		return errors.New("source.group needs cluster.peers, because the agents of a group elect the one that captures")

@@ -2,9 +2,11 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/exclusion"
 )
 
 // all selects every database of the primary.
@@ -31,4 +33,15 @@ func (s *Source) Names() []string {
 		return []string{s.Database()}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(s.Databases)))
+}
+
+// checkExclusions also rejects a misspelled database, whose rule would exclude nothing.
+func (s *Source) checkExclusions() error {
+	rules, err := exclusion.Parse(s.Exclude)
+	for _, r := range rules {
+		if r.Database != "" && !s.All() && !slices.Contains(s.Names(), r.Database) {
+			return fmt.Errorf("source.exclude: the agent does not follow database %q", r.Database)
+		}
+	}
+	return err
 }

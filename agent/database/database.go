@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/postgres/exclusion"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/rates"
@@ -45,6 +46,9 @@ type Database struct {
 	Predictor *predict.Runner
 	offsite   *offsite.Copy  // nil without object storage
 	Iceberg   *iceberg.Table // nil unless configured
+
+	Exclusions *exclusion.Tracker
+	source     *capture.Source
 
 	observed    bool         // another agent captures it, so it is inactive and its shadow is empty
 	stop        func()       // stops the workers and waits; nil while stopped
@@ -111,6 +115,10 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 		return nil, err
 	}
 	source.Spool, source.Log = filepath.Join(dir, "spool"), ds.o.Log
+	if d.Exclusions, err = openExclusions(ds.o.Settings, name, d.observed); err != nil {
+		return nil, err
+	}
+	source.Exclusions = d.Exclusions
 	if err := ds.openCapture(d, source); err != nil {
 		return nil, err
 	}
@@ -130,6 +138,7 @@ func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	if err := cmp.Or(err, budgetErr, freeErr, claimErr); err != nil {
 		return err
 	}
+	d.source = source
 	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,
 		LogFree: func(ctx context.Context) (int64, bool) { return d.Sampler.WALFree(ctx) },
 		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.o.Mirror.Changed,
@@ -146,7 +155,7 @@ func (ds *Set) openCapture(d *Database, o capture.Options) error {
 func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	f, data := ds.o.Settings.Forecast, ds.o.Settings.Server.DataDir
 	d.Sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.Shadow, Interval: f.SampleInterval, DiskPath: data,
-		Log: ds.o.Log})
+		Exclusions: d.Exclusions, Log: ds.o.Log})
 	if err != nil {
 		return err
 	}
@@ -167,7 +176,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		Usage:  d.Sampler.Usage,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
 		Standbys: func() []findings.Standby { return ds.o.Group.Standbys(ds.SystemID(), d.Name) },
-		Revision: d.Shadow.Revision,
+		Revision: d.Shadow.Revision, Excluded: d.source.ExcludedTables,
 		Found: func(list findings.List) {
 			if ds.o.Found != nil {
 				ds.o.Found(d.Name, list)
@@ -246,4 +255,13 @@ func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Opt
 		o.KeepTables[name] = l
 	}
 	return o, nil
+}
+
+// Excluded returns the exclusions, and the tables that cannot be captured without their excluded columns.
+func (d *Database) Excluded() history.Exclusions {
+	all := slices.Clip(d.Exclusions.Current())
+	for _, t := range d.source.ExcludedTables() {
+		all = append(all, history.Exclusion{OID: t.OID, Schema: t.Schema, Table: t.Name})
+	}
+	return all
 }

@@ -21,6 +21,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/exclusion"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
@@ -128,8 +129,14 @@ func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 	if name != s.Source.Database() {
 		dsn = conninfo.With(dsn, "dbname", name)
 	}
+	exclusions, err := openExclusions(s, name, true)
 	return capture.Options{DSN: dsn, Slot: SlotName(s, name), Publication: s.Source.Publication, Failover: s.Source.Failover,
-		Triggers: s.Source.Triggers}, nil
+		Triggers: s.Source.Triggers, Exclusions: exclusions}, err
+}
+
+func openExclusions(s *config.Settings, name string, readOnly bool) (*exclusion.Tracker, error) {
+	return exclusion.Open(exclusion.Options{Entries: s.Source.Exclude, Database: name,
+		Path: filepath.Join(databaseDir(s, name), "exclusions.json"), ReadOnly: readOnly})
 }
 
 // SlotName returns the name of a database's replication slot, which must be unique on the primary.

@@ -40,6 +40,7 @@ func (v Views) Source(d *database.Database) engine.Source {
 	s := EngineSource(d.Name, v.o.Mirror, d.Shadow, d.Ingest)
 	s.Shadow = shadows{d.Shadow, d.Ingest, func() { v.o.Databases.Wake(d) }}
 	s.Predictor, s.Comparer = forecasts{d.Predictor.Tables(), v.o.Instances, d.Name, d.Predictor}, d.Verifier
+	s.Excluded = d.Excluded
 	s.Omissions = func(relation string, l engine.Login) []*sqlerr.Error { return omissions(d, relation, l) }
 	s.ErasureNote = d.Shadow.Erasing().Note
 	if s.Views = v.of(d); v.o.Group.Observer() {

@@ -108,6 +108,9 @@ func omissions(d *database.Database, relation string, login engine.Login) []*sql
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
+	case slices.Contains([]string{"change_log", "recent_transactions", "tables"}, relation) && d.Exclusions.Active():
+		return []*sqlerr.Error{sqlerr.Notice("the tables and columns in source.exclude are not captured").
+			WithHint("VERIFY SHADOW lists them.")}
 	case forecast && d.Predictor.Failed():
 		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
 			WithHint("The agent's log has the error.")}

@@ -123,6 +123,7 @@ type Source struct {
 	Statistics func(ctx context.Context) (planonly.Statistics, error)
 	Partitions []forecast.Reference // each partition with each of its ancestors
 	References []forecast.Reference // each table with each table that it references
+	Excluded   history.Exclusions
 }
 
 // Predictor forecasts the primary's state.

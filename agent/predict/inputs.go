@@ -81,6 +81,7 @@ func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
 		}
 		v.tables = append(v.tables, t)
 	}
+	in.addExcludedTables(r.o.excludedTables())
 	slices.SortFunc(v.tables, func(a, b table) int { return strings.Compare(a.relation, b.relation) })
 	v.chooseParents(r.o.References())
 	v.addGroups(partitions)

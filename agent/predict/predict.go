@@ -61,6 +61,7 @@ type Options struct {
 	Ranges     func() []forecast.PartitionRange // partition bounds
 	References func() []forecast.Reference      // foreign keys; tables without timestamps follow their parents
 	Partitions func() []forecast.Reference      // each partition with its ancestors
+	Excluded   func() []change.Relation         // tables that are measured but not captured; may be nil
 	Held       func() map[string]sampler.Held   // tables currently locked by transactions
 	Usage      func() []forecast.RoleUsage      // all entries of pg_stat_statements
 	Inbox      string                           // directory of queued imports; may be empty

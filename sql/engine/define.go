@@ -98,6 +98,9 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 		ref.Unread, ref.Within = u.Unread(), u.Within()
 		return shadow.Source(ctx, ref)
 	}
+	if err := checkNotExcluded(d.s.source.exclusions(), u); err != nil {
+		return "", err
+	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
 		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(), Expected: u.Expected(),
 		TableOID: slices.ContainsFunc(u.Relation.Columns, func(c rewrite.Column) bool { return c.Name == "tableoid" })}

@@ -17,6 +17,7 @@ import (
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/history"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -37,6 +38,8 @@ type Source struct {
 	Omissions func(relation string, login Login) []*sqlerr.Error
 	// ErasureNote describes what was erased from a table's history, or returns "". It may be nil.
 	ErasureNote func(oid uint32) string
+	// Excluded returns what source.exclude keeps out of the shadow. It may be nil.
+	Excluded func() history.Exclusions
 	// Elsewhere is set if another agent has the history. It returns the error for statements that need more than Views.
 	Elsewhere func() error
 }
@@ -57,9 +60,10 @@ type Options struct {
 	Notices      Notices       // may be nil
 	SystemID     func() string // the primary's system identifier, or "" if unknown; may be nil
 	Log          *slog.Logger
-	MaxCopied    int // bytes copied into PostgreSQL per statement; default 64 MB
-	MaxTemporary int // bytes of temporary tables per session; default 256 MB
-	MaxQueries   int // concurrently computing shadow queries; default two per core
+	MaxCopied    int  // bytes copied into PostgreSQL per statement; default 64 MB
+	MaxTemporary int  // bytes of temporary tables per session; default 256 MB
+	MaxQueries   int  // concurrently computing shadow queries; default two per core
+	OmitSummary  bool // proposals return five columns
 	// Locate returns a hint with the connection strings of the other agents that have a source or instance, or "".
 	// connecting is set if the client wants a session on it, rather than a statement about it. Locate may be nil.
 	Locate func(name string, connecting bool) string

@@ -129,6 +129,9 @@ func (l timeline) relationAt(
 	if shape == nil || err != nil {
 		return nil, "", err
 	}
+	if err := l.reportExcludedColumns(ctx, shape); err != nil {
+		return nil, "", err
+	}
 	since := at.From
 	switch {
 	case !known: // the statement is prepared again once its parameters are bound

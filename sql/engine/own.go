@@ -161,6 +161,9 @@ func handlerOf(st ast.Statement) handler {
 	return handler{}
 }
 
+// ResultFields returns the columns that a Foreshadow statement returns by default.
+func ResultFields(st ast.Statement) []result.Field { return handlerOf(st).fields }
+
 // foreshadowStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.
 type foreshadowStatement struct {
 	handler

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/parse"
@@ -39,7 +40,7 @@ func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *quer
 	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
 	l := &listener{mirror: mirror, o: &e.o, stops: map[string]func(){}}
-	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow}
+	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow, src.exclusions}
 	s := &querySession{Cursors: n, Notifier: l, e: e, source: src, login: login, mirror: mirror, names: n, listener: l,
 		schema: schema, times: times, resolver: resolver{mirror: mirror, times: times},
 		cache: statementCache{mirror: mirror, schema: schema}, assessor: assessor{e, src, login.Name, mirror}}
@@ -185,6 +186,9 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 		return s.prepareRouted(ctx, t, oids, nil)
 	}
 	h := handlerOf(plain.Own)
+	if s.e.o.OmitSummary && slices.Equal(h.fields, proposalFields) {
+		h.fields = requestFields
+	}
 	if h.check != nil {
 		err = h.check()
 	}

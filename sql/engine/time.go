@@ -54,8 +54,9 @@ type span struct{ From, To history.AsOf }
 
 // timeline resolves points in time and the table definitions at them.
 type timeline struct {
-	mirror *backend
-	shadow Shadow
+	mirror   *backend
+	shadow   Shadow
+	excluded func() history.Exclusions
 }
 
 // asOf resolves foreshadow.as_of to a position.
@@ -242,6 +243,9 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 			WithDetail("The table was dropped and created again, or renamed.")
 	}
 	if err := mayRead(ctx, l.mirror, shapes[0].OID, shapes[0].Name, columns); err != nil {
+		return "", err
+	}
+	if err := l.reportExcludedColumns(ctx, shapes[1]); err != nil {
 		return "", err
 	}
 	return l.shadow.Diff(ctx, shapes[0].OID, at[0], at[1])

@@ -13,6 +13,7 @@ import (
 // script implements foreshadow.undo and foreshadow.redo. The arguments are two times or a transaction ID, and the tables.
 func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Query) (sql string, err error) {
 	r := history.Script{Redo: u.Function == "redo", RawBytes: l.mirror.Status()["server_encoding"] == "SQL_ASCII",
+		Excluded: l.excluded(),
 		Catalog: func(ctx context.Context, sql string) ([]string, error) {
 			rows, err := l.mirror.Query(ctx, sql)
 			return collect(rows, func(row []*string) string { return text(row[0]) }), err

@@ -10,6 +10,7 @@ type Script struct {
 	XID      *uint32
 	Tables   []uint32 // with their partitions and child tables; nil means all
 	RawBytes bool     // the database's encoding is SQL_ASCII
+	Excluded Exclusions
 
 	// Catalog runs a query that returns one text column, on the primary's schema.
 	Catalog func(ctx context.Context, sql string) ([]string, error)

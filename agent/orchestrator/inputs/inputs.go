@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,6 +26,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
@@ -53,8 +55,19 @@ func (p *Provider) Instance(name string) (orchestrator.Source, error) {
 		return orchestrator.Source{}, err
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
-	return orchestrator.Source{Predictor: d.Predictor, Store: seedStore{d.Shadow, d.Ingest}, SystemID: p.o.Databases.SystemID(),
+	return orchestrator.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
+		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(),
 		Partitions: d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
+}
+
+// capturedForecasts leaves out the excluded tables, which are empty in an instance and need no space there.
+type capturedForecasts struct{ *predict.Runner }
+
+func (f capturedForecasts) PredictedState(ctx context.Context, horizon time.Time) (forecast.PredictedState, error) {
+	state, err := f.Runner.PredictedState(ctx, horizon)
+	state.ProjectedDataVolume = slices.DeleteFunc(slices.Clone(state.ProjectedDataVolume),
+		func(v forecast.TableVolume) bool { return f.IsExcluded(v.Relation) })
+	return state, err
 }
 
 // Rehearsal returns the inputs for rehearsals on a database's instances.
@@ -89,7 +102,12 @@ var statisticsSession = conninfo.Settings{"application_name": "foreshadow statis
 // statistics reads a database's planner statistics, or returns the last ones if the primary is unreachable. They are
 // never written to disk, because they contain row values, including those of masked columns.
 func (p *Provider) statistics(ctx context.Context, name string) (planonly.Statistics, error) {
-	s, why := readStatistics(ctx, p.o.Settings, name)
+	d, err := p.o.Databases.Lookup(name)
+	if err != nil {
+		return planonly.Statistics{}, err
+	}
+
+	s, why := readStatistics(ctx, p.o.Settings, d)
 	if why == nil {
 		text, err := json.Marshal(s) // a copy, since the caller may modify s
 		p.lastStatistics.Store(name, text)
@@ -104,15 +122,20 @@ func (p *Provider) statistics(ctx context.Context, name string) (planonly.Statis
 	return s, json.Unmarshal(last.([]byte), &s)
 }
 
-func readStatistics(ctx context.Context, s *config.Settings, name string) (out planonly.Statistics, err error) {
+func readStatistics(ctx context.Context, s *config.Settings, d *database.Database) (out planonly.Statistics, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	conn, err := database.Connect(ctx, s, name, statisticsSession)
+	conn, err := database.Connect(ctx, s, d.Name, statisticsSession)
 	if err != nil {
 		return out, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	return planonly.Read(ctx, conn)
+
+	excluded, err := d.Exclusions.Refresh(ctx, conn)
+	if err != nil {
+		return out, err
+	}
+	return planonly.Read(ctx, conn, excluded...)
 }
 
 // Schema supplies instances with the mirror's copy of the primary's schema.

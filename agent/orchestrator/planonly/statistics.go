@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/history"
 )
 
 // Statistics holds the planner statistics of a database. The JSON format is stable, because they are cached for use
@@ -109,7 +110,7 @@ SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL sear
 // Read reads the statistics of the connection's database. It reads only catalogs and locks no user table. A
 // non-superuser gets the statistics of the columns that it may read, and the extended statistics of the tables that it
 // owns.
-func Read(ctx context.Context, conn *pgx.Conn) (Statistics, error) {
+func Read(ctx context.Context, conn *pgx.Conn, excluded ...history.Exclusion) (Statistics, error) {
 	var s Statistics
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		var err error
@@ -123,7 +124,7 @@ func Read(ctx context.Context, conn *pgx.Conn) (Statistics, error) {
 			return err
 		}
 		s.At = s.At.UTC()
-		s.Tables, err = catalog.Statistics[Table](ctx, tx, major(conn))
+		s.Tables, err = catalog.Statistics[Table](ctx, tx, major(conn), excluded...)
 		return err
 	})
 	if err != nil {

@@ -45,9 +45,23 @@ func (r *Report) SummarizeOmissions() {
 	r.Rows[len(r.Rows)-1].Check = CheckComplete
 }
 
-// restrictSubstitutes keeps a missing type from revealing rows; see restrict_substitutes.sql.
+// restrictSubstitutes keeps a missing type or value from revealing rows; see restrict_substitutes.sql.
 func (f *finisher) restrictSubstitutes(ctx context.Context) error {
-	all, err := catalog.Rows[struct{ Object, Effect, SQL string }](ctx, f.db.admin, sqlFile("restrict_substitutes"))
+	var tables []uint32
+	var columns []int32
+	for _, e := range f.report.excluded {
+		if e.Empty {
+			e.Number = 0
+		}
+		tables, columns = append(tables, e.OID), append(columns, e.Number)
+	}
+	cause := "a type that this host lacks"
+	if len(tables) > 0 {
+		cause = "excluded values, or on " + cause
+	}
+
+	all, err := catalog.Rows[struct{ Object, Effect, SQL string }](ctx, f.db.admin, sqlFile("restrict_substitutes"),
+		tables, columns)
 	if err != nil {
 		return err
 	}
@@ -56,7 +70,7 @@ func (f *finisher) restrictSubstitutes(ctx context.Context) error {
 		if _, err := f.db.admin.Exec(ctx, restriction.SQL); err != nil {
 			return err
 		}
-		f.report.Omit(restriction.Object, restriction.Effect+", because it depends on a type that this host lacks")
+		f.report.Omit(restriction.Object, restriction.Effect+", because it depends on "+cause)
 	}
 	return nil
 }

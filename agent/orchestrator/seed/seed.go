@@ -36,6 +36,7 @@ type Options struct {
 	SearchPath string // the database's search_path, for user-defined functions; empty for the default
 	Post       string // path of the post-data dump: indexes, constraints, triggers
 	Relations  []change.Relation
+	Excluded   history.Exclusions
 	Store      Store
 	LSN        history.LSN
 	LSNAt      func(context.Context, time.Time) (history.LSN, error) // fails outside the history; may be nil
@@ -85,8 +86,9 @@ type Row struct {
 
 // Report compares the instance with the projection.
 type Report struct {
-	Rows    []Row
-	omitted []string // see Omit
+	Rows     []Row
+	omitted  []string // see Omit
+	excluded []excludedObject
 }
 
 // Note adds a remark about an object.
@@ -107,6 +109,9 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	}
 	o.Progress("shape", "", 0, 0)
 	report := &Report{}
+	if err := omitExcluded(ctx, &o, report); err != nil {
+		return Report{}, err
+	}
 	sh, err := readShape(ctx, o, report)
 	if err != nil {
 		return Report{}, err

@@ -23,6 +23,9 @@ import (
 // a second call waits for the first, and a call after an agent crash restarts the build. An error or cancellation
 // leaves neither files nor a slot.
 func (k *Keeper) Create(ctx context.Context, c Config, hash string, request int64) error {
+	if k.opts.Excludes {
+		return errExcludes
+	}
 	if c.Role != "successor" || !instanceName.MatchString(c.Name) {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "not a plan of a successor: %q", c.Name)
 	}
@@ -37,6 +40,10 @@ func (k *Keeper) Create(ctx context.Context, c Config, hash string, request int6
 	}
 	return k.construct(building, s)
 }
+
+var errExcludes = sqlerr.New(sqlerr.ObjectNotInState, "an agent with source.exclude cannot build a successor").
+	WithDetail("A successor is a physical copy of the primary, so it would contain the excluded values.").
+	WithHint("Build the standby with another tool, or on an agent that excludes nothing.")
 
 // errStopping cancels builds at shutdown. They restart with the agent.
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")

@@ -63,6 +63,9 @@ type planner struct {
 
 // Plan returns the plan for a request, or an error with a hint if it cannot be built. It has no side effects.
 func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
+	if k.opts.Excludes {
+		return Config{}, errExcludes
+	}
 	w, err := readParams(r)
 	if err != nil {
 		return Config{}, err

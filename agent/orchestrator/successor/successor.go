@@ -29,6 +29,7 @@ type Options struct {
 	DSN            string // of the primary, with its password; the role needs REPLICATION and pg_monitor
 	WALKeep        int64  // maximum bytes of WAL retained for a successor; default 16 GB
 	Rate           int64  // maximum copy rate in bytes per second; 0 means unlimited
+	Excludes       bool   // source.exclude is set, so no new successor is built
 
 	// Predicted returns the forecast state of each captured database at a time. If nil, plans use today's size.
 	Predicted func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error)

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/history"
 )
 
 // The queries of this file each read one aspect of a database. They cost far less than Tables, so they can run on the
@@ -64,8 +65,10 @@ type IntegerKey struct {
 
 // IntegerKeys returns at most limit keys, ordered by name. Unique columns that have no sequence and are not primary
 // keys are included only if secondary is set, and only if they are narrower than bigint.
-func IntegerKeys(ctx context.Context, q Querier, limit int, secondary bool) ([]IntegerKey, error) {
-	return Rows[IntegerKey](ctx, q, ExpandWithheld(sqlFile("integer_keys"), agentPublications), limit, secondary)
+func IntegerKeys(ctx context.Context, q Querier, limit int, secondary bool,
+	excluded ...history.Exclusion) ([]IntegerKey, error) {
+	return Rows[IntegerKey](ctx, q, ExpandWithheld(sqlFile("integer_keys"), agentPublications), limit, secondary,
+		exclusionKeys(excluded))
 }
 
 // ColumnCheck is a check constraint on a single column. Table is written as schema.table.
@@ -115,11 +118,11 @@ func Dependencies(ctx context.Context, q Querier) ([]Dependency, error) {
 
 // Statistics decodes the planner statistics of each table from JSON; see statistics.sql. It locks no user table. major
 // is the server's major version.
-func Statistics[T any](ctx context.Context, q Querier, major int) ([]T, error) {
+func Statistics[T any](ctx context.Context, q Querier, major int, excluded ...history.Exclusion) ([]T, error) {
 	sql := ExpandWithheld(sqlFile("statistics"), agentPublications)
 	if major < 17 { // pg_stats lacks these columns
 		sql = strings.NewReplacer("s.range_length_histogram", "NULL", "s.range_empty_frac", "NULL",
 			"s.range_bounds_histogram", "NULL").Replace(sql)
 	}
-	return Values[T](ctx, q, sql)
+	return Values[T](ctx, q, sql, exclusionKeys(excluded))
 }

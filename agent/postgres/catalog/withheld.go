@@ -1,6 +1,11 @@
 package catalog
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+
+	"foreshadow/sql/history"
+)
 
 // agentPublications recognizes the publications of any agent. An agent cannot comment on those that it does not own,
 // but always has a pair of them.
@@ -13,4 +18,13 @@ const agentPublications = `(p.pubname IN ('foreshadow', 'foreshadow_inserts')
 // tables and views that show their rows.
 func ExpandWithheld(query, condition string) string {
 	return strings.ReplaceAll(query, "{withheld}", strings.Replace(sqlFile("withheld"), "{publications}", condition, 1))
+}
+
+// exclusionKeys returns each exclusion as OID.ATTNUM, in which attribute number 0 stands for a whole table.
+func exclusionKeys(all history.Exclusions) []string {
+	keys := make([]string, len(all))
+	for i, e := range all {
+		keys[i] = fmt.Sprintf("%d.%d", e.OID, e.Number)
+	}
+	return keys
 }

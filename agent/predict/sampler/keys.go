@@ -48,7 +48,11 @@ const (
 // readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
 // already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
-	all, err := catalog.IntegerKeys(ctx, s.db, s.objects, s.once)
+	excluded, err := s.o.Exclusions.Refresh(ctx, s.db)
+	if err != nil {
+		return err
+	}
+	all, err := catalog.IntegerKeys(ctx, s.db, s.objects, s.once, excluded...)
 	if err != nil {
 		return fmt.Errorf("read keys: %w", err)
 	}

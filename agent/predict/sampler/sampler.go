@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/exclusion"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -44,6 +45,8 @@ type Options struct {
 	DiskPath string // a path on the disk that holds the agent's data
 	Clock    func() time.Time
 	Log      *slog.Logger
+
+	Exclusions *exclusion.Tracker // keys whose values are not read; default none
 }
 
 const (
@@ -111,6 +114,7 @@ func New(o Options) (*Sampler, error) {
 }
 
 func newSampler(o Options) *Sampler {
+	o.Exclusions = cmp.Or(o.Exclusions, &exclusion.Tracker{})
 	if o.Interval <= 0 {
 		o.Interval = 10 * time.Second
 	}

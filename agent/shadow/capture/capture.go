@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,17 +19,19 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/exclusion"
 	"foreshadow/sql/history"
 )
 
 // Options names the primary and the objects that capture creates on it.
 type Options struct {
 	DSN         string
-	Slot        string // default foreshadow
-	Publication string // default foreshadow; tables without a replica identity go to <Publication>_inserts
-	Triggers    bool   // create the event triggers of deploy/sql/publication_trigger.sql if the role may
-	Failover    bool   // make it a failover slot (PostgreSQL 17 and newer)
-	Spool       string // private directory for uncommitted transactions; default temporary
+	Slot        string             // default foreshadow
+	Publication string             // default foreshadow; tables without a replica identity go to <Publication>_inserts
+	Triggers    bool               // create the event triggers of deploy/sql/publication_trigger.sql if the role may
+	Failover    bool               // make it a failover slot (PostgreSQL 17 and newer)
+	Spool       string             // private directory for uncommitted transactions; default temporary
+	Exclusions  *exclusion.Tracker // default none
 	Log         *slog.Logger
 }
 
@@ -50,12 +53,17 @@ type Source struct {
 	publishAgain atomic.Bool   // Publish or Unpublish skipped a locked table
 	pollSoon     chan struct{} // see PollSoon
 	triggered    atomic.Bool   // this version's event triggers have been seen
+
+	matched        sync.Map     // by OID, a table's signature when the rules of source.exclude were applied to it
+	unpublished    sync.Map     // set of OIDs; see UnpublishExcluded
+	excludedTables atomic.Value // see ExcludedTables
 }
 
 // New returns a source without connecting to it.
 func New(o Options) (*Source, error) {
 	o.Slot, o.Publication = cmp.Or(o.Slot, "foreshadow"), cmp.Or(o.Publication, "foreshadow")
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Exclusions = cmp.Or(o.Exclusions, &exclusion.Tracker{})
 	if _, err := conninfo.Parse(o.DSN); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -26,7 +27,7 @@ const WithheldReason = "a column list or row filter in the agent's publication w
 type Table struct {
 	Relation    change.Relation
 	Rows        int64    // the planner's estimate
-	Readable    bool     // the role may SELECT from it, and it is not withheld
+	Readable    bool     // the role may SELECT from it, and it is neither withheld nor excluded
 	Withheld    bool     // see WithheldReason
 	Parents     []uint32 // its ancestors: partitioned tables and inheritance parents
 	Logged      bool     // it is neither unlogged nor a materialized view
@@ -36,6 +37,9 @@ type Table struct {
 	rawTypes    []uint32
 	hasIdentity bool // PostgreSQL can publish its updates and deletes
 	partialKey  bool // some key columns are generated, and so are not streamed
+
+	Excluded        string   // why source.exclude keeps it from being captured, or ""
+	ExcludedColumns []string // the columns that Relation lacks because of source.exclude
 }
 
 // HasIdentity reports whether the table has a usable replica identity. Without one, published updates and deletes fail.
@@ -103,10 +107,31 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 		return cat, fmt.Errorf("read catalog: %w", err)
 	}
 	cat.LSN, cat.Labels.LSN = streamEnd(cat.LSN), after.LSN
-	return cat, nil
+	err = s.excludeFromCatalog(ctx, c, &cat)
+	return cat, err
 }
 
+// readTables returns the definitions of tables, without their excluded columns.
 func (s *Source) readTables(ctx context.Context, c *pgx.Conn, oids []uint32) ([]Table, error) {
+	tables, err := s.queryTables(ctx, c, oids)
+	if err != nil {
+		return nil, err
+	}
+
+	if slices.ContainsFunc(tables, s.needsMatching) {
+		if err := s.matchRules(ctx, c, tables); err != nil {
+			return nil, err
+		}
+		// A table that was dropped in the meantime has matched no rule.
+		if tables, err = s.queryTables(ctx, c, oids); err != nil {
+			return nil, err
+		}
+	}
+	s.applyExclusions(tables)
+	return tables, nil
+}
+
+func (s *Source) queryTables(ctx context.Context, c *pgx.Conn, oids []uint32) ([]Table, error) {
 	rows, err := c.Query(ctx, catalogSQL, oids, s.o.publications())
 	if err != nil {
 		return nil, fmt.Errorf("read catalog: %w", err)

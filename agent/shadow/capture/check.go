@@ -67,7 +67,7 @@ type inspection struct {
 	platform *platform // nil for a self-managed server
 	database string
 	standbys []standbySlot
-	narrowed []string // tables with a column list or row filter, which need no privileges
+	narrowed []string // withheld and excluded tables, which need no privileges
 	found    []Finding
 }
 
@@ -263,6 +263,9 @@ var uniqueSQL string
 func (i *inspection) tables(ctx context.Context) error {
 	known, err := i.s.readTables(ctx, i.c, nil)
 	if err != nil {
+		return i.reportNoMatch(err)
+	}
+	if err := i.reportExclusions(ctx, known); err != nil {
 		return err
 	}
 	unique, err := textByOID(i.c.Query(ctx, uniqueSQL)) // by table, an index that could be its replica identity
@@ -271,6 +274,10 @@ func (i *inspection) tables(ctx context.Context) error {
 	}
 	for _, t := range known {
 		name := quotedName(&t.Relation)
+		if t.Excluded != "" {
+			i.narrowed = append(i.narrowed, name)
+			continue
+		}
 		if t.Withheld {
 			i.narrowed = append(i.narrowed, name)
 			i.add(true, Warning, name+" is not captured, because "+WithheldReason,

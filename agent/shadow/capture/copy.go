@@ -130,6 +130,9 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 	if t.Withheld {
 		return &Unreadable{Reason: WithheldReason}
 	}
+	if t.Excluded != "" {
+		return &Unreadable{Reason: t.Excluded}
+	}
 	same := false
 	if err = execAll(ctx, r.leader.PgConn(), beginSQL(in)); err == nil {
 		same, err = r.lock(ctx, oid, t.sqlName, in)
@@ -163,7 +166,7 @@ func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *Slo
 		return false, err
 	}
 	t, err := r.s.readTable(ctx, r.leader, oid)
-	if t == nil || err != nil {
+	if t == nil || err != nil || t.Excluded != "" {
 		return false, err
 	}
 	r.Relation = t.Relation

@@ -27,6 +27,7 @@ type decoder struct {
 	shift         history.LSN // offset added to the primary's LSNs
 	lookup        func(context.Context, uint32) (*Table, error)
 	relations     map[uint32]*change.Relation
+	filter        streamFilter
 	emit          func(change.Tx) error
 	idle          func(history.LSN) error     // called for a transaction without changes
 	translate     *translator                 // nil if text comes as UTF-8
@@ -84,7 +85,7 @@ func (d *decoder) truncate(r *reader) error {
 	n := r.uint32()
 	r.byte() // options
 	for ; n > 0 && !r.short; n-- {
-		if rel := d.relations[r.uint32()]; rel != nil && !r.short {
+		if rel := d.relations[r.uint32()]; rel != nil && !r.short && !d.filter.tables[rel.OID] {
 			if err := d.add(change.Change{Op: change.Truncate, Relation: rel}); err != nil {
 				return err
 			}
@@ -101,6 +102,9 @@ func (d *decoder) logicalMessage(r *reader) error {
 	content := r.take(int(r.uint32()))
 	if r.short {
 		return errTruncated
+	}
+	if prefix == change.DDLPrefix && d.filter.exclusions != nil {
+		content = redactDDL(content)
 	}
 	c := change.Change{Op: change.Message, After: []change.Value{{State: change.Set, Text: []byte(prefix)},
 		{State: change.Set, Text: d.copyValue(content)}}}
@@ -162,6 +166,7 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	if err != nil {
 		return err
 	}
+	exact := d.filter.apply(rel, t)
 	known := cmp.Or(t, &Table{})
 	now, full := &known.Relation, rel.Identity == change.IdentityFull
 
@@ -183,6 +188,9 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	for _, c := range now.Columns {
 		rel.Later = append(rel.Later, c.AttNum)
 	}
+	if !exact {
+		rel.Later = []int16{} // keeps the shadow from inferring the attribute numbers
+	}
 	if d.relations[rel.OID] = rel; same {
 		d.relations[rel.OID] = now
 	}
@@ -194,6 +202,9 @@ func (d *decoder) change(ctx context.Context, kind byte, r *reader) error {
 	oid := r.uint32()
 	if len(r.b) == 0 {
 		return errTruncated
+	}
+	if d.filter.tables[oid] {
+		return nil
 	}
 	c := change.Change{Relation: d.relations[oid], Op: change.Delete}
 	if c.Relation == nil {
@@ -238,11 +249,23 @@ func (d *decoder) add(c change.Change) error {
 
 // tuple decodes one row. In a key tuple, NULL in a column outside the key means that the value was not sent.
 func (d *decoder) tuple(ctx context.Context, r *reader, key bool, rel *change.Relation) ([]change.Value, error) {
-	if n := r.uint16(); n != len(rel.Columns) && !r.short {
-		return nil, fmt.Errorf("row of %q has %d columns, expected %d", rel.Name, n, len(rel.Columns))
+	discarded := d.filter.columns[rel.OID]
+	width := len(rel.Columns) + len(discarded)
+	if n := r.uint16(); n != width && !r.short {
+		return nil, fmt.Errorf("row of %q has %d columns, expected %d", rel.Name, n, width)
 	}
 	row := d.row(len(rel.Columns))
-	for i := range row {
+	skipped := 0
+	for position := range width {
+		if skipped < len(discarded) && discarded[skipped] == position {
+			if r.byte() == 't' {
+				r.take(int(r.uint32()))
+			}
+			skipped++
+			continue
+		}
+
+		i := position - skipped
 		switch kind := r.byte(); {
 		case r.short:
 		case kind == 'n':

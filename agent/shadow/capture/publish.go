@@ -208,11 +208,15 @@ func moveTables(ctx context.Context, c *pgx.Conn, group []move, wait time.Durati
 // Unpublish drops a table from the agent's publications, except where it has a column list or row filter.
 // If the table is locked, Watch soon reports the catalog again.
 func (s *Source) Unpublish(ctx context.Context, t *Table) error {
+	return s.unpublish(ctx, t, s.o.publications())
+}
+
+func (s *Source) unpublish(ctx context.Context, t *Table, publications []string) error {
 	return s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
 		rows, _ := c.Query(ctx, "SELECT pubname::text FROM pg_publication_rel r JOIN pg_publication p ON p.oid = "+
 			"prpubid WHERE prrelid = $1 AND pubname = ANY ($2) "+
 			"AND coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL",
-			int64(t.Relation.OID), s.o.publications())
+			int64(t.Relation.OID), publications)
 		in, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
 			return fmt.Errorf("find publications of %s: %w", quotedName(&t.Relation), err)

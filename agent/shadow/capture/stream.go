@@ -37,6 +37,8 @@ type Stored struct {
 	Time   time.Time // commit time
 	End    history.LSN
 	Sealed history.LSN // may be confirmed to the primary
+	// Columns returns a table's stored columns, or nil. It is required if anything is excluded.
+	Columns func(oid uint32) []change.Column
 }
 
 // BrokenStreamError means that the stream cannot continue from the stored position: changes were, or would be, missed.
@@ -71,7 +73,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 		return err
 	}
 	defer spool.close()
-	plain := s.noStreaming.Swap(false)
+	plain := s.noStreaming.Swap(false) || s.o.Exclusions.Active() // the spool would hold excluded values
 	var translate *translator
 	if s.rawText.Swap(false) {
 		if translate, err = newTranslator(ctx, query); err == nil {
@@ -98,7 +100,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 		emit:      func(tx change.Tx) error { return st.out(Event{Tx: &tx}) },
 		idle:      func(at history.LSN) error { return st.out(Event{Idle: at}) },
 		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: s.lookUp,
-		stale: keepsStaleCatalog(serverRelease(c))}
+		stale: keepsStaleCatalog(serverRelease(c)), filter: newStreamFilter(s.o.Exclusions, at)}
 	st.streamed = &streamed{d: st.d, spool: spool}
 	err = st.run(ctx)
 	if ctx.Err() != nil {

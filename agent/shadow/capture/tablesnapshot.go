@@ -62,7 +62,7 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 		return err
 	}
 	// A publication may have been narrowed since the caller chose the tables. They are then skipped like locked ones.
-	tables = slices.DeleteFunc(tables, func(t Table) bool { return t.Withheld })
+	tables = slices.DeleteFunc(tables, func(t Table) bool { return t.Withheld || t.Excluded != "" })
 	if tables, err = l.lock(ctx, in, tables, hold+time.Second); err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 		return err
 	}
 	for _, t := range tables {
-		if t.sqlName != names[t.Relation.OID] { // the lock may be on another table of that name
+		if t.sqlName != names[t.Relation.OID] || t.Excluded != "" { // the lock may be on another table of that name
 			l.Locked = append(l.Locked, t.Relation.OID)
 		} else {
 			l.Tables = append(l.Tables, t)

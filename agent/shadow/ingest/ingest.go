@@ -261,12 +261,14 @@ func (g *Ingest) publish(ctx context.Context, cat capture.Catalog) error {
 
 // fillPublications adds the tables to the publications, except those that the primary recently failed to read.
 func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p capture.Published, err error) {
-	var wanted, failed []*capture.Table
+	var wanted, failed, excluded []*capture.Table
 	for i := range cat.Tables {
 		t := &cat.Tables[i]
 		switch {
 		case t.Withheld: // PostgreSQL cannot stream a table that the other publication lists with all columns
 			failed = append(failed, t)
+		case t.Excluded != "":
+			excluded = append(excluded, t)
 		case !t.Readable:
 		case g.tables.mayPublish(t.Relation.OID):
 			wanted = append(wanted, t)
@@ -279,6 +281,11 @@ func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p c
 	}
 	for _, t := range failed { // the stream would fail at their changes
 		if err := g.o.Source.Unpublish(ctx, t); err != nil {
+			return p, err
+		}
+	}
+	for _, t := range excluded {
+		if err := g.o.Source.UnpublishExcluded(ctx, t); err != nil {
 			return p, err
 		}
 	}
@@ -305,7 +312,7 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 	for _, t := range cat.Tables {
 		if t.Readable && slices.Contains(lapsed, t.Relation.OID) {
 			g.o.Log.Warn("changes were missed because a table's publication was altered; copying the table again",
-				"table", fullName(&t.Relation), "hint", "to exclude a table, publish it with WHERE (false)")
+				"table", fullName(&t.Relation), "hint", "to exclude a table, list it in source.exclude")
 		}
 	}
 	skip, err := g.noteSkipped(ctx, cat, p.Refused)
@@ -336,6 +343,8 @@ func (g *Ingest) noteSkipped(ctx context.Context, cat capture.Catalog, refused m
 			reason = "it has no columns"
 		}
 		switch {
+		case t.Excluded != "": // intended, so the status does not report it
+			skip[oid], note = true, "not captured: "+t.Excluded
 		case reason != "":
 			skip[oid], note = true, "not captured: "+reason
 			left = append(left, name+" ("+reason+")")

@@ -140,7 +140,8 @@ func (g *Ingest) stream(ctx context.Context) error {
 
 func stored(store *shadow.DB, st shadow.State) capture.Stored {
 	sealed, _ := store.Sealed()
-	return capture.Stored{Commit: st.Proof, Time: st.CommitTime, End: st.End, Sealed: min(sealed, st.End)}
+	return capture.Stored{Commit: st.Proof, Time: st.CommitTime, End: st.End, Sealed: min(sealed, st.End),
+		Columns: func(oid uint32) []change.Column { return st.Tables[oid].Relation.Columns }}
 }
 
 // shutdownDrain is how long the stream may outlive the other sessions. A stopping primary ends those first, and then

@@ -182,7 +182,11 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 			t.Note = ""
 			continue // a materialized view, or an unlogged table that was dropped
 		}
-		if tr.Changed != "" {
+		if len(s.Excluded.Of(rel.OID)) > 0 && (tr.Changed != "" || tr.Note != "") {
+			t.omit("has values that source.exclude excludes")
+			t.Unstreamed = ""
+		}
+		if t.Changed != "" {
 			if err := s.addChanged(t); err != nil {
 				return err
 			}
@@ -191,7 +195,11 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 	}
 	for _, c := range tables {
 		if c.Kind == "r" && c.Schema != "foreshadow" && !captured[c.OID] && s.selects(c.OID, c.Root) {
-			s.warn(c.Label(), "is not captured", true)
+			reason := "is not captured"
+			if len(s.Excluded.Of(c.OID)) > 0 {
+				reason = "is excluded by source.exclude"
+			}
+			s.warn(c.Label(), reason, true)
 		}
 	}
 	if available {

@@ -243,6 +243,9 @@ func (j *job) finishPiece(at history.LSN, sums []sum, unknown int64) {
 			j.out.Detail += fmt.Sprintf("; %d TOAST values were not sent by the primary and are unknown", unknown)
 		}
 	}
+	if columns := j.table.ExcludedColumns; len(columns) > 0 {
+		j.out.Detail = strings.TrimPrefix(j.out.Detail+"; excluded columns: "+strings.Join(columns, ", "), "; ")
+	}
 }
 
 // sameColumns compares two definitions. The shadow does not always know attribute numbers.

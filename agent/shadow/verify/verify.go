@@ -40,6 +40,7 @@ type Options struct {
 const (
 	Equal       = "equal"
 	Different   = "different"
+	Excluded    = "excluded"
 	NotVerified = "not verified"
 )
 
@@ -172,6 +173,8 @@ func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
 		}
 		j := &job{table: t, alone: t.Rows > sharedRows, out: history.Comparison{OID: rel.OID, Relation: table.QualifiedName(rel)}}
 		switch {
+		case t.Excluded != "":
+			j.done, j.out.State, j.out.Detail = true, Excluded, t.Excluded
 		case t.Withheld:
 			j.fail(capture.WithheldReason)
 		case !t.Readable:

@@ -1,8 +1,11 @@
 -- Returns each policy, view and SECURITY DEFINER function that depends on a type that text has replaced, and a statement
 -- that closes it. Text compares differently, so such an object could show rows that the primary hides.
+-- The same applies to the excluded tables $1 and their columns $2, whose values are missing.
 WITH RECURSIVE affected (class, object, part) AS (
   SELECT classoid, objoid, 0 FROM pg_description
   WHERE classoid = 'pg_type'::regclass AND description = 'foreshadow substitute'
+  UNION
+  SELECT 'pg_class'::regclass, * FROM unnest($1::int8[]::oid[], $2::int[])
   UNION
   SELECT dependent.* FROM affected, LATERAL (
     SELECT classid, objid, objsubid FROM pg_depend

@@ -13,7 +13,8 @@ WITH fed AS (
     JOIN pg_class s ON s.oid = d.refobjid AND s.relkind = 'S'),
 indexed AS (
   SELECT indrelid AS tab, indkey[0] AS att, indisprimary FROM pg_index
-   WHERE indisunique AND indnkeyatts = 1 AND indisvalid AND indpred IS NULL AND indrelid NOT IN ({withheld})),
+   WHERE indisunique AND indnkeyatts = 1 AND indisvalid AND indpred IS NULL AND indrelid NOT IN ({withheld})
+     AND NOT ARRAY[indrelid || '.0', indrelid || '.' || indkey[0]] && $3::text[]),
 one AS (
   SELECT tab, att, max(seq) AS seq, bool_or(seq IS NULL) AS is_unique, bool_or(always) AS always
     FROM (SELECT tab, att, seq, true AS always FROM fed UNION ALL SELECT tab, att, NULL, indisprimary FROM indexed) u

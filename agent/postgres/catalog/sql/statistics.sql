@@ -23,9 +23,12 @@ WITH relations AS (
       FROM pg_stats s
       JOIN pg_attribute a ON a.attrelid = r.oid AND a.attname = s.attname
       JOIN pg_type t ON t.oid = a.atttypid
-     WHERE s.schemaname = r.nspname AND s.tablename = r.relname) AS list
+     WHERE s.schemaname = r.nspname AND s.tablename = r.relname
+       AND NOT ARRAY[r.oid || '.0', r.oid || '.' || a.attnum] && $1::text[]) AS list
     FROM relations r
    WHERE coalesce((SELECT indrelid FROM pg_index WHERE indexrelid = r.oid), r.oid) NOT IN ({withheld})
+     AND NOT EXISTS ( -- an index expression can show any excluded column of its table
+       SELECT FROM pg_index, unnest($1::text[]) e WHERE indexrelid = r.oid AND indrelid = split_part(e, '.', 1)::oid)
 ), indexes AS (
   SELECT i.indrelid AS oid, json_agg(json_build_object('schema', r.nspname, 'name', r.relname, 'method', m.amname,
            'size', r.size, 'unique', i.indisunique,
