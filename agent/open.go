@@ -120,7 +120,8 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	}
 	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Group: a.group, Register: a.addSource,
 		Handover: a.successors.Handover, StalePins: orchestrator.PinPrefix, Log: a.log, Found: a.notifyFindings,
-		Gap: func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
+		Alert: a.sendAlert,
+		Gap:   func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
 	a.closers = append(a.closers, a.databases.Close)
 	return a.databases.OpenKnown(ctx)
 }
@@ -178,6 +179,11 @@ func (a *Agent) openListeners() error {
 	}
 	a.closers = append(a.closers, a.wire.Close)
 	return a.openConsole(entry, secure.Clone())
+}
+
+func (a *Agent) sendAlert(alert database.Alert) {
+	a.notices.Send(notice.Notice{Topic: "capture", Object: alert.Database, Source: alert.Database, Subject: alert.Subject,
+		Text: alert.Text, Stands: true, Statement: "SELECT state, message FROM foreshadow.capture_status"})
 }
 
 // gapNotice builds the notice for a capture gap, including any commits that the primary lost.

@@ -26,6 +26,7 @@ shadow:
   queries: 0                      # 0: statements of clients that compute at the same time, two for each core
   seal: 10s                       # how often the history goes into segments; what is not sealed yet the primary keeps
   min-free: 1GB                   # capture pauses while less of the disk is free
+# budget: 50GB                    # disk space for the whole history; beyond it, the oldest is deleted
   keep: all                       # how much history each table keeps: an age (720h), a size (10GB), both (720h+10GB), or all
 # keep-table: [public.events=168h, public.ledger=all]   # overrides keep for single tables; older history is deleted permanently within about a day
 

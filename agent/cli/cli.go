@@ -41,6 +41,7 @@ type commands struct {
 	Backtest  backtestCommand  `cmd:"" help:"Measure forecast accuracy on the history of a CSV file's series."`
 	Import    importCommand    `cmd:"" help:"Import history into an agent."`
 	Init      initCommand      `cmd:"" help:"Create certificates and settings for a cluster of agents."`
+	Backup    backupCommand    `cmd:"" help:"Write and verify a backup of an agent, which may be running."`
 	Rebuild   rebuildCommand   `cmd:"" help:"Rebuild the shadow's database file from its sealed segments."`
 	Recover   recoverCommand   `cmd:"" help:"Recover a cluster from one agent after permanently losing a majority."`
 	Passwd    passwdCommand    `cmd:"" help:"Add a login to a users file, or change its password."`

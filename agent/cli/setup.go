@@ -20,6 +20,7 @@ type setupCommand struct {
 	Config       string `help:"Settings file to create or update." default:"/etc/foreshadow/foreshadow.yaml" placeholder:"FILE"`
 	DataDir      string `help:"Data directory of the agent. Defaults to the existing setting or /var/lib/foreshadow." placeholder:"DIR"`
 	Listen       string `help:"Address for PostgreSQL clients. Defaults to the existing setting or 127.0.0.1:6543." placeholder:"HOST:PORT"`
+	ShadowBudget string `help:"Disk space for the history; 0 means no limit. For a new agent, defaults to a third of the free space." placeholder:"SIZE"`
 
 	Approvers  []string `help:"Logins of the two approvers, if there is no users file." placeholder:"LOGIN,LOGIN"`
 	Reader     string   `help:"Read-only login, if there is no users file." placeholder:"LOGIN"`

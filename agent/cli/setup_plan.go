@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/state"
 	"foreshadow/pgwire/auth"
@@ -86,7 +89,32 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 	if dir := cmp.Or(s.DataDir, now.Server.DataDir); missing(dir) {
 		f.put(dir, "", "directory "+dir)
 	}
+	budget, err := s.proposeBudget()
+	if err != nil {
+		return err
+	}
+	set("shadow.budget", budget, now.Shadow.Budget, true)
 	return f.set(pairs)
+}
+
+// proposeBudget returns the value for shadow.budget. An existing agent keeps its value, because a budget deletes history.
+func (s *setup) proposeBudget() (string, error) {
+	if s.ShadowBudget != "" {
+		if _, err := config.ParseSize(s.ShadowBudget); err != nil {
+			return "", fmt.Errorf("--shadow-budget: %w", err)
+		}
+		return s.ShadowBudget, nil
+	}
+	dir := cmp.Or(s.DataDir, s.files.settings.Server.DataDir)
+	if s.files.text != "" || database.DataDirUsed(dir) {
+		return s.files.settings.Shadow.Budget, nil
+	}
+
+	for missing(dir) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	free, err := archive.Free(dir)
+	return fmt.Sprintf("%dGB", max(free/3>>30, 1)), err
 }
 
 func missing(name string) bool {

@@ -81,6 +81,7 @@ type Shadow struct {
 	Queries   int           `help:"Maximum concurrent client statements in the embedded database. 0 means two per core." default:"0"`
 	Seal      time.Duration `help:"How often the history is sealed in segments, after which the primary may remove the WAL." default:"10s"`
 	MinFree   string        `help:"Free space on the data directory's disk below which capture pauses." default:"1GB" placeholder:"SIZE"`
+	Budget    string        `help:"Disk space for the history of all databases. Beyond it, the oldest history is deleted. 0 means no limit." default:"0" off:"0" placeholder:"SIZE"`
 	Keep      string        `help:"How much history is kept for each table: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all. The last ten seconds are always kept." default:"all" placeholder:"LIMIT"`
 	KeepTable []string      `help:"History limit for one table, as schema.table=LIMIT." placeholder:"TABLE=LIMIT"`
 }
@@ -256,7 +257,7 @@ func (s *Settings) checkNumbers() (all error) {
 		{"source.wal-budget", s.Source.WALBudget, 16e6}, {"shadow.memory", memory, 16e6}, {"memory", s.Server.Memory, 16e6},
 		{"shadow.min-free", s.Shadow.MinFree, 1e6}, {"storage.cache", s.Storage.Cache, 1e6},
 		{"instances.max-size", s.Instances.MaxSize, 1e6}, {"successor.wal-keep", s.Successor.WALKeep, 16e6},
-		{"successor.rate", s.Successor.Rate, 1e4},
+		{"successor.rate", s.Successor.Rate, 1e4}, {"shadow.budget", s.Shadow.Budget, 1e6},
 	} {
 		if strings.HasSuffix(size.key, "memory") && strings.EqualFold(size.value, "auto") {
 			continue

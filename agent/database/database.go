@@ -238,6 +238,9 @@ func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Opt
 	if o.MinFree, err = config.ParseSize(s.Shadow.MinFree); err != nil {
 		return o, err
 	}
+	if o.Budget, err = historyBudget(s); err != nil {
+		return o, err
+	}
 	if s.Storage.URL != "" {
 		if o.Cache, err = config.ParseSize(s.Storage.Cache); err != nil {
 			return o, err

@@ -28,6 +28,10 @@ func DataDirUsed(dir string) bool {
 
 // LockDataDir locks a data directory until the returned file is closed.
 func LockDataDir(dir string) (*os.File, error) {
+	if _, err := os.Stat(filepath.Join(dir, incompleteFile)); err == nil {
+		return nil, fmt.Errorf("%s is from a backup that did not finish", dir)
+	}
+
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)

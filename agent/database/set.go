@@ -38,6 +38,8 @@ type Options struct {
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
 	// Gap is called for each gap in capture.
 	Gap func(shadow.Gap)
+	// Alert may be nil.
+	Alert func(Alert)
 	// Found is called with a database's findings after each forecast run. It may be nil.
 	Found func(database string, list findings.List)
 	// StalePins is the name prefix of the pins that are removed when a database is opened. It must not be empty.
@@ -54,11 +56,16 @@ type Set struct {
 	present chan mirror.Found // the primary's databases, sent on change
 	finding atomic.Bool       // the latest list is being processed
 
+	budgetError atomic.Pointer[error]
+
 	mu  sync.RWMutex
 	all []*Database
 }
 
 func New(o Options) *Set {
+	if o.Alert == nil {
+		o.Alert = func(Alert) {}
+	}
 	return &Set{o: o, slots: orphanSlots{o.Settings, o.Log, unlisted(o.Settings)}, present: make(chan mirror.Found, 1),
 		copying: make(chan struct{}, cmp.Or(o.Settings.Source.Copies, ingest.DefaultCopies()))}
 }
@@ -223,6 +230,8 @@ func (ds *Set) Run(ctx context.Context) error {
 	for _, d := range ds.List() {
 		d.start(within, parts)
 	}
+	pace.RunAll(within, parts, map[string]func(context.Context) error{"budget": ds.enforceBudget, "files": ds.checkFiles,
+		"pauses": ds.reportPauses})
 	parts.Go(func() error {
 		tick := time.NewTicker(recheckInterval)
 		defer tick.Stop()

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +15,7 @@ import (
 )
 
 // backup is the command in the manual.
-var backup = regexp.MustCompile("(?ms)^```sh\n(tar .*?)^```")
+var backup = regexp.MustCompile("(?ms)^```sh\n(foreshadow backup .*?)^```")
 
 // TestPeopleRestore loses an agent's data folder and goes on from a backup that was made by the manual's words. What was
 // held as evidence can still be verified, a reader's own password still counts, and rows that were written since are
@@ -37,6 +38,7 @@ func TestPeopleRestore(t *testing.T) {
 	if !strings.Contains(out, "ok:") {
 		t.Errorf("check: %s", out)
 	}
+	shell(t, a.dir, "sed -i 's/^shadow: {/&seal: 200ms, /' foreshadow.yaml")
 	a.launch(t)
 	a.waitReady(t)
 	a.dev.decide(t, "CREATE SNAPSHOT year_end AS OF 'now'")
@@ -44,7 +46,6 @@ func TestPeopleRestore(t *testing.T) {
 	if out, err := a.psql(t, "postgres", "shop", "-c", chosen); err != nil {
 		t.Fatalf("a password of one's own: %v %s", err, out)
 	}
-	a.stop(t)
 
 	data := filepath.Join(a.dir, "data")
 	formats, operating := page(t, "../../docs/formats.md"), page(t, "../../docs/operating.md")
@@ -61,14 +62,14 @@ func TestPeopleRestore(t *testing.T) {
 	if words == nil {
 		t.Fatal("docs/operating.md has no command for a backup")
 	}
-	shell(t, a.dir, strings.ReplaceAll(words[1], "/var/lib/foreshadow", data))
+	shell(t, a.dir, strings.NewReplacer("/etc/foreshadow/", "", "/backups/monday", "backup").Replace(words[1]))
 	primary.Exec(t, "shop", "INSERT INTO orders VALUES (101)")
-	if err := os.RemoveAll(data); err != nil {
-		t.Fatal(err)
-	}
-	shell(t, a.dir, "mkdir -m 755 data && tar -C data -xzf backup.tgz")
-
 	write(t, filepath.Join(a.dir, "pgpass"), "*:*:*:alice:first\n*:*:*:postgres:my own\n")
+	a.stop(t)
+	primary.Exec(t, "shop", "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+
+	shell(t, a.dir, "rm -r data && cp -a backup data")
+	readWithoutPrimary(t, a)
 	a.launch(t)
 	a.waitReady(t)
 	eventually(t, time.Minute, "the rows since the backup", func() bool {
@@ -78,6 +79,10 @@ func TestPeopleRestore(t *testing.T) {
 	out, err = a.psql(t, "alice", "shop", "-At", "-c", "VERIFY SNAPSHOT year_end")
 	if err != nil || out != "public.orders|equal|100|" {
 		t.Errorf("the snapshot: %v %s", err, out)
+	}
+	out, err = a.psql(t, "postgres", "shop", "-At", "-c", "SELECT count(*) AS n, 'versions' FROM orders VERSIONS BETWEEN MINVALUE AND MAXVALUE")
+	if err != nil || !strings.Contains(out, "201|versions") || !strings.Contains(out, "WARNING:  no history") {
+		t.Errorf("versions across the gap: %v %s; want 201 and a warning", err, out)
 	}
 
 	a.stop(t) // everybody of an account has left
@@ -90,6 +95,21 @@ func TestPeopleRestore(t *testing.T) {
 	a.waitReady(t)
 	a.decide(t, "alice", a.ask(t, "alice", "INITIALIZE PREDICTIVE MODEL"))
 	a.decide(t, "eve", "1")
+}
+
+// readWithoutPrimary runs an agent whose primary does not exist, and reads the restored history.
+func readWithoutPrimary(t *testing.T, a *clusterAgent) {
+	t.Helper()
+	port := strconv.Itoa(agentPorts(t, 1)[0])
+	shell(t, a.dir, "sed -i.real -e 's|dsn: .*|dsn: host="+a.dir+" dbname=shop|' -e 's|^listen: .*|listen: 127.0.0.1:"+port+"|' foreshadow.yaml")
+	a.launch(t)
+	client := &dev{dir: a.dir, port: port}
+	eventually(t, time.Minute, "the history is readable", func() bool {
+		out, err := client.psql(t, "postgres", "shop", "-At", "-c", "SELECT count(*) FROM orders VERSIONS BETWEEN MINVALUE AND MAXVALUE")
+		return err == nil && out == "100"
+	})
+	a.stop(t)
+	shell(t, a.dir, "mv foreshadow.yaml.real foreshadow.yaml")
 }
 
 func page(t *testing.T, name string) string {

@@ -205,6 +205,12 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 		if err := d.Shadow.CheckpointError(); err != nil {
 			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
+		if err := v.o.Databases.BudgetError(); err != nil {
+			messages = append(messages, "the history cannot be kept within shadow.budget: "+err.Error())
+		}
+		if names := d.Shadow.DamagedFiles(); len(names) > 0 {
+			messages = append(messages, "damaged files in shadow/segments are not repaired yet: "+strings.Join(names, ", "))
+		}
 		if d.Iceberg != nil && d.Iceberg.Problem() != nil {
 			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.Iceberg.Problem().Error())
 		}

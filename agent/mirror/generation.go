@@ -281,6 +281,12 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 			g.configured[database][oid] = "unknown"
 		}
 	}
+	if !exists(g.dir.file("data")) || exists(g.dir.file(restoringFile)) {
+		if err := g.openFromBase(context.WithoutCancel(ctx), o); err != nil { // a failure discards the generation
+			return nil, err
+		}
+		return g, nil
+	}
 	if err := g.reopenBase(o); err != nil {
 		return nil, err
 	}

@@ -21,8 +21,7 @@ const (
 )
 
 // ErrOverBudget means that the history exceeds its budget, and that too little of it may expire.
-var ErrOverBudget = errors.New("the history exceeds shadow.budget, but snapshots, running statements or " +
-	"shadow.keep-table keep it from expiring; see foreshadow.history_sizes")
+var ErrOverBudget = errors.New("snapshots, builds or shadow.keep-table hold too much; see foreshadow.history_sizes")
 
 // EnforceBudget expires and purges the oldest history of the shadows if together they exceed a budget in bytes.
 //

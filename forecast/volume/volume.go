@@ -75,7 +75,9 @@ type curve func(p float64) []float64
 func quantiles(values []float64, horizon int, probabilities ...float64) [][]float64 {
 	values = lastSteps(values, History)
 	var change curve
-	if period, since := archived(values); period > 0 {
+	if len(values) > 1 && isConstant(values) { // most tables are idle, and the models would take long to say the same
+		change = func(float64) []float64 { return make([]float64, horizon) }
+	} else if period, since := archived(values); period > 0 {
 		change = byCycle(since, period, horizon)
 	} else if change = byBatches(values, horizon); change == nil {
 		change = byTrend(values, horizon)
@@ -100,6 +102,8 @@ func quantiles(values []float64, horizon int, probabilities ...float64) [][]floa
 	}
 	return out
 }
+
+func isConstant(values []float64) bool { return slices.Equal(values[1:], values[:len(values)-1]) }
 
 // byTrend forecasts a series without periodic jobs. Isolated drops do not count as negative growth.
 func byTrend(values []float64, horizon int) curve {

@@ -457,3 +457,13 @@ func TestFailedBacktestWidensInterval(t *testing.T) {
 		t.Errorf("coverage %v gives %+v, want P50 %v and P90 > %v", fan.Backtest.Coverage, got, plain[0][89], plain[1][89])
 	}
 }
+
+func TestModelsAgreeWithShortcutForConstantSeries(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{2, 7, 30, 400} {
+		values := slices.Repeat([]float64{50}, n)
+		if got := byTrend(values, 90)(0.9); !slices.Equal(got, make([]float64, 90)) {
+			t.Errorf("change after %d equal values = %v, want none", n, got)
+		}
+	}
+}
