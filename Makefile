@@ -6,7 +6,7 @@ BIN := bin/foreshadow
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test quick race long clients console matrix kubernetes storage monitoring soak queries \
-	limits outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
+	limits fixes outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -83,6 +83,10 @@ regress: setup ## run PostgreSQL's regression suite on a primary and through the
 
 limits: setup ## nest and repeat every construct at sizes from 10 to 100,000, under limits on memory and CPU time; SEED replays
 	$(GO) test ./agent/e2e -run 'TestLimits$$' -count=1 -timeout 0 -v -limits 10,24,90,190,390,1000,3000,10000,100000 -limits-seed $(or $(SEED),0)
+
+fixes: setup ## interrupt N fixes (default 200) under load, on each of PostgreSQL 14 and 18; SEED is the first seed
+	@PACKAGES=./agent/predict/findings TESTFLAGS="-count=1 -run TestFixes -fixes $(or $(N),200) -fixes-seed $(or $(SEED),0)" \
+		scripts/majors $(or $(MAJORS),14 18)
 
 outages: setup ## provoke each known cause of outages on a small server: healthy twin, warning, failure and fix
 	$(GO) test ./agent/predict ./agent/predict/report -run 'TestOutages|TestReport/withheld' -count=1 -timeout 20m -v -outages $(TESTFLAGS)

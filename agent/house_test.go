@@ -27,10 +27,10 @@ var systems = []system{
 	{"shared", "", []string{
 		`cluster/durable cluster/pace cluster/person cluster/signature deploy deploy/evidence deploy/sql forecast
 		pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
-		`sql/types`,
+		`sql/references sql/types`,
 		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,
 		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery`,
-		`sql/parse`,
+		`sql/online sql/parse`,
 	}},
 	{"models", "", []string{
 		`forecast/chart forecast/csvfile forecast/hazard forecast/limits forecast/ols forecast/risk forecast/volume`,

@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/report"
 	"foreshadow/forecast"
+	"foreshadow/sql/online"
 	"foreshadow/sql/units"
 )
 
@@ -20,6 +22,7 @@ type reportCommand struct {
 	Replica       []string `sep:"none" help:"Connection string of a standby whose index usage is counted. May be repeated." placeholder:"DSN"`
 	Format        string   `enum:"text,html,markdown,json" default:"text" help:"Output format: text, html, markdown or json."`
 	Fix           string   `help:"Print only the SQL that fixes the findings of this object." placeholder:"OBJECT"`
+	Cleanup       bool     `help:"With --fix, print the SQL that takes back an unfinished fix instead."`
 	FailWithin    string   `help:"Exit with status 1 if a finding's early date is within this time." placeholder:"30d"`
 	DiskSize      string   `help:"Size of the server's data disk. Without it, only the disk of a local server is checked." placeholder:"500GB"`
 	MinStatistics string   `default:"30d" help:"Time that statistics must cover before indexes or old rows are called unused."`
@@ -57,6 +60,9 @@ func (c reportCommand) Run(ctx context.Context, t terminal) error {
 
 func (c reportCommand) options() (o report.Options, within time.Duration, err error) {
 	o = report.Options{Options: findings.Defaults, DSN: c.Source, ReplicaDSNs: c.Replica}
+	if c.Cleanup && c.Fix == "" {
+		return o, 0, errors.New("--cleanup needs --fix")
+	}
 	if c.PasswordFile != "" {
 		o.DSN = conninfo.With(o.DSN, conninfo.PasswordFile, c.PasswordFile)
 	}
@@ -83,13 +89,26 @@ func (c reportCommand) print(r *report.Report, t terminal) error {
 	if c.Fix == "" {
 		return r.Write(t.out, c.Format)
 	}
-	err := fmt.Errorf("--fix: no finding has the object %q", c.Fix)
-	for _, f := range r.Findings {
-		if f.Object == c.Fix || findings.Wrap(math.MaxInt, "", f.Object) == c.Fix { // as the text format prints it
-			_, err = fmt.Fprintln(t.out, f.Fix)
-		} else if err != nil && strings.HasSuffix(f.Object, "."+c.Fix) {
+
+	found, err := findingsOf(r.Findings, c.Fix)
+	for _, f := range found {
+		if c.Cleanup {
+			f.Fix = cmp.Or(f.Cleanup, "-- This fix leaves nothing to clean up.")
+		}
+		_, err = fmt.Fprintln(t.out, f.Fix)
+	}
+	return err
+}
+
+// findingsOf returns the findings about the argument of --fix, or an error if there are none.
+func findingsOf(all []findings.Finding, object string) (found []findings.Finding, err error) {
+	err = fmt.Errorf("--fix: no finding has the object %q", object)
+	for _, f := range all {
+		if f.Object == object || online.OneLine(f.Object) == object { // as the text format prints it
+			found, err = append(found, f), nil
+		} else if err != nil && strings.HasSuffix(f.Object, "."+object) {
 			err = fmt.Errorf("%w; did you mean %q?", err, f.Object)
 		}
 	}
-	return err
+	return found, err
 }

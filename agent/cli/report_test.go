@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/predict/findings"
+	"foreshadow/agent/predict/report"
 )
 
 func TestReportStatus(t *testing.T) {
@@ -26,6 +28,8 @@ func TestReportStatus(t *testing.T) {
 		{[]string{"--fail-within", "1 week", "--format", "json"}, 0, `"severity": "critical"`},
 		{[]string{"--fail-within", "1 week", "--source", pg.DSN("nobody", "postgres")}, 2, "may not read"},
 		{[]string{"--fix", "public.t.day"}, 0, "ATTACH PARTITION"},
+		{[]string{"--fix", "public.t.day", "--cleanup"}, 0, "nothing to clean up"},
+		{[]string{"--cleanup"}, 2, "needs --fix"},
 		{[]string{"--fix", "t.day"}, 2, `did you mean "public.t.day"?`},
 		{[]string{"--source", restarted, "--fix", "public.users.id"}, 0, "bigint"},
 		{[]string{"--source", restarted, "--fix", "public.Odd %s"}, 0, "bigint"},
@@ -44,6 +48,24 @@ func TestReportStatus(t *testing.T) {
 		code := Main(append([]string{"report", "--source", dsn, "--disk-size", "1TB"}, c.flags...), nil, &out, &out)
 		if code != c.code || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%v: exit status %d, want %d and %q:\n%s", c.flags, code, c.code, c.want, &out)
+		}
+	}
+}
+
+func TestFixPassesOnlyIfItsFindingDisappears(t *testing.T) {
+	t.Parallel()
+	found := findings.List{Findings: []findings.Finding{{Object: "t"}}}
+	for _, c := range []struct {
+		before, after findings.List
+		want          string
+	}{
+		{before: found, want: "pass"},
+		{before: found, after: found, want: "fail"},
+		{before: found, after: findings.List{Failed: []string{"keys"}}, want: "unknown"},
+		{want: "unknown"},
+	} {
+		if got, reason := judgeFix("t", &report.Report{List: c.before}, &report.Report{List: c.after}); got != c.want {
+			t.Errorf("verdict = %s (%s), want %s", got, reason, c.want)
 		}
 	}
 }

@@ -29,6 +29,7 @@ type testCommand struct {
 	Migration         string            `help:"File or directory of the migrations to test." xor:"change" placeholder:"DIR|FILE" type:"path"`
 	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" placeholder:"VERSION"`
 	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
+	Fix               string            `help:"Object of a finding whose fix to test." xor:"change" placeholder:"OBJECT"`
 	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
@@ -43,7 +44,7 @@ type testCommand struct {
 func (testCommand) Help() string { return help("test") }
 
 func (c testCommand) hasChangeFlag() bool {
-	return c.Migration != "" || c.Upgrade != 0 || len(c.Set) > 0
+	return c.Migration != "" || c.Upgrade != 0 || len(c.Set) > 0 || c.Fix != ""
 }
 
 // endsWithDSN reports whether -- is followed by the connection string instead of a command.
@@ -54,7 +55,7 @@ func (c testCommand) endsWithDSN() bool {
 // Validate is called by kong after parsing.
 func (c testCommand) Validate() error {
 	if c.hasChangeFlag() == (len(c.program) > 0) && !c.endsWithDSN() {
-		return errors.New("give one of --migration, --upgrade, --set, or a command after --")
+		return errors.New("give one of --migration, --upgrade, --set, --fix, or a command after --")
 	}
 	if c.Migration == "" && (c.After != "" || c.Pending || c.SingleTransaction) {
 		return errors.New("--after, --pending and --single-transaction need --migration")
@@ -145,11 +146,19 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 		return nil, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if c.Fix != "" {
+		return c.testFix(ctx, t, conn, statement)
+	}
 	if len(c.program) > 0 {
 		if statement, err = c.runProgram(ctx, t, conn, statement); err != nil {
 			return nil, err
 		}
 	}
+	return readTestReport(ctx, conn, statement)
+}
+
+// readTestReport runs the statement that ends a test, and reads its report.
+func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*releaseReport, error) {
 	rows, _ := conn.Query(ctx, statement) // CollectRows returns the error
 	steps, err := pgx.CollectRows(rows, pgx.RowToMap)
 	if err != nil || len(steps) == 0 {
@@ -167,7 +176,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 // change builds the statement that tests the change.
 func (c testCommand) change(ctx context.Context) (string, error) {
 	switch {
-	case len(c.program) > 0:
+	case len(c.program) > 0 || c.Fix != "":
 		return "START TEST RELEASE" + c.clauses(c.With), nil
 	case len(c.Set) > 0:
 		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With), nil

@@ -19,9 +19,8 @@ func (c testCommand) runProgram(ctx context.Context, t terminal, conn *pgx.Conn,
 		return "", err
 	}
 
-	fmt.Fprintf(t.err, "foreshadow: copying predictive instance %q and starting its load\n", c.Instance)
-	target := addressOf(conn, c.DSN)
-	if err := conn.QueryRow(ctx, start).Scan(&target.database, &target.user, &target.password); err != nil {
+	target, err := c.startTest(ctx, t, conn, start)
+	if err != nil {
 		return "", err
 	}
 
@@ -42,6 +41,14 @@ func (c testCommand) runProgram(ctx context.Context, t terminal, conn *pgx.Conn,
 		return "", fmt.Errorf("lost the connection to the agent: %w", cause)
 	}
 	return fmt.Sprint("FINISH TEST RELEASE EXIT ", status), err
+}
+
+// startTest returns the address of the copy, once it is under load.
+func (c testCommand) startTest(ctx context.Context, t terminal, conn *pgx.Conn, start string) (copyAddress, error) {
+	fmt.Fprintf(t.err, "foreshadow: copying predictive instance %q and starting its load\n", c.Instance)
+	target := addressOf(conn, c.DSN)
+	err := conn.QueryRow(ctx, start).Scan(&target.database, &target.user, &target.password)
+	return target, err
 }
 
 // runToExit runs a program and returns its exit status as a shell would. It kills the processes that the program

@@ -36,6 +36,7 @@ func checkCommands(t *testing.T, d *dev, job ciJob, load string) {
 		})
 	}
 
+	job.start(t, load+" --fix public.tickets.id")(0, "the finding is gone")
 	checkConsoleRefusesTestLogin(t, d)
 	run(load, `psql -X "$DATABASE_URL" -c 'ALTER TABLE orders ADD note text'
 		test "$(psql -XAtc 'SELECT current_user')" = analyst

@@ -21,7 +21,6 @@ import (
 	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/predict"
-	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/agent/shadow/undo"
@@ -30,6 +29,7 @@ import (
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
+	"foreshadow/sql/online"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -336,7 +336,7 @@ func (r Rehearser) Rehearse(
 
 // verdict returns the notice of a test, in lines that fit 160 columns together with psql's prefix.
 func verdict(p *rehearse.Report) string {
-	return findings.Wrap(150, " ", fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason))[1:]
+	return online.Wrap(150, " ", fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason))[1:]
 }
 
 // redactReport removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may

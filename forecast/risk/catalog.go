@@ -12,6 +12,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/online"
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -34,6 +35,9 @@ type Catalog struct {
 	Casts        [][2]uint32       `json:"casts"`    // binary-coercible type pairs
 	Volatile     []string          `json:"volatile"` // volatile functions
 	Hidden       []uint32          `json:"hidden"`   // relations that the role may not read
+
+	// writeTypeChange queries the session that the catalog came from. It is nil if there is none.
+	writeTypeChange func(change online.TypeChange, label string) (typeScript, error)
 }
 
 // Relation is a table, view, sequence, index or composite type. For an index, only the name and the table are known.
@@ -76,10 +80,6 @@ type Column struct {
 	NotNull   bool   `json:"not_null"`
 	Generated bool   `json:"generated"`
 	Feeds     string `json:"feeds"` // generated columns that depend on it
-	Default   string `json:"default"`
-	// Bound reports dependents other than its default, sequence, keys and indexes, such as foreign keys, policies and
-	// privileges.
-	Bound bool `json:"bound"`
 }
 
 // Grant is a set of privileges on a relation or its columns.
@@ -187,6 +187,9 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 				c.Named[name] = oid
 			}
 		}
+	}
+	c.writeTypeChange = func(change online.TypeChange, label string) (typeScript, error) {
+		return writeTypeChange(ctx, query, change, label)
 	}
 	maps.DeleteFunc(c.Named, func(name string, _ uint32) bool { return !slices.Contains(relations, name) })
 	c.forgetSystem(s.targets())

@@ -39,22 +39,9 @@ rels AS (
 columns AS (
   SELECT a.attrelid, pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('number', a.attnum, 'name', a.attname,
     'type', a.atttypid::int8, 'mod', a.atttypmod,
-           'not_null', a.attnotnull, 'generated', a.attgenerated <> '', 'feeds', coalesce(g.list, before15.list, ''),
-           'default', CASE WHEN a.attgenerated = '' THEN pg_catalog.pg_get_expr(own.adbin, own.adrelid) END,
-           'bound', a.attidentity <> '' OR a.attacl IS NOT NULL
-             OR EXISTS (SELECT FROM pg_catalog.unnest(a.attoptions) o WHERE NOT pg_catalog.starts_with(o, 'pg_'))
-             OR pg_catalog.col_description(a.attrelid, a.attnum) IS NOT NULL OR bound.found)
+           'not_null', a.attnotnull, 'generated', a.attgenerated <> '', 'feeds', coalesce(g.list, before15.list, ''))
              ORDER BY a.attnum) AS list
     FROM pg_catalog.pg_attribute a
-    LEFT JOIN pg_catalog.pg_attrdef own ON own.adrelid = a.attrelid AND own.adnum = a.attnum
-    CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_catalog.pg_depend d
-      LEFT JOIN pg_catalog.pg_constraint k
-        ON d.classid = 'pg_catalog.pg_constraint'::pg_catalog.regclass AND k.oid = d.objid
-      WHERE d.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass
-        AND d.refobjid = a.attrelid AND d.refobjsubid = a.attnum
-        AND d.classid <> 'pg_catalog.pg_class'::pg_catalog.regclass
-        AND (d.classid <> 'pg_catalog.pg_attrdef'::pg_catalog.regclass OR d.objid <> own.oid)
-        AND coalesce(k.contype NOT IN ('p', 'u', 'n'), true)) AS found) bound
     LEFT JOIN LATERAL (SELECT pg_catalog.string_agg(DISTINCT o.attname, ', ') AS list FROM pg_catalog.pg_depend d
       JOIN pg_catalog.pg_attrdef f ON f.oid = d.objid
       JOIN pg_catalog.pg_attribute o ON o.attrelid = f.adrelid AND o.attnum = f.adnum AND o.attgenerated <> ''

@@ -159,6 +159,7 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 	for _, rel := range c.Relations { // the copy's grants differ, because it has another owner
 		rel.Grants = cmp.Or(r.all.relation(rel.OID), &Relation{}).Grants
 	}
+	c.Hidden = r.all.Hidden
 	r.rules.catalog, r.names = c, ""
 	if changesRows(st.node) {
 		r.names = names

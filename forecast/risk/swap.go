@@ -1,14 +1,19 @@
 package risk
 
 import (
+	"context"
+	"errors"
+	"math"
 	"slices"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/online"
 	"foreshadow/sql/pgquery"
-	"foreshadow/sql/quote"
+	"foreshadow/sql/references"
 )
 
 // saferType suggests backfilling a second column and then swapping it with the first.
@@ -17,80 +22,90 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 		a.apart = true
 		return
 	}
-	def, next := c.Def.GetColumnDef(), withSuffix(col.Name, "_new")
-	table, old, wide := written(a.rv), ident(col.Name), ident(next)
 	if a.r.Columns[len(a.r.Columns)-1].Number != col.Number {
 		a.step.Last = a.r
 	}
-	if len(a.r.Children) > 0 && a.r.Kind != "p" { // the parent's triggers do not fire for inheritance children
-		a.step.suggest("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
-			"from it to fill it; update all rows in batches; then, in one transaction, drop " + old + " and rename " + wide)
+
+	def := c.Def.GetColumnDef()
+	change := online.TypeChange{Columns: []online.Column{{Table: a.r.OID, Name: col.Name}}, Type: typeText(def)}
+	to, mod := a.catalog.target(def.TypeName)
+	if def.RawDefault != nil {
+		change.Using = expression(ofNew(def.RawDefault))
+	}
+	if to.OID == col.Type && mod == col.Mod {
+		a.step.note("the type stays the same, so an UPDATE in batches has the same result")
 		return
 	}
-	value := def.RawDefault
-	if value == nil { // assignment rejects a value that a cast would truncate
-		value = pgquery.ColumnRef(col.Name)
+
+	var script typeScript
+	err := errors.ErrUnsupported
+	if a.catalog.writeTypeChange != nil {
+		script, err = a.catalog.writeTypeChange(change, a.r.Name+"."+col.Name)
 	}
-	// Triggers fire in name order, and this one must run last.
-	trigger := ident("zz_" + next)
-	function := written(&pg.RangeVar{Schemaname: a.rv.Schemaname, Relname: a.rv.Relname + "_" + next})
-	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
-		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+fromCurrentSettings+" AS "+
-			quote.Literal("BEGIN NEW."+wide+" := "+expression(ofNew(value))+"; RETURN NEW; END")+";",
-		"CREATE TRIGGER "+trigger+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION "+function+"();",
-		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+trigger+"; -- also for rows that a subscription brings",
-		"UPDATE "+table+" SET "+wide+" = "+expression(value)+" WHERE "+wide+" IS NULL;"+a.inBatches())
-	beside, swap, ok := a.successor(col, next)
-	if !ok {
-		a.step.suggest("-- give " + wide + " all that " + old + " has: default, sequence, NOT NULL, keys, indexes, foreign keys, " +
-			"privileges; then, in one transaction, drop the trigger and " + old + ", and rename " + wide + " to " + old)
+	isHidden := func(oid uint32) bool { return slices.Contains(a.catalog.Hidden, oid) }
+	if err != nil || slices.ContainsFunc(script.Relations, isHidden) {
+		a.step.suggest("-- fill a new column in batches and switch to it; no script is shown, " +
+			"because not all that depends on the column could be read")
 		return
 	}
-	a.step.suggest(beside...)
-	a.step.suggest("BEGIN; DROP TRIGGER " + trigger + " ON " + table + "; DROP FUNCTION " + function + "(); " +
-		strings.Join(swap, " ") + " COMMIT;")
+
+	a.step.suggest(splitScript(online.WithCleanup(script.SQL, script.Cleanup))...)
+	for _, holder := range script.holders {
+		if to.Name == "int8" && !isHidden(holder.Relation) && (holder.Relation != a.r.OID || holder.Name != col.Name) {
+			a.step.note(holder.Label + " references the column, and needs bigint too")
+		}
+	}
 }
 
-// fromCurrentSettings makes a function convert values with the creating session's settings, regardless of the caller.
-const fromCurrentSettings = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
-	" SET intervalstyle FROM CURRENT"
+// typeScript is the script for a type change, with the small integer columns that hold the same keys.
+type typeScript struct {
+	online.Script
+	holders []*references.Column
+}
 
-// successor returns statements that move a column's default, constraints, sequence and indexes to a new column. beside
-// runs without blocking clients, and swap runs in the final transaction. ok is false if the column has other
-// dependents.
-func (a *alteration) successor(col Column, next string) (beside, swap []string, ok bool) {
-	table, old, wide := written(a.rv), ident(col.Name), ident(next)
-	related := len(a.r.Parents)+len(a.r.Children) > 0
-	if a.r.Kind != "r" || related || col.Bound {
-		return nil, nil, false
-	}
-	if col.NotNull {
-		steps := notNullSteps(table, next)
-		beside, swap = steps[:2], slices.Clone(steps[2:])
-	}
-	if col.Default != "" {
-		swap = append(swap, "ALTER TABLE "+table+" ALTER COLUMN "+wide+" SET DEFAULT "+col.Default+";")
-	}
-	for _, s := range a.r.sequencesOf(col.Number) {
-		swap = append(swap, "ALTER SEQUENCE "+identOf(s.Name)+" OWNED BY "+table+"."+wide+";")
-	}
-	swap = append(swap, "ALTER TABLE "+table+" DROP COLUMN "+old+";",
-		"ALTER TABLE "+table+" RENAME COLUMN "+wide+" TO "+old+";")
-	for _, i := range a.r.indexesOn(col.Number) {
-		schema, name, _ := strings.Cut(i.Name, ".")
-		fresh := withSuffix(name, "_new")
-		built := i.over(col.Name, next, fresh)
-		if built == nil || i.Identity || !i.Valid {
-			return nil, nil, false
+// writeTypeChange runs the generator in a session whose settings belong to the user, and restores them.
+func writeTypeChange(ctx context.Context, query querier, c online.TypeChange, label string) (s typeScript, err error) {
+	const exchange = `SELECT pg_catalog.json_object_agg(key, old)::pg_catalog.text
+		FROM pg_catalog.json_each_text($1::pg_catalog.json), pg_catalog.current_setting(key) old
+		WHERE pg_catalog.set_config(key, value, old IS NULL) IS NOT NULL` // using old makes it the earlier call
+	text := func(ctx context.Context, sql string, args ...string) (string, error) {
+		rows, err := query(ctx, sql, args...)
+		if err != nil {
+			return "", err
 		}
-		beside = append(beside, built...)
-		if con := a.r.keyOf(i); con != nil {
-			swap = append(swap, con.usingIndex(table, ident(name), ident(fresh)))
-		} else {
-			swap = append(swap, "ALTER INDEX "+ident(schema)+"."+ident(fresh)+" RENAME TO "+ident(name)+";")
+		return *rows[0][0], nil
+	}
+
+	settings, err := text(ctx, exchange,
+		`{"search_path": "pg_catalog, pg_temp", "DateStyle": "ISO", "jit": "off", "enable_seqscan": "on"}`)
+	if err != nil {
+		return s, err
+	}
+	defer func() {
+		_, failure := text(ctx, exchange, settings)
+		err = errors.Join(err, failure)
+	}()
+
+	if s.Script, err = c.Write(ctx, text); err != nil {
+		return s, err
+	}
+	columns, err := text(ctx, strings.ReplaceAll(references.GraphSQL, "{withheld}", "0"))
+	if err != nil {
+		return s, err
+	}
+	graph, err := references.ParseGraph(columns)
+	s.holders = graph.Holders(label, math.MaxInt32)
+	return s, err
+}
+
+// splitScript returns the statements of a script, each with the comments before it, and any final comments.
+func splitScript(script string) (parts []string) {
+	for before, statement := range lexer.Statements(script) {
+		if part := strings.TrimSpace(before + statement); part != "" {
+			parts = append(parts, part)
 		}
 	}
-	return beside, swap, true
+	return parts
 }
 
 // touched reports whether other subcommands affect the same column.
@@ -99,22 +114,6 @@ func (a *alteration) touched(c *pg.AlterTableCmd) bool {
 		other, words := n.GetAlterTableCmd(), collect(nodes[*pg.String](n), (*pg.String).GetSval)
 		return other != c && (other.Name == c.Name || slices.Contains(words, c.Name))
 	})
-}
-
-// over returns a statement that builds the same index concurrently with one column replaced.
-func (i Index) over(column, next, name string) []string {
-	s := pgquery.First(i.Definition).GetIndexStmt()
-	if s == nil {
-		return nil
-	}
-	s.Idxname, s.Concurrent = name, true
-	for _, e := range where(nodes[*pg.IndexElem](s), func(e *pg.IndexElem) bool { return e.Name == column }) {
-		e.Name = next
-	}
-	for _, c := range where(nodes[*pg.ColumnRef](s), func(c *pg.ColumnRef) bool { return pgquery.Last(c.Fields) == column }) {
-		c.Fields = []*pg.Node{pg.MakeStrNode(next)}
-	}
-	return deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: s}})
 }
 
 // ofNew rewrites an expression's columns to refer to a trigger's NEW row.

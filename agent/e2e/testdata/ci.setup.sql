@@ -8,3 +8,8 @@ INSERT INTO orders SELECT generate_series(1, 100);
 INSERT INTO salaries VALUES (1, 1000);
 ALTER TABLE schema_migrations OWNER TO analyst;
 ALTER TABLE orders OWNER TO analyst;
+CREATE TABLE tickets (id serial PRIMARY KEY);
+ALTER TABLE tickets OWNER TO analyst;
+GRANT CREATE ON SCHEMA public TO analyst;
+SELECT setval('tickets_id_seq', 2100000000);
+INSERT INTO tickets DEFAULT VALUES;

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"foreshadow/sql/quote"
+	"foreshadow/sql/references"
 	"foreshadow/sql/types"
 )
 
@@ -41,7 +42,7 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 			return fmt.Errorf("read path %s: %w", c.name, err)
 		}
 		found := path{own: filled > 1 && float64(own) >= matchThreshold*float64(filled), exact: own == filled}
-		found.above = filled > top && float64(below) >= matchThreshold*float64(filled-top) && (found.own || parentName(c.name))
+		found.above = filled > top && float64(below) >= matchThreshold*float64(filled-top) && (found.own || references.NamesHierarchy(c.name))
 		if found.own || found.above {
 			t.paths[c.name] = found
 		}
@@ -63,7 +64,7 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) (likely []*column, 
 	err = p.db.scan(ctx, &shares, "SELECT ARRAY[%s] FROM (SELECT * FROM %s OFFSET %d LIMIT 200) s",
 		ends, t.from(), max(0, t.n/2-100))
 	for i, share := range shares {
-		if share != nil && (*share > matchThreshold/2 || parentName(columns[i].name)) {
+		if share != nil && (*share > matchThreshold/2 || references.NamesHierarchy(columns[i].name)) {
 			likely = append(likely, columns[i])
 		}
 	}
@@ -73,10 +74,6 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) (likely []*column, 
 func pathLike(c *column) bool {
 	return integer(c) || c.is(types.UUID, types.Text, types.Varchar) ||
 		slices.Contains([]string{"ltree", "citext", "_int4", "_int8", "_text", "_varchar", "_uuid"}, c.baseName)
-}
-
-func parentName(name string) bool {
-	return containsAny(name, "parent", "ancest", "path", "tree", "lineage", "root", "thread", "reply", "travers", "hierarch")
 }
 
 // partOf returns a pattern that matches a key in a text: digits, or a UUID with optional separators.

@@ -3,77 +3,37 @@ package seed
 import (
 	"context"
 	"fmt"
-	"regexp"
-	"slices"
-	"strings"
-	"unicode"
+
+	"foreshadow/sql/references"
 )
 
-// tableNames maps schema and simplified name to the tables with a single-column primary key.
-type tableNames map[[2]string]*table
-
-func simplified(name string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, name)
-}
+// tableNames holds the tables with a single-column primary key.
+type tableNames = references.Tables[table]
 
 func (sh *shape) referable() tableNames {
 	names := tableNames{}
 	for _, t := range sh.tables {
 		if t.primaryKey() != nil && t.n > 0 {
-			names[[2]string{t.schema, simplified(t.name)}] = t
+			names.Add(t.schema, t.name, t)
 		}
 	}
 	return names
-}
-
-var (
-	// nameWord matches the words of snake_case, CamelCase and of class names such as App\Models\Post.
-	nameWord = regexp.MustCompile(`\p{Lu}?[\p{Ll}\d]+|\p{Lu}+`)
-	// idColumn matches the name of a reference and captures what it refers to.
-	idColumn = regexp.MustCompile(`^(.+?)(?:_id|_ID|Id|ID)$|^(parent)$`)
-	// userRoles lists words that usually denote a reference to a user.
-	userRoles = []string{"author", "owner", "creator", "assignee", "assignedto", "createdby", "updatedby", "sender", "actor"}
-)
-
-// find returns the table that a noun refers to. It also tries plural forms, and the noun without its leading words.
-func (n tableNames) find(schema, noun string) *table {
-	for words := nameWord.FindAllString(noun, -1); len(words) > 0; words = words[1:] {
-		stem := simplified(strings.Join(words, ""))
-		for _, name := range []string{stem, stem + "s", stem + "es", strings.TrimSuffix(stem, "y") + "ies"} {
-			if t := n[[2]string{schema, name}]; t != nil {
-				return t
-			}
-		}
-	}
-	return nil
 }
 
 // inferReferences adds undeclared foreign keys, which are common with ORMs. The column name suggests the parent, and
 // the rows must confirm it.
 func (p inspector) inferReferences(ctx context.Context, t *table, names tableNames) error {
 	for _, c := range t.columns {
-		m := idColumn.FindStringSubmatch(c.name)
-		if m == nil || c.generated || t.reference(c.name) != nil {
+		noun := references.Noun(c.name)
+		if noun == "" || c.generated || t.reference(c.name) != nil {
 			continue
 		}
-		noun := m[1] + m[2]
 		guesses, err := p.polymorphic(ctx, t, noun, names)
 		if err != nil {
 			return err
 		}
 		if guesses == nil {
-			parent := names.find(t.schema, noun)
-			if parent == nil && slices.Contains(userRoles, simplified(noun)) {
-				parent = names.find(t.schema, "user")
-			} else if parent == nil && parentName(noun) && t.primaryKey() != nil {
-				parent = t
-			}
-			guesses = []*foreignKey{{parent: parent}}
+			guesses = []*foreignKey{{parent: names.Parent(t.schema, t.name, noun)}}
 		}
 		for _, f := range guesses {
 			if err := p.confirm(ctx, t, c, f); err != nil {
@@ -90,7 +50,7 @@ func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names
 	var tag, query string
 	for _, c := range t.columns {
 		f := t.reference(c.name)
-		if simplified(c.name) == simplified(noun)+"type" && (textual(c) || c.enum) {
+		if references.IsTypeColumn(c.name, noun) && (textual(c) || c.enum) {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT %s::text, %[1]s::text FROM %s WHERE %[1]s IS NOT NULL",
 				c.ident(), p.opts.sample(t))
 		} else if noun == "object" && f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil {
@@ -104,7 +64,7 @@ func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names
 	guesses := []*foreignKey{}
 	var value, class string
 	err := each(ctx, p.db.Conn, query+" ORDER BY 1 LIMIT 50", []any{&value, &class}, func() {
-		guesses = append(guesses, &foreignKey{parent: names.find(t.schema, class), tag: tag, tagValue: value})
+		guesses = append(guesses, &foreignKey{parent: names.Find(t.schema, class), tag: tag, tagValue: value})
 	})
 	return guesses, err
 }

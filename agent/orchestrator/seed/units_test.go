@@ -68,12 +68,12 @@ func TestFitSigns(t *testing.T) {
 func TestFindsTablesByNoun(t *testing.T) {
 	names := tableNames{}
 	for _, name := range []string{"posts", "wiki_pages", "categories", "statuses", "Account"} {
-		names[[2]string{"public", simplified(name)}] = &table{name: name}
+		names.Add("public", name, &table{name: name})
 	}
 	for noun, want := range map[string]string{"related_post": "posts", `App\Models\Post`: "posts", "WikiPage": "wiki_pages",
 		"category": "categories", "status": "statuses", "billingAccount": "Account", "post_code": "", "": ""} {
 		var got string
-		if found := names.find("public", noun); found != nil {
+		if found := names.Find("public", noun); found != nil {
 			got = found.name
 		}
 		if got != want {

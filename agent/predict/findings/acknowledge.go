@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/online"
 )
 
 // acknowledge lowers the findings that the user has accepted to Info. They stay in the list, with the reason.
@@ -12,7 +13,7 @@ func (l *List) acknowledge(all []forecast.Acknowledgment) {
 		matched := false
 		for i := range l.Findings {
 			f := &l.Findings[i]
-			if f.Kind != a.Kind || a.Object != "*" && oneLine(f.Object) != oneLine(a.Object) {
+			if f.Kind != a.Kind || a.Object != "*" && online.OneLine(f.Object) != online.OneLine(a.Object) {
 				continue
 			}
 
@@ -20,7 +21,7 @@ func (l *List) acknowledge(all []forecast.Acknowledgment) {
 			if !l.At.Before(a.Until.Add(day)) {
 				f.Evidence += " An acknowledgment ended on " + date(a.Until) + "."
 			} else if !f.Acknowledged {
-				f.Summary += fmt.Sprintf(" (Was %s; acknowledged until %s: %s)", f.Severity, date(a.Until), oneLine(a.Reason))
+				f.Summary += fmt.Sprintf(" (Was %s; acknowledged until %s: %s)", f.Severity, date(a.Until), online.OneLine(a.Reason))
 				f.Severity, f.Acknowledged = Info, true
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"foreshadow/sql/online"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/units"
 )
 
@@ -17,26 +19,39 @@ type oldRows struct {
 	Name, Schema, Column, Owner, Excluded string
 	Cutoff, Boundary, Droppable           string // dates
 	Archive, First, FirstKey              string // new names
-	Partitioned, HasDefault               bool
+	Stored                                string // the columns that are not generated
+	Partitioned                           bool
 	Unchanged                             bool // the statistics count no update or deletion
 	Replaceable                           bool // a partitioned table can take its place
 	Partitions                            []string
 	Freed                                 float64
 	Months                                []struct{ Name, From, To string }
-	Moved                                 []string
+	Moved, Locks                          []string
 	Key                                   *struct {
 		Name, Columns string
 		Complete      bool
 	}
 
-	Aging               Aging     `json:"-"`
-	Watched             bool      `json:"-"` // the change history is long enough
-	Days, Monthly       float64   `json:"-"`
-	DiskFull, Postponed time.Time `json:"-"`
+	State               fingerprint `json:"-"`
+	Aging               Aging       `json:"-"`
+	Watched             bool        `json:"-"` // the change history is long enough
+	Days, Monthly       float64     `json:"-"`
+	DiskFull, Postponed time.Time   `json:"-"`
 }
 
 // ExtendsKey reports whether partitioning must add its column to the primary key.
 func (o *oldRows) ExtendsKey() bool { return o.Key != nil && !o.Key.Complete }
+
+// IsReplaced returns an SQL condition that is true once a partitioned table has taken the table's place.
+func (o *oldRows) IsReplaced() string {
+	return quote.Literal(o.Name) + "::regclass IN (SELECT partrelid FROM pg_partitioned_table)"
+}
+
+// ExtendedKey returns the index of the new primary key.
+func (o *oldRows) ExtendedKey() online.Build {
+	return online.Build{Schema: o.Schema, Table: o.Name, Index: o.FirstKey, Unique: true,
+		Method: "(" + o.Key.Columns + ", " + o.Column + ")", Obsolete: o.IsReplaced()}
+}
 
 // checkOldRows finds growing tables whose old rows no longer change. The evidence is the agent's change history or,
 // without one, statistics that count no update or deletion at all.
@@ -50,6 +65,9 @@ func checkOldRows(ctx context.Context, f *finder) error {
 			return err
 		}
 		for _, o := range found {
+			if o.State, err = f.readFingerprint(ctx, o.Name); err != nil {
+				return err
+			}
 			o.Aging, o.Watched, o.Days, o.Monthly = a, watched, f.server.StatisticsDays(), 30*a.Daily
 			adviseOnOldRows(f, o, counted)
 		}

@@ -10,6 +10,7 @@ type bloated struct {
 	subject
 	Table                    uint32
 	Object, Name, TableLabel string
+	On                       string // the table of an index
 	Index                    bool
 	Rows, Bytes, Needed      float64
 	ToastBytes               float64 // a rewrite copies them too

@@ -10,9 +10,11 @@ type collation struct {
 	subject
 	Object, Target   string // Target is what ALTER names
 	Recorded, Actual string
+	Tables           []string
+	Largest          float64 // the size of the largest index
 	Default          bool
 	Indexes          []struct {
-		Name      string
+		Name, On  string
 		Exclusion bool // it cannot be rebuilt concurrently
 	}
 }

@@ -5,34 +5,38 @@ import (
 	"fmt"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/online"
 )
 
-// column is a column whose values outgrow its type or a check constraint.
-type column struct {
-	key
-	ToBigint  bool
-	InUse     bool   // other objects prevent a change of type
-	WiderType string // a type that needs no rewrite
-}
-
+// explainColumn adds a column whose values outgrow its type or a check constraint.
 func explainColumn(ctx context.Context, f *finder, l forecast.Limit) error {
-	k, err := readKey(ctx, f, l)
+	k, err := queryOne[key](ctx, f.db, script("key"), l.Object, l.Max)
 	if err != nil {
 		return err
 	}
 
-	c := &column{key: *k}
-	switch {
-	case l.Kind == "integer_range" && len(k.Tables) > 0:
-		c.ToBigint = true
-	case k.Key == nil:
-	case k.Key.InUse:
-		c.InUse = true
-	case l.Kind == "text_length" && k.Key.Length > 0 && k.Key.Length == l.Max-1:
-		c.WiderType = fmt.Sprintf("varchar(%.0f)", 4*k.Key.Length)
-	case l.Kind == "numeric_range":
-		c.WiderType = k.Key.WiderNumeric
+	k.subject = subject{Limit: l, table: k.Table}
+	if l.Kind == "integer_range" {
+		err = k.widen(ctx, f)
+	} else if longer := k.longerType(); longer != "" {
+		k.Change.Script, err = f.writeTypeChange(ctx, online.TypeChange{Type: longer, InPlace: !k.Key.Rescanned,
+			Columns: []online.Column{{Table: k.Table, Name: k.Key.Raw}}})
 	}
-	f.add("column", c, subject{Limit: l, table: k.Table})
+	if err != nil {
+		return err
+	}
+	f.add("column", k, k.subject)
 	return nil
+}
+
+// longerType returns the column's type with more characters or digits, or "" if its type is not the limit.
+func (k *key) longerType() string {
+	switch {
+	case k.Key == nil:
+	case k.Limit.Kind == "text_length" && k.Key.Length > 0 && k.Key.Length == k.Limit.Max-1:
+		return fmt.Sprintf("varchar(%.0f)%s", 4*k.Key.Length, k.Key.Collation)
+	case k.Limit.Kind == "numeric_range":
+		return k.Key.WiderNumeric
+	}
+	return ""
 }

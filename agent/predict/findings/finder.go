@@ -8,6 +8,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
+	"foreshadow/sql/references"
 )
 
 // A check examines one subject. If it fails, the other checks still run.
@@ -47,6 +48,7 @@ type finder struct {
 	db      *conninfo.Reader
 	server  Server
 	list    List
+	graph   references.Graph
 	widened map[string]bool // columns that an earlier fix widens
 	held    map[string]bool // tables whose dead rows an old snapshot explains
 }
@@ -80,7 +82,7 @@ func Find(ctx context.Context, db *conninfo.Reader, in Input) List {
 
 // add renders a finding with the template of that name.
 func (f *finder) add(name string, data interface{ setSubject(subject) }, s subject) {
-	s.At = f.At
+	s.At, s.DiskFree = f.At, f.diskFree()
 	data.setSubject(s)
 	found, err := renderFinding(name, data)
 	if !f.list.Record(s.Limit.Kind, err) {

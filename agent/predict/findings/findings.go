@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/online"
 )
 
 const day = 24 * time.Hour
@@ -38,7 +39,8 @@ type Finding struct {
 	Median   time.Time `json:"p50,omitzero"`
 	Summary  string    `json:"finding"`
 	Evidence string    `json:"evidence"`
-	Fix      string    `json:"fix"` // an SQL script; only comments if no statement can solve the problem
+	Fix      string    `json:"fix"`               // an SQL script; only comments if no statement can solve the problem
+	Cleanup  string    `json:"cleanup,omitempty"` // takes back an unfinished Fix
 
 	Acknowledged bool `json:"acknowledged,omitempty"`
 
@@ -71,7 +73,7 @@ type List struct {
 
 // Note adds a note, unless the list has it already.
 func (l *List) Note(format string, args ...any) {
-	if note := oneLine(fmt.Sprintf(format, args...)); !slices.Contains(l.Notes, note) {
+	if note := online.OneLine(fmt.Sprintf(format, args...)); !slices.Contains(l.Notes, note) {
 		l.Notes = append(l.Notes, note)
 	}
 }
@@ -97,6 +99,7 @@ func (l *List) Record(what string, err error) bool {
 type Options struct {
 	MinStatistics time.Duration // how long an index or old rows must have been observed to call them unused
 	LargeTable    float64       // size in bytes from which archiving or partitioning is advised
+	RewriteLimit  float64       // size in bytes below which a type change rewrites a table under a lock
 	Replicas      []*conninfo.Reader
 	// Observation is how long a backlog or snapshot is watched for progress. Standbys report every 10 seconds.
 	Observation     time.Duration
@@ -104,7 +107,7 @@ type Options struct {
 }
 
 // Defaults are the options of the agent.
-var Defaults = Options{MinStatistics: 30 * day, LargeTable: 10 << 30, Observation: 10 * time.Second}
+var Defaults = Options{MinStatistics: 30 * day, LargeTable: 10 << 30, RewriteLimit: 8 << 20, Observation: 10 * time.Second}
 
 // Input is what the caller knows about the database's past and future.
 type Input struct {

@@ -2,8 +2,13 @@ package findings
 
 import (
 	"context"
+	"fmt"
+	"hash/crc32"
 	"time"
 
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/online"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/units"
 )
 
@@ -19,8 +24,8 @@ type index struct {
 	Twin                                          string // an equal index that can replace it
 	TableOID                                      uint32
 	Missing                                       []struct {
-		Table, Schema, Name string
-		Partitioned         bool
+		Table       string
+		Partitioned bool
 	}
 
 	Server   Server       `json:"-"`
@@ -29,6 +34,18 @@ type index struct {
 
 // Redundant reports whether an invalid index should be dropped instead of completed.
 func (x *index) Redundant() bool { return x.Twin != "" || x.Leftover && !x.Partitioned }
+
+// newIndex describes an index on a qualified table. Its name depends on the definition, so that a rerun finds it.
+func newIndex(table, method string, unique bool) online.Build {
+	parts := lexer.Scan(table)
+	name := []rune(parts[len(parts)-1].Value)
+	for len(string(name)) > 50 {
+		name = name[:len(name)-1]
+	}
+	sum := crc32.ChecksumIEEE(fmt.Append(nil, table, method, unique))
+	return online.Build{Schema: table[:parts[0].To], Table: table, Method: method, Unique: unique,
+		Index: quote.IdentIfNeeded(fmt.Sprintf("%s_%08x_idx", string(name), sum))}
+}
 
 // isObserved reports whether the index has been in the statistics for a time. Every write touches the index, so one
 // with fewer block accesses is younger than the statistics.

@@ -2,7 +2,6 @@ package findings
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"math"
 	"slices"
@@ -10,21 +9,22 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
-	"foreshadow/forecast/series"
 )
 
 // fewKeys is the number of remaining values below which a key is examined, whatever its growth.
 const fewKeys = 1000
 
-// key is the result of catalog.KeySQL: a column or sequence that reaches a maximum.
+// key is a column or sequence that reaches a maximum.
 type key struct {
 	subject
-	widening
-	Table uint32
-	Key   *struct {
-		Table, Name, Type, WiderNumeric string
-		Max, Length                     float64
-		References, InUse, Ascending    bool
+	Change typeChange `json:"-"`
+	Table  uint32
+	Key    *struct {
+		Table, Name, Raw, Type  string
+		WiderNumeric, Collation string
+		Max, Length             float64
+		References, Ascending   bool
+		Rescanned               bool // even a longer type makes PostgreSQL check a constraint or rebuild an index
 	}
 	Sequence *struct {
 		Name                   string
@@ -71,27 +71,16 @@ func checkKeys(ctx context.Context, f *finder, keys []forecast.Limit) {
 	}
 }
 
-func readKey(ctx context.Context, f *finder, l forecast.Limit) (*key, error) {
-	argument, err := json.Marshal(map[string]any{"Object": l.Object, "Max": l.Max})
-	if err != nil {
-		return nil, err
-	}
-	k, err := queryOne[key](ctx, f.db, catalog.KeySQL, string(argument))
-	if err != nil {
-		return nil, err
-	}
-
-	for _, r := range k.Routines {
-		if reason := r.obstacle(); reason != "" {
-			k.Obstacles = append(k.Obstacles, "function "+r.Name+", which "+reason)
-		}
-	}
-	return k, nil
-}
-
 func explainKey(ctx context.Context, f *finder, l forecast.Limit) error {
-	k, err := readKey(ctx, f, l)
+	k, err := queryOne[key](ctx, f.db, script("key"), l.Object, l.Max)
 	if err != nil {
+		return err
+	}
+
+	if k.Limit = l; k.isHarmless() {
+		return nil
+	}
+	if err := k.widen(ctx, f); err != nil {
 		return err
 	}
 	addKey(f, k, l)
@@ -106,10 +95,10 @@ func addKey(f *finder, k *key, l forecast.Limit) {
 
 	switch {
 	case k.isHarmless():
-	case k.Key != nil && k.Sequence != nil && !k.Sequence.Ends && len(k.Tables) == 0:
+	case k.Key != nil && k.Sequence != nil && !k.Sequence.Ends && len(k.Change.Columns) == 0:
 		f.add("key_collision", k, k.subject)
 	case !l.P10.IsZero() || share(l) >= 0.5:
-		for _, c := range k.Columns() {
+		for _, c := range k.Change.Columns {
 			f.widened[c.Label] = true
 		}
 		f.add("key", k, k.subject)
@@ -139,30 +128,4 @@ func undatedKey(l forecast.Limit) string {
 		return Critical
 	}
 	return Warning
-}
-
-// narrowReferences forecasts when keys outgrow the columns that reference them.
-func narrowReferences(ctx context.Context, f *finder) (found []forecast.Limit) {
-	if f.db == nil {
-		return nil
-	}
-	references, err := query[struct {
-		Object  string
-		Max     float64
-		Guessed bool
-	}](ctx, f.db, catalog.NarrowReferencesSQL)
-	f.list.Record("references", err)
-
-	for _, r := range references {
-		i := slices.IndexFunc(f.Limits, func(l forecast.Limit) bool {
-			return l.Object == r.Object && l.Unit == "ids" && l.Max > r.Max && l.Current > r.Max/100
-		})
-		// If the key has passed the maximum already, a reference that was guessed from its name was guessed wrongly.
-		if i >= 0 && (f.Limits[i].Current < r.Max || !r.Guessed) {
-			l := f.Reach(series.KeyLast, r.Object, r.Max)
-			l.Kind = "key_reference"
-			found = append(found, l)
-		}
-	}
-	return found
 }

@@ -130,3 +130,11 @@ func (f *finder) disk(name string) forecast.Limit {
 	}
 	return forecast.Limit{}
 }
+
+// diskFree returns the free bytes of the data disk, or 0 if they are unknown.
+func (f *finder) diskFree() float64 {
+	if disk := f.disk("host"); disk.Max > 0 {
+		return max(disk.Max-disk.Current, 1)
+	}
+	return 0
+}

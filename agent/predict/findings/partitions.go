@@ -23,32 +23,49 @@ type partitions struct {
 	StepDays, NoticeDays float64 // the width of a partition, and how early its end is reported
 	Width                float64 // of the last partition, if the key is a number
 	Scheduled, Partman   bool
+
+	Identity   string // the definition of the last partition's replica identity index, from USING on
+	Grants     []struct{ Privilege, Grantee string }
+	Secured    bool        // the last partition has row security
+	Unfinished bool        // an interrupted fix has left its constraint on the default partition
+	State      fingerprint `json:"-"`
 }
 
-// LargeDefault reports whether scanning the default partition would block the table noticeably.
-func (p *partitions) LargeDefault() bool { return p.DefaultBytes > 8e6 }
+// Overflows reports whether the default partition accepts the rows beyond the last range.
+func (p *partitions) Overflows() bool { return p.Default != "" && !p.Unfinished }
+
+// Locks returns the tables that are locked exclusively to attach a partition.
+func (p *partitions) Locks() []string {
+	if p.Default == "" {
+		return nil
+	}
+	return []string{p.Name, p.Default}
+}
 
 func explainPartitions(ctx context.Context, f *finder, l forecast.Limit) error {
 	days := l.P10.Sub(f.At).Hours() / 24
 	found, err := query[partitions](ctx, f.db, script("excluded", "partitions"), l.Object, l.Unit != "ids", days, l.Current)
 
 	for _, p := range found {
+		if p.State, err = f.readFingerprint(ctx, p.Last); err != nil {
+			return err
+		}
 		if ticks := forecast.Ticks(l.Max, l.Max); !p.Timed && ticks > 0 && l.Basis.Model == limits.ModelPresent { // Unix times
 			p.Timed, p.StepDays = true, p.Width/float64(ticks)/day.Seconds()
 			p.NoticeDays = min(p.NoticeDays, 60*p.StepDays)
 		}
 
 		switch {
-		case days > p.NoticeDays:
+		case days > p.NoticeDays && !p.Unfinished:
 		case days < -30 && p.DefaultBytes == 0:
 			f.list.Note("The last partition of %s ended long ago (%s), so the table is assumed to receive no current rows.",
 				p.Label, p.Ends)
-		case days > 0 && p.Scheduled:
+		case days > 0 && p.Scheduled && !p.Unfinished:
 			f.list.Note("The partitions of %s end at %s. They have been added regularly, so a job is assumed to add the next.",
 				p.Label, p.Ends)
 		case p.Partman && p.Timed && days > 2*p.StepDays:
 			f.list.Note("The partitions of %s end at %s. pg_partman is assumed to add the next.", p.Label, p.Ends)
-		case p.Default != "":
+		case p.Overflows():
 			f.add("partitions", p, subject{Limit: l, table: p.Table, severity: Warning})
 		default:
 			f.add("partitions", p, subject{Limit: l, table: p.Table})

@@ -67,3 +67,15 @@ func queryOne[T any](ctx context.Context, db *conninfo.Reader, sql string, args 
 	}
 	return decode[T](object)
 }
+
+// fingerprint is the state of a table when a script is printed. The step "require_unchanged" compares it.
+type fingerprint struct{ Table, Hash string }
+
+func (f *finder) readFingerprint(ctx context.Context, table string) (fingerprint, error) {
+	sql, err := templates.Text("fingerprint", table)
+	if err != nil {
+		return fingerprint{}, err
+	}
+	hash, err := f.queryText(ctx, "SELECT "+sql)
+	return fingerprint{table, hash}, err
+}

@@ -9,8 +9,9 @@ import (
 
 // subject identifies, dates and rates a finding. The struct of each check embeds it, and finder.add fills it in.
 type subject struct {
-	Limit forecast.Limit `json:"-"`
-	At    time.Time      `json:"-"`
+	Limit    forecast.Limit `json:"-"`
+	At       time.Time      `json:"-"`
+	DiskFree float64        `json:"-"` // 0 if unknown
 
 	severity string // the severity of a finding without a date, and otherwise the highest one
 	public   bool   // every role can read the same facts on the primary

@@ -15,15 +15,16 @@ import (
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/forecast/chart"
+	"foreshadow/sql/online"
 	"foreshadow/sql/units"
 )
 
 // Write formats the report as text, markdown, html or json.
 func (r *Report) Write(out io.Writer, format string) error {
-	functions := template.FuncMap{"wrap": findings.Wrap, "size": units.Size[int64], "upper": strings.ToUpper,
+	functions := template.FuncMap{"wrap": online.Wrap, "size": units.Size[int64], "upper": strings.ToUpper,
 		"number": func(i int) int { return i + 1 }, "lines": func(text string) []string { return strings.Split(text, "\n") },
 		"date": func(t time.Time) string { return t.UTC().Format(time.DateOnly) }, "fits": fits, "escape": escape, "fence": fence,
-		"argument": argument}
+		"argument": findings.ShellArgument}
 	switch format {
 	case "json":
 		encoder := json.NewEncoder(out)
@@ -81,21 +82,11 @@ func fits(script string) bool {
 	return strings.Count(script, "\n") < 20
 }
 
-var plainArgument = regexp.MustCompile(`^[\w.]+$`)
-
-// argument quotes a word for a shell.
-func argument(word string) string {
-	if plainArgument.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
 var markup = regexp.MustCompile("[\\\\`*_\\[\\]<>|&#~!$@]")
 
 // escape makes a text literal in Markdown, on one line.
 func escape(text string) string {
-	return markup.ReplaceAllString(findings.Wrap(math.MaxInt, "", text), `\$0`)
+	return markup.ReplaceAllString(online.OneLine(text), `\$0`)
 }
 
 // fence returns a Markdown code fence that a script does not contain.

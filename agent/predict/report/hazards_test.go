@@ -40,20 +40,31 @@ func hazards(t *testing.T, d *database) {
 		t.Errorf("the fix slows vacuum down:\n%s", fix)
 	}
 	key := fixOf(t, r, "public.kinds.id")
-	_, unlocked, _ := strings.Cut(key, "COMMIT;")
+	_, unlocked, _ := strings.Cut(key, "\nCOMMIT;")
 	if _, last, _ := strings.Cut(unlocked, "REFRESH"); !strings.Contains(last, "public.things VALIDATE CONSTRAINT") {
 		t.Errorf("the foreign key must be validated after the commit and the refresh:\n%s", key)
 	}
 	d.psql(t, key)
 
 	partitions := fixOf(t, r, "public.bookings.day")
-	cmd := d.Command(t.Context(), "psql", "-qX", "-v", "ON_ERROR_STOP=1", d.Server.DSN("postgres", d.name))
-	cmd.Stdin = strings.NewReader(partitions)
-	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "has rows in the new ranges") {
-		t.Errorf("the row in the default partition must stop the script: %v: %s", err, out)
-	}
+	d.stops(t, partitions, "has rows in the new ranges")
 	d.psql(t, "INSERT INTO bookings VALUES (current_date + 16); DELETE FROM bookings WHERE day > current_date;\n"+partitions)
 	d.unreadable(t)
+}
+
+func partitionsFollowTheLastOne(t *testing.T, d *database) {
+	d.psql(t, `SET TimeZone = 'America/New_York'; CREATE TABLE t (at timestamptz NOT NULL UNIQUE) PARTITION BY RANGE (at);
+		SELECT format('CREATE TABLE %I PARTITION OF t FOR VALUES FROM (%L) TO (%L); GRANT SELECT ON %1$I TO nobody;
+			ALTER TABLE %1$I REPLICA IDENTITY USING INDEX %1$s_at_key', to_char(m, 't_YYYYMM'), m, m + '1 month')
+		FROM generate_series(date_trunc('month', now()) - interval '1 year', now(), '1 month') m \gexec`)
+	d.psql(t, fixOf(t, d.read(t), "public.t.at")+"\nINSERT INTO t VALUES (now() + '300 days')")
+
+	got := d.Query(t, d.name, `SELECT relname, bound FROM pg_class, split_part(pg_get_expr(relpartbound, 0), '''', 2) bound
+		WHERE relispartition AND relkind = 'r' AND (relreplident <> 'i' OR relacl IS NULL
+			OR (bound::timestamptz AT TIME ZONE 'America/New_York')::time <> '00:00')`)
+	if len(got) > 0 {
+		t.Errorf("got %v, want all partitions with the replica identity, the grant, and a start at midnight", got)
+	}
 }
 
 func TestStandby(t *testing.T) {

@@ -31,7 +31,9 @@ SELECT json_build_object('Table', t.oid::bigint, 'Name', t.oid::regclass, 'Colum
   'Partitioned', relkind = 'p', 'Unchanged', unchanged, 'Replaceable', replaceable, 'Cutoff', cutoff,
   'Partitions', old.names, 'Freed', old.bytes, 'Owner', relowner::regrole,
   'Excluded', (SELECT roles FROM excluded WHERE oid = t.oid),
-  'HasDefault', EXISTS (SELECT FROM pg_partitioned_table WHERE partrelid = t.oid AND partdefid <> 0),
+  'Stored', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
+    WHERE attrelid = t.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
+  'Locks', t.oid::regclass || ARRAY(SELECT confrelid::regclass FROM pg_constraint WHERE conrelid = t.oid AND contype = 'f'),
   'Archive', format('%I.%I', nspname, left(relname, 45) || '_before_' || replace(cutoff, '-', '')),
   'First', quote_ident(left(relname, 50) || '_initial'), 'FirstKey', quote_ident(left(relname, 50) || '_initial_pkey'),
   'Schema', quote_ident(nspname), 'Boundary', boundary, 'Droppable', boundary + keep,

@@ -10,7 +10,8 @@
   WHERE c.relpages * block >= 32 << 20 AND c.reltuples >= 0 AND t.oid <> ALL ($1::oid[])
     AND (amname = 'heap' OR amname = 'btree' AND indisvalid AND NOT indisexclusion)
 )
-SELECT json_build_object('Table', table_oid::bigint, 'Object', label, 'Name', c.oid::regclass, 'TableLabel', table_label,
+SELECT json_build_object('Table', table_oid::bigint, 'Object', label, 'Name', c.oid::regclass, 'On', table_oid::regclass,
+  'TableLabel', table_label,
   'Index', relkind = 'i', 'Rows', rows, 'Bytes', relpages * block,
   'Needed', rows * (width + CASE relkind WHEN 'i' THEN 16 ELSE 32 END) / fill,
   'ToastBytes', pg_relation_size(nullif(reltoastrelid, 0)), 'DatabaseBytes', (SELECT sum(relpages) FROM pg_class) * block)

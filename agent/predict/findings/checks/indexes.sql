@@ -34,8 +34,7 @@ SELECT json_build_object('Object', label, 'Name', indexrelid::regclass, 'On', in
   'Twin', CASE WHEN twin AND NOT required THEN kept::regclass END, 'Leftover', relname ~ '_cc(new|old)\d*$',
   'Unqualified', quote_ident(relname),
   'Method', substr(d, strpos(d, indrelid::regclass || ' USING ') + length(indrelid::regclass::text) + 1),
-  'Missing', (SELECT json_agg(json_build_object('Table', p.oid::regclass, 'Schema', p.relnamespace::regnamespace,
-      'Partitioned', p.relkind = 'p', 'Name', quote_ident(left(p.relname, 45) || '_' || indexrelid || '_idx')) ORDER BY p.oid)
+  'Missing', (SELECT json_agg(json_build_object('Table', p.oid::regclass, 'Partitioned', p.relkind = 'p') ORDER BY p.oid)
     FROM pg_inherits h JOIN pg_class p ON p.oid = h.inhrelid
     WHERE NOT indisvalid AND ranked.relkind = 'I' AND h.inhparent = indrelid AND NOT EXISTS (
       SELECT FROM pg_inherits a JOIN pg_index x ON x.indexrelid = a.inhrelid

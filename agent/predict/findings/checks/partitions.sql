@@ -17,6 +17,10 @@
   SELECT l.lower, l.upper, CASE WHEN l.upper ~ ':\d\d[+-]' THEN coalesce(
     (SELECT z FROM unnest(ARRAY['UTC', current_setting('TimeZone')]) z
      WHERE (l.upper::timestamptz AT TIME ZONE z)::time = '00:00' LIMIT 1),
+    (SELECT z FROM partitions p, unnest(ARRAY['America/New_York', 'America/Chicago', 'America/Denver', 'America/Halifax',
+       'America/Los_Angeles', 'Europe/London', 'Europe/Berlin', 'Europe/Athens', 'Australia/Sydney', 'Pacific/Auckland']) z
+     GROUP BY z HAVING bool_and((p.upper::timestamptz AT TIME ZONE z)::time = '00:00')
+       AND count(DISTINCT p.position % 86400) > 1 LIMIT 1), -- the bounds follow daylight saving time
     (SELECT CASE WHEN l.upper::timestamptz - l.lower::timestamptz < '23 hours' THEN 'UTC'
        WHEN t <= '12:00' THEN 'UTC+' || t ELSE 'UTC-' || ('24:00'::time - t)::time END
      FROM CAST(l.upper::timestamptz AT TIME ZONE 'UTC' AS time) t)) END AS zone
@@ -63,6 +67,12 @@ SELECT json_build_object('Table', p.oid::bigint, 'Name', p.oid::regclass, 'Label
   'Last', l.oid::regclass, 'Ends', l.upper,
   'Width', CASE WHEN NOT p.timed THEN l.position - coalesce(l.lower::numeric, 0) END, 'Timed', p.timed, 'Owner', l.relowner::regrole, 'Nested', l.relkind = 'p',
   'Options', array_to_string(l.reloptions, ', '), 'Full', l.relreplident = 'f',
+  'Identity', (SELECT substring(pg_get_indexdef(indexrelid), ' USING btree .*') FROM pg_index
+    WHERE indrelid = l.oid AND indisreplident), 'Secured', l.relrowsecurity,
+  'Grants', (SELECT json_agg(json_build_object('Privilege', privilege_type, 'Grantee', concat(
+      CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)))
+    FROM aclexplode(l.relacl) WHERE grantee <> l.relowner),
+  'Unfinished', EXISTS (SELECT FROM pg_constraint WHERE conrelid = p."default" AND conname = 'outside_new_partitions'),
   'Excluded', (SELECT roles FROM excluded WHERE oid = l.oid),
   'Tablespace', (SELECT quote_ident(spcname) FROM pg_tablespace WHERE oid = l.reltablespace),
   'Default', p."default"::regclass, 'DefaultBytes', pg_relation_size(p."default"),

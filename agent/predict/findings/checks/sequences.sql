@@ -1,4 +1,4 @@
--- For each column that a sequence feeds, the part of catalog.KeySQL that a collision needs. A default takes precedence
+-- For each column that a sequence feeds, the part of key.sql that a collision needs. A default takes precedence
 -- over ownership.
 , fed (attrelid, attnum, seqrelid, owned) AS (
   SELECT refobjid, refobjsubid, objid, true FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid

@@ -10,7 +10,7 @@
 ), relations AS (SELECT * FROM pg_class WHERE oid IN (SELECT rel FROM affected)
 ), words AS MATERIALIZED ( -- pg_depend does not cover the bodies of functions
   SELECT DISTINCT oid AS routine, regexp_split_to_table(lower(prosrc), '[^[:alnum:]_]+') AS word FROM pg_proc p
-  WHERE oid >= 16384 AND proname !~ '^wide_[0-9]+$' AND pronamespace::regnamespace::text !~ '^(pg_|foreshadow$)'
+  WHERE oid >= 16384 AND proname !~ '^wide_[0-9a-f]{16}$' AND pronamespace::regnamespace::text !~ '^(pg_|foreshadow$)'
     AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (p.tableoid, p.oid, 'e'))
 ), calls AS (SELECT routine, p.oid AS callee FROM words JOIN pg_proc p ON lower(proname) = word
 ), routines (routine, rel) AS (
@@ -40,12 +40,12 @@
     WHEN 'pg_policy' THEN (SELECT concat(polroles::regrole[], polcmd, polpermissive, pg_get_expr(polqual, polrelid),
       pg_get_expr(polwithcheck, polrelid)) FROM pg_policy WHERE oid = id)
     WHEN 'pg_class' THEN coalesce(pg_get_indexdef(id), (
-      SELECT concat(atttypid::regtype, attnotnull, attidentity, CASE relkind WHEN 'v' THEN reloptions END, ARRAY(
+      SELECT concat(format_type(atttypid, atttypmod), attnotnull, attidentity, CASE relkind WHEN 'v' THEN reloptions END, ARRAY(
         SELECT concat(grantee::regrole, privilege_type)
         FROM aclexplode(attacl || CASE WHEN relkind IN ('v', 'm') THEN nullif(relacl, '{}') END)
         WHERE grantee <> relowner ORDER BY 1))
       FROM pg_attribute JOIN relations c ON c.oid = attrelid WHERE (attrelid, attnum) = (id, part))) END)) AS hash
   FROM objects, pg_identify_object(class, id, part) o
-  WHERE o.identity !~ '^new_[a-z0-9_]*_filled on ' AND o.type <> 'type'
+  WHERE o.identity !~ '^wide_filled on ' AND o.type <> 'type'
     AND NOT EXISTS (SELECT FROM pg_index WHERE class = 'pg_class'::regclass AND indexrelid = id AND NOT indisvalid)
 )

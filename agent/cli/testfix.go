@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/predict/findings"
+	"foreshadow/agent/predict/report"
+	"foreshadow/sql/lexer"
+)
+
+// testFix runs the scripts of an object's findings as the command of a release test, and checks the copy before and
+// after. If the copy has the findings, their scripts are written for it, because the method depends on the size.
+func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, start string) (*releaseReport, error) {
+	rows, _ := conn.Query(ctx, "SELECT kind, object, coalesce(fix, '') AS fix FROM foreshadow.findings")
+	present, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[findings.Finding])
+	if err != nil {
+		return nil, err
+	}
+	target, err := c.startTest(ctx, t, conn, start)
+	if err != nil {
+		return nil, err
+	}
+	options := report.Options{Options: findings.Defaults, DSN: target.dsn()}
+	before, err := report.Read(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+
+	found, missing := findingsOf(before.Findings, c.Fix)
+	if missing != nil {
+		if found, err = findingsOf(present, c.Fix); err != nil {
+			return nil, missing
+		}
+	}
+	statements, err := fixStatements(found)
+	if err != nil {
+		return nil, err
+	}
+
+	fmt.Fprintln(t.err, "foreshadow: running the fix on the copy")
+	if err := runStatements(ctx, options.DSN, statements); err != nil {
+		status(serverError(err), t.err)
+		return readTestReport(ctx, conn, "FINISH TEST RELEASE EXIT 1")
+	}
+	after, err := report.Read(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+
+	verdict, reason := judgeFix(c.Fix, before, after)
+	finish := "FINISH TEST RELEASE EXIT 0"
+	if verdict == "fail" {
+		finish = "FINISH TEST RELEASE EXIT 1"
+	}
+	r, err := readTestReport(ctx, conn, finish)
+	if err != nil {
+		return nil, err
+	}
+	if r.Verdict == "pass" {
+		r.Verdict = verdict
+	}
+	r.Reason = reason + "; " + r.Reason
+	r.Steps = append(r.Steps, releaseStep{Phase: "finding", Verdict: &verdict, Detail: &reason})
+	return r, nil
+}
+
+// judgeFix decides whether the findings of an object are gone.
+func judgeFix(object string, before, after *report.Report) (verdict, reason string) {
+	if remaining, err := findingsOf(after.Findings, object); err == nil {
+		return "fail", "the finding remains: " + remaining[0].Summary
+	}
+	if _, err := findingsOf(before.Findings, object); err != nil {
+		return "unknown", "the instance does not show the finding, so the test cannot confirm that it is gone"
+	}
+	for _, failure := range after.Failed {
+		if !slices.Contains(before.Failed, failure) {
+			return "unknown", "the finding could not be checked again: " + failure
+		}
+	}
+	return "pass", "the finding is gone"
+}
+
+func fixStatements(found []findings.Finding) ([]string, error) {
+	statements := []string{"SET foreshadow_script.free_space = '1000TB'"} // the test judges the disk itself
+	for _, f := range found {
+		for _, sql := range lexer.Statements(f.Fix) {
+			if sql != "" {
+				statements = append(statements, sql)
+			}
+		}
+	}
+	if len(statements) == 1 {
+		return nil, fmt.Errorf("--fix: the finding has no script:\n%s", found[0].Fix)
+	}
+	return statements, nil
+}
+
+func runStatements(ctx context.Context, dsn string, statements []string) error {
+	conn, err := pgx.Connect(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+
+	for _, sql := range statements {
+		if _, err := conn.Exec(ctx, sql); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dsn returns the address as a connection string, which overrides the caller's PG* variables.
+func (a copyAddress) dsn() (dsn string) {
+	for key, value := range map[string]string{"host": a.host, "port": a.port, "dbname": a.database, "user": a.user,
+		"password": a.password, "sslmode": a.sslMode, "sslrootcert": a.rootCert} {
+		dsn = conninfo.With(dsn, key, value)
+	}
+	return dsn
+}

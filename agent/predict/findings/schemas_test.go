@@ -1,0 +1,73 @@
+package findings
+
+import (
+	"flag"
+	"math"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/forecast"
+)
+
+var schemaFiles = flag.String("schemas", "", "pattern of the SQL files whose integer keys are counted")
+
+// TestMostKeysOfRealSchemasGetAScript treats every table as large, which is the stricter case. It also runs the
+// scripts of a sample of the keys.
+func TestMostKeysOfRealSchemasGetAScript(t *testing.T) {
+	t.Parallel()
+	paths, _ := filepath.Glob(*schemaFiles)
+	if len(paths) == 0 {
+		t.Skip("SKIPPED: -schemas names no files")
+	}
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) { countScripts(t, path) })
+	}
+}
+
+func countScripts(t *testing.T, path string) {
+	r := &fixRun{Server: pgtest.Start(t, "max_locks_per_transaction=1000")}
+	dsn := r.DSN("postgres", primary)
+	out, err := r.Command(t.Context(), "psql", "-qXf", path, "-c", "ANALYZE", dsn).CombinedOutput()
+	t.Logf("load: %v: %.600s", err, out)
+	db, err := Connect(t.Context(), dsn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	f := &finder{db: db}
+	narrowReferences(t.Context(), f)
+
+	var scripted []*key
+	declined, slowest := 0, time.Duration(0)
+	for _, c := range f.graph {
+		if !c.IsKey || c.Max > math.MaxInt32 || len(c.Declared) > 0 {
+			continue
+		}
+		k, began := &key{subject: subject{Limit: forecast.Limit{Object: c.Label, Max: c.Max}}}, time.Now()
+		if err := k.widen(t.Context(), f); err != nil || len(k.Change.Obstacles) > 0 {
+			t.Logf("%s: %v %q", c.Label, err, k.Change.Obstacles)
+			declined++
+		} else {
+			scripted = append(scripted, k)
+		}
+		slowest = max(slowest, time.Since(began))
+	}
+	t.Logf("%d of %d keys get a script; the slowest took %v", len(scripted), len(scripted)+declined, slowest)
+	if len(scripted) <= 9*declined {
+		t.Errorf("want more than 90%%; failed checks: %q", f.list.Failed)
+	}
+
+	const sample = 10
+	for i := range min(sample, len(scripted)) {
+		k := scripted[i*max(1, len(scripted)/sample)]
+		narrowReferences(t.Context(), f) // earlier scripts have changed the schema
+		if err := k.widen(t.Context(), f); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.run(t, k.Change.SQL); err != nil {
+			t.Errorf("%s: %v", k.Limit.Object, err)
+		}
+	}
+}
