@@ -205,7 +205,8 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 		step.Fails = ""
 		r.add(step, was)
 		step.Untried = cmp.Or(unread(st.node, step), r.partly(st.node, step))
-	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e):
+	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e),
+		r.firstUntried != "" && isCode(st.node) && e.Code == sqlerr.ObjectNotInState:
 		step.Untried, step.Fails = errorText(e), ""
 		r.firstUntried = cmp.Or(r.firstUntried, st.text)
 	default:

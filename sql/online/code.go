@@ -1,6 +1,7 @@
 package online
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,8 +16,11 @@ type code []lexer.Token
 func scanCode(source string) (body code) {
 	dynamic := strings.Contains(strings.ToLower(source), "execute")
 	for token := range lexer.Tokens(source) {
-		if token.Kind == lexer.Literal && dynamic {
-			body = append(body, lexer.Scan(token.Value)...)
+		if token.Kind == lexer.Literal && dynamic && !body.is(len(body)-2, "tg_table_name") {
+			for inner := range lexer.Tokens(token.Value) {
+				inner.From += token.From // the position identifies a token
+				body = append(body, inner)
+			}
 		} else if token.Kind != lexer.Comment {
 			body = append(body, token)
 		}
@@ -71,6 +75,29 @@ func (c code) namesTable(tables []string) bool {
 		}
 	}
 	return false
+}
+
+// reads reports whether a statement has a table in its range, or computes the name of a table.
+func (c code) reads(table string) bool {
+	for i := range c {
+		if c.is(i, table) && !c.is(i+1, ".") && c.is(c.nameStart(i)-1, "from", "join", "update", "into", "using", "only", ",", "(") {
+			return true
+		}
+	}
+	return c.has("execute") && c.has("format", "quote_ident", "tg_table_name", "tg_relid", "tg_argv")
+}
+
+// firingTables returns the pattern of the IF TG_TABLE_NAME = or LIKE whose branch has position i, or nil.
+func (c code) firingTables(i int) *regexp.Regexp {
+	for i >= 0 && !c.is(i, "if", "elsif", "else") {
+		i--
+	}
+	if !c.is(i+1, "tg_table_name") || !c.is(i+2, "=", "like") || !c.is(i+4, "then") || c[i+3].Kind != lexer.Literal {
+		return nil
+	}
+	wildcards := strings.NewReplacer("%", ".*", "_", ".", `\\`, "")
+	pattern, _ := regexp.Compile("^" + wildcards.Replace(regexp.QuoteMeta(c[i+3].Value)) + "$") // nil if it is invalid
+	return pattern
 }
 
 // statementAt returns the statement that contains position i.

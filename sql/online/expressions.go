@@ -46,7 +46,11 @@ func (r routine) isChangedColumn(body code, i int) bool {
 		switch {
 		case !body.is(i, columns...) || body.is(i+1, "."):
 		case !body.is(i-1, "."):
-			if statement := body.statementAt(i); statement.namesTable([]string{table}) || statement.has("execute") {
+			if body.statementAt(i).reads(table) {
+				return true
+			}
+		case body.is(i-2, "new", "old") && body.firingTables(i) != nil:
+			if body.firingTables(i).MatchString(table) {
 				return true
 			}
 		case slices.Contains([]string{"", table}, r.resolve(body, i-2)):

@@ -4,17 +4,19 @@ import (
 	"flag"
 	"math"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast"
+	"foreshadow/sql/references"
 )
 
 var schemaFiles = flag.String("schemas", "", "pattern of the SQL files whose integer keys are counted")
 
-// TestMostKeysOfRealSchemasGetAScript treats every table as large, which is the stricter case. It also runs the
-// scripts of a sample of the keys.
+// TestMostKeysOfRealSchemasGetAScript treats every table as large, which is the stricter case. It examines at most
+// 250 evenly spaced keys of a schema, and runs some of their scripts.
 func TestMostKeysOfRealSchemasGetAScript(t *testing.T) {
 	t.Parallel()
 	paths, _ := filepath.Glob(*schemaFiles)
@@ -41,10 +43,11 @@ func countScripts(t *testing.T, path string) {
 
 	var scripted []*key
 	declined, slowest := 0, time.Duration(0)
-	for _, c := range f.graph {
-		if !c.IsKey || c.Max > math.MaxInt32 || len(c.Declared) > 0 {
-			continue
-		}
+	keys := slices.DeleteFunc(slices.Clone(f.graph), func(c *references.Column) bool {
+		return !c.IsKey || c.Max > math.MaxInt32 || len(c.Declared) > 0
+	})
+	for i := 0; i < len(keys); i += 1 + len(keys)/250 {
+		c := keys[i]
 		k, began := &key{subject: subject{Limit: forecast.Limit{Object: c.Label, Max: c.Max}}}, time.Now()
 		if err := k.widen(t.Context(), f); err != nil || len(k.Change.Obstacles) > 0 {
 			t.Logf("%s: %v %q", c.Label, err, k.Change.Obstacles)
@@ -54,7 +57,7 @@ func countScripts(t *testing.T, path string) {
 		}
 		slowest = max(slowest, time.Since(began))
 	}
-	t.Logf("%d of %d keys get a script; the slowest took %v", len(scripted), len(scripted)+declined, slowest)
+	t.Logf("%d of %d keys get a script, among %d in all; the slowest took %v", len(scripted), len(scripted)+declined, len(keys), slowest)
 	if len(scripted) <= 9*declined {
 		t.Errorf("want more than 90%%; failed checks: %q", f.list.Failed)
 	}

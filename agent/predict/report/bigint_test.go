@@ -12,6 +12,7 @@ func bigintDeclinesOrStops(t *testing.T, d *database) {
 		INSERT INTO t (pad) SELECT repeat('x', 900) FROM generate_series(1, 1100); SELECT setval('t_id_seq', 2100000000);
 		CREATE TABLE audit (LIKE t); CREATE FUNCTION narrow(int) RETURNS int RETURN 1; ANALYZE t`)
 	harmful := []string{
+		"IF TG_TABLE_NAME LIKE 't%' THEN PERFORM narrow(NEW.id); END IF",
 		"NEW.day := current_date + NEW.id",
 		"NEW.day := (NEW.id % 7) + OLD.day",
 		"DECLARE d date; BEGIN d := d - coalesce(NEW.id, 0); END",
@@ -31,6 +32,7 @@ func bigintDeclinesOrStops(t *testing.T, d *database) {
 		"DECLARE a audit%ROWTYPE; BEGIN SELECT * INTO STRICT a FROM t WHERE id = 1; END",
 	}
 	harmless := []string{
+		"IF TG_TABLE_NAME = 'audit' THEN PERFORM narrow(NEW.id); END IF",
 		"NEW.day := current_date + (NEW.id % 7)::int",
 		"NEW.day := OLD.day + NEW.id * interval '1 day'; NEW.n := NEW.id + 1",
 		"PERFORM narrow(a.id) FROM audit a JOIN t ON t.id = a.n",
