@@ -102,8 +102,8 @@ func TestStandby(t *testing.T) {
 	// Of two equal indexes, the planner uses the newer one.
 	standby.Value(t, "postgres", "SELECT count(*)::text FROM t WHERE m = 'x'")
 	await("SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'newer'")
-	if list := find(db, replica); strings.Contains(list, "DROP INDEX CONCURRENTLY public.newer") ||
-		!strings.Contains(list, "DROP INDEX CONCURRENTLY public.older") {
+	if list := find(db, replica); strings.Contains(list, "DROP INDEX CONCURRENTLY IF EXISTS public.newer") ||
+		!strings.Contains(list, "DROP INDEX CONCURRENTLY IF EXISTS public.older") {
 		t.Errorf("the index that the standby uses must stay: %s", list)
 	}
 
