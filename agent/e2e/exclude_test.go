@@ -63,6 +63,7 @@ func TestExcludedValuesReachNoFile(t *testing.T) {
 	awaitVerified(t, d, "people", "images", "events_1")
 	wantOutput(t, d, "shop", "SELECT hidden FROM people", `column "hidden" of table "people" is excluded`)
 	wantOutput(t, d, "shop", "SELECT key FROM users FOR SYSTEM_TIME AS OF '"+start+"'", `ERROR:  column "key" of table`)
+	d.decide(t, "ERASE COLUMN people.key")
 	wantOutput(t, d, "shop", "TABLE safe.more", `table "more" is excluded`)
 	wantOutput(t, d, "shop", "SELECT count(name) FROM child", "500")
 	if got := pg.Query(t, "shop", "SELECT FROM pg_publication_tables WHERE tablename IN ('keys', 'more', 'later')"); len(got) > 0 {
