@@ -157,6 +157,9 @@ func (a *Agent) openInstances() (err error) {
 		Reserved: func() []string {
 			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
 		},
+		CopyEnded: func(ctx context.Context, c orchestrator.NamedCopy) error {
+			return a.cluster.RecordCopy(ctx, "", state.EndCopy, c.Instance, c.Name)
+		},
 		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
 		Backend: s.Instances.Backend, Kubernetes: cluster, Memory: min(limit/4, 2<<30),
 		LocalMemory: config.LocalInstanceMemory(),

@@ -85,6 +85,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"instances": private(v.o.Instances.List, func(i orchestrator.Instance) string { return i.Source },
 			func(i orchestrator.Instance, s visibility) []any { return instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
+		"instance_copies":      public(func() [][]any { return v.instanceCopies(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
 		"metrics":              v.metricRows,
 		"settings":             lines(v.o.Settings.Shown, func(s [2]string) []any { return []any{s[0], s[1], "agent"} }),

@@ -44,8 +44,8 @@ func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error)
 		return e.createSuccessor(ctx, r)
 	case state.DropFormerPrimary:
 		return "dropped", e.dropFormer(ctx, r.Target.Name)
-	case state.AlterInstance:
-		return "altered", e.o.Instances.Alter(ctx, r.Target.Name, r.Args)
+	case state.AlterInstance, state.ReconfigureInstance, state.RefreshInstance, state.ResetInstance:
+		return e.alterInstance(ctx, r)
 	case state.DropInstance:
 		return "dropped", e.drop(ctx, r.Target.Name)
 	case state.SwitchOver:

@@ -71,8 +71,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 		plan, err = p.release(ctx, in, st, q.Target.Name)
 	case ast.AlterInstance:
-		q.Kind, q.Target.Name, q.Args = state.AlterInstance, st.Name, st.Params.Map()
-		plan, err = q.Args, p.o.Instances.CheckAlter(st.Name, q.Args)
+		plan, err = p.alterInstance(ctx, &q, in, st)
 	case ast.DropInstance:
 		plan, err = p.drop(ctx, &q, st.Name)
 	case ast.InitializeModel:

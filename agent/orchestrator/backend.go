@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,17 +40,23 @@ func (o *Orchestrator) backend(r *record) backend {
 	return localBackend{&o.opts}
 }
 
-// hostName names the server that a plan builds, and its objects in Kubernetes.
-func (c *InstanceConfig) hostName() string { return c.Name }
-
 // hosted reports whether the instance's host offers more than SQL; see kubernetes.ErrSQLOnly.
 func (c *InstanceConfig) hosted() bool { return c.Kubernetes == nil || c.Kubernetes.Hosted() }
 
 // serverOn returns a handle for a record's server.
 func (o *Options) serverOn(h host.Host, r *record) *host.Server {
 	c := &r.Config
-	return host.NewServer(h, c.hostName(), host.Spec{Settings: c.InstanceSize.Settings,
+	return host.NewServer(h, r.serverID(), host.Spec{Settings: c.InstanceSize.Settings,
 		ClockOffset: time.Duration(r.ClockOffset) * time.Second, Empty: c.DataSeed.Fidelity == fidelityPlan}, o.Log)
+}
+
+// findServer returns a handle for a record's server on an existing host, even if its disk is full.
+func (o *Orchestrator) findServer(ctx context.Context, r *record) (*host.Server, error) {
+	h, err := o.backend(r).open(ctx, &r.Config)
+	if err != nil && sqlerr.Code(err) != sqlerr.DiskFull {
+		return nil, err
+	}
+	return o.opts.serverOn(h, r), nil
 }
 
 // createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.
@@ -77,7 +84,13 @@ func (l localBackend) open(ctx context.Context, _ *InstanceConfig) (host.Host, e
 }
 
 func (l localBackend) remove(ctx context.Context, c *InstanceConfig) error {
-	return l.opts.local.Control(c.hostName()).Remove(ctx)
+	ids, err := l.opts.local.Servers(ctx)
+	for _, id := range ids {
+		if strings.HasPrefix(id, c.hostName()+".") && !strings.Contains(id, auxiliaryMark) {
+			err = errors.Join(err, l.opts.local.Control(id).Remove(ctx))
+		}
+	}
+	return errors.Join(err, l.opts.local.Control(c.hostName()).Remove(ctx))
 }
 
 // expireAfter does nothing, because local servers end with the agent.
@@ -201,7 +214,7 @@ func (k *kubernetesBackend) sweepNamespace(ctx context.Context, like *InstanceCo
 	defer k.changing.Unlock()
 	found, err := in.Instances(ctx)
 	for _, name := range found {
-		if !known.Exists(name) {
+		if !known.anyRecord(func(r *record) bool { return r.Config.hostName() == name }) {
 			k.opts.Log.Warn("removing orphaned Kubernetes objects of an instance", "instance", name)
 			err = errors.Join(err, in.Remove(ctx, name))
 		}

@@ -130,6 +130,9 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	if err := o.checkSize(ctx, i); err != nil {
 		return err
 	}
+	if err := o.saveBaseline(ctx, i, b.server); err != nil {
+		return fmt.Errorf("save baseline: %w", err)
+	}
 	return o.update(i, func(r *record) {
 		r.State, r.Message, r.Report = Ready, "", reportRows(b.config, report, r.SizeBytes)
 	})

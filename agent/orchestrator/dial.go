@@ -21,23 +21,28 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 		return nil, err
 	}
 	var client *inside.Client
+	database := i.record.Config.Name
 	server, err := o.ensureRunning(ctx, i)
 	switch {
 	case sqlerr.Code(err) == sqlerr.CannotConnectNow: // it has the reason
 	case err != nil:
-		err = sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not running", name).WithDetail("%s", err.Error())
+		err = sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not running", database).
+			WithDetail("%s", err.Error())
 	case server == nil:
-		err = errUnknownInstance(name)
+		err = errUnknownInstance(database)
 	default:
-		client, err = server.Dial(ctx, name, role, params)
+		client, err = server.Dial(ctx, database, role, params)
 		if role == inside.Approver && sqlerr.Code(err) == sqlerr.InvalidAuthorization {
-			if server.AddApprover(ctx, name, i.record.Config.approvers()) == nil {
-				client, err = server.Dial(ctx, name, role, params)
+			if server.AddApprover(ctx, database, i.record.Config.approvers()) == nil {
+				client, err = server.Dial(ctx, database, role, params)
 			}
 		}
 	}
 	if err != nil {
 		release()
+		if o.recordOf(i).State == superseded {
+			return o.Dial(ctx, name, role, params)
+		}
 		return nil, err
 	}
 	if i.record.Config.DataSeed.Fidelity == fidelityPlan {
@@ -73,6 +78,9 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*host.Lease, error
 	running, err := o.ensureRunning(ctx, i)
 	if running == nil {
 		release()
+		if o.recordOf(i).State == superseded {
+			return o.Use(ctx, name)
+		}
 		return nil, cmp.Or(err, errUnknownInstance(name))
 	}
 	l := lease(&i.record.Config, running)

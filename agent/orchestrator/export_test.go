@@ -1,6 +1,18 @@
 package orchestrator
 
-import "foreshadow/sql/sqlerr"
+import (
+	"context"
+
+	"foreshadow/sql/sqlerr"
+)
+
+// Check runs the periodic checks once.
+func (o *Orchestrator) Check(ctx context.Context) {
+	_ = o.cluster.sweep(ctx, &o.registry)
+	for name, i := range o.all() {
+		_ = o.checkOne(ctx, name, i)
+	}
+}
 
 // Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
 func (o *Orchestrator) Cancel(name string) error {

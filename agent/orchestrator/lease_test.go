@@ -58,7 +58,7 @@ func TestCopy(t *testing.T) {
 	defer original.Release()
 	c.Server = original.Server
 	count(100)
-	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) != 1 {
-		t.Errorf("%d folders, want that of the instance: %v", len(left), err)
+	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) != 2 {
+		t.Errorf("%d folders, want the instance and its baseline: %v", len(left), err)
 	}
 }

@@ -2,11 +2,10 @@ package orchestrator
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"time"
 
 	"foreshadow/sql/sqlerr"
-	"foreshadow/sql/units"
 )
 
 func errUnknownInstance(name string) error {
@@ -26,69 +25,59 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	i.cancel(sqlerr.New(sqlerr.QueryCanceled, "predictive instance was dropped during its build"))
+	if err = o.drop(ctx, i); errors.Is(err, errSuperseded) {
+		return o.Drop(ctx, name)
+	}
+	return err
+}
+
+var errDropped = sqlerr.New(sqlerr.QueryCanceled, "predictive instance was dropped during its build")
+
+func (o *Orchestrator) drop(ctx context.Context, i *instance) (err error) {
+	i.cancel(errDropped)
 	if err := i.wait(ctx); err != nil {
 		return err
 	}
 	if err := o.update(i, func(r *record) { r.State = Dropping }); err != nil {
 		return err
 	}
-	op := o.operations.begin("drop", name)
-	err = o.removeInstance(ctx, name, i)
-	op.end(err)
-	return err
-}
+	if i.record.Copy != nil {
+		return o.removeCopy(ctx, i)
+	}
 
-func (o *Orchestrator) removeInstance(ctx context.Context, name string, i *instance) error {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if err := o.backend(&i.record).remove(ctx, &i.record.Config); err != nil {
+	name := i.record.Config.Name
+	op := o.operations.begin("drop", name)
+	defer func() { op.end(err) }()
+	for _, other := range o.all() {
+		if other.staged && other.record.Config.Name == name {
+			other.cancel(errDropped)
+			if err := other.wait(ctx); err != nil {
+				return err
+			}
+		}
+	}
+
+	if err := o.removeHost(ctx, i); err != nil {
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
-	i.server = nil
 	return o.forget(name, i)
 }
 
-// CheckAlter validates an ALTER when it is proposed.
-func (o *Orchestrator) CheckAlter(name string, params map[string]string) error {
-	_, err := o.readAlter(name, params)
-	return err
+// removeHost removes all servers of an instance that is no longer ready, including its copies.
+func (o *Orchestrator) removeHost(ctx context.Context, i *instance) error {
+	err := o.dropOrphanedCopies(ctx, i.record.Config.Name)
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.server = nil
+	return errors.Join(err, o.backend(&i.record).remove(ctx, &i.record.Config))
 }
 
-func (o *Orchestrator) readAlter(name string, params map[string]string) (requestParams, error) {
-	if !o.Exists(name) {
-		return requestParams{}, errUnknownInstance(name)
-	}
-	return readParameters(params, true, o.opts.MaxSize)
-}
-
-// Alter changes an instance's time to live, counted from now, and its size limit.
-func (o *Orchestrator) Alter(ctx context.Context, name string, params map[string]string) error {
-	w, err := o.readAlter(name, params)
+// removeServer removes only the server that i's record names.
+func (o *Orchestrator) removeServer(ctx context.Context, i *instance) error {
+	i.setServer(nil) // waits for a start in progress
+	server, err := o.findServer(ctx, &i.record)
 	if err != nil {
 		return err
 	}
-	i, err := o.lookup(name)
-	if err != nil {
-		return err
-	}
-	if k := i.record.Config.Kubernetes; k != nil && w.maxSize > k.Volume {
-		return sqlerr.New(sqlerr.FeatureNotSupported, "max_size exceeds the volume of predictive instance %q", name).
-			WithDetail("It has %s.", units.Size(k.Volume)).WithHint("Create another instance with a larger max_size.")
-	}
-	now := o.opts.Now().UTC().Truncate(time.Second)
-	if err := o.update(i, func(r *record) {
-		if w.ttlSet {
-			r.ExpiresAt = w.ttl.Add(now)
-		}
-		if w.maxSize != 0 {
-			r.MaxSize = w.maxSize
-		}
-	}); err != nil {
-		return err
-	}
-	if err := o.checkOne(ctx, name, i); err != nil { // the change is stored, and the next check retries
-		o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
-	}
-	return nil
+	return server.Remove(ctx)
 }

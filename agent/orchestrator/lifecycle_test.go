@@ -130,7 +130,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		if err := o.Drop(within(t), name); sqlerr.Code(err) != "42704" {
 			t.Errorf("drop %s: %v", name, err)
 		}
-		if err := o.Alter(within(t), name, map[string]string{"ttl": "1 day"}); sqlerr.Code(err) != "42704" {
+		if err := alter(within(t), o, name, map[string]string{"ttl": "1 day"}); sqlerr.Code(err) != "42704" {
 			t.Errorf("alter %s: %v", name, err)
 		}
 	}
@@ -203,12 +203,12 @@ func TestLifeOfAnInstance(t *testing.T) {
 	})
 
 	// limits
-	if err := o.Alter(ctx, "one", map[string]string{"fidelity": "full"}); sqlerr.Code(err) != "22023" {
+	if err := alter(ctx, o, "one", map[string]string{"fidelity": "full"}); sqlerr.Code(err) != "22023" {
 		t.Errorf("alter fidelity: %v", err)
 	}
 	writer := enter(t, o, "one", "postgres")
 	query(t, writer, "BEGIN; DELETE FROM children")
-	if err := o.Alter(ctx, "one", map[string]string{"max_size": "2MB", "ttl": "1 day"}); err != nil {
+	if err := alter(ctx, o, "one", map[string]string{"max_size": "2MB", "ttl": "1 day"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := writer.Exec(ctx, "COMMIT").ReadAll(); err == nil {

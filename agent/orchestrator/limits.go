@@ -2,6 +2,7 @@ package orchestrator
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -27,7 +28,12 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	if err != nil {
 		return err
 	}
-	if limit := o.change(i, func(r *record) { r.SizeBytes = size }).MaxSize; size > limit {
+	r := o.change(i, func(r *record) { r.SizeBytes = size })
+	limit := r.MaxSize
+	if parent := o.parentOf(r); r.Copy != nil && parent != nil {
+		size, limit = o.sizeWithCopies(r.Config.Name), parent.MaxSize
+	}
+	if size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
 			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
@@ -154,24 +160,31 @@ func (o *Orchestrator) checkInstances(ctx context.Context) {
 func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) error {
 	r, now := o.recordOf(i), o.opts.Now()
 	switch {
+	case i.staged:
+		return nil
+	case r.Copy != nil && (r.State == Dropping || !now.Before(r.ExpiresAt) || o.parentOf(r) == nil):
+		return o.endCopy(ctx, i)
 	case r.State == Failed && now.Sub(r.CreatedAt) > failedRetention:
 		return o.forget(name, i)
 	case r.State == Dropping && !now.Before(r.ExpiresAt): // an earlier attempt failed
-		return o.Drop(ctx, name)
+		return o.drop(ctx, i)
 	case r.State != Ready:
 		return nil
 	case !now.Before(r.ExpiresAt):
 		o.opts.Log.Info("instance expired", "instance", name)
-		return o.Drop(ctx, name)
+		return o.drop(ctx, i)
+	case r.Copy != nil:
+		return o.enforceMaxSize(ctx, i)
 	}
 
 	if err := o.backend(&r).expireAfter(ctx, &r.Config, r.ExpiresAt.Sub(now)); err != nil && ctx.Err() == nil {
 		o.opts.Log.Warn("could not update the expiry of an instance in Kubernetes", "instance", name, "error", err)
 	}
-	if _, err := o.ensureRunning(ctx, i); err != nil {
-		return err
+	err := o.enforceMaxSize(ctx, i)
+	if err == nil || sqlerr.Code(err) == sqlerr.DiskFull {
+		err = errors.Join(err, o.freeSpace(ctx, i))
 	}
-	return o.enforceMaxSize(ctx, i)
+	return err
 }
 
 // ensureRunning returns a ready instance's server, and starts it after a crash or an agent restart. It returns nil if
@@ -200,6 +213,9 @@ func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (*host.Se
 }
 
 func (o *Orchestrator) enforceMaxSize(ctx context.Context, i *instance) error {
+	if _, err := o.ensureRunning(ctx, i); err != nil {
+		return err
+	}
 	err := o.checkSize(ctx, i)
 	over := sqlerr.Code(err) == sqlerr.ConfigurationLimit
 	if err != nil && !over {
@@ -214,7 +230,7 @@ func (o *Orchestrator) enforceMaxSize(ctx context.Context, i *instance) error {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.server == nil {
+	if i.server == nil || o.recordOf(i).State != Ready {
 		return nil
 	}
 	if over || i.record.Config.DataSeed.Fidelity != fidelityPlan { // plan-only instances are always read-only

@@ -37,11 +37,12 @@ type Options struct {
 	Memory         int64         // limit per instance; default is the lesser of 2 GB and a quarter of the agent's memory
 	LocalMemory    int64         // total memory of the local instances; 0 means no limit
 	CPU            int
-	MaxConnections int                                 // through the agent, per instance; default 20
-	Nice           int                                 // CPU priority of builds; see postgres.Options
-	Disk           func() (free, all int64, err error) // defaults to the file system of Dir
-	CheckEvery     time.Duration                       // interval of TTL, size and health checks; default 15 s
-	ClockLibrary   func() string                       // default postgres.FindClockLibrary
+	MaxConnections int                                    // through the agent, per instance; default 20
+	Nice           int                                    // CPU priority of builds; see postgres.Options
+	Disk           func() (free, all int64, err error)    // defaults to the file system of Dir
+	CheckEvery     time.Duration                          // interval of TTL, size and health checks; default 15 s
+	ClockLibrary   func() string                          // default postgres.FindClockLibrary
+	CopyEnded      func(context.Context, NamedCopy) error // audits the end of a copy that nobody dropped; may be nil
 	Now            func() time.Time
 	Log            *slog.Logger
 
@@ -60,6 +61,7 @@ type Orchestrator struct {
 	cluster kubernetesBackend
 	open    context.Context // ends with Close
 	close   context.CancelFunc
+	copying sync.Mutex // keeps local copies from counting on the same free space
 }
 
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
@@ -78,7 +80,8 @@ func New(o Options) (*Orchestrator, error) {
 		}
 	}
 	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log},
-		registry:  registry{files: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{}},
+		registry: registry{files: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
+			connections: map[string]int{}},
 		backtests: backtests{files: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}}
 	orch.cluster.opts = &orch.opts
 	orch.open, orch.close = context.WithCancel(context.Background())

@@ -36,16 +36,22 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	if o.Exists(r.Name) {
 		return c, errInstanceExists(r.Name)
 	}
-	w, err := readParameters(r.Params, false, o.opts.MaxSize)
+	w, err := readParameters(r.Params, o.opts.MaxSize)
 	if err != nil {
 		return c, err
 	}
+	return o.planWith(ctx, r, w)
+}
+
+// planWith plans a request whose parameters are already parsed.
+func (o *Orchestrator) planWith(ctx context.Context, r Request, w requestParams) (c InstanceConfig, err error) {
 	if err := o.chooseBackend(ctx, &w, r.Apply != nil); err != nil {
 		return c, err
 	}
 	now := cmp.Or(r.Now, o.opts.Now()).UTC().Truncate(time.Second)
 	c = InstanceConfig{Name: r.Name, Source: r.Source, Backend: w.backend, PlannedAt: now,
 		TTLSeconds: int64(o.opts.TTL / time.Second), Volume: w.volume, Load: w.load}
+	c.allowCopies(w)
 	if w.ttlSet {
 		c.TTLSeconds = int64(w.ttl.Add(now).Sub(now) / time.Second)
 	}
@@ -210,7 +216,7 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 		rows, estimate = 3*rows, max(estimate, emptyServer+c.Backtest.TodayBytes)
 	}
 	c.StorageCapacity = StorageCapacity{Estimate: estimate,
-		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate), o.MaxSize))}
+		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate*int64(1+w.copies)), o.MaxSize))}
 	cpu, connections := cmp.Or(w.cpu, o.CPU), cmp.Or(w.connections, o.MaxConnections)
 	least, most := int64(256<<20), o.Memory
 	if w.backend == onKubernetes { // a pod is killed at its memory limit, and is not limited by this host
@@ -265,6 +271,9 @@ func (o *Options) checkCapacity(c InstanceConfig) error {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
 			WithDetail("The instance needs about %s, and the limit is %s.", units.Size(need), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
+	}
+	if err := checkCopiesFit(c, need); err != nil {
+		return err
 	}
 	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
 		return nil

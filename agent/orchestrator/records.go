@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -15,7 +13,11 @@ import (
 	"foreshadow/cluster/durable"
 )
 
+// recordFormat is the version of new records. Those of version 1 have no Format, and none of the fields from Server on.
+const recordFormat = 2
+
 type record struct {
+	Format    int            `json:"format"`
 	State     string         `json:"state"`
 	Config    InstanceConfig `json:"config"`
 	Hash      string         `json:"hash"`
@@ -31,6 +33,26 @@ type record struct {
 	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`
 	// Backtest is set only in the directory of backtest results. Those records otherwise contain only the name.
 	Backtest *BacktestResult `json:"backtest,omitempty"`
+
+	Server        string     `json:"server,omitempty"`         // see serverID
+	BaselineBytes int64      `json:"baseline_bytes,omitempty"` // 0 if there is no baseline
+	AlteredBy     string     `json:"altered_by,omitempty"`     // hash of the last executed alteration
+	Copy          *NamedCopy `json:"copy,omitempty"`           // if set, Config and Hash are derived from its instance
+}
+
+// key is the record's name in the registry and on disk.
+func (r *record) key() string {
+	if r.Copy != nil {
+		return r.Copy.key()
+	}
+	return r.Config.Name
+}
+
+// serverID is the name of the record's server on its host.
+func (r *record) serverID() string { return cmp.Or(r.Server, r.Config.hostName()) }
+
+func (r *record) ownsServer(id string) bool {
+	return id == r.serverID() || r.BaselineBytes > 0 && id == r.Config.baselineID()
 }
 
 // fullMessage returns the message, followed by what the instance lacks.
@@ -55,8 +77,13 @@ func recordsIn(dir string) records { return records{Records: durable.Records[rec
 func (d *records) save(change func() record) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	r := change()
-	if err := durable.WriteIndentedJSON(d.Path(r.Config.Name), r); err != nil {
+	return d.write(change())
+}
+
+// write requires d.mu.
+func (d *records) write(r record) error {
+	r.Format = recordFormat
+	if err := durable.WriteIndentedJSON(d.Path(r.key()), r); err != nil {
 		return fmt.Errorf("write record of instance %q: %w", r.Config.Name, err)
 	}
 	return nil
@@ -68,7 +95,10 @@ func (d *records) load() (map[string]record, error) {
 	list, err := d.Load()
 	all := map[string]record{}
 	for _, r := range list {
-		all[r.Config.Name] = r
+		if r.Format > recordFormat {
+			return nil, fmt.Errorf("record %q has version %d, which needs a newer release", r.key(), r.Format)
+		}
+		all[r.key()] = r
 	}
 	return all, err
 }
@@ -80,22 +110,9 @@ func (g *registry) recover(o *Options) error {
 	if err != nil {
 		return err
 	}
-	dirs, err := os.ReadDir(filepath.Join(o.Dir, "data"))
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
 	var errs []error
-	for _, d := range dirs {
-		if all[d.Name()].State == Ready {
-			continue
-		}
-		o.Log.Warn("removing an incomplete instance of an earlier run", "instance", d.Name())
-		errs = append(errs, o.local.Control(d.Name()).Remove(ctx))
-	}
 	for name, r := range all {
-		if r.State != Ready && r.Config.Backend == onKubernetes { // the API server may be down, so leave the removal to sweep
+		if r.State != Ready && r.Copy == nil && r.Config.Backend == onKubernetes { // sweep removes it
 			r.State, r.Message = Failed, cmp.Or(r.Message, "the agent stopped during the operation")
 		}
 		if r.State == Ready || r.State == Failed {
@@ -104,5 +121,8 @@ func (g *registry) recover(o *Options) error {
 			errs = append(errs, g.files.remove(name))
 		}
 	}
-	return errors.Join(errs...)
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return errors.Join(append(errs, g.removeOrphans(ctx, o.local, false, o.Log))...)
 }

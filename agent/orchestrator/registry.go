@@ -12,17 +12,20 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// instance is a stored record plus its runtime state. registry.mu guards record and open.
+// instance is a stored record plus its runtime state. registry.mu guards record.
 type instance struct {
 	record record                  // record.Config is immutable
 	cancel context.CancelCauseFunc // cancels the build, if it is still running
 	done   chan struct{}           // closed when the build ends; nil if an earlier process built the instance
 	err    error                   // result of the build; set before done is closed
-	open   int                     // proxied connections
+	staged bool                    // see stage
 
 	mu     sync.Mutex // serializes starting, stopping and destroying the server
 	server *host.Server
 }
+
+// isListed is false for copies and staged servers.
+func (i *instance) isListed() bool { return !i.staged && i.record.Copy == nil }
 
 // wait waits for the end of the build.
 func (i *instance) wait(ctx context.Context) error {
@@ -55,8 +58,9 @@ func (i *instance) setServer(s *host.Server) {
 type registry struct {
 	files records
 
-	mu        sync.Mutex
-	instances map[string]*instance
+	mu          sync.Mutex
+	instances   map[string]*instance // by record.key
+	connections map[string]int       // proxied, by the same key
 }
 
 // claim adds i under its name and returns it. If an instance with the same hash is already building or ready, claim
@@ -85,9 +89,43 @@ func (g *registry) change(i *instance, do func(r *record)) record {
 
 func (g *registry) recordOf(i *instance) record { return g.change(i, func(*record) {}) }
 
-// update changes an instance's record and stores it.
+// update changes an instance's record and stores it, unless it is staged.
 func (g *registry) update(i *instance, do func(r *record)) error {
-	return g.files.save(func() record { return g.change(i, do) })
+	if i.staged {
+		g.change(i, do)
+		return nil
+	}
+	g.files.mu.Lock()
+	defer g.files.mu.Unlock()
+	if current, _ := g.lookup(i.record.key()); current != i {
+		return errSuperseded
+	}
+	return g.files.write(g.change(i, do))
+}
+
+// anyRecord reports whether a record matches, other than that of a failed build.
+func (g *registry) anyRecord(matches func(*record) bool) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, i := range g.instances {
+		if i.record.State != Failed && matches(&i.record) {
+			return true
+		}
+	}
+	return false
+}
+
+func (g *registry) lookupReady(name string) (*instance, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch i, ok := g.instances[name]; {
+	case !ok || !i.isListed() || i.record.State == Failed:
+		return nil, errUnknownInstance(name)
+	case i.record.State != Ready:
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q is not ready: %s", name, i.record.State)
+	default:
+		return i, nil
+	}
 }
 
 func (g *registry) lookup(name string) (*instance, error) {
@@ -111,7 +149,7 @@ func (g *registry) Exists(name string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	i, ok := g.instances[name]
-	return ok && i.record.State != Failed
+	return ok && i.isListed() && i.record.State != Failed
 }
 
 // Source returns the name of an instance's source database.
@@ -137,19 +175,31 @@ func (g *registry) acquireSlot(name string) (i *instance, release func(), err er
 	case i.record.State != Ready:
 		return nil, nil, sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not ready: %s", name,
 			i.record.State).WithHint("See foreshadow.operations for the progress.")
-	case i.open >= i.record.Config.NetworkConfiguration.MaxConnections:
+	case g.connections[name] >= i.record.Config.NetworkConfiguration.MaxConnections:
 		return nil, nil, sqlerr.New(sqlerr.TooManyConnections, "too many connections to predictive instance %q", name)
 	}
-	i.open++
-	return i, sync.OnceFunc(func() { g.mu.Lock(); i.open--; g.mu.Unlock() }), nil
+	g.connections[name]++
+	return i, sync.OnceFunc(func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.connections[name]--; g.connections[name] == 0 {
+			delete(g.connections, name)
+		}
+	}), nil
 }
 
 func (g *registry) forget(name string, i *instance) error {
+	g.files.mu.Lock()
+	defer g.files.mu.Unlock()
 	g.mu.Lock()
-	if g.instances[name] == i {
+	current := g.instances[name] == i
+	if current {
 		delete(g.instances, name)
 	}
 	g.mu.Unlock()
+	if !current {
+		return nil
+	}
 	return g.files.remove(name)
 }
 
@@ -159,11 +209,14 @@ func (g *registry) List() []Instance {
 	defer g.mu.Unlock()
 	out := make([]Instance, 0, len(g.instances))
 	for _, i := range g.instances {
+		if !i.isListed() {
+			continue
+		}
 		r := i.record
 		out = append(out, Instance{Name: r.Config.Name, State: r.State, Source: r.Config.Source,
 			Fidelity: r.Config.DataSeed.Fidelity, Horizon: r.Config.Horizon, AsOfLSN: r.Config.DataSeed.LSN,
 			RequestID: r.RequestID, SizeBytes: r.SizeBytes, MaxSize: r.MaxSize, CreatedAt: r.CreatedAt,
-			ExpiresAt: r.ExpiresAt, Message: r.fullMessage(), Connections: i.open, Volume: r.Config.Volume,
+			ExpiresAt: r.ExpiresAt, Message: r.fullMessage(), Connections: g.connections[r.key()], Volume: r.Config.Volume,
 			Share: r.Config.DataSeed.Share, Load: r.Config.Load,
 			Backend: cmp.Or(r.Config.Backend, onHost)})
 	}
@@ -175,7 +228,9 @@ func (g *registry) List() []Instance {
 func (g *registry) Reports() []ReportRow {
 	var out []ReportRow
 	for _, i := range g.all() {
-		out = append(out, g.recordOf(i).Report...)
+		if i.isListed() {
+			out = append(out, g.recordOf(i).Report...)
+		}
 	}
 	slices.SortStableFunc(out, func(a, b ReportRow) int { return strings.Compare(a.Name, b.Name) })
 	return out

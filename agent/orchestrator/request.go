@@ -35,6 +35,8 @@ type requestParams struct {
 	maxSize, memory   int64
 	cpu, connections  int
 	seed              int64
+	copies            int
+	copyTTL           time.Duration
 	masking           masking.Options
 	apply             string // migration script
 }
@@ -45,16 +47,18 @@ var parameters = parameter.List[requestParams]{
 		return parameter.Choice(v, "fidelity", &w.fidelity, fidelityPlan, fidelitySample, fidelityFull)
 	}},
 	{Name: "share", Read: readShare},
-	{Name: "quantile", Read: func(w *requestParams, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
+	{Name: "quantile", Alter: true, Read: func(w *requestParams, v string) error {
+		return parameter.Quantile(v, "quantile", &w.quantile)
+	}},
 	{Name: "ttl", Alter: true, Read: readTTL},
 	{Name: "max_size", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Size(v, "max_size", "1MB", "20GB", &w.maxSize)
 	}},
-	{Name: "cpu", Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
-	{Name: "memory", Read: func(w *requestParams, v string) error {
+	{Name: "cpu", Alter: true, Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
+	{Name: "memory", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Size(v, "memory", "64MB", "1GB", &w.memory)
 	}},
-	{Name: "connections", Read: func(w *requestParams, v string) error {
+	{Name: "connections", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Int(v, "connections", 1, 1000, &w.connections)
 	}},
 	{Name: "seed", Read: readSeed},
@@ -66,35 +70,55 @@ var parameters = parameter.List[requestParams]{
 	}},
 	{Name: "reason", Read: func(w *requestParams, v string) error { w.masking.Reason = v; return nil }},
 	{Name: "apply", Read: func(w *requestParams, v string) error { w.apply = v; return nil }},
-	{Name: "volume", Read: func(w *requestParams, v string) error { w.volume = v; return nil }}, // parsed once the tables are known
-	{Name: "load", Read: readLoad},
-	{Name: "clock", Read: func(w *requestParams, v string) error {
+	{Name: "volume", Alter: true, Read: func(w *requestParams, v string) error { w.volume = v; return nil }}, // see whatIf
+	{Name: "load", Alter: true, Read: readLoad},
+	{Name: "clock", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Choice(v, "clock", &w.clock, clockHorizon, clockReal)
 	}},
 	{Name: "backtest", Read: readBacktest},
+	{Name: "copies", Alter: true, Read: func(w *requestParams, v string) error {
+		return parameter.Int(v, "copies", 0, 100, &w.copies)
+	}},
+	{Name: "copy_ttl", Alter: true, Read: func(w *requestParams, v string) error {
+		return readDuration(v, "copy_ttl", &w.copyTTL)
+	}},
 }
 
-// readParameters parses a WITH or SET list; largest is the agent's limit of max_size. Unknown names and invalid values
+// alterParameters adds the horizon, which is a clause of CREATE. The engine evaluates it.
+var alterParameters = append(parameter.List[requestParams]{
+	{Name: "horizon", Alter: true, Read: func(*requestParams, string) error { return nil }},
+}, parameters...)
+
+// readParameters parses a WITH list; largest is the agent's limit of max_size. Unknown names and invalid values
 // fail with 22023.
-func readParameters(params map[string]string, altering bool, largest int64) (requestParams, error) {
+func readParameters(params map[string]string, largest int64) (requestParams, error) {
 	w := requestParams{fidelity: fidelityFull, quantile: 0.5, seed: 1}
-	read := parameters.Read
-	if altering {
-		read = parameters.Alter
-	}
-	if err := read(&w, "predictive instance", params); err != nil {
+	if err := parameters.Read(&w, "predictive instance", params); err != nil {
 		return w, err
 	}
+	if w.fidelity == fidelitySample {
+		w.share = cmp.Or(w.share, 0.05)
+	}
+	return w, w.check(largest)
+}
+
+func (w requestParams) check(largest int64) error {
 	switch {
 	case w.maxSize > largest:
-		return w, sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", units.Size(largest))
-	case w.fidelity == fidelitySample && w.share == 0:
-		w.share = 0.05
+		return sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", units.Size(largest))
 	case w.fidelity != fidelitySample && w.share != 0:
-		return w, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"share\" needs fidelity = sample").
+		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"share\" needs fidelity = sample").
 			WithHint("Add fidelity = sample, or omit share.")
 	}
-	return w, nil
+	return nil
+}
+
+func readDuration(v, name string, to *time.Duration) error {
+	interval, err := units.ParseInterval(v)
+	if *to = interval.Nominal(); err != nil || *to < time.Second {
+		return parameter.Invalid(name, v, "Give a positive interval, such as '8 hours'.")
+	}
+	return nil
 }
 
 func readShare(w *requestParams, v string) error {

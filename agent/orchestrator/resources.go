@@ -12,6 +12,11 @@ func (o *Options) podCPU(bytes int64) (request, limit int) {
 	return request, min(4+request/500, o.CPU)
 }
 
+// memoryWithCopies includes the memory that all named copies share.
+func (c *InstanceConfig) memoryWithCopies() int64 {
+	return c.InstanceSize.Memory * int64(1+min(c.Copies, 1))
+}
+
 // checkMemory returns an error if a local instance does not fit into the container beside the other ones.
 func (o *Orchestrator) checkMemory(c InstanceConfig) error {
 	if c.Backend == onKubernetes || o.opts.LocalMemory == 0 {
@@ -19,18 +24,19 @@ func (o *Orchestrator) checkMemory(c InstanceConfig) error {
 	}
 
 	available := o.opts.LocalMemory
-	for name, i := range o.all() {
-		if r := o.recordOf(i); name != c.Name && r.State != Failed && r.Config.Backend != onKubernetes {
-			available -= r.Config.InstanceSize.Memory
+	for _, i := range o.all() {
+		r := o.recordOf(i)
+		if r.Config.hostName() != c.hostName() && r.Copy == nil && r.State != Failed && r.Config.Backend != onKubernetes {
+			available -= r.Config.memoryWithCopies()
 		}
 	}
-	if c.InstanceSize.Memory <= available {
+	if c.memoryWithCopies() <= available {
 		return nil
 	}
 
 	return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for predictive instance %q", c.Name).
 		WithDetail("The instance needs %s. Local instances may have %s in total, of which %s is available.",
-			units.Size(c.InstanceSize.Memory), units.Size(o.opts.LocalMemory), units.Size(max(available, 0))).
+			units.Size(c.memoryWithCopies()), units.Size(o.opts.LocalMemory), units.Size(max(available, 0))).
 		WithHint("Decrease memory, drop another instance, use backend = kubernetes, " +
 			"or raise the memory limit of the agent's container or service.")
 }

@@ -23,7 +23,9 @@ func TestLocalInstancesShareTheContainersMemory(t *testing.T) {
 		gigabytes int64
 		want      string
 	}{{onHost, 2, ""}, {onHost, 3, sqlerr.OutOfMemory}, {onKubernetes, 16, ""}} {
-		if err := o.checkMemory(plan(c.backend, c.gigabytes)); sqlerr.Code(err) != c.want {
+		wanted := plan(c.backend, c.gigabytes)
+		wanted.Name = "new"
+		if err := o.checkMemory(wanted); sqlerr.Code(err) != c.want {
 			t.Errorf("%d GB on %s: error = %v, want SQLSTATE %q", c.gigabytes, c.backend, err, c.want)
 		}
 	}

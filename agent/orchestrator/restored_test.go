@@ -48,8 +48,8 @@ func TestSparesDisk(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.DiskFull {
 		t.Errorf("a full disk: %v", err)
 	}
-	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) != 1 {
-		t.Errorf("%d folders, want that of the instance: %v", len(left), err)
+	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) > 2 {
+		t.Errorf("%d folders, want at most the instance and its baseline: %v", len(left), err)
 	}
 	until(t, func() bool {
 		_, err := session.Exec(within(t), "DELETE FROM parents").ReadAll()
@@ -59,7 +59,7 @@ func TestSparesDisk(t *testing.T) {
 		!strings.Contains(sqlerr.From(err).Detail, "disk space") {
 		t.Errorf("it was started again: %v", err)
 	}
-	if err := o.Alter(within(t), "original", map[string]string{"ttl": "1 day"}); err != nil {
+	if err := alter(within(t), o, "original", map[string]string{"ttl": "1 day"}); err != nil {
 		t.Errorf("its time to live: %v", err)
 	}
 	full.Store(false)

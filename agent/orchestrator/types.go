@@ -44,6 +44,10 @@ type InstanceConfig struct {
 	Backtest    *Backtest `json:"backtest,omitempty"`
 	// BacktestVerdict tells the approvers of an instance with a horizon how accurate an earlier prediction was.
 	BacktestVerdict string `json:"backtest_verdict,omitempty"`
+
+	Generation     int   `json:"generation,omitempty"` // the number of rebuilds
+	Copies         int   `json:"copies,omitempty"`     // how many named copies may exist at once
+	CopyTTLSeconds int64 `json:"copy_ttl_seconds,omitempty"`
 }
 
 // Apply is a migration that is tested on copies of the instance when it is ready. The orchestrator only plans it.

@@ -44,7 +44,7 @@ type Source struct {
 	Elsewhere func() error
 }
 
-// Options configures an Engine. Without Governance, governed statements are rejected, and Planner, Instances and
+// Options configures an Engine. Without Governance, governed statements are rejected, and Planner, Instances, Copies and
 // Rehearser are not needed.
 type Options struct {
 	// ErasedKeys, if set, returns the keys of an open ERASE request, which the request does not contain.
@@ -55,6 +55,7 @@ type Options struct {
 	Governance   Governance
 	Planner      Planner
 	Instances    Instances
+	Copies       Copies
 	Rehearser    Rehearser
 	Evidence     Evidence      // if nil, its statements are rejected
 	Notices      Notices       // may be nil
@@ -149,7 +150,7 @@ const loginTimeout = 5 * time.Second
 
 // Verifier returns a user's SCRAM verifier, or "" for an unknown user.
 func (e *Engine) Verifier(ctx context.Context, user string) (string, error) {
-	if login := e.temporary.find(user); login != nil {
+	if login := e.findTemporary(user); login != nil {
 		return login.verifier, nil
 	}
 
@@ -161,7 +162,7 @@ func (e *Engine) Verifier(ctx context.Context, user string) (string, error) {
 // Connect opens a session for an authenticated user. The database name selects a source or a proxied predictive
 // instance.
 func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
-	if login := e.temporary.find(s.User); login != nil {
+	if login := e.findTemporary(s.User); login != nil {
 		return login.connect(ctx, s)
 	}
 

@@ -73,7 +73,9 @@ func handlerOf(st ast.Statement) handler {
 	case ast.CreateInstance:
 		return createInstance(st)
 	case ast.AlterInstance:
-		return governed("ALTER PREDICTIVE INSTANCE", st, "", existing(st.Name, st.IfExists))
+		return alterInstance(st)
+	case ast.ManageCopy:
+		return manageCopy(st)
 	case ast.DropInstance:
 		return governed("DROP PREDICTIVE INSTANCE", st, "", existing(st.Name, st.IfExists))
 	case ast.ShowRequest:

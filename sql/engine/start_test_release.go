@@ -4,17 +4,12 @@ import (
 	"context"
 
 	"foreshadow/sql/ast"
-	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
-	"foreshadow/sql/types"
 )
 
 // startTest begins a release test that belongs to the session, and returns a login for its copy.
 func startTest(st ast.StartTest) handler {
-	return handler{outsideBlock: true, governance: true, timeout: sessionTimeout,
-		fields: []result.Field{
-			column("database", types.Text, -1), column("login", types.Text, -1), column("password", types.Text, -1),
-		},
+	return handler{outsideBlock: true, governance: true, timeout: sessionTimeout, fields: temporaryLoginFields,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			if s.test.open != nil {
 				return outcome{}, sqlerr.New(sqlerr.ObjectNotInState, "a release test is already in progress").

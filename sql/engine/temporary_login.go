@@ -8,8 +8,10 @@ import (
 	"sync"
 
 	"foreshadow/pgwire/auth"
+	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
 )
 
 // Dialer connects to one database under a fixed role.
@@ -24,7 +26,11 @@ type temporaryLogin struct {
 	target   Dialer
 }
 
-// temporaryLogins exist only in the memory of this agent.
+var temporaryLoginFields = []result.Field{
+	column("database", types.Text, -1), column("login", types.Text, -1), column("password", types.Text, -1),
+}
+
+// temporaryLogins are those of release tests. They exist only in the memory of this agent.
 type temporaryLogins struct{ byName sync.Map }
 
 func (l *temporaryLogins) create(target Dialer) (name, password string) {
@@ -35,15 +41,21 @@ func (l *temporaryLogins) create(target Dialer) (name, password string) {
 
 func (l *temporaryLogins) drop(name string) { l.byName.Delete(name) }
 
-// find returns nil if there is no such login.
-func (l *temporaryLogins) find(name string) *temporaryLogin {
-	value, _ := l.byName.Load(name)
-	login, _ := value.(*temporaryLogin)
-	return login
+// findTemporary returns the login of a release test or of a named copy, or nil.
+func (e *Engine) findTemporary(name string) *temporaryLogin {
+	if login, ok := e.temporary.byName.Load(name); ok {
+		return login.(*temporaryLogin)
+	}
+	if e.o.Copies != nil {
+		if password, target := e.o.Copies.FindCopy(name); target != nil {
+			return &temporaryLogin{auth.VerifierOfRandom(password), target}
+		}
+	}
+	return nil
 }
 
 // IsTemporary reports whether a login opens only a copy of an instance.
-func (e *Engine) IsTemporary(user string) bool { return e.temporary.find(user) != nil }
+func (e *Engine) IsTemporary(user string) bool { return e.findTemporary(user) != nil }
 
 func (l *temporaryLogin) connect(ctx context.Context, s session.Startup) (session.Session, error) {
 	if s.Database != s.User {

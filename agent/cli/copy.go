@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+type copyCommand struct {
+	clientFlags
+	Instance string `help:"Predictive instance to copy." required:"" placeholder:"NAME"`
+	Name     string `help:"Name of the copy, such as that of a branch." required:"" placeholder:"NAME"`
+	TTL      string `help:"Lifetime of a new copy, if shorter than the instance's copy_ttl." placeholder:"INTERVAL"`
+	Reset    bool   `help:"Discard the changes in the copy, if it exists." xor:"action"`
+	Drop     bool   `help:"Drop the copy, if it exists." xor:"action"`
+}
+
+func (copyCommand) Help() string { return help("copy") }
+
+func (c copyCommand) Run(ctx context.Context, t terminal) error {
+	conn, err := c.connect(ctx, "", nil)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+
+	object := quote.Ident(c.Name) + " OF " + quote.Ident(c.Instance)
+	if c.Drop {
+		_, err := conn.Exec(ctx, "DROP PREDICTIVE COPY IF EXISTS "+object)
+		return serverError(err)
+	}
+
+	printURL := func(statement string) error {
+		target := addressOf(conn, c.DSN)
+		if err := conn.QueryRow(ctx, statement).Scan(&target.database, &target.user, &target.password); err != nil {
+			return serverError(err)
+		}
+		address := target.url("postgresql", "")
+		if target.sslMode == "require" { // no PGSSLMODE accompanies this URL
+			address += "?sslmode=require"
+		}
+		_, err := fmt.Fprintln(t.out, address)
+		return err
+	}
+	if c.Reset {
+		if err := printURL("ALTER PREDICTIVE COPY " + object + " RESET"); sqlerr.Code(err) != sqlerr.UndefinedObject {
+			return err
+		}
+	}
+	if c.TTL != "" {
+		object += " WITH (ttl = " + quote.Literal(c.TTL) + ")"
+	}
+	return printURL("CREATE PREDICTIVE COPY IF NOT EXISTS " + object)
+}
