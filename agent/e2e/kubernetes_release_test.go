@@ -57,10 +57,12 @@ func (r helmRelease) shell(t testing.TB, script string) string {
 	return r.kubectl(t, "exec", trialPod, "-c", "foreshadow", "--", "bash", "-c", script)
 }
 
-// signalAgent sends a signal to the process that has the shadow open.
+// agentPID is a shell expression for the process that has the shadow open.
+const agentPID = "$(find /proc/[0-9]*/fd -lname '*.duckdb' -print -quit 2>/dev/null | cut -d/ -f3)"
+
 func (r helmRelease) signalAgent(t testing.TB, signal string) {
 	t.Helper()
-	r.shell(t, "kill -"+signal+" $(find /proc/[0-9]*/fd -lname '*.duckdb' -print -quit 2>/dev/null | cut -d/ -f3)")
+	r.shell(t, "kill -"+signal+" "+agentPID)
 }
 
 // query returns the first value of the last result. The login postgres connects to the primary, and the form

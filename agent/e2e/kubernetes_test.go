@@ -40,6 +40,11 @@ func TestKubernetesSidecarNeverInterruptsPrimary(t *testing.T) {
 	awaitLog("does not respond")
 	awaitAgent()
 
+	// tail keeps its input in memory, which grows until the agent is gone.
+	r.shell(t, "agent="+agentPID+"; while kill -0 $agent; do head -c 10M /dev/zero; sleep .2; done | tail >/dev/null")
+	awaitLog("almost out of memory")
+	awaitAgent()
+
 	r.helm(t, "upgrade", "shop", chartDir, "--reuse-values", "--set", "settings.shadow.keep=mistyped")
 	awaitLog("mistyped")
 	r.helm(t, "rollback", "shop")
@@ -146,7 +151,7 @@ func TestKubernetesAgentsFormCluster(t *testing.T) {
 
 	r.kubectl(t, "delete", "pod", "--selector=app.kubernetes.io/instance=three")
 	agent(2).awaitExecution(t, id)
-	agent(0).awaitExecution(t, agent(1).approve(t, "ALTER PREDICTIVE MODEL SET (quantile = 0.9)"))
+	agent(1).awaitExecution(t, agent(0).approve(t, "ALTER PREDICTIVE MODEL SET (quantile = 0.9)"))
 }
 
 // BenchmarkKubernetesBuild builds the same instance on both backends, with default resources. The time runs from the

@@ -158,6 +158,9 @@ func checkSupervised(t *testing.T, source string, container map[string]any) {
 // checkOperatorRules checks a snippet against what its operator does to the pod and to Patroni.
 func checkOperatorRules(t *testing.T, file, text string, container map[string]any) {
 	t.Helper()
+	if !strings.Contains(text, "max_slot_wal_keep_size") {
+		t.Errorf("%s lets the slot of a stopped agent fill the primary's volume", file)
+	}
 	if file != "bitnami.yaml" && (!strings.Contains(text, "slots: {foreshadow: {") || strings.Contains(text, "ignore_slots")) {
 		t.Errorf("%s does not make the agent's slot a permanent slot of Patroni", file)
 	}

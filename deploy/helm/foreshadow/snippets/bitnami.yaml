@@ -4,6 +4,7 @@
 primary:
   extendedConfiguration: |
     wal_level = logical
+    max_slot_wal_keep_size = 5GB
     shared_preload_libraries = 'pg_stat_statements'
   podSecurityContext: {fsGroupChangePolicy: OnRootMismatch} # otherwise each start makes the agent's files group-accessible
   networkPolicy: {extraIngress: [{ports: [{port: 6543}]}]}

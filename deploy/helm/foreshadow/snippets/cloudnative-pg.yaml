@@ -21,7 +21,7 @@ spec:
   replicationSlots: {highAvailability: {enabled: true, synchronizeLogicalDecoding: true}} # PostgreSQL 17: no gap after a failover
   postgresql:
     parameters:
-      max_slot_wal_keep_size: 20GB
+      max_slot_wal_keep_size: 5GB # must fit into the volume
       hot_standby_feedback: "on"
       sync_replication_slots: "on"
       pg_stat_statements.max: "10000" # without a parameter of this extension the operator drops it

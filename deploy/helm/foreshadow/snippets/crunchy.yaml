@@ -11,7 +11,7 @@ spec:
       slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
   users: [{name: shop, databases: [shop]}]
   config:
-    parameters: {wal_level: logical}
+    parameters: {wal_level: logical, max_slot_wal_keep_size: 5GB}
     files: [{secret: {name: shop-foreshadow, optional: true}}] # the only way to bring a Secret into the pod: PostgreSQL's container has it too
   instances:
     - name: instance1

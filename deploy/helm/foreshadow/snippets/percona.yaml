@@ -9,7 +9,7 @@ spec:
   users: [{name: shop, databases: [shop]}]
   patroni:
     dynamicConfiguration:
-      postgresql: {use_slots: true, parameters: {wal_level: logical}}
+      postgresql: {use_slots: true, parameters: {wal_level: logical, max_slot_wal_keep_size: 5GB}}
       slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}} # otherwise Patroni drops the agent's slot
   instances:
     - name: instance1

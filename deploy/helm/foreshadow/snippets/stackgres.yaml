@@ -2,12 +2,18 @@
 # beside the cluster.
 # The Secret shop-foreshadow has `users`, as `foreshadow passwd` writes it, and `password`, that of the role foreshadow.
 apiVersion: stackgres.io/v1
+kind: SGPostgresConfig
+metadata: {name: shop}
+spec: {postgresVersion: "17", postgresql.conf: {max_slot_wal_keep_size: 5GB}}
+---
+apiVersion: stackgres.io/v1
 kind: SGCluster
 metadata: {name: shop}
 spec:
   instances: 1
   postgres: {version: "17"}
   configurations:
+    sgPostgresConfig: shop
     patroni:
       dynamicConfig: # without a permanent slot Patroni drops the agent's slot
         slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}

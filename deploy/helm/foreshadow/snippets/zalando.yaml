@@ -11,7 +11,7 @@ spec:
   users: {shop: []}
   postgresql:
     version: "17"
-    parameters: {wal_level: logical}
+    parameters: {wal_level: logical, max_slot_wal_keep_size: 5GB}
   patroni: # without a permanent slot Patroni drops the agent's slot
     slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
   spiloFSGroup: 103 # otherwise the agent cannot write to its volume
