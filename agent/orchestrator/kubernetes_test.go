@@ -2,12 +2,9 @@ package orchestrator_test
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,67 +18,62 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// newCluster is a real one, but for the tests of every change one in memory. left lists what it has of instances. The
-// agent may do there what the manual says that it needs, while admin is who may do all.
+// realCluster is the directory of the cluster of scripts/kubernetes/run, or "".
+var realCluster = os.Getenv("FORESHADOW_TEST_CLUSTER")
+
+// newCluster returns the kubeconfigs of an administrator and of an agent with the roles of the manual. The cluster is a
+// namespace of the real one if there is one. left lists the objects of instances.
 func newCluster(t testing.TB) (admin, agent string, left func() []string) {
 	t.Helper()
-	if testing.Short() {
-		m := kubetest.InMemory(t)
-		return m.Kubeconfig, m.Kubeconfig, func() []string {
-			return slices.DeleteFunc(m.Paths(), func(path string) bool { return strings.HasSuffix(path, "/endpointslices/kubernetes") })
-		}
+	if realCluster == "" {
+		return newMemoryCluster(t)
 	}
 	p := kubetest.Start(t)
-	p.Apply(t, "/api/v1/namespaces/default", `{apiVersion: v1, kind: Namespace, metadata: {name: default,
-		labels: {pod-security.kubernetes.io/enforce: restricted}}}`)
-	p.Apply(t, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/clusters.postgresql.cnpg.io", clusterDefinition)
-	return p.Kubeconfig, login(t, p), func() (all []string) {
-		for _, kind := range []string{"api/v1 pods", "api/v1 secrets", "api/v1 persistentvolumeclaims", "apis/apps/v1 statefulsets",
-			"apis/networking.k8s.io/v1 networkpolicies", "apis/postgresql.cnpg.io/v1 clusters"} {
-			version, plural, _ := strings.Cut(kind, " ")
-			_, found, err := p.Do(http.MethodGet, "/"+version+"/namespaces/default/"+plural, nil)
-			if err != nil || strings.Contains(string(found), "foreshadow/instance") {
-				all = append(all, fmt.Sprintf("%s %v", plural, err))
-			}
-		}
-		return all
+	namespace := p.Namespace(t)
+	return p.Kubeconfig, login(t, p, namespace), func() []string {
+		return strings.Fields(p.Run(t, "kubectl", "-n", namespace, "get", "-o", "name", "-l", "foreshadow/instance",
+			"jobs,statefulsets,pods,secrets,pvc,networkpolicies"))
 	}
 }
 
-// login makes an account with the roles of the manual, and gives its kubeconfig.
-func login(t testing.TB, p *kubetest.ControlPlane) string {
+func newMemoryCluster(t testing.TB) (admin, agent string, left func() []string) {
+	t.Helper()
+	m := kubetest.InMemory(t)
+	return m.Kubeconfig, m.Kubeconfig, func() []string {
+		return slices.DeleteFunc(m.Paths(), func(path string) bool { return strings.Contains(path, "/endpointslices/") })
+	}
+}
+
+// login creates an account with the roles of the manual, and returns its kubeconfig.
+func login(t testing.TB, p *kubetest.ControlPlane, namespace string) string {
 	t.Helper()
 	manual, err := os.ReadFile("../../docs/instances.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	const roles = "/apis/rbac.authorization.k8s.io/v1/namespaces/default/"
+	metadata := regexp.MustCompile(`{name: (.*), namespace: (.*)}`)
 	for _, block := range strings.Split(string(manual), "```yaml\n")[1:] {
-		block, _, _ = strings.Cut(block, "```")
+		block, _, _ = strings.Cut(strings.ReplaceAll(block, "namespace: instances", "namespace: "+namespace), "```")
 		for role := range strings.SplitSeq(block, "---\n") {
-			_, name, _ := strings.Cut(role, "{name: ")
-			name, _, _ = strings.Cut(name, ",")
-			p.Apply(t, roles+"roles/"+name, strings.Replace(role, "namespace: instances", "namespace: default", 1))
-			p.Apply(t, roles+"rolebindings/"+name, `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding,
-				metadata: {name: `+name+`}, roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: `+name+`},
-				subjects: [{kind: ServiceAccount, name: agent, namespace: default}]}`)
+			found := metadata.FindStringSubmatch(role)
+			name, in := found[1], found[2]
+			p.Apply(t, "/apis/rbac.authorization.k8s.io/v1/namespaces/"+in+"/roles/"+name, role)
+			p.Run(t, "kubectl", "-n", in, "create", "rolebinding", name+"-"+namespace, "--role="+name,
+				"--serviceaccount="+namespace+":agent")
 		}
 	}
-	const account = "/api/v1/namespaces/default/serviceaccounts/agent"
-	p.Apply(t, account, `{apiVersion: v1, kind: ServiceAccount, metadata: {name: agent}}`)
-	status, text, err := p.Do(http.MethodPost, account+"/token", []byte(`{"spec": {"expirationSeconds": 3600}}`))
-	var made struct{ Status struct{ Token string } }
-	if err = errors.Join(err, json.Unmarshal(text, &made)); err != nil || made.Status.Token == "" {
-		t.Fatalf("make a token: %d %s %v", status, text, err)
-	}
+	p.Run(t, "kubectl", "-n", namespace, "create", "serviceaccount", "agent")
+	token := p.Run(t, "kubectl", "-n", namespace, "create", "token", "agent")
+
 	own, err := os.ReadFile(p.Kubeconfig)
 	if err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "kubeconfig")
-	if err := os.WriteFile(path, []byte(strings.Replace(string(own), p.Token, made.Status.Token, 1)), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(strings.Replace(string(own), p.Token, token, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	p.Run(t, "kubectl", "--kubeconfig", path, "config", "set-context", "--current", "--namespace", namespace)
 	return path
 }
 
@@ -90,16 +82,10 @@ const agentImage = "foreshadow:test"
 // inKubernetes lets instances run in a cluster of which the test's host is the only node.
 func inKubernetes(t testing.TB, p *primary, admin, agent string, pods kubernetes.Options) func(o *orchestrator.Options) {
 	t.Helper()
-	node, err := api.New(admin)
-	if err != nil {
-		t.Fatal(err)
+	pods.Client, pods.Agent, pods.Major = newClient(t, agent), "test", p.Version()
+	if filepath.Dir(admin) != realCluster {
+		runPods(t, newClient(t, admin), pgtest.Dir(t), p.BinDir(), p.Command)
 	}
-	client, err := api.New(agent)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pods.Client, pods.Agent, pods.Major = client, "test", p.Version()
-	runPods(t, node, pgtest.Dir(t), p.BinDir(), p.Command)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	return func(o *orchestrator.Options) {
 		o.Dir, o.Backend = dir, "kubernetes"
@@ -109,15 +95,16 @@ func inKubernetes(t testing.TB, p *primary, admin, agent string, pods kubernetes
 	}
 }
 
-// TestKubernetes takes an instance through its life in a cluster: built, used, found again by the next agent, dropped.
-func TestKubernetes(t *testing.T) {
+// TestKubernetesSQLOnlyPod builds, uses, reopens and drops a pod without the agent's program, like those of earlier
+// versions.
+func TestKubernetesSQLOnlyPod(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newCluster(t)
 	options := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	o := newOrchestrator(t, p, options)
 	c := build(t, o, "next_quarter", map[string]string{"max_size": "1GB"})
-	if c.Kubernetes == nil || c.Kubernetes.Namespace != "default" || c.Kubernetes.Volume != 5<<28 {
+	if c.Kubernetes == nil || c.Kubernetes.Namespace != newClient(t, agent).Namespace() || c.Kubernetes.Volume != 5<<28 {
 		t.Errorf("people approve %+v", c.Kubernetes)
 	}
 	conn := enter(t, o, "next_quarter", "postgres")
@@ -126,6 +113,10 @@ func TestKubernetes(t *testing.T) {
 	}
 	if _, err := o.Copy(within(t), "next_quarter"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		t.Errorf("a copy: %v", err)
+	}
+	request := orchestrator.Request{Name: "planned", Source: "shop", Params: map[string]string{"fidelity": "plan"}}
+	if plan, err := o.Plan(within(t), request); err != nil || plan.Backend != "local" {
+		t.Errorf("backend of a plan instance = %q, %v, want local", plan.Backend, err)
 	}
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
@@ -147,7 +138,7 @@ func TestKubernetes(t *testing.T) {
 func TestKubernetesCloudNativePG(t *testing.T) {
 	t.Parallel()
 	p := small(t)
-	admin, agent, left := newCluster(t)
+	admin, agent, left := newMemoryCluster(t)
 	operator, err := api.New(admin)
 	if err != nil {
 		t.Fatal(err)

@@ -88,12 +88,21 @@ func (o *Orchestrator) WithHostDiskGuard(ctx context.Context, name string, do fu
 	}
 	instance.Release()
 
-	// A lost host also ends the work, so that its failed statements do not become a verdict.
-	check := func() error { return requireDiskSpace(ctx, instance.Host, 0) }
-	if err := pace.Watch(ctx, watchEvery, check, do); err != nil {
+	before, err := instance.Host.StartedAt(ctx)
+	if err != nil {
 		return err
 	}
-	return check()
+	err = pace.Watch(ctx, watchEvery, func() error { return requireDiskSpace(ctx, instance.Host, 0) }, do)
+
+	// Statements that failed because the pod ended must not become a verdict.
+	after, lost := instance.Host.StartedAt(ctx)
+	if lost != nil {
+		return lost
+	}
+	if !after.Equal(before) {
+		return host.ErrUnreachable.WithDetail("Its pod was restarted.")
+	}
+	return err
 }
 
 // guardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is

@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/drill"
 	"foreshadow/agent/orchestrator/rehearse/load"
@@ -38,7 +39,11 @@ func TestKubernetesRehearsals(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, _ := newCluster(t)
-	runRehearsals(t, p, inKubernetes(t, p, admin, agent, kubernetes.Options{AgentImage: agentImage}))
+	pods := kubernetes.Options{AgentImage: agentImage}
+	if realCluster != "" {
+		pods.Image = kubetest.Start(t).PostgresImage
+	}
+	runRehearsals(t, p, inKubernetes(t, p, admin, agent, pods))
 }
 
 // rehearsals is the suite that every backend must pass. Its instance is named next.

@@ -23,6 +23,8 @@ type Host interface {
 	Servers(ctx context.Context) ([]string, error)
 	// Disk describes the file system of the servers.
 	Disk(ctx context.Context) (Disk, error)
+	// StartedAt returns when the host's process began. No server keeps running when it ends.
+	StartedAt(ctx context.Context) (time.Time, error)
 	// FindUpgrade is postgres.FindUpgrade on the host.
 	FindUpgrade(ctx context.Context, major int, dirs string) (binDir string, err error)
 	// UnknownOptions is postgres.UnknownOptions on the host.

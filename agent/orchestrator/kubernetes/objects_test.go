@@ -17,7 +17,8 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 const agentManifest = `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "NAME", "namespace": "default",
   "labels": {"app": "foreshadow", "statefulset.kubernetes.io/pod-name": "NAME"},
   "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "foreshadow", "uid": "u1", "controller": true}]},
-  "spec": {"imagePullSecrets": [{"name": "registry"}], "containers": [{"name": "primary", "image": "postgres:17"}],
+  "spec": {"imagePullSecrets": [{"name": "registry"}],
+    "containers": [{"name": "primary", "image": "postgres:17", "ports": [{"containerPort": 5432}]}],
     "initContainers": [{"name": "foreshadow", "image": "foreshadow:2", "ports": [{"containerPort": 6543}]}]}}`
 
 // TestObjects shows what is made for an instance of an agent in the cluster.
@@ -36,7 +37,7 @@ func TestObjects(t *testing.T) {
 	if err := json.Unmarshal([]byte(strings.ReplaceAll(agentManifest, "NAME", host)), &agent); err != nil {
 		t.Fatal(err)
 	}
-	c := New(Options{Client: client, Agent: "a1", Major: 17, StorageClass: "fast", PriorityClass: "low"})
+	c := New(Options{Client: client, Agent: "a1", Major: 17, Image: PrimaryImage, StorageClass: "fast", PriorityClass: "low"})
 	if err := client.Apply(t.Context(), c.pods(), host, agent); err != nil {
 		t.Fatal(err)
 	}

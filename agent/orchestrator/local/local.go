@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -33,8 +34,9 @@ type Options struct {
 
 // Host runs servers below one directory.
 type Host struct {
-	opts     Options
-	reflinks bool
+	opts      Options
+	reflinks  bool
+	startedAt time.Time
 
 	mu      sync.Mutex
 	servers map[string]*server
@@ -52,7 +54,8 @@ func New(o Options) (*Host, error) {
 		o.ClockLibrary = postgres.FindClockLibrary
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Host{opts: o, reflinks: postgres.Reflinks(filepath.Join(o.Dir, "data")), servers: map[string]*server{}}, nil
+	return &Host{opts: o, startedAt: time.Now(), reflinks: postgres.Reflinks(filepath.Join(o.Dir, "data")),
+		servers: map[string]*server{}}, nil
 }
 
 // DataDir returns a server's data directory.
@@ -93,6 +96,8 @@ func (h *Host) Disk(context.Context) (host.Disk, error) {
 	free, total, err := h.opts.Disk()
 	return host.Disk{Free: free, Total: total, Reflinks: h.reflinks}, err
 }
+
+func (h *Host) StartedAt(context.Context) (time.Time, error) { return h.startedAt, nil }
 
 func (h *Host) FindUpgrade(_ context.Context, major int, dirs string) (string, error) {
 	return postgres.FindUpgrade(major, dirs), nil

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -26,6 +27,10 @@ func (c client) Servers(ctx context.Context) ([]string, error) {
 
 func (c client) Disk(ctx context.Context) (host.Disk, error) {
 	return callQuickly[host.Disk](ctx, c, "Disk")
+}
+
+func (c client) StartedAt(ctx context.Context) (time.Time, error) {
+	return callQuickly[time.Time](ctx, c, "StartedAt")
 }
 
 func (c client) FindUpgrade(ctx context.Context, major int, dirs string) (string, error) {
