@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/postgres"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -62,7 +63,8 @@ func (o *Orchestrator) findServer(ctx context.Context, r *record) (*host.Server,
 // createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.
 func (o *Options) createServer(ctx context.Context, s *host.Server, c *InstanceConfig) error {
 	properties, spec := o.Schema.Properties(c.Source), s.Spec
-	spec.BinDir, spec.Locales = properties.BinDir, properties.Locales
+	spec.Major, _ = postgres.Major(properties.BinDir) // 0 if unknown
+	spec.Locales = properties.Locales
 	if slices.Contains(properties.Extensions, "pg_cron") {
 		spec.CronDatabase = c.Name
 	}

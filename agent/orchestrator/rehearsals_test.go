@@ -56,6 +56,7 @@ type rehearsals struct {
 
 func runRehearsals(t *testing.T, p *primary, backend func(*orchestrator.Options)) {
 	p.Exec(t, p.db, "CREATE TABLE visits AS SELECT i AS id, i AS page FROM generate_series(1, 20000) i; ANALYZE")
+	p.own.BinDir = p.BinDir()
 	s := rehearsals{Orchestrator: newOrchestrator(t, p, backend), primary: p}
 	s.plan = build(t, s.Orchestrator, "next", nil)
 
@@ -186,10 +187,10 @@ func (s rehearsals) checkSettings(t *testing.T) {
 }
 
 func (s rehearsals) checkUpgrade(t *testing.T) {
-	report, err := release.Run(within(t), s.runner, release.Request{Instance: "next", Upgrade: 18})
-	if sqlerr.Code(err) == sqlerr.ObjectNotInState {
-		t.Skip("SKIPPED:", err)
+	if s.runner.UpgradeBin == "" || s.primary.Version() >= 18 {
+		t.Skip("SKIPPED: needs an older server, and PostgreSQL 18 in FORESHADOW_INSTANCES_UPGRADE_BIN")
 	}
+	report, err := release.Run(within(t), s.runner, release.Request{Instance: "next", Upgrade: 18})
 	wantReport(t, report, err, `"phase":"pg_upgrade","text":"Checking`, `"phase":"analyze"`)
 }
 

@@ -103,7 +103,7 @@ type Spec struct {
 	// The remaining fields apply from Create to EndLoading.
 	Empty        bool     // no rows will be loaded, so EndLoading needs no restart
 	Nice         int      // see postgres.Options
-	BinDir       string   // the preferred programs, if the host has them
+	Major        int      // the version of PostgreSQL, if the host has it; otherwise its newest
 	Locales      []string // compiled if the host lacks them
 	CronDatabase string   // the database in which pg_cron will be created, if any
 }

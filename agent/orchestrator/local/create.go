@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +18,8 @@ var fastLoading = map[string]string{"fsync": "off", "synchronous_commit": "off",
 func (s *server) Create(ctx context.Context, spec host.Spec) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := postgres.Major(spec.BinDir); err == nil {
-		s.binDir = cmp.Or(s.host.opts.BinDir, spec.BinDir)
+	if s.host.opts.BinDir == "" {
+		s.binDir, _ = postgres.FindMajor(spec.Major) // postgres.Create reports missing programs
 	}
 	if _, err := s.host.opts.Locales.Provide(ctx, spec.Locales); err != nil { // the instance's report names it
 		s.Log.Warn("could not compile a locale", "error", err)
