@@ -158,9 +158,10 @@ func TestKubernetesAgentsFormCluster(t *testing.T) {
 // second approval, and includes the start of the pod.
 func BenchmarkKubernetesBuild(b *testing.B) {
 	r := installTrial(b, "instances.backend=kubernetes,settings.instances.nice=0")
-	for _, backend := range []string{"local", "kubernetes"} {
+	for _, backend := range []string{"local", "kubernetes", "kubernetes", "local"} { // this order cancels a drift
 		b.Run(backend, func(b *testing.B) {
-			id := r.approve(b, "CREATE PREDICTIVE INSTANCE large WITH (volume = 'orders=x100', backend = "+backend+")")
+			id := r.approve(b, "CREATE PREDICTIVE INSTANCE large AT HORIZON '90 days' "+
+				"WITH (volume = 'orders=x100', backend = "+backend+")")
 			b.ResetTimer()
 			r.awaitExecution(b, id)
 			b.StopTimer()

@@ -79,7 +79,7 @@ func TestKubernetesPodSurvivesRestartsAndExpires(t *testing.T) {
 	}
 	wantNoAuxiliaryServer(t, o, "next")
 
-	if err := o.Alter(within(t), "next", map[string]string{"ttl": "30 days"}); err != nil {
+	if err := alter(within(t), o, "next", map[string]string{"ttl": "30 days"}); err != nil {
 		t.Fatal(err)
 	}
 	jobs := api.Resource{Version: "batch/v1", Plural: "jobs", Namespace: agent.Namespace()}
