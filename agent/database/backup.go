@@ -42,7 +42,7 @@ const incompleteFile = "incomplete-backup"
 
 // copiedSeparatelyOrNever lists the entries of a database's directory that copyState skips.
 var copiedSeparatelyOrNever = []string{"shadow", "mirror", "instances", "successors", "spool", "observer", "calibrate",
-	"lost+found", inboxName}
+	"erasures", "lost+found", inboxName}
 
 // Write writes and verifies the backup. After an error, the directory is empty.
 func (b *Backup) Write(ctx context.Context) error {

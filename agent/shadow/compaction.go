@@ -168,7 +168,11 @@ const maxDuckDBWAL = 256e6
 
 // checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
 func (cp *compactor) checkpointIfDue() {
-	full := cp.file.size(".wal") > cp.options.withinBudget(maxDuckDBWAL) // measurements fill it too
+	limit := int64(maxDuckDBWAL)
+	if time.Since(cp.storedAt) > time.Minute { // only measurements are filling the WAL, so a checkpoint delays no change
+		limit /= 4
+	}
+	full := cp.file.size(".wal") > cp.options.withinBudget(limit)
 	if cp.checkpointChecked == cp.journal.stored.N && !full {
 		return
 	}

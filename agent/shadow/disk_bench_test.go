@@ -32,7 +32,7 @@ func BenchmarkDiskBudget(b *testing.B) {
 }
 
 // BenchmarkSimulatedYear ages an agent with 1,000 idle tables. SQL repeats its samples, expectations and runs for each
-// day, and the agent's own code thins them. Only the week before a measurement gets the full rate of samples, and only
+// day, and the agent's own code thins them. Only the five days before a measurement get the full rate of samples, and only
 // its last day the full rate of runs; thinning would have removed the others.
 func BenchmarkSimulatedYear(b *testing.B) {
 	ctx, now := b.Context(), stamp(0).Add(23*time.Hour)
@@ -54,28 +54,37 @@ func BenchmarkSimulatedYear(b *testing.B) {
 	noErrors(b, err, c.Exec("CREATE TEMP TABLE sampled AS SELECT id, any_value(value) AS value, any_value(step_us) = 3600e6 "+
 		"AS hourly FROM points JOIN series USING (id) GROUP BY id"))
 	defer c.Close()
-	repeatRun := func(at time.Time) {
+	repeatRun := func(at time.Time, tables []string) {
 		id, err := d.SaveRun(ctx, forecast.Run{StartedAt: at})
 		noErrors(b, err)
-		for _, name := range []string{"run_series", "run_points", "run_limits", "run_schema"} {
-			noErrors(b, c.Exec(fmt.Sprintf("INSERT INTO %s SELECT * REPLACE (%d AS run_id) FROM %[1]s WHERE run_id = %d - 1", name, id)))
+		for _, name := range tables {
+			noErrors(b, c.Exec(fmt.Sprintf("INSERT INTO %s SELECT * REPLACE (%d AS run_id) FROM last_%[1]s", name, id)))
 		}
 	}
 
-	age := 0
+	age, runTables := 0, []string{"run_points", "run_series", "run_limits", "run_schema"}
 	for _, days := range []int{30, 365} {
+		for _, name := range runTables {
+			noErrors(b, c.Exec(fmt.Sprintf("CREATE OR REPLACE TEMP TABLE last_%s AS FROM %[1]s WHERE run_id = (SELECT max(run_id) FROM runs)", name)))
+		}
 		for ; age < days; age++ {
 			now = now.AddDate(0, 0, 1)
 			noErrors(b, c.Exec("INSERT INTO points SELECT id, make_timestamptz($1 - h * 3600000000), value * if(hourly, 1 + random() / 10, 1) "+
-				"FROM sampled, range(24) r(h) WHERE hourly OR h < 2 OR $2 ORDER BY 2", now.UnixMicro(), days-age <= 7),
+				"FROM sampled, range(24) r(h) WHERE hourly OR h = 0 OR $2 ORDER BY 2", now.UnixMicro(), days-age <= 5),
 				c.Exec("INSERT INTO expectations SELECT 4294967295, make_timestamptz($1 - m * 60000000), $2, 0, 0, 0 FROM range(1440) r(m)",
-					now.UnixMicro(), age), d.Thin(ctx, now))
+					now.UnixMicro(), age))
+			if days-age <= 5 || age%30 == 0 {
+				noErrors(b, d.Thin(ctx, now))
+			}
 			if days-age <= 35 || age%7 == 0 {
-				repeatRun(now.Add(-23 * time.Hour))
+				repeatRun(now.Add(-23*time.Hour), runTables)
 			}
 		}
-		for range 96 {
-			repeatRun(now)
+		for range 66 {
+			repeatRun(now, runTables[1:])
+		}
+		for range 30 { // only these keep their points
+			repeatRun(now, runTables)
 		}
 
 		d.compactor.freeDeletedRows()

@@ -248,3 +248,31 @@ func (s *Store) read(sql string, args ...any) ([][]any, error) {
 	defer c.Close()
 	return c.Rows(sql, args...)
 }
+
+func TestDailySeriesSurviveCachingAndThinning(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	rows := series.VolumeRows.Series("public.t")
+	for i, c := range []struct {
+		day   int
+		value float64
+		want  []float64
+	}{{1, 5, []float64{5}}, {2, 5, []float64{5, 5}}, {2, 6, []float64{5, 6}}, {0, 4, []float64{4, 5, 6}}, {1, 5, []float64{4, 5, 6}}} {
+		at := monday.AddDate(0, 0, c.day).Add(time.Duration(i) * time.Hour)
+		if err := s.AppendSamples(t.Context(), []forecast.Sample{{Series: rows, At: at, Value: c.value}}); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.Series(t.Context(), forecast.SeriesFilter{}); err != nil || !reflect.DeepEqual(got[0].Values, c.want) {
+			t.Errorf("series = %v, %v; want the values %v", got, err, c.want)
+		}
+	}
+
+	for i, want := range []string{"4 5 5 6", "4 5 6"} { // first the unchanged day, then all
+		if err := s.Thin(t.Context(), monday.AddDate(0, 0, 10+70*i)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.read("SELECT string_agg(value::INTEGER, ' ' ORDER BY ts) FROM points"); err != nil || got[0][0] != want {
+			t.Errorf("samples = %v, %v; want %s", got, err, want)
+		}
+	}
+}

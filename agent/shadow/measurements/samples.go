@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -45,6 +46,9 @@ func (j *Journal) writeSamples(c *duckdb.Conn, samples []forecast.Sample) error 
 	rows := make([][]any, len(samples))
 	for i := range samples {
 		rows[i] = []any{samples[i].Series.ID, samples[i].At.UnixMicro(), samples[i].Value}
+		if samples[i].At.Before(j.oldestWrite) {
+			j.oldestWrite = samples[i].At
+		}
 	}
 	return c.Insert("points", rows)
 }
@@ -90,6 +94,26 @@ const maxPoints = 1_000_000
 
 // Series returns stored series resampled to their step, sorted by ID. A step without a value is NaN.
 func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error) {
+	if f != (forecast.SeriesFilter{}) {
+		return s.readSeries(ctx, f, dailyCache{}, time.Time{})
+	}
+	s.reading.Lock()
+	defer s.reading.Unlock()
+
+	since := s.journal.takeOldestWrite()
+	if s.daily == nil {
+		s.daily, since = dailyCache{}, time.Time{}
+	}
+	s.daily.dropFrom(since)
+	all, err := s.readSeries(ctx, f, s.daily, since)
+	if err != nil {
+		s.daily = nil
+	}
+	return all, err
+}
+
+// readSeries implements Series. It takes the days before since from the cache, and adds the later ones to it.
+func (s *Store) readSeries(ctx context.Context, f forecast.SeriesFilter, cache dailyCache, since time.Time) ([]forecast.Series, error) {
 	c, err := duckdb.Begun(s.journal.connect()) // both queries must see the same series
 	if err != nil {
 		return nil, err
@@ -99,33 +123,56 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 	if err != nil {
 		return nil, err
 	}
-	about := make(map[string]forecast.Series, len(rows))
+	about := make(map[string]*forecast.Series, len(rows))
 	for _, r := range rows {
-		about[r[0].(string)] = forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
+		about[r[0].(string)] = &forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
 			Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string), Step: time.Duration(r[7].(int64)) * time.Microsecond}
 	}
-	var out []forecast.Series
-	err = c.Each(ctx, statement("series"), []any{f.Kind, f.Object, f.ID}, func(cols []result.Column, i int) error {
-		id, step := cols[0].Bytes[i], cols[1].Ints[i]
-		if n := len(out); n == 0 || out[n-1].ID != string(id) {
-			fresh := about[string(id)]
-			fresh.Start = time.UnixMicro(step * fresh.Step.Microseconds()).UTC()
-			out = append(out, fresh)
-		}
-		one := &out[len(out)-1]
-		at := step - one.Start.UnixMicro()/one.Step.Microseconds()
-		if at >= maxPoints {
-			return nil
-		}
-		for int64(len(one.Values)) <= at {
-			one.Values = append(one.Values, math.NaN())
-		}
+
+	args := []any{f.Kind, f.Object, f.ID, since.Truncate(day).UnixMicro()}
+	err = c.Each(ctx, statement("series"), args, func(cols []result.Column, i int) error {
+		one, step, value := about[string(cols[0].Bytes[i])], cols[1].Ints[i], math.NaN()
 		if !cols[2].Null(i) {
-			one.Values[at] = cols[2].Floats[i]
+			value = cols[2].Floats[i]
+		}
+		if one.Step == day {
+			cache.add(one.ID, int32(step), value)
+		} else {
+			appendSteps(one, step, step, value)
 		}
 		return nil
 	})
+
+	var out []forecast.Series
+	for _, id := range slices.Sorted(maps.Keys(about)) {
+		one := about[id]
+		for _, days := range cache[id] {
+			appendSteps(one, int64(days.first), int64(days.last), days.value)
+		}
+		if len(one.Values) > 0 {
+			out = append(out, *one)
+		}
+	}
 	return out, err
+}
+
+// appendSteps extends a series with a value for the steps from first to last, counted from the Unix epoch.
+func appendSteps(s *forecast.Series, first, last int64, value float64) {
+	if len(s.Values) == 0 {
+		s.Start = time.UnixMicro(first * s.Step.Microseconds()).UTC()
+	}
+	start := s.Start.UnixMicro() / s.Step.Microseconds()
+	if last-start >= maxPoints {
+		return
+	}
+
+	s.Values = slices.Grow(s.Values, int(last-start)+1-len(s.Values))
+	for int64(len(s.Values)) < first-start {
+		s.Values = append(s.Values, math.NaN())
+	}
+	for int64(len(s.Values)) <= last-start {
+		s.Values = append(s.Values, value)
+	}
 }
 
 // Readings returns the single samples of some series since a time, by ID and in order of time.

@@ -17,10 +17,11 @@ CASE WHEN any_value({{template "averaged"}}) THEN sum(p.value) / {{template "wei
   ELSE arg_max(p.value, p.ts) END
 {{end}}
 
-{{/* The values of series by steps, filtered by kind, object and ID. */}}
+{{/* The values of series by steps, filtered by kind, object and ID. Daily series begin at $4. */}}
 {{define "series"}}
 SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, {{template "value"}} FROM {{template "points"}}
 WHERE s.step_us > 0 AND ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
+  AND (s.step_us <> 86400000000 OR epoch_us(p.ts) >= $4)
 GROUP BY p.id, step ORDER BY p.id, step
 {{end}}
 

@@ -32,6 +32,9 @@ type Store struct {
 	thinning sync.Mutex                     // guards thinned
 	thinned  [len(thinningStages)]time.Time // the day up to which each stage is done
 
+	reading sync.Mutex // guards daily
+	daily   dailyCache // nil before the first read, and after a failure
+
 	appending sync.Mutex       // guards levels
 	levels    map[string]level // the last stored sample of each size and key
 }
@@ -52,9 +55,10 @@ func New(connect func() (*duckdb.Conn, error)) (*Store, *Journal) {
 type Journal struct {
 	connect func() (*duckdb.Conn, error)
 
-	mu      sync.Mutex      // held by the writing transaction; guards the next two fields
-	last    int64           // the last record's number
-	hasText map[string]bool // whether each stored series has a text; nil until it is read, and after a failure
+	mu          sync.Mutex      // held by the writing transaction; guards the next three fields
+	last        int64           // the last record's number
+	hasText     map[string]bool // whether each stored series has a text; nil until it is read, and after a failure
+	oldestWrite time.Time       // see takeOldestWrite; zero means that any sample may have changed
 
 	forgotten atomic.Int64 // the records up to this number are known to be deleted
 }
@@ -115,7 +119,7 @@ func (j *Journal) Last() int64 {
 func (j *Journal) Continue(last int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.last, j.hasText = last, nil
+	j.last, j.hasText, j.oldestWrite = last, nil, time.Time{}
 	j.forgotten.Store(0)
 }
 
