@@ -199,7 +199,7 @@ func TestDocsStatements(t *testing.T) {
 // TestDocsSchema wants every relation, function and column of schema foreshadow that the pages name to exist.
 func TestDocsSchema(t *testing.T) {
 	t.Parallel()
-	known := map[string]bool{"as_of": true, "expires": true, "yaml": true, "service": true}
+	known := map[string]bool{"as_of": true, "expires": true, "relay": true, "yaml": true, "service": true}
 	has := map[string]map[string]bool{}
 	for _, m := range append(relation.FindAllStringSubmatch(catalog.SQL, -1), function.FindAllStringSubmatch(catalog.SQL, -1)...) {
 		known[m[1]], has[m[1]] = true, map[string]bool{}

@@ -232,7 +232,7 @@ func TestRelabeled(t *testing.T) {
 	if err := loadRows(t, db, &rel, 40, time.Now().Add(-time.Minute), rows); err != nil {
 		t.Fatal(err)
 	}
-	db.CatalogPolled(table.Mark{LSN: 45, Time: time.Now()})  // the copy is of long before any rename
+	db.CatalogPolled(table.Mark{LSN: 45, Time: time.Now()})      // the copy is of long before any rename
 	if err := db.Pin(t.Context(), PinName(99), 40); err != nil { // of a snapshot before
 		t.Fatal(err)
 	}
