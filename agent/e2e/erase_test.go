@@ -46,6 +46,8 @@ func TestEraseLeavesNoTraceInDataDirectory(t *testing.T) {
 	d.wantOutput(t, "alice", "ERASE FROM people WHERE email = 'a'", "permission denied for table")
 	d.wantOutput(t, "alice", "ERASE COLUMN people.age", `has no column "age"`)
 	d.wantOutput(t, "alice", "ERASE COLUMN nothing.age", "has no table")
+	d.wantOutput(t, "alice", `ERASE FROM "H R".staff WHERE name = 'TOP'`, "current rows not erased: 1", "current_rows = 2")
+	d.value(t, "alice", "shop", "REJECT REQUEST 2")
 
 	statement := "ERASE FROM people WHERE id = '" + erasedKey + "'"
 	d.value(t, "alice", "shop", "WITHDRAW REQUEST "+d.propose(t, "alice", statement))

@@ -53,6 +53,13 @@ var formats = map[string][]question{
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
 	},
 	"format-6": mergedTwice, // commit 0a67d8ff
+	"format-7": { // commit c8672bd1, after a clean end, with a snapshot and two erasures
+		{"analyst", "SELECT id, note FROM few VERSIONS BETWEEN MINVALUE AND MAXVALUE ORDER BY 2", "2|b!\n2|c\n2|"},
+		{"analyst", "SELECT count(*), count(primary_key) FROM foreshadow.change_log WHERE relation = 'public.few'", "4|2"},
+		{"analyst", "VERIFY SNAPSHOT held",
+			"public.few|erased|1|request 2 erased data from its 2 rows, so the rest cannot be verified"},
+		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
+	},
 }
 
 // mergedTwice is of folders, after a clean end, with two merges beside a large table, the second of rows of the first.

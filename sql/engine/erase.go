@@ -1,11 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"strconv"
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
-	"foreshadow/sql/quote"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 )
@@ -31,6 +32,10 @@ func (d *definer) reportErasure(ctx context.Context, u rewrite.Use) error {
 	return nil
 }
 
+// tableOIDSQL needs no USAGE on the schema, which a member without a role lacks.
+const tableOIDSQL = `SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+	WHERE n.nspname = $1 AND c.relname = $2`
+
 // erase resolves the table's name. A table that no longer exists has OID 0, and the planner looks for it in the history.
 func erase(st ast.Erase) handler {
 	return governed("ERASE", st, "", func(ctx context.Context, s *proposer, in *Intent) (bool, error) {
@@ -39,19 +44,22 @@ func erase(st ast.Erase) handler {
 				WithDetail("Only members of the two accounts may propose an erasure.")
 		}
 
-		name, found := quote.Qualified(st.Table...), map[string]*resolvedRelation{}
-		if err := lookUp(ctx, s.mirror, []string{name}, found); err != nil {
+		resolved := st
+		if len(st.Table) == 1 {
+			schema, err := schemaOf(ctx, s.mirror, st.Table[0])
+			if err != nil {
+				return false, err
+			}
+			resolved.Table = []string{cmp.Or(schema, "public"), st.Table[0]}
+		}
+		found, err := s.mirror.value(ctx, tableOIDSQL, resolved.Table...)
+		if err != nil {
 			return false, err
 		}
-		resolved, oid := st, uint32(0)
-		if r := found[name]; r != nil {
-			resolved.Table, oid = []string{r.Schema, r.Name}, r.OID
-		} else if len(st.Table) == 1 {
-			resolved.Table = []string{"public", st.Table[0]}
-		}
+		oid, _ := strconv.ParseUint(text(found), 10, 32)
 
 		rt, err := rightsOf(ctx, s.mirror)
-		in.Statement, in.Tables, in.Readable = resolved, []uint32{oid}, rt.readable
+		in.Statement, in.Tables, in.Readable = resolved, []uint32{uint32(oid)}, rt.readable
 		return false, err
 	})
 }

@@ -7,7 +7,11 @@ CREATE TABLE typed (n numeric(8, 2), c char(5), t timestamptz, b bool, x bytea, 
 ALTER TABLE typed REPLICA IDENTITY FULL;
 CREATE TABLE cards (id int PRIMARY KEY, number text);
 CREATE TABLE ticks (id serial PRIMARY KEY);
+CREATE SCHEMA "H R";
+CREATE EXTENSION citext SCHEMA "H R";
+CREATE TABLE "H R".staff (name "H R".citext PRIMARY KEY, boss "H R".citext REFERENCES "H R".staff);
 
+INSERT INTO "H R".staff VALUES ('Top', NULL), ('middle', 'top'), ('bottom', 'middle');
 INSERT INTO people VALUES ('5ec2e700-0000-0000-0000-000000000001', 'PLANTED@example.com', repeat('PLANTED', 20000)),
   ('00000000-0000-0000-0000-000000000002', 'other@example.com', repeat('other', 20000));
 INSERT INTO visits SELECT row_number() OVER (), year, id, email FROM people, generate_series(1, 2) year;

@@ -99,6 +99,9 @@ func (s *Service) Plan(ctx context.Context, q *state.Propose, in engine.Intent, 
 	if p.Snapshots != nil {
 		p.Notes = append(p.Notes, "The listed snapshots cannot be exported afterward. Export them first, and use erase-export.")
 	}
+	if p.Versions+p.Changes+p.Kept == 0 {
+		p.Notes = append(p.Notes, "Nothing in the history matches. Only expired data will be removed from the files.")
+	}
 	if p.Kept > 0 {
 		p.Notes = append(p.Notes, "Current rows stay as they are on the primary. Delete or anonymize them there first.")
 	}

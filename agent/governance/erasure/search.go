@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -89,19 +90,32 @@ func (s *search) bind(ctx context.Context, m *mirror.Mirror, in engine.Intent, o
 // normalizeKeys has PostgreSQL parse and print field i of each key. It ignores the type modifier, which could round or
 // truncate a value to another row's key.
 func normalizeKeys(ctx context.Context, session *mirror.Session, c *change.Column, keys [][]string, i int) error {
-	typ, err := session.Query(ctx, "SELECT format_type(oid, -1) FROM pg_type WHERE oid = $1", fmt.Sprint(c.TypeOID))
+	typ, err := session.Query(ctx, "SELECT 1 FROM pg_type WHERE oid = $1", fmt.Sprint(c.TypeOID))
 	if err != nil || len(typ) == 0 { // the type may have been dropped
 		return err
 	}
+	echo, _, _, err := session.Prepare(ctx, "SELECT $1", []uint32{c.TypeOID}) // a cast would need USAGE on the type's schema
+	if err != nil {
+		return err
+	}
+
 	for _, key := range keys {
 		if len(key[i]) >= table.Large {
 			return sqlerr.New(sqlerr.ProgramLimitExceeded, "a key must be shorter than %d bytes", table.Large)
 		}
-		rows, err := session.Query(ctx, "SELECT $1::"+*typ[0][0], key[i])
+		rows, err := session.Execute(ctx, echo, [][]byte{[]byte(key[i])}, nil, nil)
 		if err != nil {
 			return err
 		}
-		key[i] = *rows[0][0]
+		for batch, err := range result.Batches(ctx, rows) {
+			if err != nil {
+				return err
+			}
+			key[i] = string(batch.Columns[0].Bytes[0])
+		}
+		if err := rows.Close(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
