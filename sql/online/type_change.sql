@@ -114,15 +114,17 @@
   UNION
   SELECT 1, format('%s ON %s %s IS %L;', command,
     upper(coalesce(substring(o.type, 'column|constraint|statistics'), o.type)), o.identity, description)
-  FROM annotated NATURAL JOIN (SELECT classoid, objoid, objsubid, 'COMMENT' AS command, description FROM pg_description
-    UNION ALL SELECT classoid, objoid, objsubid, format('SECURITY LABEL FOR %I', provider), label FROM pg_seclabel) d,
-    pg_identify_object(classoid, objoid, objsubid) o
+  FROM annotated a, pg_identify_object(classoid, objoid, objsubid) o, LATERAL (
+    SELECT 'COMMENT' AS command, description FROM pg_description
+    WHERE (classoid, objoid, objsubid) = (a.classoid, a.objoid, a.objsubid)
+    UNION SELECT format('SECURITY LABEL FOR %I', provider), label FROM pg_seclabel
+    WHERE (classoid, objoid, objsubid) = (a.classoid, a.objoid, a.objsubid)) d
 ), locks AS (
   SELECT oid, max(level) AS level FROM (SELECT oid, level FROM views UNION SELECT seqrelid, -9 FROM sequences
     UNION SELECT oid, -relispartition::int FROM pg_class WHERE oid IN (SELECT oid FROM members
       UNION SELECT unnest(ARRAY[conrelid, confrelid]) FROM uses JOIN pg_constraint ON class = 'pg_constraint' AND oid = objid
       UNION SELECT polrelid FROM uses JOIN pg_policy ON class = 'pg_policy' AND oid = objid)) l GROUP BY oid
-), indexes AS (
+), indexes AS MATERIALIZED (
   SELECT i.indrelid, json_agg(json_build_object('Name', quote_ident(c.relname), 'Schema', c.relnamespace::regnamespace,
     'Index', 'wide_' || left(md5(d), 16),
     'Table', i.indrelid::regclass, 'Unique', i.indisunique, 'Partitioned', c.relkind = 'I',

@@ -49,7 +49,8 @@ func typeCases() []fixCase {
 				at date, note text); ALTER TABLE t REPLICA IDENTITY USING INDEX t_pkey;
 				CREATE TABLE child (id bigserial PRIMARY KEY, t_id int NOT NULL) PARTITION BY LIST (id);
 				CREATE TABLE child_all PARTITION OF child DEFAULT;`},
-		{name: "partitioned_key", kind: kind, input: key, tables: partitionedTable, intended: alterToBigint},
+		{name: "partitioned_key", kind: kind, input: key, tables: partitionedTable, // ALTER TYPE copies a comment
+			intended: alterToBigint + "; COMMENT ON INDEX t_old_pkey IS NULL; COMMENT ON INDEX t_now_pkey IS NULL"},
 		{name: "rewrite", kind: kind, input: reaching(kind, "public.t.id", math.MaxInt32, 8e6), schema: addForeignKey,
 			intended: alterToBigint},
 		{name: "sequence", kind: kind, input: reaching(kind, "public.t.id", 1e6, 0),

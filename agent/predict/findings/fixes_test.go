@@ -69,6 +69,31 @@ func TestFixesSurviveInterruptionUnderLoad(t *testing.T) {
 	}
 }
 
+// A short lock timeout alone would never interrupt autovacuum, which is likely to run after a backfill.
+func TestFixesInterruptAutovacuum(t *testing.T) {
+	t.Parallel()
+	r := &fixRun{Server: pgtest.Start(t, "autovacuum_naptime=1", "deadlock_timeout=200ms"), fixCase: typeCases()[0]}
+	r.Exec(t, primary, `CREATE TABLE t (id serial PRIMARY KEY, note text)
+		WITH (fillfactor = 10, autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)`)
+	script := r.find(t).Fix
+	loader := r.Conn(t, primary)
+	if _, err := loader.Exec(t.Context(), "INSERT INTO t (note) SELECT repeat('x', 500) FROM generate_series(1, 1100)"); err != nil {
+		t.Fatal(err)
+	}
+	_ = loader.Close(t.Context()) // reports its statistics
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for len(r.Query(t, primary, "SELECT pid FROM pg_stat_progress_vacuum WHERE relid = 't'::regclass")) == 0 {
+		if !pace.Sleep(ctx, 50*time.Millisecond) {
+			t.Fatal("autovacuum did not start")
+		}
+	}
+	if err := r.run(t, script); err != nil {
+		t.Errorf("got %v, want the script to finish", err)
+	}
+}
+
 // reset creates the case's schema and rows.
 func (r *fixRun) reset(t *testing.T) {
 	for _, db := range []string{primary, subscriber} {

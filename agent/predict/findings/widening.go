@@ -41,8 +41,9 @@ func (k *key) widen(ctx context.Context, f *finder) (err error) {
 		return nil
 	}
 
+	isKey := k.Limit.Kind != "integer_range"
 	for _, c := range f.graph {
-		if c.Max <= k.Limit.Max && c.MayHold(k.Limit.Current) && !slices.Contains(holders, c) {
+		if isKey && c.Max <= k.Limit.Max && c.MayHold(k.Limit.Current) && !slices.Contains(holders, c) {
 			k.Change.Suspects = append(k.Change.Suspects, c.Label)
 		}
 	}
