@@ -17,7 +17,8 @@ import (
 
 // ManageCopy creates, resets or drops a named copy. Only its owner learns its password. Members of the accounts may
 // also drop the copies of others.
-func (i Instances) ManageCopy(ctx context.Context, by engine.Login, st ast.ManageCopy) (user, password string, err error) {
+func (i Instances) ManageCopy(ctx context.Context, by engine.Login, st ast.ManageCopy) (
+	user, password string, err error) {
 	if st.Verb == ast.DropCopy && st.Conditional && !i.Orchestrator.Exists(st.Instance) {
 		return "", "", nil
 	}

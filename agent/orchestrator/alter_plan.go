@@ -89,8 +89,8 @@ func (o *Orchestrator) PlanAlter(ctx context.Context, q AlterRequest) (Alteratio
 	}
 
 	if w.copies != was.copies && w.copies > 0 {
-		a.Notes = append(a.Notes, "holders of the test privilege can create, reset and drop copies without approval; each lasts "+
-			"at most "+units.Seconds(float64(next.Config.CopyTTLSeconds)))
+		a.Notes = append(a.Notes, "holders of the test privilege can create, reset and drop copies without approval; "+
+			"each lasts at most "+units.Seconds(float64(next.Config.CopyTTLSeconds)))
 	}
 	if a.Build == nil && w.copies == 0 && was.copies > 0 {
 		a.Lost = strings.TrimPrefix(a.Lost+"; all copies", "nothing; ")
@@ -200,7 +200,8 @@ func (o *Orchestrator) planRebuild(ctx context.Context, q AlterRequest, old, r r
 		c, err = o.planWith(ctx, Request{Name: c.Name, Source: c.Source, Horizon: q.Horizon}, w)
 	default:
 		err = o.replanOriginal(ctx, &c, w)
-		a.Notes = append(a.Notes, "the original rows are loaded again, with today's schema and privileges; masked values change")
+		a.Notes = append(a.Notes,
+			"the original rows are loaded again, with today's schema and privileges; masked values change")
 	}
 	if err != nil {
 		return err

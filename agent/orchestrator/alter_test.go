@@ -88,7 +88,8 @@ const countChildren = "SELECT count(*) FROM children"
 func TestAlterAndCopyLocalInstance(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(pgtest.Dir(t), "instances")
-	checkAlterations(t, small(t), func(o *orchestrator.Options) { o.Dir = dir }, func() []string { return leftovers(t, dir) })
+	checkAlterations(t, small(t), func(o *orchestrator.Options) { o.Dir = dir },
+		func() []string { return leftovers(t, dir) })
 }
 
 func TestKubernetesAlterAndCopy(t *testing.T) {

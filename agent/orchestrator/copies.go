@@ -105,8 +105,8 @@ func (g *registry) LookupCopy(instance, name string) (NamedCopy, error) {
 			return c.NamedCopy, nil
 		}
 	}
-	return NamedCopy{}, sqlerr.New(sqlerr.UndefinedObject, "copy %q of predictive instance %q does not exist", name, instance).
-		WithHint("See foreshadow.instance_copies.")
+	return NamedCopy{}, sqlerr.New(sqlerr.UndefinedObject, "copy %q of predictive instance %q does not exist",
+		name, instance).WithHint("See foreshadow.instance_copies.")
 }
 
 // sizeWithCopies counts shared blocks for each server, because any of them can be rewritten.
@@ -154,7 +154,8 @@ func (o *Orchestrator) ResetCopy(ctx context.Context, c NamedCopy, audit func() 
 	return o.makeCopy(ctx, old, c, 0, audit)
 }
 
-func (o *Orchestrator) makeCopy(ctx context.Context, old *instance, c NamedCopy, ttl time.Duration, audit func() error) error {
+func (o *Orchestrator) makeCopy(ctx context.Context, old *instance, c NamedCopy, ttl time.Duration,
+	audit func() error) error {
 	parent, err := o.lookupReady(c.Instance)
 	if err != nil {
 		return err

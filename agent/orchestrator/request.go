@@ -54,7 +54,9 @@ var parameters = parameter.List[requestParams]{
 	{Name: "max_size", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Size(v, "max_size", "1MB", "20GB", &w.maxSize)
 	}},
-	{Name: "cpu", Alter: true, Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
+	{Name: "cpu", Alter: true, Read: func(w *requestParams, v string) error {
+		return parameter.Int(v, "cpu", 1, 1024, &w.cpu)
+	}},
 	{Name: "memory", Alter: true, Read: func(w *requestParams, v string) error {
 		return parameter.Size(v, "memory", "64MB", "1GB", &w.memory)
 	}},
