@@ -103,6 +103,13 @@ func (t *Tracker) Current() history.Exclusions {
 	return t.current
 }
 
+// NamesColumn reports whether a rule names a column of this name, in any table.
+func (t *Tracker) NamesColumn(name string) bool {
+	return slices.ContainsFunc(t.rules, func(r Rule) bool {
+		return slices.ContainsFunc(r.patterns, func(p pattern) bool { return p.Column == name })
+	})
+}
+
 // WasExcluded reports whether a rule that has since been removed excluded a column.
 func (t *Tracker) WasExcluded(oid uint32, number int16) bool {
 	return slices.ContainsFunc(t.retired, func(m match) bool { return m.OID == oid && m.Number == number })

@@ -170,7 +170,7 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	known := cmp.Or(t, &Table{})
 	now, full := &known.Relation, rel.Identity == change.IdentityFull
 
-	same := t != nil && now.Schema == rel.Schema && now.Name == rel.Name && now.Identity == rel.Identity &&
+	same := exact && t != nil && now.Schema == rel.Schema && now.Name == rel.Name && now.Identity == rel.Identity &&
 		len(now.Columns) == len(rel.Columns)
 	for i := range rel.Columns {
 		c := &rel.Columns[i]

@@ -36,9 +36,6 @@ func (f *streamFilter) apply(rel *change.Relation, now *Table) (exact bool) {
 
 	// A table that was dropped before the agent saw it may have been a partition of an excluded one.
 	f.tables[rel.OID] = excluded.HasTable() || now == nil && captured == nil
-	if len(excluded) == 0 {
-		return true
-	}
 
 	numbered := false // without dropped or generated columns, positions are attribute numbers
 	if now != nil {
@@ -50,9 +47,13 @@ func (f *streamFilter) apply(rel *change.Relation, now *Table) (exact bool) {
 	var discarded []int
 	unknown, losesKey := false, false
 	for i, c := range rel.Columns {
+		known := slices.ContainsFunc(captured, func(o change.Column) bool { return o.Name == c.Name })
 		switch {
 		case excluded.HasColumn(c.Name), numbered && excluded.HasNumber(int16(i+1)):
-		case numbered, slices.ContainsFunc(captured, func(o change.Column) bool { return o.Name == c.Name }):
+		case !known && f.exclusions.NamesColumn(c.Name):
+			// The catalog lacks a column that was dropped again, or whose commit still waits for a synchronous standby.
+			unknown = true
+		case known, numbered, len(excluded) == 0:
 			kept = append(kept, c)
 			continue
 		default:
