@@ -30,7 +30,7 @@ func SnapshotSource(databases *database.Set, m *mirror.Mirror) func(name string)
 			return snapshots.Source{}, err
 		}
 		return snapshots.Source{Shadow: d.Shadow, Reached: d.Ingest.Reached, Complete: d.Ingest.WaitForAllTables,
-			LeftOut: func() string { return d.Ingest.Status().LeftOut },
+			LeftOut: func() string { return d.Ingest.Status().LeftOut }, Excluded: d.Excluded(),
 			Schema: func(context.Context) (string, error) {
 				s, err := m.SchemaDump(name)
 				if err != nil {

@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,15 +42,23 @@ func (er Erasing) Tables(oid uint32, schema, name string) (tables []*table.Table
 	return tables
 }
 
-// Note returns the ErasureNote of a table or of one of its partitions.
-func (er Erasing) Note(oid uint32) string {
+// Records returns the erasures from a table and, unless only is set, from its partitions and children, oldest first.
+func (er Erasing) Records(oid uint32, only bool) (records []table.Erased) {
 	er.d.mu.Read()
 	defer er.d.mu.Unlock()
-	all := er.d.tables.all
-	if erased := all.OIDs(func(t *table.Table) bool { return t.Erased != nil && (t.OID == oid || t.Parts.Had(oid)) }); erased != nil {
-		return all[erased[0]].ErasureNote()
+
+	for _, t := range er.d.tables.all {
+		if t.OID == oid || !only && t.Parts.Had(oid) {
+			records = append(records, t.Erased...)
+		}
 	}
-	return ""
+	slices.SortFunc(records, func(a, b table.Erased) int { return cmp.Compare(a.Request, b.Request) })
+	return records
+}
+
+// Note returns the ErasureNote of a table together with its partitions.
+func (er Erasing) Note(oid uint32) string {
+	return (&table.Table{Erased: er.Records(oid, false)}).ErasureNote()
 }
 
 // detach returns a copy of a table that can be read without the lock.

@@ -104,8 +104,10 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
 		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(), Expected: u.Expected(),
 		TableOID: slices.ContainsFunc(u.Relation.Columns, func(c rewrite.Column) bool { return c.Name == "tableoid" })}
-	if err := d.reportErasure(ctx, u); err != nil {
-		return "", err
+	if ref.Versions || !d.today(u) {
+		if err := d.s.times.reportErasure(ctx, u.Relation); err != nil {
+			return "", err
+		}
 	}
 	if d.today(u) {
 		for _, n := range shadow.Renew(ctx, ref.OID) {

@@ -21,13 +21,13 @@ func showErasedKeys(s *querySession, r state.Request) {
 	}
 }
 
-// reportErasure sends a notice if a query reads the past of a table from which data was erased.
-func (d *definer) reportErasure(ctx context.Context, u rewrite.Use) error {
-	if d.s.source.ErasureNote == nil || u.Period.Kind == ast.AsOf && d.today(u) {
+// reportErasure sends a notice if data was erased from a table's history.
+func (l timeline) reportErasure(ctx context.Context, table *rewrite.Relation) error {
+	if l.erasureNote == nil {
 		return nil
 	}
-	if note := d.s.source.ErasureNote(u.Relation.OID); note != "" {
-		return d.s.mirror.noticeOnce(ctx, sqlerr.Notice("table %q: %s", u.Relation.Name, note))
+	if note := l.erasureNote(table.OID); note != "" {
+		return l.mirror.noticeOnce(ctx, sqlerr.Notice("table %q: %s", table.Name, note))
 	}
 	return nil
 }

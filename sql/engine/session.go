@@ -40,7 +40,7 @@ func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *quer
 	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
 	l := &listener{mirror: mirror, o: &e.o, stops: map[string]func(){}}
-	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow, src.exclusions}
+	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow, src.exclusions, src.ErasureNote}
 	s := &querySession{Cursors: n, Notifier: l, e: e, source: src, login: login, mirror: mirror, names: n, listener: l,
 		schema: schema, times: times, resolver: resolver{mirror: mirror, times: times},
 		cache: statementCache{mirror: mirror, schema: schema}, assessor: assessor{e, src, login.Name, mirror}}

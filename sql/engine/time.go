@@ -54,9 +54,10 @@ type span struct{ From, To history.AsOf }
 
 // timeline resolves points in time and the table definitions at them.
 type timeline struct {
-	mirror   *backend
-	shadow   Shadow
-	excluded func() history.Exclusions
+	mirror      *backend
+	shadow      Shadow
+	excluded    func() history.Exclusions
+	erasureNote func(oid uint32) string // may be nil
 }
 
 // asOf resolves foreshadow.as_of to a position.
@@ -243,6 +244,14 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 			WithDetail("The table was dropped and created again, or renamed.")
 	}
 	if err := mayRead(ctx, l.mirror, shapes[0].OID, shapes[0].Name, columns); err != nil {
+		return "", err
+	}
+
+	table := &rewrite.Relation{OID: shapes[1].OID, Name: shapes[1].Name}
+	if err := checkNotExcluded(l.excluded(), rewrite.Use{Relation: table}); err != nil {
+		return "", err
+	}
+	if err := l.reportErasure(ctx, table); err != nil {
 		return "", err
 	}
 	if err := l.reportExcludedColumns(ctx, shapes[1]); err != nil {

@@ -214,11 +214,9 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 
 // erasedBy returns a request that erased data from a table of the snapshot with an ID, or 0.
 func (s *snapshot) erasedBy(p evidence.Planned, id uint64) uint64 {
-	for _, t := range s.Shadow.Erasing().Tables(p.OID, "", "") {
-		for _, e := range t.Erased {
-			if slices.Contains(e.Pins, PinName(id)) && (t.OID == p.OID || !p.Only) {
-				return e.Request
-			}
+	for _, e := range s.Shadow.Erasing().Records(p.OID, p.Only) {
+		if slices.Contains(e.Pins, PinName(id)) {
+			return e.Request
 		}
 	}
 	return 0

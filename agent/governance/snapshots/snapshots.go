@@ -40,6 +40,8 @@ type Source struct {
 	Types func(ctx context.Context, columns []history.Column) ([]string, error)
 	// LeftOut lists the tables that are not captured, with reasons.
 	LeftOut func() string
+	// Excluded is what source.exclude keeps out of the shadow.
+	Excluded history.Exclusions
 }
 
 type Options struct {
@@ -154,10 +156,40 @@ func (k *Keeper) Plan(
 	slices.SortFunc(p.Tables, func(a, b evidence.Planned) int {
 		return cmp.Or(strings.Compare(a.Schema, b.Schema), strings.Compare(a.Name, b.Name))
 	})
-	slices.SortFunc(p.Excluded, func(a, b evidence.Excluded) int {
+	p.Excluded = append(p.Excluded, s.withheldData(p.Tables, named, position)...)
+	slices.SortStableFunc(p.Excluded, func(a, b evidence.Excluded) int {
 		return cmp.Or(strings.Compare(a.Schema, b.Schema), strings.Compare(a.Name, b.Name))
 	})
 	return p, nil
+}
+
+// withheldData lists what exclusions and erasures keep out of a snapshot, so that it does not pass for the complete
+// state. The entries have no table name, which would mean that the snapshot omits the table.
+func (s Source) withheldData(tables []evidence.Planned, named bool, at history.LSN) (all []evidence.Excluded) {
+	add := func(format string, args ...any) {
+		if entry := (evidence.Excluded{Reason: fmt.Sprintf(format, args...)}); !slices.Contains(all, entry) {
+			all = append(all, entry)
+		}
+	}
+
+	for _, e := range s.Excluded {
+		switch {
+		case named && !slices.ContainsFunc(tables, func(t evidence.Planned) bool { return t.OID == e.OID }):
+		case e.Number != 0:
+			add("source.exclude excludes column %s.%s.%s", e.Schema, e.Table, e.Column)
+		default:
+			add("source.exclude excludes rows of %s.%s", e.Schema, e.Table)
+		}
+	}
+
+	for _, t := range tables {
+		for _, e := range s.Shadow.Erasing().Records(t.OID, t.Only) {
+			if e.Versions > 0 && e.First <= at && at < e.Last {
+				add("request %d erased data from %s.%s", e.Request, t.Schema, t.Name)
+			}
+		}
+	}
+	return all
 }
 
 // catchUp waits for the primary's tables and, unless at is zero, for the transactions committed by then.
