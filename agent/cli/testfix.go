@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,6 +13,9 @@ import (
 	"foreshadow/agent/predict/report"
 	"foreshadow/sql/lexer"
 )
+
+// triggersSetting lets a backfill fire a table's triggers. Only a script that would suspend them mentions it.
+const triggersSetting = "foreshadow_script.triggers"
 
 // testFix runs the scripts of an object's findings as the command of a release test, and checks the copy before and
 // after. If the copy has the findings, their scripts are written for it, because the method depends on the size.
@@ -43,6 +47,11 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 	}
 
 	fmt.Fprintln(t.err, "foreshadow: running the fix on the copy")
+	var caveat string
+	if slices.ContainsFunc(statements, func(sql string) bool { return strings.Contains(sql, triggersSetting) }) {
+		statements = slices.Insert(statements, 0, "SET "+triggersSetting+" = on") // an instance has no superuser
+		caveat = "; update triggers fired on the copy, and the privilege to suspend them on the primary was not tested"
+	}
 	if err := runStatements(ctx, options.DSN, statements); err != nil {
 		status(serverError(err), t.err)
 		return readTestReport(ctx, conn, "FINISH TEST RELEASE EXIT 1")
@@ -53,6 +62,7 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 	}
 
 	verdict, reason := judgeFix(c.Fix, before, after)
+	reason += caveat
 	finish := "FINISH TEST RELEASE EXIT 0"
 	if verdict == "fail" {
 		finish = "FINISH TEST RELEASE EXIT 1"

@@ -35,6 +35,7 @@ func findingRows(ctx context.Context, d *database.Database, login engine.Login) 
 				WithHint("Members of the two accounts see all findings."))
 			continue
 		}
+		f = f.Redacted(maySee)
 		rows = append(rows, []any{d.Name, f.Severity, f.Kind, f.Object, timeOrNull(f.Early), timeOrNull(f.Median), f.Summary,
 			f.Evidence, nullIfZero(f.Fix), list.At})
 	}

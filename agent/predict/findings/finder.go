@@ -91,7 +91,7 @@ func (f *finder) add(name string, data interface{ setSubject(subject) }, s subje
 
 	found.Kind, found.Object, found.Early, found.Median = s.Limit.Kind, s.Limit.Object, s.Limit.P10, s.Limit.P50
 	found.Severity, found.Limit = f.severity(s.Limit, s.severity), s.Limit
-	found.Private, found.Table = !s.public, s.table
+	found.Private, found.Table, found.Sampled = !s.public, s.table, s.sampled
 	f.list.Findings = append(f.list.Findings, found)
 }
 

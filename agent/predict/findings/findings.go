@@ -47,6 +47,16 @@ type Finding struct {
 	Limit   forecast.Limit `json:"-"`
 	Private bool           `json:"-"` // only approvers and the readers of Table may see it
 	Table   uint32         `json:"-"` // 0 if unknown
+	Sampled []uint32       `json:"-"` // the tables whose values decided which columns Evidence and Fix name
+}
+
+// Redacted returns the finding without its details, unless the reader may see all the tables in Sampled.
+func (f Finding) Redacted(maySee func(table uint32) bool) Finding {
+	if slices.ContainsFunc(f.Sampled, func(table uint32) bool { return !maySee(table) }) {
+		f.Evidence = "The details depend on the values of tables that you may not read. Approvers can see them."
+		f.Fix, f.Cleanup = online.Comment(f.Evidence), ""
+	}
+	return f
 }
 
 // Due returns the early date or, for a critical finding without one, now. It is zero if nothing is due.

@@ -88,7 +88,7 @@ func explainKey(ctx context.Context, f *finder, l forecast.Limit) error {
 }
 
 func addKey(f *finder, k *key, l forecast.Limit) {
-	k.subject = subject{Limit: l, table: k.Table}
+	k.subject = subject{Limit: l, table: k.Table, sampled: k.sampled}
 	if l.P10.IsZero() {
 		k.severity = undatedKey(l)
 	}

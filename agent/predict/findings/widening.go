@@ -30,6 +30,9 @@ func (k *key) widen(ctx context.Context, f *finder) (err error) {
 	request := online.TypeChange{Type: "bigint"}
 	holders := f.graph.Holders(k.Limit.Object, math.Abs(k.Limit.Max))
 	for i, c := range holders {
+		if c.Polymorphic {
+			k.sampled = append(k.sampled, c.Relation)
+		}
 		if i > 0 && c.IsPartitionKey {
 			k.Change.PartitionKeys = append(k.Change.PartitionKeys, c.Label)
 			continue
@@ -45,6 +48,9 @@ func (k *key) widen(ctx context.Context, f *finder) (err error) {
 	for _, c := range f.graph {
 		if isKey && c.Max <= k.Limit.Max && c.MayHold(k.Limit.Current) && !slices.Contains(holders, c) {
 			k.Change.Suspects = append(k.Change.Suspects, c.Label)
+			if !c.Polymorphic { // those are listed whatever their values
+				k.sampled = append(k.sampled, c.Relation)
+			}
 		}
 	}
 	if k.Sequence != nil && k.Sequence.Ends {

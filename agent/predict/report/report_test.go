@@ -284,6 +284,7 @@ func partitioning(t *testing.T, d *database) {
 		t.Errorf("no advice from the change history: %v", list)
 	}
 	d.MinStatistics = 0
+	d.psql(t, "CREATE UNIQUE INDEX log_initial_pkey ON log (id, created_at)") // as an interrupted fix leaves it
 	r := d.expect(t, "archive public.metrics", "partitioning public.log")
 	if r.Due(365*day) || !strings.Contains(fmt.Sprint(r.Notes), "public.edited") {
 		t.Errorf("advice is never due, and changed rows give a note: %v", r.List)

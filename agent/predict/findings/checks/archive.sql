@@ -21,6 +21,7 @@
   SELECT t.*, pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid) = 0 AS unchanged,
     -- Partitioning replaces the table, so nothing may be bound to it, and only its primary key may be unique.
     NOT relrowsecurity AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = t.oid
+      AND indexrelid::regclass::text !~ '_initial_pkey"?$' -- left by an interrupted fix
       AND (indisunique AND NOT indisprimary OR indisexclusion OR NOT indimmediate OR NOT indisvalid))
     AND NOT EXISTS (SELECT FROM pg_depend WHERE refobjid IN (t.oid, t.reltype) AND (
       classid IN ('pg_rewrite'::regclass, 'pg_policy'::regclass, 'pg_proc'::regclass)

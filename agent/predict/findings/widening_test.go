@@ -1,0 +1,65 @@
+package findings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/postgres/pgtest"
+)
+
+func TestWidening(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	for name, test := range map[string]func(*testing.T, *fixRun){
+		"triggers fire only on request": triggersFireOnlyOnRequest,
+		"a rewrite stops the backfill":  rewriteStopsBackfill,
+		"other tables stay private":     otherTablesStayPrivate,
+	} {
+		pg.Exec(t, primary, `DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT ALL ON SCHEMA public TO PUBLIC;
+			CREATE TABLE t (id serial PRIMARY KEY, n int); INSERT INTO t (n) VALUES (0), (0)`)
+		t.Run(name, func(t *testing.T) { test(t, &fixRun{Server: pg, fixCase: typeCases()[0]}) })
+	}
+}
+
+func triggersFireOnlyOnRequest(t *testing.T, r *fixRun) {
+	r.Exec(t, primary, `CREATE ROLE app; ALTER TABLE t OWNER TO app;
+		CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.n := old.n + 1; RETURN new; END';
+		CREATE TRIGGER touch BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION touch()`)
+	script := "SET ROLE app;" + strings.Join(statementsOf(r.find(t).Fix), ";")
+
+	if err := r.run(t, script); !strings.Contains(fmt.Sprint(err), "may not suspend") {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	err := r.run(t, "SET foreshadow_script.triggers = on;"+script)
+	if got := fmt.Sprint(r.Query(t, primary, "SELECT DISTINCT pg_typeof(id), n FROM t")); err != nil || got != "[[bigint 1]]" {
+		t.Errorf("got %s, %v, want bigint and one call for each row", got, err)
+	}
+}
+
+func rewriteStopsBackfill(t *testing.T, r *fixRun) {
+	script := strings.Join(statementsOf(r.find(t).Fix), ";")
+	disturbed := strings.Replace(script, "batch_end LOOP", "batch_end LOOP CLUSTER t USING t_pkey;", 1)
+
+	if err := r.run(t, disturbed); !strings.Contains(fmt.Sprint(err), "has been rewritten") {
+		t.Errorf("got %v, want the script to notice the rewrite", err)
+	}
+	if err := r.run(t, script); err != nil {
+		t.Errorf("got %v, want the second run to finish", err)
+	}
+}
+
+func otherTablesStayPrivate(t *testing.T, r *fixRun) {
+	r.input.Limits[0].Current = 2e9
+	for _, columns := range []string{"1999999999 AS amount", "1 AS subject_id, 'T' AS subject_type"} {
+		r.Exec(t, primary, "DROP TABLE IF EXISTS secret; CREATE TABLE secret AS SELECT "+columns+" FROM t; ANALYZE secret")
+		found := r.find(t)
+
+		for _, readsAll := range []bool{false, true} {
+			shown := found.Redacted(func(table uint32) bool { return readsAll || table == found.Table })
+			if got := strings.Contains(fmt.Sprint(shown), "secret"); got != readsAll {
+				t.Errorf("%s: the table is named = %v, want %v", columns, got, readsAll)
+			}
+		}
+	}
+}
