@@ -299,7 +299,8 @@ func (v Views) instanceBacktests(d *database.Database) (rows [][]any) {
 		if b.Source != d.Name {
 			continue
 		}
-		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
+		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nullIfZero(b.WorstStatement()),
+			nil, nil, nil, b.Verdict})
 		round := func(x float64) float64 { return math.Round(x*100) / 100 }
 		for _, l := range b.Lines {
 			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, nullIfZero(l.Object), nullIfZero(l.Statement),

@@ -46,6 +46,9 @@ type BacktestResult struct {
 	Lines   []backtest.Line `json:"lines"`
 }
 
+// WorstStatement returns the text of the statement that was predicted worst, or "" if none was compared.
+func (r *BacktestResult) WorstStatement() string { return backtest.Worst(r.Lines).Statement }
+
 func readBacktest(w *requestParams, v string) error {
 	var on bool
 	switch {

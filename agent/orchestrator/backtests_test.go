@@ -19,7 +19,8 @@ import (
 )
 
 // steadySQL has gained ten orders a day for 180 days, each with three items.
-const steadySQL = `CREATE TABLE orders (id serial PRIMARY KEY, created_at timestamptz NOT NULL);
+const steadySQL = `CREATE TABLE orders (id serial PRIMARY KEY, created_at timestamptz NOT NULL,
+	  status text DEFAULT 'new', amount serial);
 	CREATE TABLE items (id serial PRIMARY KEY, order_id integer NOT NULL REFERENCES orders);
 	CREATE INDEX ON items (order_id);
 	INSERT INTO orders (created_at) SELECT timestamptz '2026-11-22 11:59+00' - (1800 - i) * interval '144 min'
@@ -63,10 +64,11 @@ func TestBacktest(t *testing.T) {
 	t.Parallel()
 	s := &steady{primary: newPrimary(t, steadySQL)}
 	const all, recent = "SELECT * FROM items", "SELECT id FROM orders WHERE created_at > $1"
-	for _, text := range []string{all, recent, "DELETE FROM items WHERE order_id = $1"} {
+	const large, byStatus = "SELECT id FROM orders WHERE amount > $1", "SELECT id FROM orders WHERE status = $1"
+	for _, text := range []string{all, recent, "DELETE FROM items WHERE order_id = $1", large, byStatus} {
 		s.load = append(s.load, forecast.QueryLoad{Fingerprint: text, Query: text, CallsPerSec: forecast.Quantiles{P50: 1}})
 	}
-	s.load[1].RowsPerCall = 70
+	s.load[1].RowsPerCall, s.load[3].RowsPerCall = 70, 70
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	open := func() *orchestrator.Orchestrator {
 		return newOrchestrator(t, s.primary, func(o *orchestrator.Options) {
@@ -115,6 +117,14 @@ func TestBacktest(t *testing.T) {
 		expect(backtest.StatementRows, s.load[2].Query, 3, 3, 3)
 		rows := r.Lines[slices.IndexFunc(r.Lines, func(l backtest.Line) bool { return l.Statement == recent })].Today
 		expect(backtest.StatementRows, recent, max(rows, 10), rows, rows) // each server is asked at its own time
+		for _, l := range r.Lines {
+			if l.Statement == large && l.Measure == backtest.StatementRows && l.Plain > l.Today/2 {
+				t.Errorf("%s: got %+v, want today's bounds, which few amounts of the cut reach", basis, l)
+			}
+			if l.Statement == byStatus && (l.Excluded == "") != s.hasHistory {
+				t.Errorf("%s: got %+v, want it compared only with a history", basis, l)
+			}
+		}
 		if got := query(t, enter(t, o, basis, "postgres"), "SELECT count(*) FROM items"); got[0] != "5400" {
 			t.Errorf("%s: the instance has %s items after the comparison", basis, got[0])
 		}

@@ -20,14 +20,24 @@ type comparison struct {
 	source       Source
 	statements   []workload.Statement
 	today, plain *backtest.Snapshot
-	calls        []workload.Measurement // from today's copy; the other servers reuse its time ranges
+	calls        []workload.Measurement // from today's copy; the other servers reuse its parameters
 }
 
 // measureReferences builds, measures and removes two copies: the database today, and the database at the cut without
 // growth. Each copy temporarily acts as the instance's server, so the instance's limits and crash cleanup apply.
 // measureReferences then completes the forecast in c.
 func (o *Orchestrator) measureReferences(ctx context.Context, i *instance, c *InstanceConfig) (*comparison, error) {
-	source, state, err := o.opts.predict(ctx, c.Source, o.opts.Now().Add(24*time.Hour))
+	source, err := o.opts.Source(c.Source)
+	if err != nil {
+		return nil, err
+	}
+	if source.RenewLoad != nil {
+		if err := source.RenewLoad(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	state, err := source.Predictor.PredictedState(ctx, o.opts.Now().Add(24*time.Hour))
 	if err != nil {
 		return nil, err
 	}
@@ -99,9 +109,17 @@ func (o *Orchestrator) finishBacktest(ctx context.Context, run *comparison, b *b
 	if err != nil {
 		return err
 	}
+
 	c := b.config
+	losses := backtest.Losses{Overwritten: report.Overwritten}
+	if c.Backtest.Basis == fromCreationTimes {
+		if losses.Deleted, err = deletedShares(ctx, run.source.Store, time.Time{}); err != nil {
+			return err
+		}
+	}
+
 	r := &BacktestResult{Name: c.Name, Source: c.Source, Cut: c.Backtest.Cut, Today: c.Horizon,
-		Lines: backtest.Compare(run.today, predicted, run.plain)}
+		Lines: backtest.Compare(run.today, predicted, run.plain, losses)}
 	subject := fmt.Sprintf("Predicted from the %s of %s for %s", strings.ReplaceAll(c.Backtest.Basis, "_", " "),
 		r.Cut.Format(time.DateOnly), r.Today.Format(time.DateOnly))
 	if c.DataSeed.Quantile != 0.5 {

@@ -128,6 +128,8 @@ type Source struct {
 	Partitions []forecast.Reference // each partition with each of its ancestors
 	References []forecast.Reference // each table with each table that it references
 	Excluded   history.Exclusions
+	// RenewLoad adds the statements that the primary now executes to the forecast. It may be nil.
+	RenewLoad func(ctx context.Context) error
 }
 
 // Predictor forecasts the primary's state.

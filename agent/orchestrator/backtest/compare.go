@@ -2,10 +2,10 @@ package backtest
 
 import (
 	"cmp"
-	"fmt"
-	"math"
 	"slices"
 	"strings"
+
+	"foreshadow/agent/orchestrator/statement"
 )
 
 // The measures of a comparison.
@@ -29,14 +29,62 @@ type Line struct {
 	Excluded  string  `json:"excluded,omitempty"` // why the verdict ignores the line
 }
 
+// Losses describes what is missing from a state at the cut that was derived from today's rows. Its keys are tables.
+type Losses struct {
+	Deleted     map[string]float64  // the share of the inserted rows that were deleted
+	Overwritten map[string][]string // columns
+}
+
+// maxDeleted is the share of deleted rows up to which today's rows can stand for a table's past.
+const maxDeleted = 0.1
+
+// excludeTable returns the reason why a table cannot be compared, or "".
+func (l Losses) excludeTable(table string, today, plain *Snapshot) string {
+	switch {
+	case l.Deleted[table] > maxDeleted:
+		return "the deleted rows of a table cannot be reconstructed"
+	case plain.Rows[table] == 0 && today.Rows[table] > 0:
+		return "a table had no rows at the cut"
+	}
+	return ""
+}
+
+// excludeStatement returns the reason why a statement cannot be compared, or "". An unqualified name stands for the
+// tables of that name in all schemas.
+func (l Losses) excludeStatement(text string, today, plain *Snapshot) string {
+	s, err := statement.Parse(text)
+	if err != nil {
+		return "it cannot be parsed"
+	}
+
+	for i, relation := range s.Relations {
+		for table := range today.Rows {
+			schema, found := strings.CutSuffix(table, "."+relation.Name)
+			if !found || relation.Schema != "" && relation.Schema != schema {
+				continue
+			}
+			if reason := l.excludeTable(table, today, plain); reason != "" {
+				return reason
+			}
+			for _, p := range s.Parameters {
+				isCondition := p.Place != statement.Set && slices.Contains(p.Relations, i)
+				if isCondition && slices.Contains(l.Overwritten[table], p.Column) {
+					return "it selects by a column whose earlier values cannot be reconstructed"
+				}
+			}
+		}
+	}
+	return ""
+}
+
 // Compare returns the result lines of a backtest.
-func Compare(today, predicted, plain *Snapshot) []Line {
+func Compare(today, predicted, plain *Snapshot, losses Losses) []Line {
 	var lines []Line
 	predictedValues, plainValues := predicted.values(), plain.values()
 	for _, f := range today.figures {
 		key := figure{measure: f.measure, table: f.table, key: f.key}
 		l := Line{Measure: f.measure, Object: strings.TrimSpace(f.table + " " + f.key), Today: f.value,
-			Predicted: predictedValues[key], Plain: plainValues[key]}
+			Predicted: predictedValues[key], Plain: plainValues[key], Excluded: losses.excludeTable(f.table, today, plain)}
 		switch rows := today.Rows[f.table]; {
 		case l.Plain == 0:
 			l.Excluded = "there were no rows at the cut"
@@ -47,7 +95,7 @@ func Compare(today, predicted, plain *Snapshot) []Line {
 	}
 	for i, t := range today.Statements {
 		p, c := predicted.Statements[i], plain.Statements[i]
-		excluded := cmp.Or(t.Failure, p.Failure, c.Failure)
+		excluded := cmp.Or(t.Failure, p.Failure, c.Failure, losses.excludeStatement(t.Text, today, plain))
 		if excluded == "" && t.Rows+p.Rows+c.Rows == 0 {
 			excluded = "no parameters were found with which it returns rows"
 		}
@@ -70,90 +118,4 @@ func (s *Snapshot) values() map[figure]float64 {
 		out[figure{measure: f.measure, table: f.table, key: f.key}] = f.value
 	}
 	return out
-}
-
-// Verdict summarizes the lines in one sentence, which begins with a subject such as "Predicted 90 days ahead". It names
-// no tables or statements, so every login may read it.
-func Verdict(subject string, lines []Line) string {
-	var parts []string
-	var closer, farther int
-	for _, group := range []struct {
-		name     string
-		measures []string
-	}{
-		{"row counts", []string{Rows}}, {"fan-out", []string{FanOut, FanOutP99}},
-		{"statements' rows", []string{StatementRows}}, {"their buffers", []string{StatementBuffers}},
-	} {
-		counted := counted(lines, group.measures...)
-		if len(counted) == 0 {
-			continue
-		}
-		predicted := meanError(counted, func(l Line) float64 { return l.Predicted })
-		plain := meanError(counted, func(l Line) float64 { return l.Plain })
-		parts = append(parts, fmt.Sprintf("%s %.1f %% (%.1f %%)", group.name, predicted, plain))
-		if predicted < plain-tie {
-			closer++
-		} else if predicted > plain+tie {
-			farther++
-		}
-	}
-	if len(parts) == 0 {
-		return subject + ", the accuracy is unknown, because nothing that can be compared has changed since the cut."
-	}
-	rating := "about as close to today as"
-	switch {
-	case closer > 0 && farther > 0:
-		rating = "partly closer to today and partly farther from it than"
-	case closer > 0:
-		rating = "closer to today than"
-	case farther > 0:
-		rating = "farther from today than"
-	}
-	return fmt.Sprintf("%s, the instance was %s a plain copy of that time (in parentheses), with errors in %s; %s.",
-		subject, rating, strings.Join(parts, ", "), plans(lines))
-}
-
-// tie is the difference, in percentage points, up to which two errors count as equal.
-const tie = 1
-
-// counted returns the lines for the given measures that are not excluded.
-func counted(lines []Line, measures ...string) []Line {
-	return slices.DeleteFunc(slices.Clone(lines), func(l Line) bool {
-		return l.Excluded != "" || !slices.Contains(measures, l.Measure)
-	})
-}
-
-// meanError returns the geometric mean of the ratio between each value and today's (larger to smaller), as a percentage
-// above 1.
-func meanError(lines []Line, value func(Line) float64) float64 {
-	var sum float64
-	for _, l := range lines {
-		least := 1.0
-		if l.Measure == StatementRows { // a mean over many calls
-			least = 0.1
-		}
-		sum += math.Abs(math.Log(max(value(l), least) / max(l.Today, least)))
-	}
-	return 100 * (math.Exp(sum/float64(len(lines))) - 1)
-}
-
-// plans describes how many statements have today's plan and how many were excluded.
-func plans(lines []Line) string {
-	var all, compared, predicted, plain float64
-	for _, l := range lines {
-		if l.Measure != StatementPlan {
-			continue
-		}
-		if all++; l.Excluded == "" {
-			compared, predicted, plain = compared+1, predicted+l.Predicted, plain+l.Plain
-		}
-	}
-	if all == 0 {
-		return "no statements were compared, because no load has been measured"
-	}
-	text := fmt.Sprintf("%.0f (%.0f) of %.0f statements had today's plan", predicted, plain, compared)
-	if compared < all {
-		text += fmt.Sprintf(", and %.0f more could not be compared", all-compared)
-	}
-	return text
 }

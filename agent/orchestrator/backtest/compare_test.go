@@ -1,43 +1,73 @@
 package backtest
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
 
-func TestVerdict(t *testing.T) {
-	snapshot := func(orders, sessions float64, statements ...Statement) *Snapshot {
-		return &Snapshot{Rows: map[string]int64{"orders": int64(orders), "sessions": int64(sessions), "countries": 7},
-			figures:    []figure{{Rows, "orders", "", orders}, {Rows, "sessions", "", sessions}, {Rows, "countries", "", 7}},
-			Statements: statements}
-	}
-	found := func(rows float64, plan string) Statement {
-		return Statement{Rows: rows, Buffers: 10, Plan: plan}
-	}
-	const copied = " a plain copy of that time (in parentheses), with errors in "
-	const noLoad = "; no statements were compared, because no load has been measured."
-	for _, c := range []struct {
-		today, predicted, plain *Snapshot
-		want                    string
-	}{
-		{snapshot(110, 50), snapshot(100, 0), snapshot(55, 0),
-			"the instance was closer to today than" + copied + "row counts 10.0 % (100.0 %)" + noLoad},
-		{snapshot(100, 0), snapshot(150, 0), snapshot(100, 0),
-			"the instance was farther from today than" + copied + "row counts 50.0 % (0.0 %)" + noLoad},
-		{snapshot(100, 50), snapshot(100, 0), snapshot(100, 0),
-			"the accuracy is unknown, because nothing that can be compared has changed since the cut."},
-		{snapshot(110, 0, found(4, "a"), found(0, "a"), found(1, "a")),
-			snapshot(100, 0, found(8, "b"), found(0, "a"), Statement{Failure: "it fails"}),
-			snapshot(55, 0, found(5, "a"), found(0, "a"), found(1, "a")),
-			"the instance was partly closer to today and partly farther from it than" + copied +
-				"row counts 10.0 % (100.0 %), statements' rows 100.0 % (25.0 %), their buffers 0.0 % (0.0 %); " +
-				"0 (1) of 1 statements had today's plan, and 2 more could not be compared."},
+// measured returns the lines of n statements that have 100 rows and buffers today, and 80 in the plain copy.
+func measured(n int, text string, rows, buffers float64) []Line {
+	return slices.Repeat([]Line{
+		{StatementRows, "", text, 100, rows, 80, ""},
+		{StatementBuffers, "", text, 100, buffers, 80, ""},
+		{StatementPlan, "", text, 1, 1, 1, ""},
+	}, n)
+}
+
+func TestVerdictNeedsConsistentEvidence(t *testing.T) {
+	exactTable := Line{Measure: Rows, Today: 100, Predicted: 100, Plain: 50}
+	wrongFanOut := Line{Measure: FanOut, Today: 3, Predicted: 4, Plain: 3}
+
+	for want, lines := range map[string][]Line{
+		"the instance was closer to today":    append(measured(8, "", 95, 105), wrongFanOut),
+		"the instance was farther from today": append(measured(8, "", 200, 80), exactTable),
+		"rows and buffers disagree":           measured(8, "", 70, 100),
+		"too small or too uneven":             append(measured(7, "", 80, 80), measured(1, "", 100, 100)...),
+		"fewer than 5 statements":             measured(4, "", 100, 100),
+		"Its row counts were closer to today": {exactTable},
+		"the accuracy is unknown":             nil,
 	} {
-		lines := Compare(c.today, c.predicted, c.plain)
-		if got := Verdict("Then", lines); got != "Then, "+c.want {
-			t.Errorf("got  %s\nwant Then, %s", got, c.want)
+		if got := Verdict("Then", lines); !strings.Contains(got, want) {
+			t.Errorf("verdict = %q, want it to contain %q", got, want)
+		}
+	}
+}
+
+func TestWorstStatementStaysOutOfVerdictText(t *testing.T) {
+	excluded := Line{StatementRows, "", "excluded", 100, 1, 1, "it fails"}
+	lines := slices.Concat(measured(5, "good", 90, 90), measured(1, "private", 25, 90), []Line{excluded})
+
+	if got := Worst(lines).Statement; got != "private" {
+		t.Errorf("worst statement = %q, want private", got)
+	}
+	if got := Verdict("Then", lines); strings.Contains(got, "private") || !strings.Contains(got, "factor of 4.0") {
+		t.Errorf("verdict = %q, want a factor of 4.0 and no statement text", got)
+	}
+}
+
+func TestCompareExcludesWhatCannotBeReconstructed(t *testing.T) {
+	losses := Losses{
+		Deleted:     map[string]float64{"public.queue": 0.9, "public.orders": 0.01},
+		Overwritten: map[string][]string{"public.orders": {"status"}},
+	}
+	for text, want := range map[string]bool{
+		"SELECT * FROM orders JOIN queue USING (id)":  true,
+		"SELECT * FROM other.queue":                   false,
+		"SELECT * FROM orders WHERE status = $1":      true,
+		"UPDATE orders SET status = $1 WHERE id = $2": false,
+	} {
+		snapshot := func(rows int64) *Snapshot {
+			return &Snapshot{Rows: map[string]int64{"public.queue": rows, "public.orders": rows},
+				figures: []figure{{Rows, "public.queue", "", float64(rows)}}, Statements: []Statement{{Text: text, Rows: 1}}}
+		}
+
+		lines := Compare(snapshot(9), snapshot(8), snapshot(5), losses)
+		if got := lines[1].Excluded != ""; got != want || lines[0].Excluded == "" {
+			t.Errorf("lines = %+v, want the queue excluded, and the statement excluded = %v", lines, want)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (p *Provider) Instance(name string) (orchestrator.Source, error) {
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
 	return orchestrator.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
-		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(),
+		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(), RenewLoad: d.Predictor.RenewLoad,
 		Partitions: d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
 }
 

@@ -16,6 +16,7 @@ func (g *grower) rewind(ctx context.Context) error {
 		return nil
 	}
 	g.progress.step("rewind", "")
+	g.report.Overwritten = map[string][]string{}
 	var waiting []*table
 	for _, t := range g.shape.tables {
 		if err := g.db.execf(ctx, "CREATE UNLOGGED TABLE %s AS SELECT %s FROM %s LIMIT 0", t.stageName,
@@ -178,6 +179,9 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	}
 	values := map[*column]string{}
 	for _, c := range t.columns {
+		if c.lastModified || t.holdsState(c) {
+			g.report.Overwritten[t.label()] = append(g.report.Overwritten[t.label()], c.name)
+		}
 		if c.past && c != t.time && g.controlsVisibility(c) {
 			g.report.note(t, CheckNote, "%s keeps today's values, because it may decide who sees rows", c.name)
 		}

@@ -89,6 +89,9 @@ type Report struct {
 	Rows     []Row
 	omitted  []string // see Omit
 	excluded []excludedObject
+
+	// Overwritten lists, by table, the columns whose earlier values Options.Rewind could only guess.
+	Overwritten map[string][]string `json:"-"`
 }
 
 // Note adds a remark about an object.

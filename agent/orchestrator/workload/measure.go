@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -25,17 +26,23 @@ type Measurement struct {
 	Plan          string // the most frequent plan
 	Failure       string // why the statement could not be measured, if so
 
-	times map[int][][]byte // time range bounds, by parameter index and call
+	shared map[int][][]byte // the values that all servers use, by parameter index and call
+	pool   pool             // its picks name the sources of the other values
 }
 
 // Measure runs the statements sequentially under EXPLAIN ANALYZE and rolls back every call. It returns a Measurement
 // for each statement.
 //
-// Parameter values come from the server's own rows. If the argument like is not nil, Measure reuses the time ranges of
-// those measurements from another server, offset by shift. Otherwise every server would get ranges that fit its own
-// rows, which would hide the differences between the servers.
+// If the argument like is not nil, Measure reuses the parameters of those measurements from another server, with times
+// offset by shift. Only keys come from the server's own rows, and they are never calibrated. Otherwise every server
+// would get values that return the expected number of rows, which would hide the differences between the servers.
 func Measure(ctx context.Context, o Options, like []Measurement, shift time.Duration) ([]Measurement, error) {
 	o.Duration = measureTime
+	o.Calibration = &Calibration{pools: map[int]pool{}}
+	for i, m := range like {
+		o.Calibration.pools[i] = m.pool
+	}
+
 	l, err := open(ctx, o)
 	if err != nil {
 		return nil, err
@@ -52,10 +59,11 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 	}
 	for _, i := range l.busiest {
 		m := &out[i]
-		if m.times = l.timeBounds(i); like != nil {
-			if m.times, err = shifted(ctx, conn.PgConn(), like[i].times, l.types[i], shift); err != nil {
-				return nil, err
-			}
+		m.pool = l.recipes[i].pool
+		if like == nil {
+			m.shared = l.drawSharedValues(i)
+		} else if m.shared, err = shifted(ctx, conn.PgConn(), like[i].shared, l.types[i], shift); err != nil {
+			return nil, err
 		}
 		if err := l.measure(ctx, conn.PgConn(), i, m); err != nil {
 			return nil, err
@@ -67,14 +75,34 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 var timeTypes = map[uint32]string{pgtype.TimestamptzOID: "timestamptz", pgtype.TimestampOID: "timestamp",
 	pgtype.DateOID: "date", pgtype.IntervalOID: "interval"}
 
-// timeBounds draws the time ranges of a statement's calls. It draws them separately from the other parameters, because
-// the servers that reuse the ranges will do so too.
-func (l *load) timeBounds(i int) map[int][][]byte {
+// keyName matches the names of references that have no constraint.
+var keyName = regexp.MustCompile(`(^id|_id|Id|ID)$`)
+
+// identifiesRow reports whether a parameter's values belong to particular rows, which another server may lack.
+func (r *recipe) identifiesRow(p statement.Parameter) bool {
+	_, c := r.find(p)
+	if c == nil {
+		return false
+	}
+	if timeTypes[c.typ] != "" {
+		return p.Place == statement.Equal || p.Place == statement.In
+	}
+	return c.reference || len(c.unique) > 0 || c.typ == pgtype.UUIDOID || keyName.MatchString(c.name)
+}
+
+// drawSharedValues draws the values of a statement's calls that are the same on all servers. A value that is matched
+// together with a key, such as a version number, must come from the key's row and is not shared.
+func (l *load) drawSharedValues(i int) map[int][][]byte {
+	r := l.recipes[i]
+	hasKey := slices.ContainsFunc(r.Parameters, r.identifiesRow)
+
 	out := map[int][][]byte{}
 	for call := range measuredCalls {
-		values := l.recipes[i].values(draw(draw(l.o.Seed).number(1, uint64(call))))
-		for _, p := range l.recipes[i].Parameters {
-			if n := p.Number - 1; timeTypes[l.types[i][n]] != "" && p.Place != statement.Equal && p.Place != statement.In {
+		values := r.values(draw(draw(l.o.Seed).number(1, uint64(call))))
+		for _, p := range r.Parameters {
+			n := p.Number - 1
+			isBound := p.Place == statement.Range || timeTypes[l.types[i][n]] != ""
+			if !hasKey || isBound && !r.identifiesRow(p) {
 				out[n] = append(out[n], values[n])
 			}
 		}
@@ -82,12 +110,12 @@ func (l *load) timeBounds(i int) map[int][][]byte {
 	return out
 }
 
-// shifted adds shift to timestamps and dates. Intervals are unchanged.
-func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, types []uint32,
+// shifted adds shift to timestamps and dates. Other values are unchanged.
+func shifted(ctx context.Context, conn *pgconn.PgConn, shared map[int][][]byte, types []uint32,
 	shift time.Duration) (map[int][][]byte, error) {
 	out := map[int][][]byte{}
-	for n, values := range times {
-		if out[n] = slices.Clone(values); shift == 0 || types[n] == pgtype.IntervalOID {
+	for n, values := range shared {
+		if out[n] = slices.Clone(values); shift == 0 || timeTypes[types[n]] == "" || types[n] == pgtype.IntervalOID {
 			continue
 		}
 		sql := fmt.Sprintf("SELECT ($1 + interval '%.0f s')::%s", shift.Seconds(), timeTypes[types[n]])
@@ -109,10 +137,15 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 	var warm bool
 	plans, seen := map[string]int{}, map[string]Measurement{}
 	for call, begun := 0, time.Now(); call < measuredCalls && time.Since(begun) < measureTime; call++ {
-		values := l.recipes[i].values(draw(draw(l.o.Seed).number(2, uint64(call))))
-		for n, times := range m.times {
-			values[n] = times[call]
+		picks := make([]int, len(l.recipes[i].choices))
+		if len(m.pool) > 0 {
+			picks = m.pool[call%len(m.pool)].picks
 		}
+		values := l.recipes[i].fill(picks, draw(draw(l.o.Seed).number(2, uint64(call))))
+		for n, shared := range m.shared {
+			values[n] = shared[call]
+		}
+
 		key := fmt.Sprintf("%q", values)
 		one, repeated := seen[key]
 		var err error
