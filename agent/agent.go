@@ -128,11 +128,12 @@ func (a *Agent) Run(ctx context.Context) error {
 	r := governance.NewReconciler(governance.ReconcilerOptions{Cluster: a.cluster, Databases: a.databases,
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots,
 		RequireActivation: s.Instances.RequireActivation, Log: a.log})
+	cliffs := cliffWatcher{a.databases, a.instances, s.Forecast.Interval, a.log}
 	pace.RunAll(inner, parts, map[string]func(context.Context) error{
 		"mirror": a.mirror.Run, "databases": a.databases.Run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
 		"webhook": a.webhook.Run, "audit": a.audit.Run, "notices": a.notices.Run, "successors": a.successors.Run,
 		"policies": a.runPolicies, "snapshots": r.ReleaseSnapshots, "follow": r.Run, "ready": a.announce,
-		"history": a.importHistory, "group": a.group.Run, "observe": a.observe, "cliffs": a.watchCliffs,
+		"history": a.importHistory, "group": a.group.Run, "observe": a.observe, "cliffs": cliffs.run,
 		"erasures":     a.erasures.Run,
 		"replicate":    r.ReplicateSnapshots,
 		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },

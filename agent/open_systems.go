@@ -145,7 +145,7 @@ func (a *Agent) openInstances() (err error) {
 		return err
 	}
 	limit, _ := config.ParseSize(s.Server.Memory) // 0 for auto, which leaves the choice to the orchestrator
-	cluster := sync.OnceValues(a.kubernetes)
+	cluster := sync.OnceValues(func() (*kubernetes.Cluster, error) { return openKubernetes(s, a.dir("instances"), a.log) })
 	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
 	a.instances, err = orchestrator.New(orchestrator.Options{
 		Dir: a.dir("instances"), Locales: a.localeDir(),
@@ -188,18 +188,18 @@ func (a *Agent) openInstances() (err error) {
 	return err
 }
 
-// kubernetes returns the Kubernetes cluster for instances, located through the settings or the agent's pod.
-func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
-	s := a.settings.Instances
+// openKubernetes returns the Kubernetes cluster for instances, located through the settings or the agent's pod.
+func openKubernetes(settings *config.Settings, dir string, log *slog.Logger) (*kubernetes.Cluster, error) {
+	s := settings.Instances
 	client, err := api.New(s.Kubeconfig)
 	if err != nil {
 		return nil, err
 	}
-	id, err := kubernetes.Identity(client, a.dir("instances"))
+	id, err := kubernetes.Identity(client, dir)
 	if err != nil {
 		return nil, err
 	}
-	bin := a.settings.Server.PGBin
+	bin := settings.Server.PGBin
 	if bin == "" {
 		if bin, err = postgres.FindBinDir(); err != nil {
 			return nil, err
@@ -219,7 +219,7 @@ func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
 	}
 	return kubernetes.New(kubernetes.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
 		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Scheduling: scheduling, Operator: operator,
-		AgentImage: s.AgentImage, Log: a.log}), nil
+		AgentImage: s.AgentImage, Log: log}), nil
 }
 
 // successorsDir returns the directory of all successors, including one that has become the primary.

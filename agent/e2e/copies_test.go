@@ -94,6 +94,8 @@ func TestCopyForPullRequest(t *testing.T) {
 		expect("shop", "SHOW REQUEST "+request+" SUMMARY", want)
 	}
 
+	expect("shop", "SELECT plan::jsonb->>'horizon' FROM foreshadow.requests WHERE request_id = "+request, "180 days")
+
 	// The agent is killed during the refresh, and completes it after its restart.
 	request = d.propose(t, "alice", "ALTER PREDICTIVE INSTANCE weekly REFRESH")
 	d.approve(t, "alice", request)

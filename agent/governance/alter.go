@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"foreshadow/agent/orchestrator"
@@ -26,25 +27,33 @@ func alterKind(st ast.AlterInstance) state.Kind {
 }
 
 func (p Planner) alterInstance(ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterInstance) (
-	orchestrator.Alteration, error) {
+	map[string]any, error) {
 	q.Kind, q.Target.Name, q.Args = alterKind(st), st.Name, st.Params.Map()
 	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 
 	plan, err := p.o.Instances.PlanAlter(ctx, orchestrator.AlterRequest{Name: st.Name, Source: in.Source,
 		Params: st.Params.Map(), Horizon: in.Horizon, Refresh: st.Refresh, Reset: st.Reset})
-	if plan.Build != nil {
-		q.Args[state.ArgRebuild] = "on"
+
+	// Clients read each parameter as a key of the plan.
+	keys := map[string]any{"method": plan.Method, "lost": plan.Lost}
+	for name, value := range plan.Set {
+		keys[name] = value
 	}
-	return plan, err
+	if plan.Notes != nil {
+		keys["notes"] = plan.Notes
+	}
+	if plan.Build != nil {
+		keys["build"], q.Args[state.ArgRebuild] = plan.Build, "on"
+	}
+	return keys, err
 }
 
 func (e *Executor) alterInstance(ctx context.Context, r state.Request) (string, error) {
-	var plan orchestrator.Alteration
+	// Plans of earlier releases name no method.
+	plan := orchestrator.Alteration{Method: orchestrator.InPlace, Set: maps.Clone(r.Args)}
+	delete(plan.Set, state.ArgRebuild)
 	if err := json.Unmarshal([]byte(r.Plan), &plan); err != nil {
 		return "", fmt.Errorf("read plan: %w", err)
-	}
-	if plan.Method == "" { // proposed by an earlier release, which changed only ttl and max_size
-		plan.Method, plan.Set = orchestrator.InPlace, r.Args
 	}
 
 	if plan.Build != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Alter carries out an approved plan. It is idempotent by hash. After a failure, the instance is unchanged.
@@ -28,7 +29,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, has
 		err = o.restoreBaseline(ctx, old, r)
 	case Rebuild:
 		r.Config, r.ClockOffset = *a.Build, clockOffset(*a.Build)
-		r.Server, r.BaselineBytes = "", 0
+		r.Server, r.BaselineBytes, r.CreatedAt = "", 0, o.opts.Now().UTC().Truncate(time.Second)
 		err = o.replace(ctx, old, r, nil, o.construct)
 	default:
 		err = fmt.Errorf("alter predictive instance %q: unknown method %q", name, a.Method)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,7 +39,7 @@ const (
 
 // Alteration is the approved plan of an ALTER PREDICTIVE INSTANCE.
 type Alteration struct {
-	Set    map[string]string `json:"set,omitempty"`
+	Set    map[string]string `json:"-"` // stored as the request's arguments
 	Method Method            `json:"method"`
 	Lost   string            `json:"lost"`
 	Notes  []string          `json:"notes,omitempty"`
@@ -53,14 +54,14 @@ var lostBy = map[Method]string{
 }
 
 // PlanAlter returns the plan for a change of an instance, or an error if the change cannot work.
-func (o *Orchestrator) PlanAlter(ctx context.Context, q AlterRequest) (Alteration, error) {
+func (p *planner) PlanAlter(ctx context.Context, q AlterRequest) (Alteration, error) {
 	a := Alteration{Set: q.Params}
-	i, err := o.lookupReady(q.Name)
+	i, err := p.registry.lookupReady(q.Name)
 	if err != nil {
 		return a, err
 	}
-	old := o.recordOf(i)
-	next, w, err := o.applyParameters(old, q.Params)
+	old := p.registry.recordOf(i)
+	next, w, err := p.applyParameters(old, q.Params)
 	if err != nil {
 		return a, err
 	}
@@ -78,14 +79,14 @@ func (o *Orchestrator) PlanAlter(ctx context.Context, q AlterRequest) (Alteratio
 	a.Lost = lostBy[a.Method]
 	switch a.Method {
 	case Rebuild:
-		err = o.planRebuild(ctx, q, old, next, w, &a)
+		err = p.planRebuild(ctx, q, old, next, w, &a)
 	case Restore:
 		var server *host.Server
-		if server, err = o.findServer(ctx, &old); err == nil {
+		if server, err = p.servers.findServer(ctx, &old); err == nil {
 			err = requireRoomForCopy(ctx, server.Sibling(old.Config.baselineID()), q.Name)
 		}
 	case InPlace, Restart:
-		err = o.checkNewLimits(old, next)
+		err = p.checkNewLimits(old, next)
 	}
 
 	if w.copies != was.copies && w.copies > 0 {
@@ -95,7 +96,7 @@ func (o *Orchestrator) PlanAlter(ctx context.Context, q AlterRequest) (Alteratio
 	if a.Build == nil && w.copies == 0 && was.copies > 0 {
 		a.Lost = strings.TrimPrefix(a.Lost+"; all copies", "nothing; ")
 	}
-	if size := o.sizeWithCopies(q.Name); a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
+	if size := p.registry.sizeWithCopies(q.Name); a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
 		a.Lost = strings.TrimPrefix(a.Lost+"; write access, because "+units.Size(size)+" is already in use", "nothing; ")
 	}
 	return a, err
@@ -132,16 +133,16 @@ func paramsOf(r record) requestParams {
 }
 
 // applyParameters returns r with those changes of a SET list that do not affect its rows, and all its new parameters.
-func (o *Orchestrator) applyParameters(r record, set map[string]string) (record, requestParams, error) {
+func (p *planner) applyParameters(r record, set map[string]string) (record, requestParams, error) {
 	w := paramsOf(r)
 	if err := alterParameters.Alter(&w, "predictive instance", set); err != nil {
 		return r, w, err
 	}
-	if err := w.check(max(o.opts.MaxSize, r.MaxSize)); err != nil {
+	if err := w.check(max(p.opts.MaxSize, r.MaxSize)); err != nil {
 		return r, w, err
 	}
 	if w.ttlSet {
-		r.ExpiresAt = w.ttl.Add(o.opts.Now().UTC().Truncate(time.Second))
+		r.ExpiresAt = w.ttl.Add(p.opts.Now().UTC().Truncate(time.Second))
 	}
 
 	c := &r.Config
@@ -155,15 +156,14 @@ func (o *Orchestrator) applyParameters(r record, set map[string]string) (record,
 func (c *InstanceConfig) resize(cpu int, memory int64, connections int) {
 	all := maps.Clone(c.InstanceSize.Settings)
 	maps.Copy(all, settings(cpu, memory, connections))
-	if before := c.NetworkConfiguration.MaxConnections; connections < before {
-		all["max_connections"] = c.InstanceSize.Settings["max_connections"]
-	}
+	before, _ := strconv.Atoi(c.InstanceSize.Settings["max_connections"])
+	all["max_connections"] = strconv.Itoa(max(before, connections+agentConnections))
 	c.InstanceSize = InstanceSize{CPU: cpu, Memory: memory, Settings: all}
 	c.NetworkConfiguration.MaxConnections, c.Cost.MemoryBytes = connections, memory
 }
 
 // checkNewLimits checks a change that keeps the instance on its host.
-func (o *Orchestrator) checkNewLimits(old, next record) error {
+func (p *planner) checkNewLimits(old, next record) error {
 	c := next.Config
 	if k := c.Kubernetes; k != nil && next.MaxSize > k.Volume {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "max_size exceeds the volume of predictive instance %q", c.Name).
@@ -176,13 +176,13 @@ func (o *Orchestrator) checkNewLimits(old, next record) error {
 		}
 	}
 	if c.memoryWithCopies() > old.Config.memoryWithCopies() {
-		return o.checkMemory(c)
+		return p.checkMemory(c)
 	}
 	return nil
 }
 
 // planRebuild plans a second host for the instance: from the current data for a refresh, else from the original data.
-func (o *Orchestrator) planRebuild(ctx context.Context, q AlterRequest, old, r record, w requestParams,
+func (p *planner) planRebuild(ctx context.Context, q AlterRequest, old, r record, w requestParams,
 	a *Alteration) (err error) {
 	c := r.Config
 	if q.Horizon == 0 && !c.Horizon.IsZero() {
@@ -197,9 +197,9 @@ func (o *Orchestrator) planRebuild(ctx context.Context, q AlterRequest, old, r r
 	case q.Horizon == 0 && w.quantile != c.DataSeed.Quantile:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"quantile\" needs a horizon").WithHint("Also set horizon.")
 	case q.Refresh:
-		c, err = o.planWith(ctx, Request{Name: c.Name, Source: c.Source, Horizon: q.Horizon}, w)
+		c, err = p.planWith(ctx, Request{Name: c.Name, Source: c.Source, Horizon: q.Horizon}, w)
 	default:
-		err = o.replanOriginal(ctx, &c, w)
+		err = p.replanOriginal(ctx, &c, w)
 		a.Notes = append(a.Notes,
 			"the original rows are loaded again, with today's schema and privileges; masked values change")
 	}
@@ -208,8 +208,8 @@ func (o *Orchestrator) planRebuild(ctx context.Context, q AlterRequest, old, r r
 	}
 
 	c.Generation, c.Apply = r.Config.Generation+1, nil
-	c.TTLSeconds = int64(r.ExpiresAt.Sub(o.opts.Now()).Round(time.Second) / time.Second)
-	if min(c.TTLSeconds, int64(old.ExpiresAt.Sub(o.opts.Now()).Seconds())) < c.Cost.BuildSeconds {
+	c.TTLSeconds = int64(r.ExpiresAt.Sub(p.opts.Now()).Round(time.Second) / time.Second)
+	if min(c.TTLSeconds, int64(old.ExpiresAt.Sub(p.opts.Now()).Seconds())) < c.Cost.BuildSeconds {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q expires before it can be rebuilt", c.Name).
 			WithHint("Increase its ttl first.")
 	}
@@ -218,25 +218,25 @@ func (o *Orchestrator) planRebuild(ctx context.Context, q AlterRequest, old, r r
 	}
 	a.Build = &c
 	a.Notes = append(a.Notes, "the old server serves until the new one is ready, so both need disk space and memory")
-	return o.checkMemory(c)
+	return p.checkMemory(c)
 }
 
 // replanOriginal checks that c can be built once more, and updates its masking and placement.
-func (o *Orchestrator) replanOriginal(ctx context.Context, c *InstanceConfig, w requestParams) (err error) {
+func (p *planner) replanOriginal(ctx context.Context, c *InstanceConfig, w requestParams) (err error) {
 	if c.DataSeed.Fidelity != fidelityPlan {
-		if err := o.opts.checkRowsAvailable(ctx, *c); err != nil {
+		if err := p.opts.checkRowsAvailable(ctx, *c); err != nil {
 			return sqlerr.From(err).WithHint("REFRESH rebuilds the instance from the current data.")
 		}
 	}
-	if c.Masking, err = o.opts.Masking.plan(ctx, c.Source, w.masking); err != nil {
+	if c.Masking, err = p.opts.Masking.plan(ctx, c.Source, w.masking); err != nil {
 		return err
 	}
 	if c.Backend == onKubernetes {
-		if err := o.cluster.place(ctx, c); err != nil {
+		if err := p.servers.cluster.place(ctx, c); err != nil {
 			return err
 		}
 	}
-	return o.opts.checkCapacity(*c)
+	return p.opts.checkCapacity(*c)
 }
 
 // checkRowsAvailable returns an error if the rows of a plan have left the history or no longer fit the schema.

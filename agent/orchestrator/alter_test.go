@@ -224,8 +224,9 @@ func (f *alterFixture) checkRebuilds() {
 	f.Check(within(f.t))
 	f.expect(countChildren, "3400")
 	got := f.List()[0]
-	if got.Load != 2 || !got.Horizon.Equal(now.Add(time.Hour+180*day)) || !got.ExpiresAt.Equal(now.Add(7*day)) {
-		f.t.Errorf("instance = %+v, want the new horizon with the old load and expiry", got)
+	if got.Load != 2 || !got.Horizon.Equal(now.Add(time.Hour+180*day)) || !got.ExpiresAt.Equal(now.Add(7*day)) ||
+		!got.CreatedAt.Equal(now.Add(time.Hour)) {
+		f.t.Errorf("instance = %+v, want the new horizon and creation time with the old load and expiry", got)
 	}
 }
 

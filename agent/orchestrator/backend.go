@@ -34,13 +34,6 @@ type backend interface {
 	expireAfter(ctx context.Context, c *InstanceConfig, remaining time.Duration) error
 }
 
-func (o *Orchestrator) backend(r *record) backend {
-	if r.Config.Backend == onKubernetes {
-		return &o.cluster
-	}
-	return localBackend{&o.opts}
-}
-
 // hosted reports whether the instance's host offers more than SQL; see kubernetes.ErrSQLOnly.
 func (c *InstanceConfig) hosted() bool { return c.Kubernetes == nil || c.Kubernetes.Hosted() }
 
@@ -49,15 +42,6 @@ func (o *Options) serverOn(h host.Host, r *record) *host.Server {
 	c := &r.Config
 	return host.NewServer(h, r.serverID(), host.Spec{Settings: c.InstanceSize.Settings,
 		ClockOffset: time.Duration(r.ClockOffset) * time.Second, Empty: c.DataSeed.Fidelity == fidelityPlan}, o.Log)
-}
-
-// findServer returns a handle for a record's server on an existing host, even if its disk is full.
-func (o *Orchestrator) findServer(ctx context.Context, r *record) (*host.Server, error) {
-	h, err := o.backend(r).open(ctx, &r.Config)
-	if err != nil && sqlerr.Code(err) != sqlerr.DiskFull {
-		return nil, err
-	}
-	return o.opts.serverOn(h, r), nil
 }
 
 // createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.

@@ -227,35 +227,6 @@ func (g *registry) admitCopy(r record, replaced *instance) error {
 	return nil
 }
 
-// startCopy gives a staged instance a durable copy of another server on its host.
-func (o *Orchestrator) startCopy(ctx context.Context, staged *instance, kind, original string) (err error) {
-	r := o.recordOf(staged)
-	op := o.operations.begin(kind, r.Config.Name)
-	defer func() { op.end(err) }()
-	made, err := o.findServer(ctx, &r)
-	if err != nil {
-		return err
-	}
-	if r.Config.Backend != onKubernetes {
-		o.copying.Lock()
-		defer o.copying.Unlock()
-	}
-	if err := requireRoomForCopy(ctx, made.Sibling(original), r.Config.Name); err != nil {
-		return err
-	}
-
-	staged.setServer(made)
-	op.enter("files")
-	if err := made.CopyFrom(ctx, original); err != nil {
-		return err
-	}
-	if err := made.Sync(ctx); err != nil {
-		return err
-	}
-	op.enter("server")
-	return made.Start(ctx)
-}
-
 // DialCopy is Dial for a copy.
 func (o *Orchestrator) DialCopy(ctx context.Context, c NamedCopy, params map[string]string) (*session.Proxy, error) {
 	return o.Dial(ctx, c.key(), c.Role, params)

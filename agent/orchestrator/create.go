@@ -69,16 +69,16 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 }
 
 // discard removes a failed build. Its record stays to explain the failure; the name can be used again.
-func (o *Orchestrator) discard(i *instance, why error) error {
+func (s *servers) discard(i *instance, why error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	i.setServer(nil)
-	err := o.backend(&i.record).remove(ctx, &i.record.Config)
+	err := s.backend(&i.record).remove(ctx, &i.record.Config)
 	message := sqlerr.From(why).Message
 	if detail := sqlerr.From(why).Detail; detail != "" {
 		message += ": " + detail
 	}
-	return errors.Join(err, o.update(i, func(r *record) {
+	return errors.Join(err, s.registry.update(i, func(r *record) {
 		r.State, r.Message, r.SizeBytes, r.Report = Failed, message, 0, nil
 	}))
 }
@@ -98,6 +98,7 @@ type build struct {
 	timedPolicies bool // a row security policy reads the clock
 
 	measurements func() (measurements, error) // waits for startMeasurements
+	beforeFinish func() error                 // may be nil
 }
 
 func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) error {
@@ -112,6 +113,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 		return err
 	}
 	b := &build{opts: &o.opts, config: c, op: op}
+	b.beforeFinish = func() error { return o.chooseBaseline(ctx, i, b.server) }
 	var run *comparison
 	var err error
 	if c.Backtest != nil {
@@ -130,23 +132,20 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	if err := o.checkSize(ctx, i); err != nil {
 		return err
 	}
-	if err := o.saveBaseline(ctx, i, b.server); err != nil {
-		return fmt.Errorf("save baseline: %w", err)
-	}
 	return o.update(i, func(r *record) {
 		r.State, r.Message, r.Report = Ready, "", reportRows(b.config, report, r.SizeBytes)
 	})
 }
 
 // buildServer builds the server of a record, and registers it with the instance so that its size is monitored.
-func (o *Orchestrator) buildServer(ctx context.Context, i *instance, b *build, r *record) (seed.Report, error) {
+func (s *servers) buildServer(ctx context.Context, i *instance, b *build, r *record) (seed.Report, error) {
 	return b.run(ctx, func(ctx context.Context) (*host.Server, error) {
-		h, err := o.backend(r).create(ctx, &b.config, b.op.setMessage)
+		h, err := s.backend(r).create(ctx, &b.config, b.op.setMessage)
 		if err != nil {
 			return nil, err
 		}
-		server := o.opts.serverOn(h, r)
-		server.Spec.Nice = o.opts.Nice
+		server := s.opts.serverOn(h, r)
+		server.Spec.Nice = s.opts.Nice
 		i.setServer(server)
 		return server, nil
 	})
@@ -204,7 +203,13 @@ func (b *build) run(ctx context.Context, place func(context.Context) (*host.Serv
 	if pod, ok := b.server.Host.(evictable); ok && pod.Evicted(ctx) { // between two sessions, so no statement failed
 		return report, errEvicted
 	}
+
 	b.op.enter("finish")
+	if b.beforeFinish != nil {
+		if err := b.beforeFinish(); err != nil {
+			return report, err
+		}
+	}
 	return report, b.server.Finish(ctx, c.Name, properties, c.approvers())
 }
 

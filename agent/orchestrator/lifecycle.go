@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -72,12 +74,56 @@ func (o *Orchestrator) removeHost(ctx context.Context, i *instance) error {
 	return errors.Join(err, o.backend(&i.record).remove(ctx, &i.record.Config))
 }
 
-// removeServer removes only the server that i's record names.
-func (o *Orchestrator) removeServer(ctx context.Context, i *instance) error {
-	i.setServer(nil) // waits for a start in progress
-	server, err := o.findServer(ctx, &i.record)
-	if err != nil {
-		return err
+// checkInstances checks each instance periodically until ctx ends. The checks are independent, because one can wait
+// indefinitely, for example for the deletion of a pod on a lost node.
+func (o *Orchestrator) checkInstances(ctx context.Context) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
+
+	var busy sync.Map
+	for range pace.Every(ctx, o.opts.CheckEvery) {
+		for name, i := range o.all() {
+			if _, running := busy.LoadOrStore(i, true); running || ctx.Err() != nil {
+				continue
+			}
+			checks.Go(func() {
+				defer busy.Delete(i)
+				if err := o.checkOne(ctx, name, i); err != nil && ctx.Err() == nil {
+					o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
+					o.change(i, func(r *record) { r.Message = sqlerr.From(err).Message })
+				}
+			})
+		}
 	}
-	return server.Remove(ctx)
+}
+
+// checkOne drops an expired instance, restarts a stopped one and enforces the size limit.
+func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) error {
+	r, now := o.recordOf(i), o.opts.Now()
+	switch {
+	case i.staged:
+		return nil
+	case r.Copy != nil && (r.State == Dropping || !now.Before(r.ExpiresAt) || o.parentOf(r) == nil):
+		return o.endCopy(ctx, i)
+	case r.State == Failed && now.Sub(r.CreatedAt) > failedRetention:
+		return o.forget(name, i)
+	case r.State == Dropping && !now.Before(r.ExpiresAt): // an earlier attempt failed
+		return o.drop(ctx, i)
+	case r.State != Ready:
+		return nil
+	case !now.Before(r.ExpiresAt):
+		o.opts.Log.Info("instance expired", "instance", name)
+		return o.drop(ctx, i)
+	case r.Copy != nil:
+		return o.enforceMaxSize(ctx, i)
+	}
+
+	if err := o.backend(&r).expireAfter(ctx, &r.Config, r.ExpiresAt.Sub(now)); err != nil && ctx.Err() == nil {
+		o.opts.Log.Warn("could not update the expiry of an instance in Kubernetes", "instance", name, "error", err)
+	}
+	err := o.enforceMaxSize(ctx, i)
+	if err == nil || sqlerr.Code(err) == sqlerr.DiskFull {
+		err = errors.Join(err, o.freeSpace(ctx, i))
+	}
+	return err
 }

@@ -56,12 +56,12 @@ type Orchestrator struct {
 	registry
 	operations
 	backtests
+	planner
+	servers
 
-	opts    Options
-	cluster kubernetesBackend
-	open    context.Context // ends with Close
-	close   context.CancelFunc
-	copying sync.Mutex // keeps local copies from counting on the same free space
+	opts  Options
+	open  context.Context // ends with Close
+	close context.CancelFunc
 }
 
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
@@ -83,7 +83,9 @@ func New(o Options) (*Orchestrator, error) {
 		registry: registry{files: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
 			connections: map[string]int{}},
 		backtests: backtests{files: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}}
-	orch.cluster.opts = &orch.opts
+	orch.servers = servers{opts: &orch.opts, registry: &orch.registry, operations: &orch.operations,
+		cluster: kubernetesBackend{opts: &orch.opts}}
+	orch.planner = planner{opts: &orch.opts, registry: &orch.registry, backtests: &orch.backtests, servers: &orch.servers}
 	orch.open, orch.close = context.WithCancel(context.Background())
 	if err := errors.Join(orch.recover(&o), orch.loadBacktests(o.Now())); err != nil {
 		return nil, fmt.Errorf("recover predictive instances: %w", err)

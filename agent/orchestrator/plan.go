@@ -27,30 +27,41 @@ const (
 	maxPlanOnlySize = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
 )
 
+// agentConnections is the number of a server's connections that clients cannot use.
+const agentConnections = 10
+
+// planner turns requests into plans, and refuses those that cannot work. It changes no record and no server.
+type planner struct {
+	opts      *Options
+	registry  *registry
+	backtests *backtests
+	servers   *servers
+}
+
 // Plan returns the plan for a request, or an error if it cannot be built. It has no side effects.
-func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, error) {
+func (p *planner) Plan(ctx context.Context, r Request) (InstanceConfig, error) {
 	var c InstanceConfig
-	if err := checkName(r.Name, o.opts.Reserved()); err != nil {
+	if err := checkName(r.Name, p.opts.Reserved()); err != nil {
 		return c, err
 	}
-	if o.Exists(r.Name) {
+	if p.registry.Exists(r.Name) {
 		return c, errInstanceExists(r.Name)
 	}
-	w, err := readParameters(r.Params, o.opts.MaxSize)
+	w, err := readParameters(r.Params, p.opts.MaxSize)
 	if err != nil {
 		return c, err
 	}
-	return o.planWith(ctx, r, w)
+	return p.planWith(ctx, r, w)
 }
 
 // planWith plans a request whose parameters are already parsed.
-func (o *Orchestrator) planWith(ctx context.Context, r Request, w requestParams) (c InstanceConfig, err error) {
-	if err := o.chooseBackend(ctx, &w, r.Apply != nil); err != nil {
+func (p *planner) planWith(ctx context.Context, r Request, w requestParams) (c InstanceConfig, err error) {
+	if err := p.chooseBackend(ctx, &w, r.Apply != nil); err != nil {
 		return c, err
 	}
-	now := cmp.Or(r.Now, o.opts.Now()).UTC().Truncate(time.Second)
+	now := cmp.Or(r.Now, p.opts.Now()).UTC().Truncate(time.Second)
 	c = InstanceConfig{Name: r.Name, Source: r.Source, Backend: w.backend, PlannedAt: now,
-		TTLSeconds: int64(o.opts.TTL / time.Second), Volume: w.volume, Load: w.load}
+		TTLSeconds: int64(p.opts.TTL / time.Second), Volume: w.volume, Load: w.load}
 	c.allowCopies(w)
 	if w.ttlSet {
 		c.TTLSeconds = int64(w.ttl.Add(now).Sub(now) / time.Second)
@@ -60,14 +71,14 @@ func (o *Orchestrator) planWith(ctx context.Context, r Request, w requestParams)
 	if c.Apply = r.Apply; w.apply != "" {
 		c.Apply = &Apply{Script: w.apply}
 	}
-	source, err := o.opts.Source(r.Source)
+	source, err := p.opts.Source(r.Source)
 	if err == nil && w.backtest != "" {
 		err = planBacktest(ctx, source, r, w.backtest, &c)
 	} else if err == nil {
 		err = planSeed(ctx, source, r, &c)
 	}
 	if err == nil && r.Horizon != 0 && c.Backtest == nil {
-		c.BacktestVerdict = o.quoteBacktest(r.Source, r.Horizon)
+		c.BacktestVerdict = p.backtests.quoteBacktest(r.Source, r.Horizon)
 	}
 	if err == nil {
 		err = whatIf(ctx, source, r, &c)
@@ -76,28 +87,28 @@ func (o *Orchestrator) planWith(ctx context.Context, r Request, w requestParams)
 		expectShares(c.DataSeed.Growth, c.DataSeed.Share, source.References, source.Partitions)
 	}
 	if err == nil {
-		err = o.opts.size(w, &c)
+		err = p.opts.size(w, &c)
 	}
 	if err == nil {
 		err = sizeLockTable(ctx, source, &c)
 	}
 	if err == nil && c.Backend == onKubernetes {
-		err = o.cluster.place(ctx, &c)
+		err = p.servers.cluster.place(ctx, &c)
 	}
 	if err == nil && c.Backend == onKubernetes && w.cpu == 0 {
-		c.Kubernetes.CPURequest, _ = o.opts.podCPU(c.StorageCapacity.Estimate)
+		c.Kubernetes.CPURequest, _ = p.opts.podCPU(c.StorageCapacity.Estimate)
 	}
 	if err == nil {
-		c.Masking, err = o.opts.Masking.plan(ctx, r.Source, w.masking)
+		c.Masking, err = p.opts.Masking.plan(ctx, r.Source, w.masking)
 	}
 	if err == nil {
-		err = o.opts.planClock(ctx, w.clock, &c)
+		err = p.opts.planClock(ctx, w.clock, &c)
 	}
 	if err == nil && !r.Later {
-		err = o.opts.checkCapacity(c)
+		err = p.opts.checkCapacity(c)
 	}
 	if err == nil && !r.Later {
-		err = o.checkMemory(c)
+		err = p.checkMemory(c)
 	}
 	return c, err
 }
@@ -241,7 +252,7 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 		"effective_cache_size":             units.Megabytes(memory * 3 / 4),
 		"maintenance_work_mem":             units.Megabytes(min(max(memory/8, 32<<20), 1<<30)),
 		"work_mem":                         units.Megabytes(max(memory/int64(4*connections), 4<<20)),
-		"max_connections":                  strconv.Itoa(connections + 10), // ten for the agent
+		"max_connections":                  strconv.Itoa(connections + agentConnections),
 		"max_worker_processes":             strconv.Itoa(cpu + 4),
 		"max_parallel_workers":             strconv.Itoa(cpu),
 		"max_parallel_workers_per_gather":  strconv.Itoa(max(1, cpu/2)),
@@ -258,7 +269,7 @@ func sizeLockTable(ctx context.Context, source Source, c *InstanceConfig) error 
 	if err != nil {
 		return fmt.Errorf("list captured tables: %w", err)
 	}
-	if n := each * len(tables) / (c.NetworkConfiguration.MaxConnections + 10); n > usual {
+	if n := each * len(tables) / (c.NetworkConfiguration.MaxConnections + agentConnections); n > usual {
 		c.InstanceSize.Settings["max_locks_per_transaction"] = strconv.Itoa(n)
 	}
 	return nil

@@ -151,14 +151,14 @@ func readSeed(w *requestParams, v string) (err error) {
 
 // chooseBackend decides where an instance runs. If pods offer only SQL, a request that needs the server's files selects
 // the local backend, or fails if it names Kubernetes.
-func (o *Orchestrator) chooseBackend(ctx context.Context, w *requestParams, tested bool) error {
+func (p *planner) chooseBackend(ctx context.Context, w *requestParams, tested bool) error {
 	named, needsFiles := w.backend != "", w.fidelity == fidelityPlan || tested || w.apply != ""
-	if w.backend = cmp.Or(w.backend, o.opts.Backend); w.backend == onHost || !needsFiles {
+	if w.backend = cmp.Or(w.backend, p.opts.Backend); w.backend == onHost || !needsFiles {
 		return nil
 	}
 
 	var trial InstanceConfig
-	if err := o.cluster.place(ctx, &trial); err != nil || trial.hosted() {
+	if err := p.servers.cluster.place(ctx, &trial); err != nil || trial.hosted() {
 		return err
 	}
 	if named {

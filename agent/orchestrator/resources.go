@@ -18,25 +18,28 @@ func (c *InstanceConfig) memoryWithCopies() int64 {
 }
 
 // checkMemory returns an error if a local instance does not fit into the container beside the other ones.
-func (o *Orchestrator) checkMemory(c InstanceConfig) error {
-	if c.Backend == onKubernetes || o.opts.LocalMemory == 0 {
+func (p *planner) checkMemory(c InstanceConfig) error {
+	if c.Backend == onKubernetes || p.opts.LocalMemory == 0 {
 		return nil
 	}
 
-	available := o.opts.LocalMemory
-	for _, i := range o.all() {
-		r := o.recordOf(i)
+	available, need := p.opts.LocalMemory, c.memoryWithCopies()
+	for _, i := range p.registry.all() {
+		r := p.registry.recordOf(i)
 		if r.Config.hostName() != c.hostName() && r.Copy == nil && r.State != Failed && r.Config.Backend != onKubernetes {
 			available -= r.Config.memoryWithCopies()
+			if r.Config.Name == c.Name { // a rebuilt instance has no copies until its old server is gone
+				need = max(c.InstanceSize.Memory, need-r.Config.memoryWithCopies())
+			}
 		}
 	}
-	if c.memoryWithCopies() <= available {
+	if need <= available {
 		return nil
 	}
 
 	return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for predictive instance %q", c.Name).
 		WithDetail("The instance needs %s. Local instances may have %s in total, of which %s is available.",
-			units.Size(c.memoryWithCopies()), units.Size(o.opts.LocalMemory), units.Size(max(available, 0))).
+			units.Size(need), units.Size(p.opts.LocalMemory), units.Size(max(available, 0))).
 		WithHint("Decrease memory, drop another instance, use backend = kubernetes, " +
 			"or raise the memory limit of the agent's container or service.")
 }

@@ -3,6 +3,7 @@ package orchestrator
 import (
 	"testing"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -11,8 +12,8 @@ func TestLocalInstancesShareTheContainersMemory(t *testing.T) {
 	plan := func(backend string, gigabytes int64) InstanceConfig {
 		return InstanceConfig{Backend: backend, InstanceSize: InstanceSize{Memory: gigabytes << 30}}
 	}
-	o := &Orchestrator{opts: Options{LocalMemory: 3 << 30}}
-	o.instances = map[string]*instance{
+	o := &planner{opts: &Options{LocalMemory: 3 << 30}, registry: &registry{}}
+	o.registry.instances = map[string]*instance{
 		"running": {record: record{State: Ready, Config: plan(onHost, 1)}},
 		"failed":  {record: record{State: Failed, Config: plan(onHost, 1)}},
 		"pod":     {record: record{State: Ready, Config: plan(onKubernetes, 8)}},
@@ -28,6 +29,32 @@ func TestLocalInstancesShareTheContainersMemory(t *testing.T) {
 		if err := o.checkMemory(wanted); sqlerr.Code(err) != c.want {
 			t.Errorf("%d GB on %s: error = %v, want SQLSTATE %q", c.gigabytes, c.backend, err, c.want)
 		}
+	}
+
+	rebuilt := plan(onHost, 1)
+	rebuilt.Copies, rebuilt.Generation, o.registry.instances["running"].record.Config.Copies = 3, 1, 3
+	if err := o.checkMemory(rebuilt); err != nil {
+		t.Errorf("rebuild of an instance with copies: error = %v, want none", err)
+	}
+}
+
+func TestLargeInstanceGetsBaselineOnlyWithReflinks(t *testing.T) {
+	t.Parallel()
+	r := record{SizeBytes: 1 << 30, MaxSize: 10 << 30}
+	for _, reflinks := range []bool{false, true} {
+		if got := r.getsBaseline(host.Disk{Free: 1 << 40, Total: 1 << 40, Reflinks: reflinks}); got != reflinks {
+			t.Errorf("getsBaseline = %v, want %v", got, reflinks)
+		}
+	}
+}
+
+func TestLockTableNeverShrinks(t *testing.T) {
+	t.Parallel()
+	c := InstanceConfig{InstanceSize: InstanceSize{Settings: settings(1, 1<<30, 100)}}
+	c.resize(1, 1<<30, 5)
+	c.resize(2, 1<<30, 5)
+	if got := c.InstanceSize.Settings["max_connections"]; got != "110" {
+		t.Errorf("max_connections = %s, want 110", got)
 	}
 }
 

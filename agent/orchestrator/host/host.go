@@ -102,6 +102,7 @@ type Spec struct {
 
 	// The remaining fields apply from Create to EndLoading.
 	Empty        bool     // no rows will be loaded, so EndLoading needs no restart
+	Baseline     string   // if set, EndLoading leaves a durable, stopped copy under this name
 	Nice         int      // see postgres.Options
 	Major        int      // the version of PostgreSQL, if the host has it; otherwise its newest
 	Locales      []string // compiled if the host lacks them

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
+
+	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
@@ -82,7 +85,19 @@ func (s *server) EndLoading(ctx context.Context, spec host.Spec) error {
 	if err := s.Stop(ctx); err != nil {
 		return fmt.Errorf("stop after loading: %w", err)
 	}
-	if err := s.Sync(ctx); err != nil {
+
+	var saving errgroup.Group
+	saving.Go(func() error { return s.Sync(ctx) })
+	if spec.Baseline != "" {
+		saving.Go(func() error {
+			baseline := s.host.server(spec.Baseline)
+			if err := baseline.CopyFrom(ctx, filepath.Base(s.dir())); err != nil {
+				return fmt.Errorf("save baseline: %w", err)
+			}
+			return baseline.Sync(ctx)
+		})
+	}
+	if err := saving.Wait(); err != nil {
 		return err
 	}
 	return s.Start(ctx, spec)
