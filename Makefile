@@ -6,7 +6,7 @@ BIN := bin/foreshadow
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test quick race long clients console matrix kubernetes storage monitoring soak queries \
-	limits fixes outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
+	accuracy limits fixes outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -106,6 +106,9 @@ demo-check: build ## run the demo unattended, check each step and print measurem
 
 bench: setup ## run the benchmarks, as ratios against a reference in the same run; BENCH=Capture limits them, RUNS=3 repeats each
 	@scripts/bench
+
+accuracy: build ## score forecasts and instances on public data and update docs/benchmarks.md; TESTFLAGS=--help lists the options
+	@scripts/accuracy/run --write docs/benchmarks.md $(TESTFLAGS)
 
 lint: setup ## gofmt, go vet and the pinned golangci-lint
 	@scripts/lint

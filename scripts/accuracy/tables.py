@@ -1,0 +1,74 @@
+"""Scores measurements, and formats them as the tables of docs/benchmarks.md."""
+
+import math
+import re
+from itertools import combinations
+from statistics import fmean, geometric_mean, median
+
+from instances import MEASURES, Work
+
+HEADERS = {
+    "load": ["forecast", "sMAPE", "MASE", "OWA", "inside the 95% interval"],
+    "growth": ["history", "forecasts", "error", "error of the line", "above p90", "key: median date / truth",
+               "key: early date too late"],
+    "instances": ["history", "cut", "days", "instance", "plain copy", "scaled copy", "seed against seed",
+                  "a week later", "backtest"],
+}
+# The published scores of the M4 competition's baseline, Naive2, on the hourly series.
+NAIVE_SMAPE, NAIVE_MASE = 18.383, 2.395
+
+
+def format_q_errors(pairs: list[tuple[Work, Work]]) -> str:
+    means = []
+    for measure in MEASURES:
+        ratios = [first[query][measure] / second[query][measure] for first, second in pairs for query in first]
+        means.append(geometric_mean(max(ratio, 1 / ratio) for ratio in ratios))
+    return " / ".join(f"{mean:.2f}" for mean in means)
+
+
+def score_instances(cuts: list[dict]) -> list[str]:
+    return [format_q_errors(pairs) for pairs in (
+        [(seed, cut["real"]) for cut in cuts for seed in cut["seeds"]],
+        [(cut["copy"], cut["real"]) for cut in cuts],
+        [(cut["scaled"], cut["real"]) for cut in cuts],
+        [pair for cut in cuts for pair in combinations(cut["seeds"], 2)],
+        [(cut["later"], cut["real"]) for cut in cuts],
+    )]
+
+
+def shorten_verdict(lines: list[dict]) -> str:
+    verdict = next(line["note"] for line in lines if line["measure"] == "verdict")
+    return re.findall("cannot tell|unknown|closer|farther", verdict)[0]
+
+
+def score_growth(outcomes: list[dict]) -> list[str]:
+    """A missing date counts as infinitely late."""
+    errors = [fmean(abs(o[key] - o["real"]) / (o["real"] - o["rows"]) for o in outcomes) for key in ("p50", "line")]
+    above = fmean(o["real"] > o["p90"] for o in outcomes)
+    ratio = median(o["median"] or math.inf for o in outcomes)
+    late = fmean((o["early"] or math.inf) > 1 for o in outcomes)
+    return [str(len(outcomes)), *(f"{share:.0%}" for share in (*errors, above)), f"{ratio:.2f}", f"{late:.0%}"]
+
+
+def score_load(scores: dict[str, float]) -> list[str]:
+    owa = (scores["smape"] / NAIVE_SMAPE + scores["mase"] / NAIVE_MASE) / 2
+    coverage = f"{scores['coverage']:.1%}" if "coverage" in scores else ""
+    return [f"{scores['smape']:.2f}", f"{scores['mase']:.3f}", f"{owa:.3f}", coverage]
+
+
+def format_table(name: str, rows: list[list[str]]) -> str:
+    header, *body = (f"| {' | '.join(row)} |\n" for row in (HEADERS[name], *rows))
+    return header + "|---" * len(HEADERS[name]) + "|\n" + "".join(body)
+
+
+def update_table(document: str, name: str, rows: list[list[str]]) -> str:
+    """Replaces the rows of the sets that were measured, and keeps the others."""
+    before, found, rest = document.partition(format_table(name, []))
+    if not found:
+        raise SystemExit(f"the document has no table with the columns {HEADERS[name]}")
+
+    body = re.match(r"(\|.*\n)*", rest)[0]
+    measured = {row[0] for row in rows}
+    old = [line[2:-2].split(" | ") for line in body.splitlines()]
+    merged = sorted([row for row in old if row[0] not in measured] + rows)
+    return before + format_table(name, merged) + rest.removeprefix(body)

@@ -1,0 +1,33 @@
+"""Checks the scoring before each run."""
+
+import tempfile
+import unittest
+from pathlib import Path
+
+import tables
+from instances import scale_factor
+from sources import FILES, Sources
+
+
+class ScoreTest(unittest.TestCase):
+    def test_opposite_errors_do_not_cancel(self) -> None:
+        low, real, high = ({"query": {"rows": rows, "buffers": 5}} for rows in (4, 8, 64))
+        self.assertEqual(tables.format_q_errors([(low, real), (high, real)]), "4.00 / 1.00")
+
+    def test_only_unbounded_queries_are_scaled(self) -> None:
+        forecast = {"small": {"now": 1, "p50": 5}, "large": {"now": 10, "p50": 20}}
+        factors = {"a::int = :hot_user": 2, "a < :now": 2, "a = :any_user": 1, "a > :now": 1, "a LIMIT 5": 1}
+        for condition, want in factors.items():
+            self.assertEqual(scale_factor(f"SELECT FROM small, large WHERE {condition}", forecast), want, condition)
+
+    def test_update_keeps_other_sets(self) -> None:
+        old, new = (tables.format_table("load", [["a", value], ["b", ""]]) + "\ntext" for value in "12")
+        self.assertEqual(tables.update_table(old, "load", [["a", "2"]]), new)
+
+    def test_changed_download_is_refused(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(directory, FILES["sepsis"][0])
+            path.parent.mkdir(parents=True)
+            path.write_text("changed")
+            with self.assertRaisesRegex(SystemExit, "checksum"):
+                Sources(Path(directory), Path(directory).as_uri()).download("sepsis")
