@@ -70,7 +70,7 @@ func BenchmarkSimulatedYear(b *testing.B) {
 		for ; age < days; age++ {
 			now = now.AddDate(0, 0, 1)
 			noErrors(b, c.Exec("INSERT INTO points SELECT id, make_timestamptz($1 - h * 3600000000), value * if(hourly, 1 + random() / 10, 1) "+
-				"FROM sampled, range(24) r(h) WHERE hourly OR h = 0 OR $2 ORDER BY 2", now.UnixMicro(), days-age <= 5),
+				"FROM (SELECT *, unnest(range(if(hourly OR $2, 24, 1))) AS h FROM sampled) ORDER BY 2", now.UnixMicro(), days-age <= 5),
 				c.Exec("INSERT INTO expectations SELECT 4294967295, make_timestamptz($1 - m * 60000000), $2, 0, 0, 0 FROM range(1440) r(m)",
 					now.UnixMicro(), age))
 			if days-age <= 5 || age%30 == 0 {

@@ -79,8 +79,7 @@ func (p period) at(k int) (r float64, pairs int) {
 // short lags (Bartlett, 1946).
 func (p period) standardError() float64 {
 	variance := 1.0
-	for k := 1; k <= p.steps/2; k++ {
-		near, _ := covariance(p.x, p.x, k)
+	for _, near := range autocovariances(p.x, p.steps/2)[1:] {
 		variance += 2 * near * near / (p.variance * p.variance)
 	}
 	return math.Sqrt(variance)
@@ -141,10 +140,7 @@ func peak(values []float64) int {
 		return 0
 	}
 	x := clip(detrended(values, most), 0.01)
-	r := make([]float64, len(values)/2+1)
-	for k := range r {
-		r[k], _ = covariance(x, x, k)
-	}
+	r := autocovariances(x, len(values)/2)
 	at, height, least := 0, 0.0, math.Inf(1)
 	for k, before := 2, r[1]; k <= most; k++ {
 		mean, next := atMultiples(r, k), atMultiples(r, k+1)
@@ -221,6 +217,28 @@ func covariance(x, y []float64, k int) (mean float64, pairs int) {
 		}
 	}
 	return sum / float64(max(pairs, 1)), pairs
+}
+
+// autocovariances returns the covariances of x with itself at the lags 0 to maxLag. It replaces gaps with zeros, since
+// testing each pair for them is many times slower, and a long history almost always has one.
+func autocovariances(x []float64, maxLag int) []float64 {
+	n, hasGaps := len(x), floats.HasNaN(x)
+	filled, known := make([]float64, n), make([]float64, n)
+	for i, v := range x {
+		if !math.IsNaN(v) {
+			filled[i], known[i] = v, 1
+		}
+	}
+
+	out := make([]float64, maxLag+1)
+	for k := range out {
+		pairs := float64(n - k)
+		if hasGaps {
+			pairs = floats.Dot(known[k:], known[:n-k])
+		}
+		out[k] = floats.Dot(filled[k:], filled[:n-k]) / max(pairs, 1)
+	}
+	return out
 }
 
 // removeSeason removes a season of m steps by subtracting the median at each phase.
