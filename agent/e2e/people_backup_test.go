@@ -97,7 +97,8 @@ func TestPeopleRestore(t *testing.T) {
 	a.decide(t, "eve", "1")
 }
 
-// readWithoutPrimary runs an agent whose primary does not exist, and reads the restored history.
+// readWithoutPrimary runs an agent whose primary does not exist, and reads the restored history. It then lets
+// the disk appear full.
 func readWithoutPrimary(t *testing.T, a *clusterAgent) {
 	t.Helper()
 	port := strconv.Itoa(agentPorts(t, 1)[0])
@@ -107,6 +108,14 @@ func readWithoutPrimary(t *testing.T, a *clusterAgent) {
 	eventually(t, time.Minute, "the history is readable", func() bool {
 		out, err := client.psql(t, "postgres", "shop", "-At", "-c", "SELECT count(*) FROM orders VERSIONS BETWEEN MINVALUE AND MAXVALUE")
 		return err == nil && out == "100"
+	})
+	a.stop(t)
+
+	shell(t, a.dir, "sed -i 's/^shadow: {/&min-free: 1000TB, /' foreshadow.yaml")
+	a.launch(t)
+	eventually(t, time.Minute, "paused capture sends a notice", func() bool {
+		out, _ := client.psql(t, "alice", "shop", "-At", "-c", "SELECT subject FROM foreshadow.notices")
+		return strings.Contains(out, "capture of database shop is paused")
 	})
 	a.stop(t)
 	shell(t, a.dir, "mv foreshadow.yaml.real foreshadow.yaml")
