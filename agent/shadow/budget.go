@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/duckdb"
@@ -20,8 +21,12 @@ const (
 	sizeBuckets  = 4096 // the resolution of the cutoff
 )
 
+// undoWindow is the age below which the budget deletes nothing, so that a large DELETE cannot displace its own history.
+const undoWindow = 6 * time.Hour
+
 // ErrOverBudget means that the history exceeds its budget, and that too little of it may expire.
-var ErrOverBudget = errors.New("snapshots, builds or shadow.keep-table hold too much; see foreshadow.history_sizes")
+var ErrOverBudget = errors.New("the last six hours, snapshots, builds or shadow.keep-table hold too much; " +
+	"see foreshadow.history_sizes, and raise the budget or limit a table with shadow.keep-table")
 
 // EnforceBudget expires and purges the oldest history of the shadows if together they exceed a budget in bytes.
 //
@@ -59,6 +64,9 @@ func EnforceBudget(ctx context.Context, budget int64, shadows []*DB) error {
 
 	excess := float64(total) * (1 - budgetTarget*float64(budget)/float64(used))
 	var failures error
+	if remaining := 1 - float64(expirable)/float64(total); remaining*float64(used) > float64(budget) {
+		failures = ErrOverBudget
+	}
 	for i, d := range shadows {
 		failures = errors.Join(failures, d.trimHistory(ctx, sizes[i].cutoff(excess/float64(expirable))))
 	}
@@ -127,6 +135,10 @@ func (rt *retention) measureHistory(ctx context.Context) (s historySize, err err
 	if err != nil {
 		return s, err
 	}
+	aged, err := newCutoffs(rt.file, rt.confirmed()).aged(undoWindow)
+	if err != nil {
+		return s, err
+	}
 	var span int64
 	if err := duckdb.First(read("SELECT coalesce(max(lsn) - min(lsn), 0) FROM log")).Scan(&span); err != nil {
 		return s, err
@@ -141,7 +153,7 @@ func (rt *retention) measureHistory(ctx context.Context) (s historySize, err err
 		}
 	}
 	sql := fmt.Sprintf(sizeBucketsSQL, versionSizesSQL(tables, nil), strings.Join(expirable, ", "))
-	last := min(pinned.horizon().LSN, rt.journal.stored.Commit)
+	last := min(pinned.horizon().LSN, aged.LSN)
 	rt.mu.Unlock()
 
 	buckets, err := duckdb.Collect[sizeBucket](read(sql, uint64(last), uint64(span/sizeBuckets+1)))
@@ -160,7 +172,7 @@ func (d *DB) trimHistory(ctx context.Context, upTo history.LSN) error {
 		return nil
 	}
 	now := d.confirmed()
-	cutoff, err := newCutoffs(d.file, now).aged(minRetention)
+	cutoff, err := newCutoffs(d.file, now).aged(undoWindow)
 	if err != nil {
 		return err
 	}

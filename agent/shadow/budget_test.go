@@ -50,6 +50,14 @@ func TestBudgetExpiresOldestHistoryOfAllShadows(t *testing.T) {
 		d.compactor.freeDeletedRows()
 	}
 
+	if err := EnforceBudget(t.Context(), 1, both); !errors.Is(err, ErrOverBudget) {
+		t.Errorf("with only recent history, error = %v, want %v", err, ErrOverBudget)
+	}
+	for _, d := range both {
+		d.mu.Lock()
+		d.journal.lastCommitAt = time.Now().Add(-undoWindow)
+		d.mu.Unlock()
+	}
 	noErrors(t, EnforceBudget(t.Context(), 2e6, both))
 	wantStoredVersions(t, limited, "3000")
 
@@ -61,7 +69,7 @@ func TestBudgetExpiresOldestHistoryOfAllShadows(t *testing.T) {
 	if after := limited.Figures().Segments; after > before*2/3 {
 		t.Errorf("the segments have %d bytes, want about half of %d", after, before)
 	}
-	if err := EnforceBudget(t.Context(), 1, both[1:]); !errors.Is(err, ErrOverBudget) {
+	if err := EnforceBudget(t.Context(), 1, both); !errors.Is(err, ErrOverBudget) {
 		t.Errorf("error = %v, want %v", err, ErrOverBudget)
 	}
 	wantStoredVersions(t, exempt, "3000")
