@@ -228,7 +228,7 @@ func (s *Store) List(ctx context.Context) (names []string, err error) {
 		}
 		names = append(names, strings.TrimPrefix(o.Key, s.prefix))
 	}
-	return names, nil
+	return names, ctx.Err() // the library ends a canceled listing without an error
 }
 
 // Try creates, reads, replaces, lists and deletes a test object. exclusive is false if the storage ignores or rejects
