@@ -92,6 +92,7 @@ func TestEraseLeavesNoTraceInDataDirectory(t *testing.T) {
 }
 
 // killDuringErasure approves a request, kills the agent while an unread result delays the last phase, and restarts it.
+// Before that, it stops another erasure that waits there.
 func killDuringErasure(t *testing.T, d *dev, request string) *dev {
 	t.Helper()
 	rows, err := d.connect(t, "analyst", "shop").Query(t.Context(), "SELECT id, g FROM cards, generate_series(1, 100000000) g")
@@ -99,11 +100,21 @@ func killDuringErasure(t *testing.T, d *dev, request string) *dev {
 		t.Fatalf("start a long result: %v, %v", err, rows.Err())
 	}
 	defer rows.Close()
-	d.approve(t, "alice", request)
-	d.approve(t, "bob", request)
-	eventually(t, time.Minute, "the erasure waits", func() bool {
-		return strings.Contains(d.value(t, "alice", "shop", "SELECT phase FROM foreshadow.operations"), "database file: waiting")
-	})
+	waitFor := func(sql, want string) {
+		eventually(t, time.Minute, want, func() bool { return strings.Contains(d.value(t, "alice", "shop", sql), want) })
+	}
+	begin := func(id string) {
+		d.approve(t, "alice", id)
+		d.approve(t, "bob", id)
+		waitFor("SELECT phase FROM foreshadow.operations", "database file: waiting")
+	}
+
+	other := d.propose(t, "alice", "ERASE FROM cards WHERE id = 99")
+	begin(other)
+	d.value(t, "bob", "shop", "REJECT REQUEST "+other)
+	waitFor("SELECT message FROM foreshadow.requests WHERE state = 'FAILED'", "may be partly erased")
+
+	begin(request)
 	d.kill(t)
 	if hasErasedData([]byte(d.text())) {
 		t.Errorf("the log contains erased data:\n%s", d.text())

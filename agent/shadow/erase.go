@@ -19,10 +19,13 @@ import (
 
 // Erasing removes data from the history and from every file that contains it. It replaces the DuckDB file, so it works on
 // the whole DB.
-type Erasing struct{ d *DB }
+type Erasing struct {
+	d       *DB
+	maxWait time.Duration // how long an obstructed phase is retried, while later erasures must wait
+}
 
 // Erasing returns the shadow's interface for erasures.
-func (d *DB) Erasing() Erasing { return Erasing{d} }
+func (d *DB) Erasing() Erasing { return Erasing{d, time.Hour} }
 
 // Tables returns copies of the tables that store a relation's history: the table itself, dropped tables that had its
 // name, and their current and former partitions and children. oid is 0 if the relation no longer exists.
@@ -112,14 +115,23 @@ func (er Erasing) Find(ctx context.Context, oid uint32, s table.Selection, found
 // must repeat an interrupted erasure. record needs only its request.
 func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Selection, record table.Erased, progress func(string)) error {
 	d := er.d
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
 	retry := func(phase string, step func(context.Context) error) {
-		progress(phase)
+		if ctx.Err() == nil {
+			progress(phase)
+		}
+		began := time.Now()
 		for range pace.Backoff(ctx, 100*time.Millisecond, 30*time.Second) {
 			if ctx.Err() != nil {
 				return
 			}
 			err := step(ctx)
 			if err == nil || ctx.Err() != nil {
+				return
+			}
+			if time.Since(began) >= er.maxWait {
+				giveUp(fmt.Errorf("gave up %s: %w", phase, err))
 				return
 			}
 			d.log.Warn("an erasure is delayed; retrying", "request", record.Request, "phase", phase, "error", err)
@@ -152,7 +164,7 @@ func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Sele
 	if lost := d.archive.Values().Lost(); len(lost) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("the damaged file %s could not be rewritten", lost[0].Name))
 	}
-	return errors.Join(ctx.Err(), failed)
+	return errors.Join(context.Cause(ctx), failed)
 }
 
 var errHistoryInUse = sqlerr.New(sqlerr.ObjectInUse, "the history is in use")

@@ -257,3 +257,38 @@ func TestEraseRemovesLastRowsOfUncapturedTable(t *testing.T) {
 		t.Errorf("files with the secret = %q, want none", left)
 	}
 }
+
+func TestAbandonedErasureLeavesValidHistoryAndCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := start(t, dir)
+	storeSecrets(t, d, table.Large)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	err := eraseItems(ctx, d, secretRow, func(phase string) {
+		if phase == "rewriting the segments" {
+			stop()
+		}
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("error = %v, want a cancellation", err)
+	}
+
+	// The rebuild finds the file that DuckDB leaves after a crash during recovery.
+	mustSucceed(t, d.Checkpoint(t.Context()), d.Close(), removeFile(dir, fileName),
+		os.WriteFile(filepath.Join(dir, fileName+".wal.recovery"), []byte("SECRET"), 0o600))
+	d = start(t, dir)
+	defer d.Close()
+	rows, err := d.Rows(t.Context(), 10, 0)
+	mustSucceed(t, err)
+	err = Erasing{d: d}.Erase(t.Context(), nil, secretRow, table.Erased{}, func(string) {})
+	if !errors.Is(err, errHistoryInUse) {
+		t.Errorf("error after the longest wait = %v, want %v", err, errHistoryInUse)
+	}
+
+	mustSucceed(t, rows.Close(), eraseItems(t.Context(), d, secretRow, func(string) {}))
+	if left := filesWithSecret(t, dir, nil); left != nil {
+		t.Errorf("files with the secret = %q, want none", left)
+	}
+	checkPast(t, d, withoutSecretRow)
+}

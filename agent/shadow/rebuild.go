@@ -319,7 +319,7 @@ func (d *DB) setPlace(p archive.Place) error {
 func replace(dir string) error {
 	now := time.Now().UTC().Format("20060102T150405")
 	// Move the WAL first. After a crash, the old file is then either missing or opened without it.
-	for _, suffix := range []string{".wal", ""} {
+	for _, suffix := range fileSuffixes {
 		old := filepath.Join(dir, fileName+suffix)
 		if err := os.Rename(old, filepath.Join(dir, fileName+".damaged-"+now+suffix)); err != nil &&
 			!errors.Is(err, os.ErrNotExist) {
@@ -330,10 +330,14 @@ func replace(dir string) error {
 }
 
 func removeFile(dir, name string) error {
-	for _, suffix := range []string{"", ".wal"} {
+	for _, suffix := range slices.Backward(fileSuffixes) {
 		if err := os.Remove(filepath.Join(dir, name+suffix)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
 }
+
+// fileSuffixes names the files of one DuckDB database. A crash during a checkpoint or its recovery leaves rows in the
+// first two.
+var fileSuffixes = []string{".wal.recovery", ".wal.checkpoint", ".wal", ""}

@@ -76,7 +76,7 @@ const (
 type kindRule struct {
 	version    int                   // the first version of the state machine that has the kind
 	revocation bool                  // an internal kind that one member decides
-	stoppable  bool                  // a build, which one member can stop
+	stoppable  bool                  // one member can stop its execution
 	internal   bool                  // affects only the replicated state; no agent claims it
 	signed     bool                  // always needs signed approvals
 	locks      keys                  // the objects that no other claimed request may be working on
@@ -163,7 +163,8 @@ func init() { // not a literal: the effects refer back to the table
 		TestSettings:      create,
 		CreateSuccessor:   create,
 		DropFormerPrimary: {locks: instance, base: instance, check: noCheck, effect: noEffect},
-		Erase:             {locks: keys{historyKey}, check: noCheck, effect: noEffect, describe: describeErasure},
+		Erase: {stoppable: true, locks: keys{historyKey}, check: noCheck, effect: noEffect,
+			describe: describeErasure},
 		ReconfigureInstance: {stoppable: true, locks: instance, base: instance, check: checkReconfigure,
 			effect: alterInstance, describe: describeWithArgs},
 		RefreshInstance: {stoppable: true, locks: instance, base: build, check: checkRebuild, effect: alterInstance},

@@ -1,7 +1,7 @@
 package state
 
-// Stop asks an agent to abort building a predictive instance. One account is enough. The request stays EXECUTING until
-// the agent reports that the instance was removed or was already complete.
+// Stop asks an agent to abort a build or an erasure. One account is enough. The request stays EXECUTING until
+// the agent reports that the work was abandoned or was already complete.
 type Stop struct {
 	By     string `json:"by"`
 	ID     uint64 `json:"id"`
@@ -17,11 +17,14 @@ func (c *Stop) apply(x *step) (uint64, *Refusal) {
 		return c.ID, notPending(r)
 	}
 	if !kinds[r.Kind].stoppable {
-		return c.ID, refuse(codeNotInState, "request %d has begun and cannot be stopped: only builds can", r.ID).
+		return c.ID, refuse(codeNotInState, "request %d has begun and cannot be stopped", r.ID).
 			hint("Undo it by a request of its own.")
 	}
 	if r.Stopped == "" {
 		r.Stopped = withReason("stopped by "+c.By+" of account "+m.Account, c.Reason)
+		if r.Kind == Erase {
+			r.Stopped += "; the data may be partly erased, so propose the erasure again"
+		}
 		x.touch(r, c.By, "STOP", r.Stopped)
 	}
 	return r.ID, nil
