@@ -58,7 +58,7 @@ func SelectQuantile(values []float64, p float64) float64 {
 	return below + (at-float64(i))*(above-below)
 }
 
-// Nth returns the value that sorting would put at index k. It uses quickselect and reorders v.
+// Nth returns the value that sorting would put at index k. It uses quickselect and partitions v around that index.
 func Nth(v []float64, k int) float64 {
 	// Pivots come from deterministic pseudorandom positions, because the ends and the middle are poor pivots in smooth
 	// series.

@@ -22,8 +22,8 @@ func BenchmarkDiskBudget(b *testing.B) {
 	load(b, d, items(), 1)
 
 	var peak int64
-	for minute := range history.LSN(100) {
-		churn(b, d, 60*(minute+1), 10_000)
+	for hour := range history.LSN(100) {
+		churn(b, d, 3600*(hour+1), 10_000)
 		f := d.Figures()
 		peak = max(peak, f.File+f.Segments)
 		noErrors(b, EnforceBudget(b.Context(), budget, []*DB{d}))
@@ -92,7 +92,7 @@ func BenchmarkSimulatedYear(b *testing.B) {
 		f := d.Figures()
 		b.ReportMetric(float64(f.File+f.Segments)/1e6, fmt.Sprintf("MB/day%d", days))
 		b.ReportMetric(timeRun(), fmt.Sprintf("first-run-CPU-s/day%d", days))
-		b.ReportMetric(timeRun(), fmt.Sprintf("run-CPU-s/day%d", days))
+		b.ReportMetric((timeRun()+timeRun()+timeRun())/3, fmt.Sprintf("run-CPU-s/day%d", days))
 	}
 }
 

@@ -33,6 +33,8 @@ type run struct {
 	chosen  [][]float64 // the selected path by origin; nil if there is no forecast
 	// references holds the reference model's error at each earlier origin.
 	references []float64
+	// roughWidths caches the result of rough, which reads the whole history for each step.
+	roughWidths []float64
 }
 
 func newRun(p *prepared, horizon int, opt Options) *run {

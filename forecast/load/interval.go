@@ -130,7 +130,7 @@ func (r *run) changes(used int) []float64 {
 		return nil
 	}
 	own, reference, _ := r.compare()
-	out := r.rough()
+	out := slices.Clone(r.rough())
 	for k := range out {
 		out[k] *= min(forecast.Ratio(own, reference), 1)
 	}
@@ -196,6 +196,10 @@ const shockPower = 1.5
 // rough estimates half widths without a backtest, from seasonal differences relative to the local variability. It
 // widens them if the shocks are larger than a normal distribution would produce.
 func (r *run) rough() []float64 {
+	if r.roughWidths != nil {
+		return r.roughWidths
+	}
+
 	m := r.p.seasons[0]
 	level := r.level / 100
 	shock := 1 - math.Pow(1-level, shockPower)
@@ -214,8 +218,9 @@ func (r *run) rough() []float64 {
 		}
 		switch {
 		case len(moves) > 0:
-			out[k] = max(forecast.Nth(moves, forecast.ConformalRank(len(moves), level)-1),
-				asNormal*forecast.Nth(moves, forecast.ConformalRank(len(moves), shock)-1))
+			usual, rare := forecast.ConformalRank(len(moves), level)-1, forecast.ConformalRank(len(moves), shock)-1
+			out[k] = forecast.Nth(moves, usual) // leaves the larger moves at the end
+			out[k] = max(out[k], asNormal*forecast.Nth(moves[usual:], rare-usual))
 		case k > 0:
 			out[k] = out[k-1]
 		case len(r.p.onScale) > 1:
@@ -227,6 +232,7 @@ func (r *run) rough() []float64 {
 			out[k] = max(out[k], out[k-1])
 		}
 	}
+	r.roughWidths = out
 	return out
 }
 

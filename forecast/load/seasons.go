@@ -2,11 +2,14 @@ package load
 
 import (
 	"math"
+	"math/bits"
+	"math/cmplx"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"gonum.org/v1/gonum/dsp/fourier"
 	"gonum.org/v1/gonum/floats"
 
 	"foreshadow/forecast"
@@ -222,23 +225,46 @@ func covariance(x, y []float64, k int) (mean float64, pairs int) {
 // autocovariances returns the covariances of x with itself at the lags 0 to maxLag. It replaces gaps with zeros, since
 // testing each pair for them is many times slower, and a long history almost always has one.
 func autocovariances(x []float64, maxLag int) []float64 {
-	n, hasGaps := len(x), floats.HasNaN(x)
-	filled, known := make([]float64, n), make([]float64, n)
+	filled, known := make([]float64, len(x)), make([]float64, len(x))
 	for i, v := range x {
 		if !math.IsNaN(v) {
 			filled[i], known[i] = v, 1
 		}
 	}
 
-	out := make([]float64, maxLag+1)
-	for k := range out {
-		pairs := float64(n - k)
-		if hasGaps {
-			pairs = floats.Dot(known[k:], known[:n-k])
+	out := laggedProducts(filled, maxLag)
+	if !floats.HasNaN(x) {
+		for k := range out {
+			out[k] /= float64(max(len(x)-k, 1))
 		}
-		out[k] = floats.Dot(filled[k:], filled[:n-k]) / max(pairs, 1)
+		return out
+	}
+	for k, pairs := range laggedProducts(known, maxLag) {
+		out[k] /= max(math.Round(pairs), 1)
 	}
 	return out
+}
+
+// laggedProducts returns the dot products of x with itself at the lags 0 to maxLag. For many lags it uses the Fourier
+// transform, because the direct sums take quadratic time.
+func laggedProducts(x []float64, maxLag int) []float64 {
+	const manyLags = 512
+	out := make([]float64, maxLag+1)
+	if maxLag < manyLags {
+		for k := range out {
+			out[k] = floats.Dot(x[k:], x[:len(x)-k])
+		}
+		return out
+	}
+
+	padded := make([]float64, 1<<bits.Len(uint(len(x)+maxLag))) // the zeros keep lags from wrapping around
+	copy(padded, x)
+	fft := fourier.NewFFT(len(padded))
+	spectrum := fft.Coefficients(nil, padded)
+	for i, c := range spectrum {
+		spectrum[i] = c * cmplx.Conj(c)
+	}
+	return floats.ScaleTo(out, 1/float64(len(padded)), fft.Sequence(padded, spectrum)[:len(out)])
 }
 
 // removeSeason removes a season of m steps by subtracting the median at each phase.

@@ -152,3 +152,20 @@ func TestNoSeasonNoRepetition(t *testing.T) {
 		}
 	}
 }
+
+func TestAutocovariancesEqualDirectSums(t *testing.T) {
+	t.Parallel()
+	x := make([]float64, 2000)
+	for i := range x {
+		x[i] = wobble(i)
+	}
+	x[7], x[900] = math.NaN(), math.NaN()
+
+	for _, maxLag := range []int{12, 1000} {
+		for k, got := range autocovariances(x, maxLag) {
+			if want, _ := covariance(x, x, k); !(math.Abs(got-want) < 1e-12) {
+				t.Fatalf("lag %d of %d = %v, want %v", k, maxLag, got, want)
+			}
+		}
+	}
+}

@@ -29,6 +29,9 @@ func backtest(values []float64, horizon, count int, level float64) (forecast.Bac
 		return out, shortfall{}
 	}
 	at := knots(tested)
+	if isConstant(values) { // no step has an error, so one stands for all
+		at = at[:1]
+	}
 	scales := make([]float64, len(at))
 	for i, k := range at {
 		scales[i] = meanAbs(differences(values, k))

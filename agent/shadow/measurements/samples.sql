@@ -1,7 +1,7 @@
 {{/* Each sample p with its series s and the number of the sampler's rounds in its hour. */}}
 {{define "points"}}
 points p JOIN series s ON s.id = p.id LEFT JOIN (
-  SELECT epoch_us(ts) // 3600000000 AS hour, count(*) AS n FROM points WHERE id = 'load.total_calls' GROUP BY ALL
+  SELECT epoch_us(ts) // 3600000000 AS hour, count(*) AS n FROM main.points WHERE id = 'load.total_calls' GROUP BY ALL
 ) rounds ON rounds.hour = epoch_us(p.ts) // 3600000000
 {{end}}
 
@@ -17,11 +17,15 @@ CASE WHEN any_value({{template "averaged"}}) THEN sum(p.value) / {{template "wei
   ELSE arg_max(p.value, p.ts) END
 {{end}}
 
-{{/* The values of series by steps, filtered by kind, object and ID. Daily series begin at $4. */}}
+{{/* The values of series by steps, filtered by kind, object and ID. Daily series begin at $4. Unlike an OR,
+the union lets DuckDB skip their earlier samples during the scan. */}}
 {{define "series"}}
+WITH points AS NOT MATERIALIZED (
+  FROM main.points WHERE ts >= make_timestamptz($4::BIGINT) UNION ALL
+  FROM main.points WHERE ts < make_timestamptz($4::BIGINT)
+    AND id IN (SELECT id FROM series WHERE step_us <> 86400000000))
 SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, {{template "value"}} FROM {{template "points"}}
 WHERE s.step_us > 0 AND ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
-  AND (s.step_us <> 86400000000 OR epoch_us(p.ts) >= $4)
 GROUP BY p.id, step ORDER BY p.id, step
 {{end}}
 
