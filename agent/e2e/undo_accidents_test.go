@@ -22,7 +22,7 @@ type accidents struct {
 
 func TestUndoAccidents(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, "", "--init", "testdata/undo_accidents.sql")
+	d := startDev(t, "", "--init", "testdata/undo_accidents.sql", "--exclude", "accounts.password")
 	a := accidents{&undoer{travels{primary: d.onPrimary(t), agent: d.connect(t, "alice", "shop")}, d.primary},
 		d, d.connect(t, "analyst", "shop"), d.connect(t, "bob", "shop"), 100_000, 300}
 	if testing.Short() {
@@ -34,6 +34,7 @@ func TestUndoAccidents(t *testing.T) {
 	t.Run("restores join table and keeps audit rows", a.restoresJoinTable)
 	t.Run("restores dropped objects", a.restoresDroppedObjects)
 	t.Run("follows type change", a.followsTypeChange)
+	t.Run("keeps excluded values", a.keepsExcludedValues)
 	t.Run("restores wide cascade", a.restoresWideCascade)
 }
 
@@ -185,6 +186,23 @@ func (a accidents) followsTypeChange(t *testing.T) {
 	a.expect(t, a.primary, "SELECT id, total FROM dues ORDER BY 1", "1|10\n2|20\n3|30")
 	a.await(t, "SELECT sum(total) FROM dues")
 	a.repair(t, "redo("+update+")", 1)
+}
+
+func (a accidents) keepsExcludedValues(t *testing.T) {
+	const names = "SELECT name FROM accounts ORDER BY id"
+
+	span := a.during(t, "UPDATE accounts SET name = NULL", "DELETE FROM accounts WHERE id = 3")
+	a.await(t, names)
+	a.run(t, a.script(t, "undo("+span+")"), "name it in tables to include the updates")
+
+	call := "undo(" + span + ", '{accounts}')"
+	a.expect(t, a.agent, conflicts(call), "accounts [3] cannot be inserted or deleted, because it has excluded columns")
+	a.repair(t, call, 2)
+	a.expect(t, a.primary, "TABLE accounts ORDER BY id", "1|x|a\n2|y|b")
+
+	exchange := a.during(t, "UPDATE accounts SET name = id", "UPDATE accounts SET name = translate(name, '12', 'ba')")
+	a.await(t, "SELECT count(*) FROM accounts WHERE id = 1 AND name = 'b'")
+	a.run(t, a.script(t, "undo("+exchange+", '{accounts}')"), "ERROR:  rows of table public.accounts would lose")
 }
 
 func (a accidents) restoresWideCascade(t *testing.T) {

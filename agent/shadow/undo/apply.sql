@@ -49,7 +49,8 @@ BEGIN
   -- SQL fragments for each column and table. t is a row of the table, and r a row of the script.
   CREATE TEMPORARY TABLE foreshadow_fields ON COMMIT DROP AS
     SELECT c.*, place, format('(r.expected[%s]::%s)', place, type) AS expected, format('(r.wanted[%s]::%s)', place, type) AS wanted
-    FROM pg_temp.foreshadow_tables JOIN pg_temp.foreshadow_columns c USING (relation), array_position(columns, name) place;
+    FROM pg_temp.foreshadow_tables JOIN pg_temp.foreshadow_columns c USING (relation), array_position(columns, name) place
+    WHERE place IS NOT NULL OR generated OR NOT has_excluded_columns;
   CREATE TEMPORARY TABLE foreshadow_targets ON COMMIT DROP AS
     SELECT relation, columns, array_agg(name ORDER BY number) AS actual_columns,
       string_agg(quote_ident(name), ', ' ORDER BY place) AS names, string_agg(format('t.%I', name), ', ' ORDER BY place) AS actual,
@@ -157,6 +158,13 @@ BEGIN
   ANALYZE pg_temp.foreshadow_work;
 
   LOOP
+    SELECT relation INTO violated FROM pg_temp.foreshadow_tables JOIN pg_temp.foreshadow_work USING (relation)
+      WHERE has_excluded_columns AND replaced LIMIT 1;
+    IF FOUND THEN
+      RAISE 'rows of table % would lose their excluded values', violated
+        USING DETAIL = 'A unique index or an identity column requires deleting the rows and inserting them again.';
+    END IF;
+
     -- A foreign key's action must not reach a row that the script does not change.
     FOR k IN
       SELECT conname, conrelid::regclass AS child, confrelid::regclass AS parent,

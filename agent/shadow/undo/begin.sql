@@ -22,7 +22,8 @@ END$$;
 CREATE TEMPORARY TABLE foreshadow_warnings (message text) ON COMMIT DROP;
 
 
-CREATE TEMPORARY TABLE foreshadow_tables (relation regclass, columns text[], total bigint) ON COMMIT DROP;
+CREATE TEMPORARY TABLE foreshadow_tables (relation regclass, columns text[], total bigint,
+  has_excluded_columns boolean DEFAULT false) ON COMMIT DROP;
 
 
 -- Each row goes from expected to wanted; NULL means that it does not exist. copy numbers identical rows.

@@ -6,12 +6,12 @@
 WITH RECURSIVE
 commits AS NOT MATERIALIZED (FROM log WHERE lsn > {{printf "%d" .From.LSN}} AND lsn <= {{printf "%d" .To.LSN}}),
 changes AS NOT MATERIALIZED (FROM {{.Prefix}}_changes),
-relations (oid, relation, name, columns, key_paths, parents) AS MATERIALIZED (
-  VALUES (NULL::BIGINT, '', '', []::VARCHAR[], []::VARCHAR[], []::BIGINT[])
+relations (oid, relation, name, columns, key_paths, parents, updates_only) AS MATERIALIZED (
+  VALUES (NULL::BIGINT, '', '', []::VARCHAR[], []::VARCHAR[], []::BIGINT[], false)
   {{range .Changed}},
     ({{.Relation.OID}}, {{text .Relation.Schema}} || '.' || {{text .Relation.Name}}, {{text .Name}},
       [{{range .Relation.Columns}}{{text .Name}}, {{end}}], [{{range .Key}}{{text .JSONPath}}, {{end}}],
-      [{{range .Members}}{{.}}, {{end}}])
+      [{{range .Members}}{{.}}, {{end}}], {{.UpdatesOnly}})
   {{end}}
 ),
 
@@ -88,6 +88,7 @@ lines AS NOT MATERIALIZED (
     CASE WHEN conflict THEN ' has changed since'
       WHEN erases THEN ' would lose a value that may have replaced a dropped column'
       WHEN reason IS NULL THEN ' is the old or new version of a row that is left alone'
+      WHEN reason = 'source.exclude' THEN ' cannot be inserted or deleted, because it has excluded columns'
       ELSE ' would violate ' || {{.Literal "reason"}} END ||
     coalesce('; wanted: ' || left(array_to_string(list_transform(wanted, lambda x: {{.Literal "x"}}), ', '), 1000), '')
   FROM skipped JOIN names USING (oid) JOIN slices ON hash(node, copy) % slices = slice
@@ -116,7 +117,8 @@ FROM ((FROM (
   SELECT 2, kind, relation, note, 'INSERT INTO pg_temp.foreshadow_warnings VALUES (' || {{.Literal "note"}} || ');' FROM notes
   UNION ALL
   SELECT 4, 'control', relation, '', 'INSERT INTO pg_temp.foreshadow_tables VALUES (' || literal || ', ARRAY[' ||
-    array_to_string(list_transform(columns, lambda x: {{.Literal "x"}}), ', ') || ']::text[], ' || total || ');'
+    array_to_string(list_transform(columns, lambda x: {{.Literal "x"}}), ', ') || ']::text[], ' || total ||
+    if(updates_only, ', true', '') || ');'
   FROM totals JOIN names USING (oid)
   UNION ALL FROM lines WHERE (SELECT small FROM sizes)
 ) ORDER BY part, relation, length(key) * (part IN (3, 5))::INTEGER, key)

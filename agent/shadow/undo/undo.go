@@ -55,6 +55,7 @@ type source struct {
 	table.Transition
 	Name             string // schema-qualified and quoted
 	Expected, Wanted string
+	UpdatesOnly      bool // the table also has excluded columns, so no row may be inserted or deleted
 }
 
 type warning struct{ Relation, Text string }
@@ -133,6 +134,10 @@ func (s *script) addSetup() error {
 	add("", "tables", s.Prefix)
 	for _, t := range s.Changed {
 		add("INSERT INTO "+s.Prefix+"_changes", "changes", t)
+		if t.UpdatesOnly {
+			s.Setup(fmt.Sprintf(`INSERT INTO %[1]s_dependencies SELECT NULL, node, 'source.exclude' FROM %[1]s_changes
+				WHERE oid = %[2]d AND (expected IS NULL OR wanted IS NULL)`, s.Prefix, t.Relation.OID))
+		}
 	}
 	for _, r := range s.Rules {
 		add("INSERT INTO "+s.Prefix+"_dependencies", "dependencies", r)
@@ -173,7 +178,7 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 	captured, available := map[uint32]bool{}, false
 	for _, tr := range transitions {
 		rel := &tr.Relation
-		t := &source{tr, quote.Join([]string{rel.Schema, rel.Name}, ".", quote.IdentIfNeeded), tr.After, tr.Before}
+		t := &source{tr, quote.Join([]string{rel.Schema, rel.Name}, ".", quote.IdentIfNeeded), tr.After, tr.Before, false}
 		if s.Redo {
 			t.Expected, t.Wanted = t.Wanted, t.Expected
 		}
@@ -182,10 +187,7 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 			t.Note = ""
 			continue // a materialized view, or an unlogged table that was dropped
 		}
-		if len(s.Excluded.Of(rel.OID)) > 0 && (tr.Changed != "" || tr.Note != "") {
-			t.omit("has values that source.exclude excludes")
-			t.Unstreamed = ""
-		}
+		s.applyExclusions(t)
 		if t.Changed != "" {
 			if err := s.addChanged(t); err != nil {
 				return err
