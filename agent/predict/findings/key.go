@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -58,7 +59,7 @@ func checkKeys(ctx context.Context, f *finder, keys []forecast.Limit) {
 	for _, l := range keys {
 		switch k := fed[l.Object]; {
 		case k != nil && l.Kind != "key_reference" && math.Abs(l.Max) < min(k.Key.Max, k.Sequence.Bound):
-			addKey(f, k, l)
+			addKey(ctx, f, k, l)
 		case migrations < minMigrations || time.Since(began) < migrationTime:
 			migrations++
 			f.explain(ctx, explainKey, l)
@@ -83,11 +84,11 @@ func explainKey(ctx context.Context, f *finder, l forecast.Limit) error {
 	if err := k.widen(ctx, f); err != nil {
 		return err
 	}
-	addKey(f, k, l)
+	addKey(ctx, f, k, l)
 	return nil
 }
 
-func addKey(f *finder, k *key, l forecast.Limit) {
+func addKey(ctx context.Context, f *finder, k *key, l forecast.Limit) {
 	k.subject = subject{Limit: l, table: k.Table, sampled: k.sampled}
 	if l.P10.IsZero() {
 		k.severity = undatedKey(l)
@@ -96,13 +97,27 @@ func addKey(f *finder, k *key, l forecast.Limit) {
 	switch {
 	case k.isHarmless():
 	case k.Key != nil && k.Sequence != nil && !k.Sequence.Ends && len(k.Change.Columns) == 0:
-		f.add("key_collision", k, k.subject)
+		if !k.wasWidened(ctx, f) {
+			f.add("key_collision", k, k.subject)
+		}
 	case !l.P10.IsZero() || share(l) >= 0.5:
 		for _, c := range k.Change.Columns {
 			f.widened[c.Label] = true
 		}
 		f.add("key", k, k.subject)
 	}
+}
+
+// wasWidened reports whether the limit was sampled before a fix: it is the maximum of a narrower type, and no row's key.
+func (k *key) wasWidened(ctx context.Context, f *finder) bool {
+	if k.Limit.Max != math.MaxInt16 && k.Limit.Max != math.MaxInt32 {
+		return false
+	}
+
+	var taken bool
+	sql := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE %s = %.0f)", k.Key.Table, k.Key.Name, k.Limit.Max)
+	err := f.db.QueryRow(ctx, sql).Scan(&taken)
+	return err == nil && !taken
 }
 
 func (k *key) isHarmless() bool {

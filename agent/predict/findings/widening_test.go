@@ -15,6 +15,7 @@ func TestWidening(t *testing.T) {
 		"triggers fire only on request": triggersFireOnlyOnRequest,
 		"a rewrite stops the backfill":  rewriteStopsBackfill,
 		"other tables stay private":     otherTablesStayPrivate,
+		"an old limit is no collision":  oldLimitIsNoCollision,
 	} {
 		pg.Exec(t, primary, `DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT ALL ON SCHEMA public TO PUBLIC;
 			CREATE TABLE t (id serial PRIMARY KEY, n int); INSERT INTO t (n) VALUES (0), (0)`)
@@ -34,6 +35,29 @@ func triggersFireOnlyOnRequest(t *testing.T, r *fixRun) {
 	err := r.run(t, "SET foreshadow_script.triggers = on;"+script)
 	if got := fmt.Sprint(r.Query(t, primary, "SELECT DISTINCT pg_typeof(id), n FROM t")); err != nil || got != "[[bigint 1]]" {
 		t.Errorf("got %s, %v, want bigint and one call for each row", got, err)
+	}
+}
+
+func oldLimitIsNoCollision(t *testing.T, r *fixRun) {
+	if err := r.run(t, strings.Join(statementsOf(r.find(t).Fix), ";")); err != nil {
+		t.Fatal(err)
+	}
+
+	db, err := Connect(t.Context(), r.DSN("postgres", primary))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+
+	for _, found := range Find(t.Context(), db, r.input).Findings {
+		if found.Kind == r.kind {
+			t.Errorf("got %q, want no finding after the fix", found.Summary)
+		}
+	}
+
+	r.Exec(t, primary, "INSERT INTO t (id) VALUES (2147483647)")
+	if got := r.find(t).Summary; !strings.Contains(got, "is behind the table") {
+		t.Errorf("got %q, want a collision", got)
 	}
 }
 
