@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/postgres/conninfo"
 )
 
 // HeavyStatement is a statement with its share of all execution time since the statistics were reset.
@@ -23,7 +22,7 @@ func Heaviest(ctx context.Context, db querier, limit int) ([]HeavyStatement, err
 		return nil, err
 	}
 
-	all, err := catalog.Rows[HeavyStatement](ctx, db, fmt.Sprintf(sqlFile("heaviest"), schema), conninfo.Own, limit)
+	all, err := catalog.Rows[HeavyStatement](ctx, db, fmt.Sprintf(sqlFile("heaviest"), schema), ownText.String(), limit)
 	for i := range all {
 		all[i].Text = sanitize(all[i].Text)
 	}

@@ -283,4 +283,10 @@ func TestReportsAndScriptsAreNotLoad(t *testing.T) {
 	if err != nil || len(all) < 10 || !slices.Equal(load, []string{"SELECT $1"}) {
 		t.Errorf("of %d statements, the load is %q: %v", len(all), load, err)
 	}
+
+	heaviest, err := Heaviest(ctx, conn, 100)
+	isScript := func(s HeavyStatement) bool { return strings.Contains(s.Text, "foreshadow_") }
+	if err != nil || len(heaviest) == 0 || slices.ContainsFunc(heaviest, isScript) {
+		t.Errorf("heaviest statements: got %v and %v, want some, but none of the script", heaviest, err)
+	}
 }
