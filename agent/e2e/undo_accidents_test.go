@@ -34,6 +34,7 @@ func TestUndoAccidents(t *testing.T) {
 	t.Run("restores join table and keeps audit rows", a.restoresJoinTable)
 	t.Run("restores dropped objects", a.restoresDroppedObjects)
 	t.Run("follows type change", a.followsTypeChange)
+	t.Run("follows rewrite that keeps values", a.followsRewrite)
 	t.Run("keeps excluded values", a.keepsExcludedValues)
 	t.Run("restores wide cascade", a.restoresWideCascade)
 }
@@ -186,6 +187,18 @@ func (a accidents) followsTypeChange(t *testing.T) {
 	a.expect(t, a.primary, "SELECT id, total FROM dues ORDER BY 1", "1|10\n2|20\n3|30")
 	a.await(t, "SELECT sum(total) FROM dues")
 	a.repair(t, "redo("+update+")", 1)
+}
+
+func (a accidents) followsRewrite(t *testing.T) {
+	deletion := a.commit(t, "DELETE FROM votes WHERE id = 1")
+	a.do(t, "ALTER TABLE votes ALTER id TYPE bigint; INSERT INTO votes VALUES (5e9, 1)")
+	a.await(t, "SELECT max(id) FROM votes")
+	a.repair(t, deletion, 1)
+	a.expect(t, a.primary, "SELECT total FROM votes WHERE id = 1", "10")
+
+	a.do(t, "ALTER TABLE votes ALTER total TYPE bigint USING total * 100")
+	a.await(t, "SELECT max(total) FROM votes")
+	a.expect(t, a.agent, "SELECT * FROM foreshadow."+deletion, "0A000")
 }
 
 func (a accidents) keepsExcludedValues(t *testing.T) {

@@ -21,6 +21,9 @@ INSERT INTO tiers VALUES (1, 'gold');
 INSERT INTO dues VALUES (1, 10), (2, 20), (3, 30);
 INSERT INTO fees TABLE dues;
 
+CREATE TABLE votes (id int PRIMARY KEY, total int);
+INSERT INTO votes TABLE dues;
+
 CREATE TABLE accounts (id int PRIMARY KEY, password text, name text UNIQUE);
 INSERT INTO accounts VALUES (1, 'x', 'a'), (2, 'y', 'b'), (3, 'z', 'c');
 

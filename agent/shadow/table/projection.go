@@ -58,7 +58,8 @@ func (h History) project(tr *Transition, epochs [2]int, s Span) (projection, err
 				if err := h.placeDropped(tr, &p, c, epochs, s); err != nil {
 					return p, err
 				}
-			case k < 0, !sameType(&p.relation.Columns[k], &c), s.Forward && now.Columns[k].Name != c.Name:
+			case k < 0, s.Forward && now.Columns[k].Name != c.Name,
+				!sameType(&p.relation.Columns[k], &c) && !h.wasWidenedInPlace(&c, &p.relation.Columns[k]):
 				return p, sqlerr.New(sqlerr.FeatureNotSupported, "column %q of table %q has been altered or dropped since",
 					c.Name, now.Name)
 			case namesake != nil && p.relation.Columns[k].Name != c.Name:

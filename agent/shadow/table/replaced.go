@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -99,5 +100,49 @@ func (h History) wasCopied(dropped, c *change.Column) (bool, error) {
 	// A generation keeps its last rows, unless the table was copied again. Without rows, nothing is proven.
 	rows, err := h.log.Read(fmt.Sprintf("SELECT count(*) > 0 AND bool_and((%[1]s) IS NOT DISTINCT FROM (%[2]s)) FROM %[3]s",
 		value(dropped), value(c), g.Stored(h.t.OID).Base))
+	return err == nil && rows[0][0] == true, err
+}
+
+// wasWidenedInPlace reports whether ALTER COLUMN made a column bigint and left its values alone, which USING need not do.
+// The rewrite leaves a gap, after which every row must still have its key and its value.
+func (h History) wasWidenedInPlace(old, c *change.Column) bool {
+	if FieldType(c).DuckDB != "BIGINT" || !canHold(c, old) {
+		return false
+	}
+
+	hasType := func(at Mark, want *change.Column) bool {
+		shape := h.t.shapeOf(h.t.Epochs.at(at.LSN))
+		k := origin(shape, want)
+		return k >= 0 && sameType(&shape.Columns[k], want)
+	}
+
+	for _, gap := range h.t.Gaps {
+		if hasType(gap.From, old) && hasType(gap.To, c) {
+			kept, err := h.keptValues(c, gap.From, gap.To)
+			return err == nil && kept
+		}
+	}
+	return false
+}
+
+// keptValues reports whether all rows at one point have the same integer at a later one. Zeros alone prove nothing.
+func (h History) keptValues(c *change.Column, from, to Mark) (bool, error) {
+	before, err := h.rowsAt(history.AsOf{LSN: from.LSN}, "true", h.currentProjection())
+	if err != nil {
+		return false, err
+	}
+	after, err := h.rowsAt(history.AsOf{LSN: to.LSN}, "true", h.currentProjection())
+	if err != nil {
+		return false, err
+	}
+
+	value := quote.Ident(types.Column(c.Name))
+	columns := value
+	for _, k := range PrimaryKey(h.t.Shape()) {
+		columns += ", " + quote.Ident(types.Column(h.t.Shape().Columns[k].Name))
+	}
+
+	rows, err := h.log.Read(fmt.Sprintf(`SELECT EXISTS (FROM (%[1]s) WHERE %[3]s <> 0)
+		AND NOT EXISTS (SELECT %[4]s FROM (%[1]s) EXCEPT ALL SELECT %[4]s FROM (%[2]s))`, before, after, value, columns))
 	return err == nil && rows[0][0] == true, err
 }
