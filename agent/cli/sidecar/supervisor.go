@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
 	"syscall"
 	"time"
 
@@ -37,8 +38,12 @@ type Options struct {
 	Log            *slog.Logger
 }
 
-// Supervise restarts the agent until ctx ends.
+// Supervise restarts the agent until ctx ends. It discards SIGHUP and SIGQUIT, which would end the container.
 func Supervise(ctx context.Context, o Options) {
+	discarded := make(chan os.Signal, 1) // the agent would inherit the effect of signal.Ignore
+	signal.Notify(discarded, syscall.SIGHUP, syscall.SIGQUIT)
+	defer signal.Stop(discarded)
+
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 		started := time.Now()
 		reason := o.runAgent(ctx)
@@ -63,18 +68,22 @@ func (o *Options) runAgent(ctx context.Context) error {
 	}
 	defer agent.close()
 
+	var reloadStarted time.Time
 	for range pace.Ticks(ctx, checkInterval) {
 		current, _ := os.ReadFile(o.SettingsFile)
+		reloading := !reloadStarted.IsZero()
 		switch {
-		case agent.reap():
+		case reloading && (agent.reap() || time.Since(reloadStarted) > reloadTimeout):
+			return errors.New("the settings file has changed")
+		case !reloading && agent.reap():
 			return agent.exit
 		case agent.isHung():
 			return errors.New("the agent does not respond")
 		case o.MemoryPressure() > maxMemoryPressure:
 			return errors.New("the container is almost out of memory")
-		case !bytes.Equal(current, settings):
-			agent.stop(ctx, syscall.SIGTERM, reloadTimeout)
-			return errors.New("the settings file has changed")
+		case !reloading && !bytes.Equal(current, settings):
+			reloadStarted = time.Now()
+			agent.stop(ctx, syscall.SIGTERM, checkInterval) // the other checks continue during a slow shutdown
 		}
 	}
 

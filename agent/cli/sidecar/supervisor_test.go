@@ -34,9 +34,25 @@ func TestReasonForRestartIsReported(t *testing.T) {
 	}
 }
 
-func TestCrashLoopIsSurvivedAndSlowShutdownIsKilled(t *testing.T) {
+func TestMemoryIsCheckedDuringReload(t *testing.T) {
 	t.Parallel()
-	o := shellAgent(t, `trap '' TERM; echo $$ >>"$0.pids"; [ $(wc -l <"$0.pids") = 3 ] && exec sleep 600`, 0)
+	o := shellAgent(t, `trap 'echo >"$0.stopping"' TERM; echo new >"$0"; while sleep 0.1; do :; done`, 0)
+	o.MemoryPressure = func() float64 {
+		if _, err := os.Stat(o.SettingsFile + ".stopping"); err != nil {
+			return 0
+		}
+		return 1
+	}
+
+	if got, want := o.runAgent(t.Context()), "out of memory"; !strings.Contains(got.Error(), want) {
+		t.Errorf("reason = %q, want %q", got, want)
+	}
+}
+
+func TestSignalsAndCrashLoopAreSurvivedAndSlowShutdownIsKilled(t *testing.T) {
+	t.Parallel()
+	o := shellAgent(t, `kill -HUP $PPID; kill -QUIT $PPID
+		trap '' TERM; echo $$ >>"$0.pids"; [ $(wc -l <"$0.pids") = 3 ] && exec sleep 600`, 0)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	readPIDs := func() []string {
