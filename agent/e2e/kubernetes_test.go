@@ -117,11 +117,11 @@ func TestKubernetesInstanceSurvivesPendingAndEviction(t *testing.T) {
 	r.await(t, "alice@away", "SELECT count(*) FROM public.orders WHERE id <= 50000", "50000")
 
 	// A new agent finds the pod Pending.
-	r.kubectl(t, "label", "pod", trialPod, "role=db")
+	r.kubectl(t, "label", "node", "node", "pool=other", "--overwrite")
 	r.kubectl(t, "delete", "pod", instancePods)
 	r.signalAgent(t, "KILL")
-	r.await(t, "alice@away", "SELECT 1", "anti-affinity")
-	r.await(t, "alice", "SELECT message FROM foreshadow.instances WHERE name = 'away'", "anti-affinity")
+	r.await(t, "alice@away", "SELECT 1", "node affinity/selector")
+	r.await(t, "alice", "SELECT message FROM foreshadow.instances WHERE name = 'away'", "node affinity/selector")
 	r.execute(t, "ALTER PREDICTIVE INSTANCE here SET (ttl = '3 seconds')")
 	r.await(t, "alice", "SELECT 'only ' || string_agg(name, ' and ') || '.' FROM foreshadow.instances", "only away.")
 	r.execute(t, "DROP PREDICTIVE INSTANCE away")

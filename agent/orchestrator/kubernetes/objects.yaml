@@ -19,10 +19,11 @@ metadata:
   {{- " "}}limits: {cpu: "{{.CPU}}", memory: "{{or .MemoryLimit .Memory}}"}}
 {{- end}}
 
-{{/* The data is the labels of the pods to avoid, which may be in any namespace. */}}
+{{/* The data is the labels of the pods to avoid, which may be in any namespace. The rule is a preference, because
+the scheduler enforces a required rule in both directions: an instance would keep a restarting primary off its node. */}}
 {{define "antiAffinity" -}}
-{requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, namespaceSelector: {},
-  {{- " "}}labelSelector: {matchLabels: {{json .}}}}]}
+{preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname,
+  {{- " "}}namespaceSelector: {}, labelSelector: {matchLabels: {{json .}}}}}]}
 {{- end}}
 
 {{/* The policy admits only the agent and denies egress. Under the operator, it also admits the operator's status

@@ -12,7 +12,7 @@ import (
 type Scheduling struct {
 	NodeSelector map[string]string `json:"node_selector,omitempty"`
 	Tolerations  []Toleration      `json:"tolerations,omitempty"`
-	AntiAffinity map[string]string `json:"anti_affinity,omitempty"` // labels of pods whose nodes are excluded
+	AntiAffinity map[string]string `json:"anti_affinity,omitempty"` // labels of pods whose nodes are avoided
 }
 
 // Toleration is a toleration in the form of the Kubernetes API.

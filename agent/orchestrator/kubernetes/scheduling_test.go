@@ -23,6 +23,7 @@ func TestSchedulingReachesBothKindsOfWorkload(t *testing.T) {
 		}
 		got, _ := json.Marshal(object)
 		for _, want := range []string{`"nodeSelector":{"pool":"1"}`, `"matchLabels":{"app":"db"}`,
+			`AntiAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"podAffinityTerm":`, `"weight":100}]}`,
 			`{"effect":"NoSchedule","key":"a","operator":"Equal","value":"b"}`, `{"key":"spot","operator":"Exists"}`,
 			`{"effect":"NoExecute","operator":"Exists"}`, `"requests":{"cpu":"250m"`, `"limits":{"cpu":"2"`} {
 			if !strings.Contains(string(got), want) {

@@ -68,7 +68,7 @@ instances:
   nodeSelector: {}
   # -- Tolerations of the instances' pods, without `tolerationSeconds`.
   tolerations: []
-  # -- Labels of the primary's pods, in any namespace. Instances are not scheduled on their nodes.
+  # -- Labels of the primary's pods, in any namespace. Instances prefer other nodes.
   antiAffinity: {}
   # -- Image of the instances; the agent's image when empty.
   image: ""
