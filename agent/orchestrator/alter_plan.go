@@ -126,8 +126,8 @@ func paramsOf(r record) requestParams {
 		cpu: c.InstanceSize.CPU, connections: c.NetworkConfiguration.MaxConnections, seed: c.DataSeed.RandomSeed,
 		masking: masking.Options{Mode: masks.Mode, Reason: masks.Reason},
 		copies:  c.Copies, copyTTL: time.Duration(c.CopyTTLSeconds) * time.Second}
-	if c.Clock == clockReal && c.ClockReason == "" {
-		w.clock = clockReal
+	if c.Clock != clockHorizon && c.ClockReason == "" {
+		w.clock = c.Clock
 	}
 	return w
 }

@@ -16,8 +16,9 @@ import (
 
 // The values of the parameter clock.
 const (
-	clockHorizon = "horizon"
-	clockReal    = "real"
+	clockHorizon     = "horizon"
+	clockReal        = "real"
+	clockApplication = "application" // the real clock, with rows that are moved back so that the horizon is now
 )
 
 const noClockLibrary = "the package datefudge is not installed on the instance's host"
@@ -26,14 +27,16 @@ const noClockLibrary = "the package datefudge is not installed on the instance's
 // the request fails if it asked for that clock explicitly.
 func (o *Options) planClock(ctx context.Context, requested string, c *InstanceConfig) error {
 	switch {
-	case c.Horizon.IsZero() && requested == clockHorizon:
-		return sqlerr.New(sqlerr.InvalidParameterValue, "clock = horizon needs a horizon").
+	case c.Horizon.IsZero() && requested != "" && requested != clockReal:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "clock = %s needs a horizon", requested).
 			WithHint("Add AT HORIZON with an interval, such as '90 days'.")
 	case c.Horizon.IsZero():
 		return nil
 	case requested == clockReal:
 		c.Clock = clockReal
 		return nil
+	case requested == clockApplication:
+		return o.planApplicationClock(ctx, c)
 	case !c.hosted():
 		c.ClockReason = "the instance's pod offers only SQL"
 	case c.Backend == onHost && o.ClockLibrary() == "": // the agent's image has it
@@ -63,11 +66,52 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 	return nil
 }
 
+func (o *Options) planApplicationClock(ctx context.Context, c *InstanceConfig) error {
+	_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
+	if err != nil {
+		return fmt.Errorf("dump schema: %w", err)
+	}
+	gates, err := findTimeGates(pre, post)
+	if err != nil {
+		return fmt.Errorf("read row security policies: %w", err)
+	}
+	c.Clock = clockApplication
+	return c.checkBackdating(gates)
+}
+
+// checkBackdating returns an error if the instance's rows must not be moved in time. Any policy may compare them with a
+// fixed date, through a function that records no dependency.
+func (c *InstanceConfig) checkBackdating(gates timeGates) error {
+	var reason string
+	switch {
+	case c.Backtest != nil || c.DataSeed.Fidelity == fidelityPlan:
+		reason = "for backtests and instances without rows"
+	case (c.Horizon.Sub(c.PlannedAt) - c.backdating()).Abs() > time.Hour: // allow for daylight saving time
+		reason = "unless the horizon is a whole number of days"
+	case gates.anyPolicy:
+		reason = "with row security, because other times could reveal rows"
+	default:
+		return nil
+	}
+	return sqlerr.New(sqlerr.FeatureNotSupported, "clock = application is not available %s", reason).
+		WithHint("Omit the parameter.")
+}
+
+// backdating returns how far the instance's rows are moved into the past.
+func (c *InstanceConfig) backdating() time.Duration {
+	if c.Clock != clockApplication {
+		return 0
+	}
+	return c.Horizon.Sub(c.PlannedAt).Round(24 * time.Hour)
+}
+
 // timeGates describes objects that use the current time to decide which rows a role sees. With a shifted clock they
 // could show rows that the primary still hides, such as embargoed rows. A field is empty if there is no such object.
 type timeGates struct {
 	policy string // a row security policy
 	view   string // a view that is granted to other roles, or a SECURITY DEFINER function that is not a trigger function
+
+	anyPolicy bool // whether or not it reads the clock
 }
 
 func findTimeGates(files ...string) (gates timeGates, err error) {
@@ -85,6 +129,7 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 	}
 	for _, e := range entries {
 		addBody(bodies, e)
+		gates.anyPolicy = gates.anyPolicy || e.Kind == "POLICY"
 		if name, ok := strings.CutPrefix(e.Name, "TABLE "); ok && e.Kind == "ACL" {
 			granted[strings.Trim(name, `"`)] = true
 		}
@@ -106,6 +151,9 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 // created after planning.
 func (b *build) checkClock(pre string) error {
 	gates, err := findTimeGates(pre, b.post)
+	if err == nil && b.config.Clock == clockApplication {
+		return b.config.checkBackdating(gates)
+	}
 	if b.timedPolicies = gates.policy != ""; err != nil || !b.timedPolicies || b.config.Clock != clockHorizon {
 		return err
 	}

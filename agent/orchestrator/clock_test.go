@@ -121,6 +121,9 @@ func TestClockInPlan(t *testing.T) {
 	plan(day, "REAL", "real", "", "")
 	plan(0, "", "", "", "")
 	plan(0, "horizon", "", "", sqlerr.InvalidParameterValue)
+	backdated := plan(day, "application", "application", "", "")
+	plan(0, "application", "", "", sqlerr.InvalidParameterValue)
+	plan(day*3/2, "application", "", "", sqlerr.FeatureNotSupported)
 	plan(day, "soon", "", "", sqlerr.InvalidParameterValue)
 
 	p.Exec(t, p.db, "CREATE VIEW due AS SELECT * FROM children WHERE created_at <= now()")
@@ -135,6 +138,12 @@ func TestClockInPlan(t *testing.T) {
 	plan(day, "horizon", "", "", sqlerr.FeatureNotSupported)
 	if err := o.Create(within(t), shifted, "hash", 1); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Errorf("a build with a policy that is newer than its plan gives %v", err)
+	}
+
+	plan(day, "application", "", "", sqlerr.FeatureNotSupported)
+	backdated.Name = "backdated"
+	if err := o.Create(within(t), backdated, "other", 2); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
+		t.Errorf("backdating with a newer policy: got %v, want a refusal", err)
 	}
 
 	library = ""

@@ -294,7 +294,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		Rewind: c.Backtest != nil && c.Backtest.Basis == fromCreationTimes, LoadedAt: c.PlannedAt,
 		LastWeek: lastWeekRows(c.DataSeed.Growth), Storage: measured.storage, RandomSeed: c.DataSeed.RandomSeed,
 		TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, ExactTargets: c.Volume != "",
-		Excluded: source.Excluded,
+		Excluded: source.Excluded, Backdate: c.backdating(),
 		Progress: func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
 	if measured.storage == nil && source.Statistics != nil && c.Backtest == nil {

@@ -92,7 +92,7 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*host.Lease, error
 func lease(c *InstanceConfig, running *host.Server) *host.Lease {
 	return &host.Lease{Server: running, Details: host.Details{Name: c.Name, Source: c.Source, Horizon: c.Horizon,
 		Load: cmp.Or(c.Load, 1), Empty: c.DataSeed.Fidelity == fidelityPlan, Sample: c.DataSeed.Fidelity == fidelitySample,
-		Memory: c.InstanceSize.Memory}}
+		Memory: c.InstanceSize.Memory, Backdated: c.backdating()}}
 }
 
 func (c *InstanceConfig) approvers() inside.Approvers {

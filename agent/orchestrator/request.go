@@ -75,7 +75,7 @@ var parameters = parameter.List[requestParams]{
 	{Name: "volume", Alter: true, Read: func(w *requestParams, v string) error { w.volume = v; return nil }}, // see whatIf
 	{Name: "load", Alter: true, Read: readLoad},
 	{Name: "clock", Alter: true, Read: func(w *requestParams, v string) error {
-		return parameter.Choice(v, "clock", &w.clock, clockHorizon, clockReal)
+		return parameter.Choice(v, "clock", &w.clock, clockHorizon, clockReal, clockApplication)
 	}},
 	{Name: "backtest", Read: readBacktest},
 	{Name: "copies", Alter: true, Read: func(w *requestParams, v string) error {

@@ -37,8 +37,8 @@ type InstanceConfig struct {
 	Load                 float64              `json:"load,omitempty"`   // factor on the forecast load in rehearsals; 0 means 1
 	Apply                *Apply               `json:"apply,omitempty"`
 	Kubernetes           *kubernetes.Place    `json:"kubernetes,omitempty"` // only for that backend
-	// Clock is "horizon" or "real". It is empty, meaning real, in plans without a horizon and plans of earlier
-	// versions.
+	// Clock is "horizon", "application" or "real". It is empty, meaning real, in plans without a horizon and plans of
+	// earlier versions.
 	Clock       string    `json:"clock,omitempty"`
 	ClockReason string    `json:"clock_reason,omitempty"` // why the plan fell back to the real clock
 	Backtest    *Backtest `json:"backtest,omitempty"`

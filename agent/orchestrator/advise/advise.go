@@ -190,7 +190,7 @@ func (r *run) read(ctx context.Context, replay workload.Options) (err error) {
 	r.tables = partitionTrees(tables, r.stats)
 	for _, s := range replay.Statements {
 		q := &query{rate: s.Rate * replay.Factor}
-		q.Statement, err = statement.ParseAhead(s.Text, cmp.Or(r.Horizon, now).Sub(now))
+		q.Statement, err = statement.ParseAhead(s.Text, cmp.Or(r.Horizon, now).Sub(now)-r.Backdated)
 		if r.Empty && err == nil && q.Kind <= statement.Write {
 			q.calls = []string{r.assume(q.Statement, s.Rows)}
 		}

@@ -67,11 +67,12 @@ type Lease struct {
 
 // Details describes a leased instance.
 type Details struct {
-	Name, Source string    // instance (and database) name; source database
-	Horizon      time.Time // zero unless the instance is of a future time
-	Load         float64   // factor on the forecast load
-	Empty        bool      // plan-only instance without rows
-	Sample       bool      // has part of the rows, and statistics of all
-	Memory       int64     // in bytes
+	Name, Source string        // instance (and database) name; source database
+	Horizon      time.Time     // zero unless the instance is of a future time
+	Backdated    time.Duration // how long before Horizon the rows end
+	Load         float64       // factor on the forecast load
+	Empty        bool          // plan-only instance without rows
+	Sample       bool          // has part of the rows, and statistics of all
+	Memory       int64         // in bytes
 	Release      func()
 }

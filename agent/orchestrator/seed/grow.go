@@ -58,7 +58,11 @@ func (f *foreignKey) on(parent, child string) string {
 func (f *foreignKey) join(child string, parent func(column string) string) string {
 	var parts []string
 	for i, c := range f.columns {
-		parts = append(parts, fmt.Sprintf("%s = %s.%s", parent(f.refColumns[i]), child, quote.Ident(c)))
+		key := parent(f.refColumns[i])
+		if f.asText {
+			key += "::text"
+		}
+		parts = append(parts, fmt.Sprintf("%s = %s.%s", key, child, quote.Ident(c)))
 	}
 	return strings.Join(parts, " AND ") + f.tagged(child)
 }
@@ -73,7 +77,7 @@ func (f *foreignKey) tagged(child string) string {
 
 // untagged returns the reference without its condition, for rows that are known to meet it.
 func (f *foreignKey) untagged() *foreignKey {
-	return &foreignKey{columns: f.columns, refColumns: f.refColumns}
+	return &foreignKey{columns: f.columns, refColumns: f.refColumns, asText: f.asText}
 }
 
 // growTable adds a table's new rows. If they violate a check, it retries with rows that are closer to their donors.

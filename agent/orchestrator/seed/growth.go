@@ -37,6 +37,7 @@ type growth struct {
 	staged       bool              // new rows go through a staging table
 	paths        map[string]path
 	lineages     map[string]*lineage // by column
+	slugs        map[string]*column  // by the column that contains them
 	members      map[string][]member // by JSON column
 	pathKey      *column             // the key that the paths contain
 	derived      []*derived          // columns that aggregate other tables
@@ -200,6 +201,9 @@ func (p *planner) plan(ctx context.Context) error {
 		if f := t.inheritance(); f != nil && f.parent.m > 0 && t.n > 0 && !t.moved {
 			t.m = max(t.m, 1) // fitCount finds the number
 		}
+		if t.m == 0 && t.time == nil && !t.expires() && !p.opts.ExactTargets {
+			t.followPolymorphicParents()
+		}
 
 		switch {
 		case t.m == 0:
@@ -220,7 +224,8 @@ func (p *planner) plan(ctx context.Context) error {
 		return err
 	}
 	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
-		return runSteps(ctx, t, p.planExclusions, p.readPaths, p.readLineages, p.inspector.planKeys, p.readMembers)
+		return runSteps(ctx, t, p.planExclusions, p.readPaths, p.readLineages, p.inspector.planKeys, p.readSlugs,
+			p.readMembers)
 	})
 	if err != nil {
 		return err

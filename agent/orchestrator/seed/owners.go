@@ -70,7 +70,8 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 	for _, own := range t.fks {
 		for _, f := range t.fks {
 			i := slices.IndexFunc(f.parent.fks, func(g *foreignKey) bool {
-				return g.parent == own.parent && g.tag == "" && slices.Equal(g.refColumns, own.refColumns)
+				return g.parent == own.parent && g.tag == "" && g.asText == own.asText &&
+					slices.Equal(g.refColumns, own.refColumns)
 			})
 			if i < 0 || own.parent.tenant || own.parent == t || own.parent == f.parent || own.tag != "" ||
 				len(own.columns) > 1 {

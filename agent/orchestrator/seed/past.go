@@ -14,11 +14,12 @@ import (
 // rows show an earlier state only through their events and children. name is that of a new support table.
 func (p *planner) addPastStates(ctx context.Context, t *table, state *column, d *description, name string,
 	at time.Time) error {
+	t.knowsPast = false // the history may have covered only a shorter first period
 	i := slices.IndexFunc(p.opts.Relations, func(r change.Relation) bool { return r.Schema == t.schema && r.Name == t.name })
 	if p.opts.LSNAt == nil || i < 0 || t.partitioned || t.sampled {
 		return nil
 	}
-	lsn, err := p.opts.LSNAt(ctx, at)
+	lsn, err := p.opts.LSNAt(ctx, at.Add(p.opts.Backdate))
 	if err != nil { // the history does not reach back so far
 		return ctx.Err()
 	}

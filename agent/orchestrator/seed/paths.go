@@ -168,7 +168,7 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 
 // treeReference returns a table's first single-column reference to itself, or nil.
 func (t *table) treeReference() *foreignKey {
-	return find(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
+	return find(t.fks, func(f *foreignKey) bool { return f.parent == t && f.isPlain() })
 }
 
 func (l *lineage) replaceIn(keys []*key) {

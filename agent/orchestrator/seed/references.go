@@ -1,10 +1,13 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"foreshadow/sql/references"
+	"foreshadow/sql/types"
 )
 
 // tableNames holds the tables with a single-column primary key.
@@ -25,6 +28,9 @@ func (sh *shape) referable() tableNames {
 func (p inspector) inferReferences(ctx context.Context, t *table, names tableNames) error {
 	for _, c := range t.columns {
 		noun := references.Noun(c.name)
+		if c.name == "object_pk" { // also common in Django
+			noun = "object"
+		}
 		if noun == "" || c.generated || t.reference(c.name) != nil {
 			continue
 		}
@@ -33,7 +39,9 @@ func (p inspector) inferReferences(ctx context.Context, t *table, names tableNam
 			return err
 		}
 		if guesses == nil {
-			guesses = []*foreignKey{{parent: names.Parent(t.schema, t.name, noun)}}
+			app, _, _ := strings.Cut(t.name, "_") // Django prefixes the tables of an application
+			parent := cmp.Or(names.Parent(t.schema, t.name, noun), names.Find(t.schema, app+"_"+noun))
+			guesses = []*foreignKey{{parent: parent}}
 		}
 		for _, f := range guesses {
 			if err := p.confirm(ctx, t, c, f); err != nil {
@@ -53,7 +61,7 @@ func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names
 		if references.IsTypeColumn(c.name, noun) && (textual(c) || c.enum) {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT %s::text, %[1]s::text FROM %s WHERE %[1]s IS NOT NULL",
 				c.ident(), p.opts.sample(t))
-		} else if noun == "object" && f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil {
+		} else if c == t.contentType(noun) {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT t.%s::text, concat(p.app_label, '_', p.model) FROM %s "+
 				"JOIN %s p ON %s", c.ident(), p.opts.sample(t), f.parent.from(), f.on("p", "t"))
 		}
@@ -69,21 +77,40 @@ func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names
 	return guesses, err
 }
 
+// contentType returns the column that holds Django's content type for a noun such as object or target_object, or nil.
+func (t *table) contentType(noun string) *column {
+	prefix, ok := strings.CutSuffix(noun, "object")
+	if !ok {
+		return nil
+	}
+	candidates := filter(t.columns, func(c *column) bool {
+		f := t.reference(c.name)
+		return f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil
+	})
+	for _, name := range []string{"base_content_type", "content_type", ""} {
+		if c := find(candidates, func(c *column) bool { return strings.HasPrefix(c.name, prefix+name) }); c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
 // confirm adds a guessed reference if at least 90% of its values are keys of the parent.
 func (p inspector) confirm(ctx context.Context, t *table, c *column, f *foreignKey) error {
 	if f.parent == nil {
 		return nil
 	}
 	k := f.parent.primaryKey()
-	if k == c || k.base != c.base && !(integer(k) && integer(c)) && !(textual(k) && textual(c)) {
+	f.asText = c.is(types.Text, types.Varchar) && (integer(k) || k.is(types.UUID))
+	if k == c || k.base != c.base && !f.asText && !(integer(k) && integer(c)) && !(textual(k) && textual(c)) {
 		return nil
 	}
 	f.name, f.inferred, f.columns, f.refColumns = c.name, true, []string{c.name}, []string{k.name}
 	var found float64 // applications use 0 or '' for no parent
 	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
-		FROM (SELECT DISTINCT t.%[2]s AS value FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
-		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, k.ident(), c.ident(), p.opts.sample(t), f.tagged("t"),
-		f.parent.from()); err != nil {
+		FROM (SELECT DISTINCT t.%[2]s FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
+		LEFT JOIN %[5]s p ON %[6]s`, k.ident(), c.ident(), p.opts.sample(t), f.tagged("t"),
+		f.parent.from(), f.untagged().on("p", "s")); err != nil {
 		return err
 	}
 	enough := 0.9

@@ -129,7 +129,7 @@ func movables(t *table, k *key) []*foreignKey {
 	var out []*foreignKey
 	for _, name := range k.columns {
 		f := t.reference(name)
-		if f != nil && len(f.columns) == 1 && f.parent != t && f.tag == "" && len(f.shared) == 0 {
+		if f != nil && f.isPlain() && f.parent != t && len(f.shared) == 0 {
 			out = append(out, f)
 		}
 	}

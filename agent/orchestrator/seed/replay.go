@@ -97,6 +97,8 @@ func (t *table) exposedList(expression func(name string) string) string {
 // candidates returns the query for the donors in each period, and each week's share of the new rows.
 func (p *planner) candidates(t *table) (query string, shares []float64) {
 	joins, owner := t.joinOwners(), t.ownerColumn
+	currentJoins, isCurrent := t.joinCurrent()
+	joins += currentJoins
 	var from, period, shift, at string
 	order, weekOf, shares := t.keyOrder(""), "0", []float64{1}
 	sameOwner := owner("r") + ", " + owner("rel")
@@ -149,6 +151,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	if t.needed && t.owners != nil {
 		needed = owner("r") + " IS NOT NULL AND " + first
 	}
+	needed += isCurrent
 	if t.tenantRef != nil {
 		needed += " OR o0.r IS NOT NULL"
 	}

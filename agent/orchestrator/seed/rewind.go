@@ -149,7 +149,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 	if optional && b != nil && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
 		if err := update("b.key", fmt.Sprintf(", (SELECT DISTINCT ON (1) b.%s AS owner, b.%s AS key FROM %s b WHERE true%s "+
 			"ORDER BY 1, %s DESC, 2) b", quote.Ident(b.columns[0]), quote.Ident(f.refColumns[0]), parent.from(), b.tagged("b"),
-			parent.time.at("b")), " AND b.owner = c."+quote.Ident(b.refColumns[0])); err != nil {
+			parent.time.at("b")), " AND b.owner::text = c."+quote.Ident(b.refColumns[0])+"::text"); err != nil {
 			return false, err
 		}
 	}

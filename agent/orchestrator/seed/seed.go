@@ -43,6 +43,8 @@ type Options struct {
 	Share      float64                                               // sample fraction, which requires a Sampler; 0 or 1 for all rows
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
+	// Backdate is a whole number of days that is subtracted from all times, including From and To.
+	Backdate time.Duration
 	// ExactTargets means that a user chose the row counts, so that they are not adjusted to each other.
 	ExactTargets bool
 	// LastWeek holds the new rows that the forecast expects in the week before To. Unlisted tables grow at a constant
@@ -110,6 +112,7 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, string, int64, int64) {}
 	}
+	o.From, o.To = o.From.Add(-o.Backdate), o.To.Add(-o.Backdate)
 	o.Progress("shape", "", 0, 0)
 	report := &Report{}
 	if err := omitExcluded(ctx, &o, report); err != nil {
@@ -145,9 +148,10 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	grow := &grower{db, o, sh, report, work, indexes}
 	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}
-	for _, step := range []func(context.Context) error{prove.deferChecks, load.load, plan.inspect, grow.rewind, plan.count,
-		grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, end.fanOutsBefore, prove.start, grow.grow,
-		prove.validate, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
+	for _, step := range []func(context.Context) error{prove.deferChecks, load.load, grow.backdate, plan.inspect,
+		grow.rewind, plan.count, grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, end.fanOutsBefore,
+		prove.start, grow.grow, prove.validate, prove.linkRevisions, prove.numberNested, prove.countChildren, prove.refresh,
+		end.finish} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
 		}

@@ -30,6 +30,9 @@ type shape struct {
 	secured bool
 }
 
+// isPlain reports whether a reference is one column that can hold any key of the parent as it is.
+func (f *foreignKey) isPlain() bool { return len(f.columns) == 1 && f.tag == "" && !f.asText }
+
 type target struct {
 	root    *table
 	name    pgx.Identifier
@@ -93,6 +96,7 @@ type foreignKey struct {
 	refColumns []string
 	indexed    bool // an index begins with the columns
 	inferred   bool // no constraint declares it
+	asText     bool // the column holds a number or UUID as text
 
 	// A polymorphic reference applies only to rows in which the column tag equals tagValue.
 	tag, tagValue string

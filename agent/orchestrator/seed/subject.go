@@ -35,6 +35,19 @@ func (t *table) inheritance() *foreignKey {
 	return nil
 }
 
+// followPolymorphicParents grows a table that has rows for all of its parents, such as a search index. The forecast
+// does not know these references.
+func (t *table) followPolymorphicParents() {
+	var parents, added int64
+	for _, f := range filter(t.fks, func(f *foreignKey) bool { return f.tag != "" }) {
+		parents, added = parents+f.parent.n, added+f.parent.m
+	}
+	if added > 0 && ratio(t.n, parents) >= matchThreshold {
+		t.m = int64(ratio(t.n, parents) * float64(added))
+		t.countFollows = find(t.fks, func(f *foreignKey) bool { return f.tag != "" && f.parent.m > 0 }).parent
+	}
+}
+
 // subjectReference returns the reference to the largest parent if that grows, or nil.
 func (t *table) subjectReference() (largest *foreignKey) {
 	if f := t.inheritance(); f != nil && !f.frozen {
@@ -121,7 +134,7 @@ func (p *planner) readKinds(ctx context.Context, t *table, s *subject) error {
 func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error {
 	parent := s.parent
 	switch {
-	case !t.created() || !parent.canAge() || s.refColumns[0] != parent.primaryKey().name:
+	case !t.created() || !parent.canAge() || s.asText || s.refColumns[0] != parent.primaryKey().name:
 		return nil
 	case !slices.Equal(t.shifts, parent.shifts) || parent.start.Sub(parent.oldest) < parent.end.Sub(parent.start)/5:
 		return nil // too few parents are old enough to be models

@@ -74,6 +74,9 @@ func (p inspector) readTimes(ctx context.Context, t *table) error {
 			name = columns[i].Name
 		}
 	}
+	if f := t.inheritance(); f != nil && strings.HasSuffix(f.columns[0], "_ptr_id") {
+		name = "" // the row of a Django subclass is created with its parent, whatever its dates say
+	}
 	t.time = t.column(name)
 	for _, c := range t.columns { // a policy may also read a column through a function, which records no dependency
 		c.pinned = p.opts.TimedPolicies && (c.inPolicy || c != t.time && !c.lastModified)

@@ -189,7 +189,7 @@ func (t *table) counter() *column {
 func (t *table) pinsKey(parent *table, k *column) bool {
 	for _, f := range t.fks {
 		shared := slices.ContainsFunc(f.columns, func(c string) bool { return t.reference(c) != f })
-		if f.parent == parent && (!t.moved || shared || f.tag != "") {
+		if f.parent == parent && (!t.moved || shared || f.tag != "" || f.asText) {
 			return true
 		}
 	}
@@ -209,7 +209,7 @@ func (p *planner) shiftedRow(t *table) (names, values string) {
 func (p *planner) shiftedValue(t *table, c *column) string {
 	own, typeName, ahead, still := "d."+c.ident(), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
 	for range p.shape.tables { // bounded, because references may form a cycle
-		if f := t.reference(c.name); f != nil {
+		if f := t.reference(c.name); f != nil && !f.asText {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
 		}
 	}

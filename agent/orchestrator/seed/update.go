@@ -105,12 +105,7 @@ const inPlace = " ORDER BY t.tableoid, t.ctid"
 // would reorder the rows and leave dead rows, whose number must match the primary's instead. If a new value violates a
 // constraint, rewrite changes nothing, reports the consequence and returns false.
 func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, clauses, consequence string) (bool, error) {
-	list := quote.List(t.stored(), (*column).ident)
-	expressions := quote.List(t.stored(), func(c *column) string { return "(" + valueOf(values, c) + ")::" + c.typeName })
-	err := g.db.execf(ctx, `CREATE UNLOGGED TABLE foreshadow_seed.rewritten
-			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
-		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
-		t.ident(), list, expressions, t.isNew("t"), t.from(), clauses)
+	err := g.stageRewrite(ctx, t, values, clauses)
 	if causedByRow(err) {
 		g.report.note(t, CheckRule, "%s: %s", consequence, restore.Reason(serverError(err)))
 		return false, nil
@@ -118,16 +113,29 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 	if err != nil {
 		return false, err
 	}
+	return true, g.finishRewrite(ctx, t)
+}
+
+func (g *grower) stageRewrite(ctx context.Context, t *table, values map[*column]string, clauses string) error {
+	list := quote.List(t.stored(), (*column).ident)
+	expressions := quote.List(t.stored(), func(c *column) string { return "(" + valueOf(values, c) + ")::" + c.typeName })
+	return g.db.execf(ctx, `CREATE UNLOGGED TABLE foreshadow_seed.rewritten
+			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
+		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
+		t.ident(), list, expressions, t.isNew("t"), t.from(), clauses)
+}
+
+func (g *grower) finishRewrite(ctx context.Context, t *table) (err error) {
 	insert := fmt.Sprintf(`INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM foreshadow_seed.rewritten WHERE`,
-		t.ident(), list)
+		t.ident(), quote.List(t.stored(), (*column).ident))
 	// The first TRUNCATE frees the old file immediately. The second lets the INSERT skip WAL.
 	for _, sql := range []string{"TRUNCATE " + t.from(), fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t.from(), insert)} {
 		if err := g.db.exec(ctx, sql); err != nil {
-			return false, err
+			return err
 		}
 	}
 	if t.firstXID, err = g.db.nextXID(ctx); err != nil {
-		return false, err
+		return err
 	}
-	return true, g.db.exec(ctx, insert+` "fs$new"; DROP TABLE foreshadow_seed.rewritten`)
+	return g.db.exec(ctx, insert+` "fs$new"; DROP TABLE foreshadow_seed.rewritten`)
 }

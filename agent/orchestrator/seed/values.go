@@ -25,6 +25,8 @@ func (r copies) value(c *column) string {
 	switch {
 	case t.reference(c.name) != nil:
 		return r.newParent(c)
+	case t.slugs[c.name] != nil:
+		return r.newURL(c)
 	case t.fresh[c.name] != nil:
 		return t.fresh[c.name].value(own, `d."fs$j"`)
 	case t.spans[c.name] != nil:

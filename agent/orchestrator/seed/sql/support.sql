@@ -89,6 +89,11 @@ BEGIN
 END
 $$;
 
+-- Replaces the last occurrence of a slug. Returns NULL if there is none.
+CREATE FUNCTION replace_slug(v text, old text, new text) RETURNS text LANGUAGE sql IMMUTABLE AS
+$$ SELECT overlay(v PLACING new FROM length(v) - length(old) + 2 - nullif(strpos(reverse(v), reverse(old)), 0)
+  FOR nullif(length(old), 0)) $$;
+
 -- Replaces a JSON member if it equals the old value.
 CREATE FUNCTION replace_member(v text, path text[], old text, new text) RETURNS text LANGUAGE sql IMMUTABLE AS
 $$ SELECT CASE WHEN new IS NULL OR strpos(v, '\u0000') > 0 OR v::jsonb #>> path IS DISTINCT FROM old THEN v
