@@ -23,6 +23,9 @@
     NOT relrowsecurity AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = t.oid
       AND indexrelid::regclass::text !~ '_initial_pkey"?$' -- left by an interrupted fix
       AND (indisunique AND NOT indisprimary OR indisexclusion OR NOT indimmediate OR NOT indisvalid))
+    -- A partitioned table rejects NO INHERIT. LIKE marks a NOT VALID check as valid, and ATTACH then fails.
+    AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = t.oid AND contype = 'c' AND conname <> 'initial_range'
+      AND (connoinherit OR NOT convalidated))
     AND NOT EXISTS (SELECT FROM pg_depend WHERE refobjid IN (t.oid, t.reltype) AND (
       classid IN ('pg_rewrite'::regclass, 'pg_policy'::regclass, 'pg_proc'::regclass)
       OR deptype = 'i' AND objid IN (SELECT seqrelid FROM pg_sequence))) AS replaceable
