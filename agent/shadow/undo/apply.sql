@@ -73,13 +73,17 @@ BEGIN
   CREATE TEMPORARY TABLE foreshadow_triggers ON COMMIT DROP AS
     SELECT relation, tgname, CASE tgenabled WHEN 'A' THEN 'ALWAYS' ELSE '' END AS mode
     FROM pg_trigger JOIN pg_temp.foreshadow_tables ON tgrelid = relation
-    WHERE tgenabled IN ('O', 'A') AND (NOT tgisinternal OR tgconstraint = 0) AND current_setting('foreshadow_script.triggers', true) = 'off';
+    WHERE tgenabled IN ('O', 'A') AND (NOT tgisinternal OR tgconstraint = 0)
+      AND tgname <> 'zzz_wide' -- keeps the new columns of an unfinished type change current
+      AND current_setting('foreshadow_script.triggers', true) = 'off';
 
   -- Take all locks, or release them and try again.
   PERFORM set_config('lock_timeout', (timeout_ms / 5 + 1)::text, true);
   FOR attempt IN 1..60 LOOP
     BEGIN
       FOR k IN SELECT * FROM pg_temp.foreshadow_triggers LOOP
+        -- Upgrading to this lock later would make a session that locks and then updates a row an immediate deadlock victim.
+        EXECUTE format('LOCK TABLE ONLY %s IN EXCLUSIVE MODE', k.relation);
         EXECUTE format('ALTER TABLE ONLY %s DISABLE TRIGGER %I', k.relation, k.tgname);
         RAISE WARNING 'trigger % on % is disabled for this transaction', k.tgname, k.relation;
       END LOOP;
@@ -99,7 +103,7 @@ BEGIN
           t.relation, coalesce(t.expected_key, format('ROW(%s)::text = ROW(%s)::text', t.actual, t.expected))) USING t.relation;
       END LOOP;
       EXIT;
-    EXCEPTION WHEN lock_not_available THEN
+    EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
       IF attempt = 60 THEN
         RAISE lock_not_available USING MESSAGE = 'could not lock the rows',
           HINT = 'Look for a long transaction or a vacuum in pg_stat_activity, and run the script again when it has ended.';
