@@ -31,6 +31,7 @@ func TestUndoAccidents(t *testing.T) {
 
 	t.Run("keeps concurrent writes", a.keepsConcurrentWrites)
 	t.Run("skips late conflicts", a.skipsLateConflicts)
+	t.Run("keeps named columns", a.keepsNamedColumns)
 	t.Run("restores join table and keeps audit rows", a.restoresJoinTable)
 	t.Run("restores dropped objects", a.restoresDroppedObjects)
 	t.Run("follows type change", a.followsTypeChange)
@@ -122,6 +123,21 @@ func (a accidents) skipsLateConflicts(t *testing.T) {
 	a.await(t, "SELECT count(email) FROM users")
 	a.repair(t, "redo("+span+")", 2)
 	a.expect(t, a.primary, state, "own@t f t")
+}
+
+func (a accidents) keepsNamedColumns(t *testing.T) {
+	call := a.commit(t, "UPDATE users SET email = 'oops', logins = -1 WHERE id IN (4, 5)")
+	a.do(t, "UPDATE users SET logins = -2 WHERE id = 4")
+	a.await(t, "SELECT min(logins) FROM users")
+	a.expect(t, a.agent, conflicts(call), "users [4] has changed since")
+
+	keeping := strings.TrimSuffix(call, ")") + ", keep_columns => "
+	a.expect(t, a.agent, conflicts(keeping+"'{misspelled}')"), "42703")
+
+	script := a.script(t, keeping+"'{logins}')")
+	a.do(t, "UPDATE users SET logins = -3 WHERE id = 5")
+	a.run(t, script, "rows changed: 2")
+	a.expect(t, a.primary, "SELECT email, logins FROM users WHERE id IN (4, 5) ORDER BY id", "4@|-2\n5@|-3")
 }
 
 func (a accidents) restoresJoinTable(t *testing.T) {

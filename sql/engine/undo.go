@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"time"
 
@@ -10,7 +11,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// script implements foreshadow.undo and foreshadow.redo. The arguments are two times or a transaction ID, and the tables.
+// script implements foreshadow.undo and foreshadow.redo. The arguments are two times or a transaction ID, the tables,
+// and the columns to keep.
 func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Query) (sql string, err error) {
 	r := history.Script{Redo: u.Function == "redo", RawBytes: l.mirror.Status()["server_encoding"] == "SQL_ASCII",
 		Excluded: l.excluded(),
@@ -29,7 +31,7 @@ func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Quer
 		r.Notice("capture is behind the primary, so the latest conflicts may not be listed")
 	}
 	switch {
-	case len(u.Args) == 3:
+	case len(u.Args) == 4:
 		if r.From, r.To, err = l.scriptRange(ctx, text(u.Args[0]), text(u.Args[1])); err != nil {
 			return "", err
 		}
@@ -41,8 +43,11 @@ func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Quer
 		xid := uint32(id) // without the epoch that txid_current() includes
 		r.XID = &xid
 	}
-	if r.Tables, err = l.tablesNamed(ctx, u.Args[len(u.Args)-1], r.From); err != nil {
+	if r.Tables, err = l.tablesNamed(ctx, u.Args[len(u.Args)-2], r.From); err != nil {
 		return "", err
+	}
+	if names := u.Args[len(u.Args)-1]; names != nil && json.Unmarshal([]byte(*names), &r.KeepColumns) != nil {
+		return "", sqlerr.New(sqlerr.InvalidParameterValue, "keep_columns must be a list of column names")
 	}
 	return l.shadow.Script(ctx, r)
 }

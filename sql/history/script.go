@@ -12,6 +12,8 @@ type Script struct {
 	RawBytes bool     // the database's encoding is SQL_ASCII
 	Excluded Exclusions
 
+	KeepColumns []string // updates neither compare nor set the columns with these names
+
 	// Catalog runs a query that returns one text column, on the primary's schema.
 	Catalog func(ctx context.Context, sql string) ([]string, error)
 	// MayRead returns an error unless the caller may read these columns of a table. Column 0 stands for the whole table.

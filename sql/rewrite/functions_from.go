@@ -38,7 +38,10 @@ func (f *sources) function(s *scope, n *pg.RangeFunction) string {
 
 // givesRange reports whether the arguments of undo or redo begin with two times instead of a transaction ID.
 func givesRange(args []*pg.Node) bool {
-	others := slices.DeleteFunc(slices.Clone(args), func(a *pg.Node) bool { return a.GetNamedArgExpr().GetName() == "tables" })
+	others := slices.DeleteFunc(slices.Clone(args), func(a *pg.Node) bool {
+		name := a.GetNamedArgExpr().GetName()
+		return name == "tables" || name == "keep_columns"
+	})
 	return len(others) > 1 && args[0].GetAConst().GetIval() == nil && args[0].GetAConst().GetFval() == nil &&
 		args[1].GetAArrayExpr() == nil
 }

@@ -89,6 +89,9 @@ func Script(ctx context.Context, shadow Shadow, r history.Script) (string, error
 	if err := s.addSources(transitions, tables); err != nil {
 		return "", err
 	}
+	if err := s.keepColumns(); err != nil {
+		return "", err
+	}
 	if err := s.addCascades(ctx); err != nil {
 		return "", err
 	}
@@ -120,6 +123,26 @@ func Script(ctx context.Context, shadow Shadow, r history.Script) (string, error
 		r.Notice(w.Text)
 	}
 	return sql[3].String(), nil
+}
+
+// keepColumns makes updates leave the columns in KeepColumns as they are.
+func (s *script) keepColumns() error {
+	for _, name := range s.KeepColumns {
+		found := false
+		for _, t := range s.Changed {
+			for i, column := range t.Relation.Columns {
+				if column.Name == name && t.Kept != nil {
+					t.Kept[i+1], found = true, true
+				}
+			}
+		}
+
+		if !found && len(s.Changed) > 0 {
+			return sqlerr.New(sqlerr.UndefinedColumn, "no changed table has a column %q", name).
+				WithHint("In keep_columns, give the exact names of columns, without their tables.")
+		}
+	}
+	return nil
 }
 
 // addSetup adds one statement for each table and rule. DuckDB would need minutes to plan them as one query.
