@@ -13,9 +13,10 @@ import (
 func TestCopyForPullRequest(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/ci.setup.sql")
+	const branch = "#12-dependabot/npm_and_yarn/frontend/@typescript-eslint/Plugin-8.1.0+build"
 	run := func(login, want string, flags ...string) string {
 		t.Helper()
-		args := append([]string{"copy", d.url(t, login, "shop"), "--instance=weekly", "--name=fix/pr-1"}, flags...)
+		args := append([]string{"copy", d.url(t, login, "shop"), "--instance=weekly", "--name=" + branch}, flags...)
 		out, err := exec.CommandContext(t.Context(), "foreshadow", args...).CombinedOutput()
 		if !strings.Contains(string(out), want) || want == "" && err != nil {
 			t.Fatalf("copy %v as %s printed %q (%v), want %q", flags, login, out, err, want)
@@ -60,7 +61,7 @@ func TestCopyForPullRequest(t *testing.T) {
 	onCopy("SELECT amount::text FROM salaries", "42501")
 	onCopy("DELETE FROM orders WHERE id = 1 RETURNING id::text", "1")
 	expect("weekly", count, "100")
-	expect("shop", "SELECT name || ' ' || owner FROM foreshadow.instance_copies", "fix/pr-1 analyst")
+	expect("shop", "SELECT name || ' ' || owner FROM foreshadow.instance_copies", branch+" analyst")
 
 	// The agent is killed, and comes back on another port.
 	port := d.port

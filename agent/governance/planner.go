@@ -225,6 +225,7 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 	}
 
 	q.Kind, q.Args[state.ArgTestRole], plan["role"] = state.GrantTest, login.Role, login.Role
-	plan["may"] = "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, also after a rebuild"
+	plan["may"] = "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, " +
+		"also after a rebuild; create copies, if the instance allows them"
 	return plan, nil
 }

@@ -36,7 +36,8 @@ type CopyStatus struct {
 	Message   string
 }
 
-var copyName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./#-]{0,62}$`)
+// copyName accepts the names of Git branches. The name is only a label, and is never part of a path.
+var copyName = regexp.MustCompile(`^[^\pC\pZ]{1,255}$`)
 
 var copyParameters = parameter.List[time.Duration]{
 	{Name: "ttl", Read: func(ttl *time.Duration, v string) error { return readDuration(v, "ttl", ttl) }},
@@ -125,7 +126,7 @@ func (o *Orchestrator) CreateCopy(ctx context.Context, c NamedCopy, params map[s
 	NamedCopy, error) {
 	if !copyName.MatchString(c.Name) {
 		return c, sqlerr.New(sqlerr.InvalidName, "invalid name for a copy: %q", c.Name).
-			WithHint("Use at most 63 letters, digits and the characters _ . / # -.")
+			WithHint("Use at most 255 printable characters, without spaces.")
 	}
 	var ttl time.Duration
 	if err := copyParameters.Read(&ttl, "copy", params); err != nil {

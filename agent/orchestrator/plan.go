@@ -89,6 +89,9 @@ func (p *planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 	if err == nil {
 		err = p.opts.size(w, &c)
 	}
+	if err == nil && w.memory == 0 && !r.Later {
+		p.reduceDefaultMemory(&c)
+	}
 	if err == nil {
 		err = sizeLockTable(ctx, source, &c)
 	}
@@ -229,7 +232,7 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 	c.StorageCapacity = StorageCapacity{Estimate: estimate,
 		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate*int64(1+w.copies)), o.MaxSize))}
 	cpu, connections := cmp.Or(w.cpu, o.CPU), cmp.Or(w.connections, o.MaxConnections)
-	least, most := int64(256<<20), o.Memory
+	least, most := int64(minDefaultMemory), o.Memory
 	if w.backend == onKubernetes { // a pod is killed at its memory limit, and is not limited by this host
 		least, most = 512<<20, max(most, 2<<30)
 		_, limit := o.podCPU(estimate)

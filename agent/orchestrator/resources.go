@@ -5,6 +5,9 @@ import (
 	"foreshadow/sql/units"
 )
 
+// minDefaultMemory is the default memory of a small local instance.
+const minDefaultMemory = 256 << 20
+
 // podCPU returns the default CPU request of a pod, in thousandths of a core, and its limit in cores. The request is a
 // quarter of a core for each gigabyte of data, but leaves half of a node like the agent's to other pods.
 func (o *Options) podCPU(bytes int64) (request, limit int) {
@@ -17,13 +20,9 @@ func (c *InstanceConfig) memoryWithCopies() int64 {
 	return c.InstanceSize.Memory * int64(1+min(c.Copies, 1))
 }
 
-// checkMemory returns an error if a local instance does not fit into the container beside the other ones.
-func (p *planner) checkMemory(c InstanceConfig) error {
-	if c.Backend == onKubernetes || p.opts.LocalMemory == 0 {
-		return nil
-	}
-
-	available, need := p.opts.LocalMemory, c.memoryWithCopies()
+// memoryBalance returns the memory that the other local instances leave, and how much of it c needs.
+func (p *planner) memoryBalance(c InstanceConfig) (available, need int64) {
+	available, need = p.opts.LocalMemory, c.memoryWithCopies()
 	for _, i := range p.registry.all() {
 		r := p.registry.recordOf(i)
 		if r.Config.hostName() != c.hostName() && r.Copy == nil && r.State != Failed && r.Config.Backend != onKubernetes {
@@ -33,6 +32,31 @@ func (p *planner) checkMemory(c InstanceConfig) error {
 			}
 		}
 	}
+	return available, need
+}
+
+// reduceDefaultMemory leaves half of the container's available memory for a rebuild or for further instances.
+func (p *planner) reduceDefaultMemory(c *InstanceConfig) {
+	if c.Backend == onKubernetes || p.opts.LocalMemory == 0 {
+		return
+	}
+
+	available, _ := p.memoryBalance(*c)
+	share := available / 2
+	if c.Copies > 0 {
+		share /= 2
+	}
+	memory := min(c.InstanceSize.Memory, max(share>>20<<20, minDefaultMemory))
+	c.resize(c.InstanceSize.CPU, memory, c.NetworkConfiguration.MaxConnections)
+}
+
+// checkMemory returns an error if a local instance does not fit into the container beside the other ones.
+func (p *planner) checkMemory(c InstanceConfig) error {
+	if c.Backend == onKubernetes || p.opts.LocalMemory == 0 {
+		return nil
+	}
+
+	available, need := p.memoryBalance(c)
 	if need <= available {
 		return nil
 	}

@@ -38,6 +38,22 @@ func TestLocalInstancesShareTheContainersMemory(t *testing.T) {
 	}
 }
 
+func TestDefaultMemoryLeavesRoomForRebuildAndOtherInstances(t *testing.T) {
+	t.Parallel()
+	p := planner{opts: &Options{LocalMemory: 2 << 30}, registry: &registry{instances: map[string]*instance{}}}
+	for _, c := range []InstanceConfig{{Name: "weekly", Copies: 3}, {Name: "second"}, {Name: "third"}} {
+		c.InstanceSize = InstanceSize{CPU: 1, Memory: 1 << 30, Settings: map[string]string{}}
+		c.NetworkConfiguration.MaxConnections = 20
+		p.reduceDefaultMemory(&c)
+		p.registry.instances[c.Name] = &instance{record: record{State: Ready, Config: c}}
+
+		c.Generation++
+		if err := p.checkMemory(c); err != nil {
+			t.Errorf("rebuild of %s: error = %v, want none", c.Name, err)
+		}
+	}
+}
+
 func TestLargeInstanceGetsBaselineOnlyWithReflinks(t *testing.T) {
 	t.Parallel()
 	r := record{SizeBytes: 1 << 30, MaxSize: 10 << 30}
