@@ -96,6 +96,9 @@ func TestCopyForPullRequest(t *testing.T) {
 	}
 
 	expect("shop", "SELECT plan::jsonb->>'horizon' FROM foreshadow.requests WHERE request_id = "+request, "180 days")
+	// The forecast predates the new row, which must not displace an old one.
+	expect("shop", `SELECT jsonb_path_exists(plan::jsonb, '$.** ? (@.relation == "public.orders" && @.rows >= 101)')::text
+		FROM foreshadow.requests WHERE request_id = `+request, "true")
 
 	// The agent is killed during the refresh, and completes it after its restart.
 	request = d.propose(t, "alice", "ALTER PREDICTIVE INSTANCE weekly REFRESH")

@@ -151,7 +151,15 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 		return sqlerr.New(sqlerr.ObjectNotInState, "no volume forecast is available yet").
 			WithHint("The database has no captured tables. See foreshadow.capture_status.")
 	}
+	if store, ok := source.Store.(recounter); ok && r.Horizon != 0 && c.DataSeed.Fidelity != fidelityPlan {
+		store.Recount(ctx, lsn, c.DataSeed.Growth)
+	}
 	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
+}
+
+// recounter is a Store whose rows can be newer than the forecast.
+type recounter interface {
+	Recount(ctx context.Context, at history.LSN, growth []TableGrowth)
 }
 
 func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {

@@ -165,6 +165,28 @@ func (s seedStore) Complete(ctx context.Context) error {
 	return s.ingest.Copied(ctx)
 }
 
+// Recount adds the forecast growth of small tables to their exact row counts. Otherwise the rows that a migration has
+// added since the forecast would displace the oldest ones, such as the first entry of the migration history. A table
+// that cannot be counted in time keeps its forecast.
+func (s seedStore) Recount(ctx context.Context, at history.LSN, growth []orchestrator.TableGrowth) {
+	const smallTable = 100_000
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+
+	oids := map[string]uint32{}
+	for _, r := range s.ReadableAt(at) {
+		oids[r.Schema+"."+r.Name] = r.OID
+	}
+	for i, g := range growth {
+		if oids[g.Relation] == 0 || g.RowsNow > smallTable || ctx.Err() != nil {
+			continue
+		}
+		if rows, err := s.Count(ctx, oids[g.Relation], at); err == nil {
+			growth[i].RowsNow, growth[i].Rows = rows, max(0, rows+g.Rows-g.RowsNow)
+		}
+	}
+}
+
 // LSNAt returns the LSN for a time, after waiting for the transactions committed by then. It fails if the time is in a
 // capture gap.
 func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error) {
