@@ -149,7 +149,7 @@ type Instances struct {
 	PriorityClass     string        `help:"Priority class of instance pods. Defaults to the cluster's default." placeholder:"NAME"`
 	NodeSelector      []string      `help:"Labels that the nodes of instance pods must have." placeholder:"KEY=VALUE"`
 	Tolerations       []string      `help:"Taints that instance pods tolerate, each as KEY[=VALUE][:EFFECT]." placeholder:"TAINT"`
-	AntiAffinity      []string      `help:"Labels of the primary's pods. Instance pods are not scheduled on their nodes." placeholder:"KEY=VALUE"`
+	AntiAffinity      []string      `help:"Labels of the primary's pods. Instance pods prefer other nodes." placeholder:"KEY=VALUE"`
 	Image             string        `help:"PostgreSQL image for instances, or primary for that of a sidecar's primary. Defaults to the agent's image." placeholder:"IMAGE"`
 	AgentImage        string        `help:"Foreshadow's image, which rehearsals in pods need. Set it if the agent runs outside the cluster." placeholder:"IMAGE"`
 	Operator          string        `help:"Kubernetes operator that runs instances: none or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
