@@ -77,7 +77,7 @@ type Place struct {
 // Hosted reports whether the pod offers all of host.Host.
 func (p Place) Hosted() bool { return p.AgentImage != "" }
 
-// PrimaryImage, as Options.Image, selects the image of the PostgreSQL container in the agent's pod.
+// PrimaryImage is the Options.Image that selects the image of the PostgreSQL container in the agent's pod.
 const PrimaryImage = "primary"
 
 var errNoPrimaryImage = sqlerr.New(sqlerr.ObjectNotInState, "could not determine the primary's image").

@@ -21,9 +21,9 @@ func (p *Projection) baseline(index int) *rehearse.Baseline {
 	}
 	s := p.Statements[index]
 	if ms == 0 {
-		return &rehearse.Baseline{s.Rows, s.Rate / calls}
+		return &rehearse.Baseline{RowsPerCall: s.Rows, TimeShare: s.Rate / calls}
 	}
-	return &rehearse.Baseline{s.Rows, s.Time / ms}
+	return &rehearse.Baseline{RowsPerCall: s.Rows, TimeShare: s.Time / ms}
 }
 
 func (p *Projection) Fidelity(runs ...*workload.Report) *rehearse.Fidelity {
