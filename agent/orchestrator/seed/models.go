@@ -83,14 +83,14 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 		WHERE isfinite(%s) AND (%[13]s <= v.at OR NOT v.is_model)`,
 		t.primaryKey().ident(), strings.Join(d.phase, ", "), columnList("t", t.tenantColumns()), d.activity, cohort, age,
 		d.progress, d.changed, t.from(), d.joins, timestamp(since), timestamp(t.end), t.time.at("t"))
-	return p.db.execf(ctx, sqlFile("models"), name, described)
+	return p.db.execf(ctx, sqlFile("models"), name, described, p.opts.RandomSeed)
 }
 
 // description holds SQL about the row t at the time v.at.
 type description struct {
 	joins    string
 	phase    []string
-	activity string // the number of recent children
+	activity string // the number of children, of which older ones count less
 	progress string // the position of today's state among the states
 	changed  string // something has happened to the row in the step
 }
@@ -117,9 +117,13 @@ func (d *description) addChildren(child *table, alias string, since, end time.Ti
 	d.changed += fmt.Sprintf(` OR %s."fs$last" > %s`, alias, timestamp(since))
 
 	if !child.expiresByAge { // today's rows do not show what such a table held earlier
+		step := end.Sub(since)
+		lookback := min(4*step, since.Sub(child.oldest))
 		for i, until := range []time.Time{since, end} {
-			aggregates += fmt.Sprintf(`, count(*) FILTER (WHERE %s > %s AND %[1]s <= %[3]s) AS "fs$recent%[4]d"`, created,
-				timestamp(until.Add(-min(end.Sub(since), since.Sub(child.oldest)))), timestamp(until), i)
+			// A child counts half after half a step. Whole numbers keep the sum independent of the order of the rows.
+			weight := fmt.Sprintf("floor(64 / (1 + date_part('epoch', %s - %s) / %.0f))", timestamp(until), created, step.Seconds()/2)
+			aggregates += fmt.Sprintf(`, sum(%s) FILTER (WHERE %s > %s AND %[2]s <= %[4]s) / 64 AS "fs$recent%[5]d"`, weight,
+				created, timestamp(until.Add(-lookback)), timestamp(until), i)
 		}
 		d.activity += fmt.Sprintf(` + coalesce(CASE WHEN v.is_model THEN %s."fs$recent0" ELSE %[1]s."fs$recent1" END, 0)`, alias)
 

@@ -1,11 +1,13 @@
--- Gives each row a model. Arguments: the new table, and a query that describes each row twice: as an heir today, and as
--- a model one step ago.
+-- Gives each row a model. Arguments: the new table, a query that describes each row twice: as an heir today, and as
+-- a model one step ago, and the random seed.
 --
 -- Within a stratum, heirs and models are paired by rank, so that all models are used equally often. A stratum without
--- models borrows those of the nearest one in the same phase.
+-- models borrows those of the nearest one in the same phase. Heirs in the same state are shuffled, or all that change
+-- their state would lie in adjacent pages.
 CREATE UNLOGGED TABLE %[1]s AS
 WITH numbered AS MATERIALIZED (
-  SELECT *, row_number() OVER (ORDER BY is_model, phase, tenant, level, cohort, progress, activity, age, key) AS n
+  SELECT *, row_number() OVER (ORDER BY is_model, phase, tenant, level, cohort, progress, activity,
+    CASE WHEN NOT is_model AND progress > 0 THEN hashtextextended(key::text, %[3]d) END, age, key) AS n
   FROM (%[2]s) described
 ), strata AS MATERIALIZED (
   SELECT phase, tenant, level, cohort,
