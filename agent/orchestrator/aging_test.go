@@ -34,7 +34,7 @@ func (p pastOrders) Rows(ctx context.Context, oid uint32, asOf history.LSN) (res
 func lendingOptions(days int64) seed.Options {
 	return seed.Options{From: now, To: now.Add(time.Duration(days) * day), Deleted: map[string]float64{"public.reminders": 0.8},
 		Targets: map[string]int64{"public.loans": 3000 + 5*days, "public.receipts": 2360 + 5*days,
-			"public.film_loans": 1000 + 3*days, "public.orders": 600 + days}}
+			"public.film_loans": 1000 + 3*days, "public.orders": 600 + days, "public.schema_migrations": 1}}
 }
 
 func TestRowsAge(t *testing.T) {
@@ -66,6 +66,7 @@ func TestRowsAge(t *testing.T) {
 			"loans WHERE (id IN (TABLE film_loans)) = (id IN (TABLE book_loans))":                                       0,
 			"orders WHERE status IN ('ordered', 'asked')":                                                               50,
 			"orders WHERE id <= 550 AND (status = 'refused') <> (id % 4 = 0)":                                           0,
+			"schema_migrations": 3,
 		} {
 			if got := number(database, "SELECT count(*) FROM "+rows); got < 0.9*want || got > 1.1*want {
 				t.Errorf("after %d days: %v rows in %s, want about %v", days, got, rows, want)
@@ -86,7 +87,14 @@ func TestRowsAge(t *testing.T) {
 
 	t.Run("row security prevents it and the report says so", func(t *testing.T) {
 		p.Exec(t, p.db, "ALTER TABLE loans ENABLE ROW LEVEL SECURITY")
-		report := buildSeed(t, p, "secured", lendingOptions(91))
+		o := lendingOptions(91)
+		o.Targets["public.reminders"] = 10
+		report := buildSeed(t, p, "secured", o)
+		const reminders = "SELECT count(*) FROM reminders"
+		if got, want := number("secured", reminders), number(p.db, reminders); got != want {
+			t.Errorf("%v reminders remain, want all %v, because a policy may read them", got, want)
+		}
+
 		first := fmt.Sprint(report.RulesFirst()[:8])
 		for _, want := range []string{"existing rows keep their status", "repeat what a row of public.loans has only once"} {
 			if !strings.Contains(first, want) {

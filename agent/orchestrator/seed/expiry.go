@@ -16,9 +16,6 @@ func (p *planner) canExpireByAge(t *table) bool {
 	for range p.shape.referencesTo(t) {
 		return false
 	}
-	if p.shape.secured && t.deleted < mostlyDeleted { // a row that may last, such as a ban, can hide other rows
-		return false
-	}
 	if !t.created() || t.rounds == 0 || !p.canRenew(t) ||
 		slices.ContainsFunc(t.fks, func(f *foreignKey) bool { return f.parent.deleted >= mostlyDeleted }) {
 		return false

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"foreshadow/agent/postgres/ledger"
 	"foreshadow/agent/postgres/restore"
 )
 
@@ -162,7 +163,7 @@ func (p inspector) tolerate(t *table, err error) error {
 func (p *planner) count(context.Context) error {
 	for _, t := range p.shape.tables {
 		t.target = -1
-		if n, ok := p.projected(p.opts.Targets, t); ok {
+		if n, ok := p.projected(p.opts.Targets, t); ok && !t.listsMigrations() {
 			t.target = n
 		}
 		t.all = t.total
@@ -170,9 +171,22 @@ func (p *planner) count(context.Context) error {
 			t.all = t.target
 			t.target = int64(math.Round(float64(t.target) * float64(t.n) / float64(max(1, t.total))))
 		}
+		if p.shape.secured && t.target >= 0 && t.target < t.n {
+			p.report.note(t, CheckNote, "not shrunk to %d rows, because under row security a row can hide others", t.target)
+			t.target = t.n
+		}
 	}
 	p.progress.estimate(func(t *table) int64 { return max(t.n, t.target) })
 	return nil
+}
+
+// listsMigrations reports whether a migration tool owns the table. Other rows would make it skip or repeat migrations.
+func (t *table) listsMigrations() bool {
+	var texts []string
+	for _, c := range filter(t.columns, textual) {
+		texts = append(texts, c.name)
+	}
+	return slices.ContainsFunc(t.columns, func(c *column) bool { return ledger.Describes(t.name, c.name, texts) })
 }
 
 // projected returns a table's entry in figures, or else the sum of its partitions' entries.

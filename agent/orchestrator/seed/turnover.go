@@ -112,6 +112,9 @@ func (p *planner) readRounds(ctx context.Context, t *table) error {
 
 // canRenew reports whether grow can generate rows with times up to the horizon.
 func (p *planner) canRenew(t *table) bool {
+	if p.shape.secured { // no rows may be deleted; see count
+		return false
+	}
 	if t.time == nil {
 		return t.clock() == nil && len(t.exclusions) == 0
 	}

@@ -30,3 +30,5 @@ INSERT INTO orders SELECT i, (ARRAY['delivered', 'refused', 'ordered', 'asked'])
   ago(600 - i) FROM generate_series(1, 600) i;
 INSERT INTO past_orders SELECT id, CASE WHEN id <= 459 THEN status WHEN id % 4 = 0 THEN 'asked' ELSE 'ordered' END
   FROM orders WHERE id <= 509;
+
+CREATE TABLE schema_migrations AS SELECT generate_series(1, 3)::text AS version;
