@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	noticeDelay    = time.Second // a shorter wait needs no notice
-	maxUnknownLoad = 0.05        // fraction of the recent load that a usable run may lack
+	noticeDelay    = 10 * time.Second // a usual run must not add a line to the output that scripts read
+	maxUnknownLoad = 0.05             // fraction of the recent load that a usable run may lack
 )
 
 // tableState is what a run saw of a table.
