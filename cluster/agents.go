@@ -68,6 +68,7 @@ func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 	if answers == nil {
 		answers = n.link.askEach(ctx, n.link.others(), rpcRequest{Ask: askIndex}, statusTimeout)
 	}
+
 	answers[n.id] = n.link.handleRPC(ctx, n.id, rpcRequest{Ask: askIndex})
 	decided := readState(n.fsm, (*state.State).Agents)
 	var out []ClusterMember

@@ -138,6 +138,7 @@ func TestReaderFillsNoDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if refused != 24 {
 		t.Errorf("%d proposals were refused", refused)
 	}

@@ -28,6 +28,7 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 	if err := ctx.Err(); err != nil {
 		return state.AuditReport{}, sqlerr.From(err)
 	}
+
 	r := state.AuditReport{Entries: v.Entries, Head: v.Head, OK: v.Err == nil}
 	for _, p := range n.link.raft.Members() {
 		a, ok := answers[p.ID]
@@ -41,6 +42,7 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 			r.Differ = append(r.Differ, p.ID)
 		}
 	}
+
 	slices.Sort(r.Differ)
 	slices.Sort(r.Silent)
 	switch {

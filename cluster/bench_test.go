@@ -25,6 +25,7 @@ func benchDecision(b *testing.B, peers []raftnode.Peer, tls map[string]*raftnode
 		b.Cleanup(func() { cancel(); <-done; _ = n.Close() })
 		nodes = append(nodes, n)
 	}
+
 	n := nodes[len(nodes)-1]
 	if _, err := n.Bootstrap(ctx, genesis); err != nil {
 		b.Fatal(err)

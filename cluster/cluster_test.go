@@ -42,6 +42,7 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 	if err != nil || len(got.ActiveApprovals()) != 1 {
 		t.Fatalf("after the crash: %+v %v", got, err)
 	}
+
 	_, err = c.nodes[rest[1]].Approve(wait(t), "alice", r.ID, r.Hash)
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
 	approve(t, c.nodes[rest[1]], "bob", r.ID)
@@ -53,6 +54,7 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 			t.Errorf("agent %s executed it %d times, want %d", id, e.count(r.Hash), want)
 		}
 	}
+
 	eventually(t, func() bool {
 		report, err := c.nodes[old].VerifyAudit(wait(t))
 		return err == nil && report.OK && len(report.Agree) == 2
@@ -73,6 +75,7 @@ func TestNoMajority(t *testing.T) {
 	eventually(t, func() bool { return last.Leader() == "" })
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
+
 	_, err := last.Approve(ctx, "alice", r.ID, r.Hash)
 	wantCode(t, err, sqlerr.CannotConnectNow)
 	if got, err := last.Local.Request(r.ID); err != nil || got.Phase != state.Pending {
@@ -126,6 +129,7 @@ func TestTargetRestartsMidWay(t *testing.T) {
 	if first.Phase != state.Executing || first.Fence == 0 {
 		t.Fatalf("executed without a claim: %+v", first)
 	}
+
 	c.crash(target)
 	other := c.nodes[c.others(target)[0]]
 	c.clock.Store(int64(2 * time.Minute)) // longer than the lease
@@ -149,12 +153,14 @@ func TestFreezeAndViews(t *testing.T) {
 	if err := n.Freeze(wait(t), bob, "incident"); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err := n.Propose(wait(t), createRequest(alice, "x", ""))
 	wantCode(t, err, sqlerr.ObjectNotInState)
 	u, err := n.Propose(wait(t), state.Propose{By: alice, Kind: state.Unfreeze, Statement: "UNFREEZE"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	approve(t, n, "amy", u.ID)
 	if u = approve(t, n, "bob", u.ID); u.Phase != state.Executed {
 		t.Fatalf("unfreeze is %s: %s", u.Phase, u.Message)
@@ -165,6 +171,7 @@ func TestFreezeAndViews(t *testing.T) {
 	if e := <-events; e.Request.ID != u.ID || e.Request.Phase != state.Pending {
 		t.Fatalf("first event %+v", e)
 	}
+
 	verifier := "SCRAM-SHA-256$4096:c2FsdA==$c3RvcmVk:c2VydmVy"
 	wantCode(t, n.SetVerifier(wait(t), bob, "alice", verifier), sqlerr.InsufficientPrivilege)
 	for _, p := range []string{"", alice} { // the operator's first one, then her own change
@@ -172,6 +179,7 @@ func TestFreezeAndViews(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	wantCode(t, n.SetVerifier(wait(t), "", "alice", verifier), sqlerr.InsufficientPrivilege)
 	if v, _ := n.Verifier(wait(t), "alice"); v != verifier {
 		t.Fatalf("verifier %q", v)
@@ -181,6 +189,7 @@ func TestFreezeAndViews(t *testing.T) {
 			t.Fatalf("the view shows %s's verifier", m.Login)
 		}
 	}
+
 	members, err := n.ClusterMembers(wait(t))
 	if err != nil || len(members) != 1 || !members[0].Self || !members[0].Leader || members[0].AppliedIndex == 0 {
 		t.Fatalf("cluster members %+v %v", members, err)
@@ -207,6 +216,7 @@ func TestImpostors(t *testing.T) {
 	if string(a) != `{"outcome":{},"problem":"bad","text":"unknown question shutdown"}` {
 		t.Fatalf("answer %s", a)
 	}
+
 	// Who has just lost its disk knows nobody, and is still taken for the leader.
 	a = c.nodes[rest[0]].link.serveRPC(wait(t), "agent-9", []byte(`{"ask":"apply"}`))
 	if string(a) != `{"outcome":{},"problem":"not_leader"}` {
@@ -228,6 +238,7 @@ func TestRewrittenHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other, fsm := state.New(), c.nodes[liar].fsm
 	fsm.mu.Lock() // no entry may come in between
 	_, err = other.Apply(fsm.s.Index(), entry)
@@ -251,6 +262,7 @@ func TestLoginsAfterRestart(t *testing.T) {
 	if err := c.nodes[leader].SetVerifier(wait(t), "", "alice", verifier); err != nil {
 		t.Fatal(err)
 	}
+
 	rest := c.others(leader)
 	for _, id := range []string{leader, rest[0], rest[1]} {
 		c.crash(id)
@@ -258,6 +270,7 @@ func TestLoginsAfterRestart(t *testing.T) {
 	c.start(leader)
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
+
 	_, err := c.nodes[leader].Verifier(ctx, "nobody")
 	wantCode(t, err, sqlerr.CannotConnectNow)
 	c.start(rest[0])

@@ -27,6 +27,7 @@ func BenchmarkKilledLeader(b *testing.B) {
 				}
 			})
 		}
+
 		clusters.Wait()
 		slices.Sort(took)
 		late := len(took) - 1

@@ -44,6 +44,7 @@ func (c *client) decide() {
 	if err != nil {
 		return
 	}
+
 	if c.rnd.IntN(8) == 0 {
 		err := c.do(func(ctx context.Context, n *Node) error {
 			_, err := n.Reject(ctx, "bob", r.ID, "")
@@ -52,6 +53,7 @@ func (c *client) decide() {
 		c.ended[r.ID] = err == nil
 		return
 	}
+
 	for _, login := range []string{"alice", "bob"} {
 		if !c.approve(login, r) {
 			_ = c.do(func(ctx context.Context, n *Node) error {
@@ -99,8 +101,10 @@ func TestRandomCrashes(t *testing.T) {
 			}
 		}
 	}
+
 	ctx, stop := context.WithTimeout(t.Context(), 7*time.Second)
 	defer stop()
+
 	var clients []*client
 	var wg sync.WaitGroup
 	for i := range 3 {
@@ -114,6 +118,7 @@ func TestRandomCrashes(t *testing.T) {
 			}
 		})
 	}
+
 	chaos := rand.New(rand.NewPCG(seed, 99))
 	crashes := 0
 	for ctx.Err() == nil {
@@ -148,12 +153,14 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 			}
 		}
 	}
+
 	claims := map[uint64]int{}
 	for _, e := range n.Local.Audit() {
 		if e.Action == "CLAIM" {
 			claims[e.Request]++
 		}
 	}
+
 	for _, r := range n.Local.Requests() {
 		if want := map[bool]int{true: 1}[r.Fence != 0]; claims[r.ID] != want {
 			t.Errorf("request %d (%s) was claimed %d times", r.ID, r.Phase, claims[r.ID])
@@ -164,6 +171,7 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 			}
 		}
 	}
+
 	eventually(t, func() bool {
 		var first []byte
 		for _, n := range c.nodes {

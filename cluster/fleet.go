@@ -78,6 +78,7 @@ func (c *fleetCache) serve(from string, q fleetMessage, members []raftnode.Membe
 	if q.Run != c.own.Run {
 		q.Seq = 0
 	}
+
 	a := &fleetMessage{fleetCursor: c.own, Changed: map[string]json.RawMessage{}, Ages: map[string]time.Duration{}}
 	slices.SortFunc(members, func(x, y raftnode.Member) int { return cmp.Compare(c.entries[x.ID].seq, c.entries[y.ID].seq) })
 	size := 0

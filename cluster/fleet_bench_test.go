@@ -78,6 +78,7 @@ func startLargeCluster(b *testing.B, size int) (nodes []*Node) {
 		b.Skipf("this system has no directory in memory: %v", err)
 	}
 	b.Cleanup(func() { _ = os.RemoveAll(memory) })
+
 	peers := freePeers(b, size)
 	tls, founders := issue(b, b.TempDir(), peers), peers[:raftnode.MaxVoters]
 	summary := json.RawMessage(`"` + strings.Repeat("s", 1022) + `"`)
@@ -93,6 +94,7 @@ func startLargeCluster(b *testing.B, size int) (nodes []*Node) {
 		b.Cleanup(func() { cancel(); <-done; _ = n.Close() })
 		nodes = append(nodes, n)
 	}
+
 	for _, p := range founders {
 		start(p, founders, b.TempDir())
 	}
@@ -100,6 +102,7 @@ func startLargeCluster(b *testing.B, size int) (nodes []*Node) {
 	if _, err := n.Bootstrap(b.Context(), genesis); err != nil {
 		b.Fatal(err)
 	}
+
 	r, err := n.Propose(b.Context(), addAgents(peers[len(founders):]...))
 	for _, login := range []string{"alice", "bob"} {
 		if err == nil {
@@ -109,6 +112,7 @@ func startLargeCluster(b *testing.B, size int) (nodes []*Node) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	eventually(b, func() bool { return len(n.link.raft.Members()) == size })
 	for batch := range slices.Chunk(peers[len(founders):], 10) { // all at once would starve the voters of CPU time
 		for _, p := range batch {

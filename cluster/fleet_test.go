@@ -64,6 +64,7 @@ func TestFleetTraffic(t *testing.T) {
 			}
 		}
 	}
+
 	if got := len(f.caches[50].entries); got != 200 {
 		t.Fatalf("agent 50 knows %d agents", got)
 	}
@@ -72,6 +73,7 @@ func TestFleetTraffic(t *testing.T) {
 	if size := f.round("idle"); size > 100 {
 		t.Errorf("a reply in an idle fleet has %d bytes", size)
 	}
+
 	for i, c := range f.caches {
 		for _, m := range f.members {
 			if e := c.entries[m.ID]; string(e.summary) != `"idle"` || f.now-e.at > lateAfter+time.Second {

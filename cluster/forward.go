@@ -139,6 +139,7 @@ func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 		ctx, cancel = context.WithTimeout(ctx, leaderTimeout)
 		defer cancel()
 	}
+
 	unknown, full := false, false
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
 		change := l.raft.LeaderChange()
@@ -160,6 +161,7 @@ func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 		case errors.Is(err, raftnode.ErrUnknown):
 			unknown = true
 		}
+
 		l.log.Debug("retrying a request to the leader", "ask", q.Ask, "error", err)
 		select {
 		case <-change:
@@ -222,6 +224,7 @@ func (l *link) askOnce(ctx context.Context, q rpcRequest) (rpcReply, error) {
 			return a, err
 		}
 	}
+
 	if err, known := problems[a.Problem]; known {
 		return a, err
 	}
@@ -308,6 +311,7 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 	if q.Relay && !l.raft.IsLeader() {
 		return l.relay(ctx, q)
 	}
+
 	switch q.Ask {
 	case askApply:
 		l.raft.Expedite(from)
@@ -324,6 +328,7 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 		if refusal := l.admit(ctx, e); refusal != nil {
 			return rpcReply{Index: l.fsm.Index(), Outcome: state.Outcome{Refusal: refusal}}
 		}
+
 		res, index, err := l.commit(ctx, e)
 		if err == nil && from != l.id {
 			l.raft.AnnounceCommit()

@@ -26,6 +26,7 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 			return state.Request{}, sqlerr.New(sqlerr.UndefinedObject, "agent %q is not in the cluster", a)
 		}
 	}
+
 	if p.Kind.IsRevocation() { // it must work while the owner is down
 		owner, err := n.opts.Owner()
 		if err != nil {
@@ -33,6 +34,7 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 		}
 		p.Target.Agent = owner
 	}
+
 	if err := n.checkAgents(ctx, p); err != nil {
 		return state.Request{}, err
 	}
@@ -82,6 +84,7 @@ func (n *Node) approve(ctx context.Context, a state.Approve, signature *string) 
 	if r.Kind.FirstPassword() {
 		half, v.Verifier = n.firstPassword(&r, a.By)
 	}
+
 	var c state.Command
 	switch {
 	case v.Verifier == "" && signature == nil:

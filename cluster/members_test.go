@@ -106,6 +106,7 @@ func TestLostDisks(t *testing.T) {
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
 		c.crash(id)
 	}
+
 	c.dirs["agent-2"], c.dirs["agent-3"] = t.TempDir(), t.TempDir()
 	c.start("agent-2")
 	c.start("agent-3")
@@ -115,6 +116,7 @@ func TestLostDisks(t *testing.T) {
 	}
 	c.crash("agent-2")
 	c.crash("agent-1")
+
 	// A majority is lost for good. The copy that is left leads back.
 	r, err := Recover(c.dirs["agent-1"], time.Now(), false)
 	if err != nil || r.Agent != "agent-1" || strings.Join(r.Lost, " ") != "agent-2 agent-3" || r.Entries != uint64(len(before)) {
@@ -123,6 +125,7 @@ func TestLostDisks(t *testing.T) {
 	if again, err := Recover(c.dirs["agent-1"], time.Now(), true); err != nil || again.Last != r.Last {
 		t.Fatalf("%+v %v, before %+v", again, err, r)
 	}
+
 	c.dirs["agent-2"] = t.TempDir()
 	c.start("agent-1")
 	c.start("agent-2")
@@ -171,6 +174,7 @@ func keptOut(t *testing.T, recovered ...string) {
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
 		eventually(t, func() bool { return c.nodes[id].Local.ClusterID() != "" })
 	}
+
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
 		c.crash(id)
 	}
@@ -179,6 +183,7 @@ func keptOut(t *testing.T, recovered ...string) {
 			t.Fatal(err)
 		}
 	}
+
 	c.start("agent-1")
 	c.start("agent-2")
 	eventually(t, func() bool { return c.nodes["agent-1"].Leader() == "agent-1" })
@@ -200,10 +205,12 @@ func TestReplaceHost(t *testing.T) {
 	for _, p := range c.peers {
 		c.start(p.ID)
 	}
+
 	n := c.nodes["agent-1"]
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
+
 	before := n.Local.Audit()
 	c.crash("agent-3")
 	change := func(kind state.Kind, id, address string) state.Request {
@@ -214,6 +221,7 @@ func TestReplaceHost(t *testing.T) {
 	if r := change(state.DropAgent, "agent-3", ""); r.Phase != state.Executed {
 		t.Fatalf("%+v", r)
 	}
+
 	vote(t, n, 2)
 	change(state.AddAgent, "agent-4", all[3].Addr)
 	c.peers = all
@@ -221,6 +229,7 @@ func TestReplaceHost(t *testing.T) {
 	vote(t, n, 3)
 	vote(t, c.nodes["agent-4"], 3)
 	c.agree(before)
+
 	// The new agent moves to another address: it alone is told by its settings.
 	c.stop["agent-4"]()
 	delete(c.nodes, "agent-4")
@@ -254,6 +263,7 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	for _, p := range c.peers {
 		c.start(p.ID)
 	}
+
 	n := c.nodes["agent-1"]
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
@@ -265,12 +275,14 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	if !strings.Contains(err.Error(), `agent "agent-3" is of an earlier version`) {
 		t.Errorf("error %v", err)
 	}
+
 	k := archiver{link: n.link, pages: n.fsm.pages}
 	wantCode(t, k.shrink(wait(t)), sqlerr.ObjectNotInState) // nor is anything moved that it does not know
 	propose(t, n, createRequest("analyst", "known", ""))    // what it knows goes on
 	if b, err := readState(n.fsm, (*state.State).Copy).Snapshot(); err != nil || strings.Contains(string(b), `"version"`) {
 		t.Errorf("release 1 could not read the snapshot %s %v", b, err)
 	}
+
 	c.crash("agent-3")
 	_, err = n.Propose(wait(t), p)
 	wantCode(t, err, sqlerr.ObjectNotInState)
@@ -317,6 +329,7 @@ func TestTimeIsSetRight(t *testing.T) {
 	q := createRequest("analyst", "y", "")
 	q.TTL = state.Millis(time.Hour.Milliseconds())
 	r := propose(t, n, q)
+
 	// A write under way would be first seen after the jump, and the hour would count from there.
 	eventually(t, func() bool { return readState(n.link.fsm, (*state.State).NextMaintenance) == nil })
 	n.link.now() // as it is looked at all the time
@@ -347,6 +360,7 @@ func TestCutOffFromLeader(t *testing.T) {
 			c.peers[i].Addr = freePeers(t, 1)[0].Addr // where nobody is
 		}
 	}
+
 	c.start(cut)
 	c.peers = peers
 	n := c.nodes[cut]
@@ -370,6 +384,7 @@ func TestMovedAndDropped(t *testing.T) {
 	for _, n := range c.nodes {
 		eventually(t, func() bool { return readState(n.fsm, (*state.State).Version) >= known })
 	}
+
 	c.crash(lost)
 	n := c.nodes[c.others("")[0]]
 	moved := freePeers(t, 1)[0].Addr
@@ -379,6 +394,7 @@ func TestMovedAndDropped(t *testing.T) {
 			c.peers[i].Addr = moved
 		}
 	}
+
 	c.start(lost)
 	says := func(message, hint string) func() bool {
 		return func() bool {
@@ -386,6 +402,7 @@ func TestMovedAndDropped(t *testing.T) {
 			return strings.Contains(err.Message, message) && strings.Contains(err.Hint, hint)
 		}
 	}
+
 	eventually(t, says("the other agents do not reach this one at its registered address \"localhost:", "ALTER CLUSTER ALTER AGENT"))
 	decide(t, n, state.Propose{By: "alice", Kind: state.MoveAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
@@ -399,6 +416,7 @@ func TestMovedAndDropped(t *testing.T) {
 		c.clock.Add(int64(time.Second)) // shortens leaderTimeout
 		return c.nodes[lost].Dropped()
 	})
+
 	decide(t, n, state.Propose{By: "alice", Kind: state.AddAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
 	vote(t, n, 3)

@@ -81,6 +81,7 @@ func New(o Options) (*Node, error) {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
+
 	if start := time.Now(); o.uptime == nil {
 		o.uptime = func() time.Duration { return time.Since(start) }
 	}
@@ -92,6 +93,7 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	fsm := newReplica(pages, o.Log)
 	l := &link{id: o.ID, peers: o.Peers, clock: o.Clock, log: o.Log, fsm: fsm, opened: make(chan struct{}),
 		version: o.version, calls: o.Service, pace: clockExtrapolator{uptime: o.uptime},

@@ -140,6 +140,7 @@ func startAgents(t *testing.T, n int) *agents {
 	} else {
 		c.peers = []raftnode.Peer{{ID: "agent-1"}}
 	}
+
 	for _, p := range c.peers {
 		c.dirs[p.ID] = t.TempDir()
 		c.exec[p.ID] = newExecutor()
@@ -150,6 +151,7 @@ func startAgents(t *testing.T, n int) *agents {
 			stop()
 		}
 	})
+
 	if _, err := c.nodes["agent-1"].Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
@@ -174,12 +176,14 @@ func (c *agents) start(id string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		_ = n.Run(ctx)
 	}()
+
 	c.nodes[id] = n
 	c.stop[id] = sync.OnceFunc(func() {
 		cancel()
@@ -302,6 +306,7 @@ func TestOneAgent(t *testing.T) {
 	if r.Phase != state.Pending || n.Local.Missing(r.ID) != "data_owner, platform_owner" || r.Plan != `{"rows":10}` {
 		t.Fatalf("after the proposal: %+v", r)
 	}
+
 	approve(t, n, "alice", r.ID)
 	_, err := n.Approve(wait(t), "alice", r.ID, r.Hash)
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
@@ -316,6 +321,7 @@ func TestOneAgent(t *testing.T) {
 	if got := c.exec["agent-1"].count(r.Hash); got != 1 || done.Message != "built next_quarter" || done.Fence == 0 {
 		t.Fatalf("executed %d times, %+v", got, done)
 	}
+
 	before := n.Local.Audit()
 	c.stop["agent-1"]()
 	c.start("agent-1")
@@ -323,6 +329,7 @@ func TestOneAgent(t *testing.T) {
 	if created, err := n.Bootstrap(wait(t), genesis); created || err != nil {
 		t.Fatalf("second bootstrap: %v %v", created, err)
 	}
+
 	report, err := n.VerifyAudit(wait(t))
 	if err != nil || !report.OK || report.Entries != uint64(len(before)) || report.Head != before[len(before)-1].Hash {
 		t.Fatalf("after the restart: %+v %v", report, err)

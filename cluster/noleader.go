@@ -33,6 +33,7 @@ func (l *link) noLeaderError() error {
 	case l.raft.DiskFull():
 		return fail("Free space in that agent's data-dir. Queries are not affected.", "the disk of this agent is full")
 	}
+
 	answers := l.askEach(context.Background(), l.deciders(), rpcRequest{Ask: askIndex}, time.Second)
 	leader := answers[l.id].Leader
 	led := leader != ""
@@ -48,6 +49,7 @@ func (l *link) noLeaderError() error {
 			return errRemoved
 		}
 	}
+
 	_, reached := answers[leader]
 	switch {
 	case leader != "" && !reached:

@@ -33,6 +33,7 @@ func TestPolicy(t *testing.T) {
 	if p, ok := n.Local.Policy("big"); !ok || p.Request.ID != made.ID || p.Request.Target.Agent != "agent-2" {
 		t.Fatalf("policy %+v %v, of request %+v", p, ok, made)
 	}
+
 	fire := func() (state.Request, error) {
 		t.Helper()
 		q := createRequest("analyst", "x", "")
@@ -41,6 +42,7 @@ func TestPolicy(t *testing.T) {
 		p, _ := n.Local.Policy("big")
 		return n.ApproveByPolicy(wait(t), r.ID, r.Hash, p.Request.ID)
 	}
+
 	r, err := fire()
 	if err != nil {
 		t.Fatal(err)
@@ -52,6 +54,7 @@ func TestPolicy(t *testing.T) {
 	if err := n.EndInstance(wait(t), "x", "ttl"); err != nil {
 		t.Fatal(err)
 	}
+
 	c.crash("agent-2")
 	c.start("agent-2")
 	n = c.nodes["agent-2"]
@@ -61,6 +64,7 @@ func TestPolicy(t *testing.T) {
 	if err := n.PausePolicy(wait(t), "bob", "big", "the disk is needed"); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = fire()
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
 	open := n.Local.Recent()[len(n.Local.Recent())-1]
@@ -85,6 +89,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 	for _, p := range c.peers {
 		c.start(p.ID)
 	}
+
 	n := c.nodes["agent-1"]
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
@@ -100,6 +105,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	}
+
 	b, err := readState(n.fsm, (*state.State).Copy).Snapshot()
 	if err != nil || !strings.Contains(string(b), `"version":2`) || strings.Contains(string(b), `polic`) {
 		t.Errorf("the last release could not read the snapshot %s %v", b, err)

@@ -96,6 +96,7 @@ func agentMain(conf string, in io.Reader, out io.Writer) error {
 	if err := json.Unmarshal([]byte(conf), &c); err != nil {
 		return err
 	}
+
 	n, err := New(Options{
 		ID: c.ID, Peers: c.Peers, TLS: c.TLS, Dir: c.Dir, Executor: fileExecutor{c.Effects, c.ID},
 		Heartbeat: c.Heartbeat, Clock: func() time.Time { return time.Now().Add(c.Ahead) },
@@ -105,6 +106,7 @@ func agentMain(conf string, in io.Reader, out io.Writer) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = n.Run(ctx) })
 	lines := bufio.NewScanner(in)
@@ -127,6 +129,7 @@ func agentMain(conf string, in io.Reader, out io.Writer) error {
 func obey(n *Node, o order) reply {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+
 	var r reply
 	var err error
 	switch o.Do {
@@ -172,12 +175,14 @@ func startProcess(t testing.TB, c processConf) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &process{t: t, cmd: exec.Command(exe)}
 	p.cmd.Env = append(os.Environ(), processEnv+"="+string(b))
 	p.cmd.Stderr = os.Stderr
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := p.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

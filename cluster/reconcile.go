@@ -76,6 +76,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 			return
 		}
 	}
+
 	r, err := n.Show(ctx, r.ID)
 	if err != nil || !r.Phase.Claimed() {
 		return
@@ -84,6 +85,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 		log.Error("refusing to execute a claimed request whose approvals cannot be verified", "error", refusal)
 		return
 	}
+
 	log.Info("a request is carried out", "fence", r.Fence, "again", r.Phase == state.Indeterminate)
 	hold := state.Hold{ID: r.ID, Fence: r.Fence, Agent: n.id}
 	receipt, err := w.execute(ctx, r, hold)
@@ -94,6 +96,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 		log.Warn("the outcome of a request is not known yet; retrying", "error", err)
 		return
 	}
+
 	var c state.Command = &state.Complete{Hold: hold, Receipt: receipt}
 	if err != nil {
 		log.Warn("a request failed", "error", err)

@@ -35,6 +35,7 @@ func Recover(dir string, now time.Time, write bool) (Recovery, error) {
 		}
 		defer os.RemoveAll(archiveDir)
 	}
+
 	fsm := newReplica(nil, slog.New(slog.DiscardHandler))
 	c, err := raftnode.Recover(dir, fsm, func(c raftnode.Copy) (_ []byte, err error) {
 		if write && len(c.Agents) == 1 {
@@ -48,6 +49,7 @@ func Recover(dir string, now time.Time, write bool) (Recovery, error) {
 	if err != nil {
 		return Recovery{}, fmt.Errorf("recover the cluster: %w", err)
 	}
+
 	s := readState(fsm, (*state.State).Copy)
 	r := Recovery{Agent: c.ID, Last: c.Last, Entries: s.Archived().Entries,
 		Lost: slices.DeleteFunc(c.Agents, func(id string) bool { return id == c.ID })}

@@ -40,6 +40,7 @@ func startTroubled(t *testing.T, size int) *troubled {
 			peers[i].Addr = fmt.Sprintf("127.%d.%d.%d:6545", 1+net>>8%250, net%256, i+1)
 		}
 	}
+
 	c := &troubled{wires: newWires(t, peers), agents: &agents{t: t, peers: peers, tls: issue(t, t.TempDir(), peers),
 		dirs: map[string]string{}, nodes: map[string]*Node{}, stop: map[string]func(){}, ahead: map[string]time.Duration{}}}
 	t.Cleanup(func() {
@@ -47,6 +48,7 @@ func startTroubled(t *testing.T, size int) *troubled {
 			stop()
 		}
 	})
+
 	for _, p := range peers {
 		c.dirs[p.ID] = t.TempDir()
 	}

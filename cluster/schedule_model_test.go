@@ -153,6 +153,7 @@ func (w *world) apply(q ask) bool {
 		w.frozen = true
 		w.end(func(r topic) bool { return r.kind == unfreeze })
 		return true
+
 	case "pause":
 		p := &w.permits[q.Name[0]-'a']
 		if w.account(q.By) < 0 || p.request == 0 {
@@ -166,6 +167,7 @@ func (w *world) apply(q ask) bool {
 	if q.ID == 0 || q.ID > uint64(w.n) {
 		return false
 	}
+
 	r := &w.requests[q.ID-1]
 	seat := w.account(q.By)
 	switch q.Do {
@@ -240,6 +242,7 @@ func (w *world) approve(r *topic, q ask, seat int) bool {
 	if r.by[1-seat] == "" {
 		return true
 	}
+
 	r.phase = state.Approved
 	switch r.kind { // what the cluster does by itself is done at once
 	case unfreeze:
@@ -350,6 +353,7 @@ func (q ask) String() string {
 	if q.Do == "pause" {
 		s += " the policy for " + q.Name
 	}
+
 	if q.Do == "propose" {
 		s += strings.TrimRight(" "+q.Kind+" "+q.Name, " ") + " on " + q.Agent
 	}

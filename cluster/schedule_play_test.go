@@ -54,6 +54,7 @@ func play(t *testing.T, s schedule, on stage) []state.Request {
 			t.Logf("%s\nwhat happened:\n%s", s, p.told())
 		}
 	})
+
 	moved := make(chan struct{})
 	var clients sync.WaitGroup
 	total := 0
@@ -67,6 +68,7 @@ func play(t *testing.T, s schedule, on stage) []state.Request {
 			}
 		})
 	}
+
 	struck := 0
 	for n := range total {
 		<-moved
@@ -195,11 +197,13 @@ func (p *playing) submit(t *testing.T, client int, m move, q ask) {
 			q.By, q.Wrong = agentName(agent), false
 		}
 	}
+
 	entry, err := state.Encode(state.Envelope{Op: randomID(), Command: q.command()})
 	if err != nil {
 		t.Error(err)
 		return
 	}
+
 	began := time.Since(p.began)
 	known := told{Unknown: true}
 	maybe := false // it may be done
@@ -210,6 +214,7 @@ func (p *playing) submit(t *testing.T, client int, m move, q ask) {
 		if again == 1 && !own {
 			agent++
 		}
+
 		out, err := p.stage.ask(agent, own, entry)
 		switch sqlerr.Code(err) {
 		case "":
@@ -239,6 +244,7 @@ func (q ask) command() state.Command {
 		q.hash = strings.Repeat("0", 64)
 		hold.Fence-- // that of an earlier claim
 	}
+
 	switch q.Do {
 	case "propose":
 		c := createRequest(q.By, q.Name, q.Agent)

@@ -21,6 +21,7 @@ func (p *playing) check(t *testing.T) []state.Request {
 	if again, err := s.Snapshot(); err != nil || !bytes.Equal(snapshot, again) {
 		t.Errorf("a restored state gives another snapshot: %v", err)
 	}
+
 	for _, r := range s.Requests() {
 		for tries := 0; ; tries++ {
 			if _, ok := p.read(0, 0, r.ID); ok {
@@ -30,6 +31,7 @@ func (p *playing) check(t *testing.T) []state.Request {
 			}
 		}
 	}
+
 	checkPromises(t, s)
 	switch porcupine.CheckOperationsTimeout(rules, p.history, time.Minute) {
 	case porcupine.Illegal:
@@ -52,6 +54,7 @@ func checkPromises(t *testing.T, s *state.State) {
 	for _, r := range s.Requests() {
 		requests[r.ID], pasts[r.ID] = r, &past{}
 	}
+
 	frozen, members := false, uint64(1)
 	busy := map[string]uint64{} // who is at work on an instance
 	for _, e := range s.Audit(0) {
@@ -77,6 +80,7 @@ func checkPromises(t *testing.T, s *state.State) {
 		if (e.Action == "CLAIM" || e.Action == "APPROVE") && e.At >= r.ExpiresAt {
 			t.Errorf("request %d had expired, and then: %+v", r.ID, e)
 		}
+
 		switch e.Action {
 		case "FREEZE":
 			frozen = true
@@ -98,6 +102,7 @@ func checkPromises(t *testing.T, s *state.State) {
 			p.ended = true
 		}
 	}
+
 	for id, r := range requests {
 		if p := pasts[id]; r.Changes != p.entries || r.Phase.Final() != p.ended || (r.Fence != 0) != (p.claims == 1) {
 			t.Errorf("request %d is %s after %d changes, and the audit log says %+v", id, r.Phase, r.Changes, *p)

@@ -160,6 +160,7 @@ func (c *simulated) try(agent int, itself bool, entry []byte) (res state.Result,
 	if c.wires[[2]int{from, to}] != deaf && c.dice.IntN(10) > 0 {
 		return c.commit(entry), len(c.log), false
 	}
+
 	switch c.dice.IntN(3) {
 	case 0:
 		c.commit(entry)
@@ -199,6 +200,7 @@ func (c *simulated) show(agent int, id uint64) (state.Request, error) {
 func (c *simulated) strike(f fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	a, b := f.agent, f.other
 	r := &c.copies[a]
 	switch f.do {

@@ -53,6 +53,7 @@ func playAll(t *testing.T, n int, play func(*testing.T, schedule) []state.Reques
 	if first == 0 {
 		first = uint64(time.Now().Unix()) * 1000
 	}
+
 	var mu sync.Mutex
 	ends := map[state.Phase]int{}
 	t.Run("seed", func(t *testing.T) {
@@ -71,6 +72,7 @@ func playAll(t *testing.T, n int, play func(*testing.T, schedule) []state.Reques
 			})
 		}
 	})
+
 	t.Logf("%d schedules from seed %d on (-schedule-seed); their requests are %v", n, first, ends)
 	if ends[state.Executed] == 0 && !t.Failed() && n > 9 {
 		t.Error("nothing was ever decided: this proves nothing")
@@ -130,6 +132,7 @@ func newSchedule(seed uint64) schedule {
 		case d >= 6 && d < 6+len(onTheirOwn):
 			m.do = onTheirOwn[d-6]
 		}
+
 		if m.do == "pause" {
 			m.name = string("aaabc"[r.IntN(5)])
 		}
@@ -138,6 +141,7 @@ func newSchedule(seed uint64) schedule {
 		}
 		s.clients[i%len(s.clients)] = append(s.clients[i%len(s.clients)], m)
 	}
+
 	for range 2 + r.IntN(8) {
 		a := r.IntN(3)
 		s.faults = append(s.faults, fault{faults[r.IntN(len(faults))], a, (a + 1 + r.IntN(2)) % 3, r.IntN(4) == 0})

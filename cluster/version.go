@@ -18,6 +18,7 @@ func (l *link) checkVersion(ctx context.Context, c state.Command) error {
 	if p, ok := c.(*state.Propose); ok && p.Kind == state.DropAgent {
 		leaves = p.Args[state.ArgAgent]
 	}
+
 	answers := l.askEach(ctx, l.others(), rpcRequest{Ask: askIndex}, attemptTimeout)
 	for _, m := range l.raft.Members() {
 		a, ok := answers[m.ID]

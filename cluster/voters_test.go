@@ -159,12 +159,14 @@ func TestAgentListsInOrder(t *testing.T) {
 		}
 		return res.Outcome.Request
 	}
+
 	for _, p := range []state.Propose{drop("a"), addAgents(a, b), drop("b")} {
 		p.Nonce = randomID()
 		r, _ := s.Request(apply(&p))
 		apply(&state.Approve{By: "alice", ID: r.ID, Hash: r.Hash})
 		apply(&state.Approve{By: "bob", ID: r.ID, Hash: r.Hash})
 	}
+
 	want := []state.Agent{{ID: "a", Address: "a:1", Request: 2}, {ID: "a,b", Dropped: true, Request: 2},
 		{ID: "b", Dropped: true, Request: 3}}
 	if got := s.Agents(); !slices.Equal(got, want) {

@@ -141,6 +141,7 @@ func (l *line) carry(c net.Conn) {
 		_, _ = io.Copy(io.Discard, c) // until set breaks it
 		return
 	}
+
 	there, err := net.Dial("tcp", l.to)
 	if err != nil {
 		return
@@ -149,6 +150,7 @@ func (l *line) carry(c net.Conn) {
 	if _, ok := l.hold(there); !ok {
 		return
 	}
+
 	var heard, asked atomic.Bool
 	var back sync.WaitGroup
 	back.Go(func() {
@@ -159,6 +161,7 @@ func (l *line) carry(c net.Conn) {
 			_, _ = io.Copy(c, there)
 		}
 	})
+
 	if trouble == deaf { // what comes after the other side's greeting is the question
 		pass(there, c, func() bool { asked.Store(heard.Load()); return true })
 	} else {

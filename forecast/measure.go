@@ -67,6 +67,7 @@ func Nth(v []float64, k int) float64 {
 		state = state*6364136223846793005 + 1442695040888963407 // Knuth's generator for MMIX
 		return v[(state>>32)*uint64(len(v))>>32]
 	}
+
 	for len(v) > 1 {
 		pivot := v[len(v)/2]
 		if len(v) > 8 {

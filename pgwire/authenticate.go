@@ -31,6 +31,7 @@ func (c *conn) authenticate(ctx context.Context) error {
 	} else if waited {
 		c.setReadDeadline(time.Now().Add(c.server.o.StartupTimeout))
 	}
+
 	verifier, err := c.server.verifier(ctx, c.log, user)
 	if err != nil {
 		return err
@@ -44,6 +45,7 @@ func (c *conn) authenticate(ctx context.Context) error {
 		c.out.send(&pgproto3.AuthenticationOk{})
 		return nil
 	}
+
 	err = c.exchange(user, verifier)
 	switch {
 	case err == nil:
@@ -63,6 +65,7 @@ func (c *conn) exchange(user, verifier string) error {
 	if err != nil {
 		return err
 	}
+
 	mechanism, data, ok := bytes.Cut(body, []byte{0})
 	if !ok || len(data) < 4 || int(int32(binary.BigEndian.Uint32(data))) != len(data)-4 {
 		return malformed("SASLInitialResponse")
@@ -71,6 +74,7 @@ func (c *conn) exchange(user, verifier string) error {
 	if err != nil {
 		return err
 	}
+
 	first, err := x.First(data[4:])
 	if err != nil {
 		return err
@@ -79,6 +83,7 @@ func (c *conn) exchange(user, verifier string) error {
 	if data, err = c.saslBody(); err != nil {
 		return err
 	}
+
 	final, err := x.Final(data)
 	if err != nil {
 		return err

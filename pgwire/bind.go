@@ -21,6 +21,7 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 		return err
 	}
 	defer s.release(c)
+
 	params, err := bindParams(&m, len(s.params()))
 	if err == nil {
 		err = c.decodeParams(params, s.params())
@@ -28,6 +29,7 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 	if err != nil {
 		return err
 	}
+
 	// For a portal that is also a cursor, the session checks the name when it opens the cursor.
 	if old, taken := c.portals[m.DestinationPortal]; taken && m.DestinationPortal != "" && old.name == "" {
 		return sqlerr.New("42P03", "cursor %q already exists", m.DestinationPortal)
@@ -37,6 +39,7 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 	if err != nil {
 		return err
 	}
+
 	// A named portal that returns rows is also a cursor of the session.
 	if cursors, ok := c.sess.(session.Cursors); ok && m.DestinationPortal != "" && p.fields != nil && !p.copies() {
 		if err := cursors.Open(ctx, m.DestinationPortal, p.session); err != nil {

@@ -102,6 +102,7 @@ func TestClientCertificates(t *testing.T) {
 			o.TLS.ClientCAs.AddCert(ours.cert)
 			o.Handler = certified{o.Handler, alone}
 		})
+
 		wrong := strings.Replace(dsn(s, ""), password, "wrong", 1)
 		for _, c := range []struct {
 			conninfo string

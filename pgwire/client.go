@@ -115,6 +115,7 @@ func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 	if err == nil || c.out.err != nil {
 		return c.out.writeIfFull()
 	}
+
 	if isFatal(err) {
 		return err
 	}

@@ -78,6 +78,7 @@ func (c *conn) open(ctx context.Context) error {
 		}
 		return e
 	}
+
 	c.client = newClient(c, sess)
 	c.log.Debug("client connected", "tls", c.startup.TLS, "channel_bound", c.startup.ChannelBound)
 	key := &pgproto3.BackendKeyData{ProcessID: c.id, SecretKey: c.key}
@@ -115,6 +116,7 @@ func (c *conn) sendFatal(err error) {
 		}
 		return
 	}
+
 	last := *e
 	last.Severity = "FATAL"
 	c.out.send(errorResponse(&last))

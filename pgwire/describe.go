@@ -15,6 +15,7 @@ func (c *client) describe(ctx context.Context, body []byte) error {
 	if err := m.Decode(body); err != nil {
 		return malformed("Describe")
 	}
+
 	var fields []result.Field
 	var formats []int16
 	switch m.ObjectType {
@@ -39,6 +40,7 @@ func (c *client) describe(ctx context.Context, body []byte) error {
 	default:
 		return sqlerr.New(sqlerr.ProtocolViolation, "invalid DESCRIBE message subtype %d", m.ObjectType)
 	}
+
 	if fields == nil {
 		c.out.send(&pgproto3.NoData{})
 	} else {

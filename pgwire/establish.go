@@ -22,6 +22,7 @@ func (c *conn) establish(ctx context.Context) error {
 	c.setReadDeadline(until)
 	early, cancel := context.WithDeadline(ctx, until.Add(maxDelay))
 	defer cancel()
+
 	m, err := c.negotiate(early)
 	if err != nil {
 		return err
@@ -32,6 +33,7 @@ func (c *conn) establish(ctx context.Context) error {
 	if !m.declinesRelay() && c.relay(early, m.params["database"], m.body) {
 		return errDone
 	}
+
 	if err := c.admit(m); err != nil {
 		return err
 	}

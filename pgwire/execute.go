@@ -17,6 +17,7 @@ func (c *client) execute(ctx context.Context, body []byte) error {
 	if err := m.Decode(body); err != nil {
 		return malformed("Execute")
 	}
+
 	p, err := c.findPortal(ctx, m.Portal)
 	switch {
 	case err != nil:
@@ -35,6 +36,7 @@ func (c *client) execute(ctx context.Context, body []byte) error {
 	if p.statement != nil {
 		c.trace = p.statement.trace
 	}
+
 	suspended, err := c.run(ctx, p, max(int64(int32(m.MaxRows)), 0))
 	if suspended {
 		c.sendNotices()

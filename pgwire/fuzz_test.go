@@ -24,6 +24,7 @@ func feed(t *testing.T, data []byte, use func(context.Context, *conn) error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	near, far := net.Pipe()
 	server := &Server{
 		o: s, unix: true, auth: auth.NewServer([]byte("s"), 1), throttle: auth.NewThrottle(), conns: map[*conn]struct{}{}, keys: map[uint32]*conn{},
@@ -31,11 +32,13 @@ func feed(t *testing.T, data []byte, use func(context.Context, *conn) error) {
 	c := newConn(server, near)
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
+
 	var client sync.WaitGroup
 	client.Go(func() {
 		_, _ = far.Write(data)
 		_ = far.Close()
 	})
+
 	client.Go(func() { _, _ = io.Copy(io.Discard, far) })
 	err = use(ctx, c)
 	c.sendFatal(err)
@@ -89,6 +92,7 @@ func sentIn(f *testing.F) [][]byte {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	var all [][]byte
 	for _, file := range files {
 		text, err := os.ReadFile(file)

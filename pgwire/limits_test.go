@@ -37,6 +37,7 @@ func TestManyConnections(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	got, err := wiretest.NewClient(dial(t, s)).Start(wiretest.Login{Params: map[string]string{"user": "alice"}, Password: password})
 	if !errors.Is(err, io.EOF) || len(got) != 1 || !strings.Contains(got[0], "53300") {
@@ -63,6 +64,7 @@ func TestReservedPlaces(t *testing.T) {
 		connect(t, s)
 		return s
 	}
+
 	s := places("alice")
 	for range 4 { // who has only given a name takes none
 		c := wiretest.NewClient(dial(t, s))
@@ -75,6 +77,7 @@ func TestReservedPlaces(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	connect(t, s)
 	got, err := wiretest.NewClient(dial(t, places("bob"))).Start(wiretest.Login{Params: map[string]string{"user": "alice"}, Password: password})
 	if !errors.Is(err, io.EOF) || len(got) == 0 || !strings.Contains(got[len(got)-1], "53300") {
@@ -121,6 +124,7 @@ func TestSlowReader(t *testing.T) {
 	if err := c.Frontend.Flush(); err != nil {
 		t.Fatal(err)
 	}
+
 	peak, total := uint64(0), 0
 	buf := make([]byte, 1<<16)
 	for total < 200_000_000 {
@@ -156,6 +160,7 @@ func TestHugeLength(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if grown := int64(heap()) - int64(before); grown > 8<<20 {
 		t.Errorf("the heap grew by %d bytes", grown)
 	}

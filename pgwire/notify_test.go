@@ -22,6 +22,7 @@ func TestNotify(t *testing.T) {
 			t.Errorf("%s: %q, %v", line, got, err)
 		}
 	}
+
 	tell := func(payload string) {
 		t.Helper()
 		send(sender, "Query tell "+payload, "CommandComplete TELL", `NotificationResponse news "`+payload+`"`, "ReadyForQuery I")
@@ -31,6 +32,7 @@ func TestNotify(t *testing.T) {
 	if err != nil || !slices.Equal(got, []string{`NotificationResponse news "one"`}) {
 		t.Errorf("while idle: %q, %v", got, err)
 	}
+
 	send(listener, "Query begin", "CommandComplete BEGIN", "ReadyForQuery T")
 	tell("two")
 	tell("three")

@@ -19,6 +19,7 @@ func (c *client) parse(ctx context.Context, body []byte) error {
 		s.release(c)
 		return sqlerr.New("42P05", "prepared statement %q already exists", m.Name)
 	}
+
 	c.trace = traceOf(m.Query)
 	texts, err := c.split(ctx, m.Query)
 	if err != nil {
@@ -27,6 +28,7 @@ func (c *client) parse(ctx context.Context, body []byte) error {
 	if len(texts) > 1 {
 		return sqlerr.New(sqlerr.SyntaxError, "cannot insert multiple commands into a prepared statement")
 	}
+
 	s := &statement{refs: 1, trace: c.trace}
 	if len(texts) == 1 {
 		s.recode = c.recodes(&texts[0])

@@ -104,6 +104,7 @@ func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended boo
 	if p.name != "" {
 		defer p.stop(c)
 	}
+
 	var sent int64
 	if p.copies() {
 		err = p.copyOut(ctx, c.out)
@@ -113,6 +114,7 @@ func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended boo
 	if err != nil {
 		return false, err
 	}
+
 	if limit > 0 && sent == limit {
 		p.suspended = true
 		result.Pause(p.rows)
@@ -138,6 +140,7 @@ func (p *portal) sendRows(ctx context.Context, out *writer, limit int64) (sent i
 			}
 			continue
 		}
+
 		end := p.batch.Len
 		if limit > 0 {
 			end = int(min(int64(end), int64(p.next)+limit-sent))

@@ -37,6 +37,7 @@ func TestProxy(t *testing.T) {
 	if err != nil || strings.Join(got[len(got)-3:], ", ") != "BackendKeyData (key of 4 bytes), ParameterStatus a=b, ReadyForQuery I" {
 		t.Fatalf("got %v %v", got, err)
 	}
+
 	server := make(chan string, 1)
 	go func() {
 		buf := make([]byte, 64)
@@ -45,6 +46,7 @@ func TestProxy(t *testing.T) {
 		_, _ = far.Write([]byte("I\x00\x00\x00\x04Z\x00\x00\x00\x05I"))
 		_ = far.Close()
 	}()
+
 	if got := ask(t, c, "anything"); len(got) != 2 {
 		t.Errorf("got %v", got)
 	}
@@ -61,6 +63,7 @@ func TestProxyCancel(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
 	defer func() { _ = far.Close() }()
+
 	cancelled := make(chan struct{})
 	sess := &proxySession{proxy: &session.Proxy{Conn: near, Start: []byte("Z\x00\x00\x00\x05I"), Cancel: func() { close(cancelled) }}}
 	s, engine := serve(t, nil)
@@ -69,6 +72,7 @@ func TestProxyCancel(t *testing.T) {
 	if _, err := c.Start(wiretest.Login{Minor: 2, Params: map[string]string{"user": "alice"}, Password: password}); err != nil {
 		t.Fatal(err)
 	}
+
 	request, err := (&pgproto3.CancelRequest{ProcessID: c.Key.ProcessID, SecretKey: c.Key.SecretKey}).Encode(nil)
 	if err != nil {
 		t.Fatal(err)

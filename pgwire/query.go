@@ -67,6 +67,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 	if len(prepared.Params()) > 0 {
 		return sqlerr.New("42P02", "there is no parameter $1")
 	}
+
 	var formats []int16
 	if b, ok := prepared.(session.Binary); ok && b.Binary() {
 		formats = []int16{1}
@@ -76,6 +77,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 		return err
 	}
 	defer p.close(c)
+
 	err = c.start(ctx, p, 0)
 	// A statement without rows, such as CREATE TABLE AS, may already have had an effect and is not retried.
 	if errors.Is(err, session.ErrResultType) && tries > 1 && (p.fields != nil || p.copies()) {
@@ -84,6 +86,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 	if err != nil { // PostgreSQL sends no row description either
 		return err
 	}
+
 	if p.fields != nil && !p.copies() {
 		c.out.send(rowDescription(p.fields, p.formats))
 	}

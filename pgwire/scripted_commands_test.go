@@ -204,6 +204,7 @@ func (r *scriptedRows) Next(ctx context.Context) (*result.Batch, error) {
 		}
 		return nil, io.EOF
 	}
+
 	switch r.words[0] {
 	case "kinds":
 		r.left = 0
@@ -213,6 +214,7 @@ func (r *scriptedRows) Next(ctx context.Context) (*result.Batch, error) {
 		r.left = 0
 		return r.echo()
 	}
+
 	size := 3
 	if n := r.arg(2); n > 0 && r.words[0] == "rows" {
 		size = n

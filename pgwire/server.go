@@ -38,6 +38,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &Server{
 		o: o, auth: auth.NewServer(o.Secret, o.Iterations), throttle: auth.NewThrottle(),
 		conns: map[*conn]struct{}{}, keys: map[uint32]*conn{},

@@ -129,6 +129,7 @@ func TestPgx(t *testing.T) {
 				t.Fatalf("%s: %v %v", options, got, err)
 			}
 		}
+
 		var number, word string
 		if err := c.QueryRow(context.Background(), "param 23 25", 42, "hello").Scan(&number, &word); err != nil || number != "42" || word != "hello" {
 			t.Errorf("parameters came back as %q, %q: %v", number, word, err)
@@ -198,6 +199,7 @@ func TestCancelBetween(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	pipeline := &pgconn.Batch{}
 	pipeline.ExecParams("call", nil, nil, nil, nil)
 	pipeline.ExecParams("wait", nil, nil, nil, nil)
@@ -205,6 +207,7 @@ func TestCancelBetween(t *testing.T) {
 	if err := c.Exec(t.Context(), "call; wait").Close(); !errors.As(err, &pe) || pe.Code != "57014" {
 		t.Errorf("in a query string: %v", err)
 	}
+
 	if err := c.ExecBatch(t.Context(), pipeline).Close(); !errors.As(err, &pe) || pe.Code != "57014" {
 		t.Errorf("in a pipeline: %v", err)
 	}
@@ -278,6 +281,7 @@ func TestStop(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { stopped <- s.Run(ctx) }()
 	idle, busy := connect(t, s), connect(t, s)
@@ -291,6 +295,7 @@ func TestStop(t *testing.T) {
 	if !errors.Is(err, io.EOF) || len(got) != 1 || !strings.Contains(got[0], "FATAL 57P01") {
 		t.Errorf("the idle connection got %v %v", got, err)
 	}
+
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}

@@ -31,6 +31,7 @@ func parseStartup(body []byte) (*startupMessage, error) {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "unsupported frontend protocol %d.%d: server supports 3.0 to 3.%d",
 			version>>16, version&0xffff, newestMinor)
 	}
+
 	m := &startupMessage{body: body, minor: version & 0xffff, params: map[string]string{}}
 	rest := body[4:]
 	for {
@@ -92,6 +93,7 @@ func (c *conn) admit(m *startupMessage) error {
 		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: protocol3 | min(m.minor, newestMinor),
 			UnrecognizedOptions: m.unknown})
 	}
+
 	s := &c.startup
 	s.User, s.Database = m.params["user"], cmp.Or(m.params["database"], m.params["user"])
 	if s.User == "" {
@@ -102,6 +104,7 @@ func (c *conn) admit(m *startupMessage) error {
 	default:
 		return sqlerr.New(sqlerr.FeatureNotSupported, "replication connections are not supported")
 	}
+
 	delete(m.params, RelaySetting)
 	delete(m.params, "user")
 	delete(m.params, "database")
@@ -109,6 +112,7 @@ func (c *conn) admit(m *startupMessage) error {
 	if known := charset.Find(m.params["client_encoding"]); known != nil {
 		s.Encoding, m.params["client_encoding"] = known.Name, "UTF8"
 	}
+
 	s.Params = m.params
 	s.Remote = c.remote()
 	if c.server.full() {

@@ -35,6 +35,7 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 		c.log.Debug("TLS handshake", "remote", c.raw.RemoteAddr().String(), "error", err)
 		return errDone
 	}
+
 	if direct && tc.ConnectionState().NegotiatedProtocol != alpn {
 		return errDone
 	}
@@ -45,6 +46,7 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 			c.chain = append(c.chain, certificate.Raw...)
 		}
 	}
+
 	var err error
 	if c.binding, err = auth.BindingOf(presented); err != nil {
 		return sqlerr.New(sqlerr.Internal, "channel binding: %s", err.Error())

@@ -59,10 +59,12 @@ func serve(t testing.TB, change func(*pgwire.Options)) (*pgwire.Server, *pgwire.
 	if change != nil {
 		change(&o)
 	}
+
 	s, err := pgwire.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
@@ -168,6 +170,7 @@ func (w *wire) connect(t *testing.T, d *datadriven.TestData) string {
 			}
 		}
 	}
+
 	messages, err := w.client.Start(login)
 	return text(messages, err)
 }

@@ -37,6 +37,7 @@ func New(o Options) (*Server, error) {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{}))
+
 	// Kubernetes delays the PostgreSQL container until its sidecar has started, so this probe must not wait for
 	// PostgreSQL or for readiness.
 	mux.HandleFunc("GET /startupz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, "started") })
@@ -49,6 +50,7 @@ func New(o Options) (*Server, error) {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	}
+
 	s := &Server{listener: listener, http: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second},
 		ended: make(chan struct{})}
 	o.Log.Info("admin listening", "addr", listener.Addr().String())

@@ -20,6 +20,7 @@ func TestEndpoints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	get := func(path string) (int, string) {
 		t.Helper()
 		r, err := http.Get("http://" + s.Addr().String() + path)
@@ -30,6 +31,7 @@ func TestEndpoints(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		return r.StatusCode, string(body)
 	}
+
 	for _, path := range []string{"/startupz", "/livez"} {
 		if code, body := get(path); code != 200 {
 			t.Errorf("%s while not ready: %d %q", path, code, body)
@@ -42,6 +44,7 @@ func TestEndpoints(t *testing.T) {
 	if code, _ := get("/readyz"); code != 200 {
 		t.Errorf("ready: %d", code)
 	}
+
 	if _, body := get("/metrics"); !strings.Contains(body, "foreshadow_test_value_count 0") {
 		t.Errorf("metrics: %s", body)
 	}

@@ -49,6 +49,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	for _, finding := range login.CheckCertificates(time.Now(), files) {
 		fmt.Fprintf(t.out, "warning: %s\n", finding)
 	}
+
 	var settings *config.Settings
 	var binDir string
 	var err error
@@ -58,6 +59,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 		}
 		binDir = settings.Server.PGBin
 	}
+
 	names, databases, err := c.databases(settings)
 	if err == nil && settings != nil {
 		err = checkStorage(ctx, settings, t.out)
@@ -65,6 +67,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
+
 	var unsafe error
 	for i, o := range databases {
 		if len(databases) > 1 {
@@ -79,6 +82,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 			fmt.Fprintf(t.out, "warning: could not compare this host's software with the primary's: %v\n", err)
 		}
 	}
+
 	if unsafe == nil {
 		fmt.Fprintln(t.out, "ok: this primary can be captured")
 	}
@@ -113,10 +117,12 @@ func preflight(ctx context.Context, o capture.Options, out io.Writer) error {
 		return err
 	}
 	defer source.Close(ctx)
+
 	findings, err := source.Check(ctx)
 	if err != nil {
 		return err
 	}
+
 	unsafe := false
 	for _, f := range findings {
 		fmt.Fprintf(out, "%s: %s\n", f.Level, f.What)

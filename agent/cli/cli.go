@@ -82,11 +82,13 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		// kong would exit on an invalid flag, variable or settings file.
 		return status((&superviseCommand{Flags: args[1:]}).Run(ctx, terminal{in, out, errOut}), errOut)
 	}
+
 	exit := -1
 	var c commands
 	if i := slices.Index(args, "--"); i > 0 && args[0] == "test" { // kong would take the command's first word as the DSN
 		args, c.Test.program = args[:i], args[i+1:]
 	}
+
 	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about),
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
 		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
@@ -105,6 +107,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	} else if args[0] == "--version" || args[0] == "-V" {
 		args = []string{"version"}
 	}
+
 	parsed, err := parser.Parse(args)
 	if exit >= 0 { // --help
 		return exit

@@ -50,6 +50,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 		return err
 	}
 	defer func() { remove() }()
+
 	source := c.Source
 	if source == "" {
 		p, err := startPrimary(ctx, dir, c.Database, c.Init, t.out, log)
@@ -59,10 +60,12 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 		defer func() { err = errors.Join(err, p.stop(context.WithoutCancel(ctx))) }()
 		source = p.server.DSN("foreshadow", p.database)
 	}
+
 	settings, err := c.settings(source, dir)
 	if err != nil {
 		return err
 	}
+
 	options, err := database.CaptureOptions(settings, settings.Source.Database())
 	if err != nil {
 		return err
@@ -75,6 +78,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 			return err
 		}
 	}
+
 	role, err := readingRole(ctx, source)
 	if err != nil {
 		return err
@@ -83,6 +87,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if err != nil {
 		return err
 	}
+
 	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users, History: c.History, Look: devPolicyInterval,
 		Version: version, Log: log})
 	if err != nil {
@@ -92,6 +97,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if c.Source == "" { // successors normally outlive the agent, but not a temporary primary
 		return errors.Join(err, a.RemoveSuccessors(context.WithoutCancel(ctx)))
 	}
+
 	if c.DataDir == "" {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()

@@ -58,6 +58,7 @@ func TestDocsTables(t *testing.T) {
 		for _, p := range c.Positional {
 			flags = append(flags, fmt.Sprintf("| `%s` | | %s |\n", p.Summary(), p.Help))
 		}
+
 		for _, f := range c.Flags {
 			if f.Name == "help" || takesSettings && inFile[f.Name] {
 				continue
@@ -72,6 +73,7 @@ func TestDocsTables(t *testing.T) {
 			}
 			flags = append(flags, fmt.Sprintf("| `%s` | %s | %s |\n", name, value, f.Help))
 		}
+
 		if len(flags) > 0 {
 			text.WriteString("\n| argument | default | meaning |\n|---|---|---|\n" + strings.Join(flags, ""))
 		}

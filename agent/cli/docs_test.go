@@ -59,6 +59,7 @@ func TestDocsNames(t *testing.T) {
 			}
 		}
 	}
+
 	for _, f := range settings.Flags {
 		keys[config.Key(f.Name)] = true
 	}
@@ -68,6 +69,7 @@ func TestDocsNames(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(read(t, "../../Makefile"), -1) {
 		targets[m[1]] = true
 	}
+
 	named := map[string]bool{}
 	for file, text := range pages(t) {
 		for _, m := range call.FindAllStringSubmatch(text, -1) {
@@ -76,28 +78,33 @@ func TestDocsNames(t *testing.T) {
 				t.Errorf("%s: foreshadow %s: %v", file, m[1], err)
 			}
 		}
+
 		for _, v := range variable.FindAllString(text, -1) {
 			if !variables[v] {
 				t.Errorf("%s: no variable %s", file, v)
 			}
 		}
+
 		for _, m := range metric.FindAllString(text, -1) {
 			named[m] = true
 			if !metrics[m] {
 				t.Errorf("%s: no metric %s", file, m)
 			}
 		}
+
 		for _, m := range dotted.FindAllStringSubmatch(text, -1) {
 			// audit.json is a file, and the page about Kubernetes names values of the chart, whose own test checks them.
 			if !keys[m[1]] && m[1] != "audit.json" && !strings.HasSuffix(file, "kubernetes.md") {
 				t.Errorf("%s: no setting %s", file, m[1])
 			}
 		}
+
 		for _, m := range target.FindAllStringSubmatch(text, -1) {
 			if !targets[m[1]] {
 				t.Errorf("%s: no target %s in the Makefile", file, m[1])
 			}
 		}
+
 		for _, m := range folder.FindAllStringSubmatch(text, -1) {
 			if _, err := os.Stat("../../" + strings.TrimRight(m[1], "./")); err != nil && strings.Contains(file, "architecture") {
 				t.Errorf("%s: %v", file, err)
@@ -105,6 +112,7 @@ func TestDocsNames(t *testing.T) {
 		}
 		links(t, file, text)
 	}
+
 	for m := range metrics {
 		if !named[m] {
 			t.Errorf("docs/ does not name the metric %s", m)
@@ -207,6 +215,7 @@ func TestDocsSchema(t *testing.T) {
 			has[m[1]][c] = true
 		}
 	}
+
 	for file, text := range pages(t) {
 		for _, m := range regexp.MustCompile(`\bforeshadow\.([a-z_]+)`).FindAllStringSubmatch(text, -1) {
 			if !known[m[1]] {

@@ -116,6 +116,7 @@ func (f seriesFlags) backtest(ctx context.Context, in io.Reader, out io.Writer) 
 	if err != nil {
 		return err
 	}
+
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "series\tpoints\tmodel\torigins\tMASE\tskill\tcoverage %g %%\n", results[0].Level)
 	var mase, skill, coverage []float64
@@ -125,6 +126,7 @@ func (f seriesFlags) backtest(ctx context.Context, in io.Reader, out io.Writer) 
 			b.Origins, figure(b.MASE), figure(b.Skill), figure(b.Coverage))
 		mase, skill, coverage = append(mase, b.MASE), append(skill, b.Skill), append(coverage, b.Coverage)
 	}
+
 	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), figure(mase...), figure(skill...), figure(coverage...))
 	unit, baseline := "the in-sample error of repeating the last season", "the last season"
 	if f.Model == modelVolume {
@@ -162,6 +164,7 @@ func (f seriesFlags) forecastAll(ctx context.Context, in io.Reader) ([]*forecast
 		if f.Model == "" && runningTotal(s.Values) {
 			totals = append(totals, s.ID)
 		}
+
 		group.Go(func() (err error) {
 			if f.Model == modelVolume {
 				fan, err := volume.Forecast(s, f.Horizon, volume.Options{Level: f.Level})
@@ -173,6 +176,7 @@ func (f seriesFlags) forecastAll(ctx context.Context, in io.Reader) ([]*forecast
 		})
 		return ctx.Err()
 	})
+
 	if failed := group.Wait(); failed != nil {
 		return nil, failed
 	}

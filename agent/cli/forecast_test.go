@@ -88,6 +88,7 @@ func TestModelFlag(t *testing.T) {
 	for day := range 100 {
 		total += fmt.Sprintf(",%d", 10*day)
 	}
+
 	for _, c := range []struct {
 		model, in string
 		hint      bool
@@ -104,6 +105,7 @@ func TestModelFlag(t *testing.T) {
 			t.Errorf("the volume model wrote\n%s", out.String())
 		}
 	}
+
 	for horizon, unknown := range map[int]bool{10: false, 90: true} {
 		var out bytes.Buffer
 		err := (seriesFlags{Model: "volume", Horizon: horizon}).backtest(t.Context(), strings.NewReader(total), &out)

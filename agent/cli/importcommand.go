@@ -73,6 +73,7 @@ func (c importDDLCommand) Run(t terminal) error {
 		return fmt.Errorf("open history: %w", err)
 	}
 	defer f.Close()
+
 	h, err := predict.ReadHistory(f, c.Format, c.Project, time.Now())
 	if err != nil {
 		return err
@@ -80,6 +81,7 @@ func (c importDDLCommand) Run(t terminal) error {
 	if err := predict.QueueHistory(inbox, h.Events, time.Now()); err != nil {
 		return err
 	}
+
 	byTime := func(a, b forecast.SchemaEvent) int { return a.At.Compare(b.At) }
 	first, last := slices.MinFunc(h.Events, byTime).At, slices.MaxFunc(h.Events, byTime).At
 	fmt.Fprintf(t.out, "%d changes of tables from %s to %s\n", len(h.Events), first.Format(time.DateOnly), last.Format(time.DateOnly))
@@ -119,6 +121,7 @@ func (c importPrometheusCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
+
 	now := time.Now().UTC()
 	o := prometheus.Options{URL: c.URL, Header: header, From: now.AddDate(0, 0, -c.Days), To: now,
 		Database: c.Database, Postgres: c.Postgres, Node: c.Node, Mountpoint: c.Mountpoint}

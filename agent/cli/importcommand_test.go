@@ -27,11 +27,13 @@ func TestImportDDL(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	run := func(args ...string) (int, string) {
 		var out bytes.Buffer
 		code := Main(append([]string{"import", "ddl"}, args...), nil, &out, &out)
 		return code, out.String()
 	}
+
 	if code, out := run("--csv", history, "--data-dir", dir); code != 1 || !strings.Contains(out, "no agent has used the data directory") {
 		t.Errorf("without an agent: %d %s", code, out)
 	}
@@ -41,6 +43,7 @@ func TestImportDDL(t *testing.T) {
 	if code, out := run("--csv", history, "--config", settings); code != 0 || !strings.Contains(out, "2 changes of tables from 2024-09-24 to 2024-10-24") {
 		t.Errorf("%d %s", code, out)
 	}
+
 	left, err := filepath.Glob(filepath.Join(dir, "import", "*.ddl.csv"))
 	if err != nil || len(left) != 1 {
 		t.Fatalf("left for the agent: %v %v", left, err)
@@ -70,6 +73,7 @@ func TestImportPrometheus(t *testing.T) {
 		fmt.Fprintf(w, `{"status":"success","data":{"resultType":"matrix","result":%s}}`, result)
 	}))
 	defer server.Close()
+
 	dir := t.TempDir()
 	password := filepath.Join(dir, "password")
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "import"), 0o700), os.WriteFile(password, []byte("secret\n"), 0o600)); err != nil {
@@ -80,6 +84,7 @@ func TestImportPrometheus(t *testing.T) {
 		code := Main(append([]string{"import", "prometheus", "--url", server.URL, "--database", "shop", "--data-dir", dir, "--days", "10"}, args...), nil, &out, &out)
 		return code, out.String()
 	}
+
 	if code, out := run(); code != 1 || !strings.Contains(out, "rejected the credentials") || !strings.Contains(out, "--token-file") {
 		t.Errorf("without a login: %d %s", code, out)
 	}
@@ -89,6 +94,7 @@ func TestImportPrometheus(t *testing.T) {
 	if left, _ := os.ReadDir(filepath.Join(dir, "import")); len(left) != 0 {
 		t.Errorf("failed imports left %v", left)
 	}
+
 	code, out := run("--user", "me", "--password-file", password)
 	if code != 0 || !strings.Contains(out, "1 values since") || !strings.Contains(out, "no history of db.rollbacks") || !strings.Contains(out, "db.commits") {
 		t.Errorf("%d %s", code, out)

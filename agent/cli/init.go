@@ -43,6 +43,7 @@ func (c initCommand) Run(t terminal) error {
 	if err != nil {
 		return err
 	}
+
 	dir, err := filepath.Abs(c.Out)
 	if err != nil {
 		return fmt.Errorf("find %s: %w", c.Out, err)
@@ -53,6 +54,7 @@ func (c initCommand) Run(t terminal) error {
 			return err
 		}
 	}
+
 	now := time.Now()
 	ca, err := c.authority(dir, now)
 	if err != nil {
@@ -64,6 +66,7 @@ func (c initCommand) Run(t terminal) error {
 		}
 		fmt.Fprintf(t.err, "wrote %s\n", filepath.Join(dir, m.id))
 	}
+
 	for i, m := range members {
 		if i > 0 {
 			fmt.Fprintln(t.out)
@@ -89,6 +92,7 @@ func parseMembers(words []string) ([]member, error) {
 		if !raftnode.ValidName(m.id) {
 			return nil, fmt.Errorf("agent id %q may contain only letters, digits, dots, dashes and underscores", m.id)
 		}
+
 		for _, other := range list {
 			if other.id == m.id {
 				return nil, fmt.Errorf("agent %q is given twice", m.id)

@@ -22,6 +22,7 @@ func TestInitRenews(t *testing.T) {
 	if said, status := initialize("--out", authority, "a=a.internal"); status != 0 {
 		t.Fatal(said)
 	}
+
 	last := ""
 	for range 2 {
 		if said, status := initialize("--ca", authority, "--out", out, "--renew", "b=b.internal"); status != 0 {
@@ -33,6 +34,7 @@ func TestInitRenews(t *testing.T) {
 		}
 		last = string(cert)
 	}
+
 	if said, status := initialize("--ca", authority, "--out", out, "b=b.internal"); status == 0 || !strings.Contains(said, "--renew") {
 		t.Errorf("a certificate was overwritten without --renew: %s", said)
 	}

@@ -46,6 +46,7 @@ func (c passwdCommand) Run(ctx context.Context, t terminal) error {
 			return sqlerr.New(sqlerr.InvalidName, "%q may hold only letters, digits and _ . @ -", *word)
 		}
 	}
+
 	password, err := askPassword(ctx, t)
 	if err != nil {
 		return err
@@ -53,6 +54,7 @@ func (c passwdCommand) Run(ctx context.Context, t terminal) error {
 	if password == "" {
 		return errors.New("the password is empty")
 	}
+
 	return changeUser(c.File, c.Login, func(u *config.User) {
 		u.Verifier = auth.Verifier(password)
 		for _, f := range []struct{ to, given *string }{{&u.Account, c.Account}, {&u.Person, c.Person}, {&u.Role, c.Role},
@@ -96,6 +98,7 @@ func changeUser(name, login string, change func(*config.User)) error {
 	if err != nil {
 		return err
 	}
+
 	user := config.User{Member: state.Member{Login: login}}
 	if i := slices.IndexFunc(users, func(u config.User) bool { return u.Login == login }); i >= 0 {
 		user = users[i]
@@ -106,6 +109,7 @@ func changeUser(name, login string, change func(*config.User)) error {
 	if err := config.CheckPeople(append(users, user)); err != nil {
 		return err
 	}
+
 	var lines []string
 	replaced := false
 	for line := range strings.Lines(string(text)) {

@@ -18,6 +18,7 @@ func TestPasswdPeople(t *testing.T) {
 		code := Main(append([]string{"passwd", "--file", file}, args...), strings.NewReader("secret\n"), &out, &out)
 		return code, out.String()
 	}
+
 	for _, person := range []string{"José Núñez", "Sinéad O'Brien", "李 小龙", "Jose\u0301 Nu\u0301n\u0303ez"} {
 		if code, out := passwd("--account", "data_owner", "--person", person, "josé"); code != 0 {
 			t.Fatalf("%s: exit status %d: %s", person, code, out)
@@ -32,12 +33,14 @@ func TestPasswdPeople(t *testing.T) {
 			t.Errorf("%s: %+v, %v", person, users, err)
 		}
 	}
+
 	if code, out := passwd("--role", "boss", "--certificate", "j@shop", "josé"); code != 0 { // the rest stays
 		t.Fatal(out)
 	}
 	if code, out := passwd("--role", "", "josé"); code != 0 {
 		t.Fatal(out)
 	}
+
 	text, err := os.ReadFile(file)
 	if err != nil || !strings.HasSuffix(string(text), " account=data_owner person=\"Jose\u0301 Nu\u0301n\u0303ez\" certificate=j@shop\n") {
 		t.Errorf("after changes of the password and the role: %s, %v", text, err)

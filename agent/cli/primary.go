@@ -47,6 +47,7 @@ func startPrimary(ctx context.Context, dir, database string, files []string, out
 	if err := server.Start(ctx); err != nil {
 		return nil, err
 	}
+
 	p := &primary{server: server, database: database}
 	fmt.Fprintf(out, "primary host=%s port=%d user=postgres dbname=%s\n", server.SocketDir(), server.Port(), database)
 	if fresh {

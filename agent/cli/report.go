@@ -66,6 +66,7 @@ func (c reportCommand) options() (o report.Options, within time.Duration, err er
 	if c.PasswordFile != "" {
 		o.DSN = conninfo.With(o.DSN, conninfo.PasswordFile, c.PasswordFile)
 	}
+
 	for _, flag := range []struct {
 		name, text string
 		into       *time.Duration
@@ -75,6 +76,7 @@ func (c reportCommand) options() (o report.Options, within time.Duration, err er
 			return o, 0, fmt.Errorf("--%s: %q is not a time such as 30d or '6 months'", flag.name, flag.text)
 		}
 	}
+
 	size, err := units.ParseSize(c.DiskSize)
 	if o.DiskSize = float64(size); c.DiskSize != "" && (err != nil || size == 0) {
 		return o, 0, fmt.Errorf("--disk-size: %q is not a size such as 500GB", c.DiskSize)

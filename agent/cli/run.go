@@ -32,17 +32,20 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 		debug.SetGCPercent(agentGCPercent)
 	}
 	defer sidecar.StartHeartbeat()()
+
 	log := logger(c.Log, t.err)
 	agent.RevivePrimary(ctx, &c.Settings, log)
 	if err := c.Check(); err != nil {
 		return err
 	}
+
 	users, err := c.users()
 	if err != nil {
 		return err
 	}
 	notify := serviceManager()
 	defer context.AfterFunc(ctx, func() { notify("STOPPING=1") })()
+
 	for {
 		if err := c.firstStart(ctx, t, log); err != nil {
 			return err
@@ -100,6 +103,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 			return nil
 		}
 	}
+
 	names := configuredDatabases(c.Source)
 	refused := 0 // one refused database must not block the others
 	for _, name := range names {
@@ -119,6 +123,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 			log.Warn("could not check the primary", "database", name, "error", err)
 		}
 	}
+
 	if refused == len(names) {
 		return failure{1}
 	}

@@ -68,6 +68,7 @@ func (s *setup) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer s.primary.close()
+
 	if err := s.connect(ctx); err != nil {
 		return err
 	}
@@ -75,6 +76,7 @@ func (s *setup) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	if err := s.planFiles(ctx, password); err != nil {
 		return err
 	}
@@ -86,6 +88,7 @@ func (s *setup) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if err := s.files.write(s.out); err != nil {
 		return err
 	}
@@ -115,12 +118,14 @@ func (s *setup) show(ctx context.Context) error {
 		}
 		fmt.Fprintf(s.err, "  %s\n", step.Shown)
 	}
+
 	if len(s.files.changes) > 0 {
 		fmt.Fprintln(s.err, "\nOn this host:")
 	}
 	for _, c := range s.files.changes {
 		fmt.Fprintf(s.err, "  %s\n", c.shown)
 	}
+
 	var afterward string
 	err := s.primary.conn.QueryRow(ctx, afterwardSQL, s.files.settings.Source.Slot).Scan(&afterward)
 	if conninfo.Withheld(err) {
@@ -140,6 +145,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if dsn == "" {
 		if dsn, err = s.ask.line(ctx, "Connection string of the primary (--source), with a role that may create roles, "+
 			"such as host=db1 user=postgres dbname=shop", ""); err != nil {
@@ -149,6 +155,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 			return errPassword
 		}
 	}
+
 	s.primary.dsn = withUser(dsn)
 	if s.PasswordFile != "" {
 		text, err := os.ReadFile(s.PasswordFile)
@@ -157,6 +164,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 		}
 		s.primary.password = trimLine(string(text))
 	}
+
 	for {
 		err := s.primary.connect(ctx)
 		if sqlerr.Code(serverError(err)) != sqlerr.InvalidPassword || s.ask.silent {

@@ -31,6 +31,7 @@ func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", fmt.Errorf("read password of the agent's role: %w", err)
 	}
+
 	password, reset := trimLine(string(present)), s.NewPassword
 	if password == "" && p.exists && !reset {
 		if s.ask.silent && !s.DryRun {
@@ -42,6 +43,7 @@ func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 		}
 		reset = password == ""
 	}
+
 	verifier := auth.Verifier
 	if password == "" || reset {
 		password, verifier = newPassword(), auth.VerifierOfRandom
@@ -66,12 +68,14 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 	} else if err != nil {
 		return err
 	}
+
 	var pairs [][2]string
 	set := func(key, value, present string, wanted bool) {
 		if value != present && (wanted || f.text == "" || present == "") {
 			pairs = append(pairs, [2]string{key, value})
 		}
 	}
+
 	moved := s.Source != "" && conninfo.Where(dsn) != conninfo.Where(now.Source.DSN)
 	set("source.dsn", dsn, now.Source.DSN, moved)
 	file := cmp.Or(now.Source.PasswordFile, f.beside(passwordName))
@@ -79,6 +83,7 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 		f.put(file, password+"\n", "password of the agent's role in "+file)
 		set("source.password-file", file, now.Source.PasswordFile, true)
 	}
+
 	set("data-dir", cmp.Or(s.DataDir, now.Server.DataDir), now.Server.DataDir, s.DataDir != "")
 	set("listen", cmp.Or(s.Listen, now.Server.Listen), now.Server.Listen, s.Listen != "")
 	users := cmp.Or(now.Server.UsersFile, f.beside(usersName))
@@ -89,6 +94,7 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 	if dir := cmp.Or(s.DataDir, now.Server.DataDir); missing(dir) {
 		f.put(dir, "", "directory "+dir)
 	}
+
 	budget, err := s.proposeBudget()
 	if err != nil {
 		return err
@@ -138,6 +144,7 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	if len(s.Approvers) != 0 && len(s.Approvers) != 2 {
 		return errors.New("--approvers takes two logins, of two people")
 	}
+
 	approvers := append(s.Approvers, "", "")
 	var users []config.User
 	var lines, shown []string
@@ -158,6 +165,7 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 			s.reader = u.Login
 		}
 	}
+
 	written := strings.Join(lines, "")
 	if _, err := config.ReadUsers(strings.NewReader(written)); err != nil {
 		return err
@@ -206,6 +214,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 	if err != nil {
 		return u, err
 	}
+
 	verifier := auth.Verifier
 	if password == "" {
 		_, port, err := net.SplitHostPort(listen)
@@ -215,6 +224,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 		password, verifier = newPassword(), auth.VerifierOfRandom
 		s.files.logins = append(s.files.logins, strings.Join([]string{"*", port, "*", n.login, password}, ":"))
 	}
+
 	role := n.login
 	if n.account == "" {
 		role, err = s.readingRole(ctx, n.login)

@@ -46,6 +46,7 @@ func (p *adminSession) connect(ctx context.Context) error {
 	if p.password != "" {
 		c.Password = p.password
 	}
+
 	c.ConnectTimeout = 10 * time.Second
 	if account, err := user.Lookup(c.User); err == nil && os.Geteuid() == 0 && strings.HasPrefix(c.Host, "/") {
 		uid, _ := strconv.Atoi(account.Uid)
@@ -54,6 +55,7 @@ func (p *adminSession) connect(ctx context.Context) error {
 	if p.conn, err = pgx.ConnectConfig(ctx, c); err != nil {
 		return fmt.Errorf("connect to the primary: %w", err)
 	}
+
 	var standby bool
 	err = p.conn.QueryRow(ctx, "SELECT pg_is_in_recovery(), rolname = $1 OR NOT (rolsuper OR rolcreaterole), "+
 		"to_regrole($1) IS NOT NULL FROM pg_roles WHERE rolname = current_user", capture.Role).Scan(&standby, &p.isAgentRole, &p.exists)

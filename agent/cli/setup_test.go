@@ -124,6 +124,7 @@ func TestSetupRestart(t *testing.T) {
 		}
 		return err
 	}
+
 	if err := run(true, "restart the primary once, for: wal_level = logical", `creates the replication slot "foreshadow"`,
 		"shared_preload_libraries = '$libdir/auto_explain', 'plpgsql', 'pg_stat_statements'"); err != nil {
 		t.Fatal(err)

@@ -146,6 +146,7 @@ func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settin
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		why = op.Error()
 	}
+
 	if settings != nil {
 		if address := settings.Server.AdminListen; address != "" { // it answers during a rebuild, for example
 			known = "its process does not answer at " + address + " either\n"
@@ -158,6 +159,7 @@ func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settin
 			known += "its last log line: " + string(last)
 		}
 	}
+
 	if c.JSON {
 		_ = json.NewEncoder(t.out).Encode(map[string]string{"error": why, "known": strings.TrimSpace(known)})
 		return 2

@@ -153,6 +153,7 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	); err != nil {
 		return err
 	}
+
 	if metricSet(all).bytes("foreshadow_group_observing_bool") > 0 {
 		r.Unchecked = append(r.Unchecked, "this agent is an observer; the owner's status has capture and the findings")
 	} else if err := cmp.Or(
@@ -179,6 +180,7 @@ func (r *agentStatus) measure(all metricSet, now time.Time) {
 			r.Version = has["version"]
 		}
 	}
+
 	for i := range r.Databases {
 		d := &r.Databases[i]
 		d.Reached = all.time("foreshadow_capture_reached_timestamp_seconds", "database", d.Name)
@@ -192,11 +194,13 @@ func (r *agentStatus) measure(all metricSet, now time.Time) {
 			r.FreeBytes = int64(free)
 		}
 	}
+
 	for _, role := range group.Roles {
 		if all.bytes("foreshadow_group_server_role", "role", role) > 0 {
 			r.Role = role
 		}
 	}
+
 	r.Clients = all.bytes("foreshadow_pgwire_connections")
 	r.Certificates = map[string]time.Time{}
 	for _, name := range []string{"clients", "agents", "authority"} {
@@ -223,6 +227,7 @@ func (r *agentStatus) attention(all metricSet) []string {
 			found = append(found, fmt.Sprintf(format, args...))
 		}
 	}
+
 	for _, d := range r.Databases {
 		if _, followed := all.find("foreshadow_capture_state", "database", d.Name); !followed {
 			continue
@@ -242,12 +247,14 @@ func (r *agentStatus) attention(all metricSet) []string {
 			"%s: the forecasts are not being renewed", d.Name)
 		found = append(found, r.unlistedLimits(all, d.Name)...)
 	}
+
 	for _, g := range r.gaps {
 		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
 	for _, f := range r.Findings {
 		say(f.Severity == findings.Critical, "%s", f.Finding)
 	}
+
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided; "+
 		"if most voting agents are permanently lost, use foreshadow recover")
 	observer := all.bytes("foreshadow_group_observing_bool") > 0

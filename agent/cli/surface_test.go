@@ -90,6 +90,7 @@ func commandSurface(t *testing.T) (lines []string) {
 		if takesSettings {
 			usage += " [settings]"
 		}
+
 		for _, f := range c.Flags {
 			if f.Required && len(f.Xor) == 0 {
 				usage += " --" + f.Name

@@ -84,6 +84,7 @@ func TestJUnit(t *testing.T) {
 		if err := errors.Join(r.print(&out, "junit"), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
 			t.Fatalf("%v in\n%s", err, &out)
 		}
+
 		s := got.Suite
 		if s.Tests != 3 || len(s.Cases) != 3 || [2]int{s.Failures, s.Errors} != want || s.Cases[1].Name != "stop" ||
 			s.Cases[1].Time != 1.5 || s.Cases[2].Failure != awkward || (s.Cases[0].Failure != "") != (verdict == "fail") ||

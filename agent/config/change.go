@@ -22,6 +22,7 @@ func Change(text, key, value string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("write %s: %w", key, err)
 	}
+
 	scalar := strings.TrimSpace(string(written))
 	section, name, nested := strings.Cut(key, ".")
 	parent := &root
@@ -33,6 +34,7 @@ func Change(text, key, value string) (string, error) {
 	} else {
 		name = key
 	}
+
 	lines := slices.Collect(strings.Lines(text))
 	if n := len(lines); n > 0 && !strings.HasSuffix(lines[n-1], "\n") {
 		lines[n-1] += "\n"

@@ -204,6 +204,7 @@ func (s *Settings) Check() error {
 	if conninfo.HasPassword(s.Source.DSN) {
 		return errors.New("source.dsn holds a password: put it into a file and name that as source.password-file")
 	}
+
 	if _, err := conninfo.Parse(s.Source.Local); err != nil && s.Source.Local != "" {
 		return fmt.Errorf("source.local: %w", err)
 	}
@@ -213,6 +214,7 @@ func (s *Settings) Check() error {
 	if _, err := forecast.ParseAcknowledgments(s.Forecast.Acknowledge); err != nil {
 		return fmt.Errorf("forecast.acknowledge: %w", err)
 	}
+
 	if err := s.Source.checkExclusions(); err != nil {
 		return err
 	}
@@ -225,6 +227,7 @@ func (s *Settings) Check() error {
 	if len(s.Source.Databases) > 1 && slices.Contains(s.Source.Databases, all) {
 		return errors.New("source.databases: all cannot be combined with other names")
 	}
+
 	if (s.Server.TLSCertFile == "") != (s.Server.TLSKeyFile == "") {
 		return errors.New("tls-cert-file and tls-key-file must be set together")
 	}
@@ -236,6 +239,7 @@ func (s *Settings) Check() error {
 			return fmt.Errorf("cluster.peers: %q is not of the form id=host:port", p)
 		}
 	}
+
 	if s.Storage.Local != 0 && (s.Storage.URL == "" || s.Storage.Local < time.Minute) {
 		return errors.New("storage.local needs a storage.url and must be at least one minute")
 	}
@@ -266,6 +270,7 @@ func (s *Settings) checkNumbers() (all error) {
 			all = errors.Join(all, fmt.Errorf("%s: %w", size.key, err))
 		}
 	}
+
 	counts := map[string]int{"source.copies": s.Source.Copies, "shadow.threads": s.Shadow.Threads,
 		"shadow.queries": s.Shadow.Queries}
 	for _, key := range slices.Sorted(maps.Keys(counts)) {
@@ -286,6 +291,7 @@ func (s *Settings) checkAddresses() (all error) {
 		_, address, _ := strings.Cut(peer, "=")
 		addresses = append(addresses, [2]string{"cluster.peers", address})
 	}
+
 	for _, a := range addresses {
 		_, port, err := net.SplitHostPort(a[1])
 		if err == nil {
@@ -295,6 +301,7 @@ func (s *Settings) checkAddresses() (all error) {
 			all = errors.Join(all, fmt.Errorf("%s: %q is not of the form HOST:PORT, such as 127.0.0.1:6543", a[0], a[1]))
 		}
 	}
+
 	for _, w := range [][2]string{{"cluster.webhook", s.Cluster.Webhook}, {"audit.webhook", s.Audit.Webhook},
 		{"notices.webhook", s.Notices.Webhook}} {
 		if u, err := url.Parse(w[1]); w[1] != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {

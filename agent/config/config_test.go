@@ -78,6 +78,7 @@ func TestCheck(t *testing.T) {
 	if err := good.Check(); err != nil {
 		t.Errorf("good settings: %v", err)
 	}
+
 	for name, change := range map[string]func(*Settings){
 		"no primary":                         func(s *Settings) { s.Source.DSN = "" },
 		"holds a password":                   func(s *Settings) { s.Source.DSN = "postgres://u:secret@h/d" },

@@ -70,6 +70,7 @@ func parseUser(fields []string) (User, error) {
 	if len(rest) > 0 && strings.HasPrefix(rest[0], "SCRAM-SHA-256$") {
 		u.Verifier, rest = rest[0], rest[1:]
 	}
+
 	for _, f := range rest {
 		key, value, ok := strings.Cut(f, "=")
 		value = strings.Trim(value, `"`)
@@ -88,6 +89,7 @@ func parseUser(fields []string) (User, error) {
 			return User{}, fmt.Errorf("unknown attribute %q; known are account, person, role and certificate", key)
 		}
 	}
+
 	if u.Verifier == "" && (u.Certificate == "" || u.Account != "") {
 		return User{}, errUserLine
 	}

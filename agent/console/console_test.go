@@ -47,6 +47,7 @@ func (b *browser) ask(path string, form url.Values, headers ...string) *http.Res
 	if form != nil {
 		method = http.MethodPost
 	}
+
 	r := httptest.NewRequest(method, "http://localhost:6547"+path, strings.NewReader(form.Encode()))
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -54,12 +55,14 @@ func (b *browser) ask(path string, form url.Values, headers ...string) *http.Res
 	if b.cookie != "" {
 		r.Header.Set("Cookie", b.cookie)
 	}
+
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 		if headers[i] == "Host" {
 			r.Host = headers[i+1]
 		}
 	}
+
 	w := httptest.NewRecorder()
 	b.server.http.Handler.ServeHTTP(w, r)
 	for _, c := range w.Result().Cookies() {
@@ -103,6 +106,7 @@ func TestPages(t *testing.T) {
 		if method == http.MethodPost {
 			form = url.Values{"ddl": {"DROP TABLE a; --" + hostile}}
 		}
+
 		r := b.ask(path, form)
 		page := text(t, r)
 		if r.StatusCode != http.StatusOK || strings.Contains(page, `class="failure"`) {
@@ -114,6 +118,7 @@ func TestPages(t *testing.T) {
 		if len(page) > 100_000 {
 			t.Errorf("%s has %d bytes", pattern, len(page))
 		}
+
 		for name, want := range map[string]string{"Cache-Control": "no-store", "Referrer-Policy": "no-referrer",
 			"X-Content-Type-Options": "nosniff", "X-Frame-Options": "DENY"} {
 			if got := r.Header.Get(name); got != want {
@@ -124,6 +129,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("%s: %s", pattern, csp)
 		}
 	}
+
 	b.ask("/db/shop/chart?series=key.last:public.events.id", nil) // has a limit of its own
 	files, _ := os.ReadDir("queries")
 	for _, file := range files {
@@ -131,6 +137,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("no page reads %s", file.Name())
 		}
 	}
+
 	for _, s := range f.opened {
 		if s.User != "analyst" || s.Database != "shop" || s.Params["default_transaction_read_only"] != "on" {
 			t.Errorf("a session of %+v", s)
@@ -154,6 +161,7 @@ func TestContents(t *testing.T) {
 			}
 		}
 	}
+
 	expect("", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
 		"SELECT fix FROM", "Limits by days left")
 	expect("fleet", "on agent a", "Critical", "Primary", "20 s behind", "on agent b", "unknown", "not reporting",
@@ -203,6 +211,7 @@ func TestSignIn(t *testing.T) {
 	if r = b.signIn("wrong"); r.StatusCode != http.StatusForbidden || b.cookie != "" {
 		t.Errorf("a wrong password gets %d %s", r.StatusCode, b.cookie)
 	}
+
 	r = b.signIn("secret")
 	cookie := r.Header.Get("Set-Cookie")
 	if r.Header.Get("Location") != "/db/shop/tables" || !strings.Contains(cookie, "HttpOnly; SameSite=Strict") {
@@ -214,6 +223,7 @@ func TestSignIn(t *testing.T) {
 	if r = b.ask("/db/nothing/", nil); r.StatusCode != http.StatusNotFound {
 		t.Errorf("an unknown database gets %d", r.StatusCode)
 	}
+
 	f.passwords["analyst"] = "another"
 	if r = b.ask("/db/shop/tables", nil); r.StatusCode != http.StatusSeeOther {
 		t.Errorf("after a change of the password: %d", r.StatusCode)
@@ -256,6 +266,7 @@ func TestGuard(t *testing.T) {
 			t.Errorf("%s %v: status %d, queries %v", c.path, c.header, r.StatusCode, f.ran)
 		}
 	}
+
 	for address, want := range map[string]string{"/db/a?b=c": "/db/a?b=c", "//evil.example": "/", "https://evil.example": "/",
 		`/\evil.example`: "/", "": "/", "/\t/evil.example": "/"} {
 		if got := localRedirect(address); got != want {
@@ -313,6 +324,7 @@ func TestTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -322,6 +334,7 @@ func TestTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
@@ -334,6 +347,7 @@ func TestTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_ = r.Body.Close()
 	if cookie := r.Header.Get("Set-Cookie"); !strings.HasPrefix(cookie, "__Host-foreshadow-") || !strings.Contains(cookie, "; Secure;") {
 		t.Errorf("the cookie is %q", cookie)

@@ -31,6 +31,7 @@ func (s *Server) handler() http.Handler {
 		w.Header().Set("Cache-Control", "max-age=300")
 		http.ServeFileFS(w, r, assets, "style.css")
 	})
+
 	mux.HandleFunc("GET /sign-in", s.signInForm)
 	mux.HandleFunc("POST /sign-in", s.signIn)
 	mux.HandleFunc("POST /sign-out", s.signOut)
@@ -43,6 +44,7 @@ func (s *Server) handler() http.Handler {
 		}
 		http.Redirect(w, r, pageURL(all[0], ""), http.StatusSeeOther)
 	})
+
 	mux.HandleFunc("GET /database", func(w http.ResponseWriter, r *http.Request) { // the database selector
 		http.Redirect(w, r, pageURL(r.FormValue("name"), ""), http.StatusSeeOther)
 	})
@@ -107,6 +109,7 @@ func (s *Server) show(p page) http.HandlerFunc {
 			s.fail(w, frame{}, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", truncate(100, database)))
 			return
 		}
+
 		around := frame{User: who.user, Database: database, Databases: s.o.Databases()}
 		ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
 		defer cancel()
@@ -118,6 +121,7 @@ func (s *Server) show(p page) http.HandlerFunc {
 				WithHint("Try again in a moment."))
 			return
 		}
+
 		conn, err := s.o.Door.Connect(ctx, session.Startup{User: who.user, Database: database, Params: settings,
 			Remote: r.RemoteAddr, TLS: r.TLS != nil})
 		if err != nil {
@@ -125,6 +129,7 @@ func (s *Server) show(p page) http.HandlerFunc {
 			return
 		}
 		defer func() { _ = conn.Close() }()
+
 		v := &view{reader: &reader{ctx: ctx, session: conn}, request: r, Database: database, Now: time.Now().UTC()}
 		around.Data, around.Notices = v, func() []*sqlerr.Error { return v.notices }
 		if p.data != nil {

@@ -31,6 +31,7 @@ func TestPlots(t *testing.T) {
 				"earlier": &d.Earlier}[word[0]]
 			*to = append(*to, chart.Point{At: at, Value: float(word[2])})
 		}
+
 		p := d.Plot(chart.Narrow)
 		if p == nil {
 			return "nothing to draw\n"

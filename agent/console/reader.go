@@ -83,20 +83,24 @@ func (r *reader) run(sql string, args []any) ([]row, error) {
 		return nil, err
 	}
 	defer func() { _ = prepared.Close() }()
+
 	params := make([]session.Param, len(args))
 	for i, arg := range args {
 		params[i].Value = fmt.Append([]byte{}, arg) // nil would be NULL
 	}
+
 	portal, err := prepared.Bind(r.ctx, params, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = portal.Close() }()
+
 	rows, err := portal.Rows(r.ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
+
 	var all []row
 	fields := portal.Fields()
 	if err := encode.TextRows(r.ctx, fields, rows, r.session.Status(), func(values [][]byte) {

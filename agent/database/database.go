@@ -87,6 +87,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
 	}
+
 	_ = os.Remove(filepath.Join(dir, "statistics.json")) // earlier versions stored values of masked columns here
 	options, err := shadowOptions(ds.o.Settings, dir, ds.o.Log)
 	if err != nil {
@@ -98,6 +99,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	if d.observed {
 		d.offsite, options.Local = nil, 0
 	}
+
 	options.Offsite = d.offsite
 	if d.Shadow, err = shadow.Open(ctx, options); err != nil {
 		return nil, err
@@ -110,6 +112,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	if d.Iceberg, err = icebergTable(ds.o.Settings, d, dir, ds.SystemID, ds.o.Log); err != nil {
 		return nil, err
 	}
+
 	source, err := CaptureOptions(ds.o.Settings, name)
 	if err != nil {
 		return nil, err
@@ -118,6 +121,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	if d.Exclusions, err = openExclusions(ds.o.Settings, name, d.observed); err != nil {
 		return nil, err
 	}
+
 	source.Exclusions = d.Exclusions
 	if err := ds.openCapture(d, source); err != nil {
 		return nil, err
@@ -159,6 +163,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	if err != nil {
 		return err
 	}
+
 	inbox := filepath.Join(dir, inboxName)
 	if err := os.MkdirAll(inbox, 0o700); err != nil {
 		return fmt.Errorf("create the import directory: %w", err)
@@ -167,6 +172,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	if err != nil {
 		ds.o.Log.Warn("using the default rates to estimate schema changes", "error", err)
 	}
+
 	accepted, err := forecast.ParseAcknowledgments(f.Acknowledge)
 	if err != nil {
 		return fmt.Errorf("forecast.acknowledge: %w", err)
@@ -238,6 +244,7 @@ func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Opt
 	if o.MinFree, err = config.ParseSize(s.Shadow.MinFree); err != nil {
 		return o, err
 	}
+
 	if o.Budget, err = historyBudget(s); err != nil {
 		return o, err
 	}
@@ -249,6 +256,7 @@ func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Opt
 	if o.Keep.Age, o.Keep.Bytes, err = config.ParseKeep(s.Shadow.Keep); err != nil {
 		return o, err
 	}
+
 	for _, text := range s.Shadow.KeepTable {
 		name, keep, _ := strings.Cut(text, "=")
 		var l shadow.Limit

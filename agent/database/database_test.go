@@ -70,6 +70,7 @@ func TestStorageAway(t *testing.T) {
 	if err := Restore(t.Context(), s, log); err == nil {
 		t.Error("a new agent does not say that its history may be elsewhere")
 	}
+
 	shadow := filepath.Join(s.Server.DataDir, "shadow")
 	if err := os.MkdirAll(shadow, 0o700); err != nil {
 		t.Fatal(err)
@@ -98,6 +99,7 @@ func TestPasswordCommand(t *testing.T) {
 	if err := OpenPassword(s, log); err == nil || !strings.Contains(err.Error(), "No such file") {
 		t.Errorf("a command that fails: %v", err)
 	}
+
 	dsn := ""
 	for _, password := range []string{"first", "second"} {
 		if err := os.WriteFile(token, []byte(password+"\n"), 0o600); err != nil {
@@ -111,6 +113,7 @@ func TestPasswordCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if dsn == "" {
 			if dsn, err = SourceDSN(s.Source); err != nil {
 				t.Fatal(err)
@@ -120,6 +123,7 @@ func TestPasswordCommand(t *testing.T) {
 			t.Errorf("%s: the password is not %s", dsn, password)
 		}
 	}
+
 	if err := os.Remove(token); err != nil {
 		t.Fatal(err)
 	}

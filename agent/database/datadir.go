@@ -156,6 +156,7 @@ func Rebuild(
 	if err := Restore(ctx, s, log); err != nil {
 		return err
 	}
+
 	dirs := storedDirs(s)
 	if len(dirs) == 0 {
 		dirs = []string{s.Server.DataDir}

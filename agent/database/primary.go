@@ -229,6 +229,7 @@ func (l *orphanSlots) free(
 		return slot, "", err
 	}
 	defer via.Close(context.WithoutCancel(ctx))
+
 	slot, own, err := ingest.OrphanSlot(ctx, db, via)
 	if err != nil || !slot.Exists {
 		return slot, "", err
@@ -241,6 +242,7 @@ func (l *orphanSlots) free(
 			"database", name, "slot", via.Slot(), "retained_bytes", slot.Retained)
 		return capture.SlotState{}, "", nil
 	}
+
 	doubt := "in the meantime; to drop it"
 	if !own {
 		doubt = "and may be another agent's; if not"
@@ -267,6 +269,7 @@ func (l *orphanSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, nam
 		return err
 	}
 	defer via.Close(context.WithoutCancel(ctx))
+
 	slot, err := via.SlotState(ctx)
 	if foreign := (*capture.ForeignSlot)(nil); err != nil && !errors.As(err, &foreign) {
 		return err
@@ -274,6 +277,7 @@ func (l *orphanSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, nam
 	if !slot.Exists { // avoid the cost of opening the shadow
 		return nil
 	}
+
 	options, err := shadowOptions(l.settings, databaseDir(l.settings, name), l.log)
 	if err != nil {
 		return err
@@ -283,6 +287,7 @@ func (l *orphanSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, nam
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+
 	_, warning, err := l.free(ctx, name, db, f, func(capture.SlotState) bool { return true })
 	if warning != "" {
 		l.log.Warn("the primary retains WAL for a database removed from the settings", "database", name,

@@ -230,11 +230,13 @@ func (ds *Set) Run(ctx context.Context) error {
 	for _, d := range ds.List() {
 		d.start(within, parts)
 	}
+
 	pace.RunAll(within, parts, map[string]func(context.Context) error{"budget": ds.enforceBudget, "files": ds.checkFiles,
 		"pauses": ds.reportPauses})
 	parts.Go(func() error {
 		tick := time.NewTicker(recheckInterval)
 		defer tick.Stop()
+
 		var f *mirror.Found // nil before the first list, and with a single database
 		for {
 			select {
@@ -270,6 +272,7 @@ func (ds *Set) update(ctx context.Context, parts *errgroup.Group, f *mirror.Foun
 			d.start(ctx, parts)
 		}
 	}
+
 	for _, d := range ds.List() {
 		switch follows := f.Follows(d.Name); {
 		case d.observed:

@@ -32,6 +32,7 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	f := &following{Set: New(Options{Settings: s, Mirror: m, StalePins: "build ",
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}), t: t}
@@ -45,6 +46,7 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 			t.Error(err)
 		}
 	})
+
 	if err := f.OpenKnown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -69,6 +71,7 @@ func TestLeaveDatabase(t *testing.T) {
 		pg.CreateDatabase(t, name)
 		pg.Exec(t, name, "CREATE TABLE goods (id int PRIMARY KEY); INSERT INTO goods VALUES (1)")
 	}
+
 	slots := func() string {
 		return pg.Query(t, "postgres", "SELECT coalesce(string_agg(slot_name, ' ' ORDER BY slot_name), '') FROM pg_replication_slots")[0][0]
 	}
@@ -115,6 +118,7 @@ func TestLeaveDatabase(t *testing.T) {
 			t.Errorf("of another agent's slot the status says %q", s.Warning)
 		}
 	})
+
 	f := follow(t, pg, dir, "shop")
 	f.slots.freeUnlisted(t.Context(), nil)
 	if left := f.slots.unlisted; len(left) > 0 || slots() != "foreshadow foreshadow_billing" {

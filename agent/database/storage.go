@@ -101,6 +101,7 @@ func Restore(ctx context.Context, s *config.Settings, log *slog.Logger) error {
 	if err != nil || store == nil || Observer(s) {
 		return err
 	}
+
 	names := s.Source.Names()
 	if s.Source.All() {
 		if names, err = storedDatabases(ctx, store); err != nil && allRestored(s) {
@@ -114,6 +115,7 @@ func Restore(ctx context.Context, s *config.Settings, log *slog.Logger) error {
 	if len(names) == 0 {
 		return nil
 	}
+
 	system := querySystemID(ctx, s, log)
 	all, ctx := errgroup.WithContext(ctx) // each restore may wait until the previous agent is known to be gone
 	for _, name := range names {

@@ -56,6 +56,7 @@ func BenchmarkPoint(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	n := 0
 	ways := map[string]func(*pgx.Conn){
 		"same-text": func(c *pgx.Conn) { simple(b, c, "SELECT text, amount FROM wide WHERE id = 4711") },
@@ -70,6 +71,7 @@ func BenchmarkPoint(b *testing.B) {
 			read(b, c.PgConn().ExecPrepared(b.Context(), "row", [][]byte{[]byte(key)}, nil, nil))
 		},
 	}
+
 	for b.Loop() {
 		for way, ask := range ways {
 			more := medianOf(500, func() { ask(agent) }) - medianOf(500, func() { ask(primary) })

@@ -40,6 +40,7 @@ func libPQRows(query func(...any) (*sql.Rows, error), args ...any) error {
 		return nil
 	}
 	defer rows.Close()
+
 	columns, err := rows.ColumnTypes()
 	if err != nil {
 		return err
@@ -51,6 +52,7 @@ func libPQRows(query func(...any) (*sql.Rows, error), args ...any) error {
 		fmt.Println("column", c.Name(), c.DatabaseTypeName(), c.ScanType(), length, precision, scale)
 		into[i] = &values[i]
 	}
+
 	for rows.Next() {
 		if err := rows.Scan(into...); err != nil {
 			return err
@@ -139,6 +141,7 @@ func libPQOwn(ctx context.Context, _ *sql.Conn) error {
 		return err
 	}
 	defer db.Close()
+
 	db.SetMaxOpenConns(1) // so that a setting holds for what follows
 	value := func(text string, args ...any) (v any) {
 		if err := db.QueryRowContext(ctx, text, args...).Scan(&v); err != nil {
@@ -149,6 +152,7 @@ func libPQOwn(ctx context.Context, _ *sql.Conn) error {
 		}
 		return v
 	}
+
 	fmt.Println(ownPart)
 	fmt.Println("state:", value(stateNow))
 	fmt.Println("events now:", value(eventsNow))
@@ -159,6 +163,7 @@ func libPQOwn(ctx context.Context, _ *sql.Conn) error {
 	if _, err := db.ExecContext(ctx, "RESET foreshadow.as_of"); err != nil {
 		return err
 	}
+
 	fmt.Println("events then, by parameter:", value(eventsThen, then))
 	fmt.Println("deleted since:", value(deleted, "public.events"))
 	_, err = db.ExecContext(ctx, "UPDATE orders SET id = 0")

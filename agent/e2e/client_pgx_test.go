@@ -40,6 +40,7 @@ func pgxRows(ctx context.Context, conn *pgx.Conn, sql string, args ...any) error
 	for _, f := range rows.FieldDescriptions() {
 		fmt.Printf("column %s table %t %d type %d size %d mod %d format %d\n", f.Name, f.TableOID != 0, f.TableAttributeNumber, f.DataTypeOID, f.DataTypeSize, f.TypeModifier, f.Format)
 	}
+
 	for rows.Next() {
 		values, err := rows.Values()
 		if err != nil {
@@ -129,6 +130,7 @@ func pgxMany(ctx context.Context, conn *pgx.Conn) error {
 		}
 		return strings.Join(items, ", ")
 	}
+
 	numbers, mixed := make([]any, most), make([]any, some)
 	for i := range most {
 		numbers[i] = 3 * i
@@ -136,6 +138,7 @@ func pgxMany(ctx context.Context, conn *pgx.Conn) error {
 			mixed[i] = i
 		}
 	}
+
 	mixed[0], mixed[1], mixed[2] = "paid", time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC), "12.50"
 	for _, q := range []struct {
 		sql  string
@@ -215,12 +218,14 @@ func pgxTransaction(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
+
 	for _, sql := range []string{"SELECT count(*) FROM orders", "SELECT id / 0 FROM orders", "SELECT count(*) FROM orders", "SELECT 1"} {
 		if err := pgxRows(ctx, conn, sql); err != nil {
 			return err
 		}
 		fmt.Println(string(conn.PgConn().TxStatus()))
 	}
+
 	if err := inner.Rollback(ctx); err != nil {
 		return err
 	}
@@ -273,6 +278,7 @@ func pgxEncodings(ctx context.Context, _ *pgx.Conn) error {
 			if !later {
 				config.RuntimeParams["client_encoding"] = e.name
 			}
+
 			conn, err := pgconn.ConnectConfig(ctx, config)
 			if err != nil {
 				return err
@@ -282,6 +288,7 @@ func pgxEncodings(ctx context.Context, _ *pgx.Conn) error {
 					return err
 				}
 			}
+
 			fmt.Println("==", e.name, later, conn.ParameterStatus("client_encoding"))
 			for _, sql := range []string{"SELECT t AS gr" + e.umlaut + "n FROM kinds WHERE t LIKE 'Gr" + e.umlaut + "%'", "SELECT 'Gr" + e.umlaut + "n'", "SELECT f" + e.umlaut + "r",
 				"SELECT chr(8364), count(*) FROM orders WHERE status <> '" + e.umlaut + "'"} {
@@ -296,6 +303,7 @@ func pgxEncodings(ctx context.Context, _ *pgx.Conn) error {
 					fmt.Printf("%q\n", pgxError(err))
 				}
 			}
+
 			r := conn.ExecParams(ctx, "SELECT t, id FROM kinds WHERE t = $1", [][]byte{[]byte("Gr" + e.umlaut + "\xdfe, \"x\" \\ y")}, []uint32{25}, nil, []int16{1}).Read()
 			fmt.Printf("%q %t\n", r.Rows, r.Err != nil)
 			if err := conn.Close(ctx); err != nil {
@@ -341,6 +349,7 @@ func pgxOwn(ctx context.Context, conn *pgx.Conn) error {
 		}
 		return v
 	}
+
 	fmt.Println(ownPart)
 	fmt.Println("state:", value(stateNow))
 	fmt.Println("events now:", value(eventsNow))
@@ -351,6 +360,7 @@ func pgxOwn(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, "RESET foreshadow.as_of"); err != nil {
 		return err
 	}
+
 	fmt.Println("events then, by parameter:", value(eventsThen, then))
 	fmt.Println("deleted since:", value(deleted, "public.events"))
 	_, err := conn.Exec(ctx, "UPDATE orders SET id = 0")

@@ -107,6 +107,7 @@ func startPair(t *testing.T) (primary, agent []string) {
 		}
 		pg.Exec(t, "shop", string(text))
 	}
+
 	d := startDev(t, "", "--source", pg.DSN("foreshadow", "shop"))
 	then := pg.Query(t, "shop", "SELECT pg_current_wal_lsn()")[0][0]
 	pg.Exec(t, "shop", "DELETE FROM events WHERE id IN (SELECT id FROM events ORDER BY id LIMIT 10)")
@@ -125,6 +126,7 @@ func (c client) run(t *testing.T, env []string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+
 	name := c.command[0]
 	if name == "psql" {
 		bin, err := postgres.FindBinDir()
@@ -136,6 +138,7 @@ func (c client) run(t *testing.T, env []string) string {
 	if _, err := exec.LookPath(name); err != nil {
 		t.Fatalf("%v: make setup (or make clients) installs it", err)
 	}
+
 	cmd := exec.CommandContext(ctx, name, c.command[1:]...)
 	cmd.Dir, cmd.Env = filepath.Join("testdata", "clients"), env
 	began := time.Now()

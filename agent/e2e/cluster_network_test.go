@@ -130,6 +130,7 @@ func startApart(t *testing.T) (agents []*netAgent, filler string) {
 	for _, file := range []string{"../../deploy/sql/role.sql", "../../deploy/sql/publication.sql"} {
 		psqlFile(t, primary, databases[0], file)
 	}
+
 	words := []string{"init", "--cluster", "shops", "--out", filepath.Join(dir, "certs")}
 	for i, database := range databases {
 		if i > 0 {
@@ -141,12 +142,14 @@ func startApart(t *testing.T) (agents []*netAgent, filler string) {
 		agents = append(agents, n.add(&clusterAgent{id: id, database: database, dir: filepath.Join(dir, id),
 			users: filepath.Join(dir, "users")}, address))
 	}
+
 	settings := strings.Split(foreshadow(t, "", words...), "# agent ")[1:]
 	passwords := ""
 	for _, u := range [][]string{{"alice", "--account", "data_owner"}, {"bob", "--account", "platform_owner"}} {
 		foreshadow(t, "secret of "+u[0]+"\n", append([]string{"passwd", "--file", filepath.Join(dir, "users")}, u...)...)
 		passwords += "*:*:*:" + u[0] + ":secret of " + u[0] + "\n"
 	}
+
 	for i, a := range agents {
 		_, lines, _ := strings.Cut(settings[i], "\n")
 		a.configure(t, primary.DSN("foreshadow", a.database), lines, passwords)

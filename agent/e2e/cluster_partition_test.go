@@ -81,6 +81,7 @@ func decideThrough(t *testing.T, one, other *netAgent) string {
 		request = number.FindString(out)
 		return err == nil
 	})
+
 	t.Logf("request %s was taken after %v", request, time.Since(start).Round(time.Millisecond))
 	for login, a := range map[string]*netAgent{"alice": one, "bob": other} {
 		eventually(t, 10*time.Second, "an approval is taken", func() bool {

@@ -71,6 +71,7 @@ func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAg
 			survivors = append(survivors, a)
 		}
 	}
+
 	through := survivors[0]
 	if through == target { // by another agent than the one that will work, which is also farther from where it was proposed
 		through = survivors[1]
@@ -79,12 +80,14 @@ func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAg
 		out, err := through.psql(t, other, through.database, "-At", "-c", "SHOW REQUEST "+request)
 		return err == nil && strings.Contains(out, "PENDING")
 	})
+
 	through.decide(t, other, request)
 	if lost == target {
 		if got := through.shown(t, request); got != "APPROVED" {
 			t.Errorf("request %s is %s while its agent is dead, want APPROVED", request, got)
 		}
 	}
+
 	lost.launch(t)
 	lost.waitReady(t)
 	for _, a := range agents { // each by its own copy, so this is also the catching up
@@ -111,11 +114,13 @@ func checkHistories(t testing.TB, agents []*clusterAgent, requests ...string) {
 				}
 			}
 		}
+
 		want := fmt.Sprintf("|the chain is whole; %d other agents agree, 0 differ, 0 did not answer", len(agents)-1)
 		eventually(t, 30*time.Second, "agent "+a.id+" verifies its history and finds the others' the same", func() bool {
 			out, err := a.psql(t, "bob", a.database, "-At", "-c", "VERIFY AUDIT")
 			return err == nil && strings.HasSuffix(out, want) && strings.Contains(out, "|t|")
 		})
+
 		hashes := a.value(t, "bob", a.database, "SELECT string_agg(hash, ' ' ORDER BY seq) FROM foreshadow.audit_log")
 		eventually(t, 30*time.Second, "agent "+a.id+" has sent it on", func() bool {
 			sent, _ := os.ReadFile(filepath.Join(a.dir, "audit.jsonl"))
@@ -125,6 +130,7 @@ func checkHistories(t testing.TB, agents []*clusterAgent, requests ...string) {
 		})
 		histories[a.value(t, "bob", a.database, "SELECT string_agg(seq || ' ' || hash, ',' ORDER BY seq) FROM foreshadow.audit_log")] = a.id
 	}
+
 	if len(histories) != 1 {
 		t.Errorf("the agents keep %d different histories: %v", len(histories), histories)
 	}
@@ -177,12 +183,14 @@ func startAgents(t testing.TB, program string, primary *pgtest.Server, databases
 		agents = append(agents, &clusterAgent{id: id, program: program,
 			database: databases[i], dir: filepath.Join(dir, id), users: filepath.Join(dir, "users")})
 	}
+
 	settings := strings.Split(foreshadow(t, "", words...), "# agent ")[1:]
 	passwords := ""
 	for _, u := range [][]string{{"alice", "--account", "data_owner"}, {"bob", "--account", "platform_owner"}, {"analyst"}} {
 		foreshadow(t, "secret of "+u[0]+"\n", append([]string{"passwd", "--file", filepath.Join(dir, "users")}, u...)...)
 		passwords += "*:*:*:" + u[0] + ":secret of " + u[0] + "\n"
 	}
+
 	for i, a := range agents {
 		_, lines, _ := strings.Cut(settings[i], "\n")
 		a.configure(t, primary.DSN("foreshadow", a.database), lines, passwords)
@@ -196,6 +204,7 @@ func startAgents(t testing.TB, program string, primary *pgtest.Server, databases
 	for _, a := range agents {
 		a.waitReady(t)
 	}
+
 	for _, a := range agents { // logins are there once most agents are, and an agent has heard of it
 		eventually(t, 30*time.Second, "agent "+a.id+" knows the logins", func() bool {
 			for _, login := range []string{"alice", "bob", "analyst"} {

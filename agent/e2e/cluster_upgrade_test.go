@@ -25,6 +25,7 @@ func TestClusterUpgradeLimitsVoters(t *testing.T) {
 			return strings.Contains(out, want)
 		})
 	}
+
 	const addTwo = "ALTER CLUSTER ADD AGENT x ADDRESS '127.0.0.1:1', y ADDRESS '127.0.0.1:2'"
 	first, last := agents[0], agents[len(agents)-1]
 	for i, a := range agents {
@@ -44,6 +45,7 @@ func TestClusterUpgradeLimitsVoters(t *testing.T) {
 			expect(a, "SELECT count(*) || '/' || count(source) FROM foreshadow.fleet", "6/2")
 		}
 	}
+
 	expect(first, "SELECT count(*) FILTER (WHERE voter) || '/' || count(version) FROM foreshadow.cluster_members", "5/6")
 	expect(last, "SELECT count(*) FROM foreshadow.fleet WHERE reporting", "6")
 	expect(first, "VERIFY AUDIT", "5 other agents agree")

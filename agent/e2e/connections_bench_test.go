@@ -66,6 +66,7 @@ func crowd(b *testing.B, url string, clients, rounds int, there func()) (connect
 			mu.Lock()
 			connects = append(connects, time.Since(began))
 			mu.Unlock()
+
 			for i := range rounds {
 				for _, sql := range []string{fmt.Sprintf("SELECT text, amount FROM wide WHERE id = %d", n*rounds+i+1), "SELECT relname FROM pg_class WHERE oid = 1259"} {
 					began = time.Now()
@@ -82,6 +83,7 @@ func crowd(b *testing.B, url string, clients, rounds int, there func()) (connect
 			_ = conn.Close(context.Background())
 		})
 	}
+
 	arrived.Wait()
 	there()
 	close(leave)
@@ -102,6 +104,7 @@ func private(b *testing.B, pid int) int {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for _, file := range files {
 		if !descends(filepath.Base(filepath.Dir(file)), strconv.Itoa(pid)) {
 			continue

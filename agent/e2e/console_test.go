@@ -37,6 +37,7 @@ func browse(t *testing.T, d *dev) {
 			}
 			return string(text)
 		}
+
 		in := ask("sign-in", url.Values{"user": {login}, "password": {d.password(t, login)}})
 		if !strings.Contains(in, "Limits by days left") || !strings.Contains(in, "public.events.id") {
 			t.Errorf("%s signs in and sees\n%s", login, in)
@@ -52,6 +53,7 @@ func browse(t *testing.T, d *dev) {
 				t.Errorf("%s: %s lacks %q or has a failure:\n%s", login, path, want, page)
 			}
 		}
+
 		if page := ask("db/shop/chart?series=key.last:public.events.id", nil); !strings.Contains(page, "The limit of") {
 			t.Errorf("%s asks for a key and sees\n%s", login, page)
 		}

@@ -38,6 +38,7 @@ func readCorpus(t testing.TB, name string) []asked {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var out []asked
 	for _, paragraph := range strings.Split(string(text), "\n\n") {
 		a := asked{marks: map[string]bool{}}
@@ -139,6 +140,7 @@ func TestCorpus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := newSides(t, "corpus.setup.sql", "equality.setup.sql", "tpch.setup.sql")
 	total := map[string]int{}
 	for _, f := range files {
@@ -155,6 +157,7 @@ func TestCorpus(t *testing.T) {
 				zones = append(zones, "Europe/Oslo")
 			}
 		}
+
 		for _, schema := range paths {
 			s.set(t, "search_path", schema)
 			for _, zone := range zones {
@@ -165,6 +168,7 @@ func TestCorpus(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%v", total)
 	s.set(t, "TimeZone", "'Asia/Tokyo'") // where the first day begins before the first timestamp
 	if want, got, _ := s.both(t, "SELECT d::timestamptz FROM public.edges"); want.code != "22008" || got.code != want.code {
@@ -207,6 +211,7 @@ func (s *sides) corpus(t *testing.T, name string, total map[string]int, first bo
 		if a.marks["translated"] && way != byShadow {
 			t.Errorf("%s\nis %s", a.sql, way)
 		}
+
 		switch {
 		case got.code == sqlerr.FeatureNotSupported && want.code != got.code:
 			way = "refused"
@@ -215,6 +220,7 @@ func (s *sides) corpus(t *testing.T, name string, total map[string]int, first bo
 		case want.code != "":
 			way = "same error"
 		}
+
 		count[way]++
 		total[way]++
 		if diff != "" {
@@ -254,6 +260,7 @@ func differs(want, got answer, ordered, sums bool) string {
 	case len(want.rows) != len(got.rows):
 		return fmt.Sprintf("%d rows instead of %d", len(got.rows), len(want.rows))
 	}
+
 	if !ordered {
 		slices.SortFunc(want.rows, slices.Compare)
 		slices.SortFunc(got.rows, slices.Compare)

@@ -45,6 +45,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 	if len(args) == 0 {
 		args = []string{"--init", "testdata/shop.sql"}
 	}
+
 	d := &dev{dir: dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = exec.Command("foreshadow", append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, args...)...)
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -52,6 +53,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d.cmd.Stderr = &locked{d: d}
 	started := make(chan error)
 	go func() { // the kernel sends the parent-death signal when the thread that forked ends, so that thread is kept
@@ -63,6 +65,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.stop(t) })
+
 	select {
 	case <-d.ready:
 	case <-d.ended:
@@ -134,6 +137,7 @@ func (d *dev) stop(t testing.TB) {
 	}
 	d.idle = nil
 	d.mu.Unlock()
+
 	if b, ok := t.(*testing.B); ok {
 		checkPeak(b, d)
 	}
@@ -216,6 +220,7 @@ func (d *dev) selected(t testing.TB, login, sql string) string {
 	conn := d.idle[login]
 	delete(d.idle, login)
 	d.mu.Unlock()
+
 	for {
 		kept := conn != nil
 		var err error
@@ -224,6 +229,7 @@ func (d *dev) selected(t testing.TB, login, sql string) string {
 				t.Fatalf("connect as %s: %v", login, err)
 			}
 		}
+
 		results, err := conn.Exec(t.Context(), sql).ReadAll()
 		if err != nil {
 			_ = conn.Close(t.Context())

@@ -62,6 +62,7 @@ func TestDifferential(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("one at a time", func(t *testing.T) { oneAtATime(t, newEngine(t, engine.Options{Sources: parts, MaxQueries: 1})) })
 	t.Run("cancelled", func(t *testing.T) { cancelled(t, e) })
 	t.Run("interrupted by others", func(t *testing.T) { interrupted(t, e) })
@@ -72,6 +73,7 @@ func TestDifferential(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = primary.Close(context.Background()) }()
+
 	for _, zone := range []string{"UTC", "America/New_York", "America/Havana"} {
 		run(t, s, "SET TimeZone = '"+zone+"'")
 		ask(t, primary, "SET TimeZone = '"+zone+"'")
@@ -98,6 +100,7 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows, err := p.Rows(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +113,7 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 	done := make(chan answer, 1)
 	running, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	go func() {
 		done <- runWithin(running, t, busy, "SELECT count(*) FROM orders a, orders b, orders c, orders d WHERE a.amount + b.amount + c.amount + d.amount < -1e9")
 	}()
@@ -118,6 +122,7 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 			t.Fatal("no statement waited in vain")
 		}
 	}
+
 	cancel()
 	if a := <-done; a.code != sqlerr.QueryCanceled {
 		t.Errorf("the statement that computed ended with %q %s", a.code, a.err)
@@ -153,6 +158,7 @@ func cancelled(t *testing.T, e *engine.Engine) {
 			if took := time.Since(began); a.code != sqlerr.QueryCanceled || took > 20*time.Second {
 				t.Errorf("%d, cancelled after %v: %q %s, after %v", i, after, a.code, a.err, took)
 			}
+
 			if a := run(t, s, "SELECT current_setting('search_path'), a FROM kept"); a.code != "" || len(a.rows) != 1 || a.rows[0][0] != "public, pg_temp" {
 				t.Fatalf("%d, the session has lost something: %v %s", i, a.rows, a.err)
 			}
@@ -175,6 +181,7 @@ func interrupted(t *testing.T, e *engine.Engine) {
 		t.Cleanup(func() { _ = s.Close() })
 		return s
 	}
+
 	reader, super := opened("reader", 1<<30+1), opened("postgres", 1<<30+2)
 	pid := run(t, reader, "SELECT pg_backend_pid()").rows[0][0]
 	same, other, operator := connect(t, e, "reader"), connect(t, e, "outsider"), connect(t, e, "operator")
@@ -323,6 +330,7 @@ func sessions(t *testing.T, e *engine.Engine) {
 			t.Errorf("%s\ngot  %s %s\nwant %s", step.sql, got, a.err, step.want)
 		}
 	}
+
 	if a := run(t, connect(t, e, "outsider"), "SELECT count(*) FROM orders"); a.code != sqlerr.InsufficientPrivilege {
 		t.Errorf("outsider: %+v", a)
 	}
@@ -374,6 +382,7 @@ func compare(c statement, want, got answer) string {
 	case len(want.rows) != len(got.rows):
 		return fmt.Sprintf("%d rows instead of %d", len(got.rows), len(want.rows))
 	}
+
 	if !c.ordered {
 		slices.SortFunc(want.rows, slices.Compare)
 		slices.SortFunc(got.rows, slices.Compare)
@@ -407,6 +416,7 @@ func ask(t *testing.T, c *pgconn.PgConn, sql string) answer {
 		r = *c.ExecPrepared(t.Context(), "", nil, nil, nil).Read()
 		err = r.Err
 	}
+
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) {
 		return answer{code: pe.Code, err: pe.Message, words: pe.Message, at: int(pe.Position)}
@@ -414,6 +424,7 @@ func ask(t *testing.T, c *pgconn.PgConn, sql string) answer {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range described.Fields { // not those of the plan, which may have lost a branch of a UNION
 		a.fields = append(a.fields, fmt.Sprintf("%s:%d", f.Name, f.DataTypeOID))
 		a.oids, a.mods = append(a.oids, f.DataTypeOID), append(a.mods, f.TypeModifier)

@@ -44,6 +44,7 @@ func TestDocs(t *testing.T) {
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
+
 	const first = "../../docs/instances.md" // other pages use its instance
 	pages = slices.DeleteFunc(pages, func(page string) bool { return page == first })
 	for _, page := range append([]string{"../../README.md", first}, pages...) {
@@ -71,6 +72,7 @@ func TestDocs(t *testing.T) {
 		}
 		d.rejectAll(t)
 	}
+
 	text, err := os.ReadFile("../../docs/sql.md")
 	if err != nil {
 		t.Fatal(err)
@@ -120,6 +122,7 @@ func (d *dev) example(t *testing.T, login, sql string) error {
 			}
 		}
 	}
+
 	eventually(t, 3*time.Minute, "approved requests are carried out", func() bool {
 		return d.value(t, login, "shop", "SELECT count(*) FROM foreshadow.requests WHERE state IN ('APPROVED', 'EXECUTING')") == "0"
 	})
@@ -162,6 +165,7 @@ func checkParameters(t *testing.T, d *dev) {
 	for _, row := range section(t, "../../docs/forecasts.md", "## Parameters") {
 		named = append(named, strings.Trim(row[1], "`")+"="+strings.ReplaceAll(strings.Trim(strings.TrimSpace(row[2]), "`"), " ", "_"))
 	}
+
 	slices.Sort(models)
 	slices.Sort(named)
 	if !slices.Equal(models, named) {
@@ -172,6 +176,7 @@ func checkParameters(t *testing.T, d *dev) {
 	if err == nil || !ok {
 		t.Fatalf("an unknown parameter: %v\n%s", err, out)
 	}
+
 	known := strings.Split(strings.TrimRight(strings.TrimSpace(list), "."), ", ")
 	named = nil
 	for _, row := range section(t, "../../docs/instances.md", "## Creating an instance") {

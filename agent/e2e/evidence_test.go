@@ -22,6 +22,7 @@ func evidence(t *testing.T, d *dev) {
 	if _, err := d.psql(t, "analyst", "shop", "-c", "APPROVE REQUEST 1 HASH 'x'"); err == nil {
 		t.Error("a reading login has approved")
 	}
+
 	wrong := strings.Replace(d.url(t, "alice", "shop"), d.password(t, "alice"), "wrong", 1)
 	if _, err := pgconn.Connect(t.Context(), wrong); err == nil {
 		t.Error("a wrong password opens")
@@ -33,6 +34,7 @@ func evidence(t *testing.T, d *dev) {
 			t.Fatalf("%s: %v %s", sql, err, out)
 		}
 	}
+
 	key := filepath.Join(d.dir, "agent.pub")
 	write(t, key, d.value(t, "bob", "shop",
 		"SELECT DISTINCT split_part(detail, ' key ', 2) FROM foreshadow.audit_log WHERE action LIKE 'EXPORT%'"))
@@ -42,6 +44,7 @@ func evidence(t *testing.T, d *dev) {
 			t.Errorf("%s: %s", name, out)
 		}
 	}
+
 	refused, err := os.ReadFile(filepath.Join(d.dir, "agent", "exports", "log", "refusals.json"))
 	if err != nil || !strings.Contains(string(refused), `"action":"APPROVE","actor":"analyst of agent-1"`) ||
 		!strings.Contains(string(refused), `"action":"SIGN IN","actor":"alice"`) {

@@ -46,11 +46,13 @@ func TestExpiresMeanwhile(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
+
 	load(t, pg, db, "public", "items")
 	st, err := db.State(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, table := range st.Tables {
 		for i, v := range []string{"b", "c"} {
 			at := history.LSN(20 + 10*i)
@@ -62,6 +64,7 @@ func TestExpiresMeanwhile(t *testing.T) {
 			}
 		}
 	}
+
 	parts := sources(mirrored(t, pg), db)
 	slow := expiring{parts[0].Shadow.(realShadow), t}
 	parts[0].Shadow = slow
@@ -78,6 +81,7 @@ func TestExpiresMeanwhile(t *testing.T) {
 			t.Errorf("%s: %s %s %s, want %s", sql, got, a.code, a.err, want)
 		}
 	}
+
 	slow.expire()
 	if a := run(t, s, "SELECT v FROM items FOR SYSTEM_TIME AS OF '0/5'"); a.code != "72000" {
 		t.Errorf("when nobody reads, nothing expires: %+v", a)

@@ -22,6 +22,7 @@ func BenchmarkExpressions(b *testing.B) {
 	if err := os.WriteFile(file, []byte(sales), 0o600); err != nil {
 		b.Fatal(err)
 	}
+
 	d := startDev(b, "", "--init", file)
 	agent, primary := connectTo(b, d.url(b, "analyst", "shop")), connectTo(b, d.primary)
 	simple(b, agent, "SET TimeZone = 'UTC'")

@@ -24,6 +24,7 @@ func TestFirstRows(t *testing.T) {
 	if err := os.WriteFile(file, []byte(scores), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	d := startDev(t, "", "--init", file)
 	w := &travels{primary: d.onPrimary(t), agent: d.connect(t, "analyst", "shop")}
 	for _, change := range []string{

@@ -25,6 +25,7 @@ func BenchmarkFleet(b *testing.B) {
 	for i := 1; i < size; i++ {
 		databases = append(databases, fmt.Sprint("shop", i))
 	}
+
 	agents := startAgents(b, "", pgtest.Start(b, fmt.Sprint("max_connections=", 20*size),
 		fmt.Sprint("max_wal_senders=", 3*size), fmt.Sprint("max_replication_slots=", 3*size)), databases)
 	first := agents[0].connect(b, "alice", agents[0].database)
@@ -48,10 +49,12 @@ func BenchmarkFleet(b *testing.B) {
 		slices.Sort(times)
 		b.ReportMetric(times[len(times)/2].Seconds()*1000, unit)
 	}
+
 	listener := on.connect(b, "alice", on.database)
 	if _, err := listener.Exec(b.Context(), "LISTEN foreshadow_requests"); err != nil {
 		b.Fatal(err)
 	}
+
 	statement := "INITIALIZE PREDICTIVE MODEL WITH (quantile = 0.8)"
 	median("ms/decision", func() {
 		request := firstValue(b, alice, statement)
@@ -62,6 +65,7 @@ func BenchmarkFleet(b *testing.B) {
 		awaitExecution(b, listener)
 		statement = "ALTER PREDICTIVE MODEL SET (quantile = 0.8" + request + ")"
 	})
+
 	queries := func(suffix string) {
 		for _, view := range []string{"fleet", "cluster_members"} {
 			median("ms/"+view+suffix, func() { firstValue(b, alice, "SELECT * FROM foreshadow."+view) })

@@ -16,6 +16,7 @@ func checkFleet(t *testing.T, agents []*clusterAgent, builder *clusterAgent) {
 	if from == builder {
 		from = agents[1]
 	}
+
 	for query, want := range map[string]string{
 		"SELECT string_agg(agent || ' ' || source, ',' ORDER BY agent) FROM foreshadow.fleet " +
 			"WHERE reporting AND state = 'streaming' AND lag_seconds = 0": "a shop,b billing,c stock",
@@ -28,6 +29,7 @@ func checkFleet(t *testing.T, agents []*clusterAgent, builder *clusterAgent) {
 			return err == nil && strings.HasSuffix(out, want)
 		})
 	}
+
 	policy := builder.ask(t, "alice", "CREATE PREDICTIVE POLICY monthly EVERY '@monthly' DO CREATE PREDICTIVE INSTANCE monthly")
 	from.decide(t, "alice", policy)
 	from.decide(t, "bob", policy)
@@ -53,6 +55,7 @@ func checkFleet(t *testing.T, agents []*clusterAgent, builder *clusterAgent) {
 			}
 		}
 	}
+
 	for login, want := range map[string]string{"alice": "billing", "analyst": "only members"} {
 		cmd := exec.Command("foreshadow", "status", "--fleet", "host=127.0.0.1 port="+from.port+" dbname="+from.database+" user="+login)
 		cmd.Env = append(os.Environ(), "PGPASSFILE="+filepath.Join(from.dir, "pgpass"))

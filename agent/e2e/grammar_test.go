@@ -145,6 +145,7 @@ func (g *gen) expr(e *env, kind string, depth int) *node {
 		}
 		kind = g.anyKind()
 	}
+
 	switch {
 	case depth <= 0 || g.chance(25):
 		return g.atom(e, kind, depth)
@@ -161,6 +162,7 @@ func (g *gen) expr(e *env, kind string, depth int) *node {
 	case kind != "uuid" && g.chance(15):
 		return g.template(e, kind, pick(g, everyKind), depth)
 	}
+
 	if len(rules[kind]) == 0 {
 		return g.atom(e, kind, depth)
 	}
@@ -291,6 +293,7 @@ func (g *gen) from(depth int, outer *env) (*node, *env) {
 		if l, r := e.columns["int4"], next.columns["int4"]; len(l) > 0 && len(r) > 0 {
 			condition = leaf("bool", pick(g, l)+" = "+pick(g, r))
 		}
+
 		if kind := pick(g, own).kind; len(e.columns[kind]) > 0 && len(next.columns[kind]) > 0 && g.chance(60) {
 			condition = leaf("bool", pick(g, e.columns[kind])+" = "+pick(g, next.columns[kind]))
 		}
@@ -303,6 +306,7 @@ func (g *gen) from(depth int, outer *env) (*node, *env) {
 			unique = ""
 		}
 	}
+
 	if strings.HasPrefix(unique, ", ") {
 		unique = ""
 	}
@@ -353,6 +357,7 @@ func (g *gen) item(e *env, depth int, outer *env, lateral bool) (n *node, unique
 		e.columns["int4"] = []string{alias}
 		return leaf("", "generate_series("+pick(g, []string{"0, 5", "1, 10, 3", "3, 1", "2, -2, -1"})+") AS "+alias), alias
 	}
+
 	if g.chance(30) {
 		for _, s := range spellings {
 			for _, x := range strings.Fields(s.columns) {
@@ -361,6 +366,7 @@ func (g *gen) item(e *env, depth int, outer *env, lateral bool) (n *node, unique
 		}
 		return leaf("", "spelled AS "+alias), alias + ".id"
 	}
+
 	for k, c := range columns {
 		for _, x := range c {
 			e.columns[k] = append(e.columns[k], alias+"."+x)
@@ -382,6 +388,7 @@ func (g *gen) selects(depth int, want []string, outer *env) (*node, []string) {
 		r, _ := g.selects(depth-1, want, outer)
 		return g.limited(&node{texts: []string{"", word, ""}, kids: []*node{l.parenthesised(), r.parenthesised()}}, want), want
 	}
+
 	from, e := g.from(depth, outer)
 	where := g.where(e, depth)
 	word, tail := "SELECT ", leaf("", "")
@@ -393,6 +400,7 @@ func (g *gen) selects(depth int, want []string, outer *env) (*node, []string) {
 	default:
 		e.windows = true
 	}
+
 	items := make([]*node, len(want))
 	for i, k := range want {
 		items[i] = g.expr(e, k, depth)
@@ -435,6 +443,7 @@ func (g *gen) grouped(e *env, depth int) (*env, *node) {
 			out.columns[kind] = append(out.columns[kind], key.String())
 		}
 	}
+
 	having := leaf("", "")
 	if g.chance(20) {
 		having = clause(" HAVING ", g.expr(out, "bool", min(depth, 2)))
@@ -464,6 +473,7 @@ func (g *gen) statement() *node {
 		g.ctes[name] = visible
 		with = append(with, &node{texts: []string{name + "(" + strings.Join(names, ", ") + ") AS " + pick(g, []string{"", "", "MATERIALIZED "}) + "(", ")"}, kids: []*node{q}})
 	}
+
 	q, _ := g.selects(1+g.r.IntN(3), nil, nil)
 	if len(with) == 0 {
 		return q

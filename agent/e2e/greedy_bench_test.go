@@ -30,11 +30,13 @@ func BenchmarkGreedy(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	var worst, starved atomic.Int64 // the worst latency since it was last asked for, and queries without memory
 	eventually(b, time.Minute, "table beat is queryable", func() bool {
 		_, err := watcher.Exec(b.Context(), "SELECT n FROM beat")
 		return err == nil
 	})
+
 	ctx, end := context.WithCancel(b.Context())
 	done := make(chan error, 1)
 	go func() { done <- beats(ctx, primary, watcher, &worst, &starved) }()
@@ -56,6 +58,7 @@ func BenchmarkGreedy(b *testing.B) {
 		b.ReportMetric(float64(starved.Load()), "queries-out-of-memory")
 		b.ReportMetric(peak(b, d.cmd.Process.Pid), "MB-peak-of-the-agent")
 	}
+
 	end()
 	if err := <-done; err != nil {
 		b.Fatal(err)

@@ -26,10 +26,12 @@ func configureGroup(t *testing.T, dsn string, local [3]string) *agentGroup {
 		foreshadow(t, "secret of "+u[0]+"\n", append([]string{"passwd", "--file", filepath.Join(dir, "users")}, u...)...)
 		passwords += "*:*:*:" + u[0] + ":secret of " + u[0] + "\n"
 	}
+
 	ids, words := []string{"a", "b", "c"}, []string{"init", "--cluster", "shops", "--out", filepath.Join(dir, "certs")}
 	for i, id := range ids {
 		words = append(words, fmt.Sprintf("%s=127.0.0.1:%d", id, ports[i]))
 	}
+
 	settings := strings.Split(foreshadow(t, "", words...), "# agent ")[1:]
 	g := &agentGroup{admin: map[string]string{}}
 	for i, into := range []**clusterAgent{&g.a, &g.b, &g.c} {

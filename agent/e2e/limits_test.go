@@ -127,6 +127,7 @@ func constructs(r *rand.Rand, mixtures int) (all []construct) {
 	for _, c := range chains {
 		all = append(all, construct{c, func(n int) string { return chain(c, n) }})
 	}
+
 	columns := []string{"n", "s", "f", "d", "ts", "b"}
 	for _, column := range columns {
 		for _, w := range wrappers[column] {
@@ -135,6 +136,7 @@ func constructs(r *rand.Rand, mixtures int) (all []construct) {
 			}})
 		}
 	}
+
 	clauses := []string{"SELECT @ FROM t", "SELECT id FROM t WHERE (@) IS NOT NULL", "SELECT id FROM t ORDER BY @ LIMIT 1",
 		"SELECT @, count(*) FROM t GROUP BY 1", "SELECT count(@) FROM t"}
 	for i := range mixtures {
@@ -165,12 +167,14 @@ func TestLimits(t *testing.T) {
 	d := startDev(t, "", "--init", schema)
 	defer d.watchMemory(t)()
 	defer d.keepBusy(t)()
+
 	l := &limited{d: d, agent: d.connect(t, "analyst", "shop").PgConn(), primary: d.onPrimary(t).PgConn()}
 	for _, conn := range []*pgconn.PgConn{l.agent, l.primary} {
 		if _, err := firstRows(t.Context(), conn, "SET statement_timeout = '2s'; SET TimeZone = 'UTC'; SET jit = off"); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	t.Run("timeout of a script", l.obeysTimeout)
 	l.mirrorIsLimited(t)
 	for _, c := range constructs(r, 20) {
@@ -243,6 +247,7 @@ func (l *limited) run(t *testing.T, n int, sql string) {
 	if cpu > *limitsCPU || memory > statementMemory {
 		t.Errorf("size %d costs too much", n)
 	}
+
 	code := sqlState(err)
 	if code == "57014" || code == "54001" && (n > 100 || doubling.MatchString(sql)) ||
 		err == nil && (strings.Contains(sql, "RISK") || strings.Contains(sql, "SYSTEM_TIME")) {
@@ -254,6 +259,7 @@ func (l *limited) run(t *testing.T, n int, sql string) {
 		}
 		return
 	}
+
 	want, wantErr := firstRows(ctx, l.primary, sql)
 	if wantCode := sqlState(wantErr); wantCode != "57014" && wantCode != "54001" && (code != wantCode || got != want) {
 		t.Errorf("size %d: got %.100s %.200v, want %.100s %.200v", n, got, err, want, wantErr)

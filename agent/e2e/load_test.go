@@ -17,6 +17,7 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 	if out, err := d.psql(t, "alice", "shop", "-c", "RUN LOAD ON "+instance+" FOR '2 seconds'"+with); err != nil || !strings.Contains(out, "pass") {
 		t.Errorf("a load: %v\n%s", err, out)
 	}
+
 	if got := d.value(t, "alice", "shop", "SELECT verdict || ' ' || instance FROM foreshadow.rehearsals WHERE kind = 'load'"); got != "pass "+instance {
 		t.Errorf("the report: %s", got)
 	}
@@ -26,11 +27,13 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 	if out, err := d.psql(t, "analyst", "shop", "-c", "RUN LOAD ON "+instance+" FOR '2 seconds'"); err == nil || !strings.Contains(out, "permission denied") {
 		t.Errorf("analyst runs a load: %s", out)
 	}
+
 	conn, err := pgconn.Connect(t.Context(), d.url(t, "bob", "shop"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close(context.Background())
+
 	ended := make(chan error, 1)
 	go func() {
 		_, err := conn.Exec(t.Context(), "RUN LOAD ON "+instance+" FOR '1 hour'"+with).ReadAll()
@@ -42,6 +45,7 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 	if err := conn.CancelRequest(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	select {
 	case err := <-ended:
 		if err == nil || !strings.Contains(err.Error(), "57014") {

@@ -69,6 +69,7 @@ func BenchmarkIdle(b *testing.B) {
 		if err := os.WriteFile(filepath.Join(a.dir, "foreshadow.yaml"), []byte(settings), 0o600); err != nil {
 			b.Fatal(err)
 		}
+
 		a.launch(b)
 		a.waitReady(b)
 		for end := time.Now().Add(patience); !strings.Contains(a.text(), "forecasts renewed"); <-time.After(time.Second) {
@@ -82,6 +83,7 @@ func BenchmarkIdle(b *testing.B) {
 			return [3]float64{cpuSeconds(a.cmd.Process.Pid), queries, diskBytes(filepath.Join(data, "shadow"))}
 		})
 	}
+
 	for b.Loop() {
 		var before [][3]float64
 		for _, read := range counters {

@@ -102,6 +102,7 @@ func whileCopying(t *testing.T, d *dev) {
 		_, err := d.psql(t, "analyst", "shop", "-c", "SELECT FROM notes")
 		return err != nil
 	})
+
 	d.value(t, "alice", "shop", "CREATE PREDICTIVE INSTANCE plans WITH (fidelity = plan)")
 	policy := number.FindString(d.value(t, "alice", "shop",
 		"CREATE PREDICTIVE POLICY soon EVERY '* * * * *' WITH (runs = 1) DO CREATE PREDICTIVE INSTANCE scheduled"))
@@ -114,6 +115,7 @@ func whileCopying(t *testing.T, d *dev) {
 	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE PREDICTIVE INSTANCE rows"); !strings.Contains(out, "public.notes is being copied") {
 		t.Errorf("an instance with rows: %s", out)
 	}
+
 	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
 	}

@@ -36,11 +36,13 @@ func TestMonitoring(t *testing.T) {
 	if admin == nil {
 		t.Fatalf("the log does not name the address for metrics:\n%s", d.text())
 	}
+
 	ask := startPrometheus(t, admin[1])
 	eventually(t, time.Minute, "two scrapes", func() bool {
 		d.value(t, "analyst", "shop", "SELECT count(*) FROM orders")
 		return strings.Contains(ask("query", "count_over_time(foreshadow_build_info[1m]) > 5"), `"value"`)
 	})
+
 	for panel, queries := range dashboard(t) {
 		for _, q := range queries {
 			answer := ask("query", q)
@@ -51,6 +53,7 @@ func TestMonitoring(t *testing.T) {
 			}
 		}
 	}
+
 	eventually(t, time.Minute, "a look at the alerts", func() bool { return !strings.Contains(ask("rules", ""), `"health":"unknown"`) })
 	if rules := ask("rules", ""); strings.Contains(rules, `"health":"err"`) || !strings.Contains(rules, "ForeshadowDown") {
 		t.Errorf("the alerts: %s", rules)
@@ -110,6 +113,7 @@ scrape_configs: [{job_name: foreshadow, static_configs: [{targets: [%q]}]}]
 			t.Logf("prometheus: %v\n%s", err, log.String())
 		}
 	})
+
 	return func(what, query string) string {
 		r, err := http.Get("http://" + addr + "/api/v1/" + what + "?query=" + url.QueryEscape(query))
 		if err != nil {

@@ -36,6 +36,7 @@ func TestNewSchema(t *testing.T) {
 	plain, block, held := connect(t, e, "postgres"), connect(t, e, "postgres"), connect(t, e, "postgres")
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
+
 	for i, c := range []struct{ change, query string }{
 		{"CREATE TABLE model__tmp (id int PRIMARY KEY, v text); INSERT INTO model__tmp VALUES (1, 'new'), (2, 'new'); ALTER TABLE model RENAME TO model__old; ALTER TABLE model__tmp RENAME TO model; DROP TABLE model__old CASCADE",
 			"SELECT * FROM model ORDER BY id"},
@@ -54,6 +55,7 @@ func TestNewSchema(t *testing.T) {
 		if err != nil && i != 1 && i != 2 && i != 3 {
 			t.Fatal(err)
 		}
+
 		before := names(t, pg)
 		for sql := range strings.Lines(c.change + "\nINSERT INTO mark VALUES (" + strconv.Itoa(i) + ")") {
 			pg.Exec(t, "postgres", sql)
@@ -63,6 +65,7 @@ func TestNewSchema(t *testing.T) {
 				t.Fatal("capture has not stored the change")
 			}
 		}
+
 		want := pg.Query(t, "postgres", c.query)
 		check := func(how string, ask func() answer) {
 			began := time.Now()
@@ -72,6 +75,7 @@ func TestNewSchema(t *testing.T) {
 			}
 			t.Logf("%s after %v: %s", how, time.Since(began).Round(time.Millisecond), strings.SplitN(c.change, ";", 2)[0])
 		}
+
 		check("in a transaction", func() answer {
 			defer run(t, block, "COMMIT")
 			run(t, block, "BEGIN")
@@ -94,6 +98,7 @@ func TestNewColumn(t *testing.T) {
 	var held gate
 	source, _ := live(t, pg, held.pass)
 	t.Cleanup(held.open)
+
 	source.Shadow = behind{source.Shadow, held.open}
 	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
 	for _, c := range []struct{ change, before, query string }{
@@ -183,6 +188,7 @@ func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shad
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
+
 	src, err := capture.New(capture.Options{DSN: pg.DSN("postgres", "postgres"), Spool: filepath.Join(dir, "spool")})
 	if err != nil {
 		t.Fatal(err)
@@ -191,6 +197,7 @@ func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shad
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	in, err := ingest.New(ingest.Options{Name: "test", Source: src, Store: db, Watch: 50 * time.Millisecond, Changed: func() { m.Changed(); changed() }, Log: log})
 	if err != nil {
 		t.Fatal(err)

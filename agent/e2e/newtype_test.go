@@ -66,6 +66,7 @@ func TestReplacedColumn(t *testing.T) {
 	var held gate
 	source, _ := live(t, pg, held.pass)
 	t.Cleanup(held.open)
+
 	source.Shadow = behind{source.Shadow, held.open}
 	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
 	check := func(query, want string) {
@@ -74,6 +75,7 @@ func TestReplacedColumn(t *testing.T) {
 			t.Errorf("%s: got %v %s, want %s", query, got.rows, got.err, want)
 		}
 	}
+
 	check("SELECT pin FROM cards", "[[s3cret]]")
 	for i, table := range []string{"cards", "card"} {
 		held.shut()

@@ -19,6 +19,7 @@ func (d *dev) omissions(t *testing.T) {
 		return d.value(t, "alice", "shop", finding) == "1" &&
 			d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.notices WHERE object = 'public.bonuses.id'") == "1"
 	})
+
 	for _, c := range []struct{ login, sql, want, notice string }{
 		{"analyst", limit, "0", "limits of keys, columns and partitions are omitted"},
 		{"analyst", strings.Replace(limit, "limits_forecast", "latest_limits", 1), "0", "limits of keys, columns and partitions"},
@@ -48,6 +49,7 @@ func (d *dev) omissions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		results, err := conn.PgConn().Exec(t.Context(), c.sql).ReadAll()
 		_ = conn.Close(t.Context())
 		if err != nil {

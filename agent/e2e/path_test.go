@@ -21,6 +21,7 @@ func TestMovedNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct{ path, code, value string }{{"closed", "42501", ""}, {"open", "", "1"}, {"closed", "42501", ""}} {
 		run(t, s, "SET search_path = "+c.path)
 		for way, a := range map[string]answer{"prepared": execute(t, s, st), "new": run(t, s, "SELECT v FROM t"), "again": run(t, s, "SELECT v FROM t")} {
@@ -29,6 +30,7 @@ func TestMovedNames(t *testing.T) {
 			}
 		}
 	}
+
 	for _, step := range []struct{ sql, code string }{ // the path comes back with the end of what it was set for
 		{"SET search_path = open", ""}, {"SELECT v FROM t", ""}, {"BEGIN", ""}, {"SELECT set_config('search_path', 'closed', true)", ""}, {"SELECT v FROM t", "42501"},
 		{"ROLLBACK", ""}, {"SELECT v FROM t", ""}, {"SELECT set_config('search_path', 'closed', false)", ""}, {"SELECT v FROM t", "42501"},

@@ -80,6 +80,7 @@ func TestPatroniGroup(t *testing.T) {
 			leader = c.members[max(at, 0)]
 			return at >= 0 && leader != victim
 		})
+
 		before := load.commits.Load()
 		eventually(t, time.Minute, "clients write while the member is down", func() bool { return load.commits.Load() > before+100 })
 		victim.start(t)

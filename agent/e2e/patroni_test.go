@@ -173,6 +173,7 @@ func startPatroni(t *testing.T, walLevel string, names ...string) *patroniCluste
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ports := agentPorts(t, 2+2*len(names))
 	address := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
 	background(t, exec.Command("etcd", "--enable-v2", "--data-dir", t.TempDir(),
@@ -241,6 +242,7 @@ func (m *patroniMember) crash(t *testing.T, standbys ...*patroniMember) {
 			t.Fatalf("could not signal process %q", pid)
 		}
 	}
+
 	lock, err := os.ReadFile(filepath.Join(m.control.Dir(), "postmaster.pid"))
 	if err != nil {
 		t.Fatal(err)
@@ -249,6 +251,7 @@ func (m *patroniMember) crash(t *testing.T, standbys ...*patroniMember) {
 	sender := m.value("SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'foreshadow_a'")
 	signal(sender, syscall.SIGSTOP)
 	defer signal(sender, syscall.SIGKILL)
+
 	lsn := m.value("SELECT pg_current_wal_flush_lsn()")
 	for _, standby := range standbys {
 		eventually(t, time.Minute, "the standby has what the agent has", func() bool {
@@ -356,6 +359,7 @@ func (c *patroniCluster) write(t *testing.T) *patroniLoad {
 	var next atomic.Int64
 	load := &patroniLoad{stop: func() { cancel(); clients.Wait() }}
 	t.Cleanup(load.stop)
+
 	for range 2 {
 		clients.Go(func() {
 			tick := time.NewTicker(100 * time.Millisecond)

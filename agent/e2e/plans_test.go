@@ -27,6 +27,7 @@ func plans(t *testing.T, d *dev) {
 		return d.value(t, "analyst", "shop",
 			"SELECT count(*) > 0 FROM foreshadow.load_forecast WHERE series = 'load.calls:"+id+"'") == "t"
 	})
+
 	build(t, d, "CREATE PREDICTIVE INSTANCE plans AT HORIZON '90 days' WITH (fidelity = plan, volume = 'orders=50000000', load = '+30%')")
 	if got := d.value(t, "analyst", "shop", "SELECT fidelity || ' ' || state FROM foreshadow.instances"); got != "plan ready" {
 		t.Errorf("the instance is listed as %s", got)
@@ -35,6 +36,7 @@ func plans(t *testing.T, d *dev) {
 	if err != nil || !strings.Contains(out, "this instance has no rows") || !strings.Contains(out, "rows=50000000 ") {
 		t.Errorf("a plan, %v:\n%s", err, out)
 	}
+
 	for login, want := range map[string]string{"analyst": "SELECT count(*) FROM orders|t", "alice": "SELECT count(*) FROM orders|t"} {
 		got := d.value(t, login, "shop", "SELECT statement, cost_then > 1000 * cost_now FROM foreshadow.plan_changes('plans') ORDER BY cost_then DESC LIMIT 1")
 		if got != want {
@@ -44,6 +46,7 @@ func plans(t *testing.T, d *dev) {
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.plan_changes('shop')"); err == nil || !strings.Contains(out, "does not exist") {
 		t.Errorf("changes of no instance: %s", out)
 	}
+
 	const cliff = `SELECT count(*) FROM foreshadow.findings WHERE kind = 'growing_statement' AND severity = 'info'
 		AND object LIKE 'public.orders:%' AND p50 IS NOT NULL AND finding || evidence || fix NOT LIKE '%count(%'`
 	eventually(t, 3*time.Minute, "a dated finding without the statement's text", func() bool {
@@ -52,6 +55,7 @@ func plans(t *testing.T, d *dev) {
 		}
 		return d.value(t, "alice", "shop", cliff) != "0"
 	})
+
 	const advise = "ADVISE ON plans WITH (statements = '900/s: SELECT * FROM orders ORDER BY created_at DESC LIMIT 5')"
 	out, err = d.psql(t, "alice", "shop", "-c", advise)
 	t.Log(out)

@@ -20,6 +20,7 @@ func TestPolicy(t *testing.T) {
 	if got := d.value(t, "bob", "shop", "SELECT count(*) FROM foreshadow.policies"); got != "0" {
 		t.Errorf("one account was enough for %s policies", got)
 	}
+
 	d.approve(t, "bob", policy)
 	eventually(t, 3*time.Minute, "the policy has acted", func() bool {
 		return d.value(t, "analyst", "shop", "SELECT count(*) FROM foreshadow.policy_runs WHERE outcome = 'done'") == "1"
@@ -27,6 +28,7 @@ func TestPolicy(t *testing.T) {
 	if got := d.value(t, "analyst", "before_the_end", "SELECT reltuples > 0 FROM pg_class WHERE relname = 'events'"); !strings.HasSuffix(got, "t") {
 		t.Errorf("the instance is not the one that was asked for: %s", got)
 	}
+
 	run := d.value(t, "alice", "shop", "SELECT request_id FROM foreshadow.policy_runs")
 	if got := d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.approvals WHERE request_id = "+run); got != "0" {
 		t.Errorf("%s people approved what the policy did", got)
@@ -41,6 +43,7 @@ func TestPolicy(t *testing.T) {
 		!strings.Contains(got, "not this week") {
 		t.Errorf("a paused policy: %s", got)
 	}
+
 	d.approve(t, "alice", resume)
 	if got := d.value(t, "analyst", "shop", "SELECT state FROM foreshadow.policies"); got == "paused" {
 		t.Error("both accounts did not resume it")

@@ -31,6 +31,7 @@ func TestRandomQueries(t *testing.T) {
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
 	}
+
 	s := newSides(t, "corpus.setup.sql", "equality.setup.sql")
 	s.set(t, "statement_timeout", "'5s'")
 	count := map[string]int{}
@@ -50,6 +51,7 @@ func TestRandomQueries(t *testing.T) {
 		if kind != different {
 			continue
 		}
+
 		small := s.smaller(t, tree)
 		want, got, _ = s.both(t, small)
 		if ofValue(want) && got.code == "" && elsewhere(small) {
@@ -151,6 +153,7 @@ func (s *sides) smaller(t *testing.T, tree *node) string {
 		w, g, _ := s.both(t, sql)
 		return verdict(sql, w, g) == different && codes == [2]string{w.code, g.code}
 	}
+
 	for again := true; again && tries > 0; {
 		again = false
 		visitNodes(tree, func(n *node) {

@@ -61,6 +61,7 @@ func refusals(t *testing.T, d *dev) {
 			t.Errorf("the session must go on after %q: %v", c.sql, err)
 		}
 	}
+
 	for name, url := range map[string]string{
 		"28P01":  strings.Replace(d.url(t, "alice", "shop"), d.password(t, "alice"), "wrong", 1),
 		"28P01 ": strings.Replace(d.url(t, "alice", "shop"), "alice", "nobody", 1),

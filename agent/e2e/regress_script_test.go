@@ -179,6 +179,7 @@ func liftConstants(sql string, store func(constant, typ string) string) string {
 	if err != nil {
 		return sql
 	}
+
 	lifted := 0
 	walkTree(tree, func(node any, path protopath.Path) bool {
 		n, _ := node.(*pg.Node)
@@ -188,6 +189,7 @@ func liftConstants(sql string, store func(constant, typ string) string) string {
 		if lifted == maxLifted || literalOnly.MatchString(path.String()) {
 			return false
 		}
+
 		typ := "integer"
 		switch c := n.GetAConst(); {
 		case c == nil:
@@ -199,6 +201,7 @@ func liftConstants(sql string, store func(constant, typ string) string) string {
 		case c.GetIval() == nil:
 			return false
 		}
+
 		if query, err := pg.Parse("SELECT " + store(deparseExpression(n), typ)); err == nil {
 			for _, target := range query.Stmts[0].Stmt.GetSelectStmt().TargetList {
 				n.Node = target.GetResTarget().Val.Node
@@ -207,6 +210,7 @@ func liftConstants(sql string, store func(constant, typ string) string) string {
 		}
 		return false
 	})
+
 	if text, err := pg.Deparse(tree); err == nil && lifted > 0 {
 		return text
 	}

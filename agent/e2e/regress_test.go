@@ -54,6 +54,7 @@ func TestRegress(t *testing.T) {
 		r.compareWaiting()
 		r.files = slices.DeleteFunc(r.files, func(f *regressFile) bool { return len(f.steps) == 0 })
 	}
+
 	total := 0
 	for _, n := range r.verdicts {
 		total += n
@@ -96,6 +97,7 @@ func newRegressRun(t *testing.T) *regressRun {
 	for _, s := range readRegressScript(t, *regressSuite, "test_setup", "public") {
 		r.primary.run(s.sql, s.data)
 	}
+
 	server.Exec(t, "regression", "CREATE INDEX ON tenk1 (unique1); CREATE INDEX ON tenk1 (unique2); "+
 		"CREATE INDEX ON tenk1 (hundred); CREATE INDEX ON tenk1 (thousand, tenthous); CREATE INDEX ON tenk2 (unique1)")
 	names := regressFileNames(t)
@@ -110,6 +112,7 @@ func newRegressRun(t *testing.T) *regressRun {
 		f.steps = append(f.steps, regressStep{kind: schemaStep, sql: "DROP SCHEMA " + schema + " CASCADE"})
 		r.files = append(r.files, f)
 	}
+
 	t.Logf("%d files", len(names))
 	d := startDev(t, "", "--source", dsn)
 	r.reference = &regressSession{t: t, dsn: dsn + " default_transaction_read_only=on"}
@@ -227,6 +230,7 @@ func (r *regressRun) compare(file string, s regressStep, settled time.Time) {
 	if strings.HasPrefix(want.code, "42") || want.code == sqlerr.QueryCanceled || s.lifted && want.position > 0 {
 		return
 	}
+
 	id := fmt.Sprintf("%s %.4x", file, sha256.Sum256([]byte(s.written)))
 	var got regressAnswer
 	var verdict string
@@ -244,6 +248,7 @@ func (r *regressRun) compare(file string, s regressStep, settled time.Time) {
 		return final || verdict == verdictEqual || verdict == verdictOpen ||
 			got.code == sqlerr.FeatureNotSupported || got.code == sqlerr.SyntaxError
 	})
+
 	r.verdicts[verdict]++
 	if verdict != verdictEqual && verdict != verdictOpen {
 		r.t.Logf("%s: %s (line %d)\n%s\nprimary: %s\nagent:   %s", verdict, id, s.line, s.sql, want.beside(got), got.beside(want))
@@ -374,6 +379,7 @@ func (s *regressSession) run(sql, data string) (a regressAnswer) {
 	} else {
 		result = *s.connect().ExecParams(s.t.Context(), sql, nil, nil, nil, nil).Read()
 	}
+
 	if e := new(pgconn.PgError); errors.As(result.Err, &e) {
 		return regressAnswer{code: e.Code, message: e.Message + " " + e.Detail, position: e.Position}
 	} else if result.Err != nil {
@@ -383,6 +389,7 @@ func (s *regressSession) run(sql, data string) (a regressAnswer) {
 		a.columns += fmt.Sprintf("%s:%d ", f.Name, f.DataTypeOID)
 		a.names = append(a.names, f.Name)
 	}
+
 	for _, row := range result.Rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {

@@ -24,6 +24,7 @@ func checkReleases(t *testing.T, d *dev, instance string) {
 			t.Fatal(err)
 		}
 	}
+
 	load := "statements=50/s: SELECT total FROM orders WHERE id = $1"
 	for _, c := range []struct {
 		migration, instance, format string

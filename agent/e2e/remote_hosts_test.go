@@ -62,12 +62,14 @@ func (h *dbHost) launch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	started := make(chan error)
 	go func() { // as in clusterAgent.launch
 		runtime.LockOSThread()
 		started <- d.cmd.Start()
 		d.readLog(io.TeeReader(log, h))
 	}()
+
 	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
@@ -175,6 +177,7 @@ func startHosts(t *testing.T, n *network, count int, group bool) (hosts []*dbHos
 		}
 		hosts, words = append(hosts, h), append(words, fmt.Sprintf("%s=%s:%d", id, h.address, ports[i]))
 	}
+
 	a, b := hosts[0], hosts[1]
 	a.startPrimary(t)
 	t.Cleanup(func() { // runs after the agents have stopped
@@ -182,11 +185,13 @@ func startHosts(t *testing.T, n *network, count int, group bool) (hosts []*dbHos
 			t.Errorf("could not stop the successor: %v", err)
 		}
 	})
+
 	clusters, passwords := strings.Split(foreshadow(t, "", words...), "# agent ")[1:], ""
 	for _, u := range [][]string{{"alice", "--account", "data_owner"}, {"bob", "--account", "platform_owner"}} {
 		foreshadow(t, "secret of "+u[0]+"\n", append([]string{"passwd", "--file", a.users}, u...)...)
 		passwords += "*:*:*:" + u[0] + ":secret of " + u[0] + "\n"
 	}
+
 	dsn := fmt.Sprintf("host=%s,%s port=%d,%d user=foreshadow dbname=shop target_session_attrs=read-write connect_timeout=2",
 		a.address, b.address, a.serverPort, b.serverPort)
 	for i, h := range hosts {
@@ -203,6 +208,7 @@ func startHosts(t *testing.T, n *network, count int, group bool) (hosts []*dbHos
 		}
 		h.launch(t)
 	}
+
 	for _, h := range hosts {
 		h.waitReady(t)
 	}
@@ -226,6 +232,7 @@ func (h *dbHost) startPrimary(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", file, err, out)
 		}
 	}
+
 	server.Exec(t, "postgres", "ALTER SYSTEM SET listen_addresses = '"+h.address+"'")
 	err := p.WriteFile("pg_hba.conf", []byte("local all all trust\nhost all,replication foreshadow all scram-sha-256\n"))
 	if err == nil {
@@ -253,6 +260,7 @@ func startApplication(t *testing.T, hosts ...*dbHost) *application {
 	var running sync.WaitGroup
 	app := &application{last: time.Now(), stop: func() { cancel(); running.Wait() }}
 	t.Cleanup(app.stop)
+
 	conns := make([]*pgx.Conn, len(hosts))
 	primary := func(i int) (is bool) {
 		if conns[i] == nil || conns[i].IsClosed() {
@@ -260,6 +268,7 @@ func startApplication(t *testing.T, hosts ...*dbHost) *application {
 		}
 		return conns[i] != nil && conns[i].QueryRow(ctx, "SELECT NOT pg_is_in_recovery()").Scan(&is) == nil && is
 	}
+
 	running.Go(func() {
 		for id := int64(0); pace.Sleep(ctx, 20*time.Millisecond); {
 			for i := range hosts {
@@ -280,6 +289,7 @@ func startApplication(t *testing.T, hosts ...*dbHost) *application {
 				}
 			}
 		}
+
 		for _, conn := range conns {
 			if conn != nil {
 				_ = conn.Close(context.Background())

@@ -102,6 +102,7 @@ func TestRemoteSuccessor(t *testing.T) {
 			t.Errorf("clients were redirected to %q", told)
 		}
 	}
+
 	app.stop()
 	checkHistory(t, a, a)
 	checkHistory(t, b, a)
@@ -140,6 +141,7 @@ func TestRemoteFaults(t *testing.T) {
 			what = fmt.Sprintf("%s of the %s for %s at %s", []string{"partition", "killed agent"}[kind/2], role, lasts, step)
 			heal = injectFault(t, hosts, []*dbHost{from, to}[kind%2], step, kind/2 == 1, lasts)
 		}
+
 		request := switchTo(t, from, to)
 		heal()
 		outcome := from.outcome(t, request)
@@ -149,6 +151,7 @@ func TestRemoteFaults(t *testing.T) {
 		} else if i%2 == 0 {
 			t.Errorf("switchover %d failed without a fault", i+1)
 		}
+
 		pause := app.verify(t, from)
 		if all = append(all, pause); i%2 == 0 {
 			plain = append(plain, pause)
@@ -156,6 +159,7 @@ func TestRemoteFaults(t *testing.T) {
 		t.Logf("switchover %d, %s: pause %s: %s", i+1, what, pause.Round(time.Millisecond), outcome)
 		from.await(t, successorItems, "|ready|agent|t|"+to.id)
 	}
+
 	app.stop()
 	checkHistory(t, hosts[0], from)
 	slices.Sort(all)
@@ -175,6 +179,7 @@ func injectFault(t *testing.T, hosts []*dbHost, victim *dbHost, step string, kil
 		}
 		close(struck)
 	})
+
 	trap := func(log string) {
 		if strings.Contains(log, "step="+step+"\n") {
 			strike()
@@ -183,6 +188,7 @@ func injectFault(t *testing.T, hosts []*dbHost, victim *dbHost, step string, kil
 	for _, h := range hosts {
 		h.trap.Store(&trap)
 	}
+
 	return func() {
 		select {
 		case <-struck:

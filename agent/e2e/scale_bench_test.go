@@ -72,6 +72,7 @@ func scale(b *testing.B, schema, query string) {
 			simple(b, primary, fmt.Sprintf("INSERT INTO t7 (id) VALUES (%d)", id))
 			until(b, agent, fmt.Sprintf("SELECT 1 FROM t7 WHERE id = %d", id))
 		}).Microseconds())/1000, "ms-change")
+
 		b.ReportMetric(medianOf(3, func() {
 			id--
 			simple(b, primary, fmt.Sprintf(`CREATE TABLE "new%d" (id int PRIMARY KEY)`, id))

@@ -33,6 +33,7 @@ func (g *gen) joins(depth int) scope {
 		}
 		return scope{"(SELECT " + strings.Join(columns, ", ") + " FROM " + pick(g, []string{"tame", "tame", "wild"}) + " WHERE id < 6) AS " + g.name(), names}
 	}
+
 	l, r := g.joins(depth-1), g.joins(depth-1)
 	shared := slices.DeleteFunc(alone(l.names), func(n string) bool { return !slices.Contains(alone(r.names), n) })
 	word := pick(g, []string{" JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "})
@@ -41,6 +42,7 @@ func (g *gen) joins(depth int) scope {
 		others := slices.DeleteFunc(slices.Concat(l.names, r.names), func(n string) bool { return n == by })
 		return scope{"(" + l.text + word + r.text + " USING (" + by + "))", append([]string{by}, others...)}
 	}
+
 	names, condition := slices.Concat(l.names, r.names), "true"
 	named := alone(names)
 	left := slices.DeleteFunc(slices.Clone(named), func(n string) bool { return !slices.Contains(l.names, n) })

@@ -214,6 +214,7 @@ func TestSecurity(t *testing.T) {
 	if _, err := alice.Exec(t.Context(), "INITIALIZE PREDICTIVE MODEL"); err != nil {
 		t.Logf("no request to attack: %v", err)
 	}
+
 	d.secure(t)
 	t.Run("omissions", d.omissions)
 	t.Run("attacks", func(t *testing.T) {
@@ -231,6 +232,7 @@ func TestSecurity(t *testing.T) {
 			attacked(t, shared[a.login], a)
 		}
 	})
+
 	t.Run("greed", func(t *testing.T) {
 		for i, sql := range greedy {
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -313,6 +315,7 @@ func (d *dev) unharmed(t *testing.T) {
 	if got := d.value(t, "analyst", "shop", "SELECT count(*) FROM pg_class WHERE relname = 'stolen'"); got != "0" {
 		t.Errorf("%s tables were made", got)
 	}
+
 	if got := d.value(t, "analyst", "shop", "SELECT twice(21)"); got != "42" {
 		t.Errorf("an immutable function gave %s", got)
 	}

@@ -115,6 +115,7 @@ func load(t *testing.T, pg *pgtest.Server, db *shadow.DB, schema, table string) 
 		names = append(names, pgx.Identifier{r[1]}.Sanitize())
 		rel.Columns = append(rel.Columns, change.Column{Name: r[1], TypeOID: uint32(typ), TypMod: int32(mod), TypeName: r[4], Key: r[5] == "t"})
 	}
+
 	conn, err := pgconn.Connect(t.Context(), pg.DSN("postgres", "postgres"))
 	if err != nil {
 		t.Fatal(err)
@@ -125,6 +126,7 @@ func load(t *testing.T, pg *pgtest.Server, db *shadow.DB, schema, table string) 
 	if conn.ParameterStatus("server_encoding") == "SQL_ASCII" { // which may have what is no UTF-8
 		encoding = "SQL_ASCII"
 	}
+
 	ask(t, conn, "SET client_encoding = '"+encoding+"'")
 	rows := conn.ExecParams(t.Context(), "SELECT "+strings.Join(names, ", ")+" FROM "+name, nil, nil, nil, nil).Read()
 	if rows.Err != nil {
@@ -147,6 +149,7 @@ func fill(t *testing.T, db *shadow.DB, rel *change.Relation, rows [][][]byte) er
 		return err
 	}
 	defer part.Abort()
+
 	for _, row := range rows {
 		values := make([]change.Value, len(row))
 		for i, v := range row {
@@ -158,6 +161,7 @@ func fill(t *testing.T, db *shadow.DB, rel *change.Relation, rows [][][]byte) er
 			return err
 		}
 	}
+
 	if err := part.Commit(change.Extent{}); err != nil {
 		return err
 	}
@@ -253,6 +257,7 @@ func executeWithin(
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	defer func() { end(t, s, a.code != "") }()
+
 	p, err := st.Bind(ctx, params, nil)
 	if err != nil {
 		return failed(err)
@@ -261,11 +266,13 @@ func executeWithin(
 		a.fields = append(a.fields, fmt.Sprintf("%s:%d", f.Name, f.TypeOID))
 		a.oids, a.mods = append(a.oids, f.TypeOID), append(a.mods, f.TypMod)
 	}
+
 	rows, err := p.Rows(ctx)
 	if err != nil {
 		return failed(err)
 	}
 	defer func() { _ = rows.Close() }()
+
 	enc, err := encode.New(p.Fields(), nil, func() (*encode.Settings, error) { return encode.ParseSettings(s.Status()) })
 	if err != nil {
 		t.Fatal(err)

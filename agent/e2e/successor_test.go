@@ -24,6 +24,7 @@ func TestSuccessor(t *testing.T) {
 	if out, err := d.psql(t, "alice", "next", "-c", "SELECT 1"); err == nil || !strings.Contains(out, "successor") {
 		t.Errorf("somebody could log in to a successor: %s", out)
 	}
+
 	d.carriedOut(t, "CREATE PREDICTIVE INSTANCE copy", func() {})
 	d.value(t, "alice", "shop", "RUN DRILL ON copy WITH (only_statements = on, statements = '5/s: SELECT * FROM orders WHERE id = $1')") // a successor is ready only after a rehearsal
 	eventually(t, 5*time.Minute, "the successor is ready", func() bool {
@@ -31,6 +32,7 @@ func TestSuccessor(t *testing.T) {
 	})
 	writing, stop := context.WithCancel(t.Context())
 	defer stop()
+
 	acknowledged := make(chan int)
 	go func() {
 		n := 0
@@ -48,6 +50,7 @@ func TestSuccessor(t *testing.T) {
 		}
 		acknowledged <- n
 	}()
+
 	d.carriedOut(t, "SWITCH OVER TO next", func() {})
 	stop()
 	n := <-acknowledged
@@ -58,6 +61,7 @@ func TestSuccessor(t *testing.T) {
 	if n == 0 || there != n || timeline != 2 {
 		t.Errorf("of %d acknowledged rows, %d are on the new primary, which is on timeline %d", n, there, timeline)
 	}
+
 	eventually(t, time.Minute, "the history goes on", func() bool {
 		return d.value(t, "analyst", "shop", "SELECT count(*) FROM written") == d.primaryCount(t)
 	})

@@ -155,6 +155,7 @@ func copies(t *testing.T, d *dev) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, sql := range copyStatements {
 		var got, want bytes.Buffer
 		tag, err := agent.PgConn().CopyTo(t.Context(), &got, sql)
@@ -173,6 +174,7 @@ func copies(t *testing.T, d *dev) {
 			t.Errorf("%s:\n%s%s\nwant\n%s%s", sql, &got, tag, &want, wantTag)
 		}
 	}
+
 	for sql, at := range map[string]string{"COPY (SELECT nothing FROM orders) TO STDOUT": "42703 14", "COPY orders (nothing) TO STDOUT": "42703 0",
 		"COPY orders TO STDOUT (FORMAT binary, HEADER)": "42601 0", "COPY salary_sum TO STDOUT": "42809 0", "COPY orders TO STDOUT (DELIMITER 'ab')": "22023 0"} {
 		_, err := agent.PgConn().CopyTo(t.Context(), &bytes.Buffer{}, sql)
@@ -205,6 +207,7 @@ func listens(t *testing.T, d *dev) {
 			t.Fatalf("%s: %v", sql, err)
 		}
 	}
+
 	heard := func(state string) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -214,6 +217,7 @@ func listens(t *testing.T, d *dev) {
 			t.Errorf("want %s: %+v, %v", state, n, err)
 		}
 	}
+
 	var id int64
 	propose := func() {
 		t.Helper()
@@ -221,6 +225,7 @@ func listens(t *testing.T, d *dev) {
 			t.Fatal(err)
 		}
 	}
+
 	exec(listener, "LISTEN foreshadow_requests")
 	propose()
 	heard("PENDING")
@@ -234,6 +239,7 @@ func listens(t *testing.T, d *dev) {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}
+
 	exec(listener, "BEGIN; UNLISTEN *; ROLLBACK")
 	propose()
 	heard("PENDING")
@@ -265,6 +271,7 @@ func changedPassword(t *testing.T, d *dev) {
 			_ = c.Close(context.WithoutCancel(t.Context()))
 			t.Errorf("%s: the old password still works", login)
 		}
+
 		c, err := pgx.Connect(t.Context(), strings.Replace(old, d.password(t, login), "a%20new%20one", 1))
 		if err != nil {
 			t.Errorf("%s: the new password: %v", login, err)

@@ -30,6 +30,7 @@ func TestFunctions(t *testing.T) {
 	for _, row := range ask(t, s.primary, "SELECT proname, bool_and(provolatile = 'i') FROM pg_proc GROUP BY 1").rows {
 		stable[row[0]] = row[1] == "t"
 	}
+
 	count := map[string]int{}
 	for _, name := range names {
 		same, known := stable[name]
@@ -37,11 +38,13 @@ func TestFunctions(t *testing.T) {
 		if !known {
 			ways = calls[:2]
 		}
+
 		for _, call := range ways {
 			sql := "SELECT " + fmt.Sprintf(call, `"`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 			if !strings.Contains(call, "FROM") {
 				sql += " FROM tame WHERE id < 4"
 			}
+
 			want, got, _ := s.both(t, sql)
 			switch {
 			case got.code == sqlerr.Internal && want.code != sqlerr.Internal:

@@ -40,6 +40,7 @@ func BenchmarkTPCH(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	owner := dialFor(b, pg.DSN("postgres", "postgres"))
 	for _, sql := range []string{fmt.Sprintf("CREATE ROLE reader LOGIN; SET tpch.times = %d", *tpchTimes), string(setup),
 		"CREATE INDEX ON tpch.lineitem (l_partkey, l_suppkey); CREATE INDEX ON tpch.orders (o_custkey); CREATE INDEX ON tpch.partsupp (ps_suppkey)", "VACUUM ANALYZE"} {
@@ -47,6 +48,7 @@ func BenchmarkTPCH(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	db := captured(b, pg)
 	parts := sources(mirrored(b, pg), db)
 	told := &listening{realShadow: parts[0].Shadow.(realShadow)}
@@ -56,6 +58,7 @@ func BenchmarkTPCH(b *testing.B) {
 	for _, c := range []*pgconn.PgConn{agent, primary} {
 		pull(b, c, "SET search_path = tpch", 0)
 	}
+
 	for b.Loop() {
 		var faster, slower, pending []float64
 		var directs []time.Duration
@@ -68,6 +71,7 @@ func BenchmarkTPCH(b *testing.B) {
 			directs = append(directs, direct)
 			b.Logf("query %2d: primary %6.3f s, agent %6.3f s, DuckDB alone %6.3f s", i+1, direct.Seconds(), through.Seconds(), bare.Seconds())
 		}
+
 		b.ReportMetric(geometricMean(faster), "x-faster-than-primary")
 		b.ReportMetric(slices.Min(faster), "x-faster-worst")
 		b.ReportMetric(geometricMean(slower), "x-time-of-DuckDB-alone")
@@ -76,6 +80,7 @@ func BenchmarkTPCH(b *testing.B) {
 			through, direct := timed(3, func() { pull(b, agent, many, int16(format)) }), timed(3, func() { pull(b, primary, many, int16(format)) })
 			b.ReportMetric(through.Seconds()/direct.Seconds(), "x-time-of-primary-for-many-rows-"+name)
 		}
+
 		one := "SELECT o_totalprice FROM orders WHERE o_orderkey = 77"
 		through, direct := timed(200, func() { pull(b, agent, one, 0) }), timed(200, func() { pull(b, primary, one, 0) })
 		b.ReportMetric((through-direct).Seconds()*1000, "ms-more-than-primary-for-one-row-p50")
@@ -189,12 +194,14 @@ func slowReaders(b *testing.B, addr string) float64 {
 			}
 		})
 	}
+
 	for end := time.Now().Add(2 * time.Minute); begun.Load() < 8; {
 		if time.Now().After(end) {
 			b.Fatalf("only %d clients have begun", begun.Load())
 		}
 		<-time.After(10 * time.Millisecond)
 	}
+
 	after := resident(b)
 	close(release)
 	all.Wait()

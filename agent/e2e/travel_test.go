@@ -22,10 +22,12 @@ func shown(t *testing.T, conn *pgx.Conn, sql string) string {
 	if r.Err != nil {
 		t.Fatalf("%s: %v", sql, r.Err)
 	}
+
 	var b strings.Builder
 	for _, f := range r.FieldDescriptions {
 		fmt.Fprintf(&b, "%s:%d:%d ", f.Name, f.DataTypeOID, f.TypeModifier)
 	}
+
 	for _, row := range r.Rows {
 		b.WriteString("\n")
 		for i, v := range row {
@@ -121,6 +123,7 @@ func TestTravel(t *testing.T) {
 		w.do(t, step.sql)
 		w.remember(t, step.table)
 	}
+
 	last := w.moments[len(w.moments)-1]
 	setting := d.connect(t, "analyst", "shop")
 	exact := map[string]bool{}
@@ -144,6 +147,7 @@ func TestTravel(t *testing.T) {
 			}
 		}
 	}
+
 	if len(exact) < 8 { // of ten, as a table's name is not in its columns; near a change of them a moment may be refused
 		t.Errorf("%d states of 10 were seen as they were", len(exact))
 	}
@@ -169,16 +173,19 @@ func TestTravelMadeAgain(t *testing.T) {
 	for _, table := range tables {
 		w.remember(t, table)
 	}
+
 	w.do(t, "DROP TABLE moods, p; DROP TYPE feeling, pair; ALTER TABLE s RENAME TO s_old")
 	w.do(t, "CREATE TYPE other AS ENUM ('a'); CREATE TABLE others (o other);"+fmt.Sprintf(moods, 2)+";"+fmt.Sprintf(parted, "p", 20)+";"+fmt.Sprintf(parted, "s", 30)+";"+fmt.Sprintf(parted, "late", 5))
 	early := w.moments[len(w.moments)-3] // well before the change
 	for _, table := range tables {
 		w.remember(t, table)
 	}
+
 	rows := func(shown string) string { // a type that was made again has another number
 		_, rows, _ := strings.Cut(shown, "\n")
 		return rows
 	}
+
 	exact := map[string]bool{}
 	for _, m := range w.moments {
 		for _, at := range []string{m.lsn, m.at} {
@@ -190,6 +197,7 @@ func TestTravelMadeAgain(t *testing.T) {
 			}
 		}
 	}
+
 	if len(exact) != 2*len(tables) {
 		t.Errorf("%d states of %d were seen as they were", len(exact), 2*len(tables))
 	}
@@ -215,6 +223,7 @@ func (w *travels) computed(t *testing.T) {
 		return shown(t, w.agent, "SELECT * FROM sums") == "id:23:-1 tax:23:-1 net:23:-1 gross:23:-1 twice:23:-1 \n1|100|20|80|60" &&
 			shown(t, w.agent, "SELECT * FROM doubled") == "id:23:-1 twice:23:-1 \n1|60"
 	})
+
 	for sql, want := range map[string]string{
 		"SELECT * FROM sums AS OF '%s'":                             "id:23:-1 net:23:-1 tax:23:-1 gross:23:-1 \n1|100|20|80",
 		"SELECT gross FROM sums AS OF '%s' WHERE gross = net - tax": "gross:23:-1 \n80",
@@ -228,6 +237,7 @@ func (w *travels) computed(t *testing.T) {
 			t.Errorf("%s\n got: %s\nwant: %s", sql, got, want)
 		}
 	}
+
 	eventually(t, time.Minute, "a new generated column is read in an interval given by parameters", func() bool {
 		var at string
 		if err := w.primary.QueryRow(t.Context(), "SELECT clock_timestamp()::text").Scan(&at); err != nil {
@@ -311,6 +321,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 			t.Errorf("parameter %d: %d %v", i, n, err)
 		}
 	}
+
 	if _, err := conn.Prepare(t.Context(), "all", "SELECT * FROM t"); err != nil {
 		t.Fatal(err)
 	}
@@ -320,6 +331,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 	if got := shown(t, conn, "SELECT count(*) FROM t"); got != "count:20:-1 \n3" {
 		t.Errorf("SET LOCAL: %s", got)
 	}
+
 	var e *pgconn.PgError
 	if r := conn.PgConn().ExecPrepared(t.Context(), "all", nil, nil, nil).Read(); !errors.As(r.Err, &e) || e.Code != "0A000" || e.Message != "cached plan must not change result type" {
 		t.Errorf("prepared for another moment: %v", r.Err)
@@ -330,6 +342,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 	if r := conn.PgConn().ExecPrepared(t.Context(), "all", nil, nil, nil).Read(); r.Err != nil || len(r.Rows) != 1 {
 		t.Errorf("after SET LOCAL: %v", r.Err)
 	}
+
 	for value, want := range map[string]string{first: "3", "now": "1"} {
 		cfg, err := pgx.ParseConfig(d.url(t, "analyst", "shop"))
 		if err != nil {
@@ -345,6 +358,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 		}
 		_ = started.Close(t.Context())
 	}
+
 	out, err := d.psql(t, "analyst", "shop", "-At", "-c", "SET foreshadow.as_of = '"+first+"'", "-c", "SHOW foreshadow.as_of", "-c", "SELECT count(*) FROM t",
 		"-c", "COPY (SELECT a FROM t ORDER BY id LIMIT 1) TO STDOUT", "-c", "SET foreshadow.as_of TO DEFAULT", "-c", "SELECT count(*) FROM t")
 	if want := "SET\n" + first + "\n3\none\nSET\n1"; err != nil || out != want {
@@ -365,6 +379,7 @@ func pastRights(t *testing.T, d *dev) {
 	if _, err := primary.Exec(t.Context(), "UPDATE partly SET open = 'later'; UPDATE salaries SET amount = amount; UPDATE renewed SET id = id; UPDATE renewed_parts SET id = id"); err != nil { // what they were is known up to then
 		t.Fatal(err)
 	}
+
 	eventually(t, time.Minute, "the change is captured", func() bool { return shown(t, agent, "SELECT open FROM partly") == "open:25:-1 \nlater" })
 	const again = "SELECT min(id) > 0 FROM orders" // a session may keep what it has found out about a text, but not beyond a REVOKE
 	for range 2 {
@@ -372,6 +387,7 @@ func pastRights(t *testing.T, d *dev) {
 			t.Fatal(got)
 		}
 	}
+
 	if _, err := primary.Exec(t.Context(), `ALTER TABLE partly DROP COLUMN secret; DROP TABLE salaries CASCADE; REVOKE SELECT ON orders FROM analyst;
 		ALTER TABLE renewed DROP COLUMN number; ALTER TABLE renewed ADD COLUMN number text; GRANT SELECT (id, number) ON renewed TO analyst;
 		ALTER TABLE renewed_parts DROP COLUMN number; ALTER TABLE renewed_parts ADD COLUMN number text; GRANT SELECT (id, number) ON renewed_parts TO analyst`); err != nil {

@@ -75,6 +75,7 @@ func (a accidents) startLogins(t *testing.T) (stop func() int64) {
 			}
 		})
 	}
+
 	return func() int64 {
 		stopped.Store(true)
 		writers.Wait()

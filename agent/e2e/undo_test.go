@@ -160,6 +160,7 @@ func (u *undoer) randomPrograms(t *testing.T) {
 		for range 6 {
 			steps = append(steps, r.IntN(len(undoSteps)))
 		}
+
 		from := u.value(t, "SELECT quote_literal(clock_timestamp())")
 		for _, i := range steps {
 			fresh++
@@ -168,6 +169,7 @@ func (u *undoer) randomPrograms(t *testing.T) {
 			_, err := u.primary.Exec(t.Context(), sql) // a step may violate a constraint
 			t.Log(sql, err)
 		}
+
 		if contents(t, u.primary, "") == before {
 			t.Fatal("the program changed nothing")
 		}

@@ -26,6 +26,7 @@ func TestUnreplicated(t *testing.T) {
 		}
 		return same
 	}
+
 	for _, sql := range []string{
 		"SELECT last_value, is_called FROM public.numbered_id_seq",
 		"SELECT count(*), max(u.last_value), bool_or(is_called) FROM unused u, numbered",
@@ -47,6 +48,7 @@ func TestUnreplicated(t *testing.T) {
 			t.Errorf("%s is answered differently", sql)
 		}
 	}
+
 	lsn := agent.value("SELECT received_lsn FROM foreshadow.capture_status")
 	for sql, code := range map[string]string{
 		"SELECT key FROM titles AS OF '" + lsn + "'":   sqlerr.SnapshotTooOld,
@@ -58,6 +60,7 @@ func TestUnreplicated(t *testing.T) {
 			t.Errorf("%s: %q %s, want %q", sql, got.code, got.message, code)
 		}
 	}
+
 	risk := agent.run(`EXPLAIN RISK $s$ DO $$ DECLARE v text; BEGIN
 		EXECUTE 'SELECT max(name) FROM public.un' || 'its' INTO v; RAISE 'found %', v; END $$ $s$`, "")
 	if answer := fmt.Sprint(risk); !strings.Contains(answer, "found <NULL>") {

@@ -22,6 +22,7 @@ func TestUnsealedStatus(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Rename(segments, segments+".away"); err != nil {
 		t.Fatal(err)
 	}

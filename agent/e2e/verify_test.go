@@ -22,6 +22,7 @@ func comparisons(t *testing.T, d *dev) {
 			t.Fatal(err)
 		}
 	}
+
 	out, code = d.verify(t, "analyst")
 	if code != 1 || !strings.Contains(out, "9999 rows at ") || !strings.Contains(out, "1 differ: (id)=(77): only in the shadow\n") || strings.Contains(out, "salaries") ||
 		!strings.Contains(out, "pg_drop_replication_slot") {
@@ -33,6 +34,7 @@ func comparisons(t *testing.T, d *dev) {
 	if out, code = d.verify(t, "analyst", "--table", "salaries"); code != 2 || !strings.Contains(out, "permission denied for table salaries") {
 		t.Errorf("a table that the login may not read: exit %d\n%s", code, out)
 	}
+
 	if out, code = d.verify(t, "alice"); code != 2 || !strings.Contains(out, "there is no table to compare that this login may read") {
 		t.Errorf("a login that may read no table: exit %d\n%s", code, out)
 	}
@@ -42,6 +44,7 @@ func comparisons(t *testing.T, d *dev) {
 	if got := d.value(t, "analyst", "shop", "SELECT message FROM foreshadow.capture_status"); !strings.Contains(got, "public.orders differs from the primary in 1 rows") {
 		t.Errorf("capture_status: %s", got)
 	}
+
 	if _, err := d.psql(t, "analyst", "shop", "-c", "VERIFY SHADOW TABLE guarded"); err == nil {
 		t.Error("a table that does not exist was verified")
 	}

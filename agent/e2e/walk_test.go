@@ -134,6 +134,7 @@ func checkInstance(t *testing.T, d *dev) {
 			t.Errorf("%s has %s rows, projected were %s", relation, actual, projected)
 		}
 	}
+
 	if checked < 4 {
 		t.Errorf("only %d tables in the report:\n%s", checked, rows)
 	}
@@ -143,6 +144,7 @@ func checkInstance(t *testing.T, d *dev) {
 	if got := d.value(t, "alice", "shop", "SELECT result FROM foreshadow.instance_reports WHERE name = 'next_quarter' AND relation = 'public.cities'"); got != "" {
 		t.Errorf("the report says of a materialized view: %s", got)
 	}
+
 	const constraints = "SELECT count(*) FROM pg_constraint WHERE convalidated AND connamespace = 'public'::regnamespace"
 	var want int
 	if err := d.onPrimary(t).QueryRow(t.Context(), constraints).Scan(&want); err != nil {

@@ -36,6 +36,7 @@ func TestWire(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatal("no golden files", err)
 	}
+
 	for _, file := range files {
 		if !strings.Contains(file, *onlyWire) {
 			continue

@@ -15,6 +15,7 @@ func findingRows(ctx context.Context, d *database.Database, login engine.Login) 
 	if err != nil {
 		return nil, err
 	}
+
 	list := d.Predictor.Findings()
 	var notices []*sqlerr.Error
 	if list.At.IsZero() {
@@ -25,6 +26,7 @@ func findingRows(ctx context.Context, d *database.Database, login engine.Login) 
 		notices = append(notices, sqlerr.Notice("some checks failed, so findings or fixes are missing").
 			WithHint("The agent's log has the errors."))
 	}
+
 	for _, f := range list.Findings {
 		if f.Private && !maySee(f.Table) {
 			about := "the values of tables that you may not read"

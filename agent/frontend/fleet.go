@@ -64,6 +64,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		s.Host, _, _ = net.SplitHostPort(v.o.Settings.Server.Listen)
 		_, s.Port, _ = net.SplitHostPort(addr)
 	}
+
 	s.System, s.Rehearsed, s.Group.Captured = v.o.Databases.SystemID(), v.rehearsedHere(), v.o.Databases.Captured()
 	all := v.o.Databases.List()
 	for _, d := range all {
@@ -77,6 +78,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		}
 		s.Sources = append(s.Sources, one)
 	}
+
 	for _, i := range v.o.Instances.List() {
 		s.Instances = append(s.Instances, instanceSummary{i.Name, i.State, i.Source, i.Fidelity, i.Horizon, i.ExpiresAt, i.SizeBytes})
 	}

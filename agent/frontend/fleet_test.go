@@ -29,6 +29,7 @@ func TestFleetRows(t *testing.T) {
 	if err != nil || strings.Contains(string(sent), "secret") {
 		t.Fatalf("summary %s: %v", sent, err)
 	}
+
 	all := decodeFleet([]cluster.Report{
 		{Member: raftnode.Member{ID: "a", Addr: "db1:6545"}, Summary: sent, Age: time.Hour},
 		{Member: raftnode.Member{ID: "b", Addr: "db2:6545"}},

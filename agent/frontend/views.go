@@ -193,6 +193,7 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 	if e, ok := errors.AsType[*sqlerr.Error](v.o.Group.Elsewhere(d.Name)); ok {
 		s.Trouble = e.Message + ". " + e.Hint
 	}
+
 	message := s.Trouble
 	if explained {
 		messages := append(v.o.Mirror.Warnings(d.Name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,
@@ -206,6 +207,7 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 		if err := d.Shadow.CheckpointError(); err != nil {
 			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
+
 		if err := v.o.Databases.BudgetError(); err != nil {
 			messages = append(messages, "the history cannot be kept within shadow.budget: "+err.Error())
 		}
@@ -215,6 +217,7 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 		if d.Iceberg != nil && d.Iceberg.Problem() != nil {
 			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.Iceberg.Problem().Error())
 		}
+
 		if names := d.Shadow.Octal(); len(names) > 0 {
 			messages = append(messages,
 				"invalid UTF-8 is shown as octal escapes in "+strings.Join(names, ", "))
@@ -225,6 +228,7 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 		}
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
 	}
+
 	lsn := func(position history.LSN) int64 { return int64(d.Shadow.Forks().Primary(position)) }
 	return []any{d.Name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
 		timeOrNull(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, nullIfZero(message), timeOrNull(verified.At),
@@ -256,6 +260,7 @@ func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
 		}
 		return left.Round(time.Second).String()
 	}
+
 	for _, o := range d.Ingest.Operations() {
 		if o.Phase == "done" && time.Since(o.Updated) > copiesShown {
 			continue
@@ -263,6 +268,7 @@ func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
 		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o.Done, o.Total), o.Started, o.Updated,
 			eta(o.ETA()), nullIfZero(o.Message)})
 	}
+
 	own := v.ownInstances(d)
 	for _, o := range v.o.Instances.Operations() {
 		if !member && !own[o.Object] {

@@ -25,6 +25,7 @@ func TestForeignDatabase(t *testing.T) {
 			return [][]any{row(visibility{login.Account != "", true})}, nil
 		}
 	}
+
 	for name, view := range map[string]engine.View{
 		"policies": private(func() []policy.Status {
 			return []policy.Status{{Source: "hr", Condition: "salary", Action: "salary", Value: "salary", Message: "salary"}}

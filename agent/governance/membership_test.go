@@ -34,6 +34,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- n.Run(ctx) }()
 	defer func() { cancel(); <-done; _ = n.Close() }()
@@ -42,6 +43,7 @@ func TestMembershipAndResolution(t *testing.T) {
 			{Login: "bob", Account: "platform_owner", Person: "bob"}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	p := NewPlanner(PlannerOptions{Cluster: n})
 	for person, want := range map[string]string{"...": "names no person", "ALICE.smith": `is "Alice Smith"`, "Carol": ""} {
 		var q state.Propose
@@ -51,6 +53,7 @@ func TestMembershipAndResolution(t *testing.T) {
 			t.Errorf("%q: %v, %v", person, plan, err)
 		}
 	}
+
 	var unnamed state.Propose
 	plan, err := p.membership(&unnamed, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol"})
 	if err != nil || unnamed.Kind != state.AddMember || plan["person"] != "carol" || plan["first_password"] == "" {
@@ -60,10 +63,12 @@ func TestMembershipAndResolution(t *testing.T) {
 		_, err := p.membership(new(state.Propose), ast.AlterAccount{Account: "platform_owner", Member: login})
 		return err
 	}
+
 	reader := ast.AlterAccount{Account: "platform_owner", Add: true, Member: "analyst of a1"}
 	if _, err := p.membership(new(state.Propose), reader); err == nil || !strings.Contains(err.Error(), "space") {
 		t.Errorf("a reading login of one agent as a member: %v", err)
 	}
+
 	decide := func(q state.Propose) state.Request {
 		t.Helper()
 		q.By, q.Statement = "alice", "a statement"
@@ -78,10 +83,12 @@ func TestMembershipAndResolution(t *testing.T) {
 		}
 		return r
 	}
+
 	decide(unnamed)
 	if err := drop("bob"); err == nil || !strings.Contains(err.Error(), "no other member of account platform_owner") {
 		t.Errorf("the last one who can decide leaves: %v", err)
 	}
+
 	d := NewReconciler(ReconcilerOptions{Cluster: n})
 	for _, line := range []struct{ account, password string }{
 		{"data_owner", "a"}, {"platform_owner", "b"}, {"platform_owner", "c"},
@@ -94,12 +101,14 @@ func TestMembershipAndResolution(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if v, err := n.Verifier(ctx, "carol"); v != "SCRAM-SHA-256$b$:" {
 		t.Errorf("the operator gives the first password of that account, and no other: %s, %v", v, err)
 	}
 	if err := drop("bob"); err != nil {
 		t.Errorf("carol can decide: %v", err)
 	}
+
 	decide(state.Propose{Kind: state.DropMember,
 		Args: map[string]string{state.ArgAccount: "platform_owner", state.ArgLogin: "carol"}})
 	again := ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol"}
@@ -110,6 +119,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if _, err := p.membership(new(state.Propose), again); err != nil {
 		t.Errorf("added again with a new first password: %v", err)
 	}
+
 	lost := decide(state.Propose{Kind: state.CreateInstance, Target: state.Target{Name: "x"}}).ID
 	for was := state.Phase(""); was != state.Indeterminate; time.Sleep(10 * time.Millisecond) {
 		r, _ := n.Local.Request(lost)
@@ -120,6 +130,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if found := unknown(n, map[string]int64{"x": int64(lost), "y": int64(lost)}); !slices.Equal(found, []string{"y"}) {
 		t.Errorf("unknown while request %d is at work: %q", lost, found)
 	}
+
 	var q state.Propose
 	if plan, err := p.resolution(ctx, &q, ast.ResolveRequest{ID: lost}); err != nil || plan["note"] == nil {
 		t.Fatalf("people are not told that the agent is there: %v, %v", plan, err)
@@ -133,6 +144,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if found := unknown(n, map[string]int64{"x": int64(lost)}); len(found) != 1 {
 		t.Errorf("built for request %d, which was resolved as failed: %q", lost, found)
 	}
+
 	again.Member, again.Person = "dora", "Dora"
 	if _, err := p.membership(&q, again); err != nil {
 		t.Fatal(err)
@@ -144,6 +156,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if v, err := l.Verifier(ctx, "dora"); v == "" {
 		t.Errorf("the first password opens nothing: %v", err)
 	}
@@ -151,6 +164,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if v, _ := l.Verifier(ctx, "dora"); v != "" {
 		t.Error("the first password opens something after eight days")
 	}
+
 	reads, err := l.Login(ctx, long)
 	if err != nil {
 		t.Fatal(err)

@@ -61,6 +61,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	if err != nil {
 		return q, err
 	}
+
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
@@ -123,6 +124,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	if err != nil {
 		return q, err
 	}
+
 	if q.Base == nil {
 		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 	}

@@ -99,6 +99,7 @@ func (rt PolicyRuntime) Act(
 	if err != nil {
 		return out, err
 	}
+
 	who := rt.actor
 	if d.Action == "" {
 		who = rt.approver
@@ -110,6 +111,7 @@ func (rt PolicyRuntime) Act(
 	if d.TimeZone != "" {
 		as.Params = map[string]string{"timezone": d.TimeZone}
 	}
+
 	answer, err := rt.o.Engine().Run(ctx, as, st, d.Do)
 	if err != nil {
 		return out, err
@@ -208,6 +210,7 @@ func (p Planner) definePolicy(
 	if err != nil {
 		return d, err
 	}
+
 	if in.Action != nil && d.Action != "" {
 		if d.Masked, err = p.planAction(ctx, *in.Action, d, now); err != nil {
 			return d, err
@@ -217,6 +220,7 @@ func (p Planner) definePolicy(
 	if d.When == nil {
 		return d, nil
 	}
+
 	e, err := p.o.Policies.evaluator(in.By, in.Source)
 	if err != nil {
 		return d, err

@@ -29,6 +29,7 @@ func TestBehindSchedule(t *testing.T) {
 	if err := set.OpenKnown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	rt := NewPolicyRuntime(PolicyRuntimeOptions{Databases: set})
 	for _, do := range []string{"CREATE SNAPSHOT day AS OF 'today'", "CREATE PREDICTIVE INSTANCE day AS OF 'today'"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)

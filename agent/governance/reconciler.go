@@ -234,6 +234,7 @@ func (d Reconciler) followInstances(ctx context.Context, before map[string]bool)
 	for _, s := range d.o.Successors.List() {
 		busy[s.Name] = busy[s.Name] || s.State != successor.Primary
 	}
+
 	now := map[string]bool{}
 	for _, i := range d.o.Cluster.Local.Instances() {
 		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Exists(i.Name) || busy[i.Name] {

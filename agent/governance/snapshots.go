@@ -92,6 +92,7 @@ func (d Reconciler) ReleaseSnapshots(ctx context.Context) error {
 		}
 		return ids, err
 	}
+
 	for {
 		pause := releaseInterval
 		for _, db := range d.o.Databases.List() {
@@ -161,6 +162,7 @@ func (n Snapshotter) Prove(
 		}
 		return each(p)
 	}
+
 	if login.Account != "" { // both accounts approved the snapshot's tables
 		readable = nil
 	}
@@ -175,6 +177,7 @@ func (n Snapshotter) Prove(
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to export evidence").
 			WithDetail("Only members of the two accounts may export evidence.")
 	}
+
 	key, err := n.PublicKey()
 	if err != nil {
 		return err

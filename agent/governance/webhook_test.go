@@ -33,6 +33,7 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	w := Webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), backoff: &backoff.ConstantBackOff{Interval: time.Millisecond},
 		retryLimit: 20 * time.Second}
 	r := state.Request{ID: 7, Kind: state.CreateInstance, Phase: state.Pending, Proposer: "analyst",
@@ -42,6 +43,7 @@ func TestWebhook(t *testing.T) {
 	if err := w.deliver(t.Context(), newNotice(r, "data_owner")); err != nil || len(bodies) != 8 {
 		t.Fatalf("%q %v", bodies, err)
 	}
+
 	var got requestNotice
 	if err := json.Unmarshal([]byte(bodies[1]), &got); err != nil || got.ID != 7 || got.Missing != "data_owner" ||
 		!strings.Contains(got.Text, "waits for `data_owner` until 2027-01-15") ||
@@ -49,6 +51,7 @@ func TestWebhook(t *testing.T) {
 		strings.Contains(bodies[1], "secret") {
 		t.Errorf("%s %v", bodies[1], err)
 	}
+
 	if err := w.deliver(t.Context(), newNotice(r, "")); err == nil || len(bodies) != 9 {
 		t.Errorf("what is refused was sent %d times: %v", len(bodies)-8, err)
 	}

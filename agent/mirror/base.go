@@ -97,6 +97,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	if exists(wanted) {
 		return nil
 	}
+
 	o.BinDir = g.server.BinDir() // the next generation may have another version
 	return onBase(ctx, g.dir.baseOptions(o), func(base catalogServer) error {
 		from := o
@@ -106,6 +107,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 		if err != nil {
 			return err
 		}
+
 		err = db.readParts(ctx, conn) // the base has a small lock table too
 		if err = errors.Join(err, conn.Close(ctx)); err != nil {
 			return err
@@ -117,6 +119,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 			}
 			return g.dir.writeSections(i, all)
 		}
+
 		dump, err := dumpParts(ctx, from, db, wholeDump, "--binary-upgrade")
 		if err != nil {
 			return err

@@ -20,6 +20,7 @@ func BenchmarkMirrorPoint(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for b.Loop() {
 		r, err := s.Execute(ctx, name, [][]byte{[]byte("1259")}, nil, nil)
 		if err != nil {
@@ -81,12 +82,14 @@ func BenchmarkMirrorRows(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	b.ReportAllocs()
 	for b.Loop() {
 		r, err := s.Execute(ctx, name, nil, nil, nil)
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		n := 0
 		for {
 			batch, err := r.Next(ctx)
@@ -97,6 +100,7 @@ func BenchmarkMirrorRows(b *testing.B) {
 			}
 			n += batch.Len
 		}
+
 		if n != 1000000 {
 			b.Fatal(n)
 		}

@@ -50,6 +50,7 @@ func readRows(ctx context.Context, o Options, database, sql string, params [][]b
 			return err
 		}
 		defer conn.Close(ctx)
+
 		result := conn.PgConn().ExecParams(reading, sql, params, oids, slices.Repeat([]int16{1}, len(params)), nil)
 		rows = nil
 		for size := 0; result.NextRow(); {
@@ -87,6 +88,7 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 	if err != nil {
 		return err
 	}
+
 	tables, err := catalog.Rows[configurationTable](ctx, primary, sqlFile("configuration"), maxConfiguration)
 	if err != nil {
 		return fmt.Errorf("list the configuration tables of extensions: %w", err)
@@ -96,6 +98,7 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 			return errNotConfigured
 		}
 	}
+
 	for _, t := range tables {
 		if _, copied := have[t.OID]; !copied && !add {
 			continue
@@ -123,6 +126,7 @@ func (t configurationTable) copy(
 	} else if err != nil {
 		return err
 	}
+
 	version := string(results[1].Rows[0][0])
 	if version == have[t.OID] {
 		return nil
@@ -131,6 +135,7 @@ func (t configurationTable) copy(
 	if err != nil {
 		return err
 	}
+
 	return g.server.administer(ctx, database, func(conn *pgconn.PgConn) error {
 		owner, err := query(ctx, conn, "SELECT max(relowner::regrole::text) FROM pg_class WHERE oid = $1", t.OID)
 		if err == nil {

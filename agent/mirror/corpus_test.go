@@ -51,6 +51,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 	if err != nil {
 		t.Skipf("NOT TESTED: the clients' catalog queries are not on this machine: %v", err)
 	}
+
 	p := pgtest.Start(t, "shared_preload_libraries=")
 	p.CreateDatabase(t, "shop")
 	p.Exec(t, "shop", string(schema)+"; TRUNCATE public.orders, public.customers, public.events CASCADE")
@@ -67,6 +68,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		text := strings.TrimRight(strings.TrimSpace(string(sql)), ";")
 		wantText, wantCols, refusal := primaryAnswer(t, p, text)
 		gotText, cols, err := ask(t, f, text)
@@ -77,6 +79,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 			}
 			continue
 		}
+
 		rows, wantRows := len(gotText), len(wantText)
 		if err == nil && fmt.Sprint(rows) == expected[name] {
 			asListed++
@@ -87,6 +90,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 		if name == "django__inspectdb_6.sql" && rows == 0 { // reads a table's rows, which the mirror does not have
 			wantRows = 0
 		}
+
 		if err = errors.Join(err, refusal); err != nil || rows != wantRows || cols != wantCols {
 			differ = append(differ, fmt.Sprintf("%s: %d rows, not %d; %v\n%s\n%s", name, rows, wantRows, err, cols, wantCols))
 			continue
@@ -98,6 +102,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 		}
 		same++
 	}
+
 	t.Logf("%d statements: %d with the primary's columns and number of rows; "+
 		"%d with the number listed for a primary without us", len(expected), same, asListed)
 	if len(expected) == 0 || len(differ) > 0 {
@@ -130,6 +135,7 @@ func ask(t *testing.T, f *fixture, sql string) ([]string, string, error) {
 		return nil, "", err
 	}
 	defer s.Close()
+
 	name, _, fields, err := s.Prepare(ctx, sql, nil)
 	if err != nil {
 		return nil, "", err
@@ -138,10 +144,12 @@ func ask(t *testing.T, f *fixture, sql string) ([]string, string, error) {
 	for _, c := range fields {
 		cols = append(cols, fmt.Sprintf("%s:%d", c.Name, c.TypeOID))
 	}
+
 	r, err := s.Execute(ctx, name, nil, nil, nil)
 	if err != nil {
 		return nil, "", err
 	}
+
 	all, err := readAll(ctx, r)
 	var rows []string
 	for _, r := range all {

@@ -44,6 +44,7 @@ func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error)
 	if err != nil {
 		return o, err
 	}
+
 	f := Found{Closed: closed}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		failed := time.Now().Before(w.unreachable[name])
@@ -52,6 +53,7 @@ func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error)
 		}
 		return failed
 	})
+
 	if !slices.Equal(names, w.databases) {
 		w.close()
 		w.databases = w.connectAll(ctx, o, names)
@@ -61,6 +63,7 @@ func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error)
 			}
 		}
 	}
+
 	f.Open = slices.Clone(w.databases)
 	if o.Found != nil && (w.found == nil || !reflect.DeepEqual(f, *w.found)) {
 		o.Found(f)
@@ -111,6 +114,7 @@ func (w *watcher) listDatabases(ctx context.Context, o Options) (names []string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
+
 	all, err := catalog.Rows[struct{ Name, Closed string }](ctx, conn, sqlFile("databases"), o.All, o.wanted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the primary's databases: %w", err)
@@ -191,6 +195,7 @@ func (g *generation) droppedDatabases(ctx context.Context, o Options) (all []dat
 				return nil, err
 			}
 		}
+
 		var saved savedDatabase
 		err := durable.ReadJSON(g.dir.databaseFile(i), &saved)
 		if errors.Is(err, os.ErrNotExist) { // the generation is from an older release

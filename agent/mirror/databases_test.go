@@ -109,6 +109,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 		p.CreateDatabase(t, name)
 		p.Exec(t, name, "CREATE TABLE goods (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY); GRANT SELECT ON goods TO agent")
 	}
+
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("agent", "shop"), All: true,
 		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond}}
 	f.run(t)
@@ -121,6 +122,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 		rows, _, err := do(t, s, "SELECT count(*)::text FROM pg_class WHERE relname = 'goods' AND oid < 1000000000")
 		return fmt.Sprint(rows, err)
 	}
+
 	if got := connect("late"); got != "[[0]] <nil>" {
 		t.Fatalf("before the role may read sequences, late has %s", got)
 	}
@@ -135,6 +137,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 			t.Errorf("shop has %s, the database that was copied without OIDs %s", shop, late)
 		}
 	}
+
 	p.Exec(t, "postgres", "CREATE ROLE guest LOGIN; GRANT CONNECT ON DATABASE shop TO agent; REVOKE CONNECT ON DATABASE shop FROM PUBLIC")
 	if err := f.Refresh(deadline(t)); err != nil {
 		t.Fatal(err)

@@ -40,6 +40,7 @@ func TestDefaults(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			want, err := pgx.CollectRows(rows, func(r pgx.CollectableRow) (string, error) {
 				var name string
 				var value *string
@@ -52,6 +53,7 @@ func TestDefaults(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			_ = conn.Close(t.Context())
 			var got []string
 			t.Cleanup(func() {
@@ -59,6 +61,7 @@ func TestDefaults(t *testing.T) {
 					t.Logf("%s: the mirror has %q\nthe primary has %q", role, got, want)
 				}
 			})
+
 			eventually(t, func() bool {
 				s := f.session(t, role)
 				defer s.Close()
@@ -70,12 +73,14 @@ func TestDefaults(t *testing.T) {
 			})
 		}
 	}
+
 	same()
 	for _, sql := range []string{"ALTER SYSTEM SET random_page_cost = 1.25", "ALTER SYSTEM SET timezone = 'Europe/Berlin'", "ALTER SYSTEM SET datestyle = 'iso, dmy'",
 		"ALTER SYSTEM SET default_text_search_config = 'pg_catalog.german'",
 		"ALTER SYSTEM SET standard_conforming_strings = off", "SELECT pg_reload_conf()"} {
 		f.primary.Exec(t, "shop", sql)
 	}
+
 	same()
 	f.primary.Exec(t, "shop", `ALTER DATABASE shop SET timezone = 'Asia/Tokyo';
 	ALTER ROLE clerk SET search_path = "$user", "My Schema", public;
@@ -88,6 +93,7 @@ func TestDefaults(t *testing.T) {
 		return strings.Contains(fmt.Sprint(p.StoredSettings), "Asia/Tokyo") && p.ServerSettings["TimeZone"] == "Europe/Berlin" &&
 			p.ServerSettings["random_page_cost"] == "1.25" && fmt.Sprint(p.Absent) == "[publication all_changes]"
 	})
+
 	f.primary.Exec(t, "shop", "CREATE TABLE later (a int); ALTER DATABASE shop RESET ALL")
 	same()
 	s := f.session(t, "postgres")

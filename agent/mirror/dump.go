@@ -51,6 +51,7 @@ func withLockRetry(ctx context.Context, o Options, read func(dumping context.Con
 	pause.Reset()
 	guard := yield.New(func(ctx context.Context) (*pgx.Conn, error) { return connect(ctx, o, o.Databases[0]) })
 	defer guard.Close(context.WithoutCancel(ctx))
+
 	for lockWait := time.Duration(0); ; lockWait = min(2*lockWait+25*time.Millisecond, maxLockWait) {
 		dumping, name, release := guard.Hold(ctx, "foreshadow dump", lockWait)
 		dumper := o
@@ -81,6 +82,7 @@ func (in *info) describe(o Options, src *source) {
 			in.Signallers = append(in.Signallers, r.Name)
 		}
 	}
+
 	slices.Sort(in.Roles)
 	for _, db := range src.databases {
 		in.Databases = append(in.Databases, db.Name)
@@ -92,6 +94,7 @@ func (in *info) describe(o Options, src *source) {
 		for _, rel := range db.Unreadable {
 			in.warn("%s: %s is left out: the agent's role has no SELECT privilege on it", db.Name, rel)
 		}
+
 		in.Unreadable = append(in.Unreadable, db.Unreadable)
 		if db.Defaults.Triggers {
 			in.PublicationTriggers = append(in.PublicationTriggers, db.Name)
@@ -103,6 +106,7 @@ func (in *info) describe(o Options, src *source) {
 		}
 		in.Locked = append(in.Locked, names)
 	}
+
 	if names := src.databases[0].Defaults.hidden(); len(names) > 0 {
 		in.warn("sessions start with PostgreSQL's default for %s: the agent's role overrides the primary's value there "+
 			"(undo that with ALTER ROLE ... RESET ALL)", strings.Join(names, ", "))
@@ -283,6 +287,7 @@ func runPgDump(ctx context.Context, o Options, old *generation, src *source, arg
 			out = append(out, dump)
 			continue
 		}
+
 		dump, err := dumpWithLocked(ctx, o, old, db, wholeDump, args...)
 		if err != nil {
 			return nil, err

@@ -35,12 +35,14 @@ func (m *Mirror) follow(ctx context.Context) error {
 	var w watcher
 	defer w.close()
 	defer w.releaseWaiters()
+
 	for next := time.Now(); ; {
 		var died <-chan struct{}
 		g := m.generation()
 		if g != nil {
 			died = g.server.Done()
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil
@@ -57,6 +59,7 @@ func (m *Mirror) follow(ctx context.Context) error {
 			continue
 		case <-time.After(time.Until(next)):
 		}
+
 		began := time.Now()
 		spent, err := m.check(ctx, &w)
 		w.failing = err != nil

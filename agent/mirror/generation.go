@@ -157,6 +157,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err := g.saveDatabases(src, dumps); err != nil {
 		return err
 	}
+
 	so := serverOptions(o, string(g.dir), true)
 	if g.info.OIDsKept {
 		so.Args = binaryUpgrade
@@ -169,6 +170,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 			return err
 		}
 	}
+
 	if old != nil {
 		if err := g.continueXIDs(ctx, o, old); err != nil {
 			return err
@@ -177,6 +179,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err := g.server.Start(ctx); err != nil {
 		return err
 	}
+
 	warnings := len(g.info.Warnings)
 	if err := g.restore(ctx, o, src, dumps); err != nil {
 		return err
@@ -184,6 +187,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err := g.server.Stop(ctx, true); err != nil {
 		return err
 	}
+
 	if err := g.dir.saveBase(o); err != nil {
 		return err
 	}
@@ -206,6 +210,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 	if err := g.server.Start(ctx); err != nil {
 		return err
 	}
+
 	for _, d := range src.databases {
 		if err := g.server.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
 			return g.addCatalog(ctx, o, conn, d)
@@ -213,6 +218,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 			return err
 		}
 	}
+
 	all := make([]*defaults, len(g.info.existing()))
 	for i := range all {
 		all[i] = &src.databases[i].Defaults
@@ -265,6 +271,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 	if err := g.dir.restrictFiles(); err != nil {
 		return nil, err
 	}
+
 	if boot := machine.BootID(); g.info.Boot != boot {
 		if exists(g.dir.file("data/postmaster.pid")) {
 			return nil, errors.New("its server was not shut down before the host went down")
@@ -274,6 +281,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 			return nil, err
 		}
 	}
+
 	g.configured = map[string]configured{}
 	for database, have := range g.info.Configured { // the server may have newer rows than its base
 		g.configured[database] = configured{}
@@ -281,12 +289,14 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 			g.configured[database][oid] = "unknown"
 		}
 	}
+
 	if !exists(g.dir.file("data")) || exists(g.dir.file(restoringFile)) {
 		if err := g.openFromBase(context.WithoutCancel(ctx), o); err != nil { // a failure discards the generation
 			return nil, err
 		}
 		return g, nil
 	}
+
 	if err := g.reopenBase(o); err != nil {
 		return nil, err
 	}

@@ -79,6 +79,7 @@ func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args
 		return nil, err
 	}
 	defer conn.Close(ctx)
+
 	var tables []string
 	for _, t := range d.Locked {
 		oid, err := query(ctx, conn, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid", t.Name)
@@ -89,6 +90,7 @@ func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args
 			tables = append(tables, "-t", t.Name)
 		}
 	}
+
 	if tables == nil {
 		return nil, nil
 	}

@@ -54,6 +54,7 @@ func TestLooksSeeEveryChange(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	look := m.Looks(t.Context())
 	conn, slow := p.Conn(t, "shop"), p.Conn(t, "shop")
 	random, list, number := rand.New(rand.NewPCG(2, 0)), slices.Concat(changes, wholeChanges, traceless, traceless), 0
@@ -61,11 +62,13 @@ func TestLooksSeeEveryChange(t *testing.T) {
 		_, err := conn.Exec(t.Context(), sql, pgx.QueryExecModeSimpleProtocol)
 		return err
 	}
+
 	for _, sql := range removals {
 		if err := cmp.Or(run(conn, sql), look()); err != nil {
 			t.Fatalf("%s: %v", sql, err)
 		}
 	}
+
 	rounds := 1500
 	if testing.Short() {
 		rounds = 200
@@ -79,6 +82,7 @@ func TestLooksSeeEveryChange(t *testing.T) {
 		for strings.Contains(sql, "@") {
 			sql = strings.Replace(sql, "@", strconv.Itoa(random.IntN(number+1)), 1)
 		}
+
 		if run(conn, sql) != nil {
 			_ = run(conn, "ROLLBACK")
 			if number < 12 {
@@ -86,6 +90,7 @@ func TestLooksSeeEveryChange(t *testing.T) {
 			}
 			continue
 		}
+
 		number++
 		switch number % 20 {
 		case 7:
@@ -117,6 +122,7 @@ func TestSmallThingsChangeTheFingerprint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last, err := m.Fingerprint(t.Context())
 	if err != nil {
 		t.Fatal(err)

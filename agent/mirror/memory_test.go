@@ -20,11 +20,13 @@ func TestSessionsShareMemory(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}
+
 	fails("SELECT length(repeat('x', 200000000))")
 	const hold = "SELECT length(set_config('test.v' || g, repeat('x', 1000000), false)) FROM generate_series(1, 80) g"
 	if _, _, err := do(t, first, hold); err != nil {
 		t.Fatal(err)
 	}
+
 	// This would fit by itself. It sleeps at 70 MB, so that it is checked before it grows further.
 	fails("SELECT length(set_config('test.v' || g, repeat('x', 1000000), true)), " +
 		"pg_sleep(CASE WHEN g >= 70 THEN 1 ELSE 0 END) FROM generate_series(1, 100) g")

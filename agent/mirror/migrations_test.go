@@ -38,6 +38,7 @@ func TestLongMigration(t *testing.T) {
 			return got == want
 		})
 	}
+
 	migration := f.primary.Conn(t, "shop")
 	do := func(sql string) {
 		t.Helper()
@@ -45,6 +46,7 @@ func TestLongMigration(t *testing.T) {
 			t.Fatalf("%s: %v", sql, err)
 		}
 	}
+
 	do("BEGIN")
 	do("DROP VIEW listed")
 	do("ALTER TABLE stock ADD name text")

@@ -132,6 +132,7 @@ func (m *Mirror) Session(ctx context.Context, role string, startup map[string]st
 		return nil, unavailable(errNotReady)
 	}
 	defer m.release(g)
+
 	// client_encoding would default to the database's encoding
 	params := map[string]string{"client_encoding": "UTF8", "database": g.info.Databases[0]}
 	maps.Copy(params, startup)
@@ -144,6 +145,7 @@ func (m *Mirror) Session(ctx context.Context, role string, startup map[string]st
 		}
 		return nil, fatal(sqlerr.New(sqlerr.InvalidCatalogName, "database %q does not exist", database))
 	}
+
 	if slices.Contains(g.info.Refused, database) {
 		return nil, fatal(sqlerr.New(sqlerr.ObjectNotInState, "database %q cannot be read, because the primary dropped or "+
 			"closed it and its schema was only copied without OIDs", database).
@@ -152,6 +154,7 @@ func (m *Mirror) Session(ctx context.Context, role string, startup map[string]st
 	if role == adminRole {
 		return nil, fatal(sqlerr.New(sqlerr.InvalidAuthorization, "role %q does not exist", role))
 	}
+
 	s := m.takeSpare(g, params)
 	if s == nil {
 		var err error
@@ -239,6 +242,7 @@ func (m *Mirror) SchemaDump(database string) (Schema, error) {
 	if database == "" {
 		database = g.info.Databases[0]
 	}
+
 	i := slices.Index(g.info.Databases, database)
 	if i < 0 {
 		return Schema{}, sqlerr.New(sqlerr.InvalidCatalogName, "database %q is not followed", database)

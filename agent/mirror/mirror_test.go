@@ -199,6 +199,7 @@ func TestSchemaIsMirrored(t *testing.T) {
 	if w := f.Warnings("shop"); len(w) > 0 {
 		t.Errorf("warnings: %v", w)
 	}
+
 	s := f.session(t, "boss")
 	for _, sql := range []string{
 		"SELECT current_database(), current_user",
@@ -223,6 +224,7 @@ func TestSchemaIsMirrored(t *testing.T) {
 			t.Errorf("%s:\n got %v\nwant %v", sql, got, want)
 		}
 	}
+
 	if got := must(t, s, "SELECT count(*) FROM customers"); got[0][0] != "0" {
 		t.Errorf("the mirror holds rows: %v", got)
 	}

@@ -27,6 +27,7 @@ func (s *Session) ensureBackend(ctx context.Context) error {
 	if g == nil {
 		return unavailable(errNotReady)
 	}
+
 	if w.be != nil {
 		if err := s.leaveBackend(); err != nil || w.be != nil {
 			return err
@@ -35,6 +36,7 @@ func (s *Session) ensureBackend(ctx context.Context) error {
 	if g = s.mirror.hold(); g == nil {
 		return unavailable(errNotReady)
 	}
+
 	moving, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveTimeout)
 	err := w.connect(moving, g, s.startup)
 	cancel()

@@ -37,6 +37,7 @@ func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec
 		}
 		return all, nil
 	}
+
 	if len(db.Parts) < 2 {
 		return dump()
 	}
@@ -44,6 +45,7 @@ func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec
 	if err != nil {
 		return nil, err
 	}
+
 	for _, names := range db.Parts {
 		for names := range slices.Chunk(names, maxDumpNames) {
 			part, err := dump(eachOption("-t", names)...)

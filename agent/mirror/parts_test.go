@@ -23,6 +23,7 @@ func TestDumpInParts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	p.CreateDatabase(t, "shop")
 	p.Exec(t, "shop", shop+`;
 		CREATE STATISTICS "the two" ON customer, total FROM orders; COMMENT ON STATISTICS "the two" IS 'it''s \';

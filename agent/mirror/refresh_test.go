@@ -109,6 +109,7 @@ func TestNothingIsRebuiltWithoutNeed(t *testing.T) {
 	if err := f.Refresh(deadline(t)); err != nil {
 		t.Fatal(err)
 	}
+
 	if after, err := f.SchemaDump("shop"); err != nil || after != before {
 		t.Errorf("rebuilt: %v %v", after, err)
 	}
@@ -132,6 +133,7 @@ func TestServesWithoutThePrimary(t *testing.T) {
 	if err := f.primary.Kill(); err != nil {
 		t.Fatal(err)
 	}
+
 	must(t, s, "EXPLAIN SELECT * FROM orders")
 	if err := f.Refresh(deadline(t)); err == nil {
 		t.Error("refreshed from a dead primary")
@@ -145,12 +147,14 @@ func TestServesWithoutThePrimary(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	f.opts.CatalogSQL = strings.Replace(catalog.SQL, "foreshadow.change_log (", "foreshadow.change_log (newer int, ", 1)
 	f.run(t) // the agent, of a newer version, restarts while the primary is down
 	must(t, f.session(t, "clerk"), "SELECT newer FROM foreshadow.change_log")
 	for _, file := range files {
 		closed(t, file)
 	}
+
 	must(t, f.session(t, "clerk"), "EXPLAIN SELECT * FROM orders")
 	if err := f.primary.Start(deadline(t)); err != nil {
 		t.Fatal(err)
@@ -189,10 +193,12 @@ func TestHostRestart(t *testing.T) {
 		}
 		return left[0]
 	}
+
 	mark := filepath.Join(generation(), "mark") // removed by a new build
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	otherBoot := func() {
 		f.stop()
 		file := filepath.Join(generation(), "info.json")
@@ -205,6 +211,7 @@ func TestHostRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	otherBoot()
 	f.run(t)
 	if _, err := os.Stat(mark); err != nil {
@@ -250,6 +257,7 @@ func TestSchemaFilesBuildAnInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "next")
 	for _, path := range []string{dump.Roles, dump.PreData, dump.PostData} {
@@ -263,6 +271,7 @@ func TestSchemaFilesBuildAnInstance(t *testing.T) {
 		b = []byte(strings.Replace(string(b), `CREATE ROLE "postgres"`, `-- `, 1))
 		p.Exec(t, "next", string(b))
 	}
+
 	if got := p.Query(t, "next", "SELECT count(*) FROM pg_constraint WHERE connamespace = 'public'::regnamespace "+
 		"AND contype <> 'n'"); got[0][0] != "6" {
 		t.Errorf("constraints: %v", got)
@@ -283,6 +292,7 @@ func TestRarerKindsAreNoticed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		const placed = "SELECT c.relname, s.oid FROM pg_class c JOIN pg_tablespace s ON s.oid = c.reltablespace WHERE spcname = 'elsewhere' ORDER BY 1"
 		eventually(t, func() bool { return equal(must(t, s, placed), f.primary.Query(t, "shop", placed)) })
 		scratch, err := f.Scratch(deadline(t), "shop", nil)
@@ -294,6 +304,7 @@ func TestRarerKindsAreNoticed(t *testing.T) {
 		}
 		scratch.Close()
 	}
+
 	for _, c := range []struct{ change, question string }{
 		{"CREATE STATISTICS together ON customer, total FROM orders",
 			"SELECT 1 FROM pg_statistic_ext WHERE stxname = 'together'"},
@@ -321,6 +332,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := pgtest.Dir(t)
 	away := filepath.Join(dir, "away.so")
 	if err := os.WriteFile(away, lib, 0o755); err != nil {
@@ -335,6 +347,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 	if err := os.Remove(away); err != nil {
 		t.Fatal(err)
 	}
+
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
 		CatalogSQL: catalog.SQL,
 		Log:        slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
@@ -342,6 +355,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 	if w := strings.Join(f.Warnings("shop"), "\n"); !strings.Contains(w, "type public.pairs is replaced by text") {
 		t.Errorf("warnings: %s", w)
 	}
+
 	s := f.session(t, "postgres")
 	for _, q := range []string{"SELECT atttypid FROM pg_attribute WHERE attrelid = 'things'::regclass AND attnum > 0 " +
 		"ORDER BY attnum", "SELECT 'v'::regclass::oid, 'fine'::regclass::oid"} {
@@ -380,12 +394,14 @@ func TestForeignOIDs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	own := pgtest.Dir(t)
 	for _, program := range programs {
 		if err := os.Symlink(program, filepath.Join(own, filepath.Base(program))); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	dump := filepath.Join(own, "pg_dump")
 	if err := os.Remove(dump); err != nil {
 		t.Fatal(err)
@@ -396,6 +412,7 @@ func TestForeignOIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	refuse("")
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -407,6 +424,7 @@ func TestForeignOIDs(t *testing.T) {
 	if want := [][]string{{"2", "t"}}; !equal(got, want) {
 		t.Errorf("tables and whether their OIDs are apart: %v", got)
 	}
+
 	f.stop()
 	refuse("mkdir '" + filepath.Join(own, "refused") + "' 2> /dev/null &&") // only once
 	f.opts.Dir = pgtest.Dir(t)
@@ -427,12 +445,14 @@ func TestNoPrimaryYet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- m.Run(ctx) }()
 	if _, err := m.Session(ctx, "x", nil); sqlerr.Code(err) != "57P03" {
 		t.Error(err)
 	}
+
 	if err := m.Refresh(ctx); err == nil || strings.Contains(err.Error(), "hidden") {
 		t.Error(err)
 	}

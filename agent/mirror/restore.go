@@ -47,6 +47,7 @@ func (g *generation) restore(ctx context.Context, o Options, src *source, dumps 
 		return err
 	}
 	defer admin.Close(ctx)
+
 	rename := "UPDATE pg_catalog.pg_authid SET rolname = '" + adminRole + "' WHERE oid = 10"
 	if err := restore.Exec(ctx, admin, rename); err != nil {
 		return fmt.Errorf("rename the superuser: %w", err)
@@ -57,6 +58,7 @@ func (g *generation) restore(ctx context.Context, o Options, src *source, dumps 
 			o.Log.Debug("could not create a tablespace; scripts that use it cannot be tested", "tablespace", t.Name, "error", err)
 		}
 	}
+
 	for i := range src.databases {
 		if err := g.createDatabase(ctx, admin, src.databases[i]); err != nil {
 			return err
@@ -124,6 +126,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 	if err := restore.Exec(ctx, conn, sqlFile("sizes")+restore.Guard); err != nil {
 		return fmt.Errorf("prepare the database: %w", err)
 	}
+
 	r := restore.Run{Conn: conn, SearchPath: d.properties().SearchPath(), BatchSize: entriesPerBatch, KeepColumns: true,
 		Type:     func(ctx context.Context, name string) error { return g.createTextDomain(ctx, o, conn, d, name) },
 		Replaced: func(object, what string) { g.info.warn("%s: %s %s", d.Name, object, what) }}
@@ -131,6 +134,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 	if g.info.OIDsKept {
 		r.Failed = func(ctx context.Context) { releaseOIDs(ctx, conn, g.server.Version()) }
 	}
+
 	left, err := r.Do(ctx, restore.Entries(dump))
 	if err != nil {
 		return err
@@ -199,6 +203,7 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 			g.info.warn("%s: %s: %v", d.Name, sql, restore.Failure{Err: err}.Reason())
 		}
 	}
+
 	if !g.info.OIDsKept { // CREATE EXTENSION then also inserts rows into the extension's tables
 		if err := setForDatabase(ctx, conn, d.Name, "extension_rows", "on"); err != nil {
 			return err
@@ -209,6 +214,7 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 			return err
 		}
 	}
+
 	if err := restore.Exec(ctx, conn, o.CatalogSQL); err != nil {
 		return fmt.Errorf("create schema foreshadow in %q: %w", d.Name, err)
 	}

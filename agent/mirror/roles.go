@@ -71,6 +71,7 @@ func updateRolesSQL(have map[string]string, src *source) (create, drop string, e
 			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", quote.Ident(r.Name), r.options())
 		}
 	}
+
 	// keep the built-in memberships
 	b.WriteString("DELETE FROM pg_catalog.pg_auth_members WHERE member >= 16384;\n" + membershipsSQL(src))
 	for _, name := range have {

@@ -55,6 +55,7 @@ func TestPrivileges(t *testing.T) {
 			}
 		}
 	}
+
 	check()
 	f.primary.Exec(t, "shop", "ALTER ROLE r_member NOINHERIT; ALTER ROLE r_apart INHERIT")
 	check()

@@ -134,6 +134,7 @@ func (r *rows) readBatch() error {
 			r.queue(b)
 			return r.fail(err)
 		}
+
 		switch m := msg.(type) {
 		case *pgproto3.ParseComplete, *pgproto3.BindComplete, *pgproto3.CopyDone:
 		case *pgproto3.DataRow:
@@ -283,6 +284,7 @@ func (r *rows) Close() error {
 	if r.wire.active == r && r.lastCtx != nil {
 		defer r.wire.watch(r.lastCtx)()
 	}
+
 	for r.wire.active == r {
 		if err := r.readBatch(); err != nil {
 			break

@@ -71,6 +71,7 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 			release()
 		}
 	}()
+
 	if !slices.Contains(g.info.Databases, database) {
 		return nil, sqlerr.New(sqlerr.InvalidCatalogName, "database %q does not exist", database)
 	}
@@ -79,6 +80,7 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	leave := func() {
 		<-g.scratch.running
 		m.release(g)
@@ -88,6 +90,7 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 	if err != nil {
 		return nil, err
 	}
+
 	release = func() {
 		g.scratch.release()
 		leave()
@@ -116,6 +119,7 @@ func (r *scratchServer) acquire(ctx context.Context, database string, triggers b
 		}
 		r.server, r.templates = server, map[string]bool{}
 	}
+
 	if with, prepared := r.templates[database]; !prepared || with != triggers {
 		if err := PrepareScratch(ctx, r.server, adminRole, database, triggers); err != nil {
 			return "", err

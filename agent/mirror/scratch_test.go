@@ -27,6 +27,7 @@ func TestScratchHasNewTriggers(t *testing.T) {
 	if unlog() == nil {
 		t.Error("a published table can be set unlogged without the triggers")
 	}
+
 	before, err := m.Fingerprint(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +37,7 @@ func TestScratchHasNewTriggers(t *testing.T) {
 	if now, err := m.Fingerprint(t.Context()); err != nil || now != before {
 		t.Errorf("the schema would be copied again, %v", err)
 	}
+
 	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if err := unlog(); err == nil {
 			return
@@ -53,11 +55,13 @@ func TestScratchQueue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	second, err := m.Scratch(t.Context(), "shop", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer second.Close()
+
 	third := make(chan error)
 	go func() {
 		s, err := m.Scratch(t.Context(), "shop", nil)
@@ -66,6 +70,7 @@ func TestScratchQueue(t *testing.T) {
 		}
 		third <- err
 	}()
+
 	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := m.Scratch(brief, "shop", nil); !errors.Is(err, context.DeadlineExceeded) {
@@ -86,6 +91,7 @@ func TestScratchReachesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ended := sync.OnceFunc(s.Close)
 	defer ended()
 	if err := s.Fill(t.Context(), [][2]string{{"COPY orders FROM STDIN", "1\t2\n"}}, nil); err != nil {
@@ -97,11 +103,13 @@ func TestScratchReachesNothing(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}
+
 	again, err := m.Scratch(t.Context(), "shop", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer again.Close()
+
 	for _, sql := range []string{"COPY orders TO PROGRAM 'cat'", "COPY orders FROM '/etc/passwd'",
 		"SELECT pg_read_file('/etc/passwd')", "SELECT dblink_connect('host=127.0.0.1 port=1')",
 		"CREATE ROLE r SUPERUSER", "SET SESSION AUTHORIZATION foreshadow_mirror", "SET ROLE foreshadow_mirror",
@@ -111,6 +119,7 @@ func TestScratchReachesNothing(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}
+
 	rows, err := again.Query(t.Context(), "SELECT count(*) FROM pg_attribute WHERE attrelid = 'orders'::regclass "+
 		"AND attname = 'note'")
 	if err != nil || *rows[0][0] != "0" {
@@ -119,12 +128,14 @@ func TestScratchReachesNothing(t *testing.T) {
 	if err := s.Role(t.Context(), "app"); err != nil {
 		t.Fatal(err)
 	}
+
 	made := make(chan error)
 	go func() { made <- again.Role(t.Context(), "app") }()
 	ended()
 	if err := <-made; err != nil {
 		t.Errorf("a script cannot make a role that another had made: %v", err)
 	}
+
 	short, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if err := again.Exec(short, "SELECT pg_sleep(60)"); err == nil {

@@ -55,6 +55,7 @@ func (s *Session) begin(ctx context.Context) (end func(), err error) {
 			w.mu.Unlock()
 		}
 	}()
+
 	if w.dead != nil {
 		return nil, w.dead
 	}
@@ -64,6 +65,7 @@ func (s *Session) begin(ctx context.Context) (end func(), err error) {
 	if err := w.interrupted(ctx); err != nil {
 		return nil, err
 	}
+
 	unwatch := w.watch(ctx)
 	err = w.drainActive(nil)
 	if err == nil && ctx.Err() == nil {
@@ -150,6 +152,7 @@ func (s *Session) Check(
 		return nil, err
 	}
 	defer end()
+
 	st := s.stmts[name]
 	if st == nil || !st.later {
 		return nil, unprepared(name)
@@ -158,6 +161,7 @@ func (s *Session) Check(
 	if err != nil {
 		return nil, err
 	}
+
 	s.wire.send(&pgproto3.Close{ObjectType: 'P', Name: checked.portal})
 	if st.epoch != s.wire.epoch { // the statement may still exist after an error
 		s.wire.send(&pgproto3.Close{ObjectType: 'S', Name: name},
@@ -167,6 +171,7 @@ func (s *Session) Check(
 	if len(st.oids) == 0 {
 		params, formats = nil, nil
 	}
+
 	r, err := s.bind(name, params, formats, nil)
 	if err != nil {
 		return nil, err
@@ -203,6 +208,7 @@ func (s *Session) Open(
 		return err
 	}
 	defer end()
+
 	s.wire.ran = true
 	st, err := s.prepared(name)
 	if err != nil {
@@ -213,6 +219,7 @@ func (s *Session) Open(
 	if err := s.wire.flush(); err != nil {
 		return err
 	}
+
 	msg, err := s.wire.receive()
 	if err != nil {
 		return err

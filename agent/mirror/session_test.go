@@ -58,6 +58,7 @@ func transactions(t *testing.T, f *fixture) {
 	if got := must(t, s, "SELECT current_setting('foreshadow.as_of')"); got[0][0] != "yesterday" {
 		t.Errorf("as_of is %v", got)
 	}
+
 	if err := s.Fail(deadline(t)); err != nil {
 		t.Fatal(err)
 	}
@@ -66,6 +67,7 @@ func transactions(t *testing.T, f *fixture) {
 	if _, tag, err := do(t, s, "COMMIT"); err != nil || tag != "ROLLBACK" {
 		t.Errorf("tag %q, %v", tag, err)
 	}
+
 	state(t, s, 'I')
 	if got := must(t, s, "SELECT current_setting('foreshadow.as_of', true)"); got[0][0] != "" {
 		t.Errorf("as_of survived the rollback: %v", got)
@@ -144,6 +146,7 @@ func streams(t *testing.T, f *fixture) {
 		rows[5][2] != "" {
 		t.Errorf("%d rows, tag %q, %v", len(rows), tag, err)
 	}
+
 	wide := must(t, s, "SELECT repeat('x', 300000) FROM generate_series(1, 20)")
 	if len(wide) != 20 || len(wide[19][0]) != 300000 {
 		t.Errorf("%d wide rows", len(wide))
@@ -153,6 +156,7 @@ func streams(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := s.Execute(ctx, name, [][]byte{{0, 0, 0, 0, 0, 0, 1, 1}}, []int16{1}, []int16{1})
 	if err != nil {
 		t.Fatal(err)
@@ -169,6 +173,7 @@ func interleaved(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	first, err := s.Execute(ctx, name, [][]byte{[]byte("10000")}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -177,6 +182,7 @@ func interleaved(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	third, err := s.Execute(ctx, name, [][]byte{[]byte("9000")}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -187,6 +193,7 @@ func interleaved(t *testing.T, f *fixture) {
 	if err := third.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := readAll(ctx, second)
 	if err != nil || len(b) != 9000 || b[8999][0] != "9000" {
 		t.Errorf("second: %d, %v", len(b), err)
@@ -216,6 +223,7 @@ func portals(t *testing.T, f *fixture) {
 		}
 		return counted{t, func(ctx context.Context) (int, error) { rows, err := readAll(ctx, r); return len(rows), err }}
 	}
+
 	r := open()
 	if err := s.Sync(ctx); err != nil {
 		t.Fatal(err)
@@ -223,6 +231,7 @@ func portals(t *testing.T, f *fixture) {
 	if _, err := r.readTo(ctx); sqlerr.Code(err) != "34000" {
 		t.Errorf("a portal outlived the Sync: %v", err)
 	}
+
 	must(t, s, "BEGIN")
 	r = open()
 	if err := s.Sync(ctx); err != nil {
@@ -288,6 +297,7 @@ func cancels(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 20 {
 		must(t, s, "BEGIN")
 		ctx, cancel := context.WithCancel(deadline(t))
@@ -307,6 +317,7 @@ func cancels(t *testing.T, f *fixture) {
 			t.Fatalf("the session has lost its settings: %v", got)
 		}
 	}
+
 	name, _, _, err = s.Prepare(deadline(t),
 		"SELECT repeat('x', 100), CASE WHEN g > 1500 THEN pg_sleep(100) END FROM generate_series(1, 2000) g", nil)
 	if err != nil {
@@ -316,6 +327,7 @@ func cancels(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithTimeout(deadline(t), 50*time.Millisecond)
 	defer cancel()
 	if _, err := rows.Next(ctx); err != nil {
@@ -338,12 +350,14 @@ func questions(t *testing.T, f *fixture) {
 			t.Fatal(rows, err)
 		}
 	}
+
 	if rows, err := s.Query(ctx, "SELECT 1 WHERE false"); err != nil || rows != nil {
 		t.Error(rows, err)
 	}
 	if err := s.Sync(ctx); err != nil {
 		t.Error(err)
 	}
+
 	must(t, s, "DISCARD ALL")
 	if _, err := s.Query(ctx, "SELECT to_regclass($1)::text, current_setting('search_path'), NULL",
 		"orders"); err != nil {
@@ -402,6 +416,7 @@ func afterFailures(t *testing.T, f *fixture) {
 		}
 		names = append(names, name)
 	}
+
 	if err := s.Fail(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -412,6 +427,7 @@ func afterFailures(t *testing.T, f *fixture) {
 			t.Errorf("in the failed transaction: %v", err)
 		}
 	}
+
 	must(t, s, "ROLLBACK")
 	for i, name := range names {
 		r, err := s.Execute(ctx, name, nil, nil, nil)

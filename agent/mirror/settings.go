@@ -103,6 +103,7 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+
 	began := time.Now()
 	now := make([]*defaults, len(w.conns))
 	for i, conn := range w.conns {
@@ -111,6 +112,7 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 			return err
 		}
 	}
+
 	shareServerSettings(now)
 	for i := range now {
 		if known != nil && reflect.DeepEqual(now[i], (*known)[i]) {
@@ -142,6 +144,7 @@ func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+
 	began := time.Now()
 	for i, conn := range w.conns {
 		var sizes []byte

@@ -20,6 +20,7 @@ GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
 	const asked = `SELECT c.relname, c.relpages, c.reltuples, c.relallvisible, pg_relation_size(c.oid),
 	pg_relation_size(c.oid::regclass, 'main') FROM pg_class c
  WHERE c.relname ~ '^(big_one|piece)' ORDER BY 1`
+
 	// The index of a TOAST table is counted by VACUUM only when it cleans it, and what the other forks have nowhere.
 	const parts = `SELECT sum(relpages) * 8192 FROM pg_class, (SELECT reltoastrelid AS toast FROM pg_class
 	WHERE oid = 'big_one'::regclass) t
@@ -30,6 +31,7 @@ GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
 			t.Logf("the mirror has %q\nthe primary has %q", got, want)
 		}
 	})
+
 	same := func() {
 		t.Helper()
 		f.primary.Exec(t, "shop", "VACUUM (ANALYZE) big_one, pieces")
@@ -41,6 +43,7 @@ GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
 			return fmt.Sprint(got) == fmt.Sprint(want)
 		})
 	}
+
 	same()
 	f.primary.Exec(t, "shop", "INSERT INTO big_one SELECT g, repeat('y', 3000) FROM generate_series(10001, 12000) g; "+
 		"TRUNCATE pieces")

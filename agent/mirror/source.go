@@ -114,6 +114,7 @@ func readSource(ctx context.Context, o Options, old *generation, known []fingerp
 			return nil, fmt.Errorf("read the primary's catalogs: %w", err)
 		}
 	}
+
 	dropped, err := old.droppedDatabases(ctx, o)
 	if err != nil {
 		return nil, err
@@ -181,6 +182,7 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) *e
 	if err != nil {
 		return &exec.Cmd{Err: err}
 	}
+
 	dsn := conninfo.With(conninfo.WithoutPassword(o.SourceDSN), "dbname", db.Name)
 	options := conninfo.Options(o.superuser != nil && o.superuser.Load())
 	if own := cfg.RuntimeParams["options"]; own != "" {
@@ -192,6 +194,7 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) *e
 	for _, t := range db.Locked {
 		args = append(args, "-T", t.Name)
 	}
+
 	cmd := tool(ctx, o, "pg_dump", args...)
 	// with several hosts, an unreachable one must not block the others
 	cmd.Env = append([]string{"PGCONNECT_TIMEOUT=10"}, cmd.Environ()...)

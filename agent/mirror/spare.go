@@ -63,6 +63,7 @@ func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 	if len(m.spares) == maxSpares {
 		m.discard(m.spares[0])
 	}
+
 	s := &spare{server: g, startup: startup, changes: g.changes.Load(), begun: make(chan struct{})}
 	s.expiry = time.AfterFunc(spareIdle, func() {
 		m.mu.Lock()
@@ -71,6 +72,7 @@ func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 			m.discard(s)
 		}
 	})
+
 	m.spares = append(m.spares, s)
 	g.connecting++
 	m.retired.Go(func() {

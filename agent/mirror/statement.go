@@ -30,6 +30,7 @@ func (w *wire) prepare(st *statement) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
+
 	for {
 		msg, err := w.receive()
 		if err != nil {

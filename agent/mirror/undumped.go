@@ -32,6 +32,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	}); err != nil {
 		return "", fmt.Errorf("read invalid indexes and tablespaces: %w", err)
 	}
+
 	var b strings.Builder
 	b.WriteString(dump)
 	for _, i := range invalid {
@@ -47,6 +48,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 		fmt.Fprintf(&b, "%s;\nUPDATE pg_catalog.pg_index SET indisvalid = false, indisready = %t\n"+
 			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, quote.Literal(quote.Qualified(i.Schema, i.Name)))
 	}
+
 	for _, p := range all { // an old server version may have failed to create the tablespace
 		b.WriteString(entryHeader(p.Name, "TABLESPACE", p.Schema))
 		body := fmt.Sprintf("BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN "+

@@ -64,6 +64,7 @@ func updateGeneration(ctx context.Context, o Options, old *generation, now []fin
 	if err != nil || len(before) != len(now) {
 		return nil, nil, errors.Join(errFullCopy, err)
 	}
+
 	changed := make([][]int64, len(now))
 	for i := range now {
 		changed[i] = before[i].changed(now[i])
@@ -71,6 +72,7 @@ func updateGeneration(ctx context.Context, o Options, old *generation, now []fin
 			return nil, nil, errFullCopy
 		}
 	}
+
 	g, err := newGeneration(ctx, o, old)
 	if err != nil {
 		return nil, nil, err
@@ -99,6 +101,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		base, err = startServer(ctx, so)
 		return err
 	})
+
 	group.Go(func() (err error) {
 		if src, err = readSource(within, o, old, now); err == nil {
 			err = old.server.readSizes(within, src)
@@ -111,6 +114,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 			return err
 		})
 	})
+
 	err := group.Wait()
 	if base == nil {
 		return nil, err
@@ -124,6 +128,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 	if err := cmp.Or(err, base.Stop(ctx, true)); err != nil {
 		return nil, err
 	}
+
 	parts := 0
 	for _, f := range now {
 		parts += len(f)
@@ -203,6 +208,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 	if err != nil {
 		return err
 	}
+
 	drop := strings.NewReplacer(":relations", quote.Literal(list), ":dropped", textArray(d.dropped),
 		":replaced", textArray(d.replaced)).Replace(sqlFile("drop"))
 	if err := restore.Exec(ctx, conn, drop); err != nil {
@@ -213,10 +219,12 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 			return err
 		}
 	}
+
 	entries := d.entries
 	for _, sql := range keys {
 		entries = append(slices.Clip(entries), restore.Entry{Kind: "FK CONSTRAINT", SQL: sql + "\n"})
 	}
+
 	var lost []string
 	r := restore.Run{Conn: conn, BatchSize: entriesPerBatch,
 		Failed:   func(ctx context.Context) { releaseOIDs(ctx, conn, version) },
@@ -225,6 +233,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 	if err != nil {
 		return err
 	}
+
 	for _, f := range left {
 		lost = append(lost, f.Title()+": "+f.Reason())
 	}

@@ -52,11 +52,13 @@ func TestAnyChangesGiveTheSameAsAWholeCopy(t *testing.T) {
 	if !testing.Short() {
 		rounds = 60
 	}
+
 	random, number, updated := rand.New(rand.NewPCG(1, 0)), 0, 0
 	conn := f.primary.Conn(t, "shop")
 	for ; number < 4; number++ {
 		f.primary.Exec(t, "shop", strings.ReplaceAll(changes[number%2], "#", strconv.Itoa(number)))
 	}
+
 	for round := range rounds {
 		list := changes
 		if round%8 == 3 {
@@ -71,6 +73,7 @@ func TestAnyChangesGiveTheSameAsAWholeCopy(t *testing.T) {
 				number++
 			}
 		}
+
 		if err := f.Refresh(deadline(t)); err != nil {
 			t.Fatal(err)
 		}

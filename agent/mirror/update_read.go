@@ -23,6 +23,7 @@ func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]in
 	if after > maxStartXID {
 		return nil, fmt.Errorf("%w: transaction IDs must be reset", errFullCopy)
 	}
+
 	u := &update{after: after}
 	for i, name := range o.Databases {
 		if !slices.ContainsFunc(changed[i], func(part int64) bool { return part != rolesPart }) {
@@ -83,6 +84,7 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 			u.relations = append(u.relations, strconv.FormatInt(part, 10))
 		}
 	}
+
 	if len(functions) > 0 {
 		if err := s.readFunctions(ctx, o, conn, functions, &u); err != nil {
 			return u, err
@@ -95,6 +97,7 @@ func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *
 	if err != nil {
 		return u, err
 	}
+
 	list := "{" + strings.Join(append(u.relations, owners...), ",") + "}"
 	if u.relations, err = s.query(ctx, name, sqlFile("affected"), list); err != nil {
 		return u, err
@@ -171,6 +174,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 	}); err != nil {
 		return err
 	}
+
 	exist := map[string]bool{}
 	var wanted []function
 	for _, f := range all {
@@ -180,6 +184,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 			u.replaced = append(u.replaced, f.Signature)
 		}
 	}
+
 	if err := s.administer(ctx, u.name, func(conn *pgconn.PgConn) error {
 		if err := restore.Exec(ctx, conn, "SET search_path = ''"); err != nil {
 			return err
@@ -190,10 +195,12 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 	}); err != nil || len(wanted) == 0 {
 		return err
 	}
+
 	dump, err := dumpParts(ctx, o, database{Name: u.name}, wholeDump, "--binary-upgrade", "-T", "*.*")
 	if err != nil {
 		return err
 	}
+
 	found := 0
 	for _, e := range restore.Entries(dump[0]) {
 		if e.Kind != "" && !slices.ContainsFunc(wanted, func(f function) bool { return f.owns(e) }) {
@@ -207,6 +214,7 @@ func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.C
 		}
 		u.entries = append(u.entries, e)
 	}
+
 	if found != len(wanted) { // such as aggregates, and the functions of extensions
 		return errFullCopy
 	}

@@ -35,6 +35,7 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 			t.Errorf("invalid indexes are %v, on the primary %v", got, want)
 		}
 	}
+
 	leftBehind()
 	for _, sql := range []string{
 		"CREATE TABLE added (id serial PRIMARY KEY, c int REFERENCES customers, at timestamptz, note text DEFAULT 'x')",
@@ -59,6 +60,7 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 			t.Errorf("copied as a whole: %s", sql)
 		}
 	}
+
 	leftBehind()
 	f.sameAsWhole(t)
 	noted := must(t, f.session(t, "postgres"), "SELECT pg_catalog.txid_current()::text")[0][0]

@@ -75,12 +75,14 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 		w.hinted = false
 		return false, time.Since(began), nil
 	}
+
 	counters := make([]int64, len(w.conns))
 	for i, conn := range w.conns {
 		if err := queryQuickly(ctx, conn, sqlFile("activity"), &counters[i]); err != nil {
 			return false, 0, err
 		}
 	}
+
 	spent := time.Since(began)
 	prompted := w.hinted || !slices.Equal(counters, w.counters)
 	if !w.hinted && !w.refreshDue(prompted) {

@@ -69,6 +69,7 @@ func (w *wire) start(b *backend) error {
 		if w.keepAsync(msg) {
 			continue
 		}
+
 		switch m := msg.(type) {
 		case *pgproto3.AuthenticationOk, *pgproto3.NegotiateProtocolVersion:
 		case *pgproto3.BackendKeyData:
@@ -105,6 +106,7 @@ func (w *wire) watch(ctx context.Context) func() {
 	if b := w.running.Load(); b != nil {
 		unguard = b.server.server.GuardMemory(int(b.pid))
 	}
+
 	over, handled := make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(handled)
@@ -124,6 +126,7 @@ func (w *wire) watch(ctx context.Context) func() {
 			}
 		}
 	})
+
 	return func() {
 		if unguard(); stop() {
 			return
@@ -205,6 +208,7 @@ func (w *wire) receive() (pgproto3.BackendMessage, error) {
 		if w.keepAsync(msg) {
 			continue
 		}
+
 		switch m := msg.(type) {
 		case *pgproto3.CloseComplete:
 		case *pgproto3.ReadyForQuery:
@@ -273,6 +277,7 @@ func (w *wire) sync() error {
 		w.dirty, w.active, w.syncPending = false, nil, true
 		return nil
 	}
+
 	var failed error
 	for {
 		msg, err := w.be.fe.Receive()
@@ -282,6 +287,7 @@ func (w *wire) sync() error {
 		if w.keepAsync(msg) {
 			continue
 		}
+
 		switch m := msg.(type) {
 		case *pgproto3.ErrorResponse: // the commit itself failed
 			e := fromWire(m)

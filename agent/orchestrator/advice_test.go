@@ -143,6 +143,7 @@ func TestAdvice(t *testing.T) {
 		return fmt.Sprint(files, query(t, conn, `SELECT string_agg(concat_ws(' ', relname, relfilenode, reltuples, relpages,
 			pg_relation_size(oid)), ', ' ORDER BY relname) FROM pg_class WHERE relnamespace = 'public'::regnamespace`))
 	}
+
 	for _, c := range []struct {
 		name, phase string
 		params      map[string]string
@@ -161,6 +162,7 @@ func TestAdvice(t *testing.T) {
 		if wantAdvice(t, text, c.want...); len(ddl) != c.statements {
 			t.Errorf("%s: got %d statements, want %d", c.name, len(ddl), c.statements)
 		}
+
 		if c.phase != "" {
 			ctx, cancel := context.WithCancel(within(t))
 			canceled := a
@@ -174,6 +176,7 @@ func TestAdvice(t *testing.T) {
 			checkAdviceOnFull(t, a, o, ddl)
 		}
 	}
+
 	for _, params := range []map[string]string{{"max_size": "large"}, {"goal": "p95 < 1 ms"}, {"statements": "DROP TABLE users"}} {
 		if _, _, err := a.Advise(within(t), "plan", params); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
 			t.Errorf("%v gives %v", params, err)

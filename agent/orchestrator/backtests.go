@@ -71,6 +71,7 @@ func planBacktest(ctx context.Context, source Source, r Request, basis string, c
 		return sqlerr.New(sqlerr.FeatureNotSupported, "a backtest needs fidelity = full and the forecast's own volume").
 			WithHint("Omit the parameters fidelity and volume.")
 	}
+
 	if _, err := horizonEnd(r.Horizon, c.PlannedAt); err != nil {
 		return err
 	}
@@ -78,11 +79,13 @@ func planBacktest(ctx context.Context, source Source, r Request, basis string, c
 	if err := planSeed(ctx, source, r, c); err != nil { // as a copy of today
 		return err
 	}
+
 	b := c.Backtest
 	c.Horizon, b.TodayLSN = c.PlannedAt, c.DataSeed.LSN
 	for _, g := range c.DataSeed.Growth {
 		b.TodayBytes += g.Bytes
 	}
+
 	if basis == fromHistory {
 		switch lsn, err := source.Store.LSNAt(ctx, b.Cut); {
 		case err == nil:

@@ -100,6 +100,7 @@ func TestBacktest(t *testing.T) {
 		if c := build(t, o, basis, map[string]string{"backtest": "on"}); c.Backtest.Basis != basis {
 			t.Errorf("the basis is %s, want %s", c.Backtest.Basis, basis)
 		}
+
 		results := o.Backtests()
 		r := results[slices.IndexFunc(results, func(r *orchestrator.BacktestResult) bool { return r.Name == basis })]
 		expect := func(measure, subject string, today, predicted, plain float64) {
@@ -110,6 +111,7 @@ func TestBacktest(t *testing.T) {
 				t.Errorf("%s: want %s of %s to be %v, %v, %v in %+v", basis, measure, subject, today, predicted, plain, r.Lines)
 			}
 		}
+
 		expect(backtest.Rows, "public.orders", 1800, 1800, 900)
 		expect(backtest.Rows, "public.items", 5400, 5400, 2700)
 		expect(backtest.FanOut, "public.items items_order_id_fkey", 3, 3, 3)
@@ -125,6 +127,7 @@ func TestBacktest(t *testing.T) {
 				t.Errorf("%s: got %+v, want it compared only with a history", basis, l)
 			}
 		}
+
 		if got := query(t, enter(t, o, basis, "postgres"), "SELECT count(*) FROM items"); got[0] != "5400" {
 			t.Errorf("%s: the instance has %s items after the comparison", basis, got[0])
 		}

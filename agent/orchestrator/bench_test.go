@@ -56,6 +56,7 @@ func BenchmarkBuildInstance(b *testing.B) {
 	if *untimed {
 		sql += "ALTER TABLE customers DROP created_at; ALTER TABLE orders DROP created_at"
 	}
+
 	execSlow(b, p, p.db, sql+"; ANALYZE")
 	p.bytes = 50e6 * size // of each table, with its indexes; determines the instance's memory
 	p.growth = map[string]float64{"public.customers": 60e3 * size, "public.orders": 340e3 * size, "public.items": 600e3 * size}
@@ -68,6 +69,7 @@ func BenchmarkBuildInstance(b *testing.B) {
 			o.Dir, o.Log = dir, slog.New(phases)
 			o.Source = func(string) (orchestrator.Source, error) { return source, nil }
 		})
+
 		start, reportPeaks := time.Now(), watchPeaks(b, phases.dir)
 		build(b, o, "bench", nil)
 		took := time.Since(start)
@@ -124,6 +126,7 @@ func watchPeaks(b *testing.B, dir string) (report func()) {
 			instance, disk = max(instance, private+shared), max(disk, files)
 		}
 	})
+
 	return func() {
 		stop()
 		watching.Wait()
@@ -160,6 +163,7 @@ func captured(b *testing.B, p *primary) shadowed {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = db.Close() })
+
 	source, err := capture.New(capture.Options{DSN: p.DSN("postgres", p.db)})
 	if err != nil {
 		b.Fatal(err)
@@ -168,6 +172,7 @@ func captured(b *testing.B, p *primary) shadowed {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(within(b))
 	defer stop()
 	go func() {
@@ -200,10 +205,12 @@ func copyAndIndex(b *testing.B, p *primary, o *orchestrator.Orchestrator) (took,
 			b.Fatal(err)
 		}
 	}
+
 	_, pre, post, err := p.SchemaDump(within(b), "")
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	start, before := time.Now(), serverTime(b, p.Dir())
 	runFile(b, p, "reference", pre)
 	to := p.Conn(b, "reference")
@@ -215,6 +222,7 @@ func copyAndIndex(b *testing.B, p *primary, o *orchestrator.Orchestrator) (took,
 		}
 		_ = from.Close()
 	}
+
 	runFile(b, p, "reference", post)
 	execSlow(b, p, "reference", "ANALYZE")
 	took = time.Since(start)
@@ -259,6 +267,7 @@ func serverTime(b *testing.B, dir string) time.Duration {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	var ticks int64
 	for _, path := range stats {
 		stat, err := os.ReadFile(path)

@@ -51,6 +51,7 @@ func enter(t testing.TB, o *orchestrator.Orchestrator, name, role string) *pgcon
 		!strings.HasSuffix(start, "Z\x00\x00\x00\x05I") {
 		t.Fatalf("start bytes are %q", start)
 	}
+
 	cfg, err := pgconn.ParseConfig("host=/nowhere user=x sslmode=disable")
 	if err != nil {
 		t.Fatal(err)
@@ -129,6 +130,7 @@ func TestShopGrows(t *testing.T) {
 			t.Errorf("%s has %s rows, projected %v", name, got[0][2:], rows)
 		}
 	}
+
 	for _, r := range o.Reports() {
 		t.Logf("%s: %d -> %d, is %d, %d bytes, %s: %s", r.Relation, r.SourceRows, r.ProjectedRows, r.ActualRows,
 			r.SizeBytes, r.CheckName, r.Result)
@@ -142,6 +144,7 @@ func TestShopGrows(t *testing.T) {
 			t.Errorf("%s: %s, want %s", what, got[0], want)
 		}
 	}
+
 	for what, sql := range map[string]string{
 		"new orders lie in the period, in order": `SELECT min(created_at) > '2026-11-22 12:00+00' AND max(created_at) <= '2027-02-20 12:00+00'
 			AND count(*) FILTER (WHERE created_at < before) = 0 FROM (SELECT id, created_at, lag(created_at) OVER (ORDER BY id) AS before FROM orders WHERE id > 3000) s`,
@@ -174,6 +177,7 @@ func TestShopGrows(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+
 	analyst := enter(t, o, "next_quarter", "analyst")
 	query(t, analyst, "SELECT count(*) FROM orders")
 	if _, err := analyst.Exec(within(t), "SELECT count(*) FROM customers").ReadAll(); err == nil ||

@@ -54,6 +54,7 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 			return fmt.Errorf("read row security policies: %w", err)
 		}
 	}
+
 	switch {
 	case c.ClockReason == "":
 		c.Clock = clockHorizon
@@ -127,6 +128,7 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 		}
 		entries = append(entries, restore.Entries(string(dump))...)
 	}
+
 	for _, e := range entries {
 		addBody(bodies, e)
 		gates.anyPolicy = gates.anyPolicy || e.Kind == "POLICY"
@@ -134,6 +136,7 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 			granted[strings.Trim(name, `"`)] = true
 		}
 	}
+
 	for _, e := range entries {
 		definer := e.Kind == "FUNCTION" && strings.Contains(e.SQL, " SECURITY DEFINER") &&
 			!strings.Contains(e.SQL, " RETURNS trigger") && !strings.Contains(e.SQL, " RETURNS event_trigger")

@@ -35,6 +35,7 @@ func TestClockShowsHorizon(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close(t.Context())
+
 		var created, today time.Time
 		if err := conn.QueryRow(within(t), "INSERT INTO public.children (parent) VALUES (1) "+
 			"RETURNING created_at, CURRENT_DATE").Scan(&created, &today); err != nil {
@@ -44,6 +45,7 @@ func TestClockShowsHorizon(t *testing.T) {
 			t.Errorf("%s: the default is %s and the date %s, want shortly after %s", where, created, today, last)
 		}
 		last = created
+
 		// The timeout has to interrupt a wait.
 		_, err = conn.PgConn().Exec(within(t), "SET statement_timeout = 50; SELECT pg_sleep(30)").ReadAll()
 		if err == nil || !strings.Contains(err.Error(), sqlerr.QueryCanceled) {

@@ -62,6 +62,7 @@ func (o operator) sync(ctx context.Context) error {
 	if err := o.client.List(ctx, o.resource("postgresql.cnpg.io/v1", "clusters"), ours, &clusters); err != nil {
 		return err
 	}
+
 	wanted := map[string]string{}
 	for _, c := range clusters.Items {
 		parameters, err := json.Marshal(c.Spec.PostgreSQL.Parameters)
@@ -70,6 +71,7 @@ func (o operator) sync(ctx context.Context) error {
 		}
 		wanted[c.Metadata.Name+"-1"] = string(parameters)
 	}
+
 	found := map[string]bool{}
 	for _, plural := range []string{"pods", "persistentvolumeclaims"} {
 		var all struct {
@@ -83,6 +85,7 @@ func (o operator) sync(ctx context.Context) error {
 		if err := o.client.List(ctx, o.resource("v1", plural), ours, &all); err != nil {
 			return err
 		}
+
 		for _, i := range all.Items {
 			parameters, known := wanted[i.Metadata.Name]
 			found[plural+i.Metadata.Name] = true
@@ -94,6 +97,7 @@ func (o operator) sync(ctx context.Context) error {
 			}
 		}
 	}
+
 	for _, c := range clusters.Items {
 		name := c.Metadata.Name + "-1"
 		if found["pods"+name] {
@@ -145,6 +149,7 @@ func (c *postgresCluster) pod(claim string) object {
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		args = append(args, "-c", name+"="+settings[name])
 	}
+
 	rules := slices.Concat([]string{"local all all peer map=local",
 		"hostssl postgres streaming_replica all cert map=cnpg_streaming_replica"}, c.Spec.PostgreSQL.HBA,
 		[]string{"host all all all scram-sha-256"})
@@ -156,6 +161,7 @@ func (c *postgresCluster) pod(claim string) object {
 		}
 		return object{"secretName": name, "items": items}
 	}
+
 	return object{
 		"securityContext": object{"runAsNonRoot": true, "runAsUser": 26, "seccompProfile": object{"type": "RuntimeDefault"}},
 		"containers": []object{{"name": "postgres", "image": "postgres", "command": []string{"sh", "-c", operatorScript, "postgres"},

@@ -85,10 +85,12 @@ func (run *comparison) measure(ctx context.Context, b *build) (*backtest.Snapsho
 		return nil, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	s, err := backtest.Count(ctx, conn)
 	if err != nil || len(o.Statements) == 0 {
 		return s, err
 	}
+
 	calls, err := workload.Measure(ctx, o, run.calls, b.config.Horizon.Sub(b.config.PlannedAt))
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState { // none of the statements can run
 		calls, err = slices.Repeat([]workload.Measurement{{Failure: "the server refuses it"}}, len(o.Statements)), nil

@@ -27,6 +27,7 @@ func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string
 	}
 	building, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	now := o.opts.Now().UTC().Truncate(time.Second)
 	i := &instance{cancel: cancel, done: make(chan struct{}),
 		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
@@ -35,6 +36,7 @@ func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string
 	if err != nil {
 		return err
 	}
+
 	if first == i {
 		if o.open.Err() != nil {
 			cancel(errStopping)
@@ -112,6 +114,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	if err := o.update(i, func(r *record) { r.State = Building }); err != nil {
 		return err
 	}
+
 	b := &build{opts: &o.opts, config: c, op: op}
 	b.beforeFinish = func() error { return o.chooseBaseline(ctx, i, b.server) }
 	var run *comparison
@@ -122,6 +125,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 			return err
 		}
 	}
+
 	report, err := o.buildServer(ctx, i, b, &i.record)
 	if err == nil && run != nil {
 		err = o.finishBacktest(ctx, run, b, &report)
@@ -223,6 +227,7 @@ func (b *build) schema(ctx context.Context) (roles, pre string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", "", err
 	}
+
 	b.code = map[string]string{}
 	for i, path := range []*string{&roles, &pre, &b.post} {
 		if *path == "" {
@@ -258,6 +263,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if err != nil {
 		return seed.Report{}, err
 	}
+
 	pin := PinPrefix + c.Name
 	if err := source.Store.Pin(ctx, pin, lsn); err != nil {
 		return seed.Report{}, err
@@ -267,6 +273,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 			b.opts.Log.Warn("could not remove a history pin; it will be removed at the next start", "pin", pin, "error", err)
 		}
 	}()
+
 	relations, err := source.Store.Relations(ctx, lsn)
 	if err != nil {
 		return seed.Report{}, fmt.Errorf("list captured tables: %w", err)
@@ -279,6 +286,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if !c.Horizon.IsZero() && len(expected) > 0 {
 		targets = expected
 	}
+
 	from := c.PlannedAt
 	if c.Backtest != nil {
 		from = c.Backtest.Cut
@@ -287,6 +295,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if err != nil {
 		return seed.Report{}, err
 	}
+
 	report, err := seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
@@ -297,6 +306,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		Excluded: source.Excluded, Backdate: c.backdating(),
 		Progress: func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
+
 	if measured.storage == nil && source.Statistics != nil && c.Backtest == nil {
 		report.Note("", "tables lack the primary's free space and dead rows, because its statistics could not be read")
 	}

@@ -20,6 +20,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 	if err != nil {
 		return nil, err
 	}
+
 	var client *inside.Client
 	database := i.record.Config.Name
 	server, err := o.ensureRunning(ctx, i)
@@ -45,6 +46,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 		}
 		return nil, err
 	}
+
 	if i.record.Config.DataSeed.Fidelity == fidelityPlan {
 		client.Start = append(inside.Notice(planonly.Notice), client.Start...)
 	}

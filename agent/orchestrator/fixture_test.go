@@ -206,6 +206,7 @@ func (r *sqlRows) Next(context.Context) (*result.Batch, error) {
 			_, b.Columns[i].Scale, _ = types.Precision(f.TypMod)
 		}
 	}
+
 	for b.Len < 1000 && r.rows.Next() {
 		for i, v := range r.rows.RawValues() {
 			c := &b.Columns[i]
@@ -233,6 +234,7 @@ func add(c *result.Column, v string) {
 		n, _ := new(big.Int).SetString(strings.ReplaceAll("0"+v, "0-", "-"), 10)
 		return n.Int64()
 	}
+
 	switch c.Kind {
 	case result.Bool:
 		c.Ints = append(c.Ints, map[string]int64{"t": 1}[v])

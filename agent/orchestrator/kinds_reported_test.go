@@ -34,6 +34,7 @@ func TestReportedSchemas(t *testing.T) {
 	for _, r := range p.Query(t, p.db, "SELECT 'public.' || relname FROM pg_class WHERE relkind = 'r' AND reltuples = 2000") {
 		p.growth[r[0]] = 3000
 	}
+
 	constraints := "SELECT count(*) FROM pg_constraint WHERE connamespace = 'public'::regnamespace AND convalidated"
 	o := newOrchestrator(t, p, nil)
 	for _, fidelity := range []string{"full", "sample"} {
@@ -55,6 +56,7 @@ func TestReportedSchemas(t *testing.T) {
 			}
 		}
 	}
+
 	for _, r := range o.Reports() {
 		if r.CheckName == "note" || r.CheckName == "rows" && !strings.HasPrefix(r.Result, "exact") {
 			t.Errorf("%s %s: %s", r.Name, r.Relation, r.Result)

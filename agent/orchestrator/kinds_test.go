@@ -76,6 +76,7 @@ func TestKindsOfSchemas(t *testing.T) {
 	if pgtest.Major(t) < 15 {
 		sql = bytes.ReplaceAll(sql, []byte(" nulls not distinct"), nil)
 	}
+
 	p := newPrimary(t, string(sql))
 	for _, r := range p.Query(t, p.db,
 		"SELECT n.nspname || '.' || relname, (1.5 * reltuples)::int FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND reltuples >= 500") {
@@ -83,6 +84,7 @@ func TestKindsOfSchemas(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	p.own = restore.Database{Comment: "a shop", StoredSettings: []restore.Settings{{Values: []string{"app.tenant=x y"}}}}
 	p.series = []forecast.Series{{Object: "public.emptied_id_seq", Measure: "key_last", Values: []float64{500}}, {Object: "public.by_hand", Measure: "key_last", Values: []float64{7, 4711, math.NaN()}}}
 	o := newOrchestrator(t, p, nil)
@@ -93,11 +95,13 @@ func TestKindsOfSchemas(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+
 	approver := enter(t, o, "kinds", "foreshadow_approver")
 	if got := query(t, approver,
 		"REFRESH MATERIALIZED VIEW mv1; ALTER TABLE soft ADD COLUMN rehearsed int; SELECT n > 0 FROM mv1"); got[0] != "t" {
 		t.Errorf("an approver's rehearsal: %v", got)
 	}
+
 	notes := ""
 	for _, r := range o.Reports() {
 		if r.CheckName == "note" {
@@ -108,6 +112,7 @@ func TestKindsOfSchemas(t *testing.T) {
 			t.Logf("%s %s: %s", r.Relation, r.CheckName, r.Result)
 		}
 	}
+
 	for _, want := range []string{"parted_old: detached from public.parted", "public.far_away: not filled",
 		"public.linked: not filled", "orphans orphans_room_id_fkey: not validated",
 		"public.lettered: not grown: its new rows would break lettered_idx"} {

@@ -121,6 +121,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 			delete(k.running, uid)
 		}
 	}
+
 	for _, p := range pods.Items {
 		running := k.running[p.Metadata.UID]
 		var err error
@@ -145,6 +146,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		if running != nil {
 			select {
 			case <-running.ended: // restart it at the same address
@@ -182,12 +184,14 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 			}
 		}
 	}
+
 	here := strings.NewReplacer(append(paths, "$(POD_IP)", ip)...)
 	cmd.Env = []string{"PATH=" + k.dir + ":" + k.bin + ":" + os.Getenv("PATH"), "POD_IP=" + ip}
 	if slices.Contains(c.Args, "foreshadow") { // only the test's user can run its program
 		cmd.SysProcAttr.Credential = nil
 		cmd.Env = append(cmd.Env, postgres.EnvBin+"="+k.bin, "HOME="+os.Getenv("HOME"))
 	}
+
 	for _, e := range c.Env {
 		if e.Value != "" {
 			cmd.Env = append(cmd.Env, e.Name+"="+here.Replace(e.Value))
@@ -196,6 +200,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 	for _, a := range c.Args {
 		cmd.Args = append(cmd.Args, here.Replace(a))
 	}
+
 	running := &container{ip: ip, cmd: cmd, ended: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &running.output, &running.output
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
@@ -209,6 +214,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 			_ = cmd.Wait()
 		}
 	}()
+
 	if err := <-started; err != nil {
 		return err
 	}
@@ -237,6 +243,7 @@ func (k *kubelet) mount(ctx context.Context, v volume, as *syscall.Credential) (
 		}
 		return os.Chmod(path, mode)
 	}
+
 	switch {
 	case v.PersistentVolumeClaim != nil:
 		var claim struct{ Metadata struct{ UID string } }
@@ -264,6 +271,7 @@ func (k *kubelet) mount(ctx context.Context, v volume, as *syscall.Credential) (
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return "", err
 		}
+
 		for _, item := range v.Secret.Items {
 			path := filepath.Join(dir, item.Path)
 			if err := os.WriteFile(path, secret.Data[item.Key], 0o440); err != nil {

@@ -107,6 +107,7 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 	if c.Kubernetes == nil || c.Kubernetes.Namespace != newClient(t, agent).Namespace() || c.Kubernetes.Volume != 5<<28 {
 		t.Errorf("people approve %+v", c.Kubernetes)
 	}
+
 	conn := enter(t, o, "next_quarter", "postgres")
 	if got := query(t, conn, "SELECT count(*), current_setting('fsync'), (SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()) FROM children"); got[0] != "1700|on|t" {
 		t.Errorf("it has %v", got)
@@ -114,6 +115,7 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 	if _, err := o.Copy(within(t), "next_quarter"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		t.Errorf("a copy: %v", err)
 	}
+
 	request := orchestrator.Request{Name: "planned", Source: "shop", Params: map[string]string{"fidelity": "plan"}}
 	if plan, err := o.Plan(within(t), request); err != nil || plan.Backend != "local" {
 		t.Errorf("backend of a plan instance = %q, %v, want local", plan.Backend, err)
@@ -121,6 +123,7 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	o = newOrchestrator(t, p, options)
 	if got := query(t, enter(t, o, "next_quarter", "foreshadow_approver"), "SELECT count(*) FROM children"); got[0] != "1700" {
 		t.Errorf("the next agent finds %v", got)
@@ -143,12 +146,14 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	in := api.Resource{Version: "discovery.k8s.io/v1", Plural: "endpointslices", Namespace: "default"}
 	if err := operator.Apply(t.Context(), in, "kubernetes", api.Object{"apiVersion": in.Version, "kind": "EndpointSlice",
 		"metadata": api.Object{"name": "kubernetes"}, "addressType": "IPv4", "ports": []api.Object{{"name": "https", "port": 6443}},
 		"endpoints": []api.Object{{"addresses": []string{"192.0.2.7"}}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	runOperator(t, operator)
 	elsewhere := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	options := func(o *orchestrator.Options) {
@@ -159,6 +164,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 				Operator: kubernetes.CloudNativePG}), err
 		}
 	}
+
 	o := newOrchestrator(t, p, options)
 	c := build(t, o, "next_quarter", map[string]string{"max_size": "1GB"})
 	if c.Kubernetes == nil || c.Kubernetes.Operator != "cloudnativepg" || !strings.Contains(c.Kubernetes.Reaches, "API server") {
@@ -167,6 +173,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	o = newOrchestrator(t, p, options)
 	const sql = `SELECT count(*), current_user, current_setting('autovacuum'), current_setting('foreshadow.start'),
 		(SELECT string_agg(rolname, ',' ORDER BY rolname) FROM pg_roles WHERE rolsuper) FROM children`
@@ -194,6 +201,7 @@ func TestKubernetesAfterKill(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	seen := make(chan struct{})
 	markSeen := sync.OnceFunc(func() { close(seen) })
 	p.before = func(ctx context.Context) { markSeen(); <-ctx.Done() }
@@ -202,6 +210,7 @@ func TestKubernetesAfterKill(t *testing.T) {
 	next := newOrchestrator(t, p, options)
 	running, stop := context.WithCancel(t.Context())
 	defer stop()
+
 	go func() { _ = next.Run(running) }()
 	until(t, func() bool { return len(left()) == 0 })
 	if got := next.List(); len(got) != 1 || got[0].State != orchestrator.Failed {

@@ -23,10 +23,12 @@ func TestCopy(t *testing.T) {
 	if err := o.Create(within(t), plan, "hash", 1); err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := o.Copy(within(t), "original")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	count := func(want int) {
 		t.Helper()
 		conn, err := c.Connect(within(t), c.Name)
@@ -42,6 +44,7 @@ func TestCopy(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	count(100)
 	if err := c.Kill(within(t)); err != nil {
 		t.Fatal(err)
@@ -49,6 +52,7 @@ func TestCopy(t *testing.T) {
 	if err := c.Start(within(t)); err != nil {
 		t.Fatal(err)
 	}
+
 	count(101)
 	c.Release()
 	original, err := o.Use(within(t), "original")

@@ -54,17 +54,20 @@ func TestPlanIsCanonical(t *testing.T) {
 			t.Errorf("does not read back: %v", err)
 		}
 	}
+
 	for _, text := range texts[1:] {
 		if text != texts[0] {
 			t.Errorf("plans differ:\n%s\n%s", text, texts[0])
 		}
 	}
+
 	for _, part := range []string{`"horizon":"2026-12-24T12:00:00Z"`, `"ttl_seconds":7200`,
 		`"relation":"public.children","rows_now":850,"rows":3400`, `"max_bytes":2147483648`, `"lsn":"0/1000"`} {
 		if !strings.Contains(texts[0], part) {
 			t.Errorf("no %s in %s", part, texts[0])
 		}
 	}
+
 	if old, err := orchestrator.ParseConfig(`{"name":"n","network_configuration":{"listen":"unix socket","approvers_read":true}}`); err != nil || old.NetworkConfiguration.ApproversOwn {
 		t.Errorf("a plan that lets approvers read only: %+v, %v", old.NetworkConfiguration, err)
 	}
@@ -81,6 +84,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		func(o *orchestrator.Options) {
 			o.Disk = func() (free, all int64, err error) { return 5 << 30, 50 << 30, nil }
 		})
+
 	for _, c := range []struct {
 		name    string
 		horizon time.Duration
@@ -115,6 +119,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 			t.Errorf("%+v: no hint with %v", c, err)
 		}
 	}
+
 	if _, err := o.Plan(within(t),
 		orchestrator.Request{Name: "a", Horizon: day, AsOf: history.AsOf{Time: now}}); sqlerr.Code(err) != "42601" {
 		t.Errorf("horizon and past: %v", err)
@@ -123,6 +128,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		orchestrator.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
 		t.Errorf("past without history: %v", err)
 	}
+
 	for _, name := range []string{"none", "x"} {
 		if _, err := o.Dial(within(t), name, "postgres", nil); sqlerr.Code(err) != "42704" {
 			t.Errorf("dial %s: %v", name, err)
@@ -281,6 +287,7 @@ func TestBrokenBuildsLeaveNothing(t *testing.T) {
 		case <-proceed:
 		}
 	}
+
 	for _, c := range []struct {
 		name string
 		stop func()
@@ -299,12 +306,14 @@ func TestBrokenBuildsLeaveNothing(t *testing.T) {
 		if c.name == "crashed" {
 			building = within(t)
 		}
+
 		outcome := make(chan error, 1)
 		go func() { outcome <- o.Create(building, plan, "hash", 1) }()
 		<-reached
 		if st := o.List()[0].State; st != orchestrator.Building {
 			t.Errorf("state is %s", st)
 		}
+
 		if _, err := o.Dial(within(t), "broken", "postgres", nil); sqlerr.Code(err) != "57P03" {
 			t.Errorf("dial while building: %v", err)
 		}
@@ -317,6 +326,7 @@ func TestBrokenBuildsLeaveNothing(t *testing.T) {
 			t.Errorf("%s left %v", c.name, rest)
 		}
 	}
+
 	for _, op := range o.Operations() {
 		if !op.Finished {
 			t.Errorf("unfinished: %+v", op)
@@ -333,6 +343,7 @@ func TestLimitsWhileBuilding(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	plan.StorageCapacity.Estimate, plan.StorageCapacity.Max = 1<<20, 2<<20
 	if err := o.Create(within(t), plan, "h", 1); sqlerr.Code(err) != "53400" {
 		t.Errorf("above max_size: %v", err)
@@ -344,6 +355,7 @@ func TestLimitsWhileBuilding(t *testing.T) {
 		!strings.Contains(got[0].Message, "max_size") {
 		t.Errorf("listed: %+v", got)
 	}
+
 	if _, err := o.Dial(within(t), "big", "postgres", nil); sqlerr.Code(err) != "55000" {
 		t.Errorf("dial a failed one: %v", err)
 	}
@@ -365,6 +377,7 @@ func TestHalfBuiltIsSweptAtStart(t *testing.T) {
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(dir, "records", "half.json")
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -374,6 +387,7 @@ func TestHalfBuiltIsSweptAtStart(t *testing.T) {
 		0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	o = newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir = dir })
 	if rest := leftovers(t, dir); len(rest) > 0 || len(o.List()) > 0 {
 		t.Errorf("left: %v, listed %v", rest, o.List())
@@ -395,6 +409,7 @@ func TestKeysRunOut(t *testing.T) {
 		"SELECT count(*), min(id), max(id) FROM children"); got[0] != "1700|1|32700" {
 		t.Errorf("children: %v", got)
 	}
+
 	found := false
 	for _, r := range o.Reports() {
 		found = found || r.CheckName == "key space" && r.Relation == "public.children"
@@ -402,6 +417,7 @@ func TestKeysRunOut(t *testing.T) {
 	if !found {
 		t.Error("the report does not say that the key runs out")
 	}
+
 	p.growth["public.children"] = 40000
 	plan, err := o.Plan(within(t), orchestrator.Request{Name: "over", Source: "shop", Horizon: 30 * day})
 	if err != nil {
@@ -427,6 +443,7 @@ func TestCancelWhileIndexing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	outcome := make(chan error, 1)
 	go func() { outcome <- o.Create(within(t), plan, "hash", 1) }()
 	var op orchestrator.Operation
@@ -438,6 +455,7 @@ func TestCancelWhileIndexing(t *testing.T) {
 	if left, ok := op.ETA(); op.Phase != "indexes and constraints" || op.Done == 0 || op.Done >= op.Total || !ok || left <= 0 {
 		t.Errorf("no remaining time in the phase of the indexes: %+v", op)
 	}
+
 	since := time.Now()
 	if err := o.Cancel("halfway"); err != nil {
 		t.Fatal(err)

@@ -142,6 +142,7 @@ func (s *servers) enforceMaxSize(ctx context.Context, i *instance) error {
 	if err != nil && !over {
 		return err
 	}
+
 	message := ""
 	if over {
 		message = "read-only: above max_size"
@@ -149,6 +150,7 @@ func (s *servers) enforceMaxSize(ctx context.Context, i *instance) error {
 	if message == s.registry.recordOf(i).Message {
 		return nil
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.server == nil || s.registry.recordOf(i).State != Ready {

@@ -186,6 +186,7 @@ func (b *build) maskProperties(d restore.Database) restore.Database {
 		}
 		return m.Setting(name, value)
 	}
+
 	d.Comment = m.Mask("", "", d.Comment)
 	d.StoredSettings = slices.Clone(d.StoredSettings)
 	for i, s := range d.StoredSettings {
@@ -195,6 +196,7 @@ func (b *build) maskProperties(d restore.Database) restore.Database {
 			d.StoredSettings[i].Values = append(d.StoredSettings[i].Values, name+"="+setting(name, value))
 		}
 	}
+
 	d.ServerSettings = maps.Clone(d.ServerSettings)
 	for name, value := range d.ServerSettings {
 		d.ServerSettings[name] = setting(name, value)

@@ -57,6 +57,7 @@ func TestMasker(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		config, err := ParseConfig(string(text))
 		if err != nil {
 			t.Fatal(err)

@@ -97,6 +97,7 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 		b.opts.Log.Warn("the instance is built without the primary's free space and dead rows", "error", err)
 		return nil, ctx.Err()
 	}
+
 	dead, err := lastValues(ctx, source.Store, series.VolumeDeadRows, time.Time{})
 	out := map[string]seed.Storage{}
 	for i := range statistics.Tables {
@@ -112,6 +113,7 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 				s.Order, s.Correlation = c.Name, *c.Correlation
 			}
 		}
+
 		for j := range t.Indexes {
 			if len(t.Columns) > 0 { // the size of a new index cannot be estimated before the first ANALYZE
 				s.IndexBloat[t.Indexes[j].Name] = t.Bloat(&t.Indexes[j])

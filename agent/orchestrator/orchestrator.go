@@ -79,6 +79,7 @@ func New(o Options) (*Orchestrator, error) {
 			return nil, err
 		}
 	}
+
 	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log},
 		registry: registry{files: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
 			connections: map[string]int{}},

@@ -71,6 +71,7 @@ func (p *planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 	if c.Apply = r.Apply; w.apply != "" {
 		c.Apply = &Apply{Script: w.apply}
 	}
+
 	source, err := p.opts.Source(r.Source)
 	if err == nil && w.backtest != "" {
 		err = planBacktest(ctx, source, r, w.backtest, &c)
@@ -126,6 +127,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 			return err
 		}
 	}
+
 	lsn, err := seedLSN(ctx, source.Store, r.AsOf, now)
 	if err != nil {
 		return err
@@ -138,6 +140,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 		}
 		c.Horizon = horizon
 	}
+
 	state, err := source.Predictor.PredictedState(ctx, horizon)
 	switch {
 	case err != nil && r.Horizon != 0:
@@ -145,6 +148,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 	case err != nil: // without growth the forecast only helps to estimate the size
 		state = forecast.PredictedState{}
 	}
+
 	c.ForecastRun = state.RunID
 	c.DataSeed.Growth = growth(state, c.DataSeed.Quantile, r.Horizon != 0)
 	if r.Horizon != 0 && len(c.DataSeed.Growth) == 0 {
@@ -226,6 +230,7 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 		rows += int64(part * float64(g.Rows))
 		estimate += int64(part * float64(g.Bytes))
 	}
+
 	if c.DataSeed.Fidelity == fidelityPlan && full > maxPlanOnlySize {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name,
 			units.Size(maxPlanOnlySize)).
@@ -237,6 +242,7 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 	if c.Backtest != nil { // three servers are built in sequence
 		rows, estimate = 3*rows, max(estimate, emptyServer+c.Backtest.TodayBytes)
 	}
+
 	c.StorageCapacity = StorageCapacity{Estimate: estimate,
 		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate*int64(1+w.copies)), o.MaxSize))}
 	cpu, connections := cmp.Or(w.cpu, o.CPU), cmp.Or(w.connections, o.MaxConnections)
@@ -246,6 +252,7 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 		_, limit := o.podCPU(estimate)
 		cpu = cmp.Or(w.cpu, limit)
 	}
+
 	memory := cmp.Or(w.memory, min(max(estimate/4, least), most)) >> 20 << 20
 	c.InstanceSize = InstanceSize{CPU: cpu, Memory: memory, Settings: settings(cpu, memory, connections)}
 	if c.DataSeed.Fidelity == fidelitySample { // ANALYZE would replace the full-size statistics
@@ -300,6 +307,7 @@ func (o *Options) checkCapacity(c InstanceConfig) error {
 	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
 		return nil
 	}
+
 	disk, err := o.local.Disk(context.Background())
 	if err != nil {
 		return err

@@ -45,6 +45,7 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	if err != nil {
 		return report, err
 	}
+
 	server := b.server
 	b.op.enter("indexes and constraints")
 	notes, err := server.Complete(ctx, c.Name, b.searchPath, b.post)
@@ -54,12 +55,14 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	for _, n := range notes {
 		report.Omit(n.Object, n.Text)
 	}
+
 	b.op.enter("statistics")
 	conn, err := server.Connect(ctx, c.Name)
 	if err != nil {
 		return report, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	to, err := plannerStatistics(ctx, source, server.ConnectToFill, c.Name, b.masker)
 	if err != nil {
 		return report, err
@@ -117,6 +120,7 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no query plans for a future time", name).
 			WithHint("Create one AT HORIZON with fidelity = plan.")
 	}
+
 	source, state, err := o.opts.predict(ctx, c.Source, c.Horizon)
 	if err != nil {
 		return nil, err
@@ -126,11 +130,13 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 		return nil, err
 	}
 	defer lease.Release()
+
 	conn, err := lease.Connect(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	m, err := newMasker(c) // values come from these statistics, so the key may differ from the build's
 	if err != nil {
 		return nil, err
@@ -142,6 +148,7 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 	if err != nil {
 		return nil, err
 	}
+
 	server := planonly.Server{Conn: conn, Files: lease, SearchPath: o.opts.Schema.Properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := examine(&server, ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
@@ -183,6 +190,7 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 		out[i].Rate += (q.CallsPerSec.P50 - out[i].Rate) / hours[q.Fingerprint]
 		out[i].Share += q.MsPerSec.P50
 	}
+
 	for i := range out {
 		out[i].Share /= max(total, 1e-9)
 	}
@@ -199,6 +207,7 @@ func rowsOverTime(ctx context.Context, source Source, c InstanceConfig, state fo
 	for _, g := range c.DataSeed.Growth {
 		planned[g.Relation] = g.Rows
 	}
+
 	last := growth(state, c.DataSeed.Quantile, true)
 	return func(at time.Time) map[string]float64 {
 		out := map[string]float64{}

@@ -16,11 +16,13 @@ func BenchmarkPlans(b *testing.B) {
 			  md5('e' || x), x %% 999, 'g' || x %% 200 FROM generate_series(1, 1000) x;
 			CREATE INDEX ON t%[1]d (a); CREATE INDEX ON t%[1]d (c);`, i)
 	}
+
 	p := newPrimary(b, ddl.String())
 	p.Exec(b, p.db, "VACUUM ANALYZE")
 	for i := range 100 {
 		p.growth[fmt.Sprintf("public.t%d", i)] = 46e6
 	}
+
 	o := newOrchestrator(b, p, nil)
 	for b.Loop() {
 		begin := time.Now()

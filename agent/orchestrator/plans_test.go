@@ -33,12 +33,14 @@ func TestPlans(t *testing.T) {
 		p.load = append(p.load, forecast.QueryLoad{Fingerprint: id, Query: text, CallsPerSec: forecast.Quantiles{P50: 5},
 			MsPerSec: forecast.Quantiles{P50: 2}})
 	}
+
 	p.own = restore.Database{StoredSettings: []restore.Settings{{Values: []string{"app.tenant=x", "statement_timeout=0"}}}}
 	o := newOrchestrator(t, p, nil)
 	c := build(t, o, "plans", map[string]string{"fidelity": "plan", "volume": `"orders" = +50%, events=x2,public.customers=3000000`, "load": "+30%"})
 	if c.Load != 1.3 || c.StorageCapacity.Estimate > 100<<20 {
 		t.Errorf("planned %+v", c)
 	}
+
 	conn := enter(t, o, "plans", "clerk")
 	until(t, func() bool { // the server reads its final settings without a restart
 		return query(t, conn, "SELECT current_setting('fsync') || current_setting('autovacuum') || current_setting('transaction_read_only')")[0] == "onoffon"
@@ -51,6 +53,7 @@ func TestPlans(t *testing.T) {
 			t.Errorf("%s: %v", sql, got)
 		}
 	}
+
 	changes, err := o.PlanChanges(within(t), "shop", "plans")
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +61,7 @@ func TestPlans(t *testing.T) {
 	for _, c := range changes {
 		t.Logf("%+v", c)
 	}
+
 	if got := planonly.Coverage(changes); got != "planned 2 of 3 statements, which take 40 % of the primary's time; 1 could not be planned" {
 		t.Error(got)
 	}
@@ -79,6 +83,7 @@ func TestWhatIf(t *testing.T) {
 		}
 		return o.Plan(within(t), r)
 	}
+
 	c, err := plan(map[string]string{"volume": `A=x3, s.b = -25%, "My, Table"=7`}, true)
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +92,7 @@ func TestWhatIf(t *testing.T) {
 	for _, g := range c.DataSeed.Growth {
 		rows[g.Relation] = g.Rows
 	}
+
 	if rows["public.a"] != 3000 || rows["s.a"] != 1000 || rows["s.b"] != 750 || rows["u.b"] != 500 || rows["public.My, Table"] != 7 {
 		t.Errorf("rows: %v", rows)
 	}
@@ -98,6 +104,7 @@ func TestWhatIf(t *testing.T) {
 			t.Log(e.Message, "/", e.Hint)
 		}
 	}
+
 	if _, err := plan(map[string]string{"volume": "a=x2"}, false); sqlerr.Code(err) != "22023" {
 		t.Errorf("without a horizon: %v", err)
 	}

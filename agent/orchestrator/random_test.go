@@ -78,6 +78,7 @@ func randomSchema(r *rand.Rand) (string, []*randomTable) {
 			singles = append(singles, t)
 		}
 	}
+
 	for _, t := range tables { // references in any direction, also to itself, filled afterwards
 		if r.IntN(2) == 0 {
 			p := singles[r.IntN(len(singles))]
@@ -108,6 +109,7 @@ func (t *randomTable) write(r *rand.Rand, sql *strings.Builder, singles []*rando
 	if t.kind > singleKinds {
 		t.ref, t.second = singles[r.IntN(len(singles))], singles[r.IntN(len(singles))]
 	}
+
 	switch t.kind {
 	case serialKey, identityKey:
 		key = "id " + []string{"serial PRIMARY KEY", "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY"}[t.kind]
@@ -129,6 +131,7 @@ func (t *randomTable) write(r *rand.Rand, sql *strings.Builder, singles []*rando
 			t.ref.name, t.second.keyType(), t.second.name)
 		insert = pick(t.ref, "i - 1") + ", " + pick(t.second, fmt.Sprintf("(i - 1) / %d", t.ref.n))
 	}
+
 	columns := []string{"created_at timestamptz NOT NULL", "note text CHECK (note LIKE '%note')", "code text UNIQUE"}
 	values := []string{"timestamptz '2026-01-01' + i * interval '5 hours'", "i || ' note'",
 		"CASE WHEN i % 4 > 0 THEN 'code ' || i END"}
@@ -165,6 +168,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	if err := os.Mkdir(source.dir, 0o755); err != nil {
 		return err
 	}
+
 	_, pre, post, err := source.SchemaDump(ctx, "")
 	if err != nil {
 		return err
@@ -174,6 +178,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	if err := (bare{p}).Load(ctx, database, pre, true); err != nil {
 		return err
 	}
+
 	relations, err := source.Relations(ctx, 0)
 	if err != nil {
 		return err
@@ -182,12 +187,14 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	for _, x := range tables {
 		targets["public."+x.name] = int64(x.target)
 	}
+
 	report, err := seed.Build(ctx, seed.Options{Server: bare{p}, Database: database, Post: post, Relations: relations,
 		Store: source, Targets: targets,
 		From: now, To: now.Add(90 * 24 * time.Hour), RandomSeed: 1})
 	if err != nil {
 		return err
 	}
+
 	actual := map[string]int{}
 	for _, row := range report.Rows {
 		if row.Check == seed.CheckRows {
@@ -197,6 +204,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 			return fmt.Errorf("%s: %s", row.Relation, row.Result)
 		}
 	}
+
 	for _, x := range tables {
 		if err := x.plausible(func(t *randomTable) int { return actual["public."+t.name] }); err != nil {
 			return err

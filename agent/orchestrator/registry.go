@@ -165,6 +165,7 @@ func (g *registry) Source(name string) (string, error) {
 func (g *registry) acquireSlot(name string) (i *instance, release func(), err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	i, ok := g.instances[name]
 	switch {
 	case !ok:
@@ -178,6 +179,7 @@ func (g *registry) acquireSlot(name string) (i *instance, release func(), err er
 	case g.connections[name] >= i.record.Config.NetworkConfiguration.MaxConnections:
 		return nil, nil, sqlerr.New(sqlerr.TooManyConnections, "too many connections to predictive instance %q", name)
 	}
+
 	g.connections[name]++
 	return i, sync.OnceFunc(func() {
 		g.mu.Lock()

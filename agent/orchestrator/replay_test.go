@@ -134,6 +134,7 @@ func TestTenants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := newPrimary(t, string(sql))
 	buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(90 * day), TimedPolicies: true,
 		Targets: map[string]int64{"public.accounts": 245, "public.users": 900, "public.tasks": 2200, "public.notes": 4400,

@@ -27,6 +27,7 @@ func TestSparesDisk(t *testing.T) {
 			return 11 << 30, 1 << 40, nil
 		}
 	})
+
 	plan, err := o.Plan(within(t), orchestrator.Request{Name: "original", Source: "shop"})
 	if err == nil {
 		err = o.Create(within(t), plan, "hash", 1)
@@ -38,6 +39,7 @@ func TestSparesDisk(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- o.Run(running) }()
 	defer func() { cancel(); <-ended }()
+
 	session := enter(t, o, "original", "postgres")
 	query(t, session, "BEGIN READ WRITE; DELETE FROM children")
 	full.Store(true)
@@ -45,6 +47,7 @@ func TestSparesDisk(t *testing.T) {
 		_, err := o.Restore(ctx, "original", "sleep 60")
 		return err
 	})
+
 	if sqlerr.Code(err) != sqlerr.DiskFull {
 		t.Errorf("a full disk: %v", err)
 	}
@@ -55,6 +58,7 @@ func TestSparesDisk(t *testing.T) {
 		_, err := session.Exec(within(t), "DELETE FROM parents").ReadAll()
 		return err != nil
 	})
+
 	if _, err := o.Dial(within(t), "original", "postgres", nil); err == nil ||
 		!strings.Contains(sqlerr.From(err).Detail, "disk space") {
 		t.Errorf("it was started again: %v", err)

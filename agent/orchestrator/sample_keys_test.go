@@ -37,6 +37,7 @@ func TestSampleOfShadow(t *testing.T) {
 			CREATE TABLE c%[1]d (id int PRIMARY KEY, k %[4]s, flag boolean, FOREIGN KEY (k, flag) REFERENCES p%[1]d);
 			INSERT INTO c%[1]d SELECT i, %[3]s, i %% 2 = 0 FROM generate_series(1, 1400) i;`, n, k[0], k[1], k[2])
 	}
+
 	p := newPrimary(t, sql.String())
 	store := capturing(t, p)
 	_, pre, post, err := p.SchemaDump(within(t), "")
@@ -47,6 +48,7 @@ func TestSampleOfShadow(t *testing.T) {
 	if err := (bare{p}).Load(within(t), "part", filepath.Clean(pre), true); err != nil {
 		t.Fatal(err)
 	}
+
 	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "part", Post: post,
 		Relations: store.Readable(), Store: store, Share: 0.1, From: now, To: now.Add(90 * day), RandomSeed: 1})
 	if err != nil {
@@ -57,6 +59,7 @@ func TestSampleOfShadow(t *testing.T) {
 			t.Errorf("%s: %s", r.Relation, r.Result)
 		}
 	}
+
 	for n, k := range keyTypes {
 		got := p.Query(t, "part", fmt.Sprintf("SELECT (SELECT count(*) FROM p%d), count(*) FROM c%[1]d", n))[0]
 		parents, children := len(got[0]), len(got[1])
@@ -74,6 +77,7 @@ func capturing(t *testing.T, p *primary) *shadow.DB {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	source, err := capture.New(capture.Options{DSN: p.DSN("postgres", p.db), Spool: filepath.Join(dir, "spool")})
 	if err != nil {
 		t.Fatal(err)
@@ -82,6 +86,7 @@ func capturing(t *testing.T, p *primary) *shadow.DB {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- in.Run(ctx) }()
@@ -92,6 +97,7 @@ func capturing(t *testing.T, p *primary) *shadow.DB {
 			t.Error(err)
 		}
 	})
+
 	select {
 	case <-in.Ready():
 	case <-within(t).Done():

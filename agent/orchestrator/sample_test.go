@@ -60,6 +60,7 @@ func TestSample(t *testing.T) {
 	if err := o.Create(within(t), c, "hash", 1); err != nil {
 		t.Fatal(err)
 	}
+
 	conn := enter(t, o, "sample", "postgres")
 	for what, sql := range map[string]string{
 		"constraints":                   "SELECT bool_and(convalidated) AND count(*) = 17 FROM pg_constraint WHERE contype IN ('p', 'u', 'f') AND connamespace = 'public'::regnamespace",
@@ -79,6 +80,7 @@ func TestSample(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+
 	changeLongTable(t, conn)
 	for _, r := range o.Reports() {
 		if r.CheckName == "rows" || r.CheckName == "note" {

@@ -100,12 +100,14 @@ func TestRowSecurity(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+
 	if got := query(t, enter(t, o, "secured", "ann"), "SELECT count(*) FROM documents"); got[0] != "0" {
 		t.Errorf("ann sees %s documents", got[0])
 	}
 	if got, want := o.List()[0].Message, "incomplete: lacks all or part of documents hidden;"; !strings.HasPrefix(got, want) {
 		t.Errorf("message = %q, want %q", got, want)
 	}
+
 	notes := ""
 	for _, r := range o.Reports() {
 		notes += r.Relation + ": " + r.Result + "\n"
@@ -161,6 +163,7 @@ func TestMaskedRowSecurity(t *testing.T) {
 		}
 		sql += fmt.Sprintf("CREATE POLICY p ON notes%d %s;", i, c.policy)
 	}
+
 	p := newPrimary(t, sql)
 	p.growth = map[string]float64{"public.notes0": 3}
 	p.own = restore.Database{Comment: "ask Quill", ServerSettings: restore.ServerSettings{"app.boss": "quill"},
@@ -176,6 +179,7 @@ func TestMaskedRowSecurity(t *testing.T) {
 		regexp.MustCompile(`(?i)quill|s3cret`).MatchString(said) {
 		t.Errorf("the comment and the settings are %s", said)
 	}
+
 	closed := 0
 	for i, c := range secured {
 		if got := query(t, conn, fmt.Sprintf("SELECT count(*) FROM notes%d", i)); got[0] != fmt.Sprint(c.seen) {
@@ -185,6 +189,7 @@ func TestMaskedRowSecurity(t *testing.T) {
 			closed++
 		}
 	}
+
 	for _, r := range o.Reports() {
 		if strings.Contains(r.Result, "lets no row through") {
 			closed--

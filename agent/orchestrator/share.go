@@ -23,6 +23,7 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 	for _, g := range growth {
 		rows[root(g.Relation)] += float64(g.RowsNow)
 	}
+
 	lookups := findLookups(rows, root, references)
 	expected := map[string]float64{}
 	for range 50 { // iterate to a fixed point, to cover chains and cycles
@@ -37,6 +38,7 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 			}
 			next[l.parent] *= math.Pow(1-referring, rows[l.child]/rows[l.parent])
 		}
+
 		for name, missing := range next {
 			moved = max(moved, 1-missing-expected[name])
 			expected[name] = 1 - missing
@@ -45,6 +47,7 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 			break
 		}
 	}
+
 	for i, g := range growth {
 		name := root(g.Relation)
 		if growth[i].Share = math.Round(1000*expected[name]) / 1000; rows[name] <= seed.SmallTable {

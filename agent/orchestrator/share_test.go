@@ -23,6 +23,7 @@ func TestExpectShares(t *testing.T) {
 		growth = append(growth, TableGrowth{Relation: "public." + table.name, RowsNow: table.rows})
 		want["public."+table.name] = table.want
 	}
+
 	partitions := []forecast.Reference{{Child: "public.orders_1", Parent: "public.orders"},
 		{Child: "public.orders_2", Parent: "public.orders"}}
 	references := []forecast.Reference{{Child: "public.users", Parent: "public.countries"},

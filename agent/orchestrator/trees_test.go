@@ -30,6 +30,7 @@ func TestTrees(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := newPrimary(t, string(sql))
 	_, pre, post, err := p.SchemaDump(within(t), "")
 	if err != nil {
@@ -39,6 +40,7 @@ func TestTrees(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	targets := map[string]int64{"public.files": 1000, "public.categories": 1300, "public.menus": 1200,
 		"public.staff": 900, "public.posts": 800, "public.accounts": 1200, "public.invoices": 2200,
 		"public.nodes": 400}
@@ -46,6 +48,7 @@ func TestTrees(t *testing.T) {
 	if err := (bare{p}).Load(within(t), "grown", filepath.Clean(pre), true); err != nil {
 		t.Fatal(err)
 	}
+
 	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "grown", Post: post, Relations: relations,
 		Store: p, Targets: targets, From: now, To: now.Add(90 * 24 * time.Hour), RandomSeed: 1})
 	if err != nil {
@@ -56,6 +59,7 @@ func TestTrees(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+
 	for _, r := range report.Rows {
 		if r.Check == seed.CheckRows && r.Result != "exact" || r.Check == seed.CheckNote {
 			t.Errorf("%s: %s", r.Relation, r.Result)

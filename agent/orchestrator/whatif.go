@@ -94,6 +94,7 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 		if !isFactor && (err != nil || rows < 0 || rows > maxRows) {
 			hint = m[2] + " is not a valid volume change. " + volumeHint
 		}
+
 		var before int64
 		for _, i := range tables {
 			before += growth[i].Rows
@@ -102,12 +103,14 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 			}
 			changed[i] = true
 		}
+
 		if hint != "" {
 			return parameter.Invalid("volume", text, hint)
 		}
 		if !isFactor && before > 0 {
 			f, isFactor = float64(rows)/float64(before), true
 		}
+
 		for _, i := range tables {
 			g := &growth[i]
 			if isFactor {
@@ -132,6 +135,7 @@ func resolveTable(name string, growth []TableGrowth, partitions []forecast.Refer
 			parts[i] = strings.ToLower(p)
 		}
 	}
+
 	table := parts[len(parts)-1]
 	found := map[string][]int{}
 	add := func(relation string, i int) {
@@ -139,6 +143,7 @@ func resolveTable(name string, growth []TableGrowth, partitions []forecast.Refer
 			found[relation] = append(found[relation], i)
 		}
 	}
+
 	for i, g := range growth {
 		add(g.Relation, i)
 		for _, p := range partitions {
@@ -147,6 +152,7 @@ func resolveTable(name string, growth []TableGrowth, partitions []forecast.Refer
 			}
 		}
 	}
+
 	if all := found["public."+table]; len(parts) == 1 && all != nil {
 		return all, ""
 	}

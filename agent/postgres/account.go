@@ -35,11 +35,13 @@ func lookupAccount(name string) (*account, error) {
 		return nil, fmt.Errorf("PostgreSQL cannot run as root, and OS user %q does not exist: "+
 			"create it (useradd --system %s) or run the agent as another user: %w", name, name, err)
 	}
+
 	uid, err1 := strconv.Atoi(u.Uid)
 	gid, err2 := strconv.Atoi(u.Gid)
 	if err1 != nil || err2 != nil || uid == 0 {
 		return nil, fmt.Errorf("OS user %q cannot run PostgreSQL", name)
 	}
+
 	a := &account{name: name, uid: uid, gid: gid, home: u.HomeDir, otherUser: true}
 	ids, _ := u.GroupIds() // needed only for group-readable keys
 	for _, id := range ids {

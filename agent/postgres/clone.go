@@ -85,6 +85,7 @@ func copyTree(from, to string, wanted func(path string) bool) error {
 		copies.Go(func() error { return copyFile(filepath.Join(from, path), copied) })
 		return nil
 	})
+
 	if err = errors.Join(err, copies.Wait()); err != nil {
 		_ = os.RemoveAll(to)
 	}
@@ -123,11 +124,13 @@ func copySmall(from, to string) (done bool, err error) {
 		return false, &fs.PathError{Op: "open", Path: from, Err: err}
 	}
 	defer func() { _ = unix.Close(in) }()
+
 	var buf [16 << 10]byte
 	n, err := unix.Read(in, buf[:])
 	if err != nil || n == len(buf) {
 		return false, err
 	}
+
 	out, err := unix.Open(to, unix.O_CREAT|unix.O_WRONLY|unix.O_TRUNC|unix.O_CLOEXEC, 0o600)
 	if err != nil {
 		return false, &fs.PathError{Op: "create", Path: to, Err: err}

@@ -23,6 +23,7 @@ func TestCopyKeepsHoles(t *testing.T) {
 		if places != nil {
 			err = f.Truncate(8 * page)
 		}
+
 		for _, p := range places {
 			if err == nil {
 				_, err = f.WriteAt(bytes.Repeat([]byte{byte(p + 1)}, page), p*page)
@@ -34,6 +35,7 @@ func TestCopyKeepsHoles(t *testing.T) {
 		if err := copyFile(from, to); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+
 		want, _ := os.ReadFile(from)
 		got, err := os.ReadFile(to)
 		if err != nil || !bytes.Equal(got, want) {

@@ -20,6 +20,7 @@ func TestWriteFile(t *testing.T) {
 	if err := os.Symlink(other, link); err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := NewControl("/", dir, "")
 	if err == nil {
 		err = c.WriteFile("settings", []byte("ours"))
@@ -30,6 +31,7 @@ func TestWriteFile(t *testing.T) {
 	if text, err := os.ReadFile(other); err != nil || string(text) != "precious" {
 		t.Errorf("the other file has %q, %v", text, err)
 	}
+
 	if text, err := c.ReadFile("settings"); err != nil || string(text) != "ours" {
 		t.Errorf("the file has %q, %v", text, err)
 	}
@@ -56,6 +58,7 @@ func TestInstalled(t *testing.T) {
 			}
 		}
 	}
+
 	if err := os.Remove(filepath.Join(root, "pgsql-18/bin/postgres")); err != nil { // only its clients are installed
 		t.Fatal(err)
 	}

@@ -99,6 +99,7 @@ func newServer(o Options) (*Server, error) {
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, err
 	}
+
 	if o.BinDir == "" {
 		if o.BinDir, err = binDirOf(o.Dir); err != nil {
 			return nil, err
@@ -108,6 +109,7 @@ func newServer(o Options) (*Server, error) {
 	if o.SocketDir, err = filepath.Abs(cmp.Or(o.SocketDir, socketDir(o.Dir))); err != nil {
 		return nil, err
 	}
+
 	o.HBA = cmp.Or(o.HBA, "local all all trust\nlocal replication all trust\n")
 	s := &Server{opts: o}
 	if n := len(s.SocketFile()); n >= 100 {

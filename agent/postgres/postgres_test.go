@@ -42,6 +42,7 @@ func TestKilledServerStartsAgain(t *testing.T) {
 	if err := os.Chmod(s.Dir(), 0o770); err != nil { // as Kubernetes does with a volume
 		t.Fatal(err)
 	}
+
 	conn := s.Conn(t, "postgres")
 	busy := make(chan error, 1)
 	go func() { _, err := conn.Exec(ctx, "SELECT pg_sleep(600)"); busy <- err }()
@@ -56,6 +57,7 @@ func TestKilledServerStartsAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := <-busy; err == nil {
 		t.Error("a backend survived the kill")
 	}
@@ -71,6 +73,7 @@ func TestQuitFreesSharedMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	id := strings.Fields(strings.Split(string(lock), "\n")[6])[1] // after the key
 	kept := func() bool {
 		all, err := os.ReadFile("/proc/sysvipc/shm")
@@ -82,6 +85,7 @@ func TestQuitFreesSharedMemory(t *testing.T) {
 			return len(f) > 1 && f[1] == id
 		})
 	}
+
 	if !kept() {
 		t.Fatalf("the server has no shared memory %s", id)
 	}

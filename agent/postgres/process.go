@@ -42,6 +42,7 @@ func (s *Server) Start(ctx context.Context) error {
 	if err := s.StopOrphan(ctx); err != nil {
 		return err
 	}
+
 	restrictPermissions(s.opts.Dir)
 	if err := s.writeSettings(); err != nil {
 		return fmt.Errorf("write settings: %w", err)
@@ -49,11 +50,13 @@ func (s *Server) Start(ctx context.Context) error {
 	if err := s.makePrivateDir(s.opts.SocketDir); err != nil {
 		return fmt.Errorf("create socket directory: %w", err)
 	}
+
 	logged, err := s.openLog()
 	if err != nil {
 		return fmt.Errorf("open server log: %w", err)
 	}
 	defer logged.Close()
+
 	before, err := logged.Seek(0, io.SeekEnd)
 	if err != nil {
 		return fmt.Errorf("read server log: %w", err)
@@ -65,6 +68,7 @@ func (s *Server) Start(ctx context.Context) error {
 	cmd.Env = append(cmd.Env, s.opts.Locales.environ()...)
 	cmd.Stdout, cmd.Stderr = logged, logged
 	cmd.SysProcAttr = s.account.attributes()
+
 	// If the agent dies, SIGQUIT makes PostgreSQL end its children and free its shared memory.
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGQUIT
 	p, err := launch(cmd)
@@ -75,6 +79,7 @@ func (s *Server) Start(ctx context.Context) error {
 	if s.opts.Expendable {
 		p.raiseOOMScore()
 	}
+
 	if err := s.waitReady(ctx, p); err != nil {
 		p.kill()
 		s.proc = nil

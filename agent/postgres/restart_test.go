@@ -18,6 +18,7 @@ func TestStartsWithItsSettings(t *testing.T) {
 	if err := d.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
+
 	conf, own := filepath.Join(d.Host, "main.conf"), filepath.Join(d.Dir(), "postgresql.conf")
 	text, err := os.ReadFile(own)
 	if err == nil {
@@ -30,6 +31,7 @@ func TestStartsWithItsSettings(t *testing.T) {
 		err = d.Command(ctx, "pg_ctl", "start", "--wait", "--pgdata="+d.Dir(), "--log="+filepath.Join(d.Host, "log"),
 			"--options=-c config_file="+conf).Run()
 	}
+
 	for range 2 {
 		if err == nil {
 			err = d.Stop(ctx)
@@ -41,6 +43,7 @@ func TestStartsWithItsSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got := d.Value(t, "postgres", "SHOW work_mem"); got != "7MB" {
 		t.Errorf("work_mem is %s", got)
 	}

@@ -27,6 +27,7 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	if err := s.makePrivateDir(s.opts.Dir); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
+
 	cmd := exec.Command("/bin/sh", "-c", strings.NewReplacer("%d", s.opts.Dir, "%%", "%").Replace(command))
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.opts.Dir, s.account.environ(), s.account.attributes()
 	if output, err := runGroup(ctx, cmd); ctx.Err() != nil {
@@ -35,6 +36,7 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 		s.opts.Log.Warn("a restore command failed", "error", err, "output", lastLines(output, 20))
 		return nil, fmt.Errorf("%w: %w", ErrRestore, err)
 	}
+
 	if _, err := os.Stat(filepath.Join(s.opts.Dir, "PG_VERSION")); err != nil {
 		return nil, fmt.Errorf("%w: it left no data directory in %%d", ErrRestore)
 	}
@@ -56,6 +58,7 @@ func (s *Server) isolate() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	settings := strings.Join(recoverySettings.FindAllString(string(auto), -1), "\n") + "\n"
 	archived := false
 	for _, name := range []string{"standby.signal", "recovery.signal", "postmaster.pid"} { // the PID may be the original server's
@@ -65,6 +68,7 @@ func (s *Server) isolate() error {
 		}
 		archived = archived || err == nil && name != "postmaster.pid" && strings.Contains(settings, "restore_command")
 	}
+
 	files := map[string]string{"postgresql.conf": "", "postgresql.auto.conf": settings, "pg_ident.conf": ""}
 	if archived { // unlike a standby, recovery stops at the end of the archive
 		files["recovery.signal"] = ""
@@ -91,11 +95,13 @@ func (s *Server) checkLinks() error {
 			}
 		}
 	}
+
 	named, _ := os.ReadFile(filepath.Join(s.opts.Dir, "tablespace_map"))
 	for line := range strings.Lines(string(named)) {
 		_, to, _ := strings.Cut(strings.TrimSpace(line), " ")
 		places = append(places, absolute(to, s.opts.Dir))
 	}
+
 	for _, to := range places {
 		if !strings.HasPrefix(to, s.opts.Dir+"/") {
 			return fmt.Errorf("%w: it put a tablespace or the WAL outside %%d", ErrRestore)

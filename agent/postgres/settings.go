@@ -30,6 +30,7 @@ func (s *Server) writeSettings() error {
 	if s.opts.Port == 0 {
 		all["listen_addresses"] = ""
 	}
+
 	text, err := FormatSettings(all)
 	if err != nil {
 		return err

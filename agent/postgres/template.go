@@ -40,6 +40,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 	if s.opts.Family != "" {
 		key += "\x00" + s.opts.Family
 	}
+
 	sum := sha256.Sum256([]byte(key))
 	final := filepath.Join(root, fmt.Sprintf("initdb-%d-%x", s.major, sum[:6]))
 	if _, err := os.Stat(filepath.Join(final, "PG_VERSION")); err == nil {
@@ -50,6 +51,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(fresh)
+
 	made := filepath.Join(fresh, "data")
 	if err := s.initdb(ctx, made); err != nil {
 		return "", err
@@ -59,6 +61,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(staged)
+
 	if err := copyTree(made, filepath.Join(staged, "data"), everything); err != nil {
 		return "", fmt.Errorf("cache template: %w", err)
 	}
@@ -168,6 +171,7 @@ func (s *Server) makePrivateDir(dir string) error {
 	} else if err != nil {
 		return err
 	}
+
 	if err := s.account.checkAccess(filepath.Dir(dir)); err != nil {
 		return err
 	}

@@ -72,12 +72,14 @@ func (s *Server) Upgrade(ctx context.Context, u Upgrade) error {
 		KillProcessesIn(o.Dir)
 		_ = os.RemoveAll(o.Dir)
 	}()
+
 	if err := errors.Join(s.makePrivateDir(o.Dir), s.makePrivateDir(o.SocketDir)); err != nil {
 		return err
 	}
 	if err := next.initdb(ctx, o.Dir, append(u.InitArgs, "-U", u.Superuser)...); err != nil {
 		return err
 	}
+
 	if err := next.writeSettings(); err != nil {
 		return err
 	}
@@ -104,12 +106,14 @@ func (s *Server) runUpgrade(ctx context.Context, u Upgrade, old Options) error {
 		return err
 	}
 	defer r.Close()
+
 	cmd.Stdout, cmd.Stderr = w, w
 	p, err := launch(cmd)
 	if err = errors.Join(err, w.Close()); err != nil {
 		return fmt.Errorf("start pg_upgrade: %w", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = r.Close() })()
+
 	output := "" // since the last step
 	for lines := bufio.NewScanner(r); lines.Scan(); {
 		if m := upgradeStep.FindStringSubmatch(lines.Text()); m != nil {

@@ -20,6 +20,7 @@ func BenchmarkRefresh(b *testing.B) {
 		f.sample(fmt.Sprintf("key.last:public.t%03d.id", i), 0, 30_000)
 		f.sample(fmt.Sprintf("key.max:public.t%03d.id", i), 0, 1<<31-1)
 	}
+
 	for i := range 40 {
 		for h := range 8 * 168 {
 			v := (50 + 40*math.Sin(float64(h)*math.Pi/12)) * (0.9 + 0.2*rng.Float64())
@@ -27,6 +28,7 @@ func BenchmarkRefresh(b *testing.B) {
 			f.sample(fmt.Sprintf("load.time_ms:%d", i), time.Duration(h)*time.Hour, 3*v)
 		}
 	}
+
 	r, err := New(Options{Store: f, Clock: f.Clock})
 	if err != nil {
 		b.Fatal(err)
@@ -54,6 +56,7 @@ func BenchmarkPast(b *testing.B) {
 		}
 		f.sample("key.max:"+key, 100*day, 41_000+float64(1000*i))
 	}
+
 	r, err := New(Options{Store: f, Clock: f.Clock})
 	if err != nil {
 		b.Fatal(err)

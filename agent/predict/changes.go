@@ -33,6 +33,7 @@ func (r *Runner) Expect(ctx context.Context) error {
 	e := &r.coming
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	now := r.o.Clock().UTC()
 	if e.since.IsZero() {
 		e.since = now
@@ -41,6 +42,7 @@ func (r *Runner) Expect(ctx context.Context) error {
 	if !coming.After(e.last) {
 		return nil
 	}
+
 	end, window := now.Truncate(slice), r.Params().Buckets*perBucket // without the current, incomplete slice
 	counts, err := r.o.Store.ChangeCounts(ctx, end.Add(-time.Duration(window)*slice), slice)
 	if err != nil {
@@ -50,12 +52,14 @@ func (r *Runner) Expect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read relations: %w", err)
 	}
+
 	from := e.since.Truncate(slice).Add(slice) // first complete slice of observation or of captured changes
 	for _, c := range counts {
 		if at := c.At.Truncate(slice).Add(slice); at.Before(from) {
 			from = at
 		}
 	}
+
 	complete := min(int(end.Sub(from)/slice), window)
 	if complete < minSlices {
 		return nil
@@ -67,6 +71,7 @@ func (r *Runner) Expect(ctx context.Context) error {
 		out = append(out, forecast.Expectation{OID: rel.OID, Bucket: coming, RunID: run,
 			Expected: level, Lo: max(0, level-half), Hi: level + half})
 	}
+
 	if len(out) > 0 {
 		if err := r.o.Store.SaveExpectations(ctx, out); err != nil {
 			return fmt.Errorf("save expectations: %w", err)

@@ -31,6 +31,7 @@ func TestChangesAreExpectedBeforeTheyHappen(t *testing.T) {
 				saved[e.OID][e.Bucket] = e
 			}
 		}
+
 		if minute == 0 && len(f.expectations) != 2 {
 			t.Errorf("after a minute %d expectations were told, want one for each table", len(f.expectations))
 		}
@@ -39,6 +40,7 @@ func TestChangesAreExpectedBeforeTheyHappen(t *testing.T) {
 			f.changes = append(f.changes, forecast.ChangeBucket{OID: 100, At: at, Updates: int64(9 + (minute+k)%3)})
 		}
 	}
+
 	late := noon.Add(12 * time.Minute)
 	if e, ok := saved[100][late]; !ok || e.Expected < 50 || e.Expected > 70 || e.Lo > 55 || e.Hi < 65 || e.Lo < 0 {
 		t.Errorf("busy: %+v, %v", e, ok)

@@ -48,6 +48,7 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 		request := forecast.ColumnRequest{Name: c.Name, Length: kind == "text_length", OnlyNulls: kind == "not_null"}
 		out = append(out, columnUse{forecast.ColumnUse{ColumnRequest: request}, object, kind, unit, bound, falls})
 	}
+
 	precision, scale, limited := types.Precision(c.TypMod)
 	switch _, key := s.recent(series.KeyLast.Of(object)); {
 	case key:
@@ -59,6 +60,7 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 	case c.TypeOID == types.Numeric && limited:
 		add("numeric_range", "", math.Pow10(precision-scale), false)
 	}
+
 	const headerSize = 4 // included in a type modifier
 	if c.TypeOID == types.Varchar && c.TypMod > headerSize {
 		add("text_length", "characters", float64(c.TypMod-headerSize+1), false) // the first length that does not fit
@@ -66,6 +68,7 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 	if v, ok := s.recent(series.KeyCheckLength.Of(object)); ok {
 		add("text_length", "characters", v+1, false)
 	}
+
 	if v, ok := s.recent(series.KeyCheckUpper.Of(object)); ok {
 		add("check_bound", "", v, false)
 	}
@@ -82,6 +85,7 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 	if in.at.Sub(m.usesAt) < columnInterval {
 		return m.uses, nil
 	}
+
 	var found []columnUse
 	var requests []forecast.ColumnRequest
 	for i := range rel.Columns {
@@ -97,10 +101,12 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 			found, requests = append(found, u), append(requests, u.ColumnRequest)
 		}
 	}
+
 	same := func(a, b columnUse) bool { return a.object == b.object && a.kind == b.kind && a.bound == b.bound }
 	if !m.due(m.usesAt, in.at, columnInterval) && slices.EqualFunc(found, m.uses, same) {
 		return m.uses, nil
 	}
+
 	uses, err := r.rows.ColumnUses(ctx, rel.OID, requests, m.created)
 	if err != nil {
 		return nil, err
@@ -231,6 +237,7 @@ func slope(values []float64) {
 			values[k] = first + (last-first)*float64(k-from)/float64(to-from)
 		}
 	}
+
 	before, from := -1, 0
 	for i, v := range values {
 		if !measured(values[from]) {
@@ -242,6 +249,7 @@ func slope(values []float64) {
 		line(from, i, v)
 		before, from = from, i
 	}
+
 	if end := len(values) - 1; before >= 0 && from < end && end-from <= from-before {
 		unseen := (values[from] - values[before]) / float64(from-before) * float64(end-from)
 		line(from, end, values[from]+unseen)

@@ -27,11 +27,13 @@ func (r *Runner) VolumesFrom(ctx context.Context, cut, horizon time.Time, measur
 	if err := checkHorizon(horizon.Sub(cut)); err != nil {
 		return nil, err
 	}
+
 	store := &cutStore{Store: r.o.Store, known: samples{at: cut.UTC()}, rows: rows, names: map[uint32]string{}}
 	if measured {
 		store.known = last.in.samples.before(cut.UTC())
 		store.known.prependCreated()
 	}
+
 	o := r.o
 	o.Store, o.Events, o.Clock = store, "", func() time.Time { return cut }
 	in, err := (&reader{o: &o, rows: store, tables: map[uint32]*tableCache{}}).gather(ctx, r.Params())

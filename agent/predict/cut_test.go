@@ -25,6 +25,7 @@ func TestVolumesFromIgnoresWhatCameLater(t *testing.T) {
 				}
 				return 100
 			})
+
 			f.table("orders", 0, daily...)
 			f.table("items", int64(later*1000))
 			var rows float64
@@ -32,6 +33,7 @@ func TestVolumesFromIgnoresWhatCameLater(t *testing.T) {
 				rows += n
 				f.sample(series.VolumeRows.Of("public.orders"), time.Duration(299-i)*day, rows)
 			}
+
 			f.sample(series.VolumeRowsInserted.Of("public.orders"), 0, 1e6)
 			f.sample(series.VolumeRowsDeleted.Of("public.orders"), 0, later*100)
 			f.sample(series.VolumeHeapBytes.Of("public.orders"), 0, later*1e6)
@@ -46,6 +48,7 @@ func TestVolumesFromIgnoresWhatCameLater(t *testing.T) {
 				t.Errorf("a cut after five days of history gives %v", err)
 			}
 		}
+
 		if !reflect.DeepEqual(got[0], got[1]) {
 			t.Errorf("measured = %v: the forecasts differ:\n%+v\n%+v", measured, got[0], got[1])
 		}

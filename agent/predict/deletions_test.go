@@ -38,6 +38,7 @@ func (c lifecycle) build(totals []float64, origin, today int) (f *fake, key floa
 		if today-d >= c.deletedAt {
 			deleted, rows = deleted+rows*c.deletedShare, rows*(1-c.deletedShare)
 		}
+
 		if c.idleFor > 0 && d > origin-c.idleFor || rows == 0 && counts == nil {
 			continue
 		}
@@ -118,6 +119,7 @@ func TestKeyDatesOnRealArrivals(t *testing.T) {
 					covered++
 				}
 			}
+
 			ratio := forecast.Median(ratios)
 			t.Logf("%s, %s: median/truth %.2f; of %d, early date late %d, rows covered %d", set, name, ratio, origins, late, covered)
 			if late > origins/5 || max(ratio, 1/ratio) > 1.3 {

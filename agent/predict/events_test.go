@@ -22,6 +22,7 @@ func TestKnownEventsChangeTheLoad(t *testing.T) {
 		events = append(events, forecast.Event{Name: "sale", From: at(ago), To: at(ago - 3)})
 		csv += fmt.Sprintf("sale,%s,%s\n", at(ago).Format(time.RFC3339), at(ago-3).Format(time.RFC3339))
 	}
+
 	for ago := range 28 * 24 {
 		calls := 100 + 50*math.Sin(float64(ago)*math.Pi/12)
 		for _, e := range events {
@@ -31,6 +32,7 @@ func TestKnownEventsChangeTheLoad(t *testing.T) {
 		}
 		f.sample("load.total_calls", time.Duration(ago)*time.Hour, calls)
 	}
+
 	file := filepath.Join(t.TempDir(), "events.csv")
 	r := newRunner(t, f)
 	r.o.Events = file
@@ -48,6 +50,7 @@ func TestKnownEventsChangeTheLoad(t *testing.T) {
 		}
 		return mean
 	}
+
 	without := inSale() // and without the file
 	if err := os.WriteFile(file, []byte(csv), 0o600); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ func (r *reader) schemaEvents(ctx context.Context) ([]forecast.SchemaEvent, time
 	if err != nil {
 		return nil, from, fmt.Errorf("read changes of shapes: %w", err)
 	}
+
 	statements, err := r.o.Store.SchemaStatements(ctx, r.lastStatement)
 	if err != nil {
 		return nil, from, fmt.Errorf("read captured DDL: %w", err)
@@ -32,6 +33,7 @@ func (r *reader) schemaEvents(ctx context.Context) ([]forecast.SchemaEvent, time
 	if n := len(statements); n > 0 {
 		r.lastStatement = statements[n-1].At
 	}
+
 	events, err := r.o.Store.SchemaEvents(ctx)
 	if err != nil {
 		return nil, from, fmt.Errorf("read schema events: %w", err)
@@ -57,6 +59,7 @@ func statementEvents(statements []change.Statement) []forecast.SchemaEvent {
 		if err != nil {
 			continue // newer syntax; column changes still show in the table shapes
 		}
+
 		for _, c := range changes {
 			e := forecast.SchemaEvent{At: s.At, Relation: qualified(c.Schema, c.Table, &s), Kind: c.Kind,
 				Object: c.Object, Source: "captured"}
@@ -109,6 +112,7 @@ func currentEvents(events []forecast.SchemaEvent) []forecast.SchemaEvent {
 			}
 		}
 	}
+
 	type same struct{ relation, kind, object string }
 	captured, last := map[same][]time.Time{}, map[same]time.Time{}
 	for _, e := range out {
@@ -117,6 +121,7 @@ func currentEvents(events []forecast.SchemaEvent) []forecast.SchemaEvent {
 			captured[key] = append(captured[key], e.At)
 		}
 	}
+
 	return slices.DeleteFunc(out, func(e forecast.SchemaEvent) bool {
 		key := same{e.Relation, e.Kind, e.Object}
 		if e.Source == "imported" {
@@ -142,6 +147,7 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 	if len(tables) == 0 {
 		return nil
 	}
+
 	out := hazard.Forecast(in.schema, hazard.Options{At: in.samples.at, From: in.watched, Within: within, Horizon: horizon,
 		Tables: tables})
 	for _, l := range limits {
@@ -153,6 +159,7 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 		if t := in.volumes.tableOf(l.Object); t != nil {
 			relation = t.relation
 		}
+
 		forced := forecast.SchemaChange{Relation: relation, What: what, Within: within,
 			Probability: probabilityBy(l, in.samples.at, in.samples.at.Add(within)),
 			P10:         l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,

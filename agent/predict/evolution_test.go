@@ -28,6 +28,7 @@ func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	src, err := capture.New(capture.Options{DSN: pg.DSN("postgres", "postgres"), Spool: filepath.Join(dir, "spool")})
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +37,7 @@ func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- in.Run(ctx) }()
@@ -46,6 +48,7 @@ func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
 			t.Error(err)
 		}
 	})
+
 	select {
 	case <-in.Ready():
 	case err := <-done:
@@ -164,12 +167,14 @@ func TestLineage(t *testing.T) {
 		return forecast.SchemaEvent{At: noon.Add(time.Duration(days) * day), Relation: relation, Kind: kind,
 			Object: object, Source: "captured"}
 	}
+
 	imported := e(-20, "p.a", "add_column", "x")
 	imported.Source = "imported"
 	got := currentEvents([]forecast.SchemaEvent{imported, e(0, "p.a", "add_column", "x")})
 	if len(got) != 1 || got[0].Source != "captured" {
 		t.Errorf("what was imported and captured: %+v", got)
 	}
+
 	got = currentEvents([]forecast.SchemaEvent{e(0, "p.a", "create_table", ""), e(1, "p.a", "add_column", "x"),
 		e(1, "p.a", "add_column", "x"), e(2, "p.b", "rename_table", "p.a"),
 		e(3, "p.a", "create_table", ""), e(4, "p.b", "drop_column", "x"), e(9, "p.b", "add_column", "x")})
@@ -201,6 +206,7 @@ func TestLimitForcesAChange(t *testing.T) {
 		t.Fatalf("%s of %s is not in %+v", what, relation, s.SchemaChanges)
 		return forecast.SchemaChange{}
 	}
+
 	forced, any, calm := find("public.orders", "alter_type"), find("public.orders", hazard.AnyChange),
 		find("public.calm", hazard.AnyChange)
 	if left := forced.P50.Sub(noon).Hours() / 24; math.Abs(left-28) > 3 || forced.Probability < 0.9 ||

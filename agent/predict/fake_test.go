@@ -222,6 +222,7 @@ func regular(samples []forecast.Sample) forecast.Series {
 			last = p.At
 		}
 	}
+
 	s.Start = first.Truncate(s.Step)
 	s.Values = make([]float64, last.Sub(s.Start)/s.Step+1)
 	n := make([]float64, len(s.Values))
@@ -234,6 +235,7 @@ func regular(samples []forecast.Sample) forecast.Series {
 		s.Values[i] += p.Value
 		n[i]++
 	}
+
 	for i := range s.Values {
 		s.Values[i] /= n[i] // a gap is 0/0
 	}

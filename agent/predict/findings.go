@@ -49,6 +49,7 @@ func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast
 	}
 	within, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
+
 	db, err := findings.Connect(within, r.o.DSN)
 	if err == nil {
 		defer db.Close()
@@ -60,6 +61,7 @@ func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast
 	if ctx.Err() != nil {
 		return
 	}
+
 	if len(list.Failed) > 0 {
 		r.o.Log.Warn("could not complete the checks for findings", "errors", list.Failed)
 	}
@@ -124,6 +126,7 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 	if err := r.gatherVolumes(ctx, in); err != nil {
 		return result, err
 	}
+
 	b := in.bounds()
 	b.p.Origins = -1 // only limits with a date need a backtest
 	b.charts = map[string]chart.Lines{}
@@ -131,6 +134,7 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 	if err != nil {
 		return result, err
 	}
+
 	var bytes float64
 	for i := range in.volumes.tables {
 		bytes += in.volumes.tables[i].bytes()
@@ -199,6 +203,7 @@ func (r *reader) aging(ctx context.Context, v *volumes, least float64) (out []fi
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(whole)) {
 		a := findings.Aging{Relation: name, WatchedDays: agingDays}
 		dated := slices.DeleteFunc(whole[name], func(t *table) bool {
@@ -211,6 +216,7 @@ func (r *reader) aging(ctx context.Context, v *volumes, least float64) (out []fi
 		if a.Bytes < least || a.Daily <= 0 {
 			continue
 		}
+
 		watched := time.Duration(0)
 		for _, t := range dated {
 			m := r.ages(ctx, t, now)
@@ -219,6 +225,7 @@ func (r *reader) aging(ctx context.Context, v *volumes, least float64) (out []fi
 				a.WatchedDays = 0
 			}
 		}
+
 		a.WatchedDays, a.KeepDays = min(a.WatchedDays, int(watched/day)), max(agingDays, (a.ChangedDays*3/2+29)/30*30)
 		for _, t := range dated {
 			a.OldBytes += t.bytes() * t.created.shareBefore(now.AddDate(0, 0, -a.KeepDays))

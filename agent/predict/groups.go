@@ -30,6 +30,7 @@ func (v *volumes) addGroups(partitions []forecast.Reference) {
 			members[p.Parent] = append(members[p.Parent], i)
 		}
 	}
+
 	names := slices.Sorted(maps.Keys(members))
 	if len(v.tables) > 0 {
 		names, members[total] = append(names, total), v.all()
@@ -67,6 +68,7 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 		longest = max(longest, len(past.Values))
 		dated = dated || name != total && past.Source == "created_at"
 	}
+
 	sums, now := make([]float64, longest), 0.0
 	for _, i := range members {
 		t := &v.tables[i]
@@ -82,6 +84,7 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 			}
 		}
 	}
+
 	s := m.Series(name)
 	return overlay(until(v.samples.at, s, sums), v.samples.series[s.ID], now, v.samples.at)
 }

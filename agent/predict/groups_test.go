@@ -21,6 +21,7 @@ func TestPartsAddUp(t *testing.T) {
 		}
 		f.table(fmt.Sprintf("log_%d", m), 0, daily...)
 	}
+
 	f.tables[5].columns = nil // too few days
 	f.table("orders", 0, days(200, func(int) float64 { return 10 })...)
 	f.sample("volume.heap_bytes:public.log_0", 0, 50_000)
@@ -33,6 +34,7 @@ func TestPartsAddUp(t *testing.T) {
 				forecast.Reference{Child: fmt.Sprintf("public.log_%d", m), Parent: "public.log_old"})
 		}
 	}
+
 	r, err := New(Options{Store: f, Clock: f.Clock, Partitions: func() []forecast.Reference { return partitions }})
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +47,7 @@ func TestPartsAddUp(t *testing.T) {
 	for _, res := range run.Results {
 		byID[res.Series.ID] = res
 	}
+
 	for _, measure := range []string{"volume.rows:", "volume.heap_bytes:"} {
 		for whole, parts := range map[string][]string{
 			"public.log": {"public.log_0", "public.log_1", "public.log_2", "public.log_3", "public.log_4",
@@ -66,6 +69,7 @@ func TestPartsAddUp(t *testing.T) {
 			}
 		}
 	}
+
 	log, newest, old := byID["volume.rows:public.log"], byID["volume.rows:public.log_5"], byID["volume.rows:public.log_1"]
 	if end := log.Points[len(log.Points)-1]; math.Abs(end.Mean-24_300) > 500 {
 		t.Errorf("the whole in 90 days: %+v, want 24,300 rows", end)
@@ -74,6 +78,7 @@ func TestPartsAddUp(t *testing.T) {
 		!strings.Contains(newest.Model, "of public.log") {
 		t.Errorf("the newest partition in 90 days: %+v by %s, want 9,300 rows", end, newest.Model)
 	}
+
 	if end := old.Points[len(old.Points)-1]; math.Abs(end.Mean-3_000) > 1 {
 		t.Errorf("a full partition in 90 days: %+v", end)
 	}
@@ -84,6 +89,7 @@ func TestPartsAddUp(t *testing.T) {
 	if err != nil || len(s.Values) != 153 || s.Values[152] != 15_300 {
 		t.Errorf("the history of the whole: %v, %d values", err, len(s.Values))
 	}
+
 	var stored float64
 	for _, p := range f.samples {
 		if p.Series.ID == "volume.rows:total" {

@@ -105,6 +105,7 @@ func cumulate(s forecast.Series, start time.Time, counts []float64, rows float64
 	if n < 0 || len(counts) == 0 {
 		return s
 	}
+
 	days := make([]float64, n+1)
 	var total float64
 	for i, c := range counts {
@@ -116,6 +117,7 @@ func cumulate(s forecast.Series, start time.Time, counts []float64, rows float64
 	if total == 0 {
 		return s
 	}
+
 	scale := rows / total
 	passed := float64(now.Sub(today)) / float64(day)
 	values := make([]float64, n+1)
@@ -153,6 +155,7 @@ func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Se
 		}
 		return s
 	}
+
 	passed := float64(now.Sub(today)) / float64(day)
 	recent := slices.Repeat([]float64{math.NaN()}, past-first+1)
 	for i := range min(len(stored.Values)-first, past-first) {
@@ -162,6 +165,7 @@ func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Se
 		}
 		recent[i] = v
 	}
+
 	recent[past-first] = rows
 	older := slices.Clone(s.Values[:max(0, len(s.Values)-len(recent))])
 	for i := range older { // in this order of operations, rounding cannot introduce a decrease

@@ -48,6 +48,7 @@ func TestCumulate(t *testing.T) {
 			t.Errorf("day %d: %v, want %v", i, s.Values[i], want)
 		}
 	}
+
 	if !s.Start.Add(3 * day).Equal(noon) {
 		t.Errorf("it starts at %v", s.Start)
 	}
@@ -74,6 +75,7 @@ func TestOverlayPutsMeasuredOverTold(t *testing.T) {
 		got.Values[4] != 102 {
 		t.Fatalf("%v", got.Values)
 	}
+
 	if got.Values[0] >= got.Values[1] || got.Values[1] >= 100 || got.Values[1] < 80 {
 		t.Errorf("the older part does not meet the measured one: %v", got.Values)
 	}
@@ -83,6 +85,7 @@ func TestOverlayPutsMeasuredOverTold(t *testing.T) {
 	if got := overlay(forecast.Series{}, forecast.Series{}, 7, noon); len(got.Values) != 1 || got.Values[0] != 7 {
 		t.Errorf("nothing known: %v", got.Values)
 	}
+
 	stale := forecast.Series{Start: midnight.Add(-30 * day), Step: day, Values: []float64{1, 2, 3}}
 	if got := overlay(forecast.Series{}, stale, 50, noon); len(got.Values) != 31 || got.Values[30] != 50 {
 		t.Errorf("after a long pause: %d values", len(got.Values))
@@ -100,12 +103,14 @@ func TestHistoryIsKeptOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	stored := 0
 	for _, s := range f.samples {
 		if s.Series.ID == "volume.rows_created:public.orders" {
 			stored++
 		}
 	}
+
 	if stored != 100 {
 		t.Errorf("%d points stored, want 100", stored)
 	}

@@ -125,6 +125,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 		if !ok || g.Max == 0 {
 			continue
 		}
+
 		var near *forecast.Result
 		if g.Kind == "connections" {
 			near = resultOf(loads, g.series)
@@ -132,6 +133,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 		if near != nil && near.Model == modelFew && now < nearlyUsed*g.Max { // its interval is a multiple of the present use
 			near = nil
 		}
+
 		l, err := b.busy(g.Resource, g.series, now, near)
 		if err != nil {
 			return err
@@ -189,6 +191,7 @@ func (b *bounds) byHour(far forecast.Limit, now float64, hours *forecast.Result)
 			near.P90 = at
 		}
 	}
+
 	if !near.P50.IsZero() {
 		return near
 	}
@@ -224,6 +227,7 @@ func (b *bounds) wraparound(kind, unit string, ages, freezeAges series.Measure) 
 	if !known {
 		freeze = defaultFreezeAge
 	}
+
 	s := b.samples.series[ages.Name]
 	slow, usual, fast := paces(s.Values)
 	l := forecast.Limit{Kind: kind, Object: "server", Unit: unit, Current: age, Max: maxAge}
@@ -266,6 +270,7 @@ func paces(ages []float64) (slow, usual, fast float64) {
 			last = age
 		}
 	}
+
 	span := min(24, len(ages)-1)
 	if len(ages) > 2*168 {
 		span = 168
@@ -274,6 +279,7 @@ func paces(ages []float64) (slow, usual, fast float64) {
 	for i := max(span, 1); i < len(taken); i++ {
 		grown = append(grown, (taken[i]-taken[i-span])/float64(span))
 	}
+
 	if len(grown) == 0 {
 		return 0, 0, 0
 	}

@@ -82,6 +82,7 @@ func (h *historyFile) header(f io.Reader, format csvfile.Format) (err error) {
 		}
 		return at
 	}
+
 	h.csv, err = csvfile.Open(f, format, func(header []string) bool {
 		at := places(header)
 		return !slices.ContainsFunc(needed, func(name string) bool { _, ok := at[name]; return !ok })
@@ -89,6 +90,7 @@ func (h *historyFile) header(f io.Reader, format csvfile.Format) (err error) {
 	if err != nil {
 		return sqlerr.New(sqlerr.InvalidText, "invalid header in file of DDL events: %s", err)
 	}
+
 	h.column = places(h.csv.Header)
 	for _, name := range needed {
 		if _, ok := h.column[name]; !ok {
@@ -116,6 +118,7 @@ func (h *historyFile) row(record []string) (err error) {
 	if h.projects[project] = true; h.project != "" && project != h.project {
 		return nil
 	}
+
 	e := forecast.SchemaEvent{Relation: h.field(record, "table"), Kind: h.field(record, "kind"),
 		Object: h.field(record, "object"), Source: "imported"}
 	if e.At, err = h.csv.Time(h.field(record, "timestamp")); err != nil {
@@ -130,6 +133,7 @@ func (h *historyFile) row(record []string) (err error) {
 	case !slices.Contains(tableKinds, e.Kind):
 		return fmt.Errorf("unrecognized kind %q", e.Kind)
 	}
+
 	if e.Kind == "rename_table" { // table is the old name; object is the new one, if known
 		if to := e.Object; to != "" && !strings.EqualFold(to, "to") {
 			e.Relation, e.Object = to, e.Relation
@@ -137,6 +141,7 @@ func (h *historyFile) row(record []string) (err error) {
 			e.Object = ""
 		}
 	}
+
 	migration := h.field(record, "migration")
 	h.rows, h.from = append(h.rows, e), append(h.from, migration)
 	if migration != "" {
@@ -156,6 +161,7 @@ func (h *historyFile) finish() (History, error) {
 			WithHint("Write times as in 2026-11-01T12:00:00Z. Known kinds are %s.",
 				strings.Join(append(slices.Clone(tableKinds), otherKinds...), ", "))
 	}
+
 	names := slices.Sorted(maps.Keys(h.projects))
 	if h.project == "" && len(names) > 1 {
 		return History{}, sqlerr.New(sqlerr.InvalidParameterValue, "file contains %d projects", len(names)).
@@ -165,12 +171,14 @@ func (h *historyFile) finish() (History, error) {
 		return History{}, sqlerr.New(sqlerr.UndefinedObject, "project %q does not exist in the file", h.project).
 			WithHint("Its projects are %s.", strings.Join(names, ", "))
 	}
+
 	out := History{Skipped: h.skipped}
 	for _, n := range h.size {
 		if n >= bulkEvents {
 			out.Bulk++
 		}
 	}
+
 	for i, e := range h.rows {
 		if h.size[h.from[i]] < bulkEvents || e.Kind == hazard.CreateTable {
 			out.Events = append(out.Events, e)
@@ -197,12 +205,14 @@ func (r *Runner) ImportHistory(ctx context.Context, events []forecast.SchemaEven
 			schemas[rel.Name] = rel.Schema
 		}
 	}
+
 	qualify := func(name string) string {
 		if strings.Contains(name, ".") {
 			return name
 		}
 		return cmp.Or(schemas[name], "public") + "." + name
 	}
+
 	events = slices.Clone(events)
 	for i := range events {
 		events[i].Relation = qualify(events[i].Relation)

@@ -48,6 +48,7 @@ func TestBadHistory(t *testing.T) {
 	for range 30 {
 		long += "shop,soon,,m,users,add_column,a\n"
 	}
+
 	for text, want := range map[string]string{
 		"": "invalid header", "timestamp,kind\n": `column "table" does not exist`, ddlHeader: "no table changes",
 		ddlHeader + "shop,2024-13-24,,m,users,add_column,a\nshop,2024-01-01,,m,users,frob,a\n": "2 invalid rows, so nothing was imported:\nline 2: timestamp \"2024-13-24\" is not a time such as 2026-01-31 15:04:05, a date or seconds since 1970\nline 3: unrecognized kind \"frob\"",
@@ -62,6 +63,7 @@ func TestBadHistory(t *testing.T) {
 			t.Errorf("%q: %v, want %q", text[:min(len(text), 200)], err, want)
 		}
 	}
+
 	var e *sqlerr.Error
 	if _, err := ReadHistory(strings.NewReader(ddlHeader+"a,2024-01-01,,m,users,add_column,a\n"), csvfile.Format{},
 		"b", noon); !errors.As(err, &e) || !strings.Contains(e.Hint, "Its projects are a") {
@@ -112,6 +114,7 @@ func TestInbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	inbox := t.TempDir()
 	r, err := New(Options{Store: store, Inbox: inbox, Clock: func() time.Time { return noon }})
 	if err != nil {
@@ -121,6 +124,7 @@ func TestInbox(t *testing.T) {
 	for m := range 60 {
 		text += fmt.Sprintf("shop,%s,,m%d,busy,add_column,c%d\n", noon.AddDate(0, -m, -1).Format(time.DateOnly), m+1, m)
 	}
+
 	h, err := ReadHistory(strings.NewReader(text), csvfile.Format{}, "", noon)
 	if err != nil {
 		t.Fatal(err)
@@ -144,6 +148,7 @@ func TestInbox(t *testing.T) {
 			t.Error("what was left is taken once")
 		}
 	}
+
 	events, err := store.SchemaEvents(t.Context())
 	if err != nil || len(events) != 61 || events[0].Relation != "public.calm" || events[0].Source != "imported" {
 		t.Fatalf("%v, %d events, first %+v", err, len(events), events[:min(len(events), 1)])
@@ -156,10 +161,12 @@ func TestInbox(t *testing.T) {
 		len(s[0].Values) != 1 || s[0].Values[0] != 12.5 || s[0].Source != "import" {
 		t.Errorf("%v: the imported series is %+v", err, s)
 	}
+
 	known, from, err := r.reader.schemaEvents(t.Context())
 	if err != nil || from.Year() != 2020 {
 		t.Fatal(from, err)
 	}
+
 	in := inputs{samples: samples{at: noon}, schema: known, watched: from}
 	in.volumes.tables = []table{{relation: "public.busy"}, {relation: "public.calm"}}
 	chance := map[string]float64{}

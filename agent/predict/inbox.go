@@ -41,6 +41,7 @@ func (r *Runner) importInbox(ctx context.Context) (taken bool) {
 		}
 		return false
 	}
+
 	for _, f := range files {
 		name := filepath.Join(r.o.Inbox, f.Name())
 		var n int
@@ -57,6 +58,7 @@ func (r *Runner) importInbox(ctx context.Context) (taken bool) {
 		if ctx.Err() != nil {
 			return taken
 		}
+
 		switch {
 		case unreadable(err):
 			r.o.Log.Error("could not read an import file", "file", f.Name(), "error", err)
@@ -152,10 +154,12 @@ func (r *Runner) ImportCSV(ctx context.Context, path string) (int, error) {
 		return 0, fmt.Errorf("open history: %w", err)
 	}
 	defer f.Close()
+
 	known, err := storedSeries(ctx, r.o.Store)
 	if err != nil {
 		return 0, err
 	}
+
 	n := 0
 	err = readHistory(f, func(chunk []forecast.Sample) error {
 		chunk = slices.DeleteFunc(chunk, func(s forecast.Sample) bool {
@@ -189,10 +193,12 @@ func readHistory(f io.Reader, use func([]forecast.Sample) error) error {
 	if err != nil {
 		return sqlerr.New(sqlerr.InvalidText, "history file: %s", err)
 	}
+
 	record := t.Header
 	if strings.EqualFold(record[0], "series") {
 		record, err = t.Read()
 	}
+
 	var chunk []forecast.Sample
 	for ; err == nil; record, err = t.Read() {
 		sample, err := importLine(t, record)
@@ -206,6 +212,7 @@ func readHistory(f io.Reader, use func([]forecast.Sample) error) error {
 			chunk = nil
 		}
 	}
+
 	if !errors.Is(err, io.EOF) {
 		return sqlerr.New(sqlerr.InvalidText, "history file: %s", err)
 	}

@@ -51,6 +51,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	if err := in.samples.readReadings(ctx, r.o.Store); err != nil {
 		return nil, err
 	}
+
 	in.learned = in.samples.newPeaks()
 	if in.schema, in.watched, err = r.schemaEvents(ctx); err != nil {
 		return nil, err
@@ -74,6 +75,7 @@ func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
 	for _, p := range partitions {
 		ancestors[p.Child] = append(ancestors[p.Child], p.Parent)
 	}
+
 	for _, rel := range relations {
 		t, err := r.gatherTable(ctx, in, rel, ancestors[rel.Schema+"."+rel.Name])
 		if err = cmp.Or(err, ctx.Err()); err != nil { // the scans of thousands of tables must not delay a shutdown
@@ -81,6 +83,7 @@ func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
 		}
 		v.tables = append(v.tables, t)
 	}
+
 	in.addExcludedTables(r.o.excludedTables())
 	slices.SortFunc(v.tables, func(a, b table) int { return strings.Compare(a.relation, b.relation) })
 	v.chooseParents(r.o.References())
@@ -130,6 +133,7 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 	if t.columns, err = r.columnUses(ctx, in.samples, rel, ancestors); err != nil {
 		return t, err
 	}
+
 	if len(m.counts) > 0 {
 		t.created = creation{rel, m.created, m.start, m.counts}
 		in.samples.deriveHistory(&t)

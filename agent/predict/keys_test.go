@@ -60,6 +60,7 @@ func TestKeyOfAnotherTime(t *testing.T) {
 		f.sample("key.last:"+name, time.Duration(ago)*day, 1e6-1000*float64(ago))
 		f.sample("key.max:"+name, time.Duration(ago)*day, 1.05e6)
 	}
+
 	f.sample("key.last:public.renamed.id", -30*day, 9e5)
 	f.events = []forecast.SchemaEvent{{At: noon.Add(-time.Hour), Relation: "public.renamed", Kind: "rename_table",
 		Object: "public.old"}}
@@ -67,6 +68,7 @@ func TestKeyOfAnotherTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := map[string]forecast.Limit{}
 	for _, l := range run.Limits {
 		found[l.Object] = l

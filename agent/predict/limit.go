@@ -98,10 +98,12 @@ func (b *bounds) reach(ask limits.Resource, s forecast.Series, known int, now fl
 		return forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Current: last, Max: ask.Max,
 			Note: limits.NoneInSight}, nil
 	}
+
 	fan, err := b.p.grow(s, b.days)
 	if err != nil {
 		return forecast.Limit{}, err
 	}
+
 	l := limits.Reach(ask, s, fan)
 	if date := cmp.Or(l.P50, l.P10); date.After(fan.To) && b.origins >= 0 {
 		options := volume.Options{Level: volumeLevel, Origins: b.origins, Tested: wholeDays(date.Sub(fan.To))}
@@ -165,6 +167,7 @@ func (b *bounds) ownKey(object string) error {
 	if !known || !bounded {
 		return nil
 	}
+
 	toward := 1.0
 	if ceiling < last {
 		toward = -1
@@ -173,6 +176,7 @@ func (b *bounds) ownKey(object string) error {
 	if meets = meets && toward*(taken-last) > 0; meets {
 		ceiling = taken
 	}
+
 	l, err := b.key(object, last, ceiling, toward)
 	if meets && !l.P10.IsZero() {
 		l.Note = meetsKeys
@@ -199,11 +203,13 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 		}
 		used = b.samples.keyHistory(t, object, last)
 	}
+
 	stored := b.samples.series[id]
 	stored.Values = scale(stored.Values, toward)
 	for i := range stored.Values {
 		stored.Values[i] -= toward * last
 	}
+
 	lifted := lift(used.Values, stored.Values)
 	s := overlay(used, stored, lifted, b.samples.at)
 	ask.Max = toward*(ceiling-last) + lifted

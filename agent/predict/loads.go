@@ -55,6 +55,7 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 			if total != nil && total.To.Sub(l.samples.series[id].End()) > goneAfter {
 				continue
 			}
+
 			r, err := l.part(id, total, steps)
 			if err != nil {
 				log.Warn("could not forecast a load series", "series", id, "error", err)
@@ -175,6 +176,7 @@ func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.Query
 	if len(growth) > 0 {
 		factor = growth[len(growth)-1]
 	}
+
 	var out []forecast.QueryLoad
 	first := horizon.Truncate(time.Hour).Add(-24 * time.Hour)
 	for _, calls := range run.Results {

@@ -27,6 +27,7 @@ func (r *Runner) forecastSeries(ctx context.Context, id string, horizon time.Dur
 		return s, out, sqlerr.New(sqlerr.InvalidParameterValue, "level %v is not between 0 and 100", level).
 			WithHint("Give the level in percent, such as 95.")
 	}
+
 	last, err := r.latest(ctx)
 	if err != nil {
 		return s, out, err
@@ -35,6 +36,7 @@ func (r *Runner) forecastSeries(ctx context.Context, id string, horizon time.Dur
 	if !ok {
 		return s, out, last.in.unknown(id)
 	}
+
 	if s.Step <= 0 {
 		s.Step = time.Hour
 	}
@@ -63,6 +65,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 		}
 		return l.part(s.ID, total, steps)
 	}
+
 	if t := in.volumes.named(object); t != nil {
 		if a, ok := t.amount(measure); ok && measure != series.VolumeRows { // derived from rows, as in a stored run
 			r, err := in.forecast(in.samples.amountOf(t, series.VolumeRows), steps, level)
@@ -79,6 +82,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 			return unchanged(t, steps, level).Result, nil
 		}
 	}
+
 	fan, err := volume.Forecast(s, steps, volume.Options{Level: level, Origins: in.p.Origins})
 	if t := in.volumes.named(object); t != nil && measure == series.VolumeRows && err == nil {
 		t.widen(&fan)
@@ -99,6 +103,7 @@ func (in *inputs) find(id string) (forecast.Series, bool) {
 			return in.volumes.sumHistory(object, g.members, measure), true
 		}
 	}
+
 	stored, ok := in.samples.series[id]
 	if last, known := in.samples.last(id); known && measure == series.KeyLast {
 		if t := in.volumes.tableOf(object); t != nil && (t.hasHistory() || t.parent != nil) {

@@ -153,12 +153,14 @@ func (b *bounds) sizes() error {
 			a, _ := b.volumes.tables[i].amount(k.Measure)
 			return a.now
 		}
+
 		largest := 0
 		for i := range b.volumes.tables {
 			if bytes(i) > bytes(largest) {
 				largest = i
 			}
 		}
+
 		for i := range b.volumes.tables {
 			t := &b.volumes.tables[i]
 			per := k.per
@@ -170,6 +172,7 @@ func (b *bounds) sizes() error {
 			if now == 0 || i != largest && now < nearSize*k.max {
 				continue
 			}
+
 			s := b.samples.amountOf(t, k.Measure)
 			s.Values = scale(s.Values, 1/per)
 			l, err := b.reach(limits.Resource{Kind: k.kind, Object: t.relation, Unit: k.unit, Max: k.max}, s, len(s.Values), now)

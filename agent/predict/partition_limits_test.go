@@ -21,10 +21,12 @@ func TestPartitionsAddedInTime(t *testing.T) {
 				f.sample("key.last:public.items.id", time.Duration(ago)*day, 1e6-1000*float64(ago))
 				f.sample("key.max:public.items.id", time.Duration(ago)*day, 1<<62)
 			}
+
 			run, err := newRunner(t, f).Refresh(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			n := 0
 			for _, l := range run.Limits {
 				if l.Kind != "partition_range" {

@@ -36,17 +36,20 @@ func (v *volumes) distribute(fans []forecast.Fan, days int, level float64, overf
 		if err != nil {
 			return nil, fmt.Errorf("forecast rows of %s: %w", g.relation, err)
 		}
+
 		var growth [5][]float64
 		for k, q := range whole.Quantiles {
 			for c, rows := range []float64{q.P50, q.P10, q.P90, whole.Points[k].Lo, whole.Points[k].Hi} {
 				growth[c] = append(growth[c], rows-g.rows)
 			}
 		}
+
 		var parts [5]map[int][]float64
 		routes := v.routes(g)
 		for c := range parts {
 			parts[c] = v.route(g, routes, growth[c], overflow)
 		}
+
 		for _, i := range g.members {
 			fan := whole
 			fan.Series, fan.Model = withoutValues(v.tables[i].history), whole.Model+" of "+g.relation
@@ -107,6 +110,7 @@ func (v *volumes) routes(g *group) []*route {
 			}
 		}
 	}
+
 	for _, i := range g.members {
 		s, ranged := v.spanOf(g, ranges[i])
 		top := forecast.PartitionRange{Parent: v.tables[i].relation, Default: true}
@@ -206,11 +210,13 @@ func (v *volumes) route(g *group, routes []*route, growth []float64, overflow bo
 			rows[i][k] = v.tables[i].rows * (1 + min(grown, 0)/max(g.rows, 1))
 		}
 	}
+
 	add := func(to []int, k int, amount float64) {
 		for _, i := range to {
 			rows[i][k] += max(amount, 0) / float64(len(to))
 		}
 	}
+
 	for _, r := range routes {
 		spans := slices.SortedFunc(maps.Keys(r.spans), func(a, b keySpan) int { return cmp.Compare(a.until, b.until) })
 		rest := r.fallback

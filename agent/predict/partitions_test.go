@@ -49,11 +49,13 @@ func (p *partitioned) check(t *testing.T, want map[string]float64) *Runner {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows, err := r.Tables().Function(t.Context(), "predicted_state",
 		catalog.Args{Intervals: map[string]time.Duration{"horizon": 90 * day}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, row := range rows {
 		name := strings.TrimPrefix(row[0].(string), "public.")
 		rows, wanted := want[name]
@@ -73,6 +75,7 @@ func (p *partitioned) check(t *testing.T, want map[string]float64) *Runner {
 			t.Errorf("%v, and %.0f by itself; want %.0f", row, alone.Points[89].Mean, rows)
 		}
 	}
+
 	if len(want) > 0 {
 		t.Errorf("missing: %v", want)
 	}

@@ -27,6 +27,7 @@ func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Dura
 	if _, err := last.in.sum(t.Series); err != nil {
 		return nil, "", err
 	}
+
 	h := r.hindsight(last.in, t)
 	for at := since.UTC().Truncate(day).Add(day); !at.After(last.in.samples.at); at = at.Add(day) {
 		if err := ctx.Err(); err != nil {
@@ -41,6 +42,7 @@ func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Dura
 		}
 		days = append(days, p)
 	}
+
 	derived := func(p forecast.Prospect) bool { return p.At.Before(h.first) && len(p.Limits) > 0 }
 	if slices.ContainsFunc(days, derived) {
 		note = "up to " + h.first.Add(-day).Format(time.DateOnly) + " by the dates at which rows were created"
@@ -105,12 +107,14 @@ func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.P
 	} else {
 		in = h.before(at)
 	}
+
 	b := in.bounds()
 	b.back, b.ahead = back, ahead
 	hours, err := h.coming(in)
 	if err != nil {
 		return forecast.Prospect{}, err
 	}
+
 	var p forecast.Prospect
 	if h.Kind == "" {
 		p, err = in.reachValue(b, h.Threshold, hours)
@@ -119,6 +123,7 @@ func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.P
 		found, err = b.find(ctx, h.Kind, hours)
 		p = in.ofKind(h.Threshold, found)
 	}
+
 	p.At = at
 	if hours := in.samples.series[h.load()].Values; len(hours) > 0 {
 		for i := range p.Limits {
@@ -145,6 +150,7 @@ func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 		h.Max > 0 && h.Of == "" && slices.Max(known(s.Values)) < h.Max/2 {
 		return nil, nil
 	}
+
 	if h.hours == nil || in.samples.at.Sub(h.hours.To) >= weekDays*day {
 		l := in.loads
 		l.samples.series = map[string]forecast.Series{id: s}
@@ -154,6 +160,7 @@ func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 		}
 		h.hours = &r
 	}
+
 	coming := *h.hours
 	coming.Points = slices.DeleteFunc(slices.Clone(coming.Points), func(p forecast.Point) bool {
 		return p.At.Before(in.samples.at) || p.At.Sub(in.samples.at) >= in.p.LoadHorizon
@@ -211,6 +218,7 @@ func (in *inputs) tableBefore(now *table) (table, bool) {
 	if !known {
 		return t, false
 	}
+
 	t.rows = rows
 	in.samples.measureSizes(&t)
 	if len(created.Values) > 0 {

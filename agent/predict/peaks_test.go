@@ -85,6 +85,7 @@ func TestHostLimitsAreHonest(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", name, l, c.note)
 		}
 	}
+
 	f := &fake{now: noon}
 	for d := range 60 { // the agent was away for most of each day: no day's peak is known
 		f.sample("host.cpu", time.Duration(d)*day, 0.01*float64(60-d))

@@ -121,6 +121,7 @@ func New(o Options) (*Runner, error) {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
+
 	if o.Ready == nil {
 		ready := make(chan struct{})
 		close(ready)
@@ -131,6 +132,7 @@ func New(o Options) (*Runner, error) {
 	if o.References == nil {
 		o.References = none
 	}
+
 	if o.Partitions == nil {
 		o.Partitions = none
 	}
@@ -165,6 +167,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		return nil
 	case <-r.o.Ready:
 	}
+
 	var both sync.WaitGroup
 	both.Go(func() { // a long run must not delay expectations
 		for range pace.Every(ctx, 15*time.Second) {
@@ -173,6 +176,7 @@ func (r *Runner) Run(ctx context.Context) error {
 			}
 		}
 	})
+
 	due, failures := time.Time{}, 0
 	for range pace.Every(ctx, min(r.o.Interval, 15*time.Second)) {
 		taken, now := r.importInbox(ctx), r.o.Clock()
@@ -212,6 +216,7 @@ func (r *Runner) refresh(ctx context.Context) (*forecast.Run, error) {
 			return nil, ctx.Err()
 		}
 	}
+
 	r.reader.mu.Lock()
 	defer r.reader.mu.Unlock()
 	r.reader.forgetSmallTables()
@@ -220,12 +225,14 @@ func (r *Runner) refresh(ctx context.Context) (*forecast.Run, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	run := forecast.Run{StartedAt: in.samples.at, Horizon: in.p.Horizon, Version: model.Version,
 		Parameters: inForce(model.Values)}
 	volumes, err := in.volumes.results(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	loads, err := in.loads.results(ctx, r.o.Log)
 	if err != nil {
 		return nil, err
@@ -238,6 +245,7 @@ func (r *Runner) refresh(ctx context.Context) (*forecast.Run, error) {
 	if err := r.o.Store.AppendSamples(ctx, in.learned); err != nil {
 		return nil, fmt.Errorf("append samples: %w", err)
 	}
+
 	in.learned = nil
 	if run.ID, err = r.o.Store.SaveRun(ctx, run); err != nil {
 		return nil, fmt.Errorf("save run: %w", err)

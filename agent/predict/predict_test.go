@@ -71,6 +71,7 @@ func TestIntervalsCoverWhatComes(t *testing.T) {
 		}
 		truth["public."+name] = float64(f.tables[i].rows) + sum
 	}
+
 	s := state(t, newRunner(t, f), 60*day)
 	inside := 0
 	for _, v := range s.ProjectedDataVolume {
@@ -84,6 +85,7 @@ func TestIntervalsCoverWhatComes(t *testing.T) {
 				v.Rows.P50-v.RowsNow, v.Rows.P90-v.RowsNow)
 		}
 	}
+
 	t.Logf("%d of %d inside p10 to p90", inside, len(s.ProjectedDataVolume))
 	if inside < 26 {
 		t.Errorf("only %d of 40 were inside; 32 should be", inside)
@@ -168,10 +170,12 @@ func TestIntegerKeyRunsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := map[string]forecast.Limit{}
 	for _, l := range run.Limits {
 		found[l.Kind] = l
 	}
+
 	key, truth := found["integer_key"], noon.Add(200*day)
 	if off := key.P50.Sub(truth); off.Abs() > 10*day || key.P10.After(truth) ||
 		(!key.P90.IsZero() && key.P90.Before(truth)) || key.Current != last {
@@ -185,6 +189,7 @@ func TestIntegerKeyRunsOut(t *testing.T) {
 			t.Errorf("%s: %+v", kind, l)
 		}
 	}
+
 	s := state(t, r, 365*day)
 	if l := s.RiskAssessment.Limits; len(l) != 1 || l[0].Kind != "integer_key" {
 		t.Errorf("risks within a year: %+v", s.RiskAssessment)
@@ -203,6 +208,7 @@ func TestStatementsShareTheWholeLoad(t *testing.T) {
 		f.sample("load.total_calls", time.Duration(h)*time.Hour+11*time.Minute, v)
 		f.sample("host.cpu", time.Duration(h)*time.Hour+11*time.Minute, v/200)
 	}
+
 	f.sample("load.total_calls", 0, 60)
 	f.sample("load.calls:42", time.Minute, 15)
 	f.sample("load.calls:42", 0, 15)
@@ -215,6 +221,7 @@ func TestStatementsShareTheWholeLoad(t *testing.T) {
 	for _, res := range run.Results {
 		byID[res.Series.ID] = res
 	}
+
 	total, one := byID["load.total_calls"], byID["load.calls:42"]
 	if len(total.Points) != 168 || total.Backtest.Origins == 0 || total.Backtest.Skill < 0.1 ||
 		total.Backtest.Coverage < 0.8 {
@@ -227,6 +234,7 @@ func TestStatementsShareTheWholeLoad(t *testing.T) {
 		one.Points[3].Hi-one.Points[3].Lo <= 0 {
 		t.Errorf("one statement: %s, %+v", one.Model, one.Points[3])
 	}
+
 	s := state(t, r, 90*day)
 	if len(s.AnticipatedQueryLoad) != 24 {
 		t.Fatalf("%d hours of load", len(s.AnticipatedQueryLoad))
@@ -260,6 +268,7 @@ func TestRunWaitsAndRepeats(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- r.Run(ctx) }()
@@ -268,6 +277,7 @@ func TestRunWaitsAndRepeats(t *testing.T) {
 		if _, err := r.PredictedState(ctx, time.Now().Add(day)); sqlerr.Code(err) != "55000" || len(f.runs) != 0 {
 			t.Errorf("before capture was ready: %v, %d runs", err, len(f.runs))
 		}
+
 		f.failing = errors.New("the store is away")
 		close(ready)
 		time.Sleep(5 * time.Minute)
@@ -298,6 +308,7 @@ func TestDescendantsGrowInProportion(t *testing.T) {
 	for ago := 20; ago > 0; ago-- {
 		f.sample("volume.rows:public.notes", time.Duration(ago)*day, float64(2*int(orders)-ago*(1000-ago)))
 	}
+
 	f.table("settings", 10)
 	f.sample("volume.rows_deleted:public.settings", 0, 0)
 	r, err := New(Options{Store: f, Clock: f.Clock, References: func() (all []forecast.Reference) {
@@ -309,6 +320,7 @@ func TestDescendantsGrowInProportion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := state(t, r, 365*day)
 	factor := volumeOf(t, s, "public.orders").Rows.P50 / float64(orders)
 	for _, name := range []string{"lines", "line_taxes", "refunds", "notes"} {

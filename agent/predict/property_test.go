@@ -24,6 +24,7 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 					return rapid.OneOf(rapid.Just(0.0), rapid.Float64Range(0, 1000)).Draw(t, "created")
 				})...)
 		}
+
 		ids := []string{
 			"volume.rows:public.a", "volume.heap_bytes:public.a", "volume.rows_inserted:public.a",
 			"volume.rows_deleted:public.a", "key.last:public.a.id", "key.max:public.a.id",
@@ -36,6 +37,7 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 			ago := time.Duration(rapid.IntRange(0, 40*24*60).Draw(t, "ago")) * time.Minute
 			f.sample(rapid.SampledFrom(ids).Draw(t, "series"), ago, amount.Draw(t, "value"))
 		}
+
 		r, err := New(Options{Store: f, Clock: f.Clock, References: func() []forecast.Reference {
 			return []forecast.Reference{{Child: "public.b", Parent: "public.a"},
 				{Child: "public.a", Parent: "public.b"}, {Child: "public.c", Parent: "public.gone"}}
@@ -43,6 +45,7 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		run, err := r.Refresh(context.Background())
 		if err != nil {
 			t.Fatal(err)
@@ -54,11 +57,13 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 				}
 			}
 		}
+
 		for _, l := range run.Limits {
 			if !l.P50.IsZero() && (l.P10.IsZero() || l.P10.After(l.P50)) || !l.P90.IsZero() && l.P90.Before(l.P50) {
 				t.Fatalf("dates out of order: %+v", l)
 			}
 		}
+
 		s, err := r.PredictedState(context.Background(),
 			f.now.Add(time.Duration(rapid.IntRange(1, 4000).Draw(t, "hours"))*time.Hour))
 		if err != nil {

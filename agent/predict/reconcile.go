@@ -25,6 +25,7 @@ func reconcile(results []forecast.Result) {
 			parts[measure] = append(parts[measure], r)
 		}
 	}
+
 	for measure, of := range parts {
 		whole := resultOf(results, totalOf[measure].Name)
 		if whole == nil {
@@ -58,6 +59,7 @@ func share(points []*forecast.Point, sum float64) {
 		if missing == 0 || left == 0 {
 			return
 		}
+
 		below := false
 		for _, p := range points {
 			if p.Mean <= 0 {

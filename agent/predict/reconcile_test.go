@@ -23,6 +23,7 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 			}
 			return r
 		}
+
 		results := []forecast.Result{make1("load.total_calls"), make1("load.calls:1"), make1("load.calls:2"),
 			make1("load.calls:other"), make1("db.commits")}
 		before := make([]forecast.Point, 3)
@@ -73,10 +74,12 @@ func TestStatementsThatLeftAreNotForecast(t *testing.T) {
 			f.sample("load.calls:2", ago, calls*0.5)
 		}
 	}
+
 	run, err := newRunner(t, f).Refresh(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sums := map[time.Time]float64{}
 	for _, r := range run.Results {
 		if r.Series.ID == "load.calls:2" {
@@ -93,6 +96,7 @@ func TestStatementsThatLeftAreNotForecast(t *testing.T) {
 			}
 		}
 	}
+
 	for at, off := range sums {
 		if math.Abs(off) > 1e-6 {
 			t.Fatalf("at %v the statements miss the whole by %v", at, off)

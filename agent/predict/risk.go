@@ -27,6 +27,7 @@ func (t Tables) Assess(ctx context.Context, steps []risk.Step, c *risk.Catalog,
 	if err != nil {
 		return nil, err
 	}
+
 	days := wholeDays(horizon)
 	o, err := t.r.outlook(ctx, last, max(days, int(last.in.p.LimitHorizon/day)))
 	if err != nil {
@@ -123,6 +124,7 @@ func (r *Runner) outlook(ctx context.Context, last *snapshot, days int) (*risk.O
 	if o.Load, err = in.loads.growth(days); err != nil {
 		return nil, err
 	}
+
 	wait := func(id string) risk.Wait {
 		return risk.Wait{Mean: mean(in.samples.series[id].Values), Hours: in.samples.waits(id, o.Now),
 			Longest: longestHold(in.samples.series[id], o.Now.Add(-lockMemory))}
@@ -132,6 +134,7 @@ func (r *Runner) outlook(ctx context.Context, last *snapshot, days int) (*risk.O
 			Days:    fans[i].Quantiles,
 			Readers: wait(series.LockReaders.Of(t.relation)), Writers: wait(series.LockWriters.Of(t.relation))}
 	}
+
 	if free, ok := in.samples.recent(series.HostDiskFree.Name); ok {
 		o.DiskFree = free
 	}
@@ -139,6 +142,7 @@ func (r *Runner) outlook(ctx context.Context, last *snapshot, days int) (*risk.O
 		used, _ := in.samples.last(series.DBConnections.Name)
 		o.FreeConnections = max(0, ceiling-used)
 	}
+
 	for _, r := range last.run.Results {
 		measure, object, _ := series.Parse(r.Series.ID)
 		if object != "" && (measure == series.LoadCalls || measure == series.LoadInnerCalls) && len(r.Points) > 0 {

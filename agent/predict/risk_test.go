@@ -20,18 +20,21 @@ func TestAssessUsesTheForecasts(t *testing.T) {
 	for h := range 40 {
 		f.sample("lock.readers:public.items", time.Duration(h)*time.Hour, float64(h%2))
 	}
+
 	f.sample("volume.heap_bytes:public.items", 0, 90e6)
 	r := newRunner(t, f, forecast.Reference{Child: "public.items", Parent: "public.orders"})
 	script, err := risk.Parse("ALTER TABLE items ADD COLUMN a float8 DEFAULT random()")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := &risk.Catalog{Version: 17, Named: map[string]uint32{`"items"`: 1}, Volatile: []string{"random"},
 		Relations: []*risk.Relation{{OID: 1, Name: "public.items", Kind: "r", Persistence: "p"}}}
 	steps, err := script.Classify(c)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	horizon := 90 * day
 	found, err := r.Tables().Assess(t.Context(), steps, c, horizon)
 	if err != nil {
@@ -41,6 +44,7 @@ func TestAssessUsesTheForecasts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows := volumeOf(t, state, "public.items").Rows
 	got := found[0].Findings[0]
 	if math.Abs(got.Rows.P50/rows.P50-1) > 1e-9 || got.Rows.P50 < 700_000 || got.Bytes.P50 <= 90e6 {
@@ -69,6 +73,7 @@ func TestExpectedChangesAreAssessed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	i := slices.IndexFunc(state.RiskAssessment.Changes,
 		func(c forecast.ChangeRisk) bool { return c.What == "alter_type" })
 	if i < 0 {
@@ -79,6 +84,7 @@ func TestExpectedChangesAreAssessed(t *testing.T) {
 		c.Lock != "ACCESS EXCLUSIVE" || c.Hold.P50 < 10 || c.Probability < 0.5 {
 		t.Errorf("%+v", c)
 	}
+
 	table, err := r.Tables().predictedState(t.Context(), 120*day)
 	if err != nil {
 		t.Fatal(err)
@@ -106,6 +112,7 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 			f.samples[i].Series.Text = "SELECT * FROM orders WHERE id = $1"
 		}
 	}
+
 	for h := range 20 * 24 {
 		held := 0.0
 		if at := noon.Add(-time.Duration(h) * time.Hour); at.Hour() == 3 || at.Hour() == 4 {
@@ -113,17 +120,20 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 		}
 		f.sample("lock.readers:public.orders", time.Duration(h)*time.Hour, held)
 	}
+
 	r := newRunner(t, f)
 	script, err := risk.Parse("ALTER TABLE orders ADD COLUMN a int")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := &risk.Catalog{Version: 17, Named: map[string]uint32{`"orders"`: 1},
 		Relations: []*risk.Relation{{OID: 1, Name: "public.orders", Kind: "r", Persistence: "p"}}}
 	steps, err := script.Classify(c)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	finding := func(horizon time.Duration) risk.Finding {
 		t.Helper()
 		found, err := r.Tables().Assess(t.Context(), steps, c, horizon)
@@ -132,6 +142,7 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 		}
 		return found[0].Findings[0]
 	}
+
 	now, week, then := finding(0), finding(7*day), finding(87*day)
 	if now.Conflicting <= 0 || week.Conflicting != now.Conflicting {
 		t.Errorf("the week that is forecast: %v statements a second now, %v in a week", now.Conflicting, week.Conflicting)
@@ -139,6 +150,7 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 	if grown := then.Conflicting / now.Conflicting; grown < 1.3 || grown > 1.6 {
 		t.Errorf("in 80 days more the load is %.2f times that of the coming week, not 1.5", grown)
 	}
+
 	anticipated := func(ahead time.Duration) (calls forecast.Quantiles) {
 		t.Helper()
 		state, err := r.PredictedState(t.Context(), noon.Add(ahead))
@@ -154,6 +166,7 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 		}
 		return calls
 	}
+
 	from, growth, err := r.LoadGrowth(t.Context(), noon.Add(91*day))
 	if err != nil || !from.Equal(noon) || len(growth) != 1095 || growth[0].P50 != 1 || growth[90].P50 < 1.3 || growth[90].P50 > 1.6 {
 		t.Errorf("the load's growth from %v: %d days, %v", from, len(growth), err)
@@ -185,12 +198,14 @@ func TestWaitsByTheHour(t *testing.T) {
 		in := samples{series: map[string]forecast.Series{series[0].ID: series[0]}}
 		return in.waits(series[0].ID, noon.Add(20*time.Minute))
 	}
+
 	if got := held(6); got != nil {
 		t.Errorf("of six days: %v", got)
 	}
 	if got := held(14); got[21] != 60 || got[0] <= 0 || got[0] >= 20 || got[0] != got[24] {
 		t.Errorf("of two weeks, by the hour of the day: %v", got)
 	}
+
 	// noon is a Monday: the first hour to come is Monday's thirteenth, and Sunday begins 131 hours later.
 	if got := held(35); got[21] != 60 || got[0] != 0 || got[130] != 0 || got[131] != 60 || got[154] != 60 ||
 		got[155] != 0 {

@@ -157,12 +157,14 @@ func (s samples) waits(id string, now time.Time) []float64 {
 	case known < weeksOfWaits:
 		period = 24
 	}
+
 	hour := func(at time.Time) int { return int(at.Unix()/3600) % period }
 	by := make([][]float64, period)
 	for i, v := range held.Values {
 		h := hour(held.Start.Add(time.Duration(i) * time.Hour))
 		by[h] = append(by[h], v)
 	}
+
 	out := make([]float64, 168)
 	for k := range out {
 		values := by[hour(now.Add(time.Duration(k+1)*time.Hour))]

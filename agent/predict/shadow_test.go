@@ -22,6 +22,7 @@ func TestOnTheShadow(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	now := time.Now()
 	var csv strings.Builder
 	for h := 6 * 168; h > 0; h-- {
@@ -29,6 +30,7 @@ func TestOnTheShadow(t *testing.T) {
 		fmt.Fprintf(&csv, "load.total_calls,%s,%f\n", at.Format(time.RFC3339),
 			50+30*math.Sin(float64(at.Hour())*math.Pi/12))
 	}
+
 	path := filepath.Join(t.TempDir(), "history.csv")
 	if err := os.WriteFile(path, []byte(csv.String()), 0o600); err != nil {
 		t.Fatal(err)
@@ -40,6 +42,7 @@ func TestOnTheShadow(t *testing.T) {
 	if n, err := r.ImportCSV(t.Context(), path); err != nil || n != 6*168 {
 		t.Fatalf("%d, %v", n, err)
 	}
+
 	f := &fake{now: now}
 	f.sample("key.last:public.seq", 0, 100)
 	f.sample("key.max:public.seq", 0, 1<<31-1)
@@ -47,6 +50,7 @@ func TestOnTheShadow(t *testing.T) {
 	if err := store.AppendSamples(t.Context(), f.samples); err != nil {
 		t.Fatal(err)
 	}
+
 	run, err := r.Refresh(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +62,7 @@ func TestOnTheShadow(t *testing.T) {
 		wantStored(t, store, run, 1, "run_points", "n = $1 AND epoch_us(ts) = $2 AND mean = $3", n, want.Points[5].At.UnixMicro(),
 			want.Points[5].Mean)
 	}
+
 	wantStored(t, store, run, 1, "run_limits", "true")
 	wantStored(t, store, run, 1, "run_limits", "p50 IS NULL AND note <> ''")
 	if err := store.SaveExpectations(t.Context(),

@@ -61,6 +61,7 @@ func (p *primary) TimeColumns(ctx context.Context, oid uint32) ([]forecast.TimeC
 	if err != nil {
 		return nil, err
 	}
+
 	var names []string
 	for rows.Next() {
 		var n string
@@ -69,6 +70,7 @@ func (p *primary) TimeColumns(ctx context.Context, oid uint32) ([]forecast.TimeC
 		}
 		names = append(names, n)
 	}
+
 	var out []forecast.TimeColumn
 	for _, n := range names {
 		c := forecast.TimeColumn{Name: n}
@@ -91,6 +93,7 @@ func (p *primary) DailyCounts(ctx context.Context, oid uint32, column string) (t
 		return time.Time{}, nil, err
 	}
 	defer rows.Close()
+
 	var start time.Time
 	var counts []float64
 	for rows.Next() {
@@ -141,6 +144,7 @@ func TestShop(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(pool.Close)
+
 	store := &primary{pool: pool}
 	history := filepath.Join(t.TempDir(), "history.csv")
 	csv, err := run(t, pg, "history", "8").Output()
@@ -150,6 +154,7 @@ func TestShop(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := sampler.New(sampler.Options{DSN: pg.DSN("foreshadow", "shop"), Store: store})
 	if err != nil {
 		t.Fatal(err)
@@ -157,6 +162,7 @@ func TestShop(t *testing.T) {
 	if err := s.Sample(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := New(Options{Store: store, References: s.References})
 	if err != nil {
 		t.Fatal(err)
@@ -165,6 +171,7 @@ func TestShop(t *testing.T) {
 	if n, err := r.ImportCSV(t.Context(), history); err != nil || n != 4*8*168 {
 		t.Fatalf("imported %d: %v", n, err)
 	}
+
 	last, err := r.Refresh(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -180,6 +187,7 @@ func checkShop(t *testing.T, r *Runner, last *forecast.Run) {
 		t.Logf("%-20s %8.0f rows now, in 90 days %8.0f to %8.0f, median %8.0f; heap %.0f", v.Relation, v.RowsNow,
 			v.Rows.P10, v.Rows.P90, v.Rows.P50, v.Heap.P50)
 	}
+
 	for relation, perDay := range map[string]float64{"public.customers": 105, "public.orders": 440,
 		"public.order_items": 987, "public.events": 1320, "public.products": 4.2} {
 		v := volumeOf(t, s, relation)
@@ -187,6 +195,7 @@ func checkShop(t *testing.T, r *Runner, last *forecast.Run) {
 			t.Errorf("%s: %+v in 90 days, want about %.0f", relation, v.Rows, want)
 		}
 	}
+
 	key := last.Limits[0]
 	t.Logf("first limit: %+v", key)
 	if left := key.P50.Sub(last.StartedAt); key.Object != "public.events.id" || left < 150*day || left > 300*day ||
@@ -198,6 +207,7 @@ func checkShop(t *testing.T, r *Runner, last *forecast.Run) {
 			t.Errorf("the imported load: %s, %+v", res.Model, res.Backtest)
 		}
 	}
+
 	chart, err := r.Tables().chart(t.Context(), "key.last:public.events.id", 365*day, 90, 14)
 	if err != nil {
 		t.Fatal(err)
@@ -214,12 +224,14 @@ func TestShopLoad(t *testing.T) {
 	if out, err := run(t, pg, "create", "shop").CombinedOutput(); err != nil {
 		t.Fatalf("create: %v\n%s", err, out)
 	}
+
 	load := run(t, pg, "load", "shop", "4")
 	var said strings.Builder
 	load.Stderr = &said
 	if err := load.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	count := `SELECT count(*) >= 6 FROM pg_stat_statements WHERE calls > 0 AND (query LIKE 'INSERT INTO order%' OR query LIKE 'INSERT INTO events%' OR query LIKE 'UPDATE orders%' OR query LIKE 'SELECT%LIMIT $%' OR query LIKE 'SELECT o.id%') AND userid = 'shop_app'::regrole`
 	deadline := time.Now().Add(90 * time.Second)
 	for {
@@ -232,6 +244,7 @@ func TestShopLoad(t *testing.T) {
 			break
 		}
 	}
+
 	if err := load.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -239,6 +252,7 @@ func TestShopLoad(t *testing.T) {
 		t.Errorf("load ended with %v: %s", err, &said)
 	}
 	sessions := `SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop_app' AND state = 'active'`
+
 	// a server ends the statement at hand before it sees that its client has gone
 	for deadline = time.Now().Add(90 * time.Second); pg.Query(t, "shop", sessions)[0][0] != "0"; {
 		if time.Now().After(deadline) {

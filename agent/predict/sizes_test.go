@@ -22,12 +22,14 @@ func TestDroppedPartitions(t *testing.T) {
 			f.sample("volume.heap_bytes:public."+name, 0, 10e9)
 			partitions = append(partitions, forecast.Reference{Child: "public." + name, Parent: "public.log"})
 		}
+
 		for d := range 60 {
 			for _, group := range []string{"public.log", "total"} {
 				f.sample("volume.rows:"+group, time.Duration(d)*day, 30_000)
 				f.sample("volume.heap_bytes:"+group, time.Duration(d)*day, 300e9)
 			}
 		}
+
 		for h := range measuredDays * 24 {
 			f.sample("host.disk_free", time.Duration(h)*time.Hour, 150e9)
 		}
@@ -36,6 +38,7 @@ func TestDroppedPartitions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		run, err := r.Refresh(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -45,6 +48,7 @@ func TestDroppedPartitions(t *testing.T) {
 				t.Errorf("after %d days the disk is full on %s: %+v", measuredDays, date(l.P50), l)
 			}
 		}
+
 		for _, res := range run.Results {
 			if end := res.Points[len(res.Points)-1]; res.Series.ID == "volume.rows:public.log" &&
 				math.Abs(end.Mean-30_000) > 300 {

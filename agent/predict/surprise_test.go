@@ -64,6 +64,7 @@ func injected(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	tr := &traffic{t: t, store: store}
 	for i, name := range []string{"orders", "sessions", "events"} {
 		rel := &change.Relation{OID: uint32(i + 1), Schema: "public", Name: name, Identity: change.IdentityDefault,
@@ -77,11 +78,13 @@ func injected(t *testing.T, seed uint64) {
 			t.Fatal(err)
 		}
 	}
+
 	now := noon
 	r, err := New(Options{Store: store, Clock: func() time.Time { return now }})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for minute := range 60 {
 		at := noon.Add(time.Duration(minute) * time.Minute)
 		for table, usual := range []int{40, 15, 400} {
@@ -98,6 +101,7 @@ func injected(t *testing.T, seed uint64) {
 			t.Fatal(err)
 		}
 	}
+
 	rows, err := store.Query(t.Context(),
 		history.Query{SQL: "SELECT relation || ' ' || date_diff('minute', TIMESTAMPTZ '" + noon.Format(time.RFC3339) +
 			"', bucket) FROM (" +
@@ -106,6 +110,7 @@ func injected(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	defer rows.Close()
+
 	got := map[string]bool{}
 	for {
 		b, err := rows.Next(t.Context())
@@ -119,6 +124,7 @@ func injected(t *testing.T, seed uint64) {
 			got[string(b.Columns[0].Bytes[i])] = true
 		}
 	}
+
 	if !got["public.sessions 35"] || !got["public.orders 50"] {
 		t.Errorf("the most surprising minutes are %v", got)
 	}

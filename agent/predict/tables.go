@@ -70,6 +70,7 @@ func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]
 	if err != nil {
 		return nil, err
 	}
+
 	add := func(relation string, sizes []forecast.TableVolume, members ...int) {
 		for n, measure := range []string{"rows", "heap_bytes", "index_bytes", "toast_bytes"} {
 			var now, p10, p50, p90 float64
@@ -80,6 +81,7 @@ func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]
 			rows = append(rows, []any{relation, measure, math.Round(now), math.Round(p10), math.Round(p50), math.Round(p90)})
 		}
 	}
+
 	own, all := v.sizes(bounded, ahead), v.sizes(fans, ahead)
 	for i := range v.tables {
 		add(v.tables[i].relation, own, i)
@@ -127,6 +129,7 @@ func (t Tables) lowLoadWindows(ctx context.Context, series string, duration time
 	if s.Step != time.Hour || count(s.Values) < minHours {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "series %q has less than a day of hourly values", series)
 	}
+
 	windows, err := load.LowWindows(s, int((duration+s.Step-1)/s.Step), windowDays, last.in.loads.options(s))
 	if err != nil {
 		return nil, err
@@ -177,6 +180,7 @@ func (r *Runner) PredictedState(ctx context.Context, horizon time.Time) (state f
 	if err := checkHorizon(horizon.Sub(r.o.Clock())); err != nil {
 		return state, err
 	}
+
 	in, ahead := last.in, max(horizon.Sub(last.in.samples.at), time.Minute)
 	state = forecast.PredictedState{Horizon: horizon, AsOfLSN: in.lsn.String(), RunID: last.run.ID}
 	if state.ProjectedDataVolume, err = in.volumes.ahead(ctx, ahead); err != nil {
@@ -185,6 +189,7 @@ func (r *Runner) PredictedState(ctx context.Context, horizon time.Time) (state f
 	if state.AnticipatedQueryLoad, err = in.loads.statements(last.run, horizon); err != nil {
 		return state, err
 	}
+
 	for _, l := range last.run.Limits {
 		if !l.P10.IsZero() && !l.P10.After(horizon) {
 			state.RiskAssessment.Limits = append(state.RiskAssessment.Limits, l)

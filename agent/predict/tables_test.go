@@ -21,17 +21,20 @@ func TestTables(t *testing.T) {
 	for h := range 400 {
 		f.sample("load.total_calls", time.Duration(h)*time.Hour, 10+float64(h%24))
 	}
+
 	tables := newRunner(t, f).Tables()
 	fit := func(function string, rows [][]any) {
 		if f, _ := catalog.FunctionNamed(function); len(rows) > 0 && len(rows[0]) != len(f.Columns) {
 			t.Errorf("%s gives %v", function, rows[0])
 		}
 	}
+
 	got, err := tables.predictedState(t.Context(), 30*day)
 	fit("predicted_state", got)
 	if err != nil || len(got) != 4 || got[0][1] != "rows" || got[0][2] != 20_000.0 {
 		t.Fatalf("%v %+v", err, got)
 	}
+
 	for _, c := range []struct {
 		series string
 		points int
@@ -51,11 +54,13 @@ func TestTables(t *testing.T) {
 				t.Errorf("%s: %v", c.series, row)
 			}
 		}
+
 		drawn, err := tables.chart(t.Context(), c.series, 30*day, 80, 12)
 		if err != nil || len(drawn) < 10 {
 			t.Errorf("chart of %s: %v, %d lines", c.series, err, len(drawn))
 		}
 	}
+
 	low, err := tables.lowLoadWindows(t.Context(), "load.total_calls", 90*time.Minute)
 	if err != nil || len(low) != windowDays {
 		t.Fatalf("%v %+v", err, low)
@@ -67,6 +72,7 @@ func TestTables(t *testing.T) {
 			t.Errorf("low load: %v", row)
 		}
 	}
+
 	models, err := tables.Models(t.Context())
 	if err != nil || len(models) != len(parameters) {
 		t.Errorf("%v %+v", err, models)
@@ -94,6 +100,7 @@ func TestTablesRefuse(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
+
 	if _, err := tables.forecast(t.Context(), "volume.rows:orders", day, 95); !strings.Contains(sqlerr.From(err).Hint,
 		"volume.rows:public.orders") {
 		t.Errorf("the hint is %q", sqlerr.From(err).Hint)
@@ -117,6 +124,7 @@ func TestParams(t *testing.T) {
 	if err := ValidateParams(inForce(nil)); err != nil {
 		t.Error(err)
 	}
+
 	for name, value := range map[string]string{
 		"no_such": "1", "level": "200", "horizon": "soon", "season": "24,x", "quantile": "NaN", "origins": "0",
 		"min_history": "-1 hours", "load_horizon": "90 days",
@@ -126,6 +134,7 @@ func TestParams(t *testing.T) {
 			t.Errorf("%s = %s: %v", name, value, err)
 		}
 	}
+
 	r := newRunner(t, &fake{now: noon})
 	if err := r.SetModel(Model{Version: 3, Values: map[string]string{"horizon": "10 days"},
 		Initialized: true}); err != nil || r.Params().Horizon != 10*day {
@@ -145,6 +154,7 @@ func TestImport(t *testing.T) {
 		}
 		return path
 	}
+
 	f := &fake{now: noon}
 	r := newRunner(t, f)
 	n, err := r.ImportCSV(t.Context(),
@@ -153,6 +163,7 @@ func TestImport(t *testing.T) {
 		f.samples[1].Series.Kind != "host" {
 		t.Fatalf("%d, %v, %+v", n, err, f.samples)
 	}
+
 	again := "host.cpu,2026-11-01T10:30:00Z,0.9\nhost.cpu,2026-11-01T11:00:00Z,0.6\n"
 	if n, err := r.ImportCSV(t.Context(), write(again)); err != nil || n != 1 || f.samples[2].Value != 0.6 {
 		t.Fatalf("over known hours: %d, %v, %+v", n, err, f.samples)

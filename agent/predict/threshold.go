@@ -73,6 +73,7 @@ func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.
 			p.Unknown = append(p.Unknown, l.Object)
 		}
 	}
+
 	if len(p.Limits) == 0 {
 		p.Unknown = append(p.Unknown, small...)
 	}
@@ -116,6 +117,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 	if err != nil {
 		return p, err
 	}
+
 	ask := limits.Resource{Object: s.Object, Unit: s.Unit, Max: t.Max}
 	if t.Of != "" {
 		whole, known := in.samples.last(t.Of)
@@ -125,6 +127,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 		}
 		ask.Max *= whole
 	}
+
 	var l forecast.Limit
 	if s.Step < day {
 		ask.Object = s.ID
@@ -135,6 +138,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 	if err != nil {
 		return p, fmt.Errorf("forecast when %s reaches %g: %w", s.ID, ask.Max, err)
 	}
+
 	if len(t.Series) == 1 && b.back == 0 && l.Note != limits.Reached {
 		l = in.samples.usage(s.ID).WithTrend(l)
 	}
@@ -198,6 +202,7 @@ func (b *bounds) reachByDay(ask limits.Resource, s forecast.Series, stored *fore
 	if stored == nil || far.Note == tooLittle || far.Note == limits.Reached {
 		return far, nil
 	}
+
 	near, end := limits.Reach(ask, s, *stored), stored.Points[len(stored.Points)-1].At
 	for _, date := range []struct{ near, far *time.Time }{
 		{&near.P10, &far.P10}, {&near.P50, &far.P50}, {&near.P90, &far.P90},

@@ -59,11 +59,13 @@ func (v *volumes) chooseParents(references []forecast.Reference) {
 				chosen[child] = parent
 			}
 		}
+
 		for child, parent := range chosen {
 			if !parent.hasHistory() {
 				chosen[child] = parent.parent
 			}
 		}
+
 		for child, parent := range chosen {
 			child.parent = parent
 		}
@@ -117,6 +119,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 	if v.fans != nil && v.days == days {
 		return v.fans, nil
 	}
+
 	fans := make([]forecast.Fan, len(v.tables))
 	own := map[*table]forecast.Fan{}
 	for i := range v.tables {
@@ -135,6 +138,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 		fan.Points = nil
 		fans[i], own[t] = fan, fan
 	}
+
 	for i := range v.tables {
 		switch t := &v.tables[i]; {
 		case t.hasHistory():
@@ -145,6 +149,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 			fans[i].Points = nil
 		}
 	}
+
 	fans, err := v.distribute(fans, days, volumeLevel, true)
 	if err != nil {
 		return nil, err

@@ -28,6 +28,7 @@ func TestAhead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct {
 		tables       []uint32
 		stream, want history.LSN
@@ -36,6 +37,7 @@ func TestAhead(t *testing.T) {
 			t.Errorf("tables %v are ahead of %d until %d, want %d", c.tables, c.stream, until, c.want)
 		}
 	}
+
 	for stream, want := range []history.LSN{10, 100} {
 		d.Passed(history.LSN(99 + stream))
 		_, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 100}})

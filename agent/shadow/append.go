@@ -54,6 +54,7 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 	if st.file.db.Load().Invalid() { // the position in memory may include a commit that failed
 		return duckdb.ErrInvalid
 	}
+
 	began := st.journal.open
 	for i := range txs {
 		tx := &txs[i]
@@ -74,6 +75,7 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 			return fmt.Errorf("append transaction at %s: %w", tx.CommitLSN, err)
 		}
 	}
+
 	if !began || st.journal.open {
 		return nil
 	}
@@ -139,6 +141,7 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		}
 		st.journal.out = &writer{Appender: a}
 	}
+
 	merged := st.journal.pos.mergedN
 	for i := range tx.Changes {
 		if err := ctx.Err(); err != nil {
@@ -153,6 +156,7 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 			return err
 		}
 	}
+
 	// A large transaction or a column change can leave a transaction partly merged. Merge the rest before the commit,
 	// or readers that already resolved a table would see part of the transaction.
 	if st.journal.open && st.merger.full() || tx.Last && (st.journal.open || st.journal.pos.mergedN != merged) {
@@ -201,6 +205,7 @@ func (st *stream) appendChange(txs []change.Tx, i int) error {
 	if c.Relation == nil {
 		return st.appendMessage(tx, c)
 	}
+
 	k, err := st.resolve(c.Relation, tx)
 	if err != nil {
 		return fmt.Errorf("table %s.%s: %w", c.Relation.Schema, c.Relation.Name, err)
@@ -209,6 +214,7 @@ func (st *stream) appendChange(txs []change.Tx, i int) error {
 		st.externalizeChange(k, c.Relation, c.After, true)); err != nil {
 		return err
 	}
+
 	after := c.After
 	if table.HasUnchanged(after) {
 		if after, err = k.t.Writer(st.file.w).Complete(st.pending.of(k.t), txs, i); err != nil {
@@ -219,11 +225,13 @@ func (st *stream) appendChange(txs []change.Tx, i int) error {
 			return err
 		}
 	}
+
 	stored, sure := st.old.translate(k, tx, pair{c.Before, after})
 	applies, err := st.applies(k, tx, stored[1], sure)
 	if err != nil {
 		return err
 	}
+
 	kind, rows := journalLogged, st.journal.out.pack(stored)
 	if applies {
 		kind = journalApplied
@@ -273,6 +281,7 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 			renamed.Trace, rel = rel.Trace, &renamed
 		}
 	}
+
 	st.tables.adopted[message.OID] = message
 	v := message.Version
 	if !st.file.replaying {
@@ -286,6 +295,7 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 		st.tables.all[rel.OID] = t
 		t.Changed = true
 	}
+
 	k := &relationCache{message: message, t: t, version: v, form: st.tables.forms.of(shapeKey{rel.OID, v}),
 		labeled: st.labeled(rel)}
 	if t.Filter.Holds(tx.CommitLSN, tx.XID) {

@@ -23,6 +23,7 @@ func TestOlderMessage(t *testing.T) {
 	if err := d.Append(t.Context(), []change.Tx{numberedTx(20), said}); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -30,12 +31,14 @@ func TestOlderMessage(t *testing.T) {
 	if err := d.Append(t.Context(), []change.Tx{said, numberedTx(24)}); err != nil {
 		t.Fatal(err)
 	}
+
 	const log = "SELECT lsn, op, xid FROM log ORDER BY lsn, seq, xid"
 	rows := "SELECT string_agg(id || '=' || v, ' ' ORDER BY id) FROM (" + source(t, d, history.Ref{OID: numbers.OID}) + ")"
 	want, held := ask(t, d, log), ask(t, d, rows)
 	if n := ask(t, d, "SELECT count(*) || ' ' || count(*) FILTER (op = 5) FROM log"); n != "5 1" {
 		t.Fatalf("the log has %s changes and messages:\n%s", n, want)
 	}
+
 	for _, checkpoint := range []bool{false, true} {
 		if checkpoint {
 			if err := d.Checkpoint(t.Context()); err != nil {

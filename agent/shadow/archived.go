@@ -95,6 +95,7 @@ func (ar *archived) Named(c *duckdb.Conn, after int64) (copies, values []archive
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the journal: %w", err)
 	}
+
 	for _, n := range slices.Sorted(maps.Keys(events)) {
 		if f := events[n].Load.File; f.Name != "" {
 			copies = append(copies, f)

@@ -31,6 +31,7 @@ func versioned(b *testing.B, d *DB) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	rows := make([][]change.Value, 1_000_000)
 	for id := range rows {
 		rows[id] = row(strconv.Itoa(id), strconv.Itoa(id%1000), strconv.Itoa(id%100), "owner "+strconv.Itoa(id))
@@ -38,6 +39,7 @@ func versioned(b *testing.B, d *DB) {
 	if err := errors.Join(addPart(l, rows...), l.Commit(), d.Advance(b.Context(), 10_000)); err != nil {
 		b.Fatal(err)
 	}
+
 	d.mu.Lock()
 	err = errors.Join(d.file.w.Exec(versionsSQL), d.file.w.ExecAlone("CHECKPOINT"))
 	d.mu.Unlock()
@@ -60,6 +62,7 @@ func BenchmarkAsOf(b *testing.B) {
 		ask(b, d, fmt.Sprintf(sql, source(b, d, ref)))
 		return time.Since(began)
 	}
+
 	median := func(d []time.Duration) float64 { slices.Sort(d); return d[len(d)/2].Seconds() }
 	for _, q := range []struct{ name, sql string }{
 		{"count", "SELECT count(*), sum(balance) FROM (%s)"},

@@ -45,6 +45,7 @@ func TestAsOf(t *testing.T) {
 		return &change.Relation{OID: 5, Schema: "public", Name: name, Identity: change.IdentityDefault,
 			Columns: append([]change.Column{id}, cols...)}
 	}
+
 	a := change.Column{Name: "a", TypeOID: types.Text, TypMod: -1, AttNum: 2}
 	b := change.Column{Name: "b", TypeOID: types.Int4, TypMod: -1, AttNum: 3, Missing: &seven}
 	renamed := b
@@ -56,6 +57,7 @@ func TestAsOf(t *testing.T) {
 	}
 	load(t, d, shape("old", a), 10, row("1", "x"), row("2", "y"))
 	put(t, d, 20, change.Change{Op: change.Update, Relation: shape("old", a), After: row("2", "z")})
+
 	// ADD COLUMN b DEFAULT 7
 	insert(shape("old", a, b), 30, "3", "w", "5")
 	// DROP COLUMN a
@@ -64,6 +66,7 @@ func TestAsOf(t *testing.T) {
 	insert(shape("old", renamed), 50, "5", "5")
 	//
 	d.CatalogPolled(table.Mark{LSN: 54, Time: stamp(54)})
+
 	// RENAME TO new
 	if err := d.Reshape(t.Context(), shape("new", renamed), &table.Filter{LSN: 57, Xmin: 57, Xmax: 57},
 		table.Mark{LSN: 57, Time: stamp(57)}); err != nil {
@@ -89,6 +92,7 @@ func TestAsOf(t *testing.T) {
 			}
 		}
 	}
+
 	check()
 	if got := told(t, d, 5, history.AsOf{LSN: 55}); got != want[54] { // the log's end when its last byte was 54
 		t.Errorf("as of the log's end: %s", got)
@@ -110,6 +114,7 @@ func TestAsOf(t *testing.T) {
 			t.Errorf("%s at %d: %q, want %q", c.name, c.lsn, got, c.want)
 		}
 	}
+
 	if err := errors.Join(d.Drop(t.Context(), 5, table.Mark{LSN: 90, Time: stamp(90)}), d.Advance(t.Context(), 95)); err != nil {
 		t.Fatal(err)
 	}
@@ -118,6 +123,7 @@ func TestAsOf(t *testing.T) {
 	}
 	d = start(t, dir)
 	defer d.Close()
+
 	for _, at := range []history.AsOf{{LSN: 90}, {Time: stamp(90)}} {
 		if got := told(t, d, 5, at); got != sqlerr.UndefinedTable {
 			t.Errorf("after the drop, as of %+v: %s", at, got)
@@ -131,6 +137,7 @@ func TestVersions(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := &change.Relation{OID: 5, Schema: "public", Name: "t", Identity: change.IdentityDefault,
 		Columns: []change.Column{
 			{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
@@ -192,6 +199,7 @@ func TestAsOfAddedColumn(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	before := items()
 	load(t, d, before, 10, row("1", "one", "1"))
 	after := *before
@@ -208,6 +216,7 @@ func TestAsOfAddedColumn(t *testing.T) {
 			Missing: &c.text})
 		want += "|" + c.shown
 	}
+
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: &after, After: row("2", "two", "2", "~", "~", "~", "~")})
 	sql := source(t, d, history.Ref{OID: before.OID, AsOf: history.AsOf{LSN: 15}})
 	if got := ask(t, d, "SELECT COLUMNS(*)::VARCHAR FROM ("+sql+")"); got != want {

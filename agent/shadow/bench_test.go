@@ -29,11 +29,13 @@ func BenchmarkMillionRowSelect(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for b.Loop() {
 		r, err := d.Query(b.Context(), history.Query{SQL: "SELECT * FROM million"})
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		n := 0
 		for {
 			batch, err := r.Next(b.Context())
@@ -45,6 +47,7 @@ func BenchmarkMillionRowSelect(b *testing.B) {
 			}
 			n += batch.Len
 		}
+
 		r.Close()
 		if n != 1_000_000 {
 			b.Fatal(n)
@@ -76,6 +79,7 @@ func BenchmarkAppend(b *testing.B) {
 		for i := range rows {
 			rows[i] = row(strconv.Itoa(i), "1", "0", filler)
 		}
+
 		load(b, d, account, 1, rows...)
 		load(b, d, added, 1)
 		fileBefore, segmentsBefore := onDisk(b, d, dir)
@@ -100,6 +104,7 @@ func BenchmarkAppend(b *testing.B) {
 			}
 			changes += 4 * batch
 		}
+
 		b.StopTimer()
 		fileAfter, segmentsAfter := onDisk(b, d, dir)
 		file, segments = file+fileAfter-fileBefore, segments+segmentsAfter-segmentsBefore
@@ -122,6 +127,7 @@ func onDisk(b *testing.B, d *DB, dir string) (file, segments int) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if err := d.file.w.ExecAlone("CHECKPOINT"); err != nil {
 		b.Fatal(err)
 	}
@@ -129,6 +135,7 @@ func onDisk(b *testing.B, d *DB, dir string) (file, segments int) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	files, err := os.ReadDir(filepath.Join(dir, "segments"))
 	if err != nil {
 		b.Fatal(err)

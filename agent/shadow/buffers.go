@@ -64,12 +64,14 @@ func (df *dbFile) adjustBuffers(exhausted bool) {
 		return
 	}
 	defer c.Return()
+
 	df.limiting.Lock()
 	defer df.limiting.Unlock()
 	limit := int64(df.memory)
 	if interim := df.interimLimit.Load(); interim > 0 && interim < limit {
 		_ = df.setLimit(c, 0) // first, because reading the usage needs memory too
 	}
+
 	switch u, err := readUsage(c); {
 	case err != nil:
 		df.claimMemory(err)

@@ -105,6 +105,7 @@ func (cat *catalog) DetectReusedOIDs(ctx context.Context, copied, others []*chan
 		}
 	}
 	cat.mu.Unlock()
+
 	if found == nil {
 		return nil
 	}
@@ -112,6 +113,7 @@ func (cat *catalog) DetectReusedOIDs(ctx context.Context, copied, others []*chan
 		return err
 	}
 	defer cat.mu.Unlock()
+
 	for _, i := range found {
 		t := cat.tables.all[all[i].OID]
 		if t.Dropped == 0 {
@@ -162,6 +164,7 @@ func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, s
 	if cat.tables.placed.LSN > same.LSN {
 		same = cat.tables.placed
 	}
+
 	parents, news := cat.tables.parents.See(all, same, now)
 	if !news {
 		return nil
@@ -170,6 +173,7 @@ func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, s
 	for _, p := range parents {
 		gone[p.OID] = p.Name == "" && len(cat.tables.all.PartsOf(p.OID)) == 0
 	}
+
 	parents = slices.DeleteFunc(parents, func(p table.Parent) bool { return gone[p.OID] })
 	err := cat.tx.run(func() error { return cat.journal.setMetaJSON("parents", parents) })
 	if err == nil {
@@ -193,6 +197,7 @@ func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table
 	if table.SameShape(t.Shape(), rel) && reflect.DeepEqual(t.Trace, rel.Trace) {
 		return cat.tx.compute(t, rel.Generated, at)
 	}
+
 	return cat.tx.run(func() error {
 		v, err := cat.tables.version(rel)
 		if err != nil {
@@ -253,12 +258,14 @@ func (cat *catalog) Place(_ context.Context, parents map[uint32][]uint32, now, s
 				t.Changed = true
 			}
 		}
+
 		cat.tables.placed = before
 		words := map[string]string{}
 		if whole {
 			cat.tables.placed = now
 			words["whole"] = "true"
 		}
+
 		b, err := json.Marshal(cat.tables.placed)
 		if err != nil {
 			return err

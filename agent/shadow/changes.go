@@ -44,6 +44,7 @@ func (lr *logReader) Changes(ctx context.Context, from change.Range, file string
 		"WHERE key IN ('timeline', 'shift')"); err != nil {
 		return p, err
 	}
+
 	after := from.Last
 	if from.Stream != p.Stream && !from.At.IsZero() {
 		// Resume at the commit's LSN if the change log has the commit, and otherwise at its time.
@@ -57,12 +58,14 @@ func (lr *logReader) Changes(ctx context.Context, from change.Range, file string
 			return p, err
 		}
 	}
+
 	// Transactions are appended atomically and in order, so all queries see the same rows up to last.
 	last, ok, err := duckdb.One[int64](c, fmt.Sprintf("SELECT max(lsn) FROM (SELECT lsn FROM log WHERE lsn > %d "+
 		"ORDER BY lsn LIMIT %d)", uint64(after), changesRows))
 	if err != nil || !ok {
 		return p, err
 	}
+
 	where := fmt.Sprintf(" WHERE lsn > %d AND lsn <= %d", uint64(after), last)
 	if err := duckdb.First(c.Rows("SELECT min(lsn), max(lsn), min(commit_time), max(commit_time), arg_max(commit_time, lsn) "+
 		"FROM log"+where)).Scan(&p.First, &p.Last, &p.From, &p.To, &p.At); err != nil {

@@ -25,6 +25,7 @@ func TestChanges(t *testing.T) {
 		c.First != want.First || c.Last != want.Last || !c.From.Equal(want.From) || !c.To.Equal(want.To) {
 		t.Fatalf("%+v, %v", c, err)
 	}
+
 	got := ask(t, d, "SELECT lsn, seq, xid, relation, transaction_type, primary_key, before, after, schema_version FROM "+
 		duckdb.ReadParquet(file)+" ORDER BY lsn, seq")
 	want := `30|0|30|public.items|insert|{"id": 2}|~|{"id": 2, "body": "two", "n": 2}|1
@@ -32,6 +33,7 @@ func TestChanges(t *testing.T) {
 	if got != want {
 		t.Errorf("changes:\n%s", got)
 	}
+
 	got = ask(t, d, "SELECT string_agg(field_id || ' ' || name, ', ' ORDER BY field_id) FROM parquet_schema("+
 		quote.Standard(file)+") WHERE field_id IS NOT NULL")
 	if want := "1 commit_time, 2 lsn, 3 seq, 4 xid, 5 relation, 6 transaction_type, 7 primary_key, 8 before, 9 after, " +
@@ -43,6 +45,7 @@ func TestChanges(t *testing.T) {
 			t.Errorf("after %v: %+v, %v", after, c, err)
 		}
 	}
+
 	if c, err = d.Changes(t.Context(), change.Range{Last: 30}, file); err != nil || c.Rows != 0 {
 		t.Errorf("after the last commit: %+v, %v", c, err)
 	}

@@ -32,10 +32,12 @@ func TestAside(t *testing.T) {
 			for _, d := range dbs {
 				load(t, d, items(), 10, row("1", "first", "0"), row("2", "second", "0"), row("3", "third", "0"))
 			}
+
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			live := map[int]bool{1: true, 2: true, 3: true}
 			steps := &steps{d: dbs[1]}
 			defer steps.leave()
+
 			for lsn := history.LSN(20); lsn < 60; lsn++ {
 				changes := program(rnd, live)
 				var first []change.Change
@@ -46,6 +48,7 @@ func TestAside(t *testing.T) {
 					putPart(t, d, lsn, first)
 					put(t, d, lsn, changes...)
 				}
+
 				if rnd.IntN(3) > 0 {
 					compare(t, dbs, history.Ref{})
 				}
@@ -64,6 +67,7 @@ func TestAside(t *testing.T) {
 					}
 				}
 			}
+
 			if steps.finished == 0 {
 				t.Error("no compaction came to its end")
 			}
@@ -98,6 +102,7 @@ func (s *steps) take(t *testing.T, rows int64) {
 			s.leave()
 		}
 	}
+
 	if s.m == nil {
 		s.d.merger.lastAsked.Store(time.Now().UnixNano()) // however slow the test is
 		var err error
@@ -134,6 +139,7 @@ func program(rnd *rand.Rand, live map[int]bool) []change.Change {
 		clear(live)
 		out = append(out, change.Change{Op: change.Truncate, Relation: rel})
 	}
+
 	for range 1 + rnd.IntN(5) {
 		id, to := 1+rnd.IntN(12), 1+rnd.IntN(12)
 		now := row(fmt.Sprint(id), fmt.Sprint("body ", rnd.IntN(1000)), fmt.Sprint(rnd.IntN(1000)))
@@ -243,6 +249,7 @@ func TestKilledWhileCompacting(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		last := int(d.journal.stored.Commit)
 		for at := 10; at <= last; at += 10 {
 			want := fmt.Sprintf("%d|%d", at/10, -at)
@@ -349,6 +356,7 @@ func TestBesideOfFormat5(t *testing.T) {
 				"CREATE OR REPLACE VIEW v10_1 AS "+rows))
 		})
 		d.mu.Unlock()
+
 		if err := errors.Join(err, d.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -375,6 +383,7 @@ func TestCopyOfFormat5(t *testing.T) {
 		execLocked(d, "CREATE TABLE n10_2 AS FROM b10_2 LIMIT 0", "CREATE TABLE e10_2 AS SELECT c0, hi FROM h10_2")); err != nil {
 		t.Fatal(err)
 	}
+
 	d.shut()
 	d = still(t, Options{Dir: dir})
 	if l, err = d.Unfinished(items().OID); err != nil || l == nil {

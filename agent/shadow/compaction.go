@@ -93,6 +93,7 @@ func (cp *compactor) compactDue(ctx context.Context) error {
 	if m == nil {
 		return err
 	}
+
 	began := time.Now()
 	err = m.Find()
 	took := time.Since(began)
@@ -110,6 +111,7 @@ func (cp *compactor) compactDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	cp.compactedAt, cp.took = time.Now(), took
@@ -143,6 +145,7 @@ func (cp *compactor) endStep(m *table.Compaction, rows int64, failed error) (nex
 	if failed != nil {
 		return 0, failed
 	}
+
 	staged, err := m.Commit(t)
 	if err != nil {
 		return 0, err
@@ -150,6 +153,7 @@ func (cp *compactor) endStep(m *table.Compaction, rows int64, failed error) (nex
 	if m.Finished() {
 		return 0, cp.tx.run(func() error { return t.Writer(cp.file.w).Finish() })
 	}
+
 	wanted := stepTime
 	if cp.merger.idle() {
 		wanted = idleStepTime

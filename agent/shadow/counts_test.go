@@ -14,6 +14,7 @@ func TestMomentsAsNumbers(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := &change.Relation{OID: 7, Schema: "public", Name: "posts", Columns: []change.Column{
 		{Name: "createat", TypeOID: 20, TypMod: -1, AttNum: 1}, {Name: "seen", TypeOID: 23, TypMod: -1, AttNum: 2},
 		{Name: "update_count", TypeOID: 23, TypMod: -1, AttNum: 3}}}
@@ -24,6 +25,7 @@ func TestMomentsAsNumbers(t *testing.T) {
 	if err != nil || len(c) != 2 || c[0].Days != 2 || !c[0].First.Equal(first) || c[1].Nulls != 1 || c[0].RowOrder < 0.99 {
 		t.Errorf("time columns: %+v, %v", c, err)
 	}
+
 	start, counts, err := d.DailyCounts(t.Context(), 7, "createat")
 	if err != nil || !start.Equal(first.Truncate(24*time.Hour)) || len(counts) != 3 || counts[0] != 2 ||
 		counts[2] != 1 {

@@ -17,6 +17,7 @@ func TestDiff(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	col := func(n int16, name string, oid uint32, mod int32) change.Column {
 		return change.Column{Name: name, TypeOID: oid, TypMod: mod, AttNum: n}
 	}
@@ -46,6 +47,7 @@ func TestDiff(t *testing.T) {
 		}
 		return ask(t, d, sql)
 	}
+
 	nulls := `"te\"xt": null, "n": null, "f": null, "ok": null, "at": null, "b": null, "d": null, "i": null, "j": null, "u": null}`
 	rest := `"ok": true, "at": "2026-01-02 03:04:05.6+00", "b": "\\xc0ff", "d": "2026-01-02", "i": "-1 mons +2 days 03:00:00", "j": {"k": 1}, "u": "00000000-0000-0000-0000-0000000000aa"}`
 	want := strings.Join([]string{
@@ -56,6 +58,7 @@ func TestDiff(t *testing.T) {
 	if got := diff(10, 30); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
+
 	for _, c := range []struct {
 		a, b history.LSN
 		want string
@@ -64,12 +67,14 @@ func TestDiff(t *testing.T) {
 			t.Errorf("%d to %d: %s", c.a, c.b, got)
 		}
 	}
+
 	narrow := *rel
 	narrow.Columns = rel.Columns[:2]
 	put(t, d, 40, change.Change{Op: change.Update, Relation: &narrow, After: row("4", "x")})
 	if got := diff(30, 40); got != `updated|{"id": 4}|{"id": 4, `+nulls+`|{"id": 4, "te\"xt": "x"}|{"te\"xt"}` {
 		t.Errorf("over a change of columns: %s", got)
 	}
+
 	bare := &change.Relation{OID: 6, Schema: "public", Name: "bare", Identity: change.IdentityFull,
 		Columns: []change.Column{col(1, "x", types.Int4, -1), col(2, "y", types.Text, -1)}}
 	load(t, d, bare, 50, row("1", "a"), row("1", "a"), row("2", "~"))
@@ -92,6 +97,7 @@ func TestDiffWholeRows(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := items()
 	rel.Identity = change.IdentityFull
 	rel.Columns[0].Key = true
@@ -113,6 +119,7 @@ func TestDiffWholeRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	name, n := rel.Columns[1].Name, rel.Columns[2].Name
 	want := strings.ReplaceAll(strings.ReplaceAll(`updated|1|one, 1|uno, 1|{"NAME"}
 deleted|2|two, 2|~|~
@@ -128,6 +135,7 @@ updated|~|null, 1|NULL, 1|{"NAME"}`, "NAME", name), `"N"`, `"`+n+`"`)
 		return fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN (%[1]s->>'%[2]s') || ', ' || coalesce(%[1]s->>'%[3]s', "+
 			"'~') END", col, name, n)
 	}
+
 	if got := ask(t, d, fmt.Sprintf("SELECT change, primary_key->>'%s', %s, %s, changed_columns FROM (%s)",
 		rel.Columns[0].Name, shown("before"), shown("after"), sql)); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

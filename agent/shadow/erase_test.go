@@ -93,6 +93,7 @@ func filesWithSecret(t *testing.T, dir string, storage *storetest.Server) (names
 			sources, err = duckdb.Collect[string](c.Rows("SELECT 'f.' || table_name FROM duckdb_tables()"))
 			mustSucceed(t, err)
 		}
+
 		for _, from := range sources {
 			rows, err := c.Rows("SELECT t::VARCHAR FROM " + from + " t")
 			mustSucceed(t, err)

@@ -77,6 +77,7 @@ func postgresError(e *duckdb.Error) error {
 	default:
 		return e
 	}
+
 	line, _, _ := strings.Cut(e.Message, "\n")
 	return sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow").
 		WithHint("PostgreSQL accepts this, the shadow's engine does not.").WithDetail("%s", line)
@@ -101,6 +102,7 @@ func valueError(typ duckdb.ErrorType, own string) error {
 			return sqlerr.New(w.code, "%s", w.message)
 		}
 	}
+
 	switch typ {
 	case duckdb.OutOfRange:
 		return sqlerr.New(sqlerr.NumericOutOfRange, "value out of range")

@@ -53,6 +53,7 @@ func TestFailures(t *testing.T) {
 			t.Errorf("%s: no error", sql)
 			continue
 		}
+
 		e := sqlerr.From(err)
 		if got := e.Code + " " + e.Message; got != want {
 			t.Errorf("%s: %s %v", sql, got, e.Detail)
@@ -89,6 +90,7 @@ func TestPartsLostWithTheFile(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := items()
 	load(t, d, rel, 10)
 	part := func(from int, last bool) error {
@@ -99,6 +101,7 @@ func TestPartsLostWithTheFile(t *testing.T) {
 		}
 		return d.Append(t.Context(), []change.Tx{tx})
 	}
+
 	if err := part(0, false); err != nil {
 		t.Fatal(err)
 	}

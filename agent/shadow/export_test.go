@@ -12,12 +12,14 @@ func TestExportIsBounded(t *testing.T) {
 		}
 		return d
 	}
+
 	const rows = 48_000
 	d := opened("2GB")
 	c, err := d.file.connect()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = c.Exec("CREATE TABLE wide AS SELECT i, repeat(md5(i::VARCHAR), 128) AS s FROM range($1) t(i)", rows)
 	c.Close()
 	if err == nil {
@@ -32,6 +34,7 @@ func TestExportIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	f, err := d.archive.Export(c, "wide.parquet", "FROM wide")
 	if err != nil {
 		t.Fatal(err)

@@ -321,6 +321,7 @@ func copyFile(ctx context.Context, o Options, from, to string, block int64) erro
 		return err
 	}
 	defer db.Close()
+
 	c, err := db.Connect()
 	if err != nil {
 		return err
@@ -331,6 +332,7 @@ func copyFile(ctx context.Context, o Options, from, to string, block int64) erro
 		block)); err != nil {
 		return err
 	}
+
 	inserts, err := duckdb.Collect[string](c.Rows("SELECT printf('INSERT INTO rewritten.%s FROM shadow.%s', table_name, " +
 		"table_name) FROM duckdb_tables() WHERE database_name = 'shadow'"))
 	if err == nil {

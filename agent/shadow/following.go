@@ -57,6 +57,7 @@ func (st *stream) State(context.Context) (State, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s.Identity = Identity{SystemID: meta["system_id"], Database: meta["database"], Slot: meta["slot"]}
 	_, _ = fmt.Sscan(meta["timeline"], &s.Identity.Timeline)
 	_, s.Whole = meta["whole"]
@@ -65,6 +66,7 @@ func (st *stream) State(context.Context) (State, error) {
 			return s, err
 		}
 	}
+
 	s.Reach = max(s.Commit, s.End)
 	for oid, t := range st.tables.all {
 		s.Reach = max(s.Reach, t.Since, t.Renewed.LSN, t.Dropped)
@@ -92,11 +94,13 @@ func (st *stream) Follow(_ context.Context, id Identity, from history.LSN, gap *
 	if from <= st.journal.pos.Last() {
 		return fmt.Errorf("follow a primary from %s: the shadow is already at %s", from, st.journal.pos.Commit)
 	}
+
 	return st.merger.transactMerged(func() error {
 		meta, err := st.file.meta()
 		if err != nil {
 			return err
 		}
+
 		was := meta["system_id"]
 		if err := st.identify(id); err != nil {
 			return err
@@ -107,6 +111,7 @@ func (st *stream) Follow(_ context.Context, id Identity, from history.LSN, gap *
 				t.Transfer()
 			}
 		}
+
 		if err := st.journal.addEvent(event{Follow: &from}); err != nil {
 			return err
 		}

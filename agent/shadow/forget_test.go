@@ -27,6 +27,7 @@ func TestForgotten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kept := items()
 	kept.OID, kept.Name = 12, "kept"
 	staging, wide := items(), numbers
@@ -39,12 +40,14 @@ func TestForgotten(t *testing.T) {
 		table.Mark{}); err != nil {
 		t.Fatal(err)
 	}
+
 	put(t, d, 10, change.Change{Op: change.Insert, Relation: items(), After: row("2", "b", "2")},
 		change.Change{Op: change.Insert, Relation: staging, After: row("1", "never copied", "1")})
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: &wide, After: row("1", "1", "1")})
 	if err := errors.Join(d.Checkpoint(t.Context()), d.Drop(t.Context(), 10, table.Mark{LSN: 20, Time: stamp(20)}), d.Drop(t.Context(), 11, table.Mark{LSN: 20, Time: stamp(20)})); err != nil {
 		t.Fatal(err)
 	}
+
 	put(t, d, 30, change.Change{Op: change.Insert, Relation: &wide, After: row("2", "2", "2")})
 	put(t, d, 60, change.Change{Op: change.Insert, Relation: &wide, After: row("3", "3", "3")})
 	check := func(when string) {
@@ -66,6 +69,7 @@ func TestForgotten(t *testing.T) {
 		shows(t, d, history.Ref{OID: 7}, "1|1|1", "2|2|2", "3|3|3")
 		shows(t, d, history.Ref{OID: 7, AsOf: history.AsOf{LSN: 50}}, "1|1|1", "2|2|2")
 	}
+
 	reopen := func() {
 		t.Helper()
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
@@ -75,11 +79,13 @@ func TestForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for range 2 { // what is gone does not hold up the next round
 		if err := d.Expire(t.Context(), stamp(65)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	check("expired")
 	reopen() // from the checkpoint, which has all of them, and segments
 	check("rebuilt")
@@ -92,6 +98,7 @@ func TestForgotten(t *testing.T) {
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	for name := range d.archive.Manifest().Checkpoint.Tables {
 		if strings.Contains(name, "11_") || strings.HasSuffix(name, "7_1") {
 			t.Errorf("the checkpoint has %s", name)
@@ -120,6 +127,7 @@ func TestWrongClocks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for n, want := range map[int]history.LSN{1: 20, 2: 40, 3: 60, 4: 70} { // the one at 60 came between day 3 and day 4
 		if m, err := table.LastCommit(d.file.read, day(n)); err != nil || m.LSN != want || !m.Time.Equal(day(n)) {
 			t.Errorf("on day %d the last commit is %d of %s (%v), want %d", n, m.LSN, m.Time, err, want)
@@ -131,6 +139,7 @@ func TestWrongClocks(t *testing.T) {
 	if at := d.retention.confirmed(); at.Before(day(4)) || at.After(day(5)) {
 		t.Errorf("the last commit was on day 4, and it counts as %s", at)
 	}
+
 	d.CatalogPolled(table.Mark{LSN: 71, Time: day(6)})
 	if at := d.retention.confirmed(); !at.Equal(day(6)) {
 		t.Errorf("the catalog was seen on day 6, and it counts as %s", at)
@@ -160,6 +169,7 @@ func TestClockAheadForAMoment(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct {
 		at         time.Time
 		last, sure history.LSN
@@ -183,12 +193,14 @@ func TestLostExpires(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	published := func(key string) {
 		t.Helper()
 		if _, err := d.Published(t.Context(), map[uint32]change.Member{10: {Key: key}}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	published("in")
 	load(t, d, items(), 1, row("1", "a", "1"), row("2", "b", "2"))
 	load(t, d, &numbers, 1)
@@ -216,6 +228,7 @@ func TestLostExpires(t *testing.T) {
 			t.Errorf("%s: %s changes, want %s", when, got, changes)
 		}
 	}
+
 	check("before", true, "3", "1")
 	for _, c := range []struct {
 		when          string
@@ -228,6 +241,7 @@ func TestLostExpires(t *testing.T) {
 		}
 		check(c.when, c.readable, c.rows, c.changes)
 	}
+
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 70}}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Errorf("since then: %v", err)
 	}
@@ -276,6 +290,7 @@ func TestPurged(t *testing.T) {
 	}
 	load(t, d, items(), 1)
 	load(t, d, &numbers, 1)
+
 	// made says when files were last rid of what had expired, once a checkpoint that is due for that is made
 	made := func(due bool) (at time.Time) {
 		t.Helper()
@@ -294,6 +309,7 @@ func TestPurged(t *testing.T) {
 		}
 		return at
 	}
+
 	holding := func(text string) (files int) {
 		t.Helper()
 		for _, f := range d.archive.Manifest().Files() {
@@ -303,12 +319,14 @@ func TestPurged(t *testing.T) {
 		}
 		return files
 	}
+
 	for n := range 20 {
 		put(t, d, history.LSN(10+n), change.Change{Op: change.Insert, Relation: &numbers, After: row(strconv.Itoa(n), "0")})
 	}
 	if at := made(false); !at.IsZero() {
 		t.Error("a checkpoint was made although nothing had expired")
 	}
+
 	for i, address := range []string{"Elm Street", "Oak Street"} {
 		lsn := history.LSN(100 * (i + 1))
 		put(t, d, lsn, change.Change{Op: change.Insert, Relation: items(), After: row("1", address, "1")})
@@ -319,6 +337,7 @@ func TestPurged(t *testing.T) {
 		if err := d.Expire(t.Context(), stamp(lsn+50)); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 			t.Fatal(err)
 		}
@@ -328,6 +347,7 @@ func TestPurged(t *testing.T) {
 		if holding(address) == 0 {
 			t.Errorf("no file has %s", address)
 		}
+
 		if i > 0 {
 			last := d.archive.Manifest().Checkpoint.PurgedAt
 			if at := made(false); !at.Equal(last) {
@@ -340,6 +360,7 @@ func TestPurged(t *testing.T) {
 			t.Errorf("%d files have %s", n, address)
 		}
 	}
+
 	if got := ask(t, d, "SELECT count(*) FROM log"); got != "20" {
 		t.Errorf("the log has %s changes", got)
 	}

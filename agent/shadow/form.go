@@ -114,6 +114,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 			if err != nil {
 				return nil, fmt.Errorf("read the log: %w", err)
 			}
+
 			switch b = show(form, b, change.Op(args[2].Ints[i]), row); {
 			case len(b) == 0:
 				return nil, nil
@@ -123,6 +124,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 			return b, nil
 		}
 	}
+
 	types := []string{"UINTEGER", "INTEGER", "UTINYINT", "BLOB"}
 	return errors.Join(
 		f.defineErasing(c),

@@ -25,6 +25,7 @@ func TestGeneratedSince(t *testing.T) {
 			t.Errorf("%+v %v, want it since %s", shape, err, want)
 		}
 	}
+
 	follow := func(system string, lsn history.LSN, expression int64) {
 		t.Helper()
 		if err := d.Follow(t.Context(), Identity{SystemID: system}, lsn, nil); err != nil {
@@ -33,6 +34,7 @@ func TestGeneratedSince(t *testing.T) {
 		rel.Generated = computed(expression)
 		load(t, d, rel, lsn, row("1", "one", "1"))
 	}
+
 	follow("1", 10, 1)
 	since(rel, 10)
 	follow("2", 20, 2)

@@ -291,6 +291,7 @@ func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, p
 	if j.file.replaying {
 		n = 0 // already sealed
 	}
+
 	w := j.out
 	duckdb.Set(w.Appender, 0, n)
 	duckdb.Set(w.Appender, 1, kind)
@@ -303,6 +304,7 @@ func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, p
 		duckdb.Set(w.Appender, 4, tx.CommitTime.UnixMicro())
 		duckdb.Set(w.Appender, 5, int64(tx.XID))
 	}
+
 	duckdb.Set(w.Appender, 6, f.oid)
 	duckdb.Set(w.Appender, 7, f.version)
 	duckdb.Set(w.Appender, 8, uint8(c.Op))
@@ -313,6 +315,7 @@ func (j *journal) record(f *form, tx *change.Tx, c *change.Change, kind uint8, p
 			w.Blob(9+i, row)
 		}
 	}
+
 	j.file.archive.Grow(len(packed[0]) + len(packed[1]))
 	bytes := int64(0)
 	for _, row := range rows {

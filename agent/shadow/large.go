@@ -30,6 +30,7 @@ func (df *dbFile) externalize(w *archive.ValueWriter, rel *change.Relation, row 
 		if v.State != change.InFile && (len(v.Text) < table.MinExternalSize || v.State != change.Set && v.State != change.Binary) {
 			continue
 		}
+
 		bytea := rel != nil && rel.Columns[i].TypeOID == types.Bytea
 		if v.State != change.InFile {
 			size := len(v.Text)
@@ -123,6 +124,7 @@ func (st *stream) externalizeChange(k *relationCache, rel *change.Relation, row 
 	if k.t.Refers(rel, cols) {
 		return nil
 	}
+
 	// Releases before format 4 may have left large values inline in the pending changes. Merge first, because only the
 	// tables compare inline values with references.
 	if err := st.pending.mergeAll(); err != nil {

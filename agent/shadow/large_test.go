@@ -68,6 +68,7 @@ func TestLargeValues(t *testing.T) {
 				}
 				return nil
 			}
+
 			put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("4", b, "~")},
 				change.Change{Op: change.Update, Relation: rel, Before: old("1", a, aBytes), After: row("1", "=", bBytes)})
 			put(t, d, 30, change.Change{Op: change.Update, Relation: rel, Before: old("4", b, "~"), After: row("4", "=", `\x01`)},
@@ -80,6 +81,7 @@ func TestLargeValues(t *testing.T) {
 				if got := abridged(t, d, history.Ref{OID: 20}); got != now {
 					t.Errorf("%s:\n%s\nwant\n%s", when, got, now)
 				}
+
 				then := fmt.Sprintf("1|firs|%d|%s|%[1]d|%[2]s\n2|smal|5|%[3]s|1|%s\n3|\x1afor|%d|%s|~|~", len(a), sum(a), sum("small"),
 					sum("\x00"), len(marked), sum(marked))
 				if got := abridged(t, d, history.Ref{OID: 20, AsOf: history.AsOf{LSN: 10}}); got != then {
@@ -95,6 +97,7 @@ func TestLargeValues(t *testing.T) {
 					t.Errorf("%s, the log: %s", when, got)
 				}
 			}
+
 			check("at once")
 			if err := d.Close(); err != nil {
 				t.Fatal(err)
@@ -104,6 +107,7 @@ func TestLargeValues(t *testing.T) {
 			if err := d.Checkpoint(t.Context()); err != nil {
 				t.Fatal(err)
 			}
+
 			check("after a checkpoint")
 			if err := d.Close(); err != nil {
 				t.Fatal(err)
@@ -124,6 +128,7 @@ func TestLargeValuesExpire(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { _ = d.Close() }()
+
 	rel := documents(change.IdentityDefault)
 	a, _ := long("first ")
 	b, _ := long("second")
@@ -141,6 +146,7 @@ func TestLargeValuesExpire(t *testing.T) {
 		}
 		return bytes
 	}
+
 	if n := size(); n < 2*table.Large {
 		t.Fatalf("%d bytes are kept apart", n)
 	}
@@ -151,6 +157,7 @@ func TestLargeValuesExpire(t *testing.T) {
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	if n := size(); n < 2*table.Large {
 		t.Error("a value is gone while somebody may read it")
 	}
@@ -193,6 +200,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 				if err := d.Close(); err != nil {
 					t.Fatal(err)
 				}
+
 				open := func() {
 					var err error
 					if d, err = Open(t.Context(), Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Direct: direct,
@@ -202,6 +210,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 				}
 				open()
 				defer func() { _ = d.Close() }()
+
 				put(t, d, 30, change.Change{Op: change.Delete, Relation: rel, Before: row("1", a, aBytes)},
 					change.Change{Op: change.Update, Relation: rel, Before: row("2", b, bBytes), After: row("2", b, "~")},
 					change.Change{Op: change.Delete, Relation: rel, Before: row("4", a+"4", aBytes)},
@@ -217,6 +226,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 						t.Errorf("%s, versions and those that ended: %s", when, got)
 					}
 				}
+
 				check("at once")
 				if err := d.Close(); err != nil {
 					t.Fatal(err)
@@ -281,6 +291,7 @@ func TestLargeValueInFile(t *testing.T) {
 	if err := os.WriteFile("v", []byte(a), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	rel := documents(change.IdentityDefault)
 	load(t, d, rel, 10)
 	after := row("1", "v", "~")
@@ -293,6 +304,7 @@ func TestLargeValueInFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	b, err := r.Next(t.Context())
 	if err != nil || len(b.Columns) != 2 || string(b.Columns[0].Bytes[0]) != given || string(b.Columns[1].Bytes[0]) != a {
 		t.Errorf("%d columns, %v", len(b.Columns), err)
@@ -313,12 +325,14 @@ func TestManyUnchangedValues(t *testing.T) {
 		id := fmt.Sprint(i)
 		rows = append(rows, row(id, id+strings.Repeat(".", size-len(id)), "0"))
 	}
+
 	load(t, d, rel, 10, rows...)
 	for i := range 2 * n {
 		after := row(fmt.Sprint(i%n), "", fmt.Sprint(1+i/n))
 		after[1] = change.Value{State: change.Unchanged}
 		changes = append(changes, change.Change{Op: change.Update, Relation: rel, After: after})
 	}
+
 	put(t, d, 20, changes...)
 	if d.pending.bytes > d.pending.maxBytes() {
 		t.Errorf("%d bytes are pending", d.pending.bytes)

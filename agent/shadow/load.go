@@ -67,12 +67,14 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 	if err := ld.file.admit(rel); err != nil {
 		return nil, err
 	}
+
 	t := ld.tables.tableOf(rel.OID)
 	l := &Load{Relation: *rel, LSN: lsn, At: at, Filter: filter, Gen: t.NextGen(rel),
 		Stood: StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}, Member: ld.tables.members[rel.OID], loads: ld}
 	if l.unseen(t) {
 		return nil, ErrUnseen
 	}
+
 	err := ld.tx.run(func() error {
 		ld.tables.all[rel.OID] = t
 		t.Changed = true
@@ -297,6 +299,7 @@ func (p *Part) Commit(at change.Extent) error {
 	if err != nil {
 		return err
 	}
+
 	oid := p.l.Relation.OID
 	if p.large != nil || p.octal || p.w.Octal() {
 		p.l.loads.mu.Lock()
@@ -306,6 +309,7 @@ func (p *Part) Commit(at change.Extent) error {
 	if err != nil {
 		return err
 	}
+
 	p.w.Close()
 	p.w = nil
 	if p.next == nil {
@@ -386,6 +390,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 		reason = "changes may be missing from the change log, because the table was unlogged, the agent could not read it or " +
 			"its publication was changed; the table was copied again"
 	}
+
 	v, err := ld.tables.version(&l.Relation)
 	if err != nil {
 		return err
@@ -400,6 +405,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 	if l.Relation.Generated != nil { // nil for a resumed copy; the next catalog poll supplies it
 		t.Compute(l.Relation.Generated, at)
 	}
+
 	if g != nil {
 		_, interrupted, err := duckdb.One[bool](ld.file.w, "SELECT true FROM gaps WHERE relation IS NULL AND to_lsn > $1",
 			uint64(g.From.LSN))

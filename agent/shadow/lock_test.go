@@ -33,6 +33,7 @@ func TestLockRests(t *testing.T) {
 			}
 		})
 		l.Unlock()
+
 		synctest.Wait()
 		if changed != 2 {
 			t.Errorf("%d of 2 changes were made after the rest", changed)
@@ -51,6 +52,7 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel, ref := items(), history.Ref{OID: 10}
 	load(t, d, rel, 1, row("1", "a", "1"))
 	shows(t, d, ref, "1|a|1")
@@ -58,6 +60,7 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	d.mu.Lock()
 	var later sync.WaitGroup
 	defer later.Wait()
+
 	err := d.compactor.withReaders(func(c *duckdb.Conn) error {
 		later.Go(func() {
 			if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {

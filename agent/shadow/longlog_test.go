@@ -24,6 +24,7 @@ func TestWithin(t *testing.T) {
 		expected = append(expected, forecast.Expectation{OID: items().OID, Bucket: noon.Add(time.Duration(minute) * time.Minute),
 			RunID: 1, Expected: 3, Lo: 1, Hi: 5})
 	}
+
 	if err := d.SaveExpectations(t.Context(), expected); err != nil {
 		t.Fatal(err)
 	}
@@ -41,10 +42,12 @@ func TestWithin(t *testing.T) {
 			}
 		}
 	}
+
 	d.mu.Lock() // the last row group has no rows left
 	err := d.file.w.ExecAlone("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
 		"DELETE FROM changes WHERE lsn >= 500")
 	d.mu.Unlock()
+
 	profile := source(t, d, history.Ref{Name: "change_profile"})
 	if got := ask(t, d, "SELECT count(expected) FROM ("+profile+")"); err != nil || got != "7" {
 		t.Errorf("something was expected of %s minutes up to the last change: %v", got, err)

@@ -93,12 +93,14 @@ func TestLostValues(t *testing.T) {
 			t.Errorf("%s: %v", when, err)
 		}
 	}
+
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(missing); err != nil {
 		t.Fatal(err)
 	}
+
 	flip(t, damaged)
 	d = start(t, dir)
 	files := []string{filepath.Base(missing), filepath.Base(damaged)}
@@ -113,6 +115,7 @@ func TestLostValues(t *testing.T) {
 	}
 	d = start(t, dir)
 	defer func() { _ = d.Close() }()
+
 	if got := bodies(t, d); got != "first XX001 third" {
 		t.Errorf("after a rebuild: %s", got)
 	}
@@ -133,17 +136,20 @@ func TestLostValuesFetched(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { _ = d.Close() }()
+
 	rel, copied := documents(change.IdentityDefault), copyTo(s)
 	texts := map[string]string{}
 	for i, id := range []string{"1", "2", "3"} {
 		texts[id], _ = long([]string{"first ", "second", "third "}[i])
 	}
+
 	update := func() {
 		t.Helper()
 		if err := errors.Join(d.Seal(), copied.Update(t.Context(), d.archive)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	load(t, d, rel, 10, row("1", texts["1"], "~"))
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("2", texts["2"], "~")})
 	update()
@@ -151,6 +157,7 @@ func TestLostValuesFetched(t *testing.T) {
 	if err := errors.Join(os.Remove(fileOf(t, dir, texts["1"])), os.Remove(fileOf(t, dir, texts["3"]))); err != nil {
 		t.Fatal(err)
 	}
+
 	flip(t, fileOf(t, dir, texts["2"]))
 	if got := bodies(t, d); got != "XX001 XX001 XX001" {
 		t.Errorf("without their files: %s", got)
@@ -159,6 +166,7 @@ func TestLostValuesFetched(t *testing.T) {
 	if got := bodies(t, d); got != "first secon XX001" {
 		t.Errorf("after they were fetched: %s", got)
 	}
+
 	other := restored(t, s)
 	defer func() { _ = other.Close() }()
 	if got := bodies(t, other); got != "first secon XX001" {
@@ -194,6 +202,7 @@ func TestReopenUnmaps(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { _ = d.Close() }()
+
 	a, _ := long("first ")
 	load(t, d, documents(change.IdentityDefault), 10, row("1", a, "~"), row("2", a, "~"), row("3", a, "~"))
 	mapped := func() int {
@@ -203,6 +212,7 @@ func TestReopenUnmaps(t *testing.T) {
 		}
 		return strings.Count(string(maps), filepath.Join(dir, "segments", "values-"))
 	}
+
 	if got := bodies(t, d); got != "first first first" || mapped() != 1 {
 		t.Fatalf("%s, %d files are mapped", got, mapped())
 	}

@@ -23,6 +23,7 @@ func TestManySmallTables(t *testing.T) {
 	if _, at := d.Sealed(); at.IsZero() {
 		t.Error("the archive waits for a checkpoint")
 	}
+
 	all := make([]*Small, manyTables)
 	for i := range all {
 		rel := items()
@@ -32,6 +33,7 @@ func TestManySmallTables(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	var loads errgroup.Group
 	loads.SetLimit(3)
 	for group := range slices.Chunk(all, 64) {
@@ -40,6 +42,7 @@ func TestManySmallTables(t *testing.T) {
 	if err := loads.Wait(); err != nil {
 		t.Fatal(err)
 	}
+
 	for end := time.Now().Add(2 * time.Minute); ; <-time.After(100 * time.Millisecond) {
 		d.mu.Lock()
 		u, err := readUsage(d.file.w)
@@ -51,6 +54,7 @@ func TestManySmallTables(t *testing.T) {
 			break
 		}
 	}
+
 	if size := d.file.size(""); size < manyTables*smallBlock || size > 2*manyTables*smallBlock {
 		t.Errorf("the file has %d bytes", size)
 	}

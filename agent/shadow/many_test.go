@@ -16,6 +16,7 @@ func TestManyTables(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	var changes []change.Change
 	for i := range 40 {
 		rel := *items()
@@ -24,6 +25,7 @@ func TestManyTables(t *testing.T) {
 		changes = append(changes, change.Change{Op: change.Insert, Relation: &rel, After: row("2", "two", "2")},
 			change.Change{Op: change.Delete, Relation: &rel, Before: row("1", "-", "-")})
 	}
+
 	d.mu.Lock()
 	err := d.file.w.ExecAlone("FORCE CHECKPOINT") // waits for who writes beside
 	d.mu.Unlock()
@@ -34,11 +36,13 @@ func TestManyTables(t *testing.T) {
 	for i := range 40 {
 		shows(t, d, history.Ref{OID: uint32(100 + i)}, "2|two|2")
 	}
+
 	samples, run := make([]forecast.Sample, 1000), forecast.Run{Results: make([]forecast.Result, 1000)}
 	for i := range samples {
 		s := forecast.Series{ID: fmt.Sprint("series ", i), Step: time.Hour}
 		samples[i], run.Results[i].Series = forecast.Sample{Series: s, At: stamp(1), Value: 1}, s
 	}
+
 	if err := d.AppendSamples(t.Context(), samples); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	rows, err := d.Query(t.Context(), history.Query{SQL: "SELECT sum(range) FROM range(1000000000000)"})
 	if err == nil {
 		for _, err = range result.Batches(t.Context(), rows) {
@@ -27,6 +28,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.OutOfMemory {
 		t.Errorf("an endless statement ended with %v", err)
 	}
+
 	d.mu.Lock()
 	d.file.limiting.Lock()
 	d.file.evict(d.file.w, 100<<20)
@@ -36,6 +38,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	}
 	d.mu.Unlock()
 	d.file.limiting.Unlock()
+
 	rel := items()
 	load(t, d, rel, 10, row("1", "a", "1"))
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("2", "b", "2")})

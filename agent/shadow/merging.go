@@ -125,6 +125,7 @@ func (mg *merger) nextTurn(upTo int64) map[uint32]history.LSN {
 	if mg.idle() {
 		most = idleMergeBatch
 	}
+
 	asked, others := map[uint32]history.LSN{}, map[uint32]history.LSN{}
 	for oid, tl := range mg.pending.byTable {
 		if len(tl.Entries) == 0 {
@@ -139,6 +140,7 @@ func (mg *merger) nextTurn(upTo int64) map[uint32]history.LSN {
 			others[oid] = until
 		}
 	}
+
 	if !due {
 		return others
 	}

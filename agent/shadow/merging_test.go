@@ -87,6 +87,7 @@ func TestMergesInPortions(t *testing.T) {
 		load(t, d, rel, 1, row("0", "a", "0"))
 		source(t, d, history.Ref{OID: rel.OID})
 	}
+
 	const transactions, each = 4, mergeBatch/2 - 100 // the portion ends within the third
 	for n := 1; n <= transactions; n++ {
 		changes := []change.Change{{Op: change.Update, Relation: rels[1], After: row("0", "a", strconv.Itoa(n))}}
@@ -97,17 +98,20 @@ func TestMergesInPortions(t *testing.T) {
 		changes = append(changes, change.Change{Op: change.Update, Relation: rels[0], After: row("0", "a", strconv.Itoa(n))})
 		put(t, d, history.LSN(10*n), changes...)
 	}
+
 	waiting := func(want string) {
 		t.Helper()
 		if got := fmt.Sprint(len(d.pending.byTable[10].Entries), len(d.pending.byTable[11].Entries), d.pending.count); got != want {
 			t.Errorf("%s changes wait to be merged instead of %s", got, want)
 		}
 	}
+
 	d.mu.Lock()
 	more, err := d.merger.mergePortion(d.journal.pos.N)
 	if err != nil || !more {
 		t.Fatal(more, err)
 	}
+
 	left := fmt.Sprint(each+1, 1, each+2)
 	waiting(left)
 	bytes := d.pending.bytes
@@ -117,6 +121,7 @@ func TestMergesInPortions(t *testing.T) {
 		t.Errorf("%d bytes wait to be merged, and %d once they are read again", bytes, d.pending.bytes)
 	}
 	d.mu.Unlock()
+
 	for _, rel := range rels {
 		for n := range transactions + 1 {
 			at := history.Ref{OID: rel.OID, AsOf: history.AsOf{LSN: history.LSN(max(1, 10*n))}}
@@ -126,6 +131,7 @@ func TestMergesInPortions(t *testing.T) {
 			}
 		}
 	}
+
 	rows := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{OID: 10})+")")
 	if rows != strconv.Itoa(transactions*each+1) {
 		t.Errorf("the table has %s rows", rows)

@@ -33,6 +33,7 @@ func (md *metadata) Ahead(oids []uint32, of history.LSN) (name string, until his
 	}
 	md.mu.Read()
 	defer md.mu.Unlock()
+
 	tables, read := md.tables.committed(), table.Set{}
 	for _, oid := range oids {
 		for _, t := range append(tables.PartsOf(oid), tables[oid]) {
@@ -41,12 +42,14 @@ func (md *metadata) Ahead(oids []uint32, of history.LSN) (name string, until his
 			}
 		}
 	}
+
 	var latest *table.Table
 	for _, t := range read {
 		if t.Filter != nil && t.Filter.LSN > max(of, until) {
 			latest, until = t, t.Filter.LSN
 		}
 	}
+
 	for _, t := range read {
 		if latest != nil && !reflect.DeepEqual(t.Filter, latest.Filter) {
 			return table.QualifiedName(latest.Shape()), until
@@ -114,6 +117,7 @@ func (md *metadata) PositionAt(_ context.Context, at time.Time) (history.LSN, ti
 	if err := table.RefuseFuture(history.AsOf{Time: at}); err != nil {
 		return 0, at, err
 	}
+
 	last, err := table.LastCommit(md.tables.history().Read, at)
 	if err != nil {
 		return 0, at, err
@@ -122,6 +126,7 @@ func (md *metadata) PositionAt(_ context.Context, at time.Time) (history.LSN, ti
 	if err != nil {
 		return 0, at, err
 	}
+
 	for _, t := range md.tables.committed() {
 		marks := []table.Mark{t.Renewed, renewed}
 		for _, e := range t.Epochs {

@@ -69,6 +69,7 @@ func (ol *offloader) offload(ctx context.Context, local time.Duration, all cutof
 		}
 	}
 	ol.mu.Unlock()
+
 	for oid, left := range due {
 		for _, age := range offloadAges(local, kept[oid]) {
 			upTo, err := all.aged(age)
@@ -101,6 +102,7 @@ func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.
 		return err
 	}
 	defer c.Close()
+
 	var files []table.OffloadedFile
 	defer func() { ol.discard(files...) }()
 	for i := range gens.Gens {
@@ -109,6 +111,7 @@ func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.
 			return err
 		}
 	}
+
 	return ol.options.Offsite.Add(ctx, ol.file.archive.Dir, offloadedFiles(files), func() error {
 		ol.mu.Lock()
 		defer ol.mu.Unlock()
@@ -169,6 +172,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	if err != nil || whole == nil {
 		return nil, err
 	}
+
 	if whole.Bytes <= ol.options.Piece {
 		return []table.OffloadedFile{*whole}, nil
 	}
@@ -179,6 +183,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	if err != nil {
 		return nil, err
 	}
+
 	var files []table.OffloadedFile
 	after := history.LSN(0)
 	for i, end := range ends {

@@ -33,6 +33,7 @@ func TestRestoredBackup(t *testing.T) {
 		}
 		return c.Leave(t.Context(), d.archive) // whoever comes next need not wait
 	}
+
 	if err := errors.Join(grow(copyTo(s), 10, 20), d.Close(), os.CopyFS(backup, os.DirFS(dir))); err != nil {
 		t.Fatal(err)
 	}
@@ -40,6 +41,7 @@ func TestRestoredBackup(t *testing.T) {
 	if err := errors.Join(grow(copyTo(s), 30, 40), d.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	for from := history.LSN(30); from < 100; from += 30 {
 		d = start(t, backup)
 		c := copyTo(s)
@@ -52,6 +54,7 @@ func TestRestoredBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	d = start(t, dir)
 	defer d.Close()
 	if err := grow(copyTo(s), 50, 50); err != nil {
@@ -75,6 +78,7 @@ func TestHostComesBack(t *testing.T) {
 			}
 		}
 	}
+
 	grow(d, 10, 10)
 	if err := copyTo(s).Leave(t.Context(), d.archive); err != nil {
 		t.Fatal(err)
@@ -83,6 +87,7 @@ func TestHostComesBack(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	second := restored(t, s)
 	defer second.Close()
 	grow(second, 20, 30)
@@ -127,6 +132,7 @@ func TestLostAnswer(t *testing.T) {
 	if err := errors.Join(d.Seal(), c.Update(t.Context(), d.archive)); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := errors.Join(d.Append(t.Context(), []change.Tx{numberedTx(10)}), d.Seal()); err != nil {
 		t.Fatal(err)
 	}
@@ -136,6 +142,7 @@ func TestLostAnswer(t *testing.T) {
 			t.Error("the copy counts as stored")
 		}
 	}
+
 	next := copyTo(s)
 	err := next.Update(t.Context(), d.archive)
 	for err != nil && strings.Contains(err.Error(), "if it is silent") {

@@ -163,6 +163,7 @@ func TestLongUpload(t *testing.T) {
 	if err := d.Seal(); err != nil {
 		t.Fatal(err)
 	}
+
 	head := func() string {
 		r, tag, err := s.Read(t.Context(), "manifest.json")
 		if err != nil {
@@ -171,6 +172,7 @@ func TestLongUpload(t *testing.T) {
 		}
 		return tag + fmt.Sprint(r.Close())
 	}
+
 	puts := 0
 	c := offsite.New(offsite.Options{Store: s, Interval: quick, OnStep: func(step string) {
 		if step != "put" {
@@ -195,6 +197,7 @@ func TestBrokenStorage(t *testing.T) {
 	s, server, _ := storageOf(t)
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	load(t, d, &numbers, 1)
 	damage := func(change func([]byte) []byte) storetest.Fault {
 		return func(_ http.ResponseWriter, r *http.Request) bool {
@@ -207,6 +210,7 @@ func TestBrokenStorage(t *testing.T) {
 			return false
 		}
 	}
+
 	c, at := copyTo(s), history.LSN(0)
 	for what, f := range map[string]storetest.Fault{
 		"busy": func(w http.ResponseWriter, r *http.Request) bool {
@@ -231,6 +235,7 @@ func TestBrokenStorage(t *testing.T) {
 			t.Errorf("%s: afterwards %v, at %s", what, err, c.Status().Sealed)
 		}
 	}
+
 	server.Objects(func(all map[string][]byte) {
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			if strings.Contains(key, ".parquet") {
@@ -239,6 +244,7 @@ func TestBrokenStorage(t *testing.T) {
 			}
 		}
 	})
+
 	dir := t.TempDir()
 	if _, err := copyTo(s).Restore(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "damaged") {
 		t.Errorf("restoring a damaged copy: %v", err)
@@ -264,6 +270,7 @@ func TestKilledWhileStoring(t *testing.T) {
 		if end := uint64(d.journal.stored.End); end < stored {
 			t.Fatalf("after %s: the storage has %d, and had said %d", step, end, stored)
 		}
+
 		last := int64(d.journal.stored.Commit) / 10
 		if got, want := ask(t, d, "SELECT (SELECT count(*) FROM b7_1), (SELECT count(*) FROM log)"),
 			fmt.Sprintf("%d|%d", last, last*2); got != want {
@@ -272,6 +279,7 @@ func TestKilledWhileStoring(t *testing.T) {
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
 		}
+
 		d = startWith(t, dir, s)
 		for at := history.LSN(10); at <= d.journal.stored.Commit; at += 10 {
 			if got, want := summed(t, d, at), sumAt(at); got != want {
@@ -334,6 +342,7 @@ func TestPastMovedAtOnce(t *testing.T) {
 	if err := d.options.Offsite.Update(t.Context(), d.archive); err != nil {
 		t.Fatal(err)
 	}
+
 	moved := make(chan error)
 	for _, now := range []history.LSN{105, 155} {
 		go func() { moved <- d.Offload(t.Context(), stamp(now)) }()
@@ -488,6 +497,7 @@ func TestSamePast(t *testing.T) {
 			rel = items()
 			rel.Columns[1].Name = "renamed"
 		}
+
 		var texts [][]string // of what each transaction inserts, updates or deletes
 		var ops []change.Op
 		for key := range 4 {
@@ -503,6 +513,7 @@ func TestSamePast(t *testing.T) {
 			there[key] = op != change.Delete
 			texts, ops = append(texts, []string{fmt.Sprint(key), "text", fmt.Sprint(int(at))}), append(ops, op)
 		}
+
 		for _, d := range []*DB{whole, parted} {
 			changes := make([]change.Change, len(ops)) // a shadow keeps the rows that it is given
 			for i, op := range ops {
@@ -513,6 +524,7 @@ func TestSamePast(t *testing.T) {
 			}
 			put(t, d, at, changes...)
 		}
+
 		if random.IntN(3) == 0 {
 			if err := errors.Join(parted.options.Offsite.Update(t.Context(), parted.archive),
 				parted.Offload(t.Context(), stamp(at))); err != nil {

@@ -27,6 +27,7 @@ func TestReadersOfAnOpenTransaction(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer d.Close()
+
 			load(t, d, items(), 10, row("1", "one", "1"), row("2", "two", "2"))
 			put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "uno", "1")},
 				change.Change{Op: change.Delete, Relation: items(), Before: row("2", "-", "-")})
@@ -42,6 +43,7 @@ func TestReadersOfAnOpenTransaction(t *testing.T) {
 					t.Errorf("%s, the tables are %+v", when, all)
 				}
 			}
+
 			look("before")
 			tx := change.Tx{XID: 30, CommitLSN: 30, EndLSN: 31, CommitTime: stamp(30), Changes: changes}
 			if err := d.Append(t.Context(), []change.Tx{tx}); err != nil {

@@ -51,6 +51,7 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 		if len(tl.Entries) == 0 {
 			continue
 		}
+
 		var rest *table.Pending
 		if which != nil {
 			until := which(oid)
@@ -64,6 +65,7 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 		if err := t.Writer(pc.file.w).Merge(tl, pc.options.Direct, pc.file.unwritten < pc.file.memory/8); err != nil {
 			return fmt.Errorf("merge changes of %s.%s: %w", tl.Shape.Schema, tl.Shape.Name, err)
 		}
+
 		pc.count -= len(tl.Entries)
 		pc.bytes -= tl.Bytes
 		merged := pc.journal.pos.N
@@ -81,6 +83,7 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 			t.MergedN, t.Changed = merged, true
 		}
 	}
+
 	if pc.count == 0 {
 		pc.byTable = map[uint32]*table.Pending{} // also drops cached rows of tables without changes
 		pc.journal.pos.merged = upTo

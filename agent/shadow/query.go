@@ -144,6 +144,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 			return nil, queryError(ctx, fmt.Errorf("load table %s: %w", t.Name, err))
 		}
 	}
+
 	if err := qs.runSetup(ctx, c, q.Setup); err != nil {
 		return nil, err
 	}
@@ -151,6 +152,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 	for i, p := range q.Params {
 		args[i] = p
 	}
+
 	sql, receipts := qs.withReceipts(c, q.SQL, args)
 	g := newMemoryGuard(ctx, qs.file)
 	g.enter()
@@ -159,6 +161,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 		g.cancel(nil)
 		return nil, err
 	}
+
 	out := &rows{Rows: r, guard: g}
 	if receipts {
 		out.large = qs.file.archive.Values()

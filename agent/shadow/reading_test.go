@@ -18,12 +18,14 @@ func TestStaleSource(t *testing.T) {
 		rel.OID, rel.Columns = oid, append(rel.Columns, change.Column{Name: "late", TypeOID: 23, TypMod: -1, AttNum: 4})
 		return rel
 	}
+
 	update := func(rel *change.Relation, values ...string) func(*testing.T, *DB) {
 		return func(t *testing.T, d *DB) {
 			put(t, d, 20, change.Change{Op: change.Update, Relation: rel, After: row(values...)})
 			source(t, d, history.Ref{OID: rel.OID})
 		}
 	}
+
 	for name, c := range map[string]struct {
 		meanwhile func(*testing.T, *DB)
 		tries     int
@@ -39,12 +41,14 @@ func TestStaleSource(t *testing.T) {
 			t.Parallel()
 			d := start(t, t.TempDir())
 			defer d.Close()
+
 			other := items()
 			other.OID = 11
 			load(t, d, items(), 10, row("1", "a", "1"))
 			load(t, d, other, 10, row("1", "a", "1"))
 			ctx, done := d.Reading(t.Context())
 			defer done()
+
 			tries := 0
 			got, err := history.RetryStale(func() (any, error) {
 				sql, err := d.Source(ctx, history.Ref{OID: 10})

@@ -111,6 +111,7 @@ func (d *DB) match(m *archive.Manifest) error {
 	if known && id != m.Shadow {
 		return fmt.Errorf("%s: %w", d.archive.Dir, errForeign)
 	}
+
 	p := d.journal.stored
 	if p.N < m.Place.N || p.Commit < m.Place.Commit {
 		return errStale
@@ -123,6 +124,7 @@ func (d *DB) match(m *archive.Manifest) error {
 			return err
 		}
 	}
+
 	last, err := readPlace(d.file.w, m.Place.Aside)
 	if err != nil {
 		return err
@@ -239,6 +241,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, report func(stri
 	}
 	defer d.shut()
 	defer d.file.w.Within(ctx)()
+
 	d.file.replaying = true
 	d.archive.Start(m, false)
 	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}
@@ -249,6 +252,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, report func(stri
 			return fmt.Errorf("restore the checkpoint: %w", err)
 		}
 	}
+
 	for i := range m.Segments {
 		s := &m.Segments[i]
 		if err := r.segment(ctx, s, from); err != nil {
@@ -272,6 +276,7 @@ func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, report func
 		report("rebuild", f.Bytes)
 		return d.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", table, columns, d.archive.Parquet(f)))
 	}
+
 	for _, name := range plainTables {
 		if name == "renewals" && c.Tables[name].Name == "" {
 			continue // checkpoint of an earlier release
@@ -280,6 +285,7 @@ func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, report func
 			return err
 		}
 	}
+
 	for _, f := range c.Log {
 		if err := fill(logTable(f), "*", f); err != nil {
 			return err
@@ -291,6 +297,7 @@ func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, report func
 	if err := d.tx.reload(); err != nil {
 		return err
 	}
+
 	for _, t := range d.tables.all {
 		if slices.ContainsFunc(t.Gens, func(g table.Generation) bool { return d.file.tooWide(len(g.Types)) }) {
 			return errBlocks

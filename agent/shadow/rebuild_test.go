@@ -65,6 +65,7 @@ func TestRebuildWideRows(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if n := len(d.archive.Manifest().Segments); n > 2 {
 		t.Fatalf("%d segments", n)
 	}
@@ -123,6 +124,7 @@ func TestRebuildLostWithin(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	published("a")
 	load(t, d, &numbers, 1)
 	other := items()
@@ -144,6 +146,7 @@ func TestRebuildLostWithin(t *testing.T) {
 			}
 		}
 	}
+
 	d = rebuilt(t, d)
 	if got := ask(t, d, "SELECT count(*) FROM log"); got != "6" {
 		t.Errorf("%s of 6 changes", got)

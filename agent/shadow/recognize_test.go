@@ -33,6 +33,7 @@ func TestNumberGivenAgain(t *testing.T) {
 				table.Mark{}); err != nil {
 				t.Fatal(err)
 			}
+
 			put(t, d, 20, change.Change{Op: change.Update, Relation: salaries, After: row("1", "secret", "2")})
 			recognize := func(rel *change.Relation) {
 				t.Helper()
@@ -40,6 +41,7 @@ func TestNumberGivenAgain(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if !back {
 				if err := d.Drop(t.Context(), salaries.OID, table.Mark{LSN: 25, Time: stamp(25)}); err != nil {
 					t.Fatal(err)
@@ -59,6 +61,7 @@ func TestNumberGivenAgain(t *testing.T) {
 						}
 					}
 				}
+
 				if sql, err := d.Source(t.Context(), history.Ref{OID: 99, AsOf: history.AsOf{LSN: 15}}); err == nil {
 					t.Errorf("%s: the partitioned table shows a part of what it had: %s", when, ask(t, d, sql))
 				}
@@ -72,6 +75,7 @@ func TestNumberGivenAgain(t *testing.T) {
 					}
 				}
 			}
+
 			check("before the copy")
 			if err := d.Checkpoint(t.Context()); err != nil {
 				t.Fatal(err)
@@ -82,6 +86,7 @@ func TestNumberGivenAgain(t *testing.T) {
 				history.AsOf{LSN: 15}); s != nil || err != nil {
 				t.Errorf("salaries: %v, %v", s, err)
 			}
+
 			if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 				t.Fatal(err)
 			}
@@ -167,6 +172,7 @@ func TestLeftByEarlierTable(t *testing.T) {
 		d.DetectReusedOIDs(t.Context(), []*change.Relation{news}, nil, false)); err != nil {
 		t.Fatal(err)
 	}
+
 	put(t, d, 60, change.Change{Op: change.Insert, Relation: &numbers, After: row("1", "1")})
 	if err := d.Expire(t.Context(), stamp(85)); err != nil {
 		t.Fatal(err)

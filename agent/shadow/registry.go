@@ -63,6 +63,7 @@ func (reg *registry) load() error {
 		*s = append(*s, rel)
 		reg.forms.add(&rel, int32(len(*s)))
 	}
+
 	if rows, err = reg.file.w.Rows("SELECT state FROM tables"); err != nil {
 		return err
 	}
@@ -75,6 +76,7 @@ func (reg *registry) load() error {
 		reg.noteCopy(t)
 		reg.all[t.OID] = t
 	}
+
 	reg.listNames()
 	reg.placed, reg.parents = table.Mark{}, nil
 	if _, err := reg.file.readMeta("placed", &reg.placed); err != nil {
@@ -108,6 +110,7 @@ func (reg *registry) save() error {
 		}
 		list, states = append(list, fmt.Sprint(oid)), append(states, []any{oid, string(b), reg.journal.pos.N + 1})
 	}
+
 	if len(list) == 0 {
 		return nil
 	}

@@ -35,6 +35,7 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 	if lb.journal.open {
 		return nil
 	}
+
 	composites := maps.Clone(now.Made)
 	maps.DeleteFunc(composites, func(_ uint32, m change.ContainerType) bool { return m.Kind != 'c' })
 	was, had, writers := map[uint32]map[uint32]string{}, map[uint32]change.ContainerType{}, map[uint32]uint32{}
@@ -49,6 +50,7 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 		}
 		meta[key], same = string(text), same && stored == string(text)
 	}
+
 	var first firstLabels
 	if _, err := lb.file.readMeta("first", &first); err != nil || same && first.Texts == nil {
 		return err
@@ -167,6 +169,7 @@ func (lb *labels) relabelShapes(r *table.Relabeling) error {
 					c.Missing, changed = &now, true
 				}
 			}
+
 			if !changed {
 				continue
 			}

@@ -17,6 +17,7 @@ func TestRelabel(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { d.Close() }()
+
 	const mood = 20_000
 	moods := func(oid uint32) *change.Relation {
 		return &change.Relation{OID: oid, Schema: "public", Name: "moods", Identity: change.IdentityDefault,
@@ -24,6 +25,7 @@ func TestRelabel(t *testing.T) {
 				{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
 				{Name: "m", TypeOID: mood, TypMod: -1, AttNum: 2}}}
 	}
+
 	relabel := func(first, second string) {
 		t.Helper()
 		if err := d.Relabel(t.Context(), change.Labels{Texts: map[uint32]map[uint32]string{mood: {1: first,
@@ -31,6 +33,7 @@ func TestRelabel(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	relabel("calm", "hapy")
 	load(t, d, moods(1), 10, row("1", "calm"), row("2", "hapy"))
 	d.CatalogPolled(table.Mark{LSN: 15, Time: stamp(15).Add(visibleWithin)})
@@ -51,6 +54,7 @@ func TestRelabelUnseen(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	const mood, moods = 20_000, 20_001
 	for oid, c := range map[uint32]struct {
 		typ  uint32
@@ -61,6 +65,7 @@ func TestRelabelUnseen(t *testing.T) {
 				{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
 				{Name: "m", TypeOID: c.typ, TypMod: -1, AttNum: 2}}}, 10, row("1", c.text))
 	}
+
 	labels := change.Labels{Texts: map[uint32]map[uint32]string{mood: {1: "calm", 2: "happy"}},
 		Made: map[uint32]change.ContainerType{moods: {Kind: 'a', Of: []uint32{mood}}}}
 	if err := d.Relabel(t.Context(), labels); err != nil {
@@ -71,6 +76,7 @@ func TestRelabelUnseen(t *testing.T) {
 	if !slices.Equal(again, []uint32{1, 3}) {
 		t.Errorf("copied again: %v", again)
 	}
+
 	load(t, d, &change.Relation{OID: 5, Schema: "public", Name: "twice", Identity: change.IdentityDefault,
 		Columns: []change.Column{
 			{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
@@ -90,6 +96,7 @@ func TestRelabelWhileRead(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	const mood = 20_000
 	moods := func(oid uint32) *change.Relation {
 		return &change.Relation{OID: oid, Schema: "public", Name: "moods", Identity: change.IdentityDefault,
@@ -97,18 +104,21 @@ func TestRelabelWhileRead(t *testing.T) {
 				{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
 				{Name: "m", TypeOID: mood, TypMod: -1, AttNum: 2}}}
 	}
+
 	relabel := func(text string) {
 		t.Helper()
 		if err := d.Relabel(t.Context(), change.Labels{Texts: map[uint32]map[uint32]string{mood: {1: text}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	relabel("calm")
 	load(t, d, moods(1), 10, row("1", "calm"))
 	l, err := d.Load(t.Context(), moods(2), 10, stamp(10), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := l.Part()
 	if err != nil {
 		t.Fatal(err)
@@ -116,11 +126,13 @@ func TestRelabelWhileRead(t *testing.T) {
 	if err := errors.Join(p.Row(row("1", "calm")), p.Commit(change.Extent{File: 1, To: 1})); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := d.Renew(moods(1), true, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	if err := r.Row(row("1", "calm")); err != nil {
 		t.Fatal(err)
 	}
@@ -147,10 +159,12 @@ func TestRelabelAfterCopy(t *testing.T) {
 		}
 		return l
 	}
+
 	atts := func(numbers ...int16) change.Labels {
 		return change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{
 			pair: {Kind: 'c', Of: slices.Repeat([]uint32{types.Int4}, len(numbers)), Atts: numbers}}}
 	}
+
 	for name, c := range map[string]struct {
 		typ          uint32
 		before, now  change.Labels
@@ -174,6 +188,7 @@ func TestRelabelAfterCopy(t *testing.T) {
 			if err := d.NoteLabels(t.Context(), c.before); err != nil {
 				t.Fatal(err)
 			}
+
 			load(t, d, &change.Relation{OID: 1, Schema: "public", Name: "t", Identity: change.IdentityDefault,
 				Columns: []change.Column{
 					{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},

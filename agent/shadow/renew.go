@@ -169,6 +169,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 	}
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
+
 	t := ld.tables.all[oid]
 	if t == nil {
 		return 0, table.ErrMoved
@@ -180,6 +181,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 		t.Renewed.LSN > f.LSN || t.Renewed.LSN == f.LSN && t.Synced {
 		return 0, table.ErrMoved
 	}
+
 	rows := "SELECT *, 1 AS n FROM again"
 	if !r.begins {
 		if err := ld.merger.mergeFor(oid); err != nil {
@@ -193,6 +195,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 		rows += fmt.Sprintf(" UNION ALL SELECT *, -1 AS n FROM %s WHERE %s = 1", t.Layout().Referring(),
 			table.Snapshot{UpTo: f.LSN, Hidden: hidden}.Contains("lo"))
 	}
+
 	if err := c.Exec("CREATE TEMP TABLE differing AS " + g.Differing(rows)); err != nil {
 		return 0, err
 	}
@@ -203,6 +206,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 		t.Used = table.Mark{LSN: f.LSN, Time: at}
 		return 0, ld.tx.compute(t, r.p.l.Relation.Generated, t.Used)
 	}
+
 	return n, ld.tx.run(func() error {
 		if err := r.p.keep(); err != nil {
 			return err
@@ -213,6 +217,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 				return err
 			}
 		}
+
 		flush := func() error {
 			if err := ld.renew(&e); err != nil {
 				return err
@@ -220,6 +225,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 			defer func() { e.Rows, e.Times, e.Version, e.bytes = nil, nil, 0, 0 }()
 			return ld.journalRenewed(e)
 		}
+
 		take := func(cols []result.Column, i int) error {
 			row := textRow(cols[:len(cols)-1], i)
 			if !e.add(row, cols[len(row)].Ints[i], ld.file.memory) {
@@ -227,6 +233,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 			}
 			return flush()
 		}
+
 		for _, sign := range []string{"<", ">"} { // deletions first: each batch with any scans the table
 			if err := c.Each(ctx, "FROM differing WHERE n "+sign+" 0", nil, take); err != nil {
 				return err

@@ -21,6 +21,7 @@ func BenchmarkRenewal(b *testing.B) {
 	for i := range rows {
 		rows[i] = row(fmt.Sprint(i), "a", strings.Repeat(fmt.Sprintf("%016x", uint64(i)*0x9e3779b97f4a7c15), 8))
 	}
+
 	for b.Loop() {
 		d, other, began := start(b, b.TempDir()), *rel, time.Now()
 		other.OID++
@@ -35,6 +36,7 @@ func BenchmarkRenewal(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			at := history.LSN(10 + i)
 			began = time.Now()
 			if _, err := r.Commit(b.Context(), table.Filter{LSN: at, Xmin: 1, Xmax: 1}, stamp(at)); err != nil {

@@ -49,6 +49,7 @@ func TestRenewal(t *testing.T) {
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("d", "0", "30 days")})
 	now := [][]change.Value{row("a", "0.1", "1 mon"), row("b", "0", "1 mon"), row("c", "NaN", "~"),
 		row("d", "0", "1 mon -2 days +00:00:00.5"), row("e", "2", "~")}
+
 	// the snapshot does not show it
 	put(t, d, 40, change.Change{Op: change.Insert, Relation: rel, After: row("later", "5", "~")})
 	if n, err := renewal(t, d, rel, true, 30, now...); n != 7 || err != nil {
@@ -57,6 +58,7 @@ func TestRenewal(t *testing.T) {
 	if n, err := renewal(t, d, rel, true, 35, now...); n != 0 || err != nil {
 		t.Errorf("%d rows differ the second time, %v", n, err)
 	}
+
 	check := func() {
 		t.Helper()
 		shows(t, d, history.Ref{OID: 11}, "a|0.1|{1 0 0}", "b|0|{1 0 0}", "c|NaN|~", "d|0|{1 -2 500000}", "e|2|~", "later|5|~")
@@ -65,6 +67,7 @@ func TestRenewal(t *testing.T) {
 		shows(t, d, history.Ref{OID: 11, AsOf: history.AsOf{Time: stamp(33)}}, "a|0.1|{1 0 0}", "b|0|{1 0 0}", "c|NaN|~",
 			"d|0|{1 -2 500000}", "e|2|~")
 	}
+
 	check()
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -74,6 +77,7 @@ func TestRenewal(t *testing.T) {
 	}
 	d = start(t, dir)
 	defer d.Close()
+
 	check()
 	put(t, d, 50, change.Change{Op: change.Truncate, Relation: rel})
 	if _, err := renewal(t, d, rel, true, 45, now...); !errors.Is(err, table.ErrMoved) {
@@ -87,6 +91,7 @@ func TestRenewalTimes(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { d.Close() }()
+
 	rel := &change.Relation{OID: 11, Schema: "public", Name: "jobs", Columns: []change.Column{{Name: "n", TypeOID: types.Int4, TypMod: -1, AttNum: 1},
 		{Name: "text", TypeOID: types.Text, TypMod: -1, AttNum: 2}}}
 	for n := range 4 {
@@ -99,6 +104,7 @@ func TestRenewalTimes(t *testing.T) {
 			}
 		}
 	}
+
 	check := func() {
 		t.Helper()
 		for n := range 4 {
@@ -113,6 +119,7 @@ func TestRenewalTimes(t *testing.T) {
 			t.Errorf("the versions are\n%s", got)
 		}
 	}
+
 	check()
 	if err := errors.Join(d.Close(), removeFile(dir, fileName)); err != nil {
 		t.Fatal(err)
@@ -129,12 +136,14 @@ func TestLargeRenewal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rel := &change.Relation{OID: 11, Schema: "public", Name: "jobs", Columns: []change.Column{{Name: "n", TypeOID: types.Int4, TypMod: -1, AttNum: 1},
 		{Name: "text", TypeOID: types.Text, TypMod: -1, AttNum: 2}}}
 	rows := make([][]change.Value, 150_000)
 	for i := range rows {
 		rows[i] = row(fmt.Sprint(i), strings.Repeat("x", 1000))
 	}
+
 	_, err = renewal(t, d, rel, false, 10, rows...)
 	if err = errors.Join(err, d.Seal(), d.Close(), removeFile(o.Dir, fileName)); err != nil {
 		t.Fatal(err)
@@ -164,11 +173,13 @@ func TestSetLogged(t *testing.T) {
 			t.Errorf("as of %s: %v", at, err)
 		}
 	}
+
 	renamed := items()
 	renamed.Name = "events_old"
 	if _, err := renewal(t, d, renamed, false, 30, row("1", "a", "3")); !errors.Is(err, table.ErrMoved) {
 		t.Errorf("read before the stream has passed SET UNLOGGED: %v", err)
 	}
+
 	place := func(at history.LSN, parents ...uint32) error {
 		return d.Place(t.Context(), map[uint32][]uint32{events.OID: parents}, table.Mark{LSN: at, Time: stamp(at)}, table.Mark{})
 	}
@@ -181,6 +192,7 @@ func TestSetLogged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := place(31, 99, 98); err != nil || !d.tables.all[events.OID].Parts.Has(99) || d.tables.all[events.OID].Parts.Has(98) {
 		t.Errorf("an unlogged table became another one's part, or is none any more: %v", err)
 	}
@@ -193,6 +205,7 @@ func TestSetLogged(t *testing.T) {
 	if _, err := renewal(t, d, renamed, false, 40, row("1", "a", "4")); err != nil {
 		t.Fatal(err)
 	}
+
 	shows(t, d, history.Ref{OID: events.OID}, "1|a|4")
 	if n, err := renewal(t, d, renamed, false, 45, row("1", "a", "4")); n != 0 || err != nil {
 		t.Errorf("%d rows differ, %v", n, err)
@@ -201,6 +214,7 @@ func TestSetLogged(t *testing.T) {
 	if err := d.SetLogged(t.Context(), events.OID, true); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(sqlerr.ObjectNotInState, 0)
 	load(t, d, renamed, 60, row("1", "a", "6"))
 	put(t, d, 70, change.Change{Op: change.Update, Relation: renamed, After: row("1", "a", "7")})
@@ -216,6 +230,7 @@ func TestSetLogged(t *testing.T) {
 			t.Errorf("the gaps are %s", got)
 		}
 	}
+
 	check()
 	if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 		t.Fatal(err)

@@ -47,6 +47,7 @@ func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.
 		return err
 	}
 	defer c.Close()
+
 	records := "FROM (" + fmt.Sprintf(replaySQL, r.d.archive.Parquet(s.File), after.N, after.Aside) + ")"
 	parts, err := recordRanges(ctx, c, records)
 	if err != nil {
@@ -60,6 +61,7 @@ func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.
 			return err
 		}
 	}
+
 	if err := errors.Join(r.renew(), r.end(ctx)); err != nil {
 		return err
 	}
@@ -136,6 +138,7 @@ func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err e
 	if err != nil {
 		return err
 	}
+
 	c := change.Change{Op: change.Op(cols[8].Ints[i]), Seq: cols[3].Ints[i]}
 	if c.Relation, err = r.relation(shapeKey{uint32(cols[6].Ints[i]), int32(cols[7].Ints[i])}); err != nil {
 		return err
@@ -146,6 +149,7 @@ func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err e
 	if c.After, err = table.PackedIn(duckdb.Value(&cols[10], i)).Values(); err != nil {
 		return err
 	}
+
 	tx := &r.txs[len(r.txs)-1]
 	tx.Changes = append(tx.Changes, c)
 	r.changes++
@@ -209,6 +213,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	if err := r.renew(); err != nil {
 		return err
 	}
+
 	switch { // these events can occur inside a transaction
 	case e.Shape != nil:
 	case e.Reshape != nil, e.Lose != nil:
@@ -219,6 +224,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case e.Load != nil:
 		return d.loads.replayLoad(e.Load)
@@ -242,6 +248,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	case e.Relabel != nil:
 		return d.merger.transactMerged(func() error { return d.labels.relabel(e.Relabel) })
 	}
+
 	return d.tx.run(func() error { // joins the open transaction, if any
 		switch {
 		case e.Shape != nil:

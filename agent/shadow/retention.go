@@ -70,6 +70,7 @@ func (rt *retention) expireAll(ctx context.Context, now time.Time, overBudget ta
 		if unpinned.LSN < upTo.LSN {
 			upTo = unpinned
 		}
+
 		due := logged[oid].rows > 0 && logged[oid].first <= upTo.LSN
 		if err == nil && !due {
 			due, err = rt.ended(oid, upTo.LSN, pinned)

@@ -20,12 +20,14 @@ func TestKeptByName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	made := func(oid uint32, name string) *change.Relation {
 		rel := numbers
 		rel.OID, rel.Name = oid, name
 		load(t, d, &rel, 1)
 		return &rel
 	}
+
 	ledger := *made(10, "ledger")
 	made(11, "other")
 	made(12, "events_2026") // of events, which is partitioned
@@ -37,6 +39,7 @@ func TestKeptByName(t *testing.T) {
 	if err := d.Partitioned(t.Context(), []change.Relation{{OID: 99, Schema: "public", Name: "events"}}, at, table.Mark{}); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := d.Place(t.Context(), map[uint32][]uint32{10: nil, 11: nil, 12: {99}, 13: {99}, 14: {99, 10}}, at, table.Mark{}); err != nil {
 		t.Fatal(err)
 	}
@@ -47,6 +50,7 @@ func TestKeptByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	got, kept := map[uint32]Limit{}, d.tables.retentionLimits(d.options)
 	for oid, tl := range d.tables.all {
 		got[oid] = kept.of(tl)

@@ -45,6 +45,7 @@ func TestRetention(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other := numbers
 	other.OID, other.Name = 8, "other"
 	load(t, d, &numbers, 1)
@@ -61,6 +62,7 @@ func TestRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	put(t, d, 101, change.Change{Op: change.Message, After: row("beat", "2")})
 	rows := ask(t, d, source(t, d, history.Ref{OID: 7})+" ORDER BY ALL")
 	check := func(when string, oldest history.LSN, first, versions string) {
@@ -77,12 +79,14 @@ func TestRetention(t *testing.T) {
 			t.Errorf("%s: the oldest version is valid from %s s on, want %d", when, got, oldest)
 		}
 	}
+
 	expire := func() {
 		t.Helper()
 		if err := d.Expire(t.Context(), stamp(105)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := d.Pin(t.Context(), "build", 30); err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +94,7 @@ func TestRetention(t *testing.T) {
 		{OID: 7, Bucket: stamp(100)}}); err != nil {
 		t.Fatal(err)
 	}
+
 	expire()
 	if got := ask(t, d, "SELECT count(*) FROM expectations"); got != "1" {
 		t.Errorf("%s minutes have an expectation", got)
@@ -98,6 +103,7 @@ func TestRetention(t *testing.T) {
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	lose := func() {
 		t.Helper()
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
@@ -107,6 +113,7 @@ func TestRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	lose()
 	check("rebuilt with a pin", 30, "40", "7")
 	if pins, err := d.Pins(t.Context()); err != nil || len(pins) != 1 || pins[0].LSN != 30 {
@@ -118,6 +125,7 @@ func TestRetention(t *testing.T) {
 	if err := errors.Join(d.PinFor(t.Context(), "late", 10, []uint32{1234}), d.Unpin(t.Context(), "late")); err != nil {
 		t.Errorf("for who reads another table: %v", err)
 	}
+
 	if err := d.Unpin(t.Context(), "build"); err != nil {
 		t.Fatal(err)
 	}
@@ -129,6 +137,7 @@ func TestRetention(t *testing.T) {
 	if got := ask(t, d, "SELECT string_agg(lsn, ' ' ORDER BY lsn) FROM log WHERE oid = 0"); got != "101" {
 		t.Errorf("messages at %s are left", got)
 	}
+
 	lose() // from the checkpoint, whose files are older, and segments
 	check("rebuilt", 50, "60", "5")
 	if err := d.Close(); err != nil {
@@ -139,6 +148,7 @@ func TestRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = d.Close() }()
+
 	expire()
 	check("by size", 70, "80", "3")
 	if err := d.Close(); err != nil {
@@ -211,6 +221,7 @@ func TestReadMeanwhile(t *testing.T) {
 		}
 		done()
 	}
+
 	reading, done := d.ReadingFrom(t.Context(), 25)
 	defer done()
 	if _, err := d.Source(reading, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 28}}); err != nil {

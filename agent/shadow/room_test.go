@@ -36,6 +36,7 @@ func TestUnsealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	load(t, d, &numbers, 1)
 	at := history.LSN(0)
 	for _, c := range []struct {

@@ -29,6 +29,7 @@ func TestAccuracy(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	wave := func(h int) float64 { return 100 + float64(h%24) + float64(h/24) } // a day later it is one more
 	samples := hourly("load.total_calls", "load", "1/s", time.Hour, 200, wave)
 	samples = append(samples, hourly("volume.rows:public.a", "volume", "rows", 24*time.Hour, 200,
@@ -38,6 +39,7 @@ func TestAccuracy(t *testing.T) {
 	if err := d.AppendSamples(t.Context(), samples); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, begun := range []int{96, 120} {
 		at := monday.Add(time.Duration(begun) * time.Hour)
 		result := func(s forecast.Series, level float64, to time.Time, points ...forecast.Point) forecast.Result {
@@ -52,6 +54,7 @@ func TestAccuracy(t *testing.T) {
 			}
 			load = append(load, p)
 		}
+
 		noon := at.Add(12 * time.Hour) // a level at a time within the day
 		run := forecast.Run{StartedAt: at, Version: 7, Parameters: map[string]string{"level": "95"},
 			Results: []forecast.Result{
@@ -64,11 +67,13 @@ func TestAccuracy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	accuracy := func(readable []uint32) string {
 		return ask(t, d, "SELECT series, extract(epoch FROM horizon)::BIGINT // 3600, runs, points, round(error, 3), "+
 			"round(naive_error, 3), round(skill, 3), level, round(coverage, 2), flag FROM ("+
 			source(t, d, history.Ref{Name: "foreshadow.forecast_accuracy", Readable: readable})+") ORDER BY series, horizon")
 	}
+
 	// The load's first point has no lead yet. Its naive is one too small for each day ahead. The rows grew by 120,
 	// and 300 were said.
 	got := accuracy(nil)
@@ -81,6 +86,7 @@ func TestAccuracy(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, got)
 		}
 	}
+
 	if !strings.Contains(got, "key.last") || strings.Contains(accuracy([]uint32{}), "key.last") {
 		t.Error("how far a key has come is shown to who may not read its table, or to nobody")
 	}
@@ -95,6 +101,7 @@ func TestFlags(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	run := forecast.Run{StartedAt: monday}
 	for name, b := range map[string]forecast.Backtest{
 		"good": {Origins: 5, Skill: 0.2}, "even": {Origins: 5, Skill: 0}, "bad": {Origins: 5, Skill: -0.5},
@@ -109,6 +116,7 @@ func TestFlags(t *testing.T) {
 		run.Limits = append(run.Limits, forecast.Limit{Kind: "disk", Object: name,
 			Basis: forecast.Basis{Model: "m", From: monday, To: monday, Backtest: b}})
 	}
+
 	if _, err := d.SaveRun(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}

@@ -68,6 +68,7 @@ func sealer(dir, step string) error {
 	if strings.HasPrefix(name, "compact") {
 		o.Direct = -1
 	}
+
 	left, _ := strconv.Atoi(count)
 	onStep := func(s string) {
 		if s != name {
@@ -78,6 +79,7 @@ func sealer(dir, step string) error {
 			select {}
 		}
 	}
+
 	copied, err := killedStorage(onStep)
 	if err != nil {
 		return err
@@ -85,6 +87,7 @@ func sealer(dir, step string) error {
 	if copied != nil {
 		o.Offsite, o.Local = copied, 50*time.Second
 	}
+
 	d, err := Open(context.Background(), o)
 	if err != nil {
 		return err
@@ -94,6 +97,7 @@ func sealer(dir, step string) error {
 		d.stop() // the steps are those of compactAlong only
 		d.parts.Wait()
 	}
+
 	ctx := context.Background()
 	if len(d.tables.all) == 0 {
 		l, err := d.Load(ctx, &numbers, 1, stamp(1), nil)
@@ -104,6 +108,7 @@ func sealer(dir, step string) error {
 			return err
 		}
 	}
+
 	for at := d.journal.pos.Commit + 10; ; at += 10 {
 		if err := d.AppendSamples(ctx, []forecast.Sample{{Series: forecast.Series{ID: "s", Step: time.Second},
 			At: stamp(at), Value: float64(at)}}); err != nil {
@@ -112,6 +117,7 @@ func sealer(dir, step string) error {
 		if err := d.Append(ctx, []change.Tx{numberedTx(at)}); err != nil {
 			return err
 		}
+
 		if strings.HasPrefix(name, "compact") {
 			if err := compactAlong(ctx, d, onStep); err != nil {
 				return err
@@ -123,6 +129,7 @@ func sealer(dir, step string) error {
 		if err := d.Seal(); err != nil {
 			return err
 		}
+
 		d.archive.CheckpointIfDue(ctx)
 		end, _ := d.Sealed()
 		if copied != nil {
@@ -150,6 +157,7 @@ func TestCheckpointFails(t *testing.T) {
 	if err := errors.Join(d.Append(t.Context(), []change.Tx{numberedTx(10)}), d.Seal()); err != nil {
 		t.Fatal(err)
 	}
+
 	files := func() (names []string) {
 		entries, err := os.ReadDir(d.archive.Dir)
 		if err != nil {
@@ -160,6 +168,7 @@ func TestCheckpointFails(t *testing.T) {
 		}
 		return names
 	}
+
 	before, written := files(), 0
 	d.archive.OnStep = func(step string) {
 		if step != "written" {
@@ -176,6 +185,7 @@ func TestCheckpointFails(t *testing.T) {
 			}
 		}
 	}
+
 	if err := d.Checkpoint(t.Context()); err == nil || written < 3 {
 		t.Fatalf("the checkpoint did not fail after %d files: %v", written, err)
 	}
@@ -235,6 +245,7 @@ func TestKilledWhileSealing(t *testing.T) {
 				}
 			}
 		}
+
 		d := start(t, dir)
 		if end := uint64(d.journal.stored.End); end < confirmed {
 			t.Fatalf("after %s: the shadow stands at %d, %d was confirmed", steps[i], end, confirmed)
@@ -245,6 +256,7 @@ func TestKilledWhileSealing(t *testing.T) {
 			}
 			continue
 		}
+
 		last := int64(d.journal.stored.Commit) / 10
 		want := fmt.Sprintf("%d|%d|%d|%d", last, last*2, last*2, last)
 		if got := ask(t, d, "SELECT (SELECT count(*) FROM b7_1), (SELECT count(*) FROM log), (SELECT count(DISTINCT "+
@@ -271,12 +283,14 @@ func killed(t *testing.T, dir, step string, env ...string) (confirmed uint64) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	hung := false
 	for lines := bufio.NewScanner(out); !hung && lines.Scan(); {
 		if hung = lines.Text() == "hang"; !hung {
 			confirmed, _ = strconv.ParseUint(lines.Text(), 10, 64)
 		}
 	}
+
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	if !hung {
@@ -315,12 +329,14 @@ func TestDamagedSegment(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range append(m.Files(), archive.File{Name: archive.ManifestName}) {
 		name := filepath.Join(segments, f.Name)
 		good, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for what, damage := range map[string]func() error{
 			"changed": func() error {
 				b := append([]byte(nil), good...)
@@ -348,6 +364,7 @@ func TestDamagedSegment(t *testing.T) {
 			}
 		}
 	}
+
 	d := start(t, dir)
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(*) FROM b7_1"); got != "5" {
@@ -404,6 +421,7 @@ func TestDamagedFile(t *testing.T) {
 			}
 			d := start(t, dir)
 			defer d.Close()
+
 			if got := ask(t, d, "SELECT count(*), count(DISTINCT id) FROM (SELECT c0 AS id FROM b7_1)"); got != "5|5" {
 				t.Errorf("%s rows", got)
 			}
@@ -428,12 +446,14 @@ func TestRebuildStopped(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	stop := func(_ []string, a slog.Attr) slog.Attr {
 		if a.String() == "step=verify" {
 			cancel()
 		}
 		return a
 	}
+
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: stop}))
 	if _, err := Open(ctx, Options{Dir: dir, Log: log}); !errors.Is(err, context.Canceled) {
 		t.Fatalf("it ends with %v", err)
@@ -495,6 +515,7 @@ func TestNoSegments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for end := time.Now().Add(5 * time.Minute); ; {
 		if lsn, _ := d.Sealed(); lsn == 51 {
 			break
@@ -504,6 +525,7 @@ func TestNoSegments(t *testing.T) {
 		}
 		<-time.After(10 * time.Millisecond)
 	}
+
 	if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 		t.Fatal(err)
 	}

@@ -210,6 +210,7 @@ func (d *DB) background(ctx context.Context) {
 		case <-pace.After(500 * time.Millisecond):
 		case <-d.merger.kick:
 		}
+
 		d.mu.Lock()
 		if d.file.db.Load().Invalid() {
 			d.tryReopen()
@@ -217,6 +218,7 @@ func (d *DB) background(ctx context.Context) {
 			d.compactor.checkpointIfDue()
 			d.compactor.trimMemory()
 		}
+
 		due := d.merger.due()
 		d.mu.Unlock()
 		if !due {

@@ -106,6 +106,7 @@ func ask(t testing.TB, d *DB, sql string) string {
 		t.Fatalf("%s: %v", sql, err)
 	}
 	defer r.Close()
+
 	var lines []string
 	for {
 		b, err := r.Next(t.Context())
@@ -115,6 +116,7 @@ func ask(t testing.TB, d *DB, sql string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i := range b.Len {
 			var cells []string
 			for j := range b.Columns {
@@ -175,6 +177,7 @@ func TestChangesAndTimeTravel(t *testing.T) {
 	}
 	d = start(t, dir)
 	defer d.Close()
+
 	shows(t, d, history.Ref{OID: 10}, "4|new|5")
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 10}}, "1|one|1", "2|two|~")
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 25}}, "1|one|11", "2|two|~", "3|three|3")
@@ -185,6 +188,7 @@ func TestChangesAndTimeTravel(t *testing.T) {
 			t.Errorf("as of %v: %v", at, err)
 		}
 	}
+
 	got := ask(t, d, "SELECT lsn, seq, transaction_type, primary_key, before, after, unknown_columns FROM ("+source(t,
 		d, history.Ref{Name: "change_log"})+") ORDER BY lsn, seq")
 	want := `20|0|insert|{"id": 3}|~|{"id": 3, "body": "three", "n": 3}|~
@@ -287,6 +291,7 @@ func TestShapes(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := items()
 	load(t, d, rel, 10, row("1", "one", "1"), row("2", "two", "2"))
 	put(t, d, 20, change.Change{Op: change.Delete, Relation: rel, Before: row("1", "-", "-")})
@@ -307,6 +312,7 @@ func TestShapes(t *testing.T) {
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Error(err)
 	}
+
 	if _, err := d.Load(t.Context(), retyped, 60, stamp(60),
 		&table.Filter{LSN: 60, Xmin: 50, Xmax: 50}); !errors.Is(err, ErrUnseen) {
 		t.Error(err)
@@ -321,6 +327,7 @@ func TestParts(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := items()
 	load(t, d, rel, 10)
 	part := func(from, n int, last bool) change.Tx {
@@ -331,6 +338,7 @@ func TestParts(t *testing.T) {
 		}
 		return tx
 	}
+
 	put(t, d, 15, change.Change{Op: change.Insert, Relation: rel, After: row("-1", "x", "1")})
 	app := func(tx change.Tx) {
 		t.Helper()
@@ -338,6 +346,7 @@ func TestParts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	app(part(0, 150_000, false))
 	shows(t, d, history.Ref{OID: 10}, "-1|x|1")
 	if err := d.Advance(t.Context(), 19); err == nil {
@@ -351,6 +360,7 @@ func TestParts(t *testing.T) {
 	if got := ask(t, d, "SELECT count(*) FROM ("+early+")"); got != "151001" {
 		t.Errorf("%s rows of a transaction were seen without the others", got)
 	}
+
 	app(part(0, 150_000, false))
 	app(part(150_000, 1000, true))
 	if got := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{OID: 10})+")"); got != "151001" {
@@ -368,6 +378,7 @@ func TestInterrupt(t *testing.T) {
 	defer d.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
+
 	began := time.Now()
 	r, err := d.Query(ctx, history.Query{SQL: "SELECT count(*) FROM range(100000000000) a, range(1000) b"})
 	if err == nil {
@@ -380,6 +391,7 @@ func TestInterrupt(t *testing.T) {
 	if _, err := d.Query(t.Context(), history.Query{SQL: "DELETE FROM changes"}); sqlerr.Code(err) != sqlerr.ReadOnlyTransaction {
 		t.Error(err)
 	}
+
 	five := "5"
 	r, err = d.Query(t.Context(), history.Query{SQL: "SELECT $1::INTEGER + t.a FROM t", Params: []*string{&five},
 		Tables: []result.Table{{Name: "t", Columns: []result.TableColumn{{Name: "a", Type: "BIGINT"}},
@@ -388,6 +400,7 @@ func TestInterrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	b, err := r.Next(t.Context())
 	if err != nil || b.Columns[0].Ints[0] != 7 {
 		t.Error(err)
@@ -419,6 +432,7 @@ func TestHeld(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := items()
 	l, err := d.Load(t.Context(), rel, 30, stamp(30), &table.Filter{LSN: 30, Xmin: 25, Xmax: 30, Xip: []uint32{26}})
 	if err == nil {
@@ -430,6 +444,7 @@ func TestHeld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wider := *rel
 	wider.Columns = append([]change.Column{{Name: "gone", TypeOID: types.Int4, TypMod: -1, AttNum: 9}}, rel.Columns...)
 	put(t, d, 20, change.Change{Op: change.Update, Relation: &wider, After: row("0", "1", "=", "20")})
@@ -469,6 +484,7 @@ func TestClockGoesBack(t *testing.T) {
 	defer d.Close()
 	rel := items()
 	load(t, d, rel, 10)
+
 	// the clock was set back after the second commit
 	clock := map[history.LSN]int{20: 20, 30: 50, 40: 25, 50: 30, 60: 60}
 	for lsn := history.LSN(20); lsn <= 60; lsn += 10 {
@@ -481,6 +497,7 @@ func TestClockGoesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for at, want := range map[int]string{19: "0", 20: "1", 24: "1", 25: "3", 29: "3", 30: "4", 49: "4", 50: "4",
 		59: "4", 60: "5"} {
 		when := stamp(history.LSN(at))

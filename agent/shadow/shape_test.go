@@ -19,6 +19,7 @@ func TestStaleCatalog(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	nine := "9"
 	narrow := &change.Relation{OID: 7, Schema: "public", Name: "docs", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: 23, TypMod: -1, Key: true, AttNum: 1}}}
@@ -94,6 +95,7 @@ func TestRenamedText(t *testing.T) {
 			Columns: []change.Column{{Name: "id", TypeOID: 23, TypMod: -1, Key: true, AttNum: 1},
 				{Name: name, TypeOID: 1700, TypMod: 12<<16 | 3 + 4, AttNum: 2}}}
 	}
+
 	load(t, d, shape("was"), 1, row("1", "0.125"), row("3", "3.000"), row("4", "4.000"))
 	put(t, d, 10, change.Change{Op: change.Delete, Relation: shape("was"), Before: row("3", "-")},
 		change.Change{Op: change.Insert, Relation: shape("was"), After: row("2", "NaN")},
@@ -120,6 +122,7 @@ func TestUnknownStretch(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	before := &change.Relation{OID: 7, Schema: "public", Name: "docs", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: 23, TypMod: -1, Key: true, AttNum: 1}}}
 	after := *before

@@ -38,6 +38,7 @@ func BenchmarkTableSize(b *testing.B) {
 					u.update(b, d, batch)
 					source(b, d, history.Ref{OID: u.rel.OID})
 				}
+
 				each := time.Since(began) / (batch * batches)
 				began = time.Now()
 				waits := u.waits(b, d)
@@ -47,6 +48,7 @@ func BenchmarkTableSize(b *testing.B) {
 				if rows == 1_000_000 {
 					change1, wait1 = each, wait
 				}
+
 				b.ReportMetric(float64(each.Nanoseconds())/1e3, "us/change")
 				b.ReportMetric(float64(wait.Microseconds())/1e3, "ms/read-after-100-p50")
 				b.ReportMetric(float64(waits[len(waits)*99/100].Microseconds())/1e3, "ms/read-after-100-p99")
@@ -80,6 +82,7 @@ func BenchmarkWholeUpdate(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
+
 				each := time.Since(began) / time.Duration(rows)
 				smallest = cmp.Or(smallest, each)
 				b.ReportMetric(float64(each.Nanoseconds())/1e3, "us/change")
@@ -111,6 +114,7 @@ func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 	before := d.compactor.compactedAt
 	d.compactor.took = 0 // as after a start: it is due at once
 	d.mu.Unlock()
+
 	var done atomic.Bool
 	var reader sync.WaitGroup
 	reader.Go(func() {
@@ -125,6 +129,7 @@ func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 			d.mu.Unlock()
 		}
 	})
+
 	for !done.Load() {
 		u.update(b, d, 100)
 		<-time.After(10 * time.Millisecond)

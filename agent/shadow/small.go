@@ -59,6 +59,7 @@ func (ld *loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *
 	if err := ld.storeSmall(all, copies); err != nil {
 		return fmt.Errorf("load small tables: %w", err)
 	}
+
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
 	return ld.merger.transactMerged(func() error {
@@ -151,11 +152,13 @@ func (l *Load) fill(c *duckdb.Conn, rows []byte) (octal bool, err error) {
 	if err := c.ExecAll(l.Gen.Create(l.Relation.OID)...); err != nil || len(values) == 0 {
 		return false, err
 	}
+
 	w, err := c.Appender(l.base(), len(l.Gen.Types)+1)
 	if err != nil {
 		return false, err
 	}
 	defer w.Close()
+
 	for row := range slices.Chunk(values, len(l.Gen.Types)) {
 		if err := table.SetRow(w, row); err != nil {
 			return false, err

@@ -21,6 +21,7 @@ func TestSmall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = d.Close() }()
+
 	first, second, empty := items(), items(), items()
 	second.OID, second.Name, empty.OID, empty.Name = 11, "prices", 12, "empty"
 	second.Columns[2].TypeOID, second.Columns[2].TypMod = types.Numeric, 10<<16+2+4
@@ -34,6 +35,7 @@ func TestSmall(t *testing.T) {
 		}
 		return s
 	}
+
 	if err := d.LoadSmall([]*Small{small(first, row("1", "one", "1"), row("2", "~", "~")), small(second, row("7", "a\xff", "NaN"), row("8", "", "1.50")),
 		small(empty)}, 10, stamp(10), nil); err != nil {
 		t.Fatal(err)
@@ -51,6 +53,7 @@ func TestSmall(t *testing.T) {
 			t.Errorf("as text: %s; with other bytes: %s", as, d.Octal())
 		}
 	}
+
 	check()
 	if err := d.Close(); err != nil {
 		t.Fatal(err)

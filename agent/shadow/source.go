@@ -99,6 +99,7 @@ func (rd *reader) fetched(ctx context.Context, past bool, write func(table.Log) 
 		}
 		return write(log)
 	}()
+
 	if duckdb.Is(err, duckdb.OutOfMemory) {
 		return "", errMemory
 	}
@@ -138,10 +139,12 @@ func (rd *reader) view(ref history.Ref) (string, error) {
 			return rd.tablesView(ref), nil
 		}
 	}
+
 	file := name
 	if ref.Omissions {
 		file = "omissions"
 	}
+
 	b, err := viewFiles.ReadFile("views/" + file + ".sql")
 	if err != nil {
 		return "", sqlerr.New(sqlerr.UndefinedTable, "relation \"foreshadow.%s\" does not exist", name)
@@ -164,10 +167,12 @@ func (rd *reader) placeholders(ref history.Ref, name string) *strings.Replacer {
 			expired = max(expired, t.SinceTime.UnixMicro())
 		}
 	}
+
 	private := "'key.'"
 	if ref.Approver {
 		private = "'key.column_'"
 	}
+
 	// A user who may read all tables also sees logical decoding messages, which belong to no table.
 	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", []string{"*"}
 	if ref.Readable != nil {
@@ -182,6 +187,7 @@ func (rd *reader) placeholders(ref history.Ref, name string) *strings.Replacer {
 		keys = append(tables.Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) }),
 			rd.tables.parents.Names(ref.Readable)...)
 	}
+
 	versions := ""
 	if name == "history_sizes" {
 		versions = versionSizesSQL(tables, ref.Readable)

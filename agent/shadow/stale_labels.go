@@ -60,6 +60,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 			changed = true
 		}
 	}
+
 	renamed := maps.Clone(e.Texts)
 	for typ, w := range labels {
 		if len(w.old) > 0 { // even if the text is unchanged: it may have been renamed and back
@@ -69,6 +70,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 			doubt(typ, w.now...)
 		}
 	}
+
 	for typ, was := range e.Was {
 		putText(o.Texts, typ, anyText, anyText)
 		putText(o.Doubtful, typ, anyText, now.LSN)
@@ -76,6 +78,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 			doubt(typ, anyText)
 		}
 	}
+
 	for typ, pairs := range renamed {
 		for old, text := range o.Texts[typ] {
 			if next, ok := pairs[text]; ok {
@@ -86,6 +89,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 			putText(o.Texts, typ, old, text)
 		}
 	}
+
 	for typ, pairs := range o.Texts {
 		for n, text := range now.Texts[typ] {
 			if first, ok := pairs[text]; ok && first != text && was[typ][n] != text {
@@ -192,6 +196,7 @@ func (lb *labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doub
 		}
 		again.Texts[typ] = w.old
 	}
+
 	for _, t := range lb.tables.all {
 		if !t.Synced || t.Dropped != 0 {
 			continue
@@ -227,6 +232,7 @@ func (lb *labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, c
 	if !affected && !inKey {
 		return false, nil
 	}
+
 	since := table.Mark{LSN: lb.journal.polled.LSN, Time: lb.journal.polled.Time.Add(-visibleWithin)}
 	came, _, err := duckdb.One[bool](lb.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND (lsn > $2 OR commit_time > $3)", t.OID,
 		uint64(since.LSN), since.Time)
@@ -236,6 +242,7 @@ func (lb *labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, c
 	for _, m := range []table.Mark{t.Renewed, t.Used, t.Epochs.Last().In} {
 		came = came || m.LSN > since.LSN || m.Time.After(since.Time)
 	}
+
 	if !came {
 		return false, nil
 	}

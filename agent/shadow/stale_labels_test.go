@@ -18,6 +18,7 @@ import (
 func TestOldTexts(t *testing.T) {
 	t.Parallel()
 	const enum, regclass = 20_000, 2205
+
 	// A step is a look that shows the texts of the values, with * after one that was written anew, or a DELETE, or an INSERT by a
 	// transaction: "new" has begun after the last look, "open" before the first step, "stale" is new on a server
 	// that keeps old texts, and "both" open on such a one.
@@ -54,6 +55,7 @@ func TestOldTexts(t *testing.T) {
 			dir := t.TempDir()
 			d := start(t, dir)
 			defer func() { d.Close() }()
+
 			rel := &change.Relation{OID: 1, Schema: "public", Name: "t", Identity: change.IdentityDefault, Columns: []change.Column{
 				{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}, {Name: "v", TypeOID: c.typ, TypMod: -1, AttNum: 2}}}
 			load(t, d, rel, 10)
@@ -99,6 +101,7 @@ func TestOldTexts(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			holds := func() {
 				t.Helper()
 				if again := len(d.Unsynced()) > 0; again != (c.want == "") {
@@ -110,6 +113,7 @@ func TestOldTexts(t *testing.T) {
 					t.Errorf("the log has %s", got)
 				}
 			}
+
 			holds()
 			d.Close()
 			if err := removeFile(dir, fileName); err != nil {

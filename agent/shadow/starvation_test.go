@@ -28,12 +28,14 @@ func TestCaptureBesideGreedyStatements(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	rel := items()
 	load(t, d, rel, 10)
 	var failed atomic.Int64
 	var clients sync.WaitGroup
 	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer stop()
+
 	for range *greedyClients {
 		clients.Go(func() {
 			for failed.Load() < int64(*greedyStatements) && ctx.Err() == nil {
@@ -49,6 +51,7 @@ func TestCaptureBesideGreedyStatements(t *testing.T) {
 			}
 		})
 	}
+
 	stored, retries := int64(0), 0
 	for more := true; more && ctx.Err() == nil; {
 		lsn := history.LSN(20 + 10*stored)
@@ -61,6 +64,7 @@ func TestCaptureBesideGreedyStatements(t *testing.T) {
 		stored++
 		more = failed.Load() < int64(*greedyStatements)
 	}
+
 	clients.Wait()
 	n, err := d.RowCount(ctx, rel.OID)
 	for ; sqlerr.Code(err) == sqlerr.CannotConnectNow && ctx.Err() == nil; n, err = d.RowCount(ctx, rel.OID) {

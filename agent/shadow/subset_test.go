@@ -15,6 +15,7 @@ func TestSubset(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := &change.Relation{OID: 1, Schema: "public", Name: "t", Identity: change.IdentityDefault, Version: 1,
 		Columns: []change.Column{{Name: "id", TypeOID: 20, TypMod: -1, Key: true, AttNum: 1},
 			{Name: "a b", TypeOID: 25, TypMod: -1, AttNum: 2}, {Name: "u", TypeOID: 2950, TypMod: -1, AttNum: 3}}}
@@ -26,6 +27,7 @@ func TestSubset(t *testing.T) {
 		}
 		rows = append(rows, r)
 	}
+
 	load(t, d, rel, 1, rows...)
 	if n, err := d.Count(t.Context(), 1, 0); n != 1000 || err != nil {
 		t.Errorf("counted %d, %v", n, err)
@@ -46,6 +48,7 @@ func TestSubset(t *testing.T) {
 			t.Errorf("%+v: %v", c.s, err)
 			continue
 		}
+
 		n := 0
 		for {
 			b, err := got.Next(t.Context())
@@ -57,6 +60,7 @@ func TestSubset(t *testing.T) {
 			}
 			n += b.Len
 		}
+
 		_ = got.Close()
 		if n < c.low || n > c.high || got.Fields()[1].Name != "a b" {
 			t.Errorf("%+v: %d rows of %v", c.s, n, got.Fields())

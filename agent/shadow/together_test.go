@@ -15,6 +15,7 @@ func TestTogether(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
+
 	rel := &change.Relation{OID: 1, Schema: "public", Name: "t", Identity: change.IdentityDefault, Version: 1,
 		Columns: []change.Column{{Name: "id", TypeOID: 20, TypMod: -1, Key: true, AttNum: 1}}}
 	load(t, d, rel, 1, row("1"))
@@ -27,6 +28,7 @@ func TestTogether(t *testing.T) {
 			Rows: [][]any{{int64(7)}}}
 		return history.Query{SQL: "SELECT count(*) FROM (" + source + ")", Tables: []result.Table{beside}}
 	}
+
 	var seen []int64
 	err := d.InSnapshot(t.Context(), func(query func(history.Query) (result.Rows, error)) error {
 		for i := range 3 {
@@ -53,6 +55,7 @@ func TestTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if seen[0] != 1 || seen[1] != 1 || seen[2] != 1 {
 		t.Errorf("the counts were %d", seen)
 	}

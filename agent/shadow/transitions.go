@@ -73,6 +73,7 @@ func resolveCommits(log table.Log, r *history.Script) (err error) {
 	if err != nil || len(rows) == 0 {
 		return cmp.Or(err, error(missing))
 	}
+
 	r.From.LSN, r.To.LSN = history.LSN(rows[0][0].(int64)), history.LSN(rows[0][1].(int64))
 	if len(rows) > 1 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "%d captured transactions have the ID %d", len(rows), *r.XID).

@@ -36,6 +36,7 @@ func BenchmarkReaderWaits(b *testing.B) {
 					return
 				case <-time.After(every):
 				}
+
 				txs := make([]change.Tx, (int(time.Since(began).Seconds()*rate)-n)/4) // also what came while it waited
 				for i := range txs {
 					lsn += 100
@@ -56,6 +57,7 @@ func BenchmarkReaderWaits(b *testing.B) {
 				}
 			}
 		}()
+
 		var waits []time.Duration
 		rnd := rand.New(rand.NewPCG(3, 0))
 		for time.Since(began) < lasting {
@@ -65,6 +67,7 @@ func BenchmarkReaderWaits(b *testing.B) {
 				rnd.IntN(u.rows)))
 			waits = append(waits, time.Since(asked))
 		}
+
 		close(stop)
 		n := <-written
 		took := time.Since(began)

@@ -35,6 +35,7 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 	b.Helper()
 	d := start(b, b.TempDir())
 	defer d.Close()
+
 	end := time.Now().UTC().Truncate(time.Minute)
 	begin, lastLSN := end.AddDate(0, 0, -365), history.LSN(1000+millions*250_000)
 	l, err := d.Load(b.Context(), &change.Relation{OID: 9, Schema: "public", Name: "accounts", Identity: change.IdentityDefault,
@@ -45,6 +46,7 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 			b.Fatal(err)
 		}
 	}
+
 	must(err)
 	must(l.Commit())
 	must(d.Advance(b.Context(), lastLSN))
@@ -52,6 +54,7 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 	must(d.file.w.ExecAlone(fmt.Sprintf("SET SESSION preserve_insertion_order = true; "+yearSQL, millions*1_000_000, begin.UnixMicro())))
 	d.options.Keep = Limit{Age: 400 * 24 * time.Hour}
 	d.mu.Unlock()
+
 	since := history.Within{Since: fmt.Sprintf("make_timestamptz(%d)", end.Add(-5*time.Minute).UnixMicro())}
 	lately := " > " + since.Since
 	of := func(ref history.Ref, sql string) func() {

@@ -105,6 +105,7 @@ func (s *Store) Sync() error {
 			return err
 		}
 	}
+
 	written := slices.Clone(s.unsynced)
 	s.mu.Unlock()
 	if len(written) == 0 {
@@ -114,6 +115,7 @@ func (s *Store) Sync() error {
 	for _, n := range written {
 		err = errors.Join(err, durable.Sync(s.path(n)))
 	}
+
 	if err = errors.Join(err, durable.Sync(s.dir)); err != nil {
 		return fmt.Errorf("sync the archive: %w", err)
 	}

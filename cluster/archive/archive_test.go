@@ -30,6 +30,7 @@ func decisions(t *testing.T, pages int) (made []*state.Page, to state.Mark) {
 		}
 		return res
 	}
+
 	apply(&state.Bootstrap{Cluster: "c1", Accounts: [2]string{"data", "platform"}, Members: []state.Member{
 		{Login: "alice", Account: "data", Person: "alice"}, {Login: "bob", Account: "platform", Person: "bob"}}})
 	for n := range uint64(pages) {
@@ -63,6 +64,7 @@ func TestStore(t *testing.T) {
 	if err := open(t, dir, pages...).Sync(); err != nil {
 		t.Fatal(err)
 	}
+
 	s := open(t, dir)
 	if n, _ := s.Gap(to); n != 0 {
 		t.Errorf("page %d is missing", n)
@@ -73,6 +75,7 @@ func TestStore(t *testing.T) {
 	if r, err := s.Request(2); err != nil || r.ID != 2 || r.Phase != state.Withdrawn {
 		t.Errorf("request 2: %+v %v", r, err)
 	}
+
 	if _, err := s.Request(4); !errors.Is(err, ErrMissing) {
 		t.Errorf("request 4: %v", err)
 	}
@@ -95,6 +98,7 @@ func TestGap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for what, c := range map[string]struct {
 		text []byte
 		gap  uint64
@@ -113,6 +117,7 @@ func TestGap(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for _, s := range []*Store{s, open(t, dir)} {
 			if s.Verify(context.Background(), to) == nil {
 				t.Errorf("%s: the archive is called whole", what)
@@ -127,6 +132,7 @@ func TestGap(t *testing.T) {
 			t.Errorf("%s, and copied again: %v", what, err)
 		}
 	}
+
 	other := open(t, t.TempDir(), pages...)
 	to.Decided = strings.Repeat("0", 64)
 	if n, _ := other.Gap(to); n != 3 {

@@ -61,6 +61,7 @@ func (d Records[T]) Load() ([]T, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var all []T
 	for _, e := range entries {
 		name, isJSON := strings.CutSuffix(e.Name(), ".json")

@@ -17,6 +17,7 @@ func TestKey(t *testing.T) {
 			}
 		}
 	}
+
 	for _, two := range [][2]string{{"Alice", "Alicia"}, {"Alice Smith", "Alice"}, {"Анна", "Иван"}, {"李", "王"},
 		{"राम", "रमा"}, {"มานี", "มานู"}, {"Nina", "Vina"}} {
 		if Same(two[0], two[1]) {

@@ -19,6 +19,7 @@ func TestSavedCA(t *testing.T) {
 	if _, err := NewCA("shops.", now); err == nil {
 		t.Error("a name was accepted that no certificate can carry")
 	}
+
 	made, err := NewCA("shops", now)
 	if err != nil {
 		t.Fatal(err)
@@ -26,6 +27,7 @@ func TestSavedCA(t *testing.T) {
 	if err := made.Save(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := made.Save(dir); err == nil {
 		t.Error("a CA was overwritten")
 	}
@@ -36,6 +38,7 @@ func TestSavedCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	files, err := read.Issue(filepath.Join(dir, "a"), "a", now)
 	if err != nil {
 		t.Fatal(err)

@@ -79,6 +79,7 @@ func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error)
 			t.DNSNames = append(t.DNSNames, h)
 		}
 	}
+
 	cert, key, err := sign(t, c)
 	if err != nil {
 		return nil, fmt.Errorf("make the agent's certificate: %w", err)
@@ -87,6 +88,7 @@ func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error)
 	if err != nil {
 		return nil, fmt.Errorf("encode the agent's key: %w", err)
 	}
+
 	out := &TLS{
 		Cluster: c.cluster, CertFile: filepath.Join(dir, "agent.crt"), KeyFile: filepath.Join(dir, "agent.key"),
 		CAFile: filepath.Join(dir, "ca.crt"),
@@ -94,6 +96,7 @@ func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the certificate directory: %w", err)
 	}
+
 	for _, f := range []pemFile{
 		{out.CAFile, "CERTIFICATE", c.cert.Raw}, {out.CertFile, "CERTIFICATE", cert.Raw},
 		{out.KeyFile, "PRIVATE KEY", keyDER},

@@ -19,6 +19,7 @@ func TestEndedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	old, err := ca.Issue(t.TempDir(), "a", time.Now().AddDate(-2, 0, 0))
 	if err != nil {
 		t.Fatal(err)
@@ -26,6 +27,7 @@ func TestEndedCertificate(t *testing.T) {
 	if end, err := CertificateExpiry(old.CertFile); err != nil || time.Since(end) < 300*24*time.Hour {
 		t.Errorf("it ends at %s: %v", end, err)
 	}
+
 	n, err := New(Options{ID: "a", Peers: g.peers, TLS: old, Dir: t.TempDir(), FSM: &listFSM{}})
 	if err != nil {
 		t.Fatal(err)
@@ -46,6 +48,7 @@ func TestConnectionEndsWithCertificate(t *testing.T) {
 	if g.tls["a"], err = g.ca.Issue(t.TempDir(), "a", time.Now().AddDate(-1, 0, 0).Add(10*time.Second)); err != nil {
 		t.Fatal(err)
 	}
+
 	end, err := CertificateExpiry(g.tls["a"].CertFile)
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +61,7 @@ func TestConnectionEndsWithCertificate(t *testing.T) {
 		}
 		defer streams[from].Close()
 	}
+
 	for from, c := range streams {
 		_, err = c.Read(make([]byte, 1))
 		if left := time.Until(end); err == nil || left > 0 || left < -30*time.Second {
@@ -101,6 +105,7 @@ func TestFullDisk(t *testing.T) {
 	if !isFull(errors.New("file resize error: truncate raft.db: " + syscall.ENOSPC.Error())) { // as bbolt says it
 		t.Error("a file that cannot grow is another failure")
 	}
+
 	g := open(1)
 	if err := g.StoreLog(&raft.Log{Index: 5}); !errors.Is(err, ErrFull) || !errors.Is(classify(err), ErrFull) {
 		t.Fatalf("an entry: %v", err)
@@ -115,6 +120,7 @@ func TestFullDisk(t *testing.T) {
 	if err := g.DeleteRange(5, 9); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := g.StoreLog(&raft.Log{Index: 5}); err != nil {
 		t.Fatalf("an entry in the place of others waits for space: %v", err)
 	}
@@ -126,6 +132,7 @@ func TestFullDisk(t *testing.T) {
 	if err := g.abstain(7); !errors.Is(err, ErrFull) || g.noVoteUntil.Load() != everyTerm {
 		t.Errorf("it votes only when that is written: %v", err)
 	}
+
 	g, ended := open(1000), make(chan struct{})
 	go func() {
 		defer close(ended)

@@ -19,6 +19,7 @@ func door(t *testing.T, behind string) (addr string, open func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var wg sync.WaitGroup
 	opened := make(chan struct{})
 	ctx, stop := context.WithCancel(context.Background())
@@ -34,6 +35,7 @@ func door(t *testing.T, behind string) (addr string, open func()) {
 		wg.Go(func() { _, _ = io.Copy(out, in); out.Close() })
 		_, _ = io.Copy(in, out)
 	}
+
 	wg.Go(func() {
 		select {
 		case <-opened:
@@ -59,6 +61,7 @@ func TestSlowFounderVotes(t *testing.T) {
 	for i := range open {
 		g.peers[i].Addr, open[i] = door(t, all[i].Addr)
 	}
+
 	g.start("c")
 	g.peers = all
 	g.apply("decided without c")
@@ -68,6 +71,7 @@ func TestSlowFounderVotes(t *testing.T) {
 			delete(g.nodes, id)
 		}
 	}
+
 	for _, open := range open {
 		open()
 	}
@@ -109,6 +113,7 @@ func TestFoundingWithFullDisk(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	g := newGroup(t)
 	g.dirs["a"] = filepath.Join(dir, "a")
 	g.start("a")
@@ -117,6 +122,7 @@ func TestFoundingWithFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = io.Copy(f, zeros{})
 	if f.Close(); !isFull(err) {
 		t.Fatal(err)

@@ -106,6 +106,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 	if f := n.founders.Load(); f != nil {
 		s.Founders = *f
 	}
+
 	vote := true
 	for _, m := range n.Members() {
 		s.Group = append(s.Group, m.ID)
@@ -113,6 +114,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 			s.Known, vote = true, m.Voter
 		}
 	}
+
 	if len(s.Group) == 0 {
 		s.Group = n.net.configuredPeers()
 	}

@@ -47,6 +47,7 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 	if alone && !pace.Sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
+
 	logged, ids := "", n.net.sample()
 	for range pace.Backoff(ctx, n.opts.Heartbeat/4, n.opts.Heartbeat/4*time.Duration(max(1, len(group)/2))) {
 		replies, failed := n.survey(ctx, ids)
@@ -58,6 +59,7 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
 		}
+
 		var waiting []string
 		for _, id := range slices.Sorted(maps.Keys(replies)) {
 			switch {
@@ -68,6 +70,7 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 				waiting = append(waiting, id+" (its settings name "+strings.Join(replies[id].Group, ", ")+")")
 			}
 		}
+
 		for _, id := range slices.Sorted(maps.Keys(failed)) {
 			waiting = append(waiting, fmt.Sprintf("%s (%v)", id, failed[id]))
 		}
@@ -176,6 +179,7 @@ func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(node
 				leader = s.Leader
 			}
 		}
+
 		problem := "no other agent is the leader; if they are permanently lost, use foreshadow recover"
 		if leader != "" && leader != n.opts.ID {
 			s, err := n.net.askGroup(ctx, leader, ask)
@@ -190,6 +194,7 @@ func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(node
 				problem = "" // just wait
 			}
 		}
+
 		for _, err := range failed {
 			if errors.Is(err, ErrOtherHistory) {
 				problem = err.Error() + ": move this agent's cluster directory away so that it copies the other history"

@@ -79,6 +79,7 @@ func listen(o Options) (*network, error) {
 	for _, p := range o.Peers {
 		n.peers[p.ID] = p.Addr
 	}
+
 	if o.TLS == nil {
 		return n, nil
 	}
@@ -87,6 +88,7 @@ func listen(o Options) (*network, error) {
 	} else if err != nil {
 		return nil, err
 	}
+
 	ln, err := net.Listen("tcp", cmp.Or(o.Listen, n.peers[o.ID]))
 	if err != nil {
 		return nil, fmt.Errorf("listen for other agents: %w", err)
@@ -158,6 +160,7 @@ func (n *network) dispatch(raw net.Conn, release func()) {
 		n.log.Info("a connection was refused", "remote", raw.RemoteAddr().String(), "error", err)
 		return
 	}
+
 	switch {
 	case kind == streamSession:
 		n.serveStream(c, from)
@@ -189,6 +192,7 @@ func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 		}
 		return from != ""
 	}
+
 	conf, err := n.tls.config(x509.ExtKeyUsageClientAuth, anyPeer, n.history.Load())
 	if err != nil {
 		return c, "", 0, err
@@ -198,6 +202,7 @@ func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 	if err := t.HandshakeContext(n.ctx); err != nil {
 		return c, "", 0, err
 	}
+
 	var first [1]byte
 	if _, err := io.ReadFull(t, first[:]); err != nil {
 		return c, "", 0, err
@@ -256,6 +261,7 @@ func (n *network) dialAt(ctx context.Context, id, addr string, kind byte) (net.C
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
+
 	t := tls.Client(c, conf)
 	if err = t.HandshakeContext(ctx); err == nil {
 		if deadline, ok := ctx.Deadline(); ok {

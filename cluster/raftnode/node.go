@@ -105,6 +105,7 @@ func (o *Options) check() error {
 			os.Exit(70)
 		}
 	}
+
 	if o.Heartbeat == 0 {
 		o.Heartbeat = 750 * time.Millisecond
 		if o.TLS == nil { // no other node can ever join, so timers would only cost CPU time; see electNow
@@ -116,6 +117,7 @@ func (o *Options) check() error {
 	if len(o.Peers) == 0 {
 		o.Peers = []Peer{{ID: o.ID}}
 	}
+
 	seen := map[string]bool{}
 	for _, p := range o.Peers {
 		if !name.MatchString(p.ID) || seen[p.ID] {
@@ -126,6 +128,7 @@ func (o *Options) check() error {
 		}
 		seen[p.ID] = true
 	}
+
 	switch {
 	case !seen[o.ID]:
 		return fmt.Errorf("agent %q is not among the peers", o.ID)
@@ -141,6 +144,7 @@ func (n *Node) open() error {
 	if err := claimDir(o.Dir, o.ID); err != nil {
 		return err
 	}
+
 	store, err := openStore(filepath.Join(o.Dir, "raft.db"), o.Fatal)
 	if err != nil {
 		return err
@@ -151,6 +155,7 @@ func (n *Node) open() error {
 	if err != nil {
 		return fmt.Errorf("open the snapshots in %q: %w", o.Dir, err)
 	}
+
 	if n.net, err = listen(o); err != nil {
 		return err
 	}
@@ -163,6 +168,7 @@ func (n *Node) open() error {
 	if err != nil {
 		return fmt.Errorf("read the raft log: %w", err)
 	}
+
 	if has {
 		has, err = store.bootstrapped()
 	}
@@ -175,6 +181,7 @@ func (n *Node) open() error {
 	if h, err := store.Get(keyHistory); err == nil {
 		n.net.history.Store(new(string(h)))
 	}
+
 	n.fsm = &fsmAdapter{fsm: o.FSM, fatal: o.Fatal, learn: n.storeHistory}
 	if n.raft, err = raft.NewRaft(o.raftConfig(logger), n.fsm, store, store, snaps, n.trans); err != nil {
 		return fmt.Errorf("start raft: %w", err)
@@ -185,6 +192,7 @@ func (n *Node) open() error {
 		}
 		return false
 	}))
+
 	n.net.group.Store(n.raft)
 	n.net.handlers[streamGroup] = n.answerGroup
 	if err := n.checkGroup(); err != nil {
@@ -216,6 +224,7 @@ func (n *Node) checkGroup() error {
 			}
 		}
 	}
+
 	if len(lost) > 0 && reached <= voters/2 {
 		return fmt.Errorf("the cluster has agents that the settings of this one do not name: %s. Name them in cluster.peers, "+
 			"with certificates. To take them out, use ALTER CLUSTER DROP AGENT while a majority runs, or foreshadow recover "+
@@ -323,6 +332,7 @@ func (n *Node) shutdown(handover bool) error {
 	} else if n.trans != nil {
 		errs = append(errs, n.trans.Close())
 	}
+
 	if n.net != nil {
 		n.net.stop()
 	}

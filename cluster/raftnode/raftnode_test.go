@@ -113,6 +113,7 @@ func newGroup(t *testing.T) *group {
 		t: t, tls: map[string]*TLS{}, dirs: map[string]string{}, nodes: map[string]*Node{}, fsms: map[string]*listFSM{},
 		fatal: func(err error) { t.Errorf("fatal: %v", err) },
 	}
+
 	ca, err := NewCA("test", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -189,6 +190,7 @@ func TestGroup(t *testing.T) {
 			away = id
 		}
 	}
+
 	if err := g.nodes[away].Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -196,6 +198,7 @@ func TestGroup(t *testing.T) {
 	for i := range 60 {
 		g.apply(fmt.Sprintf("e%d", i+1))
 	}
+
 	for _, n := range g.nodes {
 		if err := n.Snapshot(); err != nil {
 			t.Fatal(err)
@@ -207,12 +210,14 @@ func TestGroup(t *testing.T) {
 	if got := len(strings.Fields(want.text())); got != 61 {
 		t.Fatalf("%d entries", got)
 	}
+
 	for id, n := range g.nodes {
 		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}
 		delete(g.nodes, id)
 	}
+
 	for i := range g.peers {
 		g.peers[i].Addr = freeAddr(t)
 	}
@@ -221,6 +226,7 @@ func TestGroup(t *testing.T) {
 	for _, f := range g.fsms {
 		eventually(t, func() bool { return strings.HasSuffix(f.text(), "e60 moved") })
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	answer, err := g.nodes["a"].Call(ctx, "b", []byte("hello"))
@@ -241,6 +247,7 @@ func checkStrangers(t *testing.T, g *group) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	forged.CAFile = g.tls["a"].CAFile // it trusts the real agents; they must not trust it
 	swapped := *g.tls["c"]
 	for what, n := range map[string]*network{
@@ -256,6 +263,7 @@ func checkStrangers(t *testing.T, g *group) {
 		cancel()
 		n.stop()
 	}
+
 	c, err := tls.Dial("tcp", g.peers[1].Addr, &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12}) //nolint:gosec // it must be refused
 	if err == nil {
 		t.Error("TLS 1.2 was accepted")
@@ -283,6 +291,7 @@ func TestRefusedAtStart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(g.dirs["b"], "agent-id"), []byte("c\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	damaged := t.TempDir()
 	if err := os.WriteFile(filepath.Join(damaged, "agent-id"), nil, 0o600); err != nil { // as a power cut can leave it
 		t.Fatal(err)
@@ -290,6 +299,7 @@ func TestRefusedAtStart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(damaged, "raft.db"), []byte(strings.Repeat("not a database ", 4000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	onlySnapshot := t.TempDir()
 	snaps, err := raft.NewFileSnapshotStore(onlySnapshot, 1, t.Output())
 	if err != nil {
@@ -298,6 +308,7 @@ func TestRefusedAtStart(t *testing.T) {
 	if sink, err := snaps.Create(raft.SnapshotVersionMax, 5, 2, raft.Configuration{}, 1, nil); err != nil || sink.Close() != nil {
 		t.Fatal("could not write a snapshot:", err)
 	}
+
 	for want, o := range map[string]Options{
 		"raft.db was lost":           {ID: "a", Dir: onlySnapshot},
 		"is not the agent expected":  {ID: "a", Peers: g.peers, TLS: g.tls["b"], Dir: t.TempDir()},
@@ -330,12 +341,14 @@ func TestPoisonedEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = n.Close() }()
+
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	eventually(t, func() bool { _, _, err := n.Apply(ctx, []byte("good")); return err == nil })
 	if _, _, err := n.Apply(ctx, []byte("poison")); !errors.Is(err, ErrUnknown) {
 		t.Errorf("poison: %v", err)
 	}
+
 	if _, _, err := n.Apply(ctx, []byte("after")); err == nil {
 		t.Error("an entry after the poison was applied")
 	}
@@ -378,6 +391,7 @@ func TestDiskHangs(t *testing.T) {
 	if err := g.SetUint64([]byte("CurrentTerm"), 7); !errors.Is(err, errDead) {
 		t.Fatalf("a write after the deadline: %v", err)
 	}
+
 	close(s.let)
 	if err := <-done; !errors.Is(err, errDead) {
 		t.Fatalf("the late write reports %v", err)

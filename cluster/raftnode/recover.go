@@ -30,11 +30,13 @@ func Recover(dir string, f FSM, finalEntry func(c Copy) ([]byte, error), write b
 		return c, fmt.Errorf("%w (is the agent still running?)", err)
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
+
 	logger := libraryLog(slog.New(slog.DiscardHandler))
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 3, logger)
 	if err != nil {
 		return c, fmt.Errorf("open the snapshots in %q: %w", dir, err)
 	}
+
 	over := &recoveryStore{LogStore: store, SnapshotStore: snaps, write: write}
 	if err := over.survey(&c); err != nil {
 		return c, err
@@ -42,6 +44,7 @@ func Recover(dir string, f FSM, finalEntry func(c Copy) ([]byte, error), write b
 	if over.last.Data, err = finalEntry(c); err != nil {
 		return c, err
 	}
+
 	o := Options{ID: c.ID, Heartbeat: enqueueTimeout}
 	_, trans := raft.NewInmemTransport(raft.ServerAddress(c.ID)) // only encodes server names in the snapshot
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(c.ID), Address: raft.ServerAddress(c.ID)}}}
@@ -72,6 +75,7 @@ func (r *recoveryStore) survey(c *Copy) error {
 	if len(snaps) > 0 {
 		group, r.last.Index, r.last.Term = snaps[0].Configuration, snaps[0].Index, snaps[0].Term
 	}
+
 	end, err := r.LogStore.LastIndex()
 	if err != nil {
 		return fmt.Errorf("read the raft log: %w", err)
@@ -86,6 +90,7 @@ func (r *recoveryStore) survey(c *Copy) error {
 		}
 		r.last.Index, r.last.Term = l.Index, l.Term
 	}
+
 	for _, s := range group.Servers {
 		c.Agents = append(c.Agents, string(s.ID))
 	}

@@ -73,6 +73,7 @@ func (t *transport) delay(id string, q *raft.AppendEntriesRequest, members int) 
 		}
 		return false
 	}
+
 	appended := store.appended.changed()
 	last, _ := store.LastIndex()
 	p, _ := t.state(id)
@@ -88,6 +89,7 @@ func (t *transport) delay(id string, q *raft.AppendEntriesRequest, members int) 
 	case p.Commit >= last: // the message only detects a follower that has restarted
 		wait(4*heartbeat, appended)
 	}
+
 	for until := time.Now().Add(rand.N(min(time.Duration(members)*delayPerMember, heartbeat/2))); ; {
 		expedited := t.expedited.changed()
 		if _, urgent := t.state(id); urgent || !wait(time.Until(until), expedited) {

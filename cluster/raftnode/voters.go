@@ -52,6 +52,7 @@ func (n *Node) checkVoters(ctx context.Context, voters []string, seen map[string
 			gone = append(gone, id)
 		}
 	}
+
 	var spares []string
 	if len(voters)-len(gone) < MaxVoters {
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(n.Followers())), func(id string) bool {
@@ -63,6 +64,7 @@ func (n *Node) checkVoters(ctx context.Context, voters []string, seen map[string
 			}
 		}
 	}
+
 	for _, id := range planVoters(voters, healthy, gone, spares) {
 		delete(seen, id)
 		if err := n.setVoter(ctx, id, !slices.Contains(voters, id)); err != nil {

@@ -117,6 +117,7 @@ func Verify(armored, namespace, message string) (Key, error) {
 	if !begins || !ends || err != nil || ssh.Unmarshal(blob, &s) != nil || s.Magic != magic || s.Version != 1 {
 		return Key{}, errors.New("it is not what ssh-keygen -Y sign writes")
 	}
+
 	k, err := readKey(s.Key)
 	if err != nil {
 		return Key{}, fmt.Errorf("its key cannot be used: %w", err)
@@ -124,6 +125,7 @@ func Verify(armored, namespace, message string) (Key, error) {
 	if s.Namespace != namespace {
 		return Key{}, fmt.Errorf("it was made for namespace %q, not %q", s.Namespace, namespace)
 	}
+
 	digest, err := digestOf(s.Hash, message)
 	if err != nil {
 		return Key{}, err

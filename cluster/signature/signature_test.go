@@ -59,6 +59,7 @@ func TestSSHKeygen(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			got, err := Verify(signed, space, message)
 			if err != nil || got.String() != want.String() {
 				t.Fatalf("verified by %v, %v", got, err)
@@ -69,6 +70,7 @@ func TestSSHKeygen(t *testing.T) {
 			if _, err := Verify(strings.ReplaceAll(signed, "\n", "\r\n"), space, message); err != nil {
 				t.Errorf("with the line ends of Windows: %v", err)
 			}
+
 			for what, err := range map[string]error{
 				"another message":   second(Verify(signed, space, message+"x")),
 				"another namespace": second(Verify(signed, "file", message)),
@@ -143,6 +145,7 @@ func TestSecurityKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, private := range []crypto.Signer{edKey, nist} {
 		k := securityKey{private: private, flags: userPresent}
 		signed := signtest.Sign(k, space, message)
@@ -156,12 +159,14 @@ func TestSecurityKeys(t *testing.T) {
 		if _, err := Verify(signed, space, "x"); err == nil {
 			t.Errorf("%s signs another message", got.Type())
 		}
+
 		dir := t.TempDir()
 		for name, text := range map[string]string{"signature": signed, "signers": "alice " + got.String() + "\n"} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		sshKeygen(t, dir, message, "-Y", "verify", "-f", "signers", "-I", "alice", "-n", space, "-s", "signature")
 		k.flags = 0
 		_, err = Verify(signtest.Sign(k, space, message), space, message)
@@ -184,6 +189,7 @@ func TestRefusedKeys(t *testing.T) {
 	if _, err := Verify(signed, space, message); err == nil {
 		t.Error("a key of 2048 bits signs")
 	}
+
 	const good = "AAAAC3NzaC1lZDI1NTE5AAAAILL8IW/4hnLt9W99T4yRonVEEl+w0SlAg19+JZwQJc1x"
 	for line, why := range map[string]string{
 		"":                             "not a public key",

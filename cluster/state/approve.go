@@ -26,6 +26,7 @@ func (x *step) approve(c *Approve, signature string) (uint64, *Refusal) {
 		return c.ID, refuse(codeNotInState, "the hash given is not the hash of request %d", r.ID).
 			hint("Read it again with SHOW REQUEST %d and approve that hash.", r.ID)
 	}
+
 	a := Approval{Account: m.Account, Login: m.Login, Person: m.Person, Hash: r.Hash, At: x.d.Clock, Index: x.index,
 		Signature: signature}
 	if a.Key, refusal = x.d.signer(r, &a, r.Approvals); refusal != nil {

@@ -29,12 +29,14 @@ func (c *ApproveByPolicy) apply(x *step) (uint64, *Refusal) {
 	case x.d.Frozen:
 		return c.ID, x.frozen()
 	}
+
 	if refusal := kinds[r.Kind].check(x.d, r); refusal != nil {
 		return c.ID, refusal
 	}
 	if refusal := x.d.policyApproves(c.Policy, r); refusal != nil {
 		return c.ID, refusal
 	}
+
 	made := x.d.transferred(x.d.find(c.Policy))
 	p, e := x.d.Policies[policyKey(made.Target)], envelopeOf(made)
 	if why := p.usedUp(e); why != "" {

@@ -26,6 +26,7 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 			rest = append(rest, r)
 		}
 	}
+
 	n := 0
 	if c.Entries > from.Entries {
 		n = min(int(c.Entries-from.Entries), len(x.d.Audit))
@@ -33,6 +34,7 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	if n == 0 && len(p.Requests) == 0 {
 		return 0, nil
 	}
+
 	p.Entries = x.d.Audit[:n:n]
 	if len(p.Requests) > 0 {
 		p.First, p.Last = p.Requests[0].ID, p.Requests[len(p.Requests)-1].ID
@@ -137,6 +139,7 @@ func (r *Request) outcomeSum(prev string) string {
 			c.text("signed", a.Key, a.Signature)
 		}
 	}
+
 	c.number(r.Fence, r.Changes, uint64(r.ChangedAt))
 	c.text(r.Message)
 	if r.Stopped != "" {

@@ -20,6 +20,7 @@ func (c *Bootstrap) apply(x *step) (uint64, *Refusal) {
 	if refusal := c.check(); refusal != nil {
 		return 0, refusal
 	}
+
 	names := slices.Sorted(slices.Values(c.Accounts[:]))
 	x.d.Cluster = c.Cluster
 	x.d.RequireActivation = c.RequireActivation
@@ -27,6 +28,7 @@ func (c *Bootstrap) apply(x *step) (uint64, *Refusal) {
 		x.d.Accounts = append(x.d.Accounts, Account{Name: name, Epoch: 1})
 		x.d.Versions[accountKey(name)] = 1
 	}
+
 	var who []string
 	for _, m := range c.Members {
 		x.d.Members[m.Login] = &m
@@ -63,6 +65,7 @@ func (c *Bootstrap) check() *Refusal {
 		members[m.Login] = m
 		filled[m.Account] = true
 	}
+
 	if !filled[c.Accounts[0]] || !filled[c.Accounts[1]] {
 		return refuse(codeInvalid, "each account needs at least one member")
 	}

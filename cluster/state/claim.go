@@ -24,12 +24,14 @@ func (c *Claim) apply(x *step) (uint64, *Refusal) {
 	case x.d.Frozen:
 		return c.ID, x.frozen()
 	}
+
 	if refusal := x.d.quorum(r); refusal != nil {
 		return c.ID, refusal
 	}
 	if refusal := kinds[r.Kind].check(x.d, r); refusal != nil {
 		return c.ID, refusal
 	}
+
 	for _, o := range x.d.Requests {
 		if o.Phase.Claimed() && o.sharesObject(r) {
 			return c.ID, refuse(codeNotInState, "request %d is still at work on %s", o.ID, r.Target)

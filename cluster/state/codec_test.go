@@ -98,6 +98,7 @@ func TestRestoreVerifies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	snap, err := s.Snapshot()
 	if err != nil {
 		t.Fatal(err)
@@ -105,6 +106,7 @@ func TestRestoreVerifies(t *testing.T) {
 	if _, err := Restore(snap); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, change := range [][2]string{
 		{`\"rows\":7`, `\"rows\":8`},
 		{`"actor":"alice"`, `"actor":"amy"`},
@@ -145,6 +147,7 @@ func TestCanonicalBytes(t *testing.T) {
 	if got := HashOf(&r, "c1"); got != want {
 		t.Errorf("hash %s, want %s", got, want)
 	}
+
 	for what, change := range map[string]func(*Request){
 		"id": func(r *Request) { r.ID++ }, "kind": func(r *Request) { r.Kind = DropInstance }, "agent": func(r *Request) { r.Target.Agent = "a2" },
 		"system": func(r *Request) { r.Target.SystemID = "8" }, "source": func(r *Request) { r.Target.Source = "x" },

@@ -82,6 +82,7 @@ func Decode(b []byte) (Envelope, error) {
 	if b[0] != wireFormat {
 		return Envelope{}, fmt.Errorf("unknown entry format %d", b[0])
 	}
+
 	n := binary.BigEndian.Uint16(b[1:])
 	e := Envelope{Stamp: Millis(binary.BigEndian.Uint64(b[3:])), Command: newCommand(n)}
 	end := 12 + int(b[11])
@@ -92,6 +93,7 @@ func Decode(b []byte) (Envelope, error) {
 	if e.Command == nil {
 		return Envelope{}, fmt.Errorf("unknown command number %d: this agent is older than the one that wrote it", n)
 	}
+
 	dec := json.NewDecoder(bytes.NewReader(b[end:]))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(e.Command); err != nil {

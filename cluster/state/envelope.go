@@ -129,6 +129,7 @@ func withinInstance(e envelope, p, r *Request) *Refusal {
 	if json.Unmarshal([]byte(r.Plan), &plan) != nil {
 		return exceedsPolicy(p, "its plan cannot be read")
 	}
+
 	masked := plan.Masking.Mode == "rules" || plan.Masking.Mode == "strict"
 	switch {
 	case plan.Role != "":
@@ -144,6 +145,7 @@ func withinInstance(e envelope, p, r *Request) *Refusal {
 	case !masked && !unmasked.MatchString(e.do):
 		return exceedsPolicy(p, "the instance would not be masked, which its statement does not say")
 	}
+
 	if column := changedMasking(p, r.Plan); column != "" {
 		return exceedsPolicy(p, "the instance would not mask %s as it did when the policy was approved", column)
 	}

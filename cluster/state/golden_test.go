@@ -68,6 +68,7 @@ func (g *golden) apply(d *datadriven.TestData, c Command) string {
 	if err != nil {
 		return err.Error() + "\n"
 	}
+
 	res, err := g.s.Apply(g.index, entry)
 	if err != nil {
 		return err.Error() + "\n"
@@ -80,6 +81,7 @@ func (g *golden) apply(d *datadriven.TestData, c Command) string {
 	if res.Duplicate {
 		b.WriteString("again: ")
 	}
+
 	if f := res.Refusal; f != nil {
 		fmt.Fprintf(&b, "refused %s: %s\n", f.Code, f.Message)
 		if f.Hint != "" {
@@ -88,6 +90,7 @@ func (g *golden) apply(d *datadriven.TestData, c Command) string {
 	} else {
 		b.WriteString("ok\n")
 	}
+
 	for _, id := range res.Changed {
 		b.WriteString(g.show(id))
 	}
@@ -155,6 +158,7 @@ func (g *golden) summary() string {
 	for _, a := range g.s.Accounts() {
 		fmt.Fprintf(&b, "account %s epoch=%d\n", a.Name, a.Epoch)
 	}
+
 	for _, m := range g.s.Members() {
 		fmt.Fprintf(&b, "member %s account=%s person=%s role=%s password=%v\n", m.Login, m.Account, m.Person, m.Role, m.Verifier != "")
 	}
@@ -163,6 +167,7 @@ func (g *golden) summary() string {
 		fmt.Fprintf(&b, "model %s@%s initialized=%v activation=%q params=%v version=%d\n",
 			m.Source, m.Agent, m.Initialized, m.Activation, m.Params, g.s.d.Versions[key])
 	}
+
 	for _, k := range g.s.Keys() {
 		fmt.Fprintf(&b, "key %s person=%s request=%d dropped=%d\n", k.Login, k.Person, k.Request, k.Dropped)
 	}
@@ -217,6 +222,7 @@ func (g *golden) command(d *datadriven.TestData) Command {
 	if r, refusal := g.s.Request(id); fence == 0 && refusal == nil {
 		fence = r.Fence
 	}
+
 	switch d.Cmd {
 	case "bootstrap":
 		return bootstrapOf(d)

@@ -139,6 +139,7 @@ func (s *State) Admit(e Envelope) *Refusal {
 		text = len(c.Hash)
 	default:
 	}
+
 	if text > 4*maxReason {
 		return refuse(codeProgramLimit, "the text of a decision has %d bytes, more than %d", text, 4*maxReason)
 	}

@@ -93,6 +93,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 		m.now -= 999 // many in a second
 		m.do(&Withdraw{By: "nobody", ID: 1})
 	}
+
 	if n := len(m.s.d.Ops); n > maxOps+1 {
 		t.Fatalf("%d operation ids are kept", n)
 	}
@@ -100,6 +101,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	twin, err := Restore(b)
 	if err != nil {
 		t.Fatal(err)
@@ -146,6 +148,7 @@ func TestStateOfVersion1(t *testing.T) {
 		id := m.must(proposal("alice", n+1)).Request
 		m.must(&Withdraw{By: "alice", ID: id})
 	}
+
 	open := m.must(proposal("alice", decided+1)).Request
 	old, err := m.s.Snapshot()
 	if err != nil {
@@ -159,6 +162,7 @@ func TestStateOfVersion1(t *testing.T) {
 	if m.s, err = Restore(old); err != nil {
 		t.Fatal(err)
 	}
+
 	var to Mark
 	requests := 0
 	for c := m.s.NextMaintenance(); c != nil; c = m.s.NextMaintenance() {
@@ -175,6 +179,7 @@ func TestStateOfVersion1(t *testing.T) {
 		}
 		to, requests = p.To, requests+len(p.Requests)
 	}
+
 	now, err := m.s.Snapshot()
 	if err != nil || len(now) > 4*keptBytes || requests+len(m.s.Requests()) != decided+1 {
 		t.Errorf("%d of %d bytes are left, %d requests are archived: %v", len(now), len(old), requests, err)

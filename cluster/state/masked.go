@@ -24,6 +24,7 @@ func Masked(plan string) map[string]string {
 	if json.Unmarshal([]byte(plan), &p) != nil {
 		return nil
 	}
+
 	out := map[string]string{}
 	if p.Masking.Mode == "strict" {
 		out["all"] = p.Masking.Mode

@@ -17,16 +17,19 @@ func TestMaskingRules(t *testing.T) {
 		p.Target.Agent = agent
 		kinds[p.Kind].effect(&step{d: &s.d}, &Request{ID: request, Target: p.Target, Args: p.Args})
 	}
+
 	set := func(agent, source string, replace bool, rules ...MaskingRule) {
 		p := Propose{Target: Target{Source: source, SystemID: primaries[agent]}}
 		p.SetMaskingRules(rules, replace)
 		execute(agent, p)
 	}
+
 	setByEarlierVersion := func(agent, column, statement string) {
 		execute(agent, Propose{Kind: AlterModel, Target: Target{Source: legacyMaskingPrefix + column + " in shop"},
 			Args: map[string]string{legacyMasking: statement, legacySource: "shop", legacyPrimary: primaries[agent],
 				ArgRules: `[{"column":"outdated","rule":"mask"}]`}})
 	}
+
 	const keep = "x USING keep"
 	setByEarlierVersion("a", "t.a", "overwritten")
 	set("a", "shop", true, MaskingRule{Column: "t.a", Statement: "mask", Table: 7, Number: 1})
@@ -49,6 +52,7 @@ func TestMaskingRules(t *testing.T) {
 			t.Errorf("agent %s of primary %s: %+v", c.agent, c.primary, rules)
 		}
 	}
+
 	delete(s.d.Models[legacyMaskingKey(Target{Agent: "a", Source: "shop", Name: "t.g"})].Params, legacyPrimary)
 	s.d.Requests = []*Request{{ID: 8, Target: Target{SystemID: "1"}}}
 	if rules := s.MaskingRules("b", "1", "shop"); !slices.Equal(rules, shared) {

@@ -71,6 +71,7 @@ func (m mutant) try(t *testing.T, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	changed, overlay, tests := filepath.Join(dir, m.file), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "tests")
 	replace, _ := json.Marshal(map[string]any{"Replace": map[string]string{path: changed}})
 	if err := os.WriteFile(changed, []byte(text), 0o600); err != nil {
@@ -79,6 +80,7 @@ func (m mutant) try(t *testing.T, text string) {
 	if err := os.WriteFile(overlay, replace, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := exec.Command("go", "test", "-c", "-o", tests, "-overlay", overlay, ".").CombinedOutput()
 	if err != nil {
 		t.Fatalf("it does not build: %s", out)

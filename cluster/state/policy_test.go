@@ -188,12 +188,14 @@ func TestPolicyIsNotArchived(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	policy := m.allowed(m.policyOf(CreatePolicy, nil))
 	archive()
 	id, refusal := m.fires(policy)
 	if refusal != nil {
 		t.Fatal(refusal)
 	}
+
 	m.must(&Claim{ID: id, Agent: "a"})
 	m.allowed(m.policyOf(DropPolicy, nil))
 	archive()

@@ -114,6 +114,7 @@ func (w *world) checkRun(t *rapid.T, old, r Request) {
 		plan.Role != "" || plan.TTL > 3600 || plan.Size.Max > 1_000_000_000 || plan.Masking.Mode != "rules" {
 		t.Fatalf("a policy approved request %d: %s %s, %v", r.ID, r.Statement, r.Plan, err)
 	}
+
 	p := w.policies[made.Target.Agent+made.Target.Name]
 	if old.Policy == 0 {
 		p.runs++
@@ -133,6 +134,7 @@ func (w *world) checkForce(t *rapid.T, made Request, p *watched) {
 		}
 		return n
 	}
+
 	instances := 0
 	same := func(r Request) bool {
 		by := w.before[r.Policy].Target
@@ -143,6 +145,7 @@ func (w *world) checkForce(t *rapid.T, made Request, p *watched) {
 			instances++
 		}
 	}
+
 	for _, in := range w.s.Instances() {
 		if in.Exists && same(w.before[in.Request]) {
 			instances++
@@ -152,6 +155,7 @@ func (w *world) checkForce(t *rapid.T, made Request, p *watched) {
 		int(w.s.Clock()) >= limit(ArgEnds) {
 		t.Fatalf("the policy of request %d approved a run at %d, with %d instances: %+v", made.ID, w.s.Clock(), instances, p)
 	}
+
 	for _, a := range made.ActiveApprovals() {
 		if m, ok := w.s.Member(a.Login); !ok || m.Account != a.Account || m.Person != a.Person {
 			t.Fatalf("the policy of request %d approved a run, and %s has left", made.ID, a.Login)

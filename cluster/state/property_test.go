@@ -95,6 +95,7 @@ func (w *world) do(t *rapid.T, c Command, op string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	audited := len(w.audit())
 	versions := maps.Clone(w.s.d.Versions)
 	res, err := w.s.Apply(w.index, entry)
@@ -104,6 +105,7 @@ func (w *world) do(t *rapid.T, c Command, op string) {
 	if _, err := w.twin.Apply(w.index, entry); err != nil {
 		t.Fatal(err)
 	}
+
 	if p := res.Page; p != nil {
 		if n := len(w.archive); n > 0 && w.archive[n-1].To != p.From {
 			t.Fatalf("page %+v does not go on after %+v", p.PageHead, w.archive[n-1].PageHead)
@@ -132,6 +134,7 @@ func (w *world) observe(t *rapid.T, c Command, res Result, audited int) {
 	for _, e := range w.audit()[audited:] {
 		entries[e.Request]++
 	}
+
 	var changed []uint64
 	for _, r := range w.s.Requests() {
 		old, known := w.before[r.ID]
@@ -149,6 +152,7 @@ func (w *world) observe(t *rapid.T, c Command, res Result, audited int) {
 		w.checkChange(t, old, r, entries[r.ID])
 		checkRevoked(t, c, old, r)
 	}
+
 	if !slices.Equal(changed, res.Changed) {
 		t.Fatalf("%T reports changes of %v, the observer saw %v", c, res.Changed, changed)
 	}
@@ -165,6 +169,7 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 	if r.Changes != old.Changes+entries || entries == 0 {
 		t.Fatalf("request %d: %d changes before, %d now, %d audit entries", r.ID, old.Changes, r.Changes, entries)
 	}
+
 	if r.Hash != HashOf(&r, "c") || (old.Hash != "" && old.Hash != r.Hash) {
 		t.Fatalf("request %d: the hash moved", r.ID)
 	}
@@ -174,6 +179,7 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 		}
 		w.claims[r.ID] = r.Fence
 	}
+
 	switch r.Phase {
 	case Approved, Executing, Indeterminate, Executed, Failed:
 		if r.Policy != 0 {
@@ -195,6 +201,7 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 			t.Fatalf("request %d was claimed, or approved by a policy, and became %s", r.ID, r.Phase)
 		}
 	}
+
 	w.before[r.ID] = r
 	w.reached[r.Phase]++
 	switch {
@@ -218,6 +225,7 @@ func checkRevoked(t *rapid.T, c Command, old, r Request) {
 			}
 			continue
 		}
+
 		was := old.Approvals[i]
 		if a.Revoked && !was.Revoked {
 			if rv, ok := c.(*Revoke); !ok || rv.By != a.Login || rv.ID != r.ID {
@@ -256,12 +264,14 @@ func (w *world) checkSigned(t *rapid.T, r Request) {
 			}
 			continue
 		}
+
 		n := 1
 		for _, b := range r.Approvals {
 			if b.Revoked && b.Account == a.Account {
 				n++
 			}
 		}
+
 		key, err := signature.Verify(a.Signature, "foreshadow-approval@v1",
 			fmt.Sprintf("foreshadow cluster c request %d account %s approval %d hash %s\n", r.ID, a.Account, n, r.Hash))
 		if err != nil || !slices.ContainsFunc(w.s.Keys(), func(k Key) bool {
@@ -270,6 +280,7 @@ func (w *world) checkSigned(t *rapid.T, r Request) {
 			t.Fatalf("request %d began with the signature of %+v, %v", r.ID, a, err)
 		}
 	}
+
 	switch r.Kind {
 	case RequireSignatures:
 		w.signed = r.Phase == Executed
@@ -331,6 +342,7 @@ func (w *world) next(t *rapid.T) Command {
 	if len(open) == 0 {
 		return nil
 	}
+
 	r := rapid.SampledFrom(open).Draw(t, "next of")
 	switch r.Phase {
 	case Pending:
@@ -345,6 +357,7 @@ func (w *world) next(t *rapid.T) Command {
 	case Approved:
 		return &Claim{ID: r.ID, Agent: r.Target.Agent}
 	}
+
 	if rapid.IntRange(0, 3).Draw(t, "fails") == 0 {
 		return &Fail{Hold: Hold{ID: r.ID, Agent: r.Target.Agent, Fence: r.Fence}}
 	}
@@ -361,17 +374,20 @@ func (w *world) draw(t *rapid.T) Command {
 	if len(w.policies) > 0 && rapid.IntRange(0, 3).Draw(t, "of a policy") == 0 {
 		return w.drawFiring(t)
 	}
+
 	by := rapid.SampledFrom(worldLogins).Draw(t, "by")
 	agent := rapid.SampledFrom([]string{"x", "x", "y"}).Draw(t, "agent")
 	id := uint64(rapid.IntRange(0, len(w.before)+1).Draw(t, "id"))
 	if n := len(w.before); n > 3 && rapid.Bool().Draw(t, "recent") {
 		id = uint64(rapid.IntRange(n-2, n).Draw(t, "recent id"))
 	}
+
 	r := w.before[id]
 	fence, hash := r.Fence, r.Hash
 	if rapid.IntRange(0, 9).Draw(t, "wrong") == 0 {
 		fence, hash = fence+1, "wrong"
 	}
+
 	switch rapid.SampledFrom([]string{
 		"propose", "propose", "propose", "approve", "approve", "stop", "later", "claim", "complete", "end", "other",
 	}).Draw(t, "command") {
@@ -418,6 +434,7 @@ func (w *world) drawProposal(t *rapid.T, by, agent string) Command {
 	if !kind.Internal() {
 		p.Target = Target{Agent: agent, Source: "s", Name: rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "name")}
 	}
+
 	switch kind {
 	case CreateInstance:
 		p.Statement, p.Plan = doBuild, drawPlan(t)
@@ -507,11 +524,13 @@ func TestInvariants(t *testing.T) {
 		}
 		w.checkTwin(t)
 	})
+
 	for _, p := range []Phase{Pending, Approved, Executing, Indeterminate, Executed, Failed, Rejected, Withdrawn, Expired, Stale} {
 		if reached[p] == 0 && !t.Failed() {
 			t.Errorf("no request ever became %s: %v", p, reached)
 		}
 	}
+
 	for _, what := range []Phase{"begun by a policy", "taken back from a policy"} {
 		if reached[what] == 0 && !t.Failed() {
 			t.Errorf("no request was ever %s: %v", what, reached)

@@ -50,6 +50,7 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 	if refusal := c.checkForm(rule); refusal != nil {
 		return nil, refusal
 	}
+
 	limits := x.checkLimits
 	if x.d.Limited {
 		limits = x.checkLoginLimits
@@ -57,6 +58,7 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 	if refusal := limits(c); refusal != nil {
 		return nil, refusal
 	}
+
 	r := c.request(x)
 	if refusal := rule.check(x.d, r); refusal != nil {
 		return nil, refusal

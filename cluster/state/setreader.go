@@ -22,6 +22,7 @@ func (c *SetReader) apply(x *step) (uint64, *Refusal) {
 		x.audit("operator", "DROP LOGIN", 0, "login "+c.Login)
 		return 0, nil
 	}
+
 	if refusal := checkLogin(c.Login, c.Person); refusal != nil {
 		return 0, refusal
 	}

@@ -29,6 +29,7 @@ func (c *SetVerifier) apply(x *step) (uint64, *Refusal) {
 				hint("A lost password is replaced by dropping the member and adding a new one, which both accounts approve.")
 		}
 	}
+
 	if refusal := checkVerifier(c.Verifier); refusal != nil {
 		return 0, refusal
 	}

@@ -19,6 +19,7 @@ func TestProven(t *testing.T) {
 			t.Fatalf("%+v: %v %v", c, res.Refusal, err)
 		}
 	}
+
 	approve := func(by string, id uint64, signed bool) {
 		t.Helper()
 		a := Approve{By: by, ID: id, Hash: s.d.Requests[id-1].Hash}
@@ -32,11 +33,13 @@ func TestProven(t *testing.T) {
 		}
 		do(&SignedApprove{a, signtest.Sign(signtest.Key(by), Namespace, line)})
 	}
+
 	propose := func(p Propose) {
 		t.Helper()
 		p.By, p.Nonce = "alice", strings.Repeat("0", 32)
 		do(&p)
 	}
+
 	do(&Bootstrap{Cluster: "c", Accounts: [2]string{"a", "b c"}, Members: []Member{
 		{Login: "alice", Account: "a", Person: "alice"}, {Login: "bob", Account: "b c", Person: "bob"},
 	}})
@@ -46,6 +49,7 @@ func TestProven(t *testing.T) {
 		approve("alice", uint64(i)+1, false)
 		approve("bob", uint64(i)+1, false)
 	}
+
 	propose(Propose{Kind: RequireSignatures, Args: map[string]string{ArgKeys: s.KeyList()}})
 	approve("alice", 3, true)
 	approve("bob", 3, true)
@@ -93,6 +97,7 @@ func TestSnapshotWithoutKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	b, err := s.Snapshot()
 	if err != nil || !strings.Contains(string(b), `"approvals"`) {
 		t.Fatalf("%s %v", b, err)

@@ -88,6 +88,7 @@ func (s *State) Verify() Verification {
 	if v.BrokenAt, v.Err = verifyAfter(from.Entries, from.Audited, s.d.Audit); v.Err != nil {
 		return v
 	}
+
 	last := uint64(0)
 	for _, r := range s.d.Requests {
 		switch {
@@ -105,6 +106,7 @@ func (s *State) Verify() Verification {
 		}
 		last = r.ID
 	}
+
 	for _, key := range sortedKeys(s.d.Policies) {
 		if s.d.find(s.d.Policies[key].Request) == nil {
 			v.Err = fmt.Errorf("%s lacks its request", describeBase(key))

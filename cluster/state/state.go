@@ -164,6 +164,7 @@ func (s *State) Apply(index uint64, entry []byte) (Result, error) {
 	if v := VersionOf(env.Command); v > 1 {
 		s.d.Version = max(s.d.Version, v)
 	}
+
 	x := &step{d: &s.d, index: index, changed: map[uint64]bool{}}
 	x.advance(env.Stamp)
 	var res Result

@@ -66,18 +66,21 @@ func install(t *testing.T, plane *kubetest.ControlPlane, helm int, name, file st
 			t.Fatalf("no pod was admitted: %v", list(t, plane, namespace, "events"))
 		}
 	}
+
 	made := list(t, plane, namespace, "secrets")
 	for _, o := range documents(t, run(t, program, args("template", "foreshadow", "-f", file, "--kube-version", "1.34.0")...)) {
 		if o["kind"] == "Secret" {
 			keepsSecret(t, plane, namespace, o)
 		}
 	}
+
 	run(t, program, args("upgrade", "foreshadow", "-f", file, "--set", noPulls+",podLabels.upgraded=yes")...)
 	for secret, data := range made {
 		if now := list(t, plane, namespace, "secrets")[secret]; now != data && !strings.HasPrefix(secret, "sh.helm.") {
 			t.Errorf("an upgrade changed the secret %s", secret)
 		}
 	}
+
 	run(t, program, args("uninstall")...)
 	if name == "everything" { // it says Delete
 		return
@@ -85,6 +88,7 @@ func install(t *testing.T, plane *kubetest.ControlPlane, helm int, name, file st
 	if len(list(t, plane, namespace, "persistentvolumeclaims")) == 0 {
 		t.Error("no volume is left")
 	}
+
 	kept := list(t, plane, namespace, "secrets")
 	maps.DeleteFunc(made, func(secret, _ string) bool { return strings.HasPrefix(secret, "sh.helm.") })
 	if !maps.Equal(kept, made) {

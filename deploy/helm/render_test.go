@@ -151,6 +151,7 @@ spec:
 			t.Fatal(err)
 		}
 	}
+
 	var kinds []string
 	for _, o := range documents(t, run(t, helm, "template", "shop", parent)) {
 		kinds = append(kinds, o["kind"].(string))
@@ -203,6 +204,7 @@ func checkSettings(t *testing.T, objects []map[string]any) {
 			}
 		}
 	}
+
 	certificate, _ := pgtest.Certificate(t)
 	authority := filepath.Join(t.TempDir(), "ca.crt")
 	if err := os.WriteFile(authority, []byte(certificate), 0o600); err != nil {

@@ -97,6 +97,7 @@ func table(t *testing.T, values *yaml.Node, prefix string, schema property) stri
 		}
 		rows += fmt.Sprintf("| `%s` | `%s` | %s |\n", prefix+key.Value, text, meaning)
 	}
+
 	slices.Sort(keys)
 	if known := slices.Sorted(maps.Keys(schema.Properties)); !slices.Equal(keys, known) {
 		t.Errorf("below %q values.yaml has %v, the schema %v", prefix, keys, known)
@@ -120,6 +121,7 @@ func TestSnippets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, file := range files {
 		for dec := yaml.NewDecoder(strings.NewReader(read(t, file))); ; {
 			var document any

@@ -28,6 +28,7 @@ func Scale(lo, hi float64, marks int, unit string) (from, to, step float64) {
 	if lo > 0 && lo < 0.4*hi {
 		lo = 0
 	}
+
 	if hi <= lo {
 		by := max(math.Abs(lo)*0.1, 1)
 		if lo == 0 {

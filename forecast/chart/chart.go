@@ -106,6 +106,7 @@ func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 	if ahead > 0 {
 		first = max(first, len(s.Values)-max(2*ahead, room*2/3))
 	}
+
 	values := s.Values[first:]
 	total := len(values) + ahead
 	room = min(room, total)
@@ -115,6 +116,7 @@ func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 		from, to := i*len(values)/back, (i+1)*len(values)/back
 		out = append(out, past(values[from:to], s.Start.Add(time.Duration(first+from)*s.Step)))
 	}
+
 	for i := range room - back {
 		from, to := i*ahead/(room-back), (i+1)*ahead/(room-back)
 		out = append(out, forward(f.Points[from:to], i == 0))

@@ -78,6 +78,7 @@ func TestAnyChart(t *testing.T) {
 			r.Points = append(r.Points, forecast.Point{At: s.End().Add(time.Duration(k) * s.Step), Mean: v,
 				Lo: v - 1, Hi: v + 1})
 		}
+
 		width, height := rapid.IntRange(-5, 130).Draw(t, "width"), rapid.IntRange(-5, 40).Draw(t, "height")
 		out := Draw(s, r, width, height)
 		lines := strings.Split(strings.TrimSuffix(out, "\n"), "\n")

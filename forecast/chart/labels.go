@@ -113,10 +113,12 @@ func (c *canvas) dates(columns []column, f forecast.Result) (axis, dates string)
 			copy(below[at:], []rune(text))
 		}
 	}
+
 	fits := slices.IndexFunc(ticks, func(k tick) bool {
 		at := marks(columns, k)
 		return len(at) > 0 && apart(at, len(k.layout)+2)
 	})
+
 	switch first := columns[0].from; {
 	case first.Year() <= 1:
 		for x := 0; x < len(columns); x += 22 {

@@ -77,6 +77,7 @@ func (d Lines) Plot(f Size) *Plot {
 			}
 		}
 	}
+
 	if !p.from.Before(p.to) {
 		return nil
 	}
@@ -84,6 +85,7 @@ func (d Lines) Plot(f Size) *Plot {
 	if near {
 		p.hi = max(p.hi, d.Capacity)
 	}
+
 	var step float64
 	p.lo, p.hi, step = Scale(p.lo, p.hi, f.values, d.Unit)
 	for i := range min(int(math.Round((p.hi-p.lo)/step)), 2*f.values) + 1 {
@@ -92,6 +94,7 @@ func (d Lines) Plot(f Size) *Plot {
 		p.Values = append(p.Values, Mark{Y: p.y(v), Text: text})
 		p.Left = max(p.Left, 14+7*utf8.RuneCountInString(text))
 	}
+
 	p.Dates = p.dates(f.dates)
 	if near {
 		p.Capacity = &Mark{Y: p.y(d.Capacity), Text: d.CapacityLabel}

@@ -73,6 +73,7 @@ func (t *Table) Number(cell string) (float64, error) {
 		!math.IsInf(v, 0) {
 		return v, nil
 	}
+
 	text := cell
 	if grouped.MatchString(cell) || strings.HasPrefix(cell, "−") {
 		text = spaces.Replace(cell)
@@ -81,12 +82,14 @@ func (t *Table) Number(cell string) (float64, error) {
 		return 0, fmt.Errorf("%q can be read in two ways; use --decimal point or --decimal comma to specify the sign "+
 			"before the decimals", cell)
 	}
+
 	switch {
 	case t.comma && !withPoint.MatchString(text):
 		text = commaSigns.Replace(text)
 	case !t.comma && !withComma.MatchString(text):
 		text = pointSigns.Replace(text)
 	}
+
 	v, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsInf(v, 0) || strings.ContainsAny(text, "xX_") {
 		return 0, fmt.Errorf("%q is not a number", cell)
@@ -122,6 +125,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 	if compact.MatchString(text) {
 		return time.Parse("20060102", text)
 	}
+
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(seconds) < 1e14 {
 		if !t.counted {
 			t.counted, t.days = true, seconds >= firstDay && seconds < lastDay
@@ -138,6 +142,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 	if at, err := time.Parse(t.layout, text); err == nil && t.layout != "" {
 		return at.UTC(), nil
 	}
+
 	forms := dates
 	if m := slashed.FindStringSubmatch(text); m != nil {
 		if !t.ordered && m[1] != m[2] {
@@ -148,6 +153,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 			forms = byMon
 		}
 	}
+
 	for _, date := range forms {
 		for _, clock := range clocks {
 			for _, zone := range zones {
@@ -158,6 +164,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 			}
 		}
 	}
+
 	if named.MatchString(text) {
 		return time.Time{}, fmt.Errorf("%q names a time zone, which can be ambiguous; write the offset from UTC, such as "+
 			"2026-01-31 15:04:05 -05:00", cell)

@@ -37,6 +37,7 @@ func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 	if err != nil {
 		return err
 	}
+
 	header := t.Header
 	if long, ok := longColumns(header); ok {
 		return eachLong(t, long, false, take)
@@ -49,6 +50,7 @@ func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 		return fmt.Errorf("line %d: the header ends in the number %q; a header line id,V1,V2,... or id,time,value "+
 			"must come first", t.Line(), header[len(header)-1])
 	}
+
 	if t.unread, err = t.Read(); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -76,6 +78,7 @@ func eachWide(t *Table, take func(forecast.Series) error) error {
 			}
 			values = append(values, v)
 		}
+
 		// Shorter series are padded with empty cells.
 		for len(values) > 0 && math.IsNaN(values[len(values)-1]) {
 			values = values[:len(values)-1]

@@ -108,6 +108,7 @@ func TestEvents(t *testing.T) {
 	if err != nil || got[1].Name != "Sale" {
 		t.Errorf("names that differ in case: %v %+v", err, got)
 	}
+
 	for text, want := range map[string]string{
 		"":                                    "the file is empty",
 		"a,b\n":                               "line 1",
@@ -175,6 +176,7 @@ func TestAsPeopleSaveIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	utf16 := func(text string, mark bool, order binary.AppendByteOrder) string {
 		var out []byte
 		if mark {
@@ -185,6 +187,7 @@ func TestAsPeopleSaveIt(t *testing.T) {
 		}
 		return string(out)
 	}
+
 	european := "id;time;value\r\na;12.03.2026 00:00;1.013,5\r\na;13.03.2026;7\r\na;14.03.2026;-16,25\r\n"
 	for name, text := range map[string]string{
 		"byte order mark": "\ufeff" + same, "carriage returns": strings.ReplaceAll(same, "\n", "\r"),
@@ -208,6 +211,7 @@ func TestAsPeopleSaveIt(t *testing.T) {
 			t.Errorf("%s: %v %s", name, err, diff)
 		}
 	}
+
 	got, err := read("Sales 2026;;\nid;V1;V2\nGröße;1,5;2.000,5\n")
 	if err != nil || got[0].ID != "Größe" || got[0].Values[0] != 1.5 || got[0].Values[1] != 2000.5 {
 		t.Errorf("wide: %v %+v", err, got)

@@ -21,11 +21,13 @@ func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	columns := eventColumns(t.Header)
 	if columns == nil {
 		return nil, fmt.Errorf("line %d: the header %q must be name,start,end or name,start,end,every", t.Line(),
 			strings.Join(t.Header, ","))
 	}
+
 	var out []forecast.Event
 	err = t.eachRow(func(row []string, line int) error {
 		if slices.Max(columns) >= len(row) {

@@ -121,6 +121,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 		if c.id >= 0 {
 			id = strings.TrimSpace(row[c.id])
 		}
+
 		at, err := t.Time(row[c.time])
 		if err != nil {
 			return fmt.Errorf("line %d, column %d: %w", line, c.time+1, err)
@@ -134,6 +135,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 					"id, time and value", line, t.Header[column])
 			}
 		}
+
 		for _, column := range c.values {
 			v, err := t.Number(row[column])
 			if err != nil {
@@ -156,6 +158,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 	if err != nil {
 		return err
 	}
+
 	if byHeader && len(order) > 1 { // a column for notes may be empty throughout
 		order = slices.DeleteFunc(order, func(id string) bool {
 			return !slices.ContainsFunc(byID[id], func(m measured) bool { return !math.IsNaN(m.value) })
@@ -164,6 +167,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 	if len(order) == 0 {
 		return errors.New("the file holds a header and no values")
 	}
+
 	for _, id := range order {
 		s, err := resample(id, byID[id])
 		if err != nil {
@@ -190,6 +194,7 @@ func resample(id string, rows []measured) (forecast.Series, error) {
 			fmt.Errorf("line %d: series %q would have %.0f steps of %v from %s to here; is a time wrong?",
 				rows[len(rows)-1].line, id, span, step, start.Format(time.DateTime))
 	}
+
 	at := func(t time.Time) int { return int((t.Sub(start) + step/2) / step) }
 	values := slices.Repeat([]float64{math.NaN()}, at(rows[len(rows)-1].at)+1)
 	counts := make([]int, len(values))
@@ -201,6 +206,7 @@ func resample(id string, rows []measured) (forecast.Series, error) {
 			values[i] += (row.value - values[i]) / float64(counts[i])
 		}
 	}
+
 	if slices.Max(counts) == 0 {
 		return forecast.Series{}, fmt.Errorf("line %d: series %q holds no values", rows[0].line, id)
 	}

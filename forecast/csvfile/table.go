@@ -60,6 +60,7 @@ func Open(in io.Reader, f Format, known func(header []string) bool) (*Table, err
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read CSV: %w", err)
 	}
+
 	whole := errors.Is(err, io.EOF)
 	if end := bytes.LastIndexByte(sample, '\n'); !whole && end >= 0 { // drop the truncated line
 		sample = sample[:end+1]
@@ -71,6 +72,7 @@ func Open(in io.Reader, f Format, known func(header []string) bool) (*Table, err
 			return nil, err
 		}
 	}
+
 	t.Header = slices.Clone(t.Header)
 	for i, name := range t.Header {
 		t.Header[i] = strings.TrimSpace(name)
@@ -199,6 +201,7 @@ func decoded(in io.Reader, name string) (io.Reader, error) {
 		}
 		text = encoding.NewDecoder().Reader(buffered)
 	}
+
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
 		text = lineFeeds{text}
 	}

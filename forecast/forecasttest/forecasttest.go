@@ -35,6 +35,7 @@ func RunningTotals(t *testing.T, set string) (series [][]float64) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	text, err := gzip.NewReader(f)
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +46,7 @@ func RunningTotals(t *testing.T, set string) (series [][]float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, row := range rows[1:] {
 		values := make([]float64, len(row)-2)
 		for i, cell := range row[2:] {

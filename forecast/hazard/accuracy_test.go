@@ -37,12 +37,14 @@ func projects(t testing.TB) []project {
 		}
 		return rows[1:]
 	}
+
 	bulk := map[string]bool{}
 	for _, r := range read("migrations.csv") {
 		if r[7] == "1" {
 			bulk[r[0]+"/"+r[4]] = true
 		}
 	}
+
 	events := map[string][]forecast.SchemaEvent{}
 	var names []string
 	for _, r := range read("ddl_events.csv") {
@@ -59,6 +61,7 @@ func projects(t testing.TB) []project {
 		}
 		events[r[0]] = append(events[r[0]], e)
 	}
+
 	var out []project
 	for _, n := range names {
 		h := newHistory(events[n], time.Time{}, nil)
@@ -96,6 +99,7 @@ func score(os []outcome) (auc, skill, base, mean float64) {
 		sum += p * (neg + n/2)
 		pos, neg, i = pos+p, neg+n, j
 	}
+
 	for _, o := range os {
 		mean += o.p
 		if o.y {
@@ -104,6 +108,7 @@ func score(os []outcome) (auc, skill, base, mean float64) {
 			brier += o.p * o.p
 		}
 	}
+
 	n := float64(len(os))
 	base = pos / n
 	return sum / (pos * neg), 1 - brier/n/(base*(1-base)), base, mean / n
@@ -115,6 +120,7 @@ func fitPrior(ps []project, until time.Time) *Model {
 	for i := range m.scale {
 		m.scale[i] = 1
 	}
+
 	var all []example
 	for _, p := range ps {
 		to := min(p.h.day(until), p.end)
@@ -127,6 +133,7 @@ func fitPrior(ps []project, until time.Time) *Model {
 			}
 		}
 	}
+
 	for i := range m.mean {
 		var s, ss float64
 		for k := range all {
@@ -138,11 +145,13 @@ func fitPrior(ps []project, until time.Time) *Model {
 		}
 		m.mean[i], m.scale[i] = mean, math.Sqrt(ss/float64(len(all)))
 	}
+
 	for k := range all {
 		for i := range m.mean {
 			all[k].x[i+1] = (all[k].x[i+1] - m.mean[i]) / m.scale[i]
 		}
 	}
+
 	var weak [size]float64
 	for i := range weak {
 		weak[i] = 1
@@ -215,12 +224,14 @@ func TestAccuracy(t *testing.T) {
 			auc, 100*skill, base, mean)
 		all = append(all, os...)
 	}
+
 	auc, skill, base, mean := score(all)
 	t.Logf("%-22s %5d tables and origins: AUC %.3f, Brier skill %.1f %%, %.3f changed, %.3f said", "all", len(all),
 		auc, 100*skill, base, mean)
 	if auc < 0.80 || skill < 0.08 || math.Abs(mean/base-1) > 0.25 {
 		t.Error("that is worse than it was")
 	}
+
 	slices.SortFunc(all, func(a, b outcome) int { return cmp.Compare(a.p, b.p) })
 	for k := range 10 { // calibration, by tenths
 		part := all[k*len(all)/10 : (k+1)*len(all)/10]

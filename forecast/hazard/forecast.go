@@ -45,12 +45,14 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 	if len(h.tables) == 0 {
 		return nil
 	}
+
 	at := h.day(o.At)
 	basis := forecast.Basis{Model: Name, From: h.epoch, To: o.At, Backtest: defaultModel.backtest(h, at)}
 	shares, exists := h.shares(), map[string]bool{}
 	for _, t := range o.Tables {
 		exists[t.Name] = true
 	}
+
 	var out []forecast.SchemaChange
 	chances := defaultModel.chances(h, at)
 	names := slices.SortedFunc(maps.Keys(chances), func(a, b string) int {

@@ -43,6 +43,7 @@ func TestForecast(t *testing.T) {
 			kinds[c.Relation+" "+c.What] = c.Probability
 		}
 	}
+
 	busy, old := any["busy"], any["old"]
 	if len(any) != 13 || busy.Probability < 0.5 || old.Probability > 0.1 ||
 		any["new"].Probability <= any["still1"].Probability {
@@ -55,6 +56,7 @@ func TestForecast(t *testing.T) {
 	if kinds["busy add_column"] < 0.3 || kinds["busy drop_table"] > 0 {
 		t.Errorf("kinds are %v", kinds)
 	}
+
 	if b := busy.Basis; b.Model != Name || b.Backtest.Origins != 4 || !(b.Backtest.Skill > 0.3) || !b.From.Equal(start) {
 		t.Errorf("the basis is %+v", b)
 	}
@@ -86,6 +88,7 @@ func TestFirstDay(t *testing.T) {
 		}
 		return out
 	}
+
 	p := chances()
 	if len(p) != 3 || !(p["young"] > 2*p["unknown"]) || p["unknown"] < 0.005 || p["unknown"] > 0.1 ||
 		p["old"] < 0.005 || p["old"] > 0.1 {
@@ -115,12 +118,14 @@ func TestAnyHistory(t *testing.T) {
 				past = append(past, e)
 			}
 		}
+
 		o := Options{At: start.AddDate(0, 0, 1000), Horizon: 1095 * day,
 			Within: time.Duration(rapid.IntRange(1, 400).Draw(t, "within")) * day}
 		got, want := Forecast(all, o), Forecast(past, o)
 		if len(got) != len(want) {
 			t.Fatalf("%d rows, not %d", len(got), len(want))
 		}
+
 		for i, c := range got {
 			if c.Probability != want[i].Probability || c.What != want[i].What {
 				t.Fatalf("%+v, not %+v", c, want[i])

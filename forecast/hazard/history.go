@@ -41,6 +41,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 	if since.IsZero() && len(events) > 0 {
 		since = events[0].At
 	}
+
 	h := &history{epoch: since.Truncate(day)}
 	byName := map[string]*tableHistory{}
 	for _, t := range tables {
@@ -50,6 +51,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 		}
 		byName[t.Name] = l
 	}
+
 	for _, e := range events {
 		if e.Relation == "" {
 			continue
@@ -64,6 +66,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 		if e.Kind == DropTable {
 			l.gone = at
 		}
+
 		if e.Kind == CreateTable && l.kinds == nil {
 			l.born = at
 		}
@@ -77,6 +80,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 			}
 		}
 	}
+
 	for _, t := range tables {
 		byName[t.Name].gone = math.Inf(1)
 	}

@@ -71,6 +71,7 @@ func newton(c, prior *coefficients, precision *[size]float64, examples []example
 		gradient.SetVec(i, precision[i]*(c[i]-prior[i]))
 		hessian.SetSym(i, i, precision[i]+1e-9)
 	}
+
 	g, h := gradient.RawVector().Data, hessian.RawSymmetric()
 	for k := range examples {
 		e := &examples[k]
@@ -86,6 +87,7 @@ func newton(c, prior *coefficients, precision *[size]float64, examples []example
 			}
 		}
 	}
+
 	var chol mat.Cholesky
 	step := mat.NewVecDense(size, nil)
 	ok := chol.Factorize(hessian) && chol.SolveVecTo(step, gradient) == nil

@@ -39,6 +39,7 @@ func Reach(ask Resource, s forecast.Series, fan forecast.Fan) forecast.Limit {
 			break
 		}
 	}
+
 	switch {
 	case math.IsNaN(limit.Current):
 		limit.Note = Unknown
@@ -47,6 +48,7 @@ func Reach(ask Resource, s forecast.Series, fan forecast.Fan) forecast.Limit {
 		limit.P10, limit.P50, limit.P90, limit.Note = at, at, at, Reached
 		return limit
 	}
+
 	limit.P10 = crossing(ask.Max, at, limit.Current, fan, func(q forecast.Quantiles) float64 { return q.P90 })
 	limit.P50 = crossing(ask.Max, at, limit.Current, fan, func(q forecast.Quantiles) float64 { return q.P50 })
 	limit.P90 = crossing(ask.Max, at, limit.Current, fan, func(q forecast.Quantiles) float64 { return q.P10 })

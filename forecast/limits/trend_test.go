@@ -49,6 +49,7 @@ func TestTrendsOnRealUsage(t *testing.T) {
 						alarms++
 					}
 				}
+
 				for _, hours := range []int{6, 15, 33, 72} { // until half of the room is used
 					leaking, start := slices.Clone(u), len(u)-3*hours
 					for h := start; h < len(u); h++ {
@@ -65,6 +66,7 @@ func TestTrendsOnRealUsage(t *testing.T) {
 					}
 				}
 			}
+
 			t.Logf("%s, swing %v: of %d trends, %d found and %d within 25%%; %d of %d healthy hours dated",
 				set, swing, planted, found, right, alarms, healthy)
 			if float64(right) < want*float64(planted) || alarms > healthy/100 {

@@ -60,12 +60,14 @@ func wide(t testing.TB, file string) (ids []string, series [][]float64) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	r := csv.NewReader(f)
 	r.FieldsPerRecord = -1
 	rows, err := r.ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, row := range rows[1:] {
 		var values []float64
 		for _, cell := range row[1:] {
@@ -223,6 +225,7 @@ func TestDatabaseServer(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("mean absolute error over seven days %.3f, of the last value %.3f", own/7, last/7)
 	if own > 1.02*last {
 		t.Errorf("mean absolute error over seven days %.3f, of the last value %.3f", own/7, last/7)

@@ -77,6 +77,7 @@ func (r *run) runPool() {
 	for i := range all {
 		r.paths[i] = make([][]float64, len(pool))
 	}
+
 	for m, model := range pool {
 		var fits []*fitted
 		if model.lags != nil {
@@ -95,6 +96,7 @@ func (r *run) runPool() {
 			}
 		}
 	}
+
 	r.references = make([]float64, len(r.origins))
 	for i := range r.origins {
 		r.references[i], _ = r.err(i, r.reference(i))

@@ -25,6 +25,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	if long == 1 || origin < max((alikeDays+1)*m, long) {
 		return nil
 	}
+
 	type day struct {
 		end       int
 		move, off float64
@@ -39,6 +40,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 		}
 		days = append(days, d)
 	}
+
 	slices.SortFunc(days, func(a, b day) int { return cmp.Compare(a.off, b.off) })
 	out := make([]float64, horizon)
 	for _, d := range days[:alikeDays] {
@@ -73,10 +75,12 @@ func (p *prepared) dayByDay(origin, horizon, season, days int) []float64 {
 		t := origin - len(distances) + i
 		distances[i] = v[t] - profileAt(v, t, season)
 	}
+
 	rows := make([][]float64, days)
 	for i := range rows {
 		rows[i] = distances[i*m : (i+1)*m]
 	}
+
 	regression := ols.NewDual(rows, daysRidge)
 	for len(v) < origin+horizon {
 		weights := regression.Weights(distances[len(distances)-m:])

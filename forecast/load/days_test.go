@@ -18,6 +18,7 @@ func TestDays(t *testing.T) {
 		}
 		return v
 	}
+
 	for _, days := range []int{14, 15} {
 		s := forecast.Series{Step: time.Hour}
 		for i := range days * 24 {
@@ -27,6 +28,7 @@ func TestDays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for name, model := range map[string]func(*prepared, int, int) []float64{
 			"similar days": similarDays, "next day": nextDay,
 		} {

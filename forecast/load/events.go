@@ -65,11 +65,13 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 			rows = append(rows, t)
 		}
 	}
+
 	var columns [][]float64
 	byName := map[string][]forecast.Event{}
 	for _, e := range events {
 		byName[e.Name] = append(byName[e.Name], e)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		x := during(byName[name], s, len(out))
 		if slices.ContainsFunc(rows, func(t int) bool { return x[p.first+t] != x[p.first+t-m] }) {
@@ -79,6 +81,7 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 	if len(columns) == 0 {
 		return out
 	}
+
 	changes := func(v []float64) []float64 {
 		out := make([]float64, len(rows))
 		for i, t := range rows {
@@ -86,10 +89,12 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 		}
 		return out
 	}
+
 	regressors := make([][]float64, len(columns))
 	for j, x := range columns {
 		regressors[j] = changes(x[p.first:])
 	}
+
 	gram := ols.NewGram(len(columns))
 	gram.Add(ols.NewDesign(regressors, changes(p.onScale), nil, 0), 0, len(rows))
 	fit, err := gram.Regress(ridge)

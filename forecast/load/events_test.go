@@ -18,6 +18,7 @@ func TestEvents(t *testing.T) {
 	for _, hour := range []int{130, 311, 422, 660, 684} { // the last is to come
 		events = append(events, forecast.Event{Name: "sale", From: at(hour), To: at(hour + 6)})
 	}
+
 	events = append(events, forecast.Event{Name: "deployment", From: at(640)})
 	true1 := func(hour int) float64 {
 		v := 100 + 50*math.Sin(float64(hour)*math.Pi/12)
@@ -28,10 +29,12 @@ func TestEvents(t *testing.T) {
 		}
 		return v
 	}
+
 	values := busy()
 	for hour := range values {
 		values[hour] *= true1(hour) / (100 + 50*math.Sin(float64(hour)*math.Pi/12))
 	}
+
 	s := forecast.Series{Start: start, Step: time.Hour, Values: values}
 	off := func(opt Options) (mean float64, r forecast.Result) {
 		r, err := Forecast(s, 24, opt)
@@ -46,12 +49,14 @@ func TestEvents(t *testing.T) {
 		}
 		return mean, r
 	}
+
 	without, _ := off(Options{})
 	with, r := off(Options{Events: events})
 	t.Logf("off by %.2f with events (%s), by %.2f without", with, r.Model, without)
 	if with > 4 || with > without/2 {
 		t.Errorf("off by %.2f with events, by %.2f without", with, without)
 	}
+
 	// What never happened has no effect, and no harm comes of it.
 	plain, _ := off(Options{Events: []forecast.Event{{Name: "to come", From: at(680), To: at(690)}}})
 	if plain != without {
@@ -67,6 +72,7 @@ func TestEventsOfConstantLoad(t *testing.T) {
 	for i := range values {
 		values[i] = 50
 	}
+
 	for _, hour := range []int{100, 303, len(values) + 2} {
 		events = append(events, forecast.Event{Name: "batch", From: start.Add(time.Duration(hour) * time.Hour),
 			To: start.Add(time.Duration(hour+1) * time.Hour)})
@@ -74,6 +80,7 @@ func TestEventsOfConstantLoad(t *testing.T) {
 			values[hour] = 500
 		}
 	}
+
 	r, err := Forecast(forecast.Series{Start: start, Step: time.Hour, Values: values}, 5, Options{Events: events})
 	if err != nil {
 		t.Fatal(err)

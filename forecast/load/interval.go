@@ -95,10 +95,12 @@ func (p *prepared) findVariability() {
 			counts[t%m]++
 		}
 	}
+
 	usual := floats.Sum(places) / floats.Sum(counts)
 	for i, sum := range places {
 		places[i] = (sum + steadySeasons*usual) / (counts[i] + steadySeasons)
 	}
+
 	spare := slices.Clone(places)
 	if !(usual > 0) || forecast.Nth(spare, m-1-m/10) < variabilityRatio*forecast.Nth(spare, m/10) {
 		return
@@ -216,6 +218,7 @@ func (r *run) rough() []float64 {
 		for t := lag; t < len(r.p.onScale); t++ {
 			moves = append(moves, math.Abs(r.p.onScale[t]-r.p.onScale[t-lag])/r.p.variability(t))
 		}
+
 		switch {
 		case len(moves) > 0:
 			usual, rare := forecast.ConformalRank(len(moves), level)-1, forecast.ConformalRank(len(moves), shock)-1
@@ -242,6 +245,7 @@ func (r *run) covered() float64 {
 	if used < 2 {
 		return math.NaN()
 	}
+
 	changes, inside := r.changes(used), 0
 	for i, origin := range r.origins {
 		half, meanError := r.spread(all, i, changes)

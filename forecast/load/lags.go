@@ -144,6 +144,7 @@ func (m *lagSpec) problem(p *prepared, y []float64, g regressors, end int) *prob
 		}
 		y = distance
 	}
+
 	start := g.first(m.deviation)
 	columns := make([][]float64, 0, g.count())
 	for _, lag := range g.lags {
@@ -218,6 +219,7 @@ func (m *lagSpec) path(p *prepared, f *fitted, origin, horizon int) []float64 {
 			profile[k] = profileAt(v, k, f.season)
 		}
 	}
+
 	for k := keep; k < len(v); k++ {
 		next := f.fit.Intercept
 		if f.season > 0 {
@@ -230,6 +232,7 @@ func (m *lagSpec) path(p *prepared, f *fitted, origin, horizon int) []float64 {
 			}
 			next += f.fit.Slopes[j] * x
 		}
+
 		for j, lag := range f.profile {
 			next += f.fit.Slopes[len(f.lags)+j] * profile[k-lag]
 		}
@@ -238,6 +241,7 @@ func (m *lagSpec) path(p *prepared, f *fitted, origin, horizon int) []float64 {
 		}
 		v[k] = sc.clip(next)
 	}
+
 	out := v[keep:]
 	if m.raw && p.scale.log {
 		for k := range out {

@@ -36,6 +36,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 			return forecast.Result{}, fmt.Errorf("season of %d steps is not positive", m)
 		}
 	}
+
 	if len(opt.Events) > 0 {
 		return withEvents(s, horizon, opt)
 	}
@@ -43,6 +44,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 	if err != nil {
 		return forecast.Result{}, fmt.Errorf("forecast %q: %w", s.ID, err)
 	}
+
 	nonNegative := p.nonNegative
 	now, line := p.present(s)
 	if len(now.Values) < len(s.Values) || line != nil {
@@ -51,6 +53,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 			return forecast.Result{}, fmt.Errorf("forecast %q: %w", s.ID, err)
 		}
 	}
+
 	r := newRun(p, horizon, opt)
 	path := r.chosen[len(r.origins)]
 	lows, highs := r.bounds()

@@ -77,6 +77,7 @@ func golden(t *testing.T, d *datadriven.TestData) string {
 	if d.MaybeScanArgs(t, "step", &step) {
 		s.Step, _ = time.ParseDuration(step)
 	}
+
 	for _, arg := range d.CmdArgs {
 		if arg.Key == "seasons" {
 			for _, v := range arg.Vals {
@@ -88,6 +89,7 @@ func golden(t *testing.T, d *datadriven.TestData) string {
 	for i := range n {
 		s.Values = append(s.Values, shapes[shape](i))
 	}
+
 	for _, arg := range d.CmdArgs {
 		for _, v := range arg.Vals {
 			var from, to int
@@ -101,10 +103,12 @@ func golden(t *testing.T, d *datadriven.TestData) string {
 			}
 		}
 	}
+
 	r, err := Forecast(s, horizon, Options{Level: float64(level), Seasons: seasons})
 	if err != nil {
 		return "error: " + err.Error() + "\n"
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, %g %%, trained %s to %s\n", r.Model, r.Level, r.From.Format("01-02 15:04"),
 		r.To.Format("01-02 15:04"))
@@ -149,6 +153,7 @@ func TestAnySeries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		again, _ := Forecast(s, horizon, opt)
 		if diff := cmp.Diff(r, again, cmpopts.EquateNaNs()); diff != "" {
 			t.Fatalf("two runs differ: %s", diff)

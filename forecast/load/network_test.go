@@ -33,6 +33,7 @@ func TestCorrection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r := newRun(p, networkSteps+hoursOfDay, Options{})
 		corrected := r.chosen[len(r.origins)]
 		r.chosen = nil
@@ -71,6 +72,7 @@ func examples(t testing.TB, series []float64) []example {
 		if p.cycle != hoursOfDay || !(m.usual > 0) {
 			continue
 		}
+
 		for k, v := range m.median {
 			e := example{make([]float64, widths[0]), (p.scale.to(series[end+k]) - v) / m.usual}
 			m.inputs(k, e.inputs)
@@ -98,6 +100,7 @@ func train(examples []example, seed uint64) network {
 			layer[j] = random.NormFloat64() * math.Sqrt(2/float64(widths[i]))
 		}
 	}
+
 	floats.Scale(0.1, n[len(n)-1])
 	values, back := layers(), layers()
 	steps := epochs * (len(examples) / batch)

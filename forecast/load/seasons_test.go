@@ -21,12 +21,14 @@ func TestSeasons(t *testing.T) {
 			return 10 + wobble(t)/2
 		}
 	}
+
 	weekend := func(t int) float64 {
 		if t/24%7 >= 5 {
 			return 50 + wobble(t)
 		}
 		return 100 + wobble(t)
 	}
+
 	for name, c := range map[string]struct {
 		value func(t int) float64
 		hours int

@@ -75,6 +75,7 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 		p.values[i] = min(max(v, -valueCap), valueCap)
 		p.nonNegative = p.nonNegative && v >= 0
 	}
+
 	seasons := opt.Seasons
 	if seasons == nil {
 		p.fillAndScale(1)
@@ -87,6 +88,7 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 	if p.filled == nil || slices.Contains(p.missing, true) { // the season matters only for filling gaps
 		p.fillAndScale(p.seasons[0])
 	}
+
 	p.raw, p.onRaw = p.scale, p.onScale
 	if p.scale.log {
 		p.raw, p.onRaw = p.makeScale(false)
@@ -123,6 +125,7 @@ func fill(values []float64, season int) []float64 {
 		for end < len(out) && math.IsNaN(values[end]) {
 			end++
 		}
+
 		for k := i; k < end; k++ {
 			switch {
 			case (end-i > 3 || end == len(out)) && k >= season:

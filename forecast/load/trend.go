@@ -98,12 +98,14 @@ func lineOf(values []float64) *trend {
 			changes[i-1] = medians[i] - medians[i-1]
 		}
 	}
+
 	usual := forecast.Median(changes)
 	for _, c := range changes {
 		if !(c/usual >= 1/maxChangeRatio && c/usual <= maxChangeRatio) {
 			return nil
 		}
 	}
+
 	line.slope = usual / float64(width)
 	var off []float64
 	for i, v := range values {
@@ -111,11 +113,13 @@ func lineOf(values []float64) *trend {
 			off = append(off, v-line.slope*float64(i))
 		}
 	}
+
 	middle := forecast.Median(off)
 	atEnd := math.Abs(forecast.Median(off[len(off)-width/4-2:]) - middle)
 	for i := range off {
 		off[i] = math.Abs(off[i] - middle)
 	}
+
 	usualOff := forecast.Quantile(off, 0.75)
 	if math.Abs(medians[stretches-1]-medians[0]) < closeness*usualOff || atEnd > 2*usualOff {
 		return nil // too noisy, or not linear
@@ -126,6 +130,7 @@ func lineOf(values []float64) *trend {
 			break
 		}
 	}
+
 	_, spread := moments(changes)
 	line.slopeError = spread / float64(width) / math.Sqrt(stretches-1)
 	return &line

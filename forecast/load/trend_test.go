@@ -20,6 +20,7 @@ func TestAsOnTheChart(t *testing.T) {
 		}
 		return 0
 	}
+
 	const days = 290
 	for name, c := range map[string]struct {
 		at         func(t int) float64
@@ -46,10 +47,12 @@ func TestAsOnTheChart(t *testing.T) {
 		for i := range days {
 			s.Values = append(s.Values, noisy(i))
 		}
+
 		r, err := Forecast(s, 40, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var off, width float64
 		for k, p := range r.Points {
 			off += math.Abs(noisy(days+k)-p.Mean) / 40

@@ -32,6 +32,7 @@ func (r *run) ends(origin int, path, half []float64, meanError float64) (lo, hi 
 	if weight == 0 {
 		return lo, hi
 	}
+
 	m := r.p.seasons[0]
 	usual := phaseMedian(shortSeason, usualCycles)(r.p, origin, m)
 	if usual == nil {
@@ -41,6 +42,7 @@ func (r *run) ends(origin int, path, half []float64, meanError float64) (lo, hi 
 	for i := range levels {
 		levels[i] -= usual[m-1-(len(levels)-1-i)%m]
 	}
+
 	lastLo, lastHi := r.central(levels[len(levels)-min(max(r.p.cycle/2, 1), len(levels)):])
 	recentLo, recentHi := r.central(levels)
 	for k := range path {

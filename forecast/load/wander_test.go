@@ -19,12 +19,14 @@ func TestWander(t *testing.T) {
 		}
 		return r.Points[23]
 	}
+
 	values := make([]float64, 28*24)
 	for i := range values {
 		if values[i] = 50 + wobble(i); i >= len(values)-4 {
 			values[i] = 62
 		}
 	}
+
 	if p := dayAhead(values); p.Lo > 50 || p.Hi < 62 {
 		t.Errorf("after four hours at 62 instead of 50: %+v", p)
 	}

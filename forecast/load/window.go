@@ -32,6 +32,7 @@ func LowWindows(s forecast.Series, width, days int, opt Options) ([]Window, erro
 	if err := forecast.Check(s, days*day, opt.Level); err != nil {
 		return nil, err
 	}
+
 	s, put, err := withoutEvents(s, days*day, opt)
 	if err != nil {
 		return nil, fmt.Errorf("forecast %q: %w", s.ID, err)
@@ -40,6 +41,7 @@ func LowWindows(s forecast.Series, width, days int, opt Options) ([]Window, erro
 	if err != nil {
 		return nil, fmt.Errorf("forecast %q: %w", s.ID, err)
 	}
+
 	r := newRun(p, days*day, opt)
 	out := make([]Window, days)
 	for d := range out {

@@ -16,6 +16,7 @@ func TestLowWindows(t *testing.T) {
 			values[i] = 10 + wobble(i)/5
 		}
 	}
+
 	s := forecast.Series{Start: start, Step: time.Hour, Values: values}
 	windows, err := LowWindows(s, 2, 3, Options{})
 	if err != nil {
@@ -30,6 +31,7 @@ func TestLowWindows(t *testing.T) {
 			t.Errorf("day %d: %+v", d, w)
 		}
 	}
+
 	for _, width := range []int{0, 25} {
 		if _, err := LowWindows(s, width, 1, Options{}); err == nil {
 			t.Errorf("a window of %d hours was given", width)
@@ -49,11 +51,13 @@ func TestLowWindowsKeepClearOfEvents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var events []forecast.Event
 	for _, day := range []int{-20, -13, -9, -4, 0} {
 		from := quiet[0].From.Add(time.Duration(24*day-3) * time.Hour)
 		events = append(events, forecast.Event{Name: "job", From: from, To: from.Add(8 * time.Hour)})
 	}
+
 	for i := range values {
 		for _, e := range events {
 			if e.Covers(start.Add(time.Duration(i) * time.Hour)) {
@@ -61,6 +65,7 @@ func TestLowWindowsKeepClearOfEvents(t *testing.T) {
 			}
 		}
 	}
+
 	windows, err := LowWindows(s, 2, 2, Options{Events: events})
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +115,7 @@ func TestLowWindowsOfMachines(t *testing.T) {
 		}
 		promised += float64(w.Hits) / float64(w.Tested)
 	}
+
 	t.Logf("%.0f of %.0f windows were low, %.1f were promised", hits, tested, promised)
 	if hits < 0.7*tested || hits < promised-0.15*tested {
 		t.Errorf("%.0f of %.0f windows were low, %.1f were promised", hits, tested, promised)

@@ -106,6 +106,7 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 	} else {
 		fit = *start
 	}
+
 	g := NewGram(base.p)
 	residuals, spread := make([]float64, rows), make([]float64, 0, rows)
 	var far []int
@@ -118,6 +119,7 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 				spread = append(spread, math.Abs(r))
 			}
 		}
+
 		limit := h.K * 1.4826 * forecast.Nth(spread, len(spread)/2)
 		if !(limit > 0) {
 			break
@@ -127,6 +129,7 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 				far, lost = append(far, i), append(lost, d.weights[i]*(limit/r-1))
 			}
 		}
+
 		copy(g.a, base.a)
 		g.addRows(d, far, lost)
 		next, err := g.Solve(h.Ridge)

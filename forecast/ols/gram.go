@@ -103,6 +103,7 @@ func (d *Design) products(sums []float64, first int, weighted []float64) {
 			}
 		}
 	}
+
 	for i, x := range d.columns {
 		if !d.lagged[i] {
 			continue

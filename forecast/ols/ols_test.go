@@ -41,6 +41,7 @@ func TestSumsOfProducts(t *testing.T) {
 		for _, row := range rapid.SliceOfN(rapid.IntRange(0, n-1), 0, 4).Draw(t, "missing") {
 			missing[row] = true
 		}
+
 		halfLife := rapid.SampledFrom([]float64{0, 7, 168}).Draw(t, "half-life")
 		var regressors [][]float64
 		for lag := 1; lag <= longest; lag++ {
@@ -48,6 +49,7 @@ func TestSumsOfProducts(t *testing.T) {
 				regressors = append(regressors, v[longest-lag:][:n])
 			}
 		}
+
 		d := NewDesign(regressors, v[longest:], missing, halfLife)
 		shared, single := NewGram(len(regressors)), NewGram(len(regressors))
 		cut := rapid.IntRange(0, n).Draw(t, "cut")
@@ -61,6 +63,7 @@ func TestSumsOfProducts(t *testing.T) {
 				weights = append(weights, math.Exp2(float64(row+1-n)/cmp.Or(halfLife, math.Inf(1))))
 			}
 		}
+
 		single.addRows(d, rows, weights)
 		for j, y := range d.columns {
 			for i, x := range d.columns[:j+1] {

@@ -21,12 +21,14 @@ func (g *Gram) Regress(ridge float64) (Fit, error) {
 	if !chol.Factorize(sxx) || chol.Cond() > 1e14 {
 		return Fit{}, ErrSingular
 	}
+
 	var upper mat.TriDense
 	chol.UTo(&upper)
 	z := mat.NewVecDense(p, nil)
 	if err := z.SolveVec(upper.T(), mat.NewVecDense(p, sxy)); err != nil {
 		return Fit{}, ErrSingular
 	}
+
 	r := new(regression.Regression)
 	r.SetObserved("y")
 	for range 2 - min(p-1, 1) { // the library needs more than two rows
@@ -39,6 +41,7 @@ func (g *Gram) Regress(ridge float64) (Fit, error) {
 			r.Train(regression.DataPoint(z.AtVec(i), row), regression.DataPoint(-z.AtVec(i), mirror))
 		}
 	}
+
 	if err := r.Run(); err != nil {
 		return Fit{}, fmt.Errorf("run the regression: %w", err)
 	}

@@ -22,6 +22,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 		}
 		a.step.Fails = text
 	}
+
 	a.step.Reshaped = a.r
 	var e Effect
 	value := def.RawDefault
@@ -44,6 +45,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 			e.Scan, e.Check = e.Scan || value != nil, value != nil
 		}
 	}
+
 	own := strings.HasSuffix(pgquery.Last(def.TypeName.GetNames()), "serial") || a.catalog.isVolatile(value)
 	e.Rewrite = e.Rewrite || own || a.catalog.typ(a.catalog.TypeNames[typeKey(def.TypeName)]).Constrained
 	switch {

@@ -62,6 +62,7 @@ func (a *alteration) apply() {
 		all[i] = a.subcommand(c.GetAlterTableCmd())
 		lock, eased[i] = max(lock, all[i].lock), len(a.step.Safer) > said
 	}
+
 	for i, ch := range all {
 		for _, t := range a.catalog.tree(a.r, !ch.recurse || !a.rv.Inh) {
 			e := Effect{}
@@ -92,6 +93,7 @@ func (a *alteration) completeSafer(eased []bool, heavy bool) {
 		}
 		drops = drops || c.GetAlterTableCmd().Subtype == pg.AlterTableType_AT_DropColumn
 	}
+
 	if a.st.newer.any() { // newer syntax cannot be deparsed
 		a.step.Safer = nil
 		return
@@ -99,6 +101,7 @@ func (a *alteration) completeSafer(eased []bool, heavy bool) {
 	if !a.apart && (len(a.step.Safer) == 0 || len(rest) == 0) {
 		return
 	}
+
 	first := a.with(rest...)
 	if a.apart || heavy || first == nil || drops && len(a.moved) > 0 { // dropping a column may drop the key
 		a.step.Safer = nil
@@ -227,6 +230,7 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 		a.step.cascades(c.Behavior, fmt.Sprintf("view %s reads column %q", views, c.Name))
 		a.step.locks(AccessExclusive, a.catalog.withIndexes(a.catalog.readers(a.r, col.Number)...)...)
 	}
+
 	if col.Feeds != "" {
 		behavior := c.Behavior
 		if a.catalog.Version < 15 { // the generated column is dropped implicitly
@@ -234,6 +238,7 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 		}
 		a.step.cascades(behavior, fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name))
 	}
+
 	a.step.Reshaped = a.r
 	a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "dropped", Certain: true})
 	a.step.note("the column's space is not reclaimed until the rows are rewritten")

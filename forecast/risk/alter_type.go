@@ -23,6 +23,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	if col.Feeds != "" {
 		a.step.Fails = fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name)
 	}
+
 	to, mod := a.catalog.target(def.TypeName)
 	rewrite := a.catalog.rewrites(col, to, mod, def)
 	if to.OID != col.Type || mod != col.Mod {
@@ -39,6 +40,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}
 	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...) // their foreign keys are re-created
 	looksUp := rewrite || a.catalog.rebuildsIndex(col, to)
+
 	// Without either, PostgreSQL does not revalidate the foreign keys.
 	a.step.on(Effect{Lock: AccessExclusive, Scan: looksUp, Check: looksUp}, a.catalog.referring(a.r, col.Number)...)
 	if rewrite && to.Kind == "d" {
@@ -47,6 +49,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	} else if rewrite {
 		a.saferType(c, col)
 	}
+
 	return change{lock: AccessExclusive, recurse: true, work: func(t *Relation) Effect {
 		tc, _ := t.column(c.Name)
 		e := Effect{Rewrite: rewrite, Scan: !rewrite && slices.ContainsFunc(t.Constraints,
@@ -104,6 +107,7 @@ func (c *Catalog) rewrites(col Column, to Type, mod int32, def *pg.ColumnDef) bo
 		}
 		to, mod = c.typ(to.Base), to.Mod
 	}
+
 	switch {
 	case from.OID == 0 || to.OID == 0:
 		return true

@@ -208,6 +208,7 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 	if a.Untried != "" {
 		a.worse(Careful, "whether it runs could not be tried: "+a.Untried)
 	}
+
 	breaks := a.Breaks
 	a.Breaks = nil
 	for _, b := range breaks {
@@ -227,6 +228,7 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 			a.worse(Careful, fmt.Sprintf("clients that use %s find it %s", b.What(), b.How))
 		}
 	}
+
 	if a.Reshaped != nil && o.used(c, a.Reshaped, (*uses).readsWhole) {
 		a.Notes = append(slices.Clone(a.Notes), "SELECT * from "+a.Reshaped.Name+" fails where it was prepared before "+
 			"(\"cached plan must not change result type\"), until it is prepared again")
@@ -315,12 +317,14 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	if !e.BlocksWriters() {
 		return f
 	}
+
 	if e.Batched {
 		f.Verdict, f.Because = Careful, fmt.Sprintf("rows of %s are changed in several transactions, for about %s in all; "+
 			"changes of the same rows wait for one of them, whose duration is not known", f.Relation.Name, units.Seconds(held))
 		f.Hold = forecast.Quantiles{P10: math.NaN(), P50: math.NaN(), P90: math.NaN()}
 		return f
 	}
+
 	stall := held + f.Wait
 	if hours := o.conflicting(c, e); hours != nil {
 		grown := o.grown(day, point)
@@ -330,6 +334,7 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 		f.BestHour, f.AtBest = o.Now.Truncate(time.Hour).Add(time.Duration(best+1)*time.Hour), grown*hours[best]
 		f.QueuedBest = f.AtBest * (held + wait.at(best))
 	}
+
 	f.Verdict, f.Because = o.verdict(f, stall, wait.cut)
 	if f.Verdict == Safe && f.Longest.Seconds > dangerousStall && (givesUp == 0 || givesUp > dangerousStall) {
 		f.Verdict, f.Because = Careful, fmt.Sprintf("a transaction has held %s %s; if the change meets another like it, "+
@@ -355,6 +360,7 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	if f.Queued >= 1 {
 		blocked += fmt.Sprintf("; %.0f statements queue up", f.Queued)
 	}
+
 	unused := known(f.Conflicting) && f.Conflicting == 0
 	switch {
 	case !f.Known && f.Work() != "metadata" && f.Work() != "new files":

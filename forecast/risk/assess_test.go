@@ -115,12 +115,14 @@ func TestLoadDecides(t *testing.T) {
 	if math.Abs(f.Conflicting-222*(1-0.9/24)) > 1e-6 {
 		t.Errorf("%v statements a second conflict with ACCESS EXCLUSIVE", f.Conflicting)
 	}
+
 	if f.BestHour.Hour() != 3 || math.Abs(f.AtBest-22.2) > 1e-6 {
 		t.Errorf("the best hour is %v with %v statements a second", f.BestHour, f.AtBest)
 	}
 	if f.Verdict != risk.Dangerous || !strings.Contains(f.Because, "connections are free") {
 		t.Errorf("%s: %s", f.Verdict, f.Because)
 	}
+
 	a := assess(t, "CREATE INDEX ON orders (state)", c, o, 0)[0]
 	if f := a.Findings[0]; math.Abs(f.Conflicting-20*(1-0.9/24)) > 1e-6 {
 		t.Errorf("%v statements a second conflict with SHARE", f.Conflicting)
@@ -160,6 +162,7 @@ func TestClientsBreak(t *testing.T) {
 			t.Errorf("%s: %s, %q", sql, a.Verdict, a.Broken)
 		}
 	}
+
 	c.TypeNames[`"pg_catalog"."varchar"`], c.Types = 1043, append(c.Types, risk.Type{OID: 1043, Name: "varchar"})
 	orders := c.Relations[0]
 	orders.Columns = append(orders.Columns, risk.Column{Number: 3, Name: "note", Type: 1043, Mod: 4 + 20})
@@ -169,6 +172,7 @@ func TestClientsBreak(t *testing.T) {
 			t.Errorf("%s: nobody reads all columns: %q", sql, notes)
 		}
 	}
+
 	o.Statements = append(o.Statements, load("SELECT * FROM orders", 1))
 	for _, sql := range changes {
 		notes := assess(t, sql, c, o, 0)[0].Notes
@@ -194,6 +198,7 @@ func TestUnratedIndexes(t *testing.T) {
 			t.Errorf("%s: %s: %s, %v", sql, a.Verdict, a.Because, a.Findings[0].Hold)
 		}
 	}
+
 	orders := c.Relations[0]
 	orders.Indexes[0].Definition = "CREATE INDEX i ON public.orders USING gist (state)"
 	if a := assess(t, "VACUUM FULL orders", c, o, 0)[0]; a.Verdict != risk.Careful {
@@ -268,6 +273,7 @@ func TestSaferWayServes(t *testing.T) {
 			t.Errorf("%+v, %s: %q", test.step, test.load.Text, a.Safer)
 		}
 	}
+
 	o.Statements = nil
 	for sql, last := range map[string]bool{"ALTER TABLE orders ALTER state TYPE bigint": false,
 		"ALTER TABLE orders ALTER id TYPE bigint": true} {
@@ -312,6 +318,7 @@ func TestWaitingAndDisk(t *testing.T) {
 	if a := assess(t, "CREATE INDEX ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Safe {
 		t.Errorf("reports do not hold up SHARE, but it is %s: %s", a.Verdict, a.Because)
 	}
+
 	for sql, want := range map[string]risk.Verdict{
 		"REINDEX INDEX orders_pkey":                                                                                risk.Dangerous, // planning looks at every index
 		"SET lock_timeout = '2s'; ALTER TABLE orders ADD a int":                                                    risk.Careful,
@@ -325,6 +332,7 @@ func TestWaitingAndDisk(t *testing.T) {
 			t.Errorf("behind long reports, %s: %s: %s", sql, a[len(a)-1].Verdict, a[len(a)-1].Because)
 		}
 	}
+
 	o.Tables["public.orders"] = risk.Table{Readers: orders.Readers, Unsized: true}
 	if a := assess(t, "SET lock_timeout = '2s'; CREATE INDEX ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Careful ||
 		!strings.Contains(a.Because, "size") {
@@ -355,6 +363,7 @@ func TestLoadGrows(t *testing.T) {
 		}
 		return o
 	}
+
 	c, _ := shop(3_000_000)
 	o := follow(20, 1.0/365)
 	now := assess(t, sql, c, o, 0)[0]
@@ -365,6 +374,7 @@ func TestLoadGrows(t *testing.T) {
 		t.Errorf("half more load in half a year: %s, %s on %v, early on %v", now.Verdict, now.Becomes,
 			now.ChangesOn, now.EarlyOn)
 	}
+
 	then := assess(t, sql, c, o, 365)[0]
 	if f := then.Findings[0]; then.Verdict != risk.Dangerous ||
 		math.Abs(f.Conflicting/now.Findings[0].Conflicting-2) > 1e-9 ||
@@ -372,6 +382,7 @@ func TestLoadGrows(t *testing.T) {
 		t.Errorf("in a year: %s, %v statements a second and not twice %v", then.Verdict, f.Conflicting,
 			now.Findings[0].Conflicting)
 	}
+
 	o = follow(20, -1.0/100)
 	o.FreeConnections = now.Findings[0].Queued / 2
 	if a := assess(t, sql, c, o, 0)[0]; a.Verdict != risk.Dangerous || a.Becomes != risk.Careful ||
@@ -395,12 +406,14 @@ func TestBestHourWaitsLittle(t *testing.T) {
 			o.Statements[0].Hours[h] = 20
 		}
 	}
+
 	best := func() risk.Finding {
 		return assess(t, "ALTER TABLE orders ADD COLUMN a int", c, o, 0)[0].Findings[0]
 	}
 	if f := best(); f.BestHour.Hour() != 3 {
 		t.Errorf("by load alone the best hour is %v", f.BestHour)
 	}
+
 	orders := o.Tables["public.orders"]
 	orders.Readers = risk.Wait{Mean: 30, Hours: make([]float64, 168)}
 	for h := range orders.Readers.Hours {
@@ -408,6 +421,7 @@ func TestBestHourWaitsLittle(t *testing.T) {
 			orders.Readers.Hours[h] = 180
 		}
 	}
+
 	o.Tables["public.orders"] = orders
 	if f := best(); f.BestHour.Hour() != 4 || f.AtBest != 20 || f.QueuedBest >= f.Queued || f.Wait != 30 {
 		t.Errorf("%+v", f)

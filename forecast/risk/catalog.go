@@ -173,6 +173,7 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 			names = append(names, qualify(schema, name))
 		}
 	}
+
 	rows, err := query(ctx, CatalogSQL, quote.Array(names), quote.Array(types), quote.Array(functions))
 	if err != nil {
 		return nil, fmt.Errorf("ask for the catalog: %w", err)
@@ -181,6 +182,7 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range relations {
 		for _, schema := range slices.Backward(path) {
 			if oid := c.Named[qualify(schema, name)]; oid != 0 {
@@ -188,6 +190,7 @@ func (s *Script) readCatalog(ctx context.Context, query querier, path []string) 
 			}
 		}
 	}
+
 	c.writeTypeChange = func(change online.TypeChange, label string) (typeScript, error) {
 		return writeTypeChange(ctx, query, change, label)
 	}
@@ -204,6 +207,7 @@ func (s *Script) targets() map[string]bool {
 			read[item.GetRangeVar()] = true
 		}
 	}
+
 	for _, st := range s.statements {
 		pgquery.Each(st.node, func(m any) { // parents are visited before their children
 			switch m := m.(type) {

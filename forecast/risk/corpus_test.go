@@ -50,6 +50,7 @@ func TestCorpus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tables, rows, _ := strings.Cut(string(schema), "--------\n")
 	s.CreateDatabase(t, "bare")
 	s.Exec(t, "bare", tables)
@@ -61,6 +62,7 @@ func TestCorpus(t *testing.T) {
 	}
 	s.lasting = s.openLasting(t)
 	defer s.lasting.Close()
+
 	s.copies(t)
 	s.loops(t)
 	s.violatingRows(t)
@@ -79,6 +81,7 @@ func TestCorpus(t *testing.T) {
 				t.Logf("%s: %s\n  %s\n  %+v", a.Command, a.Verdict, a.Because, a.Effects)
 			}
 		}
+
 		safe := !slices.ContainsFunc(steps, func(a risk.Assessment) bool { return a.Verdict != risk.Safe })
 		missed := unforetold(got, want)
 		switch {
@@ -152,6 +155,7 @@ func (s *server) violatingRows(t *testing.T) {
 		want["ALTER TABLE parcels VALIDATE CONSTRAINT labelled"] = "23502"
 		want["INSERT INTO parcels VALUES (10000, 5)"] = "23502"
 	}
+
 	s.Exec(t, "postgres", "CREATE DATABASE parcels")
 	s.Exec(t, "postgres", "CREATE DATABASE no_parcels")
 	s.Exec(t, "parcels", table+"INSERT INTO parcels SELECT i, i, nullif(i, 5999) FROM generate_series(1, 6000) i;"+constraints)
@@ -163,6 +167,7 @@ func (s *server) violatingRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for script, code := range want {
 		if got, steps := s.foretoldIn(t, "parcels", "no_parcels", "LOCK parcels; "+script); got.code != code {
 			t.Errorf("%s: fails with %q, want %q: %s", script, got.code, code, because(steps))
@@ -189,6 +194,7 @@ func corpus(t *testing.T, major int) (out []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for text := range strings.SplitSeq(string(file), "\n\n") {
 		for strings.HasPrefix(text, "#") {
 			_, text, _ = strings.Cut(text, "\n")
@@ -225,6 +231,7 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 	}
 	real := s.connectTo(t, database)
 	defer real.Close(ctx)
+
 	ask := func(ctx context.Context, sql string, args ...string) ([][]*string, error) {
 		return texts(ctx, real, sql, args)
 	}
@@ -232,6 +239,7 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var scratch risk.Scratch = s.lasting
 	if !oneTransaction(text) || template != "bare" {
 		copied, err := mirror.OpenScratch(ctx, s.Server.Server, "postgres", template, "scratch", nil)
@@ -241,6 +249,7 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 		defer copied.Close()
 		scratch = copied
 	}
+
 	rows := func(ctx context.Context, sql string, _ int) (string, error) {
 		var out strings.Builder
 		_, err := real.PgConn().CopyTo(ctx, &out, "COPY ("+sql+") TO STDOUT")
@@ -249,11 +258,13 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 	if err := script.Fill(ctx, scratch, c, 5000, rows); err != nil {
 		t.Fatalf("%v:\n%s", err, text)
 	}
+
 	out := outcome{reads: map[string]bool{}, writes: map[string]bool{}}
 	steps, err := script.Rehearse(ctx, scratch, c)
 	if err != nil {
 		return outcome{code: "refused"}, []risk.Assessment{{Verdict: risk.Fails, Because: err.Error()}}
 	}
+
 	// the copy and the real database are on one server here
 	if _, err := real.Exec(ctx, "DROP ROLE IF EXISTS auditor"); err != nil {
 		t.Fatal(err)
@@ -263,6 +274,7 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 	for _, r := range c.Relations {
 		o.Tables[r.Name] = risk.Table{Rows: 1e8, Heap: 1e10, Index: 1e9}
 	}
+
 	for _, step := range steps {
 		if out.code == "" {
 			out.code = step.Code
@@ -301,6 +313,7 @@ func (s *server) happens(t *testing.T, text string) outcome {
 		s.Exec(t, "postgres", "CREATE DATABASE real TEMPLATE filled")
 		defer s.Exec(t, "postgres", "DROP DATABASE real WITH (FORCE)")
 	}
+
 	if strings.Contains(text, "\n\\.") || strings.HasPrefix(text, "\\") {
 		cmd := exec.Command("psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=sqlstate", "-f", "-",
 			s.DSN("postgres", "real"))
@@ -311,11 +324,13 @@ func (s *server) happens(t *testing.T, text string) outcome {
 		}
 		return outcome{}
 	}
+
 	r := &runner{server: s, conn: s.connectTo(t, database), other: s.connectTo(t, database),
 		undo: database == "filled", out: outcome{reads: map[string]bool{}, writes: map[string]bool{},
 			busy: map[string]bool{}}}
 	defer r.conn.Close(ctx)
 	defer r.other.Close(ctx)
+
 	err := r.run(ctx, text)
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
@@ -452,6 +467,7 @@ func (r *runner) run(ctx context.Context, text string) error {
 	if !own && len(pieces) > 1 {
 		pieces = append(append([]string{"BEGIN"}, pieces...), "COMMIT")
 	}
+
 	for _, sql := range pieces {
 		if first(sql, "COMMIT") || first(sql, "END") {
 			if err := r.inspect(ctx); err != nil {

@@ -58,6 +58,7 @@ func (r Rates) costOf(e Effect, t Table, rows, factor float64) cost {
 	if rows > negligibleRows {
 		c.untimed = e.untimed()
 	}
+
 	switch {
 	case e.Rewrite:
 		c.disk, c.wal = heap+index+toast, heap+index+toast
@@ -68,6 +69,7 @@ func (r Rates) costOf(e Effect, t Table, rows, factor float64) cost {
 	case e.Scan || e.Builds > 0:
 		c.disk, c.wal = float64(e.Builds)*oneIndex, float64(e.Builds)*oneIndex
 	}
+
 	copied := e.Each.Change*(heap+toast) + e.Each.Index*oneIndex
 	c.disk, c.wal = c.disk+copied, c.wal+copied
 	return c
@@ -146,6 +148,7 @@ func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
 		if isAuxiliary(st.node) || k.classify(st, &step) != nil {
 			continue
 		}
+
 		known := step.Fails == "" && !step.Waits
 		var sum Work
 		for _, e := range step.Effects {

@@ -18,6 +18,7 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 		}
 		k.step.Fails = r.Name + " exists already"
 	}
+
 	for _, p := range n.InhRelations {
 		parent := k.rel(p.GetRangeVar(), false)
 		switch {
@@ -32,6 +33,7 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 			}
 		}
 	}
+
 	pgquery.Each(n, func(m any) {
 		switch m := m.(type) {
 		case *pg.Constraint:
@@ -57,6 +59,7 @@ func (k *classifier) saferPartition(n *pg.CreateStmt, above *Relation, parent *p
 		s.InhRelations, s.Partbound = nil, nil
 		s.TableElts = append([]*pg.Node{{Node: &pg.Node_TableLikeClause{TableLikeClause: like}}}, s.TableElts...)
 	})
+
 	attached := deparsed(&pg.Node{Node: &pg.Node_AlterTableStmt{AlterTableStmt: &pg.AlterTableStmt{Relation: parent,
 		Objtype: pg.ObjectType_OBJECT_TABLE, Cmds: []*pg.Node{{Node: &pg.Node_AlterTableCmd{AlterTableCmd: &pg.AlterTableCmd{
 			Subtype: pg.AlterTableType_AT_AttachPartition, Behavior: pg.DropBehavior_DROP_RESTRICT,

@@ -16,6 +16,7 @@ func (k *classifier) drop(n *pg.DropStmt) {
 		if what := objectOf(n.RemoveType, o); what != "" {
 			k.step.breaks(Break{Object: what, How: "dropped"})
 		}
+
 		for _, name := range dropped(n.RemoveType, o) {
 			r := k.find(name, -1, n.MissingOk)
 			if r == nil {
@@ -47,6 +48,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 	if own.Identity {
 		k.step.suggest("ALTER TABLE " + r.Table.ident() + " REPLICA IDENTITY FULL; -- or another index, before this one goes")
 	}
+
 	if n.Concurrent {
 		k.step.Command, k.step.Waits = "DROP INDEX CONCURRENTLY", true
 		k.step.locks(ShareUpdateExclusive, r, r.Table)
@@ -57,6 +59,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 		}
 		return
 	}
+
 	for _, t := range k.catalog.tree(r.Table, r.Kind != "I") {
 		k.step.locks(AccessExclusive, t)
 		k.step.locks(AccessExclusive, collect(where(t.Indexes, r.includes), k.catalog.index)...)

@@ -22,6 +22,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		k.leftover(n, r, old)
 		return
 	}
+
 	if n.Concurrent {
 		k.step.Command, k.step.Waits = "CREATE INDEX CONCURRENTLY", true
 		k.step.note("it reads the table twice, waits for older transactions, and leaves an INVALID index behind if it " +
@@ -32,6 +33,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		k.step.on(Effect{Lock: ShareUpdateExclusive, Builds: 1, Repeats: 2, Method: n.AccessMethod}, r)
 		return
 	}
+
 	build := Effect{Lock: Share, Builds: 1, Method: n.AccessMethod}
 	if r.Kind != "p" || !n.Relation.Inh { // inheritance children get no index
 		k.step.on(build, r)
@@ -40,6 +42,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		}
 		return
 	}
+
 	k.step.locks(Share, k.catalog.tree(r, false)...)
 	for _, t := range k.catalog.below(r, form(n)) {
 		if own, has := t.match(form(n)); has && t != r {
@@ -107,6 +110,7 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	if !n.IfNotExists {
 		k.step.Fails = old.Name + " exists already, and is invalid"
 	}
+
 	k.step.breaks(Break{Object: "index " + old.Name, How: "left INVALID by an earlier attempt: no query uses it, and " +
 		"nothing is built"})
 	k.step.Remedy = true
@@ -136,6 +140,7 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 		if t.Kind != "p" && !t.stored() || slices.ContainsFunc(t.Indexes, attached) {
 			continue
 		}
+
 		schema, table, _ := strings.Cut(t.Name, ".")
 		index := name
 		if t != r {
@@ -186,6 +191,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 	if r == nil {
 		return
 	}
+
 	e, concurrent := Effect{Lock: Share}, concurrently(n)
 	if concurrent {
 		k.step.Command, k.step.Waits = "REINDEX CONCURRENTLY", true
@@ -197,6 +203,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)
 		}
 	}
+
 	if concurrent {
 		return
 	}

@@ -18,10 +18,12 @@ func TestLearn(t *testing.T) {
 		}
 		return all
 	}
+
 	same := make([]float64, 20)
 	for i := range same {
 		same[i] = 10
 	}
+
 	for name, c := range map[string]struct {
 		all      []risk.Measured
 		low, top float64 // how many times slower than shipped
@@ -42,6 +44,7 @@ func TestLearn(t *testing.T) {
 			t.Errorf("%s: rates that nothing was measured for have changed", name)
 		}
 	}
+
 	calibrated := risk.DefaultRates
 	calibrated.Measured = monday.Add(30 * time.Minute)
 	if r := calibrated.Learn(measured(1, 2)); r != calibrated {

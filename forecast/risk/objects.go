@@ -66,6 +66,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 		case pg.PublicationObjSpecType_PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA:
 			k.step.breaks(Break{Object: "a table of this schema without a primary key", How: how})
 		}
+
 		r := k.catalog.named(spec.GetPubtable().GetRelation())
 		if r == nil {
 			continue
@@ -78,6 +79,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 			k.step.breaks(Break{Relation: r, How: how})
 			continue
 		}
+
 		published, filtered := pgquery.Strings(spec.Pubtable.Columns), columnRefs(spec.Pubtable.WhereClause)
 		if len(published) > 0 && !containsAll(published, identity) || !containsAll(identity, filtered) {
 			k.step.breaks(Break{Relation: r, How: "no longer changed by UPDATE and DELETE: the column list has to have all columns " +

@@ -47,6 +47,7 @@ func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 	if err != nil {
 		return err
 	}
+
 	var found struct {
 		Relations []shape `json:"relations"`
 		Locks     []struct {
@@ -57,6 +58,7 @@ func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 	if err := json.Unmarshal([]byte(*rows[0][0]), &found); err != nil {
 		return fmt.Errorf("read what a statement did: %w", err)
 	}
+
 	s := &snapshot{relations: map[uint32]shape{}, locks: map[uint32]Lock{}}
 	if was != nil {
 		maps.Copy(s.relations, was.relations)
@@ -65,6 +67,7 @@ func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 		s.locks[l.OID] = max(s.locks[l.OID], ParseLock(l.Mode))
 		delete(s.relations, l.OID) // it may have been dropped
 	}
+
 	for _, rel := range found.Relations {
 		s.relations[rel.OID] = rel
 	}
@@ -103,6 +106,7 @@ func observedEffects(was, now *snapshot, c *Catalog) map[uint32]Effect {
 	for _, r := range was.relations {
 		files[r.File] = true
 	}
+
 	built, read := map[uint32]Effect{}, map[uint32]int64{}
 	for _, r := range now.relations {
 		if r.Kind == "i" && !files[r.File] {
@@ -112,6 +116,7 @@ func observedEffects(was, now *snapshot, c *Catalog) map[uint32]Effect {
 		}
 		read[cmp.Or(r.Table, r.OID)] += r.Read - was.relations[r.OID].Read
 	}
+
 	out := map[uint32]Effect{}
 	for oid, r := range was.relations {
 		after, left := now.relations[oid]
@@ -163,6 +168,7 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 			w.Lookup += added * float64(len(r.rules.catalog.references(rel, 0)))
 		}
 	}
+
 	code, named := isCode(n) || n.GetSelectStmt() != nil, r.rules.catalog.sources(n)
 	rows := 0
 	for _, rel := range r.all.Relations {
@@ -178,6 +184,7 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 			from, rows, each = rel.OID, size, w.times(1/float64(rel.Filled))
 		}
 	}
+
 	if 20*each.Change <= 1 { // selected rows, which the copy over-represents
 		return 0, Work{}
 	}

@@ -199,6 +199,7 @@ func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
 			}
 		}
 	}
+
 	if textless && !loaded(out) {
 		return nil
 	}

@@ -64,6 +64,7 @@ func parse(sql string) (*Script, error) {
 	if err != nil {
 		return nil, syntaxError(sql, 0, err)
 	}
+
 	s := &Script{}
 	from, counted, offset := 0, 0, 0 // offset is the number of characters before byte counted
 	for _, text := range pieces {
@@ -74,6 +75,7 @@ func parse(sql string) (*Script, error) {
 		if err := checkNoStatement(sql, from, at); err != nil {
 			return nil, err
 		}
+
 		from = at + len(text)
 		text = text[comments(text):]
 		at = from - len(text)
@@ -219,6 +221,7 @@ func words(code string, depth int) (out []string) {
 	if err != nil || depth == 0 {
 		return nil
 	}
+
 	before, dot := "", false
 	for _, t := range scan.Tokens {
 		word := code[t.Start:t.End]
@@ -236,6 +239,7 @@ func words(code string, depth int) (out []string) {
 		default:
 			word = ""
 		}
+
 		if word != "" && !strings.HasPrefix(word, `"pg_`) && before != `"information_schema"` &&
 			before != `"pg_catalog"` {
 			out = append(out, word)

@@ -113,6 +113,7 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 			}
 			return false
 		})
+
 	case *pg.Node_UpdateStmt:
 		return !computes(n)
 	case *pg.Node_SelectStmt:

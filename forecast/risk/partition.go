@@ -24,6 +24,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	if child == nil {
 		return onParent
 	}
+
 	parents := a.catalog.references(a.r, 0)
 	shared := where(a.catalog.references(child, 0), func(o *Relation) bool { return slices.Contains(parents, o) })
 	a.step.locks(AccessExclusive, shared...) // matching foreign keys are attached to the parent's
@@ -33,6 +34,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 			Check: len(foreign) > 0}
 		a.step.on(e.building(missing), t)
 	}
+
 	for _, f := range foreign {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.catalog.partitions(a.catalog.relation(f.References))...)
 	}
@@ -42,6 +44,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	for _, i := range missing {
 		a.saferIndex(i, child, p.Name)
 	}
+
 	for _, f := range foreign {
 		a.saferForeign(f, child, p.Name)
 	}

@@ -38,6 +38,7 @@ func downgradeSyntax(text string) (plain string, n pg18Syntax) {
 	for _, k := range t.at {
 		t.words = append(t.words, strings.ToLower(text[k.Start:k.End]))
 	}
+
 	depth, generated := 0, -1
 	clause := "" // the current ALTER TABLE subcommand
 	for i, word := range t.words {

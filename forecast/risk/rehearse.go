@@ -65,6 +65,7 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 	if err != nil {
 		return nil, fmt.Errorf("inspect the copy of the database: %w", err)
 	}
+
 	r.start = r.now
 	for i, at := range s.places() {
 		st, told := s.statements[i], len(r.steps)
@@ -123,6 +124,7 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 	} else if err := r.catalog(ctx, st); err != nil {
 		return err
 	}
+
 	if err := r.rules.classify(st, &step); err != nil {
 		return err
 	}
@@ -134,6 +136,7 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 		r.steps = append(r.steps, step)
 		return err
 	}
+
 	r.rules.lost = r.rules.lost || step.Fails != "" || r.firstUntried != ""
 	heavy := func(e Effect) bool { return e.BlocksWriters() || e.Work() != "metadata" || e.Each != Work{} }
 	if !isAuxiliary(st.node) || step.Fails != "" || len(step.Breaks) > 0 || slices.ContainsFunc(step.Effects, heavy) {
@@ -181,6 +184,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 		}
 		return nil
 	}
+
 	err := r.guarded(ctx, st)
 	code := sqlerr.Code(err)
 	if !at.inside && (code == sqlerr.ActiveTransaction || code == sqlerr.InvalidTransactionTerm) {
@@ -189,6 +193,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 			err = r.run(ctx, st)
 		}
 	}
+
 	e, refused := errors.AsType[*sqlerr.Error](err)
 	if err != nil && !refused {
 		return err
@@ -200,6 +205,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 	if err = r.inspect(ctx, before); err != nil {
 		return err
 	}
+
 	switch {
 	case e == nil:
 		step.Fails = ""
@@ -315,12 +321,14 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	if commits {
 		step.note("the code commits internally, so its locks can only be inferred from the rows and files that it changed")
 	}
+
 	effects := observedEffects(was, r.now, r.all)
 	if from, each := r.copying(r.rules.st.node, was); from != 0 {
 		e := effects[from]
 		e.Each = each
 		effects[from] = e
 	}
+
 	for oid, e := range effects {
 		s := was.relations[oid]
 		if e.Changes { // the lock is not seen as new if an earlier statement took it
@@ -337,6 +345,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 			step.complete(e)
 		}
 	}
+
 	for _, b := range lost(was, r.now, of) {
 		if !slices.ContainsFunc(step.Breaks,
 			func(o Break) bool { return o.Relation == b.Relation && (o.Column == b.Column || o.Column == "") }) {

@@ -15,6 +15,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 		k.step.Command = "ALTER " + objectName(max(n.RelationType, pg.ObjectType_OBJECT_TABLE)) + " RENAME " +
 			objectName(n.RenameType)
 	}
+
 	if n.Relation == nil {
 		k.step.breaks(Break{Object: objectOf(n.RenameType, n.Object), How: "renamed to " + n.Newname})
 		return
@@ -23,6 +24,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 	if r == nil {
 		return
 	}
+
 	lock, also := AccessExclusive, false // also: descendants are locked too
 	table, is := written(n.Relation), ident(n.Newname)
 	switch n.RenameType {

@@ -52,11 +52,13 @@ func FuzzClassify(f *testing.F) {
 	for line := range strings.Lines(string(file)) {
 		f.Add(bracket.ReplaceAllString(strings.TrimSpace(line), ""))
 	}
+
 	f.Fuzz(func(t *testing.T, sql string) {
 		script, err := risk.Parse(sql)
 		if err != nil {
 			return
 		}
+
 		relations, types, functions := script.Names()
 		for _, kind := range []string{"r", "p", "i", "v"} {
 			table := &risk.Relation{OID: 1, Name: "public.t", Kind: kind, Children: []uint32{1}, Parents: []uint32{1},
@@ -65,12 +67,14 @@ func FuzzClassify(f *testing.F) {
 			if kind == "i" {
 				table.Table = &risk.Relation{OID: 2, Name: "public.u", Kind: "r"}
 			}
+
 			c := &risk.Catalog{Version: 17, Named: map[string]uint32{}, TypeNames: map[string]uint32{},
 				Relations: []*risk.Relation{table},
 				Types:     []risk.Type{{OID: 1, Name: "int4", Kind: "b"}}, Volatile: functions}
 			for _, n := range relations {
 				c.Named[n] = 1
 			}
+
 			for _, n := range types {
 				c.TypeNames[n] = 1
 			}

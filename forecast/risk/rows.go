@@ -64,6 +64,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	if err := f.parents(ctx); err != nil {
 		return err
 	}
+
 	var copies [][2]string
 	var after []string
 	for _, t := range f.tables {
@@ -77,6 +78,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 		}
 		after = append(after, t.sequences()...)
 	}
+
 	for _, r := range c.Relations {
 		if r.Kind == "m" && r.Name != hidden {
 			after = append(after,
@@ -94,6 +96,7 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 	if t.Unread != "" || len(t.names) == 0 {
 		return nil
 	}
+
 	least := smallTableRows
 	if _, err := f.add(ctx, t, "", smallTableRows+1); err != nil || len(t.lines) <= smallTableRows && !t.full {
 		return err
@@ -105,6 +108,7 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 		}
 		least = len(t.lines)
 	}
+
 	t.part = true
 	f.drop(t, sample)
 	for _, where := range f.failureConditions(t.Relation) {
@@ -112,6 +116,7 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 			return err
 		}
 	}
+
 	unread := t.Unread
 	changed, exact := f.changed(t.Relation)
 	for i, where := range slices.Concat(changed, f.matchingConstants(t.Relation)) {
@@ -144,6 +149,7 @@ func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (
 	if len(t.Children) > 0 {
 		from = "ONLY " + from
 	}
+
 	sql := fmt.Sprintf("SELECT %s FROM %s%s LIMIT %d", strings.Join(t.names, ", "), from, where, limit)
 	text, err := f.ask(ctx, sql, room)
 	if err != nil {
@@ -158,6 +164,7 @@ func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (
 	for _, line := range t.lines {
 		had[line] = true
 	}
+
 	for line := range strings.Lines(text) {
 		n++
 		if !had[line] {

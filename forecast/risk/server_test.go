@@ -37,12 +37,14 @@ func readChanges(t *testing.T) []schemaChange {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var out []schemaChange
 	for line := range strings.Lines(string(file)) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		c := schemaChange{until: 99}
 		for m := bracket.FindStringSubmatch(line); m != nil; m = bracket.FindStringSubmatch(line) {
 			word, number, _ := strings.Cut(m[1], " ")
@@ -93,6 +95,7 @@ func TestServerAgrees(t *testing.T) {
 	if major >= 15 {
 		settings = append(settings, "allow_in_place_tablespaces=on")
 	}
+
 	s := &server{Server: pgtest.Start(t, settings...), major: major}
 	schema, err := os.ReadFile("testdata/schema.sql")
 	if err != nil {
@@ -103,6 +106,7 @@ func TestServerAgrees(t *testing.T) {
 	if major >= 15 {
 		s.Exec(t, "postgres", "CREATE TABLESPACE elsewhere LOCATION ''")
 	}
+
 	s.Exec(t, "shop", string(schema))
 	s.Exec(t, "postgres", "CREATE DATABASE copied TEMPLATE shop")
 	s.Exec(t, "postgres", "CREATE DATABASE untouched TEMPLATE shop")
@@ -110,6 +114,7 @@ func TestServerAgrees(t *testing.T) {
 	if *single == "" {
 		s.scripts(t)
 	}
+
 	changes, tried := readChanges(t), 0
 	for _, c := range changes {
 		if _, err := risk.Parse(c.sql); err != nil {
@@ -141,12 +146,14 @@ func (s *server) scripts(t *testing.T) {
 		if err != nil {
 			return told(err)
 		}
+
 		scratch, err := mirror.OpenScratch(t.Context(), s.Server.Server, "postgres", "copied", "scratch",
 			map[string]string{"TimeZone": "Europe/Berlin"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer scratch.Close()
+
 		catalog, err := s.ask(t, script)
 		if err == nil {
 			err = catalog.Restrict()
@@ -158,6 +165,7 @@ func (s *server) scripts(t *testing.T) {
 		if err != nil {
 			return told(err)
 		}
+
 		var out strings.Builder
 		for _, step := range steps {
 			fmt.Fprintf(&out, "%d %s\n", step.Group, step.Command)
@@ -167,6 +175,7 @@ func (s *server) scripts(t *testing.T) {
 			for _, b := range step.Breaks {
 				fmt.Fprintf(&out, "  breaks %s: %s\n", b.What(), b.How)
 			}
+
 			if step.Fails != "" {
 				fmt.Fprintf(&out, "  fails: %s %s\n", step.Code, step.Fails)
 			}
@@ -176,6 +185,7 @@ func (s *server) scripts(t *testing.T) {
 			for _, n := range step.Notes {
 				fmt.Fprintf(&out, "  note: %s\n", n)
 			}
+
 			for _, sql := range step.Safer {
 				if isGenerated(step) { // saferIs runs these scripts
 					fmt.Fprintf(&out, "  safer: a script in %d parts\n", len(step.Safer))
@@ -213,6 +223,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 		tried, plain = &server{Server: s.Server, major: s.major, conn: s.connectTo(t, "tried")}, strings.NewReplacer()
 		defer tried.conn.Close(ctx)
 	}
+
 	table := step.Effects[0].Relation
 	want, err := tried.leaves(ctx, c, table)
 	if err != nil {
@@ -225,6 +236,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 		}
 		defer func() { _ = tx.Rollback(ctx) }()
 	}
+
 	before, err := relations(ctx, tried.conn)
 	if err != nil {
 		return err
@@ -233,6 +245,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 	for _, r := range before {
 		filled[r.name] = r.kind != "m" // nobody writes to a materialized view
 	}
+
 	whole := !strings.Contains(c.sql, "DETACH") // which leaves a CHECK if it is done CONCURRENTLY
 	for _, sql := range step.Safer {
 		if strings.HasPrefix(sql, "--") && !isGenerated(step) {
@@ -248,6 +261,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 			return fmt.Errorf("  safer: %s: %w", sql, err)
 		}
 	}
+
 	got, err := tried.left(ctx, c, table)
 	if err != nil || !whole {
 		return err
@@ -339,6 +353,7 @@ func (s *server) compare(t *testing.T, c schemaChange) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+
 	zone := "Europe/Berlin"
 	if c.utc {
 		zone = "UTC"
@@ -350,6 +365,7 @@ func (s *server) compare(t *testing.T, c schemaChange) error {
 	if err != nil {
 		return err
 	}
+
 	catalog := s.catalog(t, script)
 	steps, err := script.Classify(catalog)
 	if err != nil {
@@ -361,12 +377,14 @@ func (s *server) compare(t *testing.T, c schemaChange) error {
 		}
 		return nil
 	}
+
 	if *single != "" {
 		t.Logf("%s\n%s", c.sql, strings.Join(append(steps[0].Notes, steps[0].Safer...), "\n"))
 	}
 	if err := s.saferIs(ctx, t, c, steps[0]); err != nil {
 		return err
 	}
+
 	var got map[string]seen
 	if c.alone {
 		got, err = s.alone(ctx, t, c.sql, steps[0])
@@ -416,6 +434,7 @@ func differences(want, got map[string]seen, lockOnly bool) error {
 	for n := range got {
 		names[n] = true
 	}
+
 	for n := range names {
 		w, g := want[n], got[n]
 		index := w.kind == "i" || w.kind == "I" || g.kind == "i" || g.kind == "I"
@@ -426,6 +445,7 @@ func differences(want, got map[string]seen, lockOnly bool) error {
 		if w.lock < least {
 			w.lock = risk.NoLock
 		}
+
 		if g.lock < least {
 			g.lock = risk.NoLock
 		}
@@ -435,6 +455,7 @@ func differences(want, got map[string]seen, lockOnly bool) error {
 		if index || lockOnly {
 			continue
 		}
+
 		if w.files != g.files {
 			out = append(out, fmt.Sprintf("  new files of %s: %v by the rules, %v by the server", n, w.files, g.files))
 		}
@@ -446,6 +467,7 @@ func differences(want, got map[string]seen, lockOnly bool) error {
 			out = append(out, fmt.Sprintf("  rows of %s read: %v by the rules, %v by the server", n, w.read, g.read))
 		}
 	}
+
 	if len(out) == 0 {
 		return nil
 	}
@@ -493,6 +515,7 @@ func (s *server) inTransaction(ctx context.Context, sql string) (map[string]seen
 		return nil, err
 	}
 	defer func() { _ = tx.Rollback(ctx) }()
+
 	before, err := relations(ctx, s.conn)
 	if err != nil {
 		return nil, err
@@ -500,6 +523,7 @@ func (s *server) inTransaction(ctx context.Context, sql string) (map[string]seen
 	if _, err := tx.Exec(ctx, sql); err != nil {
 		return nil, err
 	}
+
 	after, err := relations(ctx, s.conn)
 	if err != nil {
 		return nil, err
@@ -508,6 +532,7 @@ func (s *server) inTransaction(ctx context.Context, sql string) (map[string]seen
 	if err != nil {
 		return nil, err
 	}
+
 	locks := map[uint32]risk.Lock{}
 	var oid uint32
 	var mode string
@@ -561,6 +586,7 @@ func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.
 			table = e.Relation
 		}
 	}
+
 	holder, err := s.conn.Begin(ctx)
 	if err != nil {
 		return nil, err
@@ -569,12 +595,14 @@ func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.
 	if _, err := holder.Exec(ctx, "LOCK TABLE "+table.Name+" IN SHARE UPDATE EXCLUSIVE MODE"); err != nil {
 		return nil, err
 	}
+
 	runner := s.Conn(t, "shop")
 	done := make(chan error, 1)
 	go func() {
 		_, err := runner.Exec(ctx, sql)
 		done <- err
 	}()
+
 	got := map[string]seen{}
 	for len(got) == 0 {
 		var mode string
@@ -593,6 +621,7 @@ func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.
 		default:
 		}
 	}
+
 	if err := holder.Rollback(ctx); err != nil {
 		return nil, err
 	}

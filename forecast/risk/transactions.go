@@ -34,6 +34,7 @@ func (s *Script) places() []place {
 	if inside {
 		group = 1
 	}
+
 	whole, timeout, outer := inside, 0.0, 0.0 // outer is the value that SET LOCAL overrides
 	for i, st := range s.statements {
 		if set := st.node.GetVariableSetStmt(); !set.GetIsLocal() {
@@ -42,6 +43,7 @@ func (s *Script) places() []place {
 		} else if inside {
 			timeout = lockTimeout(set, timeout)
 		}
+
 		if t := st.node.GetTransactionStmt(); t != nil {
 			if begins(st.node) && !inside {
 				inside = true

@@ -22,6 +22,7 @@ func TestParse(t *testing.T) {
 	if s := HostCPU.Series(""); s.ID != "host.cpu" || s.Object != "host" {
 		t.Errorf("%+v", s)
 	}
+
 	for _, m := range measures {
 		for _, object := range []string{"", "public.a:b"} {
 			if got, of, ok := Parse(m.Series(object).ID); !ok || got != m || of != object {
@@ -29,6 +30,7 @@ func TestParse(t *testing.T) {
 			}
 		}
 	}
+
 	if m, _, ok := Parse("agent.disk_free"); !ok || m != HostDiskFree.OfAgent() {
 		t.Errorf("%+v, %v", m, ok)
 	}
@@ -51,6 +53,7 @@ func TestNames(t *testing.T) {
 		if err != nil {
 			return err
 		}
+
 		var s scanner.Scanner
 		set := token.NewFileSet()
 		s.Init(set.AddFile(path, -1, len(text)), text, nil, 0)

@@ -28,6 +28,7 @@ func backtest(values []float64, horizon, count int, level float64) (forecast.Bac
 	if count < 1 || last < first {
 		return out, shortfall{}
 	}
+
 	at := knots(tested)
 	if isConstant(values) { // no step has an error, so one stands for all
 		at = at[:1]
@@ -36,6 +37,7 @@ func backtest(values []float64, horizon, count int, level float64) (forecast.Bac
 	for i, k := range at {
 		scales[i] = meanAbs(differences(values, k))
 	}
+
 	var own, naive, scaled, inside float64
 	var below, above []float64
 	step := max(1, min(max(30, tested/4), (last-first)/max(count-1, 1)))
@@ -55,6 +57,7 @@ func backtest(values []float64, horizon, count int, level float64) (forecast.Bac
 			inside++
 		}
 	}
+
 	out.MASE, out.Skill = scaled/float64(out.Origins*len(at)), 1-forecast.Ratio(own, naive)
 	if known {
 		out.Coverage = inside / float64(out.Origins)

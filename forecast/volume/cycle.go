@@ -103,6 +103,7 @@ func findBatches(values []float64, meanSteps float64) (batches, bool) {
 		}
 		b.rest[i+1] -= loaded
 	}
+
 	for len(b.at) > minRepeats+1 && b.at[0] < len(values)-window {
 		b.at, b.sizes = b.at[1:], b.sizes[1:]
 	}

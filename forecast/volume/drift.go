@@ -114,6 +114,7 @@ func drift(values []float64, at []int) []float64 {
 	for t := len(values) - 1; t >= lag; t -= lag {
 		changes = append(changes, values[t]-values[t-lag])
 	}
+
 	out := make([]float64, len(at))
 	if len(changes) == 0 {
 		return out

@@ -83,6 +83,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 	for i, v := range past {
 		centered[i] = v - level
 	}
+
 	all := processes()
 	if len(past) < yearWeeks+minWeeks { // a strong season is indistinguishable from a trend until it repeats
 		all = slices.DeleteFunc(slices.Clone(all), func(p process) bool { return p.season > 1 })
@@ -95,6 +96,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 			weights[i] -= math.Log(p.factor[j][j])
 		}
 	}
+
 	best, total := slices.Max(weights), 0.0
 	mean, deviation = make([]float64, ahead), make([]float64, ahead)
 	for i, p := range all {
@@ -115,6 +117,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 			deviation[w] += weight * scale * max(p.prior[w]-dot(sum, sum), 0)
 		}
 	}
+
 	for w := range ahead {
 		mean[w], deviation[w] = level+mean[w]/total, math.Sqrt(deviation[w]/total)/float64(w+1)
 	}

@@ -63,6 +63,7 @@ func byRate(values, recent []float64, horizon int) curve {
 	if len(weeks) < pastWeeks {
 		weeks = weeks[:max(len(weeks)-launchWeeks, minWeeks)]
 	}
+
 	roots := withoutOutliers(weeks)
 	ahead := min((horizon+week-1)/week, futureWeeks)
 	mean, deviation, noise := regress(roots, ahead)
@@ -84,12 +85,14 @@ func byRate(values, recent []float64, horizon int) curve {
 			total += growth
 		}
 	}
+
 	rise, compounded := yearlyRise(roots), compound(roots, horizon)
 	var loaded, purged float64 // bulk loads and drops per step, which the process does not see
 	for i, w := range weeklyChanges(values)[:len(roots)] {
 		off := (w - square(roots[i])) / float64(week*len(roots))
 		loaded, purged = loaded+max(off, 0), purged+max(-off, 0)
 	}
+
 	return func(p float64) []float64 {
 		out, z := make([]float64, horizon), logisticQuantile(p)
 		for k, m := range median {

@@ -49,6 +49,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Fan, error)
 	if len(values) == 0 {
 		return forecast.Fan{}, fmt.Errorf("forecast %q: %w", s.ID, forecast.ErrNoValues)
 	}
+
 	level := cmp.Or(opt.Level, 95)
 	tested, missed := backtest(values, cmp.Or(opt.Tested, horizon), cmp.Or(opt.Origins, DefaultOrigins), level)
 	fan := forecast.Fan{Quantiles: make([]forecast.Quantiles, horizon)}
@@ -82,6 +83,7 @@ func quantiles(values []float64, horizon int, probabilities ...float64) [][]floa
 	} else if change = byBatches(values, horizon); change == nil {
 		change = byTrend(values, horizon)
 	}
+
 	last, neverFell := values[len(values)-1], slices.IsSorted(values)
 	out := make([][]float64, len(probabilities))
 	for i, p := range probabilities {
@@ -119,6 +121,7 @@ func byTrend(values []float64, horizon int) curve {
 	if len(lately) != (lastWeeks-1)*week+1 || len(lately) == len(whole) {
 		return change
 	}
+
 	slope := (lately[len(lately)-1] - lately[0]) / float64(len(lately)-1)
 	return func(p float64) []float64 { // the interval covers the pace of the last two weeks, which may last
 		out := change(p)

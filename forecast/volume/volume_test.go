@@ -57,10 +57,12 @@ func TestGolden(t *testing.T) {
 		for i := range days {
 			s.Values = append(s.Values, shapes[shape](i))
 		}
+
 		fan, err := Forecast(s, horizon, Options{})
 		if err != nil {
 			return "error: " + err.Error() + "\n"
 		}
+
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s: %d origins, MASE %.3f, skill %.3f, coverage %.3f\n", fan.Model, fan.Backtest.Origins,
 			fan.Backtest.MASE, fan.Backtest.Skill, fan.Backtest.Coverage)
@@ -93,6 +95,7 @@ func TestAnySeries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		again, _ := Forecast(s, horizon, opt)
 		if diff := cmp.Diff(fan, again, cmpopts.EquateNaNs()); diff != "" {
 			t.Fatalf("two runs differ: %s", diff)
@@ -155,10 +158,12 @@ func TestAccidents(t *testing.T) {
 		for i := range days {
 			s.Values = append(s.Values, noisy(i))
 		}
+
 		fan, err := Forecast(s, horizon, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var off, naive, inside float64
 		for k, p := range fan.Points {
 			actual := noisy(days + k)
@@ -168,6 +173,7 @@ func TestAccidents(t *testing.T) {
 				inside += 1.0 / horizon
 			}
 		}
+
 		t.Logf("%-22s off by %5.0f on average, the last value by %5.0f; %.2f inside", name, off, naive, inside)
 		every, _ := archived(s.Values)
 		if off > 0.25*naive || inside < 0.9 || c.job != (every > 0) {
@@ -208,6 +214,7 @@ func TestGrowthAfterPurges(t *testing.T) {
 			}
 			return grown[day] - 1000*c.lost(day)
 		}
+
 		s := forecast.Series{Start: start, Step: 24 * time.Hour}
 		for day := range days + 365 {
 			grown = append(grown, grown[day]*(1+0.02/30*(0.7+0.6*rng.Float64())))
@@ -215,6 +222,7 @@ func TestGrowthAfterPurges(t *testing.T) {
 				s.Values = append(s.Values, at(day))
 			}
 		}
+
 		fan, err := Forecast(s, 365, Options{})
 		if err != nil {
 			t.Fatal(err)
@@ -294,6 +302,7 @@ func TestRealGrowth(t *testing.T) {
 				if n++; i%3 != 0 || (o-365)%270 != 0 { // intervals are dear
 					continue
 				}
+
 				fan, err := Forecast(forecast.Series{Step: 24 * time.Hour, Values: values[:o]}, c.horizon, Options{})
 				if err != nil {
 					t.Fatal(err)
@@ -308,6 +317,7 @@ func TestRealGrowth(t *testing.T) {
 				}
 			}
 		}
+
 		t.Logf("%d days: %.0f forecasts, MASE %.3f, last value %.3f; of %.0f 95 %% covers %.3f, p10 to p90 covers %.3f", c.horizon, n, own/n, naive/n, judged, inside/judged, inside80/judged)
 		if own/n > c.mase || own > naive {
 			t.Errorf("%d days: MASE %.3f, last value %.3f", c.horizon, own/n, naive/n)
@@ -326,10 +336,12 @@ func growth(t *testing.T) [][]float64 {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	rows, err := csv.NewReader(f).ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var out [][]float64
 	last, day := "", time.Time{}
 	for _, row := range rows[1:] {
@@ -368,10 +380,12 @@ func TestPeriodicBatches(t *testing.T) {
 				}
 				values = append(values, v)
 			}
+
 			fan, err := Forecast(forecast.Series{Values: values[:days]}, 200, Options{Origins: -1})
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			wrong := 0
 			for k, q := range fan.Quantiles {
 				if math.Abs(q.P50-values[days+k]) > c.batch/2 {
@@ -413,6 +427,7 @@ func TestBeatsALine(t *testing.T) {
 				own[i], line[i] = own[i]+missed[i]/grown[i], line[i]+lineMissed[i]/grown[i]
 			}
 		}
+
 		for i, h := range horizons {
 			t.Logf("%s, %d days: %.2f of the line's error, %.0f %% above p90", set, h, own[i]/line[i], 100*above[i]/origins)
 			if own[i] > 0.9*line[i] || above[i] > 0.18*origins {

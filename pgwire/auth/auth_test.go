@@ -47,6 +47,7 @@ func talk(t *testing.T, s *Server, mechanism, user, verifier, password string, s
 	if err != nil {
 		return err
 	}
+
 	c, err := scram.SHA256.NewClient("", password, "")
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +57,7 @@ func talk(t *testing.T, s *Server, mechanism, user, verifier, password string, s
 	if mechanism == Plus {
 		conversation = c.NewConversationWithChannelBinding(client.value())
 	}
+
 	first, err := conversation.Step("")
 	if err != nil {
 		t.Fatal(err)
@@ -68,6 +70,7 @@ func talk(t *testing.T, s *Server, mechanism, user, verifier, password string, s
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	proof, err := x.Final([]byte(final))
 	if err != nil {
 		return err
@@ -153,6 +156,7 @@ func TestUnknownUsersLookKnown(t *testing.T) {
 		parts := strings.Split(string(answer), ",")
 		return parts[1], parts[2]
 	}
+
 	server := func() *Server { return NewServer([]byte("k"), 0) }
 	real, seen := map[string]bool{}, map[string]bool{}
 	knownSalt, count := challenge(server(), "alice", Verifier("x"))
@@ -162,6 +166,7 @@ func TestUnknownUsersLookKnown(t *testing.T) {
 	if _, random := challenge(server(), "alice", VerifierOfRandom("x")); random != count {
 		t.Errorf("a random password has %s, one from psql %s", random, count)
 	}
+
 	salts := map[string]bool{}
 	for _, user := range strings.Fields("anna bert carl dora emil fred gina hans") {
 		salt, count := challenge(server(), user, "")
@@ -199,6 +204,7 @@ func TestBindingOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
 		t.Fatal(err)
@@ -207,6 +213,7 @@ func TestBindingOf(t *testing.T) {
 	if b, err := BindingOf(&pair); err != nil || string(b.hash) != string(sum[:]) {
 		t.Errorf("got %x, %v", b.hash, err)
 	}
+
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -231,6 +238,7 @@ func TestThrottle(t *testing.T) {
 		}
 		return d
 	}
+
 	for k, want := range []time.Duration{0, 0, 0, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 8 * time.Second} {
 		if got := wait("a", "alice"); got != want {
 			t.Errorf("after %d failures: %v, want %v", k, got, want)
@@ -239,6 +247,7 @@ func TestThrottle(t *testing.T) {
 		th.Failed("a", "alice", now)
 		now = now.Add(10 * time.Second)
 	}
+
 	if d := wait("b", "alice"); d != 0 {
 		t.Errorf("another source waits %v", d)
 	}
@@ -247,6 +256,7 @@ func TestThrottle(t *testing.T) {
 			t.Errorf("attempt %d at the same time waits %v, want %v", i, got, want)
 		}
 	}
+
 	th.Succeeded("a", "alice")
 	if d := wait("a", "alice"); d != 0 {
 		t.Errorf("after success: %v", d)
@@ -254,6 +264,7 @@ func TestThrottle(t *testing.T) {
 	for k := range freeForSource {
 		th.Failed("c", "user"+string(rune('a'+k)), now)
 	}
+
 	if d := wait("c", "fresh"); d != time.Second {
 		t.Errorf("a source that tries many users waits %v", d)
 	}
@@ -265,6 +276,7 @@ func TestThrottle(t *testing.T) {
 	if d := wait("c", "fresh"); d != 0 {
 		t.Errorf("after a while: %v", d)
 	}
+
 	for k := range maxKeys + 100 {
 		th.Failed(string(rune(k)), "x", now)
 	}

@@ -28,6 +28,7 @@ func BindingOf(cert *tls.Certificate) (Binding, error) {
 			return Binding{}, fmt.Errorf("parse own certificate: %w", err)
 		}
 	}
+
 	var h crypto.Hash
 	switch leaf.SignatureAlgorithm {
 	case x509.MD5WithRSA, x509.SHA1WithRSA, x509.ECDSAWithSHA1, x509.DSAWithSHA1,
@@ -40,6 +41,7 @@ func BindingOf(cert *tls.Certificate) (Binding, error) {
 	default:
 		return Binding{}, nil
 	}
+
 	sum := h.New()
 	sum.Write(leaf.Raw)
 	return Binding{hash: sum.Sum(nil)}, nil

@@ -69,6 +69,7 @@ func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, 
 		}
 		credentials = s.mockCredentials(user)
 	}
+
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) { return credentials, nil })
 	if err != nil {
 		return nil, fmt.Errorf("start exchange: %w", err)

@@ -60,6 +60,7 @@ func keysOf(source, user string) (forUser, forSource [sha256.Size]byte) {
 func (t *Throttle) Wait(source, user string, now time.Time) (d time.Duration, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	byUser, bySource := keysOf(source, user)
 	for _, k := range []struct {
 		key  [sha256.Size]byte

@@ -24,6 +24,7 @@ func TestCharsets(t *testing.T) {
 			t.Errorf("%s: %q comes back as %q, %v", name, text, back, err)
 		}
 	}
+
 	if _, err := Find("LATIN1").Encode([]byte("5 €")); sqlerr.Code(err) != "22P05" {
 		t.Errorf("LATIN1 has no euro sign: %v", err)
 	}

@@ -25,6 +25,7 @@ func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) (_ []by
 		all, text, _ = bytes.Cut(text, []byte("="))
 		bounds = bytes.Split(bytes.Trim(all, "[]"), []byte("]["))
 	}
+
 	values, lengths, ok := readArray(text)
 	if !ok || bounds != nil && len(bounds) != len(lengths) {
 		return dst, malformedText("array")
@@ -32,6 +33,7 @@ func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) (_ []by
 	if len(values) == 0 {
 		lengths = nil
 	}
+
 	dst = appendWords(dst, uint32(len(lengths)), 0, element)
 	hasNullAt := len(dst) - 5
 	for i, length := range lengths {
@@ -44,6 +46,7 @@ func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) (_ []by
 		}
 		dst = appendWords(dst, length, uint32(lower))
 	}
+
 	for _, v := range values {
 		if v == nil {
 			dst[hasNullAt] = 1
@@ -83,6 +86,7 @@ func readArray(text []byte) (values [][]byte, lengths []uint32, ok bool) {
 		if depth > 0 && c != ',' && c != '}' {
 			lengths[depth-1]++
 		}
+
 		switch c {
 		case '{':
 			lengths = append(lengths[:depth], 0)

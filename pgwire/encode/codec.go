@@ -60,6 +60,7 @@ func appendBinary(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, e
 	if slices.Contains(sameBytes, oid) {
 		return append(dst, text...), nil
 	}
+
 	t, _ := m.TypeForOID(oid) // codecKnows has found it
 	switch codec := t.Codec.(type) {
 	case *pgtype.ArrayCodec:
@@ -67,6 +68,7 @@ func appendBinary(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, e
 	case *pgtype.RangeCodec:
 		return appendRange(m, dst, codec.ElementType.OID, text)
 	}
+
 	value, err := scanText(m, t, text)
 	if err != nil {
 		return dst, err

@@ -162,6 +162,7 @@ func (e *Encoder) AppendRow(dst []byte, b *result.Batch, i int) ([]byte, error) 
 		}
 		binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4+e.size-before))
 	}
+
 	length := len(dst) + e.size - start - 1
 	if length > math.MaxInt32 {
 		return dst[:start], sqlerr.New(sqlerr.ProgramLimitExceeded, "a row is longer than a protocol message can be")

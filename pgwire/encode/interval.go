@@ -110,6 +110,7 @@ func (s *span) verbose(dst []byte) []byte {
 		}
 		s.started, dst = true, appendUnit(append(dst, ' '), v, units[i])
 	}
+
 	if s.sec != 0 || s.fraction != 0 {
 		dst = append(dst, ' ')
 		switch minus := s.sec < 0 || s.fraction < 0; {
@@ -124,6 +125,7 @@ func (s *span) verbose(dst []byte) []byte {
 		}
 		s.started = true
 	}
+
 	if !s.started {
 		dst = append(dst, " 0"...)
 	}

@@ -48,10 +48,12 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	case "-Infinity":
 		return appendNumericHead(dst, 0, 0, numericMinusInf, specialScale), nil
 	}
+
 	sign := uint16(numericPositive)
 	if len(text) > 0 && text[0] == '-' {
 		sign, text = numericNegative, text[1:]
 	}
+
 	whole, frac, _ := bytes.Cut(text, []byte{'.'})
 	digits := append(append(append(make([]byte, 0, 64), "000"[:-len(whole)&3]...), whole...), frac...)
 	digits = append(digits, "000"[:-len(frac)&3]...)
@@ -62,6 +64,7 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	for ; bytes.HasPrefix(digits, []byte("0000")); digits = digits[4:] {
 		weight--
 	}
+
 	groups := (len(bytes.TrimRight(digits, "0")) + 3) / 4
 	if groups == 0 {
 		weight, sign = 0, numericPositive

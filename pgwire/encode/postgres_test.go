@@ -282,6 +282,7 @@ func TestRandomValuesAsPostgreSQL(t *testing.T) {
 				compare(t, pg, set, s)
 			}
 		}
+
 		ts := sample{"timestamptz", result.Timestamp, nil}
 		iv := sample{"interval", result.Interval, nil}
 		for range 400 {

@@ -97,6 +97,7 @@ func TestHuge(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		before := []byte("before")
 		want, got, buf := slices.Clone(before), []byte(nil), before
 		for i := range b.Len {
@@ -104,6 +105,7 @@ func TestHuge(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		e.Apart = true
 		for i := range b.Len {
 			if buf, err = e.AppendRow(buf, b, i); err != nil || len(buf) > 1000 {
@@ -135,6 +137,7 @@ func BenchmarkRows(b *testing.B) {
 		c[2].Ints = append(c[2].Ints, int64(i*7919))
 		c[3].Ints = append(c[3].Ints, int64(i)*3_600_123_456)
 	}
+
 	fields := []result.Field{{TypeOID: types.Int4}, {TypeOID: types.Text}, {TypeOID: types.Numeric}, {TypeOID: types.TimestampTZ}}
 	for format, name := range []string{"text", "binary"} {
 		b.Run(name, func(b *testing.B) {

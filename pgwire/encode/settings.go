@@ -44,6 +44,7 @@ func ParseSettings(status map[string]string) (*Settings, error) {
 		}
 		s.Location = loc
 	}
+
 	for word := range strings.SplitSeq(strings.ToUpper(status["DateStyle"]), ",") {
 		switch word = strings.TrimSpace(word); word {
 		case "", "ISO", "MDY", "YMD":
@@ -55,6 +56,7 @@ func ParseSettings(status map[string]string) (*Settings, error) {
 			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unknown DateStyle %q", status["DateStyle"])
 		}
 	}
+
 	if !slices.Contains([]string{"", "postgres", "postgres_verbose", "sql_standard", "iso_8601"}, s.interval) {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unknown IntervalStyle %q", status["IntervalStyle"])
 	}

@@ -16,6 +16,7 @@ func TextRows(ctx context.Context, fields []result.Field, rows result.Rows, para
 	if err != nil {
 		return err
 	}
+
 	var message []byte
 	var row pgproto3.DataRow
 	for b, err := range result.Batches(ctx, rows) {

@@ -44,6 +44,7 @@ func (c *Client) Start(l Login) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	conversation := client.WithMinIterations(1).NewConversation()
 	return c.Read(func(m pgproto3.BackendMessage) (bool, error) {
 		var err error
@@ -82,6 +83,7 @@ func (c *Client) Send(lines, until string) ([]string, error) {
 		}
 		out = append(out, m...)
 	}
+
 	if _, err := c.Conn.Write(out); err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ func Encode(line string) ([]byte, error) {
 	if name == "Raw" {
 		return hex.DecodeString(strings.ReplaceAll(rest, " ", ""))
 	}
+
 	limit, _ := strconv.Atoi(word(1))
 	kind := (word(0) + " ")[0]
 	m := map[string]pgproto3.FrontendMessage{
@@ -100,6 +101,7 @@ func Format(m pgproto3.BackendMessage) string {
 		return name + quote.Join(m.Fields, "", func(f pgproto3.FieldDescription) string {
 			return fmt.Sprintf(" %s:%d:%d:%d", f.Name, f.DataTypeOID, f.DataTypeSize, f.Format)
 		})
+
 	case *pgproto3.ParameterDescription:
 		return fmt.Sprintf("%s %v", name, m.ParameterOIDs)
 	case *pgproto3.DataRow:

@@ -60,6 +60,7 @@ func (f Function) create() (out []string) {
 			}
 			params, kinds = append(params, param), append(kinds, kind)
 		}
+
 		out = append(out, "CREATE FUNCTION foreshadow."+f.Name+"("+strings.Join(params, ", ")+
 			") RETURNS TABLE ("+list(f.Columns)+") LANGUAGE sql AS 'SELECT "+nulls+" WHERE false';",
 			comment("FUNCTION", f.Name+"("+strings.Join(kinds, ", ")+")", said))

@@ -203,6 +203,7 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 	if err != nil {
 		return err
 	}
+
 	exceeded := func() bool {
 		own, all, err := b.TemporarySize(name)
 		if name == "" { // the session had no temporary schema yet
@@ -210,6 +211,7 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 		}
 		return err == nil && own > limit
 	}
+
 	tooLarge := sqlerr.New("53400", "temporary tables of this session exceed %d MB", limit>>20).
 		WithHint("DROP those that are not needed, or leave out rows and columns.")
 	running, end := context.WithCancelCause(ctx)
@@ -221,6 +223,7 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 			}
 		}
 	})
+
 	err = do(running)
 	if err != nil && errors.Is(context.Cause(running), tooLarge) || err == nil && exceeded() {
 		err = tooLarge

@@ -109,6 +109,7 @@ func (st *shadowStatement) evaluate(ctx context.Context, f *fold, params []sessi
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
+
 	if len(k.answer) < len(settings)+st.computed {
 		return nil, sqlerr.New(sqlerr.Internal, "the mirror did not compute the constants")
 	}
@@ -118,6 +119,7 @@ func (st *shadowStatement) evaluate(ctx context.Context, f *fold, params []sessi
 	if err := st.checkPolicies(ctx, params); err != nil {
 		return nil, err
 	}
+
 	times := st.s.times
 	if k.spans, err = times.spansOf(ctx, st.periods, k.answer[len(settings):len(settings)+st.computed]); err != nil {
 		return nil, err
@@ -157,6 +159,7 @@ func (st *shadowStatement) attempt(ctx context.Context, f *fold, params []sessio
 	if len(f.constants) == 0 || mirror.begun && !block {
 		return st.checkAndCompute(ctx, f.name, params)
 	}
+
 	savepoint := func(command string) error {
 		if !block {
 			return nil
@@ -166,6 +169,7 @@ func (st *shadowStatement) attempt(ctx context.Context, f *fold, params []sessio
 	if err := savepoint("SAVEPOINT"); err != nil {
 		return nil, err
 	}
+
 	answer, err := st.checkAndCompute(ctx, f.name, params)
 	if err != nil {
 		if systemErrorClasses[sqlerr.Code(err)[:2]] {

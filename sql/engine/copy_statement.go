@@ -97,6 +97,7 @@ func startCopy(ctx context.Context, mirror *backend, p *outerPortal, format rewr
 		}
 		return encode.ParseSettings(status)
 	}
+
 	enc, err := encode.New(fields, p.formats, settings)
 	if err != nil {
 		return nil, err
@@ -105,6 +106,7 @@ func startCopy(ctx context.Context, mirror *backend, p *outerPortal, format rewr
 	if err != nil {
 		return nil, err
 	}
+
 	w := &lineWriter{format: format}
 	for _, f := range fields {
 		w.force = append(w.force, format.ForceAll || slices.Contains(format.Force, f.Name))
@@ -139,6 +141,7 @@ func (r *copyRows) Next(ctx context.Context) (*result.Batch, error) {
 	if r.ended && r.w.format.Binary {
 		out = [][]byte{[]byte(binaryTail)}
 	}
+
 	switch {
 	case r.begun:
 	case r.w.format.Header:

@@ -79,6 +79,7 @@ func (c *cursor) pull(ctx context.Context) error {
 		c.exhausted = errors.Is(err, io.EOF)
 		return err
 	}
+
 	if !c.scroll {
 		c.pieces = append(c.pieces[:0], piece{c.read, b, 0})
 	} else {
@@ -255,6 +256,7 @@ func (c *cursor) seek(ctx context.Context, f rewrite.Fetch) (*scan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if n == 0 && f.Direction != rewrite.Absolute && c.onRow() { // refetch the current row
 		if _, err := c.move(ctx, false, 1); err != nil {
 			return nil, err

@@ -39,6 +39,7 @@ func TestCursorMemory(t *testing.T) {
 	if n, err := c.move(ctx, true, 14); n != 14 || err != nil || c.size > maxCursorBytes || len(c.pieces) != 7 {
 		t.Errorf("moved %d, %v: %d pieces of %d bytes", n, err, len(c.pieces), c.size)
 	}
+
 	oldest := weak.Make(c.pieces[0].batch)
 	if n, err := c.move(ctx, true, 1); n != 1 || err != nil {
 		t.Errorf("moved %d, %v", n, err)
@@ -46,6 +47,7 @@ func TestCursorMemory(t *testing.T) {
 	if runtime.GC(); oldest.Value() != nil {
 		t.Error("rows that it has dropped are still in memory")
 	}
+
 	for _, step := range []struct {
 		f    rewrite.Fetch
 		code string
@@ -64,11 +66,13 @@ func TestCursorMemory(t *testing.T) {
 			t.Errorf("%+v: %v", step.f, err)
 		}
 	}
+
 	if s, err := c.scan(true, 1); err != nil {
 		t.Error(err)
 	} else if _, err := s.batch(ctx); !errors.Is(err, io.EOF) {
 		t.Errorf("behind the last row: %v", err)
 	}
+
 	other := &cursor{name: "other", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
 	kept.Add(maxAllCursorBytes)
 	if _, err := other.move(ctx, true, 15); err != nil || len(other.pieces) != 1 {
@@ -89,6 +93,7 @@ func TestCursorUnasked(t *testing.T) {
 	if n, err := c.move(t.Context(), true, 1); n != 1 || err != nil {
 		t.Errorf("moved %d, %v", n, err)
 	}
+
 	oldest := weak.Make(c.pieces[0].batch)
 	for _, step := range []struct {
 		forward     bool
@@ -101,6 +106,7 @@ func TestCursorUnasked(t *testing.T) {
 			t.Errorf("%+v: moved %d, %v", step, n, err)
 		}
 	}
+
 	if runtime.GC(); oldest.Value() != nil {
 		t.Error("rows that it has given up are still in memory")
 	}

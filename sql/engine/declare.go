@@ -37,6 +37,7 @@ func (d *declareStatement) start(ctx context.Context, p *outerPortal) (result.Ro
 		}
 	}
 	mirror.begun, mirror.block = true, "" // restarting the transaction would lose the placeholder
+
 	// The placeholder's query supports backward scans, like most queries, so that pg_cursors shows it as scrollable.
 	text := d.s.names.placeholder(d.head+" SELECT FROM pg_catalog.generate_series(1, 0)", d.text)
 	if err := mirror.run(ctx, text); err != nil {
@@ -47,6 +48,7 @@ func (d *declareStatement) start(ctx context.Context, p *outerPortal) (result.Ro
 	if err != nil {
 		return nil, err
 	}
+
 	if onMirror(rows) {
 		return &memoryRows{tag: "DECLARE CURSOR"}, rows.Close()
 	}

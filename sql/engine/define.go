@@ -42,6 +42,7 @@ func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, err
 	if len(parents) == 0 {
 		return out, nil
 	}
+
 	// Check after the sources are fixed, so that no visible transaction can have added a partition that they lack.
 	waited, err := d.s.source.Shadow.WaitForPartitions(ctx, parents)
 	if waited && err == nil {
@@ -65,6 +66,7 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 	case u.Function != "":
 		return d.function(ctx, u)
 	}
+
 	if u.Relation.Schema == "foreshadow" {
 		if err := d.reportOmissions(ctx, u); err != nil {
 			return "", err
@@ -74,6 +76,7 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 		rows, err := d.s.source.Views[u.Relation.Name](ctx, d.s.login)
 		return d.table(u.Relation.Columns, rows), err
 	}
+
 	sql, err := d.stored(ctx, u)
 	if u.Relation.Bare && d.today(u) && sqlerr.Code(err) == sqlerr.UndefinedTable {
 		return d.table(u.Relation.Columns, nil), nil // a partitioned table without partitions
@@ -101,6 +104,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	if err := checkNotExcluded(d.s.source.exclusions(), u); err != nil {
 		return "", err
 	}
+
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
 		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(), Expected: u.Expected(),
 		TableOID: slices.ContainsFunc(u.Relation.Columns, func(c rewrite.Column) bool { return c.Name == "tableoid" })}
@@ -109,6 +113,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 			return "", err
 		}
 	}
+
 	if d.today(u) {
 		for _, n := range shadow.Renew(ctx, ref.OID) {
 			d.s.mirror.notice(n)
@@ -117,6 +122,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	if ref.Versions && (at.From == (history.AsOf{}) || d.today(u)) { // MINVALUE and MAXVALUE ask for whatever is known
 		ref.Incomplete = d.s.mirror.warnOnce
 	}
+
 	sql, err := shadow.Source(ctx, ref)
 	code := sqlerr.Code(err)
 	unknown := code == sqlerr.UndefinedTable || code == sqlerr.ObjectNotInState
@@ -136,6 +142,7 @@ func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	ctx = mirror.filterProgress(ctx)
 	var rows [][]any
 	switch {

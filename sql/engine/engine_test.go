@@ -116,6 +116,7 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 		if name := strings.Trim(args[0], `{}\"`); strings.HasPrefix(name, "deep") {
 			deep = name
 		}
+
 		for _, r := range []struct{ oid, schema, name, kind, system, secured, view string }{
 			{"16384", "public", "orders", "r", "false", "false", ""}, {"16385", "public", "guarded", "r", "false", "true", ""}, {"16386", "public", "remote", "f", "false", "false", ""},
 			{"16387", "public", "recent", "v", "false", "false", "SELECT id FROM orders"},
@@ -136,6 +137,7 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 		}
 		return rows, nil
 	}
+
 	if strings.Contains(sql, "client_min_messages") {
 		return [][]*string{{p("false")}}, nil
 	}
@@ -402,6 +404,7 @@ func routed(t *testing.T, s *querySession, input string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		m := &resolution{}
 		r := route(p, m)
 		for ; r.to == undecided; r = route(p, m) {
@@ -411,6 +414,7 @@ func routed(t *testing.T, s *querySession, input string) string {
 				t.Fatal(err)
 			}
 		}
+
 		if r.to == duckDB {
 			in := rewrite.Input{Relations: map[string]*rewrite.Relation{}}
 			for key, n := range m.relations {
@@ -440,6 +444,7 @@ func execute(ctx context.Context, s session.Session, sql string, b io.Writer) {
 		}
 		return nil
 	}()
+
 	for _, n := range s.Notices() {
 		fmt.Fprintf(b, "%s: %s\n", n.Severity, n.Message)
 	}
@@ -466,6 +471,7 @@ func one(ctx context.Context, s session.Session, t session.Text, b io.Writer) er
 	if err != nil {
 		return err
 	}
+
 	rows, err := p.Rows(ctx)
 	if err != nil {
 		return err
@@ -478,6 +484,7 @@ func one(ctx context.Context, s session.Session, t session.Text, b io.Writer) er
 		if err != nil {
 			return err
 		}
+
 		for i := range batch.Len {
 			for c, f := range p.Fields() {
 				col := &batch.Columns[c]

@@ -34,6 +34,7 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 				strings.ToUpper(name)).WithHint(explainHint)
 		}
 	}
+
 	st, err := s.prepareInner(ctx, p, p.inner())
 	if err != nil {
 		return nil, err
@@ -43,6 +44,7 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").
 			WithHint(explainHint)
 	}
+
 	fields, asJSON := []result.Field{column("QUERY PLAN", types.Text, -1)}, options["format"] == "json"
 	if asJSON {
 		fields[0].TypeOID = types.JSON
@@ -91,6 +93,7 @@ func (p explainer) plans(
 		queries, top.Rows, top.Cost = nil, unknownRows, unknownRows*tupleCost
 		out.rows = append(out.rows, []any{"The steps are not shown: they could reveal rows that are hidden from you."})
 	}
+
 	for _, q := range queries {
 		if !p.json {
 			text, err := p.explain(ctx, "EXPLAIN ", q)
@@ -101,6 +104,7 @@ func (p explainer) plans(
 				out.rows = append(out.rows, []any{strings.TrimRight(line, " \n")})
 			}
 		}
+
 		text, err := p.explain(ctx, "EXPLAIN (FORMAT json) ", q)
 		if err != nil {
 			return nil, err
@@ -113,6 +117,7 @@ func (p explainer) plans(
 			top.add(s.node(top.Width))
 		}
 	}
+
 	switch {
 	case p.json:
 		text, err := json.MarshalIndent([]map[string]node{{"Plan": top}}, "", "  ")

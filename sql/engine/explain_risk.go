@@ -28,6 +28,7 @@ func explainRisk(st ast.ExplainRisk) handler {
 		}
 		return parse.Shift(err, st.Offset)
 	}
+
 	return handler{fields: []result.Field{column("item", types.Text, -1), column("finding", types.Text, -1)},
 		timeout: anyTimeout,
 		check: func() error {
@@ -76,6 +77,7 @@ func (s assessor) assess(
 	if s.source.Predictor == nil {
 		return nil, false, errNoForecasts
 	}
+
 	script, err := risk.Parse(ddl)
 	if err != nil {
 		return nil, false, err
@@ -84,6 +86,7 @@ func (s assessor) assess(
 	if err != nil {
 		return nil, false, err
 	}
+
 	catalog, err := s.riskCatalog(ctx, script, rt)
 	if err != nil {
 		return nil, false, err
@@ -91,6 +94,7 @@ func (s assessor) assess(
 	if err := catalog.Restrict(); err != nil {
 		return nil, false, err
 	}
+
 	steps, err := s.rehearse(ctx, script, catalog)
 	if err != nil {
 		return nil, false, err
@@ -130,6 +134,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	if of > 1 {
 		say(fmt.Sprintf("statement %d", n), "%s", strings.Join(strings.Fields(a.Text), " "))
 	}
+
 	say("verdict", "%s: %s", a.Verdict, a.Because)
 	if a.Untried != "" && !strings.Contains(a.Because, a.Untried) {
 		say("not tried", "%s", a.Untried)
@@ -141,6 +146,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		}
 		say("changes", "%s from %s on%s", a.Becomes, a.ChangesOn.Format(time.DateOnly), early)
 	}
+
 	for _, f := range a.Findings {
 		say("lock", "%s on %s, blocks %s", f.Lock, f.Relation.Name, f.Blocks())
 		if f.Work() != "metadata" {
@@ -149,6 +155,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		if !f.BlocksWriters() {
 			continue
 		}
+
 		if math.IsNaN(f.Hold.P50) {
 			say("held", "how long is not known")
 		} else {
@@ -158,6 +165,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		if f.Wait > 0 {
 			say("wait", "%s expected, for transactions that hold %s", units.Seconds(f.Wait), f.Relation.Name)
 		}
+
 		if f.Longest.Seconds >= 1 {
 			say("longest", "a transaction has held %s %s", f.Relation.Name, f.Longest)
 		}
@@ -169,6 +177,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 			}
 		}
 	}
+
 	if a.Disk > 0 {
 		say("disk", "%s more, %s of write-ahead log, replicas %s behind", units.Size(a.Disk), units.Size(a.WAL),
 			units.Seconds(a.ReplicaLag))
@@ -176,6 +185,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	for _, b := range a.Breaks {
 		say("clients", "%s", broken(b))
 	}
+
 	if !stats && len(a.Broken) > 0 {
 		say("used by", "%d of the application's statements, whose texts require pg_read_all_stats", len(a.Broken))
 	}
@@ -184,6 +194,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 			say("used by", "%s", strings.Join(strings.Fields(q), " "))
 		}
 	}
+
 	if slices.ContainsFunc(a.Findings, func(f risk.Finding) bool { return f.Work() != "metadata" }) {
 		basis := "shipped rates of a small machine; foreshadow calibrate measures this one"
 		if !a.Rates.Measured.IsZero() {
@@ -194,6 +205,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	if a.GivesUp == 0 && slices.ContainsFunc(a.Findings, risk.Finding.BlocksWriters) {
 		say("timeout", "run SET lock_timeout = '2s' first, and try again if it expires")
 	}
+
 	for _, note := range a.Notes {
 		say("note", "%s", note)
 	}
@@ -211,6 +223,7 @@ func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duratio
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
+
 	var rows [][]any
 	for i := range found {
 		a := &found[i]
@@ -282,16 +295,19 @@ func copyOut(ctx context.Context, reader session.Session, sql string, bytes int)
 		return "", err
 	}
 	defer func() { _ = st.Close() }()
+
 	portal, err := st.Bind(ctx, nil, nil)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = portal.Close() }()
+
 	rows, err := portal.Rows(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer rows.Close()
+
 	var out strings.Builder
 	for b, err := range result.Batches(ctx, rows) {
 		if err != nil {

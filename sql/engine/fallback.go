@@ -73,6 +73,7 @@ func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regro
 	if err != nil {
 		return nil, err
 	}
+
 	out := &fallbackQuery{oids: slices.Clone(st.params)}
 	bodies := make([]string, len(plan.Parts))
 	for i, each := range plan.Parts {
@@ -90,6 +91,7 @@ func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regro
 	if out.text, err = plan.SQL(bodies); err != nil {
 		return nil, err
 	}
+
 	var fields []result.Field
 	out.name, _, fields, err = st.s.mirror.Prepare(ctx, out.text, out.oids)
 	if sqlerr.Code(err) == sqlerr.QueryCanceled {
@@ -102,6 +104,7 @@ func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regro
 		}
 		return nil, st.history.hinted(e, err)
 	}
+
 	if slices.EqualFunc(fields, st.fields, sameField) {
 		out.fold, err = st.compute(ctx, plan.Constants)
 	} else {
@@ -130,11 +133,13 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		number := st.history.number(part.Relation, c.Name)
 		return history.Column{Name: c.Name, TypeOID: c.OID, TypMod: c.TypMod, AttNum: int16(number)}
 	}))
+
 	generated := slices.ContainsFunc(part.Columns, func(c rewrite.Column) bool { return c.Generated })
 	relation := uint32(0)
 	if part.Relation != nil {
 		relation = part.Relation.OID
 	}
+
 	rows, err := st.s.mirror.Query(ctx, fallbackSQL, fmt.Sprint(relation), a.names, a.types, a.typMods, a.numbers)
 	if err != nil {
 		return "", err
@@ -147,6 +152,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 	} else if part.Query == nil {
 		part.fromPrimary = "sequence " + quote.Ident(part.Relation.Name)
 	}
+
 	var columns, items []string
 	for i, c := range part.Columns {
 		r, name := rows[i], quote.Ident(c.Name)
@@ -160,6 +166,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		if collation := text(r[1]); collation != "" {
 			typ += " COLLATE " + collation
 		}
+
 		if c.Generated && slices.Contains(st.history.viewed[relation], c.Name) {
 			continue // PostgreSQL fails if the view reads the column
 		}
@@ -173,6 +180,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		if part.arrays = append(part.arrays, arrayType(c.OID)); part.fromPrimary != "" {
 			part.arrays[len(items)] = types.TextArray
 		}
+
 		from, inner := fmt.Sprintf("u.c%d", len(items)), name
 		if generated {
 			inner = quote.Ident(text(r[6]))
@@ -186,6 +194,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		}
 		items = append(items, fmt.Sprintf("%s::%s AS %s", from, typ, inner))
 	}
+
 	if part.fromPrimary != "" && part.lookupKey() == nil { // the unfiltered rows bound how much the primary sends
 		part.Filtered = nil
 	}
@@ -246,6 +255,7 @@ func (p *shadowPortal) runFallback(ctx context.Context, k *runValues, refusal er
 		return nil, err
 	}
 	defer leave()
+
 	arrays, err := p.copyNeeded(ctx, k)
 	if errors.Is(err, errTooManyRows) {
 		return nil, p.copyLimitError(k, refusal)
@@ -253,6 +263,7 @@ func (p *shadowPortal) runFallback(ctx context.Context, k *runValues, refusal er
 	if err != nil {
 		return nil, err
 	}
+
 	values, formats := split(p.params, arrays...)
 	if p.place != nil {
 		return placed, withoutPosition(p.place(ctx, fallback, values, formats, p.formats))
@@ -280,6 +291,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *runValues, filtered bool
 	if err != nil {
 		return nil, err
 	}
+
 	room := p.st.s.e.o.MaxCopied
 	var copied [][][]byte // arrays per query
 	err = p.st.s.source.Shadow.InSnapshot(ctx, func(query func(history.Query) (result.Rows, error)) error {
@@ -297,6 +309,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *runValues, filtered bool
 		}
 		return nil
 	})
+
 	for _, part := range p.st.fallback.parts {
 		var own [][]byte
 		if err == nil && part.Query != nil {
@@ -328,6 +341,7 @@ func (st *shadowStatement) partQueries(ctx context.Context, k *runValues, filter
 				return nil, sqlerr.New(sqlerr.FeatureNotSupported, "column \"%s\" can be read with lc_monetary = C only", f.Name)
 			}
 		}
+
 		in.Fields = part.fields
 		plan, err := q.Translate(in)
 		if err != nil {
@@ -367,6 +381,7 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 	for i := range arrays {
 		arrays[i] = make([]byte, arrayHeader)
 	}
+
 	formats := elementFormats(fields)
 	enc, err := encode.New(fields, formats, func() (*encode.Settings, error) {
 		// ISO 8601 input is independent of IntervalStyle, and is the only form that can represent the smallest
@@ -377,6 +392,7 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 	if err != nil {
 		return nil, err
 	}
+
 	var row []byte
 	count := 0
 	for b, err := range result.Batches(ctx, rows) {
@@ -389,6 +405,7 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 		if err != nil {
 			return nil, err
 		}
+
 		for i := range b.Len {
 			if row, err = enc.AppendRow(row[:0], b, i); err != nil {
 				return nil, err
@@ -405,6 +422,7 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 		}
 		count += b.Len
 	}
+
 	for i, f := range fields {
 		element := uint32(types.Text)
 		if formats[i] == 1 {

@@ -36,6 +36,7 @@ func (s *querySession) prepareFetch(ctx context.Context, p *parsed, f rewrite.Fe
 		}
 		return st, nil
 	}
+
 	if st.Statement, err = s.prepareChecked(ctx, p); err != nil {
 		return nil, err
 	}
@@ -159,6 +160,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 	case r.c.closed:
 		return nil, errClosed(r.c.name)
 	}
+
 	b, err := r.batch(ctx)
 	if errors.Is(err, io.EOF) {
 		r.ended = true
@@ -166,6 +168,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 		r.Pause()
 		return nil, io.EOF
 	}
+
 	encoded := func(c result.Column) bool { return c.Kind == result.Encoded }
 	if err == nil && r.binary && slices.ContainsFunc(b.Columns, encoded) {
 		err = sqlerr.New(sqlerr.FeatureNotSupported, "rows of cursor \"%s\" are available as text only", r.c.name)

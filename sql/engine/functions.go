@@ -60,6 +60,7 @@ func checkUserDefined(
 	if len(names) == 0 || mirror.TxStatus() == 'E' {
 		return nil
 	}
+
 	rows, err := mirror.Query(ctx, functionsSQL, quote.Array(schemas), quote.Array(names))
 	if err == nil && len(rows) > 0 && sql != "" {
 		var meant []string
@@ -69,6 +70,7 @@ func checkUserDefined(
 	if err != nil || len(rows) == 0 {
 		return err
 	}
+
 	name, schema := text(rows[0][0]), text(rows[0][1])
 	if schema == "foreshadow" {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "function %s needs its schema", name).

@@ -84,6 +84,7 @@ func (s *proposer) propose(ctx context.Context, in Intent, text string) (state.R
 	if err != nil {
 		return state.Request{}, err
 	}
+
 	p, err := s.e.o.Planner.Plan(s.mirror.filterProgress(ctx), in)
 	if st, ok := in.Statement.(ast.SwitchOver); ok {
 		err = s.e.redirect(s.login, st.Name, err)
@@ -331,6 +332,7 @@ func showRequest(st ast.ShowRequest) handler {
 	} else if st.Summary {
 		fields = []result.Field{column("summary", types.Text, -1)}
 	}
+
 	return handler{fields: fields, governance: true,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			r, err := s.e.o.Governance.Show(ctx, st.ID)
@@ -342,6 +344,7 @@ func showRequest(st ast.ShowRequest) handler {
 			if err != nil {
 				return outcome{}, err
 			}
+
 			showErasedKeys(s, r)
 			if st.Plan || st.Summary {
 				lines := visible[0].Plan
@@ -351,12 +354,14 @@ func showRequest(st ast.ShowRequest) handler {
 				}
 				return outcome{tag: "SHOW", rows: planLines(lines)}, s.login.mayKnow(ctx, databaseOf(&r))
 			}
+
 			r = visible[0]
 			expires, err := s.mirror.value(ctx, "SELECT $1::timestamptz::text", // in the session's time zone
 				r.ExpiresAt.Time().Format("2006-01-02 15:04:05+00"))
 			if err != nil {
 				return outcome{}, err
 			}
+
 			row := append(requestRow(s.e.o.Governance, r), r.Title(), r.Target.String(), orNull(r.Statement), r.Proposer,
 				text(expires), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
 			if r.Plan != "" {

@@ -55,6 +55,7 @@ func (l timeline) historyOf(
 			}
 			continue
 		}
+
 		rel, body, err := l.relationAt(ctx, tr, n, period)
 		if err != nil {
 			return nil, err
@@ -62,6 +63,7 @@ func (l timeline) historyOf(
 		if rel == nil {
 			continue
 		}
+
 		key := fmt.Sprint(n.Key(), period)
 		if shared[key] == nil {
 			shared[key] = rel
@@ -132,6 +134,7 @@ func (l timeline) relationAt(
 	if err := l.reportExcludedColumns(ctx, shape); err != nil {
 		return nil, "", err
 	}
+
 	since := at.From
 	switch {
 	case !known: // the statement is prepared again once its parameters are bound
@@ -139,6 +142,7 @@ func (l timeline) relationAt(
 	case p.Kind == ast.AsOf:
 		since = at.To
 	}
+
 	changed, err := addGenerated(ctx, l.mirror, shape, since)
 	if err != nil {
 		return nil, "", err
@@ -150,6 +154,7 @@ func (l timeline) relationAt(
 	if err != nil {
 		return nil, "", err
 	}
+
 	same := now.Relation != nil && now.OID == rel.OID
 	if same {
 		if err := usable(now); err != nil {
@@ -163,6 +168,7 @@ func (l timeline) relationAt(
 			return rel, "", err
 		}
 	}
+
 	if p.Kind != ast.AsOf {
 		for i, c := range shape.Columns {
 			if !notAfter(c.Replaced, since) {
@@ -262,6 +268,7 @@ func (l timeline) shapeAt(
 	case shape != nil || now.Relation == nil || err != nil && now.kind != "p":
 		return shape, err
 	}
+
 	same, missing := l.at(ctx, history.Named{OID: now.OID}, at)
 	switch {
 	case same == nil:
@@ -272,6 +279,7 @@ func (l timeline) shapeAt(
 	case err != nil:
 		return nil, err
 	}
+
 	none := sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist", n.Name)
 	if same.Parent != 0 {
 		return nil, none
@@ -296,12 +304,14 @@ func (l timeline) partitionedAt(ctx context.Context, now *resolvedRelation, shap
 		}
 		return out
 	}
+
 	for i := range shape.Columns { // a partition's attribute numbers differ from its parent's
 		shape.Columns[i].AttNum = 0
 	}
 	for i := range shape.Generated {
 		shape.Generated[i].AttNum = 0
 	}
+
 	if now.Relation == nil {
 		return shape, nil
 	}
@@ -312,6 +322,7 @@ func (l timeline) partitionedAt(ctx context.Context, now *resolvedRelation, shap
 	if now.OID != shape.OID {
 		return shape, nil
 	}
+
 	today, err := l.at(ctx, history.Named{OID: part}, history.AsOf{})
 	if err != nil {
 		return nil, err
@@ -333,6 +344,7 @@ func addGenerated(
 	if err != nil {
 		return nil, err
 	}
+
 	for _, r := range rows {
 		// History stored by an earlier release lists no generated columns until the primary is contacted again.
 		known := len(shape.Generated) == 0 || slices.ContainsFunc(shape.Generated, func(g history.Generated) bool {

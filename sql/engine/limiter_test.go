@@ -19,6 +19,7 @@ func TestPlaces(t *testing.T) {
 		}
 		leave = append(leave, l)
 	}
+
 	if _, err := p.acquire(over, "greedy"); err == nil {
 		t.Error("a login has more than half of the places")
 	}
@@ -29,12 +30,14 @@ func TestPlaces(t *testing.T) {
 		}
 		leave = append(leave, l)
 	}
+
 	if _, err := p.acquire(over, "third"); err == nil {
 		t.Error("there are more places than four")
 	}
 	for _, l := range leave {
 		l()
 	}
+
 	for _, login := range []string{"greedy", "greedy", "third", "third"} {
 		if _, err := p.acquire(t.Context(), login); err != nil {
 			t.Fatal(err)

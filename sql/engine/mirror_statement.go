@@ -103,12 +103,14 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	if err := p.begin(ctx); err != nil {
 		return nil, err
 	}
+
 	ran := mirror.ran
 	values, formats := split(p.params)
 	execute := func(ctx context.Context) (err error) {
 		rows, err = mirror.Execute(ctx, st.name, values, formats, p.formats)
 		return err
 	}
+
 	if st.grows {
 		err = mirror.bounded(ctx, int64(st.s.e.o.MaxTemporary), execute)
 	} else {
@@ -120,6 +122,7 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 		}
 		return nil, parse.Shift(withUnnamedPortal(err), st.offset)
 	}
+
 	mirror.block = st.block
 	tag := rows.Tag()
 	begins := tag == "BEGIN" || tag == "START TRANSACTION"

@@ -127,12 +127,14 @@ func (n *names) Open(ctx context.Context, name string, p session.Portal) error {
 	case *foreshadowStatement:
 		original = p.text
 	}
+
 	text := n.placeholder("SELECT WHERE false", original)
 	standIn, _, _, err := n.mirror.Prepare(ctx, text, nil)
 	if err != nil {
 		return withoutPosition(err)
 	}
 	defer n.mirror.Deallocate(standIn)
+
 	if err := n.mirror.MirrorSession.Open(ctx, name, standIn, nil, nil, nil); err != nil { // changes no setting
 		return withoutPosition(err)
 	}
@@ -160,6 +162,7 @@ func (n *names) Fetch(ctx context.Context, name string, limit int64) (result.Row
 		}
 		return &checkedRows{Rows: rows, mirror: n.mirror}, nil
 	}
+
 	f := rewrite.Fetch{Cursor: name, Count: limit}
 	if limit == 0 {
 		f.Count = rewrite.All

@@ -25,6 +25,7 @@ func (d *definer) reportOmissions(ctx context.Context, u rewrite.Use) error {
 			notices = append(notices, noticeHiddenTexts)
 		}
 	}
+
 	if source.Views[u.Relation.Name] == nil {
 		ref := d.rights.ref(u.Relation.Name)
 		ref.Omissions, ref.Within = true, u.Within()

@@ -43,6 +43,7 @@ func (st *shadowStatement) userOverloads(ctx context.Context) (map[string]bool, 
 	if st.q.Inlined() { // the analyzed statement does not show what the bodies call
 		return all.names, nil
 	}
+
 	for name := range all.names {
 		// Operator and cast names have no letters, and can be called implicitly.
 		if !strings.ContainsFunc(name, unicode.IsLetter) || st.calls(name) {
@@ -77,6 +78,7 @@ func (b *backend) called(ctx context.Context, sql string, params []uint32) ([]st
 	if err != nil {
 		return nil, err
 	}
+
 	name, _, _, err := b.Prepare(ctx, sql, params)
 	if err != nil {
 		return nil, err // the error has also undone the settings
@@ -90,6 +92,7 @@ func (b *backend) called(ctx context.Context, sql string, params []uint32) ([]st
 	if len(trees) == 0 {
 		return nil, sqlerr.New(sqlerr.Internal, "the mirror does not show what a statement calls")
 	}
+
 	var oids []string
 	for _, t := range trees {
 		for _, m := range callee.FindAllStringSubmatch(t.Detail, -1) {

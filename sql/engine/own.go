@@ -86,6 +86,7 @@ func handlerOf(st ast.Statement) handler {
 		return decision("REJECT REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Reject(ctx, s.login.Name, st.ID, st.Reason)
 		})
+
 	case ast.RevokeApproval:
 		return decision("REVOKE APPROVAL", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Revoke(ctx, s.login.Name, st.ID)
@@ -94,6 +95,7 @@ func handlerOf(st ast.Statement) handler {
 		return decision("WITHDRAW REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Withdraw(ctx, s.login.Name, st.ID)
 		})
+
 	case ast.Freeze:
 		return freeze(st)
 	case ast.Unfreeze:
@@ -220,6 +222,7 @@ func (o *foreshadowStatement) execute(ctx context.Context) (out outcome, err err
 	if o.timeout != noTimeout {
 		ctx = o.s.mirror.filterProgress(ctx)
 	}
+
 	ctx, cancel, err := o.timeout.apply(ctx, o.s.mirror)
 	if err != nil {
 		return out, err

@@ -41,6 +41,7 @@ func alterPolicy(st ast.AlterPolicy) handler {
 					"predictive policy \"%s\" belongs to database \"%s\"", st.Name, in.Source).
 					WithHint("Connect to that database.")
 			}
+
 			found, action := st, st.Action
 			if found.When, err = s.evaluateCondition(ctx, st.When, in); err != nil {
 				return false, err

@@ -77,6 +77,7 @@ func (s *querySession) prepareAnew(
 	if r.to != postgres && s.mirror.TxStatus() == 'E' {
 		return nil, errAborted
 	}
+
 	for ; r.to == undecided; r = route(p, m) {
 		if err := s.resolver.lookUpMore(ctx, p, m); err != nil {
 			return nil, err
@@ -89,6 +90,7 @@ func (s *querySession) prepareAnew(
 	if r.to != nested && asksActivity(p.q) {
 		s.mirror.notice(noticeActivity)
 	}
+
 	switch r.to {
 	case postgres:
 		return s.prepareAsIs(ctx, p)
@@ -136,6 +138,7 @@ func (s *resolver) lookUpMore(ctx context.Context, p *parsed, m *resolution) (er
 	if m.sessionContext, err = sessionContextOf(ctx, s.mirror); err != nil {
 		return err
 	}
+
 	names := slices.Clone(p.q.Relations())
 	if m.relations, err = s.known.resolve(ctx, s.mirror, p.q, m.key); err != nil {
 		return err
@@ -145,6 +148,7 @@ func (s *resolver) lookUpMore(ctx context.Context, p *parsed, m *resolution) (er
 			return err
 		}
 	}
+
 	m.schemas = map[int]string{}
 	for _, n := range names {
 		if found := m.relations[n.Key()]; n.Schema == "" && !found.system {
@@ -252,6 +256,7 @@ func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *resolutio
 		return nil, err
 	}
 	defer cancel()
+
 	st, err := s.prepareShadow(timed, p, m)
 	if err != nil && timed.Err() != nil {
 		err = sqlerr.From(timed.Err())
@@ -263,6 +268,7 @@ func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *resolutio
 		_ = st.Close() // it has not run
 		return s.prepareRouted(ctx, p.text, p.oids, p.given)
 	}
+
 	timeless := p.given == nil && m.asOf == nil && len(p.plain.Periods) == 0 && !relativeTime.MatchString(p.text.SQL)
 	if timeless && !s.mirror.temporary {
 		st.key, st.asked = m.key, p.oids

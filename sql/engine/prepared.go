@@ -30,6 +30,7 @@ func prepareStatement(name string, types []string, query session.Text, place int
 				return out, err
 			}
 		}
+
 		var oids []uint32
 		if len(types) > 0 {
 			fields, err := s.mirror.fieldsOf(ctx, "SELECT "+strings.Join(types, ", "), nil)
@@ -42,6 +43,7 @@ func prepareStatement(name string, types []string, query session.Text, place int
 		if err != nil {
 			return out, parse.Shift(err, place)
 		}
+
 		text, err := s.names.echo(ctx, name, original, st.Params())
 		if err == nil {
 			err = s.mirror.run(ctx, text)
@@ -108,12 +110,14 @@ func (s *querySession) Prepared(ctx context.Context, name string) (session.State
 	} else if p != nil {
 		return borrowedStatement{p.query}, nil
 	}
+
 	found, err := s.mirror.Query(ctx, "SELECT statement, "+
 		"pg_catalog.array_to_json(parameter_types::pg_catalog.oid[]::pg_catalog.int8[])::pg_catalog.text "+
 		"FROM pg_catalog.pg_prepared_statement() WHERE name = $1 AND from_sql", name)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
+
 	p, err := s.parsed(session.Text{SQL: text(found[0][0])})
 	if err != nil {
 		return nil, err
@@ -172,6 +176,7 @@ func (s *querySession) prepareExecute(
 			"EXPLAIN EXECUTE of a query over captured tables is not supported").
 			WithHint("EXPLAIN the query itself.")
 	}
+
 	var sent session.Statement
 	if query != nil && query.text == "" {
 		sent = query.query
@@ -183,6 +188,7 @@ func (s *querySession) prepareExecute(
 	if err != nil || query == nil {
 		return st, err
 	}
+
 	e := &executeStatement{Statement: st, names: s.names, name: name, fields: query.query.Fields(), sent: sent}
 	if inner, ok := e.sent.(*executeStatement); ok {
 		e.depth = inner.depth + 1

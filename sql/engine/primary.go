@@ -62,6 +62,7 @@ func (st *shadowStatement) readPrimary(ctx context.Context, k *runValues, part c
 				"search configuration was changed or is missing on the agent's host.").
 			WithHint("Query the present, or leave it out.")
 	}
+
 	sql, params, oids := part.primaryQuery(shadow)
 	rows, err := st.s.source.Primary(ctx, sql, params, oids)
 	if err != nil && ctx.Err() == nil && sqlerr.Code(err) != sqlerr.ProgramLimitExceeded {
@@ -71,6 +72,7 @@ func (st *shadowStatement) readPrimary(ctx context.Context, k *runValues, part c
 	if err != nil {
 		return nil, err
 	}
+
 	arrays := make([][]byte, len(part.Columns))
 	for i := range arrays {
 		arrays[i] = make([]byte, arrayHeader)

@@ -28,6 +28,7 @@ func reporting(tag, relation string, test func(context.Context, *querySession) (
 	for _, c := range catalog.RelationNamed(relation).Columns {
 		fields = append(fields, column(c.Name, c.OID(), types.Of(c.OID(), -1).Size))
 	}
+
 	return handler{fields: fields, outsideBlock: true, governance: true, timeout: sessionTimeout,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			rows, verdict, err := test(ctx, s)

@@ -104,12 +104,14 @@ func (k *knownRelations) resolve(
 				unknown = append(unknown, key)
 			}
 		}
+
 		switch {
 		case len(met) == 0:
 			return rels, nil
 		case depth == maxViews:
 			return nil, sqlerr.New(sqlerr.StatementTooComplex, "views of views are more than %d deep", maxViews)
 		}
+
 		err := lookUp(ctx, mirror, unknown, k.named)
 		for _, key := range unknown {
 			if rels[key] = k.named[key]; rels[key] == nil {
@@ -119,6 +121,7 @@ func (k *knownRelations) resolve(
 		if err != nil || q.Kind != rewrite.Select {
 			return rels, err
 		}
+
 		for _, key := range met {
 			if r := rels[key]; r.viewDefinition != "" {
 				err = q.ExpandView(key, r.viewDefinition, r.secret, r.schemas)
@@ -140,6 +143,7 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 	if err != nil {
 		return err
 	}
+
 	outside, err := mirror.lacksConnect(ctx)
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ func route(p *parsed, m *resolution) routing {
 	case m.relations == nil:
 		return routing{to: undecided}
 	}
+
 	unknown := false
 	for _, n := range q.Relations() {
 		named := m.relations[n.Key()]
@@ -60,6 +61,7 @@ func route(p *parsed, m *resolution) routing {
 		}
 		unknown = unknown || named.Relation == nil
 	}
+
 	switch {
 	case !m.captured && !unknown && len(p.plain.Periods) == 0:
 		return routing{to: postgres, why: "it reads only the catalog"}
@@ -70,11 +72,13 @@ func route(p *parsed, m *resolution) routing {
 	case q.Kind == rewrite.Wrapped:
 		return routing{to: nested, why: "it holds a query over captured tables"}
 	}
+
 	for _, n := range q.Relations() {
 		if err := usable(m.relations[n.Key()]); err != nil {
 			return refuse(err)
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(m.relations)) { // includes the views that were expanded
 		if n := m.relations[key]; n != nil && n.filtered {
 			return refuse(sqlerr.New(sqlerr.InsufficientPrivilege, "view \"%s.%s\" reads a table with row-level security",

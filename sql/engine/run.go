@@ -29,10 +29,12 @@ func (e *Engine) Run(ctx context.Context, as session.Startup, st ast.Statement, 
 	}
 	defer func() { _ = s.Close() }()
 	defer func() { a.Notices = s.Notices() }()
+
 	own := &foreshadowStatement{handler: handlerOf(st), s: s, text: text}
 	if own.run == nil {
 		return a, sqlerr.New(sqlerr.FeatureNotSupported, "%T is not a statement of Foreshadow's", st)
 	}
+
 	out, err := own.execute(ctx)
 	if err != nil {
 		return a, err

@@ -177,6 +177,7 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 			return st, err
 		}
 	}
+
 	plain, err := s.read(t)
 	if err != nil {
 		return nil, err
@@ -185,6 +186,7 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 		t.Parsed = plain
 		return s.prepareRouted(ctx, t, oids, nil)
 	}
+
 	h := handlerOf(plain.Own)
 	if s.e.o.OmitSummary && slices.Equal(h.fields, proposalFields) {
 		h.fields = requestFields

@@ -113,6 +113,7 @@ func (p *shadowPortal) known(ctx context.Context) (*runValues, error) {
 		}
 		return st.evaluate(ctx, &st.fold, p.params)
 	}
+
 	k, err := ask()
 	if err == nil && k.namesChanged {
 		st.s.mirror.last = nil // a constant, such as a domain check, may have changed the settings
@@ -124,6 +125,7 @@ func (p *shadowPortal) known(ctx context.Context) (*runValues, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	again, err := st.revalidateTimes(ctx, k.spans)
 	if err == nil && again {
 		k, err = ask()

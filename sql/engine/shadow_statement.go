@@ -60,6 +60,7 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *resoluti
 	if len(tr.relations) == 0 {
 		p.q.ProvideTableOID(st.relations)
 	}
+
 	omitted := p.q.OmitCTID()
 	var err error
 	text := qualify(p.plain.SQL, m.schemas)
@@ -74,6 +75,7 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *resoluti
 	if err != nil {
 		return nil, tr.hinted(err, err)
 	}
+
 	st.secured = s.secured(slices.DeleteFunc(st.tables(), func(r *rewrite.Relation) bool { return free[r.OID] }))
 	if err := st.complete(ctx); err != nil {
 		st.forget()
@@ -106,6 +108,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 			oids = append(oids, c.OID)
 		}
 	}
+
 	var err error
 	if st.types, err = st.s.resolver.known.describe(ctx, st.s.mirror, oids); err != nil {
 		return err
@@ -114,6 +117,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 		t := st.types[f.TypeOID]
 		st.fields[i].Enum = t.Enum || t.Equal == rewrite.ByLowerCase
 	}
+
 	constants, err := st.q.Constants(ctx)
 	if err != nil {
 		return err
@@ -127,6 +131,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	plan, err := st.q.Translate(st.input(ctx, &st.fold))
 	switch d := routeTranslated(err); d.to {
 	case duckDB:
@@ -175,6 +180,7 @@ func (st *shadowStatement) typed(ctx context.Context, sql []string) ([]rewrite.C
 		}
 		asked = append(asked, i)
 	}
+
 	for some := range slices.Chunk(asked, maxItems) {
 		items := quote.List(some, func(at int) string { return sql[at] })
 		fields, err := st.s.mirror.fieldsOf(ctx, "SELECT "+items, st.params)

@@ -31,6 +31,7 @@ func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mir
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
+
 	start := func(ctx context.Context, p *outerPortal) (result.Rows, error) {
 		formats, err := encode.Formats(p.formats, len(st.fields))
 		if err != nil {
@@ -100,6 +101,7 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 		done, err := s.mirror.value(ctx, "SELECT pg_catalog."+function+"($1)", pid)
 		return isTrue(done), err
 	}
+
 	rows, err := s.mirror.Query(ctx, "SELECT current_user, pg_catalog.pg_has_role($1, 'USAGE')", other.login.Role)
 	if err != nil {
 		return false, err
@@ -109,6 +111,7 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 	if other.login.Role == catalog.Approver { // a role that does not exist on the primary
 		may = other.login.Name == s.login.Name
 	}
+
 	switch {
 	case !may && ends:
 		return false, sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to terminate process").WithDetail(

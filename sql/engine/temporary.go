@@ -34,6 +34,7 @@ func (s *querySession) prepareTemporary(ctx context.Context, p *parsed, filled b
 			"CREATE TABLE AS EXECUTE of a query over captured tables is not supported").
 			WithHint("Write the query itself instead of EXECUTE.")
 	}
+
 	whole, err := s.prepareMirror(ctx, session.Text{SQL: p.plain.SQL, Offset: p.text.Offset}, p.oids)
 	if err != nil {
 		return nil, err
@@ -42,6 +43,7 @@ func (s *querySession) prepareTemporary(ctx context.Context, p *parsed, filled b
 	if !filled {
 		return whole, nil
 	}
+
 	st, err := s.fromShadow(ctx, p, whole, c)
 	if err != nil {
 		_ = whole.Close() // the first error takes precedence
@@ -144,6 +146,7 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 	if err := f.query.revalidate(ctx); err != nil {
 		return "", err
 	}
+
 	word := "INSERT 0 "
 	if c.Makes {
 		word = "SELECT "
@@ -159,16 +162,19 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 			return "CREATE TABLE AS", err
 		}
 	}
+
 	name, err := p.insert(ctx)
 	if err != nil {
 		return "", withoutPosition(err)
 	}
 	defer mirror.Deallocate(name)
+
 	rows, err := p.Portal.Rows(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer rows.Close()
+
 	some := &limitedRows{Rows: rows}
 	for !some.ended {
 		some.left = batchesPerInsert

@@ -110,6 +110,7 @@ func (l timeline) spansOf(
 		}
 		return pointInTime(ctx, l.mirror, *v)
 	}
+
 	for _, p := range periods {
 		from, err := next(p.From)
 		if err != nil {
@@ -119,6 +120,7 @@ func (l timeline) spansOf(
 		if err != nil {
 			return nil, err
 		}
+
 		switch {
 		case p.Kind != ast.FromTo || to == (history.AsOf{}):
 		case to.Time.IsZero():
@@ -126,6 +128,7 @@ func (l timeline) spansOf(
 		default:
 			to.Time = to.Time.Add(-time.Microsecond)
 		}
+
 		at := span{from, to}
 		for _, m := range []*history.AsOf{&at.From, &at.To} {
 			if *m, err = l.shadow.Moment(ctx, *m); err != nil {

@@ -26,6 +26,7 @@ func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Quer
 		Notice: func(text string) { l.mirror.notice(sqlerr.Notice("%s", text)) },
 		Setup:  func(sql string) { query.Setup = append(query.Setup, sql) },
 	}
+
 	// Wait for the latest commits, to find all conflicts. If capture is behind, the script's own checks find the rest.
 	if _, err := l.shadow.Moment(ctx, history.AsOf{Time: time.Now()}); err != nil {
 		r.Notice("capture is behind the primary, so the latest conflicts may not be listed")
@@ -43,6 +44,7 @@ func (l timeline) script(ctx context.Context, u rewrite.Use, query *history.Quer
 		xid := uint32(id) // without the epoch that txid_current() includes
 		r.XID = &xid
 	}
+
 	if r.Tables, err = l.tablesNamed(ctx, u.Args[len(u.Args)-2], r.From); err != nil {
 		return "", err
 	}
@@ -98,6 +100,7 @@ func (l timeline) tablesNamed(ctx context.Context, array *string, start history.
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
+
 	for _, row := range rows {
 		if oid, err := strconv.ParseUint(text(row[0]), 10, 32); err == nil {
 			oids = append(oids, uint32(oid))
@@ -109,6 +112,7 @@ func (l timeline) tablesNamed(ctx context.Context, array *string, start history.
 			oids = append(oids, former)
 		}
 	}
+
 	if len(oids) == 0 || len(oids) != len(rows) {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "tables must not be empty or contain NULL").
 			WithHint("Omit the argument to include all tables.")

@@ -19,6 +19,7 @@ func (s *querySession) sameZoneRules(ctx context.Context, zone string) bool {
 	if known, ok := s.e.zones.Load(zone); ok {
 		return known.(bool)
 	}
+
 	got, err := queryShadow(ctx, s.source.Shadow, history.Query{SQL: zonesDuckSQL, Params: []*string{&zone},
 		Fields: []result.Field{{Name: "sum", TypeOID: types.Text, TypMod: -1}}})
 	if err != nil || len(got) != 1 {
@@ -28,6 +29,7 @@ func (s *querySession) sameZoneRules(ctx context.Context, zone string) bool {
 	if err != nil || len(want) != 1 {
 		return false
 	}
+
 	same := text(want[0][0]) == text(got[0][0])
 	s.e.zones.Store(zone, same)
 	if !same {

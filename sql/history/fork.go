@@ -37,6 +37,7 @@ func (forks Forks) Resolve(lsn LSN) (LSN, error) {
 	if lsn > abandoned {
 		return lsn - abandoned, nil
 	}
+
 	var found []LSN
 	start := LSN(0) // the branch covers the LSNs after start
 	for _, f := range forks {
@@ -50,6 +51,7 @@ func (forks Forks) Resolve(lsn LSN) (LSN, error) {
 		}
 		start = max(min(f.Shared, f.End), f.Before) - f.Before
 	}
+
 	if lsn > start {
 		found = append(found, lsn+forks[len(forks)-1].After)
 	}

@@ -22,6 +22,7 @@ func Conforming(sql string) string {
 			at = next(sql, at).To
 			continue
 		}
+
 		t := quoted(sql, at+1, Literal, true)
 		if strings.Contains(sql[at:t.To], `\`) {
 			if out == nil {
@@ -37,6 +38,7 @@ func Conforming(sql string) string {
 		}
 		at = t.To
 	}
+
 	if out == nil {
 		return sql
 	}
@@ -53,11 +55,13 @@ func escape(s string) (value string, length int) {
 		}
 		return s[from:n]
 	}
+
 	const hex = "0123456789abcdefABCDEF"
 	code := func(d string, base int) byte {
 		v, _ := strconv.ParseUint(d, base, 16) // digits only; \777 is truncated to a byte
 		return byte(v)
 	}
+
 	switch c := s[0]; {
 	case c >= '0' && c <= '7':
 		d := digits(0, 3, "01234567")
@@ -76,6 +80,7 @@ func escape(s string) (value string, length int) {
 	case strings.IndexByte("ntrbf", c) >= 0:
 		return string("\n\t\r\b\f"[strings.IndexByte("ntrbf", c)]), 1
 	}
+
 	_, n := utf8.DecodeRuneInString(s)
 	return s[:n], n
 }

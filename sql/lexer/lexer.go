@@ -76,6 +76,7 @@ func Statements(script string) iter.Seq2[string, string] {
 			if begun < 0 {
 				begun = t.From
 			}
+
 			switch {
 			case t.Is("("):
 				parentheses++
@@ -93,6 +94,7 @@ func Statements(script string) iter.Seq2[string, string] {
 			}
 			last = t
 		}
+
 		if begun < 0 {
 			begun = len(script)
 		}
@@ -173,6 +175,7 @@ func quoted(sql string, i int, kind Kind, escapes bool) Token {
 	if kind == QuotedName {
 		quote = '"'
 	}
+
 	var b strings.Builder
 	for ; i < len(sql); i++ {
 		switch c := sql[i]; {

@@ -53,6 +53,7 @@ func TestSmall(t *testing.T) {
 				t.Fatalf("%s of %+v and %+v (scale %d, rounding %d): got %+v, want %s, %v", name, x, y, scale, how, got, want.Append(nil), err)
 			}
 		}
+
 		check("add", x.Add, func(z *Number) error { z.Add(a, b); return nil })
 		check("sub", x.Sub, func(z *Number) error { z.Sub(a, b); return nil })
 		check("mul", x.Mul, func(z *Number) error { z.Mul(a, b); return nil })
@@ -61,6 +62,7 @@ func TestSmall(t *testing.T) {
 		check("round", func(Small) (Small, bool) { return x.Round(scale, how) }, func(z *Number) error { return z.Round(a, scale, how) })
 		check("parse", func(Small) (Small, bool) { return ParseSmall(a.Append(nil)) }, func(z *Number) error { return z.Parse(a.Append(nil)) })
 	}
+
 	for _, name := range []string{"add", "sub", "mul", "compare", "div", "round", "parse"} {
 		if used[name] < rounds/20 {
 			t.Errorf("the fast path of %s handled only %d of %d cases", name, used[name], rounds)

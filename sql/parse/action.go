@@ -35,6 +35,7 @@ func (p *reader) action() (do string, st ast.Statement, notice string) {
 		p.fail()
 		return "", nil, ""
 	}
+
 	first, last := p.tokens[0], p.tokens[len(p.tokens)-2]
 	do = p.sql[first.at : last.at+len(last.raw)]
 	if p.accept("notify") {
@@ -43,6 +44,7 @@ func (p *reader) action() (do string, st ast.Statement, notice string) {
 		}
 		return do, nil, notice
 	}
+
 	var allowed []string
 	for _, a := range actions {
 		if p.accept(strings.Fields(a.lead)...) {

@@ -13,6 +13,7 @@ func explainRisk(p *reader) ast.Statement {
 		p.fail()
 		return ast.ExplainRisk{}
 	}
+
 	var s ast.ExplainRisk
 	tokens := p.tokens
 	last := len(tokens) - 1 // the end token
@@ -28,6 +29,7 @@ func explainRisk(p *reader) ast.Statement {
 		p.err, last = tail.err, i
 		break
 	}
+
 	first := tokens[0]
 	s.DDL = strings.TrimRight(p.sql[first.at:tokens[last].at], "; \t\r\n")
 	s.Offset = utf8.RuneCountInString(p.sql[:first.at])

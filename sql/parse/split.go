@@ -23,6 +23,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 	if err != nil {
 		return nil, syntaxError(err)
 	}
+
 	var out []session.Text
 	from, depth, used := 0, 0, false
 	counted, offset := 0, 0 // offset is the number of characters before byte counted
@@ -38,6 +39,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 		from, used = to+1, false
 		return nil
 	}
+
 	for _, t := range tokens {
 		switch t.Token {
 		case pg.Token_ASCII_40:
@@ -55,6 +57,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 		}
 		used = true
 	}
+
 	if err := cut(len(sql)); err != nil {
 		return nil, err
 	}

@@ -50,6 +50,7 @@ func takeSystemTime(sql, meant string) (Plain, error) {
 	if err != nil {
 		return p, syntaxError(err)
 	}
+
 	c := &clause{sql: meant, tokens: tokens, out: [2][]byte{[]byte(sql), []byte(meant)}, periods: map[int]ast.Period{}}
 	for i := 1; i+1 < len(c.tokens); i++ {
 		switch {

@@ -52,6 +52,7 @@ func TestDeepStatementsAreRefused(t *testing.T) {
 				}
 			}
 		}
+
 		n := MaxDepth
 		for Check(s.text(n)) != nil {
 			n -= 1 + n/50
@@ -59,6 +60,7 @@ func TestDeepStatementsAreRefused(t *testing.T) {
 		if n < 200 {
 			t.Errorf("%s is accepted only %d times", s.text(1), n)
 		}
+
 		tree, err := Parse(s.text(n))
 		if err == nil {
 			_, err = Normalize(s.text(n))
@@ -114,6 +116,7 @@ func TestCostlyPlansAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v", c.text(1), err)
 		}
 	}
+
 	for _, s := range []shape{{"a in (select ", "a", ")"}, {"", "a", " or (a in (1)) and b in (2)"},
 		{"a from (select ", "a", ") t where b in (1, 2)"}} {
 		if err := Check(s.text(100)); err != nil {
@@ -153,6 +156,7 @@ next:
 		if err != nil {
 			continue
 		}
+
 		open := 0
 		for _, token := range scan.Tokens {
 			switch {
@@ -162,6 +166,7 @@ next:
 				continue next
 			}
 		}
+
 		for token := range lexer.Tokens(text) {
 			if token.Is("(") {
 				open--

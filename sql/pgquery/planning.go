@@ -49,6 +49,7 @@ func (c *planningCost) add(t lexer.Token) error {
 	case t.Is("and"), t.Is("or"), t.Is(","), t.Is("where"), t.Is("when"), t.Is("on"), t.Is("having"):
 		c.operand = 0
 	}
+
 	c.previous = t
 	switch {
 	case c.windows > maxWindows:

@@ -35,11 +35,13 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 		g.raw++
 		defer func() { g.raw-- }()
 	}
+
 	filter := ""
 	if n.AggFilter != nil {
 		filter = e.filter(s, n.AggFilter)
 		suffix = " FILTER (WHERE " + filter + ")" + suffix
 	}
+
 	plain := !n.AggDistinct && len(n.AggOrder) == 0
 	switch {
 	case name == "percentile_cont" && n.Over == nil:
@@ -51,11 +53,13 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	case agg == nil || len(n.Args) != 1 || n.AggWithinGroup || n.Over != nil && !plain:
 		unsupported(n.Location, "this form of %s", name)
 	}
+
 	v := e.value(s, n.Args[0]).orText()
 	v.at = n.Location
 	if name != "count" {
 		v = parseNumericText(v)
 	}
+
 	ranked := (name == "min" || name == "max") && e.convert.in.Types[v.oid].Labels != nil
 	if v.opaque && !ranked && (name != "count" || n.AggDistinct && v.equal == ByPostgres) {
 		refuse(n.Location, "values of this type cannot be computed with in the shadow")
@@ -63,6 +67,7 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	if filter != "" && fallible(n.Args[0]) { // DuckDB evaluates the argument even for filtered rows
 		v.sql = "CASE WHEN " + filter + " THEN " + v.sql + " END"
 	}
+
 	// A division that is the whole argument runs for every row, so DuckDB may share it between the value and the scale.
 	if args, ok := strings.CutPrefix(v.operand(), "numeric_div("); ok {
 		v.origin.operand = "numeric_shared_div(" + args
@@ -160,6 +165,7 @@ func extreme(f string) aggregate {
 		if v.amount().dyn && c.numerics.narrow() { // much faster than comparing structs
 			return fromUnits(run(f, units(v, sumScale)), run("arg_"+f, scaleOf(v)+", "+units(v, sumScale)))
 		}
+
 		v.konst, v.shifted = false, false // the result is NULL for no rows
 		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql
@@ -170,6 +176,7 @@ func extreme(f string) aggregate {
 			}
 			return v
 		}
+
 		unsupportedIf(v.oid == types.Bool, v.at, "%s of this type", f)
 		v.sql = run(f, v.sql)
 		if v.oid == types.Varchar || v.oid == types.Name {

@@ -92,12 +92,14 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 	case r.untyped():
 		r = c.as(r, l.oid)
 	}
+
 	if ordered {
 		l, r = c.enumRank(l), c.enumRank(r)
 	}
 	c.checkComparable(l, ordered)
 	c.checkComparable(r, ordered)
 	oneCollation(l, r)
+
 	// character(n) and varchar compare as character(n), ignoring trailing spaces. With text, they compare as text.
 	switch {
 	case l.oid == types.BPChar && r.oid == types.Varchar:
@@ -107,6 +109,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 	case isText(l.oid) && r.oid == types.BPChar, l.oid == types.BPChar && isText(r.oid):
 		l, r = c.explicit(l, types.Text), c.explicit(r, types.Text)
 	}
+
 	switch {
 	case l.oid == r.oid || isText(l.oid) && isText(r.oid):
 	case isNumber(l.oid) && isNumber(r.oid):
@@ -126,6 +129,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 	default:
 		refuse(l.at, noOperator, op, l.typeName(), r.typeName())
 	}
+
 	if l.dyn != r.dyn {
 		l, r = varying(l), varying(r)
 	}
@@ -201,6 +205,7 @@ func (c *converter) membership(l value, items []value, not bool) value {
 		}
 		lefts, keys, right = append(lefts, left), append(keys, b.key()), append(right, b)
 	}
+
 	switch {
 	case !alike:
 		tests := make([]string, len(keys))

@@ -93,6 +93,7 @@ func (q *Query) Constants(ctx context.Context) ([]string, error) {
 		if failed = cmp.Or(failed, ctx.Err()); failed != nil {
 			return false
 		}
+
 		text, err := deparse(n)
 		if q.printed[n] = text; sqlerr.Code(err) == sqlerr.StatementTooComplex {
 			failed = err
@@ -132,6 +133,7 @@ func (c Constant) Text() string {
 	case types.BPChar: // a cast to text would strip the padding
 		return "CASE WHEN " + e + " IS NOT NULL THEN pg_catalog.concat(" + e + ") END"
 	}
+
 	if _, ok := elements[c.OID]; ok {
 		return "pg_catalog.to_json(" + e + ")::text"
 	}

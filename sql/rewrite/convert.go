@@ -305,6 +305,7 @@ func (c *converter) unify(l, r value, at int32) (value, value) {
 	if l.opaque != r.opaque && !l.null && !r.null {
 		l, r = parseNumericText(l), parseNumericText(r)
 	}
+
 	opaque := l.opaque || r.opaque
 	if opaque && (l.lit != nil || r.lit != nil) && max(l.equal, r.equal) == ByPostgres {
 		refuse(at, "values of this type cannot be computed with in the shadow")
@@ -321,6 +322,7 @@ func (c *converter) unify(l, r value, at int32) (value, value) {
 		}
 		return l, r
 	}
+
 	lnull, rnull := l.null, r.null
 	l, r = c.as(l, oid), c.as(r, oid)
 	equal := min(l.equal, r.equal)

@@ -56,12 +56,14 @@ func (c *CopyOut) options(values map[string]string) error {
 		}
 		return otherwise
 	}
+
 	format := option("format", "text")
 	c.CSV, c.Binary = format == "csv", format == "binary"
 	delimiter, null := "\t", `\N`
 	if c.CSV {
 		delimiter, null = ",", ""
 	}
+
 	c.Delimiter, c.Null, c.Quote = option("delimiter", delimiter), option("null", null), option("quote", `"`)
 	c.Escape = option("escape", c.Quote)
 	header := option("header", "false")
@@ -74,12 +76,14 @@ func (c *CopyOut) options(values map[string]string) error {
 			return sqlerr.New(sqlerr.SyntaxError, "cannot specify %s in BINARY mode", strings.ToUpper(name))
 		}
 	}
+
 	if !c.CSV && !c.Binary && format != "text" {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "COPY format \"%s\" not recognized", format)
 	}
 	if e := strings.ToLower(strings.ReplaceAll(option("encoding", "utf8"), "-", "")); e != "utf8" {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "COPY in another encoding than UTF8 is not supported")
 	}
+
 	for _, one := range []string{c.Delimiter, c.Quote, c.Escape} {
 		if len(one) != 1 || one == "\n" || one == "\r" || one == `\` && !c.CSV {
 			return sqlerr.New(sqlerr.InvalidParameterValue,

@@ -21,6 +21,7 @@ func dateTrunc(c *converter, args []value, at int32) value {
 		v = c.explicit(v, types.TimestampTZ)
 		c.checkZone("", at)
 	}
+
 	// DuckDB ignores that a local hour can occur twice.
 	if v.oid == types.TimestampTZ && (unit == "hour" || unit == "minute") && !c.in.UTC {
 		local := "CAST(x AS TIMESTAMP)"
@@ -28,6 +29,7 @@ func dateTrunc(c *converter, args []value, at int32) value {
 			"CASE WHEN isfinite(x) THEN make_timestamptz(epoch_us(x) - (epoch_us("+local+") - epoch_us("+
 				call("date_trunc", quote.Standard(unit), local)+"))) ELSE x END"))
 	}
+
 	trunc := func(text string) string { return call("date_trunc", quote.Standard(unit), text) }
 	duck := types.Of(v.oid, -1).DuckDB
 	cut := cast(trunc(v.sql), duck)
@@ -57,6 +59,7 @@ func extract(c *converter, args []value, at int32) value {
 	if v.oid == types.TimestampTZ && field != "epoch" { // DuckDB would ignore the era of the year
 		v = c.explicit(v, types.Timestamp)
 	}
+
 	part := call("date_part", quote.Standard(field), v.sql)
 	switch {
 	case v.oid != types.Interval && (field == "year" || field == "isoyear"): // there is no year 0
@@ -210,6 +213,7 @@ func (c *converter) addInterval(op string, l, r value) string {
 	case parts == nil:
 		return "(" + l.sql + " " + op + " " + r.sql + ")"
 	}
+
 	part := func(i, sign int) string {
 		n, _ := strconv.Atoi(parts[i]) // the pattern matches only digits
 		if op == "-" {
@@ -217,10 +221,12 @@ func (c *converter) addInterval(op string, l, r value) string {
 		}
 		return strconv.Itoa(sign * n)
 	}
+
 	add := func(text, what string) string { return "(" + text + " " + what + ")" }
 	if l.oid == types.TimestampTZ {
 		add = c.addInLocalTime
 	}
+
 	text := l.sql
 	if parts[1] != "0" {
 		text = add(text, "+ to_months("+part(1, 1)+")")

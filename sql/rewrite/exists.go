@@ -28,6 +28,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 	if own := e.convert.in.Own; !plain || !filtersOnly(n) || hasSubquery(subquery) || own["min"] || own["max"] || own["::"] {
 		return ""
 	}
+
 	// side is 1 for a column of the subquery and -1 for an outer column.
 	side := func(c *pg.Node) int {
 		switch parts := pgquery.Strings(c.GetColumnRef().GetFields()); {
@@ -38,6 +39,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 		}
 		return -1
 	}
+
 	all := conjuncts(n.WhereClause)
 	for i, c := range all {
 		x := c.GetAExpr()
@@ -51,11 +53,13 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 		if decidingAggregates[op] == nil {
 			continue
 		}
+
 		v := e.value(s, outer)
 		text := isText(v.oid) && op == "<>"
 		if v.opaque || !text && !isNumber(v.oid) && !isDateTime(v.oid) && v.oid != types.UUID {
 			continue
 		}
+
 		// x = x filters only NULL, and is rejected if the column's equality is not that of its text.
 		all[i] = pg.MakeAExprNode(x.Kind, []*pg.Node{pg.MakeStrNode("=")}, inner, inner, x.Location)
 		if text { // any order will do
@@ -65,12 +69,14 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) string {
 		if v.oid == types.TimestampTZ { // local times sort differently around a DST change
 			inner = castNode(inner, builtInType("timestamptz"))
 		}
+
 		query := &pg.SelectStmt{FromClause: n.FromClause, Op: pg.SetOperation_SETOP_NONE,
 			WhereClause: pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, all, x.Location)}
 		for _, f := range decidingAggregates[op] {
 			extreme := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(f)}, []*pg.Node{inner}, x.Location)
 			query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithVal(extreme, x.Location))
 		}
+
 		refuseIf(e.convert.in.Own[op], x.Location, ownOperator, op)
 		named := len(e.named)
 		rel := e.query(query, s)

@@ -41,6 +41,7 @@ func (e *expressions) value(s *scope, n *pg.Node) value {
 		e.convert.spend(v.sql)
 		return v
 	}
+
 	if g := s.groups; g != nil && g.raw == 0 && len(g.exprs) > 0 && n.GetAConst() == nil && n.GetSubLink() == nil {
 		g.raw++
 		v := e.plain(s, n)
@@ -115,10 +116,12 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 	default:
 		unsupported(location(n), "this expression")
 	}
+
 	e.convert.spend(v.sql)
 	if v.at == 0 {
 		v.at = location(n)
 	}
+
 	// The result's collation combines those of its columns and the database default.
 	if isText(v.oid) && n.GetColumnRef() == nil && n.GetCollateClause() == nil {
 		v.Collation = v.with(e.convert.collation)
@@ -143,6 +146,7 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	for i, a := range n.Args {
 		parts[i] = e.boolean(s, a)
 	}
+
 	switch n.Boolop {
 	case pg.BoolExprType_NOT_EXPR:
 		return truth(parts[0], true)
@@ -155,6 +159,7 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 		}
 		return of(types.Bool, anyOf(parts))
 	}
+
 	text := "(" + strings.Join(parts, " AND ") + ")"
 	// DuckDB 1.5.6 rewrites a = b OR (a IS NULL AND b IS NULL) to IS NOT DISTINCT FROM, which is never NULL.
 	if !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
@@ -191,6 +196,7 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 		}
 		results = append(results, e.value(s, when.Result))
 	}
+
 	last := value{oid: types.Unknown, null: true, konst: true}
 	if n.Defresult != nil {
 		last = e.value(s, n.Defresult)
@@ -199,6 +205,7 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 	if n.Arg == nil {
 		return e.choose(texts(tests), results)
 	}
+
 	args := slices.Concat([]value{e.value(s, n.Arg)}, tests, results)
 	simple := func(a []value) value {
 		conditions := make([]string, len(tests))
@@ -284,6 +291,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 			return of(types.Bool, call("coalesce", test, "FALSE"))
 		}
 	}
+
 	rel := e.query(n.Subselect.GetSelectStmt(), s)
 	e.shape.addSubquery(rel.shape, n.SubLinkType == pg.SubLinkType_EXPR_SUBLINK)
 	word := " ANY "
@@ -301,6 +309,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	default:
 		unsupported(n.Location, "this kind of subquery")
 	}
+
 	if n.Testexpr.GetRowExpr() != nil || len(rel.cols) != 1 {
 		refuse(n.Location, "row comparisons are not supported by the shadow")
 	}
@@ -308,6 +317,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	if len(n.OperName) > 0 {
 		op = pgquery.Last(n.OperName)
 	}
+
 	l, r := e.convert.comparands(op, e.value(s, n.Testexpr), rel.decided().cols[0].value)
 	if l.oid == types.Numeric && !l.dyn {
 		l, r = sameDecimal(l, r) // DuckDB 1.5.6 would round the subquery's values if the digits do not fit
@@ -332,6 +342,7 @@ func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 	for _, m := range n.TypeName.Typmods {
 		mods = append(mods, int(m.GetAConst().GetIval().GetIval()))
 	}
+
 	if isNumber(oid) && (oid != types.Numeric || len(mods) > 0) {
 		v = parseNumericText(v)
 	}
@@ -342,6 +353,7 @@ func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 		}
 		refuse(n.Location, "values of this type cannot be cast in the shadow")
 	}
+
 	out := e.convert.explicit(v, oid)
 	switch {
 	case len(mods) == 0:

@@ -58,6 +58,7 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	for rv := range calledOn(stmt, ours) {
 		l.whole[visibleName(rv)] = true
 	}
+
 	read, filters := readColumns(stmt), filters(stmt)
 	maps.Copy(read.last, l.whole)
 	var failed error
@@ -72,6 +73,7 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 		}
 		return failed == nil
 	})
+
 	if failed != nil {
 		return nil, failed
 	}
@@ -175,6 +177,7 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 	for _, c := range rel.Columns {
 		all = all || c.Generated && read.last[c.Name]
 	}
+
 	var values []*pg.Node
 	var names []string
 	for i, c := range rel.Columns {
@@ -188,10 +191,12 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 			values = append(values, pgquery.ColumnRef(name))
 		}
 	}
+
 	if len(part.Columns) == 0 { // only the row count matters
 		part.Columns = []Column{{Name: "?column?", OID: types.Int4, TypMod: -1}}
 		values = []*pg.Node{pg.MakeAConstIntNode(1, -1)}
 	}
+
 	sel := proto.CloneOf(selecting(values, n)) // n itself will be replaced
 	if part.Query, err = l.part(sel); err != nil {
 		return err
@@ -204,6 +209,7 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 			break
 		}
 	}
+
 	if by, ok := l.limited[n.GetRangeVar()]; ok && len(filters) == by.conditions {
 		if q := l.first(sel, by, names); q != nil {
 			part.Filtered = q

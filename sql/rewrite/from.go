@@ -59,6 +59,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 			return f.addOrdered(s, n.Relname, n.Alias, c.alias, c)
 		}
 	}
+
 	rel := f.in.relation(n)
 	refuseIf(rel == nil, n.Location, "relation %s cannot be joined with relations of the shadow", nameOf(n).Key())
 	refuseIf(rel.Sequence, n.Location, "sequences are not in the shadow")
@@ -69,6 +70,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 		cols[i] = col{c.Name, f.exprs.convert.column(c, fmt.Sprintf("c%d", i+1))}
 		cols[i].read, cols[i].stored = &u.Read[i], cols[i].sql
 	}
+
 	item := f.add(s, n.Relname, n.Alias, u.place(), cols)
 	added := s.tables[len(s.tables)-1]
 	if u.named(added); u.inlined() {
@@ -84,6 +86,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 			return u
 		}
 	}
+
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Relation: rel, Period: period, Only: only,
 		Read: make([]bool, len(rel.Columns)), times: &times{}}
 	for i, c := range rel.Columns {
@@ -204,6 +207,7 @@ func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	if n.Jointype == pg.JoinType_JOIN_LEFT || n.Jointype == pg.JoinType_JOIN_FULL {
 		right.extended()
 	}
+
 	both.tables, both.visible = slices.Concat(left.tables, right.tables), slices.Concat(left.visible, right.visible)
 	condition := ""
 	switch {
@@ -228,6 +232,7 @@ func (f *sources) using(n *pg.JoinExpr, s *scope, left, right side) string {
 			}
 		}
 	}
+
 	conditions := make([]string, len(names))
 	merged := make([]col, len(names))
 	for i, name := range names {
@@ -239,6 +244,7 @@ func (f *sources) using(n *pg.JoinExpr, s *scope, left, right side) string {
 		conditions[i] = f.exprs.convert.compare("=", l, r).sql
 		merged[i] = col{name, f.exprs.convert.merge(n.Jointype, l, r)}
 	}
+
 	taken := func(c col) bool { return slices.Contains(names, c.name) }
 	s.visible = append(merged, slices.DeleteFunc(s.visible, taken)...)
 	if len(conditions) == 0 {

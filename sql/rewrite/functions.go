@@ -130,6 +130,7 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	case !known:
 		unsupported(n.Location, "function %s", name)
 	}
+
 	i := slices.IndexFunc(forms, func(f function) bool { return f.args == len(n.Args) || f.args < 0 })
 	refuseIf(i < 0, n.Location, noForm)
 	args := e.list(s, n.Args)

@@ -55,6 +55,7 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 		u.Columns = append(u.Columns, fmt.Sprintf("%s AS c%d", text, i+1))
 		cols[i] = col{c.Name, f.exprs.convert.column(Column{Name: c.Name, OID: c.OID()}, fmt.Sprintf("c%d", i+1))}
 	}
+
 	given := make([]*pg.Node, len(defined.Params))
 	for i, a := range called.Args {
 		if named := a.GetNamedArgExpr(); named != nil {
@@ -65,6 +66,7 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 		}
 		given[i] = a
 	}
+
 	for i, p := range defined.Params {
 		if given[i] != nil || p.Default != "NULL" {
 			u.Args[i] = f.exprs.convert.constants.argument(given[i], p)
@@ -111,6 +113,7 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 	if args[1].untyped() {
 		args[1] = c.as(args[1], args[0].oid)
 	}
+
 	oid := args[0].oid
 	switch {
 	case isInt(oid) && isInt(args[1].oid):
@@ -130,6 +133,7 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 	default:
 		unsupported(called.Location, "this form of generate_series")
 	}
+
 	name := cmp.Or(n.Alias.GetAliasname(), "generate_series")
 	source := "(SELECT " + cast("g", types.Of(oid, -1).DuckDB) + " AS c1 FROM " +
 		call("generate_series", texts(args)...) + " AS g(g))"

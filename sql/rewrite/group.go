@@ -87,6 +87,7 @@ func (t *translator) groupExpr(s *scope, n *pg.SelectStmt, item *pg.Node) (v val
 		}
 		refuse(c.Location, "GROUP BY position %d is not in select list", c.GetIval().Ival)
 	}
+
 	if c := item.GetColumnRef(); len(c.GetFields()) == 1 {
 		if _, ok := s.find(pgquery.Strings(c.Fields)); !ok {
 			for _, target := range n.TargetList {

@@ -46,6 +46,7 @@ func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 		if call == nil || slices.ContainsFunc(call.Args, func(a *pg.Node) bool { return a.GetNamedArgExpr() != nil }) {
 			return true
 		}
+
 		c := Call{Args: len(call.Args), Ordinality: from.Ordinality}
 		c.Schema, c.Name = qualified(call.Funcname)
 		c.Alias = cmp.Or(from.Alias.GetAliasname(), c.Name)
@@ -58,6 +59,7 @@ func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 			}
 			c.Columns, c.Types = append(c.Columns, d.Colname), append(c.Types, strings.TrimPrefix(cast, "c::"))
 		}
+
 		query := define(c).query(call)
 		if query == nil || c.WholeRow && cmp.Or(pgquery.Last(from.Alias.GetColnames()), c.Alias) != c.Alias {
 			return true
@@ -81,6 +83,7 @@ func (f *Function) query(call *pg.FuncCall) *pg.Node {
 	if query == nil || err != nil || body.Kind != Select {
 		return nil
 	}
+
 	// For the name of a whole row, PostgreSQL would prefer a column of the calling query.
 	whole := wholeRows(body.stmt)
 	if anywhere(body.stmt, func(rv *pg.RangeVar) bool { return whole[visibleName(rv)] }) ||
@@ -92,6 +95,7 @@ func (f *Function) query(call *pg.FuncCall) *pg.Node {
 			n.Node = pgquery.ColumnRef(fmt.Sprint("$", p.Number)).Node
 		}
 	})
+
 	tables(body.stmt, nil, func(rv *pg.RangeVar) { rv.Schemaname = cmp.Or(rv.Schemaname, f.Schemas[rv.Relname]) })
 	join := query.GetSelectStmt().FromClause[0].GetJoinExpr()
 	join.Rarg.GetRangeSubselect().Subquery = body.stmt

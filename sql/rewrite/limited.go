@@ -31,6 +31,7 @@ func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 				counts[n] = pg.MakeAExprNode(pg.A_Expr_Kind_AEXPR_OP, plus, asNumeric(n.LimitCount), asNumeric(n.LimitOffset), -1)
 			}
 		}
+
 		count := counts[n]
 		if count == nil || n.LimitCount.GetAConst().GetIsnull() || !constant(count) || len(n.FromClause) != 1 ||
 			in.changesRowCount(n) {
@@ -44,6 +45,7 @@ func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 			out[rv] = l
 			return
 		}
+
 		below := n.FromClause[0].GetRangeSubselect().GetSubquery().GetSelectStmt()
 		if below != nil && n.WhereClause == nil && len(n.SortClause) == 0 && below.LimitCount == nil &&
 			below.LimitOffset == nil {
@@ -95,6 +97,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 			targets = append(targets, r)
 		}
 	}
+
 	sel = proto.CloneOf(sel)
 	stmt := sel.GetSelectStmt()
 	for _, item := range by.SortClause {
@@ -112,11 +115,13 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 			stmt.SortClause = append(stmt.SortClause, item)
 		}
 	}
+
 	stmt.LimitCount, stmt.LimitOption = proto.CloneOf(by.count), pg.LimitOption_LIMIT_OPTION_COUNT
 	before := l.Constants
 	if text, err := deparse(by.count); err == nil && folds(by.count) {
 		l.Constants = append(slices.Clone(before), Constant{SQL: text, OID: types.Int8, TypMod: -1})
 	}
+
 	q, err := l.part(sel)
 	if err != nil {
 		l.Constants = before

@@ -54,6 +54,7 @@ func (c *converter) literal(oid uint32, text *string, at int32) value {
 		v.sql = cast("NULL", ty.DuckDB)
 		return v
 	}
+
 	switch oid {
 	case types.Float4, types.Float8:
 		return v.from(quote.Standard(floatText(*text)))
@@ -126,6 +127,7 @@ func (c *converter) list(oid uint32, text *string, at int32) (items []value, ok 
 	if text == nil {
 		return nil, false
 	}
+
 	var raw []json.RawMessage
 	err := json.Unmarshal([]byte(*text), &raw)
 	for _, r := range raw {

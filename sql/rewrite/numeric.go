@@ -150,6 +150,7 @@ func (c *numerics) number(op string, l, r value, at int32) value {
 		}
 		return c.arithmetic(op, l, r)
 	}
+
 	l, r = toNumber(l, oid), toNumber(r, oid)
 	switch {
 	case isFloat(oid) && op == "%":
@@ -161,6 +162,7 @@ func (c *numerics) number(op string, l, r value, at int32) value {
 		return of(oid, fmt.Sprintf("(CASE WHEN %s = 0 THEN %s ELSE %s %s %s END)", r.sql,
 			cast(fail("22012", "division by zero"), l.duck()), l.sql, word, r.sql))
 	}
+
 	out := of(oid, "("+preventConstantMerge(l)+" "+op+" "+preventConstantMerge(r)+")")
 	negative := func(v value) bool { return v.konst && strings.Contains(v.sql, "-") }
 	if op == "*" && (negative(l) || negative(r)) { // DuckDB 1.5.6 folds a * -1 > -2147483648 to false

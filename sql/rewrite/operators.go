@@ -260,6 +260,7 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 	if !l.Cased { // ICU may recognize other digits
 		pattern = escaped.ReplaceAllStringFunc(pattern, func(s string) string { return cmp.Or(digits[s], s) })
 	}
+
 	_, err := regexp.Compile(pattern)
 	blind := strings.HasSuffix(op, "*") // case-insensitive
 	if err != nil || !safePattern.MatchString(pattern) || misplaced.MatchString(pattern) ||
@@ -267,6 +268,7 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 		blind && strings.ContainsFunc(pattern, func(r rune) bool { return r >= utf8.RuneSelf }) {
 		unsupported(at, "this regular expression")
 	}
+
 	// DuckDB 1.5.6 converts a pattern without captures to LIKE, ignoring empty groups and inner anchors.
 	pattern = opening.ReplaceAllStringFunc(pattern, func(s string) string { return strings.TrimSuffix(s, "?:") })
 	flags, subject := "'s'", c.textual(padded(l))
@@ -290,6 +292,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 		path = append([]string{e.jsonKey(s, x.Rexpr)}, path...)
 		base = x.Lexpr
 	}
+
 	v := e.value(s, base)
 	unsupportedIf(v.oid != types.JSONB, n.Location, "operator ->> of this type")
 	place := quote.Standard("$" + strings.Join(path, ""))
@@ -302,6 +305,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 			plain + " END"
 		return of(types.Text, let(v.sql, plain))
 	}
+
 	pattern := quote.Standard(`[{ ]` + regexp.QuoteMeta(path[0][1:]) + `: (-?[0-9][-+0-9.eE]*)`)
 	numbers := "regexp_extract_all(x, " + pattern + ", 1)"
 	return of(types.Text, let(v.sql,

@@ -79,6 +79,7 @@ func picked(out value, values []value, number func([]string) string, scale func(
 		numbers[i], scales[i] = n.sql, shown
 		widest, _ = sameDecimal(widest, n)
 	}
+
 	if widest.p == 38 { // 38 digits may not be enough
 		return out
 	}

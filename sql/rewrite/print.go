@@ -88,6 +88,7 @@ func deparseWithFixes(stmt *pg.Node) (string, error) {
 		operands = append(operands, n)
 		return pgquery.ColumnRef(fmt.Sprintf("operand %d", len(operands)))
 	}
+
 	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch test := n.(type) {
 		case *pg.NullTest:
@@ -104,6 +105,7 @@ func deparseWithFixes(stmt *pg.Node) (string, error) {
 		}
 		return true
 	})
+
 	text, err := pgquery.Deparse(tree(stmt))
 	for i := 0; i < len(operands) && err == nil; i++ {
 		var operand string

@@ -120,6 +120,7 @@ func unqualify(stmt *pg.Node) {
 		}
 		return true
 	})
+
 	pgquery.Each(stmt, func(n *pg.ColumnRef) {
 		if table := len(n.Fields) - 2; table > 0 && named[pgquery.Last(n.Fields[:table+1])] == 1 {
 			n.Fields = n.Fields[table:]
@@ -139,6 +140,7 @@ func prune(stmt *pg.Node) {
 		for _, c := range n.WithClause.Ctes {
 			ctes[c.GetCommonTableExpr().Ctename] = c
 		}
+
 		var use func(proto.Message) bool
 		use = func(m proto.Message) bool {
 			if r, ok := m.(*pg.RangeVar); ok && r.Schemaname == "" && ctes[r.Relname] != nil && !used[ctes[r.Relname]] {
@@ -147,6 +149,7 @@ func prune(stmt *pg.Node) {
 			}
 			return m != n.WithClause
 		}
+
 		pgquery.Walk(n, use)
 		n.WithClause.Ctes = slices.DeleteFunc(n.WithClause.Ctes, func(c *pg.Node) bool { return !used[c] })
 		if len(n.WithClause.Ctes) == 0 {
@@ -227,6 +230,7 @@ func (q *Query) classify() {
 			q.Kind, q.Command = Wrapped, "COPY"
 		}
 	}
+
 	if q.Kind != Select && q.Kind != Wrapped {
 		return
 	}

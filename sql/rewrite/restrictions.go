@@ -54,6 +54,7 @@ func (e *expressions) restriction(branches []*pg.Node, t *table) (sql string, se
 			uses[e.conditions[c]]++
 		}
 	}
+
 	var implied []string
 	selective = true
 	for _, branch := range branches {

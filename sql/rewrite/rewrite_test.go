@@ -79,6 +79,7 @@ func translate(input string, database Collation) (string, error) {
 		oids = append(oids, typeIDs[typ])
 		texts = append(texts, &v)
 	}
+
 	q, err := Parse(strings.Join(sql, "\n"), nil)
 	if err != nil {
 		return "", err
@@ -86,6 +87,7 @@ func translate(input string, database Collation) (string, error) {
 	if q.Kind != Select {
 		return fmt.Sprintf("kind %d %s", q.Kind, q.Command), nil
 	}
+
 	q.OmitCTID()
 	names, err := q.Constants(context.Background())
 	if err != nil {
@@ -94,11 +96,13 @@ func translate(input string, database Collation) (string, error) {
 	if len(names) != len(oids) {
 		return "", fmt.Errorf("constants: %q", names)
 	}
+
 	in := Input{Relations: maps.Clone(relations), Types: described, ISODates: true, Plain: true}
 	in.Relations[""] = &Relation{Default: database}
 	for i, n := range names {
 		in.Constants = append(in.Constants, Constant{SQL: n, OID: oids[i], TypMod: -1})
 	}
+
 	plan, err := q.Translate(in)
 	if err != nil {
 		return "", err
@@ -110,6 +114,7 @@ func translate(input string, database Collation) (string, error) {
 	if plan, err = q.Translate(in); err != nil {
 		return "", err
 	}
+
 	text := strings.ReplaceAll(plan.body, "\x00", "")
 	for _, u := range plan.Uses {
 		if u.Function != "" {
@@ -150,6 +155,7 @@ func fallback(input string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	in := Input{Relations: relations, Types: described, ISODates: true, Plain: true, Gathering: set("array_agg unnest")}
 	for _, n := range names {
 		in.Constants = append(in.Constants, Constant{SQL: n, OID: types.Int4, TypMod: -1})
@@ -158,6 +164,7 @@ func fallback(input string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	var out strings.Builder
 	bodies := make([]string, len(l.Parts))
 	for i, part := range l.Parts {
@@ -172,6 +179,7 @@ func fallback(input string) (string, error) {
 		fmt.Fprintln(&out, text)
 		bodies[i] = fmt.Sprint("SELECT ", i+1)
 	}
+
 	if l.Undeclared != "" {
 		fmt.Fprintf(&out, "%s is without its declaration\n", l.Undeclared)
 	}
@@ -238,6 +246,7 @@ func FuzzTranslate(f *testing.F) {
 		"select (select), row(1), array[1], t.* from orders t join customers using (id) limit null", "select case when 1 then end from orders", "values (1,2),(3)"} {
 		f.Add(s)
 	}
+
 	f.Fuzz(func(t *testing.T, s string) {
 		q, err := Parse(s, nil)
 		if err != nil || q.Kind != Select {
@@ -247,6 +256,7 @@ func FuzzTranslate(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		in := Input{Relations: relations, Types: described}
 		for _, n := range names {
 			in.Constants = append(in.Constants, Constant{SQL: n, OID: types.Int4})
@@ -254,6 +264,7 @@ func FuzzTranslate(f *testing.F) {
 		if _, err := q.Translate(in); sqlerr.Code(err) == sqlerr.Internal {
 			t.Fatal(err)
 		}
+
 		l, err := q.Fallback(in, true)
 		if err == nil {
 			_, err = l.SQL(slices.Repeat([]string{"SELECT 1"}, len(l.Parts)))

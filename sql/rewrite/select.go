@@ -42,6 +42,7 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 		c.numerics.mayNarrow = true
 		defer func() { c.numerics.mayNarrow = false }()
 	}
+
 	s, around := newScope(outer), t.exprs.shape
 	with := t.with(s, n.WithClause)
 	t.exprs.shape = shape{} // a WITH query counts where it is referenced
@@ -54,6 +55,7 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	default:
 		rel = t.core(s, n)
 	}
+
 	if *s.correlated && losesEmptyAggregate(n) {
 		refuse(0, "a set operation, DISTINCT or ORDER BY over an aggregate is not supported by the shadow in a query "+
 			"that depends on an outer one")
@@ -149,6 +151,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 		if e.SearchClause != nil || e.CycleClause != nil {
 			refuse(e.Location, "SEARCH and CYCLE are not supported by the shadow")
 		}
+
 		name := t.aliases.next("q")
 		body := e.Ctequery.GetSelectStmt()
 		var rel *table
@@ -159,6 +162,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 			rel = t.query(body, s).decided()
 			t.from.number(rel)
 		}
+
 		s.ctes[e.Ctename] = cteTable(rel, e, name)
 		s.ctes[e.Ctename].outward = *s.correlated
 		how := " AS ("
@@ -209,6 +213,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if len(s.tables) == 1 && s.tables[0].ordered {
 		s.order = s.tables[0].alias + ".n"
 	}
+
 	condition := ""
 	if n.WhereClause != nil {
 		t.exprs.findCandidates(s, n.WhereClause)
@@ -220,6 +225,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	for _, w := range n.WindowClause {
 		s.windows[w.GetWindowDef().Name] = w.GetWindowDef()
 	}
+
 	clauses += t.groupBy(s, n)
 	before := s.innerReferences
 	targets := t.targets(s, n)
@@ -231,6 +237,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if n.HavingClause != nil {
 		having = append(having, t.exprs.boolean(s, n.HavingClause))
 	}
+
 	if one && *s.correlated { // DuckDB 1.5.6 reliably keeps the row for empty input only with a count
 		having = append(having, "count(*) >= 0")
 	}
@@ -240,10 +247,12 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if *s.correlated && s.groups != nil && s.groups.sets { // DuckDB loses the group for empty input
 		refuse(0, "grouping sets that depend on an outer query are not supported by the shadow")
 	}
+
 	distinct := ""
 	if len(n.DistinctClause) > 0 && !one {
 		distinct = t.distinct(s, n, targets)
 	}
+
 	items := numbered(len(targets), func(i int) string { return targets[i].sql })
 	sel := "SELECT " + distinct + cmp.Or(items, "NULL AS c0") + clauses
 	if distinct == distinctRows {
@@ -253,6 +262,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if !one { // ORDER BY could lose the single row; see losesEmptyAggregate
 		order = t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
 	}
+
 	passes := s.order != "" && s.groups == nil && !one && len(n.DistinctClause)+len(n.SortClause) == 0
 	if passes {
 		order = " ORDER BY " + s.order

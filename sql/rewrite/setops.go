@@ -49,6 +49,7 @@ func (t *translator) lists(s *scope, n *pg.SelectStmt) *table {
 			refuse(0, "VALUES lists must all be the same length")
 		}
 	}
+
 	cols, names := make([]col, len(rows[0])), make([]string, len(rows[0]))
 	for c := range cols {
 		column := make([]value, len(rows))
@@ -57,6 +58,7 @@ func (t *translator) lists(s *scope, n *pg.SelectStmt) *table {
 		}
 		cols[c], names[c] = col{fmt.Sprintf("column%d", c+1), t.convert.common(column)}, fmt.Sprintf("c%d", c+1)
 	}
+
 	lines := make([]string, len(rows))
 	for r, row := range rows {
 		for c, v := range row {

@@ -29,6 +29,7 @@ func (q *Query) Signals() (columns []Signal, sql string) {
 	if s == nil || s.Op != pg.SetOperation_SETOP_NONE || len(s.DistinctClause)+len(s.GroupClause) > 0 {
 		return nil, ""
 	}
+
 	for i, item := range s.TargetList {
 		to := item.GetResTarget()
 		if isStar(to.GetVal()) || to.GetVal().GetAIndirection() != nil {
@@ -43,6 +44,7 @@ func (q *Query) Signals() (columns []Signal, sql string) {
 		columns = append(columns, Signal{i, ends})
 		to.Name, to.Val = cmp.Or(to.Name, name), castNode(call.Args[0], builtInType("int4"))
 	}
+
 	if len(columns) == 0 {
 		return nil, ""
 	}

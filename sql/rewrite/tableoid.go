@@ -50,6 +50,7 @@ func (q *Query) readTableOIDs(relations map[string]*Relation) {
 			}
 		}
 	})
+
 	if !expanded {
 		return
 	}
@@ -99,6 +100,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 			values = append(values, pg.MakeResTargetNodeWithVal(pgquery.ColumnRef(table, columnName(rv, i, c)), -1))
 		}
 	}
+
 	for _, target := range sel.TargetList {
 		switch ref := target.GetResTarget().Val.GetColumnRef(); {
 		case ref == nil || pgquery.Last(ref.Fields) != "":
@@ -111,6 +113,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 			}
 		}
 	}
+
 	sel.TargetList = values
 	return ok && !anywhere(sel, func(n *pg.ColumnRef) bool {
 		of, name := dotted(n)
@@ -134,6 +137,7 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 				t.Name = "tableoid"
 			}
 		}
+
 		pgquery.Walk(sel, func(below proto.Message) bool {
 			n, _ := below.(*pg.Node)
 			if f := n.GetColumnRef().GetFields(); len(f) <= 2 && pgquery.Last(f) == "tableoid" {

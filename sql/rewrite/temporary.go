@@ -48,6 +48,7 @@ func (q *Query) Change() (c Change, ok bool) {
 			return c, false
 		}
 		return c.of(n.Relation), true
+
 	case *pg.UpdateStmt, *pg.DeleteStmt, *pg.MergeStmt, *pg.IndexStmt, *pg.RenameStmt:
 		r := n.(related).GetRelation()
 		return c.of(r), r != nil
@@ -240,6 +241,7 @@ func (q *Query) inserted(n *pg.InsertStmt) (c Change, ok bool) {
 	for _, col := range n.Cols {
 		c.Columns = append(c.Columns, col.GetResTarget().GetName())
 	}
+
 	c.Rows = &c.Of[0]
 	tokens, depth := q.tokens()
 	insert, from, to := 0, -1, len(q.sql)
@@ -256,6 +258,7 @@ func (q *Query) inserted(n *pg.InsertStmt) (c Change, ok bool) {
 			to = min(to, int(t.Start))
 		}
 	}
+
 	if from < 0 {
 		return c, false
 	}

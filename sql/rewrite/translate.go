@@ -155,6 +155,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 			}
 		}
 	}()
+
 	if len(q.names) > maxRelations {
 		raise(sqlerr.StatementTooComplex, fmt.Sprintf("the statement names more than %d relations", maxRelations))
 	}
@@ -163,10 +164,12 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	for i, c := range in.Constants {
 		asked.places[c.SQL] = i
 	}
+
 	convert := &converter{in: &in, constants: asked}
 	for _, r := range in.Relations {
 		convert.collation = convert.collation.with(r.Default)
 	}
+
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
 	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, constantNodes: constantCache{},
 		conditions: map[*pg.Node]string{}, candidates: map[*pg.SelectStmt]string{}}

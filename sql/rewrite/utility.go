@@ -122,6 +122,7 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 	case *pg.PrepareStmt:
 		query, begin = n.Query, 1+index(tokens, pg.Token_AS)
 	}
+
 	start = int(tokens[begin-1].End)
 	relocate(query, func(at int32) int32 {
 		if at >= int32(start) {

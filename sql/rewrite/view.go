@@ -36,6 +36,7 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 			body = parse(definition)
 		}
 	}
+
 	typed := parse(rowsOf(key, definition))
 	if body == nil || typed == nil {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "view %s cannot be read", key)
@@ -45,6 +46,7 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 			rv.Schemaname = cmp.Or(rv.Schemaname, schemas[rv.Relname])
 		})
 	}
+
 	whole := wholeRows(q.stmt)
 	meant := map[*pg.RangeVar]bool{} // false for other relations
 	tables(q.stmt, nil, func(rv *pg.RangeVar) {
@@ -52,6 +54,7 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 			q.expanded += len(definition)
 		}
 	})
+
 	if q.expanded > maxExpanded {
 		return sqlerr.New(sqlerr.StatementTooComplex, "the views in the statement expand to more than %d bytes", maxExpanded).
 			WithHint("Read each view once, in a WITH query.")
@@ -104,6 +107,7 @@ func Replaced(sql string, bodies, schemas map[int]string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	var failed error
 	q.replace(func(rv *pg.RangeVar) *pg.Node {
 		body, ok := bodies[int(rv.Location)]
@@ -117,6 +121,7 @@ func Replaced(sql string, bodies, schemas map[int]string) (string, error) {
 		}
 		return stmt
 	})
+
 	if failed != nil {
 		return "", failed
 	}

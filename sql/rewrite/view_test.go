@@ -38,6 +38,7 @@ func TestBarrier(t *testing.T) {
 		if err := q.ExpandView(`"v"`, c.view, true, nil); err != nil {
 			t.Fatal(err)
 		}
+
 		constants, err := q.Constants(context.Background())
 		if err != nil {
 			t.Fatal(err)
@@ -46,6 +47,7 @@ func TestBarrier(t *testing.T) {
 		for _, sql := range constants {
 			in.Constants = append(in.Constants, Constant{SQL: sql, OID: 23, TypMod: -1})
 		}
+
 		plan, err := q.Translate(in)
 		if err != nil {
 			t.Errorf("%s: %v", c.sql, err)

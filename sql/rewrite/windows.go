@@ -44,6 +44,7 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 			order = base.OrderClause
 		}
 	}
+
 	text := ""
 	if len(partition) > 0 {
 		var keys []string
@@ -58,6 +59,7 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		text = "PARTITION BY " + strings.Join(keys, ", ")
 	}
 	text += e.orderBy(s, order, nil, false)
+
 	// DuckDB's first_value would ignore the frame.
 	unsupportedIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0,
 		w.Location, "a moving frame without an order")
@@ -110,6 +112,7 @@ func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 		place, _ := e.convert.constants.wholeNumber(n.Args[1])
 		unsupportedIf(place < 1, n.Location, "this form of nth_value")
 	}
+
 	// PostgreSQL uses the first row's argument, whereas DuckDB uses each row's.
 	unsupportedIf(name == "ntile" && !args[0].konst, n.Location, "this form of ntile")
 	if len(args) > 0 {
@@ -118,6 +121,7 @@ func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 	if len(args) > 2 { // the third argument is the default value
 		args[0], args[2] = e.convert.unify(args[0], args[2], n.Location)
 	}
+
 	text := call(name, texts(args)...) + over
 	switch {
 	case oid == 0:

@@ -48,6 +48,7 @@ func ParseInterval(text string) (Interval, error) {
 	if rest == "" {
 		return out, bad
 	}
+
 	for rest != "" {
 		if m := clockPart.FindStringSubmatch(rest); m != nil {
 			h, _ := strconv.Atoi(m[2])
@@ -61,6 +62,7 @@ func ParseInterval(text string) (Interval, error) {
 			out.nominal += d
 			return out, nil
 		}
+
 		m := spanPart.FindStringSubmatch(rest)
 		if m == nil {
 			return out, bad
@@ -69,6 +71,7 @@ func ParseInterval(text string) (Interval, error) {
 		if !ok {
 			unit, ok = spanUnits[strings.TrimSuffix(strings.ToLower(m[2]), "s")]
 		}
+
 		n, err := strconv.ParseFloat(m[1], 64)
 		if !ok || err != nil || math.Abs(n)*unit.years() > 250 { // a longer Duration would overflow
 			return out, bad

@@ -39,6 +39,7 @@ func scrape(t *testing.T) (all []scraped, problems []promlint.Problem) {
 			metrics[i].database = func(_ *database.Database, to emitFunc) { zero(to) }
 		}
 	}
+
 	one := func() []*database.Database { return []*database.Database{{Name: "shop"}} }
 	if err := registry.Register(collector{metrics, one, true}); err != nil {
 		t.Fatal(err)
@@ -47,6 +48,7 @@ func scrape(t *testing.T) (all []scraped, problems []promlint.Problem) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range families {
 		m := scraped{name: f.GetName(), help: f.GetHelp()}
 		for _, l := range f.GetMetric()[0].GetLabel() {
@@ -71,6 +73,7 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s: %s", p.Metric, p.Text)
 		}
 	}
+
 	var names, older strings.Builder
 	table := "| metric | labels | meaning |\n|---|---|---|\n"
 	for _, m := range all {

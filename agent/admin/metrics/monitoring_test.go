@@ -26,6 +26,7 @@ func checkQuery(t *testing.T, all []scraped, where, query string) {
 	if len(found) == 0 && !strings.HasPrefix(query, "up{") {
 		t.Errorf("%s asks for no metric: %s", where, query)
 	}
+
 	for _, s := range found {
 		i := slices.IndexFunc(all, func(m scraped) bool { return m.name == s[1] || m.name == suffix.ReplaceAllString(s[1], "") })
 		if i < 0 || renamed[s[1]] != "" {
@@ -39,6 +40,7 @@ func checkQuery(t *testing.T, all []scraped, where, query string) {
 		}
 		labels = append(labels, all[i].labels...)
 	}
+
 	for _, g := range grouping.FindAllStringSubmatch(query, -1) {
 		for _, l := range strings.FieldsFunc(g[1], func(r rune) bool { return r == ',' || r == ' ' }) {
 			if !slices.Contains(labels, l) {
@@ -66,6 +68,7 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
+
 	page, err := os.ReadFile("../../../docs/alerts.md")
 	if err != nil {
 		t.Fatal(err)
@@ -74,6 +77,7 @@ func TestAlerts(t *testing.T) {
 	for _, h := range regexp.MustCompile(`(?m)^## (Foreshadow\w+)$`).FindAllStringSubmatch(string(page), -1) {
 		headings[h[1]] = true
 	}
+
 	all, _ := scrape(t)
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
@@ -103,6 +107,7 @@ func TestDashboard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type place struct{ X, Y, W, H int }
 	var board struct {
 		Panels []struct {
@@ -115,6 +120,7 @@ func TestDashboard(t *testing.T) {
 	if err := json.Unmarshal(text, &board); err != nil {
 		t.Fatal(err)
 	}
+
 	all, _ := scrape(t)
 	ids, taken := map[int]bool{}, map[place]string{}
 	for _, p := range board.Panels {
@@ -131,6 +137,7 @@ func TestDashboard(t *testing.T) {
 				taken[at] = p.Title
 			}
 		}
+
 		if p.Type == "row" {
 			continue
 		}

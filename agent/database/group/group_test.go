@@ -99,6 +99,7 @@ func TestOneOwner(t *testing.T) {
 		for _, id := range ids {
 			sent[id] = []Report{{Claim: Claim{Group: "g"}, History: random.IntN(3) == 0}}
 		}
+
 		last := func(id string) Report { return sent[id][len(sent[id])-1] }
 		for range 3 {
 			var owners []string
@@ -120,6 +121,7 @@ func TestOneOwner(t *testing.T) {
 					owners = append(owners, id)
 				}
 			}
+
 			if len(owners) != 1 {
 				t.Fatalf("seed %d: the owners among %v are %v", seed, ids, owners)
 			}

@@ -79,6 +79,7 @@ func (m *Member) Observe(ctx context.Context, dsn string, interval time.Duration
 				}
 			}
 		}
+
 		m.mu.Lock()
 		m.report.Server = s
 		m.mu.Unlock()

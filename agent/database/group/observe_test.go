@@ -95,11 +95,13 @@ func TestCrashRestartsStatistics(t *testing.T) {
 	dsn := pgtest.StartDetached(t, 5432).DSN("postgres")
 	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer stop()
+
 	conn, err := pgx.Connect(ctx, dsn)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
+
 	crashed := time.Now()
 	if err := syscall.Kill(int(conn.PgConn().PID()), syscall.SIGKILL); err != nil {
 		t.Fatal(err)

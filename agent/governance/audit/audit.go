@@ -51,6 +51,7 @@ func Open(o Options) (*Trail, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &Trail{Refusals: r}
 	for _, kind := range []struct {
 		name, to string

@@ -94,6 +94,7 @@ func numbers(t *testing.T, lines []string) (n uint64) {
 		if err := json.Unmarshal([]byte(l), &e); err != nil {
 			t.Fatalf("%q: %v", l, err)
 		}
+
 		if e.Log != "decisions" {
 			continue
 		}
@@ -133,6 +134,7 @@ func TestFile(t *testing.T) {
 	if err := os.Rename(o.File, o.File+".1"); err != nil {
 		t.Fatal(err)
 	}
+
 	h.grow(5)
 	eventually(t, "they are sent after a rename", func() bool { return trail.Behind() == 0 })
 	stop()
@@ -140,6 +142,7 @@ func TestFile(t *testing.T) {
 	if n := numbers(t, append(renamed, now...)); n != 255 || len(renamed) != 250 || len(now) != 5 {
 		t.Errorf("%d in %d and %d lines", n, len(renamed), len(now))
 	}
+
 	if err := os.WriteFile(o.File, []byte(`{"log":"decis`), 0o600); err != nil { // truncated, and cut by a full disk
 		t.Fatal(err)
 	}
@@ -196,6 +199,7 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	h.grow(20)
 	trail, stop := start(t, Options{Dir: t.TempDir(), Webhook: server.URL, Decisions: h})
 	trail.Add(time.Now(), Refusal{Actor: "mallory", Action: "APPROVE", Request: 7})
@@ -221,6 +225,7 @@ func TestSyslog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		s := trail.senders[0]
 		if _, err := s.round(t.Context()); err == nil || s.behind() != 3 {
 			t.Errorf("a server that is down: %v, %d behind", err, s.behind())
@@ -230,12 +235,14 @@ func TestSyslog(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
+
 		if scheme == "tls" {
 			roots := x509.NewCertPool()
 			roots.AddCert(web.Certificate())
 			s.to.(syslog).tls.RootCAs = roots
 			l = tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})
 		}
+
 		got := make(chan string, 1)
 		go func() {
 			c, err := l.Accept()
@@ -249,6 +256,7 @@ func TestSyslog(t *testing.T) {
 		if _, err := s.round(t.Context()); err != nil || s.behind() != 0 {
 			t.Fatalf("%s: %v, %d behind", scheme, err, s.behind())
 		}
+
 		var lines []string
 		for text := <-got; text != ""; {
 			size := 0
@@ -262,6 +270,7 @@ func TestSyslog(t *testing.T) {
 			}
 			lines, text = append(lines, body), text[size:]
 		}
+
 		if n := numbers(t, lines); n != 3 {
 			t.Errorf("%s: %d of 3 in %q", scheme, n, lines)
 		}
@@ -272,12 +281,14 @@ func TestSyslog(t *testing.T) {
 			t.Errorf("%s: a server that reads no more: %v, %d behind", scheme, err, s.behind())
 		}
 	}
+
 	socket := filepath.Join(t.TempDir(), "log")
 	c, err := net.ListenPacket("unixgram", socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	h := &history{}
 	h.grow(1)
 	start(t, Options{Dir: t.TempDir(), Syslog: socket, Decisions: h})
@@ -300,6 +311,7 @@ func TestRefusals(t *testing.T) {
 		}
 		return r
 	}
+
 	r, at := open(), time.Unix(1_800_000_000, 0)
 	for range 100_000 {
 		r.Add(at, Refusal{Action: SignIn})
@@ -314,6 +326,7 @@ func TestRefusals(t *testing.T) {
 	if got := r.List(23); len(got) != 1 || got[0].Seq != 24 || got[0].Times != 1 {
 		t.Errorf("in the next hour: %+v", got)
 	}
+
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -39,6 +39,7 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 	for _, r := range records {
 		text = append(append(text, r.text...), '\n')
 	}
+
 	_, err = to.Write(text)
 	if err == nil {
 		err = to.Sync()

@@ -65,6 +65,7 @@ func (s syslog) take(ctx context.Context, records []record) (int, error) {
 		return 0, err
 	}
 	defer conn.Close()
+
 	stop := conn.SetDeadline
 	defer context.AfterFunc(ctx, func() { _ = stop(time.Unix(1, 0)) })()
 	if s.network == "unixgram" {
@@ -78,6 +79,7 @@ func (s syslog) take(ctx context.Context, records []record) (int, error) {
 	if s.tls != nil {
 		conn = tls.Client(conn, s.tls)
 	}
+
 	var text []byte
 	for _, r := range records {
 		m := r.message(s.host)

@@ -104,11 +104,13 @@ func (d *decisions) snapshot(t *testing.T, k *Key, name string) string {
 		s.Tables = append(s.Tables, Table{Schema: "public", Name: table, Folder: folder, Rows: int64(i + 1),
 			Columns: []Column{{"id", "integer"}}, Hash: hashOf([]byte(hashes))})
 	}
+
 	put(t, dir, "schema.sql", "CREATE TABLE ...;\n")
 	receipt, err := Receipt(s.Tables)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r := d.decide(name, Plan{Source: s.Source, Excluded: s.Excluded}, receipt)
 	s.Request = r.ID
 	requests := []state.Request{r}
@@ -116,6 +118,7 @@ func (d *decisions) snapshot(t *testing.T, k *Key, name string) string {
 		p, _ := d.s.Request(r.Policy)
 		requests = []state.Request{p, r}
 	}
+
 	m := &Manifest{Kind: KindSnapshot, Snapshot: s, Audit: Audit{"c1", proving(d.s.Audit(0), requests)}}
 	if _, err := Seal(dir, m, requests, k, d.attest(k, r.ID)); err != nil {
 		t.Fatal(err)
@@ -200,6 +203,7 @@ func python(t *testing.T, cases []asked) []int {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command("python3", "-B", "-c", `import json, sys
 sys.path.insert(0, "../../../deploy/evidence")
 import verify_export
@@ -213,6 +217,7 @@ print(json.dumps(codes))`)
 	if err != nil {
 		t.Fatalf("python: %v\n%s", err, out)
 	}
+
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	var codes []int
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &codes); err != nil || len(codes) != len(cases) {
@@ -245,6 +250,7 @@ func TestKeys(t *testing.T) {
 			cases, want = append(cases, asked{Dir: dir, Key: c.file}), append(want, c.code)
 		}
 	}
+
 	cases, want = append(cases, asked{Dir: filepath.Join(snapshot, "nothing"), Key: file}), append(want, 2)
 	got := python(t, cases)
 	for i, c := range cases {
@@ -276,6 +282,7 @@ func TestSignedApprovals(t *testing.T) {
 			Signature: signtest.Sign(alice, state.Namespace, line)})
 		d.apply(&state.Revoke{By: "alice", ID: 2})
 	}
+
 	k, file := newTestKey(t, "agent a1")
 	good := asked{Dir: d.trail(t, k), Key: file}
 	if err, got := judge(good), python(t, []asked{good}); err != nil || got[0] != 0 {
@@ -350,6 +357,7 @@ func TestMutations(t *testing.T) {
 		}
 		names, cases = append(names, what), append(cases, asked{Dir: dir, Key: file})
 	}
+
 	mutate("nothing", first, func(string) error { return nil })
 	for kind, from := range map[string]string{"snapshot": first, "policy": allowed, "audit": trail} {
 		for name := range files(t, from) {
@@ -362,12 +370,14 @@ func TestMutations(t *testing.T) {
 			for what, change := range edges {
 				within(what, change)
 			}
+
 			text := files(t, from)[name]
 			for _, c := range texts {
 				if strings.Contains(text, c[0]) {
 					within(c[0]+" to "+c[1], func(b []byte) []byte { return bytes.Replace(b, []byte(c[0]), []byte(c[1]), 1) })
 				}
 			}
+
 			mutate(kind+": without "+name, from, func(dir string) error { return os.Remove(filepath.Join(dir, name)) })
 			mutate(kind+": twice "+name, from, func(dir string) error {
 				return os.WriteFile(filepath.Join(dir, name+"2"), []byte(text), 0o644)
@@ -377,11 +387,13 @@ func TestMutations(t *testing.T) {
 				return errors.Join(os.Remove(file), os.Symlink(filepath.Join(from, name), file))
 			})
 		}
+
 		mutate(kind+": a folder more", from, func(dir string) error { return os.Mkdir(filepath.Join(dir, "data2"), 0o755) })
 		mutate(kind+": no file", from, func(dir string) error {
 			return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755))
 		})
 	}
+
 	for _, pair := range [][2]string{{first, second}, {allowed, second}, {trail, later}} { // exports that the same key has signed
 		for name, text := range files(t, pair[1]) {
 			if old, ok := files(t, pair[0])[name]; ok && old != text {
@@ -391,6 +403,7 @@ func TestMutations(t *testing.T) {
 			}
 		}
 	}
+
 	order := files(t, first)[ProofsFile]
 	mutate("another order of entries", first, func(dir string) error {
 		var p struct{ Entries []json.RawMessage }
@@ -401,6 +414,7 @@ func TestMutations(t *testing.T) {
 		text := fmt.Sprintf(`{"entries":[%s]}`, bytes.Join(raw(p.Entries), []byte(",")))
 		return os.WriteFile(filepath.Join(dir, ProofsFile), []byte(text), 0o644)
 	})
+
 	got := python(t, cases)
 	for i, c := range cases {
 		err := judge(c)

@@ -111,6 +111,7 @@ func inactiveReason(p *state.Request, log []state.AuditEntry) string {
 			}
 		}
 	}
+
 	ends, _ := strconv.ParseInt(p.Args[state.ArgEnds], 10, 64) // an invalid number allows nothing
 	most, _ := strconv.Atoi(p.Args[state.ArgRuns])
 	rests["its end had passed"] = int64(log[len(log)-1].At) >= ends

@@ -131,6 +131,7 @@ func (f *forged) export(k *Key, from string) string {
 	if err := os.CopyFS(dir, os.DirFS(from)); err != nil {
 		f.t.Fatal(err)
 	}
+
 	m, err := Read(dir)
 	if err != nil {
 		f.t.Fatal(err)
@@ -140,6 +141,7 @@ func (f *forged) export(k *Key, from string) string {
 			f.t.Fatal(err)
 		}
 	}
+
 	f.log = chain(f.log)
 	m.Audit.Entries = slices.DeleteFunc(proving(f.log, []state.Request{f.policy, f.made}),
 		func(seq uint64) bool { return slices.Contains(f.left, seq) })

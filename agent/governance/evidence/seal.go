@@ -42,6 +42,7 @@ func Seal(
 	if m.Files, err = describeAll(dir); err != nil {
 		return "", fmt.Errorf("read the files of an export: %w", err)
 	}
+
 	text, err := Canonical(m)
 	if err != nil {
 		return "", err
@@ -51,6 +52,7 @@ func Seal(
 	if err != nil {
 		return "", err
 	}
+
 	inLog, checkpoint, err := k.Prove(m.Audit.Cluster, log, m.Audit.Entries)
 	if err != nil {
 		return "", err

@@ -59,6 +59,7 @@ func (e *export) checkSignatures() error {
 		}
 		verifiers[i] = v
 	}
+
 	n, err := note.Open(e.checkpoint, note.VerifierList(verifiers...))
 	var unknown *note.UnverifiedNoteError
 	var wrong *note.InvalidSignatureError
@@ -70,6 +71,7 @@ func (e *export) checkSignatures() error {
 	case err != nil:
 		return invalid(CheckpointFile, "it is not in canonical form")
 	}
+
 	if len(n.UnverifiedSigs) > 0 {
 		return &Inconclusive{"the key of " + n.UnverifiedSigs[0].Name + ", who signed it, is not among the keys given"}
 	}
@@ -78,6 +80,7 @@ func (e *export) checkSignatures() error {
 			return &Inconclusive{"it is not signed by " + v.Name()}
 		}
 	}
+
 	again := n.Text + "\n"
 	for _, s := range n.Sigs {
 		b, _ := base64.StdEncoding.DecodeString(s.Base64) // already validated by note.Open
@@ -132,6 +135,7 @@ func ReadSigners(file string) (Signers, error) {
 	if err != nil {
 		return nil, &Inconclusive{"the file of signers cannot be read: " + err.Error()}
 	}
+
 	all, owner := Signers{}, map[string]string{}
 	for line := range strings.Lines(string(b)) {
 		words := strings.Fields(line)
@@ -152,6 +156,7 @@ func ReadSigners(file string) (Signers, error) {
 		}
 		owner[key], all[name] = name, append(all[name], key)
 	}
+
 	if len(all) == 0 {
 		return nil, &Inconclusive{"there is no signer in " + file}
 	}
@@ -164,6 +169,7 @@ func (e *export) checkSigners() error {
 		e.manifest.Unjudged = len(e.signed)
 		return nil
 	}
+
 	signed := map[string]bool{}
 	for _, file := range e.signed {
 		text, err := e.read(file, nil)
@@ -176,6 +182,7 @@ func (e *export) checkSigners() error {
 		}
 		signed[key.String()] = true
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(e.wanted.Signers)) {
 		if !slices.ContainsFunc(e.wanted.Signers[name], func(key string) bool { return signed[key] }) {
 			return &Inconclusive{"it is not signed by " + name}

@@ -75,6 +75,7 @@ func TestSigners(t *testing.T) {
 			put(t, lists, c.what, c.signers)
 		}
 	}
+
 	got := python(t, cases)
 	for i, c := range tests {
 		if err := judge(cases[i]); code(err) != c.code || got[i] != c.code {
@@ -92,6 +93,7 @@ func TestAfter(t *testing.T) {
 	for _, name := range []string{"q1", "q2"} {
 		exports = append(exports, d.snapshot(t, k, name), d.trail(t, k))
 	}
+
 	forged := rewritten.snapshot(t, k, "what never was")
 	checkpoint := func(dir string) string { return filepath.Join(dir, CheckpointFile) }
 	text, _ := os.ReadFile(checkpoint(exports[0]))
@@ -103,6 +105,7 @@ func TestAfter(t *testing.T) {
 	if !strings.Contains(signed, "\n9\n") {
 		t.Fatalf("the first export has another number of entries: %s", signed)
 	}
+
 	var cases []asked
 	var want []int
 	ask := func(dir, after string, code int) {
@@ -118,6 +121,7 @@ func TestAfter(t *testing.T) {
 		}
 		ask(now, checkpoint(forged), 1)
 	}
+
 	ask(exports[2], filepath.Join(files, "between"), 2)
 	ask(exports[3], filepath.Join(files, "between"), 1)
 	ask(exports[3], filepath.Join(files, "negative"), 1)

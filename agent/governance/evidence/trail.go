@@ -128,6 +128,7 @@ func (k *Key) Prove(cluster string, log []state.AuditEntry, which []uint64) (inL
 	if err != nil {
 		return nil, nil, fmt.Errorf("hash the audit log: %w", err)
 	}
+
 	p := proofs{}
 	for _, seq := range append(slices.Clip(which), uint64(size)) {
 		path, err := tlog.ProveRecord(size, int64(seq)-1, read)
@@ -136,6 +137,7 @@ func (k *Key) Prove(cluster string, log []state.AuditEntry, which []uint64) (inL
 		}
 		p.Entries = append(p.Entries, proven{Entry(log[seq-1]), append([]tlog.Hash{}, path...)})
 	}
+
 	if inLog, err = Canonical(p); err != nil {
 		return nil, nil, err
 	}

@@ -96,6 +96,7 @@ func (e *export) checkFiles() error {
 	if len(e.erased.Folders) > 0 {
 		listed[ErasedFile] = nil
 	}
+
 	dirs := map[string]bool{".": true}
 	for i := range e.manifest.Files {
 		f := &e.manifest.Files[i]
@@ -107,6 +108,7 @@ func (e *export) checkFiles() error {
 			dirs[dir] = true
 		}
 	}
+
 	err := fs.WalkDir(os.DirFS(e.dir), ".", func(short string, entry fs.DirEntry, err error) error {
 		f, known := listed[short]
 		switch {
@@ -151,6 +153,7 @@ func (e *export) checkProofs() error {
 	if !isCanonical(raw, p) || len(p.Entries) == 0 {
 		return invalid(ProofsFile, "it is not in canonical form")
 	}
+
 	if e.entries = p.Entries; !slices.EqualFunc(e.entries[:len(e.entries)-1], e.manifest.Audit.Entries,
 		func(p proven, seq uint64) bool { return p.Seq == seq }) {
 		return invalid(ProofsFile, "it has other entries")
@@ -161,6 +164,7 @@ func (e *export) checkProofs() error {
 	if e.tree, err = e.readTree(CheckpointFile, e.checkpoint); err != nil {
 		return err
 	}
+
 	for i := range e.entries {
 		one := e.entries[i].audit()
 		if !one.Intact() {
@@ -170,6 +174,7 @@ func (e *export) checkProofs() error {
 			return invalid(fmt.Sprintf("entry %d of the audit log", one.Seq), "it is not in the signed log")
 		}
 	}
+
 	last := &e.entries[len(e.entries)-1]
 	made, key, ok := strings.Cut(last.Detail, " key ")
 	if !ok || last.Action != "EXPORT "+strings.ToUpper(e.manifest.Kind) || made != "manifest "+hashOf(e.raw) {
@@ -208,6 +213,7 @@ func (e *export) checkAudit() ([]state.AuditEntry, error) {
 	if _, err := e.read(AuditFile, &all); err != nil {
 		return nil, err
 	}
+
 	log, proposed := make([]state.AuditEntry, len(all)), 0
 	for i := range all {
 		log[i] = all[i].audit()
@@ -218,6 +224,7 @@ func (e *export) checkAudit() ([]state.AuditEntry, error) {
 			return nil, invalid(RequestsFile, "it has other requests than the audit log")
 		}
 	}
+
 	if _, err := state.VerifyChain(log); err != nil {
 		return nil, invalid(AuditFile, "%v", err)
 	}
@@ -240,6 +247,7 @@ func (e *export) checkSnapshot(log []state.AuditEntry) error {
 	if s == nil || len(e.requests) != n || e.requests[n-1].ID != s.Request || log[len(log)-1].Request != s.Request {
 		return invalid(RequestsFile, "it is not the request for the snapshot")
 	}
+
 	r := &e.requests[n-1]
 	var plan Plan
 	if json.Unmarshal([]byte(r.Plan), &plan) != nil || r.Kind != state.CreateSnapshot || r.Target.Name != s.Name ||
@@ -250,6 +258,7 @@ func (e *export) checkSnapshot(log []state.AuditEntry) error {
 		given[0].Person == given[1].Person {
 		return invalid(RequestsFile, "two accounts did not approve it")
 	}
+
 	if n == 2 {
 		if err := checkPolicy(&e.requests[0], r, log); err != nil {
 			return err
@@ -261,6 +270,7 @@ func (e *export) checkSnapshot(log []state.AuditEntry) error {
 			return invalid(t.Folder, "its rows have another hash")
 		}
 	}
+
 	receipt, err := Receipt(s.Tables)
 	if err != nil || !slices.ContainsFunc(log, func(o state.AuditEntry) bool {
 		return o.Request == r.ID && o.Action == "EXECUTE" && o.Detail == receipt

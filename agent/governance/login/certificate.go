@@ -37,6 +37,7 @@ func TLSConfig(s config.Server) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load server certificate: %w", err)
 	}
+
 	var last atomic.Pointer[tls.Certificate]
 	last.Store(&pair)
 	config := &tls.Config{MinVersion: tls.VersionTLS12,

@@ -193,6 +193,7 @@ func (l Logins) migratePasswords(ctx context.Context) {
 	if err != nil {
 		return
 	}
+
 	chosen := map[string]string{}
 	for _, e := range log {
 		login, ok := strings.CutPrefix(e.Detail, "login ")

@@ -30,6 +30,7 @@ func TestReaders(t *testing.T) {
 		r.reload()
 		return r
 	}
+
 	var r *readers
 	put := func(text string) {
 		t.Helper()
@@ -37,12 +38,14 @@ func TestReaders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	want := func(verifier string, reads bool) {
 		t.Helper()
 		if u, ok := r.find("ann"); ok != reads || ok && u.Verifier != verifier {
 			t.Errorf("ann reads %v, with %q", ok, u.Verifier)
 		}
 	}
+
 	put("ann SCRAM-SHA-256$a\nbob SCRAM-SHA-256$b account=data_owner\n")
 	r = open()
 	want("SCRAM-SHA-256$a", true)
@@ -52,6 +55,7 @@ func TestReaders(t *testing.T) {
 	if err := r.storePasswords(map[string]string{"ann": "SCRAM-SHA-256$own"}); err != nil {
 		t.Fatal(err)
 	}
+
 	want("SCRAM-SHA-256$own", true)
 	r = open()
 	want("SCRAM-SHA-256$own", true)
@@ -79,6 +83,7 @@ func TestHolders(t *testing.T) {
 		}
 		return r
 	}
+
 	ann, bob := state.Member{Login: "ann", Account: "data_owner"}, state.Member{Login: "bob", Role: "clerk", Account: "platform_owner"}
 	r := open()
 	want := func(m state.Member, role string) {
@@ -87,6 +92,7 @@ func TestHolders(t *testing.T) {
 			t.Errorf("%s is %s: %v", m.Login, got, err)
 		}
 	}
+
 	want(ann, "ann") // with the error
 	failed = nil
 	want(ann, catalog.Approver)
@@ -108,6 +114,7 @@ func TestRenewedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	shown := func() []byte {
 		pair, err := c.GetCertificate(&tls.ClientHelloInfo{})
 		if err != nil {
@@ -115,6 +122,7 @@ func TestRenewedCertificate(t *testing.T) {
 		}
 		return pair.Certificate[0]
 	}
+
 	first := shown()
 	renewed := t.TempDir()
 	if err := makeCertificate(renewed+"/server.crt", renewed+"/server.key", s.Listen); err != nil {

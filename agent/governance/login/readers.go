@@ -101,6 +101,7 @@ func (r *readers) reload() {
 	if string(text) == r.text {
 		return
 	}
+
 	r.text = string(text)
 	var users []config.User
 	if err == nil {

@@ -76,6 +76,7 @@ func (s *Sender) round(ctx context.Context, o outlet) (arrived, left int, failed
 		if m == nil {
 			continue
 		}
+
 		err := o.to.take(ctx, m)
 		if ctx.Err() != nil {
 			break

@@ -83,6 +83,7 @@ func (s sendmail) write(m *message) []byte {
 	} {
 		fmt.Fprintf(&b, "%s: %s\n", h[0], h[1])
 	}
+
 	b.WriteByte('\n')
 	var body bytes.Buffer
 	q := quotedprintable.NewWriter(&body)
@@ -111,6 +112,7 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = stop(time.Unix(1, 0)) })()
+
 	c := textproto.NewConn(conn)
 	_, greeting, err := c.ReadResponse(220)
 	if err != nil {
@@ -121,6 +123,7 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 	if u, err := user.Current(); err == nil {
 		from.Address = u.Username + "@" + host
 	}
+
 	say := func(expected int, line string) error {
 		if err := c.PrintfLine("%s", line); err != nil {
 			return err
@@ -128,12 +131,14 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 		_, _, err := c.ReadResponse(expected)
 		return err
 	}
+
 	if err = say(250, "EHLO localhost"); err == nil {
 		err = say(250, "MAIL FROM:"+from.String())
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	for _, a := range to {
 		if no := say(25, "RCPT TO:"+(&mail.Address{Address: a.Address}).String()); no != nil {
 			refused = errors.Join(refused, fmt.Errorf("%s: %w", a.Address, no))
@@ -142,6 +147,7 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 	if err := say(354, "DATA"); err != nil { // no recipient was accepted
 		return nil, cmp.Or(refused, err)
 	}
+
 	w := c.DotWriter()
 	fmt.Fprintf(w, "From: %s\n%s", &from, text)
 	if err := w.Close(); err != nil {

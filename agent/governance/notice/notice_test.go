@@ -117,6 +117,7 @@ func TestDelivery(t *testing.T) {
 		}
 		return http.StatusNoContent
 	}}
+
 	server := httptest.NewServer(h)
 	defer server.Close()
 	o := Options{Dir: t.TempDir(), Webhook: server.URL}
@@ -124,6 +125,7 @@ func TestDelivery(t *testing.T) {
 	for _, subject := range []string{"poison", "b", "c", "d"} {
 		s.Send(Notice{Topic: "policy", Subject: subject})
 	}
+
 	eventually(t, "all others arrive", func() bool { return states(s, "webhook") == "poison waiting, b sent, c sent, d sent" })
 	s.Send(Notice{Topic: "policy", Subject: "e", At: time.Now()})
 	eventually(t, "a later one arrives", func() bool { return strings.HasSuffix(states(s, "webhook"), "e sent") })
@@ -133,6 +135,7 @@ func TestDelivery(t *testing.T) {
 	if d := s.List()[1]; d.State != Dead || d.Tries < 2 || !strings.Contains(d.Error, "500") || s.Dead() != 1 {
 		t.Errorf("after a day: %+v", d)
 	}
+
 	h.mu.Lock()
 	h.answer = nil
 	h.mu.Unlock()
@@ -177,6 +180,7 @@ func TestRepeated(t *testing.T) {
 		say("next", "ready", time.Duration(i)*time.Minute)
 		say("other", "ready", time.Duration(i)*time.Minute)
 	}
+
 	say("next", "not ready", 31*time.Minute)
 	say("next", "ready", 32*time.Minute)
 	say("other", "ready", 61*time.Minute)
@@ -213,11 +217,13 @@ func TestFlapping(t *testing.T) {
 	h := &hook{}
 	server := httptest.NewServer(h)
 	defer server.Close()
+
 	o := Options{Dir: t.TempDir(), Webhook: server.URL}
 	s, stop := start(t, o)
 	for i := range 101 {
 		s.Send(Notice{Topic: "successor", Object: "next", Subject: []string{"ready", "not ready"}[i%2]})
 	}
+
 	s.Send(Notice{Topic: "successor", Object: "other", Subject: "other"})
 	eventually(t, "another object is not kept waiting", func() bool { return strings.HasSuffix(h.subjects(t), "other") })
 	eventually(t, "ten are told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 11 })
@@ -228,6 +234,7 @@ func TestFlapping(t *testing.T) {
 		_ = s.store.write(k)
 	}
 	s.mu.Unlock()
+
 	s, _ = start(t, o)
 	eventually(t, "the last is told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 12 })
 	h.mu.Lock()
@@ -269,6 +276,7 @@ func TestKept(t *testing.T) {
 	for i := range 22 {
 		s.Send(Notice{Object: fmt.Sprint(i), Subject: fmt.Sprint("n", i), At: now.Add(time.Second)})
 	}
+
 	files, _ := filepath.Glob(o.Dir + "/*.json")
 	if list := s.List(); len(list) != 20 || len(files) != 20 || list[0].Subject != "owed" || list[1].Subject != "n3" {
 		t.Errorf("%d notices in %d files: %+v", len(list), len(files), list[:2])
@@ -287,6 +295,7 @@ func TestFullDisk(t *testing.T) {
 	h := &hook{}
 	server := httptest.NewServer(h)
 	defer server.Close()
+
 	dir := t.TempDir()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", dir).CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: a full disk cannot be made here, because mounting one is not permitted: %v: %s", err, out)
@@ -295,6 +304,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.WriteFile(dir+"/fill", make([]byte, 1<<20), 0o600); err == nil {
 		t.Fatal("the disk is not full")
 	}
+
 	o := Options{Dir: dir, Webhook: server.URL}
 	s, stop := start(t, o)
 	s.Send(Notice{Object: "a", Subject: "full"})
@@ -322,6 +332,7 @@ func TestKill(t *testing.T) {
 			fmt.Println("taken", i)
 		}
 	}
+
 	h := &hook{}
 	dir, taken := t.TempDir(), 0
 	for range 5 {
@@ -341,8 +352,10 @@ func TestKill(t *testing.T) {
 		_ = cmd.Wait()
 		server.Close() // waits for the last request, which those of the next process could otherwise overtake
 	}
+
 	server := httptest.NewServer(h)
 	defer server.Close()
+
 	s, _ := start(t, Options{Dir: dir, Webhook: server.URL})
 	eventually(t, "all are sent", func() bool { return !strings.Contains(states(s, "webhook"), "waiting") })
 	got := strings.Split(h.subjects(t), ", ")

@@ -59,6 +59,7 @@ func (w webhook) keys() (keys [][]byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}
+
 	for _, line := range bytes.Fields(text) {
 		coded, ok := bytes.CutPrefix(line, []byte("whsec_"))
 		if !ok {
@@ -71,6 +72,7 @@ func (w webhook) keys() (keys [][]byte, err error) {
 		}
 		keys = append(keys, key)
 	}
+
 	if len(keys) == 0 {
 		return nil, errors.New("the secret file is empty")
 	}
@@ -117,6 +119,7 @@ func run(ctx context.Context, cmd *exec.Cmd, input []byte, timeout time.Duration
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	end := func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	late := time.AfterFunc(timeout, end)
 	stop := context.AfterFunc(ctx, end)

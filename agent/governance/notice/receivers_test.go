@@ -42,6 +42,7 @@ func TestSignature(t *testing.T) {
 		body, _ = io.ReadAll(r.Body)
 	}))
 	defer server.Close()
+
 	file := filepath.Join(t.TempDir(), "secret")
 	_ = os.WriteFile(file, []byte("whsec_"+base64.StdEncoding.EncodeToString([]byte("first"))+"\nsecond\n"), 0o600)
 	w, err := newWebhook(Options{Webhook: server.URL, SecretFile: file})
@@ -54,6 +55,7 @@ func TestSignature(t *testing.T) {
 	if at := header.Get("webhook-timestamp"); at == "" || header.Get("webhook-id") != "KEY7" {
 		t.Errorf("%v", header)
 	}
+
 	signatures := strings.Fields(header.Get("webhook-signature"))
 	for i, secret := range []string{"first", "second"} {
 		cmd := exec.Command("openssl", "dgst", "-sha256", "-hmac", secret, "-binary")
@@ -63,6 +65,7 @@ func TestSignature(t *testing.T) {
 			t.Errorf("%q by %s: %v", signatures, secret, err)
 		}
 	}
+
 	for _, text := range []string{"", "whsec_%"} {
 		_ = os.WriteFile(file, []byte(text), 0o600)
 		if _, err := newWebhook(Options{Webhook: server.URL, SecretFile: file}); err == nil {
@@ -124,6 +127,7 @@ func TestCommandEnds(t *testing.T) {
 		if err != nil && (strings.Contains(err.Error(), "secret") || !strings.Contains(log.String(), "secret")) {
 			t.Errorf("%s: the log has %q", text, log)
 		}
+
 		pid := 0
 		b, _ := os.ReadFile(dir + "/child")
 		if err := json.Unmarshal(bytes.TrimSpace(b), &pid); err != nil {
@@ -146,11 +150,13 @@ func TestMail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := made.(sendmail)
 	s.program, s.server = program, ""
 	if err := s.take(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}
+
 	options, _ := os.ReadFile(dir + "/options")
 	text, _ := os.ReadFile(dir + "/mail")
 	got, err := mail.ReadMessage(bytes.NewReader(text))
@@ -162,6 +168,7 @@ func TestMail(t *testing.T) {
 			t.Errorf("line %q", line)
 		}
 	}
+
 	to, err := got.Header.AddressList("To")
 	subject, _ := new(mime.WordDecoder).DecodeHeader(got.Header.Get("Subject"))
 	if err != nil || len(to) != 2 || to[0].Name != "Jürgen Dba" || len(got.Header) != 8 ||
@@ -171,6 +178,7 @@ func TestMail(t *testing.T) {
 	if when, err := got.Header.Date(); err != nil || !when.Equal(m.At) || got.Header.Get("Auto-Submitted") != "auto-generated" {
 		t.Errorf("%v %v", when, err)
 	}
+
 	body, err := io.ReadAll(quotedprintable.NewReader(got.Body))
 	if want := post.Visible(m.Statement); err != nil || !strings.HasSuffix(string(body), "\n\n"+want+"\n") {
 		t.Errorf("%v %q", err, body)
@@ -190,6 +198,7 @@ func TestMailServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	said := make(chan string, 1)
 	go func() {
 		conn, err := l.Accept()
@@ -197,6 +206,7 @@ func TestMailServer(t *testing.T) {
 			return
 		}
 		defer conn.Close()
+
 		c, text := textproto.NewConn(conn), ""
 		_ = c.PrintfLine("220 db1.example.org ESMTP")
 		for line := ""; err == nil && line != "QUIT"; line, err = c.ReadLine() {
@@ -217,12 +227,14 @@ func TestMailServer(t *testing.T) {
 		}
 		said <- text
 	}()
+
 	var log bytes.Buffer
 	made, err := newMail(Options{Mail: "left@example.org, Jürgen Dba <dba@example.org>, ops@example.org",
 		Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := made.(sendmail)
 	s.program, s.server = "/bin/false", l.Addr().String()
 	m := sample()
@@ -230,6 +242,7 @@ func TestMailServer(t *testing.T) {
 	if err := s.take(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}
+
 	text := <-said
 	if !strings.Contains(log.String(), "left@example.org: 550") {
 		t.Errorf("the log has %q", &log)

@@ -57,6 +57,7 @@ func New(o Options) (*Sender, error) {
 		}
 		s.outlets = append(s.outlets, outlet{kind.name, to, make(chan struct{}, 1), post.Pauses()})
 	}
+
 	var err error
 	if s.store, err = openStore(o.Dir, o.Log); err != nil {
 		return nil, err
@@ -102,6 +103,7 @@ func (s *Sender) Send(n Notice) {
 	n.clean()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	k := &storedNotice{message: message{Key: rand.Text(), Agent: s.agent, Times: 1, Notice: n}, Stands: n.Stands}
 	last := s.store.last(n.Topic, n.Object)
 	again := last != nil && last.Subject == n.Subject && last.Statement == n.Statement
@@ -121,6 +123,7 @@ func (s *Sender) Send(n Notice) {
 		s.publish(last.notifyPayload())
 		return
 	}
+
 	for _, o := range s.outlets {
 		k.Deliveries = append(k.Deliveries, delivery{Receiver: o.name, State: Waiting, Since: n.At})
 	}

@@ -82,6 +82,7 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"pause\" needs a condition").
 			WithHint("Omit it. The schedule determines when the policy runs.")
 	}
+
 	zone, err := location(in.Statement.TimeZone)
 	if err != nil {
 		return err
@@ -91,6 +92,7 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 	if err != nil {
 		return err
 	}
+
 	shortGap, longGap := maxLifetime, time.Duration(0)
 	for at := s.Next(in.Now); at.Before(d.Ends); d.Runs++ {
 		if d.Runs < 3 {
@@ -99,6 +101,7 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 		gap := s.Next(at).Sub(at)
 		shortGap, longGap, at = min(shortGap, gap), max(longGap, gap), at.Add(gap)
 	}
+
 	if d.Runs == 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "schedule \"%s\" does not come before the policy ends", d.Every).
 			WithDetail("The first run would be on %s, and the policy ends on %s.", formatTime(s.Next(in.Now)), formatTime(d.Ends)).
@@ -191,6 +194,7 @@ func Merge(d Definition, st ast.AlterPolicy) (ast.CreatePolicy, error) {
 				Within: span(c.Within)}
 		}
 	}
+
 	if st.Do == "" {
 		var err error
 		out.Do = d.Do
@@ -198,6 +202,7 @@ func Merge(d Definition, st ast.AlterPolicy) (ast.CreatePolicy, error) {
 			return out, err
 		}
 	}
+
 	limits := maps.Clone(d.With)
 	if out.When == nil {
 		delete(limits, "pause")

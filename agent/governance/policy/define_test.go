@@ -121,11 +121,13 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %q", sql, err, want)
 		}
 	}
+
 	for _, name := range []string{"disk\u200b", "disk ", "a\nb", strings.Repeat("a", 64)} {
 		if _, err := defined(t, ast.CreatePolicy{Name: name, Every: "@daily", Do: "NOTIFY"}, sunday); sqlerr.Code(err) != sqlerr.InvalidName {
 			t.Errorf("the name %q: %v", name, err)
 		}
 	}
+
 	drop := ast.CreatePolicy{Every: "@daily", Do: "DROP PREDICTIVE INSTANCE a", Action: ast.DropInstance{Name: "a"}}
 	if _, err := defined(t, drop, sunday); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		t.Errorf("a policy that drops: %v", err)
@@ -166,6 +168,7 @@ func TestMasked(t *testing.T) {
 		return `{"ttl_seconds":1,"storage_capacity":{"max_bytes":1},"masking":{"mode":"` + mode + `","tables":[` +
 			`{"relation":"public.customers","columns":[` + columns + `]}]}}`
 	}
+
 	email, phone := `{"name":"email","using":"email"}`, `{"name":"phone","using":"digits"}`
 	d.Masked = state.Masked(plan("rules", email+`,{"name":"id","using":"keep"}`))
 	approved := state.Request{Kind: state.CreatePolicy, Args: d.Args()}
@@ -178,6 +181,7 @@ func TestMasked(t *testing.T) {
 			t.Errorf("%s: %v", plan, refusal)
 		}
 	}
+
 	d.Masked = state.Masked(plan("strict", email))
 	approved.Args = d.Args()
 	r := state.Request{Kind: state.CreateInstance, Statement: d.Do, Plan: plan("rules", email)}
@@ -194,6 +198,7 @@ func TestMerge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		sql   string
 		check func(Definition) bool

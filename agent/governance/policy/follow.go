@@ -61,6 +61,7 @@ func (r *Runner) resume(ctx context.Context, run Run) {
 			return
 		}
 	}
+
 	switch {
 	case i < 0 || all[i].Paused:
 		r.end(run.ID, Failed, "the policy was paused, altered or dropped before the run had begun")
@@ -114,6 +115,7 @@ func (r *Runner) check(ctx context.Context, run Run) {
 	if err != nil {
 		return
 	}
+
 	switch q.Phase {
 	case state.Pending:
 		if !run.Asked {

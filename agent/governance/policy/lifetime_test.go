@@ -20,6 +20,7 @@ func TestOutdated(t *testing.T) {
 			s.expect(ahead(0, 10*day))
 			r, stop := s.run()
 			defer func() { stop() }()
+
 			time.Sleep(2*day + time.Hour)
 			s.seen("acted", &s.acted, "03 00h disk")
 			s.expect(ahead(90*day, 90*day))
@@ -37,6 +38,7 @@ func TestOutdated(t *testing.T) {
 				time.Sleep(30 * time.Second) // the schedules do not wait for it
 				return condition.Finding{At: now}, nil
 			})
+
 			if away {
 				r, stop = s.run()
 			} else {

@@ -145,6 +145,7 @@ func (d *Definition) limitInstances(in Intent, l limits) error {
 			}
 		}
 	}
+
 	d.Instances, d.MaxSize = cmp.Or(l.instances, 1), cmp.Or(own.maxSize, l.maxSize, in.MaxSize)
 	d.TTLSeconds = int64(cmp.Or(own.ttl, l.ttl, in.TTL) / time.Second)
 	switch {

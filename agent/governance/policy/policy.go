@@ -162,6 +162,7 @@ func (r *Runner) inForce(k activePolicy, now time.Time) bool {
 			*last = now
 		}
 	}
+
 	if k.err != nil {
 		return false
 	}
@@ -172,6 +173,7 @@ func (r *Runner) inForce(k activePolicy, now time.Time) bool {
 		k.Rested = k.Paused
 		r.journal.save()
 	}
+
 	if k.Paused {
 		return false
 	}

@@ -54,12 +54,14 @@ func (s *site) approve(sql string) state.Policy {
 	if err != nil {
 		s.t.Fatalf("%s: %v", sql, err)
 	}
+
 	plan, err := json.Marshal(d)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	q := s.propose(state.Request{Kind: kind, Target: state.Target{Agent: "a", Source: d.Source, Name: d.Name},
 		Plan: string(plan), Proposer: "alice", Phase: state.Executed,
 		Approvals: []state.Approval{{Login: "alice"}, {Login: "bob"}}})
@@ -162,6 +164,7 @@ func (s *site) run() (r *Runner, stop func()) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	r.pollInterval = s.pace
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -248,6 +251,7 @@ func TestCondition(t *testing.T) {
 		s.expect(ahead(50*day, 60*day))
 		r, stop := s.run()
 		defer func() { stop() }()
+
 		time.Sleep(time.Hour)
 		s.is(r, Watching, "more than 30 days ahead")
 		s.expect(ahead(20*day, 32*day))
@@ -330,6 +334,7 @@ func TestNoData(t *testing.T) {
 		})
 		r, stop := s.run()
 		defer stop()
+
 		time.Sleep(5 * time.Minute)
 		s.is(r, NoData, "no data yet")
 		s.seen("told", &s.told) // an agent that has just started has none for some minutes
@@ -416,6 +421,7 @@ func TestFrozen(t *testing.T) {
 		s.freeze(true)
 		r, stop := s.run()
 		defer stop()
+
 		time.Sleep(3*day + time.Hour)
 		s.is(r, Waiting, "governance is frozen: an unknown login")
 		s.seen("acted", &s.acted)
@@ -543,6 +549,7 @@ func TestResumed(t *testing.T) {
 		s.approve("drill EVERY '0 2 * * mon' DO RUN DRILL ON next") // 1 January was a Saturday
 		_, stop := s.run()
 		defer func() { stop() }()
+
 		for _, away := range []bool{false, true} {
 			time.Sleep(time.Hour)
 			s.pause(true)

@@ -119,6 +119,7 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 	if why := r.journal.skipReason(run); why != "" {
 		run = r.journal.skipped(run, why)
 	}
+
 	err := durable.WriteJSON(r.journal.path(run.ID), run)
 	if err != nil && k.writeErr == nil {
 		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
@@ -131,6 +132,7 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 	} else {
 		r.journal.runs = append(r.journal.runs, run)
 	}
+
 	k.began(run)
 	r.journal.forget(now)
 	r.journal.save()
@@ -177,11 +179,13 @@ func (r *Runner) act(ctx context.Context, k activePolicy, run Run) {
 			defer r.mu.Unlock()
 			delete(r.busy, run.ID)
 		}()
+
 		st, text, err := parse.Action(k.def.Do)
 		if err == nil && st == nil {
 			r.notify(k, run, text)
 			return
 		}
+
 		var out Outcome
 		if err == nil {
 			at := run.Due
@@ -190,6 +194,7 @@ func (r *Runner) act(ctx context.Context, k activePolicy, run Run) {
 			}
 			out, err = r.o.Act(ctx, k.Policy, k.starting(time.Now()), at)
 		}
+
 		switch {
 		case err == nil && out.Request != 0:
 			r.check(ctx, r.change(run.ID, func(run *Run) { run.Request = out.Request }))
@@ -208,6 +213,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	run := r.change(id, func(run *Run) { run.Outcome, run.Detail, run.EndedAt = outcome, detail, time.Now().UTC() })
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	p := cmp.Or(r.journal.progress[run.Policy], &progress{}) // nil if the policy was dropped
 	before := p.record
 	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
@@ -220,6 +226,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	if outcome == Failed || run.Request == 0 {
 		detail = "" // errors and reports can contain row values, and notices leave the host
 	}
+
 	switch {
 	case p.Failing && !before.Failing:
 		r.sendNotice(run.Policy, "could not do its work", detail, run.show())

@@ -83,6 +83,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 	if k.Paused {
 		return Paused, "paused by " + k.PausedBy + withColon(k.Reason)
 	}
+
 	if run := r.journal.open(k.def.Name); run != nil {
 		if run.Outcome == Requested {
 			return Waiting, fmt.Sprintf("request %d waits for both accounts: %s", run.Request, run.Detail)
@@ -92,6 +93,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 		}
 		return Fired, fmt.Sprintf("run %d is at work", run.ID)
 	}
+
 	if why := r.journal.endReason(k, now); why != "" {
 		return Ended, why
 	}
@@ -100,6 +102,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 			return Waiting, why
 		}
 	}
+
 	switch last := r.journal.last(k); {
 	case errors.Is(k.evalErr, condition.ErrNoData), errors.Is(k.evalErr, condition.ErrStale):
 		return NoData, reason(k.evalErr)

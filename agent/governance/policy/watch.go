@@ -79,6 +79,7 @@ func (r *Runner) applyFinding(k activePolicy, f condition.Finding, now time.Time
 			k.Fires = time.Time{}
 		}
 	}
+
 	if k.record != before {
 		r.journal.save()
 	}

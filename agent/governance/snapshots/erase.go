@@ -85,6 +85,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 		return 0, sqlerr.New(sqlerr.UndefinedTable, "the export has no table \"%s\"", name).
 			WithHint("Give it with its schema, such as public.orders.")
 	}
+
 	at := slices.IndexFunc(t.Columns, func(c evidence.Column) bool { return c.Name == column })
 	if at < 0 {
 		return 0, sqlerr.New(sqlerr.UndefinedColumn, "table \"%s\" has no column \"%s\"", name, column)
@@ -95,6 +96,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 		return 0, fmt.Errorf("erase rows: %w", err)
 	}
 	defer os.RemoveAll(next)
+
 	if n, err = remove(ctx, tableDir, next, at, value); err != nil || n == 0 {
 		return 0, err
 	}
@@ -104,6 +106,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if err := evidence.RecordErased(dir, t.Folder); err != nil {
 		return 0, err
 	}
+
 	old := tableDir + ".old"
 	if err := errors.Join(syncTree(next), os.Rename(tableDir, old)); err != nil {
 		return 0, err

@@ -81,6 +81,7 @@ func (k *Keeper) Snapshot(
 		if err != nil {
 			return err
 		}
+
 		schema, err := s.Schema(ctx)
 		if err == nil {
 			err = durable.WriteFile(filepath.Join(dir, "schema.sql"), []byte(schema), 0o600)
@@ -160,6 +161,7 @@ func (k *Keeper) export(
 		return "", sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", name).
 			WithHint("Choose another name, or remove %s first.", to)
 	}
+
 	return to, k.o.Sparing(ctx, func(ctx context.Context) (err error) {
 		if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
 			return fmt.Errorf("create the exports directory: %w", err)
@@ -282,6 +284,7 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 	}
 	ctx, done := s.Shadow.Reading(ctx)
 	defer done()
+
 	sql, n, err := s.exportQuery(ctx, s.plan.Tables[i])
 	if err != nil {
 		return err
@@ -291,6 +294,7 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 		return err
 	}
 	defer c.Within(ctx)()
+
 	rows := hashed(rowTexts(numbered(file), n, "n"), s.Secret, "n")
 	if err := c.Exec("COPY (SELECT salt FROM (" + rows + ") ORDER BY n) TO " +
 		quote.Standard(filepath.Join(tableDir, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
@@ -301,6 +305,7 @@ func (s *snapshot) writeTable(ctx context.Context, c *duckdb.Conn, dir string, i
 		return err
 	}
 	defer sorted.Close()
+
 	return durable.Replace(filepath.Join(tableDir, evidence.HashesFile), 0o600, func(to *os.File) error {
 		count, hash, err := writeHashes(ctx, sorted, to)
 		if err == nil && (count != t.Rows || hash != t.Hash) {

@@ -58,6 +58,7 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	tables := make([]uint32, len(s.plan.Tables))
 	for i, t := range s.plan.Tables {
 		tables[i] = t.OID
@@ -65,6 +66,7 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 	if err := s.Shadow.PinFor(ctx, PinName(r.ID), s.at.LSN, tables); err != nil {
 		return "", err
 	}
+
 	s.Request = r.Hash
 	if err = k.o.Sparing(ctx, s.create); err == nil {
 		err = os.MkdirAll(k.o.Dir, 0o700)

@@ -34,6 +34,7 @@ func (s *snapshot) exportQuery(ctx context.Context, p evidence.Planned) (sql str
 	if err != nil {
 		return "", 0, err
 	}
+
 	from := "(" + sql + ") t"
 	list, taken := make([]string, len(columns)), map[string]bool{rowNumber: true}
 	for i, c := range columns {
@@ -68,6 +69,7 @@ func (s *snapshot) formerTexts(ctx context.Context, p evidence.Planned, sql stri
 	if err != nil || shape == nil {
 		return nil, err
 	}
+
 	out := map[int][]string{}
 	for i, c := range shape.Columns {
 		if !slices.ContainsFunc(changes, func(f shadow.Former) bool { return f.Affects(c.TypeOID) }) {
@@ -77,6 +79,7 @@ func (s *snapshot) formerTexts(ctx context.Context, p evidence.Planned, sql stri
 		if err != nil {
 			return nil, err
 		}
+
 		for _, r := range rows {
 			now, ok := r[0].(string)
 			if !ok {
@@ -126,6 +129,7 @@ func (s *snapshot) hash(ctx context.Context, p evidence.Planned) (rows int64, ha
 	if err != nil {
 		return 0, "", err
 	}
+
 	sql, n, err := s.exportQuery(reading, p)
 	if err != nil {
 		return 0, "", err
@@ -136,6 +140,7 @@ func (s *snapshot) hash(ctx context.Context, p evidence.Planned) (rows int64, ha
 		return 0, "", err
 	}
 	defer found.Close()
+
 	now, err := db.Former(ctx, s.Labeled)
 	if err != nil {
 		return 0, "", err

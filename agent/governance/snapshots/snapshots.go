@@ -92,6 +92,7 @@ func (k *Keeper) Plan(
 	if err != nil {
 		return p, err
 	}
+
 	position, when, err := positionOf(ctx, s.Shadow, at)
 	if err != nil {
 		return p, err
@@ -100,6 +101,7 @@ func (k *Keeper) Plan(
 	if err != nil {
 		return p, err
 	}
+
 	p.Source = evidence.Source{Database: database, SystemIdentifier: now.Identity.SystemID,
 		Timeline: now.Identity.Timeline, Position: position.String()}
 	p.Tables, p.Excluded = []evidence.Planned{}, []evidence.Excluded{}
@@ -114,12 +116,14 @@ func (k *Keeper) Plan(
 	if !when.IsZero() {
 		p.Source.CommitTime = when.UTC().Format(time.RFC3339Nano)
 	}
+
 	named := tables != nil
 	if named {
 		p.Excluded = append(p.Excluded, evidence.Excluded{Reason: "only some tables were asked for"})
 	} else if left := s.LeftOut(); left != "" {
 		p.Excluded = append(p.Excluded, evidence.Excluded{Reason: "not captured: " + left})
 	}
+
 	known := relations(s.Shadow, now)
 	if len(known) == 0 {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "database \"%s\" has no captured tables", database)
@@ -133,6 +137,7 @@ func (k *Keeper) Plan(
 		}
 		tables = slices.Collect(maps.Keys(known))
 	}
+
 	for _, oid := range tables {
 		t, err := planned(ctx, s.Shadow, evidence.Planned{OID: oid, Only: !named}, position, at.Time)
 		switch code := sqlerr.Code(err); {
@@ -149,6 +154,7 @@ func (k *Keeper) Plan(
 			return p, err
 		}
 	}
+
 	if len(p.Tables) == 0 {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "no table's rows are known at position %s", position).
 			WithHint("Use a later time.")

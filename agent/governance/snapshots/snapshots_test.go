@@ -149,6 +149,7 @@ func TestSnapshot(t *testing.T) {
 	if err != nil || len(plan.Tables) != 1 || len(plan.Excluded) != 0 {
 		t.Fatalf("%+v %v", plan, err)
 	}
+
 	early := history.AsOf{Time: time.Now().Add(-time.Hour + 10*time.Second)} // of the copy, which no commit had followed
 	p, err := k.Plan(t.Context(), "shop", early, nil)
 	if err != nil || p.Source.Position != "0/A" || len(p.Tables) != 1 {
@@ -157,6 +158,7 @@ func TestSnapshot(t *testing.T) {
 	if p, err := k.Plan(t.Context(), "shop", history.AsOf{Time: early.Time.Add(-time.Hour)}, nil); err == nil {
 		t.Errorf("before the history: %+v", p)
 	}
+
 	r := s.approve(state.CreateSnapshot, plan)
 	receipt, err := k.Create(t.Context(), r)
 	if err != nil {
@@ -171,6 +173,7 @@ func TestSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	expire()
 	if line := verify(t, k, r); line != "public.../Orders equal 100" {
 		t.Error(line)
@@ -182,6 +185,7 @@ func TestSnapshot(t *testing.T) {
 	if err := os.Remove(filepath.Join(k.o.Dir, "key")); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"new key", "same key"} {
 		if err := k.Trail(t.Context(), s, "bob", name, func(Line) error { return nil }); err != nil {
 			t.Fatal(err)
@@ -190,6 +194,7 @@ func TestSnapshot(t *testing.T) {
 	if strings.Count(logged.String(), "a new key") != 1 {
 		t.Errorf("a new key: %s", logged.String())
 	}
+
 	other := s.approve(state.DropSnapshot, DropPlan{Drop: "q4", Database: "shop", Request: r.ID})
 	if err := errors.Join(k.Drop(t.Context(), other), k.Drop(t.Context(), other)); err != nil {
 		t.Fatal(err)
@@ -221,6 +226,7 @@ func TestRelabeled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	relabel("new", "done")
 	rel := change.Relation{OID: 8, Schema: "public", Name: "t", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "now", TypeOID: mood, TypMod: -1, Key: true, AttNum: 1},
@@ -229,6 +235,7 @@ func TestRelabeled(t *testing.T) {
 	for _, text := range []string{"new", "done"} {
 		rows = append(rows, []change.Value{{State: change.Set, Text: []byte(text)}, {State: change.Set, Text: []byte("{done,new}")}})
 	}
+
 	if err := loadRows(t, db, &rel, 40, time.Now().Add(-time.Minute), rows); err != nil {
 		t.Fatal(err)
 	}
@@ -241,6 +248,7 @@ func TestRelabeled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r := s.approve(state.CreateSnapshot, plan)
 	receipt, err := k.Create(t.Context(), r)
 	if err != nil {
@@ -255,6 +263,7 @@ func TestRelabeled(t *testing.T) {
 	if err := k.Snapshot(t.Context(), s, "bob", r, "one", func(Line) error { return nil }); err != nil {
 		t.Error(err)
 	}
+
 	for _, held := range [][]uint64{{r.ID}, nil} {
 		n, err := Release(t.Context(), db, func() ([]uint64, error) { return held, nil })
 		if n != 1 || err != nil {
@@ -306,6 +315,7 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 	if left, err := os.ReadDir(k.o.Exports); len(left) > 0 || err != nil {
 		t.Errorf("what is left of a cancelled export: %v %v", left, err)
 	}
+
 	var lines []Line
 	keep := func(l Line) error { lines = append(lines, l); return nil }
 	err := errors.Join(k.Snapshot(t.Context(), s, "bob", r, "one", keep), k.Snapshot(t.Context(), s, "bob", r, "two", keep),
@@ -316,6 +326,7 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 	if err := k.Trail(t.Context(), s, "bob", "log", keep); sqlerr.Code(err) != sqlerr.DuplicateObject {
 		t.Errorf("a folder that is there: %v", err)
 	}
+
 	key, err := k.PublicKey()
 	if err != nil {
 		t.Fatal(err)
@@ -324,6 +335,7 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 	if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	hashes := map[string]string{}
 	for _, name := range []string{"one", "two", "log"} {
 		dir := filepath.Join(k.o.Exports, name)
@@ -341,6 +353,7 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 			t.Errorf("%s: %v %s", name, err, out)
 		}
 	}
+
 	checkErasure(t, filepath.Join(k.o.Exports, "one"), key, file)
 	if len(hashes) != 1 {
 		t.Errorf("two exports of a snapshot have other hashes: %v", hashes)
@@ -359,12 +372,14 @@ func checkErasure(t *testing.T, dir, key, file string) {
 			t.Errorf("%s = %s: %d rows erased, %v", c.column, c.value, n, err)
 		}
 	}
+
 	if _, err := Erase(t.Context(), dir, "public.orders", "id", "1"); sqlerr.Code(err) != sqlerr.UndefinedTable {
 		t.Error(err)
 	}
 	if _, err := Erase(t.Context(), dir, "public.../Orders", "ID", "1"); sqlerr.Code(err) != sqlerr.UndefinedColumn {
 		t.Error(err)
 	}
+
 	_, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}})
 	if err == nil || !strings.Contains(err.Error(), "rows were erased") {
 		t.Errorf("an erasure is passed over: %v", err)
@@ -373,11 +388,13 @@ func checkErasure(t *testing.T, dir, key, file string) {
 	if err != nil || m.Erased != 2 {
 		t.Fatalf("after an erasure: %v %v", m, err)
 	}
+
 	script := filepath.Join(dir, evidence.VerifierFile)
 	out, _ := exec.Command("python3", "-B", script, dir, "--key", file).CombinedOutput()
 	if !strings.HasPrefix(string(out), "cannot judge: all is valid but for data/") {
 		t.Errorf("the other verifier: %s", out)
 	}
+
 	folder := filepath.Join(dir, filepath.FromSlash(m.Snapshot.Tables[0].Folder))
 	for _, name := range []string{evidence.RowsFile, evidence.SaltsFile} {
 		whole, err := os.ReadFile(filepath.Join(folder, name))
@@ -388,6 +405,7 @@ func checkErasure(t *testing.T, dir, key, file string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for what, text := range map[string][]byte{"cut": whole[:len(whole)-1], "empty": nil, "with the erased": other} {
 			if err := os.WriteFile(filepath.Join(folder, name), text, 0o600); err != nil {
 				t.Fatal(err)
@@ -418,6 +436,7 @@ func TestPolicySnapshot(t *testing.T) {
 		s.apply(&state.Approve{By: "bob", ID: r.ID, Hash: r.Hash})
 		return r.ID
 	}
+
 	policy := decide(state.CreatePolicy, map[string]string{state.ArgEnds: fmt.Sprint(time.Now().Add(time.Hour).UnixMilli()),
 		state.ArgRuns: "1", state.ArgAction: string(state.CreateSnapshot), state.ArgDo: "CREATE SNAPSHOT s"})
 	s.apply(&state.PausePolicy{By: "bob", Agent: "a1", Name: "nightly"})
@@ -426,6 +445,7 @@ func TestPolicySnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := json.Marshal(plan)
 	if err != nil {
 		t.Fatal(err)

@@ -93,6 +93,7 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 		}
 		return nil
 	}}}
+
 	for _, name := range []string{"hour", "load", "quantile", "roles", "statements", "only_statements"} {
 		list = append(list, parameter.Definition[run]{Name: name, Read: func(*run, string) error { return nil }})
 	}
@@ -104,6 +105,7 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 	if err := load.Check(params); err != nil {
 		return nil, "", err // before the instance is copied
 	}
+
 	step, end := a.Instances.Track("advice", instance)
 	r.step = step
 	err = a.Instances.WithHostDiskGuard(ctx, instance, func(ctx context.Context) error {
@@ -132,6 +134,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		return err
 	}
 	defer r.Release()
+
 	r.step("parameters", 0, 0, "")
 	replay, fidelity, err := load.Workload(ctx, r.Loads, r.Lease, params)
 	if err != nil {
@@ -141,6 +144,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		return err
 	}
 	defer r.session.Close(context.WithoutCancel(ctx))
+
 	r.server.Files = r.Control
 	if r.server.Conn, err = r.Connect(ctx, r.Name); err != nil {
 		return err
@@ -149,6 +153,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 	if err := r.read(ctx, replay); err != nil {
 		return err
 	}
+
 	if err := r.try(ctx, nil, func(t *planonly.Trial) error { return r.propose(ctx, t, replay) }); err != nil {
 		return err
 	}
@@ -159,6 +164,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		}
 		r.notes = append(r.notes, fidelity(replay).String())
 	}
+
 	for round, failed := 0, true; failed && round < maxRounds; round++ {
 		var chosen []*index
 		err := r.try(ctx, r.candidates, func(t *planonly.Trial) (err error) { chosen, err = r.search(ctx, t); return err })
@@ -183,6 +189,7 @@ func (r *run) read(ctx context.Context, replay workload.Options) (err error) {
 	if r.stats, err = planonly.Read(ctx, r.server.Conn); err != nil {
 		return err
 	}
+
 	tables, err := catalog.Tables(ctx, catalog.On(r.server.Conn))
 	if err != nil {
 		return err
@@ -196,6 +203,7 @@ func (r *run) read(ctx context.Context, replay workload.Options) (err error) {
 		}
 		r.queries = append(r.queries, q)
 	}
+
 	if r.Empty {
 		return nil
 	}
@@ -220,6 +228,7 @@ func (r *run) assume(s statement.Statement, rows float64) string {
 		if p.Place != statement.Range || p.Distance+p.Expression != "" || s.Aggregate {
 			continue
 		}
+
 		for _, t := range r.stats.Tables {
 			c := t.Column(p.Column)
 			if c == nil || len(c.Histogram) < 2 || !slices.ContainsFunc(p.Relations, func(i int) bool {

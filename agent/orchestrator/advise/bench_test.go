@@ -47,6 +47,7 @@ func BenchmarkAdvice(b *testing.B) {
 			if len(references) == 0 {
 				b.Skip("SKIPPED: there is no reference without Dexter")
 			}
+
 			none := s.measure(nil)
 			ours := s.measure(s.advise(nil))
 			report := func(name string, ours, reference measured) {
@@ -59,6 +60,7 @@ func BenchmarkAdvice(b *testing.B) {
 					b.ReportMetric(worst(reference.buffers, none.buffers), "x-buffers-worst-query-of-reference")
 				})
 			}
+
 			for name, ddl := range references {
 				reference := s.measure(ddl)
 				report(name, ours, reference)
@@ -134,12 +136,14 @@ func (s *bench) loadHistory(dir string) (indexes []string) {
 		must(s.conn.PgConn().CopyFrom(s.Context(), must(gzip.NewReader(f)), "COPY "+tables[i]+" FROM STDIN (FORMAT csv, HEADER)"))
 		_ = f.Close()
 	}
+
 	secondary := regexp.MustCompile(`CREATE INDEX.*;`)
 	schema, _, _ := strings.Cut(read("schema.sql"), "-- after the rows")
 	s.exec("ANALYZE; RESET search_path; SET work_mem = '64MB';" + secondary.ReplaceAllString(schema, ""))
 	for _, t := range tables {
 		s.exec("INSERT INTO " + t + " TABLE state." + t)
 	}
+
 	s.exec("DROP SCHEMA raw, state CASCADE; RESET work_mem; ANALYZE")
 	value := func(sql string) string {
 		return string(must(s.conn.PgConn().Exec(s.Context(), sql).ReadAll())[0].Rows[0][0])
@@ -149,6 +153,7 @@ func (s *bench) loadHistory(dir string) (indexes []string) {
 	for _, m := range regexp.MustCompile(`-- values: (\w+)\n(.*);`).FindAllStringSubmatch(text, -1) {
 		text = strings.ReplaceAll(text, ":"+m[1], value(m[2]))
 	}
+
 	for _, m := range regexp.MustCompile(`-- query: .*\n(.*);`).FindAllStringSubmatch(text, -1) {
 		s.queries = append(s.queries, m[1])
 	}
@@ -166,6 +171,7 @@ func (s *bench) dexter() (ddl []string) {
 	for _, q := range s.queries {
 		args = append(args, "-s", q)
 	}
+
 	out, err := exec.CommandContext(s.Context(), command, args...).CombinedOutput()
 	if err != nil {
 		s.Fatalf("%v: %s", err, out)
@@ -175,6 +181,7 @@ func (s *bench) dexter() (ddl []string) {
 			s.Fatalf("Dexter found no index: %s", out)
 		}
 	}()
+
 	for _, m := range regexp.MustCompile(`Index found: (.*\))`).FindAllStringSubmatch(string(out), -1) {
 		ddl = append(ddl, "CREATE INDEX ON "+m[1]+";")
 	}
@@ -219,6 +226,7 @@ func (s *bench) measure(ddl []string) (m measured) {
 		}
 		m.bytes += bytes
 	}
+
 	m.slowdown = 1
 	for i, q := range s.queries {
 		one := must(workload.Analyze(s.Context(), s.conn.PgConn(), q, nil, nil))
@@ -232,6 +240,7 @@ func (s *bench) measure(ddl []string) (m measured) {
 			}
 		}
 	}
+
 	for i := range ddl {
 		s.exec(fmt.Sprint("DROP INDEX tried_", i))
 	}

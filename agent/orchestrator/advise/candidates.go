@@ -91,6 +91,7 @@ func (r *run) propose(ctx context.Context, t *planonly.Trial, load workload.Opti
 			}
 		}
 	}
+
 	if !slices.ContainsFunc(r.queries, func(q *query) bool { return q.calls != nil }) {
 		return sqlerr.New(sqlerr.ObjectNotInState, "no statement of the load can be planned").
 			WithHint("Check the statements with EXPLAIN in the instance.")
@@ -101,6 +102,7 @@ func (r *run) propose(ctx context.Context, t *planonly.Trial, load workload.Opti
 		}
 		r.notes = append(r.notes, planonly.Coverage(planned))
 	}
+
 	seen, created := map[string]bool{}, 0
 	for _, q := range slices.SortedStableFunc(slices.Values(r.queries), func(a, b *query) int {
 		return cmp.Compare(b.rate*b.cost, a.rate*a.cost)
@@ -142,11 +144,13 @@ func (r *run) combine(q *query, plan statement.Plan, generic bool) (out []*index
 		c, order := n.Terms()
 		conditions, orders = append(conditions, c...), append(orders, order)
 	}
+
 	for _, t := range q.tables {
 		foreign := func(c statement.Term) bool {
 			s := t.stats.Column(c.Column)
 			return aliases[c.Alias] != t || t.Column(c.Column).Name == "" || s != nil && s.Width > maxKeyWidth
 		}
+
 		var equal []statement.Term
 		var tails [][]statement.Term
 		wheres := []statement.Term{{}}
@@ -163,6 +167,7 @@ func (r *run) combine(q *query, plan statement.Plan, generic bool) (out []*index
 		for _, order := range orders {
 			tails = append(tails, order[:slices.IndexFunc(append(order, statement.Term{}), foreign)])
 		}
+
 		heads := append(slices.Collect(slices.Chunk(equal, 1)), nil, equal)
 		for _, tail := range tails {
 			for _, c := range tail {

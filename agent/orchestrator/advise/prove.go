@@ -98,6 +98,7 @@ func (r *run) build(ctx context.Context, x *index) (rejected string, err error) 
 	if err != nil {
 		return "", err
 	}
+
 	x.effects = nil
 	for _, q := range r.queries {
 		if q.buffers >= 0 && slices.Contains(q.tables, x.table) && slices.ContainsFunc(q.calls, func(sql string) bool {
@@ -109,6 +110,7 @@ func (r *run) build(ctx context.Context, x *index) (rejected string, err error) 
 			}
 		}
 	}
+
 	if r.session.IsClosed() {
 		return "", errors.New("the connection to the copy of the instance was lost")
 	}

@@ -23,6 +23,7 @@ func (r *run) rows() (rows [][]any) {
 	} else if !r.Sample {
 		size = ""
 	}
+
 	slices.SortStableFunc(r.advised, func(a, b *index) int { return cmp.Compare(saved(b.effects), saved(a.effects)) })
 	for i, x := range r.advised {
 		add := func(item, detail string) { rows = append(rows, []any{int64(i + 1), item, detail}) }
@@ -38,6 +39,7 @@ func (r *run) rows() (rows [][]any) {
 				add("not slower", shorten(e.String(unit)))
 			}
 		}
+
 		if x.from.IsZero() {
 			add("matters from", "now")
 		} else {
@@ -49,6 +51,7 @@ func (r *run) rows() (rows [][]any) {
 		add("size", units.Size(x.bytes)+size)
 		add("writes", x.writes())
 	}
+
 	for _, x := range r.candidates {
 		if x.rejected != "" {
 			rows = append(rows, []any{nil, "rejected", shorten(x.on(x.table.Table)[len("ON "):]) + "\n" + shorten(x.rejected)})

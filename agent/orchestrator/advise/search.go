@@ -57,6 +57,7 @@ func (r *run) try(ctx context.Context, indexes []*index, do func(*planonly.Trial
 		if err := t.Install(ctx, empty); err != nil {
 			return err
 		}
+
 		for _, x := range indexes {
 			sql, _ := x.create()
 			err := pgx.BeginFunc(ctx, t.Tx, func(tx pgx.Tx) error { _, err := tx.Exec(ctx, sql); return err })
@@ -68,6 +69,7 @@ func (r *run) try(ctx context.Context, indexes []*index, do func(*planonly.Trial
 				return err
 			}
 		}
+
 		if err := t.Install(ctx, r.statistics(indexes)); err != nil {
 			return err
 		}
@@ -140,6 +142,7 @@ func (r *run) search(ctx context.Context, t *planonly.Trial) (chosen []*index, e
 	for _, x := range r.candidates {
 		x.costs = map[*query]float64{}
 	}
+
 	initial := r.cost()
 	for room := r.room; ; {
 		var best *index
@@ -159,6 +162,7 @@ func (r *run) search(ctx context.Context, t *planonly.Trial) (chosen []*index, e
 				best, highest = x, perByte
 			}
 		}
+
 		if best == nil {
 			break
 		}
@@ -294,6 +298,7 @@ func (r *run) dates(ctx context.Context, t *planonly.Trial) error {
 			return effect{q, without[q], cost(ctx, t, q)}.matters()
 		})
 	}
+
 	for i, x := range r.advised {
 		if r.step("dates", int64(i), int64(len(r.advised)), "indexes"); !matters(x, 1) { // forecasts begin after now
 			days := int(r.Horizon.Sub(now).Hours() / 24)

@@ -93,6 +93,7 @@ func Compare(today, predicted, plain *Snapshot, losses Losses) []Line {
 		}
 		lines = append(lines, l)
 	}
+
 	for i, t := range today.Statements {
 		p, c := predicted.Statements[i], plain.Statements[i]
 		excluded := cmp.Or(t.Failure, p.Failure, c.Failure, losses.excludeStatement(t.Text, today, plain))

@@ -83,6 +83,7 @@ func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var fanOuts []figure
 	for _, t := range tables {
 		from := quote.Qualified(t.Schema, t.Name)
@@ -97,6 +98,7 @@ func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
 		if t.OID == t.Root { // a partition is counted for the forecast, but only its root is compared
 			s.figures = append(s.figures, figure{Rows, t.Label(), "", float64(rows)})
 		}
+
 		for _, k := range t.ForeignKeys {
 			var mean, p99 float64
 			sql := fmt.Sprintf(fanOutSQL, from, quote.List(k.Columns, quote.Ident))

@@ -229,6 +229,7 @@ func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b 
 		return b, fmt.Errorf("read the change log: %w", err)
 	}
 	defer rows.Close()
+
 	for batch, err := range result.Batches(ctx, rows) {
 		if err != nil {
 			return b, fmt.Errorf("read the change log: %w", err)

@@ -41,6 +41,7 @@ func TestBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
 	begun := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -51,6 +52,7 @@ func TestBehind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for n, id := range []string{"1", "2", "3", "4"} {
 		lsn := history.LSN(20 + 10*n)
 		row := []change.Value{{Text: []byte(id), State: change.Set}}
@@ -60,6 +62,7 @@ func TestBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	b, err := shadowHistory{db}.Behind(t.Context(), 30, 1)
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +70,7 @@ func TestBehind(t *testing.T) {
 	if b.Count != 2 || b.LastLSN != 50 || b.Last.Sub(b.Restored) != 2*time.Minute || len(b.Transactions) != 1 {
 		t.Errorf("%+v", b)
 	}
+
 	if x := b.Transactions[0]; x.LSN != 40 || x.XID != 2 || !x.At.Equal(begun.Add(2*time.Minute)) || x.Changes != "1 insert public.items" {
 		t.Errorf("%+v", x)
 	}
@@ -87,6 +91,7 @@ func TestInstanceOfQuietPrimary(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
 	copied := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -97,6 +102,7 @@ func TestInstanceOfQuietPrimary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	store := seedStore{db, nil}
 	if lsn, err := store.LSNAt(t.Context(), copied.Add(time.Minute)); lsn != 10 || err != nil {
 		t.Errorf("after the copy: position %s, %v", lsn, err)
@@ -116,6 +122,7 @@ func TestStatistics(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "statistics.json"), []byte("quillfeather"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := config.Default()
 	if err != nil {
 		t.Fatal(err)
@@ -127,6 +134,7 @@ func TestStatistics(t *testing.T) {
 	if err := set.OpenKnown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	f := New(Options{Settings: s, Databases: set, Log: log})
 	read, err := f.statistics(t.Context(), "shop")
 	if err != nil || len(read.Tables) != 1 || len(read.Tables[0].Columns[0].Common) != 3 {
@@ -184,6 +192,7 @@ func TestRestoreFromHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
 	l, err := db.Load(t.Context(), items, 10, time.Now(), nil)
@@ -193,6 +202,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for n := range 3 {
 		row := []change.Value{{Text: []byte(fmt.Sprint(n)), State: change.Set}}
 		lsn := history.LSN(20 + 10*n)
@@ -202,6 +212,7 @@ func TestRestoreFromHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	o, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(pgtest.Dir(t), "instances"),
 		Schema: dump(t, primary, "shop"), Source: func(string) (orchestrator.Source, error) {
 			return orchestrator.Source{Predictor: noForecast{}, Store: seedStore{db, nil}}, nil
@@ -210,6 +221,7 @@ func TestRestoreFromHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer o.Close()
+
 	plan, err := o.Plan(t.Context(), orchestrator.Request{Name: "original", Source: "shop"})
 	if err == nil {
 		err = o.Create(t.Context(), plan, "hash", 1)
@@ -217,11 +229,13 @@ func TestRestoreFromHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	runner, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
 		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: shadowHistory{db}}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	drill := ast.RunDrill{Name: "original", Params: ast.Params{{Name: "kind", Value: "restore"},
 		{Name: "source", Value: "shadow"}, {Name: "goal", Value: "1 hour"}}}
 	rows, verdict, err := frontend.NewRehearser(runner, advise.Advisor{}, frontend.Instances{}).
@@ -229,6 +243,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all := verdict
 	for _, row := range rows {
 		all += "\n" + fmt.Sprint(row...)
@@ -240,6 +255,7 @@ func TestRestoreFromHistory(t *testing.T) {
 			t.Errorf("the report does not have %q", want)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	if _, _, err := o.Rebuild(ctx, "original", func(phase string) {
 		if phase != "plan" {

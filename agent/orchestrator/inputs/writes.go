@@ -41,6 +41,7 @@ func (p shadowHistory) writes(ctx context.Context, relation string, columns []st
 	if i < 0 {
 		return nil, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
+
 	var key, compared []string
 	changed := "''"
 	for _, c := range all[i].Columns {
@@ -56,6 +57,7 @@ func (p shadowHistory) writes(ctx context.Context, relation string, columns []st
 	if key == nil {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "the table has no key")
 	}
+
 	ref := history.Ref{OID: all[i].OID, Versions: true, Since: history.AsOf{Time: now.Add(-24 * time.Hour)}}
 	from, to := ref.Since.Time.Format(time.RFC3339Nano), now.Format(time.RFC3339Nano)
 	versions, err := p.Source(ctx, ref)
@@ -66,12 +68,14 @@ func (p shadowHistory) writes(ctx context.Context, relation string, columns []st
 	if err != nil {
 		return nil, err
 	}
+
 	sql := strings.NewReplacer("/*versions*/", versions, "/*changed*/", changed, "/*key*/", strings.Join(key, ", ")).Replace(writesSQL)
 	rows, err := p.Query(ctx, history.Query{SQL: sql, Params: []*string{&from, &to}})
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+
 	for batch, err := range result.Batches(ctx, rows) {
 		if err != nil {
 			return nil, err

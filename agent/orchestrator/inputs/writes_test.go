@@ -21,6 +21,7 @@ func TestWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault, Columns: []change.Column{
 		{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
 		{Name: "State", TypeOID: types.Int4, TypMod: -1, AttNum: 2}, {Name: "hits", TypeOID: types.Int4, TypMod: -1, AttNum: 3}}}
@@ -32,6 +33,7 @@ func TestWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for n, digits := range []string{"100", "200", "300", "110", "111", "112"} {
 		c := change.Change{Op: change.Insert, Relation: items}
 		if n > 2 {
@@ -46,6 +48,7 @@ func TestWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	const hour = 3600.0
 	for after, want := range map[time.Duration][]advise.Write{
 		10 * time.Hour: {{PerSecond: 2 / (10 * hour)}, {Changed: []string{"State"}, PerSecond: 1 / (10 * hour)},

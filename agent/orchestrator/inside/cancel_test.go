@@ -25,6 +25,7 @@ func TestCancel(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Conn.Close()
+
 	wire := pgproto3.NewFrontend(client.Conn, client.Conn)
 	wire.Send(&pgproto3.Query{String: "SELECT pg_sleep(60)"})
 	if err := wire.Flush(); err != nil {
@@ -35,6 +36,7 @@ func TestCancel(t *testing.T) {
 			break
 		}
 	}
+
 	client.Cancel()
 	for {
 		msg, err := wire.Receive()

@@ -36,6 +36,7 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 	if err != nil {
 		return nil, err
 	}
+
 	cfg := &pgx.Config
 	cfg.RuntimeParams = map[string]string{}
 	for name, value := range params {
@@ -43,10 +44,12 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 			cfg.RuntimeParams[name] = value
 		}
 	}
+
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return nil, connectError(err)
 	}
+
 	h, err := conn.Hijack()
 	if err != nil {
 		return nil, err

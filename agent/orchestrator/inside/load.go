@@ -41,11 +41,13 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err := s.Exec(ctx, Owner, "postgres", fillerSQL); err != nil {
 		return nil, fmt.Errorf("create the role that fills tables: %w", err)
 	}
+
 	var notes []restore.Note
 	admin, err := s.Connect(ctx, "postgres")
 	if err != nil {
 		return nil, err
 	}
+
 	missing, err := d.Create(ctx, admin.PgConn(), database, "")
 	if target, ok := d.ServerSettings[statisticsTarget]; ok && err == nil { // other settings are applied after loading
 		err = restore.Exec(ctx, admin.PgConn(), restore.ServerSettings{statisticsTarget: target}.SQL())
@@ -54,6 +56,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err != nil {
 		return nil, fmt.Errorf("create database: %w", err)
 	}
+
 	if missing != nil {
 		notes = append(notes,
 			restore.Note{Text: "text is sorted by bytes because this host lacks the database's collation: " +
@@ -62,6 +65,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if pre == "" {
 		return notes, s.Exec(ctx, Owner, database, lockdownSQL+fillableSQL)
 	}
+
 	dump, err := os.ReadFile(pre)
 	if err != nil {
 		return nil, err
@@ -74,6 +78,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err := restore.Exec(ctx, conn.PgConn(), restore.Guard); err != nil {
 		return nil, fmt.Errorf("prepare to load the schema: %w", err)
 	}
+
 	r := restore.Run{Conn: conn.PgConn(), SearchPath: d.SearchPath(), BatchSize: dumpBatchSize,
 		Replaced: func(object, what string) { notes = append(notes, restore.Note{Object: object, Text: what}) }}
 	r.ExtensionFunctions = d.ExtensionFunctions
@@ -81,6 +86,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err != nil {
 		return nil, fmt.Errorf("load schema: %w", err)
 	}
+
 	for _, f := range left {
 		if f.Kind != "COMMENT" { // its object has a note
 			notes = append(notes, f.Note())
@@ -89,6 +95,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err := restore.Exec(ctx, conn.PgConn(), restore.Unguard); err != nil {
 		return nil, fmt.Errorf("finish loading the schema: %w", err)
 	}
+
 	detached, err := disarm(ctx, conn.PgConn())
 	if err != nil {
 		return nil, err
@@ -107,16 +114,19 @@ func (s *Server) Complete(ctx context.Context, database, searchPath, post string
 	if err != nil {
 		return nil, err
 	}
+
 	admin, err := s.Connect(ctx, database)
 	if err != nil {
 		return nil, err
 	}
 	defer admin.Close(context.WithoutCancel(ctx))
+
 	ordinary, err := s.ConnectToFill(ctx, database)
 	if err != nil {
 		return nil, err
 	}
 	defer ordinary.Close(context.WithoutCancel(ctx))
+
 	var notes []restore.Note
 	r := restore.Run{Conn: admin.PgConn(), Ordinary: ordinary.PgConn(), SearchPath: searchPath, BatchSize: dumpBatchSize,
 		Replaced: func(object, what string) { notes = append(notes, restore.Note{Object: object, Text: what}) }}

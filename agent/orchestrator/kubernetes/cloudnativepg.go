@@ -63,6 +63,7 @@ func (c *Cluster) apiServer(ctx context.Context) (api.Object, error) {
 	if err := c.opts.Client.Get(ctx, in, "kubernetes", &slice); err != nil {
 		return nil, fmt.Errorf("read addresses of the Kubernetes API server: %w", err)
 	}
+
 	var to, ports []api.Object
 	for _, e := range slice.Endpoints {
 		for _, text := range e.Addresses {
@@ -73,6 +74,7 @@ func (c *Cluster) apiServer(ctx context.Context) (api.Object, error) {
 			to = append(to, api.Object{"ipBlock": api.Object{"cidr": netip.PrefixFrom(ip, ip.BitLen()).String()}})
 		}
 	}
+
 	for _, p := range slice.Ports {
 		ports = append(ports, api.Object{"protocol": "TCP", "port": p.Port})
 	}

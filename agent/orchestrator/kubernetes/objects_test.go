@@ -33,6 +33,7 @@ func TestObjects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var agent api.Object
 	if err := json.Unmarshal([]byte(strings.ReplaceAll(agentManifest, "NAME", host)), &agent); err != nil {
 		t.Fatal(err)
@@ -41,6 +42,7 @@ func TestObjects(t *testing.T) {
 	if err := client.Apply(t.Context(), c.pods(), host, agent); err != nil {
 		t.Fatal(err)
 	}
+
 	place, err := c.Place(t.Context(), 5<<30)
 	if err != nil {
 		t.Fatal(err)
@@ -49,6 +51,7 @@ func TestObjects(t *testing.T) {
 		Settings: map[string]string{"work_mem": "4MB"}}); err != nil {
 		t.Fatal(err)
 	}
+
 	var out strings.Builder
 	for _, path := range cluster.Paths() {
 		if strings.Contains(path, "/pods/") {
@@ -67,6 +70,7 @@ func TestObjects(t *testing.T) {
 		}
 		out.WriteString(path + "\n" + strings.ReplaceAll(string(text), host, "HOST") + "\n\n")
 	}
+
 	const golden = "testdata/objects.txt"
 	if *rewrite {
 		if err := os.WriteFile(golden, []byte(out.String()), 0o644); err != nil {

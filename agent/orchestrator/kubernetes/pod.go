@@ -116,6 +116,7 @@ func (s *Server) ready(ctx context.Context, start string) error {
 	if s.operated { // the operator keeps the pod when settings change
 		ofPod = ""
 	}
+
 	err := poll(waiting, func() (bool, error) {
 		var p pod
 		if err := c.opts.Client.Get(waiting, c.pods(), s.pod, &p); err != nil {
@@ -133,6 +134,7 @@ func (s *Server) ready(ctx context.Context, start string) error {
 		trouble, s.buildPod = "the pod does not accept connections", p.Metadata.UID
 		return s.answers(waiting, start), nil
 	})
+
 	if api.Is(err, failedCreate) {
 		return rejectionError(c.pods(), err)
 	}

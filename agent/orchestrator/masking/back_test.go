@@ -33,6 +33,7 @@ func TestUnmask(t *testing.T) {
 			}
 		}
 	}
+
 	m, _ := New(Plan{Tables: []Table{{Relation: "public.t", Columns: []Column{{Name: "c", Type: "text", Using: "hash"}}}}},
 		key)
 	if _, ok := m.Unmask("public.t", "c", m.Mask("public.t", "c", "ann")); ok {

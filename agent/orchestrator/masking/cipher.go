@@ -136,12 +136,14 @@ func (p *permutation) add(to []symbol) {
 			word, left = binary.LittleEndian.Uint64(p.out[next:]), 44 // 20 spare bits keep the distribution uniform
 			next += 8
 		}
+
 		left -= need
 		drawn, rest := bits.Mul64(word, uint64(to[i].radix))
 		word = rest
 		if p.inverse {
 			drawn = uint64(to[i].radix) - drawn
 		}
+
 		sum := uint64(to[i].value) + drawn
 		if sum >= uint64(to[i].radix) {
 			sum -= uint64(to[i].radix)

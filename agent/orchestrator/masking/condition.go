@@ -186,6 +186,7 @@ func (c condition) comparison(tokens []lexer.Token) bool {
 	if len(columns) != 1 {
 		return (shape == "x <> y" || shape == "x = y") && columns[0].same(columns[1])
 	}
+
 	col := columns[0]
 	if c.constants && col.injective() && constantTest.MatchString(strings.NewReplacer("( ", "", " )", "").Replace(shape)) {
 		return true
@@ -196,6 +197,7 @@ func (c condition) comparison(tokens []lexer.Token) bool {
 	if !col.keepsForm() {
 		return false
 	}
+
 	switch {
 	case shapeTest.MatchString(shape), col.family == blobs && !col.array && lengthTest.MatchString(shape):
 		return true
@@ -289,6 +291,7 @@ func listed(tokens []lexer.Token, column string) []string {
 		}
 		return nil
 	}
+
 	var values []string
 	for _, part := range split(tokens, "or") {
 		c := condition{masked: map[string]*Column{column: {}}}

@@ -21,6 +21,7 @@ func (r *rewriter) constant(i int) string {
 	case r.executes:
 		return r.triggerArgument(t)
 	}
+
 	column, known := r.column(i)
 	if column != nil && column.method == Paths && r.top().compared && !column.covers(r.top().path) {
 		column = nil
@@ -157,12 +158,14 @@ func (r *rewriter) columnAfter(i int) (name string) {
 	for r.at(i).Is(")") {
 		i++
 	}
+
 	if r.definition && r.at(i).Is("as") && before.Kind == lexer.Literal { // a view's column
 		return r.at(i + 1).Value
 	}
 	if !compares(r.at(i)) {
 		return ""
 	}
+
 	for i++; ; i++ {
 		switch t := r.at(i); {
 		case t.Is("("), t.Is("."), t.Name() && r.at(i+1).Is("("): // a call, or ANY

@@ -57,12 +57,14 @@ func (p *planner) verifyKeys(r *catalog.Table, c condition) {
 			at := p.firstMasked(r, c, predicate)
 			p.refuse(at, code, fmt.Sprintf("The condition of %s depends on the column's values.", what), k.Name, keepHint(at))
 		}
+
 		for i, term := range k.Terms {
 			tokens := strip(expand(r, parse(term)))
 			at := p.firstMasked(r, c, tokens)
 			if at == nil {
 				continue
 			}
+
 			shape, columns, _ := c.normalize(tokens)
 			d := columns[0]
 			equal := !k.Exclusion || i < len(k.Operators) && k.Operators[i] == "="

@@ -171,6 +171,7 @@ func (p *permuter) quoted(dst, v []byte, quote byte) []byte {
 			}
 			n++
 		}
+
 		n = min(n, len(v))
 		dst = append(dst, quote)
 		if quote == '"' && bytes.HasPrefix(v[min(n+1, len(v)):], []byte("=>")) && isKey(v[1:n]) {

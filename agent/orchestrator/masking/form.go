@@ -84,6 +84,7 @@ func formOf(v []byte) form {
 	case c.colons >= 2 && c.letters == c.hex && c.rest == 0 && isAddress(v):
 		return ip6
 	}
+
 	switch {
 	case c.letters == 0 && c.colons > 0 && c.dots+c.dashes+c.rest == 0 && isTimeOfDay(v):
 		return clock

@@ -219,6 +219,7 @@ func TestInstance(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
+
 	s := &source{Server: pgtest.Start(t), t: t, dir: pgtest.Dir(t)}
 	s.CreateDatabase(t, "shop")
 	s.Exec(t, "shop", sourceSQL)
@@ -226,6 +227,7 @@ func TestInstance(t *testing.T) {
 	if s.masker, err = s.plan(ctx); err != nil {
 		t.Fatal(err)
 	}
+
 	relations, _ := s.Relations(ctx, 0)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o, err := orchestrator.New(orchestrator.Options{Dir: dir, Schema: s, Reserved: func() []string { return nil },
@@ -236,6 +238,7 @@ func TestInstance(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = o.Close() })
+
 	c, err := o.Plan(ctx, orchestrator.Request{Name: "masked", Source: "shop", Horizon: 30 * 24 * time.Hour,
 		Now: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)})
 	if err != nil {
@@ -244,6 +247,7 @@ func TestInstance(t *testing.T) {
 	if err := o.Create(ctx, c, "hash", 1); err != nil {
 		t.Fatal(err)
 	}
+
 	compare(ctx, t, s, o)
 	if found := search(t, dir); len(found) > 0 {
 		t.Errorf("original values are in the instance: %v", found)
@@ -265,10 +269,12 @@ func TestStatistics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m, err := s.plan(t.Context(), rule)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	conn := s.Conn(t, "shop")
 	for masked, mask := range map[bool]planonly.Mask{false: nil, true: m.Mask} {
 		known, err := planonly.Read(t.Context(), conn)
@@ -298,6 +304,7 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg, _ := pgconn.ParseConfig("host=/nowhere user=x sslmode=disable")
 	conn, err := pgconn.Construct(&pgconn.HijackedConn{Conn: dialled.Conn, TxStatus: 'I', Config: cfg,
 		ParameterStatuses: map[string]string{"standard_conforming_strings": "on", "client_encoding": "UTF8"}})
@@ -305,6 +312,7 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 		t.Fatal(err)
 	}
 	defer conn.Close(ctx)
+
 	show := func(rows [][][]byte) string {
 		var b strings.Builder
 		for _, row := range rows {
@@ -313,6 +321,7 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 		}
 		return b.String()
 	}
+
 	for _, sql := range equal {
 		was := s.Conn(t, "shop").PgConn().ExecParams(ctx, sql, nil, nil, nil, nil).Read()
 		is := conn.ExecParams(ctx, strings.ReplaceAll(sql, "orders o", "(SELECT * FROM orders WHERE id <= 900) o"), nil, nil,
@@ -321,6 +330,7 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 			t.Errorf("%s:\n%s%v, and masked\n%s%v", sql, show(was.Rows), was.Err, show(is.Rows), is.Err)
 		}
 	}
+
 	grown := conn.ExecParams(ctx, "SELECT count(*) FROM orders JOIN customers USING (login)", nil, nil, nil, nil).Read()
 	if grown.Err != nil || show(grown.Rows) != "1200\n" {
 		t.Errorf("after growth: %s %v", show(grown.Rows), grown.Err)

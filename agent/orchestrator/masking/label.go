@@ -37,6 +37,7 @@ func ReadLabels(ctx context.Context, query catalog.Query) ([]Label, error) {
 	for _, l := range found {
 		texts[l.ColumnID], oids = l.Text, append(oids, l.Table)
 	}
+
 	tables, err := catalog.Relations(ctx, query, oids)
 	var labels []Label
 	for _, t := range tables {

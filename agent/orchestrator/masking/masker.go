@@ -52,11 +52,13 @@ func New(plan Plan, key Key) (*Masker, error) {
 		p.cipher.inverse = true
 		return p
 	}
+
 	for _, t := range plan.Tables {
 		columns := map[string]*Column{}
 		for _, name := range t.Open {
 			columns[name] = nil
 		}
+
 		for _, c := range t.Columns {
 			if err := c.compile(); err != nil {
 				return nil, err
@@ -68,6 +70,7 @@ func New(plan Plan, key Key) (*Masker, error) {
 				}
 			}
 		}
+
 		for name, c := range columns {
 			m.names[name] = cmp.Or(m.names[name], c.unlessKept()) // if the name is ambiguous, assume the masked column
 			for _, w := range wordsOf(t.Relation + " " + name) {

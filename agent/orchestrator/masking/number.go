@@ -134,6 +134,7 @@ func (p *permuter) numeric(dst, v []byte) []byte {
 	if len(v) == 0 || !isDigit(v[0]) {
 		return p.special(dst, v)
 	}
+
 	mantissa := v
 	if n := bytes.IndexAny(v, "eE"); n > 0 { // an exponent, as in JSON
 		mantissa = v[:n]
@@ -142,6 +143,7 @@ func (p *permuter) numeric(dst, v []byte) []byte {
 	if fraction = bytes.TrimRight(fraction, "0"); len(fraction) == 0 {
 		return append(append(dst, p.number10(bytes.Clone(whole), negative)...), v[len(whole):]...)
 	}
+
 	digits := slices.Concat(whole, fraction)
 	if whole[0] == '0' { // 0.05 may become 0.73, but not 1.3
 		p.decimals(digits[len(whole):], false, true)

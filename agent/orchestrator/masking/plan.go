@@ -157,6 +157,7 @@ func (p *planner) plan() Plan {
 			partitions[root] = append(partitions[root], r.Label())
 		}
 	}
+
 	for _, r := range p.tables {
 		if p.root(r) != r {
 			continue

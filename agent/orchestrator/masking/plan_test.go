@@ -123,6 +123,7 @@ func TestRefusals(t *testing.T) {
 	for i, c := range refusals {
 		ddl += fmt.Sprintf("CREATE SCHEMA no%d; SET search_path = no%[1]d, public; CREATE TABLE t %s;", i, c.table)
 	}
+
 	for i, c := range allowed {
 		ddl += fmt.Sprintf("CREATE SCHEMA yes%d; SET search_path = yes%[1]d, public; CREATE TABLE t %s;", i, c.table)
 	}
@@ -131,6 +132,7 @@ func TestRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	plan := func(schema, rules string) error {
 		one := Schema{Encoding: all.Encoding}
 		one.Composites = all.Composites
@@ -143,6 +145,7 @@ func TestRefusals(t *testing.T) {
 			Options{})
 		return err
 	}
+
 	for i, c := range refusals {
 		err := plan(fmt.Sprint("no", i), c.rule)
 		if err == nil {
@@ -154,6 +157,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s, %s: %s %q %s: %s; %s", c.table, c.rule, e.Code, e.Column, e.Message, e.Detail, e.Hint)
 		}
 	}
+
 	for i, c := range allowed {
 		if err := plan(fmt.Sprint("yes", i), c.rule); err != nil {
 			t.Errorf("%s, %s: %v: %s", c.table, c.rule, err, sqlerr.From(err).Detail)
@@ -187,6 +191,7 @@ func TestStrict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	labels, err := ReadLabels(t.Context(), ask(t, s, "postgres"))
 	if err != nil {
 		t.Fatal(err)
@@ -195,6 +200,7 @@ func TestStrict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	plan, err := Make(schema, rules, Options{Mode: Strict})
 	if err != nil {
 		t.Fatalf("%v: %s", err, sqlerr.From(err).Detail)
@@ -206,6 +212,7 @@ func TestStrict(t *testing.T) {
 		}
 		got = append(got, table.Relation+" open: "+strings.Join(table.Open, " ")+strings.Join(table.Partitions, " "))
 	}
+
 	want := []string{
 		"public.customers.address default: strict", "public.customers.born default: strict",
 		"public.customers.data default: strict", "public.customers.email " +
@@ -222,6 +229,7 @@ func TestStrict(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the plan is\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
+
 	again, err := Make(schema, rules, Options{Mode: Strict})
 	one, _ := plan.JSON()
 	two, _ := again.JSON()
@@ -256,6 +264,7 @@ func TestPolicies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		labels, err := ReadLabels(t.Context(), ask(t, s, "postgres"))
 		if err != nil {
 			t.Fatal(err)
@@ -264,6 +273,7 @@ func TestPolicies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		plan, err := Make(schema, rules, Options{})
 		if err != nil {
 			t.Fatal(err)

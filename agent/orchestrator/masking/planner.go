@@ -104,6 +104,7 @@ func (p *planner) groupAndDecide() {
 	for _, c := range p.order {
 		c.lead().nulled = c.lead().nulled || c.rule != nil && c.rule.Method == Null
 	}
+
 	for _, c := range p.order {
 		c.nulled = c.lead().nulled
 	}
@@ -112,6 +113,7 @@ func (p *planner) groupAndDecide() {
 			p.joinReference(r, f)
 		}
 	}
+
 	groups := map[*columnState][]*columnState{}
 	for _, c := range p.order {
 		groups[c.lead()] = append(groups[c.lead()], c)
@@ -161,6 +163,7 @@ func (p *planner) decide(group []*columnState) {
 			return
 		}
 	}
+
 	switch {
 	case from != nil:
 		for _, c := range group {
@@ -182,6 +185,7 @@ func (p *planner) decide(group []*columnState) {
 			slices.Contains([]string{"auth_name", "srtext", "proj4text"}, c.info.Name) {
 			rule, why = Rule{Method: Keep}, "coordinate systems of PostGIS"
 		}
+
 		for _, c := range group {
 			if by := p.listedBy(c); by != "" {
 				rule, why = Rule{Method: Keep}, by

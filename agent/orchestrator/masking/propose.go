@@ -33,6 +33,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 	if err != nil {
 		return nil, err
 	}
+
 	strict, proposed := decided(schema, rules, Strict), map[columnKey]Proposal{}
 	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values columnSample) {
 		c := strict.cells[columnKey{t.Relation, name}]
@@ -47,6 +48,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 			p = Proposal{Rule: c.ruleUsing(Method(s.Rule)), Reason: fmt.Sprintf("looks personal: %s (%s)", s.Looks, s.Evidence),
 				personal: true}
 		}
+
 		if names := builtIn(c, values); len(names) > 0 {
 			p = Proposal{Rule: c.ruleUsing(Except), Reason: "has the names of built-in accounts", personal: true}
 			p.Arguments = names
@@ -158,6 +160,7 @@ func (p *planner) relax(c *columnState, e *sqlerr.Error, proposed map[columnKey]
 		private = private || looksPersonal[at] || personal(member.info.Name, typeName(member.info)) != ""
 		delete(proposed, at)
 	}
+
 	reason, _, _ := strings.Cut(e.Detail, " Its rule comes from")
 	next := Proposal{Rule: c.ruleUsing(Keep), Reason: "cannot be masked: " + reason, forced: true, Undecided: private}
 	switch {

@@ -58,6 +58,7 @@ func Resolve(decisions []Decision, schema Schema, history []change.Lineage) []De
 			r.record(d.ID, d.Column)
 		}
 	}
+
 	var out []Decision
 	for i := range schema.Relations {
 		table := &schema.Relations[i]
@@ -72,6 +73,7 @@ func Resolve(decisions []Decision, schema Schema, history []change.Lineage) []De
 			}
 		}
 	}
+
 	for i := range decisions {
 		d := &decisions[i]
 		later := func(other *Decision) bool { return other.Request > d.Request && !other.Elsewhere }
@@ -165,6 +167,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 		r := &schema.Relations[i]
 		l.tables[r.OID], l.labels[r.Label()] = r, r
 	}
+
 	for _, t := range history {
 		l.parents[t.OID] = t.FormerParents
 		names := map[int16][]string{}
@@ -178,6 +181,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 				l.record(ColumnID{t.OID, number}, name)
 			}
 		}
+
 		for number, all := range names {
 			all = slices.Compact(all)
 			table := l.tables[t.OID]
@@ -188,6 +192,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 			}
 		}
 	}
+
 	for _, r := range schema.Relations { // capture knows a partitioned table's columns only from its partitions
 		for _, oid := range l.withAncestors(r.OID) {
 			for _, c := range r.Columns {
@@ -203,6 +208,7 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 func (l *lineage) aliases(table *catalog.Table, c catalog.Column, formerParents []uint32) (names []string, ids []ColumnID) {
 	ids = []ColumnID{{table.OID, c.Number}}
 	names = append([]string{table.Label() + "." + c.Name}, l.names[ids[0]]...)
+
 	// Either table may have renamed the column since it was detached, so any name that both have had is a match.
 	shared := func(name string) bool { return slices.Contains(l.bare[table.OID][c.Number], name) }
 	for _, former := range formerParents {
@@ -220,6 +226,7 @@ func (l *lineage) aliases(table *catalog.Table, c catalog.Column, formerParents 
 			}
 		}
 	}
+
 	for i := 0; i < len(names); i++ {
 		for _, name := range l.dropped[names[i]] {
 			if !slices.Contains(names, name) {
@@ -238,6 +245,7 @@ func CheckReplaced(rules []Decision, schema Schema) error {
 	for _, d := range rules {
 		ruled[d.QualifiedColumn()] = true
 	}
+
 	for _, d := range rules {
 		table := l.labels[d.Relation()]
 		if !d.masks() || d.Elsewhere || table == nil || table.PartitionKey == "" || l.tables[d.ID.Table] != nil {

@@ -47,6 +47,7 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 	if err != nil {
 		return nil, err
 	}
+
 	out := &maskedRows{Rows: rows, worker: s.masker.worker(), masker: s.masker}
 	for _, f := range rows.Fields() {
 		c, err := s.masker.column(name, f.Name)

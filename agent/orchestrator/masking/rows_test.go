@@ -79,6 +79,7 @@ func TestKinds(t *testing.T) {
 				using == "noise '3 days'" && f != days && f != moments:
 				continue
 			}
+
 			plan := Plan{Tables: []Table{{Relation: "public.t", Columns: []Column{c}}}}
 			m, err := New(plan, key)
 			if err != nil {
@@ -95,6 +96,7 @@ func TestKinds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for range 2 {
 				b, err := rows.Next(t.Context())
 				if err != nil {
@@ -192,6 +194,7 @@ func BenchmarkRows(b *testing.B) {
 			c.Bytes = append(c.Bytes, []byte(v))
 		}
 	}
+
 	for i := range names {
 		store.fields = append(store.fields, result.Field{Name: strconv.Itoa(i)})
 	}
@@ -206,10 +209,12 @@ func BenchmarkRows(b *testing.B) {
 					}
 				}
 			}
+
 			m, err := New(Plan{Tables: []Table{table}}, key)
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			wrapped := m.Store(store, []change.Relation{{OID: 1, Schema: "public", Name: "t"}})
 			var from, to syscall.Rusage
 			_ = syscall.Getrusage(syscall.RUSAGE_SELF, &from)

@@ -288,6 +288,7 @@ func (r *rewriter) name(i int) {
 			r.relation = t.Value + "." + r.at(i+2).Value
 		}
 	}
+
 	if before.Is("as") && r.definition {
 		r.masker.rename(r.at(i-2), t.Value)
 	}

@@ -105,6 +105,7 @@ func TestStatements(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := newPermuter(key)
 	expand := func(s string) string {
 		return marked.ReplaceAllStringFunc(s, func(part string) string {
@@ -112,6 +113,7 @@ func TestStatements(t *testing.T) {
 			return masked[1 : len(masked)-1]
 		})
 	}
+
 	for i, c := range slices.Concat(statements, definitions) {
 		got := m.Statement(original(c))
 		if i >= len(statements) {

@@ -99,6 +99,7 @@ func (p *planner) describeFields(c *Column, all bool) {
 	if composite == nil {
 		return
 	}
+
 	var fields []Column
 	for _, info := range composite.Columns {
 		field := Column{Name: info.Name, Type: typeName(info), Using: string(Keep)}
@@ -115,6 +116,7 @@ func (p *planner) describeFields(c *Column, all bool) {
 		}
 		fields = append(fields, field)
 	}
+
 	c.Type, c.Fields = "record", fields
 	if array {
 		c.Type = "_record"

@@ -47,6 +47,7 @@ func TestStrictKinds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, sqlerr.From(err).Detail)
 	}
+
 	var kept []string
 	for _, table := range plan.Tables {
 		kept = append(kept, table.Open...)
@@ -56,6 +57,7 @@ func TestStrictKinds(t *testing.T) {
 			}
 		}
 	}
+
 	want := "SequelizeMeta.name flyway_schema_history.script flyway_schema_history.version schema_migrations.version " +
 		"spatial_ref_sys.srtext capacity phone_id phone_verified_at range tax_id id"
 	if got := strings.Join(kept, " "); got != want {
@@ -65,6 +67,7 @@ func TestStrictKinds(t *testing.T) {
 	if text, err := plan.JSON(); err != nil || json.Unmarshal(text, &stored) != nil {
 		t.Fatal(err)
 	}
+
 	m, err := New(stored, key)
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +82,7 @@ func TestStrictKinds(t *testing.T) {
 			}
 		}
 	}
+
 	got := s.Query(t, "postgres", `SELECT (address).floor, (address).note IS NULL, length((address).street), address::text = earlier[1]::text,
 		cardinality((address).tags), xpath_exists('/p/br', doc), numnode(query) FROM t`)[0]
 	if want := "77 t 19 t 2 t 6"; strings.Join(got, " ") != want {
@@ -142,6 +146,7 @@ func TestPropose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, p := range found {
 		rules = append(rules, p.Rule)
@@ -150,6 +155,7 @@ func TestPropose(t *testing.T) {
 		}
 		got = append(got, p.Column+":"+string(p.Method))
 	}
+
 	want := "filter:null home: hotline: login:except mail:email mail_notification:keep phone:null role:email ssn:undecided start:keep " +
 		"timezone:keep type:keep url:keep"
 	if strings.Join(got, " ") != want {

@@ -126,6 +126,7 @@ func (s *tableSample) read(ctx context.Context, store Store, oid uint32, asOf hi
 		return err
 	}
 	defer rows.Close()
+
 	targets := map[int]*columnSample{}
 	for i, f := range rows.Fields() {
 		if slices.Contains(s.open, f.Name) {
@@ -133,6 +134,7 @@ func (s *tableSample) read(ctx context.Context, store Store, oid uint32, asOf hi
 			targets[i] = s.columns[f.Name]
 		}
 	}
+
 	for batch, err := range result.Batches(ctx, rows) {
 		if err != nil {
 			return err
@@ -211,6 +213,7 @@ func detect(name, typeName string, c columnSample) (Suggestion, bool) {
 		if !named && (matches == 0 || !l.strong && matches*5 < values) {
 			continue
 		}
+
 		var evidence []string
 		if named {
 			evidence = append(evidence, "its name")
@@ -218,6 +221,7 @@ func detect(name, typeName string, c columnSample) (Suggestion, bool) {
 		if matches > 0 {
 			evidence = append(evidence, fmt.Sprintf("%d of %d values", matches, values))
 		}
+
 		method := l.method
 		if f, _ := familyOf(typeName); !c.text || f != textual && typeName != "" {
 			method = Default

@@ -48,11 +48,13 @@ func TestSuggest(t *testing.T) {
 		}
 		store.batch.Columns = append(store.batch.Columns, column)
 	}
+
 	found, err := Plan{Tables: []Table{table}}.Suggest(t.Context(), store,
 		[]change.Relation{{OID: 1, Schema: "public", Name: "t"}}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got := map[string]string{}
 	for _, s := range found {
 		_, using, _ := strings.Cut(s.Rule, " USING")

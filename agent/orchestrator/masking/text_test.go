@@ -82,6 +82,7 @@ func TestTextKeepsForm(t *testing.T) {
 		}
 		values = append(values, b.String())
 	}
+
 	p, q := newPermuter(key), newPermuter(other)
 	for _, v := range values {
 		masked := string(p.text(nil, []byte(v)))
@@ -94,6 +95,7 @@ func TestTextKeepsForm(t *testing.T) {
 		if classesOf(masked) != classesOf(v) {
 			t.Errorf("%q became %q, of other classes", v, masked)
 		}
+
 		if again := string(newPermuter(key).text(nil, []byte(v))); again != masked {
 			t.Errorf("%q became %q and %q", v, masked, again)
 		}
@@ -181,12 +183,14 @@ func TestNumbers(t *testing.T) {
 		}
 		seen[masked] = true
 	}
+
 	for _, v := range []int64{2147483647, -2147483648, 9223372036854775807, -9223372036854775808} {
 		if masked := p.integer(v); len(fmt.Sprint(masked)) != len(fmt.Sprint(v)) || masked>>31>>1 != v>>31>>1 &&
 			v>>32 == v>>63 {
 			t.Errorf("%d became %d", v, masked)
 		}
 	}
+
 	decimals := map[string]bool{}
 	for v := range 20000 {
 		text := fmt.Sprintf("%d.%02d", v/100, v%100)
@@ -196,6 +200,7 @@ func TestNumbers(t *testing.T) {
 		}
 		decimals[masked] = true
 	}
+
 	days := map[int64]bool{}
 	for v := int64(-400); v < 800; v++ {
 		masked := p.date(v)

@@ -80,6 +80,7 @@ func (p *planner) verify() {
 			p.verifyMethod(c)
 		}
 	}
+
 	for _, r := range p.tables {
 		masked := map[string]*Column{}
 		for _, info := range r.Columns {

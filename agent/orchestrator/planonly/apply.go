@@ -121,6 +121,7 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	for i, s := range all {
 		here[key{s.Schema, s.Table, s.Index, s.Toast}] = &all[i]
 	}
+
 	add := func(s *storage, z Size, levels int, list []Column) {
 		if s == nil {
 			return
@@ -130,6 +131,7 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 			columns = append(columns, column{Relation: s.OID, Column: c})
 		}
 	}
+
 	for _, t := range to.Tables {
 		add(here[key{t.Schema, t.Name, "", false}], t.Size, -1, t.Columns)
 		if t.ToastPages > 0 {

@@ -68,6 +68,7 @@ func BenchmarkTerabyte(b *testing.B) {
 			  md5('e' || x), x %% 999, 'g' || x %% 200 FROM generate_series(1, 1000) x;
 			CREATE INDEX ON t%[1]d (a); CREATE INDEX ON t%[1]d (c);`, i)
 	}
+
 	pg.Exec(b, "now", ddl.String())
 	pg.Exec(b, "now", "VACUUM ANALYZE")
 	begin := time.Now()
@@ -77,6 +78,7 @@ func BenchmarkTerabyte(b *testing.B) {
 	for _, t := range now.Tables {
 		rows[t.Relation()] = 23e6
 	}
+
 	s := emptyCopy(b, pg, "now", "plan")
 	pg.Exec(b, "postgres", "CHECKPOINT")
 	before, _ := usage(b, pg.Dir())
@@ -91,6 +93,7 @@ func BenchmarkTerabyte(b *testing.B) {
 		b.ReportMetric(after-before, "MB")
 		b.ReportMetric(apparent/1e6, "apparent-TB")
 	}
+
 	b.ReportMetric(reading, "read-s")
 	begin = time.Now()
 	if _, err := s.Changes(within(b), planonly.Outlook{From: now, Until: now.At.AddDate(0, 0, 1),

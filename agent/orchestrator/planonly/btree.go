@@ -60,6 +60,7 @@ func treePage(page []byte, level, child uint32, root bool) {
 		put16(page[upper+2:], uint16(child))
 		put16(page[upper+6:], pivotSize|pivot)
 	}
+
 	put16(page[12:], uint16(lower))
 	put16(page[14:], uint16(upper))
 	put16(page[16:], pageSize-specialSize)

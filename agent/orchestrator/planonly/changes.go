@@ -71,6 +71,7 @@ func (c *comparison) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var flips []int
 	for _, i := range slices.Sorted(maps.Keys(then)) {
 		a, b := now[i], then[i]
@@ -147,11 +148,13 @@ func (c *comparison) bisect(ctx context.Context, from, until time.Time, statemen
 		}
 		return nil
 	}
+
 	middle := from.Add((until.Sub(from) / 2).Round(day))
 	plans, err := c.plans(ctx, middle, statements)
 	if err != nil {
 		return err
 	}
+
 	var early, late []int
 	for _, i := range statements {
 		if plan, ok := plans[i]; ok && plan.Text(describe) != c.changes[i].PlanNow {

@@ -36,6 +36,7 @@ func TestChanges(t *testing.T) {
 			{Text: "VACUUM orders", Rate: 10},
 			{Text: "SELECT * FROM customers WHERE id = bad()", Rate: 10},
 		}}
+
 	begin := time.Now()
 	changes, err := s.Changes(within(t), o)
 	if err != nil {
@@ -57,6 +58,7 @@ func TestChanges(t *testing.T) {
 		if c.FlipsAt.IsZero() {
 			continue
 		}
+
 		for days, changed := range map[int]bool{-1: false, 0: true} {
 			o := o
 			o.Until = c.FlipsAt.AddDate(0, 0, days)
@@ -70,6 +72,7 @@ func TestChanges(t *testing.T) {
 			}
 		}
 	}
+
 	if got := pg.Query(t, "plan", "EXPLAIN SELECT * FROM orders")[0][0]; !strings.Contains(got, "Seq Scan on orders") ||
 		pg.Query(t, "plan", "SELECT pg_relation_size('orders')")[0][0] != "0" {
 		t.Errorf("the server was changed: %s", got)

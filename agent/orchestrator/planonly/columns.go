@@ -46,6 +46,7 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 		if i < 0 || parent == nil || parent == t {
 			continue
 		}
+
 		pc := parent.Column(r.ParentColumns[i])
 		if pc == nil {
 			continue
@@ -53,6 +54,7 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 		m := *p.trend(parent, pc)
 		m.old, m.parents = math.Min(1, 1/m.distinct), true
 		m.lasting = c.Correlation != nil && math.Abs(*c.Correlation) < 0.8
+
 		// As the number of children per parent grows, fewer parents have no children.
 		now, then := p.rows(t)
 		parents := pc.count(parent.Size.Rows)
@@ -80,10 +82,12 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if span <= 0 || high < at-math.Max(0.1*span, 86400) {
 		return nil
 	}
+
 	now, then := p.rows(t)
 	if now == 0 || then == 0 || ahead <= 0 {
 		return nil
 	}
+
 	added, to := math.Max(then-now, math.Min(now*ahead/span, then)), math.Max(high, at)+ahead
 	if bounded := p.timePartition(t); bounded != nil {
 		if then <= now {
@@ -96,6 +100,7 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 		added, to = then-now, max(high, min(to, last))
 		ahead = to - high
 	}
+
 	m := &columnTrend{old: 1 - added/then, kept: math.Min(1, (then-added)/now), from: high, to: to}
 	m.days = c.Type == "date"
 	m.distinct = m.kept + ahead/span
@@ -179,6 +184,7 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	if now == 0 || then == 0 || now == then && p.to.At.Equal(p.from.At) {
 		return out
 	}
+
 	m := p.trend(t, c)
 	distinct := math.Min(c.count(now)*m.distinct, then*(1-c.NullFraction))
 	if c.Distinct <= -0.999*(1-c.NullFraction) && m.distinct >= 0.999*then/now {
@@ -190,6 +196,7 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	if m.days && !math.IsNaN(m.from) {
 		out.addDays(m)
 	}
+
 	if estimated := out.estimate(c, m, distinct, then); estimated < distinct {
 		distinct = estimated
 		out.setDistinct(distinct, then)
@@ -198,6 +205,7 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	if math.IsNaN(m.from) || len(all) == 0 {
 		return out
 	}
+
 	later := all.youngest(m.kept, m.old*(1-c.NullFraction))
 	later = append(later, valueRange{m.from, m.to, (1 - m.old) * (1 - c.NullFraction)})
 	s := scales[c.Type]

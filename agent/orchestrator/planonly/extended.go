@@ -152,6 +152,7 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 	if len(out) == 0 {
 		return nil
 	}
+
 	fill := fillExtendedSQL
 	if major(tx.Conn()) < 15 {
 		fill = strings.NewReplacer(", stxdinherit", "", ", coalesce(r.inherited, false)", "").Replace(fill)

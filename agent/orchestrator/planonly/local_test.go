@@ -33,6 +33,7 @@ func TestInstance(t *testing.T) {
 		}
 		return filepath.Join(dir, name)
 	}
+
 	dump := func(section string) string {
 		out, err := pg.Command(within(t), "pg_dump", "--section="+section, "shop").Output()
 		if err != nil {
@@ -40,6 +41,7 @@ func TestInstance(t *testing.T) {
 		}
 		return keep(section, out)
 	}
+
 	server := hosttest.New(t, "plan", host.Spec{Settings: inside.BulkLoadSettings(nil, 1<<30)})
 	_, err := server.Prepare(within(t), "plan", restore.Database{},
 		keep("roles", []byte("CREATE ROLE postgres; CREATE ROLE clerk LOGIN;")), dump("pre-data"))
@@ -50,6 +52,7 @@ func TestInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	post, err := os.ReadFile(dump("post-data"))
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +61,7 @@ func TestInstance(t *testing.T) {
 	if err := restore.Exec(within(t), conn.PgConn(), sql); err != nil {
 		t.Fatal(err)
 	}
+
 	now := read(t, pg, "shop", nil)
 	s := planonly.Server{Conn: conn, Files: server}
 	if err := s.Apply(within(t), now.Project(planonly.Projection{At: now.At.AddDate(0, 0, 90),
@@ -70,11 +74,13 @@ func TestInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	client, err := server.ConnectAs(within(t), "clerk", "plan")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close(within(t))
+
 	for _, sql := range []string{"SELECT * FROM orders", "UPDATE orders SET note = ''"} {
 		var plan string
 		if err := client.QueryRow(within(t), "EXPLAIN "+sql).Scan(&plan); err != nil {
@@ -84,6 +90,7 @@ func TestInstance(t *testing.T) {
 			t.Errorf("the plan is %s", plan)
 		}
 	}
+
 	_, err = client.Exec(within(t), "UPDATE orders SET note = ''")
 	if e := new(pgconn.PgError); !errors.As(err, &e) || e.Code != "25006" {
 		t.Errorf("an UPDATE gives %v", err)

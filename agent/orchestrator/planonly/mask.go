@@ -19,6 +19,7 @@ func maskTables(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error
 				return err
 			}
 		}
+
 		for _, x := range t.Indexes {
 			hidden := func(v string) string {
 				for _, column := range x.Uses {
@@ -43,6 +44,7 @@ func maskColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 	if !isArray { // tsvector lexemes, which PostgreSQL sorts by length first
 		element, order = "text", `octet_length(t), t COLLATE "C"`
 	}
+
 	for _, list := range []struct {
 		values      *[]string
 		kind, order string
@@ -56,6 +58,7 @@ func maskColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 		if slices.Equal(masked, *list.values) {
 			continue
 		}
+
 		values, places, err := castAndSort(ctx, tx, masked, list.kind, list.order)
 		if err != nil {
 			return err
@@ -68,6 +71,7 @@ func maskColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 			}
 		}
 	}
+
 	if len(c.Common) == 0 {
 		c.CommonFreqs = nil
 	}

@@ -205,6 +205,7 @@ func timeChoices(param statement.Parameter, endsRange bool) (all []choice) {
 			return scales[c.Type].format(start), true
 		})
 	}
+
 	if param.Distance != "" { // an operand that is no interval: a number of days, or the application's clock
 		all = append(all, constant("7"), func(_ *Column, at time.Time) (string, bool) {
 			return at.Format(time.RFC3339), true

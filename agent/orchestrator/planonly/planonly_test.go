@@ -58,11 +58,13 @@ func TestCopiedStatistics(t *testing.T) {
 	for _, sql := range strings.Split(file(t, "types.sql"), ";\n") {
 		pg.Exec(t, "now", sql)
 	}
+
 	statistics := read(t, pg, "now", nil)
 	kept, err := json.Marshal(statistics)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var again planonly.Statistics
 	if err := json.Unmarshal(kept, &again); err != nil {
 		t.Fatal(err)
@@ -70,6 +72,7 @@ func TestCopiedStatistics(t *testing.T) {
 	if !reflect.DeepEqual(statistics, again) {
 		t.Error("statistics are not the same after JSON")
 	}
+
 	s := emptyCopy(t, pg, "now", "copy")
 	for range 2 {
 		if err := s.Apply(within(t), again); err != nil {
@@ -80,6 +83,7 @@ func TestCopiedStatistics(t *testing.T) {
 	if err := s.Apply(within(t), again); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, q := range []string{
 		"SELECT * FROM pg_stats WHERE schemaname = 'public' ORDER BY tablename, attname, inherited",
 		`SELECT relname, relpages, reltuples, relallvisible, pg_relation_size(oid) FROM pg_class
@@ -100,6 +104,7 @@ func TestCopiedStatistics(t *testing.T) {
 			}
 		}
 	}
+
 	pg.Restart(t)
 	for _, q := range []string{
 		"SELECT * FROM kinds WHERE id = 7", "SELECT * FROM kinds WHERE a = 'v3'", "SELECT * FROM kinds WHERE lower(a) = 'v3'",
@@ -133,6 +138,7 @@ func TestReadAsRole(t *testing.T) {
 	if s := want.Settings; s["geqo_effort"] != "3" || s["random_page_cost"] != "1.25" || s["autovacuum"] != "" {
 		t.Errorf("settings that decide about plans: %v", s)
 	}
+
 	conn := pg.Conn(t, "now")
 	if _, err := conn.Exec(within(t), "SET ROLE reader"); err != nil {
 		t.Fatal(err)
@@ -141,6 +147,7 @@ func TestReadAsRole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want.At, got.At = time.Time{}, time.Time{}
 	want.Tables[0].Extended, got.Tables[0].Extended = nil, nil
 	if !reflect.DeepEqual(want, got) {
@@ -201,6 +208,7 @@ func TestMask(t *testing.T) {
 		}
 		return strings.Repeat("x", 1+len(value)%3) + value[len(value)-1:]
 	})
+
 	kept, err := json.Marshal(s)
 	if err != nil {
 		t.Fatal(err)
@@ -210,6 +218,7 @@ func TestMask(t *testing.T) {
 			t.Errorf("statistics contain %s", secret)
 		}
 	}
+
 	copied := emptyCopy(t, pg, "now", "copy")
 	if err := copied.Apply(within(t), s); err != nil {
 		t.Fatal(err)
@@ -239,6 +248,7 @@ func TestMaskedElements(t *testing.T) {
 			return c
 		}, value)
 	}
+
 	copied := emptyCopy(t, pg, "now", "copy")
 	if err := copied.Apply(within(t), read(t, pg, "now", mirrored)); err != nil {
 		t.Fatal(err)

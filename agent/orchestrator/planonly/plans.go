@@ -31,6 +31,7 @@ func describe(n statement.Plan) string {
 	case n.Type == "Nested Loop" && n.Join != "Inner":
 		out += " " + n.Join + " Join"
 	}
+
 	if n.Partial == "Partial" || n.Partial == "Finalize" {
 		out = n.Partial + " " + out
 	}
@@ -77,10 +78,12 @@ func difference(now, then statement.Plan) string {
 			out = append(out, scan+" -> "+other)
 		}
 	}
+
 	if len(out) > 0 {
 		slices.Sort(out)
 		return strings.Join(out, ", ")
 	}
+
 	gone, come := without(stepsBefore, stepsAfter), without(stepsAfter, stepsBefore)
 	switch {
 	case len(gone) > 0 && len(come) > 0:

@@ -91,12 +91,14 @@ func (p *projector) table(t *Table) Table {
 	for i := range t.Columns {
 		out.Columns[i] = p.column(t, &t.Columns[i], now, then)
 	}
+
 	if t.Partitioned {
 		out.Size.Rows = then
 	} else {
 		out.Size = heap(t, now, then)
 		out.ToastPages = int64(math.Ceil(float64(t.ToastPages) * p.growth(t)))
 	}
+
 	out.Indexes = make([]Index, len(t.Indexes))
 	for i, x := range t.Indexes {
 		x.Expressions = make([]Column, len(x.Expressions))
@@ -108,6 +110,7 @@ func (p *projector) table(t *Table) Table {
 		}
 		out.Indexes[i] = x
 	}
+
 	out.Extended = make([]Extended, len(t.Extended))
 	for i, x := range t.Extended {
 		out.Extended[i] = x.project(t, &out, then)

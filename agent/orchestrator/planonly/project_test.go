@@ -70,6 +70,7 @@ func TestProjectColumns(t *testing.T) {
 		if common := fmt.Sprint(got.Common, " ", got.CommonFreqs); common != x.common {
 			t.Errorf("%s: most common values are %s, want %s", x.name, common, x.common)
 		}
+
 		high := ""
 		if n := len(got.Histogram); n > 0 {
 			high = got.Histogram[n-1]

@@ -28,6 +28,7 @@ func (c *Column) keepCommon(now *Column, m *columnTrend) {
 	if m.parents {
 		copies = math.Max(1, 1/m.old)
 	}
+
 	s := scales[c.Type]
 	invent := m.parents && s.whole && !math.IsNaN(m.from)
 	var due float64 // list entries allotted so far

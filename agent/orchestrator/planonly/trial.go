@@ -68,6 +68,7 @@ func (t *Trial) Install(ctx context.Context, to Statistics) error {
 	if err := t.Tx.QueryRow(ctx, "SELECT current_setting('data_checksums')::bool").Scan(&checksums); err != nil {
 		return err
 	}
+
 	sizes, columns := match(all, to)
 	for _, x := range sizes {
 		if x.File == 0 {
@@ -78,6 +79,7 @@ func (t *Trial) Install(ctx context.Context, to Statistics) error {
 			return err
 		}
 	}
+
 	const clear = "DELETE FROM pg_statistic WHERE starelid IN (SELECT oid FROM json_to_recordset($1) r(oid oid))"
 	if err := execWithRows(ctx, t.Tx, sizes, sizesSQL, clear); err != nil {
 		return err

@@ -92,10 +92,12 @@ func compare(t testing.TB, pg *pgtest.Server, schema string, first, all int) tru
 	for _, table := range read(t, pg, then, nil).Tables {
 		to.Rows[table.Relation()] = table.Size.Rows
 	}
+
 	s := emptyCopy(t, pg, now, schema+"_plan")
 	if err := s.Apply(within(t), statistics.Project(to)); err != nil {
 		t.Fatal(err)
 	}
+
 	var r truth
 	for _, q := range strings.Split(strings.TrimSpace(file(t, schema+".queries")), "\n") {
 		q = strings.ReplaceAll(q, "{then}", to.At.Format(time.DateOnly))

@@ -54,6 +54,7 @@ func (c *Column) values() distribution {
 	if !ok {
 		return nil
 	}
+
 	var all distribution
 	rest := 1 - c.NullFraction
 	for i, v := range c.Common {
@@ -64,6 +65,7 @@ func (c *Column) values() distribution {
 		all = append(all, valueRange{x, x, c.CommonFreqs[i]})
 		rest -= c.CommonFreqs[i]
 	}
+
 	for i := 1; i < len(c.Histogram); i++ {
 		from, ok1 := s.parse(c.Histogram[i-1])
 		to, ok2 := s.parse(c.Histogram[i])

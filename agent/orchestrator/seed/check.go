@@ -102,6 +102,7 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 			byRoot[t.oid] = t.parents
 		}
 	}
+
 	if scales == nil {
 		return nil
 	}
@@ -109,6 +110,7 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	keys := []parents{}
 	for _, t := range tables {
 		for _, p := range byRoot[t.Root] {
@@ -116,6 +118,7 @@ func (f *finisher) scaleStatistics(ctx context.Context) error {
 			keys = append(keys, p)
 		}
 	}
+
 	given, err := json.Marshal(scales)
 	known, failed := json.Marshal(keys)
 	if err = errors.Join(err, failed); err == nil {
@@ -133,6 +136,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	filled := map[string]bool{}
 	for _, l := range uses {
 		if l.Partition {
@@ -146,6 +150,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 		if filled[l.Sequence] { // shared with another column
 			other = fmt.Sprintf(" AND v %s (SELECT last_value FROM %s)", further, l.Sequence)
 		}
+
 		tag, err := f.db.Exec(ctx,
 			fmt.Sprintf("SELECT setval(%s, least(greatest(v, %d), %d)) FROM (SELECT %s(%s)::bigint AS v FROM %s) s "+
 				"WHERE v IS NOT NULL%s",
@@ -200,6 +205,7 @@ func (r *Report) addTable(t *table, size int64, p constraintCounts) {
 	if projected < 0 {
 		projected = t.source
 	}
+
 	verdict := "exact"
 	if t.actual != projected {
 		verdict = fmt.Sprintf("%+d against the projection", t.actual-projected)
@@ -211,6 +217,7 @@ func (r *Report) addTable(t *table, size int64, p constraintCounts) {
 		verdict += fmt.Sprintf("; a sample of %.2g %%, %.2g %% of it only because other rows refer to it",
 			100*float64(t.source)/float64(t.total), 100*float64(t.source-t.chosen)/float64(max(1, t.source)))
 	}
+
 	line := func(check, result string, bytes int64) {
 		r.Rows = append(r.Rows, Row{Relation: t.label(), SourceRows: t.source, ProjectedRows: projected,
 			ActualRows: t.actual, Bytes: bytes, Check: check, Result: result})

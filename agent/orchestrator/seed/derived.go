@@ -108,6 +108,7 @@ func (t *table) summaries() *summaries {
 			s.times = append(s.times, summary{sql: "max(" + c.at("c") + ")", text: "the latest " + c.name})
 		}
 	}
+
 	for _, f := range t.fks {
 		if at := f.parent.time; t.time == nil && at != nil && f.tag == "" {
 			s.times = append(s.times, summary{"max(" + at.at("v") + ")", "the latest " + f.parent.name + "." + at.name, f})
@@ -159,11 +160,13 @@ func (p inspector) testSummaries(ctx context.Context, child *table, f *foreignKe
 	for _, s := range all.numbers {
 		aggregates = append(aggregates, s.sql)
 	}
+
 	for _, t := range all.tallies {
 		for _, v := range t.values {
 			aggregates = append(aggregates, t.count(v))
 		}
 	}
+
 	stored, computed, err := p.sampleParents(ctx, child, f, numbers, summary{}, aggregates)
 	if err != nil {
 		return err
@@ -173,6 +176,7 @@ func (p inspector) testSummaries(ctx context.Context, child *table, f *foreignKe
 			child.summarizedBy = append(child.summarizedBy, &derived{column: c, child: child, ref: f, summary: s})
 		}
 	}
+
 	for _, s := range all.times {
 		if s.via == f {
 			continue
@@ -232,6 +236,7 @@ func (p inspector) sampleParents(ctx context.Context, child *table, f *foreignKe
 			values = append(values, "extract(epoch FROM min("+c.at("p")+"))")
 		}
 	}
+
 	var row []*float64
 	all := slices.Concat(stored, computed)
 	err = each(ctx, p.db.Conn, fmt.Sprintf(sqlFile("summaries"), columnList("t", f.columns), p.opts.sample(child),

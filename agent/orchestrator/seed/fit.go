@@ -15,6 +15,7 @@ func (s *summaries) explain(stored []float64, computed [][]float64) (summary, bo
 			return candidate, true
 		}
 	}
+
 	counts := computed[len(s.numbers):]
 	for _, t := range s.tallies {
 		signs, values := fitSigns(stored, counts[:len(t.values)])
@@ -76,6 +77,7 @@ func fitSigns(stored []float64, counts [][]float64) (signs, sums []float64) {
 		}
 		return total
 	}
+
 	for {
 		best, bestChange, least := -1, 0.0, errorWith(0, 0)
 		for k := range counts {

@@ -96,6 +96,7 @@ func (p inspector) numberBase(ctx context.Context, t *table, c *column) (int64, 
 	if t.m <= limit-top {
 		return top, nil
 	}
+
 	var gap *int64
 	err := p.db.scan(ctx, &gap, `SELECT min(k) FROM (SELECT k, lead(k, 1, %[3]d) OVER (ORDER BY k) - k - 1 AS room
 		FROM (SELECT DISTINCT %[1]s::bigint AS k FROM %[2]s WHERE %[1]s > 0 UNION SELECT 0) s) g WHERE room >= %[4]d`,
@@ -103,6 +104,7 @@ func (p inspector) numberBase(ctx context.Context, t *table, c *column) (int64, 
 	if err != nil {
 		return 0, err
 	}
+
 	if gap == nil {
 		return 0, sqlerr.New(sqlerr.NumericOutOfRange, "projected keys of %s.%s are out of range for type %s",
 			t.label(), c.name, c.typeName).
@@ -135,6 +137,7 @@ func (f *fresh) value(v, j string) string {
 			out = fmt.Sprintf("foreshadow_seed.renumber(%s::text, %d + %s, %d)", v, f.base, j, f.maxLength())
 		}
 	}
+
 	out += "::" + f.column.typeName
 	if f.blank {
 		return fmt.Sprintf("CASE WHEN %s::text <> '' THEN %s ELSE %[1]s END", v, out)

@@ -38,6 +38,7 @@ func (g *grower) grow(ctx context.Context) error {
 			g.indexer.queue <- t
 		}
 	}
+
 	for _, t := range slices.Backward(ordered) { // children first, because summaries can be nested
 		if t.updated() {
 			g.progress.step("grow", t.label())
@@ -92,6 +93,7 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 		r.censored = false
 		err = g.insert(ctx, r)
 	}
+
 	if hasState(err, checkViolation) && r.dated && (t.time == nil || t.fresh[t.time.name] == nil) {
 		reason := restore.Reason(serverError(err))
 		r.dated = false
@@ -115,12 +117,14 @@ func (g *grower) insert(ctx context.Context, r copies) error {
 		return g.db.execf(ctx, "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.ident(),
 			list, values, rows)
 	}
+
 	sql := fmt.Sprintf(`DROP TABLE IF EXISTS %[1]s; CREATE UNLOGGED TABLE %[1]s (LIKE %[2]s INCLUDING CONSTRAINTS INCLUDING GENERATED);
 		ALTER TABLE %[1]s ADD COLUMN "fs$j" bigint;
 		INSERT INTO %[1]s (%[3]s, "fs$j") SELECT %[4]s, d."fs$j" FROM %[5]s`, t.stageName, t.ident(), list, values, rows)
 	if err := g.db.exec(ctx, sql); err != nil {
 		return err
 	}
+
 	if err := g.expire(ctx, t); err != nil {
 		return err
 	}
@@ -178,6 +182,7 @@ func (g *grower) shrink(ctx context.Context) error {
 				break
 			}
 		}
+
 		if t.renewed > 0 && t.shrunk { // so that new rows reuse the space
 			if _, err := g.db.admin.Exec(ctx, "VACUUM "+t.ident()); err != nil {
 				return fmt.Errorf("vacuum %s: %w", t.label(), err)

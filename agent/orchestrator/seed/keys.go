@@ -71,6 +71,7 @@ func (p inspector) planKey(ctx context.Context, t *table, k *key) error {
 			refs = append(refs, f)
 		}
 	}
+
 	// A key that includes the creation time is unique because new rows have new times.
 	dated := t.time != nil && slices.Contains(k.columns, t.time.name) && t.reference(t.time.name) == nil &&
 		(t.time.precise() || len(k.columns) > 1)
@@ -78,6 +79,7 @@ func (p inspector) planKey(ctx context.Context, t *table, k *key) error {
 		c := t.column(name)
 		return t.reference(name) != nil || !freshable(c) || dated && c == t.time || len(refs) > 0 && preference(c) > 8
 	})
+
 	slices.SortStableFunc(own, func(x, y string) int { return preference(t.column(x)) - preference(t.column(y)) })
 	var c *column
 	var alone bool // the column is unique even without a constraint
@@ -90,6 +92,7 @@ func (p inspector) planKey(ctx context.Context, t *table, k *key) error {
 			return err
 		}
 	}
+
 	switch {
 	case alone:
 		return p.makeFresh(ctx, t, c)

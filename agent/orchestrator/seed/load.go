@@ -157,6 +157,7 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 			}
 			continue
 		}
+
 		if place.whole && l.partitionsCaptured(place.root) {
 			continue
 		}
@@ -196,6 +197,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	if len(columns) == 0 {
 		return nil
 	}
+
 	enc.progress = func(n int) {
 		l.progress.done.Add(int64(n))
 		l.progress.step("load", label)
@@ -205,6 +207,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	if enc.binary {
 		options = "FORMAT binary"
 	}
+
 	begin := "BEGIN"
 	switch {
 	case place.whole || l.begun[label]:
@@ -216,6 +219,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	if err := l.db.exec(ctx, begin); err != nil {
 		return err
 	}
+
 	tag, err := l.db.PgConn().CopyFrom(ctx, enc,
 		fmt.Sprintf("COPY %s (%s) FROM STDIN (%s)", ident, strings.Join(columns, ", "), options))
 	if enc.err != nil && !errors.Is(enc.err, io.EOF) {

@@ -31,10 +31,12 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 	if len(refs) == 0 {
 		return nil
 	}
+
 	found, err := p.readOwnerships(ctx, t, refs)
 	if err != nil {
 		return fmt.Errorf("count recent parents: %w", err)
 	}
+
 	var best ownership
 	for _, o := range found {
 		if s := t.subject; s != nil && o.refs[0] == s.foreignKey {
@@ -55,6 +57,7 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 			best = *o
 		}
 	}
+
 	t.owners, t.needed = best.refs, float64(best.parents) >= matchThreshold*float64(best.donors)
 	if i := slices.IndexFunc(refs, func(f *foreignKey) bool { return f.parent.tenant }); i >= 0 && t.shifts != nil {
 		t.tenantRef = refs[i]
@@ -97,6 +100,7 @@ func (p *planner) readOwnerships(ctx context.Context, t *table, refs []*foreignK
 		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s AND %[2]s.period = %[4]d", f.parent.planName, plan, f.inPlan(plan),
 			f.parent.periods)
 	}
+
 	if t.shifts != nil {
 		joins.WriteString(" WHERE " + t.inWindow())
 	}
@@ -105,6 +109,7 @@ func (p *planner) readOwnerships(ctx context.Context, t *table, refs []*foreignK
 		joins.String()); err != nil {
 		return nil, err
 	}
+
 	var out []*ownership
 	for i, f := range refs {
 		at := slices.IndexFunc(out, func(o *ownership) bool { return f.tag != "" && o.refs[0].tag == f.tag })

@@ -34,6 +34,7 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 	if err != nil {
 		return fmt.Errorf("find paths: %w", err)
 	}
+
 	for _, c := range candidates {
 		var filled, own, top, below int64
 		err := p.db.row(ctx, sqlFile("paths"), k.ident(), c.ident(), t.from(),

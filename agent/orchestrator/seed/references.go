@@ -34,6 +34,7 @@ func (p inspector) inferReferences(ctx context.Context, t *table, names tableNam
 		if noun == "" || c.generated || t.reference(c.name) != nil {
 			continue
 		}
+
 		guesses, err := p.polymorphic(ctx, t, noun, names)
 		if err != nil {
 			return err
@@ -105,6 +106,7 @@ func (p inspector) confirm(ctx context.Context, t *table, c *column, f *foreignK
 	if k == c || k.base != c.base && !f.asText && !(integer(k) && integer(c)) && !(textual(k) && textual(c)) {
 		return nil
 	}
+
 	f.name, f.inferred, f.columns, f.refColumns = c.name, true, []string{c.name}, []string{k.name}
 	var found float64 // applications use 0 or '' for no parent
 	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
@@ -113,6 +115,7 @@ func (p inspector) confirm(ctx context.Context, t *table, c *column, f *foreignK
 		f.parent.from(), f.untagged().on("p", "s")); err != nil {
 		return err
 	}
+
 	enough := 0.9
 	if f.parent.sampled { // a sample does not follow undeclared references
 		enough = 0.5 * float64(f.parent.source) / float64(f.parent.total)

@@ -43,6 +43,7 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 	if r.secured || k.spare != nil && !k.words {
 		movable = nil
 	}
+
 	for round := range repairRounds {
 		n, err := r.collisions(ctx, k)
 		if err != nil || n == 0 {
@@ -53,6 +54,7 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 				return err
 			}
 		}
+
 		if len(movable) == 0 || round == repairRounds-1 {
 			if renewed, err := r.renewText(ctx, k); renewed || err != nil {
 				return err

@@ -63,12 +63,14 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 		if err := p.keepFamilies(ctx, t); err != nil {
 			return err
 		}
+
 		var planned int64
 		if err := p.db.row(ctx, "SELECT coalesce(sum(copies), 0)::bigint, "+
 			"greatest(1, count(*) FILTER (WHERE period = %d)) FROM %s", t.periods, t.planName).
 			Scan(&planned, &t.donors); err != nil {
 			return err
 		}
+
 		switch {
 		case planned == t.m:
 			return nil

@@ -37,6 +37,7 @@ func (g *grower) rewind(ctx context.Context) error {
 		}
 		waiting = append(waiting, t)
 	}
+
 	for ; len(waiting) > 0; waiting = waiting[1:] {
 		for child, f := range g.shape.referencesTo(waiting[0]) {
 			if !f.parent.shrunk {
@@ -51,6 +52,7 @@ func (g *grower) rewind(ctx context.Context) error {
 			}
 		}
 	}
+
 	for _, t := range slices.Backward(g.shape.parentsFirst()) {
 		if err := g.rewindValues(ctx, t); err != nil {
 			return fmt.Errorf("rewind %s: %w", t.label(), err)
@@ -144,6 +146,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 			c.ident(), value, parent.stageName, join, f.on("p", "c"), condition))
 		return err
 	}
+
 	optional := t.created()
 	b := find(parent.fks, func(b *foreignKey) bool { return b.parent == t && b != f && len(b.columns) == 1 })
 	if optional && b != nil && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
@@ -153,12 +156,14 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 			return false, err
 		}
 	}
+
 	if !optional {
 		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", c.ident(), matchThreshold,
 			t.from()); err != nil {
 			return false, err
 		}
 	}
+
 	if optional && !c.notNull && !c.generated && !g.shape.secured {
 		if err := update("NULL", "", ""); err != nil {
 			return false, err
@@ -188,6 +193,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 		if !c.past || !t.updatable(c) || g.controlsVisibility(c) {
 			continue
 		}
+
 		earlier := "NULL"
 		switch {
 		case c.ticks > 0 && !c.lastModified:
@@ -200,6 +206,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 		values[c] = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE t.%s END", c.at("t"), timestamp(g.opts.From), earlier,
 			c.ident())
 	}
+
 	joins := t.recompute(values)
 	if c := g.stateColumn(t); c != nil { // replace a state that requires a later event with the usual earlier state
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))

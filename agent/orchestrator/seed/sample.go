@@ -34,6 +34,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 	if !ok {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "samples are not supported for this source")
 	}
+
 	relations := map[*table][]relation{}
 	if err := l.eachRelation(ctx, func(r relation) error {
 		n, err := store.Count(ctx, r.OID, l.opts.LSN)
@@ -43,6 +44,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+
 	keys, err := l.opts.Server.ConnectToFill(ctx, l.opts.Database)
 	if err != nil {
 		return err
@@ -55,6 +57,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 	for _, t := range l.shape.tables {
 		t.sampled = t.total > SmallTable && !t.configuration && !l.shape.hasCitextReference(t)
 	}
+
 	for _, t := range l.shape.parentsFirst() {
 		if err := s.loadTable(ctx, t); err != nil {
 			return loadError(t.label(), err)
@@ -67,6 +70,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 		}
 		t.chosen = t.source
 	}
+
 	if err := s.complete(ctx); err != nil {
 		return err
 	}
@@ -107,6 +111,7 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 			}
 			continue
 		}
+
 		part := history.Subset{Share: s.opts.Share, Seed: s.opts.RandomSeed}
 		if len(t.keys) > 0 {
 			part.Columns = t.keys[0].columns
@@ -121,6 +126,7 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 			return err
 		}
 	}
+
 	if owner == nil {
 		return nil
 	}
@@ -153,6 +159,7 @@ func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query 
 		keys = keys[:0]
 		return err
 	}
+
 	var key []string
 	rows, _ := s.keys.Query(ctx, query) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error {

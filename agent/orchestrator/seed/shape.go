@@ -155,11 +155,13 @@ func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 		}
 		post = restore.Entries(string(dump))[1:] // skip the dump's SET statements
 	}
+
 	admin, err := o.Server.Connect(ctx, "postgres")
 	if err != nil {
 		return nil, err
 	}
 	defer admin.Close(context.WithoutCancel(ctx))
+
 	strategy := " STRATEGY FILE_COPY" // about four times faster than WAL_LOG; the only strategy before PostgreSQL 15
 	if strings.HasPrefix(admin.PgConn().ParameterStatus("server_version"), "14") {
 		strategy = ""
@@ -167,6 +169,7 @@ func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 	if _, err := admin.Exec(ctx, "CREATE DATABASE "+shapeDatabase+" TEMPLATE "+quote.Ident(o.Database)+strategy); err != nil {
 		return nil, fmt.Errorf("copy schema: %w", err)
 	}
+
 	sh, err := scanCopy(ctx, o, post, report)
 	if err != nil {
 		return nil, fmt.Errorf("read schema: %w", err)
@@ -194,12 +197,14 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Repo
 		return nil, err
 	}
 	defer db.close(ctx)
+
 	r := restore.Run{Conn: db.admin.PgConn(), Ordinary: db.PgConn(), SearchPath: o.SearchPath, BatchSize: 100,
 		Replaced: report.Omit}
 	failed, err := r.Do(ctx, post)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, f := range failed {
 		n := f.Note()
 		post = slices.DeleteFunc(post, func(e restore.Entry) bool { return e == f.Entry })
@@ -208,6 +213,7 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Repo
 		}
 		report.Omit(n.Object, n.Text)
 	}
+
 	// Make all names schema-qualified.
 	if _, err := db.admin.Exec(ctx, "SET search_path = pg_catalog"); err != nil {
 		return nil, err
@@ -231,6 +237,7 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 			sh.tables = append(sh.tables, roots[c.OID])
 		}
 	}
+
 	for _, c := range all {
 		t := roots[c.Root]
 		if t == nil {
@@ -244,6 +251,7 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 				typmod: a.BaseMod, enum: a.Enum && a.Category != "A", notNull: a.NotNull, generated: a.Generated,
 				inPolicy: a.InPolicy, inView: a.InView}
 		}
+
 		for _, x := range c.Indexes {
 			head := place.head(x)
 			if sh.owners[head] = t; !x.Dependent {
@@ -283,6 +291,7 @@ func (t *table) define(c catalog.Table, place target, roots map[uint32]*table) {
 			t.lookups = append(t.lookups, x.Columns[0])
 		}
 	}
+
 	for _, f := range c.ForeignKeys {
 		if parent := roots[f.Parent]; parent != nil {
 			t.fks = append(t.fks, &foreignKey{name: f.Name, parent: parent, columns: f.Columns,

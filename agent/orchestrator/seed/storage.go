@@ -86,6 +86,7 @@ func (g *grower) sort(ctx context.Context) error {
 			orders[t] = s
 		}
 	}
+
 	for _, t := range g.shape.tables {
 		c, wanted := t.column(orders[t].Order), orders[t].Correlation
 		if k := t.primaryKey(); g.opts.Storage == nil && k != nil && integer(k) {
@@ -94,6 +95,7 @@ func (g *grower) sort(ctx context.Context) error {
 		if c == nil || t.n < SmallTable {
 			continue
 		}
+
 		var found float64
 		if err := g.db.scan(ctx, &found, sqlFile("correlation"), t.from(), c.ident(),
 			min(100, 100*5000/float64(t.n))); err != nil {
@@ -119,6 +121,7 @@ func (s *storage) spread(ctx context.Context) error {
 			slices.ContainsFunc(place.options, func(o string) bool { return strings.HasPrefix(o, "fillfactor=") }) {
 			continue
 		}
+
 		var density float64 // 0 for small tables, where the last page would skew it
 		ident := place.name.Sanitize()
 		if err := s.db.scan(ctx, &density, `SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY %s) / (pages - 0.5)
@@ -129,6 +132,7 @@ func (s *storage) spread(ctx context.Context) error {
 		if density < 1.1*wanted {
 			continue
 		}
+
 		// Pages hold whole rows, so on average they stay half a row below the fillfactor.
 		percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
 		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent), "VACUUM FULL " + ident} {
@@ -149,6 +153,7 @@ func (s *storage) finish(ctx context.Context) error {
 			return fmt.Errorf("reset fillfactor: %w", err)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
 		place, share := s.shape.loads[name], s.opts.Storage[name].DeadShare
 		if place.root == nil || place.whole || share < 0.01 {
@@ -158,6 +163,7 @@ func (s *storage) finish(ctx context.Context) error {
 		if c == nil {
 			continue
 		}
+
 		err := s.db.execf(ctx, "BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
 			place.name.Sanitize(), c.ident(), 1024*share)
 		if e := serverError(err); e != nil {

@@ -47,6 +47,7 @@ func (p *planner) turnOver(ctx context.Context) error {
 		if err := p.readRounds(ctx, t); err != nil {
 			return fmt.Errorf("estimate row lifetime of %s: %w", t.label(), err)
 		}
+
 		switch {
 		case p.canExpireByAge(t):
 			if err := p.planExpiry(ctx, t); err != nil {
@@ -65,11 +66,13 @@ func (p *planner) turnOver(ctx context.Context) error {
 			t.renewed = int64(math.Round(t.rounds * float64(t.target)))
 		}
 	}
+
 	for _, t := range moving {
 		if err := p.planStep(ctx, t); err != nil {
 			return fmt.Errorf("read keys of %s: %w", t.label(), err)
 		}
 	}
+
 	for _, t := range moving {
 		if err := p.shiftRows(ctx, t); err != nil {
 			return fmt.Errorf("shift rows of %s: %w", t.label(), err)
@@ -136,11 +139,13 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 			return false
 		}
 	}
+
 	t.moved = true
 	order := ""
 	if c := t.clock(); c != nil {
 		order = " ORDER BY " + c.ident() + " DESC NULLS LAST"
 	}
+
 	names, values := p.shiftedRow(t)
 	err := p.db.execf(ctx, "BEGIN; INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE "+
 		"SELECT %s FROM (SELECT * FROM %s%s LIMIT 1000) d; ROLLBACK", t.ident(), names, values, t.from(), order)
@@ -216,12 +221,14 @@ func (p *planner) shiftedValue(t *table, c *column) string {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
 		}
 	}
+
 	if !t.moved || t.reference(c.name) != nil || still && c != t.counter() {
 		return own
 	}
 	if whole := ahead.Round(day); whole > 0 && (whole-ahead).Abs() <= time.Hour { // ignore a daylight saving time change
 		ahead = whole
 	}
+
 	days := int64(ahead / day)
 	var moved string
 	switch {
@@ -264,6 +271,7 @@ func (p *planner) shiftRows(ctx context.Context, t *table) error {
 		"FROM pg_partition_tree(%[1]s))) / current_setting('block_size')::bigint + 1", quote.Literal(t.ident())); err != nil {
 		return err
 	}
+
 	names, values := p.shiftedRow(t)
 	t.keysOnly = true
 	_, keys := p.shiftedRow(t)
@@ -286,6 +294,7 @@ func (p *planner) shiftRows(ctx context.Context, t *table) error {
 			return err
 		}
 	}
+
 	if why != nil {
 		p.report.note(t, CheckNote, "some of its rows keep their times: %s", restore.Reason(why))
 	}

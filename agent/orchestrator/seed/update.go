@@ -45,6 +45,7 @@ func (t *table) recompute(values map[*column]string) string {
 		if d.child.shrunk && !d.child.sampled || d.child.moved {
 			affected = "true"
 		}
+
 		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+d.column.ident()
 		if c.measure() {
 			if d.partial {
@@ -54,6 +55,7 @@ func (t *table) recompute(values map[*column]string) string {
 				affected, value, own)
 			continue
 		}
+
 		if value = c.fromTimestamp(value); d.bound {
 			latest[c] = append(latest[c], value)
 			continue
@@ -63,6 +65,7 @@ func (t *table) recompute(values map[*column]string) string {
 		}
 		latest[c] = append(latest[c], fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", affected, value, valueOf(values, c)))
 	}
+
 	for _, d := range t.derived {
 		if times := latest[d.column]; times != nil {
 			if !t.determined(d.column) {

@@ -55,6 +55,7 @@ func (p *validator) restore(ctx context.Context, phase string, entries []restore
 			rows[head], ordered[head] = t.n+t.m, f.indexed
 		}
 	}
+
 	before, merging := "", false
 	each := func(e restore.Entry) {
 		p.progress.done.Add(rows[before])
@@ -65,6 +66,7 @@ func (p *validator) restore(ctx context.Context, phase string, entries []restore
 			_ = p.db.execf(ctx, "SET enable_mergejoin = %t; SET enable_hashjoin = %t", merging, !merging)
 		}
 	}
+
 	r := restore.Run{Conn: p.db.admin.PgConn(), Ordinary: p.db.PgConn(), SearchPath: p.searchPath, Each: each}
 	failed, err := r.Do(ctx, entries)
 	if merging && err == nil {
@@ -82,12 +84,14 @@ func (p *validator) validate(ctx context.Context) error {
 	if err := p.indexer.finish(ctx, p.db); err != nil {
 		return err
 	}
+
 	entries := slices.DeleteFunc(p.shape.post, func(e restore.Entry) bool { return p.indexer.made[e] })
 	for {
 		failed, err := p.restore(ctx, "indexes and constraints", entries)
 		if err != nil {
 			return fmt.Errorf("create indexes and constraints: %w", err)
 		}
+
 		broken := false
 		entries = nil
 		for _, f := range failed {

@@ -65,6 +65,7 @@ func (r copies) newParent(c *column) string {
 			fmt.Fprintf(&cases, ` WHEN d."fs$later%d" THEN NULL`, i)
 		}
 	}
+
 	if cases.Len() == 0 {
 		return own
 	}

@@ -43,6 +43,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.around = append(r.around, operand{node, sc})
 		defer func() { r.around = r.around[:len(r.around)-1] }()
 	}
+
 	switch n := node.Node.(type) {
 	case *pg.Node_BoolExpr:
 		outer := r.negated
@@ -150,6 +151,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	case strings.Contains(op, "~"):
 		place = Pattern
 	}
+
 	if left, right := e.Lexpr.GetRowExpr(), e.Rexpr.GetRowExpr(); place != Other && left != nil && right != nil {
 		for i := range min(len(left.Args), len(right.Args)) {
 			pair := &pg.A_Expr{Kind: e.Kind, Name: e.Name, Lexpr: left.Args[i], Rexpr: right.Args[i]}
@@ -160,6 +162,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	if op == "=" {
 		r.join(sc.referred(e.Lexpr), sc.referred(e.Rexpr))
 	}
+
 	if place != Other {
 		r.expr(e.Lexpr, sc, r.compared(e.Rexpr, sc, place, commutators[op]))
 		r.expr(e.Rexpr, sc, r.compared(e.Lexpr, sc, place, op))
@@ -169,6 +172,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	if !slices.Contains([]string{"+", "-", "*", "/", "%", "||"}, op) {
 		u = use{}
 	}
+
 	if op == "||" && u.Place == Pattern && !r.withinConcatenation() {
 		r.wildcards(concatenation(e))
 	}

@@ -78,6 +78,7 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 		out = r.selects(s.Larg, sc, uses)
 		r.selects(s.Rarg, sc, uses)
 	}
+
 	quals := r.from(s.FromClause, sc)
 	for i, n := range s.TargetList {
 		target := n.GetResTarget()
@@ -86,6 +87,7 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 		}
 		r.expr(target.Val, sc, at(uses, i))
 	}
+
 	for row, n := range s.ValuesLists {
 		for i, v := range n.GetList().Items {
 			u := at(uses, i)
@@ -278,6 +280,7 @@ func (d *derived) resolve(name string) column {
 			}
 			continue
 		}
+
 		last := ref.Fields[len(ref.Fields)-1]
 		if last.GetAStar() != nil {
 			fields := append(slices.Clone(ref.Fields[:len(ref.Fields)-1]), pg.MakeStrNode(name))

@@ -135,6 +135,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	if spaced := glued.ReplaceAllString(text, "$1 $2"); err != nil && spaced != text {
 		return ParseAhead(spaced, ahead)
 	}
+
 	switch {
 	case truncated(text, err):
 		return Statement{}, ErrTruncated
@@ -143,6 +144,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	case len(tree.Stmts) != 1:
 		return Statement{}, fmt.Errorf("read statement: there are %d statements in one text", len(tree.Stmts))
 	}
+
 	sql, node := &editor{text: text, ahead: ahead}, tree.Stmts[0].Stmt
 	sql.tokens, _ = pgquery.Tokens(text) // a text that can be parsed can be scanned
 	switch node.Node.(type) {
@@ -167,6 +169,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		f := s.TargetList[0].GetResTarget().GetVal().GetFuncCall()
 		r.out.Aggregate = slices.Contains(aggregates, pgquery.Last(f.GetFuncname())) && f.Over == nil
 	}
+
 	r.typeNullTests()
 	r.sql.separate()
 	if slices.ContainsFunc(r.out.Relations, func(rel Relation) bool { return rel.Written }) {

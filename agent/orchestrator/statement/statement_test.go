@@ -25,6 +25,7 @@ func TestParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", string(schema))
 	conn := server.Conn(t, "postgres").PgConn()
@@ -62,12 +63,14 @@ func shown(t *testing.T, server *pgtest.Server, s Statement, types []uint32) str
 		fmt.Fprintf(&out, "%s#%d.%s = %s#%d.%s\n", s.Relations[j.Left].Name, j.Left, j.LeftColumn, s.Relations[j.Right].Name,
 			j.Right, j.RightColumn)
 	}
+
 	for _, p := range s.Parameters {
 		typ := server.Query(t, "postgres", "SELECT $1::oid::regtype", types[p.Number-1])[0][0]
 		fmt.Fprintf(&out, "$%d %s: %s", p.Number, typ, p.Place)
 		if p.Operator != "" {
 			fmt.Fprintf(&out, " %s", p.Operator)
 		}
+
 		var of []string
 		for _, i := range p.Relations {
 			of = append(of, fmt.Sprint(s.Relations[i].Name, "#", i))
@@ -75,6 +78,7 @@ func shown(t *testing.T, server *pgtest.Server, s Statement, types []uint32) str
 		if len(of) > 0 {
 			fmt.Fprintf(&out, " %s.%s", strings.Join(of, "|"), p.Column)
 		}
+
 		for _, part := range []struct {
 			set  bool
 			text string
@@ -163,6 +167,7 @@ func runnable(t *testing.T, schema string, texts []string) {
 			t.Logf("%v: %s", err, text)
 		}
 	}
+
 	entries := server.Query(t, "postgres", "SELECT query FROM pg_stat_statements WHERE toplevel")
 	if len(entries) < len(texts)/2 {
 		t.Fatalf("only %d statements were kept", len(entries))

@@ -56,6 +56,7 @@ func terms(n *pg.Node) (out []Term) {
 		}
 		return t
 	}
+
 	switch e, b, null := n.GetAExpr(), n.GetBoolExpr(), n.GetNullTest(); {
 	case b.GetBoolop() == pg.BoolExprType_NOT_EXPR:
 		return predicate(b.Args[0], "NOT ", "")

@@ -98,6 +98,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	if function == "concat" && u.Place == Pattern {
 		r.wildcards(f.Args)
 	}
+
 	for i, a := range f.Args {
 		inner := use{}
 		switch {
@@ -110,6 +111,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 		}
 		r.expr(a, sc, inner)
 	}
+
 	r.each(f.AggOrder, sc)
 	r.expr(f.AggFilter, sc, use{})
 	if f.Over != nil {

@@ -91,12 +91,14 @@ func (s *Service) PlanOn(ctx context.Context, agent, systemID string, r successo
 				WithHint("Drop it first: DROP PREDICTIVE INSTANCE %s.", i.Name)
 		}
 	}
+
 	if agent == "" {
 		return s.Plan(ctx, r)
 	}
 	if r.Growth, err = s.Growth(ctx, r); err == nil {
 		err = s.cluster.Call(ctx, agent, callPlan, r, &c)
 	}
+
 	const hint = "On agent %s, source.dsn must name this primary and then the successor: host=a,b target_session_attrs=read-write."
 	switch e := sqlerr.From(err); {
 	case err != nil && e.Code == sqlerr.Internal:

@@ -45,6 +45,7 @@ func BenchmarkPrimaryCost(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
+
 		for of, ratios := range map[string][]float64{"building/alone": building, "streaming/alone": streaming} {
 			b.Logf("%s: %.2f", of, ratios)
 			slices.Sort(ratios)
@@ -82,11 +83,13 @@ func BenchmarkWarmCache(b *testing.B) {
 		if err := s.create(b, k, s.plan(b, k)); err != nil {
 			b.Fatal(err)
 		}
+
 		next := k.registry.successors["next"]
 		hot, err := k.source.hot(b.Context(), next.record.Config)
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		for what, load := range map[string][]pages{"warm_hits": hot, "cold_hits": {{database: 1, to: 1}}} {
 			if err := next.control.Stop(b.Context()); err != nil {
 				b.Fatal(err)
@@ -98,6 +101,7 @@ func BenchmarkWarmCache(b *testing.B) {
 			for !strings.Contains(next.control.LogTail(20), "successfully prewarmed") {
 				pace.Sleep(b.Context(), 50*time.Millisecond)
 			}
+
 			before := s.pages(b, k) // with those that were loaded
 			cmd := next.control.Command(b.Context(), "pgbench", "-n", "-S", "-c", "4", "-t", "1000", "-h", next.socketDir(), "-p",
 				strconv.Itoa(k.config.port), "-U", "postgres", "shop")

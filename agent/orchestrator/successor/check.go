@@ -104,11 +104,13 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v re
 	if err != nil {
 		return err
 	}
+
 	own, err := k.open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer own.Close(context.WithoutCancel(ctx))
+
 	restart, err := checkReplication(ctx, conn, own, s.record.Config.Burden.WALKeep, v, l)
 	if err == nil {
 		err = compareSettings(ctx, conn, own, s, l)
@@ -119,6 +121,7 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v re
 	if err != nil {
 		return err
 	}
+
 	cold := k.readiness(s, l)
 	if managed && (restart || cold && time.Since(s.warmed) > rewarmInterval) {
 		k.opts.Log.Info("restarting a successor", "successor", s.record.Config.Name, "new_settings", restart, "cold_cache", cold)
@@ -140,6 +143,7 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 			lacks = append(lacks, fmt.Sprintf("%s: %s; needed: %s.", i.Item, i.Found, i.Needed))
 		}
 	}
+
 	var before, name string
 	k.registry.locked(func() { before, name, s.items = s.record.State, s.record.Config.Name, l.items })
 	if before != state {
@@ -148,6 +152,7 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 			return err
 		}
 	}
+
 	switch {
 	case state == s.notifiedState:
 	case state == Ready:
@@ -201,6 +206,7 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 	if err := own.QueryRow(ctx, standbySQL).Scan(&standby, &line, &received, &paused, &oldest, &restart); err != nil {
 		return false, fmt.Errorf("read replication state from the successor: %w", err)
 	}
+
 	l.add("streaming", standby && received == "streaming" && v.state == "streaming",
 		fmt.Sprintf("primary: %s, successor: %s", v.state, received), "streaming on both")
 	at, err := replayed(ctx, own)
@@ -210,12 +216,14 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 	if err != nil {
 		return false, err
 	}
+
 	if at > v.end || line > v.timeline {
 		return false, brokenStandbyError("The successor has diverged from the primary.")
 	}
 	if paused && int64(v.end-at) > keep {
 		return false, brokenStandbyError(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", units.Size(keep)))
 	}
+
 	l.add("lag", v.end-at <= maxLag, units.Size(int64(v.end-at)), "at most "+units.Size(maxLag))
 	held := time.Duration(oldest * float64(time.Second)).Round(time.Second)
 	found := "nothing delays it"
@@ -267,6 +275,7 @@ func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 		cold = share < warmShare
 		l.add("cache", share >= warmShare, fmt.Sprintf("%.0f %%", 100*share), want)
 	}
+
 	free, _, err := machine.Disk(k.opts.Dir)
 	left := max(0, c.Size.Needed-s.comparison.size)
 	if err != nil {
@@ -274,6 +283,7 @@ func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 	} else {
 		l.add("disk", free >= left, units.Size(free)+" free", units.Size(left)+" free until the horizon")
 	}
+
 	last, within := k.opts.Rehearsed(), k.opts.RehearsedWithin
 	found := "never"
 	if !last.IsZero() {

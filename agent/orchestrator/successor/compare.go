@@ -33,11 +33,13 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 			if err != nil {
 				return err
 			}
+
 			own, err := session(ctx, k.dsn(s, name))
 			if err != nil {
 				return err
 			}
 			defer own.Close(context.WithoutCancel(ctx))
+
 			ours, err := versionsOf(catalog.Dependencies(ctx, own))
 			for _, n := range theirs.sorted() {
 				if ours[n] == theirs[n] {
@@ -61,6 +63,7 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 		}
 		s.comparison = t
 	}
+
 	same := func(item string, differences []string, needed string) {
 		l.add(item, len(differences) == 0, cmp.Or(strings.Join(differences, "; "), "the same"), needed)
 	}

@@ -53,6 +53,7 @@ var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
 func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	k.building.Lock()
 	defer k.building.Unlock()
+
 	name, began := s.record.Config.Name, k.opts.Now()
 	var retryAt time.Time
 	step, end := k.opts.Track("build", name)
@@ -76,6 +77,7 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	} else {
 		s.failures = 0
 	}
+
 	end(err)
 	k.registry.locked(func() {
 		s.err, s.cancel, s.items, s.retryAt = err, nil, nil, retryAt
@@ -111,6 +113,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err := k.clear(ctx, s); err != nil {
 		return err
 	}
+
 	free, _, err := machine.Disk(k.opts.Dir)
 	if err == nil && free < c.Size.Needed {
 		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", units.Size(free), k.opts.Dir,
@@ -119,11 +122,13 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err != nil {
 		return err
 	}
+
 	conn, err := k.source.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	if id, err := k.source.identify(ctx); err != nil || id != c.Of.SystemID {
 		return cmp.Or(err, error(sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one in the plan")))
 	}
@@ -133,6 +138,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err := k.makeSlot(ctx, conn, s); err != nil {
 		return err
 	}
+
 	return k.withLimits(ctx, c, step, func(ctx context.Context) error {
 		if err := k.copy(ctx, s); err != nil {
 			return err
@@ -179,6 +185,7 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // pg_basebackup accepts no higher limit
 		args = append(args, fmt.Sprintf("--max-rate=%d", max(rate, 32)))
 	}
+
 	if err := s.control.Run(ctx, s.dir, "pg_basebackup", args...); err != nil {
 		return err
 	}
@@ -188,6 +195,7 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	if err := s.control.AllowTablespaces(false); err != nil {
 		return err
 	}
+
 	// configure already includes the ALTER SYSTEM settings, and this file would override its values.
 	if err := s.control.WriteFile("postgresql.auto.conf", nil); err != nil {
 		return err
@@ -204,6 +212,7 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	check := func() error {
 		var phase string
 		var done, total, kept int64
@@ -213,6 +222,7 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 		if phase != "" {
 			step(phase, done, total, "bytes")
 		}
+
 		if free, _, err := machine.Disk(k.opts.Dir); err == nil && free < k.reserve {
 			return sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", units.Size(free), k.opts.Dir).
 				WithHint("Set successor.dir to a directory on a larger disk.")
@@ -233,6 +243,7 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 	if err != nil {
 		return err
 	}
+
 	var first history.LSN
 	for range pace.Every(ctx, k.buildPollInterval) {
 		if !s.control.Running() {

@@ -62,10 +62,12 @@ func TestPassesOverLocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := Config{}
 	c.Machine.Prewarm, c.Machine.Settings = true, map[string]string{"shared_buffers": "1GB"}
 	within, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+
 	for { // statistics arrive a moment later
 		hot, err := k.source.hot(within, c)
 		if err != nil {

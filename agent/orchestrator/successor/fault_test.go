@@ -34,6 +34,7 @@ func TestBoundsLog(t *testing.T) {
 			told.Add(1)
 		}
 	}
+
 	k, _ := s.open(t)
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
@@ -44,11 +45,13 @@ func TestBoundsLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for child := range strings.FieldsSeq(fmt.Sprint(pid, " ", string(children))) {
 		if n, err := strconv.Atoi(child); err != nil || syscall.Kill(n, syscall.SIGSTOP) != nil {
 			t.Fatalf("process %s cannot be stopped", child)
 		}
 	}
+
 	conn := s.pg.Conn(t, "shop")
 	if _, err := conn.Exec(t.Context(), "CREATE TABLE filler (v text)"); err != nil {
 		t.Fatal(err)
@@ -62,6 +65,7 @@ func TestBoundsLog(t *testing.T) {
 		}
 	}
 	defer s.checkpoint(t)()
+
 	until(t, k, "a new one that streams", func(l []Status) bool {
 		return slices.ContainsFunc(l, func(i Status) bool { return i.Item == "streaming" && i.OK })
 	})
@@ -83,6 +87,7 @@ func TestBoundsPause(t *testing.T) {
 		}
 		return err
 	}
+
 	if _, err := own.Exec(t.Context(), "SELECT pg_wal_replay_pause()"); err != nil {
 		t.Fatal(err)
 	}
@@ -105,6 +110,7 @@ func TestCancel(t *testing.T) {
 	k, _ := s.open(t)
 	c := s.plan(t, k)
 	defer s.checkpoint(t)()
+
 	for what, end := range map[string]func(context.CancelFunc) error{
 		"context": func(cancel context.CancelFunc) error { cancel(); return nil },
 		"cancel":  func(context.CancelFunc) error { return k.Cancel("next") },
@@ -151,6 +157,7 @@ func TestKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	agent := exec.Command(os.Args[0], "-test.run=^TestAgentToKill$")
 	agent.Env = append(os.Environ(), "SUCCESSOR_PLAN="+string(raw), "SUCCESSOR_DIR="+s.o.Dir, "SUCCESSOR_LISTEN="+s.o.Listen,
 		"SUCCESSOR_DSN="+s.o.DSN)
@@ -161,6 +168,7 @@ func TestKill(t *testing.T) {
 		defer s.checkpoint(t)()
 		s.copying(t)
 	}()
+
 	_ = agent.Process.Kill()
 	_ = agent.Wait()
 	k, _ = s.open(t)

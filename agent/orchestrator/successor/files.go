@@ -65,6 +65,7 @@ func (cf *configurer) authFiles(ctx context.Context, conn *pgx.Conn, p primary, 
 		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(cmp.Or(cf.serverUser, "postgres")),
 			hbaToken(cf.source.role))
 	}
+
 	out := map[string][]byte{}
 	for name, path := range map[string]string{"pg_hba.conf": p.hbaFile, "pg_ident.conf": p.identFile} {
 		text, err := cf.source.read(ctx, conn, p, path)

@@ -28,6 +28,7 @@ func TestLeavesTablespaces(t *testing.T) {
 	if got := s.ask(t, k, "SELECT current_setting('recovery_min_apply_delay') || current_setting('hot_standby_feedback')"); got != "0off" {
 		t.Errorf("it is late, or keeps the primary from vacuuming: %s", got)
 	}
+
 	server := k.registry.successors["next"].control
 	before := server.PID()
 	folder := filepath.Join(pgtest.Dir(t), "fast")
@@ -39,6 +40,7 @@ func TestLeavesTablespaces(t *testing.T) {
 	k.registry.successors["next"].work.Lock()
 	k.registry.successors["next"].configured = k.registry.successors["next"].configured.Add(-configureEvery)
 	k.registry.successors["next"].work.Unlock()
+
 	until(t, k, "reason", lacks("checks", "tablespaces"))
 	until(t, k, "end of the server that found it", func([]Status) bool { return server.PID() != before })
 	if links, err := os.ReadDir(filepath.Join(server.Dir(), "pg_tblspc")); err != nil || len(links) > 0 {
@@ -60,10 +62,12 @@ func TestLeavesDisk(t *testing.T) {
 			why.Store(text)
 		}
 	}
+
 	k, stop := s.open(t)
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
+
 	server := k.registry.successors["next"].control
 	stop()
 	s.reserve = 1 << 60

@@ -50,6 +50,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if err != nil {
 		return fmt.Errorf("read extensions and collations: %w", err)
 	}
+
 	server, err := pl.probe(ctx, p, nil)
 	if err != nil {
 		return err
@@ -58,11 +59,13 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if err := findBackup(ctx, server); err != nil {
 		return err
 	}
+
 	own, err := pgx.Connect(ctx, server.DSN(postgres.Superuser, "postgres"))
 	if err != nil {
 		return err
 	}
 	defer own.Close(context.WithoutCancel(ctx))
+
 	if err := own.QueryRow(ctx, layoutSQL).Scan(&ownCPU, &ownLayout); err != nil {
 		return err
 	}
@@ -74,6 +77,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if _, err := own.Exec(ctx, "SELECT pg_import_system_collations('pg_catalog')"); err != nil { // locales installed since initdb
 		return err
 	}
+
 	has, err := versionsOf(catalog.Rows[catalog.Dependency](ctx, own, hostSQL))
 	if err != nil {
 		return err
@@ -81,6 +85,7 @@ func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, sett
 	if err := has.require(used); err != nil {
 		return err
 	}
+
 	if err := findLibraries(ctx, own, settings["shared_preload_libraries"]); err != nil {
 		return err
 	}
@@ -116,6 +121,7 @@ func (pl planner) probe(ctx context.Context, p primary, settings map[string]stri
 			return nil, err
 		}
 	}
+
 	major, err := postgres.Major(binDir)
 	if err != nil {
 		return nil, err
@@ -128,6 +134,7 @@ func (pl planner) probe(ctx context.Context, p primary, settings map[string]stri
 	if err != nil {
 		return nil, err
 	}
+
 	all := map[string]string{"shared_buffers": "1MB", "max_connections": "10", "fsync": "off", "autovacuum": "off"}
 	maps.Copy(all, settings)
 	server, err := postgres.Create(ctx, postgres.Options{BinDir: binDir, Dir: dir, OSUser: pl.opts.OSUser, Log: pl.opts.Log,

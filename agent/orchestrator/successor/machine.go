@@ -31,6 +31,7 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 	if w.memory != 0 || w.remote { // another host is not shared with the primary
 		buffers = max(p.sharedBuffers, m.Memory/4)
 	}
+
 	if buffers > memory.Available() {
 		return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for successor %q", c.Name).
 			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.",
@@ -40,6 +41,7 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 	if m.Settings, err = postgres.ReadStandbyMinimums(ctx, conn); err != nil {
 		return err
 	}
+
 	m.Settings["shared_buffers"] = units.Megabytes(buffers)
 	m.Settings["effective_cache_size"] = units.Megabytes(max(p.expectedCache, m.Memory/4*3))
 	connections, _ := strconv.Atoi(m.Settings["max_connections"])

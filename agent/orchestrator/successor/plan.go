@@ -73,6 +73,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if err := k.checkName(r.Name); err != nil {
 		return Config{}, err
 	}
+
 	now := cmp.Or(r.Now, k.opts.Now()).UTC().Truncate(time.Second)
 	c := Config{Role: "successor", Name: r.Name, Source: r.Source, PlannedAt: now, Horizon: now.Add(r.Horizon.Truncate(time.Second)),
 		Burden: PrimaryLimits{Slot: slotName(r.Name), WALKeep: k.opts.WALKeep, Rate: k.opts.Rate, Connections: 5},
@@ -81,6 +82,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if r.Horizon < 0 {
 		return c, sqlerr.New(sqlerr.InvalidParameterValue, "the horizon of a successor is not in the future")
 	}
+
 	conn, err := k.source.connect(ctx)
 	if err != nil {
 		return c, err
@@ -90,6 +92,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 		return c, sqlerr.New(sqlerr.ObjectNotInState, "other hosts cannot reach a successor at %s", k.opts.Listen).
 			WithHint("On the successor's agent, set successor.listen to the address at which clients will reach the new primary.")
 	}
+
 	p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot)
 	if err == nil {
 		err = p.validate(k.source.role, c.Burden.Slot)
@@ -100,6 +103,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if err != nil {
 		return c, err
 	}
+
 	c.Of.Version, c.Of.Where = p.version, conninfo.Where(k.opts.DSN)
 	pl := planner{k.opts, k.source, k.config}
 	if err := pl.checkFiles(ctx, conn, p, &c); err != nil {
@@ -178,6 +182,7 @@ func (pl planner) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *
 	for _, name := range certificates {
 		paths = append(paths, settings[name])
 	}
+
 	for i, path := range paths {
 		logins := i < 2
 		_, outside := p.outside(path)

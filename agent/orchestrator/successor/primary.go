@@ -144,6 +144,7 @@ func (src source) replication(ctx context.Context, commands ...string) ([][]stri
 			return nil
 		}
 	}
+
 	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InvalidAuthorization {
 		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "the primary refuses a replication connection of role %q", src.role).
@@ -155,6 +156,7 @@ func (src source) replication(ctx context.Context, commands ...string) ([][]stri
 		return nil, fmt.Errorf("open a replication connection: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	var out [][]string
 	for _, command := range commands {
 		results, err := conn.Exec(ctx, command).ReadAll()
@@ -190,11 +192,13 @@ func (src source) eachDatabase(ctx context.Context, visit func(name string, conn
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	names, err := catalog.Values[string](ctx, conn, "SELECT datname::text FROM pg_database WHERE datallowconn "+
 		"AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1")
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		conn, err := session(ctx, conninfo.With(src.dsn, "dbname", name))
 		if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {

@@ -90,6 +90,7 @@ func TestRefusesServers(t *testing.T) {
 	if err := fit.validate("foreshadow", "s"); err != nil {
 		t.Fatal(err)
 	}
+
 	for says, change := range map[string]func(*primary){
 		"is a standby":     func(p *primary) { p.standby = true },
 		"wal_level":        func(p *primary) { p.walLevel = "minimal" },
@@ -104,6 +105,7 @@ func TestRefusesServers(t *testing.T) {
 			t.Errorf("%s: %+v", says, e)
 		}
 	}
+
 	has := versions{{"extension", "hstore"}: "1.8", {"locale", "de_DE.utf8"}: "2.36"}
 	for says, used := range map[string]versions{
 		"":           {{"extension", "hstore"}: "1.8", {"collation", "mine"}: "1"},

@@ -62,6 +62,7 @@ func (g *registry) load() error {
 	if err != nil {
 		return err
 	}
+
 	for _, path := range paths {
 		var r record
 		err := durable.ReadJSON(path, &r)

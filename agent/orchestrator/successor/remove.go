@@ -101,6 +101,7 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	if err := s.control.Quit(ctx); err != nil {
 		return err
 	}
+
 	if err := k.registry.update(s, func(r *record) { r.Whole = false }); err != nil {
 		return err
 	}

@@ -38,12 +38,14 @@ func (k *Keeper) Run(ctx context.Context) error {
 	builds.Go(func() { k.limitRetainedWAL(ctx) })
 	tick := time.NewTicker(k.opts.CheckEvery)
 	defer tick.Stop()
+
 	var conn *pgx.Conn // to the primary, kept between checks
 	defer func() {
 		if conn != nil {
 			_ = conn.Close(context.WithoutCancel(ctx))
 		}
 	}()
+
 	for {
 		for _, s := range k.registry.all() {
 			if conn == nil || conn.IsClosed() {
@@ -74,12 +76,14 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 		return
 	}
 	defer s.work.Unlock()
+
 	if now, err := k.registry.lookup(r.Config.Name); err != nil || now != s {
 		return
 	}
 	log := k.opts.Log.With("successor", r.Config.Name)
 	within, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+
 	var err error
 	switch r = k.registry.recordOf(s); {
 	case r.Dropped:
@@ -90,6 +94,7 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 	default:
 		err = k.check(within, conn, s)
 	}
+
 	r = k.registry.recordOf(s)
 	if now := machine.BootID(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
 		err = errors.Join(err, k.registry.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
@@ -119,6 +124,7 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 			return err
 		}
 	}
+
 	// The user's original server has its own service manager. A server with standby.signal is not a primary, even if an
 	// interrupted switchover left that state in its record.
 	if !s.owned() || !s.promoted() || s.control.Running() {
@@ -130,6 +136,7 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 			return k.registry.update(s, func(r *record) { r.Replaced = true })
 		}
 	}
+
 	if s.record.Replaced || !s.crashed() {
 		return nil
 	}
@@ -211,6 +218,7 @@ func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 			if conn == nil || conn.IsClosed() {
 				conn, _ = k.source.connect(ctx)
 			}
+
 			v, err := readReplicationState(ctx, conn, c.Burden.Slot)
 			if err == nil && v.kept > c.Burden.WALKeep {
 				k.opts.Log.Warn("dropping the slot of a successor because it retains too much WAL", "successor", c.Name,

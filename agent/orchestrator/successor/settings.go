@@ -40,6 +40,7 @@ func (src source) readSettings(ctx context.Context) (map[string]string, error) {
 		return nil, fmt.Errorf("connect to the primary: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	rows, err := catalog.Rows[struct {
 		Name, Value string
 		Overridden  bool
@@ -57,6 +58,7 @@ func (src source) readSettings(ctx context.Context) (map[string]string, error) {
 	if err != nil || len(hidden) == 0 {
 		return all, err
 	}
+
 	shown, err := src.replication(ctx, ask...)
 	for i, row := range shown {
 		all[hidden[i]] = row[0]
@@ -87,6 +89,7 @@ func (cf *configurer) settings(s *successor, primary map[string]string) map[stri
 	if all["archive_mode"] == "always" { // the standby must not archive the same WAL as the primary
 		all["archive_mode"] = "on"
 	}
+
 	maps.Copy(all, map[string]string{
 		"listen_addresses": cf.host, "port": strconv.Itoa(cf.port), "unix_socket_directories": s.socketDir(),
 		"cluster_name": c.Name, "hot_standby": "on", "primary_slot_name": c.Burden.Slot,
@@ -96,6 +99,7 @@ func (cf *configurer) settings(s *successor, primary map[string]string) map[stri
 	if all["log_filename"] == "" { // keep one week of logs, because nothing else removes them
 		all["log_filename"], all["log_truncate_on_rotation"] = "postgresql-%a.log", "on"
 	}
+
 	if c.Machine.Prewarm {
 		preload := libraries(all["shared_preload_libraries"])
 		if !slices.Contains(preload, prewarmLibrary) {
@@ -192,6 +196,7 @@ func (cf *configurer) configure(ctx context.Context, conn *pgx.Conn, s *successo
 	if err != nil {
 		return false, err
 	}
+
 	settings := cf.settings(s, primary)
 	unknown, err := cf.unknownSettings(ctx, s.control, settings)
 	if err != nil {
@@ -202,6 +207,7 @@ func (cf *configurer) configure(ctx context.Context, conn *pgx.Conn, s *successo
 	if err != nil {
 		return false, err
 	}
+
 	logins, err := cf.authFiles(ctx, conn, p, s.control)
 	if err != nil {
 		return false, err
@@ -210,6 +216,7 @@ func (cf *configurer) configure(ctx context.Context, conn *pgx.Conn, s *successo
 	if err != nil {
 		return false, err
 	}
+
 	maps.Copy(files, logins)
 	files["postgresql.conf"] = []byte(settingsHeader + text)
 	files[s.passwordFile()] = cf.source.password()

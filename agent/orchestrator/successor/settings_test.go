@@ -26,6 +26,7 @@ func TestFollowsSettings(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
+
 	until(t, k, "readiness", ready)
 	if got := s.ask(t, k, "SHOW pg_prewarm.autoprewarm_interval"); got != "1s" {
 		t.Errorf("the cache is written down every %s", got)
@@ -106,11 +107,13 @@ func TestTakesFilesAlong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range files {
 		if err := control.WriteFile(name, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	s := newSite(t, "hba_file="+filepath.Join(etc, "pg_hba.conf"), "ident_file="+filepath.Join(etc, "pg_ident.conf"), "ssl=on",
 		"ssl_cert_file="+filepath.Join(etc, "server.crt"), "ssl_key_file="+filepath.Join(etc, "server.key"))
 	s.pg.Exec(t, "postgres", "CREATE ROLE app LOGIN PASSWORD 'right'")
@@ -118,6 +121,7 @@ func TestTakesFilesAlong(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
+
 	until(t, k, "readiness", ready)
 	host, port, _ := strings.Cut(s.o.Listen, ":")
 	for dsn, enters := range map[string]bool{
@@ -132,6 +136,7 @@ func TestTakesFilesAlong(t *testing.T) {
 			_ = conn.Close(t.Context())
 		}
 	}
+
 	if err := os.WriteFile(filepath.Join(etc, "pg_hba.conf"), []byte("include \"more.conf\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -156,6 +161,7 @@ func TestRenewsCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"server.crt", "server.key", "tls/ca.crt"} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(p.dataDir, name)), 0o755); err != nil {
 			t.Fatal(err)
@@ -164,6 +170,7 @@ func TestRenewsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	settings := map[string]string{"ssl_ca_file": p.dataDir + "/tls/ca.crt", "ssl_crl_file": "gone"}
 	files, err := source{}.tlsFiles(t.Context(), nil, p, control, settings)
 	if err != nil {
@@ -175,6 +182,7 @@ func TestRenewsCertificates(t *testing.T) {
 			t.Errorf("%s has %q", name, files[name])
 		}
 	}
+
 	if len(files) != 3 || settings["ssl_ca_file"] != "foreshadow_ssl_ca_file" || settings["ssl_crl_file"] != "gone" {
 		t.Errorf("%d files, %v", len(files), settings)
 	}

@@ -105,6 +105,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if err != nil {
 		return err
 	}
+
 	me, err := user.Current()
 	if err != nil {
 		return err
@@ -114,6 +115,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Rehearsed == nil {
 		o.Rehearsed = func() time.Time { return time.Time{} }
@@ -121,6 +123,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if o.Tell == nil {
 		o.Tell = func(string, string, string) {}
 	}
+
 	if o.Track == nil {
 		o.Track = func(string, string) (func(string, int64, int64, string), func(error)) {
 			return func(string, int64, int64, string) {}, func(error) {}

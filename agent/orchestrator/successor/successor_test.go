@@ -156,6 +156,7 @@ func TestBecomesReady(t *testing.T) {
 	for _, i := range k.List() {
 		t.Logf("%+v", i)
 	}
+
 	stop() // the agent restarts, the server runs on
 	server := k.registry.successors["next"].control
 	before := server.PID()
@@ -165,6 +166,7 @@ func TestBecomesReady(t *testing.T) {
 	if k, _ = s.open(t); !k.Exists("next") {
 		t.Fatal("the successor is forgotten")
 	}
+
 	until(t, k, "readiness after a restart of the agent", ready)
 	if server.PID() != before {
 		t.Error("another server runs")

@@ -104,6 +104,7 @@ func (s *site) follow(t *testing.T, k *Keeper, next *Server) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := postgres.FormatSettings(map[string]string{"primary_conninfo": next.DSN(""),
 		"primary_slot_name": "old"})
 	if err == nil {
@@ -134,6 +135,7 @@ func TestPartsFromPrimary(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
+
 	until(t, k, "readiness", ready)
 	next, err := k.Server("next")
 	if err == nil {
@@ -155,6 +157,7 @@ func TestPartsFromPrimary(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.checkpoint(t)()
+
 	since := time.Now()
 	until(t, k, "readiness of a new one", func(l []Status) bool {
 		return ready(l) && l[0].CheckedAt.After(since) && s.ask(t, k, "SELECT timeline_id::text FROM pg_control_checkpoint()") == "1"
@@ -171,6 +174,7 @@ func TestStaysDown(t *testing.T) {
 	if err := os.Symlink(filepath.Dir(server.Dir()), filepath.Join(k.opts.Dir, "next")); err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := k.registry.newSuccessor(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
 	if err != nil {
 		t.Fatal(err)
@@ -183,6 +187,7 @@ func TestStaysDown(t *testing.T) {
 	if k.reconcile(t.Context(), nil, s, nil); server.Running() {
 		t.Error("it was started again")
 	}
+
 	restart := func() {
 		t.Helper()
 		if err := k.registry.update(s, func(r *record) { r.Boot = "the host's life before" }); err != nil {
@@ -190,6 +195,7 @@ func TestStaysDown(t *testing.T) {
 		}
 		k.reconcile(t.Context(), nil, s, nil)
 	}
+
 	if restart(); !server.Running() {
 		t.Error("it is down after the host's start")
 	}
@@ -200,6 +206,7 @@ func TestStaysDown(t *testing.T) {
 	if restart(); server.Running() {
 		t.Error("there are two primaries after the host's start")
 	}
+
 	if err := server.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

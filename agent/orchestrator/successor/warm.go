@@ -62,6 +62,7 @@ func (src source) hot(ctx context.Context, c Config) ([]pages, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read which pages are hot: %w", err)
 	}
+
 	slices.SortStableFunc(all, func(a, b pages) int { return cmp.Compare(b.heat, a.heat) })
 	buffers, err := units.ParseSize(c.Machine.Settings["shared_buffers"])
 	room := int64(hotShare*float64(buffers)) / 8192
@@ -115,12 +116,14 @@ func (s *successor) warmth(hot []pages) (share float64, known bool, err error) {
 	if st, err := f.Stat(); err != nil || !st.ModTime().After(s.warmed) {
 		return 0, false, err
 	}
+
 	wanted := map[string]pages{} // by line prefix
 	var all, there int64
 	for _, p := range hot {
 		wanted[p.prefix()] = p
 		all += p.to - p.from
 	}
+
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		line := lines.Bytes()
 		at := bytes.LastIndexByte(line, ',') + 1

@@ -22,6 +22,7 @@ func BenchmarkSend(b *testing.B) {
 		}
 		return string(out)
 	}
+
 	pgbench("-i", "-q", "-s", "2")
 	const seconds = 3
 	o.Duration = seconds * time.Second
@@ -43,6 +44,7 @@ func BenchmarkSend(b *testing.B) {
 		oursCPU += used(b, syscall.RUSAGE_SELF) - before
 		ours, theirs = ours+r.Rate, theirs+tps
 	}
+
 	b.ReportMetric(ours/float64(b.N), "calls/s")
 	b.ReportMetric(ours/theirs, "of-pgbench")
 	b.ReportMetric(ours*seconds/oursCPU, "calls/core-s")

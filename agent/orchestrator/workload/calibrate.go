@@ -77,6 +77,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 	if c.pools == nil {
 		c.pools = map[int]pool{}
 	}
+
 	var order []int
 	for i, r := range l.recipes {
 		if r == nil {
@@ -87,6 +88,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 			order = append(order, i)
 		}
 	}
+
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(l.o.Statements[a].Time, l.o.Statements[b].Time) })
 	limit := cmp.Or(c.Limit, time.Minute)
 	end := time.Now().Add(limit)
@@ -131,6 +133,7 @@ func (s *search) run(ctx context.Context) pool {
 			return nil
 		}
 	}
+
 	for going() {
 		below, above := s.closest()
 		chosen := s.mix(below, above)
@@ -148,6 +151,7 @@ func (s *search) run(ctx context.Context) pool {
 		}
 		s.vary(ctx, parent, fitting)
 	}
+
 	chosen := s.mix(s.closest())
 	if s.want > 0 && chosen.mean() == 0 {
 		return nil
@@ -193,6 +197,7 @@ func (s *search) try(ctx context.Context, picks []int, d draw) {
 			c.rows += float64(tag.RowsAffected())
 		}
 	}
+
 	if results.Close() != nil {
 		query(ctx, s.conn, "ROLLBACK")
 		s.failures = append(s.failures, c)

@@ -53,6 +53,7 @@ func TestRowsPerCall(t *testing.T) {
 		o.Statements = append(o.Statements, Statement{Text: normalized(t, text), Rate: 1, Measured: true,
 			Rows: float64(tag.RowsAffected())})
 	}
+
 	o.Statements = append(o.Statements, Statement{Text: "SELECT * FROM tickets WHERE id = $1", Rate: 1, Rows: 0.3},
 		Statement{Text: "UPDATE tickets SET closed = $1 WHERE id = $2 AND status <> $3", Rate: 1, Rows: 1})
 	o.Duration, o.Calibration = time.Second, &Calibration{Limit: time.Hour}
@@ -61,12 +62,14 @@ func TestRowsPerCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.close()
+
 	if len(l.skipped) > 0 {
 		t.Fatalf("%+v", l.skipped)
 	}
 	if got := server.Query(t, "postgres", "SELECT count(*) FROM tickets WHERE closed")[0][0]; got != "100" {
 		t.Errorf("the trial calls have left %s tickets closed", got)
 	}
+
 	for i, s := range o.Statements {
 		rows, err := rowsPerCall(t, l, i, 60)
 		if err != nil || rows > 2*s.Rows || rows < s.Rows/2 {

@@ -18,6 +18,7 @@ func TestGuesses(t *testing.T) {
 		"interval", "timetz", "oid", "tsquery", "bytea", `"char"`, "name", "inet"} {
 		o.Statements = append(o.Statements, Statement{Text: "SELECT $1::" + name, Rate: 5})
 	}
+
 	r, err := Run(context.Background(), o)
 	if err != nil {
 		t.Fatal(err)

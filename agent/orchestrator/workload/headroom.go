@@ -60,10 +60,12 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 		return nil, err
 	}
 	defer l.close()
+
 	quiet, err := l.quiet(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	h := &Headroom{}
 	broken := math.Inf(1)
 	for factor := l.o.Factor; factor >= minFactor; {
@@ -77,6 +79,7 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 		} else if factor < broken {
 			broken, h.Broke = factor, breach
 		}
+
 		switch {
 		case h.Factor >= maxFactor || h.Factor > 0 && broken/h.Factor <= s.Precision:
 			return h, nil
@@ -139,12 +142,14 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 		return nil, err
 	}
 	defer l.end([]*session{s})
+
 	stop := context.AfterFunc(ctx, s.cut)
 	defer stop()
 	b := &baseline{tallies: map[int]*tally{}}
 	if err := s.control(fmt.Sprintf("SET statement_timeout = %d", (2 * drainTimeout).Milliseconds())); err != nil {
 		return nil, fmt.Errorf("measure a quiet server: %w", err)
 	}
+
 	calls, failed := 0.0, 0.0
 	for _, i := range l.busiest[:min(watched, len(l.busiest))] {
 		t := &tally{errors: map[string]int64{}}
@@ -187,6 +192,7 @@ func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 			worst.Doubtful = r.Server.Saturated && quiet.tallies[s.Index].latency.quantile(0.05) <= limit
 		}
 	}
+
 	var failed int64
 	for _, s := range r.Statements {
 		for state, n := range s.Errors {
@@ -195,6 +201,7 @@ func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 			}
 		}
 	}
+
 	switch share := float64(failed) / math.Max(1, float64(r.Calls)); {
 	case worst != nil:
 		return worst

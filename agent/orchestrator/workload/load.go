@@ -99,6 +99,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 	if !l.o.Horizon.IsZero() {
 		l.ahead, l.now = l.o.Horizon.Sub(l.now).Round(time.Second), l.o.Horizon
 	}
+
 	parsed := make([]statement.Statement, len(l.o.Statements))
 	for i, s := range l.o.Statements {
 		var err error
@@ -116,6 +117,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 			parsed[i] = statement.Statement{}
 		}
 	}
+
 	var err error
 	if l.tables, err = tables(ctx, l.watch, parsed); err != nil {
 		return err
@@ -130,6 +132,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
+
 	l.sample(ctx)
 	if l.o.Calibration != nil {
 		l.calibrate(ctx, conn.PgConn())
@@ -210,6 +213,7 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 				}
 			}
 		}
+
 		if prepared, err = conn.Prepare(ctx, "", s.SQL, oids); code(err) == "42P18" {
 			for i, oid := range oids {
 				oids[i] = cmp.Or(oid, 25) // text

@@ -168,6 +168,7 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 			m.Plan = one.Plan
 		}
 	}
+
 	if calls > 0 {
 		m.Rows, m.Buffers, m.Failure = m.Rows/calls, m.Buffers/calls, ""
 	}
@@ -186,10 +187,12 @@ func Analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]by
 	if result.Err != nil {
 		return m, result.Err
 	}
+
 	plans, _ := statement.ParsePlans(result.Rows[0][0])
 	if len(plans) == 0 {
 		return m, nil // a rule rewrote the statement to nothing
 	}
+
 	top := plans[0]
 	m.Rows, m.Buffers = top.Rows, top.Hit+top.Read
 	for _, child := range top.Plans {

@@ -77,6 +77,7 @@ func (r *recipe) origins() {
 	for i := range group {
 		group[i] = i
 	}
+
 	for _, j := range r.Joins {
 		if r.mentions[j.Left].table != nil && r.mentions[j.Right].table != nil {
 			from, to := group[j.Right], group[j.Left]
@@ -87,6 +88,7 @@ func (r *recipe) origins() {
 			}
 		}
 	}
+
 	asked := map[int][]*mention{}
 	for _, p := range r.Parameters {
 		if m, _ := r.find(p); m != nil && isLookup(p) {
@@ -96,6 +98,7 @@ func (r *recipe) origins() {
 			}
 		}
 	}
+
 	joined := map[int]*origin{}
 	for i, m := range r.mentions {
 		switch o := joined[group[i]]; {
@@ -110,6 +113,7 @@ func (r *recipe) origins() {
 			m.origin = o
 		}
 	}
+
 	for _, j := range r.Joins {
 		if l, m := r.mentions[j.Left], r.mentions[j.Right]; l.origin != nil && l.origin == m.origin {
 			j.Left, j.Right = slices.Index(l.origin.members, l), slices.Index(l.origin.members, m)
@@ -136,6 +140,7 @@ func (o *origin) query(join string) string {
 			largest = i
 		}
 	}
+
 	values, parts := make([]string, len(o.sample.expressions)), make([][]string, len(o.members))
 	for i, e := range o.sample.expressions {
 		var member int
@@ -148,6 +153,7 @@ func (o *origin) query(join string) string {
 		parts[j.Left] = append(parts[j.Left], fmt.Sprintf("%s AS j%d", quote.Ident(j.LeftColumn), i))
 		parts[j.Right] = append(parts[j.Right], fmt.Sprintf("%s AS j%d", quote.Ident(j.RightColumn), i))
 	}
+
 	placed := []int{largest}
 	from := o.part(largest, parts, true)
 	for len(placed) < len(o.members) {

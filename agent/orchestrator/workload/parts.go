@@ -79,6 +79,7 @@ func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramT
 		}
 		return []byte(l.path[min(depth, len(l.path)-1)])
 	})
+
 	switch {
 	case strings.HasPrefix(op, "#>"):
 		return []source{part(func(l leaf) []byte { return []byte(quote.Array(l.path)) })}

@@ -26,6 +26,7 @@ func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.S
 		r.mentions = append(r.mentions, &mention{table: t, ordinal: seen[t]})
 		seen[t]++
 	}
+
 	r.origins()
 	renewed := r.renewed()
 	for i, oid := range oids {
@@ -91,6 +92,7 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	case statement.Wildcard:
 		return constants("%", "")
 	}
+
 	m, c := r.find(p)
 	switch {
 	case p.Place == statement.Insert && m != nil && p.Distance == "":
@@ -105,10 +107,12 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 		document(c.definition) && !document(typ.name) && p.Expression == "" && p.Place != statement.Set:
 		return r.parts(m, c, p, typ)
 	}
+
 	name := typ.name
 	if p.List {
 		name = typ.element
 	}
+
 	expression := cmp.Or(p.Expression, quote.Ident(c.name))
 	if expression != quote.Ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
@@ -140,6 +144,7 @@ func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *par
 		}
 		return []source{r.fromRow(m, p, expression)}
 	}
+
 	other := m.anyRow(p, expression)
 	own := first(r.fromRow(m, p, expression), other)
 	switch {
@@ -225,6 +230,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	if c.reference && len(c.unique) > 0 {
 		element += uint64(i) << 20 // draw references independently, to get new combinations
 	}
+
 	donor := func(d draw) []byte { return d.row(s, nil, uint64(m.table.oid), m.ordinal, element).at(i) }
 	value := source(donor)
 	if renewed[c] {
@@ -233,6 +239,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	if p.List {
 		return asArray(value)
 	}
+
 	if r.Upsert && renewed[c] { // half of the calls hit an existing row
 		return func(d draw) []byte {
 			if old := donor(d); old != nil && d.number(unrelatedRow)%2 == 0 {
@@ -257,6 +264,7 @@ func (r *recipe) renewed() map[*column]bool {
 			}
 		}
 	}
+
 	out := map[*column]bool{}
 	for _, m := range r.mentions {
 		if m.table == nil {

@@ -66,6 +66,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	for range l.recipes {
 		r.tallies = append(r.tallies, &tally{errors: map[string]int64{}})
 	}
+
 	sessions := make([]*session, l.o.Connections)
 	var opening errgroup.Group
 	for i := range sessions {
@@ -78,6 +79,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 		l.end(sessions)
 		return nil, err
 	}
+
 	before := l.counters()
 	r.start = time.Now()
 	watched := make(chan []Lock, 1)
@@ -86,6 +88,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	for _, s := range sessions {
 		working.Go(func() { r.serve(s) })
 	}
+
 	r.send(ctx, schedule(l.units, factor, duration, l.o.Seed))
 	if r.l.o.RollBack {
 		pace.Sleep(ctx, duration-time.Since(r.start)) // the schedule may be empty
@@ -98,6 +101,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	case <-ctx.Done():
 	case <-time.After(drainTimeout):
 	}
+
 	r.ended.Store(true)
 	cancel()
 	elapsed := time.Since(r.start)
@@ -155,6 +159,7 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 	if u.group {
 		failed = code(s.control("BEGIN"))
 	}
+
 	for n, i := range u.statements {
 		var rows int64
 		state := failed
@@ -167,6 +172,7 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 				failed = "25P02"
 			}
 		}
+
 		now := time.Now()
 		if state != "" && r.ended.Load() {
 			r.tallies[i].cut(now.Sub(due))

@@ -73,6 +73,7 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 			}
 		}
 	}
+
 	out, byOID := map[string]*table{}, map[uint32]*table{}
 	var name string
 	var found table
@@ -88,6 +89,7 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 	if err != nil {
 		return nil, fmt.Errorf("look up the instance's relations: %w", err)
 	}
+
 	definitions, err := catalog.Relations(ctx, catalog.On(conn), slices.Collect(maps.Keys(byOID)))
 	for _, d := range definitions {
 		t := byOID[d.OID]
@@ -196,6 +198,7 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 		}
 		s.rows = query(ctx, conn, "SELECT "+strings.Join(s.expressions, ", ")+" FROM "+from)
 	}
+
 	for key, o := range t.ranges {
 		value, order, _ := strings.Cut(key, "\x00")
 		for _, row := range query(ctx, conn, fmt.Sprintf(
@@ -203,6 +206,7 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 			o.values = append(o.values, row[0])
 		}
 	}
+
 	for _, c := range t.columns {
 		if c.highest != maxNotRead {
 			continue

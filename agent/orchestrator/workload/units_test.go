@@ -19,6 +19,7 @@ func TestSchedule(t *testing.T) {
 	if len(calls) != len(again) || calls[0] == other[0] {
 		t.Error("a schedule follows from its seed")
 	}
+
 	counts := map[int][3]float64{}
 	for i, c := range calls {
 		if c != again[i] || i > 0 && c.due < calls[i-1].due {
@@ -28,6 +29,7 @@ func TestSchedule(t *testing.T) {
 		n[c.due/time.Minute]++
 		counts[c.unit] = n
 	}
+
 	for unit, want := range map[int][3]float64{0: {600, 600, 600}, 1: {4200, 4200, 4200}, 2: {}} {
 		for minute, n := range counts[unit] {
 			if math.Abs(n-want[minute]) > 5*math.Sqrt(want[minute]) {

@@ -151,6 +151,7 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 	for _, b := range []byte(name) {
 		id = id*31 + uint64(b)
 	}
+
 	return func(d draw) []byte {
 		n := len(o.values)
 		if n == 0 {
@@ -160,6 +161,7 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 		if rows == anyNumber {
 			width = int(math.Pow(float64(n+1), d.share(id, unrelatedRow))) - 1
 		}
+
 		last := n - 1 - int(math.Pow(d.share(uint64(m.table.oid), m.ordinal, id), 3)*float64(n-1-width))
 		switch {
 		case s.keyed && s.lower:

@@ -160,6 +160,7 @@ func ParseStatements(text string) ([]Statement, error) {
 	if len(at) == 0 || strings.TrimSpace(text[:at[0][0]]) != "" {
 		return nil, errors.New("a list of statements has lines such as 5/s: SELECT * FROM orders WHERE id = $1")
 	}
+
 	var out []Statement
 	for i, m := range at {
 		end := len(text)

@@ -129,6 +129,7 @@ func TestRun(t *testing.T) {
 	for _, text := range texts {
 		o.Statements = append(o.Statements, Statement{Text: text, Rate: 40})
 	}
+
 	o.Statements = append(o.Statements, Statement{Text: "BEGIN", Rate: 100},
 		Statement{Text: "SELECT pg_advisory_lock($1)", Rate: 40},
 		Statement{Text: "SELECT * FROM pg_catalog.pg_try_advisory_lock_shared($1, $2)", Rate: 40},
@@ -143,6 +144,7 @@ func TestRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if want := float64(len(texts)) * 40 * 0.6; float64(r.Intended) < want*0.8 || float64(r.Intended) > want*1.2 {
 		t.Errorf("%d calls were due, not about %v", r.Intended, want)
 	}
@@ -150,12 +152,14 @@ func TestRun(t *testing.T) {
 		t.Errorf("%d of %d calls, %d dropped, %d unfinished, %d errors", r.Calls, r.Intended, r.Dropped, r.Unfinished,
 			r.Errors)
 	}
+
 	for _, s := range r.Statements {
 		t.Logf("%3d calls %5d rows p95 %v %v %v %s\n%s", s.Calls, s.Rows, s.P95, s.Errors, s.Guessed, s.Text, s.Plan)
 		if s.Rows == 0 || s.Rows > 600*s.Calls || s.Plan == "" || s.P95 < s.P50 || s.P50 == 0 {
 			t.Errorf("%+v", s)
 		}
 	}
+
 	if len(r.Skipped) != 6 || r.Server.WAL == 0 || r.Server.Hits == 0 || r.Server.CPU <= 0 || told.Elapsed == 0 {
 		t.Errorf("%+v %+v %+v", r.Skipped, r.Server, told)
 	}
@@ -189,6 +193,7 @@ func TestGuard(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	o.Guard = Guard{SocketDir: server.SocketDir(), Primary: "1"}
 	o.Connect = func(ctx context.Context) (*pgx.Conn, error) { return overTCP(ctx, t, server) }
 	if _, err := Run(context.Background(), o); !errors.Is(err, ErrNotAnInstance) {
@@ -197,6 +202,7 @@ func TestGuard(t *testing.T) {
 	if rows := server.Query(t, "postgres", "SELECT count(*) FROM sessions")[0][0]; rows != "1" {
 		t.Errorf("%s sessions are left", rows)
 	}
+
 	// The primary may have been made of the same template.
 	own := Guard{SocketDir: server.SocketDir(), Primary: identifier, Postmaster: server.PID()}
 	conn, err := own.connect(t.Context(), plainConnect(server), "")
@@ -227,6 +233,7 @@ func overTCP(ctx context.Context, t *testing.T, server *pgtest.Server) (*pgx.Con
 		io.Copy(in, out)
 		in.Close()
 	}()
+
 	cfg, err := pgx.ParseConfig(server.DSN(postgres.Superuser, "postgres"))
 	if err != nil {
 		return nil, err

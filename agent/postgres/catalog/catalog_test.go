@@ -91,6 +91,7 @@ func TestSequenceUsesAndComposites(t *testing.T) {
 	for i := range want {
 		want[i].Table = `public."T"`
 	}
+
 	byColumn := cmpopts.SortSlices(func(a, b catalog.SequenceUse) bool { return a.Column < b.Column })
 	if diff := cmp.Diff(want, got, byColumn); err != nil || diff != "" {
 		t.Errorf("error %v, difference %s", err, diff)

@@ -45,6 +45,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	given := map[string]string{}
 	for name, variable := range libpqParameters {
 		value, there := cfg.RuntimeParams[name]
@@ -55,6 +56,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 			given[name] = value
 		}
 	}
+
 	for _, name := range unsupported {
 		if given[name] != "" {
 			return nil, fmt.Errorf("connection parameter %q is not supported", name)
@@ -65,6 +67,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 			return nil, err
 		}
 	}
+
 	if file := given[PasswordFile]; file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -75,6 +78,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 	if err := limitTLS(cfg, given); err != nil {
 		return nil, err
 	}
+
 	if name := given["fallback_application_name"]; name != "" && cfg.RuntimeParams["application_name"] == "" {
 		cfg.RuntimeParams["application_name"] = name
 	}
@@ -85,6 +89,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 	default:
 		return nil, invalidValue(given, "load_balance_hosts", "disable or random")
 	}
+
 	switch given["gssencmode"] {
 	case "", "disable", "prefer":
 	case "require":
@@ -132,6 +137,7 @@ func useHostAddr(cfg *pgx.ConnConfig, dsn, addresses string) (*pgx.ConnConfig, e
 			delete(cfg.RuntimeParams, name)
 		}
 	}
+
 	hosts := []string{cfg.Host}
 	for _, f := range cfg.Fallbacks {
 		if f.Host != hosts[len(hosts)-1] {
@@ -141,6 +147,7 @@ func useHostAddr(cfg *pgx.ConnConfig, dsn, addresses string) (*pgx.ConnConfig, e
 	if len(hosts) != len(list) {
 		return nil, fmt.Errorf("hostaddr has %d addresses, but there are %d hosts", len(list), len(hosts))
 	}
+
 	lookup := cfg.LookupFunc
 	cfg.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		for i, h := range hosts {
@@ -150,6 +157,7 @@ func useHostAddr(cfg *pgx.ConnConfig, dsn, addresses string) (*pgx.ConnConfig, e
 		}
 		return lookup(ctx, host)
 	}
+
 	for _, a := range list {
 		if a != "" && net.ParseIP(a) == nil {
 			return nil, fmt.Errorf("hostaddr %q is not an IP address", a)
@@ -175,6 +183,7 @@ func limitTLS(cfg *pgx.ConnConfig, given map[string]string) error {
 		for _, f := range cfg.Fallbacks {
 			all = append(all, f.TLSConfig)
 		}
+
 		for _, t := range all {
 			switch {
 			case t == nil:

@@ -30,6 +30,7 @@ func TestWordsOfLibpq(t *testing.T) {
 			}
 		}
 	}
+
 	for dsn, cause := range map[string]string{
 		"host=h gssencmode=require": "GSSAPI", "host=h gssencmode=often": "gssencmode",
 		"host=h keepalives_idle=soon": "keepalives_idle", "host=h hostaddr=db1": "hostaddr",
@@ -58,6 +59,7 @@ func TestHostsAndAddresses(t *testing.T) {
 			t.Errorf("%s is at %v, %v", host, got, err)
 		}
 	}
+
 	if c.TLSConfig.ServerName != "db1" || c.TLSConfig.MinVersion != tls.VersionTLS13 ||
 		c.Fallbacks[0].TLSConfig.MinVersion != tls.VersionTLS13 {
 		t.Errorf("TLS: %+v", c.TLSConfig)
@@ -65,6 +67,7 @@ func TestHostsAndAddresses(t *testing.T) {
 	if c, err = Parse("hostaddr=10.0.0.1 user=u dbname=d"); err != nil || c.Host != "10.0.0.1" {
 		t.Errorf("an address without a host: %v", err)
 	}
+
 	if c, err = Parse("host=h fallback_application_name=ours"); err != nil ||
 		c.RuntimeParams["application_name"] != "ours" {
 		t.Errorf("fallback_application_name: %v", err)
@@ -104,6 +107,7 @@ func TestPasswords(t *testing.T) {
 			t.Errorf("%s without its password is %s", with, got)
 		}
 	}
+
 	for dsn, want := range map[string]string{
 		"postgres://u:secret@h:1/d":                   "postgres://u@h:1/d",
 		"postgres://u@h/d?password=x&sslmode=disable": "postgres://u@h/d?sslmode=disable",
@@ -114,6 +118,7 @@ func TestPasswords(t *testing.T) {
 			t.Errorf("%s: %q", dsn, got)
 		}
 	}
+
 	if got := Where("postgres://u:secret@h:1/d"); got != "host=h port=1 user=u dbname=d" {
 		t.Error(got)
 	}
@@ -138,6 +143,7 @@ func TestAs(t *testing.T) {
 			t.Errorf("%s: %q, %v", dsn, got, err)
 		}
 	}
+
 	for _, name := range []string{`My "shop" 5%`, `it's`, `back\slash`} {
 		t.Setenv("PGDATABASE", name)
 		got, err := As("host=h", "agent")

@@ -22,12 +22,14 @@ func TestSession(t *testing.T) {
 	for _, name := range names {
 		pg.Exec(t, "postgres", "ALTER DATABASE postgres SET "+name[0]+" = '77s'")
 	}
+
 	pg.Exec(t, "postgres", "ALTER ROLE postgres SET datestyle = 'German'; ALTER ROLE postgres SET jit = on")
 	cfg, err := conninfo.Session(pg.DSN("postgres", "postgres")+" host=127.0.0.1 statement_timeout=5555",
 		conninfo.Settings{"datestyle": "ISO, YMD", "lock_timeout": "1234"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, replication := range []string{"", "database"} {
 		if replication != "" {
 			cfg.RuntimeParams["replication"] = replication
@@ -37,6 +39,7 @@ func TestSession(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close(t.Context())
+
 		want := map[string]string{"datestyle": "ISO, YMD", "jit": "off", "tcp_keepalives_idle": "10",
 			"tcp_keepalives_interval": "5", "tcp_keepalives_count": "4", "tcp_user_timeout": "120000"}
 		if replication != "" { // the agent may leave the stream unread while it is busy
@@ -45,6 +48,7 @@ func TestSession(t *testing.T) {
 		for _, name := range names {
 			want[name[0]] = "0"
 		}
+
 		want["lock_timeout"] = "1234ms"
 		for name, want := range want {
 			r, err := c.Exec(t.Context(), "SHOW "+pgx.Identifier{name}.Sanitize()).ReadAll()

@@ -34,6 +34,7 @@ func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
 	if !found {
 		return nil
 	}
+
 	// The system's default is 0 or less for libpq, and negative for Go.
 	value := func(name string) int { return cmp.Or(numbers[name], -1) }
 	seconds := func(name string) time.Duration { return time.Duration(value(name)) * time.Second }
@@ -44,6 +45,7 @@ func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
 			Count: value("keepalives_count"),
 		}
 	}
+
 	if ms := numbers["tcp_user_timeout"]; ms > 0 && runtime.GOOS == "linux" {
 		d.Control = func(network, _ string, c syscall.RawConn) (err error) {
 			if network == "unix" {

@@ -125,6 +125,7 @@ func As(dsn, user string) (string, error) {
 		c.Database = c.User
 		dsn = With(dsn, "dbname", c.Database)
 	}
+
 	if scheme, rest, ok := splitURI(dsn); ok {
 		_, host, found := strings.Cut(rest, "@")
 		if !found {
@@ -133,6 +134,7 @@ func As(dsn, user string) (string, error) {
 		dsn = scheme + url.PathEscape(user) + "@" + strings.TrimRight(userParameter.ReplaceAllString(host, "$1"), "?&")
 		return Default(Default(dsn, "host", c.Host), "port", fmt.Sprint(c.Port)), nil
 	}
+
 	words := []string{"user=" + Quote(user)}
 	for _, p := range [][2]string{{"host", c.Host}, {"port", fmt.Sprint(c.Port)}, {"dbname", c.Database}} {
 		if !regexp.MustCompile(`(^|\s)(service|` + p[0] + `)\s*=`).MatchString(dsn) {

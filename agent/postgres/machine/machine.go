@@ -82,6 +82,7 @@ func groups(root string) (all []group) {
 		if len(f) < 3 {
 			continue
 		}
+
 		g := group{limit: "memory.max", used: "memory.current", freeable: "inactive_file"}
 		top := filepath.Join(root, "sys", "fs", "cgroup")
 		switch f[1] {
@@ -92,6 +93,7 @@ func groups(root string) (all []group) {
 		default:
 			continue
 		}
+
 		g.dir = top
 		all = append(all, g)
 		for _, name := range strings.Split(strings.Trim(f[2], "/"), "/") {

@@ -84,6 +84,7 @@ func detach(t testing.TB, dir string, port int, slot string, settings map[string
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := &Detached{Control: c, Host: filepath.Dir(dir), Port: port, Slot: slot}
 	maps.Copy(settings, map[string]string{"port": fmt.Sprint(port), "listen_addresses": "", "unix_socket_directories": d.Host})
 	text, err := postgres.FormatSettings(settings)
@@ -107,6 +108,7 @@ func detach(t testing.TB, dir string, port int, slot string, settings map[string
 			t.Error(err)
 		}
 	})
+
 	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {

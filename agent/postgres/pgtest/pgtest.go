@@ -268,11 +268,13 @@ func query(ctx context.Context, t testing.TB, conn *pgx.Conn, sql string, args [
 		}
 		return out
 	}
+
 	rows, err := conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, args...)...)
 	if err != nil {
 		t.Fatalf("%v in: %s", err, sql)
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		out = append(out, texts(rows.RawValues()))
 	}

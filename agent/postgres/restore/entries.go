@@ -50,12 +50,14 @@ func Entries(dump string) []Entry {
 			out = append(out, Entry{Name: before[h[2]:h[3]], Kind: before[h[4]:h[5]], SQL: before[h[0]:h[1]]})
 			e, before = &out[len(out)-1], before[h[1]:]
 		}
+
 		if skippedStatement.MatchString(sql) {
 			sql = ""
 		}
 		if strings.HasSuffix(e.Kind, "VIEW") || e.Kind == "RULE" || e.Kind == "FUNCTION" {
 			sql = lexer.RepairCycleMarks(sql)
 		}
+
 		// The method applies to the following tables. If it is missing, the preceding object must not fail.
 		if method, ok := strings.CutPrefix(sql, "SET default_table_access_method = "); ok && method != "heap;" {
 			out = append(out, Entry{Name: "table access method " + strings.TrimSuffix(method, ";"), Kind: "SETTING"})

@@ -27,6 +27,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
+
 	dump := "SELECT pg_catalog.set_config('search_path', '', false);\n" +
 		entry("post", "EXTENSION", "CREATE EXTENSION no_such_extension") +
 		entry("places", "TABLE", "CREATE TABLE public.places (id int, at public.geometry(Point,4326), "+
@@ -47,6 +48,7 @@ func TestRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var names []string
 	for _, f := range left {
 		names = append(names, f.Title()+": "+f.Reason())
@@ -55,6 +57,7 @@ func TestRun(t *testing.T) {
 		!strings.Contains(strings.Join(names, "\n"), `broken: relation "public.nothing" does not exist`) {
 		t.Errorf("left over: %q", names)
 	}
+
 	if len(said) != 2 {
 		t.Errorf("replaced: %q", said)
 	}
@@ -83,6 +86,7 @@ func TestUsersTextStaysText(t *testing.T) {
 			CREATE TABLE t%[1]d_next (); COMMENT ON TABLE t%[1]d_next IS '; CREATE TABLE made_by_comment (); --';
 			CREATE FUNCTION f%[1]d() RETURNS text LANGUAGE sql AS $$SELECT '%[2]s'$$;`, i, text)
 	}
+
 	dumped := func(database string) (all []restore.Entry) {
 		dump, err := p.Command(t.Context(), "pg_dump", "--schema-only", database).Output()
 		if err != nil {
@@ -90,6 +94,7 @@ func TestUsersTextStaysText(t *testing.T) {
 		}
 		return restore.Entries(string(dump))
 	}
+
 	p.CreateDatabase(t, "shop")
 	p.CreateDatabase(t, "restored")
 	p.Exec(t, "shop", schema.String())
@@ -140,6 +145,7 @@ func TestFunctionsOfFiles(t *testing.T) {
 	if left, err := r.Do(t.Context(), restore.Entries(string(dump))); err != nil || len(left) > 0 {
 		t.Errorf("left over: %v, %v", left, err)
 	}
+
 	const allowed = `SELECT string_agg(DISTINCT proname, ' ') FROM pg_proc WHERE has_function_privilege($1, oid, 'EXECUTE')
 		AND proname IN ('lo_export', 'lo_import', 'pg_ls_dir', 'pg_read_file', 'pg_stat_file', 'pg_read_binary_file', 'pg_ls_logdir')`
 	p.Exec(t, "restored", restore.Unguard)

@@ -186,6 +186,7 @@ func (g *Guard) endBlockers(ctx context.Context, c *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
+
 	blocking := map[string]bool{} // true if the blocking read is itself waiting
 	var name string
 	var waits bool
@@ -193,6 +194,7 @@ func (g *Guard) endBlockers(ctx context.Context, c *pgx.Conn) error {
 		func() error { blocking[name] = waits; return nil }); err != nil {
 		return err
 	}
+
 	for name, r := range readings {
 		waits, blocks := blocking[name]
 		switch {

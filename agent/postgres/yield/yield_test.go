@@ -30,12 +30,14 @@ func TestGuard(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Close(context.Background()) })
+
 		last := len(statements) - 1
 		for _, sql := range statements[:last] {
 			if _, err := c.Exec(t.Context(), sql); err != nil {
 				t.Fatalf("%s: %v", sql, err)
 			}
 		}
+
 		done := make(chan error, 1)
 		go func() {
 			_, err := c.Exec(t.Context(), statements[last])
@@ -119,6 +121,7 @@ func TestGuardCutOff(t *testing.T) {
 		}
 		return pgx.ConnectConfig(ctx, cfg)
 	})
+
 	for range 2 {
 		within, name, release := guard.Hold(t.Context(), "copy", 0)
 		c, err := pgx.Connect(t.Context(), pg.DSN("postgres", "postgres")+" application_name='"+name+"'")

@@ -58,6 +58,7 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "address of Prometheus must not contain credentials").
 			WithHint("Use --user and --password-file, or --token-file.")
 	}
+
 	if !o.From.Before(o.To) {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "start time must be before end time").
 			WithDetail("The start is %s, the end %s.", o.From.Format(time.RFC3339), o.To.Format(time.RFC3339))
@@ -66,12 +67,14 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 	if o.Progress == nil {
 		o.Progress = func(Progress) {}
 	}
+
 	c := &client{o: o, endpoint: base.JoinPath("api/v1/query_range").String()}
 	for i := range exporters {
 		if err := c.checkOneServer(ctx, &exporters[i]); err != nil {
 			return nil, err
 		}
 	}
+
 	for i := range sources {
 		n, err := c.read(ctx, &sources[i], use)
 		if err != nil {
@@ -81,6 +84,7 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 			missing = append(missing, sources[i].Name)
 		}
 	}
+
 	if len(missing) == len(sources) {
 		return nil, sqlerr.New(sqlerr.UndefinedObject, "no history of database %q in Prometheus", o.Database).
 			WithHint("Check that Prometheus scrapes postgres_exporter and node_exporter, and that the name and selectors match.")
@@ -140,6 +144,7 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 		if end.After(to) {
 			end = to
 		}
+
 		found, err := c.query(ctx, query, at.Add(s.Step), end, s.Step)
 		var a retryableError
 		if errors.As(err, &a) && (a.large && chunk > s.Step || !a.large && failed < tries-1) {
@@ -157,6 +162,7 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 		if err != nil {
 			return n, err
 		}
+
 		samples := s.samples(found)
 		if len(samples) > 0 {
 			if err := use(samples); err != nil {
@@ -222,6 +228,7 @@ func (c *client) query(ctx context.Context, query string, from, to time.Time, st
 	if c.o.Header != nil {
 		request.Header = c.o.Header.Clone()
 	}
+
 	response, err := (&http.Client{Timeout: 2 * time.Minute}).Do(request)
 	if err != nil {
 		if u, ok := errors.AsType[*url.Error](err); ok { // url.Error would include the whole query
@@ -230,6 +237,7 @@ func (c *client) query(ctx context.Context, query string, from, to time.Time, st
 		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "could not connect to Prometheus: %s", err)}
 	}
 	defer response.Body.Close()
+
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	if err != nil {
 		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "connection to Prometheus was lost: %s", err)}

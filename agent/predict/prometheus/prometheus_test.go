@@ -53,6 +53,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(map[string]any{"status": "error", "errorType": kind, "error": text})
 	}
+
 	start, err1 := time.Parse(time.RFC3339, r.FormValue("start"))
 	end, err2 := time.Parse(time.RFC3339, r.FormValue("end"))
 	step, err3 := strconv.ParseFloat(r.FormValue("step"), 64)
@@ -87,6 +88,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fail(422, "execution", "query processing would load too many samples into memory in query execution")
 		return
 	}
+
 	result := []any{}
 	for _, k := range s.known[r.FormValue("query")] {
 		var values []any
@@ -126,6 +128,7 @@ func shop() known {
 		}),
 		`min(avg_over_time(node_filesystem_avail_bytes{mountpoint="/data"}[1h]))`: one(hours),
 	}
+
 	k[`max by (schemaname, relname) (last_over_time(pg_stat_user_tables_n_live_tup{datname="shop",instance="db1:9187"}[1h]))`] = []struct {
 		labels map[string]string
 		at     func(time.Time) float64
@@ -174,6 +177,7 @@ func TestRead(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
+
 		commits := got["db.commits"]
 		if len(commits) != 2400 || len(got["host.cpu"]) != 2300 || len(got["host.disk_free"]) != 2400 ||
 			len(got["volume.rows:public.orders"]) != 100 || len(got["volume.rows:billing.invoices"]) != 30 {
@@ -181,12 +185,14 @@ func TestRead(t *testing.T) {
 				len(got["volume.rows:public.orders"]), len(got["volume.rows:billing.invoices"]))
 			continue
 		}
+
 		for i, p := range commits { // each belongs to the hour before the point, once, in order
 			if p.Value != float64(p.At.Unix()/3600+1) || p.Series.Source != "import" || p.Series.Unit != "1/s" ||
 				i > 0 && p.At.Sub(commits[i-1].At) != time.Hour {
 				t.Fatalf("%s: %+v", name, p)
 			}
 		}
+
 		if last := commits[2399].At; !last.Equal(now.Truncate(time.Hour).Add(-time.Hour)) {
 			t.Errorf("%s: the last hour is %v", name, last)
 		}
@@ -210,6 +216,7 @@ func TestRefusals(t *testing.T) {
 			fmt.Fprint(w, body)
 		}
 	}
+
 	for want, c := range map[string]struct {
 		s      *server
 		change func(*Options)
@@ -248,6 +255,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: asked %d times, not %d", want, c.s.asked, c.asked)
 		}
 	}
+
 	gone := serve(t, &server{})
 	gone.Close()
 	if _, _, err := read(t, gone, nil); sqlerr.Code(err) != sqlerr.ConnectionFailure ||
@@ -266,6 +274,7 @@ func TestSeveralServers(t *testing.T) {
 			return 1
 		}
 	}
+
 	for _, e := range exporters {
 		for oldUntil, refused := range map[int]bool{0: true, 49: false} {
 			k := shop()

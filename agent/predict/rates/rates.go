@@ -70,6 +70,7 @@ func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string
 	if err := conn.QueryRow(ctx, "SELECT pg_relation_size('child')").Scan(&heap); err != nil {
 		return r, fmt.Errorf("measure a table: %w", err)
 	}
+
 	for _, c := range []struct {
 		name, sql string
 		amount    float64
@@ -92,6 +93,7 @@ func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string
 		*c.rate = c.amount / fastest
 		each(c.name, *c.rate)
 	}
+
 	speed := r.Rewrite / risk.DefaultRates.Rewrite // scale the rates that are not measured
 	r.Copy, r.Replay = r.Copy*speed, r.Replay*speed
 	r.Factor, r.Measured = factor, time.Now().UTC()

@@ -22,12 +22,14 @@ func TestMeasuredRatesAreKept(t *testing.T) {
 	if r, err := rates.Read(dir); err != nil || alone(r) != risk.DefaultRates {
 		t.Fatalf("of an empty folder: %+v, %v", r, err)
 	}
+
 	told := map[string]float64{}
 	server := filepath.Join(dir, "server")
 	r, err := rates.Measure(t.Context(), rates.Options{Dir: server, Rows: 5000}, func(name string, rate float64) { told[name] = rate })
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if len(told) != 5 || r.Rewrite != told["bytes rewritten"] || r.Rewrite == risk.DefaultRates.Rewrite || r.Measured.IsZero() {
 		t.Errorf("told %v, kept %+v", told, r)
 	}
@@ -37,6 +39,7 @@ func TestMeasuredRatesAreKept(t *testing.T) {
 	if err := rates.Write(dir, r); err != nil {
 		t.Fatal(err)
 	}
+
 	again, err := rates.Read(dir)
 	if err != nil {
 		t.Fatal(err)

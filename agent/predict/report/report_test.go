@@ -138,18 +138,21 @@ func (d *database) fix(t *testing.T, r *Report, large ...string) {
 	d.Exec(t, "postgres", "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = $1", d.name)
 	d.Exec(t, "postgres", "CREATE DATABASE copied TEMPLATE "+d.name)
 	defer d.Exec(t, "postgres", "DROP DATABASE copied WITH (FORCE)")
+
 	copied := database{d.Server, d.Options, "copied"}
 	copied.psql(t, `SELECT 'TRUNCATE ' || string_agg(relid::regclass::text, ', ') FROM pg_stat_user_tables
 		JOIN pg_class c ON c.oid = relid AND relkind <> 'm' \gexec`)
 	if err := mirror.PrepareScratch(t.Context(), d.Server.Server, "postgres", "copied", false); err != nil {
 		t.Fatal(err)
 	}
+
 	outlook := &risk.Outlook{Now: r.At, Rates: risk.DefaultRates, Tables: map[string]risk.Table{}, DiskFree: math.NaN(),
 		FreeConnections: math.NaN()}
 	for _, name := range large {
 		outlook.Tables["public."+name] = risk.Table{Rows: 1e8, Heap: 2e10, Index: 4e9}
 		outlook.Statements = append(outlook.Statements, risk.Statement{Text: "SELECT id, order_id FROM " + name, Hours: []float64{1}})
 	}
+
 	for _, f := range r.Findings {
 		if f.Kind != "disk" { // it has no statement
 			d.assess(t, f.Fix, outlook)
@@ -171,6 +174,7 @@ func (d *database) assess(t *testing.T, sql string, outlook *risk.Outlook) {
 		t.Fatal(err)
 	}
 	defer scratch.Close()
+
 	catalog, err := script.Catalog(t.Context(), scratch.Query)
 	if err != nil {
 		t.Fatal(err)
@@ -179,6 +183,7 @@ func (d *database) assess(t *testing.T, sql string, outlook *risk.Outlook) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, sql)
 	}
+
 	if slices.ContainsFunc(steps, func(s risk.Step) bool { return strings.Contains(s.Untried, "not done with it") }) {
 		t.Logf("the trial run timed out, so this script is not assessed:\n%s", sql)
 		return
@@ -212,10 +217,12 @@ func planted(t *testing.T, d *database) {
 			t.Errorf("no warning about replicas:\n%s", f.Fix)
 		}
 	}
+
 	formats(t, r)
 	if fix := fixOf(t, r, "public.orders.id"); strings.Index(fix, "session_replication_role") > strings.Index(fix, "\nALTER") {
 		t.Errorf("a role that may not suspend triggers must fail before the first change:\n%s", fix)
 	}
+
 	const state = `SELECT (SELECT sum(id::numeric + touched) || ' ' || sum(replaces) FROM orders), (SELECT sum(order_id) FROM shipments),
 		(TABLE last_order), (TABLE order_count), col_description('orders'::regclass, (SELECT attnum FROM pg_attribute
 		WHERE attrelid = 'orders'::regclass AND attname = 'id')), has_column_privilege('reader', 'orders', 'replaces', 'UPDATE'),
@@ -277,6 +284,7 @@ func partitioning(t *testing.T, d *database) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	// An agent's change history replaces the statistics.
 	list := findings.Find(t.Context(), db, findings.Input{Options: d.Options.Options, At: time.Now(), Tables: []findings.Aging{{
 		Relation: "public.edited", Column: "created_at", Bytes: 4e6, OldBytes: 3e6, KeepDays: 150, WatchedDays: 60, ChangedDays: 94}}})
@@ -310,12 +318,14 @@ func archive(t *testing.T, d *database) {
 	for i := range r.Findings {
 		r.Findings[i].Fix = "SET foreshadow_script.free_space = '1GB';\n" + r.Findings[i].Fix
 	}
+
 	d.fix(t, r, "log")
 	d.unreadable(t)
 	d.DiskSize = 1 << 50
 	for _, f := range d.read(t).Findings {
 		t.Errorf("it remains: %v", f)
 	}
+
 	moved := d.Query(t, d.name, "SELECT relname FROM pg_class WHERE relname LIKE 'log_before%'")[0][0]
 	if n := d.Query(t, d.name, "SELECT (SELECT count(*) FROM log) + count(*) FROM "+moved)[0][0]; n != "17520" {
 		t.Errorf("%s rows are left", n)

@@ -73,6 +73,7 @@ func (s *survey) readTables(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list tables: %w", err)
 	}
+
 	total := 1.0
 	for i := range all {
 		t := &all[i]
@@ -85,6 +86,7 @@ func (s *survey) readTables(ctx context.Context) error {
 	if err := s.readColumns(ctx); err != nil {
 		return fmt.Errorf("list columns: %w", err)
 	}
+
 	deadline, skipped, unknown := time.Now().Add(samplingTime), 0, 0.0
 	for _, t := range slices.SortedFunc(maps.Values(s.tables), func(a, b *table) int {
 		return cmp.Or(cmp.Compare(b.keyShare, a.keyShare), cmp.Compare(b.bytes, a.bytes))
@@ -101,6 +103,7 @@ func (s *survey) readTables(ctx context.Context) error {
 			unknown += t.bytes
 		}
 	}
+
 	if skipped > 0 {
 		s.notes = append(s.notes, fmt.Sprintf("Tables that could not be sampled in time: %d.", skipped))
 	}
@@ -147,10 +150,12 @@ func (s *survey) sample(ctx context.Context, t *table, blocks int) error {
 		}
 		return "t." + quote.Ident(c.Name) + "::float8"
 	})
+
 	key := "0"
 	if i := slices.IndexFunc(t.columns, func(c change.Column) bool { return c.Key }); i >= 0 {
 		key = "t." + quote.Ident(t.columns[i].Name)
 	}
+
 	name := quote.Qualified(t.Schema, t.Name)
 	found, err := catalog.Rows[struct {
 		Rows, Nulls, KeyOrder, RowOrder float64
@@ -166,6 +171,7 @@ func (s *survey) sample(ctx context.Context, t *table, blocks int) error {
 			c.Key {
 			continue
 		}
+
 		days, future := map[int64]bool{}, 0.0
 		for k := range q {
 			if !timed(c.TypeOID) {

@@ -18,6 +18,7 @@ func TestBloatOnRealServer(t *testing.T) {
 		return `INSERT INTO ` + table +
 			` SELECT g, g % 7 = 0, CASE WHEN g % 3 = 0 THEN g END, repeat('x', g % 120), now(), g % 5, CASE WHEN g % 2 = 0 THEN repeat(md5(g::text), 6) END FROM generate_series(1, 120000) g; `
 	}
+
 	columns := ` (id int PRIMARY KEY, flag bool, ref bigint, name text, at timestamptz, small smallint, note text)`
 	pg.Exec(t, "postgres", `CREATE TABLE fresh`+columns+`; `+rows("fresh")+
 		`CREATE TABLE halved`+columns+`; `+rows("halved")+`DELETE FROM halved WHERE id % 22 < 11;
@@ -51,6 +52,7 @@ func TestBloatOnRealServer(t *testing.T) {
 			t.Errorf("%s: %.3f of the file is bloat, want %.3f, about %v", table, got, want, about)
 		}
 	}
+
 	for _, table := range []string{"tiny", "untold"} {
 		if got := store.find("volume.bloat_bytes:public."+table, ""); got != nil {
 			t.Errorf("%s: %+v", table, got)

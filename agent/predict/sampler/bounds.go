@@ -19,6 +19,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	if err != nil {
 		return fmt.Errorf("read check constraints: %w", err)
 	}
+
 	type key struct {
 		measure series.Measure
 		column  string
@@ -37,6 +38,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 			}
 		}
 	}
+
 	for _, k := range order {
 		b.add(k.measure, k.column, bounds[k])
 	}
@@ -52,6 +54,7 @@ func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
 	s.mu.Lock()
 	s.ranges = ranges
 	s.mu.Unlock()
+
 	for tables := 0; len(ranges) > 0 && tables < s.objects; tables++ {
 		first, end, hasDefault := ranges[0], math.Inf(-1), 0.0
 		for ; len(ranges) > 0 && ranges[0].Parent == first.Parent; ranges = ranges[1:] {
@@ -98,6 +101,7 @@ func checks(expr, column string) []check {
 		if !ok {
 			continue
 		}
+
 		measure := series.KeyCheckUpper
 		switch {
 		case m[3][0] == '>' && m[1] != "":

@@ -41,6 +41,7 @@ func TestBounds(t *testing.T) {
 		r[3].Until != 5000 || r[3].Timed || !r[4].Default {
 		t.Errorf("the ranges are %+v", r)
 	}
+
 	got := map[string]float64{}
 	for _, p := range store.samples {
 		for _, prefix := range []string{"key.check", "key.partition", "limit.xid_freeze", "limit.mxid_freeze",
@@ -50,6 +51,7 @@ func TestBounds(t *testing.T) {
 			}
 		}
 	}
+
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("got\n%v, want\n%v", got, want)
 	}

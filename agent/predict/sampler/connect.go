@@ -34,6 +34,7 @@ func (s *Sampler) connect(ctx context.Context) bool {
 	}
 	within, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	config, err := conninfo.Session(s.o.DSN, session)
 	if err == nil {
 		config.ConnectTimeout = 5 * time.Second // per host

@@ -16,11 +16,13 @@ func TestDisks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(data)
+
 	other, err := os.MkdirTemp("/dev/shm", "foreshadow")
 	if err != nil {
 		t.Skip("SKIPPED: there is no second disk: ", err)
 	}
 	defer os.RemoveAll(other)
+
 	var one, two syscall.Stat_t
 	if syscall.Stat(data, &one) != nil || syscall.Stat(other, &two) != nil || one.Dev == two.Dev {
 		t.Skip("SKIPPED: there is no second disk")
@@ -31,6 +33,7 @@ func TestDisks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := b.addDisks(data, []string{filepath.Join(data, "pg_wal"), "/nowhere", first, second}); err != nil {
 		t.Fatal(err)
 	}

@@ -65,6 +65,7 @@ func (h *host) cpu(b *batch) error {
 	if len(fields) < 6 || fields[0] != "cpu" {
 		return errors.New("read CPU time: the first line of stat is not the total of all CPUs")
 	}
+
 	var all, idle float64
 	for i, f := range fields[1:min(len(fields), 9)] {
 		v, err := strconv.ParseFloat(f, 64)
@@ -76,6 +77,7 @@ func (h *host) cpu(b *batch) error {
 			idle += v
 		}
 	}
+
 	spanBusy, spanAll := all-idle-h.busy, all-h.all
 	first := h.all == 0
 	h.busy, h.all = all-idle, all
@@ -113,6 +115,7 @@ func (h *host) traffic(b *batch) error {
 	if err != nil {
 		return fmt.Errorf("read network traffic: %w", err)
 	}
+
 	now := map[series.Measure]float64{}
 	disk := "none"
 	for line := range strings.Lines(string(disks)) {
@@ -124,6 +127,7 @@ func (h *host) traffic(b *batch) error {
 		now[series.HostDiskRead] += sector * number(f[5])
 		now[series.HostDiskWritten] += sector * number(f[9])
 	}
+
 	devices, _ := filepath.Glob(filepath.Join(filepath.Dir(h.proc), "sys/class/net/*/device"))
 	for line := range strings.Lines(string(network)) {
 		name, figures, ok := strings.Cut(line, ":")
@@ -132,6 +136,7 @@ func (h *host) traffic(b *batch) error {
 			now[series.HostNetworkOut] += number(f[8])
 		}
 	}
+
 	before, seconds := h.counters, b.at.Sub(h.at).Seconds()
 	h.counters, h.at = now, b.at
 	for m, v := range now {

@@ -30,11 +30,13 @@ func TestHostFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	write("meminfo", "MemTotal:       1000 kB\nMemFree:   1 kB\nMemAvailable:    400 kB\n")
 	write("diskstats", " 8 0 sda 9 0 100 0 9 0 10 0\n 8 1 sda1 9 0 90 0 9 0 9 0\n 253 0 dm-0 9 0 90 0 9 0 9 0\n 8 16 sdb 9 0 1 0 9 0 2 0\n")
 	write("net/dev", "Inter-|   Receive\n face |bytes\n    lo: 999 1 0 0 0 0 0 0 999 1\n  eth0: 1000 1 0 0 0 0 0 0 500 1\n")
@@ -44,6 +46,7 @@ func TestHostFigures(t *testing.T) {
 	if err := s.readHost(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
+
 	got := values(b.samples)
 	if _, there := got["host.cpu"]; there || got["host.memory_used"] != 600*1024 || got["host.disk_free"] <= 0 ||
 		got["host.disk_total"] < got["host.disk_free"] {
@@ -56,6 +59,7 @@ func TestHostFigures(t *testing.T) {
 	if err := s.readHost(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
+
 	if cpu := values(b.samples)["host.cpu"]; math.Abs(cpu-0.4) > 1e-9 {
 		t.Fatalf("cpu = %v, want 0.4", cpu)
 	}
@@ -64,6 +68,7 @@ func TestHostFigures(t *testing.T) {
 			t.Errorf("%s = %v, want %v", id, got, want)
 		}
 	}
+
 	if !countsTraffic("eth0", nil) || countsTraffic("lo", nil) {
 		t.Error("without a network card all interfaces but loopback count")
 	}
@@ -74,6 +79,7 @@ func TestHostFigures(t *testing.T) {
 	if err := s.readHost(t.Context(), b); err == nil {
 		t.Fatal("nonsense in stat was taken for figures")
 	}
+
 	s.host.remote, s.host.data, s.host.disk = true, "", dir
 	write("stat", "cpu  160 0 120 800 120 0 0 0 0 0\n")
 	b = &batch{at: time.Unix(15, 0)}
@@ -85,6 +91,7 @@ func TestHostFigures(t *testing.T) {
 			t.Errorf("%s of a host that is not the primary's", id)
 		}
 	}
+
 	s.host.remote, s.host.data = false, dir
 	s.host.proc = filepath.Join(dir, "missing")
 	b = &batch{at: time.Unix(20, 0)}
@@ -100,11 +107,13 @@ func TestHere(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	port := conn.LocalAddr().(*net.TCPAddr).Port
 	for _, c := range []struct {
 		server, client string

@@ -24,6 +24,7 @@ func TestLogFree(t *testing.T) {
 			t.Errorf("%d bytes are free, %t", free, known)
 		}
 	}
+
 	data, elsewhere := t.TempDir(), t.TempDir()
 	log := filepath.Join(data, "pg_wal")
 	look(false, filepath.Join(data, "missing"))
@@ -34,6 +35,7 @@ func TestLogFree(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(data, "PG_VERSION"), []byte("17\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	look(true, data)
 	if err := os.Remove(log); err != nil {
 		t.Fatal(err)

@@ -46,6 +46,7 @@ func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
 	s.mu.Lock()
 	s.locks.now = held
 	s.mu.Unlock()
+
 	for name := range held {
 		if len(s.locks.seen) < s.objects {
 			s.locks.seen[name] = true

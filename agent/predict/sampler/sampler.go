@@ -124,6 +124,7 @@ func newSampler(o Options) *Sampler {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
+
 	s := &Sampler{
 		o: o, locks: locks{seen: map[string]bool{}}, found: map[string]lookUp{},
 		host:       &host{proc: "/proc", disk: cmp.Or(o.DiskPath, "/")},
@@ -216,6 +217,7 @@ func (s *Sampler) Sample(ctx context.Context) error {
 		}
 		s.collect(ctx, c, b)
 	}
+
 	if len(b.samples) == 0 {
 		return nil
 	}

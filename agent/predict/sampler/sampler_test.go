@@ -88,6 +88,7 @@ func TestSamplesRealServer(t *testing.T) {
 			}
 		}
 	}
+
 	known("inserted rows", `relname = 'Child' AND n_tup_ins = 500`)
 	s, store, clock, log := start(t, pg.DSN("watcher", "postgres"))
 	round(t, s, clock, 0)
@@ -97,6 +98,7 @@ func TestSamplesRealServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if pg.Version() >= 15 {
 		_, err := conn.Exec(t.Context(), `SELECT pg_stat_force_next_flush()`)
 		if err != nil {
@@ -108,6 +110,7 @@ func TestSamplesRealServer(t *testing.T) {
 		}
 		known("calls", `relname = 'parent' AND seq_scan + idx_scan >= 530`) // the 500 are of the foreign key
 	}
+
 	round(t, s, clock, 10*time.Second)
 	if got := store.find("load.calls:", "FROM parent WHERE id"); got == nil || got.Value != 3 {
 		t.Errorf("30 calls in 10 s: %+v", got)
@@ -118,6 +121,7 @@ func TestSamplesRealServer(t *testing.T) {
 	if store.find("load.calls:", "pg_relation_size") != nil || store.find("load.calls:", "pg_stat_database") != nil {
 		t.Error("the sampler's own statements are part of the load")
 	}
+
 	for id, want := range map[string]float64{
 		"key.last:public.Child.id": 2_000_000_499, "key.max:public.Child.id": 1<<31 - 1,
 		"key.first:public.Child.id":      2_000_000_000,
@@ -130,6 +134,7 @@ func TestSamplesRealServer(t *testing.T) {
 			t.Errorf("%s: got %+v, want %v", id, got, want)
 		}
 	}
+
 	if free, known := s.WALFree(t.Context()); !known || free <= 0 {
 		t.Errorf("of the log's disk %d bytes are free, %t", free, known)
 	}
@@ -142,6 +147,7 @@ func TestSamplesRealServer(t *testing.T) {
 			t.Errorf("%s: got %+v", id, got)
 		}
 	}
+
 	locksAreSampled(t, pg, s, store, clock)
 	if diff := cmp.Diff([]forecast.Reference{{Child: "public.Child", Parent: "public.parent"},
 		{Child: "public.natural_key", Parent: "public.Child", Guessed: true}}, s.References()); diff != "" {
@@ -165,6 +171,7 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 	if _, err := tx.Exec(t.Context(), `INSERT INTO natural_key SELECT 1 FROM parent LIMIT 1`); err != nil {
 		t.Fatal(err)
 	}
+
 	round(t, s, clock, 10*time.Second)
 	for id, held := range map[string]bool{"lock.readers:public.parent": true, "lock.writers:public.parent": false,
 		"lock.readers:public.natural_key": true,
@@ -173,6 +180,7 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 			t.Errorf("%s: got %+v, held %v", id, got, held)
 		}
 	}
+
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -182,12 +190,14 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 		s.Held()["public.parent"].Writers <= 0 {
 		t.Errorf("held by a prepared transaction: %+v, %v", got, s.Held())
 	}
+
 	pg.Exec(t, "postgres", `ROLLBACK PREPARED 'left behind'`)
 	own := pg.Conn(t, "postgres") // the agent's own sessions end as soon as somebody waits for them
 	if _, err := own.Exec(t.Context(),
 		"SET application_name = 'foreshadow copy X'; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM parent"); err != nil {
 		t.Fatal(err)
 	}
+
 	round(t, s, clock, 10*time.Second)
 	if got := store.find("lock.snapshot", ""); got == nil || got.Value != 0 {
 		t.Errorf("held by the agent itself: %+v", got)
@@ -228,6 +238,7 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 		LOCK TABLE waited IN ACCESS SHARE MODE`); err != nil {
 		t.Fatal(err)
 	}
+
 	waiting := pg.Conn(t, "postgres").PgConn()
 	ended := waiting.Exec(t.Context(), `ALTER TABLE waited ADD b int`)
 	for pg.Query(t, "postgres", `SELECT count(*) FROM pg_locks WHERE NOT granted`)[0][0] != "1" {
@@ -235,6 +246,7 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 			t.Fatal("nothing waits for a lock")
 		}
 	}
+
 	round(t, s, clock, 0)
 	if store.find("volume.heap_bytes:public.free", "") == nil {
 		t.Errorf("the others are measured all the same: %s", log)
@@ -244,6 +256,7 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 			t.Errorf("table %s is locked and must be left out", name)
 		}
 	}
+
 	if _, err := conn.Exec(t.Context(), `ROLLBACK`); err != nil {
 		t.Fatal(err)
 	}
@@ -256,12 +269,14 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 	for range 20 {
 		round(t, s, clock, 10*time.Second)
 	}
+
 	if n := strings.Count(log.String(), "could not connect"); n != 1 {
 		t.Errorf("said %d times that the primary is away: %s", n, log)
 	}
 	if err := pg.Server.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	before := len(store.samples)
 	round(t, s, clock, 2*maxBackoff)
 	round(t, s, clock, 2*maxBackoff)

@@ -170,6 +170,7 @@ func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64
 			delete(st.texts, id)
 		}
 	}
+
 	ids := make([]int64, 0, len(growth))
 	for id, g := range growth {
 		st.score[id] = st.score[id].after(seconds, g.timeMs+0.1*(g.calls+g.inner))
@@ -177,6 +178,7 @@ func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64
 			ids = append(ids, id)
 		}
 	}
+
 	top := map[int64]bool{}
 	choose := func(most int, by func(score) float64) {
 		slices.SortFunc(ids, func(a, b int64) int {

@@ -77,6 +77,7 @@ func TestLoadOfRealEntries(t *testing.T) {
 			}
 		}
 	}
+
 	run("ann", "SELECT count(*) FROM t", 50)
 	run("postgres", "SELECT count(*) FROM t", 70)
 	run("postgres", "SELECT f()", 1)
@@ -93,6 +94,7 @@ func TestLoadOfRealEntries(t *testing.T) {
 		}
 		return found.Value
 	}
+
 	if got := value("load.total_calls", ""); got != 2.1 {
 		t.Errorf("21 calls in 10 s are %v a second", got)
 	}
@@ -139,6 +141,7 @@ func TestNightlyJobKeepsItsSeries(t *testing.T) {
 	for range 360 {
 		st.rank(map[int64]counters{job: {timeMs: 5000}}, 10)
 	}
+
 	growth := map[int64]counters{job: {}}
 	for id := range int64(10) {
 		growth[1+id] = counters{timeMs: 100 + float64(id)}
@@ -148,6 +151,7 @@ func TestNightlyJobKeepsItsSeries(t *testing.T) {
 			t.Fatalf("the statements with a series are %v", top)
 		}
 	}
+
 	growth[late] = counters{timeMs: 500}
 	for range 30 {
 		st.rank(growth, 10)
@@ -166,12 +170,14 @@ func TestTailIsAddedUp(t *testing.T) {
 	if diff := cmp.Diff(map[int64]bool{1: true, 2: true}, top); diff != "" {
 		t.Fatal(diff)
 	}
+
 	b := &batch{at: time.Unix(0, 0)}
 	st.emit(b, growth, top, 10)
 	got := map[string]float64{}
 	for _, s := range b.samples {
 		got[s.Series.ID] = s.Value
 	}
+
 	for id, want := range map[string]float64{
 		"load.calls:1": 1, "load.wal_bytes:1": 50, "load.time_ms:2": 8, "load.calls:other": 103,
 		"load.total_calls": 104.5, "load.total_time_ms": 117.1,

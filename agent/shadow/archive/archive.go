@@ -175,6 +175,7 @@ func (a *Archive) Run(ctx context.Context) {
 		case <-a.sealNow:
 			now = true
 		}
+
 		if !now && a.grown.Load() <= sealBytes && time.Since(last) < a.Options.Seal {
 			continue
 		}
@@ -231,6 +232,7 @@ func (a *Archive) sealOnce(periodic bool) error {
 		return err
 	}
 	defer c.Close()
+
 	now := a.manifest.Load()
 	to, err := a.source.Place(c, now.Place.Aside)
 	if err != nil {
@@ -240,6 +242,7 @@ func (a *Archive) sealOnce(periodic bool) error {
 	if canWait && to.N == now.Place.N && to.End == now.Place.End && to.Commit == now.Place.Commit {
 		return nil
 	}
+
 	next := now.clone()
 	if to.N > now.Place.N || to.Aside > now.Place.Aside {
 		s := Segment{From: now.Place.N, FromAside: now.Place.Aside, Place: to}
@@ -255,6 +258,7 @@ func (a *Archive) sealOnce(periodic bool) error {
 		s.File = *f
 		next.Segments = append(next.Segments, s)
 	}
+
 	next.Place, next.SealedAt = to, time.Now().UTC()
 	a.OnStep("exported")
 	if err := a.switchTo(next); err != nil {
@@ -285,12 +289,14 @@ func (a *Archive) merge() error {
 		return nil
 	}
 	defer a.exporting.Unlock()
+
 	now := a.manifest.Load()
 	first, size := len(now.Segments), int64(0)
 	for first > 0 && now.Segments[first-1].Level == now.Segments[len(now.Segments)-1].Level {
 		first--
 		size += now.Segments[first].Bytes
 	}
+
 	old := now.Segments[first:]
 	if len(old) < MergeSegments || size > mergeBytes || a.checkFree(a.Reserve()) != nil {
 		return nil
@@ -298,11 +304,13 @@ func (a *Archive) merge() error {
 	if slices.ContainsFunc(old, func(s Segment) bool { return a.checkDamaged(s.File) }) {
 		return nil // the merged file would give damaged records a valid checksum
 	}
+
 	c, err := a.source.Connect()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+
 	last := old[len(old)-1]
 	s := Segment{From: old[0].From, FromAside: old[0].FromAside, Place: last.Place, Level: last.Level + 1}
 	names := make([]string, len(old))
@@ -310,6 +318,7 @@ func (a *Archive) merge() error {
 		names[i] = filepath.Join(a.Dir, old[i].Name)
 		s.Copies = append(s.Copies, old[i].Copies...)
 	}
+
 	f, err := a.Export(c, s.name(), "SELECT * FROM "+duckdb.ReadParquet(names...))
 	if err != nil {
 		return err
@@ -338,6 +347,7 @@ func (a *Archive) Sweep() error {
 		return err
 	}
 	defer c.Close()
+
 	copies, values, err := a.source.Named(c, m.Place.N)
 	if err != nil {
 		return err
@@ -349,6 +359,7 @@ func (a *Archive) Sweep() error {
 	for _, f := range slices.Concat(m.Files(), copies, values) {
 		named[f.Name] = true
 	}
+
 	entries, err := os.ReadDir(a.Dir)
 	if err != nil {
 		return err

@@ -47,6 +47,7 @@ func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	if !due || last != nil && time.Now().Before(last.next) || a.checkpointing.Swap(true) {
 		return
 	}
+
 	a.parts.Go(func() {
 		defer a.checkpointing.Store(false)
 		err := a.Checkpoint(ctx)
@@ -107,6 +108,7 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 	}
 	defer c.Close()
 	defer c.Within(ctx)()
+
 	all, err := a.source.Snapshot(c)
 	if err == nil && anew && (all == nil || len(all.Values) > 0 && all.References == nil) {
 		return errors.New("a large transaction or a table copy is being stored")
@@ -114,11 +116,13 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 	if err != nil || all == nil {
 		return err
 	}
+
 	now := a.manifest.Load()
 	next := &Checkpoint{Tables: map[string]File{}}
 	if next.Place, err = a.source.Place(c, now.Place.Aside); err != nil {
 		return err
 	}
+
 	old := now.Checkpoint
 	if old != nil {
 		next.Purged, next.PurgedAt = old.Purged, old.PurgedAt
@@ -129,6 +133,7 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 		}
 		next.suffix = "." + rand.Text()[:8]
 	}
+
 	if anew {
 		old = nil
 	}
@@ -138,6 +143,7 @@ func (a *Archive) export(ctx context.Context, anew, purge bool) error {
 			next.Purged = next.Place.N
 		}
 	}
+
 	var values []File
 	if err = a.exportAll(ctx, c, old, next, all.Tables, purge); err == nil {
 		values, err = a.needed(ctx, c, all, anew)
@@ -226,6 +232,7 @@ func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (
 			}
 		}
 	}
+
 	for _, part := range a.source.Log(from, next.Place) {
 		f, err := a.Export(c, next.name(part.Name), part.SQL)
 		if err != nil {
@@ -257,11 +264,13 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 			m.Values = append(m.Values, f)
 		}
 	}
+
 	for _, s := range now.Segments {
 		if s.Place.Beyond(&next.Place) {
 			m.Segments = append(m.Segments, s)
 		}
 	}
+
 	if len(m.Segments) == 0 && next.Place.Beyond(&m.Place) {
 		m.Place = next.Place
 	}

@@ -30,6 +30,7 @@ func TestOnlyMeasurementsWaitForASeal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	for name, c := range map[string]struct {
 		place    Place
 		age      time.Duration // of the last seal

@@ -27,6 +27,7 @@ func TestNoRoomForValues(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if left, err := a.Values().collect(ctx, a.Values().List(), live, false); !errors.Is(err, context.Canceled) {
@@ -60,6 +61,7 @@ func TestValueOnce(t *testing.T) {
 		}
 		return sum
 	}
+
 	write(value)
 	write(value)
 	sum := write([]byte("other"), []byte("other"), value)
@@ -67,6 +69,7 @@ func TestValueOnce(t *testing.T) {
 	if err != nil || len(left) != 1 {
 		t.Fatalf("%d files are kept: %v", len(left), err)
 	}
+
 	for _, f := range v.List() {
 		if f != left[0] {
 			v.drop(f.Name)

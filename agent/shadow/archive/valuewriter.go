@@ -41,6 +41,7 @@ func (w *ValueWriter) Add(value io.Reader) (r table.Reference, err error) {
 		}
 		w.sum, _ = sha256.New().(hash.Cloner)
 	}
+
 	before, err := w.sum.Clone()
 	if err != nil {
 		return r, fmt.Errorf("write a large value: %w", err)
@@ -50,6 +51,7 @@ func (w *ValueWriter) Add(value io.Reader) (r table.Reference, err error) {
 		sum = sha256.New()
 		to = io.MultiWriter(w.f, w.sum, sum)
 	}
+
 	r.Size, err = io.Copy(to, value)
 	sum.Sum(r.Sum[:0])
 	if err != nil || w.known[r.Sum] { // a duplicate, as when an update has the value in both rows
@@ -79,6 +81,7 @@ func (w *ValueWriter) Sync() error {
 	if err == nil {
 		err = w.f.Truncate(f.Bytes)
 	}
+
 	w.v.o.OnStep("values")
 	if err == nil {
 		err = w.f.Sync()
@@ -141,6 +144,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 			lost = append(lost, f)
 			continue
 		}
+
 		k, bytes := liveValues{file: f}, int64(0)
 		for _, e := range all {
 			if live[e.Sum] {
@@ -148,6 +152,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 				k.entries, bytes = append(k.entries, e), bytes+e.Size
 			}
 		}
+
 		switch {
 		case bytes == 0:
 		case f.Bytes < valuesSmall || bytes < f.Bytes/2 || exact && len(k.entries) < len(all):
@@ -156,6 +161,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 			left = append(left, f)
 		}
 	}
+
 	if len(live) > 0 {
 		left = append(left, lost...)
 	}
@@ -164,6 +170,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 	}
 	w := v.Writer()
 	defer w.Abort()
+
 	for _, k := range again {
 		err := v.copyTo(ctx, w, &k)
 		if isLoss(err) {

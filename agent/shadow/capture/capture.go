@@ -217,6 +217,7 @@ func (s *Source) TimelineFork(ctx context.Context, now, old int32) (at history.L
 		return 0, false, err
 	}
 	defer c.Close(context.WithoutCancel(ctx))
+
 	h, err := pglogrepl.TimelineHistory(ctx, c, now)
 	if hasCode(err, "58P01") { // undefined_file
 		return 0, false, nil
@@ -224,6 +225,7 @@ func (s *Source) TimelineFork(ctx context.Context, now, old int32) (at history.L
 	if err != nil {
 		return 0, false, fmt.Errorf("read history of timeline %d: %w", now, err)
 	}
+
 	for line := range strings.Lines(string(h.Content)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] == strconv.Itoa(int(old)) {
 			at, err = s.positions.parse(f[1])

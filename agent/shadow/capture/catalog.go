@@ -87,6 +87,7 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 		}
 		return err
 	})
+
 	b.Queue("SELECT c.oid::int8, n.nspname::text, c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = " +
 		"c.relnamespace WHERE c.relkind = 'p' AND c.relpersistence <> 't'").Query(func(rows pgx.Rows) error {
 		cat.Partitioned, err = pgx.AppendRows(cat.Partitioned, rows, func(row pgx.CollectableRow) (rel change.Relation, err error) {
@@ -99,6 +100,7 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 		cat.Inherits, err = textByOID(rows, nil)
 		return err
 	})
+
 	b.Queue(fmt.Sprintf(labelsSQL, SetPrintingPath)).Query(func(rows pgx.Rows) error { cat.Labels, err = scanLabels(rows); return err })
 	var after Bounds // object names resolve in the latest catalog, not in the snapshot
 	b.Queue(boundsSQL).QueryRow(func(row pgx.Row) error { return s.positions.scanBounds(row, &after) })
@@ -163,6 +165,7 @@ func scanTables(rows pgx.Rows) (all []Table, err error) {
 			&t.Populated, &rel.Generated, &t.Withheld); err != nil {
 			return nil, fmt.Errorf("read catalog: %w", err)
 		}
+
 		if n := len(all); n == 0 || all[n-1].Relation.OID != rel.OID {
 			trace.Changed = map[int16]uint32{}
 			rel.Identity, rel.Trace = change.Identity(identity[0]), &trace

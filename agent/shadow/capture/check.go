@@ -268,6 +268,7 @@ func (i *inspection) tables(ctx context.Context) error {
 	if err := i.reportExclusions(ctx, known); err != nil {
 		return err
 	}
+
 	unique, err := textByOID(i.c.Query(ctx, uniqueSQL)) // by table, an index that could be its replica identity
 	if err != nil {
 		return err
@@ -284,6 +285,7 @@ func (i *inspection) tables(ctx context.Context) error {
 				"-- to capture it, publish the table without a column list or row filter")
 			continue
 		}
+
 		lacks := t.Logged && !t.HasIdentity()
 		generated := t.partialKey || t.Relation.Identity == change.IdentityFull
 		i.add(lacks && generated, Warning, name+" has generated columns in its replica identity, so only its inserts are "+

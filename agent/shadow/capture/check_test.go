@@ -131,6 +131,7 @@ func TestCheckHarm(t *testing.T) {
 			t.Errorf("%q: %q, want %q", names, got, want)
 		}
 	}
+
 	said("", "", "")
 	said("*", Error, "makes commits wait for the agent alone")
 	said(`FIRST 1 (a, "Foreshadow")`, Error, "makes commits wait for the agent alone")
@@ -138,6 +139,7 @@ func TestCheckHarm(t *testing.T) {
 	standby(t, pg, "a")
 	for pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'")[0][0] != "1" {
 	}
+
 	said("ANY 1 (a, foreshadow)", Warning, "matches the agent")
 	said("ANY 2 (a, foreshadow)", Error, "makes commits wait for the agent alone")
 	pg.Exec(t, "postgres", "SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
@@ -147,6 +149,7 @@ func TestCheckHarm(t *testing.T) {
 			t.Errorf("plugins in %q: %s", setting, got)
 		}
 	}
+
 	for version, want := range map[int64]bool{140017: true, 150013: false, 160008: true, 170005: false, 180000: false} {
 		if keepsStaleCatalog(version) != want {
 			t.Errorf("release %d: %v", version, !want)
@@ -168,6 +171,7 @@ func TestCheckRole(t *testing.T) {
 	if level(check(t, pg.DSN("plain", "postgres")), `"public"."Shown" belongs to another role`) != "" {
 		t.Error("a table that is published already needs nothing")
 	}
+
 	pg.Exec(t, "postgres", "DROP PUBLICATION foreshadow")
 	finding(t, found, `"public"."guarded" has row-level security`, "BYPASSRLS")
 	finding(t, found, "without event triggers ALTER TABLE SET UNLOGGED fails", "publication_trigger.sql")
@@ -177,6 +181,7 @@ func TestCheckRole(t *testing.T) {
 			t.Errorf("%q is %q, want %q", what, got, want)
 		}
 	}
+
 	if level(found, `privilege on "public"."Shown"`) != "" {
 		t.Error("a readable table counts as unreadable")
 	}
@@ -203,6 +208,7 @@ func TestCheckTables(t *testing.T) {
 		pg.Exec(t, "postgres", "CREATE TABLE late (a int UNIQUE, b int UNIQUE NOT NULL); ALTER TABLE late ADD NOT NULL a NOT VALID")
 		finding(t, check(t, pg.DSN("postgres", "postgres")), `"public"."late" has no replica identity`, `USING INDEX "late_b_key"`)
 	}
+
 	for what, want := range map[string]Level{"bare": Warning, "fleeting": Warning, "kept": Warning, "FOR ALL TABLES": Error, "keyed": "", "whole": ""} {
 		if got := level(found, what); got != want {
 			t.Errorf("%q is %q, want %q", what, got, want)
@@ -228,6 +234,7 @@ func TestCheckSlot(t *testing.T) {
 	if pg.Version() >= 17 {
 		remedy = "ALTER SYSTEM SET sync_replication_slots = on"
 	}
+
 	finding(t, found, "this primary has a standby", remedy)
 	if pg.Version() >= 18 {
 		pg.Exec(t, "postgres", "ALTER SYSTEM SET idle_replication_slot_timeout = '1d'")

@@ -24,11 +24,13 @@ func TestClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		snap, err := s.CreateSlot(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer snap.Close()
+
 		slot, err := s.SlotState(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -37,6 +39,7 @@ func TestClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		finding(t, found, "the primary's clock differs", "synchronize")
 		times := map[string]time.Time{"catalog": cat.Time, "slot": slot.Time}
 		oids := []uint32{cat.Tables[0].Relation.OID}
@@ -48,6 +51,7 @@ func TestClock(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		ctx, stop := context.WithCancel(t.Context())
 		unchanged := func(_ history.LSN, at time.Time) { times["watched catalog"] = at; stop() }
 		if err := s.Watch(ctx, time.Second, unchanged, func(Catalog) error { return nil }); ctx.Err() == nil {

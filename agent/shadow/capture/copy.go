@@ -133,6 +133,7 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 	if t.Excluded != "" {
 		return &Unreadable{Reason: t.Excluded}
 	}
+
 	same := false
 	if err = execAll(ctx, r.leader.PgConn(), beginSQL(in)); err == nil {
 		same, err = r.lock(ctx, oid, t.sqlName, in)
@@ -288,6 +289,7 @@ func (r *TableReader) copyRows(ctx context.Context, from string, rows Rows) erro
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.held, cancel)()
+
 	if rows.rawText = r.rawText.Load(); !rows.rawText {
 		return causeOf(r.held, r.copyOnSession(ctx, from, rows))
 	}
@@ -337,6 +339,7 @@ func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows
 			w.states[i] = change.Binary
 		}
 	}
+
 	name, err := currentName(ctx, c, r.Relation.OID)
 	if err != nil {
 		return err
@@ -349,6 +352,7 @@ func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows
 		_, err := c.Exec(ctx, printingEnds)
 		return err
 	})
+
 	if now, e := currentName(ctx, c, r.Relation.OID); e == nil && now != name {
 		return errRenamed
 	}

@@ -63,6 +63,7 @@ func TestRenamedBeforeCopy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		pg.Exec(t, "postgres", c.sql)
 		got := ""
 		r, err := s.Open(t.Context(), oid, snap, FirstWait)
@@ -95,6 +96,7 @@ func TestRenamedWhileRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	swap, got := swapSchemas, ""
 	rows := Rows{Binary: make([]bool, 3), Each: func(row []change.Value) error {
 		if got = shown(&r.Relation, row); swap != "" {
@@ -103,6 +105,7 @@ func TestRenamedWhileRead(t *testing.T) {
 		}
 		return nil
 	}}
+
 	if err := r.Read(t.Context(), r.Whole, rows); err != nil && !errors.Is(err, ErrRetry) || swap != "" {
 		t.Errorf("the schema was renamed: %v", err)
 	}
@@ -112,6 +115,7 @@ func TestRenamedWhileRead(t *testing.T) {
 	if err != nil || got != ownRow {
 		t.Errorf("read again: %q, %v", got, err)
 	}
+
 	err = s.InSnapshot(t.Context(), []uint32{oid}, time.Minute, func(ctx context.Context, l *TableSnapshot) error {
 		if err := l.ReadTable(ctx, &l.Tables[0], rows.Each); err != nil || got != ownRow {
 			t.Errorf("looked at: %q, %v", got, err)
@@ -177,6 +181,7 @@ func TestUnguarded(t *testing.T) {
 	for pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE usename = 'agent'")[0][0] != "0" {
 		time.Sleep(10 * time.Millisecond) // or the closed session would count
 	}
+
 	pg.Exec(t, "postgres", "ALTER ROLE agent CONNECTION LIMIT 1")
 	r, err := s.Open(t.Context(), oid, nil, FirstWait)
 	for try := 0; try < 100 && err != nil && strings.HasPrefix(err.Error(), "connect to source"); try++ {
@@ -185,6 +190,7 @@ func TestUnguarded(t *testing.T) {
 	for err == nil {
 		err = r.Read(t.Context(), r.Whole, Rows{Binary: make([]bool, 1), Each: func([]change.Value) error { return nil }})
 	}
+
 	if !strings.Contains(err.Error(), "check for blocked sessions") {
 		t.Error(err)
 	}

@@ -206,6 +206,7 @@ func (d *decoder) change(ctx context.Context, kind byte, r *reader) error {
 	if d.filter.tables[oid] {
 		return nil
 	}
+
 	c := change.Change{Relation: d.relations[oid], Op: change.Delete}
 	if c.Relation == nil {
 		return fmt.Errorf("change for relation %d, which was not described", oid)
@@ -216,6 +217,7 @@ func (d *decoder) change(ctx context.Context, kind byte, r *reader) error {
 	case 'U':
 		c.Op = change.Update
 	}
+
 	for len(r.b) > 0 {
 		part := r.byte()
 		row, err := d.tuple(ctx, r, part == 'K', c.Relation)
@@ -254,6 +256,7 @@ func (d *decoder) tuple(ctx context.Context, r *reader, key bool, rel *change.Re
 	if n := r.uint16(); n != width && !r.short {
 		return nil, fmt.Errorf("row of %q has %d columns, expected %d", rel.Name, n, width)
 	}
+
 	row := d.row(len(rel.Columns))
 	skipped := 0
 	for position := range width {

@@ -18,6 +18,7 @@ func TestFrozenAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	var limit string
 	if err := r.leader.QueryRow(t.Context(), "SHOW idle_in_transaction_session_timeout").Scan(&limit); err != nil || limit != "1min" {
 		t.Errorf("the session may be idle for %s: %v", limit, err)
@@ -27,6 +28,7 @@ func TestFrozenAgent(t *testing.T) {
 	}
 	before := used()
 	defer r.keepAwake(time.Millisecond)()
+
 	for began := time.Now(); used() == before; {
 		if time.Since(began) > time.Minute {
 			t.Fatal("nothing uses the session")

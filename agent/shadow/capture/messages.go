@@ -93,6 +93,7 @@ func (m *messages) Read(p []byte) (n int, err error) {
 		if n > 0 && m.r.Buffered() < header {
 			break
 		}
+
 		if m.left == 0 {
 			m.free()
 			head, err := m.r.Peek(header)
@@ -111,6 +112,7 @@ func (m *messages) Read(p []byte) (n int, err error) {
 			}
 			m.left = size + 1
 		}
+
 		k, err := m.r.Read(p[n:min(len(p), n+m.left)])
 		n, m.left = n+k, m.left-k
 		if err != nil {

@@ -20,6 +20,7 @@ func TestMessages(t *testing.T) {
 	for range 300 {
 		sizes = append(sizes, r.IntN(20_000))
 	}
+
 	sizes = append(sizes, largeMessage+1, 70_000, largeMessage+2)
 	var sent bytes.Buffer
 	content := func(i, size int) []byte { return bytes.Repeat([]byte{byte(i)}, size) }
@@ -28,6 +29,7 @@ func TestMessages(t *testing.T) {
 		sent.Write(binary.BigEndian.AppendUint32(nil, uint32(size+4)))
 		sent.Write(content(i, size))
 	}
+
 	for name, from := range map[string]func(io.Reader) io.Reader{"at once": func(r io.Reader) io.Reader { return r }, "in halves": iotest.HalfReader} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

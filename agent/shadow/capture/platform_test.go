@@ -37,6 +37,7 @@ func TestPlaces(t *testing.T) {
 				t.Errorf("%s: only a superuser could: %s", roles[0], f.Remedy)
 			}
 		}
+
 		if roles[0] == "rds_superuser" {
 			pg.Exec(t, "postgres", "SET ROLE master; GRANT rds_replication TO agent; RESET ROLE")
 		} else {

@@ -51,6 +51,7 @@ func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err e
 	if p.Reset && !slices.ContainsFunc(all, func(s string) bool { return strings.HasPrefix(s, "CREATE ROLE") }) {
 		all = append(all, "ALTER ROLE "+Role+" PASSWORD "+quote.Literal(p.Verifier))
 	}
+
 	owners := []string{}
 	if p.Owners {
 		if owners, err = generate(ctx, c, deployed.Owners); err != nil {
@@ -60,6 +61,7 @@ func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err e
 	for _, sql := range append(all, owners...) {
 		steps = append(steps, Step{sql, verifier.ReplaceAllString(sql, "'...'")})
 	}
+
 	_, current, _, err := readTriggers(ctx, c)
 	if err != nil && !conninfo.Withheld(err) {
 		return nil, err

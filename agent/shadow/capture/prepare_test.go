@@ -49,6 +49,7 @@ func TestPrepare(t *testing.T) {
 			t.Errorf("a step must not show a verifier, nor grant an administrator: %s", s.Shown)
 		}
 	}
+
 	pg.Exec(t, "postgres", "CREATE TABLE later (id int PRIMARY KEY)")
 	if later, _ := prepare(t, pg, "postgres", "postgres", Preparation{Verifier: password, Owners: true}); len(later) != 1 {
 		t.Errorf("for a new table of the superuser's a run does %q", later)
@@ -56,6 +57,7 @@ func TestPrepare(t *testing.T) {
 	if again, _ := prepare(t, pg, "postgres", "postgres", Preparation{Verifier: password, Owners: true}); len(again) > 0 {
 		t.Errorf("a second run would do %q", again)
 	}
+
 	for _, f := range check(t, pg.DSN(Role, "postgres")) {
 		if f.Level == Error || strings.Contains(f.What, "belongs to another role") {
 			t.Errorf("still lacking: %s", f.What)
@@ -81,6 +83,7 @@ func TestPrepareManaged(t *testing.T) {
 	if len(refused) != 2 || !strings.Contains(refused[0].SQL, "EXTENSION") || !strings.Contains(refused[1].SQL, "EVENT TRIGGER") {
 		t.Fatalf("refused: %q", refused)
 	}
+
 	functions, triggers, _ := strings.Cut(refused[1].SQL, "DROP EVENT TRIGGER")
 	pg.Exec(t, "shop", "SET ROLE master; "+functions+"; RESET ROLE; DROP EVENT TRIGGER"+triggers)
 	pg.Exec(t, "shop", "ALTER ROLE foreshadow REPLICATION")
@@ -93,6 +96,7 @@ func TestPrepareManaged(t *testing.T) {
 	for i := range catalog.Tables {
 		tables = append(tables, &catalog.Tables[i])
 	}
+
 	published, err := s.Publish(t.Context(), tables)
 	if err != nil || len(published.Refused) > 0 || len(published.Members) != 2 {
 		t.Errorf("the agent cannot publish: %+v, %v", published, err)

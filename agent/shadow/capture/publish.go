@@ -41,6 +41,7 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 		}
 		return r.run(ctx, c)
 	})
+
 	interrupted := false
 	if err == nil && len(r.locked) > 0 {
 		r.waitUntil = time.Now().Add(autovacuumCancelWait)
@@ -49,6 +50,7 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 			err = nil
 		}
 	}
+
 	s.publishAgain.Store(len(r.locked) > 0 || interrupted)
 	for oid, m := range r.Members {
 		// A table also has no key if a migration unpublished it and this run was interrupted.
@@ -85,6 +87,7 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 		if err != nil {
 			return err
 		}
+
 		r.corrected[r.names[0]] = r.corrected[r.names[0]] || wrong
 		r.corrected[r.names[1]] = r.corrected[r.names[1]] || also
 		var moves []move
@@ -107,6 +110,7 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 			}
 			moves = append(moves, m)
 		}
+
 		placed = false
 		for group := range slices.Chunk(moves, movesPerTransaction) {
 			some, err := r.place(ctx, c, group)
@@ -129,12 +133,14 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 	if time.Now().Before(r.waitUntil) {
 		wait = autovacuumCancelWait
 	}
+
 	together := wait == time.Millisecond && len(group) > 1 && moveTables(ctx, c, group, wait) == nil
 	for _, m := range group {
 		var err error
 		if !together {
 			err = m.run(ctx, c, wait)
 		}
+
 		oid := m.t.Relation.OID
 		switch {
 		case errors.Is(err, errLocked):
@@ -221,6 +227,7 @@ func (s *Source) unpublish(ctx context.Context, t *Table, publications []string)
 		if err != nil {
 			return fmt.Errorf("find publications of %s: %w", quotedName(&t.Relation), err)
 		}
+
 		for _, p := range in {
 			sql := changePublication(p, "DROP", t)
 			err := alterPublications(ctx, c, t, sql, autovacuumCancelWait)
@@ -285,12 +292,14 @@ func alterPublications(ctx context.Context, c *pgx.Conn, t *Table, sql string, w
 	if _, err := c.Exec(ctx, "ROLLBACK"); err != nil {
 		return err
 	}
+
 	switch {
 	case isLockError(err):
 		return errLocked
 	case !hasCode(err, "22012"): // division_by_zero: the condition in the SELECT was false
 		return err
 	}
+
 	switch err := c.QueryRow(ctx, identityOf(t)).Scan(&t.hasIdentity); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return ErrDropped

@@ -59,11 +59,13 @@ func TestPublishable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, rule, _ := strings.Cut(catalogSQL, "identity AS (")
 	rule, _, _ = strings.Cut(rule, "\n)\n")
 	if !strings.Contains(string(script), rule) || !strings.Contains(deployed.PublicationTrigger, rule) {
 		t.Error("deploy/sql has another rule for what can be published than catalog.sql: copy the query \"identity\"")
 	}
+
 	for name, publish := range map[string]func(db string){
 		"agent": func(db string) {
 			s := source(t, pg.DSN("postgres", db))
@@ -97,6 +99,7 @@ func TestPublishable(t *testing.T) {
 					run(t, c, i.create)
 				}
 			}
+
 			publish(db)
 			for _, i := range identities {
 				if pg.Version() < i.since {
@@ -147,6 +150,7 @@ func TestPublishLocked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cat, err := s.Catalog(t.Context())
 	if err == nil {
 		_, err = s.Publish(t.Context(), pointers(cat.Tables[1:]))
@@ -159,6 +163,7 @@ func TestPublishLocked(t *testing.T) {
 	run(t, app, "BEGIN; LOCK TABLE locked, lost IN SHARE UPDATE EXCLUSIVE MODE")
 	ctx, done := context.WithCancel(t.Context())
 	defer done()
+
 	seen := 0
 	err = s.Watch(ctx, time.Millisecond, func(history.LSN, time.Time) {}, func(cat Catalog) error {
 		p, err := s.Publish(ctx, pointers(cat.Tables))
@@ -169,6 +174,7 @@ func TestPublishLocked(t *testing.T) {
 		for _, t := range cat.Tables {
 			got += fmt.Sprintf("%s %t %t, ", t.Relation.Name, p.Members[t.Relation.OID].Key != "", p.Refused[t.Relation.OID] != "")
 		}
+
 		want := "locked false true, lost true false, beside true false, "
 		if seen++; seen == 2 {
 			run(t, app, "COMMIT")
@@ -181,6 +187,7 @@ func TestPublishLocked(t *testing.T) {
 		}
 		return nil
 	})
+
 	if !errors.Is(err, context.Canceled) || seen != 3 {
 		t.Errorf("%d looks: %v", seen, err)
 	}

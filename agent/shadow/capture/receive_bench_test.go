@@ -27,6 +27,7 @@ func BenchmarkReceive(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		cat, err := s.Catalog(b.Context())
 		if err != nil {
 			b.Fatal(err)
@@ -34,6 +35,7 @@ func BenchmarkReceive(b *testing.B) {
 		if _, err := s.Publish(b.Context(), pointers(cat.Tables)); err != nil {
 			b.Fatal(err)
 		}
+
 		snap, err := s.CreateSlot(b.Context())
 		if err != nil {
 			b.Fatal(err)
@@ -51,6 +53,7 @@ func BenchmarkReceive(b *testing.B) {
 			sender = secondsOf(b, pg.Query(b, "postgres", "SELECT active_pid::text FROM pg_replication_slots")[0][0])
 			return enough
 		})
+
 		if !errors.Is(err, enough) {
 			b.Fatal(err)
 		}

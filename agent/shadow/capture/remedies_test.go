@@ -87,12 +87,14 @@ func TestRemedies(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if c.restart {
 			restart(t, pg)
 		}
 		if strings.Contains(c.what, "matches the agent") {
 			standby(t, pg.QueryOnly(t), "standby")
 		}
+
 		remedy := awaitFinding(t, dsn, c.what, true).Remedy
 		mustRun(t, pg, strings.Replace(remedy, "...", c.fill, 1))
 		if strings.Contains(remedy, "restart the server") {
@@ -137,6 +139,7 @@ func TestEveryRemedyIsRun(t *testing.T) {
 	for _, c := range remedyCases {
 		covered = append(covered, c.what)
 	}
+
 	seen := 0
 	for _, name := range []string{"check.go", "check_server.go", "standbys.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

@@ -86,6 +86,7 @@ func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, 
 	if err != nil {
 		return nil, err
 	}
+
 	cfg := &all.Config
 	cfg.RuntimeParams["replication"] = "database"
 	set := cfg.AfterConnect
@@ -95,6 +96,7 @@ func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, 
 		}
 		return execAll(ctx, c, "SET search_path = "+printingPath) // only replication commands follow
 	}
+
 	dial := cfg.DialFunc
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)
@@ -103,6 +105,7 @@ func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, 
 		}
 		return newSocket(c)
 	}
+
 	opened := readLarge(cfg)
 	c, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {

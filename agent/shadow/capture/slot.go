@@ -68,12 +68,14 @@ func (s *Source) slotState(ctx context.Context, c *pgx.Conn) (st SlotState, err 
 		err = c.QueryRow(ctx, "SELECT count(*) < $1 FROM pg_stat_replication "+
 			"WHERE coalesce(sync_state, 'sync') <> 'async' AND pid <> $2", synchronous, sender).Scan(&st.Needed)
 	}
+
 	switch {
 	case err != nil:
 		return st, fmt.Errorf("read slot %q: %w", s.o.Slot, err)
 	case standby:
 		return st, errStandby
 	}
+
 	if lost { // a lost slot retains no WAL, regardless of restart_lsn
 		st.Lost, st.Retained, st.Left = cmp.Or(lostReasons[reason], reason, lostReasons["wal_removed"]), 0, -1
 	}

@@ -47,10 +47,12 @@ func newSocket(c net.Conn) (net.Conn, error) {
 		return c, nil
 	}
 	defer c.Close()
+
 	raw, err := known.SyscallConn()
 	if err != nil {
 		return nil, fmt.Errorf("take over a connection: %w", err)
 	}
+
 	fd, failed := -1, error(nil)
 	if err = raw.Control(func(old uintptr) { fd, failed = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0) }); err == nil {
 		err = failed

@@ -89,6 +89,7 @@ func TestSocketEnds(t *testing.T) {
 			t.Errorf("read %q: %v", b, err)
 		}
 	})
+
 	for name, end := range map[string]func(*socket) error{
 		"deadline": func(s *socket) error { return s.SetDeadline(time.Now()) },
 		"closed":   (*socket).Close,

@@ -102,6 +102,7 @@ func (t *spooled) abort(sub uint32) error {
 	if !ok {
 		return nil
 	}
+
 	var relations [][]byte
 	err := t.each(from, func(m []byte) error {
 		if m[0] == 'R' {
@@ -123,6 +124,7 @@ func (t *spooled) abort(sub uint32) error {
 		delete(t.first, t.begun[n])
 		t.begun = t.begun[:n]
 	}
+
 	for _, m := range relations {
 		if err := t.add(0, m[0], m[1:]); err != nil {
 			return err
@@ -139,6 +141,7 @@ func (t *spooled) each(from int64, f func([]byte) error) error {
 	if _, err := t.f.Seek(from, io.SeekStart); err != nil {
 		return fmt.Errorf("read the spool: %w", err)
 	}
+
 	r := bufio.NewReaderSize(t.f, spoolBuffer)
 	var buf []byte
 	for {
@@ -242,11 +245,13 @@ func (s *streamed) commit(ctx context.Context, r *reader) error {
 	if r.short {
 		return errTruncated
 	}
+
 	t := s.spool.txs[xid]
 	if t == nil {
 		return fmt.Errorf("commit of streamed transaction %d without its changes", xid)
 	}
 	defer s.spool.drop(xid)
+
 	tx.FirstLSN = t.since
 	s.d.begin(tx)
 	err := t.each(0, func(m []byte) error {

@@ -94,6 +94,7 @@ func TestStreamedTransactions(t *testing.T) {
 			t.Fatalf("message %d: %v %v", i, taken, err)
 		}
 	}
+
 	want := []string{"0/64 insert 2|two", "0/64 insert 7|seven", "0/C8 insert 1|one", "0/C8 insert 8|" + strings.Repeat("x", 300_000), "0/134 idle"}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("%.300q", got)

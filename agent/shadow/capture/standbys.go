@@ -30,6 +30,7 @@ func (s *Source) standbySlots(ctx context.Context, slot SlotState) (found []stan
 	if err != nil {
 		return nil
 	}
+
 	var addresses []string
 	routes := map[string][]*pgconn.FallbackConfig{} // a server has two if TLS is optional
 	for _, f := range append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}},
@@ -39,6 +40,7 @@ func (s *Source) standbySlots(ctx context.Context, slot SlotState) (found []stan
 			addresses = append(addresses, address)
 		}
 	}
+
 	if len(addresses) == 1 {
 		return nil
 	}
@@ -51,6 +53,7 @@ func (s *Source) standbySlots(ctx context.Context, slot SlotState) (found []stan
 			found = append(found, st)
 		}
 	}
+
 	if slices.ContainsFunc(found, func(st standbySlot) bool { return st.exists }) {
 		start := s.timelineStart(ctx)
 		for i, st := range found {

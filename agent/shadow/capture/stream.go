@@ -63,16 +63,19 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	}
 	release := sync.OnceFunc(func() { s.sessions.release(query) })
 	defer release()
+
 	c, err := s.sessions.replicate(ctx, ownName)
 	if err != nil {
 		return err
 	}
 	defer c.Close(context.WithoutCancel(ctx))
+
 	spool, err := newSpool(s.o.Spool)
 	if err != nil {
 		return err
 	}
 	defer spool.close()
+
 	plain := s.noStreaming.Swap(false) || s.o.Exclusions.Active() // the spool would hold excluded values
 	var translate *translator
 	if s.rawText.Swap(false) {
@@ -83,6 +86,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 			return err
 		}
 	}
+
 	slot, err := s.start(ctx, c, query, at, plain)
 	if err != nil {
 		return err
@@ -92,6 +96,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Conn().SetDeadline(time.Now()) })
 	defer stop()
+
 	st := &stream{s: s, c: c, out: out}
 	if slot.Confirmed <= at.Commit {
 		st.out = checkFirst(at, out)
@@ -101,6 +106,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 		idle:      func(at history.LSN) error { return st.out(Event{Idle: at}) },
 		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: s.lookUp,
 		stale: keepsStaleCatalog(serverRelease(c)), filter: newStreamFilter(s.o.Exclusions, at)}
+
 	st.streamed = &streamed{d: st.d, spool: spool}
 	err = st.run(ctx)
 	if ctx.Err() != nil {
@@ -126,6 +132,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	if err != nil {
 		return slot, err
 	}
+
 	// a connection string may list several servers
 	if met := s.identified.Load(); met != nil && (met.ID != now.ID || met.Timeline != now.Timeline) {
 		return slot, errors.New("connected to a different server than before")
@@ -136,6 +143,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	if err := s.setFailover(ctx, c, slot); err != nil {
 		return slot, err
 	}
+
 	args := []string{"messages 'true'", fmt.Sprintf("publication_names '%s,%s'", quote.Ident(s.o.publications()[0]),
 		quote.Ident(s.o.publications()[1]))}
 	if plain {
@@ -143,6 +151,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	} else {
 		args = append(args, "proto_version '2'", "streaming 'on'")
 	}
+
 	from := pglogrepl.LSN(uint64(at.Commit) - s.positions.offset.Load())
 	if err := pglogrepl.StartReplication(ctx, c, quote.Ident(s.o.Slot), from,
 		pglogrepl.StartReplicationOptions{PluginArgs: args}); err != nil {
@@ -151,6 +160,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	if slot, err = s.slotState(ctx, query); err != nil {
 		return slot, err
 	}
+
 	if slot.Confirmed > at.End {
 		return slot, &BrokenStreamError{Reason: fmt.Sprintf("the replication slot is at %s, ahead of the stored position %s: another "+
 			"process has read from it", slot.Confirmed, at.End)}

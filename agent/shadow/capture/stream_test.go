@@ -28,6 +28,7 @@ func TestStalledStore(t *testing.T) {
 	if _, err := s.Publish(t.Context(), pointers(cat.Tables)); err != nil {
 		t.Fatal(err)
 	}
+
 	snap, err := s.CreateSlot(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -36,9 +37,11 @@ func TestStalledStore(t *testing.T) {
 	for i := range 2 {
 		pg.Exec(t, "postgres", fmt.Sprintf("INSERT INTO t VALUES (%d)", i))
 	}
+
 	enough := errors.New("enough")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
+
 	got := 0
 	err = s.Stream(ctx, Stored{Commit: snap.LSN - 1, End: snap.LSN}, func(e Event) error {
 		if e.Tx == nil {
@@ -76,6 +79,7 @@ func TestManySmallTransactions(t *testing.T) {
 	if err := errors.Join(control.WriteFile("server.crt", []byte(cert)), control.WriteFile("server.key", []byte(key))); err != nil {
 		t.Fatal(err)
 	}
+
 	pg := pgtest.StartWith(t, postgres.Options{Port: pgtest.FreePort(t), HBA: "local all all trust\nhostssl all all 127.0.0.1/32 trust\n",
 		Settings: map[string]string{"wal_level": "logical", "fsync": "off", "ssl": "on", "ssl_cert_file": filepath.Join(dir, "server.crt"),
 			"ssl_key_file": filepath.Join(dir, "server.key")}})
@@ -88,6 +92,7 @@ func TestManySmallTransactions(t *testing.T) {
 	if _, err := s.Publish(t.Context(), pointers(cat.Tables)); err != nil {
 		t.Fatal(err)
 	}
+
 	snap, err := s.CreateSlot(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +102,7 @@ func TestManySmallTransactions(t *testing.T) {
 	pg.Exec(t, "postgres", fmt.Sprintf("DO $$ BEGIN FOR i IN 1..%d LOOP INSERT INTO t VALUES (i); COMMIT; END LOOP; END $$", transactions))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a pause for each message would make it five
 	defer cancel()
+
 	enough, got := errors.New("enough"), 0
 	err = s.Stream(ctx, Stored{Commit: snap.LSN - 1, End: snap.LSN}, func(e Event) error {
 		if e.Tx != nil {

@@ -61,6 +61,7 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 	if err != nil {
 		return err
 	}
+
 	// A publication may have been narrowed since the caller chose the tables. They are then skipped like locked ones.
 	tables = slices.DeleteFunc(tables, func(t Table) bool { return t.Withheld || t.Excluded != "" })
 	if tables, err = l.lock(ctx, in, tables, hold+time.Second); err != nil {
@@ -75,6 +76,7 @@ func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSna
 	for i := range tables {
 		names[tables[i].Relation.OID] = tables[i].sqlName
 	}
+
 	if tables, err = s.readTables(ctx, l.conn, oids); err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ func TestPublicationTrigger(t *testing.T) {
 		pg.CreateDatabase(t, db)
 		pg.Exec(t, db, "GRANT ALL ON SCHEMA public TO PUBLIC; GRANT CREATE ON DATABASE "+db+" TO owner; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
 	}
+
 	messages, err := os.ReadFile("../../../deploy/sql/event_trigger.sql")
 	if err != nil {
 		t.Fatal(err)
@@ -35,6 +36,7 @@ func TestPublicationTrigger(t *testing.T) {
 	for _, sql := range []string{deployed.PublicationTrigger, deployed.PublicationTrigger, string(messages)} { // it may be run again
 		run(t, pg.Conn(t, "published"), sql)
 	}
+
 	scripts := strings.Split(string(text), "\n-- ")[1:]
 	for _, s := range scripts {
 		if strings.HasPrefix(s, "18: ") && pg.Version() < 18 {
@@ -45,6 +47,7 @@ func TestPublicationTrigger(t *testing.T) {
 		for _, c := range both {
 			run(t, c, "SET ROLE owner; "+steps[1])
 		}
+
 		src := source(t, pg.DSN("postgres", "published"))
 		if cat, err := src.Catalog(t.Context()); err != nil {
 			t.Fatal(err)
@@ -110,6 +113,7 @@ func TestPublicationTriggerOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cat, err := s.Catalog(t.Context())
 	if err == nil {
 		_, err = s.Publish(t.Context(), pointers(cat.Tables))
@@ -139,12 +143,14 @@ func TestPublicationTriggerTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	first, second := pg.Conn(t, "postgres"), pg.Conn(t, "postgres")
 	run(t, first, "BEGIN; ALTER TABLE a DROP CONSTRAINT a_pkey; UPDATE a SET id = 2")
 	run(t, second, "SET lock_timeout = '5s'; BEGIN; ALTER TABLE b DROP CONSTRAINT b_pkey; UPDATE b SET id = 2; COMMIT")
 	if pg.Version() > 14 { // which locks no publication
 		finding(t, check(t, pg.DSN("postgres", "postgres")), "not committed", "pg_terminate_backend")
 	}
+
 	done := make(chan string, 1)
 	go func() { done <- state(t, second, "ALTER TABLE c SET UNLOGGED") }()
 	for i := 0; i < 20 && pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE wait_event_type = 'Lock'")[0][0] == "0"; i++ {
@@ -167,6 +173,7 @@ func TestPublicationTriggerReleases(t *testing.T) {
 		}
 		return pg.Query(t, "postgres", "SELECT obj_description(max(oid), 'pg_event_trigger') FROM pg_event_trigger WHERE evtname = 'foreshadow_after_drop'")[0][0]
 	}
+
 	older, newer := source(t, pg.DSN("postgres", "postgres")), source(t, pg.DSN("postgres", "postgres"))
 	own := publish(older)
 	pg.Exec(t, "postgres", "COMMENT ON EVENT TRIGGER foreshadow_after_drop IS 'of another release'")

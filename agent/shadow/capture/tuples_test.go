@@ -23,6 +23,7 @@ func TestTuples(t *testing.T) {
 		b = append(append(b, text...), 0xff, 0xff, 0xff, 0xff)
 		want = append(want, text)
 	}
+
 	b = append(b, 0xff, 0xff)
 	r := rand.New(rand.NewPCG(1, 1))
 	for round := range 500 {
@@ -34,6 +35,7 @@ func TestTuples(t *testing.T) {
 			got = append(got, string(v[0].Text))
 			return nil
 		}}
+
 		for rest := b; len(rest) > 0; {
 			n := min(len(rest), 1+r.IntN(1+round))
 			if _, err := w.Write(append([]byte(nil), rest[:n]...)); err != nil {
@@ -45,6 +47,7 @@ func TestTuples(t *testing.T) {
 			t.Fatalf("pieces of at most %d bytes: %d rows, %d bytes left", round+1, len(got), len(w.rest))
 		}
 	}
+
 	w := &tuples{values: make([]change.Value, 2), states: make([]change.State, 2)}
 	if _, err := w.Write([]byte("id\tname\tand something that is no binary copy")); err == nil {
 		t.Error("a text was taken for a binary copy")

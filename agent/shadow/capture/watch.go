@@ -35,6 +35,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 			if err != nil {
 				return err
 			}
+
 			took := time.Since(began)
 			known := now.hash == last
 			if known {
@@ -42,6 +43,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 				seen, same = now, fingerprint{lsn: seen.lsn, at: now.at}
 				unchanged(same.lsn, same.at)
 			}
+
 			if !known || s.publishAgain.Load() {
 				cat, err := s.Catalog(ctx)
 				if err != nil {

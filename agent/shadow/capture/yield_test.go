@@ -24,6 +24,7 @@ func TestYield(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var reading [2]*TableReader
 	for i := range reading {
 		if reading[i], err = s.Open(t.Context(), cat.Tables[i].Relation.OID, nil, FirstWait); err != nil {
@@ -31,6 +32,7 @@ func TestYield(t *testing.T) {
 		}
 		defer reading[i].Close()
 	}
+
 	run(t, app, "ALTER TABLE a ADD v int")
 	rows := Rows{Binary: []bool{true}, Each: func([]change.Value) error { return nil }}
 	if err := reading[0].Read(t.Context(), reading[0].Whole, rows); !errors.Is(err, yield.ErrWaitedFor) {
@@ -39,6 +41,7 @@ func TestYield(t *testing.T) {
 	if err := reading[1].Read(t.Context(), reading[1].Whole, rows); err != nil {
 		t.Errorf("the other table: %v", err)
 	}
+
 	err = s.InSnapshot(t.Context(), []uint32{cat.Tables[1].Relation.OID}, time.Minute, func(ctx context.Context, l *TableSnapshot) error {
 		run(t, app, "ALTER TABLE b ADD v int")
 		return l.Rows(ctx, "SELECT 1", func([][]byte) error { return nil })
@@ -58,6 +61,7 @@ func TestPublishYields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	writer, app := pg.Conn(t, "postgres"), pg.Conn(t, "postgres")
 	run(t, writer, "BEGIN; INSERT INTO a VALUES (1)")
 	waits := func(query string) {
@@ -68,6 +72,7 @@ func TestPublishYields(t *testing.T) {
 			}
 		}
 	}
+
 	created, published := make(chan error, 1), make(chan error, 1)
 	go func() {
 		_, err := app.Exec(context.Background(), "CREATE INDEX CONCURRENTLY i ON a (id)")
@@ -78,6 +83,7 @@ func TestPublishYields(t *testing.T) {
 		_, err := s.Publish(context.Background(), pointers(cat.Tables))
 		published <- err
 	}()
+
 	waits("LOCK TABLE ONLY")
 	run(t, writer, "COMMIT")
 	if err := <-created; err != nil {
@@ -102,6 +108,7 @@ func TestPublishInterrupted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pg.Exec(t, "postgres", `CREATE SEQUENCE step; CREATE FUNCTION meanwhile() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
 			CASE nextval('public.step')
 			WHEN 1 THEN RAISE lock_not_available;
@@ -113,6 +120,7 @@ func TestPublishInterrupted(t *testing.T) {
 	app := pg.Conn(t, "postgres")
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
+
 	waiting.Go(func() {
 		if _, err := app.Exec(t.Context(), `DO $$ BEGIN
 			WHILE (SELECT last_value FROM step) < 4 LOOP PERFORM pg_sleep(0.01); END LOOP;
@@ -120,6 +128,7 @@ func TestPublishInterrupted(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	p, err := s.Publish(t.Context(), pointers(cat.Tables))
 	if oid := cat.Tables[1].Relation.OID; err != nil || p.Members[oid].Key != "" || p.Refused[oid] == "" || !s.publishAgain.Load() {
 		t.Errorf("%+v, %v; it is tried again: %t", p, err, s.publishAgain.Load())

@@ -24,6 +24,7 @@ func TestStringsOfEveryLength(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
+
 	texts := []string{"", "a", "elevenbytes", "twelve bytes", "thirteen byte", "größe", "日本語日", "日本語日本",
 		strings.Repeat("ü", 3000), strings.Repeat("x", blockSize/4), strings.Repeat("y", blockSize/4+1),
 		strings.Repeat("z", 2*blockSize), strings.Repeat("w", maxWaiting)}
@@ -34,6 +35,7 @@ func TestStringsOfEveryLength(t *testing.T) {
 		}
 		return strings.Repeat(strconv.Itoa(i), i%60)
 	}
+
 	raw := func(i int) []byte { return append([]byte{0xff, 0, byte(i)}, bytes.Repeat([]byte{0xfe}, i%30)...) }
 	var b []byte // used again for every row
 	for i := range rows {
@@ -51,6 +53,7 @@ func TestStringsOfEveryLength(t *testing.T) {
 			}
 		}
 	}
+
 	if err := w.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -75,11 +78,13 @@ func TestIntegersAtTheirBounds(t *testing.T) {
 			t.Errorf("%s is read as %d: %v", text, v, err)
 		}
 	}
+
 	for _, text := range []string{"", "-", "32768", "-32769", "1.5", "65536", "9999999999999999999999"} {
 		if err := putInt[int16](c, 0, []byte(text)); err == nil {
 			t.Errorf("%q is read as %d", text, v)
 		}
 	}
+
 	var n int64
 	wide := &cell{ptr: unsafe.Pointer(&n)}
 	for text, want := range map[string]int64{
@@ -90,6 +95,7 @@ func TestIntegersAtTheirBounds(t *testing.T) {
 			t.Errorf("%s is read as %d", text, n)
 		}
 	}
+
 	for _, text := range []string{"9223372036854775808", "--1", "1-"} {
 		if err := putInt[int64](wide, 0, []byte(text)); err == nil {
 			t.Errorf("%q is read as %d", text, n)
@@ -107,6 +113,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	c, err := d.Connect()
 	if err != nil {
 		t.Fatal(err)
@@ -115,6 +122,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 	if err := errors.Join(c.Exec("CREATE TABLE numbers (n BIGINT, twice BIGINT)"), c.Begin()); err != nil {
 		t.Fatal(err)
 	}
+
 	w, err := c.Appender("numbers", 2)
 	if err != nil {
 		t.Fatal(err)
@@ -123,6 +131,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 	if err := c.Exec("CREATE TABLE other (n BIGINT)"); err != nil {
 		t.Fatal(err)
 	}
+
 	const rows = 2_000_000
 	for i := range rows {
 		Set(w, 0, int64(i))
@@ -131,6 +140,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	kept, _, err := One[float64](c, "SELECT sum(memory_usage_bytes + temporary_storage_bytes)::DOUBLE FROM duckdb_memory() "+
 		"WHERE tag = 'IN_MEMORY_TABLE'")
 	if err != nil || kept > rows*16/2 {

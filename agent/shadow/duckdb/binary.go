@@ -101,6 +101,7 @@ func binDecimal(c *cell, i int, v []byte) error {
 	if sign != numericPositive && sign != numericNegative {
 		return malformed(v)
 	}
+
 	n := int64(0)
 	for at, e := 8, 4*weight+c.scale; at < len(v); at, e = at+2, e-4 {
 		group := int64(binary.BigEndian.Uint16(v[at:]))
@@ -116,6 +117,7 @@ func binDecimal(c *cell, i int, v []byte) error {
 			n += group / powers[-e]
 		}
 	}
+
 	if sign == numericNegative {
 		n = -n
 	}

@@ -15,6 +15,7 @@ func TestCheckpointBesideLimit(t *testing.T) {
 		w.Exec("DELETE FROM t WHERE n < $1", rowGroup)); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, step := range []struct {
 		beside string
 		first  int64

@@ -51,6 +51,7 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("configure duckdb")
 	}
 	defer duck.DestroyConfig(&cfg)
+
 	all := map[string]string{"disabled_optimizers": unsound}
 	maps.Copy(all, settings)
 	for name, value := range all {
@@ -58,17 +59,20 @@ func Open(path string, settings map[string]string) (*DB, error) {
 			return nil, fmt.Errorf("set duckdb option %s", name)
 		}
 	}
+
 	d := &DB{conns: map[*Conn]bool{}, limited: semaphore.NewWeighted(limitedQueries)}
 	var message string
 	if duck.OpenExt(path, &d.db, cfg, &message) != duck.StateSuccess {
 		return nil, fmt.Errorf("open %s: %w", path, newError(duck.ErrorTypeInvalid, message))
 	}
+
 	var c duck.Connection
 	if duck.Connect(d.db, &c) != duck.StateSuccess {
 		d.Close()
 		return nil, errors.New("connect to duckdb")
 	}
 	defer duck.Disconnect(&c)
+
 	err := registerFeeds(c)
 	for _, f := range builtins() {
 		err = errors.Join(err, d.register(c, f))

@@ -81,12 +81,14 @@ func TestLeave(t *testing.T) {
 	if err := c.ExecAlone("CREATE TABLE t AS SELECT 'value ' || i AS v FROM range(100_000) r(i); CHECKPOINT"); err != nil {
 		t.Fatal(err)
 	}
+
 	reader := connect(t, d)
 	r, err := reader.Query(t.Context(), "SELECT v FROM t", nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	b, err := r.Next(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +99,7 @@ func TestLeave(t *testing.T) {
 	if err := c.ExecAlone("CHECKPOINT"); err == nil {
 		t.Error("a checkpoint does not wait for a reader: there is no need to leave")
 	}
+
 	if ended, err := r.Leave(); ended || err != nil {
 		t.Errorf("%v, %v, though rows are left", ended, err)
 	}
@@ -128,6 +131,7 @@ func TestErrorTypes(t *testing.T) {
 			t.Errorf("%s, without its rows: %v", sql, err)
 		}
 	}
+
 	if err := c.Exec("COPY (SELECT 1) TO '/dev/full'"); !Is(err, IO) || !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("a full disk: %v", err)
 	}
@@ -209,6 +213,7 @@ func TestCancelAnyTime(t *testing.T) {
 	if err := c.Exec("CREATE TABLE o AS SELECT i, hash(i) / 3 AS v FROM range(3000) r(i)"); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, sql := range []string{
 		"SELECT a.i FROM o a, o b, o c ORDER BY a.v + b.v + c.v",
 		"SELECT a.v + b.v, count(*) FROM o a, o b, o c GROUP BY ALL",
@@ -271,6 +276,7 @@ func TestReturnedHoldsNothing(t *testing.T) {
 		}
 		return n
 	}
+
 	if err := w.Exec("CREATE TABLE t AS SELECT hash(i) AS v FROM range(500000) r(i)"); err != nil {
 		t.Fatal(err)
 	}
@@ -279,6 +285,7 @@ func TestReturnedHoldsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if n, _, err := One[int64](c, "SELECT count(*) FROM t"); err != nil || n != 500000 {
 		t.Fatalf("%d rows, %v", n, err)
 	}
@@ -303,6 +310,7 @@ func TestBorrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	read := func(zone string, want int64) *Conn {
 		c, err := d.Borrow()
 		if err == nil {
@@ -314,10 +322,12 @@ func TestBorrow(t *testing.T) {
 		if got, _, err := One[string](c, "SELECT current_setting('TimeZone')"); err != nil || got != zone {
 			t.Errorf("time zone %s: %v", got, err)
 		}
+
 		rows, err := c.Query(t.Context(), "SELECT v FROM t", nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b, err := rows.Next(t.Context())
 		if err != nil || b.Columns[0].Ints[0] != want || rows.Ended() {
 			t.Errorf("%v, %v", b, err)
@@ -329,6 +339,7 @@ func TestBorrow(t *testing.T) {
 		c.Return()
 		return c
 	}
+
 	first := read("Asia/Tokyo", 1)
 	if n := d.Interrupt(w); n != 0 {
 		t.Errorf("%d connections are in use", n)
@@ -336,6 +347,7 @@ func TestBorrow(t *testing.T) {
 	if err := w.Exec("UPDATE t SET v = 2"); err != nil {
 		t.Fatal(err)
 	}
+
 	if read("UTC", 2) != first {
 		t.Error("another connection was opened")
 	}

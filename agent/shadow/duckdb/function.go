@@ -95,6 +95,7 @@ func (do Replacement) compute(n int, in duck.DataChunk, out duck.Vector) error {
 			others[i] = replaced{other, lent}
 		}
 	}
+
 	if len(others) == 0 {
 		duck.VectorReferenceVector(out, from)
 		return nil
@@ -102,6 +103,7 @@ func (do Replacement) compute(n int, in duck.DataChunk, out duck.Vector) error {
 	setNulls(out, null)
 	to := newOutput(out, n)
 	defer to.close()
+
 	for i := range values {
 		switch other, ok := others[i]; {
 		case isSet(null, i):

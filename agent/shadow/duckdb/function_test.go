@@ -18,11 +18,13 @@ func TestFunction(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	c, err := db.Connect()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	repeat := func(args []result.Column, i int, b []byte) ([]byte, error) {
 		if args[1].Null(i) {
 			return nil, nil
@@ -35,6 +37,7 @@ func TestFunction(t *testing.T) {
 		}
 		return append(b, '.'), nil
 	}
+
 	if err := c.Define("repeated", []string{"UINTEGER", "BLOB"}, repeat); err != nil {
 		t.Fatal(err)
 	}
@@ -43,6 +46,7 @@ func TestFunction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{".", strings.Repeat("ab", 10) + ".", "NULL"} {
 		if !strings.Contains(" "+got+" ", " "+want+" ") {
 			t.Errorf("%q is not in %q", want, got)

@@ -25,6 +25,7 @@ func TestInsertIsSeenAtItsCommit(t *testing.T) {
 					w.Begin(), w.Exec(InsertSQL("new", query, rows)), w.Exec("DELETE FROM old")); err != nil {
 					t.Fatal(err)
 				}
+
 				var writer sync.WaitGroup
 				var done atomic.Bool
 				for first, last := true, false; !last; first = false {

@@ -94,6 +94,7 @@ func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err err
 			return errors.New("the argument is not numeric")
 		}
 	}
+
 	null := nullsOf(n, vectors...)
 	if setNulls(out, null); f.do == nil {
 		return args[0].print(n, null, out)
@@ -101,6 +102,7 @@ func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err err
 	for k := range duck.IdxT(2) {
 		setNulls(duck.StructVectorGetChild(out, k), null)
 	}
+
 	scales, units := structFields(out, n)
 	var general numeric.Number
 	for i := range n {
@@ -178,6 +180,7 @@ func numberReader(v duck.Vector, n int) (small func(i int) (numeric.Small, bool)
 	if id == duck.TypeDecimal {
 		id, scale = duck.DecimalInternalType(t), int(duck.DecimalScale(t))
 	}
+
 	switch data := duck.VectorGetData(v); id {
 	case duck.TypeSmallInt:
 		small = unitsOf(unsafe.Slice((*int16)(data), n), scale)

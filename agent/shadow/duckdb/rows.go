@@ -66,6 +66,7 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 	if err != nil {
 		return nil, err
 	}
+
 	end, err := c.enclose()
 	if err != nil {
 		leave()
@@ -78,6 +79,7 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		leave()
 		return end(wrote)
 	}}
+
 	if r.s, err = c.prepare(sql, args); err == nil {
 		k := duck.PreparedStatementType(r.s.p)
 		r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
@@ -164,6 +166,7 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 			r.ended = true
 			break
 		}
+
 		n := int(duck.DataChunkGetSize(r.chunk))
 		if n == 0 {
 			continue

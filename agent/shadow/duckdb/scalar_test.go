@@ -16,12 +16,14 @@ func TestFourInequalities(t *testing.T) {
 		n::VARCHAR AS s, make_timestamp(n) AS moment FROM range(3000) r(i)`); err != nil {
 		t.Fatal(err)
 	}
+
 	digit := func(args []result.Column, i int, b []byte) ([]byte, error) {
 		if args[0].Null(i) {
 			return nil, nil
 		}
 		return fmt.Append(b, args[0].Ints[i]), nil
 	}
+
 	if err := c.Define("digit", []string{"INTEGER"}, digit); err != nil {
 		t.Fatal(err)
 	}
@@ -29,6 +31,7 @@ func TestFourInequalities(t *testing.T) {
 	if err := c.DefineReplacement("twice", "VARCHAR", twice); err != nil {
 		t.Fatal(err)
 	}
+
 	count := func(of string) int64 {
 		n, _, err := One[int64](c, "SELECT count(*) FROM t a JOIN t b ON a.x < b.x AND a.y > b.y AND a.z < b.z AND "+
 			fmt.Sprintf(of, "a")+" <> "+fmt.Sprintf(of, "b"))
@@ -37,6 +40,7 @@ func TestFourInequalities(t *testing.T) {
 		}
 		return n
 	}
+
 	want := count("%s.n")
 	for _, of := range []string{"rtrim_spaces(%s.s)", "utc_timestamptz(%s.moment)", "numeric_text(%s.n)", "numeric_key(%s.n).v",
 		"digit(%s.n)", "twice(%s.s)"} {

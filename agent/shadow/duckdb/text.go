@@ -212,6 +212,7 @@ func parseInterval(s string) (sp result.Span, ok bool) {
 	case "-infinity":
 		return result.Span{Months: math.MinInt32, Days: math.MinInt32, Micros: math.MinInt64}, true
 	}
+
 	words := strings.Fields(s)
 	for j := 0; j < len(words); j++ {
 		if strings.Contains(words[j], ":") {
@@ -220,6 +221,7 @@ func parseInterval(s string) (sp result.Span, ok bool) {
 			}
 			continue
 		}
+
 		n, err := strconv.ParseInt(words[j], 10, 32)
 		if err != nil || j+1 == len(words) {
 			return sp, false

@@ -36,6 +36,7 @@ func TestPlanFitsItsRows(t *testing.T) {
 			return n, errors.Join(err, failed)
 		},
 	}
+
 	for name, count := range ways {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,6 +49,7 @@ func TestPlanFitsItsRows(t *testing.T) {
 			last.Store(1)
 			var writer sync.WaitGroup
 			defer writer.Wait()
+
 			var done atomic.Bool
 			writer.Go(func() {
 				defer done.Store(true)
@@ -58,6 +60,7 @@ func TestPlanFitsItsRows(t *testing.T) {
 					last.Store(n)
 				}
 			})
+
 			for !done.Load() {
 				want := last.Load()
 				if got, err := count(c, fmt.Sprintf("SELECT count(*) FROM t WHERE n <= %d", want)); got != want || err != nil {
@@ -76,12 +79,14 @@ func TestOwnTransactionEnds(t *testing.T) {
 	if err := c.Exec("CREATE TABLE t (n INTEGER)"); err != nil {
 		t.Fatal(err)
 	}
+
 	sees := func(want int64, after string) {
 		t.Helper()
 		if got, _, err := One[int64](other, "SELECT count(*) FROM t"); got != want || err != nil {
 			t.Errorf("%d rows after %s, want %d: %v", got, after, want, err)
 		}
 	}
+
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	query := func(ctx context.Context, sql string) error { _, err := c.Query(ctx, sql, nil, nil); return err }
@@ -103,6 +108,7 @@ func TestOwnTransactionEnds(t *testing.T) {
 		n++
 		sees(n, name)
 	}
+
 	if err := errors.Join(c.Begin(), c.Exec("DELETE FROM t"), rows("INSERT INTO t VALUES (1)"), rows("FROM t")); err != nil {
 		t.Fatal(err)
 	}

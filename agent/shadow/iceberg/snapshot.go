@@ -32,6 +32,7 @@ func (t *Table) add(ctx context.Context, file string, c *change.Range) (s snapsh
 	if err != nil {
 		return s, err
 	}
+
 	name := fmt.Sprintf("data/%016x-%016x.parquet", uint64(c.First), rand.Uint64())
 	if err := t.Store.Put(ctx, name, file); err != nil {
 		return s, err
@@ -42,6 +43,7 @@ func (t *Table) add(ctx context.Context, file string, c *change.Range) (s snapsh
 	if err != nil {
 		return s, err
 	}
+
 	if manifests, err = t.addToManifest(ctx, manifests, &s, dataFile(t.path(name), info.Size(), c), c.Rows); err != nil {
 		return s, err
 	}
@@ -49,6 +51,7 @@ func (t *Table) add(ctx context.Context, file string, c *change.Range) (s snapsh
 	if s.Parent != 0 {
 		parent = strconv.FormatInt(s.Parent, 10)
 	}
+
 	list, err := encodeAvro(manifestListSchema, map[string][]byte{"format-version": []byte("2"),
 		"snapshot-id": fmt.Append(nil, s.ID), "sequence-number": fmt.Append(nil, s.Sequence),
 		"parent-snapshot-id": []byte(parent)}, manifests)
@@ -85,6 +88,7 @@ func (t *Table) addToManifest(
 	if err != nil {
 		return nil, err
 	}
+
 	b, err := encodeAvro(manifestSchema, map[string][]byte{"format-version": []byte("2"), "content": []byte("data"),
 		"schema": tableSchema, "schema-id": []byte("0"), "partition-spec": []byte("[]"), "partition-spec-id": []byte("0"),
 	}, entries)
@@ -107,12 +111,14 @@ func (t *Table) expire(ctx context.Context, expired []snapshot) error {
 		if err != nil {
 			return err
 		}
+
 		var unused []string
 		for _, m := range old {
 			if !slices.ContainsFunc(first, func(needed manifestFile) bool { return needed.Path == m.Path }) {
 				unused = append(unused, m.Path)
 			}
 		}
+
 		for _, path := range append(unused, s.List) {
 			if err := t.Store.Delete(ctx, t.object(path)); err != nil {
 				return err

@@ -106,12 +106,14 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 	if err != nil && t.version > 0 {
 		return false, errors.New("the location contains a table that the agent did not create")
 	}
+
 	file := filepath.Join(t.Dir, "changes.parquet")
 	defer os.Remove(file)
 	c, err := t.Changes(ctx, last, file)
 	if err != nil || c.Rows == 0 {
 		return false, err
 	}
+
 	s, err := t.add(ctx, file, &c)
 	if err != nil {
 		return false, err
@@ -121,11 +123,13 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 			"appended", "after", last.Last.String(), "before", c.First.String())
 		s.Summary[brokenSummary] = last.Last.String()
 	}
+
 	next, expired := t.state.withSnapshot(s, &c)
 	b, err := json.Marshal(next)
 	if err != nil {
 		return false, err
 	}
+
 	_, ok, err := t.Store.Swap(ctx, stateName(t.version+1), b, "")
 	if err != nil {
 		return false, err
@@ -157,6 +161,7 @@ func (t *Table) refresh(ctx context.Context, system string) error {
 		t.hinted, _ = strconv.Atoi(strings.TrimSpace(string(b)))
 		t.version, t.state = max(t.hinted-1, 0), newMetadata(strings.TrimSuffix(t.Store.String(), "/"), system)
 	}
+
 	for {
 		b, err := t.read(ctx, stateName(t.version+1))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -171,6 +176,7 @@ func (t *Table) refresh(ctx context.Context, system string) error {
 		}
 		t.version, t.state = t.version+1, &m
 	}
+
 	if t.version < t.hinted {
 		return fmt.Errorf("%s is missing: the table is damaged", stateName(t.hinted))
 	}

@@ -81,6 +81,7 @@ func content(t *testing.T, s *objectstore.Store) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var parts []string
 	for _, m := range all {
 		entries, err := readAvro[manifestEntry](t.Context(), reader, m.Path)
@@ -197,6 +198,7 @@ func TestMissing(t *testing.T) {
 	if err := open(t, s, &end).Append(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	end = 3
 	table := open(t, s, &end)
 	table.Changes = func(ctx context.Context, from change.Range, file string) (change.Range, error) {
@@ -207,6 +209,7 @@ func TestMissing(t *testing.T) {
 		c.Broken = true
 		return c, err
 	}
+
 	if err := table.Append(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -147,6 +147,7 @@ func BenchmarkLatency(b *testing.B) {
 		if err := cmd.Start(); err != nil {
 			b.Fatal(err)
 		}
+
 		first := a.in.Status().Transactions
 		began = time.Now()
 		waits := probe(b, a, probes)

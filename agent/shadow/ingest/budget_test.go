@@ -57,12 +57,14 @@ func TestCopyWithinBudget(t *testing.T) {
 		kept := a.in.Status().Retained
 		until(t, "the log is measured", func() bool { return a.in.Status().Retained > kept })
 	}
+
 	release()
 	until(t, "a table waits", func() bool {
 		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool {
 			return o.Object == "public.third" && o.Phase == "waiting" && strings.Contains(o.Message, "source.wal-budget")
 		})
 	})
+
 	for i := range 12 { // more than the budget in all
 		pg.Exec(t, "postgres", "DELETE FROM third WHERE id = 500 + (SELECT count(*) FROM third) % 97; UPDATE third SET v = v + 1 WHERE id < 10; SELECT pg_switch_wal(); CHECKPOINT")
 		if i%2 == 1 { // so that never more than the budget is kept at a time
@@ -70,6 +72,7 @@ func TestCopyWithinBudget(t *testing.T) {
 			until(t, "the stream goes on", func() bool { return slot(t, pg, "confirmed_flush_lsn >= '"+at+"' OR restart_lsn IS NULL") == "true" })
 		}
 	}
+
 	until(t, "every table is copied", func() bool {
 		pg.Exec(t, "postgres", "CHECKPOINT") // the slot's position follows
 		select {
@@ -79,6 +82,7 @@ func TestCopyWithinBudget(t *testing.T) {
 			return false
 		}
 	})
+
 	a.catchUp()
 	for _, table := range []string{"first", "second", "third"} {
 		a.same(table)

@@ -49,6 +49,7 @@ func TestCases(t *testing.T) {
 			}
 		}
 	})
+
 	if t.Failed() {
 		return
 	}
@@ -59,6 +60,7 @@ func TestCases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got := a.in.Status(); got.Changes != stored.Changes || got.Transactions != stored.Transactions {
 		t.Errorf("the status counts %d changes of %d transactions; %d of %d are stored", got.Changes, got.Transactions, stored.Changes, stored.Transactions)
 	}

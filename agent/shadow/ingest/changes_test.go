@@ -40,6 +40,7 @@ func TestChanges(t *testing.T) {
 		}
 		return pos
 	}
+
 	first := check()
 	before := a.primary("docs")
 	steps := []string{
@@ -64,6 +65,7 @@ func TestChanges(t *testing.T) {
 			t.Fatalf("after: %s", sql)
 		}
 	}
+
 	pg.Exec(t, "postgres", "CREATE TABLE late (id int PRIMARY KEY, v text); INSERT INTO late SELECT g, 'x' FROM generate_series(1, 1000) g")
 	pg.Exec(t, "postgres", "UPDATE late SET v = 'y' WHERE id % 3 = 0")
 	tables = append(tables, "late")
@@ -76,6 +78,7 @@ func TestChanges(t *testing.T) {
 	if d := differ(got, before); d != "" {
 		t.Errorf("as of the first position: %.2000s", d)
 	}
+
 	bare, err := a.shadowed(a.oid("bare"), 0)
 	if err != nil || len(bare) != 3 {
 		t.Errorf("table without identity: %q %v", bare, err)
@@ -83,6 +86,7 @@ func TestChanges(t *testing.T) {
 	if n, _ := a.store.ChangeCounts(t.Context(), time.Time{}, time.Minute); len(n) == 0 {
 		t.Error("no change counts")
 	}
+
 	written, err := a.store.Transactions(t.Context(), time.Now().Add(-time.Hour))
 	if both := "delete public.docs, insert public.docs: 1"; err != nil || !strings.Contains(fmt.Sprint(transactions(written)), both) {
 		t.Errorf("%v %v, without %s", transactions(written), err, both)
@@ -120,6 +124,7 @@ func TestTimeTravel(t *testing.T) {
 			a = run(t, pg, dir)
 		}
 	}
+
 	for i, m := range past {
 		got, err := a.shadowed(oid, m.at)
 		if err != nil {
@@ -157,11 +162,13 @@ func TestLostSlot(t *testing.T) {
 	if d := differ(got, old); d != "" {
 		t.Error(d)
 	}
+
 	rows, err := a.store.Query(t.Context(), history.Query{SQL: "SELECT reason FROM gaps"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer rows.Close()
+
 	b, err := rows.Next(t.Context())
 	if err != nil || string(b.Columns[0].Bytes[0]) != "the replication slot is gone" {
 		t.Error("no gap was recorded", err)

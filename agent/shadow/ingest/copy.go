@@ -31,6 +31,7 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 			return false, err
 		}
 	}
+
 	var todo []*capture.Table
 	later := false // some tables wait for transactions that predate their publication
 	skip := g.tables.skipped()
@@ -50,6 +51,7 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 		}
 		todo = append(todo, t)
 	}
+
 	if err := g.matchTables(ctx, &cat, st, max(st.End, st.Commit, cat.LSN), snap != nil); err != nil {
 		return false, err
 	}
@@ -63,12 +65,14 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 			o.Phase, o.Total, o.Done, o.Kept, o.Started, o.Message = "waiting", t.Rows, 0, 0, time.Now(), ""
 		})
 	}
+
 	left, err := g.copyAll(ctx, todo, snap)
 	for _, t := range left {
 		g.progress.updateCopy(t, func(o *Operation) {
 			o.Message = "waits until the primary retains less WAL than half of source.wal-budget"
 		})
 	}
+
 	g.deferred = len(left) > 0
 	if err == nil && slices.ContainsFunc(todo, func(t *capture.Table) bool {
 		return g.tables.failure(t.Relation.OID) != ""
@@ -98,6 +102,7 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 		if todo = c.yielded; err != nil || len(todo) == 0 {
 			break
 		}
+
 		if !c.advanced || c.discarded {
 			futile++
 		}
@@ -207,12 +212,14 @@ func (c *copier) next(ctx context.Context) func(context.Context) error {
 				return func(ctx context.Context) error { return c.copyPart(ctx, j, at) }
 			}
 		}
+
 		if n := len(c.small); n > 0 && c.limits.hasBudget() {
 			group := c.small[n-1]
 			c.small = c.small[:n-1]
 			c.busy++
 			return func(ctx context.Context) error { return c.copySmall(ctx, group) }
 		}
+
 		if len(c.todo) > 0 && c.limits.hasBudget() {
 			t := c.todo[0]
 			c.todo = c.todo[1:]
@@ -241,6 +248,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 	if err != nil {
 		return c.handleError(t, err)
 	}
+
 	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds), r.Distinct...)
 	if errors.Is(err, shadow.ErrUnseen) {
 		r.Close()
@@ -340,6 +348,7 @@ func (c *copier) readPart(ctx context.Context, j *job, at change.Extent) error {
 		return err
 	}
 	defer p.Abort()
+
 	const step = 10_000
 	n := 0
 	err = j.r.Read(ctx, at, capture.Rows{Binary: j.load.Binary(), Each: func(row []change.Value) error {
@@ -355,6 +364,7 @@ func (c *copier) readPart(ctx context.Context, j *job, at change.Extent) error {
 	if err != nil {
 		return err
 	}
+
 	if err := p.Commit(at); err != nil {
 		return err
 	}

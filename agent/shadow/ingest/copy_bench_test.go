@@ -24,6 +24,7 @@ func BenchmarkInitialCopy(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	exec(`CREATE TABLE orders (id bigint PRIMARY KEY, customer int NOT NULL, status text, amount numeric(12,2), placed timestamptz, note text)`)
 	exec(fmt.Sprintf(`INSERT INTO orders SELECT g, g %% 50000, (ARRAY['new', 'paid', 'shipped', 'returned'])[1 + g %% 4], (g %% 100000) / 7.0,
 		'2026-01-01 UTC'::timestamptz + g * interval '1.234567 s', md5(g::text) FROM generate_series(1, %d) g`, rows))
@@ -39,6 +40,7 @@ func BenchmarkInitialCopy(b *testing.B) {
 		}
 		return took
 	}
+
 	ours := func() spent {
 		dir := filepath.Join(b.TempDir(), "shadow")
 		began := now(b, pg)
@@ -50,6 +52,7 @@ func BenchmarkInitialCopy(b *testing.B) {
 		a.stop()
 		return took
 	}
+
 	theirs() // so that the table is in memory for both
 	for b.Loop() {
 		var copying, file spent
@@ -61,6 +64,7 @@ func BenchmarkInitialCopy(b *testing.B) {
 			file.add(theirs())
 			copying.add(ours())
 		}
+
 		rate := func(s spent) float64 { return rounds * float64(rows) / s.wall }
 		b.ReportMetric(rate(copying), "copied-rows/s")
 		b.ReportMetric(rate(file), "COPY-rows/s")

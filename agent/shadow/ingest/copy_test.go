@@ -43,6 +43,7 @@ func TestCopyInParts(t *testing.T) {
 	for i := range 2 {
 		load.Go(func() { disturb(ctx, t, pg, rand.New(rand.NewPCG(uint64(i), 1)), "large", "wide") })
 	}
+
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Copies: 3, Part: smallParts})
 	a.ready()
 	cancel()
@@ -51,6 +52,7 @@ func TestCopyInParts(t *testing.T) {
 	for _, table := range []string{"large", "empty", "one", "wide", "bare", "whole", `"Odd ""name"""`} {
 		a.same(table)
 	}
+
 	for _, o := range a.in.Operations() {
 		if o.Phase != "done" || o.Kept != 0 {
 			t.Errorf("operation %+v", o)
@@ -162,10 +164,12 @@ func TestCopyResumed(t *testing.T) {
 			revive(t, pg)
 		}
 	}
+
 	read := func() (n int64) {
 		n, _ = strconv.ParseInt(pg.Query(t, "postgres", "SELECT seq_tup_read::text FROM pg_stat_user_tables WHERE relname = 'large'")[0][0], 10, 64)
 		return n
 	}
+
 	cancel()
 	load.Wait()
 	until(t, "the sessions that wrote have ended and told their statistics", func() bool {
@@ -178,6 +182,7 @@ func TestCopyResumed(t *testing.T) {
 	if large.Kept == 0 || !strings.HasPrefix(large.Message, "resumed: ") {
 		t.Errorf("%+v", large)
 	}
+
 	until(t, "the sessions that copied have ended", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE application_name = 'foreshadow' AND xact_start IS NOT NULL")[0][0] == "0"
 	})
@@ -232,6 +237,7 @@ func TestCopyBegunAgain(t *testing.T) {
 					pg.Exec(t, "postgres", sql)
 				}
 			}
+
 			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
 			a.ready()
 			if o := a.operation("public.large"); !strings.HasPrefix(o.Message, c.message) || o.Phase != "done" {
@@ -256,6 +262,7 @@ func TestCopyRenamed(t *testing.T) {
 	if o := a.operation("public.a"); o.Phase != "waiting" {
 		t.Fatalf("the tables were copied before they were renamed: %+v", o)
 	}
+
 	a.ready()
 	for _, sql := range []string{"", "UPDATE a SET w = 'later'; UPDATE a_old SET w = 'later'; UPDATE b SET v = 'later'; UPDATE c SET w = 'later'; UPDATE d SET x = 'later'"} {
 		pg.Exec(t, "postgres", sql)
@@ -282,6 +289,7 @@ func TestCopyStopped(t *testing.T) {
 			t.Errorf("%+v: no time is told", o)
 		}
 	}
+
 	began := time.Now()
 	a.stop()
 	if took := time.Since(began); took > patience {
@@ -312,6 +320,7 @@ func TestParts(t *testing.T) {
 				done = append(done, e)
 			}
 		}
+
 		c.Pages, c.PageSize = uint32(r.IntN(200)), 1+r.Int64N(20) // as it is later
 		left := splitPages(c, done, 100)
 		at := uint32(0)
@@ -375,10 +384,12 @@ func TestCopyForStandby(t *testing.T) {
 		pg.Exec(t, "postgres", "ALTER SYSTEM SET synchronous_standby_names = '"+standby+"'")
 		pg.Exec(t, "postgres", "SELECT pg_reload_conf()")
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	var load sync.WaitGroup
 	defer load.Wait()
 	defer cancel()
+
 	write := func(sql string) {
 		c := pg.Conn(t, "postgres")
 		load.Go(func() {
@@ -387,6 +398,7 @@ func TestCopyForStandby(t *testing.T) {
 			}
 		})
 	}
+
 	waitFor("foreshadow")
 	write("UPDATE acc SET v = v + 1 WHERE id = 1")
 	until(t, "a commit waits", func() bool {
@@ -401,6 +413,7 @@ func TestCopyForStandby(t *testing.T) {
 	for range 4 {
 		write("INSERT INTO busy DEFAULT VALUES")
 	}
+
 	until(t, "the table is copied", func() bool {
 		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool { return o.Object == "public.busy" && o.Phase == "done" })
 	})

@@ -92,6 +92,7 @@ func (c *cost) turn(niceness int) (tps float64) {
 	if err != nil {
 		c.b.Fatal(err)
 	}
+
 	sent, took := seconds(c.b, sender), seconds(c.b, agent.Process.Pid)
 	tps = c.throughput()
 	c.caughtUp()

@@ -172,12 +172,14 @@ func TestCrashes(t *testing.T) {
 	dir := t.TempDir()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	var load sync.WaitGroup
 	slot := &slotWatch{pg: pg}
 	load.Go(func() { slot.run(ctx) })
 	for i := range 2 {
 		load.Go(func() { work(ctx, pg.DSN("postgres", "postgres"), i, rand.New(rand.NewPCG(seed, uint64(i+2))), slot) })
 	}
+
 	for round := range crashes {
 		kill := spawn(t, pg, dir)
 		if round > 2 && round%3 != 0 { // most are killed while they stream, some while they start or copy
@@ -194,6 +196,7 @@ func TestCrashes(t *testing.T) {
 			pg.Exec(t, "postgres", "CHECKPOINT") // as a primary does; without any, the slot goes back to its beginning at each crash
 		}
 	}
+
 	cancel()
 	load.Wait()
 	a := run(t, pg, dir)
@@ -283,10 +286,12 @@ func (a *agent) once() {
 		a.t.Fatal(err)
 	}
 	defer rows.Close()
+
 	b, err := rows.Next(a.t.Context())
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	copied := a.copied()
 	got := func(i int) int64 { return b.Columns[i].Ints[0] }
 	n, _ := strconv.ParseInt(want[0], 10, 64)

@@ -140,6 +140,7 @@ func schemas(s *stage) {
 			return err == nil && slices.ContainsFunc(rels, func(r change.Relation) bool { return r.OID == oid && r.Schema+"."+r.Name == want })
 		})
 	}
+
 	s.do("ALTER TABLE sch SET SCHEMA sch1; INSERT INTO sch1.sch VALUES (2, 'b'); ALTER TABLE sch1.sch SET SCHEMA public")
 	s.query("ALTER TABLE sch SET SCHEMA sch1")
 	named("sch1.sch")
@@ -244,6 +245,7 @@ func TestColumnless(t *testing.T) {
 		a.catchUp()
 		a.same("beside")
 	}
+
 	left("bare", "made")
 	pg.Exec(t, "postgres", "INSERT INTO bare DEFAULT VALUES; ALTER TABLE bare ADD COLUMN id int DEFAULT 7; INSERT INTO bare VALUES (8)")
 	a.catchUp()

@@ -97,6 +97,7 @@ func TestDiskFull(t *testing.T) {
 		})
 		<-time.After(time.Second) // whatever fails, fails meanwhile
 	}
+
 	stop()
 	d.resize(4000)
 	a.whole()
@@ -130,6 +131,7 @@ func TestDiskGuard(t *testing.T) {
 	if m := a.in.Status().Message; !strings.Contains(m, "continues when there is space") {
 		t.Errorf("message: %q", m)
 	}
+
 	if _, err := a.store.RowCount(t.Context(), a.oid("fill")); err != nil {
 		t.Errorf("while paused: %v", err)
 	}

@@ -26,6 +26,7 @@ func TestDistinctColumns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer rows.Close()
+
 	b, err := rows.Next(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -43,6 +43,7 @@ func TestOddText(t *testing.T) {
 					return true
 				})
 			}
+
 			if got := a.store.Octal(); !slices.Equal(got, []string{"public.odd"}) {
 				t.Errorf("said to have text that is no UTF-8: %q", got)
 			}

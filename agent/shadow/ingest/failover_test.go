@@ -101,6 +101,7 @@ func TestFailoverWithSlot(t *testing.T) {
 	for range 5 {
 		primary.Exec(t, "postgres", "UPDATE acc SET v = v + 1; INSERT INTO acc SELECT max(id) + 1, 0 FROM acc")
 	}
+
 	before := a.remember()
 	primary.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id < 50")
 	replayed(t, primary, second)
@@ -135,6 +136,7 @@ func TestPromotedBehindPosition(t *testing.T) {
 		}
 		return a.in.Status().Confirmed >= told
 	})
+
 	a.stop()
 	restore(t, pg, shelf, true)
 	a.conn = nil

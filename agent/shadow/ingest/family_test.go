@@ -36,6 +36,7 @@ func TestWhole(t *testing.T) {
 			}
 		}
 	}
+
 	for table, want := range map[string]int{"base": 1, "sales": 0} {
 		only, err := a.store.Source(t.Context(), history.Ref{OID: a.oid(table), Only: true})
 		if err != nil {
@@ -71,6 +72,7 @@ func TestPartitionBesideWriters(t *testing.T) {
 			t.Errorf("%s: %v %s", name, err, differ(got, want))
 		}
 	}
+
 	writer := pg.Conn(t, "postgres")
 	do := func(sql string) {
 		t.Helper()
@@ -78,6 +80,7 @@ func TestPartitionBesideWriters(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	do("BEGIN; INSERT INTO other VALUES (1)")
 	pg.Exec(t, "postgres", "CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2); INSERT INTO p VALUES (2, '2026-01-01', 'new')")
 	same("q")
@@ -102,6 +105,7 @@ func TestSilentPrimary(t *testing.T) {
 	if _, err := a.in.WaitForPartitions(t.Context(), []uint32{oid}); err != nil {
 		t.Fatal(err)
 	}
+
 	a.catchUp()
 	var stopped []int
 	for _, row := range pg.Query(t, "postgres", `SELECT pid::text FROM pg_stat_activity WHERE pid <> pg_backend_pid() UNION ALL SELECT split_part(pg_read_file('postmaster.pid'), E'\n', 1)`) {
@@ -116,11 +120,13 @@ func TestSilentPrimary(t *testing.T) {
 			_ = syscall.Kill(pid, syscall.SIGCONT)
 		}
 	}()
+
 	for _, pid := range stopped {
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	began, done := time.Now(), make(chan error)
 	for range 3 { // who asks together waits together
 		go func() { _, err := a.in.WaitForPartitions(t.Context(), []uint32{oid}); done <- err }()

@@ -39,6 +39,7 @@ func (c *continuity) describeGap(ctx context.Context, sys capture.System, st sha
 		// The view lost_transactions recognizes stored gaps of this kind by the first words.
 		gap.Reason += "; no timeline history says where its WAL went back to, so the gap may also cover commits that it still has"
 	}
+
 	count, first, err := c.o.Store.CommitsFrom(ctx, lostFrom)
 	if err != nil {
 		return nil, err

@@ -89,12 +89,14 @@ func (c *continuity) identify(ctx context.Context) (sys capture.System, st shado
 	if err != nil && !errors.As(err, &foreign) {
 		return sys, st, "", err
 	}
+
 	if sys, err = c.o.Source.Identify(ctx); err != nil {
 		return sys, st, "", err
 	}
 	if foreign != nil && !ownSlot(slot, sys, st) {
 		return sys, st, "", foreign
 	}
+
 	var fork history.LSN
 	id := st.Identity
 	promoted := id.SystemID == sys.ID && sys.Timeline != id.Timeline
@@ -103,12 +105,14 @@ func (c *continuity) identify(ctx context.Context) (sys capture.System, st shado
 			return sys, st, "", err
 		}
 	}
+
 	handed := false
 	if promoted || slot.Confirmed > st.End {
 		if handed, err = c.handedOver(ctx, sys, st, &slot); err != nil {
 			return sys, st, "", err
 		}
 	}
+
 	why = restartReason(sys, slot, st, fork, handed)
 	if foreign != nil {
 		why = fmt.Sprintf("another database has this name now; the one that was captured is called %q", slot.Database)
@@ -119,6 +123,7 @@ func (c *continuity) identify(ctx context.Context) (sys capture.System, st shado
 	if st.Identity.SystemID != "" && c.broken != "" {
 		why = c.broken
 	}
+
 	c.rewound = why != "" && (c.restored || wentBack(sys, st, fork))
 	c.shared, c.exact = c.sharedPosition(sys, slot, st, fork)
 	if why == "" && promoted {
@@ -164,6 +169,7 @@ func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys c
 	if err := detectReusedOIDs(ctx, c.o.Store, &cat, c.rewound); err != nil {
 		return nil, err
 	}
+
 	gap, err := c.describeGap(ctx, sys, st, why)
 	if err != nil {
 		return nil, err
@@ -172,6 +178,7 @@ func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys c
 	if err != nil {
 		return nil, err
 	}
+
 	id := shadow.Identity{SystemID: sys.ID, Timeline: sys.Timeline, Database: sys.Database, Slot: c.o.Source.Slot(),
 		Shift: c.o.Source.Raise(snap, st.Reach)}
 	if id.Shift != st.Identity.Shift {
@@ -185,6 +192,7 @@ func (c *continuity) replaceSlot(ctx context.Context, cat capture.Catalog, sys c
 			gap = nil
 		}
 	}
+
 	if err := c.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
 		snap.Close()
 		return nil, err

@@ -91,6 +91,7 @@ func New(o Options) (*Ingest, error) {
 	if o.Changed == nil {
 		o.Changed = func() {}
 	}
+
 	if o.Gap == nil {
 		o.Gap = func(shadow.Gap) {}
 	}
@@ -100,6 +101,7 @@ func New(o Options) (*Ingest, error) {
 	if o.LogFree == nil {
 		o.LogFree = func(context.Context) (int64, bool) { return 0, false }
 	}
+
 	if o.Handover == nil {
 		o.Handover = func(context.Context, string) (capture.Handover, bool) { return capture.Handover{}, false }
 	}
@@ -111,6 +113,7 @@ func New(o Options) (*Ingest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read shadow state: %w", err)
 	}
+
 	sealed, _ := o.Store.Sealed()
 	g := &Ingest{o: o, ready: make(chan struct{}), tables: newTables()}
 	g.markReady = sync.OnceFunc(func() { close(g.ready) })
@@ -150,6 +153,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "starting", "", "", 0 })
 	defer g.progress.update(func(s *Status) { s.State = stopped })
 	defer g.o.Source.Close(context.WithoutCancel(ctx))
+
 	for {
 		began := g.Status()
 		broken, err := g.limits.run(ctx, g.session)
@@ -164,6 +168,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 		if broken := (*capture.BrokenStreamError)(nil); errors.As(err, &broken) {
 			g.continuity.broken, g.continuity.restored = broken.Reason, broken.Back
 		}
+
 		now := g.Status()
 		g.continuity.countFailure(err, now.Received > began.Received)
 		if errors.Is(err, errCopyOverBudget) {
@@ -174,6 +179,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 		if progress {
 			wait.Reset()
 		}
+
 		why := g.explain(ctx)
 		g.progress.update(func(s *Status) {
 			s.State, s.Message, s.Trouble, s.Failures = "retrying", err.Error(), why, s.Failures+1
@@ -197,6 +203,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	cat, err := g.o.Source.Catalog(ctx)
 	if err != nil {
 		return err
@@ -207,6 +214,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if err := g.o.Store.ExpectSmallTables(ctx, countSmall(cat.Tables)); err != nil {
 		return err
 	}
+
 	published, err := g.fillPublications(ctx, cat)
 	if err != nil {
 		return err
@@ -218,6 +226,7 @@ func (g *Ingest) session(ctx context.Context) error {
 		}
 		defer snap.Close()
 	}
+
 	if err := g.notePublished(ctx, cat, published); err != nil {
 		return err
 	}
@@ -230,6 +239,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if err := g.o.Store.NoteLabels(ctx, cat.Labels); err != nil {
 		return err
 	}
+
 	whole, err := g.copyTables(ctx, cat, snap)
 	if err != nil {
 		return err
@@ -237,6 +247,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if snap != nil {
 		snap.Close()
 	}
+
 	if g.unsynced, err = g.partitions.store(ctx, cat, g.tables.skipped()); err != nil {
 		return err
 	}
@@ -276,6 +287,7 @@ func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p c
 			failed = append(failed, t)
 		}
 	}
+
 	if p, err = g.o.Source.Publish(ctx, wanted); err != nil {
 		return p, err
 	}
@@ -284,6 +296,7 @@ func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p c
 			return p, err
 		}
 	}
+
 	for _, t := range excluded {
 		if err := g.o.Source.UnpublishExcluded(ctx, t); err != nil {
 			return p, err
@@ -299,12 +312,14 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 	for oid, m := range p.Members {
 		members[oid], keys[oid] = m, m.Key
 	}
+
 	unreadable := map[uint32]bool{}
 	for _, t := range cat.Tables {
 		if !t.Readable {
 			unreadable[t.Relation.OID], members[t.Relation.OID] = true, change.Member{}
 		}
 	}
+
 	lapsed, err := g.o.Store.Published(ctx, members)
 	if err != nil {
 		return err
@@ -315,6 +330,7 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 				"table", fullName(&t.Relation), "hint", "to exclude a table, list it in source.exclude")
 		}
 	}
+
 	skip, err := g.noteSkipped(ctx, cat, p.Refused)
 	if err != nil {
 		return err
@@ -342,6 +358,7 @@ func (g *Ingest) noteSkipped(ctx context.Context, cat capture.Catalog, refused m
 		case len(t.Relation.Columns) == 0:
 			reason = "it has no columns"
 		}
+
 		switch {
 		case t.Excluded != "": // intended, so the status does not report it
 			skip[oid], note = true, "not captured: "+t.Excluded
@@ -358,6 +375,7 @@ func (g *Ingest) noteSkipped(ctx context.Context, cat capture.Catalog, refused m
 			return nil, err
 		}
 	}
+
 	text := ""
 	if n := len(left); n > 0 {
 		const named = 5
@@ -382,6 +400,7 @@ func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shado
 			logged[all[i].Relation.OID] = all[i].Logged
 		}
 	}
+
 	g.progress.forget(func(oid uint32) bool { return !logged[oid] })
 	for oid, t := range st.Tables {
 		if t.Dropped || t.Synced && !passed || t.Renewed > at { // a renewed table may be newer than the catalog

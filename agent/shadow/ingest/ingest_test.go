@@ -102,6 +102,7 @@ func launchFrom(t testing.TB, pg *pgtest.Server, co capture.Options, so shadow.O
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	co.Failover, co.Spool = true, filepath.Join(so.Dir, "spool")
 	src, err := capture.New(co)
 	if err != nil {
@@ -112,12 +113,14 @@ func launchFrom(t testing.TB, pg *pgtest.Server, co capture.Options, so shadow.O
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		_ = in.Run(ctx)
 	}()
+
 	a := &agent{t: t, pg: pg, store: store, in: in}
 	a.stop = func() {
 		if cancel != nil {
@@ -151,11 +154,13 @@ func (a *agent) query(sql string, args ...any) [][]string {
 		conn := a.conn
 		a.t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	}
+
 	rows, err := a.conn.Query(a.t.Context(), sql, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, args...)...)
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	defer rows.Close()
+
 	var out [][]string
 	for rows.Next() {
 		var row []string
@@ -359,6 +364,7 @@ func differ(got, want []string) string {
 		}
 		return b.String()
 	}
+
 	for i, j, n := 0, 0, 0; (i < len(got) || j < len(want)) && n < 5; {
 		switch {
 		case i < len(got) && j < len(want) && got[i] == want[j]:
@@ -469,11 +475,13 @@ func stamp(n, perDay int64, zone string) string {
 	case math.MinInt64:
 		return "-infinity"
 	}
+
 	days := n / perDay
 	rest := n % perDay
 	if rest < 0 {
 		days, rest = days-1, rest+perDay
 	}
+
 	// Go's calendar is exact for any year; days are counted in steps that time.Duration need not hold
 	d := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).AddDate(0, 0, int(days))
 	year, era := d.Year(), ""

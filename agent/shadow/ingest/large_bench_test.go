@@ -37,6 +37,7 @@ func BenchmarkLargeTransaction(b *testing.B) {
 			b.ReportMetric(peak, "peak-MB-"+c.name)
 			b.ReportMetric(times, "times-the-"+c.name)
 		}
+
 		a = launch(b, pg, dir)
 		a.catchUp()
 		source, err := a.store.Source(b.Context(), history.Ref{OID: a.oid("big")})
@@ -60,12 +61,14 @@ func captureLarge(b *testing.B, pg *pgtest.Server, dir, sql string) (peak, times
 	if err := cmd.Start(); err != nil {
 		b.Fatal(err)
 	}
+
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	began := time.Now()
 	if _, err := pg.Conn(b, "postgres").Exec(b.Context(), sql); err != nil {
 		b.Fatal(err)
 	}
+
 	ran := time.Since(began)
 	confirmed := "SELECT (confirmed_flush_lsn >= '" + pg.Query(b, "postgres", "SELECT pg_current_wal_flush_lsn()::text")[0][0] +
 		"')::text FROM pg_replication_slots"
@@ -76,6 +79,7 @@ func captureLarge(b *testing.B, pg *pgtest.Server, dir, sql string) (peak, times
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+
 	took := time.Since(began)
 	peak = float64(peakMemory(b, cmd.Process.Pid)) / (1 << 20)
 	_ = cmd.Process.Kill()
@@ -99,6 +103,7 @@ func BenchmarkLargeValue(b *testing.B) {
 			if err := cmd.Start(); err != nil {
 				b.Fatal(err)
 			}
+
 			sealed := func() {
 				for deadline := time.Now().Add(10 * time.Minute); pg.Query(b, "postgres", `SELECT count(*)::text FROM pg_replication_slots
 					WHERE active AND confirmed_flush_lsn >= pg_current_wal_lsn()`)[0][0] == "0"; time.Sleep(100 * time.Millisecond) {
@@ -107,16 +112,19 @@ func BenchmarkLargeValue(b *testing.B) {
 					}
 				}
 			}
+
 			sealed()
 			for _, sql := range inserted {
 				pg.Exec(b, "postgres", sql)
 				sealed()
 			}
+
 			most := peakMemory(b, cmd.Process.Pid)
 			_ = cmd.Process.Kill()
 			_ = cmd.Wait()
 			return float64(most) / (1 << 20)
 		}
+
 		idle := peak()
 		captured := peak(insert) - idle
 		copied := peak() - idle
@@ -125,6 +133,7 @@ func BenchmarkLargeValue(b *testing.B) {
 		if out, err := reader.CombinedOutput(); err != nil {
 			b.Fatalf("%v: %s", err, out)
 		}
+
 		usage, _ := reader.ProcessState.SysUsage().(*syscall.Rusage)
 		read := float64(usage.Maxrss)/(1<<10) - idle
 		b.ReportMetric(copied/float64(size), "x-size-copied")

@@ -84,6 +84,7 @@ func TestBudget(t *testing.T) {
 			until(t, "a warning is given", func() bool { return a.in.Status().Warning != "" })
 		}
 	}
+
 	until(t, "the slot is given up", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_replication_slots WHERE confirmed_flush_lsn IS NOT NULL AND pg_current_wal_lsn() - restart_lsn > 50000000")[0][0] == "0"
 	})
@@ -158,6 +159,7 @@ func restore(t *testing.T, pg *pgtest.Server, from string, promoted bool) {
 	if err := os.RemoveAll(pg.Dir()); err != nil {
 		t.Fatal(err)
 	}
+
 	if out, err := exec.Command("cp", "-a", from, pg.Dir()).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -166,6 +168,7 @@ func restore(t *testing.T, pg *pgtest.Server, from string, promoted bool) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := pg.Server.Start(ctx); err != nil {
@@ -199,6 +202,7 @@ func TestPrimaryGoesBack(t *testing.T) {
 			for range 20 {
 				pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1; INSERT INTO acc SELECT max(id) + 1, 0 FROM acc")
 			}
+
 			pg.Exec(t, "postgres", "CREATE TABLE salaries (id int PRIMARY KEY); CREATE TABLE bonuses (id int); INSERT INTO salaries VALUES (1); INSERT INTO bonuses VALUES (1)")
 			a.same("salaries")
 			a.same("bonuses")
@@ -211,6 +215,7 @@ func TestPrimaryGoesBack(t *testing.T) {
 			if n, p := a.oid("news"), a.oid("parts"); n != salaries || p != bonuses {
 				t.Fatalf("the new tables have numbers %d and %d, not %d and %d", n, p, salaries, bonuses)
 			}
+
 			pg.Exec(t, "postgres", "UPDATE acc SET v = -1 WHERE id < 10")
 			until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
 			a.catchUp()
@@ -221,6 +226,7 @@ func TestPrimaryGoesBack(t *testing.T) {
 			if rows, err := a.shadowed(salaries, lost.at); err == nil {
 				t.Errorf("the new table shows %q of the lost one", rows)
 			}
+
 			a.hidden(salaries, bonuses)
 			pg.Exec(t, "postgres", "DELETE FROM acc WHERE id = 1")
 			after := a.remember()
@@ -230,6 +236,7 @@ func TestPrimaryGoesBack(t *testing.T) {
 			if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], c.reason) || !strings.Contains(g[0], "raised by") {
 				t.Errorf("gaps: %q", g)
 			}
+
 			a.lostCommits(first.at, lost.at, c.promoted)
 			a.stop()
 			a = run(t, pg, dir) // the raised positions are remembered
@@ -258,6 +265,7 @@ func (a *agent) lostCommits(kept, lost history.LSN, exact bool) {
 	if g := a.gaps(); exact == strings.Contains(g[0], "may also cover") {
 		a.t.Errorf("exact is %t, and the reason is %q", exact, g)
 	}
+
 	if g := a.gaps(); exact && !strings.HasPrefix(g[0], "the primary lost "+want+" of") || a.store.Figures().LastLoss().IsZero() {
 		a.t.Errorf("the loss of %s commits is not recorded: %q", want, g)
 	}
@@ -267,6 +275,7 @@ func (a *agent) lostCommits(kept, lost history.LSN, exact bool) {
 	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: lost}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
 		a.t.Errorf("the LSN of a lost commit is read as %s: %v", at.LSN, err)
 	}
+
 	later := lost + 1<<30
 	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: later}); err != nil || at.LSN != later+history.BranchSize {
 		a.t.Errorf("%s of the new primary is read as %s: %v", later, at.LSN, err)
@@ -313,6 +322,7 @@ func TestPromotedWithEverything(t *testing.T) {
 	if n := a.timeline(); n != 2 {
 		t.Errorf("timeline %d is followed", n)
 	}
+
 	second := a.remember()
 	a.stop()
 	restore(t, pg, shelf, false)

@@ -59,6 +59,7 @@ func (l *limits) run(ctx context.Context, session func(context.Context) error) (
 	if err = l.waitForDisk(within); err == nil {
 		err = pace.Watch(within, diskInterval, l.checkDisk, session)
 	}
+
 	cause := context.Cause(within)
 	end(nil)
 	stop()
@@ -105,6 +106,7 @@ func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.T
 		l.allowed = 0
 		return false
 	}
+
 	most := slot.Retained + l.o.Budget/8 + 64<<20 // margin: the primary keeps writing before it can remove old WAL
 	if away && l.allowed == 0 {
 		l.allowed = most
@@ -268,6 +270,7 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 			}
 			return nil
 		}
+
 		if !paused {
 			l.o.Log.Error("disk of the data directory is nearly full; capture pauses until there is space", "free_bytes",
 				free, "bound_bytes", l.o.MinFree)

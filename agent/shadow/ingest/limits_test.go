@@ -73,6 +73,7 @@ func TestBudgetExceptions(t *testing.T) {
 			t.Errorf("%s: kept for %d looks, want %d", c.name, kept, c.kept)
 		}
 	}
+
 	ended, end := context.WithCancel(t.Context())
 	end()
 	l := &limits{o: &Options{Budget: 1600 << 20, LogFree: func(context.Context) (int64, bool) { return 0, false }}}

@@ -40,6 +40,7 @@ func (p *partitions) store(ctx context.Context, cat capture.Catalog, skip map[ui
 	if err != nil {
 		return nil, err
 	}
+
 	parents := make(map[uint32][]uint32, len(cat.Tables))
 	missing := map[uint32]missingTable{}
 	for i := range cat.Tables {
@@ -56,11 +57,13 @@ func (p *partitions) store(ctx context.Context, cat capture.Catalog, skip map[ui
 			missing[parent] = missingTable{name: fullName(&t.Relation), copying: captured}
 		}
 	}
+
 	for i := range cat.Unlogged {
 		if t := &cat.Unlogged[i]; st.Tables[t.Relation.OID].Unlogged {
 			parents[t.Relation.OID] = t.Parents
 		}
 	}
+
 	now, same := table.Mark{LSN: cat.LSN, Time: cat.Time}, table.Mark{LSN: cat.UnchangedLSN, Time: cat.UnchangedTime}
 	if err := p.o.Store.Partitioned(ctx, cat.Partitioned, now, same); err != nil {
 		return nil, err
@@ -141,6 +144,7 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 	before := p.progress.now()
 	within, cancel := context.WithTimeout(ctx, partitionTimeout)
 	defer cancel()
+
 	now, err := p.o.Source.Inheritance(within, tables)
 	if err != nil {
 		if before.State != stopped {
@@ -151,6 +155,7 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 		}
 		now = capture.Inheritance{Fingerprints: f.fingerprints, LSN: shown}
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, oid := range tables {

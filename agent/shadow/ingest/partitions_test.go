@@ -26,6 +26,7 @@ func (a *agent) family(table string, at history.AsOf) ([]string, error) {
 		return nil, err
 	}
 	defer rows.Close()
+
 	out := []string{}
 	for {
 		b, err := rows.Next(a.t.Context())
@@ -76,6 +77,7 @@ func TestPartitions(t *testing.T) {
 		reached, when, _ := a.store.Position(t.Context()) // which may be further on by now
 		at = max(at, reached)
 		past = append(past, moment{at, when, want})
+
 		// any change of the catalog lets the shadow know that the partitions were still the same then
 		pg.Exec(t, "postgres", fmt.Sprintf("ALTER TABLE beat SET (fillfactor = %d)", 50+len(past)))
 		until(t, "the catalog is seen", func() bool {
@@ -88,6 +90,7 @@ func TestPartitions(t *testing.T) {
 			return err == nil && history.LSN(b.Columns[0].Ints[0]) >= at
 		})
 	}
+
 	check("the start")
 	for i, sql := range []string{
 		"UPDATE sales SET \"V alue\" = NULL WHERE id % 3 = 0; DELETE FROM sales WHERE id = 5", "UPDATE sales SET day = day + 31 WHERE id = 4",
@@ -102,6 +105,7 @@ func TestPartitions(t *testing.T) {
 			a = run(t, pg, dir)
 		}
 	}
+
 	for i, m := range past {
 		for _, at := range []history.AsOf{{LSN: m.at}, {Time: m.when}} {
 			got, err := a.family("sales", at)
@@ -138,6 +142,7 @@ func TestIdle(t *testing.T) {
 		a.stop()
 		a = run(t, pg, dir)
 	}
+
 	pg.Exec(t, "postgres", "INSERT INTO quiet VALUES (2)")
 	a.catchUp()
 	a.same("quiet")

@@ -114,6 +114,7 @@ func (p *program) exec(i int, sql string) error {
 		p.twin.within[i] = p.within[i]
 		go func() { alone <- p.twin.exec(i, sql) }()
 	}
+
 	_, err := p.sessions[i].Exec(p.t.Context(), sql)
 	if p.twin != nil {
 		if alone := <-alone; sqlState(err) != sqlState(alone) && !p.parted {
@@ -122,6 +123,7 @@ func (p *program) exec(i int, sql string) error {
 			}
 		}
 	}
+
 	var pg *pgconn.PgError
 	if err != nil && !errors.As(err, &pg) {
 		p.t.Fatalf("%s: %v", sql, err)
@@ -270,6 +272,7 @@ func (p *program) dml(table string, cols [][]string) string {
 		if p.r.IntN(25) == 0 {
 			rows = 15_000 // more than one part
 		}
+
 		var names, vals []string
 		for _, c := range cols {
 			names = append(names, c[0])
@@ -282,6 +285,7 @@ func (p *program) dml(table string, cols [][]string) string {
 				vals = append(vals, p.value(c[1], "g"))
 			}
 		}
+
 		from := p.next
 		p.next += rows
 		return fmt.Sprintf("INSERT INTO %s (%s) SELECT %s FROM generate_series(%d, %d) g", table, strings.Join(names, ", "), strings.Join(vals, ", "), from, from+rows-1)
@@ -348,6 +352,7 @@ func (p *program) define(i int, table string, cols [][]string) string {
 		}
 		return "CREATE TABLE parts3 PARTITION OF parts FOR VALUES IN (3)"
 	}
+
 	if p.r.IntN(2) == 0 {
 		return "ALTER TABLE parts DETACH PARTITION parts2"
 	}

@@ -54,6 +54,7 @@ func runProgram(t *testing.T, seed uint64, steps int) {
 	if seed%2 == 1 {
 		memory = "64kB" // transactions are streamed before they are committed
 	}
+
 	pg := pgtest.Start(t, "max_prepared_transactions=20", "logical_decoding_work_mem="+memory)
 	p := newProgram(t, pg, seed)
 	t.Cleanup(func() {
@@ -61,6 +62,7 @@ func runProgram(t *testing.T, seed uint64, steps int) {
 			t.Logf("the program was:\n%s", strings.Join(p.trace, "\n"))
 		}
 	})
+
 	dir := t.TempDir()
 	a := p.launch(dir)
 	a.ready()
@@ -94,6 +96,7 @@ func runProgram(t *testing.T, seed uint64, steps int) {
 			t.Fatalf("after step %d", n)
 		}
 	}
+
 	p.settle()
 	p.check(a, &past)
 	if t.Failed() {
@@ -135,6 +138,7 @@ func (p *program) check(a *agent, past *[]moment) {
 	for _, r := range a.query(captured) {
 		tables = append(tables, r[0])
 	}
+
 	for _, table := range append(tables, "journal") {
 		a.same(table)
 	}
@@ -146,6 +150,7 @@ func (p *program) check(a *agent, past *[]moment) {
 		now[oid] = a.query(shapeSQL, "public."+table)[0][0]
 		*past = append(*past, moment{oid, at, now[oid], a.primary(table)})
 	}
+
 	for range min(6, len(*past)) {
 		m := (*past)[p.r.IntN(len(*past))]
 		if now[m.oid] != m.shape {

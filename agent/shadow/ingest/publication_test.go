@@ -51,6 +51,7 @@ func TestPublicationChanged(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				before := known{at, a.primary("acc")}
 				a.catchUp()
 				if stopped {
@@ -59,6 +60,7 @@ func TestPublicationChanged(t *testing.T) {
 				for _, sql := range c.steps {
 					a.query(sql)
 				}
+
 				if stopped {
 					a = run(t, pg, dir)
 				}
@@ -70,6 +72,7 @@ func TestPublicationChanged(t *testing.T) {
 				if whole := strings.Contains(strings.Join(a.gaps(), " "), "the publication did not exist"); whole != c.all {
 					t.Errorf("gaps: %q, of tables: %q", a.gaps(), a.lapses())
 				}
+
 				want := [][]string{{"true", "true", "true"}}
 				if got := pg.Query(t, "postgres", "SELECT pubupdate::text, (pubdelete AND coalesce(to_jsonb(p) ->> 'pubgencols', 'n') = 'n')::text, (SELECT count(*) = 3 FROM pg_publication_tables WHERE pubname = 'foreshadow')::text FROM pg_publication p WHERE pubname = 'foreshadow'"); strings.Join(got[0], " ") != strings.Join(want[0], " ") {
 					t.Errorf("the publication is %q", got)

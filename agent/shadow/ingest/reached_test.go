@@ -32,6 +32,7 @@ func TestReached(t *testing.T) {
 			t.Errorf("%d rows after %d commits, %v", len(rows), n+1, err)
 		}
 	}
+
 	if err := pg.Stop(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}

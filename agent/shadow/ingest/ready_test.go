@@ -19,10 +19,12 @@ func TestReadyOnceWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	src, err := capture.New(capture.Options{DSN: "host=/nowhere"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ready := func() bool {
 		t.Helper()
 		in, err := New(Options{Name: "test", Source: src, Store: store})
@@ -36,12 +38,14 @@ func TestReadyOnceWhole(t *testing.T) {
 			return false
 		}
 	}
+
 	ctx, now := t.Context(), time.Now()
 	rel := &change.Relation{OID: 20000, Schema: "public", Name: "first", Identity: change.IdentityDefault,
 		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
 	if err := store.Follow(ctx, shadow.Identity{SystemID: "1", Database: "shop", Slot: "foreshadow"}, 100, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	load, err := store.Load(ctx, rel, 100, now, nil)
 	if err == nil {
 		err = load.Commit()
@@ -49,6 +53,7 @@ func TestReadyOnceWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen := table.Mark{LSN: 100, Time: now}
 	for _, whole := range []bool{false, true} {
 		parents := map[uint32][]uint32{rel.OID: nil}
@@ -62,6 +67,7 @@ func TestReadyOnceWhole(t *testing.T) {
 			t.Errorf("ready is %v when the copy of every table is %v", !whole, whole)
 		}
 	}
+
 	in, err := New(Options{Name: "test", Source: src, Store: store})
 	if err != nil {
 		t.Fatal(err)

@@ -28,10 +28,12 @@ func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]strin
 			t.Error(err)
 		}
 	}()
+
 	st, err := store.State(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out := map[string]string{"position": fmt.Sprint(st.Commit, st.End, st.CommitTime, st.Changes, st.Transactions, st.Identity)}
 	for oid := range st.Tables {
 		for _, at := range append(moments, 0) {
@@ -44,6 +46,7 @@ func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]strin
 			out[name] = text(t, store, "SELECT * FROM ("+sql+") ORDER BY ALL")
 		}
 	}
+
 	out["log"] = text(t, store, "SELECT * REPLACE (md5(before) AS before, md5(after) AS after) FROM log ORDER BY lsn, seq") // sorted within the memory that there is
 	for name, by := range map[string]string{"gaps": "ALL", "series": "ALL", "points": "ALL", "runs": "ALL", "run_series": "ALL", "run_points": "ALL",
 		"run_limits": "ALL", "schema_events": "ALL", "expectations": "ALL", "shapes": "oid, version", "meta": "key"} {
@@ -61,6 +64,7 @@ func text(t testing.TB, store *shadow.DB, sql string) string {
 		t.Fatalf("%s: %v", sql, err)
 	}
 	defer rows.Close()
+
 	var b strings.Builder
 	for {
 		batch, err := rows.Next(t.Context())
@@ -170,6 +174,7 @@ func TestRebuild(t *testing.T) {
 					}
 				}
 			}
+
 			a.measured()
 			pg.Exec(t, "postgres", valuesSQL)
 			pg.Exec(t, "postgres", "SELECT pg_logical_emit_message(true, 'x', 'y')") // a transaction without changes
@@ -189,6 +194,7 @@ func TestRebuild(t *testing.T) {
 			for _, table := range []string{"docs", "whole", "parts1", "parts2", "late", "kinds"} {
 				a.same(table)
 			}
+
 			if g := a.gaps(); len(g) != 1 {
 				t.Errorf("gaps: %q", g)
 			}

@@ -121,6 +121,7 @@ func (u *unstreamed) renewChanged(ctx context.Context) error {
 func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missing, changed []uint32) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	var overdue []uint32
 	for oid, t := range u.tables {
 		t.changed = t.read.IsZero() || t.counters != counters[oid]
@@ -134,6 +135,7 @@ func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missi
 			overdue = append(overdue, oid)
 		}
 	}
+
 	longest := func(a, b uint32) int { return u.tables[a].tried.Compare(u.tables[b].tried) }
 	slices.SortFunc(changed, longest)
 	if len(overdue) > 0 && time.Now().After(u.nextOverdue) && time.Until(u.pauseUntil) < u.o.Renew {
@@ -194,11 +196,13 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	began := time.Now()
 	counters, err := u.o.Source.Counters(ctx, []uint32{oid})
 	if err != nil {
 		return err
 	}
+
 	u.mu.Lock()
 	t := u.tables[oid]
 	if t == nil || t.read.After(asked) || !always && t.counters == counters[oid] {
@@ -208,6 +212,7 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	t.tried = began
 	logged := t.Logged
 	u.mu.Unlock()
+
 	took, renewed, waited := time.Duration(0), false, u.waited.Load()
 	err = u.o.Source.InSnapshot(ctx, []uint32{oid}, renewHold, func(ctx context.Context, l *capture.TableSnapshot) error {
 		if len(l.Tables) == 0 || l.Tables[0].Logged != logged {
@@ -229,6 +234,7 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	if errors.Is(err, table.ErrMoved) || errors.Is(err, shadow.ErrAsText) || errors.Is(err, yield.ErrWaitedFor) {
 		return nil // the pending column change or copy will load its rows
 	}
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch t := u.tables[oid]; {

@@ -35,6 +35,7 @@ func TestRenew(t *testing.T) {
 		st, err := a.store.State(t.Context())
 		return err == nil && st.Tables[pages].Synced && !st.Tables[pages].Dropped
 	})
+
 	a.same("pages")
 	logged, rows, looks := a.catchUp(), a.primary("pages"), a.in.current.Load()
 	until(t, "the catalog is known to be the same", func() bool { return a.in.current.Load() > looks+1 })
@@ -46,6 +47,7 @@ func TestRenew(t *testing.T) {
 	if got, err := a.shadowed(pages, logged); err != nil || differ(got, rows) != "" {
 		t.Errorf("while it was logged: %v, %v", got, err)
 	}
+
 	pg.Exec(t, "postgres", "DROP TABLE hosts")
 	until(t, "the dropped table is known as such", func() bool { return len(a.store.Unlogged()) == 1 })
 	until(t, "who asks sees the last update", func() bool {
@@ -53,6 +55,7 @@ func TestRenew(t *testing.T) {
 		got, err := a.shadowed(a.oid("jobs"), 0)
 		return err == nil && len(left) == 0 && differ(got, a.primary("jobs")) == ""
 	})
+
 	pg.Exec(t, "postgres", "UPDATE jobs SET done = 3")
 	until(t, "the last position shows the last update", func() bool {
 		if err := a.in.Copied(t.Context()); err != nil {
@@ -96,6 +99,7 @@ func TestRenewOverdue(t *testing.T) {
 		for oid := range uint32(61) {
 			u.tables[oid] = &unstreamedTable{Table: capture.Table{Logged: true}, tried: began, read: began, cost: time.Second}
 		}
+
 		for time.Since(began) < 10*time.Hour {
 			_, changed := u.changed(map[uint32]string{0: "more"}, nil)
 			if err := u.inTurn(t.Context(), changed, func(oid uint32) error {
@@ -112,6 +116,7 @@ func TestRenewOverdue(t *testing.T) {
 			}
 			time.Sleep(u.o.Renew)
 		}
+
 		if share := float64(reading) / float64(time.Since(began)); share > 0.002 || longest > 40*time.Second {
 			t.Errorf("they are read for %.2f %% of the time, and the other one waits for up to %v", 100*share, longest)
 		}
@@ -131,6 +136,7 @@ func TestRenewInTurn(t *testing.T) {
 		for oid := range uint32(30) {
 			u.tables[oid] = &unstreamedTable{Table: capture.Table{Logged: true}}
 		}
+
 		began, reading, times := time.Now(), time.Duration(0), map[uint32]int{}
 		for time.Since(began) < 100*time.Hour {
 			_, changed := u.changed(nil, nil)
@@ -146,6 +152,7 @@ func TestRenewInTurn(t *testing.T) {
 			}
 			time.Sleep(u.o.Renew)
 		}
+
 		if share := float64(reading) / float64(time.Since(began)); share < 0.045 || share > 0.051 {
 			t.Errorf("tables are read for %.1f %% of the time", 100*share)
 		}

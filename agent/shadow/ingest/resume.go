@@ -35,6 +35,7 @@ func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (
 			x.r.Close()
 		}
 	}()
+
 	begun, err := c.o.Store.InterruptedCopies()
 	if err != nil {
 		return err
@@ -55,12 +56,14 @@ func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (
 			cut[t.Relation.OID] = x
 		}
 	}
+
 	if len(cut) == 0 {
 		return nil
 	}
 	if err := c.readChangedKeys(ctx, cut); err != nil {
 		return err
 	}
+
 	for oid, x := range cut {
 		delete(cut, oid)
 		if err := c.resumeTable(ctx, x); err != nil {
@@ -83,6 +86,7 @@ func (c *copier) openInterrupted(ctx context.Context, t *capture.Table) (*interr
 	if err != nil {
 		return nil, err
 	}
+
 	x := &interrupted{job: job{t: t, r: r, load: load}, keys: map[string][]change.Value{}}
 	switch {
 	case load.Lapsed:
@@ -118,6 +122,7 @@ func (c *copier) readChangedKeys(ctx context.Context, cut map[uint32]*interrupte
 	for _, x := range cut {
 		until = max(until, x.r.Reach())
 	}
+
 	err = c.o.Source.Stream(ctx, stored(c.o.Store, st), func(e capture.Event) error {
 		switch {
 		case e.Tx == nil && e.Idle >= until, e.Tx != nil && e.Tx.CommitLSN >= until:
@@ -209,11 +214,13 @@ func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
 		x.r.Close()
 		return c.handleError(x.t, err)
 	}
+
 	if x.unusable != "" {
 		c.discard(x)
 		c.todo = append(c.todo, x.t)
 		return nil
 	}
+
 	message := fmt.Sprintf("resumed: %d rows were kept, of which %d had changed and were read again", x.load.Rows, n)
 	c.o.Log.Info("resumed the copy of a table", "table", fullName(&x.r.Relation), "rows_kept", x.load.Rows,
 		"keys_changed", len(x.keys), "rows_read_again", n)

@@ -95,6 +95,7 @@ func TestSlotTrouble(t *testing.T) {
 				pg.Exec(t, "postgres", "SELECT pg_copy_logical_replication_slot('foreshadow', 'early')")
 				pg.Exec(t, "postgres", "INSERT INTO acc VALUES (1000, 1)")
 			}
+
 			before := a.remember()
 			a.stop()
 			c.harm(t, pg)
@@ -154,6 +155,7 @@ func TestForeignDatabase(t *testing.T) {
 	if got := pg.Query(t, "other", "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_event_trigger)")[0][0]; got != "0" {
 		t.Errorf("the other database has %s publications and event triggers", got)
 	}
+
 	a = run(t, pg, dir)
 	a.catchUp()
 	a.same("acc")
@@ -271,6 +273,7 @@ func TestOtherHistory(t *testing.T) {
 	if n := a.oid("news"); n != salaries {
 		t.Fatalf("the new table has the number %d, not %d", n, salaries)
 	}
+
 	fill(t, pg)
 	a = run(t, pg, dir)
 	until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
@@ -297,6 +300,7 @@ func TestConfirmedIsSealed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for range 5 {
 		pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1")
 		end := a.lsn()
@@ -359,6 +363,7 @@ func TestIdleDatabase(t *testing.T) {
 				pg.Exec(t, c.database, c.load)
 				pg.Exec(t, "postgres", "CHECKPOINT") // writes which transactions run, as the background writer does every 15 seconds
 			}
+
 			written := a.lsn() - from
 			until(t, "the log is let go", func() bool {
 				pg.Exec(t, "postgres", "CHECKPOINT")

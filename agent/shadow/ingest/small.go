@@ -50,6 +50,7 @@ func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
 		oids[i] = t.Relation.OID
 		by[oids[i]] = t
 	}
+
 	err := c.o.Source.InSlotSnapshot(ctx, c.snap, oids, smallHold,
 		func(ctx context.Context, l *capture.TableSnapshot) (err error) {
 			at = l.Bounds
@@ -68,12 +69,14 @@ func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
 	} else {
 		c.o.Log.Debug("copied small tables", "tables", len(read))
 	}
+
 	for _, s := range read {
 		t := by[s.Relation.OID]
 		delete(by, s.Relation.OID)
 		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Done, o.Total = "done", s.Rows, s.Rows })
 		c.tables.succeed(t.Relation.OID)
 	}
+
 	c.update(func() {
 		c.advanced = c.advanced || len(read) > 0
 		for _, t := range group {

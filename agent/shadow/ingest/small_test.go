@@ -32,6 +32,7 @@ func TestSmallTables(t *testing.T) {
 			<-time.After(2 * time.Millisecond)
 		}
 	})
+
 	dir := t.TempDir()
 	if !killAfter(t, agentProcess(t, pg, dir), "copied small tables", 2) {
 		t.Error("the copy was at its end before the agent was killed")
@@ -44,6 +45,7 @@ func TestSmallTables(t *testing.T) {
 	for i := range n {
 		a.same(fmt.Sprintf("t%d", i+1))
 	}
+
 	if o := a.operation("public.t6"); o.Phase != "done" || o.Done != 6 {
 		t.Errorf("%+v", o)
 	}

@@ -32,6 +32,7 @@ func TestStopOfPrimary(t *testing.T) {
 	if err := pg.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir(), Seal: time.Hour}, Options{})
 	a.ready()
 	for _, c := range []struct {
@@ -56,6 +57,7 @@ func TestStopOfPrimary(t *testing.T) {
 		if at := a.in.Status().Confirmed; c.received && at < end {
 			t.Errorf("%s: the primary stopped when %s was confirmed, before its end at %s", c.name, at, end)
 		}
+
 		if err := pg.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -126,6 +126,7 @@ func (g *Ingest) stream(ctx context.Context) error {
 		defer q.close()
 		return g.storeBatches(ctx, q)
 	})
+
 	group.Go(func() error {
 		unchanged := func(lsn history.LSN, at time.Time) { g.catalogUnchanged(ctx, lsn, at) }
 		err := g.o.Source.Watch(ctx, g.o.Watch, unchanged,
@@ -184,6 +185,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 		if err := g.collect(ctx, q, backlog); err != nil {
 			return err
 		}
+
 		_, backlog = q.status()
 		txs, idle, asked := q.take()
 		if len(txs) > 0 {
@@ -196,6 +198,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 		if open {
 			continue // the shadow accepts nothing else before its last part
 		}
+
 		if idle > stored {
 			g.o.Store.Passed(idle)
 			g.progress.update(func(s *Status) { s.Received = max(s.Received, idle) })
@@ -206,6 +209,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 				stored, advanced = idle, time.Now()
 			}
 		}
+
 		if sealed, _ := g.o.Store.Sealed(); asked && sealed < stored {
 			g.o.Store.SealSoon()
 		}
@@ -240,6 +244,7 @@ func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
 	if err := g.o.Store.Append(ctx, txs); err != nil {
 		return err
 	}
+
 	var tx *change.Tx // the last complete transaction
 	n, whole := 0, 0
 	known := g.Status().Received
@@ -253,6 +258,7 @@ func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
 			whole++
 		}
 	}
+
 	if tx == nil {
 		return nil
 	}
@@ -312,11 +318,13 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 		}
 		return nil
 	}
+
 	skip := g.tables.skipped()
 	st, err := g.o.Store.State(ctx)
 	if err != nil {
 		return err
 	}
+
 	again := false
 	for i := range cat.Tables {
 		rel := &cat.Tables[i].Relation
@@ -331,6 +339,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 			}
 		}
 	}
+
 	if err := g.matchTables(ctx, cat, st, max(st.Commit, cat.LSN), true); err != nil {
 		return err
 	}
@@ -340,6 +349,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 	if g.unsynced, err = g.partitions.store(ctx, *cat, g.tables.skipped()); err != nil {
 		return err
 	}
+
 	g.o.Store.CatalogPolled(table.Mark{LSN: cat.LSN, Time: cat.Time})
 	g.catalog.CompareAndSwap(cat, nil) // not earlier, or later polls would count as unchanged
 	if again || g.copyDue() {

@@ -36,6 +36,7 @@ func switcher(t *testing.T, dsn string, next *pgtest.Detached, slots ...switchov
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return s, func() {
 		t.Helper()
 		plan, err := s.Plan(t.Context(), "next", map[string]string{"address": "keep"})
@@ -81,6 +82,7 @@ func TestSwitchover(t *testing.T) {
 			_, err = c.Exec(t.Context(), "UPDATE acc SET v = v + 1 WHERE id = 1 + $1 % 50", n)
 		}
 	}()
+
 	change()
 	<-written
 	second := next.QueryOnly(t)
@@ -93,6 +95,7 @@ func TestSwitchover(t *testing.T) {
 	if n := a.timeline(); n != 2 {
 		t.Errorf("timeline %d is followed", n)
 	}
+
 	second.Exec(t, "idle", "UPDATE acc SET v = -1 WHERE id < 20")
 	var oid uint32
 	if _, err := fmt.Sscan(second.Query(t, "idle", "SELECT 'acc'::regclass::oid::text")[0][0], &oid); err != nil {

@@ -103,12 +103,14 @@ func (t *tables) checkWriters(ctx context.Context, source *capture.Source) error
 	if len(fresh) == 0 {
 		return nil
 	}
+
 	now, err := source.Writers(ctx, fresh)
 	if err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for _, oid := range fresh {
 		w := writers{key: t.keys[oid], left: now[oid]}
 		if before := t.writers[oid]; before.key == w.key { // transactions that began later are in the stream

@@ -32,6 +32,7 @@ func (s *stage) unchanged(table, constraint, identity string) {
 	if identity == "" {
 		sql = strings.Replace(sql, "ALTER TABLE tod ;", "", 1)
 	}
+
 	s.setUp(sql, table)
 	for _, step := range [][]string{
 		{"UPDATE T SET n = n + 1"}, // in the folded table
@@ -101,6 +102,7 @@ func largeHeld(s *stage) {
 			s.t.Fatal(err)
 		}
 	}
+
 	oid := s.oid("toh")
 	s.pg.Exec(s.t, "postgres", "ALTER TABLE toh ALTER n TYPE bigint USING n + 1; UPDATE toh SET n = 5")
 	until(s.t, "the table is to be copied again", func() bool { _, err := s.store.RowCount(s.t.Context(), oid); return err != nil })
@@ -110,6 +112,7 @@ func largeHeld(s *stage) {
 	if _, err := blocker.Exec(s.t.Context(), "COMMIT"); err != nil {
 		s.t.Fatal(err)
 	}
+
 	s.do() // until it is copied
 	s.do("UPDATE toh SET n = 7")
 	got := strings.Join(s.log("after->>'n', left(after->>'a', 5), unknown_columns", "relation = 'public.toh' AND transaction_type = 'update'"), " ")

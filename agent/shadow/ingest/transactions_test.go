@@ -50,6 +50,7 @@ func interleaved(s *stage) {
 		}
 		g.Wait()
 	}
+
 	for i := range sessions {
 		sessions[i] = s.pg.Conn(s.t, "postgres")
 	}
@@ -61,6 +62,7 @@ func interleaved(s *stage) {
 		})
 		s.catchUp()
 	}
+
 	for _, i := range []int{2, 0, 3, 1} {
 		if _, err := sessions[i].Exec(s.t.Context(), []string{"COMMIT", "COMMIT", "COMMIT", "ROLLBACK"}[i]); err != nil {
 			s.t.Fatal(err)
@@ -111,6 +113,7 @@ func messages(s *stage) {
 			s.t.Errorf("messages in the log: %s\n%s", d, strings.Join(got, "\n"))
 		}
 	}
+
 	check(s)
 	s.later = check
 	if got := s.log("after->>'content'", "after->>'prefix' = 'foreshadow.ddl' AND transaction_type = 'message'"); len(got) != 1 || got[0] != "no JSON" {
@@ -150,6 +153,7 @@ func TestPreparedOverRestart(t *testing.T) {
 		t.Helper()
 		pg.Exec(t, "postgres", "BEGIN; "+sql+"; PREPARE TRANSACTION '"+name+"'")
 	}
+
 	prepare("seen", "UPDATE acc SET v = v + 1 WHERE id = 1")
 	prepare("undone", "DELETE FROM acc WHERE id = 2")
 	a.catchUp()
@@ -183,12 +187,14 @@ func TestReplicatedTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, old := range []string{"1 day", "-1 day"} {
 		for _, rows := range []int{1, 3000} { // the larger one is streamed
 			pg.Exec(t, "postgres", fmt.Sprintf("SELECT pg_replication_origin_session_setup('elsewhere'); BEGIN; SELECT pg_replication_origin_xact_setup('0/1234', now() - interval '%s'); "+
 				"INSERT INTO rep SELECT %d + g FROM generate_series(1, %d) g; COMMIT", old, i*100_000+rows*10, rows))
 		}
 	}
+
 	a.stop() // the last one may come again
 	a = run(t, pg, dir)
 	a.catchUp()

@@ -18,6 +18,7 @@ func TestEventTrigger(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pg.Exec(t, "postgres", "CREATE TABLE evt (id int PRIMARY KEY)")
 	pg.Exec(t, "postgres", string(trigger))
 	a := run(t, pg, t.TempDir())
@@ -30,6 +31,7 @@ func TestEventTrigger(t *testing.T) {
 	if want := "ddl|ALTER TABLE|public.evt|true, ddl|DROP TABLE|true"; strings.Join(got, ", ") != want {
 		t.Errorf("the log has %q, want %q", got, want)
 	}
+
 	if got := s.log("after->>'statement'", "transaction_type = 'ddl' AND (after->>'$.objects[0]') = 'public.evt'"); len(got) != 1 || got[0] != "ALTER TABLE evt  ADD v text DEFAULT 'é \"q\"'; INSERT INTO evt VALUES (1)" {
 		t.Errorf("the statement: %q", got)
 	}
@@ -40,6 +42,7 @@ func TestEventTrigger(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows, err := a.store.Query(t.Context(), history.Query{SQL: "SELECT count(*) FILTER (relation IS NULL), count(*) FROM (" + some + ")"})
 	if err != nil {
 		t.Fatal(err)

@@ -48,6 +48,7 @@ func unnoticed(t *testing.T, seed uint64) {
 			_ = p.exec(i, "SET ROLE app")
 		}
 	}
+
 	pg.Exec(t, "postgres", deployed.PublicationTrigger)
 	run(t, pg, t.TempDir())
 	for n := 0; n < 60 && !t.Failed() && !p.parted; n++ {
@@ -152,6 +153,7 @@ func TestMigrationsTogether(t *testing.T) {
 			}
 		})
 	}
+
 	sessions.Wait()
 	for i := range 3 {
 		a.same(fmt.Sprint("s", i))

@@ -28,6 +28,7 @@ func TestUnreadable(t *testing.T) {
 			t.Errorf("the log has %s, want %s", got, want)
 		}
 	}
+
 	leftOut := func(tables ...string) {
 		t.Helper()
 		until(t, "the tables are left out", func() bool {
@@ -35,6 +36,7 @@ func TestUnreadable(t *testing.T) {
 			return strings.Count(s, "no SELECT privilege") == len(tables) && strings.Contains(s, strings.Join(tables, " (no SELECT privilege), "))
 		})
 	}
+
 	leftOut("public.secrets")
 	pg.Exec(t, "postgres", "INSERT INTO secrets VALUES (1, 'never'); UPDATE customers SET address = 'second' WHERE id = 1")
 	const second = `{"id": 1, "address": "second"}`
@@ -52,6 +54,7 @@ func TestUnreadable(t *testing.T) {
 		if _, err := a.shadowed(oid, a.catchUp()); err == nil || !strings.Contains(err.Error(), "(not captured: no SELECT privilege)") {
 			t.Errorf("reading it: %v", err)
 		}
+
 		a.stop()
 		a = launch()
 		leftOut("public.customers", "public.secrets")
@@ -64,6 +67,7 @@ func TestUnreadable(t *testing.T) {
 			t.Errorf("rows are not known of %q", l)
 		}
 	}
+
 	if now := a.in.Status().Transactions; now <= before+4 {
 		t.Errorf("%d transactions after %d", now, before)
 	}

@@ -77,6 +77,7 @@ func TestExtremes(t *testing.T) {
 			}
 			values = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return strings.Contains(v, "2562047788:") }) // so many hours it cannot read
 		}
+
 		name := fmt.Sprintf("x%d", len(tables))
 		tables[typ] = name
 		makes = append(makes, fmt.Sprintf("CREATE TABLE %[1]s (id int, v %[2]s); ALTER TABLE %[1]s REPLICA IDENTITY FULL", name, typ))
@@ -89,6 +90,7 @@ func TestExtremes(t *testing.T) {
 		turns = append(turns, fmt.Sprintf("UPDATE %[1]s SET v = (SELECT v FROM %[1]s WHERE v IS NOT NULL ORDER BY ctid LIMIT 1) WHERE v IS NULL", name))
 		ends = append(ends, fmt.Sprintf("DELETE FROM %[1]s WHERE ctid IN (SELECT ctid FROM %[1]s ORDER BY ctid LIMIT %[2]d)", name, len(values)))
 	}
+
 	pg.Exec(t, "postgres", strings.Join(makes, "; "))
 	pg.Exec(t, "postgres", strings.Join(fills, "; "))
 	a := run(t, pg, t.TempDir())
@@ -96,6 +98,7 @@ func TestExtremes(t *testing.T) {
 	for _, name := range tables {
 		oids[name], readings[name] = a.oid(name), a.reading(name)
 	}
+
 	var past []moment
 	for _, sqls := range [][]string{nil, fills, turns, ends, fills} {
 		if sqls != nil {
@@ -112,12 +115,14 @@ func TestExtremes(t *testing.T) {
 			past = append(past, moment{oids[name], at, typ, want})
 		}
 	}
+
 	for _, m := range past {
 		got, err := a.shadowed(m.oid, m.at)
 		if d := differ(got, m.rows); tables[m.shape] != "" && (err != nil || d != "") {
 			t.Errorf("%s as of %s: %v %.1000s", m.shape, m.at, err, d)
 		}
 	}
+
 	// the log is JSON whatever the values are
 	from, err := a.store.Source(t.Context(), history.Ref{Name: "change_log"})
 	if err != nil {

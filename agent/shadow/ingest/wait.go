@@ -30,12 +30,14 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	}
 	first, cancel := context.WithTimeout(ctx, partitionWait)
 	defer cancel()
+
 	for _, t := range g.lacking(cat.Unlogged) {
 		g.unstreamed.forQuery(first, t.Relation.OID)
 	}
 	for _, oid := range g.unstreamed.oids() {
 		g.Renew(ctx, oid)
 	}
+
 	at, _, err := g.o.Store.Position(ctx)
 	if err != nil {
 		return nil, err
@@ -80,6 +82,7 @@ func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 			g.o.Source.PollSoon()
 			continue
 		}
+
 		began := time.Now()
 		within, cancel := context.WithTimeout(ctx, partitionWait)
 		cat, err := g.o.Source.Catalog(within) // reread, because a table may be dropped before it is copied

@@ -23,6 +23,7 @@ func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEv
 		for _, e := range stored {
 			have[eventKey(e)] = true
 		}
+
 		var fresh []forecast.SchemaEvent
 		for _, e := range events {
 			if key := eventKey(e); !have[key] {
@@ -30,6 +31,7 @@ func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEv
 				fresh = append(fresh, e)
 			}
 		}
+
 		if n = len(fresh); n == 0 {
 			return nil
 		}

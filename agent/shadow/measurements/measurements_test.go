@@ -47,12 +47,14 @@ func TestThinning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	// Thirty runs reach back 15 days, before them lie 20 days with one each, and before those 4 weeks or so.
 	rows, err := s.read("SELECT count(*) FILTER (run_id <= 90), count(DISTINCT run_id // 2) FILTER (run_id <= 90), " +
 		"count(*) FILTER (run_id > 90) FROM run_points")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	runs, days, fresh := rows[0][0].(int64), rows[0][1].(int64), rows[0][2].(int64)
 	if runs < 22 || runs > 26 || runs-days > 1 {
 		t.Errorf("%d older runs of %d days are kept", runs, days)
@@ -60,6 +62,7 @@ func TestThinning(t *testing.T) {
 	if fresh != 30 {
 		t.Errorf("%d new runs are kept", fresh)
 	}
+
 	// After a day, only the runs that keep their points keep their models.
 	rows, err = s.read("SELECT count(*) FILTER (run_id > 50), count(*) FILTER (run_id <= 49) FROM run_series")
 	if err != nil {
@@ -113,6 +116,7 @@ func TestSamplesThinned(t *testing.T) {
 	if err := s.AppendSamples(t.Context(), samples); err != nil {
 		t.Fatal(err)
 	}
+
 	before, err := s.Series(t.Context(), forecast.SeriesFilter{})
 	if err != nil || len(before) != 3 || len(before[1].Values) != 240 || before[1].Values[1] != 89.5 ||
 		len(before[2].Values) != 10 || before[2].Values[1] != 2*24*60-1 {
@@ -123,6 +127,7 @@ func TestSamplesThinned(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	left, err := s.read("SELECT count(*) FROM points GROUP BY id ORDER BY id")
 	if err != nil || !reflect.DeepEqual(left, [][]any{{int64(14400)}, {int64(8*24 + 2*1440)}, {int64(8*24 + 2*1440)}}) {
 		t.Errorf("%v samples are left, %v", left, err)
@@ -166,6 +171,7 @@ func TestRestore(t *testing.T) {
 	if err := s.AppendSamples(t.Context(), samples); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := s.SaveRun(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}
@@ -178,6 +184,7 @@ func TestRestore(t *testing.T) {
 			t.Fatalf("%d events are new, %v", n, err)
 		}
 	}
+
 	other, journal := start(t)
 	records, err := s.read("SELECT kind, data FROM aside ORDER BY n")
 	if err != nil || len(records) != 4 {
@@ -188,6 +195,7 @@ func TestRestore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, table := range append([]string{"aside"}, Tables...) {
 		was, err := s.read("FROM " + table)
 		if err != nil {
@@ -200,6 +208,7 @@ func TestRestore(t *testing.T) {
 			t.Errorf("%s has %v, %v, not %v", table, is, err, was)
 		}
 	}
+
 	const counts = "SELECT run_id, (SELECT count(*) FROM run_series), (SELECT count(*) FROM run_limits) FROM runs"
 	if got, err := other.read(counts); err != nil || fmt.Sprint(got) != "[[1 1 1]]" {
 		t.Errorf("the run came back as %v, %v", got, err)
@@ -218,6 +227,7 @@ func TestSeriesBesideNewOnes(t *testing.T) {
 		}
 		done <- err
 	}()
+
 	for last := 0; last < 100; {
 		all, err := s.Series(t.Context(), forecast.SeriesFilter{})
 		if err != nil || len(all) < last {
@@ -228,6 +238,7 @@ func TestSeriesBesideNewOnes(t *testing.T) {
 				t.Fatalf("%+v", one)
 			}
 		}
+
 		last = len(all)
 		select {
 		case err := <-done:

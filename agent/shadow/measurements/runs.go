@@ -42,6 +42,7 @@ func writeRun(c *duckdb.Conn, run forecast.Run) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	id := last + 1
 	parameters, err := json.Marshal(run.Parameters)
 	if err != nil {
@@ -54,6 +55,7 @@ func writeRun(c *duckdb.Conn, run forecast.Run) (int64, error) {
 	if err := writePoints(c, id, run.Results); err != nil {
 		return 0, err
 	}
+
 	rows := map[string][][]any{} // by table
 	for n, r := range run.Results {
 		s := &r.Series
@@ -61,6 +63,7 @@ func writeRun(c *duckdb.Conn, run forecast.Run) (int64, error) {
 			s.Text, s.Step.Microseconds(), s.Start, r.Model, r.Level, r.From, r.To, r.Backtest.Origins, r.Backtest.MASE,
 			r.Backtest.Skill, r.Backtest.Coverage})
 	}
+
 	for _, l := range run.Limits {
 		rows["run_limits"] = append(rows["run_limits"],
 			withBasis(l.Basis, id, l.Kind, l.Object, l.Current, l.Max, l.Unit, l.P10, l.P50, l.P90, l.Note))
@@ -69,6 +72,7 @@ func writeRun(c *duckdb.Conn, run forecast.Run) (int64, error) {
 		rows["run_schema"] = append(rows["run_schema"],
 			withBasis(s.Basis, id, s.Relation, s.What, s.Probability, s.Within.Microseconds(), s.P10, s.P50, s.P90, s.Because))
 	}
+
 	for table, rows := range rows {
 		if err := c.Insert(table, rows); err != nil {
 			return 0, err

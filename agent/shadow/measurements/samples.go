@@ -65,6 +65,7 @@ func (j *Journal) describe(c *duckdb.Conn, samples []forecast.Sample) error {
 			j.hasText[r[0].(string)] = r[1].(bool)
 		}
 	}
+
 	var fresh [][]any
 	for i := range samples {
 		s := &samples[i].Series

@@ -29,6 +29,7 @@ func TestStalledAnswer(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	t.Cleanup(func() { close(stalled) })
+
 	client := http.Client{Transport: &http.Transport{DialContext: withIdleTimeout((&net.Dialer{}).DialContext, most)}}
 	for path, want := range map[string]error{"/slow": nil, "/stalls": os.ErrDeadlineExceeded} {
 		request, err := http.NewRequestWithContext(context.Background(), http.MethodGet, server.URL+path, nil)

@@ -67,6 +67,7 @@ func New(o Options) (*Store, error) {
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" {
 		return nil, errors.New("the endpoint is not of the form https://HOST:PORT")
 	}
+
 	secure := u.Scheme == "https"
 	transport, err := minio.DefaultTransport(secure)
 	if err != nil {
@@ -76,6 +77,7 @@ func New(o Options) (*Store, error) {
 	if err := trust(transport, o.CAFile); err != nil {
 		return nil, err
 	}
+
 	c, err := minio.New(u.Host, &minio.Options{Creds: login(o), Secure: secure, Transport: transport,
 		Region: cmp.Or(o.Region, os.Getenv("AWS_REGION")), MaxRetries: retries})
 	if err != nil {

@@ -117,6 +117,7 @@ func TestKeys(t *testing.T) {
 		used.Store(r.Header.Get("Authorization"))
 		return false
 	})
+
 	exchange := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("WebIdentityToken") != "token" || r.FormValue("RoleArn") != "role" {
 			w.WriteHeader(http.StatusForbidden)
@@ -128,6 +129,7 @@ func TestKeys(t *testing.T) {
 			`</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`)
 	}))
 	defer exchange.Close()
+
 	token := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte("token"), 0o600); err != nil {
 		t.Fatal(err)
@@ -165,11 +167,13 @@ func TestKeyFileChanges(t *testing.T) {
 		used.Store(r.Header.Get("Authorization"))
 		return false
 	})
+
 	s, err := New(Options{URL: "s3://" + storetest.Bucket, Endpoint: server.URL + "/", Region: "us-east-1",
 		CredentialsFile: file})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, key := range []string{"first", "second"} {
 		if err := os.Rename(storetest.Credentials(t, key, "secret"), file); err != nil {
 			t.Fatal(err)

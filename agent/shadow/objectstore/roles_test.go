@@ -42,6 +42,7 @@ func TestRoles(t *testing.T) {
 		}
 	}))
 	defer mock.Close()
+
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
@@ -52,6 +53,7 @@ func TestRoles(t *testing.T) {
 	if err := os.WriteFile(token, []byte("pod"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	within := &credentials.CredContext{Client: &http.Client{Transport: onlyHost(mock.Listener.Addr().String())}}
 	expect := func(o Options, want string) {
 		t.Helper()
@@ -59,6 +61,7 @@ func TestRoles(t *testing.T) {
 			t.Errorf("key %q, want %q: %v", got.AccessKeyID, want, err)
 		}
 	}
+
 	role := Options{InstanceRole: true}
 	expect(Options{}, "")
 	expect(role, "instance session")

@@ -98,6 +98,7 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 	one.used = time.Now()
 	one.waiting++
 	c.mu.Unlock()
+
 	if !mine {
 		select {
 		case <-one.done:
@@ -110,12 +111,14 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 			return ctx.Err()
 		}
 	}
+
 	err := c.copy.fetch(ctx, f, c.Path(f))
 	if err != nil && ctx.Err() == nil {
 		c.copy.Log.Warn("a statement cannot read the object storage", "error", err)
 		err = sqlerr.New(sqlerr.ConnectionFailure, "this part of the history is in the object storage, which cannot be read").
 			WithHint("Try again when the storage is available, or query a later time.")
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
@@ -132,6 +135,7 @@ func (c *Cache) makeRoom(bytes int64) error {
 	for _, f := range c.files {
 		total += f.bytes
 	}
+
 	for total > c.size {
 		oldest := ""
 		for name, f := range c.files {

@@ -144,6 +144,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 	if err != nil {
 		return err
 	}
+
 	needed := map[string]bool{}
 	c.remoteOnly = nil
 	for _, f := range away {
@@ -152,6 +153,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 	for _, f := range m.Files() {
 		needed[object(&f)] = true
 	}
+
 	if err := c.withHeartbeat(ctx, last, func(ctx context.Context) error { return c.putAll(ctx, a, m) }); err != nil {
 		return err
 	}
@@ -163,6 +165,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 	if err := a.Share(common, m.SealedAt); err != nil {
 		return err
 	}
+
 	if err := c.write(ctx, m, false); err != nil {
 		return err
 	}
@@ -174,6 +177,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 			}
 		}
 	}
+
 	for name := range c.stored {
 		if !needed[name] {
 			if err := c.Store.Delete(ctx, name); err != nil {
@@ -276,6 +280,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 	if len(files) == 0 {
 		return commit()
 	}
+
 	_, m, tag, err := c.head(ctx)
 	if err != nil {
 		return err
@@ -283,6 +288,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 	if c.tag == "" || tag != c.tag {
 		return errors.New("this agent does not own the object storage location yet")
 	}
+
 	err = c.withHeartbeat(ctx, m, func(ctx context.Context) error {
 		for i := range files {
 			if err := c.put(ctx, dir, &files[i]); err != nil {
@@ -295,6 +301,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 	if err != nil {
 		return err
 	}
+
 	for i := range files {
 		c.remoteOnly = append(c.remoteOnly, object(&files[i]))
 	}
@@ -385,12 +392,14 @@ func (c *Copy) write(ctx context.Context, m *archive.Manifest, released bool) er
 			return err
 		}
 	}
+
 	b, err := json.Marshal(h)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	tag, ok, err := c.Store.Swap(ctx, headName, b, c.tag)
 	if err != nil {
 		return err

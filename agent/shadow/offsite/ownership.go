@@ -105,6 +105,7 @@ func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string
 			c.stored[object(&f)] = true
 		}
 	}
+
 	for _, name := range h.Only {
 		c.stored[name] = true
 	}
@@ -113,6 +114,7 @@ func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string
 		c.tag = "" // the other writer still owns the location
 		return err
 	}
+
 	for _, name := range names {
 		if name != headName && !c.stored[name] {
 			if err := c.Store.Delete(ctx, name); err != nil {
@@ -185,6 +187,7 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this agent a different cluster.id or storage.url",
 				c.Store, h.Host)
 		}
+
 		left, err := c.checkWriterGone(h, tag)
 		if err == nil {
 			return m, c.take(ctx, h, m, tag)

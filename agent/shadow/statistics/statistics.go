@@ -102,6 +102,7 @@ func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (
 	if err != nil {
 		return time.Time{}, nil, err
 	}
+
 	at, err := s.pointInTime(base, i, typ, column)
 	if err != nil {
 		return time.Time{}, nil, err
@@ -113,6 +114,7 @@ func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (
 	if err != nil || len(rows) == 0 {
 		return time.Time{}, nil, err
 	}
+
 	start := rows[0][0].(time.Time)
 	var counts []float64
 	for _, r := range rows {

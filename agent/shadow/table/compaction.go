@@ -160,6 +160,7 @@ func (m *Compaction) Step(rows int64) error {
 		if err := m.c.Exec("UPDATE " + m.stored.Ended + " SET hi = 0 WHERE false"); err != nil {
 			return err
 		}
+
 		at, more := m.committed, false
 		switch at.stage {
 		case endBase, endNewer:

@@ -20,12 +20,14 @@ func (h History) Diff(before, after history.AsOf) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	successors := h.t.successors(a.rel, b.rel)
 	a.rel = renumber(a.rel, successors)
 	old, key := a, Keys(b.rel)
 	if len(successors) > 0 { // the columns have moved, so rows can only be matched by a key
 		key = PrimaryKey(b.rel)
 	}
+
 	byRow := len(key) == 0 || !sameKey(a.rel, b.rel, len(successors) > 0)
 	if byRow {
 		if plan, ok := columnMapping(a.rel, b.rel); !ok || plan != nil {
@@ -34,6 +36,7 @@ func (h History) Diff(before, after history.AsOf) (string, error) {
 		}
 		a, key = b, PrimaryKey(b.rel) // the old rows are converted to b's types
 	}
+
 	origins := make([]int, len(b.Names))
 	for k := range origins {
 		origins[k] = origin(a.rel, &b.rel.Columns[k])

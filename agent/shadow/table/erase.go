@@ -312,6 +312,7 @@ func (e *Eraser) Values(columns []string) (values [][]string, err error) {
 			}
 			return "NULL::VARCHAR"
 		})
+
 		rows, err := e.Conn.Rows("FROM (SELECT DISTINCT " + list + " FROM (" + p.Rows + ") WHERE selected) WHERE COLUMNS(*) IS NOT NULL")
 		if err != nil {
 			return nil, err

@@ -165,6 +165,7 @@ func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 		w.t.Note = "the table is copied again after a change of its columns"
 		return nil
 	}
+
 	plan, _ := columnMapping(from, to)
 	sameKeys := slices.Equal(Keys(from), Keys(to))
 	if plan != nil || !sameKeys {
@@ -172,6 +173,7 @@ func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 			return err
 		}
 	}
+
 	w.t.AsText = still
 	if plan == nil {
 		w.t.Version, w.t.Current().Version = version, version
@@ -186,6 +188,7 @@ func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 			w.t.AsText = append(w.t.AsText, c.Name)
 		}
 	}
+
 	old := w.t.Stored().Base
 	if err := w.newGen(version); err != nil {
 		return err
@@ -266,6 +269,7 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 		slices.ContainsFunc(t.Gens, func(g Generation) bool { return due(t.Epochs.left(g.N)) }) {
 		return true, nil
 	}
+
 	var ended []string
 	if t.LostBefore(upTo) && len(t.Held) == 0 {
 		ended = append(ended, "("+t.Layout().uncompacted(t.Current())+")")
@@ -275,6 +279,7 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 			ended = append(ended, fmt.Sprintf("%s WHERE hi > %d AND hi <= %d", g.Stored(t.OID).Past, t.Expired, upTo))
 		}
 	}
+
 	for _, rows := range ended {
 		found, err := conn.Rows("SELECT 1 FROM " + rows + " LIMIT 1")
 		if err != nil || len(found) > 0 {
@@ -297,6 +302,7 @@ func (w Writer) Expire(upTo Mark, lost bool, held []HeldState) error {
 			return err
 		}
 	}
+
 	for _, g := range w.t.Gens {
 		if w.t.fullyExpired(&g) {
 			continue
@@ -305,6 +311,7 @@ func (w Writer) Expire(upTo Mark, lost bool, held []HeldState) error {
 			return err
 		}
 	}
+
 	if upTo.LSN > w.t.Since && len(w.t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
 		w.t.Since, w.t.SinceTime = upTo.LSN, upTo.Time
 	}

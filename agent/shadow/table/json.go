@@ -126,6 +126,7 @@ func escapes(s []byte) (more int, ascii bool) {
 				continue
 			}
 		}
+
 		for _, c := range s[:n] {
 			all |= uint64(c)
 			switch {

@@ -192,6 +192,7 @@ func (f *merger) endOlderRows() error {
 		return err
 	}
 	defer ended.Close()
+
 	s, g, n := f.t.Stored(), f.t.Current(), int64(len(f.ended))
 	if f.useDeltas {
 		f.adds(s.Ended)
@@ -244,6 +245,7 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 			}
 			defer w.Close()
 		}
+
 		row, err := f.unpack(v.row)
 		if err == nil {
 			err = SetRow(w, row)
@@ -251,6 +253,7 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 		if err != nil {
 			return 0, err
 		}
+
 		duckdb.Set(w, n, uint64(v.lo))
 		if last != nil {
 			duckdb.Set(w, n+1, last(v))
@@ -260,6 +263,7 @@ func (f *merger) load(table string, wanted func(*version) bool, last func(*versi
 		}
 		rows++
 	}
+
 	if w == nil {
 		return 0, nil
 	}
@@ -307,6 +311,7 @@ func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 	if err != nil {
 		return nil, err
 	}
+
 	for k := range rows {
 		row, n, err := get(k)
 		for i := 0; i < len(cols) && err == nil; i++ {
@@ -357,6 +362,7 @@ func (w Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 		texts.Types[i] = "VARCHAR"
 		values += fmt.Sprintf("%s AS c%d, ", inText(fmt.Sprintf("c%d", i), typ), i)
 	}
+
 	differing, most := make([][]change.Value, len(rows)), int64(0)
 	for k, row := range rows {
 		most += max(times[k], -times[k])
@@ -367,11 +373,13 @@ func (w Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 			}
 		}
 	}
+
 	given, err := sqlValues(w.conn, texts, texts.columnIndexes(), differing, times)
 	if err != nil {
 		return err
 	}
 	defer given.Close()
+
 	adding := "SELECT " + values + "%d::%s AS %s FROM " + given.SQL("differing") + ", unnest(range(%s)) WHERE n %s 0"
 	if slices.Min(times) < 0 { // ending rows scans the table
 		if err := w.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", most, g.texts()); err != nil {

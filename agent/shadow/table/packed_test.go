@@ -22,12 +22,14 @@ func TestPacked(t *testing.T) {
 		}) {
 			t.Fatalf("%v is unpacked as %v, %v", row, got, err)
 		}
+
 		var cols []int
 		for i := range row {
 			if rapid.Bool().Draw(t, "key") {
 				cols = append(cols, i)
 			}
 		}
+
 		if key := string(p.key(nil, cols)); key != keyOf(row, cols) {
 			t.Errorf("columns %v of %v are %q", cols, row, key)
 		}

@@ -37,6 +37,7 @@ func TestParents(t *testing.T) {
 			t.Errorf("another look at %d is news", look.at)
 		}
 	}
+
 	const unknown = 99
 	for at, want := range map[int]uint32{1: 1, 24: 1, 27: unknown, 30: 2, 34: 2, 37: unknown, 42: 0, 47: unknown, 50: 3, 60: 3} {
 		for _, a := range []history.AsOf{{LSN: history.LSN(at)}, {Time: time.Unix(int64(at), 0)}} {
@@ -49,6 +50,7 @@ func TestParents(t *testing.T) {
 			}
 		}
 	}
+
 	if got, err := p.named("public", "p", history.AsOf{}); got != 3 || err != nil {
 		t.Errorf("now the name stands for %d, %v", got, err)
 	}

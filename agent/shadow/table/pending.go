@@ -127,6 +127,7 @@ func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Valu
 			return nil, err
 		}
 	}
+
 	for j := range row {
 		if row[j].State != change.Unchanged {
 			continue
@@ -211,11 +212,13 @@ func (tl *Pending) fetch(w Writer, txs []change.Tx, from int) error {
 			}
 		}
 	}
+
 	wanted, err := sqlValues(w.conn, w.t.Current(), cols, want, numbers)
 	if err != nil {
 		return err
 	}
 	defer wanted.Close()
+
 	size := 1
 	l := w.t.Layout()
 	sql := statement("fetch", "types", w.t.Current().Types, "wanted", wanted.SQL("w"), "rows", l.Referring(),

@@ -54,6 +54,7 @@ func (r *Relabeling) Value(typ uint32, text string) string {
 	if ok && !r.Now[typ][text] {
 		return s
 	}
+
 	m := r.Made[typ]
 	if !r.Affects(typ) || len(m.Of) == 0 {
 		return text
@@ -68,6 +69,7 @@ func (r *Relabeling) Value(typ uint32, text string) string {
 	case 'r':
 		return r.items(text, "()[],", func(int) uint32 { return m.Of[0] })
 	}
+
 	if was, ok := r.Was[typ]; ok {
 		return r.composite(text, was, m)
 	}
@@ -136,6 +138,7 @@ func (r *Relabeling) items(text, structure string, typ func(n int) uint32) strin
 		b.WriteString(text[:dims+1])
 		text = text[dims+1:]
 	}
+
 	n := 0
 	for i := 0; i < len(text); {
 		if strings.IndexByte(structure, text[i]) >= 0 {

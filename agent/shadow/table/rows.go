@@ -38,6 +38,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 				h.t.Lost.Looked.LSN).
 			WithHint("Use an earlier AS OF time, or try again when foreshadow.operations shows the copy as done.")
 	}
+
 	if !h.t.Synced && !lost && h.t.Unlogged {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "unlogged table %q has not been read from the primary yet",
 			h.t.Shape().Name).WithHint("Try again, or use an AS OF time at which it was logged.")
@@ -50,6 +51,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "table %q %s", h.t.Shape().Name, state).
 			WithHint("%s", hint)
 	}
+
 	if p.Versions {
 		return h.versions(p)
 	}
@@ -58,6 +60,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 			return Rows{}, history.ErrColumns
 		}
 	}
+
 	if h.t.Unfilled && p.AsOf == (history.AsOf{}) {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "materialized view \"%s\" has not been populated",
 			h.t.Shape().Name).WithHint("Use the REFRESH MATERIALIZED VIEW command.")
@@ -69,6 +72,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		}
 		return h.t.Layout().present(p.Unread), nil
 	}
+
 	if p.Historic {
 		at, i, err := h.within(p.AsOf)
 		if err != nil {
@@ -76,6 +80,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		}
 		return h.asOf(i, at, true)
 	}
+
 	at, err := h.position(p.AsOf)
 	if err != nil {
 		return Rows{}, err

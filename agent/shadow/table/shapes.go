@@ -194,6 +194,7 @@ func alterEvents(from, to *change.Relation, at time.Time) (out []forecast.Schema
 	if QualifiedName(from) != QualifiedName(to) {
 		add("rename_table", QualifiedName(from))
 	}
+
 	kept := map[int]bool{}
 	for k := range to.Columns {
 		c := &to.Columns[k]
@@ -209,6 +210,7 @@ func alterEvents(from, to *change.Relation, at time.Time) (out []forecast.Schema
 			add("alter_type", c.Name)
 		}
 	}
+
 	for j := range from.Columns {
 		if !kept[j] {
 			add("drop_column", from.Columns[j].Name)

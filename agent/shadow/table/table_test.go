@@ -30,11 +30,13 @@ func TestMerge(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer db.Close()
+
 		c, err := db.Connect()
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
+
 		shapes := Shapes{{OID: 5, Schema: "public", Name: "t", Identity: change.IdentityDefault,
 			Columns: []change.Column{
 				{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
@@ -46,6 +48,7 @@ func TestMerge(t *testing.T) {
 			"INSERT INTO b5_1 VALUES (1, 'x', 10), (2, 'y', 10)")...); err != nil {
 			t.Fatal(err)
 		}
+
 		w := tbl.Writer(c)
 		if _, err := w.Adopt(g, nil, Mark{}, Mark{LSN: 10}); err != nil {
 			t.Fatal(err)
@@ -57,6 +60,7 @@ func TestMerge(t *testing.T) {
 		if err := w.Merge(p, direct, false); err != nil {
 			t.Fatal(err)
 		}
+
 		check := func(when string) {
 			t.Helper()
 			log := Log{Read: c.Rows, Commit: 30, End: func() history.LSN { return 30 }}
@@ -72,6 +76,7 @@ func TestMerge(t *testing.T) {
 				}
 			}
 		}
+
 		check("merged")
 		if beside := tbl.Delta > 0; beside != (direct < 0) {
 			t.Errorf("%s: %d changes wait to be compacted", name, tbl.Delta)

@@ -14,11 +14,13 @@ func TestOnlyExtremeIntervalsAreInfinite(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	c, err := db.Connect()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	for fields, want := range map[string]string{ // months, days and microseconds
 		"2147483647 2147483647 9223372036854775807":    "infinity",
 		"-2147483648 -2147483648 -9223372036854775808": "-infinity",

@@ -236,6 +236,7 @@ func (h History) position(a history.AsOf) (history.LSN, error) {
 	if g := h.t.Gaps.at(a); g != nil {
 		return 0, h.notKnown(g)
 	}
+
 	at := a.LSN
 	if a == (history.AsOf{}) { // now
 		return max(h.log.Commit, h.t.Epochs[len(h.t.Epochs)-1].In.LSN, h.t.Renewed.LSN), nil
@@ -243,6 +244,7 @@ func (h History) position(a history.AsOf) (history.LSN, error) {
 	if held, ok := h.t.HeldAt(a); ok {
 		return held, nil
 	}
+
 	if !a.Time.IsZero() {
 		if err := RefuseFuture(a); err != nil {
 			return 0, err
@@ -256,6 +258,7 @@ func (h History) position(a history.AsOf) (history.LSN, error) {
 				return 0, err
 			}
 		}
+
 		at = max(at, h.t.Since)
 		for _, e := range h.t.Epochs {
 			if notBefore(a, e.In) {
@@ -268,6 +271,7 @@ func (h History) position(a history.AsOf) (history.LSN, error) {
 		m, err := scanMark(h.log.Read(lastRenewalSQL+" AND oid = $2", a.Time, h.t.OID))
 		return max(at, m.LSN), err
 	}
+
 	if at < h.t.Since {
 		return 0, h.t.TooOld()
 	}

@@ -59,6 +59,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 			tr.Grantors = append(tr.Grantors, p.Of)
 		}
 	}
+
 	if t.Dropped != 0 && (len(t.Epochs) == 0 || notBefore(s.From, t.droppedAt()) ||
 		!s.Logged && notAfter(s.To, t.Epochs.Last().Last)) {
 		return tr, nil
@@ -71,6 +72,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 			tr.Unstreamed, _ = h.rowsAt(s.From, "true", h.currentProjection()) // an expired start is reported below
 		}
 	}
+
 	if tr.Note = h.omission(s); tr.Note != "" {
 		tr.Omitted = true
 		return tr, nil
@@ -82,6 +84,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 			return tr, h.notKnown(g)
 		}
 	}
+
 	if !notBefore(s.From, Mark{t.Since, t.SinceTime}) {
 		return tr, t.TooOld()
 	}
@@ -95,6 +98,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 	} else if warning != "" {
 		tr.note(warning)
 	}
+
 	if !s.Logged && !s.Reread {
 		dropped := t.droppedWithin(s)
 		if dropped == "" {

@@ -17,6 +17,7 @@ func TestTransitionRefusesReplacedColumn(t *testing.T) {
 		}
 		return r
 	}
+
 	for now, want := range map[string]bool{
 		"-ba": true, "-bc": true, "-a": true, "cba": true, "ba": true, "abc": false, "-b": false, "cb": false,
 	} {

@@ -25,6 +25,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
+
 	shape := h.t.shapeOf(i)
 	last, ended := h.through(i)
 	now := &h.t.Gens[last-1]
@@ -48,6 +49,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, h.historySource(g, from, to),
 			uint64(to), uint64(from)))
 	}
+
 	cols := ""
 	for k, name := range r.Names {
 		value := fmt.Sprintf("v.c%d", k)
@@ -56,6 +58,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 		}
 		cols += fmt.Sprintf("%s AS %s, ", value, quote.Ident(types.Column(name)))
 	}
+
 	marks := []Mark{{LSN: h.t.Since, Time: h.t.SinceTime}}
 	for _, e := range h.t.Epochs {
 		marks = append(marks, e.In)

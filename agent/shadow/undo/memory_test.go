@@ -35,11 +35,13 @@ func generate(t *testing.T, rows, width int) (statements []string) {
 			t.Fatal(err)
 		}
 	}
+
 	dir := t.TempDir()
 	db, err := duckdb.Open(filepath.Join(dir, "test.db"), map[string]string{"memory_limit": "64MB", "threads": "2",
 		"temp_directory": filepath.Join(dir, "tmp"), "preserve_insertion_order": "false"})
 	check(err)
 	defer db.Close()
+
 	c, err := db.Connect()
 	check(err)
 	defer c.Close()
@@ -51,6 +53,7 @@ func generate(t *testing.T, rows, width int) (statements []string) {
 		MayRead: func(uint32, string, []int16) error { return nil },
 		Setup:   func(sql string) { check(c.ExecAlone(sql)) },
 	})
+
 	check(err)
 	script, err := c.Query(t.Context(), "SELECT statement FROM ("+sql+")", nil, nil)
 	check(err)

@@ -96,6 +96,7 @@ func (s *script) side(of *catalog.Table, columns []string) side {
 				value(func(i int) string { return fmt.Sprintf("wanted[%d]", i+1) }), s.Prefix, t.Relation.OID))
 		}
 	}
+
 	if changes == nil {
 		changes = []string{"SELECT 0::UHUGEINT AS node, false AS conflict, '' AS e, '' AS w WHERE false"}
 	}

@@ -218,6 +218,7 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 		}
 		available = available || t.Now != "" && !t.Omitted && s.selects(append(tr.Parents, rel.OID)...)
 	}
+
 	for _, c := range tables {
 		if c.Kind == "r" && c.Schema != "foreshadow" && !captured[c.OID] && s.selects(c.OID, c.Root) {
 			reason := "is not captured"
@@ -230,6 +231,7 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 	if available {
 		return nil
 	}
+
 	e := sqlerr.New(sqlerr.SnapshotTooOld, "none of the tables has a history for this range").
 		WithHint("Use a later start. foreshadow.tables lists the captured tables.")
 	if i := slices.IndexFunc(s.sources, func(t *source) bool { return t.Note != "" }); i >= 0 {

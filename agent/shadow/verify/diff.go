@@ -63,6 +63,7 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 		}
 		wanted[uint64(i)] = true
 	}
+
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -73,6 +74,7 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 	if err := fetchPrimary(ctx, l, j, shown, wanted, rows); err != nil {
 		return err
 	}
+
 	err := side.rows(ctx, func(r *shadowRow) {
 		if !wanted[r.hash&(buckets-1)] {
 			return
@@ -123,6 +125,7 @@ func fetchPrimary(ctx context.Context, l *capture.TableSnapshot, j *job, shown [
 		items = append(items, fmt.Sprintf("CASE WHEN %s IS DISTINCT FROM NULL THEN left(concat(%[1]s), %d) END", c,
 			maxText+1))
 	}
+
 	sql := fmt.Sprintf("SELECT * FROM (SELECT %s FROM ONLY %s%s OFFSET 0) t WHERE h & %d = ANY ('%s')", strings.Join(items, ", "),
 		j.table.SQLName(), j.piece.onPrimary(&j.table), buckets-1, quote.Array(slices.Collect(maps.Keys(wanted))))
 	return l.Rows(ctx, sql, func(r [][]byte) error {
@@ -134,6 +137,7 @@ func fetchPrimary(ctx context.Context, l *capture.TableSnapshot, j *job, shown [
 			}
 			hashes[i] = uint64(n)
 		}
+
 		f := rows[hashes[0]]
 		if f == nil {
 			f = &rowCount{columns: hashes[1:]}
@@ -173,12 +177,14 @@ func (d *differences) add(rel *change.Relation, key, shown []int, rows map[uint6
 		}
 		pairs[string(of)] = append(pairs[string(of)], f)
 	}
+
 	for _, p := range pairs {
 		slices.SortFunc(p, func(a, b *rowCount) int { return cmp.Compare(b.primary-b.shadow, a.primary-a.shadow) })
 		if d.count++; len(p) == 1 {
 			d.count += max(p[0].primary-p[0].shadow, p[0].shadow-p[0].primary) - 1
 		}
 	}
+
 	all := slices.SortedFunc(maps.Values(pairs), func(a, b []*rowCount) int {
 		return cmp.Or(cmp.Compare(len(a[0].shown[0]), len(b[0].shown[0])), slices.Compare(a[0].shown, b[0].shown))
 	})

@@ -67,6 +67,7 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 	if err == nil || ctx.Err() != nil || !own {
 		return err
 	}
+
 	for _, j := range jobs {
 		switch {
 		case j.done:
@@ -111,6 +112,7 @@ func (v *Verifier) compare(ctx context.Context, l *capture.TableSnapshot, jobs [
 			summed = append(summed, j)
 		}
 	}
+
 	if len(summed) == 0 {
 		return nil // do not wait for the stream; an idle primary flushes its WAL late
 	}
@@ -207,6 +209,7 @@ func (v *Verifier) compareTable(ctx context.Context, l *capture.TableSnapshot, j
 		j.retry("its columns differ between the shadow and the primary")
 		return nil
 	}
+
 	side := &shadowSide{store: v.o.Store, sql: seen.SQL + j.piece.condition(" AND ",
 		fmt.Sprintf("c%d", j.piece.column)), columns: len(j.table.Relation.Columns), hash: hasher{encoding: l.Encoding}}
 	sums := make([]sum, buckets)

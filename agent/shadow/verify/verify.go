@@ -96,6 +96,7 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 	if err != nil {
 		return explain(ctx, err)
 	}
+
 	var all []history.Comparison
 	for len(jobs) > 0 {
 		n := countTogether(jobs)
@@ -107,6 +108,7 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 		if unhurried {
 			rest = took
 		}
+
 		var again []*job
 		for _, j := range jobs[:n] {
 			if !j.done {
@@ -128,6 +130,7 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 			return ctx.Err()
 		}
 	}
+
 	if oids == nil {
 		v.recordRun(all, time.Since(began))
 	}
@@ -164,6 +167,7 @@ func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var jobs []*job
 	for _, t := range cat.Tables {
 		asked := func(oid uint32) bool { return slices.Contains(oids, oid) }
@@ -171,6 +175,7 @@ func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
 		if oids != nil && !asked(rel.OID) && !slices.ContainsFunc(t.Parents, asked) {
 			continue
 		}
+
 		j := &job{table: t, alone: t.Rows > sharedRows, out: history.Comparison{OID: rel.OID, Relation: table.QualifiedName(rel)}}
 		switch {
 		case t.Excluded != "":

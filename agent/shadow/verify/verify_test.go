@@ -54,6 +54,7 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	src, err := capture.New(capture.Options{DSN: pg.DSN("postgres", "postgres"), Spool: filepath.Join(dir, "spool")})
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +63,7 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -75,12 +77,14 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 			t.Error(err)
 		}
 	})
+
 	o.Source, o.Store, o.Log, o.Ready = src, store, log, in.Ready()
 	o.Reached = func() history.LSN { return in.Status().Received }
 	v, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := &world{t: t, pg: pg, store: store, in: in, v: v}
 	w.until("every table is copied", func() bool {
 		select {
@@ -90,6 +94,7 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 			return false
 		}
 	})
+
 	select { // a session's first look comes at once, the next one never
 	case <-looked:
 	case <-time.After(patience):
@@ -196,6 +201,7 @@ func (w *world) load(ctx context.Context, workers int) *sync.WaitGroup {
 			if n%2 == 0 {
 				_, _ = c.Exec(ctx, "SET synchronous_commit = off")
 			}
+
 			for tick := time.Tick(40 * time.Millisecond); ctx.Err() == nil; <-tick { // a faster load only slows the comparisons
 				tx, err := c.Begin(ctx)
 				if err != nil {
@@ -252,6 +258,7 @@ func TestShortRetention(t *testing.T) {
 	running := w.load(ctx, 4)
 	defer running.Wait()
 	defer stop()
+
 	running.Go(func() {
 		for tick := time.Tick(250 * time.Millisecond); ctx.Err() == nil; <-tick {
 			if err := w.store.Expire(ctx, time.Now().Add(9*time.Second)); err != nil && ctx.Err() == nil {
@@ -259,6 +266,7 @@ func TestShortRetention(t *testing.T) {
 			}
 		}
 	})
+
 	for n := range *repeat {
 		for name, r := range w.verify() {
 			if r.State == Different {
@@ -266,6 +274,7 @@ func TestShortRetention(t *testing.T) {
 			}
 		}
 	}
+
 	stop()
 	running.Wait()
 	for name, r := range w.verify() {
@@ -291,6 +300,7 @@ func TestFound(t *testing.T) {
 			t.Errorf("%s before anything was hidden: %+v", name, r)
 		}
 	}
+
 	w.hidden("foreshadow", "k", "UPDATE k SET v = 'value 5oo' WHERE id = 500")
 	w.want("k", Different, 1, "(id)=(500): differs in v")
 	w.hidden("foreshadow", "k", "UPDATE k SET v = 'value 500', n = 1.10 WHERE id = 500; DELETE FROM k WHERE id = 7; INSERT INTO k (id) VALUES (1001)")
@@ -309,6 +319,7 @@ func TestFound(t *testing.T) {
 	if r := w.verify()["k"]; r.Differing != 1001 || !strings.HasSuffix(r.Detail, "; and 996 more") {
 		t.Errorf("all rows changed: %+v", r)
 	}
+
 	if s := w.v.Status(); s.Differing != 1001+3+1+1+1 || !strings.Contains(s.Message, "public.k differs from the primary in 1001 rows; public.nokey") {
 		t.Errorf("status: %+v", s)
 	}
@@ -356,6 +367,7 @@ func TestPieces(t *testing.T) {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
+
 	nested := false // whoever is slow to take the results keeps nobody else from comparing
 	if err := w.v.Verify(t.Context(), nil, func(history.Comparison) error {
 		if !nested {
@@ -366,6 +378,7 @@ func TestPieces(t *testing.T) {
 	}); err != nil || !nested {
 		t.Errorf("a comparison within another: %v", err)
 	}
+
 	w.hidden("foreshadow", "large", "INSERT INTO large VALUES ('new', -5000), ('new', 5000000); DELETE FROM large WHERE id = 500 * 500 - 1000")
 	w.want("large", Different, 3, "(id)=(-5000): only on the primary; (id)=(249000): only in the shadow; (id)=(5000000): only on the primary")
 	w.hidden("foreshadow", "other", "DELETE FROM other WHERE b = 1")
@@ -389,6 +402,7 @@ func TestNotVerified(t *testing.T) {
 	if got["ok"].State != Equal {
 		t.Errorf("ok: %+v", got["ok"])
 	}
+
 	c := pg.Conn(t, "postgres")
 	if _, err := c.Exec(t.Context(), "BEGIN; LOCK TABLE ok IN ACCESS EXCLUSIVE MODE"); err != nil {
 		t.Fatal(err)
@@ -456,6 +470,7 @@ func TestStops(t *testing.T) {
 	if err := pg.Stop(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
+
 	err := w.v.Verify(t.Context(), nil, func(history.Comparison) error { return nil })
 	if sqlerr.Code(err) != sqlerr.ConnectionFailure {
 		t.Errorf("without the primary: %v", err)
@@ -477,6 +492,7 @@ func TestHiddenCommit(t *testing.T) {
 		f()
 		w.until(what, func() bool { return w.in.Status().Changes == before+n })
 	}
+
 	waiting := pg.Conn(t, "postgres")
 	done := make(chan error, 1)
 	captured("the waiting commit is captured", 4, func() {
@@ -488,12 +504,14 @@ func TestHiddenCommit(t *testing.T) {
 			return len(pg.Query(t, "postgres", "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'")) == 1
 		})
 	})
+
 	captured("the later commit is captured", 2, func() {
 		w.exec("INSERT INTO k VALUES (3, 'later'); DELETE FROM nokey WHERE a = 1")
 	})
 	if rows := pg.Query(t, "postgres", "SELECT id FROM k"); len(rows) != 2 {
 		t.Fatalf("the primary shows %v", rows)
 	}
+
 	hidden := w.verify()
 	if k, n := hidden["k"], hidden["nokey"]; k.State != Equal || k.Rows != 2 || n.State != Equal || n.Rows != 1 {
 		t.Errorf("with a hidden commit: %+v, %+v", k, n)
@@ -503,6 +521,7 @@ func TestHiddenCommit(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
+
 	visible := w.verify()
 	if k, n := visible["k"], visible["nokey"]; k.State != Equal || k.Rows != 3 || n.State != Equal || n.Rows != 2 {
 		t.Errorf("with all commits visible: %+v, %+v", k, n)

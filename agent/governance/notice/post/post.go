@@ -46,6 +46,7 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 	if header != nil {
 		r.Header = header
 	}
+
 	r.Header.Set("Content-Type", "application/json")
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := client.Do(r)
@@ -55,6 +56,7 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 		return err
 	}
 	defer answer.Body.Close()
+
 	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<16)) // allow connection reuse
 	switch code := answer.StatusCode; {
 	case code < 300:

@@ -31,6 +31,7 @@ func (c Condition) volume() (t forecast.Threshold, err error) {
 		t.Max, err = parseAmount(c.Value, series.VolumeHeapBytes.Unit)
 		return t, err
 	}
+
 	m, _, known := series.Parse("volume." + c.Measure)
 	if !known {
 		return t, sqlerr.New(sqlerr.UndefinedObject, "unrecognized measure %q of a table", c.Measure).
@@ -61,6 +62,7 @@ func (c Condition) load() (t forecast.Threshold, err error) {
 	if short, ok := loads[id]; ok {
 		id = short.name.Name
 	}
+
 	m, _, known := series.Parse(id)
 	switch {
 	case !known:
@@ -70,6 +72,7 @@ func (c Condition) load() (t forecast.Threshold, err error) {
 		return t, sqlerr.New(sqlerr.FeatureNotSupported, "series %q is not a load series", c.Measure).
 			WithHint("Write LIMIT 'disk' REACHED, or another kind of foreshadow.limits_forecast.")
 	}
+
 	t.Series = []string{id}
 	if share, ok := strings.CutSuffix(c.Value, "%"); ok && m.Unit != series.HostCPU.Unit {
 		for _, short := range loads {
@@ -140,6 +143,7 @@ func parseAmount(text, unit string) (float64, error) {
 		known = known || suffix == "/s"
 		hint = "Write a rate such as '2000/s'."
 	}
+
 	if v *= factor; err != nil || !known || !(v > 0) || math.IsInf(v, 0) {
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a valid threshold", text).WithHint("%s", hint)
 	}

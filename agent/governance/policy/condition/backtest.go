@@ -40,6 +40,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 	case kindPlanChanges:
 		return nil, "which plans were expected on past days is not recorded", nil
 	}
+
 	if c.Within < RunsToHold*day {
 		return nil, "the backtest works in days, which is too coarse for such a short horizon", nil
 	}
@@ -47,6 +48,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 	if err != nil {
 		return nil, "", err
 	}
+
 	days, note, err := e.o.Forecasts.Past(ctx, t, c.Clear(), now.AddDate(0, 0, -testedDays))
 	if err != nil {
 		if err = c.explain(err); errors.Is(err, ErrNoData) {
@@ -54,6 +56,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 		}
 		return nil, "", err
 	}
+
 	var holding Debouncer
 	var first time.Time
 	for i, p := range days {
@@ -68,6 +71,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 			fired = append(fired, c.outcome(f, days[i:]))
 		}
 	}
+
 	switch {
 	case first.IsZero():
 		return nil, "the history is too short: a forecast needs 14 days", nil

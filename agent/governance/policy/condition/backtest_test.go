@@ -66,6 +66,7 @@ func TestTheFirstDay(t *testing.T) {
 			s.measured("key.last:public.orders.id", last)
 			s.measured("key.max:public.orders.id", 31_000)
 		}
+
 		met := today.Truncate(day).Add(-40 * day)
 		c := Condition{Kind: kindVolume, Object: "public.orders", Value: "5200000", Within: 30 * day}
 		if fired := backtest(t, s, c); len(fired) != 1 || fired[0].Outcome != Right ||
@@ -111,6 +112,7 @@ func TestOutcomes(t *testing.T) {
 		s.table(rows...)
 		return s
 	}
+
 	c := Condition{Kind: kindVolume, Object: "public.orders", Measure: "rows", Value: "35000", Within: 30 * day}
 	if fired := backtest(t, grows(60), c); len(fired) != 1 || fired[0].Outcome != FalseAlarm {
 		t.Errorf("the growth ended 60 days ago, 10 days before the limit: %+v", fired)
@@ -119,6 +121,7 @@ func TestOutcomes(t *testing.T) {
 	for i := range paused { // no growth between 60 and 50 days ago
 		paused[i] -= 100 * float64(min(max(i-239, 0), 10))
 	}
+
 	s := newStore()
 	s.table(paused...)
 	c.Value = "36000"
@@ -185,12 +188,14 @@ func TestTheFutureIsNotRead(t *testing.T) {
 			}
 			return 20 * float64(seed) * rng.Float64()
 		}
+
 		rows, last, ceiling := line(200, 40_000, 100), line(200, 40_000, 100), line(200, 36_000, 0)
 		for i := range rows {
 			rows[i] += 50 * now(i, len(rows)-parts)
 			last[i] += 50 * math.Abs(now(i, len(rows)-parts))
 			ceiling[i] += 100 * max(0, now(i, len(rows)-parts)-10)
 		}
+
 		s.table(rows...)
 		s.measured("key.last:public.orders.id", last...)
 		s.measured("key.max:public.orders.id", ceiling...)
@@ -204,6 +209,7 @@ func TestTheFutureIsNotRead(t *testing.T) {
 		s.measured("host.cpu", cpu...)
 		return s
 	}
+
 	parted := today.Truncate(day).Add(-(parts - 1) * day)
 	worlds := []*Evaluator{world(0).evaluator(t), world(1).evaluator(t)}
 	for _, c := range []Condition{
@@ -215,6 +221,7 @@ func TestTheFutureIsNotRead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var said [2][]string
 		for i, e := range worlds {
 			days, _, err := e.o.Forecasts.Past(t.Context(), th, 100*day, today.Add(-60*day))

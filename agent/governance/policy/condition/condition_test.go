@@ -108,6 +108,7 @@ func TestAmounts(t *testing.T) {
 		}
 		got[text] = v
 	}
+
 	want := map[string]float64{"500 GB": 500 << 30, "1.5tb": 3 << 39, "10 MB/s": 10 << 20, "4096": 4096, "80 %": 0.8,
 		"0.8": 0.8, "2000/s": 2000, "2000": 2000, "1e6": 1e6, "40 connections": 40}
 	if d := cmp.Diff(want, got); d != "" {

@@ -70,6 +70,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (F
 	case kindPlanChanges:
 		return e.planChanges(ctx, c, now)
 	}
+
 	t, err := c.threshold()
 	if err != nil {
 		return Finding{}, err
@@ -78,6 +79,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (F
 	if err != nil {
 		return Finding{}, c.explain(err)
 	}
+
 	if err := e.checkFresh(p, now); err != nil {
 		return Finding{}, err
 	}
@@ -216,12 +218,14 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 	if err != nil {
 		return f, wrapNoData(err)
 	}
+
 	var unknown error // matters only if no other statement meets the condition
 	for range verdicts {
 		found, err := e.o.Assess(ctx, c.Object, from.Sub(now))
 		if err != nil {
 			return f, wrapNoData(err)
 		}
+
 		var next time.Time
 		for _, v := range found {
 			if v.Verdict == "unknown" {
@@ -242,11 +246,13 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 				next = v.ChangesOn
 			}
 		}
+
 		if !f.Median.IsZero() || next.IsZero() {
 			break
 		}
 		from = next
 	}
+
 	if unknown != nil && !c.Holds(f) {
 		return f, unknown
 	}
@@ -273,6 +279,7 @@ func (e *Evaluator) planChanges(ctx context.Context, c Condition, now time.Time)
 	if e.o.Flips == nil {
 		return f, errUnsupported
 	}
+
 	at, until, err := e.o.Flips(ctx, c.Object)
 	if err != nil {
 		return f, wrapNoData(err)

@@ -87,10 +87,12 @@ func TestAgreesWithTheStoredRun(t *testing.T) {
 			t.Errorf("the disk: %+v, stored %+v", disk, l)
 		}
 	}
+
 	table, err := e.Evaluate(t.Context(), big, today)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	median, early := map[time.Time]float64{}, map[time.Time]float64{}
 	for _, r := range s.run.Results {
 		if r.Series.Object == "public.orders" && strings.HasSuffix(r.Series.Measure, "_bytes") {
@@ -100,6 +102,7 @@ func TestAgreesWithTheStoredRun(t *testing.T) {
 			}
 		}
 	}
+
 	for at := range median {
 		if (median[at] >= 8<<20) != !at.Before(table.Median) || (early[at] >= 8<<20) != !at.Before(table.Early) {
 			t.Errorf("on %s the table has %.0f, at most %.0f: %+v", at, median[at], early[at], table)
@@ -140,6 +143,7 @@ func TestNotKnownIsAnError(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, f, err)
 		}
 	}
+
 	_, err := old.Evaluate(t.Context(), Condition{Kind: kindVolume, Object: "orders", Value: "1 GB", Within: day}, today)
 	if sqlerr.Code(err) != sqlerr.UndefinedTable {
 		t.Errorf("an unknown table: %v", err)
@@ -164,6 +168,7 @@ func TestRisk(t *testing.T) {
 		}
 		return []Verdict{{Verdict: "dangerous"}}, nil
 	}
+
 	for verdict, want := range map[string][2]time.Time{"careful": {first.Add(-5 * day), first},
 		"dangerous": {second.Add(-9 * day), second}} {
 		c := Condition{Kind: kindRisk, Object: "CREATE INDEX ON orders (state)", Value: verdict, Within: 60 * day}
@@ -175,6 +180,7 @@ func TestRisk(t *testing.T) {
 			t.Errorf("an hour earlier: %+v, %v", f, err)
 		}
 	}
+
 	c := Condition{Kind: kindRisk, Object: "CREATE INDEX a ON orders (state)", Value: "careful", Within: day}
 	if f, err := e.Evaluate(t.Context(), c, today); err == nil {
 		t.Errorf("a change that fails is judged: %+v", f)

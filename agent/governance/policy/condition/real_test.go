@@ -28,6 +28,7 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 			if before < 100 || part[len(part)-1] < 1.05*before {
 				continue
 			}
+
 			s := newStore()
 			s.table(part...)
 			e := s.evaluator(t)
@@ -38,6 +39,7 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for _, f := range fired {
 					count[f.Outcome]++
 					// A size that was reached by two weeks of growth that was no faster than before must be forecast.
@@ -46,6 +48,7 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 						foreseeable++
 					}
 				}
+
 				for _, v := range part[len(part)-testedDays:] {
 					if v >= before*more {
 						reached++
@@ -58,6 +61,7 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("alarms: %v; %d sizes were reached, %d without an alarm", count, reached, missed)
 	if foreseeable > count[TooLate]/10 {
 		t.Errorf("%d of %d late alarms followed growth at its usual pace", foreseeable, count[TooLate])
@@ -75,10 +79,12 @@ func growth(t *testing.T) (out [][]float64) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	rows, err := csv.NewReader(f).ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last, next := "", time.Time{}
 	for _, row := range rows[1:] {
 		at, _ := time.Parse(time.DateOnly, row[2])

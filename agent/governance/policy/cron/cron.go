@@ -126,6 +126,7 @@ func Parse(text string, zone *time.Location) (Schedule, error) {
 		return Schedule{}, invalid(text, "it needs five fields").WithHint("Give minute, hour, day of the month, month and " +
 			"day of the week, such as '30 2 * * mon-fri', or one of @hourly, @daily, @weekly, @monthly and @yearly.")
 	}
+
 	s := Schedule{zone: zone}
 	for i, set := range []*uint64{&s.minute, &s.hour, &s.day, &s.month, &s.weekday} {
 		var err *sqlerr.Error
@@ -134,6 +135,7 @@ func Parse(text string, zone *time.Location) (Schedule, error) {
 		}
 	}
 	s.weekday |= s.weekday >> 7 & 1
+
 	// As in crontab, a field that starts with a star counts as unrestricted here, even */2.
 	s.either = parts[2][0] != '*' && parts[4][0] != '*'
 	if s.Next(time.Unix(0, 0)).IsZero() {
@@ -165,12 +167,14 @@ func (f field) parse(text string) (set uint64, err *sqlerr.Error) {
 				return 0, err
 			}
 		}
+
 		if f.high == 7 && high == 0 && low > 0 { // sat-sun
 			high = 7
 		}
 		if high < low {
 			return 0, f.refuse("range \"%s\" runs backwards", span).WithHint("Give two ranges, with a comma between them.")
 		}
+
 		if stepped {
 			n, failed := strconv.Atoi(step)
 			if failed != nil || n < 1 || n > f.high {

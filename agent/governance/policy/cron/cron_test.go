@@ -90,11 +90,13 @@ func TestAgainstMinutes(t *testing.T) {
 		if err != nil {
 			r.Fatal(text, err)
 		}
+
 		after := time.Date(2005, 1, 1, 0, 0, 0, 0, time.UTC).Add(time.Duration(rapid.IntRange(0, 15*366*24*3600).
 			Draw(r, "second")) * time.Second)
 		if _, change := after.In(z).ZoneBounds(); !change.IsZero() && rapid.Bool().Draw(r, "near a change") {
 			after = change.Add(time.Duration(rapid.IntRange(-6*3600, 3*3600).Draw(r, "seconds")) * time.Second)
 		}
+
 		until := after.Add(4 * 24 * time.Hour)
 		got, want := s.Next(after), watched(s, after, until)
 		if want.IsZero() && !got.Before(until) {

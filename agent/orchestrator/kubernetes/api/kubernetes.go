@@ -143,11 +143,13 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	if err != nil {
 		return err
 	}
+
 	answer, err := c.http.Do(r)
 	if err != nil {
 		return fmt.Errorf("call the Kubernetes API: %w", err)
 	}
 	defer answer.Body.Close()
+
 	if answer.StatusCode >= 300 {
 		return readError(answer)
 	}

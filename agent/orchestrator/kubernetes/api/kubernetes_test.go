@@ -36,6 +36,7 @@ func server(t *testing.T) (s *httptest.Server, ca []byte) {
 			_, _ = w.Write([]byte(`{"shown": "` + r.Header.Get("Authorization") + strings.Repeat("certificate", len(r.TLS.PeerCertificates)) + `"}`))
 		}
 	}))
+
 	s.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
 	s.StartTLS()
 	t.Cleanup(s.Close)
@@ -83,6 +84,7 @@ func TestKubeconfig(t *testing.T) {
 			t.Errorf("%s: shown %q from %q", user, got, c.Namespace())
 		}
 	}
+
 	for _, text := range []string{"", "[", "{current-context: b}", `{current-context: b, contexts: [{name: b, context: {cluster: k}}],
 		clusters: [{name: k, cluster: {server: "http://127.0.0.1"}}]}`} {
 		write(t, dir, map[string]string{"config": text})

@@ -64,6 +64,7 @@ func (a *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusUnauthorized, "Unauthorized")
 		return
 	}
+
 	var body object
 	_ = json.NewDecoder(r.Body).Decode(&body) // GET has none
 	path, ofStatus := strings.CutSuffix(r.URL.Path, "/status")

@@ -180,6 +180,7 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 	for _, d := range s.inForce() {
 		before[d.QualifiedColumn()], moved[d.Origin] = d, true
 	}
+
 	replace = true
 	for _, r := range list {
 		rule := masking.Rule{Schema: r.Column[0], Table: r.Column[1], Column: r.Column[2],
@@ -191,6 +192,7 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 		if ruled {
 			plan.Before, d.ID = old.String(), cmp.Or(d.ID, old.ID)
 		}
+
 		switch {
 		case seen[name]:
 			err = sqlerr.New(sqlerr.DuplicateObject, "column \"%s\" specified more than once", name).
@@ -290,6 +292,7 @@ func (m Masker) Proposal(d *database.Database) engine.View {
 		if err != nil {
 			return nil, err
 		}
+
 		lsn, _ := d.Shadow.Sealed()
 		found, err := masking.Propose(ctx, s.schema, rules, d.Shadow, d.Shadow.Readable(), lsn)
 		for _, p := range found {

@@ -66,6 +66,7 @@ func (m *migration) look() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
+
 	ids := m.state.schema.IDs()
 	for _, r := range m.state.schema.Relations {
 		if r.PartitionKey != "" {
@@ -85,6 +86,7 @@ func (m *migration) look() {
 			l.FormerParents = []uint32{m.parent[r.OID]}
 		}
 	}
+
 	m.state.history = nil
 	for _, l := range m.past {
 		m.state.history = append(m.state.history, *l)
@@ -126,10 +128,12 @@ func play(t *testing.T, server *pgtest.Server, steps string, legacy bool, mode m
 			return sqlerr.Code(err)
 		}
 	}
+
 	plan, err := m.state.plan(masking.Options{Mode: mode})
 	if err != nil {
 		return sqlerr.Code(err)
 	}
+
 	var masked []string
 	for _, table := range plan.Tables {
 		for _, c := range table.Columns {
@@ -155,6 +159,7 @@ func TestRulesFollowColumns(t *testing.T) {
 		check(c.name, c.steps, false, masking.Rules, c.want)
 		check(c.name, c.steps, true, masking.Rules, c.want)
 	}
+
 	check("keep stays with its column", "MASK COLUMN t.a USING keep; ALTER TABLE t RENAME a TO c; ALTER TABLE t RENAME b TO a",
 		false, masking.Strict, "t.a")
 	const partitioned = "CREATE TABLE p (a text, b text) PARTITION BY LIST (b); MASK COLUMN p.a; ALTER TABLE p RENAME TO q; " +

@@ -58,6 +58,7 @@ func (c *canary) run(ctx context.Context) {
 			_ = conn.Close(context.WithoutCancel(ctx))
 		}
 	}()
+
 	for number := int64(1); ctx.Err() == nil; number++ {
 		for conn == nil {
 			var err error

@@ -120,6 +120,7 @@ func compareRows(before, after []table) rehearse.Step {
 			written++
 		}
 	}
+
 	detail := rehearse.Notes{fmt.Sprintf("%d tables have as many rows as before", same)}
 	detail.AddIf(written > 0, "the load changed those of %d others until the crash", written)
 	detail.AddIf(unlogged != nil, "unlogged, and so emptied by the crash: %s", strings.Join(unlogged, ", "))

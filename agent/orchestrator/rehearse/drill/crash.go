@@ -32,6 +32,7 @@ func (d *drill) crash(ctx context.Context) error {
 		return err
 	}
 	defer server.Release()
+
 	d.report.Source, d.report.Horizon = server.Source, server.Horizon
 	d.step("check before the crash")
 	before, err := d.inventory(ctx, server)
@@ -42,17 +43,20 @@ func (d *drill) crash(ctx context.Context) error {
 	if err := server.Exec(ctx, inside.Owner, server.Name, canaryTable); err != nil {
 		return fmt.Errorf("create the table of the drill: %w", err)
 	}
+
 	under, stop := context.WithCancel(ctx)
 	defer stop()
 	c := newCanary(func(ctx context.Context) (*pgx.Conn, error) { return d.connectCanary(ctx, server) })
 	var writing sync.WaitGroup
 	writing.Go(func() { c.run(under) })
 	defer func() { stop(); writing.Wait() }()
+
 	load, err := d.startLoad(under, server)
 	if err != nil {
 		return err
 	}
 	defer func() { stop(); load.wait() }()
+
 	d.step("load")
 	select {
 	case <-load.Begun:
@@ -62,6 +66,7 @@ func (d *drill) crash(ctx context.Context) error {
 	if !pace.Sleep(ctx, loadBeforeCrash) {
 		return ctx.Err()
 	}
+
 	normal, ok := c.p95(time.Now().Add(-loadBeforeCrash), time.Now())
 	if !ok {
 		return sqlerr.New(sqlerr.ObjectNotInState, "the instance accepts too few writes for a drill").
@@ -70,6 +75,7 @@ func (d *drill) crash(ctx context.Context) error {
 	if err := d.written(ctx, server, before); err != nil {
 		return err
 	}
+
 	back, crashed, err := d.recover(ctx, server, c)
 	if err != nil {
 		return err
@@ -77,6 +83,7 @@ func (d *drill) crash(ctx context.Context) error {
 	if err := d.warm(ctx, c, back, normal); err != nil {
 		return err
 	}
+
 	stop()
 	d.add(load.wait())
 	writing.Wait()
@@ -114,12 +121,14 @@ func (d *drill) recover(ctx context.Context, server *host.Lease,
 	if err := server.Kill(ctx); err != nil {
 		return back, crashed, fmt.Errorf("crash the server: %w", err)
 	}
+
 	var down outage
 	select {
 	case down = <-c.failed:
 	case <-ctx.Done():
 		return back, crashed, ctx.Err()
 	}
+
 	detected := max(0, down.failed.Sub(crashed))
 	if power != nil {
 		if err := power.cut(ctx, server); err != nil {
@@ -133,6 +142,7 @@ func (d *drill) recover(ctx context.Context, server *host.Lease,
 	if err := server.Start(ctx); err != nil {
 		return back, crashed, fmt.Errorf("start the server after the crash: %w", err)
 	}
+
 	ready := time.Now()
 	select {
 	case back = <-c.back:
@@ -144,6 +154,7 @@ func (d *drill) recover(ctx context.Context, server *host.Lease,
 	if back.connected.Before(ready) {
 		ready = back.connected
 	}
+
 	log, err := readRecoveryLog(ctx, server)
 	if err != nil {
 		return back, crashed, err

@@ -26,6 +26,7 @@ func TestOutgrown(t *testing.T) {
 		}
 		return p
 	}
+
 	today, later := drilled(0, 2*time.Minute), drilled(100*day, 4*time.Minute)
 	other := later
 	other.Source = "bank"
@@ -76,6 +77,7 @@ func TestOutgrownEarlyAndLate(t *testing.T) {
 			return now, days, nil
 		}
 	}
+
 	for name, c := range map[string]struct {
 		growth      growth
 		flushed     time.Duration // longer than the redo
@@ -103,11 +105,13 @@ func TestOutgrownEarlyAndLate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		earlier := rehearse.Report{Kind: rehearse.Drill, StartedAt: now,
 			Steps: []rehearse.Step{rehearse.NewStep("recovery time", 2*time.Minute)}}
 		if err := r.Save(&earlier); err != nil {
 			t.Fatal(err)
 		}
+
 		d := &drill{Runner: r, drillParameters: drillParameters{goal: 3 * time.Minute},
 			report: &rehearse.Report{Kind: rehearse.Drill,
 				StartedAt: now, Horizon: now.Add(100 * day), Steps: []rehearse.Step{rehearse.NewStep("flush files", c.flushed),

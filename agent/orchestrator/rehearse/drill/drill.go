@@ -35,6 +35,7 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"source\" needs kind = restore").
 			WithHint("The parameter selects what the database is restored from.")
 	}
+
 	step, end := r.Instances.Track("drill", q.Instance)
 	d.step = func(phase string) { step(phase, 0, 0, "") }
 	run := d.crash
@@ -44,6 +45,7 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 	case d.kind == "restore":
 		run = d.restore
 	}
+
 	err := r.Instances.WithHostDiskGuard(ctx, q.Instance, run)
 	if err == nil {
 		d.judge()
@@ -121,6 +123,7 @@ func (d *drill) server(ctx context.Context, get func(context.Context) (*host.Lea
 		defer close(ready)
 		lease, err = get(ctx)
 	})
+
 	select {
 	case <-ready:
 	case <-ctx.Done():
@@ -134,6 +137,7 @@ func (d *drill) server(ctx context.Context, get func(context.Context) (*host.Lea
 	if err != nil {
 		return nil, err
 	}
+
 	release := lease.Release
 	lease.Release = func() {
 		if ctx.Err() == nil {

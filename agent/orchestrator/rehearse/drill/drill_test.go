@@ -135,6 +135,7 @@ func TestCancelDrill(t *testing.T) {
 			t.Errorf("%s: %v after %s", at, err, took)
 		}
 	}
+
 	if err := r.Close(); err != nil {
 		t.Error(err)
 	}

@@ -26,16 +26,19 @@ func TestIndexes(t *testing.T) {
 	for name, kind := range kinds {
 		f.Run("shop", `SET ROLE clerk; CREATE INDEX `+name+` ON public."All kinds" USING `+kind)
 	}
+
 	lease := &host.Lease{Server: f.Server, Details: host.Details{Name: "shop"}}
 	conn, err := lease.Connect(t.Context(), "shop")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
+
 	s := checkIndexes(t.Context(), lease, conn)
 	if s.Verdict != rehearse.Pass || !strings.Contains(s.Detail, "13 that are not B-trees") { // with two of the shop
 		t.Errorf("%s: %s", s.Verdict, s.Detail)
 	}
+
 	const those = ` WHERE indrelid = 'public."All kinds"'::regclass`
 	f.Run("shop", "UPDATE pg_index SET indisvalid = true, indisready = false"+those)
 	f.Run("shop", `INSERT INTO public."All kinds"

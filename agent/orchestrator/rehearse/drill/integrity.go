@@ -106,6 +106,7 @@ func checkIndexes(ctx context.Context, server *host.Lease, conn *pgx.Conn) rehea
 	if err != nil {
 		return unjudged("indexes", err)
 	}
+
 	amcheck := findAmcheck(ctx, conn)
 	var damaged, unknown []string
 	whole, searched := 0, map[string]bool{}
@@ -130,6 +131,7 @@ func checkIndexes(ctx context.Context, server *host.Lease, conn *pgx.Conn) rehea
 			}
 		}
 	}
+
 	passed := fmt.Sprintf("%d have all rows of their tables", whole)
 	if len(searched) > 0 {
 		passed += fmt.Sprintf("; %d that are not B-trees find the rows that were written last", len(searched))
@@ -147,6 +149,7 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 	case x.Operator == "":
 		return 0, fmt.Errorf("no search with access method %s is known that finds a row by its own value", x.Method)
 	}
+
 	if _, err := conn.Exec(ctx, "UPDATE pg_index SET indisvalid = (indexrelid = $1::int8::oid) "+
 		"WHERE indrelid = $2::int8::oid", x.OID, x.TableOID); err != nil {
 		return 0, err
@@ -156,6 +159,7 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 		return 0, err
 	}
 	defer owner.Close(context.WithoutCancel(ctx))
+
 	value := x.Key
 	if x.Words {
 		value = strings.ReplaceAll(sqlFile("words"), "/*key*/", x.Key)
@@ -166,6 +170,7 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 		"SET enable_indexscan = off; SET enable_indexonlyscan = off; SET enable_bitmapscan = off"); err != nil {
 		return 0, err
 	}
+
 	var latest []string
 	if err := owner.QueryRow(ctx, fill.Replace(sqlFile("latest"))).Scan(&latest); err != nil || len(latest) == 0 {
 		return 0, err
@@ -174,6 +179,7 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 		"SET enable_indexscan = on; SET enable_bitmapscan = on; SET enable_seqscan = off"); err != nil {
 		return 0, err
 	}
+
 	search := fill.Replace(sqlFile("search"))
 	plan, err := catalog.Values[string](ctx, owner, "EXPLAIN "+search, latest)
 	if err != nil {

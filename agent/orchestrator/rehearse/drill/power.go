@@ -42,6 +42,7 @@ func readFlushLSN(ctx context.Context, server *host.Lease) (*powerCut, error) {
 		return nil, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	var p powerCut
 	var lsn string
 	ask := func(ctx context.Context) error {
@@ -53,6 +54,7 @@ func readFlushLSN(ctx context.Context, server *host.Lease) (*powerCut, error) {
 	if err := server.Freeze(ctx, conn.PgConn().PID()); err != nil {
 		return nil, err
 	}
+
 	soon, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
 	err = ask(soon)

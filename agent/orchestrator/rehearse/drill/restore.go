@@ -36,6 +36,7 @@ func (d *drill) restore(ctx context.Context) error {
 		return err
 	}
 	defer server.Release()
+
 	d.restored(ctx, server, time.Since(began))
 	last, err := server.Checkpoint(ctx)
 	if err != nil {
@@ -46,6 +47,7 @@ func (d *drill) restore(ctx context.Context) error {
 	if err := server.Start(ctx); err != nil {
 		return fmt.Errorf("start the restored server: %w", err)
 	}
+
 	started := time.Since(starting)
 	log, err := readRecoveryLog(ctx, server)
 	if err != nil {
@@ -77,12 +79,14 @@ func (d *drill) judgeRestored(ctx context.Context, server *host.Lease, last hist
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	if _, err = conn.Exec(ctx, canaryTable); err == nil {
 		_, err = conn.Exec(ctx, canaryWrite, 1)
 	}
 	if err != nil {
 		return fmt.Errorf("write to the restored server: %w", err)
 	}
+
 	wrote := time.Since(began)
 	d.rto += wrote
 	d.add(rehearse.NewStep("first write", wrote), d.recoveryTime())
@@ -95,6 +99,7 @@ func (d *drill) judgeRestored(ctx context.Context, server *host.Lease, last hist
 	if err != nil {
 		return err
 	}
+
 	source, err := d.Source(server.Source)
 	switch {
 	case err != nil:
@@ -129,6 +134,7 @@ func (d *drill) reportLostTransactions(ctx context.Context, past rehearse.Histor
 		d.add(unjudged("lost writes", err))
 		return nil
 	}
+
 	s := rehearse.NewCheck("lost writes", rehearse.Pass, "no transaction is missing")
 	if b.Count > 0 {
 		// The simulated failure occurs at the start of the drill, so later commits do not count as lost.
@@ -151,6 +157,7 @@ func (d *drill) reportLostTransactions(ctx context.Context, past rehearse.Histor
 			s.Verdict = rehearse.Fail
 		}
 	}
+
 	d.add(s)
 	for _, t := range b.Transactions {
 		at := t.At.Format("2006-01-02 15:04:05.000-07")

@@ -115,6 +115,7 @@ func TestRestore(t *testing.T) {
 	if p.Verdict != rehearse.Pass {
 		t.Errorf("%s: %s", p.Verdict, p.Reason)
 	}
+
 	for range maxLostTransactions + 10 {
 		b.add()
 	}
@@ -125,12 +126,14 @@ func TestRestore(t *testing.T) {
 		!strings.HasPrefix(s.Detail, "60 transactions") {
 		t.Errorf("%s: %s; %s", p.Verdict, p.Reason, s.Detail)
 	}
+
 	n := 0
 	for _, s := range p.Steps {
 		if s.Phase == "lost transaction" {
 			n++
 		}
 	}
+
 	if n != maxLostTransactions {
 		t.Errorf("%d transactions are listed, want %d", n, maxLostTransactions)
 	}
@@ -142,6 +145,7 @@ func TestRestore(t *testing.T) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}
+
 	if left, err := filepath.Glob(filepath.Join(b.Instance.Dir, "restored*")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v %v", left, err)
 	}

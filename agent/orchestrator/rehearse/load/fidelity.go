@@ -36,6 +36,7 @@ func (p *Projection) Fidelity(runs ...*workload.Report) *rehearse.Fidelity {
 			failed[s.Index] = failed[s.Index] || s.Failed() > 0
 		}
 	}
+
 	for _, s := range runs[0].Skipped {
 		if failed[s.Index] = !s.Utility; !s.Utility {
 			f.Unplanned++
@@ -44,6 +45,7 @@ func (p *Projection) Fidelity(runs ...*workload.Report) *rehearse.Fidelity {
 	if !slices.ContainsFunc(p.Statements, func(s workload.Statement) bool { return s.Measured }) {
 		f.Covered, f.Matched = -1, -1
 	}
+
 	for i := range p.Statements {
 		switch b := p.baseline(i); {
 		case b == nil:

@@ -53,11 +53,13 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "a load runs for one second to seven days, not for %v",
 			q.Duration)
 	}
+
 	lease, err := r.Instances.Use(ctx, q.Instance)
 	if err != nil {
 		return nil, err
 	}
 	defer lease.Release()
+
 	unreserve, free := r.Reserve(q.Instance)
 	if !free {
 		return nil, sqlerr.New(sqlerr.ObjectInUse, "a load is already running on predictive instance %q", q.Instance).
@@ -69,12 +71,14 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", q.Instance).
 			WithHint("Create one with fidelity = sample or full.")
 	}
+
 	t := &Trial{Runner: r, Options: o, Lease: lease, Tester: q.Tester,
 		report: &rehearse.Report{Kind: rehearse.Load, Instance: q.Instance,
 			Source: lease.Source, Horizon: lease.Horizon, StartedAt: r.Now().UTC(), Tester: q.Tester}}
 	if t.Source, err = r.Source(lease.Source); err != nil {
 		return nil, err
 	}
+
 	step, ended := r.Instances.Track("load", q.Instance)
 	t.step = step
 	if err = t.run(ctx, q.Duration); ctx.Err() != nil {

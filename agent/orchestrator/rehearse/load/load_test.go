@@ -109,6 +109,7 @@ func TestLoad(t *testing.T) {
 		t.Logf("%+v", s)
 		by[s.Text] = s
 	}
+
 	all, read := by[""], by["SELECT * FROM orders WHERE id = $1"]
 	if p.Verdict != rehearse.Pass || !strings.Contains(p.Reason,
 		"11:00") || all.Calls < 120 || all.Calls > 250 || all.Errors > 0 {
@@ -122,6 +123,7 @@ func TestLoad(t *testing.T) {
 		read.Primary.RowsPerCall != 1 || !strings.HasSuffix(p.Reason, "1 statement could not be planned") {
 		t.Errorf("%+v: %s", f, p.Reason)
 	}
+
 	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
 		"load%'"); got != "0" {
 		t.Errorf("%s sessions are left", got)
@@ -169,6 +171,7 @@ func TestLoadHeadroom(t *testing.T) {
 	if p.Verdict != rehearse.Pass || p.Headroom != 64 || !p.P50.IsZero() || p.Statements[0].Phase != "50 x" {
 		t.Errorf("%+v", p)
 	}
+
 	s, _ := r.Source("shop")
 	load := &Projection{hour: loadedAt.Add(-13 * time.Hour), high: 1}
 	broke := &workload.Breach{Factor: 4, Reason: "p95 is 2s, more than 50ms", Statement: "SELECT 1"}
@@ -180,6 +183,7 @@ func TestLoadHeadroom(t *testing.T) {
 	if err := one.dates(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
+
 	// 30 days ahead the load is 1.3 times that of now, and 2.6 times after 160 days.
 	if days := time.Until(one.report.P50).Hours() / 24; math.Abs(days-160) > 3 || !one.report.P10.Before(one.report.P50) ||
 		!one.report.P90.After(one.report.P50) || !strings.Contains(one.report.Reason, "at 4 times p95 is 2s") {
@@ -202,6 +206,7 @@ func TestLoadEnds(t *testing.T) {
 			time.AfterFunc(2*time.Second, func() { cancelled = time.Now(); cancel() })
 		}
 	}
+
 	_, err := Run(ctx, r, Request{Instance: "next", Duration: time.Hour, Params: map[string]string{
 		"statements": "100/s: SELECT pg_sleep(100)"}})
 	if sqlerr.Code(err) != sqlerr.QueryCanceled || sqlerr.Code(l.Ended) != sqlerr.QueryCanceled {
@@ -213,6 +218,7 @@ func TestLoadEnds(t *testing.T) {
 	if err := beside; sqlerr.Code(err) != sqlerr.ObjectInUse {
 		t.Errorf("another load at the same time: %v", err)
 	}
+
 	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
 		"load%'"); got != "0" || len(r.Reports()) > 0 {
 		t.Errorf("%s sessions and %d reports are left", got, len(r.Reports()))

@@ -61,6 +61,7 @@ func projectHour(ctx context.Context, r *rehearse.Runner, s rehearse.Source, hor
 	case !horizon.After(now):
 		horizon = now.Add(24 * time.Hour)
 	}
+
 	state, err := s.Predictor.PredictedState(ctx, horizon)
 	if err != nil {
 		return nil, err
@@ -73,6 +74,7 @@ func projectHour(ctx context.Context, r *rehearse.Runner, s rehearse.Source, hor
 			return nil, err
 		}
 	}
+
 	p := &Projection{hour: busiest(load), forecast: map[string]bool{}}
 	median, total := 0.0, 0.0
 	for _, q := range load {
@@ -93,12 +95,14 @@ func projectHour(ctx context.Context, r *rehearse.Runner, s rehearse.Source, hor
 		}
 		median, total = median+q.CallsPerSec.P50, total+rate
 	}
+
 	if len(p.Statements) == 0 {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "no load is forecast for this database").
 			WithDetail("Load is measured with the extension pg_stat_statements of the primary.").
 			WithHint("Run the application, and see whether foreshadow status reports a postponed reading. " +
 				"Or use the statements parameter with only_statements = on.")
 	}
+
 	if p.high = 1; median > 0 {
 		p.high = total / median
 	}
@@ -122,6 +126,7 @@ func restrict(load []forecast.QueryLoad, s rehearse.Source, roles []string) erro
 	for _, q := range load {
 		all[q.Fingerprint] = forecast.RoleUsage{}
 	}
+
 	add := func(to map[string]forecast.RoleUsage, u forecast.RoleUsage) {
 		sum := to[u.Fingerprint]
 		to[u.Fingerprint] = forecast.RoleUsage{Calls: sum.Calls + u.Calls, Ms: sum.Ms + u.Ms, Rows: sum.Rows + u.Rows}
@@ -134,16 +139,19 @@ func restrict(load []forecast.QueryLoad, s rehearse.Source, roles []string) erro
 			add(theirs, u)
 		}
 	}
+
 	for _, role := range roles {
 		if !slices.ContainsFunc(usage, func(u forecast.RoleUsage) bool { return u.Role == role }) {
 			return sqlerr.New(sqlerr.InvalidParameterValue, "no statements of role %q are known", role).
 				WithHint("Give roles that pg_stat_statements on the primary shows for this database, other than the agent's.")
 		}
 	}
+
 	scaled := func(q forecast.Quantiles, part, whole float64) forecast.Quantiles {
 		by := part / math.Max(whole, 1e-9)
 		return forecast.Quantiles{P10: q.P10 * by, P50: q.P50 * by, P90: q.P90 * by}
 	}
+
 	for i := range load {
 		q := &load[i]
 		part, whole := theirs[q.Fingerprint], all[q.Fingerprint]
@@ -209,6 +217,7 @@ func transactionGroups(statements []workload.Statement, written []forecast.Trans
 			all[w] += t.Count
 		}
 	}
+
 	for _, t := range written {
 		g := workload.Group{Rate: math.Inf(1)}
 		for _, w := range t.Writes {
@@ -252,6 +261,7 @@ func writers(statements []workload.Statement) map[string]int {
 		if parsed.Upsert {
 			changes = []string{"insert", "update"}
 		}
+
 		for _, r := range parsed.Relations {
 			if !r.Written {
 				continue

@@ -52,6 +52,7 @@ func (t *Trial) judgeHeadroom(h *workload.Headroom) {
 		if s.Breach != nil {
 			verdict = missed(s.Breach)
 		}
+
 		lines := t.lines(s.Report, verdict)
 		switch {
 		case s.Breach == nil && s.Factor == h.Factor && !held:
@@ -63,6 +64,7 @@ func (t *Trial) judgeHeadroom(h *workload.Headroom) {
 		}
 		t.report.Statements = append(lines, t.report.Statements...)
 	}
+
 	t.report.Verdict = rehearse.Fail
 	if h.Factor >= t.factor() {
 		t.report.Verdict = rehearse.Pass
@@ -72,6 +74,7 @@ func (t *Trial) judgeHeadroom(h *workload.Headroom) {
 	if len(h.Steps) > 0 && t.Projection.UnexecutedShare(h.Steps[0].Report) > 0.5 {
 		t.report.Verdict = rehearse.Unknown
 	}
+
 	switch {
 	case h.Broke == nil:
 		t.report.Reason = fmt.Sprintf("the goal %s was kept up to %.3g times the load", t.Options.goal, h.Factor)
@@ -81,6 +84,7 @@ func (t *Trial) judgeHeadroom(h *workload.Headroom) {
 		t.report.Reason = fmt.Sprintf("the instance sustains %.3g times the load; at %.3g times %s", h.Factor, h.Broke.Factor,
 			missed(h.Broke))
 	}
+
 	if len(runs) > 0 {
 		t.report.Fidelity = t.Projection.Fidelity(runs...)
 		if doubt := t.report.Fidelity.InconclusiveLoadReason(); doubt != "" && t.report.Verdict == rehearse.Pass {

@@ -43,6 +43,7 @@ func (t *flyway) read(path string, files []File) ([]File, error) {
 		if f.Text, err = t.replace(f); err != nil {
 			return nil, err
 		}
+
 		if event != nil {
 			if _, err := risk.Parse(f.Text); err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 				return nil, located(f, err)
@@ -56,6 +57,7 @@ func (t *flyway) read(path string, files []File) ([]File, error) {
 		}
 		out = append(out, f)
 	}
+
 	if t.callbacks["beforeEachMigrateStatement"]+t.callbacks["afterEachMigrateStatement"] != "" {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s has a callback for each statement", path).
 			WithHint("Such callbacks cannot be tested. Use a copy of the directory without them.")
@@ -71,6 +73,7 @@ func (t *flyway) replace(f File) (string, error) {
 			return f.Text, nil
 		}
 	}
+
 	var missing error
 	text := placeholder.ReplaceAllStringFunc(f.Text, func(p string) string {
 		name := strings.ToLower(p[2 : len(p)-1])
@@ -80,6 +83,7 @@ func (t *flyway) replace(f File) (string, error) {
 		if v, ok := t.settings["flyway.placeholders."+name]; ok {
 			return v
 		}
+
 		switch name {
 		case "flyway:filename":
 			return filepath.Base(f.Path)
@@ -89,6 +93,7 @@ func (t *flyway) replace(f File) (string, error) {
 			}
 			return "public"
 		}
+
 		if missing == nil {
 			missing = f.refuse(strings.Index(f.Text, p), "placeholder "+p+" has no value",
 				"Set FLYWAY_PLACEHOLDERS_"+strings.ToUpper(name)+", or flyway.placeholders."+name+" in flyway.conf.")
@@ -108,6 +113,7 @@ func (t *flyway) surround(files []File) []File {
 			}
 		}
 	}
+
 	add("beforeValidate", "afterValidate", "beforeMigrate")
 	repeats := false
 	for _, f := range files {
@@ -121,6 +127,7 @@ func (t *flyway) surround(files []File) []File {
 		}
 		out = append(out, f)
 	}
+
 	if !repeats {
 		add("afterVersioned")
 	}

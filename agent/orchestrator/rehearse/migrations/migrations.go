@@ -68,6 +68,7 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var tool flyway
 	switch {
 	case slices.ContainsFunc(files, func(f File) bool { return versioned.MatchString(filepath.Base(f.Path)) }):
@@ -80,6 +81,7 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var parts []File
 	for _, f := range files {
 		some, err := f.parts()
@@ -91,6 +93,7 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if parts, err = following(path, after, parts); err != nil {
 		return nil, err
 	}
+
 	has := func(name, id string) bool { return ledger.Entries(applied).Has(filepath.ToSlash(name), id) }
 	found := len(parts) > 0
 	parts = slices.DeleteFunc(parts, func(f File) bool { return has(f.Path, f.id) })
@@ -99,6 +102,7 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 			return nil, notSQL(name)
 		}
 	}
+
 	if found && len(parts) == 0 {
 		return nil, ErrAllApplied
 	}

@@ -26,6 +26,7 @@ func TestMigrations(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		cases := map[string]int{"": 0, want[0]: 1}
 		if sub := filepath.Dir(want[0]); sub != "." {
 			cases[sub], cases[sub+"/"] = 1, 1

@@ -39,6 +39,7 @@ func (f File) parts() ([]File, error) {
 		return nil, f.refuse(at[0], "goose substitutes environment variables here",
 			"Provide a file with the values substituted.")
 	}
+
 	var made strings.Builder
 	made.WriteString(f.Text[:begins[0][0]])
 	for i, at := range begins {
@@ -64,6 +65,7 @@ func (f File) changesets() ([]File, error) {
 			values["parameter."+m[1]] = strings.Trim(m[2], `"`)
 		}
 	}
+
 	var out []File
 	begins := changeset.FindAllStringSubmatchIndex(f.Text, -1)
 	for i, at := range begins {
@@ -72,6 +74,7 @@ func (f File) changesets() ([]File, error) {
 		if name == nil {
 			return nil, f.refuse(at[0], "a changeset has no author:id", "Write --changeset author:id.")
 		}
+
 		given := map[string]string{}
 		for _, m := range attribute.FindAllStringSubmatch(head[len(name[0]):], -1) {
 			given[strings.ToLower(m[1])] = strings.Trim(m[2], `"`)
@@ -79,6 +82,7 @@ func (f File) changesets() ([]File, error) {
 		if strings.EqualFold(given["ignore"], "true") || !forPostgres(given["dbms"]) {
 			continue
 		}
+
 		text := placeholder.ReplaceAllStringFunc(f.section(begins, i), func(p string) string {
 			if v, ok := values["parameter."+p[2:len(p)-1]]; ok {
 				return v

@@ -61,6 +61,7 @@ func includedOrder(path string, files []File) ([]File, error) {
 	if err != nil || len(logs) == 0 {
 		return files, err
 	}
+
 	if i := slices.IndexFunc(logs, func(l File) bool { return anyChange.MatchString(l.Text) }); i >= 0 {
 		return nil, notSQL(logs[i].Path)
 	}

@@ -59,6 +59,7 @@ func TestMigrationTools(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		files, err := Read(dir, c.after)
 		for i := range files {
 			files[i].Text = WithoutTransaction(files[i])
@@ -67,6 +68,7 @@ func TestMigrationTools(t *testing.T) {
 		if err == nil {
 			script, err = Join(files, "")
 		}
+
 		lines := slices.DeleteFunc(strings.Split(script, "\n"), func(l string) bool {
 			return strings.TrimSpace(l) == "" || strings.HasPrefix(l, "--")
 		})
@@ -85,6 +87,7 @@ func TestWithoutTransaction(t *testing.T) {
 	if err := os.WriteFile(flyway+".conf", []byte("executeInTransaction=false\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		path, before string
 		apart        bool

@@ -170,6 +170,7 @@ func (t *release) verdict(covered coverage) (verdict, reason string) {
 		}
 		return rehearse.Fail, fmt.Sprintf("%s: %s", rehearse.OneLine(s.Text), s.Detail)
 	}
+
 	if i := t.decisiveStep(rehearse.Fail); i >= 0 {
 		return rehearse.Fail, t.describeStep(i)
 	}
@@ -178,6 +179,7 @@ func (t *release) verdict(covered coverage) (verdict, reason string) {
 		reason.AddIf(n > 1, "%d statements are affected", n)
 		return rehearse.Fail, reason.String()
 	}
+
 	if i := t.decisiveStep(rehearse.Unknown); i >= 0 {
 		return rehearse.Unknown, t.describeStep(i)
 	}

@@ -129,6 +129,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 				}
 			}
 		}
+
 		err := m.statement(ctx, i, tries)
 		if err == nil && i == len(m.parts)-1 && m.singleTransaction && !m.idleSession() {
 			err = m.control(ctx, "COMMIT")
@@ -139,6 +140,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 		if !errors.As(err, &refused) {
 			return nil, err
 		}
+
 		m.blame(refused)
 		if m.conn.IsClosed() || tries == m.retries || !slices.Contains(retryableCodes, refused.Code) {
 			return refused, m.abandon(ctx)
@@ -174,6 +176,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 		m.uncommitted = m.uncommitted || p.RollsBack
 		return m.control(ctx, p.Text)
 	}
+
 	step := rehearse.Step{Phase: "migration", Text: p.Text}
 	if tries > 0 {
 		step.Phase = fmt.Sprintf("migration, try %d", tries+1)
@@ -186,6 +189,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 			return err
 		}
 	}
+
 	m.locks.begin(ctx, m.conn.PgConn().PID(), len(m.steps)-1)
 	begun := time.Now()
 	err := m.send(ctx, p)

@@ -23,6 +23,7 @@ func TestReleaseCorrectsRates(t *testing.T) {
 	if err := rates.Write(data, wrong); err != nil {
 		t.Fatal(err)
 	}
+
 	options := rehearse.Options{Dir: filepath.Join(data, "rehearsals"), Instances: instance, // as an agent has them
 		Source: func(string) (rehearse.Source, error) { return rehearse.Source{SystemID: "1", Predictor: noLoad{}}, nil }}
 	r, err := rehearse.New(options)
@@ -33,6 +34,7 @@ func TestReleaseCorrectsRates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	orders := &risk.Relation{OID: 1, Name: "public.orders", Kind: "r", Indexes: make([]risk.Index, 1)}
 	foretold := func(r risk.Rates) float64 {
 		o := &risk.Outlook{Rates: r,
@@ -41,12 +43,14 @@ func TestReleaseCorrectsRates(t *testing.T) {
 		return risk.Assess([]risk.Step{step}, &risk.Catalog{Relations: []*risk.Relation{orders}}, o,
 			0)[0].Findings[0].Hold.P50
 	}
+
 	before := foretold(inUse)
 	p, err := Run(t.Context(), r, Request{Instance: "next",
 		Script: "SET search_path = public; ALTER TABLE orders ALTER total TYPE bigint; DROP TABLE customers"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	took := p.Steps[1].Duration / 1000
 	after := foretold(inUse)
 	t.Logf("foretold %.3f s, took %.3f s, now foretold %.3f s; %s", before, took, after, p.Reason)
@@ -59,6 +63,7 @@ func TestReleaseCorrectsRates(t *testing.T) {
 	if _, err := rehearse.New(options); err != nil { // which reads the folder
 		t.Fatal(err)
 	}
+
 	restarted, err := rates.Read(data)
 	if err != nil || foretold(restarted) != after {
 		t.Errorf("after a restart %v s are foretold, not %v: %v", foretold(restarted), after, err)
@@ -80,6 +85,7 @@ func TestReplicaLag(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	steps := []rehearse.Step{{WAL: 30e6}, {WAL: 10e6}}
 	if n := (&diskWatch{}).needs(steps, r.ReplayRate()); n.ReplicaLag != -1 {
 		t.Errorf("without a drill: %v ms", n.ReplicaLag)

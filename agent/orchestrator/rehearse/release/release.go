@@ -221,12 +221,14 @@ func (t *release) during(ctx context.Context) error {
 	}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
+
 	l := load.StartBackground(running, o, t.replay.Run)
 	select {
 	case <-l.Done:
 		return l.Err
 	case <-l.Begun:
 	}
+
 	before := t.runs["baseline"]
 	if err = t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds()); err == nil {
 		pace.Sleep(ctx, drainTime)

@@ -47,6 +47,7 @@ func TestRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const load = "60/s: SELECT total FROM orders WHERE id = $1"
 	for _, c := range []struct {
 		name, load, script, verdict, reason, lock string
@@ -82,6 +83,7 @@ func TestRelease(t *testing.T) {
 				s.Rewritten < c.rewritten || s.Held <= 0 || s.WAL == 0 {
 				t.Errorf("%s: %s", p.Verdict, p.Reason)
 			}
+
 			for _, s := range p.Steps {
 				t.Logf("%+v", s)
 			}

@@ -54,6 +54,7 @@ func TestMigrationWaits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		conn := server.Conn(t, "postgres")
 		m := &migration{parts: s.Parts(), singleTransaction: options.singleTransaction(s.Parts()), retries: options.retries,
 			conn:  conn,
@@ -70,6 +71,7 @@ func TestMigrationWaits(t *testing.T) {
 		}
 		return m.steps, ""
 	}
+
 	reader := server.Conn(t, "postgres")
 	if _, err := reader.Exec(t.Context(), "BEGIN; SELECT * FROM orders"); err != nil {
 		t.Fatal(err)
@@ -81,6 +83,7 @@ func TestMigrationWaits(t *testing.T) {
 		steps[3].Lock != "ACCESS EXCLUSIVE on orders" {
 		t.Errorf("%s: %+v", code, steps)
 	}
+
 	if _, err := reader.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +93,7 @@ func TestMigrationWaits(t *testing.T) {
 	if code != "" || len(steps) != 3 || steps[0].Held < steps[1].Duration {
 		t.Errorf("%s: %+v", code, steps)
 	}
+
 	if _, code = run("ALTER TABLE orders ADD b int; CREATE INDEX CONCURRENTLY ON orders (b)",
 		releaseOptions{transaction: "on"}); code != "25001" {
 		t.Errorf("an index is created concurrently in a transaction: %q", code)

@@ -47,6 +47,7 @@ func (m cloudNativePG) members(ctx context.Context) (c cluster, err error) {
 	if err != nil {
 		return c, m.refused(err)
 	}
+
 	c.version = object.Metadata.ResourceVersion
 	status := object.Status
 	for _, pod := range status.InstanceNames {

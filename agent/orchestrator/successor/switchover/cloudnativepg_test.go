@@ -27,6 +27,7 @@ type operator struct {
 func (o *operator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	const path = "/apis/postgresql.cnpg.io/v1/namespaces/prod/clusters/shop"
 	switch r.Method + " " + r.URL.Path + " " + r.Header.Get("Content-Type") {
 	case "GET " + path + " application/json":
@@ -55,11 +56,13 @@ func TestCloudNativePG(t *testing.T) {
 	o := &operator{current: "shop-1", target: "shop-1", changes: true}
 	server := httptest.NewTLSServer(o)
 	defer server.Close()
+
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(kubeconfig, fmt.Appendf(nil, `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
 clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], users: [{name: u, user: {token: t}}]}`, server.URL), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	p := &pair{t: t, primary: pgtest.StartDetached(t, 5432)}
 	p.primary.Follow(t, 5433, "replica", "cluster_name=shop-2")
 	s := &Switcher{o: Options{Dir: t.TempDir(),
@@ -69,6 +72,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	var plan Plan
 	p.until("the replica streams", func() bool {
 		var err error
@@ -79,6 +83,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 		!strings.Contains(err.Error(), "has been modified") {
 		t.Errorf("a cluster that changed meanwhile: %v", err)
 	}
+
 	o.mu.Lock()
 	o.changes = false
 	o.mu.Unlock()

@@ -33,6 +33,7 @@ func (s *Switcher) Describe(ctx context.Context, name string) (d Description, er
 	if err != nil {
 		return d, err
 	}
+
 	f, err := standby.Control().ControlFile(ctx)
 	if err != nil {
 		return d, err
@@ -44,11 +45,13 @@ func (s *Switcher) Describe(ctx context.Context, name string) (d Description, er
 	if unit := unitOf(standby.Control().PID()); unit != "" {
 		d.Notes = unitNotes(unit, killMode(ctx, unit))
 	}
+
 	conn, err := connect(ctx, standby.DSN(s.database()))
 	if err != nil { // the checklist reports that
 		return d, nil
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	listenErr := conn.QueryRow(ctx, "SHOW listen_addresses").Scan(&d.Listen)
 	d.Settings, err = catalog.Map[string, string](ctx, conn, comparedSQL)
 	if err = cmp.Or(listenErr, err); err == nil {

@@ -119,6 +119,7 @@ func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) er
 	if err != nil {
 		return err
 	}
+
 	for _, database := range databases {
 		var tables string
 		other, err := connect(ctx, conninfo.With(s.o.DSN, "dbname", database))

@@ -51,6 +51,7 @@ func beAgent(text string) {
 	if err != nil {
 		panic(err)
 	}
+
 	server := &pgtest.Detached{Control: c, Host: o.Host, Port: o.Port, Slot: o.Slot}
 	s, err := New(Options{Dir: o.Dir, DSN: o.DSN, Slots: func() []Slot { return nil }, Ready: func(string) []Item { return nil },
 		Standby: func(string) (Standby, error) { return standby{server, &[]string{}}, nil }, Clients: "true"})
@@ -64,6 +65,7 @@ func beAgent(text string) {
 			select {}
 		}
 	}
+
 	receipt, err := s.Execute(context.Background(), state.Request{ID: o.Request, Plan: o.Plan})
 	fmt.Println("ended", receipt, err)
 	os.Exit(1)
@@ -78,6 +80,7 @@ func (p *pair) killAgent(r state.Request, step string) (string, error) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+
 	cmd := exec.Command(os.Args[0], "-test.run=^$")
 	cmd.Env = append(os.Environ(), agentVariable+"="+string(order))
 	cmd.Stderr = p.t.Output()
@@ -88,6 +91,7 @@ func (p *pair) killAgent(r state.Request, step string) (string, error) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+
 	said, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil || said != "reached\n" {
 		rest, _ := io.ReadAll(out)
@@ -98,6 +102,7 @@ func (p *pair) killAgent(r state.Request, step string) (string, error) {
 	if p.between != nil {
 		p.between()
 	}
+
 	p.again()
 	stopping, stop := context.WithCancel(p.t.Context())
 	stop()
@@ -217,6 +222,7 @@ func TestFaults(t *testing.T) {
 		} else {
 			receipt, err = p.switcher.Execute(t.Context(), r)
 		}
+
 		took := time.Since(began)
 		p.oneOf()
 		pause := w.stop()

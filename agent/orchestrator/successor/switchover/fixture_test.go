@@ -167,6 +167,7 @@ func (p *pair) write(from int64) *writer {
 				pace.Sleep(ctx, 2*time.Millisecond)
 				continue
 			}
+
 			w.acknowledged = append(w.acknowledged, n)
 			longest, last = max(longest, time.Since(last)), time.Now()
 			if !started {
@@ -174,6 +175,7 @@ func (p *pair) write(from int64) *writer {
 				close(began)
 			}
 		}
+
 		if conn != nil {
 			_ = conn.Close(context.Background())
 		}

@@ -31,6 +31,7 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.old.host(cfg), "/") {
 		f.Host = w.old.host(cfg) // its pg_hba.conf may admit the agent only on the socket
 	}
+
 	err := w.convert(ctx, &f)
 	if err == nil {
 		if err = w.old.start(ctx); w.old.Running() { // a service manager may have been faster
@@ -42,6 +43,7 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 			defer conn.Close(context.WithoutCancel(ctx))
 		}
 	}
+
 	for streams := false; err == nil && !streams; {
 		err = conn.QueryRow(ctx, "SELECT active FROM pg_replication_slots WHERE slot_name = $1", successor.FollowerSlot).Scan(&streams)
 		if err == nil && !streams && !pace.Sleep(ctx, 20*time.Millisecond) {
@@ -67,6 +69,7 @@ func (w *attempt) convert(ctx context.Context, f *Follower) error {
 	if err := w.old.AllowTablespaces(false); err != nil {
 		return err
 	}
+
 	slots, err := os.ReadDir(filepath.Join(w.old.Dir(), "pg_replslot"))
 	if err != nil {
 		return err
@@ -78,6 +81,7 @@ func (w *attempt) convert(ctx context.Context, f *Follower) error {
 			}
 		}
 	}
+
 	if w.old.Running() { // it was restarted meanwhile, and may have loaded the slots
 		return w.old.shutDown(ctx)
 	}
@@ -92,6 +96,7 @@ func (w *attempt) configureFollower(f *Follower) error {
 	if err != nil {
 		return err
 	}
+
 	set := map[string]string{"primary_conninfo": conninfo, "primary_slot_name": f.Slot, "hot_standby": "on"}
 	maps.Copy(set, w.j.Minimums)
 	if w.j.Plan.TakeAddress {
@@ -102,6 +107,7 @@ func (w *attempt) configureFollower(f *Follower) error {
 			set["listen_addresses"] = f.Host
 		}
 	}
+
 	text, err := w.old.ReadFile(autoConf)
 	if err != nil {
 		return err
@@ -124,6 +130,7 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 	if w.j.Plan.TakeAddress {
 		host, port = w.old.host(cfg), w.j.Old.Port
 	}
+
 	dsn := conninfo.With(conninfo.WithoutPassword(w.s.o.DSN), "host", host, "port", strconv.Itoa(port),
 		"application_name", successor.FollowerSlot, "target_session_attrs", "any")
 	if cfg.Password != "" {

@@ -43,6 +43,7 @@ func TestStaysStandby(t *testing.T) {
 	if err := p.successor.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := p.successor.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -55,6 +56,7 @@ func TestStaysStandby(t *testing.T) {
 		password, _ = os.ReadFile(f.Pass)
 		return p.follow(f)
 	}
+
 	if _, err := p.execute(); err != nil || string(password) != "*:*:*:*:right\n" {
 		t.Fatalf("%v, it follows by %q", err, password)
 	}
@@ -92,6 +94,7 @@ func TestOldJournal(t *testing.T) {
 			t.Errorf("another agent has started the primary that is being replaced: %v", err)
 		}
 	})
+
 	if _, err := p.switcher.Execute(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
@@ -102,6 +105,7 @@ func TestOldJournal(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(p.dir, journalFile), journal, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	p.again()
 	if err := p.switcher.Recover(t.Context()); err != nil {
 		t.Fatal(err)
@@ -125,6 +129,7 @@ func TestAnotherAgent(t *testing.T) {
 	if err := p.primary.WriteFile(claimFile, []byte("other")); err != nil {
 		t.Fatal(err)
 	}
+
 	pid := p.primary.PID()
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil || !strings.Contains(err.Error(), "another agent") {
 		t.Errorf("it switched: %v", err)
@@ -179,6 +184,7 @@ func TestRestartsAlways(t *testing.T) {
 			p.either = p.primary.DSN("postgres")
 			p.switcher.o.DSN = p.either
 		}
+
 		w, r, old := p.write(0), p.request(map[string]string{"address": take}), p.primary.Control
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
@@ -189,6 +195,7 @@ func TestRestartsAlways(t *testing.T) {
 				pace.Sleep(ctx, 5*time.Millisecond)
 			}
 		}()
+
 		receipt, err := p.switcher.Execute(t.Context(), r)
 		for errors.Is(err, ErrUndecided) {
 			receipt, err = p.switcher.Execute(t.Context(), r)
@@ -264,6 +271,7 @@ func TestUnknownSuccessor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := p.killAgent(p.request(nil), "slots"); err != nil || p.primary == from {
 		t.Errorf("the successor did not take over: %v", err)
 	}

@@ -30,11 +30,13 @@ func TestKeeper(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Fatal(err)
 	}
+
 	k, err := successor.New(successor.Options{Dir: filepath.Join(link, "successors"), Listen: pgtest.FreeAddress(t), DSN: dsn,
 		CheckEvery: 100 * time.Millisecond, Rehearsed: time.Now, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- k.Run(ctx) }()
@@ -47,6 +49,7 @@ func TestKeeper(t *testing.T) {
 			_ = s.Control().Kill()
 		}
 	})
+
 	c, err := k.Plan(t.Context(), successor.Request{Name: "next", Source: "shop", Params: map[string]string{"role": "successor"}})
 	if err == nil {
 		building, built := context.WithCancel(ctx)
@@ -61,6 +64,7 @@ func TestKeeper(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := New(Options{Dir: pgtest.Dir(t), DSN: dsn, Slots: func() []Slot { return nil }, Log: log,
 		Standby: func(name string) (Standby, error) {
 			s, err := k.Server(name)
@@ -81,6 +85,7 @@ func TestKeeper(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.unready = time.Minute // the test machine may be overloaded
 	for i, name := range []string{"next", "next_previous", "next", "next_previous"} {
 		t.Log(s.o.Ready(name))
@@ -88,6 +93,7 @@ func TestKeeper(t *testing.T) {
 			items := s.o.Ready(name)
 			return len(items) > 1 && !slices.ContainsFunc(items, func(i Item) bool { return !i.OK })
 		})
+
 		w := p.write(int64(i+1) * 1_000_000)
 		plan, err := s.Plan(t.Context(), name, nil)
 		if err != nil {
@@ -96,6 +102,7 @@ func TestKeeper(t *testing.T) {
 		if text := strings.Join(plan.Notes, "\n"); strings.Contains(text, "pg_hba.conf") || strings.Contains(text, "_mem") {
 			t.Errorf("%s differs: %s", name, text)
 		}
+
 		receipt, err := s.Execute(t.Context(), state.Request{ID: uint64(i + 1), Plan: plan.Text()})
 		if err != nil {
 			t.Fatal(err)
@@ -105,6 +112,7 @@ func TestKeeper(t *testing.T) {
 		if now := stateOf(k, name); now != successor.Primary {
 			t.Errorf("%s is %s", name, now)
 		}
+
 		if i == 1 { // as the host's end would, after which nobody else starts it
 			next, err := k.Server("next")
 			if err == nil {
@@ -115,6 +123,7 @@ func TestKeeper(t *testing.T) {
 			}
 		}
 	}
+
 	if err := k.Drop(t.Context(), "next"); err != nil {
 		t.Error(err)
 	}

@@ -148,12 +148,14 @@ func (s *Switcher) planManaged(ctx context.Context, name string, limit time.Dura
 	if err != nil {
 		return Plan{}, err
 	}
+
 	var replicas []string
 	for _, m := range c.Members {
 		if m.Role != "leader" {
 			replicas = append(replicas, m.Name)
 		}
 	}
+
 	from, to := c.leader(), c.named(name)
 	switch {
 	case from.Name == "":
@@ -164,6 +166,7 @@ func (s *Switcher) planManaged(ctx context.Context, name string, limit time.Dura
 	case to.Name == from.Name:
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "%q is the leader already", name)
 	}
+
 	p := Plan{Name: name, Manager: manager, Timeline: from.Timeline, From: formatAddress(from.Host, from.Port),
 		To: formatAddress(to.Host, to.Port), Clients: manager + " redirects them", Limit: limit.String(),
 		Checked: s.checkCandidate(ctx, c, to),

@@ -67,6 +67,7 @@ func (p *patroni) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprint(w, "switchover is not possible: no good candidates have been found")
 			return
 		}
+
 		if p.slow > 0 {
 			p.next = asked.Candidate
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -90,6 +91,7 @@ func TestPatroni(t *testing.T) {
 	p := &patroni{leader: "pg1", refuses: "pg3", line: 3}
 	server := httptest.NewServer(p)
 	defer server.Close()
+
 	s, err := New(Options{Dir: t.TempDir(), DSN: "host=h", Slots: func() []Slot { return nil }, Ready: func(string) []Item { return nil },
 		Standby: func(string) (Standby, error) { return nil, nil }, Patroni: server.URL + "/"})
 	if err != nil {
@@ -103,6 +105,7 @@ func TestPatroni(t *testing.T) {
 	if plan, err := s.Plan(t.Context(), "pg2", map[string]string{"limit": "5 minutes"}); err != nil || plan.Limit != "5m0s" {
 		t.Errorf("the parameter limit: %q, %v", plan.Limit, err)
 	}
+
 	request := func(name string) state.Request {
 		plan, err := s.Plan(t.Context(), name, nil)
 		if err != nil {
@@ -113,6 +116,7 @@ func TestPatroni(t *testing.T) {
 	if _, err := s.Execute(t.Context(), request("pg3")); err == nil || !strings.Contains(err.Error(), "no good candidates") {
 		t.Errorf("a replica that Patroni refuses: %v", err)
 	}
+
 	r := request("pg2")
 	for range 2 { // the second time after a crash of the agent
 		receipt, err := s.Execute(t.Context(), r)
@@ -120,6 +124,7 @@ func TestPatroni(t *testing.T) {
 			t.Errorf("%q, %v", receipt, err)
 		}
 	}
+
 	back := request("pg1")
 	p.drop = true
 	if receipt, err := s.Execute(t.Context(), back); err != nil {
@@ -144,6 +149,7 @@ func TestPatroniTLS(t *testing.T) {
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	defer server.Close()
+
 	file := func(text string) string {
 		name := filepath.Join(t.TempDir(), "file.pem")
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -151,6 +157,7 @@ func TestPatroniTLS(t *testing.T) {
 		}
 		return name
 	}
+
 	cert, key := pgtest.Certificate(t)
 	cert, key = file(cert), file(key)
 	ca := file(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
@@ -160,6 +167,7 @@ func TestPatroniTLS(t *testing.T) {
 			t.Errorf("connected with %+v", s.o.PatroniTLS)
 		}
 	}
+
 	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
 	plan, err := s.Plan(t.Context(), "pg2", nil)
 	if sqlerr.Code(err) != sqlerr.ObjectNotInState || len(plan.Checked) == 0 || plan.Checked[0].OK {

@@ -86,6 +86,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if s.o.Locate != nil {
 		p.Agent = s.o.Locate(ctx, name)
 	}
+
 	r := request{take: s.o.Clients == "" && p.Agent == "", limit: s.o.Limit}
 	if err := parameters.Read(&r, "switch", params); err != nil {
 		return Plan{}, err
@@ -97,6 +98,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 		return Plan{}, sqlerr.New(sqlerr.FeatureNotSupported, "a successor on another host cannot take the primary's address").
 			WithHint("Omit the parameter. To move a virtual IP address or a DNS name, set successor.clients.")
 	}
+
 	d, err := s.describe(ctx, &p)
 	if err != nil {
 		return Plan{}, err
@@ -106,6 +108,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 		return Plan{}, fmt.Errorf("connect to the primary: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	old, err := findPrimary(ctx, conn)
 	if err != nil {
 		return Plan{}, err
@@ -113,6 +116,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if err := refuseManaged(ctx, conn, old.Dir); err != nil {
 		return Plan{}, err
 	}
+
 	if err := s.refuseUnit(&old, os.Geteuid()); err != nil {
 		return Plan{}, err
 	}
@@ -121,6 +125,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 			WithHint("Write port, listen_addresses and unix_socket_directories into postgresql.conf and restart it, " +
 				"or use WITH (address = keep).")
 	}
+
 	if err := cmp.Or(p.identify(ctx, &old, &d), refuseUnready(name, d.Ready)); err != nil {
 		return p, err
 	}
@@ -132,6 +137,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if p.Checked, err = s.check(ctx, conn, &d); err != nil {
 		return p, err
 	}
+
 	_, slots := s.captureSlots(&d)
 	if p.Notes, err = catalog.Values[string](ctx, conn, notesSQL, slots, d.Slot, r.take); err != nil {
 		return p, err

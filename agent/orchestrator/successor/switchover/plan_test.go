@@ -23,6 +23,7 @@ func TestPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
+
 	p.run("SELECT pg_create_logical_replication_slot('elsewhere', 'pgoutput')")
 	p.run("SELECT pg_create_physical_replication_slot('reports')")
 	p.run("CREATE DATABASE shop")
@@ -33,6 +34,7 @@ func TestPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer shop.Close(t.Context())
+
 	if _, err := shop.Exec(t.Context(), "CREATE UNLOGGED TABLE sessions (n int)"); err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +46,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p.set(p.primary, "work_mem = '5MB'")
 	p.run("SELECT pg_reload_conf()")
 	p.until("the setting counts", func() bool { return p.primary.Value(t, "postgres", "SHOW work_mem") == "5MB" })
@@ -51,6 +54,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	again, err := ParsePlan(plan.Text())
 	if err != nil || again.Text() != plan.Text() || plan.Limit != "2m0s" || plan.From != plan.To {
 		t.Errorf("%v: %s", err, plan.Text())
@@ -63,6 +67,7 @@ func TestPlan(t *testing.T) {
 			t.Errorf("nothing says %q: %q", want, plan.Notes)
 		}
 	}
+
 	if i := slices.IndexFunc(plan.Checked, func(i Item) bool { return !i.OK }); i >= 0 {
 		t.Errorf("not ready: %+v", plan.Checked[i])
 	}
@@ -77,6 +82,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r := p.request(nil)
 	p.switcher.unready = time.Hour // applies only to the checks of the primary
 	p.switcher.o.Ready = func(string) []Item { return []Item{{Name: "caches", Found: "20 %", Needed: "80 %"}} }
@@ -100,6 +106,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%v: %v, want %q and a hint", params, err, want)
 		}
 	}
+
 	refused(map[string]string{"address": "swap"}, `invalid value for parameter "address"`)
 	refused(map[string]string{"limit": "soon"}, `invalid value for parameter "limit"`)
 	refused(map[string]string{"now": "on"}, `unrecognized switch parameter "now"`)
@@ -114,6 +121,7 @@ func TestRefusals(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	conn, err := pgx.Connect(t.Context(), p.primary.DSN("postgres")+" application_name='Patroni heartbeat'")
 	if err != nil {
 		t.Fatal(err)
@@ -126,6 +134,7 @@ func TestRefusals(t *testing.T) {
 	if err := conn.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	p.run("SELECT pg_create_physical_replication_slot('repmgr_slot_2')")
 	refused(nil, "repmgr decides")
 	p.run("SELECT pg_drop_replication_slot('repmgr_slot_2')")

@@ -64,6 +64,7 @@ func (c *console) serve(conn net.Conn) {
 		if !ok {
 			return
 		}
+
 		c.mu.Lock()
 		c.heard = append(c.heard, q.String)
 		if want := q.String == "RESUME"; c.paused == want {

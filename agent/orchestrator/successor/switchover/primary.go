@@ -71,6 +71,7 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
 			WithHint("Name the primary, or all servers: host=a,b target_session_attrs=read-write.")
 	}
+
 	postmaster := postgres.Parent(backend)
 	cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", postmaster))
 	if err != nil || !sameFile(cwd, p.Dir) {
@@ -81,6 +82,7 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 	if err != nil {
 		return p, notHere(p.Dir)
 	}
+
 	p.BinDir = filepath.Dir(strings.TrimSuffix(program, " (deleted)")) // the binary was upgraded after the start
 	p.Log, _ = os.Readlink(fmt.Sprintf("/proc/%d/fd/2", postmaster))
 	if st, err := os.Stat(p.Log); err != nil || !st.Mode().IsRegular() {
@@ -92,6 +94,7 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 	if p.OSUser, err = owner(p.Dir); err != nil {
 		return p, err
 	}
+
 	c, err := p.control()
 	if err == nil && c.PID() != postmaster { // for example, in a different PID namespace
 		err = notHere(p.Dir)

@@ -27,12 +27,14 @@ func (w *attempt) forward(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	s.setNoPrimary(false)
 	if w.j.Opened.IsZero() {
 		if err := s.write(w.j, func(j *journal) { j.Opened = time.Now() }); err != nil {
 			s.o.Log.Warn("could not write the switchover journal", "error", err)
 		}
 	}
+
 	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
 	s.o.Log.Info("the successor is the primary now", "successor", w.j.Plan.Name, "pause", pause)
 	s.enter("lead")
@@ -44,6 +46,7 @@ func (w *attempt) forward(ctx context.Context) (string, error) {
 		s.enter("follow")
 		notes = append(notes, w.follow(ctx, conn))
 	}
+
 	receipt := fmt.Sprintf("%s is the primary; the old one stopped %s before", w.j.Plan.Name, pause)
 	for _, err := range notes {
 		if err != nil {
@@ -51,6 +54,7 @@ func (w *attempt) forward(ctx context.Context) (string, error) {
 			receipt += "; " + oneLine(err.Error())
 		}
 	}
+
 	s.enter("end")
 	if err := s.write(w.j, func(j *journal) { j.Ended, j.Receipt, j.Failed = true, receipt, "" }); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
@@ -111,6 +115,7 @@ func (w *attempt) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for asked, standby := false, true; ; asked = true {
 		if err = conn.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&standby); err == nil && !standby {
 			return conn, nil
@@ -144,6 +149,7 @@ func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 	if err := c.Kill(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
+
 	f, err := c.ControlFile(ctx)
 	if err != nil || !f.Standby() {
 		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, err))

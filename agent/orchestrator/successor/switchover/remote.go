@@ -74,6 +74,7 @@ func (s *Switcher) Step(ctx context.Context, from string, c StepCall) (StepResul
 	if err != nil {
 		return StepResult{}, err
 	}
+
 	plan, err := ParsePlan(r.Plan)
 	if err != nil || r.Kind != state.SwitchOver || r.Target.Agent != from || plan.Agent != s.cluster.ID() {
 		return StepResult{}, fmt.Errorf("request %d is not a switchover from agent %q to this agent", r.ID, from)
@@ -85,6 +86,7 @@ func (s *Switcher) Step(ctx context.Context, from string, c StepCall) (StepResul
 			return StepResult{}, err
 		}
 	}
+
 	j := s.journal
 	if j == nil || !j.Incoming || j.Hash != r.Hash {
 		return StepResult{}, fmt.Errorf("agent %q has no record of the switchover of request %d", plan.Agent, r.ID)
@@ -95,6 +97,7 @@ func (s *Switcher) Step(ctx context.Context, from string, c StepCall) (StepResul
 		}
 		return StepResult{j.newSide, j.Failed}, err
 	}
+
 	do := successorSteps[c.Step]
 	if do == nil || j.Ended || j.Promoting {
 		return StepResult{}, fmt.Errorf("step %q is out of order in the switchover of request %d", c.Step, r.ID)
@@ -185,6 +188,7 @@ func (w *attempt) obey(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	r, err := w.s.cluster.Request(j.Request)
 	switch {
 	case err == nil && r.Phase.Final() && (r.Phase != state.Executed || r.Hash != j.Hash):
@@ -198,6 +202,7 @@ func (w *attempt) obey(ctx context.Context) (string, error) {
 	case time.Since(j.Accepted) < patience:
 		return "", ErrPending
 	}
+
 	problem, advice := "Stop not confirmed", "The old primary has not been confirmed stopped, so nothing is promoted."
 	if j.Promoting {
 		problem, advice = "No decision", fmt.Sprintf("The old primary has stopped, and the successor has all its WAL. "+

@@ -103,6 +103,7 @@ func TestDecision(t *testing.T) {
 				t.Fatalf("%s: without a decision: %v", c.name, err)
 			}
 		}
+
 		if old.Running() || next.Value(t, "postgres", "SELECT pg_is_in_recovery()::text") != "true" {
 			t.Fatalf("%s: there is a primary without a decision", c.name)
 		}
@@ -112,6 +113,7 @@ func TestDecision(t *testing.T) {
 		if _, err := a.other.Step(t.Context(), "c", StepCall{Request: a.request.ID, Step: "fence"}); err == nil {
 			t.Errorf("%s: an agent without the claim ran a step", c.name)
 		}
+
 		if c.resolved != "" { // the successor's agent acts without the other one
 			a.request.Phase = c.resolved
 			if err := a.other.Recover(t.Context()); err != nil {

@@ -27,6 +27,7 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 	if err != nil {
 		return fmt.Errorf("%w: inspect the old primary: %w", ErrUndecided, err)
 	}
+
 	restart := false
 	if ours || w.j.Incoming {
 		promoted, unknown := w.promoted(trying)
@@ -44,6 +45,7 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 		return w.wait("Rollback failed", "The rollback is retried, and there may be no primary until it succeeds. See the "+
 			"server log.", fmt.Errorf("start the old primary in %q again: %w", w.j.Old.Dir, err))
 	}
+
 	s.setNoPrimary(false)
 	text := cmp.Or(w.j.Failed, failureText(why))
 	if err := w.s.releaseClients(ctx); err != nil {
@@ -54,6 +56,7 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 			s.o.Log.Warn("the successor could not be started again", "error", err)
 		}
 	}
+
 	if w.new != nil {
 		if err := w.new.Abandon(); err != nil {
 			return fmt.Errorf("%w: %w", ErrUndecided, err)

@@ -56,6 +56,7 @@ func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[str
 	if slots == nil {
 		slots = w.s.o.Slots()
 	}
+
 	at := make([]history.LSN, len(slots))
 	group, making := errgroup.WithContext(ctx)
 	group.SetLimit(4)
@@ -68,6 +69,7 @@ func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[str
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+
 	// If the next transaction ID still equals that of the old primary's last checkpoint, no transaction has written
 	// since.
 	var next uint64
@@ -79,6 +81,7 @@ func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[str
 	if next != w.j.Last.NextXID {
 		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots existed", w.j.Last.NextXID, next-1)
 	}
+
 	found := map[string]capture.Handover{}
 	for i, slot := range slots {
 		if at[i] != 0 && w.j.LastCommit != 0 {
@@ -96,6 +99,7 @@ func (w *attempt) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, 
 		return 0, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	var synced bool
 	err = conn.QueryRow(ctx, "SELECT coalesce((to_jsonb(s) ->> 'synced')::bool, false) FROM pg_replication_slots s "+
 		"WHERE slot_name = $1", slot.Name).Scan(&synced)
@@ -110,6 +114,7 @@ func (w *attempt) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, 
 	if err != nil {
 		return 0, err
 	}
+
 	var at history.LSN
 	const create = "SELECT (lsn - '0/0')::int8 FROM pg_create_logical_replication_slot($1, 'pgoutput')"
 	if err := conn.QueryRow(ctx, create, slot.Name).Scan(&at); err != nil {
@@ -128,6 +133,7 @@ func (p oldPrimary) lastCommit(ctx context.Context, end postgres.ControlFile) (h
 	if p.j.Mark >= end.Checkpoint {
 		return last, nil
 	}
+
 	const header = 64 // pg_waldump needs the header of the final record
 	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", end.Timeline),
 		"--start="+p.j.Mark.String(), "--end="+(end.Checkpoint+header).String(), "--rmgr=Transaction")
@@ -137,6 +143,7 @@ func (p oldPrimary) lastCommit(ctx context.Context, end postgres.ControlFile) (h
 	if err := cmd.Run(); err != nil {
 		return 0, fmt.Errorf("read the end of the old primary's WAL: %w: %s", err, oneLine(messages.String()))
 	}
+
 	for line := range strings.Lines(out.String()) {
 		if m := commit.FindStringSubmatch(line); m != nil {
 			var err error

@@ -179,11 +179,13 @@ func (w *attempt) planSettings(ctx context.Context) error {
 	if !w.j.Plan.TakeAddress {
 		return nil
 	}
+
 	conn, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	var sockets string
 	if err := conn.QueryRow(ctx, "SHOW unix_socket_directories").Scan(&sockets); err != nil {
 		return err

@@ -37,6 +37,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	if err != nil {
 		return "", err
 	}
+
 	if plan.Manager != "" {
 		return s.executeManaged(ctx, r.ID, plan)
 	}
@@ -46,6 +47,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	if s.Unfinished() {
 		return "", sqlerr.New(sqlerr.ObjectInUse, "the switch of request %d has not ended", s.journal.Request)
 	}
+
 	limit, err := time.ParseDuration(plan.Limit)
 	if err != nil {
 		return "", err
@@ -54,6 +56,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	if err != nil {
 		return "", err
 	}
+
 	limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
 	defer cancel()
 	err = w.replace(limited, conn)
@@ -61,6 +64,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	if err != nil {
 		err = cmp.Or(context.Cause(limited), err)
 	}
+
 	switch ctx := context.WithoutCancel(ctx); { // a shutdown of the agent must not interrupt the rest
 	case w.armed: // before that, no decision can promote the successor
 		return w.decide(ctx, err)
@@ -101,6 +105,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if j.Plan.Agent != "" && s.cluster == nil {
 		return "", fmt.Errorf("%w: the agent has not joined its cluster yet", ErrUndecided)
 	}
+
 	w := &attempt{s: s, j: j, old: oldPrimary{s: s, j: j}}
 	var err error
 	if !j.coordinates() {
@@ -114,6 +119,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if w.old.Control, err = j.Old.control(); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
+
 	interrupted := errors.New("the agent stopped during the switchover")
 	switch ours, err := w.old.claimed(); {
 	case err != nil || !ours:
@@ -153,6 +159,7 @@ func (s *Switcher) prepare(ctx context.Context, r state.Request, plan Plan) (*at
 	if err != nil {
 		return nil, nil, fmt.Errorf("connect to the primary: %w", err)
 	}
+
 	w := &attempt{s: s, j: &journal{Request: r.ID, Hash: r.Hash, Plan: plan}}
 	if err = w.compare(ctx, conn, &d); err == nil {
 		err = w.ready(ctx, conn, &d)
@@ -254,6 +261,7 @@ func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) (err error) {
 			return err
 		}
 	}
+
 	if !w.j.coordinates() {
 		return nil
 	}

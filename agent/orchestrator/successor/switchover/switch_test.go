@@ -49,6 +49,7 @@ func TestTakesAddress(t *testing.T) {
 			t.Errorf("its socket lets in %s", got)
 		}
 	}
+
 	w := p.write(1_000_000_000)
 	receipt, err := p.killAgent(p.request(nil), "promote")
 	if err != nil {

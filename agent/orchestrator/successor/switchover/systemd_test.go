@@ -21,11 +21,13 @@ func TestUnit(t *testing.T) {
 			t.Errorf("%q is of %q", text, got)
 		}
 	}
+
 	for mode, want := range map[string]int{"": 1, "process": 1, "control-group": 2, "mixed": 2} {
 		if got := unitNotes("foreshadow.service", mode); len(got) != want {
 			t.Errorf("KillMode %q: %q", mode, got)
 		}
 	}
+
 	s, p := &Switcher{}, &primary{Unit: "postgresql@16-main.service"}
 	if got := s.stopCommand(p); got != "systemctl stop 'postgresql@16-main.service'" {
 		t.Error(got)
@@ -33,6 +35,7 @@ func TestUnit(t *testing.T) {
 	if err := s.refuseUnit(p, 0); err != nil {
 		t.Error(err)
 	}
+
 	if err := s.refuseUnit(p, 1000); err == nil || !strings.Contains(err.Error(), "systemd") {
 		t.Errorf("an agent that may not ask systemd: %v", err)
 	}
@@ -51,6 +54,7 @@ func TestCommandLine(t *testing.T) {
 	if err := os.Symlink(p.primary.Dir(), link); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := p.primary.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -60,6 +64,7 @@ func TestCommandLine(t *testing.T) {
 	if err := os.Chmod(filepath.Dir(link), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	c := p.primary.Command(context.Background(), "pg_ctl", "--pgdata="+link, "--silent", "--wait", "--log=/dev/null",
 		"--options=-c port=5432 -c listen_addresses=127.77.769", "start") // of this host, but only the C library knows that
 	if out, err := c.CombinedOutput(); err != nil {
@@ -71,6 +76,7 @@ func TestCommandLine(t *testing.T) {
 	if r := p.request(nil); !strings.Contains(r.Plan, "listens on this host only") {
 		t.Errorf("nothing says who does not reach the new primary: %s", r.Plan)
 	}
+
 	_, err := p.switcher.Plan(t.Context(), name(p.successor), map[string]string{"address": "take"})
 	if err == nil || !strings.Contains(err.Error(), "command line") {
 		t.Errorf("its address can be taken: %v", err)
