@@ -32,7 +32,7 @@ import (
 	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/pace"
@@ -65,7 +65,7 @@ type Agent struct {
 	instances  *orchestrator.Orchestrator
 	rehearser  *rehearse.Runner
 	advisor    advise.Advisor
-	successors *succession.Service
+	successors *coordinator.Service
 	masker     rules.Masker
 	cluster    *cluster.Node
 	audit      *audit.Trail

@@ -70,7 +70,7 @@ var systems = []system{
 		`agent/orchestrator agent/orchestrator/rehearse agent/orchestrator/successor/switchover`,
 		`agent/orchestrator/rehearse/load`,
 		`agent/orchestrator/advise agent/orchestrator/rehearse/drill agent/orchestrator/rehearse/release
-		agent/orchestrator/succession`,
+		agent/orchestrator/successor/coordinator`,
 	}},
 	{"orchestrator-inputs", "config database mirror orchestrator postgres prediction shadow sql/engine", []string{
 		`agent/orchestrator/inputs agent/orchestrator/masking/rules`,

@@ -30,8 +30,8 @@ import (
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/agent/postgres"
 	"foreshadow/cluster"
@@ -85,7 +85,7 @@ func (a *Agent) openCluster() (err error) {
 		return err
 	}
 	a.closers = append(a.closers, a.cluster.Close)
-	a.successors.Join(governance.Agents{Node: a.cluster}, func() []succession.Partner { return a.views.Partners() })
+	a.successors.Join(governance.Agents{Node: a.cluster}, func() []coordinator.Partner { return a.views.Partners() })
 	a.masker = rules.New(rules.Options{Settings: a.settings, Governance: a.cluster.Local, Databases: a.databases, Log: a.log})
 	a.webhook = governance.NewWebhook(c.Webhook, a.cluster, a.log)
 	return nil
@@ -271,7 +271,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		CloudNativePG: s.Successor.CloudNativePG, Kubeconfig: s.Instances.Kubeconfig,
 		Patroni: s.Successor.Patroni, Limit: s.Successor.Limit, Log: a.log, PatroniTLS: switchover.TLSFiles{
 			CA: s.Successor.PatroniCAFile, Cert: s.Successor.PatroniCertFile, Key: s.Successor.PatroniKeyFile}}
-	if a.successors, err = succession.Open(ctx, succession.Options{Keeper: keeper, Switcher: switcher}); err == nil {
+	if a.successors, err = coordinator.Open(ctx, coordinator.Options{Keeper: keeper, Switcher: switcher}); err == nil {
 		a.closers = append(a.closers, a.successors.Close)
 	}
 	return err

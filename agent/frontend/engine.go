@@ -19,7 +19,7 @@ import (
 	"foreshadow/agent/orchestrator/rehearse/drill"
 	"foreshadow/agent/orchestrator/rehearse/load"
 	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
@@ -204,7 +204,7 @@ type Instances struct {
 	Logins       login.Logins
 	Mirror       *mirror.Mirror
 	Orchestrator *orchestrator.Orchestrator
-	Successors   *succession.Service
+	Successors   *coordinator.Service
 }
 
 // Exists reports whether an instance or a successor has the name.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 )
@@ -20,7 +20,7 @@ func (v Views) sharers() []fleetAgent {
 }
 
 // Partners returns the agents that report successors of this agent's primary, or that are about to.
-func (v Views) Partners() (all []succession.Partner) {
+func (v Views) Partners() (all []coordinator.Partner) {
 	const reportDelay = time.Minute
 	busy := map[string]bool{}
 	for _, r := range v.o.Cluster.Local.Recent() {
@@ -30,7 +30,7 @@ func (v Views) Partners() (all []succession.Partner) {
 	}
 	for _, a := range v.sharers() {
 		if len(a.Successors) > 0 || busy[a.ID] {
-			all = append(all, succession.Partner{Agent: a.ID, Reporting: a.Reporting, Successors: a.Successors})
+			all = append(all, coordinator.Partner{Agent: a.ID, Reporting: a.Reporting, Successors: a.Successors})
 		}
 	}
 	return all

@@ -20,7 +20,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
@@ -40,7 +40,7 @@ type ViewsOptions struct {
 	Masker     rules.Masker
 	Policies   *policy.Runner
 	Notices    *notice.Sender
-	Successors *succession.Service
+	Successors *coordinator.Service
 	Metrics    prometheus.Gatherer
 }
 

@@ -11,8 +11,8 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -22,7 +22,7 @@ import (
 type ExecutorOptions struct {
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
-	Successors *succession.Service
+	Successors *coordinator.Service
 	Rehearsals *rehearse.Runner
 	Snapshots  *snapshots.Keeper
 	Erasures   *erasure.Service

@@ -19,7 +19,7 @@ import (
 	"foreshadow/agent/orchestrator/masking/rules"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/predict"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -32,7 +32,7 @@ type PlannerOptions struct {
 	Cluster    *cluster.Node
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
-	Successors *succession.Service
+	Successors *coordinator.Service
 	Rehearsals *rehearse.Runner
 	Snapshots  *snapshots.Keeper
 	Erasures   *erasure.Service

@@ -13,8 +13,8 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/predict"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -27,7 +27,7 @@ type ReconcilerOptions struct {
 	Cluster           *cluster.Node
 	Databases         *database.Set
 	Instances         *orchestrator.Orchestrator
-	Successors        *succession.Service
+	Successors        *coordinator.Service
 	Snapshots         *snapshots.Keeper
 	RequireActivation bool
 	Log               *slog.Logger

@@ -13,8 +13,8 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/inputs"
-	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )
@@ -100,7 +100,7 @@ func TestDropUnknown(t *testing.T) {
 	}
 	defer func() { _ = keeper.Close() }()
 	d := NewReconciler(ReconcilerOptions{Cluster: n, Instances: instances,
-		Successors: &succession.Service{Keeper: keeper}, Log: log})
+		Successors: &coordinator.Service{Keeper: keeper}, Log: log})
 	there := func() (out string) {
 		for _, name := range []string{"building", "lost", "failed", "last_copy"} {
 			if instances.Exists(name) || keeper.Exists(name) {

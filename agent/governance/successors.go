@@ -6,8 +6,8 @@ import (
 	"net"
 	"slices"
 
-	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -76,7 +76,7 @@ func (e *Executor) dropFormer(ctx context.Context, name string) error {
 // host can stop it, so the request targets the agent that the client connected to, even if that agent relays the session.
 func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver, via string) (switchover.Plan, error) {
 	q.Kind, q.Target.Name, q.Target.Agent = state.SwitchOver, st.Name, via
-	planned, err := p.o.Successors.PlanSwitchOn(ctx, via, succession.SwitchRequest{Name: st.Name, Params: st.Params.Map()})
+	planned, err := p.o.Successors.PlanSwitchOn(ctx, via, coordinator.SwitchRequest{Name: st.Name, Params: st.Params.Map()})
 	plan := planned.Plan
 	switch {
 	case plan.Manager != "":

@@ -19,7 +19,7 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/pgwire"
 	"foreshadow/sql/sqlerr"
@@ -33,7 +33,7 @@ type Options struct {
 	Mirror          *mirror.Mirror
 	Cluster         *cluster.Node
 	Instances       *orchestrator.Orchestrator
-	Successors      *succession.Service
+	Successors      *coordinator.Service
 	Policies        *policy.Runner
 	Notices         *notice.Sender
 	Audit           *audit.Trail

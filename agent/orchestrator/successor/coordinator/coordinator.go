@@ -1,6 +1,6 @@
-// Package succession joins the keeper of successors with the switchover, so that an interrupted switchover is resolved
+// Package coordinator joins the keeper of successors with the switchover, so that an interrupted switchover is resolved
 // before successors are maintained. The agent runs it, and governance calls it for approved requests.
-package succession
+package coordinator
 
 import (
 	"context"
