@@ -1,0 +1,35 @@
+// Package pacetest is the one place where tests poll for a condition. Only tests import it.
+package pacetest
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"foreshadow/cluster/pace"
+)
+
+// timeout is generous, because it only ends a test that has already failed, and the host may be busy.
+const timeout = 3 * time.Minute
+
+// Eventually polls until condition is true, and fails the test after a timeout. The description completes the sentence
+// "timed out waiting until ...". It must be called from the test's goroutine.
+func Eventually(t testing.TB, description string, condition func() bool) {
+	t.Helper()
+	Within(t, timeout, description, condition)
+}
+
+// Within is Eventually with a timeout of the caller's choice.
+func Within(t testing.TB, timeout time.Duration, description string, condition func() bool) {
+	t.Helper()
+	// The test's own context has already ended when its cleanup functions run.
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+
+	for range pace.Backoff(ctx, time.Millisecond, 20*time.Millisecond) {
+		if condition() {
+			return
+		}
+	}
+	t.Fatalf("timed out after %v waiting until %s", timeout, description)
+}
