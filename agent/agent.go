@@ -123,6 +123,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	// Clients are stopped first, because their statements need the other components.
 	inner, stopInner := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopInner()
+
 	parts, inner := errgroup.WithContext(inner)
 	s := a.settings
 	r := governance.NewReconciler(governance.ReconcilerOptions{Cluster: a.cluster, Databases: a.databases,
@@ -141,6 +142,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"logins":       func(ctx context.Context) error { return a.logins.Poll(ctx, a.wire.TerminateUser) },
 		"members":      func(ctx context.Context) error { return r.Bootstrap(ctx, a.options.Users) },
 	})
+
 	clients, outer := errgroup.WithContext(ctx)
 	clients.Go(func() error { return a.wire.Run(outer) })
 	if a.console != nil {
@@ -154,6 +156,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			return nil
 		}
 	})
+
 	err := clients.Wait()
 	stopInner()
 	partsErr := parts.Wait()

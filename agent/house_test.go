@@ -156,12 +156,14 @@ func TestHouse(t *testing.T) {
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
+
 	all, missing := places(), places()
 	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
 		var p build.Package
 		if err := dec.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
+
 		name := strings.TrimPrefix(p.ImportPath, "foreshadow/")
 		delete(missing, name)
 		_, production := all[name]
@@ -173,6 +175,7 @@ func TestHouse(t *testing.T) {
 		case production && p.Doc == "":
 			t.Errorf("package %s has no package comment", name)
 		}
+
 		for _, path := range p.Imports {
 			for module, dirs := range owners {
 				if strings.HasPrefix(path, module) && !slices.ContainsFunc(dirs, func(d string) bool { return within(name, d) }) {
@@ -219,6 +222,7 @@ func TestHouseSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var lines, methods, dirs int
 	for _, e := range entries {
 		if e.IsDir() {
@@ -232,6 +236,7 @@ func TestHouseSize(t *testing.T) {
 			methods += bytes.Count(text, []byte("\nfunc (a *Agent) "))
 		}
 	}
+
 	if lines > maxLines || methods > maxMethods || dirs > maxDirs {
 		t.Errorf("agent/ has %d lines, %d methods of Agent and %d directories; the limits are %d, %d and %d",
 			lines, methods, dirs, maxLines, maxMethods, maxDirs)

@@ -73,6 +73,7 @@ func (a *Agent) openCluster() (err error) {
 		},
 		Executor: governance.NewExecutor(governance.ExecutorOptions{Databases: a.databases, Instances: a.instances,
 			Successors: a.successors, Rehearsals: a.rehearser, Snapshots: a.snapshots, Erasures: a.erasures})}
+
 	for _, p := range c.Peers {
 		id, addr, _ := strings.Cut(p, "=")
 		o.Peers = append(o.Peers, raftnode.Peer{ID: id, Addr: addr})
@@ -81,6 +82,7 @@ func (a *Agent) openCluster() (err error) {
 		o.Listen = c.Listen
 		o.TLS = &raftnode.TLS{Cluster: c.Name, CertFile: c.CertFile, KeyFile: c.KeyFile, CAFile: c.CAFile}
 	}
+
 	if a.cluster, err = cluster.New(o); err != nil {
 		return err
 	}
@@ -144,6 +146,7 @@ func (a *Agent) openInstances() (err error) {
 	if err != nil {
 		return err
 	}
+
 	limit, _ := config.ParseSize(s.Server.Memory) // 0 for auto, which leaves the choice to the orchestrator
 	cluster := sync.OnceValues(func() (*kubernetes.Cluster, error) { return openKubernetes(s, a.dir("instances"), a.log) })
 	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
@@ -167,12 +170,14 @@ func (a *Agent) openInstances() (err error) {
 	if err != nil {
 		return err
 	}
+
 	a.closers = append(a.closers, a.instances.Close)
 	if s.Instances.Backend == "kubernetes" {
 		if _, err := cluster(); err != nil {
 			return fmt.Errorf("instances.backend is kubernetes: %w", err)
 		}
 	}
+
 	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
 		Rebuild: a.instances.Rebuild, UpgradeBin: s.Instances.UpgradeBin, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
@@ -199,12 +204,14 @@ func openKubernetes(settings *config.Settings, dir string, log *slog.Logger) (*k
 	if err != nil {
 		return nil, err
 	}
+
 	bin := settings.Server.PGBin
 	if bin == "" {
 		if bin, err = postgres.FindBinDir(); err != nil {
 			return nil, err
 		}
 	}
+
 	major, err := postgres.Major(bin)
 	if err != nil {
 		return nil, err
@@ -213,6 +220,7 @@ func openKubernetes(settings *config.Settings, dir string, log *slog.Logger) (*k
 	if err != nil {
 		return nil, err
 	}
+
 	operator := s.Operator
 	if operator == "none" {
 		operator = ""
@@ -253,6 +261,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 	if err := cmp.Or(err, badKeep, badRate); err != nil {
 		return err
 	}
+
 	keeper := successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen, Excludes: len(s.Source.Exclude) > 0,
 		BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, DSN: dsn, WALKeep: keep, Rate: rate,
 		Predicted: func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error) {
@@ -266,6 +275,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 			a.notices.Send(notice.Notice{Topic: "successor", Object: name, Subject: subject, Text: text,
 				Statement: "SELECT item, found, needed FROM foreshadow.successors WHERE NOT ok"})
 		}, Log: a.log}
+
 	switcher := switchover.Options{Dir: a.dir("switchover"), DSN: dsn, Slots: a.captureSlots,
 		Stop: s.Successor.Stop, Start: s.Successor.Start, Clients: s.Successor.Clients, Pooler: s.Successor.Pooler,
 		CloudNativePG: s.Successor.CloudNativePG, Kubeconfig: s.Instances.Kubeconfig,

@@ -22,6 +22,7 @@ func TestRevivesPrimary(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "lock"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	folder := filepath.Join(dir, "successors", "next")
 	if err := os.Mkdir(filepath.Dir(folder), 0o755); err != nil {
 		t.Fatal(err)
@@ -29,6 +30,7 @@ func TestRevivesPrimary(t *testing.T) {
 	if err := os.Symlink(filepath.Dir(primary.Dir()), folder); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, state := range []string{"primary", "building"} { // also one that was promoted when it should be built anew
 		if err := primary.Stop(t.Context()); err != nil { // with its host, whose present life the record does not name
 			t.Fatal(err)
