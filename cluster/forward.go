@@ -141,7 +141,8 @@ func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 	}
 
 	unknown, full := false, false
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
+	backoff := pace.Backoff{First: 10 * time.Millisecond, Max: 500 * time.Millisecond}
+	for attempt := 1; ; attempt++ {
 		change := l.raft.LeaderChange()
 		try, cancel := context.WithTimeout(ctx, attemptTimeout)
 		a, err := l.askOnce(try, q)
@@ -165,7 +166,7 @@ func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 		l.log.Debug("retrying a request to the leader", "ask", q.Ask, "error", err)
 		select {
 		case <-change:
-		case <-time.After(pause):
+		case <-time.After(backoff.Pause(attempt)):
 		case <-ctx.Done():
 			if full && !unknown { // no other agent took over
 				return a, errFull

@@ -8,10 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -22,13 +21,13 @@ type Webhook struct {
 	cluster    *cluster.Node
 	log        *slog.Logger
 	failed     atomic.Int64
-	backoff    backoff.BackOff
+	backoff    pace.Backoff
 	retryLimit time.Duration // retry limit per change
 }
 
 // NewWebhook returns a Webhook. If url is empty, it posts nothing.
 func NewWebhook(url string, node *cluster.Node, log *slog.Logger) *Webhook {
-	return &Webhook{url: url, cluster: node, log: log, backoff: post.Pauses(), retryLimit: time.Hour}
+	return &Webhook{url: url, cluster: node, log: log, backoff: post.Backoff, retryLimit: time.Hour}
 }
 
 // Failures counts the changes that could not be delivered.

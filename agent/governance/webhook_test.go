@@ -10,8 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -34,7 +33,8 @@ func TestWebhook(t *testing.T) {
 	}))
 	defer server.Close()
 
-	w := Webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), backoff: &backoff.ConstantBackOff{Interval: time.Millisecond},
+	w := Webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler),
+		backoff:    pace.Backoff{First: time.Millisecond, Max: time.Millisecond},
 		retryLimit: 20 * time.Second}
 	r := state.Request{ID: 7, Kind: state.CreateInstance, Phase: state.Pending, Proposer: "analyst",
 		Target:    state.Target{Agent: "a1", Name: "<!channel> @all `x"},

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
@@ -45,14 +44,12 @@ func (in *info) readPrimary(
 // canceled and retried with backoff. The allowed wait grows with each attempt, so that the copy succeeds even if the
 // primary's schema changes constantly.
 func withLockRetry(ctx context.Context, o Options, read func(dumping context.Context, dumper Options) error) error {
-	pause := &backoff.ExponentialBackOff{
-		InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 1.7, MaxInterval: 15 * time.Second,
-	}
-	pause.Reset()
 	guard := yield.New(func(ctx context.Context) (*pgx.Conn, error) { return connect(ctx, o, o.Databases[0]) })
 	defer guard.Close(context.WithoutCancel(ctx))
 
-	for lockWait := time.Duration(0); ; lockWait = min(2*lockWait+25*time.Millisecond, maxLockWait) {
+	var lockWait time.Duration
+	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 15 * time.Second, Factor: 1.7, Jitter: 0.5}
+	for range backoff.Attempts(ctx) {
 		dumping, name, release := guard.Hold(ctx, "foreshadow dump", lockWait)
 		dumper := o
 		dumper.SourceDSN = conninfo.With(o.SourceDSN, "application_name", name)
@@ -65,10 +62,9 @@ func withLockRetry(ctx context.Context, o Options, read func(dumping context.Con
 			return err
 		}
 		o.Log.Debug("the application waited for a lock of pg_dump; trying again", "allowed_wait", lockWait.String())
-		if !pace.Sleep(ctx, pause.NextBackOff()) {
-			return ctx.Err()
-		}
+		lockWait = min(2*lockWait+25*time.Millisecond, maxLockWait)
 	}
+	return ctx.Err()
 }
 
 // describe records the source, with a warning for each known difference from the primary.

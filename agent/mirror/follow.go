@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 )
@@ -30,8 +28,8 @@ const (
 
 // follow builds the first copy if there is none, rebuilds it after schema changes, and restarts a server that died.
 func (m *Mirror) follow(ctx context.Context) error {
-	retry := backoff.NewExponentialBackOff()
-	retry.InitialInterval, retry.MaxInterval = 200*time.Millisecond, 15*time.Second
+	backoff := pace.Backoff{First: 200 * time.Millisecond, Max: 15 * time.Second, Factor: 1.5, Jitter: 0.5}
+	failures := 0
 	var w watcher
 	defer w.close()
 	defer w.releaseWaiters()
@@ -67,14 +65,15 @@ func (m *Mirror) follow(ctx context.Context) error {
 		if err != nil {
 			w.close()
 			w.hinted = true // a change may still have to be copied
-			next = time.Now().Add(retry.NextBackOff())
+			failures++
+			next = time.Now().Add(backoff.Pause(failures))
 			if ctx.Err() == nil {
 				m.opts.Log.Warn("could not read the primary's schema; trying again", "error", err, "serving", g != nil)
 			}
 			continue
 		}
 		m.checked.Store(time.Now().UnixNano())
-		retry.Reset()
+		failures = 0
 		next = began.Add(max(m.opts.Poll, spent*checkShare))
 	}
 }

@@ -73,8 +73,10 @@ func (m Masking) masker(ctx context.Context, c InstanceConfig) (*masking.Masker,
 	if m != nil {
 		options := masking.Options{Mode: approved.Mode, Reason: approved.Reason}
 		now, err := m.plan(ctx, c.Source, options)
-		for pause := time.Second; sqlerr.Code(err) == sqlerr.CannotConnectNow && pause < time.Minute; pause *= 2 {
-			if !pace.Sleep(ctx, pause) {
+		const maxRetries = 6
+		backoff := pace.Backoff{First: time.Second, Max: time.Minute}
+		for failures := 1; sqlerr.Code(err) == sqlerr.CannotConnectNow && failures <= maxRetries; failures++ {
+			if !pace.Sleep(ctx, backoff.Pause(failures)) {
 				return nil, ctx.Err()
 			}
 			now, err = m.plan(ctx, c.Source, options)

@@ -190,7 +190,7 @@ func (r *Runner) Run(ctx context.Context) error {
 			failures = 0
 		} else if ctx.Err() == nil {
 			failures++
-			due = now.Add(pace.RetryPause(failures, min(r.o.Interval, time.Minute)))
+			due = now.Add(pace.Backoff{First: 5 * time.Second, Max: min(r.o.Interval, time.Minute)}.Pause(failures))
 			r.o.Log.Warn("could not renew forecasts", "error", err, "retry_at", due)
 		}
 	}

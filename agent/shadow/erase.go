@@ -122,7 +122,8 @@ func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Sele
 			progress(phase)
 		}
 		began := time.Now()
-		for range pace.Backoff(ctx, 100*time.Millisecond, 30*time.Second) {
+		backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 30 * time.Second}
+		for range backoff.Attempts(ctx) {
 			if ctx.Err() != nil {
 				return
 			}

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"runtime"
-	"syscall"
 	"time"
 )
 
@@ -36,16 +34,6 @@ func After(d time.Duration) <-chan time.Time {
 		d = now.Add(d).Round(grid).Sub(now)
 	}
 	return time.After(d)
-}
-
-// Nap blocks the thread for a short time, precisely and without waking other threads. A Go timer takes at least a
-// millisecond, and the agent's timer slack adds another.
-func Nap(d time.Duration) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(d/4), 0)
-	_ = syscall.Nanosleep(new(syscall.NsecToTimespec(d.Nanoseconds())), nil)         // a signal may end it early
-	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, 0, 0) // restore the default
 }
 
 // Wake leaves a token in a channel of capacity one, unless it already has one.
@@ -78,16 +66,6 @@ func ticks(ctx context.Context, interval time.Duration, immediately bool) iter.S
 			case <-ctx.Done():
 				return
 			}
-		}
-	}
-}
-
-// Backoff runs a loop immediately, even if ctx has ended, and then repeats it until ctx ends. The pause between
-// iterations doubles from first to longest.
-func Backoff(ctx context.Context, first, longest time.Duration) func(yield func() bool) {
-	return func(yield func() bool) {
-		for pause := first; yield() && Sleep(ctx, pause); {
-			pause = min(2*pause, longest)
 		}
 	}
 }

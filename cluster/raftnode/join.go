@@ -49,7 +49,8 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 	}
 
 	logged, ids := "", n.net.sample()
-	for range pace.Backoff(ctx, n.opts.Heartbeat/4, n.opts.Heartbeat/4*time.Duration(max(1, len(group)/2))) {
+	backoff := pace.Backoff{First: n.opts.Heartbeat / 4, Max: n.opts.Heartbeat / 4 * time.Duration(max(1, len(group)/2))}
+	for range backoff.Attempts(ctx) {
 		replies, failed := n.survey(ctx, ids)
 		if all := n.net.agents(); len(ids) < len(all) && !replies[ids[0]].hasHistory(group) {
 			ids = all
@@ -168,7 +169,8 @@ func (n *Node) catchUp(ctx context.Context) {
 // retryWithLeader repeats an RPC to the current leader until enough accepts the reply or ctx ends.
 func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
 	logged := ""
-	for range pace.Backoff(ctx, n.opts.Heartbeat/8, 5*time.Second) {
+	backoff := pace.Backoff{First: n.opts.Heartbeat / 8, Max: 5 * time.Second}
+	for range backoff.Attempts(ctx) {
 		leader, ids := n.Leader(), n.net.sample()
 		if leader != "" && leader != n.opts.ID {
 			ids = nil

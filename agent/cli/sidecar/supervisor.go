@@ -44,7 +44,7 @@ func Supervise(ctx context.Context, o Options) {
 	signal.Notify(discarded, syscall.SIGHUP, syscall.SIGQUIT)
 	defer signal.Stop(discarded)
 
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
+	for failures := 1; ctx.Err() == nil; failures++ {
 		started := time.Now()
 		reason := o.runAgent(ctx)
 		if ctx.Err() != nil {
@@ -52,8 +52,9 @@ func Supervise(ctx context.Context, o Options) {
 		}
 
 		if time.Since(started) > stableAfter {
-			pause = firstPause
+			failures = 1
 		}
+		pause := pace.Backoff{First: firstPause, Max: longestPause}.Pause(failures)
 		o.Log.Warn("the agent has stopped and will be restarted", "reason", reason, "pause", pause.String())
 		pace.Sleep(ctx, pause)
 	}

@@ -66,7 +66,7 @@ func Open(o Options) (*Trail, error) {
 		}
 		s := &sender{to: to, logs: []source{decisions(o.Decisions, o.Agent), refusals(r, o.Agent)},
 			file: filepath.Join(o.Dir, kind.name+".json"), log: o.Log.With("receiver", kind.name),
-			pollInterval: time.Second, pauses: post.Pauses(), sent: map[string]uint64{}}
+			pollInterval: time.Second, backoff: post.Backoff, sent: map[string]uint64{}}
 		if err := durable.ReadJSON(s.file, &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("read the audit trail offsets: %w", err)
 		}

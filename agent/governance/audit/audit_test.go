@@ -18,9 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -64,7 +63,7 @@ func start(t *testing.T, o Options) (*Trail, func()) {
 		t.Fatal(err)
 	}
 	for _, s := range trail.senders {
-		s.pollInterval, s.pauses = time.Millisecond, &backoff.ConstantBackOff{Interval: time.Millisecond}
+		s.pollInterval, s.backoff = time.Millisecond, pace.Backoff{First: time.Millisecond, Max: time.Millisecond}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
@@ -33,7 +31,7 @@ type sender struct {
 	log  *slog.Logger
 
 	pollInterval time.Duration
-	pauses       backoff.BackOff
+	backoff      pace.Backoff
 
 	mu   sync.Mutex
 	sent map[string]uint64 // last delivered entry of each log, by offset key
@@ -43,7 +41,7 @@ type sender struct {
 func (s *sender) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		more := false
-		post.Retry(ctx, s.pauses, nil, func() (delivered, done bool) {
+		post.Retry(ctx, s.backoff, nil, func() (delivered, done bool) {
 			var err error
 			if more, err = s.round(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("could not forward the audit trail", "behind", s.behind(), "error", err)

@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/pace"
 )
 
 // triesInOrder is the number of attempts, a few minutes' worth, during which a notice blocks later ones for the same
@@ -21,10 +20,10 @@ type receiver interface {
 
 // outlet is a receiver with its own retry schedule.
 type outlet struct {
-	name   string
-	to     receiver
-	wake   chan struct{} // signals a new notice
-	pauses backoff.BackOff
+	name    string
+	to      receiver
+	wake    chan struct{} // signals a new notice
+	backoff pace.Backoff
 }
 
 // Run delivers notices until ctx is canceled.
@@ -53,7 +52,7 @@ func (s *Sender) serve(ctx context.Context, o outlet) {
 		return arrived > 0, left == 0
 	}
 	for ctx.Err() == nil {
-		post.Retry(ctx, o.pauses, o.wake, attempt)
+		post.Retry(ctx, o.backoff, o.wake, attempt)
 		select {
 		case <-o.wake:
 		case <-ctx.Done():

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"foreshadow/cluster/pace"
 )
 
 // hostile is what a user may have written.
@@ -32,7 +32,7 @@ func start(t *testing.T, o Options) (*Sender, func()) {
 		t.Fatal(err)
 	}
 	for i := range s.outlets {
-		s.outlets[i].pauses = &backoff.ConstantBackOff{Interval: time.Millisecond}
+		s.outlets[i].backoff = pace.Backoff{First: time.Millisecond, Max: time.Millisecond}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})

@@ -55,7 +55,7 @@ func New(o Options) (*Sender, error) {
 		if err != nil {
 			return nil, fmt.Errorf("notices.%s: %w", kind.name, err)
 		}
-		s.outlets = append(s.outlets, outlet{kind.name, to, make(chan struct{}, 1), post.Pauses()})
+		s.outlets = append(s.outlets, outlet{kind.name, to, make(chan struct{}, 1), post.Backoff})
 	}
 
 	var err error

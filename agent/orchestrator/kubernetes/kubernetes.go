@@ -239,7 +239,8 @@ func (c *Cluster) Remove(ctx context.Context, instance string) error {
 // poll calls done until it returns true or a permanent error. The delay between calls doubles up to one second.
 func poll(ctx context.Context, done func() (bool, error)) error {
 	var err error
-	for range pace.Backoff(ctx, 50*time.Millisecond, time.Second) {
+	backoff := pace.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+	for range backoff.Attempts(ctx) {
 		var ok bool
 		if ok, err = done(); ok || err != nil && !api.IsTransient(err) {
 			break

@@ -69,7 +69,8 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 		if s.record.Built {
 			clear = k.clear
 			s.failures++
-			retryAt = k.opts.Now().Add(pace.CostlyRetryPause(s.failures, k.opts.Now().Sub(began), maxRetryDelay))
+			backoff := pace.Backoff{First: max(5*time.Second, k.opts.Now().Sub(began)), Max: maxRetryDelay}
+			retryAt = k.opts.Now().Add(backoff.Pause(s.failures))
 		}
 		if left := clear(clearing, s); left != nil {
 			k.opts.Log.Warn("could not clean up a successor; will retry later", "successor", name, "error", left)

@@ -104,7 +104,8 @@ func (l *load) end(sessions []*session) {
 	sessions = slices.DeleteFunc(slices.Clone(sessions), func(s *session) bool { return s == nil }) // failed to open
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
-	for range pace.Backoff(ctx, time.Millisecond, 50*time.Millisecond) {
+	backoff := pace.Backoff{First: time.Millisecond, Max: 50 * time.Millisecond}
+	for range backoff.Attempts(ctx) {
 		var left int
 		err := l.watch.QueryRow(ctx, endSQL, l.name).Scan(&left)
 		if err != nil { // the watch role may not terminate sessions, so cancel their statements

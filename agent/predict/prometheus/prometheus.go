@@ -18,8 +18,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
@@ -136,9 +134,7 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 	from, to := c.o.From.Truncate(s.Step), c.o.To.Truncate(s.Step)
 	most, query := chunkSteps*s.Step, s.text(&c.o)
 	chunk, failed := most, 0
-	wait := &backoff.ExponentialBackOff{InitialInterval: c.o.Retry, RandomizationFactor: 0.2, Multiplier: 3,
-		MaxInterval: 30 * time.Second}
-	wait.Reset()
+	backoff := pace.Backoff{First: c.o.Retry, Max: 30 * time.Second, Factor: 3, Jitter: 0.2}
 	for at := from; at.Before(to); {
 		end := at.Add(chunk)
 		if end.After(to) {
@@ -154,7 +150,7 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 				continue
 			}
 			failed++
-			if !pace.Sleep(ctx, wait.NextBackOff()) {
+			if !pace.Sleep(ctx, backoff.Pause(failed)) {
 				return n, ctx.Err()
 			}
 			continue
@@ -171,7 +167,6 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 		}
 		n, at = n+len(samples), end
 		chunk, failed = min(2*chunk, most), 0
-		wait.Reset()
 		c.o.Progress(Progress{Series: s.Name, Done: at.Sub(from), Total: to.Sub(from), Values: n})
 	}
 	return n, nil

@@ -76,7 +76,7 @@ func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 		c.fails = 0
 	} else {
 		c.fails++
-		wait = pace.RetryPause(c.fails, max(maxBackoff, c.every))
+		wait = retryPause(c.fails, max(maxBackoff, c.every))
 	}
 	if rest := min(20*took, maxBackoff); took > slow && rest > wait {
 		wait = rest
@@ -88,4 +88,11 @@ func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 	c.delayed = c.fails > 0 || wait > c.every
 	c.due = b.at.Add(wait - min(wait, c.every)/10) // tolerate a slightly early tick
 	s.recordOutcome(c.name, err, b.at.Add(wait))
+}
+
+const minBackoff = 5 * time.Second
+
+// retryPause returns the pause after a number of consecutive failures of a reading.
+func retryPause(failures int, longest time.Duration) time.Duration {
+	return pace.Backoff{First: minBackoff, Max: longest}.Pause(failures)
 }

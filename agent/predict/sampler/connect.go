@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/cluster/pace"
 )
 
 // session configures the sampler's only connection: read-only, with short lock and statement timeouts.
@@ -43,7 +42,7 @@ func (s *Sampler) connect(ctx context.Context) bool {
 	if err != nil {
 		s.conn = nil
 		s.connectErr++
-		s.connectAt = now.Add(pace.RetryPause(s.connectErr, time.Minute))
+		s.connectAt = now.Add(retryPause(s.connectErr, time.Minute))
 		if ctx.Err() == nil {
 			s.recordOutcome(allReadings, errors.Join(errNoSession, err), s.connectAt)
 		}

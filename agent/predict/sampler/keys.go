@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/cluster/pace"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/quote"
 )
@@ -142,7 +141,7 @@ func (s *Sampler) renewLookUp(ctx context.Context, k *key, before lookUp, at tim
 
 	if found.err != nil {
 		found.fails = before.fails + 1
-		found.due = at.Add(pace.RetryPause(found.fails, lookupInterval))
+		found.due = at.Add(retryPause(found.fails, lookupInterval))
 	}
 	return found
 }

@@ -240,9 +240,10 @@ func (st *statements) scheduleTexts(at time.Time, took time.Duration, err error)
 	st.textFails++
 	switch {
 	case took > slow:
-		st.textsErr, st.textsAt = errSlow, at.Add(pace.CostlyRetryPause(st.textFails, 20*took, maxTextsPause))
+		backoff := pace.Backoff{First: max(minBackoff, 20*took), Max: maxTextsPause}
+		st.textsErr, st.textsAt = errSlow, at.Add(backoff.Pause(st.textFails))
 	case err != nil:
-		st.textsErr, st.textsAt = err, at.Add(pace.RetryPause(st.textFails, maxBackoff))
+		st.textsErr, st.textsAt = err, at.Add(retryPause(st.textFails, maxBackoff))
 	default:
 		st.textFails = 0
 	}

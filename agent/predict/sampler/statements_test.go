@@ -15,7 +15,6 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
-	"foreshadow/cluster/pace"
 	"foreshadow/forecast/series"
 )
 
@@ -214,7 +213,7 @@ func TestBackoffGrowsAndEnds(t *testing.T) {
 	t.Parallel()
 	last := time.Duration(0)
 	for fails := range 50 {
-		d := pace.RetryPause(fails, maxBackoff)
+		d := retryPause(fails, maxBackoff)
 		if d < last || d > maxBackoff {
 			t.Fatalf("after %d failures: %v", fails, d)
 		}

@@ -14,16 +14,18 @@ import (
 
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/result"
 )
 
 type failure struct {
 	err   error
-	pause time.Duration // backoff, because each attempt writes the whole history
+	count int // consecutive failures
 	next  time.Time
 }
 
-const longestPause = time.Hour
+// checkpointBackoff is long, because each attempt writes the whole history.
+var checkpointBackoff = pace.Backoff{First: 5 * time.Second, Max: time.Hour}
 
 // A purge rewrites the whole history, so files may keep expired data for long, unless the disk is nearly full.
 const (
@@ -55,11 +57,12 @@ func (a *Archive) CheckpointIfDue(ctx context.Context) {
 			a.failed.Store(nil)
 			return
 		}
-		pause := 5 * time.Second
+		count := 1
 		if last != nil {
-			pause = min(2*last.pause, longestPause)
+			count += last.count
 		}
-		a.failed.Store(&failure{err, pause, time.Now().Add(pause)})
+		pause := checkpointBackoff.Pause(count)
+		a.failed.Store(&failure{err, count, time.Now().Add(pause)})
 		a.Log.Warn("could not write a checkpoint of the shadow; its segments are kept until a retry succeeds",
 			"error", err, "pause", pause)
 	})

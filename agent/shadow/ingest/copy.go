@@ -113,7 +113,7 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 			}
 			break
 		}
-		pace.Sleep(ctx, capture.FirstWait<<futile)
+		pace.Sleep(ctx, pace.Backoff{First: capture.FirstWait, Max: yieldPause}.Pause(futile+1))
 	}
 	return left, err
 }

@@ -16,8 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
@@ -147,13 +145,12 @@ var errRestart = errors.New("a table has to be copied")
 
 // Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
 func (g *Ingest) Run(ctx context.Context) error {
-	wait := &backoff.ExponentialBackOff{InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.3,
-		Multiplier: 2, MaxInterval: 10 * time.Second}
-	wait.Reset()
 	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "starting", "", "", 0 })
 	defer g.progress.update(func(s *Status) { s.State = stopped })
 	defer g.o.Source.Close(context.WithoutCancel(ctx))
 
+	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second, Jitter: 0.3}
+	failures := 0
 	for {
 		began := g.Status()
 		broken, err := g.limits.run(ctx, g.session)
@@ -177,8 +174,9 @@ func (g *Ingest) Run(ctx context.Context) error {
 		}
 		progress := now.Received > began.Received || now.Changes > began.Changes
 		if progress {
-			wait.Reset()
+			failures = 0
 		}
+		failures++
 
 		why := g.explain(ctx)
 		g.progress.update(func(s *Status) {
@@ -188,7 +186,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 			}
 		})
 		g.o.Log.Warn("capture failed; retrying", "error", err)
-		if !pace.Sleep(ctx, wait.NextBackOff()) {
+		if !pace.Sleep(ctx, backoff.Pause(failures)) {
 			return nil
 		}
 	}

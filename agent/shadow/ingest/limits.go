@@ -216,8 +216,8 @@ const firstPause = 15 * time.Second
 
 // pause backs off, from firstPause to an hour, after a copy exceeded the budget. No slot retains WAL during the pause.
 func (l *limits) pause(ctx context.Context) {
-	pause := min(firstPause<<min(l.overruns, 10), time.Hour)
 	l.overruns++
+	pause := pace.Backoff{First: firstPause, Max: time.Hour}.Pause(l.overruns)
 	text := "initial copy exceeded source.wal-budget; raise the budget, or do not capture the table; the next attempt " +
 		"is at " + time.Now().Add(pause).UTC().Format(time.RFC3339)
 	l.progress.update(func(s *Status) { s.State, s.Message = "paused", text })
@@ -231,7 +231,8 @@ func (l *limits) dropSlot(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	for range pace.Backoff(ctx, 100*time.Millisecond, 10*time.Second) {
+	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second}
+	for range backoff.Attempts(ctx) {
 		slot, err := l.o.Source.SlotState(ctx)
 		if err == nil && slot.Confirmed > l.progress.now().Received { // another agent may have taken over
 			err = l.o.Confirm(ctx)

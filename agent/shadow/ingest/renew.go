@@ -184,7 +184,7 @@ func (u *unstreamed) pauseAfterRead(oid uint32, took time.Duration) time.Duratio
 
 // pauseAfterTimeouts quadruples with each timeout, because every attempt occupies the primary for renewHold.
 func pauseAfterTimeouts(count int, longest time.Duration) time.Duration {
-	return pace.RetryPause(2*count-1, longest)
+	return pace.Backoff{First: 5 * time.Second, Max: longest, Factor: 4}.Pause(count)
 }
 
 // renew rereads a table if always is set or its counters have changed. Only one table is read at a time.

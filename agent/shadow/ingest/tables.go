@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 )
 
 // tables tracks which tables cannot be captured, and which can be copied now without missing a change.
@@ -145,8 +146,8 @@ func (t *tables) copyDue(oids []uint32) bool {
 func (t *tables) fail(oid uint32, f fault, after time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n := t.faults[oid].times
-	f.times, f.until = n+1, time.Now().Add(min(after<<min(n, 10), time.Hour))
+	f.times = t.faults[oid].times + 1
+	f.until = time.Now().Add(pace.Backoff{First: after, Max: time.Hour}.Pause(f.times))
 	t.faults[oid] = f
 }
 

@@ -142,7 +142,8 @@ const reachWait = 5 * time.Second
 func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 	began := time.Now()
 	defer g.flushSoon(ctx).Stop()
-	for range pace.Backoff(ctx, 20*time.Millisecond, 250*time.Millisecond) {
+	backoff := pace.Backoff{First: 20 * time.Millisecond, Max: 250 * time.Millisecond}
+	for range backoff.Attempts(ctx) {
 		s, stored := g.Status(), g.o.Store.Stored()
 		switch waited := time.Since(began); {
 		case s.State == stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes

@@ -306,7 +306,7 @@ func (v *Verifier) Run(ctx context.Context) error {
 		}
 
 		failures++
-		wait = pace.CostlyRetryPause(failures, time.Since(began), v.o.Interval)
+		wait = pace.Backoff{First: max(5*time.Second, time.Since(began)), Max: v.o.Interval}.Pause(failures)
 		v.o.Log.Warn("shadow could not be compared with the primary", "error", err, "again_in", wait)
 		v.mu.Lock()
 		v.status.Delays = []pace.Delay{{Task: "verifying the shadow", Reason: "see the log", Until: time.Now().Add(wait)}}

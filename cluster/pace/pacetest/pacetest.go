@@ -26,7 +26,8 @@ func Within(t testing.TB, timeout time.Duration, description string, condition f
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	for range pace.Backoff(ctx, time.Millisecond, 20*time.Millisecond) {
+	backoff := pace.Backoff{First: time.Millisecond, Max: 20 * time.Millisecond}
+	for range backoff.Attempts(ctx) {
 		if condition() {
 			return
 		}

@@ -16,7 +16,7 @@ import (
 	"unicode"
 	"unicode/utf16"
 
-	"github.com/cenkalti/backoff/v5"
+	"foreshadow/cluster/pace"
 )
 
 const timeout = 10 * time.Second
@@ -70,17 +70,14 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 	}
 }
 
-// Pauses returns the retry backoff, which doubles from one second to one minute.
-func Pauses() *backoff.ExponentialBackOff {
-	return &backoff.ExponentialBackOff{InitialInterval: time.Second, Multiplier: 2, RandomizationFactor: 0.1,
-		MaxInterval: time.Minute}
-}
+// Backoff is the schedule for retrying deliveries.
+var Backoff = pace.Backoff{First: time.Second, Max: time.Minute, Jitter: 0.1}
 
 // Retry calls attempt until it reports that nothing is left to deliver, or until ctx ends. The pauses between attempts
 // grow, and start over when an attempt has delivered something. A signal on wake, which may be nil, causes an
 // additional attempt that does not lengthen the pause.
-func Retry(ctx context.Context, pauses backoff.BackOff, wake <-chan struct{}, attempt func() (delivered, done bool)) {
-	pauses.Reset()
+func Retry(ctx context.Context, backoff pace.Backoff, wake <-chan struct{}, attempt func() (delivered, done bool)) {
+	failures := 0
 	var next <-chan time.Time
 	for ctx.Err() == nil {
 		delivered, done := attempt()
@@ -88,10 +85,11 @@ func Retry(ctx context.Context, pauses backoff.BackOff, wake <-chan struct{}, at
 			return
 		}
 		if delivered {
-			pauses.Reset()
+			failures = 0
 		}
 		if delivered || next == nil {
-			next = time.After(pauses.NextBackOff())
+			failures++
+			next = time.After(backoff.Pause(failures))
 		}
 		select {
 		case <-next:
