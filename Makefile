@@ -8,16 +8,20 @@ GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 .PHONY: help setup build install dist dist-check test quick race long clients console matrix kubernetes storage monitoring soak queries \
 	accuracy limits fixes outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
 
+# setup and build both call apt-get, which cannot run twice at once.
+.NOTPARALLEL:
+
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: ## install the build and test dependencies (a C++ compiler, PostgreSQL)
 	@scripts/setup
 
-build: setup ## build bin/foreshadow
+build: ## build bin/foreshadow; installs only a C++ compiler
+	@scripts/setup --build
 	$(GO) build -o $(BIN) ./agent/cmd/foreshadow
 
-install: build ## install the program, its service and manual under PREFIX (default /usr/local); DESTDIR stages them
+install: setup build ## install the program, its service and manual under PREFIX (default /usr/local); DESTDIR stages them
 	@PREFIX="$(PREFIX)" DESTDIR="$(DESTDIR)" scripts/install $(BIN)
 
 dist: setup ## build the packages, image and chart of a release into dist/; POSTGRES="15 17" makes images of these majors, SIGN_KEY=FILE signs
@@ -26,13 +30,11 @@ dist: setup ## build the packages, image and chart of a release into dist/; POST
 dist-check: dist ## install, upgrade and remove the package in bare Debian roots, with a real primary beside it
 	@scripts/dist-check
 
-test: setup ## run the tests, except those of make long and make clients; RAPID_SEED=N selects other random cases
+test: setup ## run the tests, and list why any were skipped; RAPID_SEED=N selects other random cases
 	@scripts/clients
-	RAPID_SEED=$(or $(RAPID_SEED),1) scripts/in-memory $(GO) test -short -vet=off $(GOLD) -timeout 25m -parallel 4 $(TESTFLAGS) ./...
-	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make ci and make long run"
-	@echo "not among them: psycopg2, asyncpg, SQLAlchemy, pandas, psqlODBC and node-postgres, which make clients runs"
-	@echo "not among them: the tests on a Kubernetes cluster, which make kubernetes runs"
-	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
+	@echo "TestDocs leaves the manual's drills and release tests to make long"
+	RAPID_SEED=$(or $(RAPID_SEED),1) scripts/in-memory scripts/count-skips \
+		$(GO) test -short -vet=off $(GOLD) -timeout 25m -parallel 4 $(TESTFLAGS) ./...
 
 quick: ## run the tests that need no database, with the race detector
 	@scripts/ci-tests quick
@@ -53,20 +55,20 @@ clients: setup ## compare each real client's output on a primary and through the
 
 monitoring: setup ## test the alerts and the dashboard with a real Prometheus that scrapes an agent
 	@scripts/monitoring
-console: build ## test the web console in Chromium: by keyboard, light and dark, narrow and wide, with an accessibility checker
+console: setup build ## test the web console in Chromium: by keyboard, light and dark, narrow and wide, with an accessibility checker
 	@scripts/console/run
 
 matrix: setup ## run the core tests on several PostgreSQL major versions; MAJORS="14 18" selects them (default 14 to 18)
 	@scripts/majors $(MAJORS)
 
-kubernetes: build ## test the image and the chart on a temporary cluster with a real kubelet; needs root and cgroup v1
+kubernetes: setup build ## test the image and the chart on a temporary cluster with a real kubelet; needs root and cgroup v1
 	@$(GO) mod download
 	scripts/kubernetes/run $(GO) test -vet=off -count=1 -timeout 30m -p 1 -v -run '^TestKubernetes' $(TESTFLAGS) $$(git grep -l 'func TestKubernetes' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 
 patroni: setup ## test the Patroni instructions on a real cluster with etcd: switchovers and a failover under load
 	@scripts/patroni $(TESTFLAGS)
 
-releases: build ## test bad and harmless releases of real Django and Rails applications; TESTFLAGS=--help lists the options
+releases: setup build ## test bad and harmless releases of real Django and Rails applications; TESTFLAGS=--help lists the options
 	@scripts/releases/run $(TESTFLAGS)
 
 storage: setup ## run the object storage tests on a real S3 server instead of an in-memory one
@@ -98,16 +100,16 @@ schedules: ## run random decisions while agents fail: N (default 100) on real ag
 mutants: ## mutate the governance rules, one fault at a time; the tests must catch each
 	$(GO) test ./cluster/state -run TestMutants -count=1 -timeout 0 -mutants
 
-demo: build ## start a temporary primary under load and an agent, build a predictive instance, and keep running
+demo: setup build ## start a temporary primary under load and an agent, build a predictive instance, and keep running
 	@scripts/demo
 
-demo-check: build ## run the demo unattended, check each step and print measurements
+demo-check: setup build ## run the demo unattended, check each step and print measurements
 	@scripts/demo --check
 
 bench: setup ## run the benchmarks, as ratios against a reference in the same run; BENCH=Capture limits them, RUNS=3 repeats each
 	@scripts/bench
 
-accuracy: build ## score forecasts and instances on public data and update docs/benchmarks.md; TESTFLAGS=--help lists the options
+accuracy: setup build ## score forecasts and instances on public data and update docs/benchmarks.md; TESTFLAGS=--help lists the options
 	@scripts/accuracy/run --write docs/benchmarks.md $(TESTFLAGS)
 
 lint: setup ## gofmt, go vet and the pinned golangci-lint

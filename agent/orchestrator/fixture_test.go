@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -290,7 +291,7 @@ func newOrchestrator(t testing.TB, p *primary, change func(*orchestrator.Options
 		Source:   func(string) (orchestrator.Source, error) { return p.source(), nil },
 		Now:      func() time.Time { return now },
 		Reserved: func() []string { return []string{p.db} }}
-	if testing.Verbose() {
+	if slices.Contains(os.Args, "-test.v=true") { // testing.Verbose is also true with -json, which make test uses
 		o.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	if change != nil {
