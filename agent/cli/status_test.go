@@ -30,7 +30,7 @@ func TestStatus(t *testing.T) {
 	}
 	seconds := func(at time.Time) float64 { return float64(at.Unix()) }
 	r.measure(metricSet{
-		{"foreshadow_build_info", `{"version": "1.0.0"}`, 1},
+		{"foreshadow_build_info", `{"version": "` + version + `"}`, 1},
 		{"foreshadow_capture_reached_timestamp_seconds", `{"database": "shop"}`, seconds(now.Add(-2 * time.Second))},
 		{"foreshadow_capture_retained_limit_bytes", `{}`, 16 << 30},
 		{"foreshadow_capture_retained_warning_bool", `{"database": "shop"}`, 0},

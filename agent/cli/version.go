@@ -6,8 +6,9 @@ import (
 	"runtime/debug"
 )
 
-// version is set by release builds.
-var version = "0.1.0-dev"
+// version is the one source of the version number. scripts/dist reads it for the packages and the image, and make golden
+// copies it into the chart and the manual.
+var version = "0.2.0"
 
 type versionCommand struct{}
 

@@ -1,7 +1,7 @@
 # scripts/dist builds it from the files of the deb, which are in %%{staged}.
 Name: foreshadow
 Version: @VERSION@
-Release: 1
+Release: @REVISION@
 Summary: Past and future of a PostgreSQL database, in SQL
 License: Apache-2.0
 Requires: glibc >= 2.34, glibc-locale-source, shadow-utils, postgresql-server
