@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
 
@@ -39,7 +40,7 @@ func onDisconnect(nc net.Conn, f func()) (stop func()) {
 func hungUp(socket syscall.Conn) (gone bool) {
 	if raw, err := socket.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { // fails only if the server has closed the connection
-			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: kernel.PollPeerClosed}}, 0)
 			gone = err == nil && n > 0
 		})
 	}

@@ -15,8 +15,8 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/login"
-	"foreshadow/agent/postgres"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/kernel"
 	"foreshadow/sql/units"
 )
 
@@ -160,7 +160,7 @@ func copyCost(dir, maxSize string) string {
 	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
 		dir = filepath.Dir(dir)
 	}
-	if postgres.Reflinks(dir) {
+	if kernel.Reflinks(dir) {
 		return "ok: " + dir + " supports reflinks, so tests and drills copy an instance in seconds"
 	}
 	const sample = 16 << 20

@@ -15,10 +15,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/sys/unix"
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/kernel"
 )
 
 // adminSession is setup's session on the primary.
@@ -79,8 +79,7 @@ func dialAs(uid int) pgconn.DialFunc {
 		go func() {
 			defer close(done)
 			runtime.LockOSThread() // never unlocked, so the thread is not reused
-			if _, _, failed := unix.RawSyscall(unix.SYS_SETRESUID, ^uintptr(0), uintptr(uid), ^uintptr(0)); failed != 0 {
-				err = failed
+			if err = kernel.SetThreadUID(uid); err != nil {
 				return
 			}
 			conn, err = (&net.Dialer{}).DialContext(ctx, network, address)

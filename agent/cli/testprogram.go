@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/kernel"
 )
 
 // runProgram starts a test with the statement start, runs the user's command on its copy, and returns the statement
@@ -57,7 +59,7 @@ func runToExit(ctx context.Context, t terminal, args, environment []string) (int
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, t.in, t.err, t.err
 	// Unlike a background process group, a new session can read from the terminal.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{Setsid: true}, syscall.SIGKILL)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 5 * time.Second
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator/rehearse/migrations"
-	"foreshadow/agent/postgres"
+	"foreshadow/cluster/kernel"
 )
 
 func TestSingleTransaction(t *testing.T) {
@@ -112,7 +112,7 @@ func TestCopyCost(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	got, want := copyCost(filepath.Join(dir, "not", "yet"), "20GB"), "each copy takes 20 GB of disk"
-	if postgres.Reflinks(dir) {
+	if kernel.Reflinks(dir) {
 		want = "ok: "
 	}
 	if left, _ := os.ReadDir(dir); !strings.Contains(got, want) || !strings.Contains(got, dir+" ") || len(left) > 0 {

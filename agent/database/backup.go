@@ -14,13 +14,12 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"foreshadow/agent/config"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/units"
 )
@@ -58,7 +57,7 @@ func (b *Backup) Write(ctx context.Context) error {
 		return err
 	}
 	defer dir.Close()
-	if err := unix.Syncfs(int(dir.Fd())); err != nil {
+	if err := kernel.SyncFileSystem(dir.Fd()); err != nil {
 		return fmt.Errorf("sync the backup: %w", err)
 	}
 	return durable.Remove(filepath.Join(b.Dir, incompleteFile))

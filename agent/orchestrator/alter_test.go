@@ -11,8 +11,8 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -213,7 +213,7 @@ func (f *alterFixture) checkRebuilds() {
 	f.primary.before = nil
 
 	method := orchestrator.Rebuild // checkCopies displaced the baseline, unless it shares its blocks
-	if postgres.Reflinks(f.primary.dir) {
+	if kernel.Reflinks(f.primary.dir) {
 		method = orchestrator.Restore
 	}
 	f.apply(alterRequest{Reset: true}, method)

@@ -39,20 +39,6 @@ func (s *Server) CloneWAL(dir, label string) error {
 	return s.copyFiles(dir, func(path string) bool { return path == "pg_wal" || strings.HasPrefix(path, "pg_wal/") })
 }
 
-// Reflinks reports whether copies of files in a directory share their blocks, and so take almost no time or space.
-func Reflinks(dir string) bool {
-	var files [2]int
-	for i := range files {
-		fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
-		if err != nil {
-			return false
-		}
-		defer func() { _ = unix.Close(fd) }()
-		files[i] = fd
-	}
-	return unix.IoctlFileClone(files[0], files[1]) == nil
-}
-
 // copiers is the number of files copied concurrently.
 const copiers = 2
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"foreshadow/agent/postgres/machine"
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
 
@@ -21,7 +22,7 @@ import (
 // child of a postmaster starts a new session. The postmaster stays in the agent's session, which keeps its weight.
 func (p *process) lowerPriority(nice int) {
 	postmaster := p.cmd.Process.Pid
-	lowerProcess(postmaster, nice)
+	kernel.LowerPriority(postmaster, nice)
 	lowered := map[string]bool{}
 	for ; p.running(); time.Sleep(100 * time.Millisecond) {
 		before := lowered
@@ -45,14 +46,9 @@ func lowerSession(child string, nice int) bool {
 	if session, err := unix.Getsid(pid); err != nil || session != pid {
 		return false
 	}
-	lowerProcess(pid, nice)
+	kernel.LowerPriority(pid, nice)
 	err := os.WriteFile("/proc/"+child+"/autogroup", []byte(strconv.Itoa(nice)), 0)
 	return !errors.Is(err, unix.EAGAIN)
-}
-
-// lowerProcess sets the nice value and SCHED_BATCH, so that the process does not preempt others on wakeup.
-func lowerProcess(pid, nice int) {
-	_ = unix.SchedSetAttr(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(nice)}, 0)
 }
 
 // oomScoreIncrement is added to the agent's oom_score_adj. It corresponds to 30% of the memory.

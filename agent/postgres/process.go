@@ -14,8 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
 
@@ -70,7 +69,7 @@ func (s *Server) Start(ctx context.Context) error {
 	cmd.SysProcAttr = s.account.attributes()
 
 	// If the agent dies, SIGQUIT makes PostgreSQL end its children and free its shared memory.
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGQUIT
+	kernel.WithParentDeathSignal(cmd.SysProcAttr, syscall.SIGQUIT)
 	p, err := launch(cmd)
 	if err != nil {
 		return fmt.Errorf("start postgres: %w", err)
@@ -139,7 +138,8 @@ func launch(cmd *exec.Cmd) (*process, error) {
 func runGroup(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
-	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
+	cmd.SysProcAttr.Setpgid = true
+	kernel.WithParentDeathSignal(cmd.SysProcAttr, syscall.SIGKILL)
 	p, err := launch(cmd)
 	if err != nil {
 		return "", err
@@ -306,7 +306,6 @@ func closeFilesOnExec() error {
 // defaultTimerSlack sets the default timer slack for processes started by the calling thread, which would otherwise inherit
 // the agent's larger slack (see agent/shadow/capture). restore resets the thread's slack.
 func defaultTimerSlack() (restore func()) {
-	const slack = 50_000 // nanoseconds
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, slack, 0, 0, 0)
-	return func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) }
+	kernel.SetTimerSlack(50 * time.Microsecond)
+	return func() { kernel.SetTimerSlack(0) }
 }

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+
+	"foreshadow/cluster/kernel"
 )
 
 // FindUpgrade returns the directory of a major version's pg_upgrade and server, or "". It searches dirs, which is a list
@@ -99,7 +101,8 @@ func (s *Server) runUpgrade(ctx context.Context, u Upgrade, old Options) error {
 		"-d", old.Dir, "-D", s.opts.Dir, "-s", s.opts.SocketDir, "-U", u.Superuser))
 	cmd.Dir, cmd.Env = s.opts.Dir, append(append(cmd.Env, "LC_ALL=C"), s.opts.Clock.environ()...)
 	cmd.Env = append(cmd.Env, s.opts.Locales.environ()...)
-	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
+	cmd.SysProcAttr.Setpgid = true
+	kernel.WithParentDeathSignal(cmd.SysProcAttr, syscall.SIGKILL)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
 
@@ -29,7 +30,7 @@ type process struct {
 
 func start(command []string) (*process, error) {
 	var pipe [2]int
-	if err := syscall.Pipe2(pipe[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK); err != nil {
+	if err := kernel.NonblockingPipe(pipe[:]); err != nil {
 		return nil, err
 	}
 	defer func() { _ = syscall.Close(pipe[1]) }()

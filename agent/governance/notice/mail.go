@@ -18,9 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/kernel"
 	"foreshadow/sql/quote"
 )
 
@@ -42,7 +41,7 @@ func newMail(o Options) (receiver, error) {
 	}
 	host, _ := os.Hostname()
 	s := sendmail{to: list, host: cmp.Or(host, "localhost"), log: o.Log}
-	if bound, err := unix.PrctlRetInt(unix.PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0); err == nil && bound == 1 {
+	if kernel.NoNewPrivileges() {
 		s.server = "127.0.0.1:25"
 	}
 	return s, nil

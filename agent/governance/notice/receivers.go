@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/kernel"
 )
 
 // webhook posts notices according to Standard Webhooks 1.0.0, for which signature verification libraries exist in many
@@ -114,7 +115,7 @@ func run(ctx context.Context, cmd *exec.Cmd, input []byte, timeout time.Duration
 	defer runtime.UnlockOSThread()
 	out := &tail{}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{Setpgid: true}, syscall.SIGKILL)
 	cmd.WaitDelay = time.Second // for children that keep the output pipe open
 	if err := cmd.Start(); err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
+	"foreshadow/cluster/kernel"
 )
 
 // Options configures a Host. Only Dir is required.
@@ -54,7 +55,7 @@ func New(o Options) (*Host, error) {
 		o.ClockLibrary = postgres.FindClockLibrary
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Host{opts: o, startedAt: time.Now(), reflinks: postgres.Reflinks(filepath.Join(o.Dir, "data")),
+	return &Host{opts: o, startedAt: time.Now(), reflinks: kernel.Reflinks(filepath.Join(o.Dir, "data")),
 		servers: map[string]*server{}}, nil
 }
 

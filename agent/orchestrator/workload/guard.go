@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"syscall"
 
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/cluster/kernel"
 )
 
 // NewGuard returns the guard of a running server. primary is the primary's system identifier.
@@ -73,11 +73,11 @@ func peerIs(conn net.Conn, pid int) bool {
 	if err != nil {
 		return false
 	}
-	var peer *syscall.Ucred
+	var peer int
 	if raw.Control(func(fd uintptr) {
-		peer, err = syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
+		peer, err = kernel.PeerPID(fd)
 	}) != nil || err != nil {
 		return false
 	}
-	return int(peer.Pid) == pid
+	return peer == pid
 }

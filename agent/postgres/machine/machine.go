@@ -134,7 +134,7 @@ func Disk(dir string) (free, all int64, err error) {
 	if err := syscall.Statfs(dir, &st); err != nil {
 		return 0, 0, fmt.Errorf("read free disk space: %w", err)
 	}
-	return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize, nil
+	return int64(st.Bavail * uint64(st.Bsize)), int64(st.Blocks * uint64(st.Bsize)), nil
 }
 
 // BootID returns the kernel's boot ID, or "" on systems without one.

@@ -73,7 +73,7 @@ func (s *Sampler) WALFree(ctx context.Context) (bytes int64, known bool) {
 	if s.data == "" || syscall.Statfs(filepath.Join(s.data, "pg_wal"), &st) != nil {
 		return 0, false
 	}
-	return int64(st.Bavail) * st.Bsize, true
+	return int64(st.Bavail * uint64(st.Bsize)), true
 }
 
 // isLocal reports whether a session's server is on this host: reached through a Unix socket, or directly at a local

@@ -15,7 +15,7 @@ func Free(dir string) (int64, error) {
 	if err := syscall.Statfs(dir, &s); err != nil {
 		return 0, fmt.Errorf("read the free disk space of %s: %w", dir, err)
 	}
-	return int64(s.Bavail) * s.Bsize, nil
+	return int64(s.Bavail * uint64(s.Bsize)), nil
 }
 
 // Reserve returns the disk space in bytes that background work must leave free. The primary may share the disk, and

@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/sqlerr"
 )
@@ -207,7 +209,7 @@ func (v *Values) Reading() (done func()) {
 		delete(v.readers, r)
 		if len(v.readers) == 0 {
 			for _, f := range v.mapped { // frees the pages; a later access reads them from disk again
-				_ = syscall.Madvise(f.mapped, syscall.MADV_DONTNEED)
+				_ = unix.Madvise(f.mapped, unix.MADV_DONTNEED)
 			}
 			v.unmap()
 		}

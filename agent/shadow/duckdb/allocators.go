@@ -1,6 +1,7 @@
 package duckdb
 
 /*
+#ifdef __linux__
 #include <malloc.h>
 
 // DuckDB's copy of jemalloc, which some builds lack.
@@ -10,6 +11,9 @@ static void release_memory(void) {
 	if (duckdb_je_mallctl) duckdb_je_mallctl("arena.4096.purge", 0, 0, 0, 0); // 4096 means all arenas
 	malloc_trim(0);
 }
+#else
+static void release_memory(void) {}
+#endif
 */
 import "C"
 

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"foreshadow/agent/postgres"
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/kernel"
 )
 
 var copyGB = flag.Int("copy-gb", 1, "size of the instance in BenchmarkCopyInstance, in GB")
@@ -25,7 +25,7 @@ func BenchmarkCopyInstance(b *testing.B) {
 			b.Fatal("could not write ", path, err)
 		}
 	}
-	b.Log("reflinks:", postgres.Reflinks(i.Dir))
+	b.Log("reflinks:", kernel.Reflinks(i.Dir))
 	for b.Loop() {
 		c, err := i.Copy(b.Context(), "next")
 		if err != nil {
