@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -42,12 +43,30 @@ func FreePort(t testing.TB) int {
 			continue
 		}
 		t.Cleanup(func() { _ = claim.Close() })
-		if ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil && ln.Close() == nil {
+		if canBind(t, port) {
 			return port
 		}
 	}
 	t.Fatal("no port is free")
 	return 0
+}
+
+// canBind probes a loopback port while forks are locked out. A child would inherit the probe's socket, and so keep the
+// port in use after the probe has closed it.
+func canBind(t testing.TB, port int) bool {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		t.Fatalf("create a socket: %v", err)
+	}
+	defer func() { _ = syscall.Close(socket) }()
+
+	if err := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
+		t.Fatalf("set SO_REUSEADDR: %v", err)
+	}
+	return syscall.Bind(socket, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
 }
 
 // FreeAddress returns the loopback address with a FreePort.
