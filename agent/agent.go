@@ -68,7 +68,7 @@ type Agent struct {
 	successors *coordinator.Service
 	masker     rules.Masker
 	cluster    *cluster.Node
-	audit      *audit.Trail
+	audit      *audit.Forwarder
 	notices    *notice.Sender
 	webhook    *governance.Webhook
 	snapshots  *snapshots.Keeper

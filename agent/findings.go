@@ -31,7 +31,7 @@ func findingNotices(database string, list findings.List, before []notice.Deliver
 		subject := fmt.Sprintf("%s finding in database %s: %s %s", f.Severity, database, f.Kind, f.Object)
 		if f.Severity != findings.Info && !sent[subject] && len(out) < maxFindingNotices {
 			out = append(out, notice.Notice{Topic: "finding", Object: f.Object, Source: database, Subject: subject,
-				Text: f.Summary + "\n" + f.Evidence, Stands: true,
+				Text: f.Summary + "\n" + f.Evidence, Standalone: true,
 				Statement: fmt.Sprintf("SELECT fix FROM foreshadow.findings WHERE kind = %s AND object = %s",
 					quote.Literal(f.Kind), quote.Literal(f.Object))})
 		}

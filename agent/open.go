@@ -183,12 +183,12 @@ func (a *Agent) openListeners() error {
 
 func (a *Agent) sendAlert(alert database.Alert) {
 	a.notices.Send(notice.Notice{Topic: "capture", Object: alert.Database, Source: alert.Database, Subject: alert.Subject,
-		Text: alert.Text, Stands: true, Statement: "SELECT state, message FROM foreshadow.capture_status"})
+		Text: alert.Text, Standalone: true, Statement: "SELECT state, message FROM foreshadow.capture_status"})
 }
 
 // gapNotice builds the notice for a capture gap, including any commits that the primary lost.
 func gapNotice(g shadow.Gap) notice.Notice {
-	n := notice.Notice{Topic: "capture", Object: g.Source, Source: g.Source, Text: g.Reason, Stands: true,
+	n := notice.Notice{Topic: "capture", Object: g.Source, Source: g.Source, Text: g.Reason, Standalone: true,
 		Subject:   fmt.Sprintf("the history of database %s has a gap after %s", g.Source, g.From),
 		Statement: "SELECT * FROM foreshadow.capture_gaps ORDER BY noticed_at DESC"}
 	if g.Lost != "" {

@@ -121,7 +121,7 @@ func (a *Agent) openPolicies() (err error) {
 			return a.cluster.Local.Recent(), err
 		},
 		Instances: a.cluster.Local.Instances, Frozen: a.cluster.Local.Frozen, Cluster: a.cluster.Local.ClusterID, Log: a.log,
-		Tell: func(n notice.Notice) {
+		Notify: func(n notice.Notice) {
 			if p, ok := a.cluster.Local.Policy(n.Object); ok {
 				n.Source = p.Request.Target.Source
 			}
@@ -256,9 +256,15 @@ func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
 func (a *Agent) openSuccessors(ctx context.Context) error {
 	s := a.settings
 	dsn, err := database.SourceDSN(s.Source)
-	keep, badKeep := config.ParseSize(s.Successor.WALKeep)
-	rate, badRate := config.ParseSize(s.Successor.Rate)
-	if err := cmp.Or(err, badKeep, badRate); err != nil {
+	if err != nil {
+		return err
+	}
+	keep, err := config.ParseSize(s.Successor.WALKeep)
+	if err != nil {
+		return err
+	}
+	rate, err := config.ParseSize(s.Successor.Rate)
+	if err != nil {
 		return err
 	}
 

@@ -39,7 +39,8 @@ func TestRevivesPrimary(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(folder, "successor.json"), []byte(record), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if RevivePrimary(t.Context(), s, slog.New(slog.NewTextHandler(t.Output(), nil))); !primary.Running() {
+		RevivePrimary(t.Context(), s, slog.New(slog.NewTextHandler(t.Output(), nil)))
+		if !primary.Running() {
 			t.Errorf("the primary is down, whose record says %s", state)
 		}
 	}

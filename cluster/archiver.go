@@ -31,7 +31,7 @@ func (k *archiver) retryAt() time.Time {
 const snapshotEvery = 10 * time.Minute
 
 // run works until ctx ends and then writes a snapshot. An agent that restarts without a leader has only its snapshot,
-// and needs it to authenticate even read-only logins.
+// and needs it to authenticate even reader logins.
 func (k *archiver) run(ctx context.Context) {
 	next := time.Now().Add(snapshotEvery)
 	defer k.snapshot()
@@ -131,7 +131,8 @@ func (k *archiver) copyFrom(ctx context.Context, id string, n uint64) (*state.Pa
 		if a.Problem != "" {
 			return nil, errors.New(a.Text)
 		}
-		if text = append(text, a.Piece...); len(a.Piece) < pageChunkSize {
+		text = append(text, a.Piece...)
+		if len(a.Piece) < pageChunkSize {
 			return state.DecodePage(text)
 		}
 	}

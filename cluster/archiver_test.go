@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -51,7 +52,7 @@ func TestArchive(t *testing.T) {
 	}
 	c.start(id)
 	back := c.nodes[id]
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the audit logs agree", func() bool {
 		r, err := back.VerifyAudit(wait(t))
 		return err == nil && r.OK && len(r.Agree) == 2
 	})
@@ -91,7 +92,9 @@ func TestSnapshotOfNews(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
+	pacetest.Eventually(t, "maintenance is done", func() bool {
+		return readState(n.fsm, (*state.State).NextMaintenance) == nil
+	})
 	k := archiver{link: n.link, pages: n.fsm.pages}
 	for _, want := range []int{1, 1, 2} {
 		if want == 2 {
@@ -123,7 +126,9 @@ func TestReaderFillsNoDisk(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
+	pacetest.Eventually(t, "maintenance is done", func() bool {
+		return readState(n.fsm, (*state.State).NextMaintenance) == nil
+	})
 	long, refused := strings.Repeat("x", 250_000), 0
 	for range 40 {
 		q := createRequest("analyst", "nq", "")

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -55,7 +56,7 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 		}
 	}
 
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the audit logs agree", func() bool {
 		report, err := c.nodes[old].VerifyAudit(wait(t))
 		return err == nil && report.OK && len(report.Agree) == 2
 	})
@@ -72,7 +73,7 @@ func TestNoMajority(t *testing.T) {
 	c.crash(leader)
 	c.crash(rest[1])
 	last := c.nodes[rest[0]]
-	eventually(t, func() bool { return last.Leader() == "" })
+	pacetest.Eventually(t, "the last agent has no leader", func() bool { return last.Leader() == "" })
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
 
@@ -247,7 +248,7 @@ func TestRewrittenHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the audit logs agree", func() bool {
 		report, err := c.nodes[leader].VerifyAudit(wait(t))
 		return err == nil && !report.OK && len(report.Differ) == 1 && report.Differ[0] == liar && len(report.Agree) == 1
 	})

@@ -30,7 +30,8 @@ func (v Views) AuditEntries() uint64 { return readState(v.fsm, (*state.State).En
 func (v Views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {
 	archived := false
 	v.fsm.read(func(s *state.State) {
-		if archived = seq < s.Archived().Entries; !archived {
+		archived = seq < s.Archived().Entries
+		if !archived {
 			next = s.Audit(seq)
 		}
 	})

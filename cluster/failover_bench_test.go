@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // BenchmarkKilledLeader kills the process that leads three agents a hundred times, and measures until a decision asked
@@ -68,7 +70,7 @@ func (c *processes) loseLeader(name string) time.Duration {
 	for _, a := range c.agents { // one that has just come back may not know it yet
 		a.must(order{Do: "decided"})
 	}
-	eventually(c.t, func() bool {
+	pacetest.Eventually(c.t, "a leader is known", func() bool {
 		leader = c.agents["agent-1"].must(order{Do: "leader"}).Leader
 		return leader != ""
 	})

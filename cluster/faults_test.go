@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -172,7 +173,7 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 		}
 	}
 
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "all agents have the same state", func() bool {
 		var first []byte
 		for _, n := range c.nodes {
 			b, err := readState(n.fsm, (*state.State).Copy).Snapshot()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 )
 
@@ -29,7 +30,7 @@ var (
 func BenchmarkLargeCluster(b *testing.B) {
 	nodes := startLargeCluster(b, *largeCluster)
 	last := nodes[len(nodes)-1]
-	eventually(b, func() bool {
+	pacetest.Eventually(b, "all agents report", func() bool {
 		fleet := last.Fleet()
 		return len(fleet) == len(nodes) && !slices.ContainsFunc(fleet, func(r Report) bool { return !r.Reporting })
 	})
@@ -113,12 +114,12 @@ func startLargeCluster(b *testing.B, size int) (nodes []*Node) {
 		b.Fatal(err)
 	}
 
-	eventually(b, func() bool { return len(n.link.raft.Members()) == size })
+	pacetest.Eventually(b, "all agents are members", func() bool { return len(n.link.raft.Members()) == size })
 	for batch := range slices.Chunk(peers[len(founders):], 10) { // all at once would starve the voters of CPU time
 		for _, p := range batch {
 			start(p, append(slices.Clone(founders), p), filepath.Join(memory, p.ID))
 		}
-		eventually(b, func() bool {
+		pacetest.Eventually(b, "all agents have joined", func() bool {
 			return !slices.ContainsFunc(nodes, func(n *Node) bool { return n.link.raft.Joining() })
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 )
 
@@ -106,7 +107,7 @@ func TestFleet(t *testing.T) {
 	rest := c.others(leader)
 	expect := func(on string, want map[string]string, reporters ...string) {
 		t.Helper()
-		eventually(t, func() bool {
+		pacetest.Eventually(t, "the agent has the expected reports", func() bool {
 			for _, id := range reporters {
 				c.nodes[id].link.exchange(t.Context(), json.RawMessage(`"of `+id+`"`))
 			}

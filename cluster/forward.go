@@ -156,7 +156,8 @@ func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 		case errors.Is(err, errBad):
 			return a, sqlerr.New(sqlerr.Internal, "%s", err.Error())
 		case errors.Is(err, raftnode.ErrFull):
-			if full = true; len(l.others()) == 0 {
+			full = true
+			if len(l.others()) == 0 {
 				return a, errFull
 			}
 		case errors.Is(err, raftnode.ErrUnknown):

@@ -169,7 +169,7 @@ func (n *Node) RecordCopy(ctx context.Context, by, action, instance, name string
 }
 
 // Bootstrap initializes the cluster with two accounts, their members (at least one each, and different people) and the
-// read-only logins. It reports whether this call did the initialization; any agent may call it at every start.
+// reader logins. It reports whether this call did the initialization; any agent may call it at every start.
 func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {
 	if done, err := n.Bootstrapped(ctx); err != nil || done {
 		return false, err
@@ -203,13 +203,13 @@ func (n *Node) Verifier(ctx context.Context, login string) (string, error) {
 }
 
 // SetVerifier changes a login's password verifier (in PostgreSQL's text form). A login may change its own. The operator
-// may set that of a read-only login, and a member's first verifier.
+// may set that of a reader login, and a member's first verifier.
 func (n *Node) SetVerifier(ctx context.Context, by, login, verifier string) error {
 	_, err := n.link.submit(ctx, &state.SetVerifier{By: by, Login: login, Verifier: verifier})
 	return err
 }
 
-// SetReader adds or changes a read-only login; an empty verifier keeps the current one. A login that belongs to a host
+// SetReader adds or changes a reader login; an empty verifier keeps the current one. A login that belongs to a host
 // is registered before its first proposal.
 func (n *Node) SetReader(ctx context.Context, m state.Member) error {
 	_, err := n.link.submit(ctx, &state.SetReader{Login: m.Login, Person: m.Person, Role: m.Role, Verifier: m.Verifier})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -50,14 +51,16 @@ func (c *agents) alone() *Node {
 // vote waits until an agent sees so many that vote.
 func vote(t *testing.T, n *Node, want int) {
 	t.Helper()
-	eventually(t, func() bool { return n.link.voters() == want && len(n.link.raft.Members()) == want })
+	pacetest.Eventually(t, "all agents vote", func() bool {
+		return n.link.voters() == want && len(n.link.raft.Members()) == want
+	})
 }
 
 // agree demands that all running agents hold one history with an audit log that begins with the entries given.
 func (c *agents) agree(first []state.AuditEntry) {
 	c.t.Helper()
 	for id, n := range c.nodes {
-		eventually(c.t, func() bool {
+		pacetest.Eventually(c.t, "the audit logs agree", func() bool {
 			r, err := n.VerifyAudit(wait(c.t))
 			return err == nil && r.OK && len(r.Agree) == len(c.nodes)-1
 		})
@@ -112,7 +115,9 @@ func TestLostDisks(t *testing.T) {
 	c.start("agent-3")
 	c.start("agent-1")
 	for _, id := range []string{"agent-2", "agent-3"} { // they have heard of the history
-		eventually(t, func() bool { return c.nodes[id].link.raft.Leader() == "" && c.nodes[id].Local.ClusterID() == "" })
+		pacetest.Eventually(t, "the agent has neither leader nor cluster", func() bool {
+			return c.nodes[id].link.raft.Leader() == "" && c.nodes[id].Local.ClusterID() == ""
+		})
 	}
 	c.crash("agent-2")
 	c.crash("agent-1")
@@ -155,7 +160,9 @@ func TestLostDiskOfOneWhoNamesItself(t *testing.T) {
 	c.stop["agent-1"]()
 	c.peers = all
 	c.start("agent-1")
-	eventually(t, func() bool { return c.nodes["agent-1"].Local.ClusterID() == c.nodes["agent-2"].Local.ClusterID() })
+	pacetest.Eventually(t, "both agents are in one cluster", func() bool {
+		return c.nodes["agent-1"].Local.ClusterID() == c.nodes["agent-2"].Local.ClusterID()
+	})
 }
 
 // An agent that still has the history from before a recovery is kept out, and so is one that was recovered too: their
@@ -172,7 +179,9 @@ func keptOut(t *testing.T, recovered ...string) {
 	c := startAgents(t, 3)
 	vote(t, c.nodes["agent-1"], 3)
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
-		eventually(t, func() bool { return c.nodes[id].Local.ClusterID() != "" })
+		pacetest.Eventually(t, "the agent knows its cluster", func() bool {
+			return c.nodes[id].Local.ClusterID() != ""
+		})
 	}
 
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
@@ -186,7 +195,7 @@ func keptOut(t *testing.T, recovered ...string) {
 
 	c.start("agent-1")
 	c.start("agent-2")
-	eventually(t, func() bool { return c.nodes["agent-1"].Leader() == "agent-1" })
+	pacetest.Eventually(t, "agent-1 leads", func() bool { return c.nodes["agent-1"].Leader() == "agent-1" })
 	_, err := c.nodes["agent-1"].link.raft.Call(wait(t), "agent-2", []byte("{}"))
 	if err == nil || !strings.Contains(err.Error(), raftnode.ErrOtherHistory.Error()) {
 		t.Errorf("agent-2 was reached: %v", err)
@@ -252,7 +261,7 @@ func TestSettingsThatLeaveAgentsOut(t *testing.T) {
 	c.crash("agent-3")
 	c.peers = c.peers[:2]
 	c.start("agent-1")
-	eventually(t, func() bool { return c.nodes["agent-1"].Leader() != "" })
+	pacetest.Eventually(t, "a leader is known", func() bool { return c.nodes["agent-1"].Leader() != "" })
 }
 
 // A statement that release 1 does not know is refused as long as one agent is of release 1, and accepted after it.
@@ -288,8 +297,10 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	wantCode(t, err, sqlerr.ObjectNotInState)
 	delete(c.version, "agent-3")
 	c.start("agent-3")
-	eventually(t, func() bool { _, err := n.Propose(wait(t), p); return err == nil })
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
+	pacetest.Eventually(t, "a proposal is accepted", func() bool { _, err := n.Propose(wait(t), p); return err == nil })
+	pacetest.Eventually(t, "maintenance is done", func() bool {
+		return readState(n.fsm, (*state.State).NextMaintenance) == nil
+	})
 	c.crash("agent-3") // nobody has to be asked any more
 	propose(t, n, p)
 }
@@ -331,7 +342,9 @@ func TestTimeIsSetRight(t *testing.T) {
 	r := propose(t, n, q)
 
 	// A write under way would be first seen after the jump, and the hour would count from there.
-	eventually(t, func() bool { return readState(n.link.fsm, (*state.State).NextMaintenance) == nil })
+	pacetest.Eventually(t, "maintenance is done", func() bool {
+		return readState(n.link.fsm, (*state.State).NextMaintenance) == nil
+	})
 	n.link.now() // as it is looked at all the time
 	c.clock.Store(int64(61 * time.Minute))
 	phase(t, n, r.ID, state.Expired)
@@ -364,7 +377,7 @@ func TestCutOffFromLeader(t *testing.T) {
 	c.start(cut)
 	c.peers = peers
 	n := c.nodes[cut]
-	eventually(t, func() bool { return n.Leader() != "" })
+	pacetest.Eventually(t, "a leader is known", func() bool { return n.Leader() != "" })
 	if n.Leader() == leader {
 		err := n.link.noLeaderError()
 		wantCode(t, err, sqlerr.CannotConnectNow)
@@ -382,7 +395,9 @@ func TestMovedAndDropped(t *testing.T) {
 	lost := c.others(c.leader())[0]
 	known := state.VersionOf(&state.Propose{Kind: state.DropAgent})
 	for _, n := range c.nodes {
-		eventually(t, func() bool { return readState(n.fsm, (*state.State).Version) >= known })
+		pacetest.Eventually(t, "the state is upgraded", func() bool {
+			return readState(n.fsm, (*state.State).Version) >= known
+		})
 	}
 
 	c.crash(lost)
@@ -403,16 +418,18 @@ func TestMovedAndDropped(t *testing.T) {
 		}
 	}
 
-	eventually(t, says("the other agents do not reach this one at its registered address \"localhost:", "ALTER CLUSTER ALTER AGENT"))
+	pacetest.Eventually(t, "the agent reports its wrong address",
+		says("the other agents do not reach this one at its registered address \"localhost:", "ALTER CLUSTER ALTER AGENT"))
 	decide(t, n, state.Propose{By: "alice", Kind: state.MoveAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
-	eventually(t, func() bool { return c.nodes[lost].Leader() != "" })
+	pacetest.Eventually(t, "a leader is known", func() bool { return c.nodes[lost].Leader() != "" })
 	c.crash(lost)
 	decide(t, n, state.Propose{By: "alice", Kind: state.DropAgent, Args: map[string]string{state.ArgAgent: lost}})
 	vote(t, n, 2)
 	c.start(lost)
-	eventually(t, says("this agent was taken out of the cluster", "ALTER CLUSTER ADD AGENT"))
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the agent reports its removal",
+		says("this agent was taken out of the cluster", "ALTER CLUSTER ADD AGENT"))
+	pacetest.Eventually(t, "the agent knows that it was dropped", func() bool {
 		c.clock.Add(int64(time.Second)) // shortens leaderTimeout
 		return c.nodes[lost].Dropped()
 	})
@@ -420,7 +437,7 @@ func TestMovedAndDropped(t *testing.T) {
 	decide(t, n, state.Propose{By: "alice", Kind: state.AddAgent,
 		Args: map[string]string{state.ArgAgent: lost, state.ArgAddress: moved}})
 	vote(t, n, 3)
-	eventually(t, func() bool { return !c.nodes[lost].Dropped() && !n.Dropped() })
+	pacetest.Eventually(t, "no agent is dropped", func() bool { return !c.nodes[lost].Dropped() && !n.Dropped() })
 }
 
 // An agent that cannot be dropped yet, since too few of the others answer, keeps no other change from being made: here
@@ -432,11 +449,16 @@ func TestDropThatWaits(t *testing.T) {
 	n, followers := c.nodes[leader], c.others(leader)
 	slices.Sort(followers)
 	known := state.VersionOf(&state.Propose{Kind: state.DropAgent})
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).Version) >= known })
+	pacetest.Eventually(t, "the state is upgraded", func() bool {
+		return readState(n.fsm, (*state.State).Version) >= known
+	})
 	c.crash(followers[1])
 	decide(t, n, state.Propose{By: "alice", Kind: state.DropAgent, Args: map[string]string{state.ArgAgent: followers[0]}})
 	moved := freePeers(t, 1)[0].Addr
 	decide(t, n, state.Propose{By: "alice", Kind: state.MoveAgent,
 		Args: map[string]string{state.ArgAgent: followers[1], state.ArgAddress: moved}})
-	eventually(t, func() bool { m, in := n.link.member(followers[1]); return in && m.Addr == moved })
+	pacetest.Eventually(t, "the agent has its new address", func() bool {
+		m, in := n.link.member(followers[1])
+		return in && m.Addr == moved
+	})
 }

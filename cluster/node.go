@@ -82,7 +82,8 @@ func New(o Options) (*Node, error) {
 		o.Clock = time.Now
 	}
 
-	if start := time.Now(); o.uptime == nil {
+	if o.uptime == nil {
+		start := time.Now()
 		o.uptime = func() time.Duration { return time.Since(start) }
 	}
 	o.version = cmp.Or(o.version, state.Version)

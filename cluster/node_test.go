@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -156,7 +157,7 @@ func startAgents(t *testing.T, n int) *agents {
 		t.Fatal(err)
 	}
 	for _, node := range c.nodes { // one that came late copies the others' log first, and could not replace a leader
-		eventually(t, func() bool { return !node.link.raft.Joining() })
+		pacetest.Eventually(t, "the agent has joined", func() bool { return !node.link.raft.Joining() })
 	}
 	return c
 }
@@ -198,7 +199,7 @@ func (c *agents) start(id string) {
 func (c *agents) leader() string {
 	c.t.Helper()
 	var id string
-	eventually(c.t, func() bool {
+	pacetest.Eventually(c.t, "the agents agree on a leader", func() bool {
 		id = ""
 		for _, n := range c.nodes {
 			l := n.Leader()
@@ -226,21 +227,6 @@ func wait(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually polls a condition, a minute at most.
-func eventually(t testing.TB, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(time.Minute)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("the condition did not come true within a minute")
-		}
-	}
 }
 
 // createRequest is a proposal to create an instance at an agent.
@@ -278,7 +264,7 @@ func approve(t *testing.T, n *Node, login string, id uint64) state.Request {
 func phase(t *testing.T, n *Node, id uint64, want state.Phase) state.Request {
 	t.Helper()
 	var r state.Request
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the request reaches the expected phase", func() bool {
 		r, _ = n.Local.Request(id)
 		if r.Phase.Final() && r.Phase != want {
 			t.Fatalf("request %d is %s (%s), want %s", id, r.Phase, r.Message, want)
@@ -357,7 +343,7 @@ func TestFailureAndUndecided(t *testing.T) {
 	r = propose(t, n, createRequest("analyst", "odd", ""))
 	approve(t, n, "alice", r.ID)
 	approve(t, n, "bob", r.ID)
-	eventually(t, func() bool { return exec.count(r.Hash) >= 1 })
+	pacetest.Eventually(t, "the executor has started", func() bool { return exec.count(r.Hash) >= 1 })
 	exec.mu.Lock()
 	exec.err = nil
 	exec.mu.Unlock()
@@ -372,7 +358,7 @@ func TestUndecidedRequestCanBeResolvedWhileItsAgentRuns(t *testing.T) {
 	r := propose(t, n, createRequest("analyst", "odd", ""))
 	approve(t, n, "alice", r.ID)
 	approve(t, n, "bob", r.ID)
-	eventually(t, func() bool { return exec.count(r.Hash) >= 1 })
+	pacetest.Eventually(t, "the executor has started", func() bool { return exec.count(r.Hash) >= 1 })
 	c.clock.Store(int64(2 * state.LeaseTTL.Duration()))
 	phase(t, n, r.ID, state.Indeterminate)
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -94,7 +95,9 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil }) // a command of version 2
+	pacetest.Eventually(t, "maintenance is done", func() bool { // a command of version 2
+		return readState(n.fsm, (*state.State).NextMaintenance) == nil
+	})
 	for _, p := range []state.Propose{
 		policyRequest(state.CreatePolicy, 1, time.Now()),
 		{By: "alice", Kind: state.SwitchOver, Target: state.Target{Name: "next"}},
@@ -113,7 +116,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 	c.crash("agent-3")
 	delete(c.version, "agent-3")
 	c.start("agent-3")
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the policy can be proposed", func() bool {
 		_, err := n.Propose(context.Background(), policyRequest(state.CreatePolicy, 1, time.Now()))
 		return err == nil
 	})

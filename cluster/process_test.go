@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 )
@@ -251,7 +252,10 @@ func TestThreeProcesses(t *testing.T) {
 	}
 	agents["agent-1"].must(order{Do: "bootstrap"})
 	var leader string
-	eventually(t, func() bool { leader = agents["agent-1"].must(order{Do: "leader"}).Leader; return leader != "" })
+	pacetest.Eventually(t, "a leader is known", func() bool {
+		leader = agents["agent-1"].must(order{Do: "leader"}).Leader
+		return leader != ""
+	})
 	var rest []string
 	for _, p := range peers {
 		if p.ID != leader {
@@ -270,16 +274,20 @@ func TestThreeProcesses(t *testing.T) {
 		t.Fatalf("alice approves again on a survivor: %q", got.Err)
 	}
 	second.must(order{Do: "approve", Login: "bob", ID: r.ID, Hash: r.Hash})
-	eventually(t, func() bool { return second.must(order{Do: "show", ID: r.ID}).Request.Phase == state.Executed })
+	pacetest.Eventually(t, "the request is executed", func() bool {
+		return second.must(order{Do: "show", ID: r.ID}).Request.Phase == state.Executed
+	})
 
 	// The target dies too and comes back, and so does the old leader: nothing is done again.
 	first.kill()
 	agents[leader] = startProcess(t, conf(leader))
 	agents[rest[0]] = startProcess(t, conf(rest[0]))
 	for _, p := range agents {
-		eventually(t, func() bool { return p.must(order{Do: "show", ID: r.ID}).Request.Phase == state.Executed })
+		pacetest.Eventually(t, "the request is executed", func() bool {
+			return p.must(order{Do: "show", ID: r.ID}).Request.Phase == state.Executed
+		})
 	}
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the audit logs agree", func() bool {
 		report := agents[leader].must(order{Do: "audit"}).Report
 		return report.OK && len(report.Agree) == 2
 	})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -53,22 +54,17 @@ func startTroubled(t *testing.T, size int) *troubled {
 		c.dirs[p.ID] = t.TempDir()
 	}
 	c.revive()
-	c.until(func() bool { _, err := c.nodes[agentName(0)].Bootstrap(wait(t), genesis); return err == nil })
+	pacetest.Within(c.t, 5*time.Minute, "the cluster is bootstrapped", func() bool {
+		_, err := c.nodes[agentName(0)].Bootstrap(wait(t), genesis)
+		return err == nil
+	})
 	for _, n := range c.nodes {
-		c.until(func() bool { return !n.link.raft.Joining() })
+		pacetest.Within(c.t, 5*time.Minute, "the agent has joined", func() bool { return !n.link.raft.Joining() })
 	}
-	c.until(func() bool { return c.nodes[agentName(0)].link.voters() <= raftnode.MaxVoters })
+	pacetest.Within(c.t, 5*time.Minute, "the voters are within the limit", func() bool {
+		return c.nodes[agentName(0)].link.voters() <= raftnode.MaxVoters
+	})
 	return c
-}
-
-// until waits for what must come true, also on a machine that many others use.
-func (c *troubled) until(ok func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); !ok(); pace.Sleep(c.t.Context(), 10*time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatal("the agents did not come together in five minutes")
-		}
-	}
 }
 
 // start opens an agent on its folder.
@@ -220,7 +216,7 @@ func (c *troubled) revive() {
 
 // agree waits until all agents hold the same bytes, and gives them.
 func (c *troubled) agree() (first []byte) {
-	c.until(func() bool {
+	pacetest.Within(c.t, 5*time.Minute, "all agents have the same state", func() bool {
 		first = nil
 		for _, n := range c.nodes {
 			b, err := readState(n.fsm, (*state.State).Copy).Snapshot()

@@ -196,7 +196,8 @@ func (r *topic) to(p state.Phase) bool {
 	if !r.phase.Open() {
 		return false
 	}
-	if r.phase = p; p == state.Pending {
+	r.phase = p
+	if p == state.Pending {
 		r.policy = 0
 	}
 	return true
@@ -253,7 +254,8 @@ func (w *world) approve(r *topic, q ask, seat int) bool {
 		w.end(func(topic) bool { return true })
 	case allow, forbid:
 		w.permits[r.name[0]-'a'] = permit{}
-		if r.phase = state.Executed; r.kind == allow {
+		r.phase = state.Executed
+		if r.kind == allow {
 			w.permits[r.name[0]-'a'].request = q.ID
 		}
 		w.end(func(o topic) bool { return o.name == r.name && o.aboutPolicy() })

@@ -192,7 +192,8 @@ func (p *playing) submit(t *testing.T, client int, m move, q ask) {
 	agent := m.agent
 	_, own := q.command().(caller)
 	if own { // only the agent itself may say it
-		if agent = int(q.By[len(q.By)-1] - '1'); q.Wrong {
+		agent = int(q.By[len(q.By)-1] - '1')
+		if q.Wrong {
 			agent++
 			q.By, q.Wrong = agentName(agent), false
 		}

@@ -63,8 +63,10 @@ func checkPromises(t *testing.T, s *state.State) {
 		if p.ended {
 			t.Errorf("request %d had ended, and then: %+v", r.ID, e)
 		}
-		if name := r.Target.Name; e.Action == "CLAIM" {
-			if p.claims++; p.claims > 1 || e.Index != r.Fence {
+		name := r.Target.Name
+		if e.Action == "CLAIM" {
+			p.claims++
+			if p.claims > 1 || e.Index != r.Fence {
 				t.Errorf("request %d has fence %d and was claimed again: %+v", r.ID, r.Fence, e)
 			}
 			if frozen && r.Kind != state.Unfreeze {

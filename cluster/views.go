@@ -119,7 +119,7 @@ func (v Views) Accounts() (out []AccountView) {
 	return out
 }
 
-// Members returns all logins without their verifiers. Read-only logins have no account.
+// Members returns all logins without their verifiers. Reader logins have no account.
 func (v Views) Members() []state.Member {
 	out := readState(v.fsm, (*state.State).Members)
 	for i := range out {
@@ -163,7 +163,7 @@ func (v Views) Model(source string) state.Model {
 	return readState(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
-// TestGrants returns the read-only logins that may test on this agent's instances.
+// TestGrants returns the reader logins that may test on this agent's instances.
 func (v Views) TestGrants() []state.TestGrant {
 	return readState(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -27,7 +28,7 @@ func addAgents(peers ...raftnode.Peer) state.Propose {
 // and the running non-voters.
 func (c *agents) seats(members int) (voters, others []string) {
 	c.t.Helper()
-	eventually(c.t, func() bool {
+	pacetest.Eventually(c.t, "the voters have settled", func() bool {
 		voters, others = c.nodes[c.leader()].link.raft.Voters(), nil
 		for id, n := range c.nodes {
 			if r := n.link.raft; r.Joining() || len(r.Members()) != members || !slices.Equal(r.Voters(), voters) {
@@ -69,7 +70,7 @@ func TestNonVotersReplaceLostVoters(t *testing.T) {
 	}
 	voters, others := c.seats(8)
 	n = c.nodes[others[0]]
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the members are listed as expected", func() bool {
 		members, err := n.ClusterMembers(wait(t))
 		return err == nil && !slices.ContainsFunc(members, func(m ClusterMember) bool {
 			return !m.Reached || m.Standing != map[bool]string{true: Voting, false: Nonvoting}[m.Voter]
@@ -119,7 +120,7 @@ func TestSurplusVotersAndLostQuorum(t *testing.T) { // not parallel: the founder
 		c.crash(id)
 	}
 	for _, survivor := range c.nodes {
-		eventually(t, func() bool { return survivor.Leader() == "" })
+		pacetest.Eventually(t, "the survivor has no leader", func() bool { return survivor.Leader() == "" })
 	}
 	for id, survivor := range c.nodes {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -136,7 +137,7 @@ func TestSurplusVotersAndLostQuorum(t *testing.T) { // not parallel: the founder
 	}
 	c.start(n.id)
 	phase(t, c.nodes[n.id], r.ID, state.Stale)
-	eventually(t, func() bool { return c.nodes[n.id].Leader() == n.id })
+	pacetest.Eventually(t, "the recovered agent leads", func() bool { return c.nodes[n.id].Leader() == n.id })
 }
 
 // Later requests about one agent override a list, and a later list overrides them.

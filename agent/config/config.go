@@ -63,7 +63,7 @@ type Server struct {
 	Memory      string `help:"Memory limit of the whole agent. auto means the limit of its container or service, or else 4GB or four times shadow.memory, whichever is more." default:"auto" placeholder:"SIZE"`
 	TLSCertFile string `name:"tls-cert-file" help:"Server certificate (PEM). By default a self-signed one is generated." placeholder:"FILE"`
 	TLSKeyFile  string `name:"tls-key-file" help:"Key of the server certificate (PEM)." placeholder:"FILE"`
-	UsersFile   string `help:"File of this host's read-only logins and the initial account members, written by foreshadow passwd." placeholder:"FILE"`
+	UsersFile   string `help:"File of this host's reader logins and the initial account members, written by foreshadow passwd." placeholder:"FILE"`
 	PGBin       string `name:"pg-bin" help:"Directory of the PostgreSQL programs. Detected automatically by default." placeholder:"DIR"`
 	OSUser      string `name:"os-user" help:"Unprivileged OS user that runs PostgreSQL servers when the agent is root." default:"postgres"`
 
@@ -130,8 +130,8 @@ type Cluster struct {
 
 // Audit configures where decisions, failed sign-ins and refused statements are sent.
 type Audit struct {
-	File    string `help:"File that the audit trail is appended to, one JSON object per line. Empty disables it." placeholder:"FILE"`
-	Syslog  string `help:"Syslog address for the audit trail: /dev/log, tcp://HOST:PORT or tls://HOST:PORT. Empty disables it." placeholder:"ADDRESS"`
+	File    string `help:"File that the audit log is appended to, one JSON object per line. Empty disables it." placeholder:"FILE"`
+	Syslog  string `help:"Syslog address for the audit log: /dev/log, tcp://HOST:PORT or tls://HOST:PORT. Empty disables it." placeholder:"ADDRESS"`
 	Webhook string `secret:"" help:"URL to which each audit entry is posted as JSON. Empty disables it." placeholder:"URL"`
 }
 

@@ -125,7 +125,8 @@ func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, erro
 // Shown returns the name and value of each setting. It shows the names of secret files, but never a secret setting or a
 // password in the connection string.
 func (s Settings) Shown() (list [][2]string) {
-	if s.Source.DSN = conninfo.Where(s.Source.DSN); s.Source.Local != "" {
+	s.Source.DSN = conninfo.Where(s.Source.DSN)
+	if s.Source.Local != "" {
 		s.Source.Local = conninfo.Where(s.Source.Local)
 	}
 	for _, flag := range kong.Must(&s, append(Spellings(), kong.NoDefaultHelp())...).Model.Flags {

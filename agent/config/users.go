@@ -26,7 +26,7 @@ type User struct {
 //	login [verifier] [account=A] [person=P] [role=R] [certificate=NAME]
 //
 // # starts a comment, and values with spaces are double-quoted. Entries with an account are the initial members of a
-// new cluster; the others are this host's read-only logins. A person may have logins in only one account. The role is
+// new cluster; the others are this host's reader logins. A person may have logins in only one account. The role is
 // the primary's role whose privileges the login has. Person and role default to the login.
 func ReadUsers(r io.Reader) ([]User, error) {
 	var users []User

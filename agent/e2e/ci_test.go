@@ -50,7 +50,8 @@ func (j ciJob) start(t *testing.T, flags string) func(exit int, want string) {
 	}
 	return func(exit int, want string) {
 		t.Helper()
-		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(out.String(), want) {
+		err := cmd.Wait()
+		if cmd.ProcessState.ExitCode() != exit || !strings.Contains(out.String(), want) {
 			t.Errorf("the job ended with %v, want status %d and %q:\n%s", err, exit, want, &out)
 		}
 	}
@@ -78,7 +79,7 @@ func TestCIJob(t *testing.T) {
 	j.start(t, load)(0, "**pass**")
 
 	refused("RUN DRILL ON weekly", "Only members")
-	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a read-only login")
+	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a reader login")
 	out, _ := d.psql(t, "analyst", "shop", "-c", "RUN LOAD ON weekly FOR '1 second' WITH (only_statements = on, "+
 		"statements = $$20/s: UPDATE salaries SET amount = 0\n20/s: SELECT count(*) FROM orders$$)")
 	if got := d.value(t, "alice", "weekly", "SELECT amount FROM salaries"); got != "1000" || !strings.Contains(out, "rehearsal 2") {

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // clusterAgent is one `foreshadow run` of several; dev has what psql and the end of a process need.
@@ -141,23 +141,14 @@ func foreshadow(t testing.TB, stdin string, args ...string) string {
 	return string(out)
 }
 
-// agentPorts finds free ports below those that the kernel hands out to connections, since an agent must get its own again after a kill.
+// agentPorts reserves ports for the whole test, so that an agent gets the same port after a restart.
 func agentPorts(t testing.TB, n int) []int {
 	t.Helper()
-	var ports []int
-	for range 1000 {
-		port := 20000 + rand.IntN(12000)
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			continue
-		}
-		defer l.Close() // all at the end, so that no port comes twice
-		if ports = append(ports, port); len(ports) == n {
-			return ports
-		}
+	ports := make([]int, n)
+	for i := range ports {
+		ports[i] = pgtest.FreePort(t)
 	}
-	t.Fatal("no free ports")
-	return nil
+	return ports
 }
 
 func write(t testing.TB, name, text string) {

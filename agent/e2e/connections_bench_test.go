@@ -111,7 +111,8 @@ func private(b *testing.B, pid int) int {
 		}
 		text, _ := os.ReadFile(file) // of a process that has ended meanwhile
 		for line := range strings.Lines(string(text)) {
-			if f := strings.Fields(line); strings.HasPrefix(line, "Private_") {
+			if strings.HasPrefix(line, "Private_") {
+				f := strings.Fields(line)
 				n, err := strconv.Atoi(f[1])
 				if err != nil {
 					b.Fatal(err)

@@ -24,6 +24,8 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // dev is a running `foreshadow dev`, a process of its own.
@@ -233,7 +235,8 @@ func (d *dev) selected(t testing.TB, login, sql string) string {
 		results, err := conn.Exec(t.Context(), sql).ReadAll()
 		if err != nil {
 			_ = conn.Close(t.Context())
-			if conn = nil; kept { // it may have been the session's fault
+			conn = nil
+			if kept { // it may have been the session's fault
 				continue
 			}
 			t.Fatalf("%s: %v", sql, err)
@@ -293,19 +296,11 @@ func (d *dev) onPrimary(t testing.TB) *pgx.Conn {
 // patience bounds what must end at once on an idle machine: tests share theirs, which may be ten times slower.
 const patience = 5 * time.Minute
 
-// eventually polls until the condition holds. limit is for an idle machine; a busy one gets ten times that.
-func eventually(t testing.TB, limit time.Duration, what string, condition func() bool) {
+// eventually polls with long pauses, because most conditions start psql. limit is for an idle host.
+func eventually(t testing.TB, limit time.Duration, description string, condition func() bool) {
 	t.Helper()
-	limit = min(max(10*limit, patience), 2*patience)
-	deadline := time.NewTimer(limit)
-	defer deadline.Stop()
-	for pause := 100 * time.Millisecond; !condition(); pause = min(pause*5/4, time.Second) {
-		select {
-		case <-deadline.C:
-			t.Fatalf("not within %v: %s", limit, what)
-		case <-time.After(pause):
-		}
-	}
+	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: time.Second, Factor: 1.25}
+	pacetest.Poll(t, backoff, min(max(10*limit, patience), 2*patience), description, condition)
 }
 
 // TestDevLeavesNothing holds that trying the agent out beside a real primary leaves no slot there, for which that would keep

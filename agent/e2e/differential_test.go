@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -117,11 +118,9 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 	go func() {
 		done <- runWithin(running, t, busy, "SELECT count(*) FROM orders a, orders b, orders c, orders d WHERE a.amount + b.amount + c.amount + d.amount < -1e9")
 	}()
-	for end := time.Now().Add(patience); run(t, s, "SELECT count(*) FROM orders").code != sqlerr.QueryCanceled; {
-		if time.Now().After(end) {
-			t.Fatal("no statement waited in vain")
-		}
-	}
+	pacetest.Eventually(t, "a statement times out in the queue", func() bool {
+		return run(t, s, "SELECT count(*) FROM orders").code == sqlerr.QueryCanceled
+	})
 
 	cancel()
 	if a := <-done; a.code != sqlerr.QueryCanceled {
@@ -155,7 +154,7 @@ func cancelled(t *testing.T, e *engine.Engine) {
 			began := time.Now()
 			a := runWithin(ctx, t, s, sql+strings.Repeat(" ", k)) // another text each time, which is prepared anew
 			cancel()
-			if took := time.Since(began); a.code != sqlerr.QueryCanceled || took > 20*time.Second {
+			if took := time.Since(began); a.code != sqlerr.QueryCanceled || took > patience {
 				t.Errorf("%d, cancelled after %v: %q %s, after %v", i, after, a.code, a.err, took)
 			}
 

@@ -55,7 +55,7 @@ func TestEraseLeavesNoTraceInDataDirectory(t *testing.T) {
 	d.wantOutput(t, "bob", "SHOW REQUEST "+request, strings.ToLower(erasedKey), "row_versions = 4, table = public.visits",
 		"copies not erased: export early", "snapshots that lose data: held")
 	if got := d.value(t, "analyst", "shop", "SHOW REQUEST "+request); hasErasedData([]byte(got)) {
-		t.Errorf("a read-only login sees %s, want no key", got)
+		t.Errorf("a reader login sees %s, want no key", got)
 	}
 	d = killDuringErasure(t, d, request)
 

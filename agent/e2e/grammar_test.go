@@ -302,7 +302,8 @@ func (g *gen) from(depth int, outer *env) (*node, *env) {
 			condition = &node{kind: "bool", texts: []string{"(", " AND ", ")"}, kids: []*node{condition, g.expr(e, "bool", 1)}}
 		}
 		first = &node{texts: []string{"", word, " ON ", ""}, kids: []*node{first, item, condition}}
-		if unique += ", " + key; key == "" {
+		unique += ", " + key
+		if key == "" {
 			unique = ""
 		}
 	}

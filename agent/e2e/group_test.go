@@ -188,7 +188,8 @@ func checkObserver(t *testing.T, a, b *clusterAgent) {
 		t.Errorf("libpq does not find the owner: %v\n%s", err, out)
 	}
 	for want, out := range map[string]string{"beside the agent: standby": a.status(), "standby  observing": a.status("--fleet")} {
-		if t.Log(out); !strings.Contains(out, want) || strings.Contains(out, "\n!") {
+		t.Log(out)
+		if !strings.Contains(out, want) || strings.Contains(out, "\n!") {
 			t.Errorf("the status lacks %q, or asks for attention", want)
 		}
 	}

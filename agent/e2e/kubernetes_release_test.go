@@ -106,18 +106,24 @@ func (r helmRelease) mustQuery(t testing.TB, login, sql string) string {
 // await repeats a query until its value or its error contains want.
 func (r helmRelease) await(t testing.TB, login, sql, want string) {
 	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(250 * time.Millisecond) {
+	var last string
+	eventually(t, time.Minute, fmt.Sprintf("%s returns %q", sql, want), func() bool {
 		got, err := r.query(t, login, sql)
 		if err != nil {
 			got = err.Error()
 		}
 		if strings.Contains(got, want) {
-			return
+			return true
 		}
-		if time.Now().After(deadline) || strings.HasPrefix(got, "FAILED") {
+		if strings.HasPrefix(got, "FAILED") {
 			t.Fatalf("%s = %q, want %q", sql, got, want)
 		}
-	}
+		if got != last {
+			t.Logf("%s = %q, waiting for %q", sql, got, want)
+			last = got
+		}
+		return false
+	})
 }
 
 // approve proposes a statement, gives both approvals, and returns the request's ID.

@@ -72,11 +72,9 @@ func BenchmarkIdle(b *testing.B) {
 
 		a.launch(b)
 		a.waitReady(b)
-		for end := time.Now().Add(patience); !strings.Contains(a.text(), "forecasts renewed"); <-time.After(time.Second) {
-			if time.Now().After(end) {
-				b.Fatalf("no forecast run:\n%s", a.text())
-			}
-		}
+		eventually(b, time.Minute, "the forecasts are renewed", func() bool {
+			return strings.Contains(a.text(), "forecasts renewed")
+		})
 		agents, counters = append(agents, a), append(counters, func() [3]float64 {
 			queries, _ := strconv.ParseFloat(pg.Query(b, "postgres",
 				"SELECT xact_commit + xact_rollback FROM pg_stat_database WHERE datname = 'shop'")[0][0], 64)

@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
@@ -34,8 +35,6 @@ func TestNewSchema(t *testing.T) {
 	source, db := live(t, pg, func() {})
 	e := newEngine(t, engine.Options{Sources: []engine.Source{source}})
 	plain, block, held := connect(t, e, "postgres"), connect(t, e, "postgres"), connect(t, e, "postgres")
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 
 	for i, c := range []struct{ change, query string }{
 		{"CREATE TABLE model__tmp (id int PRIMARY KEY, v text); INSERT INTO model__tmp VALUES (1, 'new'), (2, 'new'); ALTER TABLE model RENAME TO model__old; ALTER TABLE model__tmp RENAME TO model; DROP TABLE model__old CASCADE",
@@ -60,11 +59,9 @@ func TestNewSchema(t *testing.T) {
 		for sql := range strings.Lines(c.change + "\nINSERT INTO mark VALUES (" + strconv.Itoa(i) + ")") {
 			pg.Exec(t, "postgres", sql)
 		}
-		for end := time.Now().Add(patience); !stored(t, pg, db, i, before); <-tick.C {
-			if time.Now().After(end) {
-				t.Fatal("capture has not stored the change")
-			}
-		}
+		pacetest.Eventually(t, "capture has stored the change", func() bool {
+			return stored(t, pg, db, i, before)
+		})
 
 		want := pg.Query(t, "postgres", c.query)
 		check := func(how string, ask func() answer) {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/engine"
 )
 
@@ -31,8 +31,6 @@ func TestNewType(t *testing.T) {
 	}
 
 	// The shadow is ahead: a transaction block keeps the session on the old schema.
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for i, c := range []struct{ change, query string }{
 		{"ALTER watts TYPE text USING watts || ' W'", "SELECT watts || '.' FROM lamp"},
 		{"ALTER price TYPE numeric(7,3) USING price / 4", "SELECT price::text FROM lamps"},
@@ -40,11 +38,9 @@ func TestNewType(t *testing.T) {
 		check(c.query)
 		run(t, s, "BEGIN")
 		pg.Exec(t, "postgres", fmt.Sprintf("ALTER TABLE lamps %s; UPDATE lamp SET id = id; INSERT INTO mark VALUES (%d)", c.change, i))
-		for end := time.Now().Add(patience); !stored(t, pg, db, i, names(t, pg)); <-tick.C {
-			if time.Now().After(end) {
-				t.Fatal("capture has not stored the change")
-			}
-		}
+		pacetest.Eventually(t, "capture has stored the change", func() bool {
+			return stored(t, pg, db, i, names(t, pg))
+		})
 		check(c.query)
 		run(t, s, "COMMIT")
 	}

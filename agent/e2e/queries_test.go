@@ -162,7 +162,8 @@ func (s *sides) smaller(t *testing.T, tree *node) string {
 					continue
 				}
 				old := n.replaced
-				if n.replaced = r; keeps() {
+				n.replaced = r
+				if keeps() {
 					again = true
 					return
 				}

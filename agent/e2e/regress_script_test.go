@@ -82,7 +82,8 @@ func readRegressScript(t *testing.T, suite, name, schema string) (steps []regres
 		case s.sql == "" || omittedStatement.MatchString(s.sql):
 			continue
 		case queryStatement.MatchString(s.sql) && !writingQuery.MatchString(s.sql):
-			if s.kind = queryStep; unstableQuery.MatchString(s.sql) {
+			s.kind = queryStep
+			if unstableQuery.MatchString(s.sql) {
 				continue
 			}
 		case sessionStatement.MatchString(s.sql):

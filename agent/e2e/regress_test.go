@@ -351,7 +351,8 @@ func (s *regressSession) connect() *pgconn.PgConn {
 }
 
 func (s *regressSession) apply(settings string) {
-	if s.connect(); settings != s.settings {
+	s.connect()
+	if settings != s.settings {
 		s.run("RESET standard_conforming_strings", "")
 		s.run(settings, "")
 		s.settings = settings
@@ -393,7 +394,8 @@ func (s *regressSession) run(sql, data string) (a regressAnswer) {
 	for _, row := range result.Rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			if cells[i] = "NULL"; cell != nil {
+			cells[i] = "NULL"
+			if cell != nil {
 				cells[i] = strconv.Quote(string(cell))
 			}
 		}

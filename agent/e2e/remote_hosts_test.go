@@ -74,7 +74,8 @@ func (h *dbHost) launch(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if d.stop(t); t.Failed() {
+		d.stop(t)
+		if t.Failed() {
 			text := d.text()
 			t.Logf("log of agent %s:\n%s", h.id, text[max(0, len(text)-6000):])
 		}
@@ -114,7 +115,8 @@ func (h *dbHost) approved(t *testing.T, statement string) (request string) {
 	last := ""
 	eventually(t, time.Minute, statement, func() bool {
 		out, err := h.sql(t, "alice", statement)
-		if request = number.FindString(out); err != nil && out != last {
+		request = number.FindString(out)
+		if err != nil && out != last {
 			t.Logf("agent %s: %s", h.id, out)
 		}
 		last = out
@@ -278,7 +280,8 @@ func startApplication(t *testing.T, hosts ...*dbHost) *application {
 				if session := conns[i]; primary(1-i) && primary(i) && conns[i] == session {
 					t.Error("there are two primaries")
 				}
-				if id++; conns[i] == nil {
+				id++
+				if conns[i] == nil {
 					continue
 				}
 				if _, err := conns[i].Exec(ctx, "INSERT INTO written VALUES ($1)", id); err == nil {

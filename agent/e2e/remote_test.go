@@ -153,7 +153,8 @@ func TestRemoteFaults(t *testing.T) {
 		}
 
 		pause := app.verify(t, from)
-		if all = append(all, pause); i%2 == 0 {
+		all = append(all, pause)
+		if i%2 == 0 {
 			plain = append(plain, pause)
 		}
 		t.Logf("switchover %d, %s: pause %s: %s", i+1, what, pause.Round(time.Millisecond), outcome)

@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 var (
@@ -91,16 +93,15 @@ func scale(b *testing.B, schema, query string) {
 // until repeats a query until it returns a row. It tolerates the errors of an agent at its memory limit.
 func until(b *testing.B, conn *pgx.Conn, sql string) {
 	b.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {
+	steady := pace.Backoff{First: 5 * time.Millisecond, Max: 5 * time.Millisecond} // callers measure the wait
+	pacetest.Poll(b, steady, patience, sql+" returns a row", func() bool {
 		r := conn.PgConn().ExecParams(b.Context(), sql, nil, nil, nil, nil).Read()
 		failed, _ := errors.AsType[*pgconn.PgError](r.Err)
-		if r.Err != nil && (failed == nil || failed.Code != "53200") || time.Now().After(end) {
-			b.Fatalf("%s: %d rows, %v", sql, len(r.Rows), r.Err)
+		if r.Err != nil && (failed == nil || failed.Code != "53200") {
+			b.Fatalf("%s: %v", sql, r.Err)
 		}
-		if len(r.Rows) > 0 {
-			return
-		}
-	}
+		return len(r.Rows) > 0
+	})
 }
 
 // manyTables returns a statement that creates n tables of ten rows.

@@ -23,6 +23,8 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
@@ -114,13 +116,17 @@ func changeSome(b *testing.B, primary *pgconn.PgConn, db *shadow.DB) {
 		b.Fatal(err)
 	}
 	written, err := history.ParseLSN(string(results[len(results)-1].Rows[0][0]))
-	for end := time.Now().Add(time.Minute); err == nil && time.Now().Before(end); <-time.After(time.Millisecond) {
-		var stored history.LSN
-		if stored, _, err = db.Position(b.Context()); stored >= written {
-			return
-		}
+	if err != nil {
+		b.Fatal(err)
 	}
-	b.Fatalf("the shadow has not stored the changes: %v", err)
+	steady := pace.Backoff{First: time.Millisecond, Max: time.Millisecond} // leaves no time for background work
+	pacetest.Poll(b, steady, time.Minute, "the shadow has stored the changes", func() bool {
+		stored, _, err := db.Position(b.Context())
+		if err != nil {
+			b.Fatal(err)
+		}
+		return stored >= written
+	})
 }
 
 // captured is a shadow of the primary by a capture of its own, after the initial copy. It has the default memory limit.
@@ -195,12 +201,9 @@ func slowReaders(b *testing.B, addr string) float64 {
 		})
 	}
 
-	for end := time.Now().Add(2 * time.Minute); begun.Load() < 8; {
-		if time.Now().After(end) {
-			b.Fatalf("only %d clients have begun", begun.Load())
-		}
-		<-time.After(10 * time.Millisecond)
-	}
+	pacetest.Eventually(b, "all clients have begun", func() bool {
+		return begun.Load() == 8
+	})
 
 	after := resident(b)
 	close(release)

@@ -43,7 +43,8 @@ func (v Views) Source(d *database.Database) engine.Source {
 	s.Excluded = d.Excluded
 	s.Omissions = func(relation string, l engine.Login) []*sqlerr.Error { return omissions(d, relation, l) }
 	s.ErasureNote = d.Shadow.Erasing().Note
-	if s.Views = v.of(d); v.o.Group.Observer() {
+	s.Views = v.of(d)
+	if v.o.Group.Observer() {
 		s.Shadow = shadows{d.Shadow, nil, func() {}}
 		return v.observed(s)
 	}
@@ -242,7 +243,7 @@ func (i Instances) role(ctx context.Context, user, name string) (string, error) 
 	return l.Role, i.Mirror.MayConnect(ctx, l.Role, source)
 }
 
-// mayTest checks that a read-only login may test on an instance. FREEZE suspends the grant, so that one person can stop
+// mayTest checks that a reader login may test on an instance. FREEZE suspends the grant, so that one person can stop
 // testing. The grant lapses if the users file assigns the login another role.
 func (i Instances) mayTest(login engine.Login, name string) error {
 	source, err := i.Orchestrator.Source(name)

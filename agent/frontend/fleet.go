@@ -200,7 +200,8 @@ func (v Views) Locate(name string, connecting bool) string {
 // databaseOf returns the database to connect to for one of the agent's sources, instances or successors, or "".
 func (a fleetAgent) databaseOf(name string, connecting bool) (database string) {
 	if i := slices.IndexFunc(a.Instances, func(i instanceSummary) bool { return i.Name == name }); i >= 0 {
-		if database = a.Instances[i].Source; connecting { // statements about an instance run in its source
+		database = a.Instances[i].Source
+		if connecting { // statements about an instance run in its source
 			database = name
 		}
 	}

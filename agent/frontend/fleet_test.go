@@ -48,7 +48,8 @@ func TestFleetRows(t *testing.T) {
 		got := ""
 		for _, a := range all {
 			for _, row := range view.lines(a) {
-				if got += fmt.Sprint(row); len(row) != len(catalog.RelationNamed(name).Columns) {
+				got += fmt.Sprint(row)
+				if len(row) != len(catalog.RelationNamed(name).Columns) {
 					t.Errorf("a row of %s has %d columns", name, len(row))
 				}
 			}

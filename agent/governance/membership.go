@@ -67,7 +67,7 @@ func (p Planner) checkRemaining(leaving state.Member, account string) error {
 }
 
 // checkNew rejects a person who is in the other account under any spelling, or whose name has no letter. It also
-// rejects a login with a space, which could be the governance name of a read-only login whose password an operator
+// rejects a login with a space, which could be the governance name of a reader login whose password an operator
 // controls.
 func (p Planner) checkNew(st ast.AlterAccount) error {
 	if strings.Contains(st.Member, " ") {

@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/governance/login"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 )
@@ -121,12 +122,13 @@ func TestMembershipAndResolution(t *testing.T) {
 	}
 
 	lost := decide(state.Propose{Kind: state.CreateInstance, Target: state.Target{Name: "x"}}).ID
-	for was := state.Phase(""); was != state.Indeterminate; time.Sleep(10 * time.Millisecond) {
+	pacetest.Eventually(t, "the request is indeterminate", func() bool {
 		r, _ := n.Local.Request(lost)
-		if was = r.Phase; was == state.Executing {
+		if r.Phase == state.Executing {
 			ahead.Store(int64(time.Hour))
 		}
-	}
+		return r.Phase == state.Indeterminate
+	})
 	if found := unknown(n, map[string]int64{"x": int64(lost), "y": int64(lost)}); !slices.Equal(found, []string{"y"}) {
 		t.Errorf("unknown while request %d is at work: %q", lost, found)
 	}

@@ -218,7 +218,7 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 
 	login, err := p.o.Logins.Login(ctx, st.Login)
 	if err != nil || login.Account != "" || login.User != st.Login {
-		return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a read-only login of this agent", st.Login).
+		return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a reader login of this agent", st.Login).
 			WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
 	}
 	if source, err := p.o.Instances.Source(st.Instance); err == nil && source != q.Target.Source {

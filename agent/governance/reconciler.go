@@ -173,7 +173,8 @@ func (d Reconciler) dropUnknown(ctx context.Context) {
 func (d Reconciler) built() map[string]int64 {
 	built := map[string]int64{}
 	for _, i := range d.o.Instances.List() {
-		if built[i.Name] = i.RequestID; i.State == orchestrator.Failed {
+		built[i.Name] = i.RequestID
+		if i.State == orchestrator.Failed {
 			built[i.Name] = 0
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
@@ -16,6 +15,7 @@ import (
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -56,9 +56,12 @@ func TestDropUnknown(t *testing.T) {
 				r, err = n.Approve(ctx, by, r.ID, r.Hash)
 			}
 		}
-		for ; err == nil && r.Phase != until; time.Sleep(time.Millisecond) {
-			r, err = n.Local.Request(r.ID)
-		}
+		pacetest.Eventually(t, "the request is "+string(until), func() bool {
+			if err == nil {
+				r, err = n.Local.Request(r.ID)
+			}
+			return err != nil || r.Phase == until
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,11 +115,13 @@ func TestDropUnknown(t *testing.T) {
 	if err := n.Freeze(ctx, "bob", ""); err != nil {
 		t.Fatal(err)
 	}
-	if d.dropUnknown(ctx); there() != "building lost failed last_copy " {
+	d.dropUnknown(ctx)
+	if there() != "building lost failed last_copy " {
 		t.Errorf("while governance is frozen, there is %s", there())
 	}
 	decide(state.Propose{Kind: state.Unfreeze}, state.Executed)
-	if d.dropUnknown(ctx); there() != "building last_copy " {
+	d.dropUnknown(ctx)
+	if there() != "building last_copy " {
 		t.Errorf("there is %s", there())
 	}
 }

@@ -64,7 +64,8 @@ func typeNames(ctx context.Context, m *mirror.Mirror, database string, columns [
 		") c(i, t, m) ORDER BY i")
 	names := make([]string, len(rows))
 	for i, r := range rows {
-		if names[i] = columns[i].TypeName; r[0] != nil && *r[0] != "???" { // "???" means that the type was dropped
+		names[i] = columns[i].TypeName
+		if r[0] != nil && *r[0] != "???" { // "???" means that the type was dropped
 			names[i] = *r[0]
 		}
 	}
@@ -156,7 +157,7 @@ func (n Snapshotter) Prove(
 	var key string
 	report := func(l snapshots.Line) error {
 		p := engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail}
-		if l.State == "signed" {
+		if l.State == snapshots.Signed {
 			p.Notice = sqlerr.Notice("the export was signed with the key %s", key).
 				WithHint("Send the key to the verifier separately from the export.")
 		}
@@ -188,9 +189,9 @@ func (n Snapshotter) Prove(
 		if err != nil {
 			return err
 		}
-		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Directory, report)
+		return n.Snapshot(ctx, auditLog{n.node, n.node.Local}, login.Name, r, st.Directory, report)
 	case ast.ExportAudit:
-		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Directory, report)
+		return n.ExportAuditLog(ctx, auditLog{n.node, n.node.Local}, login.Name, st.Directory, report)
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%T proves nothing", st)
 }
@@ -218,8 +219,8 @@ func (n Snapshotter) readable(source, name string, readable []uint32) (state.Req
 	return r, nil
 }
 
-// trail implements snapshots.Trail.
-type trail struct {
+// auditLog implements snapshots.AuditLog.
+type auditLog struct {
 	*cluster.Node
 	cluster.Views
 }

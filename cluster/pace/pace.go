@@ -30,7 +30,8 @@ const grid = 250 * time.Millisecond
 // After is time.After for periodic loops. If d is a multiple of grid, the wait ends at the nearest instant of the grid,
 // so that all loops share one wakeup. Wakeups take most of an idle agent's CPU time.
 func After(d time.Duration) <-chan time.Time {
-	if now := time.Now(); d > 0 && d%grid == 0 {
+	if d > 0 && d%grid == 0 {
+		now := time.Now()
 		d = now.Add(d).Round(grid).Sub(now)
 	}
 	return time.After(d)

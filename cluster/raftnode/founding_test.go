@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // door stands before a node's address and answers nobody until it is opened.
@@ -76,7 +78,9 @@ func TestSlowFounderVotes(t *testing.T) {
 		open()
 	}
 	g.apply("decided with c")
-	eventually(t, func() bool { return g.fsms["c"].text() == "decided without c decided with c" })
+	pacetest.Eventually(t, "c has both entries", func() bool {
+		return g.fsms["c"].text() == "decided without c decided with c"
+	})
 }
 
 // A founding that was interrupted between its two writes begins anew at the next start.
@@ -124,17 +128,20 @@ func TestFoundingWithFullDisk(t *testing.T) {
 	}
 
 	_, err = io.Copy(f, zeros{})
-	if f.Close(); !isFull(err) {
+	f.Close()
+	if !isFull(err) {
 		t.Fatal(err)
 	}
 	g.start("b", "c")
 	long := strings.Repeat("decided", 10_000) // what bbolt has reserved does not hold it
 	g.apply(long)
-	eventually(t, g.nodes["a"].DiskFull)
+	pacetest.Eventually(t, "the disk is reported full", g.nodes["a"].DiskFull)
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return g.fsms["a"].text() == long && !g.nodes["a"].Joining() })
+	pacetest.Eventually(t, "a has caught up", func() bool {
+		return g.fsms["a"].text() == long && !g.nodes["a"].Joining()
+	})
 }
 
 // zeros has no end.

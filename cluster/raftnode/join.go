@@ -19,7 +19,7 @@ import (
 // voters. A node with an empty log bootstraps the group if all other nodes are empty too. Otherwise it copies the log
 // before it votes, because it may have lost its disk and with it the record of its earlier votes.
 func (n *Node) join(ctx context.Context) {
-	if !n.fresh || !n.bootstrapIfNew(ctx) {
+	if !n.startedEmpty || !n.bootstrapIfNew(ctx) {
 		n.net.acceptsRaft.Store(true)
 		if n.store.noVoteUntil.Load() == everyTerm {
 			n.catchUp(ctx)

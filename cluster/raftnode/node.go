@@ -50,15 +50,15 @@ type Options struct {
 
 // Node is a running member of the group.
 type Node struct {
-	opts  Options
-	raft  *raft.Raft
-	store *guardedStore
-	fsm   *fsmAdapter
-	net   *network
-	trans *transport
-	fresh bool     // the log was empty at startup
-	leads notifier // signaled when the leader changes
-	run   string   // random ID of this process
+	opts         Options
+	raft         *raft.Raft
+	store        *guardedStore
+	fsm          *fsmAdapter
+	net          *network
+	trans        *transport
+	startedEmpty bool     // the log was empty at startup
+	leads        notifier // signaled when the leader changes
+	run          string   // random ID of this process
 
 	founders atomic.Pointer[map[string]string] // process ID by node, if this process co-founded the group
 	changing sync.Mutex                        // held during a change of the Raft configuration
@@ -172,7 +172,8 @@ func (n *Node) open() error {
 	if has {
 		has, err = store.bootstrapped()
 	}
-	if n.fresh = !has; n.fresh && err == nil {
+	n.startedEmpty = !has
+	if err == nil && n.startedEmpty {
 		err = store.abstain(everyTerm)
 	}
 	if err != nil {
@@ -198,7 +199,7 @@ func (n *Node) open() error {
 	if err := n.checkGroup(); err != nil {
 		return err
 	}
-	n.net.acceptsRaft.Store(!n.fresh)
+	n.net.acceptsRaft.Store(!n.startedEmpty)
 	if n.net.ln != nil {
 		n.net.wg.Go(n.net.serve)
 	}

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // TestMain makes sure that closed nodes leave no goroutine behind.
@@ -77,21 +78,6 @@ func (f *listFSM) text() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return strings.Join(f.lines, " ")
-}
-
-// eventually polls a condition, a minute at most.
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(time.Minute)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("the condition did not come true within a minute")
-		}
-	}
 }
 
 // group is three nodes in this process.
@@ -166,7 +152,7 @@ func (g *group) apply(entry string) {
 	g.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	eventually(g.t, func() bool {
+	pacetest.Eventually(g.t, "a leader is known", func() bool {
 		for _, n := range g.nodes {
 			if n.IsLeader() {
 				_, _, err := n.Apply(ctx, []byte(entry))
@@ -206,7 +192,7 @@ func TestGroup(t *testing.T) {
 	}
 	g.start(away)
 	want := g.fsms[away]
-	eventually(t, func() bool { return strings.HasSuffix(want.text(), "e60") })
+	pacetest.Eventually(t, "all entries are applied", func() bool { return strings.HasSuffix(want.text(), "e60") })
 	if got := len(strings.Fields(want.text())); got != 61 {
 		t.Fatalf("%d entries", got)
 	}
@@ -224,7 +210,9 @@ func TestGroup(t *testing.T) {
 	g.start("a", "b", "c")
 	g.apply("moved")
 	for _, f := range g.fsms {
-		eventually(t, func() bool { return strings.HasSuffix(f.text(), "e60 moved") })
+		pacetest.Eventually(t, "the entry after the move is applied", func() bool {
+			return strings.HasSuffix(f.text(), "e60 moved")
+		})
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -344,7 +332,10 @@ func TestPoisonedEntry(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	eventually(t, func() bool { _, _, err := n.Apply(ctx, []byte("good")); return err == nil })
+	pacetest.Eventually(t, "an entry is accepted", func() bool {
+		_, _, err := n.Apply(ctx, []byte("good"))
+		return err == nil
+	})
 	if _, _, err := n.Apply(ctx, []byte("poison")); !errors.Is(err, ErrUnknown) {
 		t.Errorf("poison: %v", err)
 	}
@@ -427,7 +418,7 @@ func TestSingleNodeElectsImmediately(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, n.IsLeader)
+		pacetest.Eventually(t, "the node leads", n.IsLeader)
 		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,8 @@ func (n *Node) maintainVoters(ctx context.Context) {
 	seen := map[string]time.Time{} // when each voter was last healthy, or first checked by this leader
 	next := time.Now()
 	for range pace.Ticks(ctx, n.opts.Heartbeat) {
-		if voters := n.Voters(); !n.IsLeader() || !n.Large() {
+		voters := n.Voters()
+		if !n.IsLeader() || !n.Large() {
 			clear(seen)
 		} else if len(voters) != MaxVoters || time.Now().After(next) {
 			next = time.Now().Add(n.opts.VoterTimeout / 30)

@@ -199,7 +199,8 @@ func excess[T any](items []T, size func(T) int) int {
 	}
 	page := 0
 	for i, item := range items {
-		if page += size(item); page >= pageBytes {
+		page += size(item)
+		if page >= pageBytes {
 			return i + 1
 		}
 	}
@@ -217,7 +218,8 @@ func (s *State) Open() (n int, oldest Millis) {
 		if !r.Phase.Open() {
 			continue
 		}
-		if n++; n == 1 || r.ProposedAt < oldest {
+		n++
+		if n == 1 || r.ProposedAt < oldest {
 			oldest = r.ProposedAt
 		}
 	}

@@ -9,7 +9,10 @@ import (
 func checkAddMember(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	person := d.personOf(r)
-	if refusal := cmp.Or(d.checkAccount(account), checkLogin(login, person)); refusal != nil {
+	if refusal := d.checkAccount(account); refusal != nil {
+		return refusal
+	}
+	if refusal := checkLogin(login, person); refusal != nil {
 		return refusal
 	}
 	if m, ok := d.Members[login]; ok && m.Account != "" {
@@ -86,7 +89,7 @@ func (d *data) membersOf(account string) int {
 	return n
 }
 
-// dropMember turns a member into a read-only login.
+// dropMember turns a member into a reader login.
 func dropMember(x *step, r *Request) string {
 	m := x.d.Members[r.Args[ArgLogin]]
 	account := m.Account

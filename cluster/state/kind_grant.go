@@ -8,7 +8,7 @@ import (
 // ArgTestRole is the role that the grantee of GrantTest has. ArgLogin names the grantee, and the target the instance.
 const ArgTestRole = "test_role"
 
-// TestGrant lets a read-only login of one agent run release tests and load tests on any instance with a given name.
+// TestGrant lets a reader login of one agent run release tests and load tests on any instance with a given name.
 type TestGrant struct {
 	Agent    string `json:"agent"`
 	Source   string `json:"source"`

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"strings"
 )
 
@@ -15,10 +14,13 @@ func (k Kind) FirstPassword() bool { return k == AddPerson || k == ResetPassword
 // a later membership change makes the request stale.
 func checkAddPerson(d *data, r *Request) *Refusal {
 	account, login, person := r.Args[ArgAccount], r.Args[ArgLogin], r.Args[ArgPerson]
-	if refusal := cmp.Or(d.checkAccount(account), checkLogin(login, person)); refusal != nil {
+	if refusal := d.checkAccount(account); refusal != nil {
 		return refusal
 	}
-	if strings.Contains(login, " ") { // in read-only logins, a space precedes the agent's name
+	if refusal := checkLogin(login, person); refusal != nil {
+		return refusal
+	}
+	if strings.Contains(login, " ") { // in reader logins, a space precedes the agent's name
 		return refuse(codeInvalidName, "login %q has a space in it", login)
 	}
 	if m, ok := d.Members[login]; ok && m.Account != "" {

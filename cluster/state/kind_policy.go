@@ -29,7 +29,10 @@ func checkPolicy(d *data, r *Request) *Refusal {
 
 // checkAlterPolicy requires the complete envelope, including unchanged limits.
 func checkAlterPolicy(d *data, r *Request) *Refusal {
-	return cmp.Or(checkPolicy(d, r), checkEnvelope(r, d.Clock))
+	if refusal := checkPolicy(d, r); refusal != nil {
+		return refusal
+	}
+	return checkEnvelope(r, d.Clock)
 }
 
 // setPolicy installs a policy's definition and resets its run count. A paused policy stays paused.

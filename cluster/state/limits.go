@@ -68,7 +68,7 @@ func (x *step) spend(login string, text int) {
 	x.d.Spent[login] = spending{Bytes: x.d.spent(login) + int64(text) + commandCost, At: x.d.Clock}
 }
 
-// checkLoginLimits limits open requests per login, and for all read-only logins together, so that a flood can neither
+// checkLoginLimits limits open requests per login, and for all reader logins together, so that a flood can neither
 // overwhelm approvers nor block members. UNFREEZE is counted separately and exempt from a member's allowance. Policy
 // runs, which need no approver, are not counted.
 func (x *step) checkLoginLimits(c *Propose) *Refusal {

@@ -202,7 +202,8 @@ func TestLimitsWhenTimeIsSetBack(t *testing.T) {
 		t.Errorf("%d bytes are spent, %d before", got, want)
 	}
 	d.Clock += day
-	if d.forgetOps(); len(d.Ops) != 0 || d.spent("analyst of a1") != 0 {
+	d.forgetOps()
+	if len(d.Ops) != 0 || d.spent("analyst of a1") != 0 {
 		t.Errorf("a day later: %d operations, %d bytes", len(d.Ops), d.spent("analyst of a1"))
 	}
 }

@@ -1,7 +1,7 @@
 package state
 
 // A revocation is a request that only takes a privilege away. Like the other ways to stop something, it needs one
-// member of either account and no signature, and it works during a freeze. It is a request, so that a read-only login
+// member of either account and no signature, and it works during a freeze. It is a request, so that a reader login
 // can propose it.
 
 // IsRevocation reports whether one member's approval is enough for the kind.

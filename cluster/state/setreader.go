@@ -1,6 +1,6 @@
 package state
 
-// SetReader lets an agent's operator add, change or drop a read-only login, which has no account.
+// SetReader lets an agent's operator add, change or drop a reader login, which has no account.
 type SetReader struct {
 	Login    string `json:"login"`
 	Person   string `json:"person"`

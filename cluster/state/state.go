@@ -30,7 +30,7 @@ type Account struct {
 	Epoch uint64 `json:"epoch"`
 }
 
-// Member is a login. Account is empty for read-only logins. Person names its owner, and Role its PostgreSQL role.
+// Member is a login. Account is empty for reader logins. Person names its owner, and Role its PostgreSQL role.
 type Member struct {
 	Login    string `json:"login"`
 	Account  string `json:"account,omitempty"`

@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // TestKubernetesInstall installs the values in ci/ with Helm 3 and 4 on a real API server, in namespaces that admit only
@@ -61,11 +61,14 @@ func install(t *testing.T, plane *kubetest.ControlPlane, helm int, name, file st
 	}
 	run(t, program, args("install", "foreshadow", "-f", file, "--dry-run=server")...)
 	run(t, program, args("install", "foreshadow", "-f", file, "--set", noPulls)...)
-	for end := time.Now().Add(time.Minute); len(list(t, plane, namespace, "pods")) == 0; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("no pod was admitted: %v", list(t, plane, namespace, "events"))
+	defer func() {
+		if t.Failed() {
+			t.Logf("events: %v", list(t, plane, namespace, "events"))
 		}
-	}
+	}()
+	pacetest.Eventually(t, "a pod is admitted", func() bool {
+		return len(list(t, plane, namespace, "pods")) > 0
+	})
 
 	made := list(t, plane, namespace, "secrets")
 	for _, o := range documents(t, run(t, program, args("template", "foreshadow", "-f", file, "--kube-version", "1.34.0")...)) {

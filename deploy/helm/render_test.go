@@ -162,7 +162,8 @@ spec:
 			checkSupervised(t, "embedded", agent(o))
 		}
 	}
-	if slices.Sort(kinds); !slices.Equal(kinds, []string{"ConfigMap", "Pod"}) {
+	slices.Sort(kinds)
+	if !slices.Equal(kinds, []string{"ConfigMap", "Pod"}) {
 		t.Errorf("the charts make %v", kinds)
 	}
 }

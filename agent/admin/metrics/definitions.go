@@ -233,7 +233,7 @@ func (o Options) clusterMetrics() []metric {
 			o.certificateExpiry, "certificate"),
 		agentMetric("foreshadow_cluster_webhook_failures_total", "Request changes that could not be delivered to the webhook.",
 			func(to emitFunc) { to(float64(o.WebhookFailures())) }),
-		agentMetric("foreshadow_audit_behind_entries", "Audit trail entries not yet sent to the receiver that is furthest "+
+		agentMetric("foreshadow_audit_behind_entries", "Audit log entries not yet sent to the receiver that is furthest "+
 			"behind.", func(to emitFunc) { to(float64(o.Audit.Behind())) }),
 	}
 }

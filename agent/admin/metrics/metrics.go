@@ -36,7 +36,7 @@ type Options struct {
 	Successors      *coordinator.Service
 	Policies        *policy.Runner
 	Notices         *notice.Sender
-	Audit           *audit.Trail
+	Audit           *audit.Forwarder
 	Wire            *pgwire.Server
 	MaxClients      int
 	WebhookFailures func() int64

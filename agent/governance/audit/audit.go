@@ -1,6 +1,5 @@
-// Package audit forwards the audit trail to a file, syslog and a webhook. The trail consists of the replicated audit
-// log of decisions and this agent's log of refusals. Forwarding is asynchronous: a receiver that is down catches up
-// later.
+// Package audit forwards the replicated audit log and this agent's log of refusals to a file, syslog and a webhook.
+// Forwarding is asynchronous: a receiver that is down catches up later.
 package audit
 
 import (
@@ -39,20 +38,20 @@ type Options struct {
 	Log       *slog.Logger
 }
 
-// Trail holds the log of refusals and the senders.
-type Trail struct {
+// Forwarder holds the log of refusals and the senders.
+type Forwarder struct {
 	*Refusals
 	senders []*sender
 }
 
 // Open loads the stored refusals and offsets.
-func Open(o Options) (*Trail, error) {
+func Open(o Options) (*Forwarder, error) {
 	r, err := OpenRefusals(filepath.Join(o.Dir, "refusals.jsonl"), o.Log)
 	if err != nil {
 		return nil, err
 	}
 
-	t := &Trail{Refusals: r}
+	f := &Forwarder{Refusals: r}
 	for _, kind := range []struct {
 		name, to string
 		open     func(string) (receiver, error)
@@ -68,17 +67,17 @@ func Open(o Options) (*Trail, error) {
 			file: filepath.Join(o.Dir, kind.name+".json"), log: o.Log.With("receiver", kind.name),
 			pollInterval: time.Second, backoff: post.Backoff, sent: map[string]uint64{}}
 		if err := durable.ReadJSON(s.file, &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("read the audit trail offsets: %w", err)
+			return nil, fmt.Errorf("read the audit log offsets: %w", err)
 		}
-		t.senders = append(t.senders, s)
+		f.senders = append(f.senders, s)
 	}
-	return t, nil
+	return f, nil
 }
 
 // Run forwards entries until ctx is canceled.
-func (t *Trail) Run(ctx context.Context) error {
+func (f *Forwarder) Run(ctx context.Context) error {
 	var all sync.WaitGroup
-	for _, s := range t.senders {
+	for _, s := range f.senders {
 		all.Go(func() { s.run(ctx) })
 	}
 	all.Wait()
@@ -86,8 +85,8 @@ func (t *Trail) Run(ctx context.Context) error {
 }
 
 // Behind returns the backlog of the slowest receiver, in entries.
-func (t *Trail) Behind() (most uint64) {
-	for _, s := range t.senders {
+func (f *Forwarder) Behind() (most uint64) {
+	for _, s := range f.senders {
 		most = max(most, s.behind())
 	}
 	return most

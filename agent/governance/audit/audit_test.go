@@ -20,6 +20,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -54,32 +55,23 @@ func (h *history) AuditAfter(seq uint64) ([]state.AuditEntry, error) {
 	return h.all[min(seq, uint64(len(h.all))):], nil
 }
 
-// start runs a trail until the returned function is called, without long pauses.
-func start(t *testing.T, o Options) (*Trail, func()) {
+// start runs a forwarder until the returned function is called, without long pauses.
+func start(t *testing.T, o Options) (*Forwarder, func()) {
 	t.Helper()
 	o.Agent, o.Log = "a1", slog.New(slog.DiscardHandler)
-	trail, err := Open(o)
+	forwarder, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range trail.senders {
+	for _, s := range forwarder.senders {
 		s.pollInterval, s.backoff = time.Millisecond, pace.Backoff{First: time.Millisecond, Max: time.Millisecond}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); _ = trail.Run(ctx) }()
+	go func() { defer close(done); _ = forwarder.Run(ctx) }()
 	stop := func() { cancel(); <-done }
 	t.Cleanup(stop)
-	return trail, stop
-}
-
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for until := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("it does not happen: %s", what)
-		}
-	}
+	return forwarder, stop
 }
 
 // numbers gives the numbers of decisions in lines of JSON, once each; they must come in their order.
@@ -127,15 +119,15 @@ func TestFile(t *testing.T) {
 	t.Parallel()
 	dir, h := t.TempDir(), &history{}
 	o := Options{Dir: filepath.Join(dir, "own"), File: filepath.Join(dir, "audit.log"), Decisions: h}
-	trail, stop := start(t, o)
+	forwarder, stop := start(t, o)
 	h.grow(250)
-	eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+	pacetest.Eventually(t, "all are sent", func() bool { return forwarder.Behind() == 0 })
 	if err := os.Rename(o.File, o.File+".1"); err != nil {
 		t.Fatal(err)
 	}
 
 	h.grow(5)
-	eventually(t, "they are sent after a rename", func() bool { return trail.Behind() == 0 })
+	pacetest.Eventually(t, "they are sent after a rename", func() bool { return forwarder.Behind() == 0 })
 	stop()
 	renamed, now := linesOf(t, o.File+".1"), linesOf(t, o.File)
 	if n := numbers(t, append(renamed, now...)); n != 255 || len(renamed) != 250 || len(now) != 5 {
@@ -146,8 +138,8 @@ func TestFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.grow(1)
-	trail, _ = start(t, o)
-	eventually(t, "one is sent after a restart", func() bool { return trail.Behind() == 0 })
+	forwarder, _ = start(t, o)
+	pacetest.Eventually(t, "one is sent after a restart", func() bool { return forwarder.Behind() == 0 })
 	if got := linesOf(t, o.File); len(got) != 2 || !strings.Contains(got[1], `"seq":256,`) {
 		t.Errorf("after a restart: %q", got)
 	}
@@ -169,8 +161,8 @@ func TestBegunAnew(t *testing.T) {
 		h := &history{id: c.cluster}
 		h.grow(5)
 		o.Decisions = h
-		trail, stop := start(t, o)
-		eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+		forwarder, stop := start(t, o)
+		pacetest.Eventually(t, "all are sent", func() bool { return forwarder.Behind() == 0 })
 		stop()
 		lines := linesOf(t, o.File)
 		if len(lines) != c.lines || !strings.Contains(lines[len(lines)-1], `"cluster":"`+c.cluster+`"`) {
@@ -190,7 +182,8 @@ func TestWebhook(t *testing.T) {
 		b, _ := io.ReadAll(r.Body)
 		mu.Lock()
 		defer mu.Unlock()
-		if calls++; calls%3 != 0 || calls%2 == 0 {
+		calls++
+		if calls%3 != 0 || calls%2 == 0 {
 			lines = append(lines, string(b))
 		}
 		if calls%3 == 0 {
@@ -200,9 +193,9 @@ func TestWebhook(t *testing.T) {
 	defer server.Close()
 
 	h.grow(20)
-	trail, stop := start(t, Options{Dir: t.TempDir(), Webhook: server.URL, Decisions: h})
-	trail.Add(time.Now(), Refusal{Actor: "mallory", Action: "APPROVE", Request: 7})
-	eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+	forwarder, stop := start(t, Options{Dir: t.TempDir(), Webhook: server.URL, Decisions: h})
+	forwarder.Add(time.Now(), Refusal{Actor: "mallory", Action: "APPROVE", Request: 7})
+	pacetest.Eventually(t, "all are sent", func() bool { return forwarder.Behind() == 0 })
 	stop()
 	refused := `"actor":"mallory","action":"APPROVE","request":7`
 	if n := numbers(t, lines); n != 20 || !strings.Contains(strings.Join(lines, "\n"), refused) {
@@ -219,13 +212,13 @@ func TestSyslog(t *testing.T) {
 		addr := pgtest.FreeAddress(t)
 		h := &history{}
 		h.grow(3)
-		trail, err := Open(Options{Dir: t.TempDir(), Syslog: scheme + "://" + addr, Decisions: h, Agent: "a1",
+		forwarder, err := Open(Options{Dir: t.TempDir(), Syslog: scheme + "://" + addr, Decisions: h, Agent: "a1",
 			Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		s := trail.senders[0]
+		s := forwarder.senders[0]
 		if _, err := s.round(t.Context()); err == nil || s.behind() != 3 {
 			t.Errorf("a server that is down: %v, %d behind", err, s.behind())
 		}

@@ -44,7 +44,7 @@ func (s *sender) run(ctx context.Context) {
 		post.Retry(ctx, s.backoff, nil, func() (delivered, done bool) {
 			var err error
 			if more, err = s.round(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("could not forward the audit trail", "behind", s.behind(), "error", err)
+				s.log.Warn("could not forward the audit log", "behind", s.behind(), "error", err)
 			}
 			return false, err == nil
 		})
@@ -88,7 +88,8 @@ func (s *sender) offset(l source) uint64 {
 func (s *sender) migrateOffset(l source) error {
 	s.mu.Lock()
 	n, old := s.sent[l.name]
-	if old = old && l.place() != l.name && l.last() > 0; old {
+	old = old && l.place() != l.name && l.last() > 0
+	if old {
 		delete(s.sent, l.name)
 	}
 	s.mu.Unlock()
@@ -105,7 +106,7 @@ func (s *sender) saveOffset(l source, seq uint64) error {
 	now := maps.Clone(s.sent)
 	s.mu.Unlock()
 	if err := durable.WriteJSON(s.file, now); err != nil {
-		return fmt.Errorf("write the audit trail offsets: %w", err)
+		return fmt.Errorf("write the audit log offsets: %w", err)
 	}
 	return nil
 }

@@ -138,8 +138,8 @@ func proving(log []state.AuditEntry, requests []state.Request) (seqs []uint64) {
 	return seqs
 }
 
-// trail exports the audit log.
-func (d *decisions) trail(t *testing.T, k *Key) string {
+// auditLog exports the audit log.
+func (d *decisions) auditLog(t *testing.T, k *Key) string {
 	t.Helper()
 	dir := t.TempDir()
 	log := d.s.Audit(0)
@@ -233,7 +233,7 @@ func TestKeys(t *testing.T) {
 	d := decided(t)
 	k, file := newTestKey(t, "agent a+1")
 	_, stranger := newTestKey(t, "agent a+1")
-	snapshot, trail := d.snapshot(t, k, "q4"), d.trail(t, k)
+	snapshot, auditLog := d.snapshot(t, k, "q4"), d.auditLog(t, k)
 	both := filepath.Join(t.TempDir(), "both")
 	one, _ := os.ReadFile(file)
 	other, _ := os.ReadFile(stranger)
@@ -241,7 +241,7 @@ func TestKeys(t *testing.T) {
 	put(t, filepath.Dir(both), "empty", "\n")
 	put(t, filepath.Dir(both), "torn", strings.TrimSpace(string(one))[:60])
 	cases, want := []asked{}, []int{}
-	for _, dir := range []string{snapshot, trail} {
+	for _, dir := range []string{snapshot, auditLog} {
 		for _, c := range []struct {
 			file string
 			code int
@@ -284,7 +284,7 @@ func TestSignedApprovals(t *testing.T) {
 	}
 
 	k, file := newTestKey(t, "agent a1")
-	good := asked{Dir: d.trail(t, k), Key: file}
+	good := asked{Dir: d.auditLog(t, k), Key: file}
 	if err, got := judge(good), python(t, []asked{good}); err != nil || got[0] != 0 {
 		t.Errorf("%v, and %d by the other verifier", err, got[0])
 	}
@@ -340,11 +340,11 @@ func TestMutations(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, file := newTestKey(t, "a1")
-	first, second, trail := d.snapshot(t, k, "q3"), d.snapshot(t, k, "q4"), d.trail(t, k)
+	first, second, auditLog := d.snapshot(t, k, "q3"), d.snapshot(t, k, "q4"), d.auditLog(t, k)
 	d.policy = d.allow(state.CreatePolicy, "nightly", nil)
 	allowed := d.snapshot(t, k, "q1")
 	d.apply(&state.Freeze{By: "bob", Reason: "later"})
-	later := d.trail(t, k)
+	later := d.auditLog(t, k)
 	var names []string
 	var cases []asked
 	mutate := func(what, from string, change func(dir string) error) {
@@ -359,7 +359,7 @@ func TestMutations(t *testing.T) {
 	}
 
 	mutate("nothing", first, func(string) error { return nil })
-	for kind, from := range map[string]string{"snapshot": first, "policy": allowed, "audit": trail} {
+	for kind, from := range map[string]string{"snapshot": first, "policy": allowed, "audit": auditLog} {
 		for name := range files(t, from) {
 			within := func(what string, change func([]byte) []byte) {
 				mutate(kind+": "+name+": "+what, from, func(dir string) error {
@@ -394,7 +394,7 @@ func TestMutations(t *testing.T) {
 		})
 	}
 
-	for _, pair := range [][2]string{{first, second}, {allowed, second}, {trail, later}} { // exports that the same key has signed
+	for _, pair := range [][2]string{{first, second}, {allowed, second}, {auditLog, later}} { // exports that the same key has signed
 		for name, text := range files(t, pair[1]) {
 			if old, ok := files(t, pair[0])[name]; ok && old != text {
 				mutate("from another export: "+name, pair[0], func(dir string) error {

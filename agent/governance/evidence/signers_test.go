@@ -91,7 +91,7 @@ func TestAfter(t *testing.T) {
 	k, key := newTestKey(t, "a1")
 	var exports []string
 	for _, name := range []string{"q1", "q2"} {
-		exports = append(exports, d.snapshot(t, k, name), d.trail(t, k))
+		exports = append(exports, d.snapshot(t, k, name), d.auditLog(t, k))
 	}
 
 	forged := rewritten.snapshot(t, k, "what never was")
@@ -140,7 +140,7 @@ func TestOpenSSH(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, key := newTestKey(t, "a1")
-	dir := d.trail(t, k)
+	dir := d.auditLog(t, k)
 	script := `set -e
 ssh-keygen -q -t ecdsa -N '' -f key
 ssh-keygen -Y sign -n foreshadow-checkpoint@v1 -f key < "$DIR/CHECKPOINT" > "$DIR/CHECKPOINT.alice.sig"

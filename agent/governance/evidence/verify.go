@@ -220,7 +220,8 @@ func (e *export) checkAudit() ([]state.AuditEntry, error) {
 		if log[i].Action != "PROPOSE" {
 			continue
 		}
-		if proposed++; proposed > len(e.requests) || e.requests[proposed-1].ID != log[i].Request {
+		proposed++
+		if proposed > len(e.requests) || e.requests[proposed-1].ID != log[i].Request {
 			return nil, invalid(RequestsFile, "it has other requests than the audit log")
 		}
 	}

@@ -1,6 +1,6 @@
 // Package login decides who may connect to the agent, and with which role: the members of the two accounts, and the
-// read-only logins of this host. It also provides the server's certificate and audits refusals. The wire protocol and
-// the SQL engine call it. It must not replicate read-only logins' passwords to other hosts.
+// reader logins of this host. It also provides the server's certificate and audits refusals. The wire protocol and
+// the SQL engine call it. It must not replicate reader logins' passwords to other hosts.
 package login
 
 import (
@@ -30,15 +30,15 @@ import (
 // Options configures Open. Users holds the entries of UsersFile, which may be "" if they never change.
 type Options struct {
 	Cluster   *cluster.Node
-	Audit     *audit.Trail // receives refused logins and decisions
-	Dir       string       // the data directory
+	Audit     *audit.Forwarder // receives refused logins and decisions
+	Dir       string           // the data directory
 	UsersFile string
 	Users     []config.User
 	HasRole   func(role string) (bool, error) // reports whether the primary has a role
 	Log       *slog.Logger
 }
 
-// Logins authenticates account members, who are known to every agent, and this host's read-only logins. A member's name
+// Logins authenticates account members, who are known to every agent, and this host's reader logins. A member's name
 // is valid on every host and overrides an entry in the users file. A member who has no password yet remains a read-only
 // login.
 type Logins struct {
@@ -46,10 +46,10 @@ type Logins struct {
 	cluster.Views
 	readers *readers
 	holders *roleHolders
-	audit   *audit.Trail
+	audit   *audit.Forwarder
 }
 
-// Open loads the passwords that read-only logins have chosen. A new data directory needs no migration.
+// Open loads the passwords that reader logins have chosen. A new data directory needs no migration.
 func Open(o Options) (Logins, error) {
 	r, err := openReaders(o.UsersFile, filepath.Join(o.Dir, "passwords"), o.Users, o.Log)
 	if err != nil {
@@ -80,7 +80,7 @@ func (l Logins) Verifier(ctx context.Context, user string) (string, error) {
 	return verifier, err
 }
 
-// governanceName returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
+// governanceName returns the governance name of a reader login. It includes the agent ID, so it cannot collide with a
 // member or with a login on another host. An overlong name is truncated and ends in a hash.
 func (l Logins) governanceName(user string) string {
 	const longest = 63 // maximum length of a role name
@@ -93,7 +93,7 @@ func (l Logins) governanceName(user string) string {
 	return strings.ToValidUTF8(name[:longest-len(end)], "") + end
 }
 
-// reader finds a read-only login by its plain name or its governance name.
+// reader finds a reader login by its plain name or its governance name.
 func (l Logins) reader(name string) (config.User, bool) {
 	for user := range l.readers.list() {
 		if user == name || l.governanceName(user) == name {
@@ -136,7 +136,7 @@ func (l Logins) SetVerifier(ctx context.Context, login engine.Login, verifier st
 	return l.readers.storePasswords(map[string]string{login.User: verifier})
 }
 
-// Propose registers a read-only login with the cluster if necessary, and submits its proposal.
+// Propose registers a reader login with the cluster if necessary, and submits its proposal.
 func (l Logins) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	if _, known := l.Member(p.By); !known {
 		if err := l.SetReader(ctx, state.Member{Login: p.By, Person: p.By}); err != nil {
@@ -178,7 +178,7 @@ func (l Logins) all() map[string]config.User {
 	return all
 }
 
-// migratePasswords migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
+// migratePasswords migrates, once, the passwords that this host's reader logins chose under release 1, which replicated all
 // logins. Passwords set by an operator are skipped, because they may belong to another host.
 func (l Logins) migratePasswords(ctx context.Context) {
 	if l.readers.hasPasswordFile() {
@@ -208,7 +208,7 @@ func (l Logins) migratePasswords(ctx context.Context) {
 		}
 	}
 	if err := l.readers.storePasswords(chosen); err != nil {
-		l.readers.log.Error("could not migrate the passwords of read-only logins; retrying", "error", err)
+		l.readers.log.Error("could not migrate the passwords of reader logins; retrying", "error", err)
 	}
 }
 
@@ -251,7 +251,7 @@ func (d Authenticator) Refused(user, remote string) {
 	d.logins.audit.Add(time.Now(), audit.Refusal{Actor: login.Name, Action: audit.SignIn, Detail: "from " + remote})
 }
 
-// AuditedGovernance implements engine.Governance and records refused decisions in the audit trail.
+// AuditedGovernance implements engine.Governance and records refused decisions in the audit log.
 type AuditedGovernance struct{ Logins }
 
 func (d AuditedGovernance) note(by, action string, request uint64, err error) error {

@@ -19,7 +19,7 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// readers holds this host's read-only logins: the entries of the users file that have no account. Other hosts do not
+// readers holds this host's reader logins: the entries of the users file that have no account. Other hosts do not
 // know them. A password that a reader has chosen is stored in the data directory and applies until the reader's
 // verifier in the users file changes.
 type readers struct {
@@ -40,7 +40,7 @@ func openReaders(file, own string, users []config.User, log *slog.Logger) (*read
 	r := &readers{file: file, passwordFile: own, log: log, lines: byLogin(users), chosen: map[string]choice{}}
 	text, err := os.ReadFile(own)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read passwords of read-only logins: %w", err)
+		return nil, fmt.Errorf("read passwords of reader logins: %w", err)
 	}
 	for line := range strings.Lines(string(text)) {
 		if word := strings.Fields(line); len(word) == 3 {
@@ -65,7 +65,7 @@ func (r *readers) line(login string) config.User {
 	return r.lines[login]
 }
 
-// find returns a read-only login with its effective verifier.
+// find returns a reader login with its effective verifier.
 func (r *readers) find(login string) (config.User, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,7 +78,7 @@ func (r *readers) find(login string) (config.User, bool) {
 
 func hashed(verifier string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(verifier))) }
 
-// list returns the read-only logins as they appear in the users file.
+// list returns the reader logins as they appear in the users file.
 func (r *readers) list() map[string]config.User {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -143,8 +143,11 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 			refused = errors.Join(refused, fmt.Errorf("%s: %w", a.Address, no))
 		}
 	}
-	if err := say(354, "DATA"); err != nil { // no recipient was accepted
-		return nil, cmp.Or(refused, err)
+	if err := say(354, "DATA"); err != nil {
+		if refused != nil { // no recipient was accepted
+			return nil, refused
+		}
+		return nil, err
 	}
 
 	w := c.DotWriter()

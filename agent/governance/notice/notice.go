@@ -15,14 +15,14 @@ import (
 // Notice describes an event: what happened, when, why, and which statement to run in response. Its text may contain
 // user input and is escaped for every receiver. Send one notice per change, not while a state persists.
 type Notice struct {
-	Topic     string    `json:"topic"`               // kind of object, such as policy or successor
-	Object    string    `json:"object"`              // name of the object
-	Source    string    `json:"source,omitempty"`    // related database, if any
-	Subject   string    `json:"subject"`             // one line that names the object and the event
-	Text      string    `json:"why,omitempty"`       // the reason, in a few sentences
-	Statement string    `json:"statement,omitempty"` // SQL to run in response
-	At        time.Time `json:"at"`                  // defaults to now
-	Stands    bool      `json:"-"`                   // later notices for the object do not replace this one
+	Topic      string    `json:"topic"`               // kind of object, such as policy or successor
+	Object     string    `json:"object"`              // name of the object
+	Source     string    `json:"source,omitempty"`    // related database, if any
+	Subject    string    `json:"subject"`             // one line that names the object and the event
+	Text       string    `json:"why,omitempty"`       // the reason, in a few sentences
+	Statement  string    `json:"statement,omitempty"` // SQL to run in response
+	At         time.Time `json:"at"`                  // defaults to now
+	Standalone bool      `json:"-"`                   // later notices for the object do not replace this one
 }
 
 // Options configures New. An empty receiver is disabled.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // hostile is what a user may have written.
@@ -40,15 +41,6 @@ func start(t *testing.T, o Options) (*Sender, func()) {
 	stop := func() { cancel(); <-done }
 	t.Cleanup(stop)
 	return s, stop
-}
-
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for until := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("it does not happen: %s", what)
-		}
-	}
 }
 
 // states gives the states of a receiver's deliveries by their subjects.
@@ -126,9 +118,13 @@ func TestDelivery(t *testing.T) {
 		s.Send(Notice{Topic: "policy", Subject: subject})
 	}
 
-	eventually(t, "all others arrive", func() bool { return states(s, "webhook") == "poison waiting, b sent, c sent, d sent" })
+	pacetest.Eventually(t, "all others arrive", func() bool {
+		return states(s, "webhook") == "poison waiting, b sent, c sent, d sent"
+	})
 	s.Send(Notice{Topic: "policy", Subject: "e", At: time.Now()})
-	eventually(t, "a later one arrives", func() bool { return strings.HasSuffix(states(s, "webhook"), "e sent") })
+	pacetest.Eventually(t, "a later one arrives", func() bool {
+		return strings.HasSuffix(states(s, "webhook"), "e sent")
+	})
 	stop()
 	s.retryLimit = 0
 	s.round(t.Context(), s.outlets[0])
@@ -140,7 +136,9 @@ func TestDelivery(t *testing.T) {
 	h.answer = nil
 	h.mu.Unlock()
 	s, _ = start(t, o)
-	eventually(t, "a dead one is tried again", func() bool { return strings.HasPrefix(states(s, "webhook"), "poison sent") })
+	pacetest.Eventually(t, "a dead one is tried again", func() bool {
+		return strings.HasPrefix(states(s, "webhook"), "poison sent")
+	})
 	if got := h.subjects(t); got != "b, c, d, e, poison" {
 		t.Errorf("arrived: %s", got)
 	}
@@ -158,7 +156,9 @@ func TestHanging(t *testing.T) {
 	for i := range 3 {
 		s.Send(Notice{Object: fmt.Sprint(i), Subject: fmt.Sprint(i)})
 	}
-	eventually(t, "the command gets all", func() bool { return states(s, "command") == "0 sent, 1 sent, 2 sent" })
+	pacetest.Eventually(t, "the command gets all", func() bool {
+		return states(s, "command") == "0 sent, 1 sent, 2 sent"
+	})
 	begun := time.Now()
 	stop()
 	if took := time.Since(begun); took > 5*time.Second || states(s, "webhook") != "0 waiting, 1 waiting, 2 waiting" {
@@ -204,11 +204,11 @@ func TestStanding(t *testing.T) {
 	s, _ := start(t, Options{Dir: t.TempDir(), Command: "true"})
 	want := ""
 	for i := range 2 * maxPerHour {
-		s.Send(Notice{Topic: "policy", Object: "hourly", Subject: "look", Statement: fmt.Sprint("run ", i), Stands: true})
+		s.Send(Notice{Topic: "policy", Object: "hourly", Subject: "look", Statement: fmt.Sprint("run ", i), Standalone: true})
 		want += "look sent, "
 	}
 	s.Send(Notice{Topic: "policy", Object: "hourly", Subject: "ends"})
-	eventually(t, "all are told", func() bool { return states(s, "command") == want+"ends sent" })
+	pacetest.Eventually(t, "all are told", func() bool { return states(s, "command") == want+"ends sent" })
 }
 
 // Who changes his mind all the time is told ten times an hour, and then only the last word, with a count.
@@ -225,8 +225,10 @@ func TestFlapping(t *testing.T) {
 	}
 
 	s.Send(Notice{Topic: "successor", Object: "other", Subject: "other"})
-	eventually(t, "another object is not kept waiting", func() bool { return strings.HasSuffix(h.subjects(t), "other") })
-	eventually(t, "ten are told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 11 })
+	pacetest.Eventually(t, "another object is not kept waiting", func() bool {
+		return strings.HasSuffix(h.subjects(t), "other")
+	})
+	pacetest.Eventually(t, "ten are told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 11 })
 	stop()
 	s.mu.Lock()
 	for _, k := range s.store.all {
@@ -236,7 +238,7 @@ func TestFlapping(t *testing.T) {
 	s.mu.Unlock()
 
 	s, _ = start(t, o)
-	eventually(t, "the last is told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 12 })
+	pacetest.Eventually(t, "the last is told", func() bool { return strings.Count(states(s, "webhook"), "sent") == 12 })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if last := h.bodies[len(h.bodies)-1]; len(h.bodies) != 13 || !strings.Contains(last, `"times":91,`) ||
@@ -308,10 +310,10 @@ func TestFullDisk(t *testing.T) {
 	o := Options{Dir: dir, Webhook: server.URL}
 	s, stop := start(t, o)
 	s.Send(Notice{Object: "a", Subject: "full"})
-	eventually(t, "it is told", func() bool { return states(s, "webhook") == "full sent" })
+	pacetest.Eventually(t, "it is told", func() bool { return states(s, "webhook") == "full sent" })
 	_ = os.Remove(dir + "/fill")
 	s.Send(Notice{Object: "b", Subject: "space"})
-	eventually(t, "the next is told", func() bool { return states(s, "webhook") == "full sent, space sent" })
+	pacetest.Eventually(t, "the next is told", func() bool { return states(s, "webhook") == "full sent, space sent" })
 	stop()
 	if s, _ = start(t, o); states(s, "webhook") != "space sent" || h.subjects(t) != "full, space" {
 		t.Errorf("after a restart: %s; told: %s", states(s, "webhook"), h.subjects(t))
@@ -357,7 +359,7 @@ func TestKill(t *testing.T) {
 	defer server.Close()
 
 	s, _ := start(t, Options{Dir: dir, Webhook: server.URL})
-	eventually(t, "all are sent", func() bool { return !strings.Contains(states(s, "webhook"), "waiting") })
+	pacetest.Eventually(t, "all are sent", func() bool { return !strings.Contains(states(s, "webhook"), "waiting") })
 	got := strings.Split(h.subjects(t), ", ")
 	twice, next := 0, 0
 	for _, subject := range got {

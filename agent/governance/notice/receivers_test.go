@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func sample() *message {
@@ -133,7 +134,7 @@ func TestCommandEnds(t *testing.T) {
 		if err := json.Unmarshal(bytes.TrimSpace(b), &pid); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the child ends", func() bool {
+		pacetest.Eventually(t, "the child ends", func() bool {
 			state, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(b)) + "/stat")
 			return syscall.Kill(pid, 0) != nil || strings.Contains(string(state), ") Z ")
 		})
@@ -252,7 +253,7 @@ func TestMailServer(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 	l.Close() // a process that another test is starting has the socket for a moment longer
-	eventually(t, "without a server the program's error is told", func() bool {
+	pacetest.Eventually(t, "without a server the program's error is told", func() bool {
 		err := s.take(t.Context(), m)
 		return err != nil && err.Error() == "exit status 1"
 	})

@@ -104,13 +104,14 @@ func (s *Sender) Send(n Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	k := &storedNotice{message: message{Key: rand.Text(), Agent: s.agent, Times: 1, Notice: n}, Stands: n.Stands}
+	k := &storedNotice{message: message{Key: rand.Text(), Agent: s.agent, Times: 1, Notice: n}, Standalone: n.Standalone}
 	last := s.store.last(n.Topic, n.Object)
 	again := last != nil && last.Subject == n.Subject && last.Statement == n.Statement
 	switch {
 	case last == nil:
 	case again && n.At.Sub(last.At).Abs() < duplicateWindow:
-		if last.Again++; last.Again&(last.Again-1) == 0 { // save only at powers of two
+		last.Again++
+		if last.Again&(last.Again-1) == 0 { // save only at powers of two
 			s.logWriteError(last, s.store.write(last))
 		}
 		return

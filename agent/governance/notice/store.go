@@ -22,7 +22,7 @@ const (
 type storedNotice struct {
 	message
 	Again      int        `json:"again"` // duplicates since it was sent
-	Stands     bool       `json:"stands,omitempty"`
+	Standalone bool       `json:"stands,omitempty"`
 	Deliveries []delivery `json:"deliveries"`
 }
 
@@ -113,15 +113,15 @@ func (s *store) last(topic, object string) *storedNotice {
 	return nil
 }
 
-// rateLimited reports whether a notice must wait because its object has reached the hourly limit. Notices marked Stands are
+// rateLimited reports whether a notice must wait because its object has reached the hourly limit. Notices marked Standalone are
 // exempt.
 func (s *store) rateLimited(k *storedNotice, now time.Time) bool {
 	before := 0
 	for _, other := range s.all {
-		if !other.Stands && other.ID < k.ID && other.Topic == k.Topic && other.Object == k.Object &&
+		if !other.Standalone && other.ID < k.ID && other.Topic == k.Topic && other.Object == k.Object &&
 			now.Sub(other.At).Abs() < duplicateWindow {
 			before++
 		}
 	}
-	return before >= maxPerHour && !k.Stands
+	return before >= maxPerHour && !k.Standalone
 }

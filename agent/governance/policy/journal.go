@@ -77,7 +77,8 @@ func (j *journal) progressOf(q state.Request) *progress {
 		return p
 	}
 	plan := readPlan(q.Plan)
-	if when := plan.def.When; p == nil || p.Of != q.ID {
+	when := plan.def.When
+	if p == nil || p.Of != q.ID {
 		if p == nil || q.Kind == state.CreatePolicy {
 			p = &progress{record: record{First: q.ID}}
 		} else if when == nil || p.When == nil || *p.When != *when {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -57,9 +58,9 @@ func TestKilled(t *testing.T) {
 			s.read(t)
 			r, stop := s.run()
 			defer stop()
-			for end := time.Now().Add(20 * time.Second); r.Runs()[0].EndedAt.IsZero() && time.Now().Before(end); {
-				time.Sleep(10 * time.Millisecond)
-			}
+			pacetest.Eventually(t, "the run has ended", func() bool {
+				return !r.Runs()[0].EndedAt.IsZero()
+			})
 			if runs := r.Runs(); len(runs) != 1 || runs[0].Outcome != want.outcome {
 				t.Errorf("there are the runs %+v", runs)
 			}

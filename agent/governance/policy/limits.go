@@ -68,7 +68,8 @@ func readSize(v string, to *int64) error { return parameter.Size(v, "max_size", 
 func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {
 	i, err := units.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
-	if *to = i.Add(start).Sub(start); err != nil || *to < shortest || *to > 366*day {
+	*to = i.Add(start).Sub(start)
+	if err != nil || *to < shortest || *to > 366*day {
 		return parameter.Invalid(name, v, "Give an interval of up to a year, such as '7 days'.")
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 )
 
 func (r *Runner) sendNotice(name, what, why, statement string) {
-	r.o.Tell(notice.Notice{Topic: "policy", Object: name, Subject: fmt.Sprintf("policy %s %s", name, what), Text: why,
+	r.o.Notify(notice.Notice{Topic: "policy", Object: name, Subject: fmt.Sprintf("policy %s %s", name, what), Text: why,
 		Statement: statement, At: time.Now()})
 }
 
@@ -28,8 +28,8 @@ func (r *Runner) notify(k activePolicy, run Run, text string) {
 	if text != "" {
 		what = "says: " + text
 	}
-	r.o.Tell(notice.Notice{Topic: "policy", Object: k.def.Name, Subject: "policy " + k.def.Name + " " + what, Text: why,
-		Statement: run.show(), At: time.Now(), Stands: true})
+	r.o.Notify(notice.Notice{Topic: "policy", Object: k.def.Name, Subject: "policy " + k.def.Name + " " + what, Text: why,
+		Statement: run.show(), At: time.Now(), Standalone: true})
 	r.end(run.ID, Done, text)
 }
 

@@ -38,7 +38,7 @@ type Options struct {
 	Instances func() []state.Instance // includes ended instances
 	Frozen    func() (reason string, frozen bool)
 	Cluster   func() string // the cluster ID; valid once Requests has succeeded
-	Tell      func(notice.Notice)
+	Notify    func(notice.Notice)
 
 	Look time.Duration // evaluation interval; default 15 minutes
 	Hold time.Duration // maximum interval between counted evaluations; default one day
@@ -102,7 +102,8 @@ func (r *Runner) catchUp(ctx context.Context) bool {
 	_, err := r.o.Requests(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.current = err == nil; r.current {
+	r.current = err == nil
+	if r.current {
 		r.journal.adoptCluster(r.o.Cluster())
 	}
 	return r.current

@@ -140,7 +140,7 @@ func (s *site) run() (r *Runner, stop func()) {
 			defer s.mu.Unlock()
 			return append([]state.Request(nil), s.requests...), nil
 		},
-		Tell: func(n notice.Notice) {
+		Notify: func(n notice.Notice) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.told = append(s.told, n.Subject)

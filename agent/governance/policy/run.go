@@ -124,7 +124,8 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 	if err != nil && k.writeErr == nil {
 		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
 	}
-	if k.writeErr = err; err != nil {
+	k.writeErr = err
+	if err != nil {
 		return run, false
 	}
 	if n := len(r.journal.runs); n > 0 && r.journal.runs[n-1].ID == run.ID {
@@ -216,7 +217,8 @@ func (r *Runner) end(id int64, outcome, detail string) {
 
 	p := cmp.Or(r.journal.progress[run.Policy], &progress{}) // nil if the policy was dropped
 	before := p.record
-	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
+	p.Failing = outcome == Failed
+	if p.Failing && run.Cause == ByCondition {
 		p.Holding = condition.Debouncer{}
 	}
 	if m := verdictPattern.FindStringSubmatch(detail); m != nil {

@@ -21,8 +21,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Trail is the audit log.
-type Trail interface {
+// Signed is the state in the last line of a complete export.
+const Signed = "signed"
+
+// AuditLog reads the replicated audit log and records exports in it.
+type AuditLog interface {
 	ClusterID() string
 	// All returns every request, ordered by ID, and the whole audit log.
 	All(ctx context.Context) ([]state.Request, []state.AuditEntry, error)
@@ -36,7 +39,7 @@ const unfinishedPrefix = ".unfinished-"
 // Snapshot exports the snapshot created by r to a new directory. It calls each for every table written, and finally for
 // the directory.
 func (k *Keeper) Snapshot(
-	ctx context.Context, trail Trail, by string, r state.Request, name string, each func(Line) error,
+	ctx context.Context, auditLog AuditLog, by string, r state.Request, name string, each func(Line) error,
 ) error {
 	s, err := k.openChecked(r)
 	if err != nil {
@@ -54,7 +57,7 @@ func (k *Keeper) Snapshot(
 	if m.Snapshot.Gaps, err = gapsOf(ctx, s.Source); err != nil {
 		return err
 	}
-	all, log, err := trail.All(ctx)
+	all, log, err := auditLog.All(ctx)
 	if err != nil {
 		return err
 	}
@@ -89,12 +92,12 @@ func (k *Keeper) Snapshot(
 		if err != nil {
 			return err
 		}
-		return k.seal(ctx, trail, by, dir, m, requests, log)
+		return k.seal(ctx, auditLog, by, dir, m, requests, log)
 	})
 	if err != nil {
 		return err
 	}
-	return each(Line{"", "signed", total, path})
+	return each(Line{"", Signed, total, path})
 }
 
 // maxProvenExports is the number of earlier exports for which a snapshot export proves that the audit log extends their
@@ -125,9 +128,9 @@ func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uin
 	return seqs
 }
 
-// Trail exports the audit log and all requests to a new directory.
-func (k *Keeper) Trail(ctx context.Context, trail Trail, by, name string, each func(Line) error) error {
-	requests, log, err := trail.All(ctx)
+// ExportAuditLog exports the audit log and all requests to a new directory.
+func (k *Keeper) ExportAuditLog(ctx context.Context, auditLog AuditLog, by, name string, each func(Line) error) error {
+	requests, log, err := auditLog.All(ctx)
 	if err != nil {
 		return err
 	}
@@ -138,12 +141,12 @@ func (k *Keeper) Trail(ctx context.Context, trail Trail, by, name string, each f
 			evidence.WriteCanonical(dir, evidence.RefusalsFile, k.o.Refusals(0))); err != nil {
 			return err
 		}
-		return k.seal(ctx, trail, by, dir, m, requests, log)
+		return k.seal(ctx, auditLog, by, dir, m, requests, log)
 	})
 	if err != nil {
 		return err
 	}
-	return each(Line{"", "signed", int64(len(log)), path})
+	return each(Line{"", Signed, int64(len(log)), path})
 }
 
 // export fills a temporary directory and then renames it, so that a partial export never looks complete. It returns
@@ -209,21 +212,21 @@ func (k *Keeper) key() (*evidence.Key, error) {
 }
 
 func (k *Keeper) seal(
-	ctx context.Context, trail Trail, by, dir string, m *evidence.Manifest, requests []state.Request,
+	ctx context.Context, auditLog AuditLog, by, dir string, m *evidence.Manifest, requests []state.Request,
 	log []state.AuditEntry,
 ) error {
 	key, err := k.key()
 	if err != nil {
 		return err
 	}
-	m.Audit.Cluster, m.ExportedAt = trail.ClusterID(), time.Now().UTC().Format(time.RFC3339)
+	m.Audit.Cluster, m.ExportedAt = auditLog.ClusterID(), time.Now().UTC().Format(time.RFC3339)
 	c := state.Attest{By: by, Key: key.Public}
 	if m.Snapshot != nil {
 		c.Request = m.Snapshot.Request
 	}
 	_, err = evidence.Seal(dir, m, requests, key, func(hash string) ([]state.AuditEntry, error) {
 		c.Manifest = hash
-		log, err := trail.Attest(ctx, c, log)
+		log, err := auditLog.Attest(ctx, c, log)
 		if old := keyBefore(log, key.Public); old != "" {
 			k.o.Log.Warn("exports are signed with a new key; was the old one lost?", "old", old, "new", key.Public)
 		}

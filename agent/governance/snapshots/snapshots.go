@@ -105,16 +105,9 @@ func (k *Keeper) Plan(
 	p.Source = evidence.Source{Database: database, SystemIdentifier: now.Identity.SystemID,
 		Timeline: now.Identity.Timeline, Position: position.String()}
 	p.Tables, p.Excluded = []evidence.Planned{}, []evidence.Excluded{}
-	if when.IsZero() {
-		last, err := readAll(ctx, s.Shadow, fmt.Sprintf("SELECT arg_max(commit_time, lsn) FROM log WHERE lsn <= %d",
-			uint64(position)))
-		if err != nil {
-			return p, err
-		}
-		when = duckdb.Time(last[0][0])
-	}
-	if !when.IsZero() {
-		p.Source.CommitTime = when.UTC().Format(time.RFC3339Nano)
+	p.Source.CommitTime, err = formatCommitTime(ctx, s.Shadow, position, when)
+	if err != nil {
+		return p, err
 	}
 
 	named := tables != nil
@@ -167,6 +160,23 @@ func (k *Keeper) Plan(
 		return cmp.Or(strings.Compare(a.Schema, b.Schema), strings.Compare(a.Name, b.Name))
 	})
 	return p, nil
+}
+
+// formatCommitTime formats when, or the time of the last commit up to position if when is zero. The result is empty if
+// neither is known.
+func formatCommitTime(ctx context.Context, db *shadow.DB, position history.LSN, when time.Time) (string, error) {
+	if when.IsZero() {
+		query := fmt.Sprintf("SELECT arg_max(commit_time, lsn) FROM log WHERE lsn <= %d", uint64(position))
+		last, err := readAll(ctx, db, query)
+		if err != nil {
+			return "", err
+		}
+		when = duckdb.Time(last[0][0])
+	}
+	if when.IsZero() {
+		return "", nil
+	}
+	return when.UTC().Format(time.RFC3339Nano), nil
 }
 
 // withheldData lists what exclusions and erasures keep out of a snapshot, so that it does not pass for the complete

@@ -36,19 +36,19 @@ func row(id int, name string) []change.Value {
 	return []change.Value{set(fmt.Sprint(id)), set(name), {}, set("1 day 00:00:00.000001")}
 }
 
-// trail is governance with one state machine.
-type trail struct {
+// auditLog is governance with one state machine.
+type auditLog struct {
 	*state.State
 	t *testing.T
 }
 
-func (s trail) ClusterID() string { return s.Cluster() }
+func (s auditLog) ClusterID() string { return s.Cluster() }
 
-func (s trail) All(context.Context) ([]state.Request, []state.AuditEntry, error) {
+func (s auditLog) All(context.Context) ([]state.Request, []state.AuditEntry, error) {
 	return s.Requests(), s.Audit(0), nil
 }
 
-func (s trail) apply(c state.Command) {
+func (s auditLog) apply(c state.Command) {
 	s.t.Helper()
 	entry, err := state.Encode(state.Envelope{Stamp: state.At(time.Now()), Command: c})
 	if err != nil {
@@ -59,14 +59,14 @@ func (s trail) apply(c state.Command) {
 	}
 }
 
-func (s trail) Attest(_ context.Context, c state.Attest, _ []state.AuditEntry) ([]state.AuditEntry, error) {
+func (s auditLog) Attest(_ context.Context, c state.Attest, _ []state.AuditEntry) ([]state.AuditEntry, error) {
 	c.Agent = "a1"
 	s.apply(&c)
 	return s.Audit(0), nil
 }
 
 // approve has a request approved and claimed.
-func (s trail) approve(kind state.Kind, plan any) state.Request {
+func (s auditLog) approve(kind state.Kind, plan any) state.Request {
 	s.t.Helper()
 	text, err := json.Marshal(plan)
 	if err != nil {
@@ -82,7 +82,7 @@ func (s trail) approve(kind state.Kind, plan any) state.Request {
 	return r
 }
 
-func (s trail) complete(r state.Request, receipt string) state.Request {
+func (s auditLog) complete(r state.Request, receipt string) state.Request {
 	s.t.Helper()
 	s.apply(&state.Complete{Hold: state.Hold{ID: r.ID, Fence: r.Fence, Agent: "a1"}, Receipt: receipt})
 	r, _ = s.Request(r.ID)
@@ -140,7 +140,7 @@ func newKeeper(t *testing.T, db *shadow.DB, logged io.Writer) *Keeper {
 // exports, that a cancelled one leaves nothing, and that the rows expire once it is dropped.
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
-	db, s := stored(t), trail{state.New(), t}
+	db, s := stored(t), auditLog{state.New(), t}
 	var logged strings.Builder
 	k := newKeeper(t, db, &logged)
 	s.apply(&state.Bootstrap{Cluster: "c1", Accounts: [2]string{"a", "b"}, Members: []state.Member{
@@ -187,7 +187,7 @@ func TestSnapshot(t *testing.T) {
 	}
 
 	for _, name := range []string{"new key", "same key"} {
-		if err := k.Trail(t.Context(), s, "bob", name, func(Line) error { return nil }); err != nil {
+		if err := k.ExportAuditLog(t.Context(), s, "bob", name, func(Line) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -210,7 +210,7 @@ func TestSnapshot(t *testing.T) {
 // twice after, and its old name given to another one. Governance that is begun anew holds none of it.
 func TestRelabeled(t *testing.T) {
 	t.Parallel()
-	db, s := stored(t), trail{state.New(), t}
+	db, s := stored(t), auditLog{state.New(), t}
 	k := newKeeper(t, db, io.Discard)
 	s.apply(&state.Bootstrap{Cluster: "c1", Accounts: [2]string{"a", "b"}, Members: []state.Member{
 		{Login: "alice", Account: "a", Person: "alice"}, {Login: "bob", Account: "b", Person: "bob"}}})
@@ -301,14 +301,14 @@ func verify(t *testing.T, k *Keeper, r state.Request) (out string) {
 	return out
 }
 
-func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
+func checkExport(t *testing.T, k *Keeper, s auditLog, r state.Request) {
 	t.Helper()
 	stop := errors.New("stop")
 	if err := k.Snapshot(t.Context(), s, "bob", r, "cut", func(Line) error { return stop }); !errors.Is(err, stop) {
 		t.Error(err)
 	}
 	for _, name := range []string{"", ".", "..", "a/b", "/a", ".a", "a\nb", strings.Repeat("a", 300)} {
-		if err := k.Trail(t.Context(), s, "bob", name, nil); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+		if err := k.ExportAuditLog(t.Context(), s, "bob", name, nil); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
 			t.Errorf("folder %q: %v", name, err)
 		}
 	}
@@ -319,11 +319,11 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 	var lines []Line
 	keep := func(l Line) error { lines = append(lines, l); return nil }
 	err := errors.Join(k.Snapshot(t.Context(), s, "bob", r, "one", keep), k.Snapshot(t.Context(), s, "bob", r, "two", keep),
-		k.Trail(t.Context(), s, "bob", "log", keep))
+		k.ExportAuditLog(t.Context(), s, "bob", "log", keep))
 	if err != nil || len(lines) != 5 {
 		t.Fatal(err, lines)
 	}
-	if err := k.Trail(t.Context(), s, "bob", "log", keep); sqlerr.Code(err) != sqlerr.DuplicateObject {
+	if err := k.ExportAuditLog(t.Context(), s, "bob", "log", keep); sqlerr.Code(err) != sqlerr.DuplicateObject {
 		t.Errorf("a folder that is there: %v", err)
 	}
 
@@ -424,7 +424,7 @@ func checkErasure(t *testing.T, dir, key, file string) {
 // policy was paused and resumed before, and dropped since.
 func TestPolicySnapshot(t *testing.T) {
 	t.Parallel()
-	db, s := stored(t), trail{state.New(), t}
+	db, s := stored(t), auditLog{state.New(), t}
 	k := newKeeper(t, db, io.Discard)
 	s.apply(&state.Bootstrap{Cluster: "c1", Accounts: [2]string{"a", "b"}, Members: []state.Member{
 		{Login: "alice", Account: "a", Person: "alice"}, {Login: "bob", Account: "b", Person: "bob"}}})

@@ -22,11 +22,16 @@ func Eventually(t testing.TB, description string, condition func() bool) {
 // Within is Eventually with a timeout of the caller's choice.
 func Within(t testing.TB, timeout time.Duration, description string, condition func() bool) {
 	t.Helper()
+	Poll(t, pace.Backoff{First: time.Millisecond, Max: 20 * time.Millisecond}, timeout, description, condition)
+}
+
+// Poll is Within with pauses of the caller's choice, for a condition that is expensive to check.
+func Poll(t testing.TB, backoff pace.Backoff, timeout time.Duration, description string, condition func() bool) {
+	t.Helper()
 	// The test's own context has already ended when its cleanup functions run.
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	backoff := pace.Backoff{First: time.Millisecond, Max: 20 * time.Millisecond}
 	for range backoff.Attempts(ctx) {
 		if condition() {
 			return

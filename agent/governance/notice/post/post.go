@@ -1,5 +1,5 @@
 // Package post sends JSON to operator-configured URLs, which may be chat services. It serves request changes, the audit
-// trail and notices. JSON makes one attempt, and Retry repeats the attempts of any delivery.
+// log and notices. JSON makes one attempt, and Retry repeats the attempts of any delivery.
 package post
 
 import (

@@ -144,7 +144,8 @@ func parseAmount(text, unit string) (float64, error) {
 		hint = "Write a rate such as '2000/s'."
 	}
 
-	if v *= factor; err != nil || !known || !(v > 0) || math.IsInf(v, 0) {
+	v *= factor
+	if err != nil || !known || !(v > 0) || math.IsInf(v, 0) {
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a valid threshold", text).WithHint("%s", hint)
 	}
 	return v, nil

@@ -183,7 +183,8 @@ func TestTheFutureIsNotRead(t *testing.T) {
 		s, rng := newStore(), rand.New(rand.NewPCG(seed, 1))
 		same := rand.New(rand.NewPCG(7, 7))
 		now := func(i, n int) float64 { // noise of the common past, then of the world's own
-			if a := same.NormFloat64(); i < n {
+			a := same.NormFloat64()
+			if i < n {
 				return a
 			}
 			return 20 * float64(seed) * rng.Float64()

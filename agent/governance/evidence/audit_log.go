@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -84,7 +83,11 @@ func newKey(file, name string) ([]byte, error) {
 		return r
 	}, name)
 	secret, public, err := note.GenerateKey(rand.Reader, plain)
-	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return nil, err
 	}
 	text := []byte(secret + "\n" + public + "\n")
