@@ -18,7 +18,7 @@ type ciJob struct {
 // readCIJob takes the job and its grant from the manual. Only the address and the login are replaced.
 func readCIJob(t *testing.T, d *dev) ciJob {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/rehearsals.md")
+	page, err := os.ReadFile("../../docs/release-tests.md")
 	if err != nil {
 		t.Fatal(err)
 	}
