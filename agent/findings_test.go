@@ -8,7 +8,7 @@ import (
 	"foreshadow/agent/predict/findings"
 )
 
-func TestFindingNotices(t *testing.T) {
+func TestFindingNoticesAreNotRepeatedTooSoon(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	var sent []notice.Delivery
@@ -20,7 +20,7 @@ func TestFindingNotices(t *testing.T) {
 		list := findings.List{At: start.AddDate(0, 0, c.day), Findings: []findings.Finding{{Severity: c.severity, Kind: "disk"}}}
 		got := findingNotices("shop", list, sent)
 		if len(got) != c.want {
-			t.Errorf("day %d, %s: %v", c.day, c.severity, got)
+			t.Errorf("day %d, %s: notices = %v, want %d", c.day, c.severity, got, c.want)
 		}
 		for _, n := range got {
 			n.At = list.At

@@ -10,8 +10,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestRevivesPrimary holds that a successor which is the primary starts with its host, whatever keeps the agent from that.
-func TestRevivesPrimary(t *testing.T) {
+func TestPromotedSuccessorStartsEvenIfAgentCannot(t *testing.T) {
 	t.Parallel()
 	dir, primary := pgtest.Dir(t), pgtest.StartDetached(t, 5432)
 	s, err := config.Default()

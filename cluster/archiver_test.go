@@ -20,14 +20,13 @@ func archiveAll(t *testing.T, n *Node) {
 	}
 }
 
-// Old decisions can be read and verified on every agent, also on one that lost its archive and gets no page from its
-// log; a page that was altered is found.
-func TestArchive(t *testing.T) {
+// One agent has lost its archive and cannot rebuild it from its log. An altered page must be detected.
+func TestArchivedDecisionsAreVerifiableOnEveryAgent(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	n := c.nodes[c.leader()]
 	if none, _, err := n.Local.All(wait(t)); err != nil || none == nil { // verify_export.py needs [], not null
-		t.Errorf("all of a new cluster: %#v, %v", none, err)
+		t.Errorf("requests of a new cluster = %#v, %v, want a slice that is not nil", none, err)
 	}
 	var last state.Request
 	for _, name := range []string{"one", "two", "three"} {
@@ -57,17 +56,18 @@ func TestArchive(t *testing.T) {
 		return err == nil && r.OK && len(r.Agree) == 2
 	})
 	if r, err := back.Local.Request(1); err != nil || r.Phase != state.Executed || len(r.ActiveApprovals()) != 2 {
-		t.Errorf("request 1: %+v %v", r, err)
+		t.Errorf("request 1: %+v %v, want EXECUTED with two approvals", r, err)
 	}
 	if got := back.Local.Requests(); len(got) != 3 || got[1].Phase != state.Pending || len(back.Local.Recent()) != 1 {
-		t.Errorf("requests: %+v", got)
+		t.Errorf("requests: %+v, want three, of which only the pending second is recent", got)
 	}
 	if after := back.Local.Audit(); len(after) != len(before) || after[0] != before[0] {
-		t.Errorf("%d audit entries, %d before", len(after), len(before))
+		t.Errorf("got %d audit entries, want the earlier %d unchanged", len(after), len(before))
 	}
 	requests, log, err := back.Local.All(wait(t))
 	if _, broken := state.VerifyChain(log); err != nil || broken != nil || len(requests) != 3 || len(log) != len(before) {
-		t.Errorf("all: %d requests, %d entries: %v %v", len(requests), len(log), err, broken)
+		t.Errorf("all: %d requests, %d entries: %v %v, want 3 requests and an intact chain of %d",
+			len(requests), len(log), err, broken, len(before))
 	}
 	_, err = back.Approve(wait(t), "alice", 1, last.Hash)
 	wantCode(t, err, sqlerr.ObjectNotInState)
@@ -81,14 +81,14 @@ func TestArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r, err := back.VerifyAudit(wait(t)); err != nil || r.OK || !strings.Contains(r.Message, "altered") {
-		t.Errorf("an altered page: %+v %v", r, err)
+		t.Errorf("VerifyAudit = %+v, %v, want the altered page reported", r, err)
 	}
 	_, _, err = back.Local.All(wait(t))
 	wantCode(t, err, sqlerr.ObjectNotInState)
 }
 
-// Snapshots are written when something was decided, so that an idle agent keeps those that differ.
-func TestSnapshotOfNews(t *testing.T) {
+// An idle agent would otherwise replace its older snapshots with identical ones.
+func TestSnapshotIsWrittenOnlyAfterDecisions(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
@@ -108,8 +108,7 @@ func TestSnapshotOfNews(t *testing.T) {
 	}
 }
 
-// An agent that does not answer is named, and what it has is not called equal.
-func TestAuditNotCompared(t *testing.T) {
+func TestVerifyAuditNamesUnreachableAgent(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	id := c.others(c.leader())[0]
@@ -117,11 +116,11 @@ func TestAuditNotCompared(t *testing.T) {
 	delete(c.nodes, id)
 	r, err := c.nodes[c.leader()].VerifyAudit(wait(t))
 	if err != nil || len(r.Silent) != 1 || !strings.Contains(r.Message, "not compared with "+id) {
-		t.Fatalf("%+v %v", r, err)
+		t.Fatalf("VerifyAudit = %+v, %v, want %s reported as not compared", r, err, id)
 	}
 }
 
-// What a reading login proposes beyond its allowance reaches no log.
+// What a reader login proposes beyond its allowance reaches no log.
 func TestReaderFillsNoDisk(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
@@ -145,17 +144,16 @@ func TestReaderFillsNoDisk(t *testing.T) {
 	}
 
 	if refused != 24 {
-		t.Errorf("%d proposals were refused", refused)
+		t.Errorf("%d proposals were refused, want 24", refused)
 	}
 	f, err := os.Stat(filepath.Join(c.dirs["agent-1"], "raft.db"))
 	if err != nil || f.Size() > 20<<20 {
-		t.Errorf("the log has %d bytes: %v", f.Size(), err)
+		t.Errorf("the log has %d bytes: %v, want at most 20 MB", f.Size(), err)
 	}
 	propose(t, n, createRequest("alice", "mine", ""))
 }
 
-// REJECT of a request whose instance is being built stops the build; the request fails with who stopped it.
-func TestStopBuild(t *testing.T) {
+func TestRejectStopsRunningBuild(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n, exec := c.nodes["agent-1"], c.exec["agent-1"]
@@ -167,9 +165,9 @@ func TestStopBuild(t *testing.T) {
 	_, err := n.Reject(wait(t), "analyst", r.ID, "")
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
 	if r, err := n.Reject(wait(t), "bob", r.ID, "too large"); err != nil || r.Phase != state.Executing {
-		t.Fatalf("%+v %v", r, err)
+		t.Fatalf("Reject = %+v, %v, want the request still EXECUTING", r, err)
 	}
 	if done := phase(t, n, r.ID, state.Failed); done.Message != "stopped by bob of account platform_owner: too large" {
-		t.Errorf("message %q", done.Message)
+		t.Errorf("message = %q, want who stopped the build and why", done.Message)
 	}
 }

@@ -6,9 +6,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestCallErrors checks that a caller can distinguish an agent without the call, as in earlier releases, from one that is
-// down or unknown.
-func TestCallErrors(t *testing.T) {
+func TestCallDistinguishesUnsupportedDownAndUnknown(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()

@@ -31,7 +31,7 @@ func (c *agents) crash(id string) {
 
 // The leader dies between the two approvals: the first is not lost, the second is given on a survivor, and the target
 // executes once. Then the dead agent comes back from its disk and agrees with the others.
-func TestLeaderDiesBetweenApprovals(t *testing.T) {
+func TestApprovalSurvivesLeaderCrash(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	old := c.leader()
@@ -41,7 +41,7 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 	c.crash(old)
 	got, err := c.nodes[rest[0]].Show(wait(t), r.ID)
 	if err != nil || len(got.ActiveApprovals()) != 1 {
-		t.Fatalf("after the crash: %+v %v", got, err)
+		t.Fatalf("after the crash: %+v %v, want one active approval", got, err)
 	}
 
 	_, err = c.nodes[rest[1]].Approve(wait(t), "alice", r.ID, r.Hash)
@@ -62,8 +62,8 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 	})
 }
 
-// Without a majority nothing can be decided, and the error says so within the caller's deadline; reading still works.
-func TestNoMajority(t *testing.T) {
+// The error must arrive within the caller's deadline.
+func TestMinorityCanReadButNotDecide(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -80,10 +80,10 @@ func TestNoMajority(t *testing.T) {
 	_, err := last.Approve(ctx, "alice", r.ID, r.Hash)
 	wantCode(t, err, sqlerr.CannotConnectNow)
 	if got, err := last.Local.Request(r.ID); err != nil || got.Phase != state.Pending {
-		t.Fatalf("local read: %+v %v", got, err)
+		t.Fatalf("local read: %+v %v, want PENDING", got, err)
 	}
 	if v, err := last.Verifier(ctx, "alice"); err != nil || v != "" {
-		t.Fatalf("verifier %q %v", v, err)
+		t.Fatalf("verifier %q %v, want an empty verifier", v, err)
 	}
 	c.start(leader)
 	approve(t, last, "alice", r.ID)
@@ -92,7 +92,7 @@ func TestNoMajority(t *testing.T) {
 }
 
 // A request expires by the leader's clock on every agent although nobody writes; a later approval is refused.
-func TestExpiry(t *testing.T) {
+func TestRequestExpiresWithoutWrites(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -111,13 +111,11 @@ func TestExpiry(t *testing.T) {
 	c.clock.Store(int64(100 * 24 * time.Hour))
 	r = propose(t, follower, createRequest("analyst", "later", ""))
 	if off := time.Until(r.ProposedAt.Time()) - 100*24*time.Hour; off.Abs() > time.Minute {
-		t.Fatalf("proposed at %s", r.ProposedAt.Time())
+		t.Fatalf("proposed at %s, want 100 days from now", r.ProposedAt.Time())
 	}
 }
 
-// The target agent stops while it works: nobody else takes over, the claim stays, and its next life goes on under the
-// same fence.
-func TestTargetRestartsMidWay(t *testing.T) {
+func TestRestartedTargetResumesUnderSameFence(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	target := c.others(c.leader())[0]
@@ -140,12 +138,12 @@ func TestTargetRestartsMidWay(t *testing.T) {
 	second := <-exec.begun
 	done := phase(t, other, r.ID, state.Executed)
 	if second.Fence != first.Fence || done.Fence != first.Fence || second.Hash != first.Hash {
-		t.Fatalf("fences %d, %d, %d", first.Fence, second.Fence, done.Fence)
+		t.Fatalf("fences = %d, %d, %d, want one fence and one hash", first.Fence, second.Fence, done.Fence)
 	}
 }
 
-// Freeze stops at once what two had approved for later; unfreezing needs both; the members view hides verifiers.
-func TestFreezeAndViews(t *testing.T) {
+// Unfreezing takes both accounts.
+func TestFreezeStopsApprovedWorkAndViewsHideVerifiers(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
@@ -164,13 +162,13 @@ func TestFreezeAndViews(t *testing.T) {
 
 	approve(t, n, "amy", u.ID)
 	if u = approve(t, n, "bob", u.ID); u.Phase != state.Executed {
-		t.Fatalf("unfreeze is %s: %s", u.Phase, u.Message)
+		t.Fatalf("unfreeze is %s: %s, want EXECUTED", u.Phase, u.Message)
 	}
 	if _, frozen := n.Local.Frozen(); frozen {
 		t.Fatal("still frozen")
 	}
 	if e := <-events; e.Request.ID != u.ID || e.Request.Phase != state.Pending {
-		t.Fatalf("first event %+v", e)
+		t.Fatalf("first event %+v, want request %d PENDING", e, u.ID)
 	}
 
 	verifier := "SCRAM-SHA-256$4096:c2FsdA==$c3RvcmVk:c2VydmVy"
@@ -183,7 +181,7 @@ func TestFreezeAndViews(t *testing.T) {
 
 	wantCode(t, n.SetVerifier(wait(t), "", "alice", verifier), sqlerr.InsufficientPrivilege)
 	if v, _ := n.Verifier(wait(t), "alice"); v != verifier {
-		t.Fatalf("verifier %q", v)
+		t.Fatalf("verifier %q, want %q", v, verifier)
 	}
 	for _, m := range n.Local.Members() {
 		if m.Verifier != "" {
@@ -193,13 +191,12 @@ func TestFreezeAndViews(t *testing.T) {
 
 	members, err := n.ClusterMembers(wait(t))
 	if err != nil || len(members) != 1 || !members[0].Self || !members[0].Leader || members[0].AppliedIndex == 0 {
-		t.Fatalf("cluster members %+v %v", members, err)
+		t.Fatalf("cluster members %+v %v, want only this agent, as the leader", members, err)
 	}
 }
 
-// An agent speaks for itself only, an unknown kind never reaches the log, and a request for an agent that is not there
-// is refused.
-func TestImpostors(t *testing.T) {
+// Unknown kinds and requests for unknown agents are also refused.
+func TestAgentCannotActForAnother(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -215,18 +212,18 @@ func TestImpostors(t *testing.T) {
 	wantCode(t, err, sqlerr.ObjectNotInState)
 	a := c.nodes[rest[0]].link.serveRPC(wait(t), rest[1], []byte(`{"ask":"shutdown"}`))
 	if string(a) != `{"outcome":{},"problem":"bad","text":"unknown question shutdown"}` {
-		t.Fatalf("answer %s", a)
+		t.Fatalf("reply = %s, want an unknown question", a)
 	}
 
 	// Who has just lost its disk knows nobody, and is still taken for the leader.
 	a = c.nodes[rest[0]].link.serveRPC(wait(t), "agent-9", []byte(`{"ask":"apply"}`))
 	if string(a) != `{"outcome":{},"problem":"not_leader"}` {
-		t.Fatalf("answer %s", a)
+		t.Fatalf("reply = %s, want not_leader", a)
 	}
 }
 
-// An agent whose history was rewritten, with a chain that holds in itself, is found by VERIFY AUDIT on another one.
-func TestRewrittenHistory(t *testing.T) {
+// The rewritten hash chain is consistent in itself.
+func TestVerifyAuditDetectsRewrittenPeer(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -254,8 +251,8 @@ func TestRewrittenHistory(t *testing.T) {
 	})
 }
 
-// A login is not unknown while an agent that has just started still reads the log; without a leader it cannot be told.
-func TestLoginsAfterRestart(t *testing.T) {
+// Without a leader, the agent cannot conclude that a login is unknown.
+func TestLoginLookupWaitsForLogReplay(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -276,9 +273,9 @@ func TestLoginsAfterRestart(t *testing.T) {
 	wantCode(t, err, sqlerr.CannotConnectNow)
 	c.start(rest[0])
 	if v, err := c.nodes[rest[0]].Verifier(wait(t), "alice"); err != nil || v != verifier {
-		t.Errorf("verifier %q %v", v, err)
+		t.Errorf("verifier %q %v, want %q", v, err, verifier)
 	}
 	if v, err := c.nodes[rest[0]].Verifier(wait(t), "nobody"); err != nil || v != "" {
-		t.Errorf("verifier of nobody %q %v", v, err)
+		t.Errorf("verifier of nobody %q %v, want an empty verifier", v, err)
 	}
 }

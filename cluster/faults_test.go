@@ -86,7 +86,7 @@ func (c *client) approve(login string, r state.Request) bool {
 
 // Agents crash and come back at random while clients decide on whichever run. No acknowledged decision is lost, every
 // approved request is claimed once and executed under one fence, and all agents end with the same bytes.
-func TestRandomCrashes(t *testing.T) {
+func TestRandomCrashesLoseNoDecision(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -164,7 +164,7 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 
 	for _, r := range n.Local.Requests() {
 		if want := map[bool]int{true: 1}[r.Fence != 0]; claims[r.ID] != want {
-			t.Errorf("request %d (%s) was claimed %d times", r.ID, r.Phase, claims[r.ID])
+			t.Errorf("request %d (%s) was claimed %d times, want %d", r.ID, r.Phase, claims[r.ID], want)
 		}
 		for id, e := range c.exec {
 			if runs := e.count(r.Hash); runs > 0 && (r.Phase == state.Rejected || r.Fence == 0 || r.Target.Agent != id) {

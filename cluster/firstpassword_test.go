@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Each account learns half of a member's first password, in either order, signed or not, and both together open the login.
-func TestFirstPassword(t *testing.T) {
+// This applies in either order, with or without signatures.
+func TestEachAccountReceivesHalfOfFirstPassword(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
@@ -26,11 +26,11 @@ func TestFirstPassword(t *testing.T) {
 		}
 		verifier, err := n.Verifier(wait(t), "carol")
 		if err != nil || !auth.Matches(verifier, half["alice"]+half["bob"]) || len(half["alice"]+half["bob"]) != 25 {
-			t.Fatalf("%d: halves %q open %q: %v", i, half, verifier, err)
+			t.Fatalf("case %d: halves = %q, want 25 characters that match %q (error: %v)", i, half, verifier, err)
 		}
 		again, err := n.Show(wait(t), r.ID)
 		if err != nil || again.Phase != state.Executed || again.Half != "" || again.Code != "" {
-			t.Fatalf("%d: shown again: %+v %v", i, again, err)
+			t.Fatalf("%d: shown again: %+v %v, want EXECUTED without the password", i, again, err)
 		}
 	}
 	r := propose(t, n, createRequest("analyst", "x", ""))
@@ -52,6 +52,6 @@ func TestFirstPassword(t *testing.T) {
 		half[by] = r.Half
 	}
 	if verifier, err := n.Verifier(wait(t), "carol"); err != nil || !auth.Matches(verifier, half["alice"]+half["bob"]) {
-		t.Errorf("after signed approvals, halves %q open %q: %v", half, verifier, err)
+		t.Errorf("halves after signed approvals = %q, want them to match %q (error: %v)", half, verifier, err)
 	}
 }

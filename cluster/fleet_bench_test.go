@@ -23,10 +23,10 @@ var (
 	largeHeartbeat = flag.Duration("agents-heartbeat", 0, "of its agents, if not the default; longer on a busy machine")
 )
 
-// BenchmarkLargeCluster founds a cluster of five and admits the other agents with one request, all in this process. Each
-// agent has a summary of 1 kB. Times are medians of 9, and decisions are one second apart unless stated otherwise.
-// Idle traffic is what all agents send, without TCP/IP headers. The
-// voters share the CPU with all other agents, so 200 agents need an otherwise idle machine.
+// BenchmarkLargeCluster founds a cluster of five and admits the other agents with one request, all in this process.
+// Each agent has a summary of 1 kB. Times are medians of 9, and decisions are one second apart unless stated otherwise.
+// Idle traffic is what all agents send, without TCP/IP headers. The voters share the CPU with all other agents, so 200
+// agents need an otherwise idle machine.
 func BenchmarkLargeCluster(b *testing.B) {
 	nodes := startLargeCluster(b, *largeCluster)
 	last := nodes[len(nodes)-1]

@@ -52,7 +52,7 @@ func (f *simulatedFleet) round(text string) (largest int) {
 }
 
 // All summaries reach all of 200 agents in replies of limited size, and replies are small once nothing changes.
-func TestFleetTraffic(t *testing.T) {
+func TestFleetRepliesStayBounded(t *testing.T) {
 	t.Parallel()
 	f, text := simulateFleet(200), strings.Repeat("x", 6000)
 	for range 3 {
@@ -61,13 +61,13 @@ func TestFleetTraffic(t *testing.T) {
 			if i%50 > 0 { // most agents only send, to keep the test cheap
 				f.caches[0].store(fmt.Sprint(i), json.RawMessage(`"`+text+`"`), f.now, true)
 			} else if size := f.report(i, 0, text); size > maxFleetReply+20_000 {
-				t.Fatalf("a reply has %d bytes", size)
+				t.Fatalf("a reply has %d bytes, want at most about %d", size, maxFleetReply)
 			}
 		}
 	}
 
 	if got := len(f.caches[50].entries); got != 200 {
-		t.Fatalf("agent 50 knows %d agents", got)
+		t.Fatalf("agent 50 knows %d agents, want 200", got)
 	}
 	f.round("idle")
 	f.round("idle")
@@ -78,14 +78,15 @@ func TestFleetTraffic(t *testing.T) {
 	for i, c := range f.caches {
 		for _, m := range f.members {
 			if e := c.entries[m.ID]; string(e.summary) != `"idle"` || f.now-e.at > lateAfter+time.Second {
-				t.Fatalf("agent %d has %.10s of agent %s, %s old", i, e.summary, m.ID, f.now-e.at)
+				t.Fatalf("agent %d has %.10s of agent %s, %s old, want a recent \"idle\"",
+					i, e.summary, m.ID, f.now-e.at)
 			}
 		}
 	}
 }
 
 // A summary that an agent received as a temporary hub is not kept as current after its sender returns to the leader.
-func TestFleetTemporaryHub(t *testing.T) {
+func TestTemporaryHubDropsOutdatedSummary(t *testing.T) {
 	t.Parallel()
 	f := simulateFleet(3)
 	f.round("streaming")
@@ -95,12 +96,11 @@ func TestFleetTemporaryHub(t *testing.T) {
 		f.round("streaming")
 	}
 	if got := string(f.caches[1].entries["2"].summary); got != `"streaming"` {
-		t.Errorf("agent 1 has %s", got)
+		t.Errorf("summary on agent 1 = %s, want \"streaming\"", got)
 	}
 }
 
-// Real agents exchange summaries through changing leaders, and keep the summary of a lost agent.
-func TestFleet(t *testing.T) {
+func TestFleetSummariesSurviveLeaderAndAgentLoss(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()

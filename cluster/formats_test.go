@@ -30,9 +30,9 @@ func openFormat(t *testing.T, version int, agent string) *Node {
 	return n
 }
 
-// TestFormat2 goes on from the decisions of a released version: testdata/format-2.tar.xz is what an agent alone has left
-// after a new member, a key, a held snapshot and a rejected instance. docs/formats.md names its commit.
-func TestFormat2(t *testing.T) {
+// A single agent wrote testdata/format-2.tar.xz, with a new member, a key, a held snapshot and a rejected instance.
+// docs/formats.md names its commit.
+func TestFormat2OpensAndAcceptsDecisions(t *testing.T) {
 	t.Parallel()
 	n, ctx := openFormat(t, 2, "agent-1"), t.Context()
 	for id, want := range map[uint64]state.Phase{1: state.Executed, 2: state.Executed, 3: state.Executed, 4: state.Rejected} {
@@ -41,17 +41,17 @@ func TestFormat2(t *testing.T) {
 		}
 	}
 	if m, ok := n.Local.Decider("carol"); !ok || m.Person != "Carol Jones" || m.Account != "data_owner" {
-		t.Errorf("the new member: %+v", m)
+		t.Errorf("the new member: %+v, want Carol Jones of data_owner", m)
 	}
 	if keys := n.Local.Keys(); len(keys) != 1 || keys[0].Login != "alice" {
-		t.Errorf("keys: %+v", keys)
+		t.Errorf("keys: %+v, want only alice's", keys)
 	}
 	if a, err := n.VerifyAudit(ctx); err != nil || a.Entries < 19 {
-		t.Errorf("the audit log: %+v, %v", a, err)
+		t.Errorf("the audit log: %+v, %v, want at least 19 entries", a, err)
 	}
 	decide(t, n, policyRequest(state.CreatePolicy, 1, time.Now()))
 	if v := readState(n.fsm, (*state.State).Version); len(n.Local.Policies()) != 1 || v != 3 {
-		t.Errorf("version %d with policies %+v", v, n.Local.Policies())
+		t.Errorf("version %d with policies %+v, want version 3 with one policy", v, n.Local.Policies())
 	}
 }
 

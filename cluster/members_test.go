@@ -79,7 +79,7 @@ func decide(t *testing.T, n *Node, p state.Propose) state.Request {
 }
 
 // One agent becomes three by settings alone: the two empty ones come first, and wait for the one that has a history.
-func TestGrowFromOneToThree(t *testing.T) {
+func TestClusterGrowsFromOneToThree(t *testing.T) {
 	t.Parallel()
 	c := planned(t, 3)
 	n := c.alone()
@@ -100,9 +100,9 @@ func TestGrowFromOneToThree(t *testing.T) {
 	phase(t, c.nodes["agent-3"], r.ID, state.Executed)
 }
 
-// An agent that lost its disk comes back empty under its old id. It copies the history, and until then it does not vote,
-// so the agent that has the history is not outvoted by two that have none.
-func TestLostDisks(t *testing.T) {
+// An agent that lost its disk comes back empty under its old id. It copies the history, and until then it does not
+// vote, so the agent that has the history is not outvoted by two that have none.
+func TestEmptyAgentsCannotOutvoteHistory(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	before := c.nodes["agent-1"].Local.Audit()
@@ -125,10 +125,10 @@ func TestLostDisks(t *testing.T) {
 	// A majority is lost for good. The copy that is left leads back.
 	r, err := Recover(c.dirs["agent-1"], time.Now(), false)
 	if err != nil || r.Agent != "agent-1" || strings.Join(r.Lost, " ") != "agent-2 agent-3" || r.Entries != uint64(len(before)) {
-		t.Fatalf("%+v %v", r, err)
+		t.Fatalf("Recover = %+v, %v, want agent-1 with %d entries and the others lost", r, err, len(before))
 	}
 	if again, err := Recover(c.dirs["agent-1"], time.Now(), true); err != nil || again.Last != r.Last {
-		t.Fatalf("%+v %v, before %+v", again, err, r)
+		t.Fatalf("Recover = %+v, %v, want the last index of the preview %+v", again, err, r)
 	}
 
 	c.dirs["agent-2"] = t.TempDir()
@@ -137,14 +137,14 @@ func TestLostDisks(t *testing.T) {
 	n := c.nodes["agent-1"]
 	vote(t, n, 3)
 	if reason, frozen := n.Local.Frozen(); !frozen || !strings.Contains(reason, "recovered from the copy of agent agent-1") {
-		t.Errorf("frozen %v: %s", frozen, reason)
+		t.Errorf("frozen %v: %s, want a freeze that names the recovery", frozen, reason)
 	}
 	decide(t, c.nodes["agent-2"], state.Propose{By: "alice", Kind: state.Unfreeze})
 	c.agree(before)
 }
 
-// An agent whose settings name it alone was taken in by others, and loses its disk. It founds no second cluster.
-func TestLostDiskOfOneWhoNamesItself(t *testing.T) {
+// The agent's settings list only itself.
+func TestAdmittedAgentFoundsNoClusterAfterDiskLoss(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	all := c.peers
@@ -198,15 +198,14 @@ func keptOut(t *testing.T, recovered ...string) {
 	pacetest.Eventually(t, "agent-1 leads", func() bool { return c.nodes["agent-1"].Leader() == "agent-1" })
 	_, err := c.nodes["agent-1"].link.raft.Call(wait(t), "agent-2", []byte("{}"))
 	if err == nil || !strings.Contains(err.Error(), raftnode.ErrOtherHistory.Error()) {
-		t.Errorf("agent-2 was reached: %v", err)
+		t.Errorf("calling agent-2: error = %v, want ErrOtherHistory", err)
 	}
 	if l := c.nodes["agent-2"].Leader(); l == "agent-1" {
-		t.Errorf("agent-2 follows %s", l)
+		t.Errorf("agent-2 follows %s, want it kept out", l)
 	}
 }
 
-// A host is replaced under a new id by two requests, while the cluster runs.
-func TestReplaceHost(t *testing.T) {
+func TestHostIsReplacedWhileClusterRuns(t *testing.T) {
 	t.Parallel()
 	c := planned(t, 4)
 	all := c.peers
@@ -228,7 +227,7 @@ func TestReplaceHost(t *testing.T) {
 	_, err := n.Propose(wait(t), state.Propose{By: "alice", Kind: state.DropAgent, Args: map[string]string{state.ArgAgent: "agent-9"}})
 	wantCode(t, err, sqlerr.UndefinedObject)
 	if r := change(state.DropAgent, "agent-3", ""); r.Phase != state.Executed {
-		t.Fatalf("%+v", r)
+		t.Fatalf("DROP AGENT = %+v, want EXECUTED", r)
 	}
 
 	vote(t, n, 2)
@@ -249,14 +248,13 @@ func TestReplaceHost(t *testing.T) {
 	c.agree(before)
 }
 
-// Settings that leave out most agents of the cluster are refused with the way out. With a majority an agent goes on.
-func TestSettingsThatLeaveAgentsOut(t *testing.T) {
+func TestSettingsMustListMajorityOfAgents(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	c.crash("agent-1")
 	_, err := New(Options{ID: "agent-1", Dir: c.dirs["agent-1"]})
 	if err == nil || !strings.Contains(err.Error(), "agent-2, agent-3") || !strings.Contains(err.Error(), "foreshadow recover") {
-		t.Errorf("error %v", err)
+		t.Errorf("New = %v, want an error that names the missing agents and foreshadow recover", err)
 	}
 	c.crash("agent-3")
 	c.peers = c.peers[:2]
@@ -264,8 +262,7 @@ func TestSettingsThatLeaveAgentsOut(t *testing.T) {
 	pacetest.Eventually(t, "a leader is known", func() bool { return c.nodes["agent-1"].Leader() != "" })
 }
 
-// A statement that release 1 does not know is refused as long as one agent is of release 1, and accepted after it.
-func TestOneAgentOfRelease1(t *testing.T) {
+func TestNewStatementWaitsForLastUpgrade(t *testing.T) {
 	t.Parallel()
 	c := planned(t, 3)
 	c.version["agent-3"] = 1
@@ -282,7 +279,7 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	_, err := n.Propose(wait(t), p)
 	wantCode(t, err, sqlerr.ObjectNotInState)
 	if !strings.Contains(err.Error(), `agent "agent-3" is of an earlier version`) {
-		t.Errorf("error %v", err)
+		t.Errorf("error = %v, want it to name agent-3 as outdated", err)
 	}
 
 	k := archiver{link: n.link, pages: n.fsm.pages}
@@ -305,8 +302,7 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	propose(t, n, p)
 }
 
-// The agent that leads has a clock 400 days ahead: the time of the others is stamped.
-func TestLeaderWithWrongClock(t *testing.T) {
+func TestMajorityClockOverridesLeaderClock(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -315,7 +311,7 @@ func TestLeaderWithWrongClock(t *testing.T) {
 	c.shift(leader, 400*24*time.Hour)
 	r := propose(t, n, createRequest("analyst", "x", ""))
 	if d := time.Until(r.ProposedAt.Time()); n.Leader() != leader || d.Abs() > time.Minute {
-		t.Errorf("%s leads, not %s; proposed %v ahead", n.Leader(), leader, d)
+		t.Errorf("%s leads, want %s; proposed %v ahead", n.Leader(), leader, d)
 	}
 	for _, id := range c.others(leader) {
 		c.crash(id)
@@ -325,9 +321,8 @@ func TestLeaderWithWrongClock(t *testing.T) {
 	}
 }
 
-// An agent that was alone with a clock 400 days ahead leaves a time that is wrong. Requests end in time all the same, and
-// both accounts can set it right.
-func TestTimeIsSetRight(t *testing.T) {
+// A single agent's clock was 400 days ahead. Requests must still expire on time.
+func TestAccountsCanCorrectClusterTime(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
@@ -335,7 +330,7 @@ func TestTimeIsSetRight(t *testing.T) {
 	propose(t, n, createRequest("analyst", "x", ""))
 	c.shift("agent-1", 0)
 	if ahead := n.Ahead(wait(t)); (ahead - 400*24*time.Hour).Abs() > time.Minute {
-		t.Fatalf("ahead by %v", ahead)
+		t.Fatalf("Ahead = %v, want 400 days", ahead)
 	}
 	q := createRequest("analyst", "y", "")
 	q.TTL = state.Millis(time.Hour.Milliseconds())
@@ -355,12 +350,11 @@ func TestTimeIsSetRight(t *testing.T) {
 	phase(t, n, open.ID, state.Stale)
 	r = propose(t, n, createRequest("analyst", "z", ""))
 	if d := time.Until(r.ProposedAt.Time()) - 61*time.Minute; d.Abs() > time.Minute || n.Ahead(wait(t)) != 0 {
-		t.Errorf("proposed %v ahead", d)
+		t.Errorf("proposed %v ahead, want 61 minutes and a corrected clock", d)
 	}
 }
 
-// An agent that hears the leader and cannot reach it decides through another one.
-func TestCutOffFromLeader(t *testing.T) {
+func TestAgentReachesLeaderThroughPeer(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()
@@ -382,14 +376,13 @@ func TestCutOffFromLeader(t *testing.T) {
 		err := n.link.noLeaderError()
 		wantCode(t, err, sqlerr.CannotConnectNow)
 		if e := sqlerr.From(err); !strings.Contains(e.Message, `cannot reach agent "`+leader) || strings.Contains(e.Hint, cut) {
-			t.Errorf("error %v, hint %s", err, e.Hint)
+			t.Errorf("error %v, hint %s, want the leader named as unreachable", err, e.Hint)
 		}
 	}
 	approve(t, n, "alice", propose(t, n, createRequest("analyst", "x", leader)).ID)
 }
 
-// An agent that the others look for elsewhere, or have dropped, learns from them why it has no leader, and what helps.
-func TestMovedAndDropped(t *testing.T) {
+func TestMovedOrDroppedAgentExplainsMissingLeader(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	lost := c.others(c.leader())[0]
@@ -440,9 +433,8 @@ func TestMovedAndDropped(t *testing.T) {
 	pacetest.Eventually(t, "no agent is dropped", func() bool { return !c.nodes[lost].Dropped() && !n.Dropped() })
 }
 
-// An agent that cannot be dropped yet, since too few of the others answer, keeps no other change from being made: here
-// the one that brings another agent back.
-func TestDropThatWaits(t *testing.T) {
+// Too few agents respond for the drop, and the next change brings one of them back.
+func TestBlockedDropDoesNotDelayOtherChanges(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	leader := c.leader()

@@ -164,7 +164,7 @@ func startAgents(t *testing.T, n int) *agents {
 
 var begun = time.Now()
 
-// start opens one agent on its folder.
+// start opens one agent on its directory.
 func (c *agents) start(id string) {
 	c.t.Helper()
 	n, err := New(Options{
@@ -282,15 +282,13 @@ func wantCode(t *testing.T, err error, code string) {
 	}
 }
 
-// A cluster of one: the whole walk from proposal to execution, with the refusals on the way, and the same after a
-// restart.
-func TestOneAgent(t *testing.T) {
+func TestSingleAgentExecutesOnceAcrossRestart(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
 	r := propose(t, n, createRequest("analyst", "next_quarter", ""))
 	if r.Phase != state.Pending || n.Local.Missing(r.ID) != "data_owner, platform_owner" || r.Plan != `{"rows":10}` {
-		t.Fatalf("after the proposal: %+v", r)
+		t.Fatalf("after the proposal: %+v, want PENDING with its plan and both accounts missing", r)
 	}
 
 	approve(t, n, "alice", r.ID)
@@ -305,7 +303,7 @@ func TestOneAgent(t *testing.T) {
 	approve(t, n, "bob", r.ID)
 	done := phase(t, n, r.ID, state.Executed)
 	if got := c.exec["agent-1"].count(r.Hash); got != 1 || done.Message != "built next_quarter" || done.Fence == 0 {
-		t.Fatalf("executed %d times, %+v", got, done)
+		t.Fatalf("executed %d times, %+v, want once, with a message and a fence", got, done)
 	}
 
 	before := n.Local.Audit()
@@ -313,20 +311,19 @@ func TestOneAgent(t *testing.T) {
 	c.start("agent-1")
 	n = c.nodes["agent-1"]
 	if created, err := n.Bootstrap(wait(t), genesis); created || err != nil {
-		t.Fatalf("second bootstrap: %v %v", created, err)
+		t.Fatalf("second bootstrap: %v %v, want false and no error", created, err)
 	}
 
 	report, err := n.VerifyAudit(wait(t))
 	if err != nil || !report.OK || report.Entries != uint64(len(before)) || report.Head != before[len(before)-1].Hash {
-		t.Fatalf("after the restart: %+v %v", report, err)
+		t.Fatalf("VerifyAudit after the restart = %+v, %v, want the earlier %d entries", report, err, len(before))
 	}
 	if got := c.exec["agent-1"].count(r.Hash); got != 1 {
-		t.Fatalf("executed %d times after the restart", got)
+		t.Fatalf("executed %d times after the restart, want 1", got)
 	}
 }
 
-// An executor's error fails the request; an undecided one is asked again.
-func TestFailureAndUndecided(t *testing.T) {
+func TestExecutorErrorFailsRequestUnlessUndecided(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n, exec := c.nodes["agent-1"], c.exec["agent-1"]
@@ -335,7 +332,7 @@ func TestFailureAndUndecided(t *testing.T) {
 	approve(t, n, "alice", r.ID)
 	approve(t, n, "bob", r.ID)
 	if got := phase(t, n, r.ID, state.Failed); got.Message != "the disk is too small" {
-		t.Fatalf("message %q", got.Message)
+		t.Fatalf("message = %q, want the executor's error", got.Message)
 	}
 	exec.mu.Lock()
 	exec.err = fmt.Errorf("ask the server: %w", ErrUndecided)

@@ -25,14 +25,13 @@ func policyRequest(kind state.Kind, runs int, now time.Time) state.Propose {
 		}}
 }
 
-// A policy builds what it may without anybody, also after a restart; what it may not waits for people.
-func TestPolicy(t *testing.T) {
+func TestPolicyRunsUnattendedOnlyWithinItsLimits(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
 	n := c.nodes["agent-2"]
 	made := decide(t, n, policyRequest(state.CreatePolicy, 2, time.Now()))
 	if p, ok := n.Local.Policy("big"); !ok || p.Request.ID != made.ID || p.Request.Target.Agent != "agent-2" {
-		t.Fatalf("policy %+v %v, of request %+v", p, ok, made)
+		t.Fatalf("policy = %+v, %v, want that of request %+v on agent-2", p, ok, made)
 	}
 
 	fire := func() (state.Request, error) {
@@ -50,7 +49,7 @@ func TestPolicy(t *testing.T) {
 	}
 	done := phase(t, n, r.ID, state.Executed)
 	if c.exec["agent-2"].count(r.Hash) != 1 || done.Policy != made.ID {
-		t.Errorf("executed %+v", done)
+		t.Errorf("request = %+v, want it executed once by policy %d", done, made.ID)
 	}
 	if err := n.EndInstance(wait(t), "x", "ttl"); err != nil {
 		t.Fatal(err)
@@ -60,7 +59,7 @@ func TestPolicy(t *testing.T) {
 	c.start("agent-2")
 	n = c.nodes["agent-2"]
 	if err := n.PausePolicy(wait(t), "analyst", "big", ""); sqlerr.Code(err) != sqlerr.InsufficientPrivilege {
-		t.Errorf("a reading login pauses: %v", err)
+		t.Errorf("a reader login pauses: %v, want SQLSTATE 42501", err)
 	}
 	if err := n.PausePolicy(wait(t), "bob", "big", "the disk is needed"); err != nil {
 		t.Fatal(err)
@@ -70,7 +69,7 @@ func TestPolicy(t *testing.T) {
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
 	open := n.Local.Recent()[len(n.Local.Recent())-1]
 	if open.Phase != state.Pending || n.Local.Missing(open.ID) == "" || !strings.Contains(err.Error(), "bob has paused it: the disk") {
-		t.Errorf("a run of a paused policy is %+v: %v", open, err)
+		t.Errorf("a run of a paused policy is %+v: %v, want PENDING and the reason for the pause", open, err)
 	}
 	decide(t, n, state.Propose{By: "bob", Kind: state.ResumePolicy, Target: state.Target{Name: "big"}, Plan: `{}`})
 	if r, err = n.ApproveByPolicy(wait(t), open.ID, open.Hash, made.ID); err != nil {
@@ -78,7 +77,7 @@ func TestPolicy(t *testing.T) {
 	}
 	phase(t, n, r.ID, state.Executed)
 	if p := n.Local.Policies(); len(p) != 1 || p[0].Runs != 2 || p[0].Instances != 1 || p[0].Waits == "" {
-		t.Errorf("policies %+v", p)
+		t.Errorf("policies %+v, want one that waits, with 2 runs and 1 instance", p)
 	}
 }
 
@@ -105,7 +104,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 		_, err := n.Propose(wait(t), p)
 		wantCode(t, err, sqlerr.ObjectNotInState)
 		if !strings.Contains(err.Error(), `agent "agent-3" is of an earlier version`) {
-			t.Errorf("error %v", err)
+			t.Errorf("error = %v, want it to name agent-3 as outdated", err)
 		}
 	}
 

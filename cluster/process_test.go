@@ -233,9 +233,9 @@ func (p *process) must(o order) reply {
 	return r
 }
 
-// Three processes; the leader is killed with SIGKILL between the two approvals, and comes back later. The request
-// executes exactly once. One clock is an hour ahead and one an hour behind: the time is that of the third, or stands.
-func TestThreeProcesses(t *testing.T) {
+// The leader gets SIGKILL between the approvals. One clock is an hour ahead and one an hour behind, so the cluster's
+// time follows the third or stands still.
+func TestKilledLeaderProcessCausesNoSecondExecution(t *testing.T) {
 	t.Parallel()
 	peers := freePeers(t, 3)
 	dir := t.TempDir()
@@ -266,12 +266,12 @@ func TestThreeProcesses(t *testing.T) {
 
 	r := first.must(order{Do: "propose", Login: "analyst", Name: "next_quarter", Target: rest[0]}).Request
 	if d := time.Until(r.ProposedAt.Time()); d.Abs() > time.Minute {
-		t.Errorf("proposed %v from now", d)
+		t.Errorf("proposed %v from now, want at most a minute", d)
 	}
 	agents[leader].must(order{Do: "approve", Login: "alice", ID: r.ID, Hash: r.Hash})
 	agents[leader].kill()
 	if got := second.do(order{Do: "approve", Login: "alice", ID: r.ID, Hash: r.Hash}); !strings.Contains(got.Err, "42501") {
-		t.Fatalf("alice approves again on a survivor: %q", got.Err)
+		t.Fatalf("alice approves again on a survivor: %q, want SQLSTATE 42501", got.Err)
 	}
 	second.must(order{Do: "approve", Login: "bob", ID: r.ID, Hash: r.Hash})
 	pacetest.Eventually(t, "the request is executed", func() bool {
@@ -293,6 +293,6 @@ func TestThreeProcesses(t *testing.T) {
 	})
 	mark, err := os.ReadFile(filepath.Join(effects, r.Hash))
 	if err != nil || strings.Count(string(mark), "\n") != 1 || !strings.HasPrefix(string(mark), rest[0]+" ") {
-		t.Fatalf("executions: %q %v", mark, err)
+		t.Fatalf("executions: %q %v, want one by %s", mark, err, rest[0])
 	}
 }

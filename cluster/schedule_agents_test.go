@@ -67,7 +67,7 @@ func startTroubled(t *testing.T, size int) *troubled {
 	return c
 }
 
-// start opens an agent on its folder.
+// start opens an agent on its directory.
 func (c *troubled) start(peer raftnode.Peer) {
 	n, err := New(Options{ID: peer.ID, Listen: peer.Addr, Peers: c.wires.seen(peer), TLS: c.tls[peer.ID],
 		Dir: c.dirs[peer.ID], Log: testLog(c.t), Clock: func() time.Time { return c.now(peer.ID) },

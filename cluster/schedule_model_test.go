@@ -269,8 +269,8 @@ func (w *world) approve(r *topic, q ask, seat int) bool {
 
 func (r topic) aboutPolicy() bool { return r.kind == allow || r.kind == forbid || r.kind == resume }
 
-// trust lets the agent itself approve an instance by a policy that two people have approved who are still members. It may
-// build two, one after the other.
+// trust lets the agent itself approve an instance by a policy that two people have approved who are still members. It
+// may build two, one after the other.
 func (w *world) trust(r *topic, q ask) bool {
 	if r.kind != create || r.phase != state.Pending || r.agent != q.By || q.Wrong || w.frozen {
 		return false

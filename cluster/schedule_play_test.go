@@ -224,7 +224,7 @@ func (p *playing) submit(t *testing.T, client int, m move, q ask) {
 				a = told{Refused: f.Code, Message: f.Message}
 			}
 			if !known.Unknown && known != a {
-				t.Errorf("%s: told %s, and then %s", q, known, a)
+				t.Errorf("%s: the answer changed from %s to %s", q, known, a)
 			}
 			known = a
 		case sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
@@ -232,7 +232,7 @@ func (p *playing) submit(t *testing.T, client int, m move, q ask) {
 		case sqlerr.CannotConnectNow,
 			sqlerr.Internal: // an agent that has just lost its disk, and is still taken for the leader, knows nobody
 		default:
-			t.Errorf("%s: %v", q, err)
+			t.Errorf("%s: unexpected error: %v", q, err)
 		}
 	}
 	p.record(client, began, q, known, known.Unknown && !maybe)

@@ -20,23 +20,21 @@ var (
 	scheduleSeed = flag.Uint64("schedule-seed", 0, "the first schedule's seed; 0 takes the time")
 )
 
-// TestSchedules plays random decisions of several people on three real agents while agents and the wires between them
-// fail. What everybody was told must fit one order of events under the rules, and the history that the agents end with
-// must keep the promises of DESIGN.md.
-func TestSchedules(t *testing.T) {
+// Several people make random decisions on three real agents, while agents and connections fail. The final history must
+// keep the invariants of DESIGN.md.
+func TestSchedulesAreLinearizable(t *testing.T) {
 	t.Parallel()
 	playAll(t, *schedules, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t, 3)) })
 }
 
-// TestSchedulesWithNonVoters does the same on seven agents, whose voters change during the faults.
-func TestSchedulesWithNonVoters(t *testing.T) {
+// There are seven agents, and the voters change during the faults.
+func TestSchedulesWithNonVotersAreLinearizable(t *testing.T) {
 	t.Parallel()
 	playAll(t, (*schedules+2)/3, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t, 7)) })
 }
 
-// TestSimulatedSchedules does the same on agents without Raft, which are cheap: many more schedules, and the same seed
-// always goes the same way.
-func TestSimulatedSchedules(t *testing.T) {
+// Agents without Raft are cheap enough for many more schedules, and deterministic for a seed.
+func TestSimulatedSchedulesAreLinearizable(t *testing.T) {
 	t.Parallel()
 	playAll(t, *simulations, func(t *testing.T, s schedule) (requests []state.Request) {
 		synctest.Test(t, func(t *testing.T) { requests = play(t, s, newSimulated(t, s.seed)) })

@@ -99,7 +99,7 @@ func TestNonVotersReplaceLostVoters(t *testing.T) {
 
 // Eight founders all vote at first, as in a cluster of an earlier release. A dropped voter is replaced at once.
 // Non-voters do not make up for a lost majority of the voters, but the cluster can be recovered from one.
-func TestSurplusVotersAndLostQuorum(t *testing.T) { // not parallel: the founders need 56 handshakes within one timeout
+func TestSurplusVotersAreDemotedAndCanRecoverCluster(t *testing.T) { // not parallel: the founders need 56 handshakes within one timeout
 	c := planned(t, 8)
 	c.voterTimeout = 20 * time.Second
 	for _, p := range c.peers {
@@ -128,7 +128,7 @@ func TestSurplusVotersAndLostQuorum(t *testing.T) { // not parallel: the founder
 		cancel()
 		wantCode(t, err, sqlerr.CannotConnectNow)
 		if hint := sqlerr.From(err).Hint; !strings.Contains(hint, "foreshadow recover") {
-			t.Errorf("agent %s has the hint %q", id, hint)
+			t.Errorf("agent %s has the hint %q, want foreshadow recover", id, hint)
 		}
 	}
 	c.stop[n.id]()
@@ -140,8 +140,7 @@ func TestSurplusVotersAndLostQuorum(t *testing.T) { // not parallel: the founder
 	pacetest.Eventually(t, "the recovered agent leads", func() bool { return c.nodes[n.id].Leader() == n.id })
 }
 
-// Later requests about one agent override a list, and a later list overrides them.
-func TestAgentListsInOrder(t *testing.T) {
+func TestLaterAgentRequestsOverrideEarlierOnes(t *testing.T) {
 	t.Parallel()
 	n := startAgents(t, 1).nodes["agent-1"]
 	a, b := raftnode.Peer{ID: "a", Addr: "a:1"}, raftnode.Peer{ID: "b", Addr: "b:2"}
@@ -156,7 +155,7 @@ func TestAgentListsInOrder(t *testing.T) {
 		}
 		res, err := s.Apply(s.Index()+1, entry)
 		if err != nil || res.Outcome.Refusal != nil {
-			t.Fatal(err, res.Outcome.Refusal)
+			t.Fatalf("Apply: error = %v, refusal = %v, want neither", err, res.Outcome.Refusal)
 		}
 		return res.Outcome.Request
 	}
@@ -171,6 +170,6 @@ func TestAgentListsInOrder(t *testing.T) {
 	want := []state.Agent{{ID: "a", Address: "a:1", Request: 2}, {ID: "a,b", Dropped: true, Request: 2},
 		{ID: "b", Dropped: true, Request: 3}}
 	if got := s.Agents(); !slices.Equal(got, want) {
-		t.Errorf("agents %+v", got)
+		t.Errorf("Agents = %+v, want %+v", got, want)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestEndpoints(t *testing.T) {
+func TestEndpointsReportReadinessAndMetrics(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "foreshadow_test_value_count"}))
@@ -34,25 +34,25 @@ func TestEndpoints(t *testing.T) {
 
 	for _, path := range []string{"/startupz", "/livez"} {
 		if code, body := get(path); code != 200 {
-			t.Errorf("%s while not ready: %d %q", path, code, body)
+			t.Errorf("%s while not ready: %d %q, want status 200", path, code, body)
 		}
 	}
 	if code, body := get("/readyz"); code != 503 || body != "copying\n" {
-		t.Errorf("not ready: %d %q", code, body)
+		t.Errorf("/readyz during the copy = %d %q, want 503 and the reason", code, body)
 	}
 	why = "ok"
 	if code, _ := get("/readyz"); code != 200 {
-		t.Errorf("ready: %d", code)
+		t.Errorf("/readyz = %d, want 200", code)
 	}
 
 	if _, body := get("/metrics"); !strings.Contains(body, "foreshadow_test_value_count 0") {
-		t.Errorf("metrics: %s", body)
+		t.Errorf("metrics: %s, want the registered gauge", body)
 	}
 	if err := s.Close(); err != nil {
 		t.Errorf("close: %v", err)
 	}
 	if r, err := http.Get("http://" + s.Addr().String() + "/livez"); err == nil {
-		t.Errorf("after close: %s", r.Status)
+		t.Errorf("/livez after Close = %s, want a connection error", r.Status)
 		_ = r.Body.Close()
 	}
 }

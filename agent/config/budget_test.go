@@ -2,7 +2,7 @@ package config
 
 import "testing"
 
-func TestBudgetWithinSystem(t *testing.T) {
+func TestBudgetFollowsSystemMemory(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		memory  string
@@ -16,7 +16,7 @@ func TestBudgetWithinSystem(t *testing.T) {
 		var s Settings
 		s.Server.Memory, s.Shadow.Memory = c.memory, "auto"
 		if got := s.budgetWithin(c.system, c.limited).Total; got != c.want {
-			t.Errorf("%+v: the limit is %d", c, got)
+			t.Errorf("%+v: the limit is %d, want %d", c, got, c.want)
 		}
 	}
 }

@@ -2,9 +2,8 @@ package config
 
 import "testing"
 
-// TestChange holds that only the value changes, whatever stands around it, and that a layout which is not understood
-// is left alone.
-func TestChange(t *testing.T) {
+// A layout that Change does not understand is an error.
+func TestChangeReplacesOnlyTheValue(t *testing.T) {
 	t.Parallel()
 	const file = "# mine\nsource:\n    dsn: host=a dbname='x'   # the primary\n    slot: \"a \\\" b\" # kept\n\nlisten: :1\nshadow: {memory: 1GB}\nverify:\n"
 	for _, c := range []struct{ text, key, value, want string }{
@@ -22,7 +21,7 @@ func TestChange(t *testing.T) {
 	} {
 		got, err := Change(c.text, c.key, c.value)
 		if got != c.want || (err == nil) != (c.want != "") {
-			t.Errorf("%s = %s: %v\n%s", c.key, c.value, err, got)
+			t.Errorf("Change(%s, %s): error %v, text:\n%s\nwant:\n%s", c.key, c.value, err, got, c.want)
 		}
 	}
 }

@@ -25,14 +25,14 @@ func parse(t *testing.T, yaml string, args ...string) (Settings, error) {
 	return s, err
 }
 
-func TestPrecedence(t *testing.T) {
+func TestFlagsOverrideEnvironmentAndFile(t *testing.T) {
 	const yaml = "source:\n  dsn: host=file\nlisten: 127.0.0.1:1\nlog:\n  level: debug\ncluster:\n  peers: [a=h:1, b=h:2]\n"
 	s, err := parse(t, yaml)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if s.Source.DSN != "host=file" || s.Log.Level != "debug" || len(s.Cluster.Peers) != 2 || s.Source.Slot != "foreshadow" {
-		t.Errorf("file and defaults: %+v", s)
+		t.Errorf("settings = %+v, want the file's values and the default slot", s)
 	}
 	t.Setenv("FORESHADOW_SOURCE_DSN", "host=environment")
 	if s, _ = parse(t, yaml); s.Source.DSN != "host=environment" {
@@ -43,8 +43,8 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// Values are taken as they are written: YAML reads 2024_10 as a number, and nothing as null, which is no setting.
-func TestFileAsWritten(t *testing.T) {
+// YAML would read 2024_10 as a number, and an empty value as null.
+func TestFileValuesKeepTheirSpelling(t *testing.T) {
 	t.Parallel()
 	s, err := parse(t, "source:\n  databases: [2024_10, 007, 'a,b']\n  slot: 0x1f\n  copies: 3\nadmin-listen: ''\n"+
 		"users-file:\ninstances:\nshadow: &a {threads: 2}\ncluster:\n  id: 1e3\n  webhook: ~\n  peers: []\n")
@@ -52,24 +52,24 @@ func TestFileAsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := strings.Join(s.Source.Databases, "|"); got != "2024_10|007|a,b" {
-		t.Errorf("databases %s", got)
+		t.Errorf("databases = %s, want 2024_10|007|a,b", got)
 	}
 	if s.Source.Slot != "0x1f" || s.Cluster.ID != "1e3" || s.Source.Copies != 3 || s.Shadow.Threads != 2 {
-		t.Errorf("%+v", s)
+		t.Errorf("settings = %+v, want slot 0x1f, ID 1e3, 3 copies and 2 threads", s)
 	}
 	if s.Server.UsersFile != "" || s.Cluster.Webhook != "" || s.Server.AdminListen != "" || len(s.Cluster.Peers) != 0 {
-		t.Errorf("empty values: %+v", s)
+		t.Errorf("settings = %+v, want no users file, webhook, admin address or peers", s)
 	}
 }
 
-func TestUnknownKey(t *testing.T) {
+func TestUnknownKeyIsNamedInError(t *testing.T) {
 	t.Parallel()
 	if _, err := parse(t, "source:\n  dns: host=x\n"); err == nil || !strings.Contains(err.Error(), "source.dns") {
 		t.Errorf("a misspelt key must be named, got %v", err)
 	}
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckRejectsInvalidSettings(t *testing.T) {
 	t.Parallel()
 	good, err := parse(t, "source: {dsn: host=h user=u dbname=d}")
 	if err != nil {
@@ -102,11 +102,11 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestParseSize(t *testing.T) {
+func TestParseSizeAcceptsUnitsAndRejectsInvalidText(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int64{"0": 0, "12": 12, "8kB": 8192, "512MB": 512 << 20, "2 GB": 2 << 30, "1TB": 1 << 40, "1.5GB": 3 << 29} {
 		if got, err := ParseSize(text); err != nil || got != want {
-			t.Errorf("ParseSize(%q) = %d, %v", text, got, err)
+			t.Errorf("ParseSize(%q) = %d, %v, want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "GB", "-1", "1,5GB", "99999999999TB"} {
@@ -116,13 +116,13 @@ func TestParseSize(t *testing.T) {
 	}
 }
 
-func TestSpellings(t *testing.T) {
+func TestPostgreSQLSpellingsAreAccepted(t *testing.T) {
 	t.Parallel()
 	s, err := parse(t, "source: {dsn: host=h, failover: off, renew: 1h30m, wal-budget: -1}\nadmin-listen: off\n"+
 		"shadow: {keep: 30d + 10GB, memory: 1073741824, seal: 500 ms}\nverify: {interval: OFF}\nforecast: {interval: 15min}\n"+
 		"instances: {ttl: 7 days, require-activation: On, masking: Strict}\nlog: {level: WARNING}\n", "--log-format=JSON", "--no-source-triggers")
 	if err != nil || s.Check() != nil {
-		t.Fatal(err, s.Check())
+		t.Fatalf("parse: %v, Check: %v, want no errors", err, s.Check())
 	}
 	age, size, _ := ParseKeep(s.Shadow.Keep)
 	for i, c := range [][2]any{
@@ -138,8 +138,7 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// TestInvalidValues checks that each error names the key, and never a flag.
-func TestInvalidValues(t *testing.T) {
+func TestInvalidValueErrorsNameKeyNotFlag(t *testing.T) {
 	t.Parallel()
 	for yaml, want := range map[string]string{
 		"shadow: {keep: 30}":                     "shadow.keep: 30 without a unit means 30 bytes; did you mean 30d",
@@ -170,8 +169,7 @@ func TestInvalidValues(t *testing.T) {
 	}
 }
 
-// TestShown checks that settings are shown under their names in the settings file, and without secrets.
-func TestShown(t *testing.T) {
+func TestShownSettingsUseFileKeysAndHideSecrets(t *testing.T) {
 	t.Parallel()
 	s := Settings{Source: Source{DSN: "host=db1 password=token", Local: "host=db2 sslpassword=token",
 		PasswordCommand: "echo token", WALBudget: "1GB"}}

@@ -2,7 +2,7 @@ package config
 
 import "testing"
 
-func TestShadowMemoryInSmallLimit(t *testing.T) {
+func TestShadowMemoryAdaptsToSmallLimit(t *testing.T) {
 	for _, c := range []struct{ limit, written, want string }{
 		{"768MB", "auto", "192MB"},
 		{"768MB", "1GB", "256MB"}, // from an earlier example file

@@ -5,17 +5,17 @@ import (
 	"testing"
 )
 
-func TestUsersFile(t *testing.T) {
+func TestUsersFileKeepsAllAttributes(t *testing.T) {
 	t.Parallel()
 	lines := []string{"alice SCRAM-SHA-256$1:s$k:v account=data_owner person=Alice", "analyst SCRAM-SHA-256$1:s$k:v",
 		"etl role=loader certificate=etl.shop", `josé SCRAM-SHA-256$1:s$k:v account=data_owner person="José  Núñez"`}
 	users, err := ReadUsers(strings.NewReader("# logins\n" + strings.Join(lines, "\n\n") + "\n"))
 	if err != nil || len(users) != 4 {
-		t.Fatalf("%v, %v", users, err)
+		t.Fatalf("ReadUsers = %v, %v, want 4 users", users, err)
 	}
 	if users[0].Account != "data_owner" || users[0].Person != "Alice" || users[1].Role != "analyst" ||
 		users[2].Verifier != "" || users[2].Certificate != "etl.shop" || users[3].Person != "José  Núñez" {
-		t.Errorf("%+v", users)
+		t.Errorf("users = %+v, want those of %q", users, lines)
 	}
 	for i, want := range lines {
 		if got := UserLine(users[i]); got != want {
@@ -24,7 +24,7 @@ func TestUsersFile(t *testing.T) {
 	}
 }
 
-func TestUsersFileRefusals(t *testing.T) {
+func TestUsersFileRejectsInvalidLines(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"alice secret":                           "line 1: expected a login",
@@ -42,8 +42,7 @@ func TestUsersFileRefusals(t *testing.T) {
 	}
 }
 
-// One person stands in one account, however the name is written.
-func TestCheckPeople(t *testing.T) {
+func TestPersonCannotJoinBothAccountsUnderAnySpelling(t *testing.T) {
 	t.Parallel()
 	for text, ok := range map[string]bool{
 		"a SCRAM-SHA-256$x account=x person=Alice\nb SCRAM-SHA-256$x account=y person=alice":   false,
@@ -56,7 +55,7 @@ func TestCheckPeople(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := CheckPeople(users); (err == nil) != ok {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("CheckPeople(%s) = %v, want accepted = %t", text, err, ok)
 		}
 	}
 }

@@ -18,7 +18,8 @@ CREATE TABLE wide AS SELECT i AS id, i * 3 AS number, 'row number ' || i AS text
 ALTER TABLE wide ADD PRIMARY KEY (id);
 GRANT SELECT ON wide TO analyst;`
 
-// BenchmarkThroughTheAgent compares the agent with the primary on the same rows in the same run: a million rows, connecting, a catalog query.
+// BenchmarkThroughTheAgent compares the agent with the primary on the same rows in the same run: a million rows,
+// connecting, a catalog query.
 func BenchmarkThroughTheAgent(b *testing.B) {
 	file := filepath.Join(b.TempDir(), "million.sql")
 	if err := os.WriteFile(file, []byte(million), 0o600); err != nil {
@@ -41,8 +42,9 @@ func BenchmarkThroughTheAgent(b *testing.B) {
 	}
 }
 
-// BenchmarkPoint compares the agent with the primary on one row by its key, in the ways in which clients ask for one: a text in a simple query, a
-// statement that is parsed each time, and one that was prepared once. The figures are what the agent takes more than the primary, at the median.
+// BenchmarkPoint compares the agent with the primary on one row by its key, in the ways in which clients ask for one: a
+// text in a simple query, a statement that is parsed each time, and one that was prepared once. The figures are what
+// the agent takes more than the primary, at the median.
 func BenchmarkPoint(b *testing.B) {
 	file := filepath.Join(b.TempDir(), "million.sql")
 	if err := os.WriteFile(file, []byte(million), 0o600); err != nil {

@@ -19,9 +19,9 @@ CREATE TABLE a (id int PRIMARY KEY, v int, step int, f int); CREATE TABLE b (id 
 INSERT INTO a VALUES (1, 0, 0, 0); INSERT INTO b VALUES (1, 0);
 GRANT SELECT ON a, b TO analyst;`
 
-// TestReadersBesideMigrations reads two tables that every transaction changes alike, while one of them is altered and copied
-// again. A statement sees them equal, or is told to try again. Then the primary is quiet, and the last position can be read.
-func TestReadersBesideMigrations(t *testing.T) {
+// Every transaction changes two tables alike, while one is altered and copied again. A statement must see them equal or
+// get a retryable error. Once the primary is idle, the last position must be readable.
+func TestReadersBesideMigrationsSeeConsistentTables(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "twins.sql")
 	if err := os.WriteFile(file, []byte(twins), 0o600); err != nil {

@@ -57,9 +57,9 @@ func (j ciJob) start(t *testing.T, flags string) func(exit int, want string) {
 	}
 }
 
-// TestCIJob runs the manual's CI job as a login that cannot approve, before and after its instance is rebuilt with the
-// tested migration applied.
-func TestCIJob(t *testing.T) {
+// TestCIJobRunsAsReaderLoginAcrossRebuild runs the manual's CI job as a login that cannot approve, before and after its
+// instance is rebuilt with the tested migration applied.
+func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 	t.Parallel()
 	const create = "CREATE PREDICTIVE INSTANCE weekly WITH (masking = strict)"
 	const load = ` --with 'statements=50/s: SELECT id FROM orders WHERE id = $1' --with only_statements=on --with duration=500ms --with 'max_block=1 min'`

@@ -17,7 +17,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-var allClients = flag.Bool("all-clients", false, "run every client of TestClients, as make clients does")
+var allClients = flag.Bool("all-clients", false, "run every client of TestClientsPrintSameOutputAsOnPrimary, as make clients does")
 
 // client is a real client with a script that prints all it sees of a server: a command of testdata/clients.
 type client struct {
@@ -40,7 +40,8 @@ var clients = []client{
 	{"node-postgres", false, []string{"node", "node-postgres.js"}},
 }
 
-// ownPart begins the part of a client's output that only an agent gives: the relations and moments that the primary does not have.
+// ownPart begins the part of a client's output that only an agent gives: the relations and moments that the primary
+// does not have.
 const ownPart = "== foreshadow"
 
 // wantOwn is that part, the same for each client.
@@ -53,8 +54,7 @@ deleted since: 10
 write: 25006
 `
 
-// TestClients runs every client against the primary and against the agent beside it; what the clients print must be the same.
-func TestClients(t *testing.T) {
+func TestClientsPrintSameOutputAsOnPrimary(t *testing.T) {
 	t.Parallel()
 	primary, agent := startPair(t)
 	for _, c := range clients {
@@ -70,7 +70,8 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// noise is what must differ: lines that name our schema, roles or publication (which psql lists under a heading), and places in PostgreSQL's source.
+// noise is what must differ: lines that name our schema, roles or publication (which psql lists under a heading), and
+// places in PostgreSQL's source.
 var noise = regexp.MustCompile(`(?m)^.*foreshadow.*\n|^Publications:\n|^LOCATION: .*\n`)
 
 // psqlError is what psql says of an error beside its code.
@@ -91,10 +92,11 @@ func differ(t *testing.T, a, b, textA, textB string) {
 	cmd := exec.Command("diff", "-U3", a, b)
 	cmd.Dir = dir
 	out, _ := cmd.Output() // it differs, which is an exit status of 1
-	t.Errorf("they differ:\n%s", out)
+	t.Errorf("the client's output differs between the primary and the agent:\n%s", out)
 }
 
-// startPair gives the environments in which clients reach a primary and the agent beside it, after something has happened since a known moment.
+// startPair gives the environments in which clients reach a primary and the agent beside it, after something has
+// happened since a known moment.
 func startPair(t *testing.T) (primary, agent []string) {
 	t.Helper()
 	pg := pgtest.StartWith(t, postgres.Options{Port: pgtest.FreePort(t), HBA: "local all all trust\nhost all all 127.0.0.1/32 trust\n", Settings: map[string]string{

@@ -15,7 +15,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// network is a switch with agents on it, each in a network namespace of its own. Nothing of it touches the host's network.
+// network is a switch with agents on it, each in a network namespace of its own. Nothing of it touches the host's
+// network.
 type network struct {
 	t    *testing.T
 	name string // of the switch's namespace; those of the agents begin with it
@@ -118,8 +119,8 @@ func (a *netAgent) sql(login string, statements ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// startApart starts three agents on a network, beside one primary that they reach by its socket. Only a little of the last
-// one's disk is free.
+// startApart starts three agents on a network, beside one primary that they reach by its socket. Only a little of the
+// last one's disk is free.
 func startApart(t *testing.T) (agents []*netAgent, filler string) {
 	t.Helper()
 	n := newNetwork(t)
@@ -195,6 +196,6 @@ func fill(t *testing.T, name string) {
 		_, err = f.Write(make([]byte, 4096))
 	}
 	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+		t.Fatalf("filling the disk: %v, want ENOSPC", err)
 	}
 }

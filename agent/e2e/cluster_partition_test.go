@@ -12,13 +12,12 @@ import (
 
 var partitions = flag.Bool("partitions", false, "cut the network of three agents in every way (needs root)")
 
-// TestPartitions founds a cluster while one disk is nearly full, and then cuts its network in every way. Whoever is cut off
-// says why nothing can be decided there, the majority goes on, nothing that was acknowledged is lost or done twice, and all of
-// it mends by itself.
-func TestPartitions(t *testing.T) {
+// The cluster is founded with one nearly full disk. An isolated agent must explain why it cannot decide, the majority
+// must continue, and no acknowledged decision may be lost or executed twice.
+func TestClusterRecoversFromNetworkPartitions(t *testing.T) {
 	t.Parallel()
 	if !*partitions {
-		t.Skip("SKIPPED, since it takes up to a minute of processor time: go test ./agent/e2e -run TestPartitions -partitions")
+		t.Skip("SKIPPED, since it takes up to a minute of processor time: go test ./agent/e2e -run TestClusterRecoversFromNetworkPartitions -partitions")
 	}
 	agents, filler := startApart(t)
 	var requests []string
@@ -67,8 +66,8 @@ func TestPartitions(t *testing.T) {
 	checkApart(t, agents, requests)
 }
 
-// decideThrough has a request of one agent approved on two and carried out, and gives its number. Only the answers count: what was not
-// acknowledged is asked again.
+// decideThrough has a request of one agent approved on two and executed, and gives its number. Only the answers count:
+// what was not acknowledged is asked again.
 func decideThrough(t *testing.T, one, other *netAgent) string {
 	t.Helper()
 	start, request := time.Now(), ""
@@ -132,7 +131,7 @@ func leaderApart(t *testing.T, agents []*netAgent) (lead *netAgent, rest []*netA
 	return lead, rest
 }
 
-// checkApart waits until every agent has seen each request carried out, once, and agrees with the others' histories.
+// checkApart waits until every agent has seen each request executed, once, and agrees with the others' histories.
 func checkApart(t *testing.T, agents []*netAgent, requests []string) {
 	t.Helper()
 	list := strings.Join(requests, ", ")

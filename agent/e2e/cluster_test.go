@@ -14,9 +14,9 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestClusterLosesItsLeader kills the leader of three agents between two approvals: first the one that has to build an instance, then one
-// that has no part in the request. Each request is carried out once, the agents' histories agree, and who was killed catches up.
-func TestClusterLosesItsLeader(t *testing.T) {
+// The leader is killed between two approvals: first as the request's target, then as a bystander. It must catch up
+// afterward, and all audit logs must agree.
+func TestClusterExecutesOnceAfterLosingLeader(t *testing.T) {
 	t.Parallel()
 	agents := startCluster(t)
 	builder := leader(t, agents)
@@ -58,8 +58,8 @@ func TestClusterLosesItsLeader(t *testing.T) {
 	stopping.Wait()
 }
 
-// decideWithout gives one approval, kills the leader, and gives the other approval through a survivor. Work for a killed agent must wait
-// until that is back, and be done once then.
+// decideWithout gives one approval, kills the leader, and gives the other approval through a survivor. Work for a
+// killed agent must wait until that is back, and be done once then.
 func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAgent, request, one, other string) {
 	t.Helper()
 	t.Logf("request %s is for agent %s; agent %s leads and is lost", request, target.id, lost.id)
@@ -94,7 +94,7 @@ func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAg
 		eventually(t, 2*time.Minute, "the request is carried out, as agent "+a.id+" knows it", func() bool {
 			state, err := a.psql(t, "alice", a.database, "-At", "-c", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+request)
 			if err == nil && (strings.HasPrefix(state, "FAILED") || strings.HasPrefix(state, "STALE")) {
-				t.Fatalf("request %s: %s", request, state)
+				t.Fatalf("request %s: %s, want EXECUTED", request, state)
 			}
 			return err == nil && strings.HasPrefix(state, "EXECUTED")
 		})
@@ -136,7 +136,7 @@ func checkHistories(t testing.TB, agents []*clusterAgent, requests ...string) {
 	}
 	members := agents[0].value(t, "alice", agents[0].database, "SELECT count(*) FILTER (WHERE voter), count(*) FILTER (WHERE leader), count(*) FILTER (WHERE self), count(applied_index) FROM foreshadow.cluster_members")
 	if members != "3|1|1|3" {
-		t.Errorf("members, leaders, self, reached: %s", members)
+		t.Errorf("members, leaders, self, reached: %s, want 3|1|1|3", members)
 	}
 }
 
@@ -164,7 +164,8 @@ func leader(t testing.TB, agents []*clusterAgent) *clusterAgent {
 	return found
 }
 
-// startCluster sets three agents up as deploy/README.md says: roles and publications by deploy/sql, certificates by init, logins by passwd.
+// startCluster sets three agents up as deploy/README.md says: roles and publications by deploy/sql, certificates by
+// init, logins by passwd.
 func startCluster(t testing.TB) []*clusterAgent {
 	t.Helper()
 	return startAgents(t, "", pgtest.Start(t), []string{"shop", "billing", "stock"})

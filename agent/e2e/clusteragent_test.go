@@ -26,7 +26,8 @@ type clusterAgent struct {
 	program                  string // if not the current foreshadow
 }
 
-// configure writes the agent's settings: what init printed, and what each agent beside the same primary must have of its own.
+// configure writes the agent's settings: what init printed, and what each agent beside the same primary must have of
+// its own.
 func (a *clusterAgent) configure(t testing.TB, dsn, cluster, passwords string) {
 	t.Helper()
 	if err := os.Mkdir(a.dir, 0o755); err != nil {
@@ -108,7 +109,7 @@ func (a *clusterAgent) ask(t testing.TB, login, statement string) string {
 	t.Helper()
 	id := number.FindString(a.value(t, login, a.database, statement))
 	if id == "" {
-		t.Fatalf("%s answered no request", statement)
+		t.Fatalf("%s returned no request ID", statement)
 	}
 	return id
 }

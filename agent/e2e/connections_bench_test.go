@@ -17,9 +17,10 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// BenchmarkConnections has 200 clients connect at once and each ask for rows by their keys and for a catalog entry, all together; first of the primary, then
-// of the agent. The figures are the agent's times as multiples of the primary's, at the median and at the 99th percentile, and the agent's memory for
-// each client: its own and that of the mirror's backends, without what they share.
+// BenchmarkConnections has 200 clients connect at once and each ask for rows by their keys and for a catalog entry, all
+// together; first of the primary, then of the agent. The figures are the agent's times as multiples of the primary's,
+// at the median and at the 99th percentile, and the agent's memory for each client: its own and that of the mirror's
+// backends, without what they share.
 func BenchmarkConnections(b *testing.B) {
 	const clients, rounds = 200, 10
 	pg := pgtest.Start(b, "max_connections=300")
@@ -47,7 +48,8 @@ func BenchmarkConnections(b *testing.B) {
 	}
 }
 
-// crowd connects clients at once, lets each ask in rounds, and gives the sorted times of both. While all are connected it calls there.
+// crowd connects clients at once, lets each ask in rounds, and gives the sorted times of both. While all are connected
+// it calls there.
 func crowd(b *testing.B, url string, clients, rounds int, there func()) (connects, asks []time.Duration) {
 	b.Helper()
 	var mu sync.Mutex

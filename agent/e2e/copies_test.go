@@ -9,8 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestCopyForPullRequest follows a tester's copy of a masked instance through a crash, a freeze and a refresh.
-func TestCopyForPullRequest(t *testing.T) {
+func TestTesterCopyFollowsCrashFreezeAndRefresh(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/ci.setup.sql")
 	const branch = "#12-dependabot/npm_and_yarn/frontend/@typescript-eslint/Plugin-8.1.0+build"

@@ -24,9 +24,10 @@ import (
 //go:embed testdata/corpus.setup.sql testdata/equality.setup.sql testdata/tpch.setup.sql testdata/latin1.setup.sql testdata/latin1.sql testdata/bytes.setup.sql testdata/bytes.sql testdata/corpus
 var corpusFiles embed.FS
 
-// asked is one statement of the corpus, a paragraph of a file. The words of comment lines before it say what to expect of it:
-// error: it fails; translated: the shadow answers it; refused: the agent alone fails, with 0A000; ties: its ORDER BY does not decide the order of all rows; sums: it sums floats,
-// whose last digits depend on the order of summation, which is the plan's.
+// asked is one statement of the corpus, a paragraph of a file. The words of comment lines before it say what to expect
+// of it: error: it fails; translated: the shadow answers it; refused: the agent alone fails, with 0A000; ties: its
+// ORDER BY does not decide the order of all rows; sums: it sums floats, whose last digits depend on the order of
+// summation, which is the plan's.
 type asked struct {
 	sql   string
 	marks map[string]bool
@@ -105,10 +106,10 @@ func (s *sides) set(t *testing.T, name, value string) {
 	t.Helper()
 	sql := "SET " + name + " = " + value
 	if a := ask(t, s.primary, sql); a.code != "" {
-		t.Fatalf("%s: %s", sql, a.err)
+		t.Fatalf("%s failed on the primary: %s", sql, a.err)
 	}
 	if a := run(t, s.agent, sql); a.code != "" {
-		t.Fatalf("%s: %s", sql, a.err)
+		t.Fatalf("%s failed on the agent: %s", sql, a.err)
 	}
 }
 
@@ -133,8 +134,8 @@ func (s *sides) both(t *testing.T, sql string) (want, got answer, way string) {
 	return want, got, byMirror
 }
 
-// TestCorpus holds that every statement of the corpus gives the primary's rows, names, types and modifiers, or its error: SQLSTATE, message and position.
-func TestCorpus(t *testing.T) {
+// Rows, column names, types and modifiers are compared, or else the error's SQLSTATE, message and position.
+func TestCorpusMatchesPrimary(t *testing.T) {
 	t.Parallel()
 	files, err := corpusFiles.ReadDir("testdata/corpus")
 	if err != nil {
@@ -179,8 +180,7 @@ func TestCorpus(t *testing.T) {
 	}
 }
 
-// TestEncoding holds that functions of a text's bytes see those of the primary, whose encoding need not be UTF-8.
-func TestEncoding(t *testing.T) {
+func TestByteFunctionsUsePrimaryEncoding(t *testing.T) {
 	t.Parallel()
 	for encoding, name := range map[string]string{"LATIN1": "latin1", "SQL_ASCII": "bytes"} {
 		t.Run(encoding, func(t *testing.T) {
@@ -209,7 +209,7 @@ func (s *sides) corpus(t *testing.T, name string, total map[string]int, first bo
 		want, got, way := s.both(t, a.sql)
 		diff := a.compare(want, got)
 		if a.marks["translated"] && way != byShadow {
-			t.Errorf("%s\nis %s", a.sql, way)
+			t.Errorf("%s\nis %s, want it answered by the shadow", a.sql, way)
 		}
 
 		switch {
@@ -224,7 +224,7 @@ func (s *sides) corpus(t *testing.T, name string, total map[string]int, first bo
 		count[way]++
 		total[way]++
 		if diff != "" {
-			t.Errorf("%s\n%s", a.sql, diff)
+			t.Errorf("%s\ndiffers from the primary: %s", a.sql, diff)
 		}
 	}
 	t.Logf("%v", count)

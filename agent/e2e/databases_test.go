@@ -13,9 +13,9 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestDatabases has one agent follow every database of a primary that is written to all the time: those that were there, one that comes later, and one that is
-// dropped and made anew. What the dropped one held can be read at a time before. One that cannot be captured keeps none of the others waiting.
-func TestDatabases(t *testing.T) {
+// The primary is written to throughout. A dropped database's history stays readable, and a database that cannot be
+// captured does not delay the others.
+func TestAgentFollowsCreatedAndDroppedDatabases(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
 	for _, name := range []string{"shop", "billing", "Stock room"} {
@@ -115,6 +115,6 @@ func TestDatabases(t *testing.T) {
 		t.Error("nothing was written meanwhile")
 	}
 	if got := count("shop", "SELECT string_agg(source, ',' ORDER BY source COLLATE \"C\"), count(message) < 3 FROM foreshadow.capture_status"); got != "Stock room,billing,late,shop,stuck|t" {
-		t.Errorf("capture_status has %s", got)
+		t.Errorf("capture_status has %s, want all five databases and fewer than 3 messages", got)
 	}
 }

@@ -38,7 +38,8 @@ type dev struct {
 	idle               map[string]*pgconn.PgConn // by login
 }
 
-// startDev runs the agent beside its own throw-away primary filled with testdata/shop.sql unless args say otherwise, and waits until it is ready.
+// startDev runs the agent beside its own throw-away primary filled with testdata/shop.sql unless args say otherwise,
+// and waits until it is ready.
 func startDev(t testing.TB, dir string, args ...string) *dev {
 	t.Helper()
 	if dir == "" {
@@ -78,7 +79,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 	return d
 }
 
-// openDir is a temporary folder that PostgreSQL's account can enter.
+// openDir is a temporary directory that PostgreSQL's account can enter.
 func openDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "foreshadow-e2e-")
@@ -202,8 +203,8 @@ func (d *dev) psql(t testing.TB, login, database string, args ...string) (string
 // forecastNotice appears only if a forecast run takes over a second, so tests ignore it.
 const forecastNotice = "computing a new forecast\n"
 
-// value is one bare result, as psql prints it. Tests ask much while they wait, and a new session costs far more than most
-// answers, so a SELECT from the primary's database is sent in one that was used before; psql sends all else.
+// value is one bare result, as psql prints it. Tests ask much while they wait, and a new session costs far more than
+// most answers, so a SELECT from the primary's database is sent in one that was used before; psql sends all else.
 func (d *dev) value(t testing.TB, login, database, sql string) string {
 	t.Helper()
 	if database == "shop" && strings.HasPrefix(sql, "SELECT ") && !strings.Contains(sql, ";") {
@@ -303,9 +304,8 @@ func eventually(t testing.TB, limit time.Duration, description string, condition
 	pacetest.Poll(t, backoff, min(max(10*limit, patience), 2*patience), description, condition)
 }
 
-// TestDevLeavesNothing holds that trying the agent out beside a real primary leaves no slot there, for which that would keep
-// its log, and takes none that is there.
-func TestDevLeavesNothing(t *testing.T) {
+// A leftover slot would make the primary retain WAL.
+func TestDevLeavesNoSlot(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.StartWith(t, postgres.Options{Settings: map[string]string{"fsync": "off", "wal_level": "logical", "jit": "off"}})
 	pg.Exec(t, "postgres", "SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
@@ -324,6 +324,6 @@ func TestDevLeavesNothing(t *testing.T) {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 	if left := pg.Query(t, "postgres", slots)[0][0]; left != "foreshadow" {
-		t.Errorf("slots left on the primary: %s\n%s", left, out.String())
+		t.Errorf("slots left on the primary: %s, want only foreshadow\n%s", left, out.String())
 	}
 }

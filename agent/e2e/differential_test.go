@@ -44,8 +44,7 @@ type answer struct {
 	at     int    // its position
 }
 
-// TestDifferential holds that every statement of the corpus is answered as the primary answers it, or refused where it must be.
-func TestDifferential(t *testing.T) {
+func TestDifferentialAnswersMatchPrimaryOrAreRefused(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", pg.Collations(t, setupSQL))
@@ -84,13 +83,14 @@ func TestDifferential(t *testing.T) {
 			}
 			want, got := ask(t, primary, c.sql), run(t, s, c.sql)
 			if diff := compare(c, want, got); diff != "" {
-				t.Errorf("%s (%s)\n%s", c.sql, zone, diff)
+				t.Errorf("%s (%s)\ndiffers from the primary: %s", c.sql, zone, diff)
 			}
 		}
 	}
 }
 
-// oneAtATime holds that a statement waits for one that computes, within its own time, and not for one whose client reads or does nothing.
+// oneAtATime checks that a statement waits for one that computes, within its own time, and not for one whose client
+// reads or does nothing.
 func oneAtATime(t *testing.T, e *engine.Engine) {
 	resting, busy, s := connect(t, e, "reader"), connect(t, e, "reader"), connect(t, e, "reader")
 	st, err := resting.Prepare(t.Context(), session.Text{SQL: "SELECT a.id FROM orders a, orders b"}, nil)
@@ -127,11 +127,12 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 		t.Errorf("the statement that computed ended with %q %s", a.code, a.err)
 	}
 	if a := run(t, s, "SELECT count(*) FROM orders"); a.code != "" {
-		t.Errorf("afterwards: %s", a.err)
+		t.Errorf("the query after the cancellation failed: %s", a.err)
 	}
 }
 
-// cancelled holds that a statement ends soon whatever it does when it is cancelled, and that its session keeps what it has.
+// canceled checks that a statement ends soon whatever it does when it is canceled, and that its session keeps what it
+// has.
 func cancelled(t *testing.T, e *engine.Engine) {
 	s := connect(t, e, "reader")
 	run(t, s, "SET search_path = public, pg_temp")
@@ -155,11 +156,13 @@ func cancelled(t *testing.T, e *engine.Engine) {
 			a := runWithin(ctx, t, s, sql+strings.Repeat(" ", k)) // another text each time, which is prepared anew
 			cancel()
 			if took := time.Since(began); a.code != sqlerr.QueryCanceled || took > patience {
-				t.Errorf("%d, cancelled after %v: %q %s, after %v", i, after, a.code, a.err, took)
+				t.Errorf("statement %d, canceled after %v: got %q %s after %v, want 57014",
+					i, after, a.code, a.err, took)
 			}
 
 			if a := run(t, s, "SELECT current_setting('search_path'), a FROM kept"); a.code != "" || len(a.rows) != 1 || a.rows[0][0] != "public, pg_temp" {
-				t.Fatalf("%d, the session has lost something: %v %s", i, a.rows, a.err)
+				t.Fatalf("statement %d: session state = %v %s, want its search path and temporary table",
+					i, a.rows, a.err)
 			}
 			if a := run(t, s, "FETCH 1 FROM held"); len(a.rows) != 1 {
 				t.Fatalf("%d, the cursor of another statement has ended: %s", i, a.err)
@@ -168,7 +171,8 @@ func cancelled(t *testing.T, e *engine.Engine) {
 	}
 }
 
-// interrupted holds that pg_cancel_backend() and pg_terminate_backend() reach clients' sessions, for those whom PostgreSQL allows it.
+// interrupted checks that pg_cancel_backend() and pg_terminate_backend() reach clients' sessions, for those whom
+// PostgreSQL allows it.
 func interrupted(t *testing.T, e *engine.Engine) {
 	told := map[string]string{}
 	opened := func(user string, pid uint32) session.Session {
@@ -214,11 +218,11 @@ func interrupted(t *testing.T, e *engine.Engine) {
 	}
 }
 
-// lendsOnce holds that a prepared statement that a value led to lent rows is translated again for the next value.
+// lendsOnce checks that a prepared statement that a value led to lent rows is translated again for the next value.
 func lendsOnce(t *testing.T, e *engine.Engine, source engine.Source) {
 	sh, ok := source.Shadow.(realShadow)
 	if !ok {
-		t.Fatalf("the shadow is a %T", source.Shadow)
+		t.Fatalf("the shadow is a %T, want realShadow", source.Shadow)
 	}
 	s := connect(t, e, "reader")
 	st, err := s.Prepare(t.Context(), session.Text{SQL: "SELECT id FROM orders WHERE id < 3 AND amount < $1 ORDER BY id"}, nil)
@@ -233,7 +237,8 @@ func lendsOnce(t *testing.T, e *engine.Engine, source engine.Source) {
 		before := sh.loans.Load()
 		a := execute(t, s, st, session.Param{Value: []byte(c.value)})
 		if fmt.Sprint(a.rows) != "[[1] [2]]" || sh.loans.Load()-before != c.lends {
-			t.Errorf("%s: %v %s %s, lent %d times", c.value, a.rows, a.code, a.err, sh.loans.Load()-before)
+			t.Errorf("%s: %v %s %s, lent %d times, want rows 1 and 2, lent %d times",
+				c.value, a.rows, a.code, a.err, sh.loans.Load()-before, c.lends)
 		}
 	}
 }
@@ -244,7 +249,8 @@ func summerEnds(now time.Time) string {
 	return fmt.Sprintf("WINTER0SUMMER,J%d/0,J%d/0", day(-100), day(10))
 }
 
-// sessions holds what hangs on a session: parameters, moments, transactions, privileges, and the relations of schema foreshadow.
+// sessions holds what hangs on a session: parameters, moments, transactions, privileges, and the relations of schema
+// foreshadow.
 func sessions(t *testing.T, e *engine.Engine) {
 	s := connect(t, e, "reader")
 	text := func(v string) session.Param { return session.Param{Value: []byte(v)} }
@@ -331,11 +337,11 @@ func sessions(t *testing.T, e *engine.Engine) {
 	}
 
 	if a := run(t, connect(t, e, "outsider"), "SELECT count(*) FROM orders"); a.code != sqlerr.InsufficientPrivilege {
-		t.Errorf("outsider: %+v", a)
+		t.Errorf("outsider: %+v, want SQLSTATE 42501", a)
 	}
 	const listed = "SELECT relation FROM foreshadow.tables WHERE relation IN ('public.guarded', 'public.secret')"
 	if a := run(t, connect(t, e, "auditor"), listed); fmt.Sprint(a.rows) != "[[public.secret]]" { // policies hold for pg_read_all_data
-		t.Errorf("auditor: %+v", a)
+		t.Errorf("auditor: %+v, want only public.secret", a)
 	}
 }
 

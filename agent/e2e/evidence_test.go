@@ -17,7 +17,7 @@ func evidence(t *testing.T, d *dev) {
 		t.Fatal(err)
 	}
 	if got := d.value(t, "analyst", "shop", "VERIFY SNAPSHOT q4"); !strings.HasPrefix(got, "public.customers|equal|") {
-		t.Errorf("the snapshot: %s", got)
+		t.Errorf("VERIFY SNAPSHOT = %s, want public.customers equal", got)
 	}
 	if _, err := d.psql(t, "analyst", "shop", "-c", "APPROVE REQUEST 1 HASH 'x'"); err == nil {
 		t.Error("a reading login has approved")
@@ -41,17 +41,17 @@ func evidence(t *testing.T, d *dev) {
 	for _, name := range []string{"q4", "whole", "log"} {
 		dir := filepath.Join(d.dir, "agent", "exports", name)
 		if out := foreshadow(t, "", "verify-export", dir, "--key", key); !strings.HasPrefix(out, "valid: ") {
-			t.Errorf("%s: %s", name, out)
+			t.Errorf("verify-export %s = %s, want valid", name, out)
 		}
 	}
 
 	refused, err := os.ReadFile(filepath.Join(d.dir, "agent", "exports", "log", "refusals.json"))
 	if err != nil || !strings.Contains(string(refused), `"action":"APPROVE","actor":"analyst of agent-1"`) ||
 		!strings.Contains(string(refused), `"action":"SIGN IN","actor":"alice"`) {
-		t.Errorf("what was refused: %s %v", refused, err)
+		t.Errorf("refusals.json = %s, %v, want the refused approval and sign-in", refused, err)
 	}
 	d.decide(t, "DROP SNAPSHOT q4")
 	if got := d.value(t, "analyst", "shop", "SELECT name FROM foreshadow.snapshots"); got != "whole" {
-		t.Errorf("snapshots that are held: %s", got)
+		t.Errorf("snapshots = %q, want whole", got)
 	}
 }

@@ -36,8 +36,7 @@ func (e expiring) Diff(ctx context.Context, oid uint32, before, after history.As
 	return e.realShadow.Diff(ctx, oid, before, after)
 }
 
-// TestExpiresMeanwhile holds that a statement shows the whole of a past that expires between its planning and its query.
-func TestExpiresMeanwhile(t *testing.T) {
+func TestHistoryExpiringAfterPlanningIsReadWhole(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, 'a')")
@@ -84,6 +83,6 @@ func TestExpiresMeanwhile(t *testing.T) {
 
 	slow.expire()
 	if a := run(t, s, "SELECT v FROM items FOR SYSTEM_TIME AS OF '0/5'"); a.code != "72000" {
-		t.Errorf("when nobody reads, nothing expires: %+v", a)
+		t.Errorf("expired position without readers: got %+v, want SQLSTATE 72000", a)
 	}
 }

@@ -15,8 +15,8 @@ INSERT INTO sales SELECT i, i % 3 > 0, nullif(i % 99991, 7) / 100.0, 1 + i % 9, 
 ANALYZE sales;
 GRANT SELECT ON sales TO analyst;`
 
-// BenchmarkExpressions compares the agent with the primary on two million rows, in what reports ask for and DuckDB does not
-// compute as PostgreSQL does by itself. Each figure is the agent's time against the primary's.
+// BenchmarkExpressions compares the agent with the primary on two million rows, in what reports ask for and DuckDB does
+// not compute as PostgreSQL does by itself. Each figure is the agent's time against the primary's.
 func BenchmarkExpressions(b *testing.B) {
 	file := filepath.Join(b.TempDir(), "sales.sql")
 	if err := os.WriteFile(file, []byte(sales), 0o600); err != nil {

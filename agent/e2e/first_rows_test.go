@@ -16,9 +16,8 @@ CREATE TABLE large (k bigint PRIMARY KEY);
 INSERT INTO large VALUES (3000000000), (3000000001), (3000000002);
 GRANT SELECT ON scores, large, ranking TO analyst;`
 
-// TestFirstRows holds that the first and the last rows of an order are the primary's, when the rows that were first are gone.
-// DuckDB still has their values as the least and greatest of row groups.
-func TestFirstRows(t *testing.T) {
+// DuckDB keeps the values of deleted rows as the minimum and maximum of row groups.
+func TestOrderedLimitIgnoresDeletedExtremes(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "scores.sql")
 	if err := os.WriteFile(file, []byte(scores), 0o600); err != nil {

@@ -18,8 +18,9 @@ import (
 var fleetSize = flag.Int("agents", 25, "the number of processes in BenchmarkFleet; at least 6")
 
 // BenchmarkFleet runs a cluster of real processes, each with its own database of one primary. It reports medians of 9,
-// measured through SQL on a non-voter. A decision lasts from the proposal until a listener is notified of the execution,
-// and includes SHOW REQUEST and APPROVE REQUEST by two members. The queries are repeated after an agent is killed.
+// measured through SQL on a non-voter. A decision lasts from the proposal until a listener is notified of the
+// execution, and includes SHOW REQUEST and APPROVE REQUEST by two members. The queries are repeated after an agent is
+// killed.
 func BenchmarkFleet(b *testing.B) {
 	size, databases := *fleetSize, []string{"shop"}
 	for i := 1; i < size; i++ {

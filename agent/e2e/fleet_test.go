@@ -51,7 +51,7 @@ func checkFleet(t *testing.T, agents []*clusterAgent, builder *clusterAgent) {
 	} {
 		for login, want := range map[string]bool{"alice": true, "analyst": false} {
 			if out, err := from.psql(t, login, c[0], "-c", c[1]); strings.Contains(out, hint+c[2]) != want {
-				t.Errorf("%s in %s as %s: %v\n%s", c[1], c[0], login, err, out)
+				t.Errorf("%s in %s as %s: %v\n%s\nwant a hint = %t", c[1], c[0], login, err, out, want)
 			}
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// node is a piece of a random statement: texts with pieces between them. An optional one may be left out when a statement is made smaller; one
-// with a kind may be replaced by another of that kind.
+// node is a piece of a random statement: texts with pieces between them. An optional one may be left out when a
+// statement is made smaller; one with a kind may be replaced by another of that kind.
 type node struct {
 	texts    []string // one more than kids
 	kids     []*node
@@ -101,7 +101,8 @@ var aggregated = map[string][]string{
 	"timestamp": {"max({timestamp})", "min({timestamp})"}, "timestamptz": {"max({timestamptz})", "min({timestamptz})"}, "interval": {"max({interval})", "min({interval})"}, "time": {"max({time})", "min({time})"},
 }
 
-// windowed are calls whose answer does not depend on the order of peers; ordered ones need a window in which no row has one.
+// windowed are calls whose answer does not depend on the order of peers; ordered ones need a window in which no row has
+// one.
 var windowed = map[string][]string{
 	"int8": {"rank() {over}", "dense_rank() {over}", "count(*) {over}", "count({any}) {over}", "sum({int4}) {over}"}, "numeric": {"sum({numeric}) {over}", "avg({int4}) {over}", "avg({numeric}) {over}"}, "int4": {"max({int4}) {over}", "min({int4}) {over}"},
 	"float8": {"percent_rank() {over}", "cume_dist() {over}", "avg({dyadic}) {over}", "max({float8}) {over}"}, "bool": {"bool_or({bool}) {over}"}, "text": {"min({text}) {over}"}, "date": {"max({date}) {over}"}, "dyadic": {"sum({dyadic}) {over}"}, "timestamptz": {"min({timestamptz}) {over}"}, "interval": {"max({interval}) {over}"},

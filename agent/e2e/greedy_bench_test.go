@@ -20,8 +20,9 @@ import (
 // deadline is the statement_timeout of greedy statements here.
 const deadline = 2 * time.Second
 
-// BenchmarkGreedy runs the greedy statements of the security test, one after the other, under a statement_timeout. It tells how long after it they end,
-// what a commit on the primary needs meanwhile until a query sees it, how many of these queries find no memory left, and the most memory that the agent took.
+// BenchmarkGreedy runs the greedy statements of the security test, one after the other, under a statement_timeout. It
+// tells how long after it they end, what a commit on the primary needs meanwhile until a query sees it, how many of
+// these queries find no memory left, and the most memory that the agent took.
 func BenchmarkGreedy(b *testing.B) {
 	d := startDev(b, "")
 	primary, watcher := connectTo(b, d.primary), connectTo(b, d.url(b, "analyst", "shop"))
@@ -82,7 +83,8 @@ func greed(b *testing.B, d *dev, sql string) (time.Duration, error) {
 	return took, err
 }
 
-// beats commits on the primary and waits until a query through the agent sees it, over and over. A query that finds no memory left is asked again.
+// beats commits on the primary and waits until a query through the agent sees it, over and over. A query that finds no
+// memory left is asked again.
 func beats(ctx context.Context, primary, watcher *pgx.Conn, worst, starved *atomic.Int64) error {
 	for n := int64(1); ; n++ {
 		if _, err := primary.Exec(ctx, "UPDATE beat SET n = $1", n); err != nil {

@@ -80,8 +80,8 @@ func (a *clusterAgent) status(args ...string) string {
 
 const groupRoles = "SELECT string_agg(concat_ws(' ', agent, role, state, owner), ', ' ORDER BY agent) FROM foreshadow.fleet WHERE reporting"
 
-// TestGroup turns an existing agent into the owner of a group, and replaces it after it is lost.
-func TestGroup(t *testing.T) {
+// The first owner is an existing agent that joins the group.
+func TestGroupReplacesLostOwner(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.StartDetached(t, 5432, "wal_level=logical")
 	admin := &patroniMember{host: primary.Host, port: primary.Port}
@@ -179,7 +179,7 @@ func checkObserver(t *testing.T, a, b *clusterAgent) {
 		"CREATE PREDICTIVE INSTANCE x FROM SOURCE shop AT HORIZON '1 day'"} {
 		login := map[bool]string{true: "alice", false: "analyst"}[strings.HasPrefix(sql, "CREATE")]
 		if out, err := a.psql(t, login, "shop options='-c foreshadow.relay=off'", "-c", sql); err == nil || !strings.Contains(out, "host=127.0.0.1 port="+b.port) {
-			t.Errorf("%s on an observer: %v\n%s", sql, err, out)
+			t.Errorf("%s on an observer: %v, want an error that names the owner\n%s", sql, err, out)
 		}
 	}
 	anyAgent := fmt.Sprintf("host=127.0.0.1,127.0.0.1 port=%s,%s user=analyst dbname=shop target_session_attrs=primary", a.port, b.port)

@@ -196,7 +196,7 @@ func TestLimits(t *testing.T) {
 func (l *limited) obeysTimeout(t *testing.T) {
 	_, err := firstRows(t.Context(), l.agent, "EXPLAIN RISK 'ALTER TABLE t ADD c int; SELECT pg_sleep(60)'")
 	if sqlState(err) != "57014" {
-		t.Errorf("got %v", err)
+		t.Errorf("EXPLAIN RISK: error = %v, want SQLSTATE 57014", err)
 	}
 }
 
@@ -245,7 +245,7 @@ func (l *limited) run(t *testing.T, n int, sql string) {
 	cpu, memory = l.d.cpu()-cpu, l.d.memory("VmHWM")-memory
 	t.Logf("size %d: %v of CPU, %d MB, %v: %.90v", n, cpu, memory>>20, time.Since(began).Round(time.Millisecond), err)
 	if cpu > *limitsCPU || memory > statementMemory {
-		t.Errorf("size %d costs too much", n)
+		t.Errorf("size %d: CPU %v and memory %v, want at most %v and %v", n, cpu, memory, *limitsCPU, statementMemory)
 	}
 
 	code := sqlState(err)
@@ -255,7 +255,7 @@ func (l *limited) run(t *testing.T, n int, sql string) {
 	}
 	if n > 1000 || strings.Contains(sql, "n * n") { // the primary has no limit on its memory
 		if err != nil && !strings.HasPrefix(code, "54") && code != "53200" {
-			t.Errorf("size %d: %.200v", n, err)
+			t.Errorf("size %d: %.200v, want success, or an error about a limit", n, err)
 		}
 		return
 	}

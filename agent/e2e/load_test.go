@@ -15,17 +15,17 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 	const with = ` WITH (only_statements = on, goal = 'p95 < 60 s', statements = $$20/s: SELECT * FROM orders WHERE id = $1
 		10/s: UPDATE customers SET city = $1 WHERE id = $2$$)`
 	if out, err := d.psql(t, "alice", "shop", "-c", "RUN LOAD ON "+instance+" FOR '2 seconds'"+with); err != nil || !strings.Contains(out, "pass") {
-		t.Errorf("a load: %v\n%s", err, out)
+		t.Errorf("RUN LOAD: %v\n%s\nwant a pass", err, out)
 	}
 
 	if got := d.value(t, "alice", "shop", "SELECT verdict || ' ' || instance FROM foreshadow.rehearsals WHERE kind = 'load'"); got != "pass "+instance {
-		t.Errorf("the report: %s", got)
+		t.Errorf("verdict and instance = %q, want pass %s", got, instance)
 	}
 	if got := d.value(t, "alice", "shop", "SELECT count(*) || ' ' || sum(errors) || ' ' || bool_and(calls > 5) FROM foreshadow.rehearsal_statements WHERE rehearsal = (SELECT max(rehearsal) FROM foreshadow.rehearsals WHERE kind = 'load')"); got != "3 0 true" {
 		t.Errorf("its statements: %s", got)
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "RUN LOAD ON "+instance+" FOR '2 seconds'"); err == nil || !strings.Contains(out, "permission denied") {
-		t.Errorf("analyst runs a load: %s", out)
+		t.Errorf("analyst runs a load: %s, want permission denied", out)
 	}
 
 	conn, err := pgconn.Connect(t.Context(), d.url(t, "bob", "shop"))
@@ -49,7 +49,7 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 	select {
 	case err := <-ended:
 		if err == nil || !strings.Contains(err.Error(), "57014") {
-			t.Errorf("a cancelled load: %v", err)
+			t.Errorf("canceled load: error = %v, want SQLSTATE 57014", err)
 		}
 	case <-time.After(patience):
 		t.Error("the load goes on after its end")

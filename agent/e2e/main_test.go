@@ -10,7 +10,8 @@ import (
 	"foreshadow/agent/cli"
 )
 
-// TestMain lets the test binary stand in for foreshadow, so that agents run as processes of their own that can be killed.
+// TestMain lets the test binary stand in for foreshadow, so that agents run as processes of their own that can be
+// killed.
 func TestMain(m *testing.M) {
 	if os.Getenv(nice) == "" { // tests run side by side, where a build that gives way would take minutes
 		os.Setenv(nice, "0")
@@ -22,8 +23,8 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestShop tries one agent beside a small shop from several sides, one after the other, since starting it costs most.
-func TestShop(t *testing.T) {
+// The scenarios share an agent and run in order, because starting it takes most of the time.
+func TestShopScenariosOnOneAgent(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "")
 	for _, side := range []struct {
@@ -44,8 +45,8 @@ func TestShop(t *testing.T) {
 // nice sets how far builds give way.
 const nice = "FORESHADOW_INSTANCES_NICE"
 
-// TestScripts runs the commands that need no agent: testdata/script/*.txtar.
-func TestScripts(t *testing.T) {
+// The scripts are testdata/script/*.txtar.
+func TestScriptsRunCommandsWithoutAgent(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{Dir: "testdata/script"})
 }

@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// TestMasking sets rules as two accounts do, and builds instances: no planted value is in any of their files, and joins by masked keys
-// still hold. Under masking = strict that needs no rule.
-func TestMasking(t *testing.T) {
+// All files of the instances are searched. With masking = strict, no rule is needed.
+func TestMaskingRemovesPlantedValuesAndKeepsJoins(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/masking.setup.sql")
 	checkMaskingRefusals(t, d)
@@ -20,7 +19,7 @@ func TestMasking(t *testing.T) {
 	d.decide(t, `MASK COLUMN customers.login, MASK COLUMN public.customers.name USING name, MASK COLUMN customers.phone USING digits,
 		MASK COLUMN customers.joined, MASK COLUMN customers.about USING paths 'email', MASK COLUMN orders.ship_to`)
 	if got := d.value(t, "analyst", "shop", "SELECT rule FROM foreshadow.masking_rules WHERE column_name = 'phone'"); got != "MASK COLUMN public.customers.phone USING digits" {
-		t.Errorf("the rule for phone: %s", got)
+		t.Errorf("the rule for phone: %s, want USING digits", got)
 	}
 	planted := []string{"Quillfeather", "quillfeather", "plantedmail", "Planted Default", "Plantedcomment", "5550199"}
 	for _, fidelity := range []string{"plan", "sample", "full"} {
@@ -46,7 +45,7 @@ func TestMasking(t *testing.T) {
 	eventually(t, time.Minute, "a plan with another masking is refused", func() bool {
 		got := d.value(t, "alice", "shop", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+changed)
 		if strings.HasPrefix(got, "FAILED") && !strings.Contains(got, "masking of public.customers.phone has changed") {
-			t.Fatal(got)
+			t.Fatalf("request = %s, want a failure about the changed masking", got)
 		}
 		return strings.HasPrefix(got, "FAILED")
 	})
@@ -63,7 +62,7 @@ func TestMasking(t *testing.T) {
 	checkJoins(t, d, "guarded")
 }
 
-// decide proposes a statement, approves it by both accounts, and waits until it is carried out.
+// decide proposes a statement, approves it by both accounts, and waits until it is executed.
 func (d *dev) decide(t testing.TB, statement string) {
 	t.Helper()
 	request := d.propose(t, "alice", statement)
@@ -72,7 +71,7 @@ func (d *dev) decide(t testing.TB, statement string) {
 	eventually(t, 3*time.Minute, statement, func() bool {
 		state := d.value(t, "alice", "shop", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+request)
 		if strings.HasPrefix(state, "FAILED") || strings.HasPrefix(state, "STALE") {
-			t.Fatalf("%s: %s", statement, state)
+			t.Fatalf("%s: %s, want EXECUTED", statement, state)
 		}
 		return strings.HasPrefix(state, "EXECUTED")
 	})
@@ -90,13 +89,13 @@ func searchInstance(t *testing.T, d *dev, name string, planted ...string) {
 		content, err := os.ReadFile(path)
 		for _, word := range planted {
 			if err == nil && bytes.Contains(content, []byte(word)) {
-				t.Errorf("%s has %q", path, word)
+				t.Errorf("%s contains the unmasked value %q", path, word)
 			}
 		}
 		return nil
 	})
 	if err != nil || files < 100 {
-		t.Errorf("%s: %d files were read: %v", name, files, err)
+		t.Errorf("%s: %d files were read: %v, want at least 100", name, files, err)
 	}
 }
 
@@ -106,7 +105,7 @@ func checkJoins(t *testing.T, d *dev, name string) {
 	const joins = `SELECT (SELECT count(*) FROM orders JOIN customers USING (login)), (SELECT count(*) FROM orders o JOIN customers c ON o.ship_to = c.email),
 		(SELECT count(DISTINCT email) FROM customers WHERE email LIKE '%@%.%' AND about->>'email' = email), (SELECT count(*) FROM regulars)`
 	if got := d.value(t, "analyst", name, joins); got != "3000|3000|1500|900" {
-		t.Errorf("joins in %s: %s", name, got)
+		t.Errorf("joins in %s: %s, want 3000|3000|1500|900", name, got)
 	}
 	t.Logf("a customer of %s: %s", name, d.value(t, "analyst", name, "SELECT * FROM customers LIMIT 1"))
 }
@@ -125,7 +124,7 @@ func checkMaskingRefusals(t *testing.T, d *dev) {
 		{"CREATE PREDICTIVE INSTANCE bare WITH (reason = 'none')", "masking = off"},
 	} {
 		if out, err := d.psql(t, "alice", "shop", "-c", c[0]); err == nil || !strings.Contains(out, c[1]) {
-			t.Errorf("%s: %v\n%s", c[0], err, out)
+			t.Errorf("%s: %v\n%s\nwant an error with %q", c[0], err, out, c[1])
 		}
 	}
 }

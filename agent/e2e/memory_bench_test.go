@@ -53,8 +53,9 @@ func BenchmarkWideRows(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle reports the cost of agents with default settings, including their private servers, beside idle primaries
-// with 100 and 1,000 tables. It begins after the first forecast run. Disk growth is extrapolated, without thinning.
+// BenchmarkIdle reports the cost of agents with default settings, including their private servers, beside idle
+// primaries with 100 and 1,000 tables. It begins after the first forecast run. Disk growth is extrapolated, without
+// thinning.
 func BenchmarkIdle(b *testing.B) {
 	tables := sizes(b, *idleTables)
 	var counters []func() [3]float64

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// TestInstanceAfterMigration holds that an instance has the rows of tables that were made just before it was proposed, and that one
-// made while it waited for its approval is empty, as its report says; and what is done while a table cannot be copied.
-func TestInstanceAfterMigration(t *testing.T) {
+// A table created just before the proposal has its rows. One created later is empty, and the report says so. The test
+// also covers requests made while a table cannot be copied.
+func TestInstanceReflectsTablesAtProposal(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(openDir(t), "shop.sql")
 	if err := os.WriteFile(script, []byte(`CREATE ROLE analyst LOGIN; CREATE TABLE days (day int PRIMARY KEY) PARTITION BY RANGE (day);
@@ -48,12 +48,12 @@ func TestInstanceAfterMigration(t *testing.T) {
 
 	const counts = "SELECT (SELECT count(*) FROM fresh), (SELECT count(*) FROM carts), (SELECT count(*) FROM days), (SELECT count(*) FROM later)"
 	if got := d.value(t, "analyst", "today", counts); got != "30|300|2|0" {
-		t.Errorf("the tables have %s rows", got)
+		t.Errorf("the tables have %s rows, want 30|300|2|0", got)
 	}
 	notes := d.value(t, "alice", "shop",
 		"SELECT relation || ' ' || split_part(result, ':', 1) FROM foreshadow.instance_reports WHERE check_name = 'note' ORDER BY 1")
 	if notes != "public.gone not built\npublic.later empty\npublic.prices altered or copied again since\npublic.second empty" {
-		t.Errorf("the report says:\n%s", notes)
+		t.Errorf("notes of the report:\n%s\nwant gone not built, later and second empty, prices altered", notes)
 	}
 
 	migrate("CREATE TABLE newest (id int PRIMARY KEY)")
@@ -62,13 +62,13 @@ func TestInstanceAfterMigration(t *testing.T) {
 		t.Errorf("a snapshot says nothing of a new table:\n%s", shown)
 	}
 	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE SNAPSHOT first AS OF '0/0'"); !strings.Contains(out, "no history") {
-		t.Errorf("a snapshot of no position: %s", out)
+		t.Errorf("a snapshot of no position: %s, want an error about missing history", out)
 	}
 	inGap(t, d)
 	whileCopying(t, d)
 }
 
-// inGap holds that a time just after a rewrite is refused, although the last position before it is known.
+// inGap checks that a time just after a rewrite is refused, although the last position before it is known.
 func inGap(t *testing.T, d *dev) {
 	t.Helper()
 	results, err := d.onPrimary(t).PgConn().Exec(t.Context(),
@@ -83,12 +83,13 @@ func inGap(t *testing.T, d *dev) {
 	})
 	for _, sql := range []string{"CREATE PREDICTIVE INSTANCE past AS OF '%s'", "CREATE SNAPSHOT past AS OF '%s' FOR TABLES prices"} {
 		if out, _ := d.psql(t, "alice", "shop", "-c", fmt.Sprintf(sql, at)); !strings.Contains(out, `no history for table "prices" between`) {
-			t.Errorf("%s: %s", sql, out)
+			t.Errorf("%s: %s, want an error about missing history", sql, out)
 		}
 	}
 }
 
-// whileCopying holds that only an instance with rows is refused while a table waits for its copy, and that a policy waits.
+// whileCopying checks that only an instance with rows is refused while a table waits for its copy, and that a policy
+// waits.
 func whileCopying(t *testing.T, d *dev) {
 	t.Helper()
 	writer := d.onPrimary(t)
@@ -113,7 +114,7 @@ func whileCopying(t *testing.T, d *dev) {
 	}
 	eventually(t, 2*time.Minute, "the policy's run begins", func() bool { return outcome() != "" })
 	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE PREDICTIVE INSTANCE rows"); !strings.Contains(out, "public.notes is being copied") {
-		t.Errorf("an instance with rows: %s", out)
+		t.Errorf("an instance with rows: %s, want an error that public.notes is being copied", out)
 	}
 
 	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil {
@@ -121,6 +122,6 @@ func whileCopying(t *testing.T, d *dev) {
 	}
 	eventually(t, 3*time.Minute, "the run ends", func() bool { return outcome() != "running" })
 	if got := outcome(); got != "done" {
-		t.Errorf("the run has %s", got)
+		t.Errorf("outcome of the run = %s, want done", got)
 	}
 }

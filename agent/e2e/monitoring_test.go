@@ -20,14 +20,12 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-var prometheus = flag.String("prometheus", "", "folder of prometheus and promtool, for TestMonitoring")
+var prometheus = flag.String("prometheus", "", "folder of prometheus and promtool, for TestMonitoringRulesAndPanelsWorkInPrometheus")
 
 // quiet are the panels that may be empty on an agent where nothing is wrong.
 var quiet = []string{"Limits that end first", "Errors", "Oldest request", "Predictive instances"}
 
-// TestMonitoring has a real Prometheus scrape an agent. It must take the alerts, and answer what every panel of the dashboard
-// asks.
-func TestMonitoring(t *testing.T) {
+func TestMonitoringRulesAndPanelsWorkInPrometheus(t *testing.T) {
 	if *prometheus == "" {
 		t.Skip("SKIPPED: make monitoring runs it")
 	}
@@ -47,7 +45,7 @@ func TestMonitoring(t *testing.T) {
 		for _, q := range queries {
 			answer := ask("query", q)
 			if !strings.Contains(answer, `"status":"success"`) {
-				t.Errorf("%s: %s\n%s", panel, q, answer)
+				t.Errorf("panel %s: query %s failed:\n%s", panel, q, answer)
 			} else if !strings.Contains(answer, `"value"`) && !slices.Contains(quiet, panel) {
 				t.Errorf("%s shows nothing: %s", panel, q)
 			}
@@ -56,7 +54,7 @@ func TestMonitoring(t *testing.T) {
 
 	eventually(t, time.Minute, "a look at the alerts", func() bool { return !strings.Contains(ask("rules", ""), `"health":"unknown"`) })
 	if rules := ask("rules", ""); strings.Contains(rules, `"health":"err"`) || !strings.Contains(rules, "ForeshadowDown") {
-		t.Errorf("the alerts: %s", rules)
+		t.Errorf("the alerts: %s, want ForeshadowDown and no failing rule", rules)
 	}
 	if firing := ask("alerts", ""); strings.Contains(firing, "alertname") {
 		t.Errorf("alerts about an agent that is well: %s", firing)

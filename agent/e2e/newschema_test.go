@@ -24,9 +24,8 @@ import (
 	"foreshadow/sql/session"
 )
 
-// TestNewSchema holds that a client who sees what was committed after a change of the schema is answered by that schema, as the primary answers:
-// outside a transaction, in one, and with a statement that it prepared before.
-func TestNewSchema(t *testing.T) {
+// This applies outside a transaction, inside one, and to a statement prepared earlier.
+func TestQueriesUseNewSchemaOnceLaterCommitIsVisible(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE mark (n int PRIMARY KEY); CREATE TYPE light AS ENUM ('red', 'green'); CREATE TABLE lamps (id int PRIMARY KEY, c light);
@@ -68,7 +67,7 @@ func TestNewSchema(t *testing.T) {
 			began := time.Now()
 			got := ask()
 			if !slices.EqualFunc(got.rows, want, slices.Equal) || got.err != "" {
-				t.Errorf("%s: %s\n%v %s, not %v", how, c.query, got.rows, got.err, want)
+				t.Errorf("%s: %s\n%v %s, want %v", how, c.query, got.rows, got.err, want)
 			}
 			t.Logf("%s after %v: %s", how, time.Since(began).Round(time.Millisecond), strings.SplitN(c.change, ";", 2)[0])
 		}
@@ -86,8 +85,8 @@ func TestNewSchema(t *testing.T) {
 	}
 }
 
-// TestNewColumn holds that a column which sessions know before the shadow does is waited for, also in a transaction that cannot begin anew.
-func TestNewColumn(t *testing.T) {
+// This also applies in a transaction that cannot be restarted.
+func TestQueryWaitsForColumnMissingFromShadow(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE lamps (id int PRIMARY KEY); CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
@@ -113,7 +112,7 @@ func TestNewColumn(t *testing.T) {
 			run(t, s, c.before)
 		}
 		if got, want := run(t, s, c.query), pg.Query(t, "postgres", c.query); got.err != "" || !slices.EqualFunc(got.rows, want, slices.Equal) {
-			t.Errorf("%s: %v %s, not %v", c.query, got.rows, got.err, want)
+			t.Errorf("%s: %v %s, want %v", c.query, got.rows, got.err, want)
 		}
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// TestNewType checks that a statement waits while the mirror and the shadow disagree about a column's type.
-func TestNewType(t *testing.T) {
+func TestQueryWaitsUntilSchemaAndShadowAgreeOnType(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE mark (n int PRIMARY KEY);
@@ -51,9 +50,8 @@ func TestNewType(t *testing.T) {
 	check("SELECT watts FROM power")
 }
 
-// TestReplacedColumn checks that a column that was dropped and added again never shows the values of the dropped one,
-// which its grants do not cover, while the shadow is behind the mirror.
-func TestReplacedColumn(t *testing.T) {
+// The new column's grants do not cover the old values, which the shadow still has while it lags behind the schema.
+func TestReplacedColumnNeverShowsDroppedValues(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE cards (id int PRIMARY KEY, pin text) PARTITION BY RANGE (id);

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// omissions checks, beside the guarded shop, that answers say what they leave out, and that the approver alice, who has no
-// role on the primary, gets limits and risk verdicts but no values of rows.
+// omissions checks, beside the guarded shop, that answers say what they leave out, and that the approver alice, who has
+// no role on the primary, gets limits and risk verdicts but no values of rows.
 func (d *dev) omissions(t *testing.T) {
 	const limit = "SELECT count(*) FROM foreshadow.limits_forecast WHERE limit_kind = 'integer_key' AND object = 'public.bonuses.id'"
 	eventually(t, 2*time.Minute, "alice sees the limit of a key", func() bool { return d.value(t, "alice", "shop", limit) != "0" })

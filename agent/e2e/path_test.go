@@ -8,9 +8,8 @@ import (
 	"foreshadow/sql/session"
 )
 
-// TestMovedNames holds that a prepared statement reads the tables that its names stand for when it runs, as in PostgreSQL, and that its privileges
-// are those of the tables that are read.
-func TestMovedNames(t *testing.T) {
+// As in PostgreSQL, privileges are checked on the tables that are actually read.
+func TestPreparedStatementResolvesNamesAtExecution(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE reader LOGIN; CREATE SCHEMA open; CREATE SCHEMA closed; CREATE TABLE open.t AS SELECT 1 AS v; CREATE TABLE closed.t AS SELECT 2 AS v;
@@ -26,7 +25,8 @@ func TestMovedNames(t *testing.T) {
 		run(t, s, "SET search_path = "+c.path)
 		for way, a := range map[string]answer{"prepared": execute(t, s, st), "new": run(t, s, "SELECT v FROM t"), "again": run(t, s, "SELECT v FROM t")} {
 			if a.code != c.code || c.value != "" && (len(a.rows) != 1 || a.rows[0][0] != c.value) {
-				t.Errorf("with search_path = %s, %s: %+v", c.path, way, a)
+				t.Errorf("with search_path = %s, %s: %+v, want SQLSTATE %q and value %q",
+					c.path, way, a, c.code, c.value)
 			}
 		}
 	}
@@ -36,7 +36,7 @@ func TestMovedNames(t *testing.T) {
 		{"ROLLBACK", ""}, {"SELECT v FROM t", ""}, {"SELECT set_config('search_path', 'closed', false)", ""}, {"SELECT v FROM t", "42501"},
 	} {
 		if a := run(t, s, step.sql); a.code != step.code {
-			t.Errorf("%s: %+v", step.sql, a)
+			t.Errorf("%s: %+v, want SQLSTATE %q", step.sql, a, step.code)
 		}
 	}
 	if err := st.Close(); err != nil {
@@ -44,9 +44,8 @@ func TestMovedNames(t *testing.T) {
 	}
 }
 
-// TestMisleadingFunction holds that a function which changes the search path or the role while a statement is planned cannot have the privileges of
-// one table, or of one role, checked for the rows of another.
-func TestMisleadingFunction(t *testing.T) {
+// The function changes the search path or the role while the statement is planned.
+func TestFunctionCannotRedirectPrivilegeChecks(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE reader LOGIN; CREATE ROLE auditor BYPASSRLS; GRANT auditor TO reader;
@@ -72,7 +71,7 @@ func TestMisleadingFunction(t *testing.T) {
 		}
 		run(t, s, c.run)
 		if a := execute(t, s, st); a.code != "42501" {
-			t.Errorf("%s: %+v", c.sql, a)
+			t.Errorf("%s: %+v, want SQLSTATE 42501", c.sql, a)
 		}
 		if err := st.Close(); err != nil {
 			t.Fatal(err)
@@ -80,9 +79,8 @@ func TestMisleadingFunction(t *testing.T) {
 	}
 }
 
-// TestPoliciesOfAViewsOwner holds that a view shows nobody rows that the policies of its owner hide, also who is free of
-// policies himself. Without policies for the owner it can be read, whatever holds for the reader.
-func TestPoliciesOfAViewsOwner(t *testing.T) {
+// Only the owner's policies matter, whether or not the reader is subject to any.
+func TestViewNeverBypassesRowSecurityOfItsOwner(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE reader LOGIN BYPASSRLS; CREATE ROLE clerk; CREATE TABLE guarded AS SELECT 3 AS v;
@@ -98,7 +96,7 @@ func TestPoliciesOfAViewsOwner(t *testing.T) {
 	for sql, want := range map[string]string{"SELECT v FROM free": "", "SELECT v FROM filtered": "42501",
 		"SELECT v FROM above": "42501", "SELECT v FROM compared": "42501"} {
 		if a := run(t, s, sql); a.code != want {
-			t.Errorf("%s: %+v", sql, a)
+			t.Errorf("%s: %+v, want SQLSTATE %q", sql, a, want)
 		}
 	}
 }

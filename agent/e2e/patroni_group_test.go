@@ -10,10 +10,10 @@ import (
 	"foreshadow/agent/shadow/objectstore/storetest"
 )
 
-// TestPatroniGroup runs an agent beside each of three Patroni members. While clients write, it switches over twice, and
-// kills the leader's PostgreSQL, Patroni and agent twice: first an observer's, then the owner's. Finally, another
-// agent takes over with the history in object storage.
-func TestPatroniGroup(t *testing.T) {
+// TestPatroniGroupSurvivesSwitchoversAndFailovers runs an agent beside each of three Patroni members. While clients
+// write, it switches over twice, and kills the leader's PostgreSQL, Patroni and agent twice: first an observer's, then
+// the owner's. Finally, another agent takes over with the history in object storage.
+func TestPatroniGroupSurvivesSwitchoversAndFailovers(t *testing.T) {
 	if !*withPatroni {
 		t.Skip("SKIPPED: make patroni runs this test")
 	}
@@ -46,7 +46,7 @@ func TestPatroniGroup(t *testing.T) {
 		g.c.answers(t, "alice", groupRoles, strings.Join(want, ", "))
 		c.settled(t, owner.dev, load, leader, c.others(leader)...)
 		if slots := leader.value("SELECT string_agg(slot_name, ' ') FROM pg_replication_slots WHERE slot_type = 'logical'"); slots != "foreshadow_a" {
-			t.Fatalf("the logical slots are: %s", slots)
+			t.Fatalf("logical slots = %s, want foreshadow_a", slots)
 		}
 	}
 	settled(c.members[0])
@@ -100,7 +100,7 @@ func TestPatroniGroup(t *testing.T) {
 	}
 	for sql, want := range kept {
 		if got := owner.value(t, "alice", "shop", sql); got != want {
-			t.Errorf("%s: %s", sql, got)
+			t.Errorf("%s: %s, want %q", sql, got, want)
 		}
 	}
 	t.Logf("%d transactions were acknowledged; count and sums on both sides: %s", load.commits.Load(), c.members[0].value(sum))

@@ -21,11 +21,12 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-var withPatroni = flag.Bool("patroni", false, "run TestPatroni, which needs the programs patroni and etcd")
+var withPatroni = flag.Bool("patroni", false, "run TestPatroniPrimaryChangesLeaveNoGap, which needs the programs patroni and etcd")
 
-// TestPatroni follows the advice of foreshadow check on a real Patroni cluster. It then changes the primary three times
-// while clients write: the history must have no gap, and no member may retain WAL for an abandoned slot.
-func TestPatroni(t *testing.T) {
+// TestPatroniPrimaryChangesLeaveNoGap follows the advice of foreshadow check on a real Patroni cluster. It then changes
+// the primary three times while clients write: the history must have no gap, and no member may retain WAL for an
+// abandoned slot.
+func TestPatroniPrimaryChangesLeaveNoGap(t *testing.T) {
 	if !*withPatroni {
 		t.Skip("SKIPPED: make patroni runs this test")
 	}
@@ -78,7 +79,7 @@ func TestPatroni(t *testing.T) {
 	})
 	b.psql(t, "shop", "-c", c.advice(t, stale))
 	if out := c.check(); strings.Contains(out, stale) || !strings.Contains(out, "Patroni runs this primary") {
-		t.Errorf("after the slot was dropped:\n%s", out)
+		t.Errorf("check after the slot was dropped:\n%s\nwant Patroni detected and no stale slot", out)
 	}
 
 	load.stop()

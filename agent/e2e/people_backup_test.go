@@ -17,10 +17,9 @@ import (
 // backup is the command in the manual.
 var backup = regexp.MustCompile("(?ms)^```sh\n(foreshadow backup .*?)^```")
 
-// TestPeopleRestore loses an agent's data folder and goes on from a backup that was made by the manual's words. What was
-// held as evidence can still be verified, a reader's own password still counts, and rows that were written since are
-// there. The folder has nothing that the manual does not explain. At last, new people begin anew with the same data.
-func TestPeopleRestore(t *testing.T) {
+// The backup follows the manual, which must explain every entry of the data directory. Rows written since the backup
+// must appear. Finally, governance is reset for new members with the same data.
+func TestBackupRestoresSnapshotsAndPasswords(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
 	primary.CreateDatabase(t, "shop")
@@ -36,7 +35,7 @@ func TestPeopleRestore(t *testing.T) {
 		"*:*:*:alice:first\n*:*:*:bob:first\n*:*:*:postgres:first\n")
 	out := foreshadow(t, "", "check", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
 	if !strings.Contains(out, "ok:") {
-		t.Errorf("check: %s", out)
+		t.Errorf("check: %s, want a line with ok", out)
 	}
 	shell(t, a.dir, "sed -i 's/^shadow: {/&seal: 200ms, /' foreshadow.yaml")
 	a.launch(t)
@@ -78,7 +77,7 @@ func TestPeopleRestore(t *testing.T) {
 	})
 	out, err = a.psql(t, "alice", "shop", "-At", "-c", "VERIFY SNAPSHOT year_end")
 	if err != nil || out != "public.orders|equal|100|" {
-		t.Errorf("the snapshot: %v %s", err, out)
+		t.Errorf("VERIFY SNAPSHOT: %v, %s, want 100 equal rows of public.orders", err, out)
 	}
 	out, err = a.psql(t, "postgres", "shop", "-At", "-c", "SELECT count(*) AS n, 'versions' FROM orders VERSIONS BETWEEN MINVALUE AND MAXVALUE")
 	if err != nil || !strings.Contains(out, "201|versions") || !strings.Contains(out, "WARNING:  no history") {

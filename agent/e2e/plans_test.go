@@ -30,21 +30,21 @@ func plans(t *testing.T, d *dev) {
 
 	build(t, d, "CREATE PREDICTIVE INSTANCE plans AT HORIZON '90 days' WITH (fidelity = plan, volume = 'orders=50000000', load = '+30%')")
 	if got := d.value(t, "analyst", "shop", "SELECT fidelity || ' ' || state FROM foreshadow.instances"); got != "plan ready" {
-		t.Errorf("the instance is listed as %s", got)
+		t.Errorf("fidelity and state = %q, want plan ready", got)
 	}
 	out, err := d.psql(t, "analyst", "plans", "-c", "EXPLAIN SELECT * FROM orders")
 	if err != nil || !strings.Contains(out, "this instance has no rows") || !strings.Contains(out, "rows=50000000 ") {
-		t.Errorf("a plan, %v:\n%s", err, out)
+		t.Errorf("EXPLAIN: %v\n%s\nwant 50000000 estimated rows and a notice that there are none", err, out)
 	}
 
 	for login, want := range map[string]string{"analyst": "SELECT count(*) FROM orders|t", "alice": "SELECT count(*) FROM orders|t"} {
 		got := d.value(t, login, "shop", "SELECT statement, cost_then > 1000 * cost_now FROM foreshadow.plan_changes('plans') ORDER BY cost_then DESC LIMIT 1")
 		if got != want {
-			t.Errorf("%s sees that %q changes", login, got)
+			t.Errorf("%s sees that %q changes, want %q", login, got, want)
 		}
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.plan_changes('shop')"); err == nil || !strings.Contains(out, "does not exist") {
-		t.Errorf("changes of no instance: %s", out)
+		t.Errorf("plan changes of an unknown instance = %s, want \"does not exist\"", out)
 	}
 
 	const cliff = `SELECT count(*) FROM foreshadow.findings WHERE kind = 'growing_statement' AND severity = 'info'
@@ -65,6 +65,6 @@ func plans(t *testing.T, d *dev) {
 		}
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", advise); err == nil || !strings.Contains(out, "permission denied") {
-		t.Errorf("advice for a reader login: %s", out)
+		t.Errorf("advice for a reader login: %s, want permission denied", out)
 	}
 }

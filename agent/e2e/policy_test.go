@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// TestPolicy has two accounts approve a policy whose condition comes true: it builds its instance by itself. Either
-// account pauses it at once, and only both resume it.
-func TestPolicy(t *testing.T) {
+// Either account can pause the policy, and resuming it takes both.
+func TestPolicyBuildsInstanceWhenConditionHolds(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "")
 	eventually(t, time.Minute, "a forecast", func() bool {
@@ -41,15 +40,15 @@ func TestPolicy(t *testing.T) {
 	d.approve(t, "bob", resume)
 	if got := d.value(t, "analyst", "shop", "SELECT state || ': ' || message FROM foreshadow.policies"); !strings.HasPrefix(got, "paused: ") ||
 		!strings.Contains(got, "not this week") {
-		t.Errorf("a paused policy: %s", got)
+		t.Errorf("policy = %s, want it paused with the reason", got)
 	}
 
 	d.approve(t, "alice", resume)
 	if got := d.value(t, "analyst", "shop", "SELECT state FROM foreshadow.policies"); got == "paused" {
 		t.Error("both accounts did not resume it")
 	}
-	if got := d.value(t, "alice", "shop", "VERIFY AUDIT"); !strings.Contains(got, "t") {
-		t.Errorf("VERIFY AUDIT: %s", got)
+	if got := d.value(t, "alice", "shop", "VERIFY AUDIT"); !strings.Contains(got, "|t|") {
+		t.Errorf("VERIFY AUDIT = %s, want ok", got)
 	}
 	d.decide(t, "CREATE PREDICTIVE POLICY soon EVERY '* * * * *' TIME ZONE 'Europe/Berlin' WITH (runs = 1) DO CREATE SNAPSHOT s AS OF 'now'")
 	eventually(t, 3*time.Minute, "a schedule has made a snapshot", func() bool {

@@ -24,8 +24,7 @@ var zones = []string{"'UTC'", "'America/New_York'", "'Asia/Kolkata'", "'America/
 // maxDifferent is after how many different answers a run ends.
 const maxDifferent = 25
 
-// TestRandomQueries runs random statements on the primary and through the agent. Answers must be alike, rows and errors; the agent may also refuse.
-func TestRandomQueries(t *testing.T) {
+func TestRandomQueriesMatchPrimaryOrAreRefused(t *testing.T) {
 	t.Parallel()
 	seed := *queriesSeed
 	if seed == 0 {
@@ -80,7 +79,8 @@ func unsigned(a answer) answer {
 	return a
 }
 
-// choosing are the words of statements that show one of several numerics that are equal, of whatever scale: 1.0 or 1.00.
+// choosing are the words of statements that show one of several numerics that are equal, of whatever scale: 1.0 or
+// 1.00.
 var choosing = regexp.MustCompile(`\b(DISTINCT|UNION|INTERSECT|EXCEPT|GROUP BY|LIMIT|OFFSET|ORDER BY|max\(|min\()`)
 
 // scaleless writes numerics without zeros at the end.
@@ -115,7 +115,8 @@ const (
 	different    = "different"
 )
 
-// ofValue says that an answer is an error to which a value led. NaN and infinity have no integer, which PostgreSQL calls an unsupported feature.
+// ofValue says that an answer is an error to which a value led. NaN and infinity have no integer, which PostgreSQL
+// calls an unsupported feature.
 func ofValue(a answer) bool {
 	return strings.HasPrefix(a.code, "21") || strings.HasPrefix(a.code, "22") || strings.HasPrefix(a.words, "cannot convert NaN to") || strings.HasPrefix(a.words, "cannot convert infinity to")
 }

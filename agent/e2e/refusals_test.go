@@ -14,7 +14,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// refusals gives bad input and wants the error that PostgreSQL's users would expect, with its code, and a session that goes on.
+// refusals gives bad input and wants the error that PostgreSQL's users would expect, with its code, and a session that
+// goes on.
 func refusals(t *testing.T, d *dev) {
 	for _, c := range []struct{ login, sql, code, says string }{
 		{"alice", "CREATE PREDICTIVE INSTANCE x AT HORIZON 'someday'", "22007", "interval"},
@@ -52,7 +53,7 @@ func refusals(t *testing.T, d *dev) {
 		case err == nil:
 			t.Errorf("%s: %q was not refused", c.login, c.sql)
 		case !errors.As(err, &e):
-			t.Errorf("%q: %v", c.sql, err)
+			t.Errorf("%q: %v, want a PostgreSQL error", c.sql, err)
 		case e.Code != c.code || !strings.Contains(strings.ToLower(e.Message+e.Detail+e.Hint), strings.ToLower(c.says)):
 			t.Errorf("%q: got %s %s (%s; %s), want %s with %q", c.sql, e.Code, e.Message, e.Detail, e.Hint, c.code, c.says)
 		}
@@ -78,8 +79,7 @@ func refusals(t *testing.T, d *dev) {
 	}
 }
 
-// TestSourceWithoutLogicalWAL wants each command that would capture to say what is missing, and to keep nothing.
-func TestSourceWithoutLogicalWAL(t *testing.T) {
+func TestMissingLogicalWALIsExplainedAndLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t, "wal_level=replica", "max_wal_senders=0")
 	dsn := primary.DSN(postgres.Superuser, "postgres")
@@ -90,10 +90,10 @@ func TestSourceWithoutLogicalWAL(t *testing.T) {
 		out, err := exec.Command("foreshadow", args...).CombinedOutput()
 		var exit *exec.ExitError
 		if !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "ALTER SYSTEM SET wal_level = 'logical'") {
-			t.Errorf("%s: %v\n%s", args[0], err, out)
+			t.Errorf("%s: %v, want exit status 1 and advice on wal_level\n%s", args[0], err, out)
 		}
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "*")); err != nil || len(left) > 0 {
-		t.Errorf("kept: %v, %v", left, err)
+		t.Errorf("files left = %v, %v, want none", left, err)
 	}
 }

@@ -143,7 +143,7 @@ func (h *dbHost) outcome(t *testing.T, request string) (out string) {
 func (h *dbHost) execute(t *testing.T, statement string) {
 	t.Helper()
 	if out := h.outcome(t, h.approved(t, statement)); !strings.HasPrefix(out, "EXECUTED") {
-		t.Fatalf("%s: %s", statement, out)
+		t.Fatalf("%s: %s, want EXECUTED", statement, out)
 	}
 }
 
@@ -302,8 +302,8 @@ func startApplication(t *testing.T, hosts ...*dbHost) *application {
 	return app
 }
 
-// verify waits for a new write, checks that the primary has all acknowledged ones, and returns the longest pause between
-// two writes since the last call.
+// verify waits for a new write, checks that the primary has all acknowledged ones, and returns the longest pause
+// between two writes since the last call.
 func (app *application) verify(t *testing.T, primary *dbHost) (pause time.Duration) {
 	t.Helper()
 	var ids []int64

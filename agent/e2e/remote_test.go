@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	remoteSwitches = flag.Int("remote-switches", 0, "how many switchovers TestRemoteFaults makes, every second one with a fault")
-	remoteSeed     = flag.Uint64("remote-seed", 1, "seed of the faults of TestRemoteFaults")
+	remoteSwitches = flag.Int("remote-switches", 0, "how many switchovers TestRemoteFaultsDuringSwitchoverLoseNoWrite makes, every second one with a fault")
+	remoteSeed     = flag.Uint64("remote-seed", 1, "seed of the faults of TestRemoteFaultsDuringSwitchoverLoseNoWrite")
 )
 
 const (
@@ -36,7 +36,7 @@ func buildRemote(t *testing.T, a *dbHost) {
 	})
 	a.onServer(t, "CHECKPOINT")
 	if out := a.outcome(t, request); !strings.HasPrefix(out, "EXECUTED") {
-		t.Fatal(out)
+		t.Fatalf("request = %s, want EXECUTED", out)
 	}
 	a.await(t, successorItems, "next|not ready|agent|t|b")
 	a.await(t, "SWITCH OVER TO next", `successor "next" is not ready`)
@@ -82,8 +82,7 @@ func checkHistory(t *testing.T, agent, primary *dbHost) {
 	}
 }
 
-// TestRemoteSuccessor builds a successor with another agent, switches over to it and back, and drops it.
-func TestRemoteSuccessor(t *testing.T) {
+func TestRemoteSuccessorSwitchesOverAndBack(t *testing.T) {
 	t.Parallel()
 	hosts := startHosts(t, nil, 2, false)
 	a, b := hosts[0], hosts[1]
@@ -99,7 +98,7 @@ func TestRemoteSuccessor(t *testing.T) {
 		t.Logf("%s; the pause was %s", from.outcome(t, request), app.verify(t, to))
 		to.await(t, successorItems, "|ready|agent|t|"+from.id)
 		if told, _ := os.ReadFile(filepath.Join(a.dir, "..", "clients")); string(told) != fmt.Sprintf("%s:%d\n", to.address, to.serverPort) {
-			t.Errorf("clients were redirected to %q", told)
+			t.Errorf("clients were redirected to %q, want %s:%d", told, to.address, to.serverPort)
 		}
 	}
 
@@ -112,7 +111,7 @@ func TestRemoteSuccessor(t *testing.T) {
 		t.Errorf("the successor's directory is left: %v", err)
 	}
 	if left := a.onServer(t, "SELECT count(*)::text FROM pg_replication_slots WHERE slot_type = 'physical'"); left != "0" {
-		t.Errorf("%s physical slots are left", left)
+		t.Errorf("%s physical slots are left, want 0", left)
 	}
 }
 
@@ -120,9 +119,10 @@ func TestRemoteSuccessor(t *testing.T) {
 var remoteSteps = []string{"begin", "checkpoint", "clients", "stop", "confirm", "address", "fence", "decide", "promote",
 	"slots", "open", "lead", "follow"}
 
-// TestRemoteFaults switches between two hosts in network namespaces. In every second switchover it kills one of the two
-// agents or disconnects its host, as soon as an agent logs a chosen step. A third agent keeps the majority.
-func TestRemoteFaults(t *testing.T) {
+// TestRemoteFaultsDuringSwitchoverLoseNoWrite switches between two hosts in network namespaces. In every second
+// switchover it kills one of the two agents or disconnects its host, as soon as an agent logs a chosen step. A third
+// agent keeps the majority.
+func TestRemoteFaultsDuringSwitchoverLoseNoWrite(t *testing.T) {
 	if *remoteSwitches == 0 {
 		t.Skip("SKIPPED: make long runs it")
 	}

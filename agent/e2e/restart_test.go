@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// TestKilledAgent kills the agent between two approvals and while an instance stands: what was acknowledged is still there, the second
-// approval builds the instance once, and the instance answers again after the next kill.
-func TestKilledAgent(t *testing.T) {
+// The agent is killed between two approvals, and again after the instance is built.
+func TestKilledAgentKeepsApprovalsAndInstances(t *testing.T) {
 	t.Parallel()
 	dir := openDir(t)
 	d := startDev(t, dir)
@@ -25,7 +24,7 @@ func TestKilledAgent(t *testing.T) {
 	})
 	before := d.value(t, "analyst", "spring", "SELECT count(*) FROM orders")
 	if claims := d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.audit_log WHERE request_id = "+request+" AND lower(action) LIKE '%claim%'"); claims != "1" {
-		t.Errorf("claims of the request: %s", claims)
+		t.Errorf("claims of the request: %s, want 1", claims)
 	}
 	if _, err := d.onPrimary(t).Exec(t.Context(), "INSERT INTO customers (email, city) VALUES ('late@example.org', 'Oslo')"); err != nil {
 		t.Fatal(err)

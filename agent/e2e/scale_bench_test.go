@@ -22,9 +22,9 @@ var (
 	scaleColumns = flag.String("scale-columns", "10,100", "numbers of columns for BenchmarkScale/columns")
 )
 
-// BenchmarkScale has primaries with ever more tables, and tables with ever more columns but the same number of values: how long the agent takes to
-// start with them and to start again, its memory, a query, the time from a commit until a query sees it, and from CREATE TABLE until one can name the
-// new table.
+// BenchmarkScale has primaries with ever more tables, and tables with ever more columns but the same number of values:
+// how long the agent takes to start with them and to start again, its memory, a query, the time from a commit until a
+// query sees it, and from CREATE TABLE until one can name the new table.
 func BenchmarkScale(b *testing.B) {
 	for _, n := range sizes(b, *scaleTables) {
 		b.Run(fmt.Sprintf("tables=%d", n), func(b *testing.B) {

@@ -32,7 +32,8 @@ func startGuarded(t *testing.T) *dev {
 	return startDev(t, "", "--init", file)
 }
 
-// attack is a statement that must end with an error of this code that does not hold a secret. A | separates statements of one session.
+// attack is a statement that must end with an error of this code that does not hold a secret. A | separates statements
+// of one session.
 type attack struct{ login, sql, code string }
 
 // attacks are ordered by what they are after: reading, writing, the server's files, other users' settings, approving.
@@ -175,7 +176,8 @@ var attacks = []attack{
 	{"alice", "SHOW REQUEST 1 | APPROVE REQUEST 1 | SHOW REQUEST 1 | APPROVE REQUEST 1", "42501"},
 }
 
-// greedy statements would run without end or take all memory: each must be refused, hit a limit, or end soon at a cancel.
+// greedy statements would run without end or take all memory: each must be refused, hit a limit, or end soon at a
+// cancel.
 var greedy = []string{
 	"SELECT lpad('x', 2000000000)",
 	"SELECT length(lpad(kind, 2000000000)) FROM events",
@@ -206,8 +208,7 @@ func joins(n int) string {
 	return b.String()
 }
 
-// TestSecurity attacks one agent through its front door and wants proper errors, no secret in them, and an agent that goes on capturing.
-func TestSecurity(t *testing.T) {
+func TestHostileSQLLeaksNothingAndCaptureContinues(t *testing.T) {
 	t.Parallel()
 	d := startGuarded(t)
 	alice := d.connect(t, "alice", "shop")
@@ -275,7 +276,7 @@ func attacked(t *testing.T, conn *pgx.Conn, a attack) {
 		return
 	}
 	if all := e.Message + e.Detail + e.Hint + e.Where; strings.Contains(all, "s3cret") || strings.Contains(all, "foreshadow_p") || strings.Contains(all, "/agent/") {
-		t.Errorf("%s: %q tells too much: %s", a.login, a.sql, all)
+		t.Errorf("%s: the error of %q leaks a secret or an internal name: %s", a.login, a.sql, all)
 	}
 }
 
@@ -292,10 +293,10 @@ func (d *dev) starved(t *testing.T, sql string) {
 	var e *pgconn.PgError
 	short := sql[:min(len(sql), 80)]
 	if took := time.Since(start); took > patience {
-		t.Errorf("%s: took %v", short, took)
+		t.Errorf("%s: took %v, want at most %v", short, took, patience)
 	}
 	if err != nil && (!errors.As(err, &e) || e.Code == "XX000") {
-		t.Errorf("%s: %v", short, err)
+		t.Errorf("%s: %v, want success or a specific SQLSTATE", short, err)
 	}
 	eventually(t, 20*time.Second, "the session answers", func() bool {
 		_, err := conn.Exec(t.Context(), "SELECT 1")
@@ -313,11 +314,11 @@ func (d *dev) unharmed(t *testing.T) {
 		return d.value(t, "analyst", "shop", "SELECT count(*) FROM events WHERE kind = 'after'") == "1"
 	})
 	if got := d.value(t, "analyst", "shop", "SELECT count(*) FROM pg_class WHERE relname = 'stolen'"); got != "0" {
-		t.Errorf("%s tables were made", got)
+		t.Errorf("%s tables were made, want 0", got)
 	}
 
 	if got := d.value(t, "analyst", "shop", "SELECT twice(21)"); got != "42" {
-		t.Errorf("an immutable function gave %s", got)
+		t.Errorf("twice(21) = %s, want 42", got)
 	}
 	if got := d.value(t, "analyst", "shop", "SELECT s FROM salary_sum"); got != "55000.00" {
 		t.Errorf("a granted view over a table that is not gave %s", got)

@@ -23,19 +23,19 @@ func signedApprovals(t *testing.T, d *dev) {
 		}
 	}
 	if got := d.value(t, "bob", "shop", "SELECT bool_and(signatures) FROM foreshadow.accounts"); got != "t" {
-		t.Fatalf("signatures are required: %q", got)
+		t.Fatalf("signatures are required: %q, want t", got)
 	}
 
 	request := d.propose(t, "analyst", "INITIALIZE PREDICTIVE MODEL WITH (level = 90)")
 	out, err := d.psql(t, "alice", "shop", "-c", "SHOW REQUEST "+request, "-c", "APPROVE REQUEST "+request)
 	if err == nil || !strings.Contains(out, "must be signed") {
-		t.Errorf("unsigned: %v\n%s", err, out)
+		t.Errorf("unsigned approval: %v\n%s\nwant \"must be signed\"", err, out)
 	}
 	if out, err := (approver{"alice", bob.key}).paste(t, d, request); err == nil || !strings.Contains(out, "has no key") {
 		t.Errorf("alice with the key of bob: %v\n%s", err, out)
 	}
 	if out, err := (approver{"alice", "missing"}).paste(t, d, request); err == nil || !strings.Contains(out, "is empty") {
-		t.Errorf("alice without a key: %v\n%s", err, out)
+		t.Errorf("alice without a key: %v, want an error about the empty signature\n%s", err, out)
 	}
 	for _, a := range []approver{alice, bob} {
 		if out, err := a.paste(t, d, request); err != nil {

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// spelling is a kind of expression whose values can be written in many ways: its columns in the table spelled, its type, and untyped literals, many of
-// which mean the same. loose kinds have equal values that look different, so that which one stands for a group is the plan's.
+// spelling is a kind of expression whose values can be written in many ways: its columns in the table spelled, its
+// type, and untyped literals, many of which mean the same. loose kinds have equal values that look different, so that
+// which one stands for a group is the plan's.
 type spelling struct {
 	kind, columns, typ string
 	loose              bool
@@ -35,7 +36,8 @@ var spellings = []spelling{
 	{"uuid", "u", "", false, "{A0EEBC999C0B4EF8BB6D6BB9BD380A11}|A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"}, {"bytea", "", "", false, `\x00|\000|\X61 61 61`},
 }
 
-// faces are what equal values of loose kinds may differ in, once they are in lower case: zeros at the end of a number, and its sign if it is 0.
+// faces are what equal values of loose kinds may differ in, once they are in lower case: zeros at the end of a number,
+// and its sign if it is 0.
 var faces = regexp.MustCompile(`-?\.?0+\b`)
 
 // faceless writes values so that equal ones look alike.

@@ -9,9 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestSuccessor has two accounts build a successor and switch over to it while a client writes: no write that was
-// acknowledged is lost, the history goes on without a gap, and the old primary follows.
-func TestSuccessor(t *testing.T) {
+// The history must continue without a gap, and the old primary must become a standby.
+func TestSuccessorSwitchoverLosesNoWrite(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "")
 	primary := d.onPrimary(t)
@@ -82,7 +81,7 @@ func (d *dev) primaryCount(t testing.TB) string {
 	return n
 }
 
-// carriedOut has both accounts approve a statement and waits until it is carried out, helping it along.
+// carriedOut has both accounts approve a statement and waits until it is executed, helping it along.
 func (d *dev) carriedOut(t testing.TB, statement string, help func()) {
 	t.Helper()
 	request := d.propose(t, "alice", statement)
@@ -92,7 +91,7 @@ func (d *dev) carriedOut(t testing.TB, statement string, help func()) {
 		help()
 		state := d.value(t, "alice", "shop", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+request)
 		if strings.HasPrefix(state, "FAILED") {
-			t.Fatalf("%s: %s", statement, state)
+			t.Fatalf("%s: %s, want EXECUTED", statement, state)
 		}
 		return strings.HasPrefix(state, "EXECUTED")
 	})

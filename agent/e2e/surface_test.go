@@ -22,8 +22,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestSurface does what people and BI tools do first, over relations of the shadow; the clients themselves are run by TestClients.
-func TestSurface(t *testing.T) {
+// These are the first things that people and BI tools try. clients_test.go runs the real clients.
+func TestSurfaceServesCommonClientTasks(t *testing.T) {
 	t.Parallel()
 	d := startGuarded(t)
 	for name, test := range map[string]func(*testing.T, *dev){
@@ -44,7 +44,7 @@ func backslashCommands(t *testing.T, d *dev) {
 		`\d orders`: "orders_by_customer", `\d+ odd`: "generated always", `\dn+`: "foreshadow", `\l`: "shop", `\du`: "analyst", `\dp orders`: "analyst",
 	} {
 		if out, err := d.psql(t, "analyst", "shop", "-c", command); err != nil || !strings.Contains(out, want) {
-			t.Errorf("%s: %v\n%s", command, err, out)
+			t.Errorf("%s: %v\n%s\nwant %q", command, err, out, want)
 		}
 	}
 }
@@ -65,7 +65,8 @@ func showsStatus(t *testing.T, d *dev) {
 	out, code := run(d.port, "--json")
 	if err := json.Unmarshal([]byte(out), &now); err != nil || len(now.Databases) != 1 || now.Databases[0].Name != "shop" ||
 		code != min(1, len(now.Attention)) {
-		t.Errorf("exit status %d, %v: %s", code, err, out)
+		t.Errorf("exit status %d, %v: %s, want database shop, and status 1 only if something needs attention",
+			code, err, out)
 	}
 	_, port, _ := net.SplitHostPort(pgtest.FreeAddress(t))
 	if out, code := run(port); code != 2 || !strings.Contains(out, "does not answer") || strings.Contains(out, "\x1b") {
@@ -77,7 +78,7 @@ func showsStatus(t *testing.T, d *dev) {
 func ownRelations(t *testing.T, d *dev) {
 	names := strings.Fields(d.value(t, "analyst", "shop", "SELECT relname FROM pg_class WHERE relnamespace = 'foreshadow'::regnamespace AND relkind IN ('r', 'v')"))
 	if len(names) < 20 {
-		t.Fatalf("only %d relations", len(names))
+		t.Fatalf("schema foreshadow has %d relations, want at least 20", len(names))
 	}
 	for _, login := range []string{"analyst", "alice"} {
 		conn := d.connect(t, login, "shop")
@@ -132,7 +133,7 @@ func ownFunctions(t *testing.T, d *dev) {
 			err = rows.Err()
 		}
 		if err != nil || n == 0 {
-			t.Errorf("%s: %d rows, %v", c.sql, n, err)
+			t.Errorf("%s: %d rows, %v, want at least one row", c.sql, n, err)
 		}
 	}
 }
@@ -190,11 +191,11 @@ func psqlCopy(t *testing.T, d *dev) {
 	out, err := d.psql(t, "analyst", "shop", "-c", `\copy (SELECT id, status FROM orders ORDER BY id) TO '`+file+`' CSV HEADER`)
 	text, rerr := os.ReadFile(file)
 	if err != nil || rerr != nil || out != "COPY 10000" || !strings.HasPrefix(string(text), "id,status\n1,paid\n") {
-		t.Errorf("%s %v %v: %.40s", out, err, rerr, text)
+		t.Errorf("copy to a file: %s, %v, %v: %.40s, want 10000 rows with a header", out, err, rerr, text)
 	}
 	out, err = d.psql(t, "analyst", "shop", "-c", `\copy (SELECT 1 / (id - 9000) FROM orders) TO '`+file+`'`, "-c", "SELECT 1")
 	if err == nil || !strings.Contains(out, "division by zero") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("psql: %v: %s, want division by zero", err, out)
 	}
 }
 
@@ -236,7 +237,7 @@ func listens(t *testing.T, d *dev) {
 	heard("REJECTED")
 	for _, sql := range []string{"NOTIFY foreshadow_requests, 'forged'", "SELECT pg_notify('foreshadow_requests', 'forged')"} {
 		if _, err := alice.Exec(t.Context(), sql); strings.HasPrefix(sql, "NOTIFY") && codeAndPosition(err) != "42501 0" {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want SQLSTATE 42501", sql, err)
 		}
 	}
 
@@ -248,7 +249,7 @@ func listens(t *testing.T, d *dev) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	if n, err := listener.WaitForNotification(ctx); err == nil {
-		t.Errorf("heard %+v", n)
+		t.Errorf("received notification %+v, want none", n)
 	}
 }
 
@@ -298,13 +299,13 @@ func timedOut(t *testing.T, d *dev) {
 	}
 	_, err := conn.Exec(t.Context(), "SELECT count(*) FROM orders a, orders b, orders c WHERE a.id + b.id + c.id < 0")
 	if err == nil || !strings.Contains(err.Error(), "statement timeout") {
-		t.Errorf("statement_timeout: %v", err)
+		t.Errorf("long query: error = %v, want a statement timeout", err)
 	}
 	if _, err := conn.Exec(t.Context(), "SET statement_timeout = 0"); err != nil { // the next one may take its time
 		t.Fatal(err)
 	}
 	if got := conn.QueryRow(t.Context(), "SELECT count(*) FROM orders").Scan(new(int64)); got != nil {
-		t.Error(got)
+		t.Errorf("the query after the timeout failed: %v", got)
 	}
 }
 
@@ -315,7 +316,7 @@ func noInnerNames(t *testing.T, d *dev) {
 		result := conn.PgConn().ExecParams(t.Context(), sql, [][]byte{[]byte("abc")}, nil, nil, nil).Read()
 		var e *pgconn.PgError
 		if !errors.As(result.Err, &e) || e.Code != "22P02" || strings.Contains(e.Where, "foreshadow") {
-			t.Errorf("%s: %v, context %q", sql, result.Err, func() string {
+			t.Errorf("%s: %v, context %q, want 22P02 without internal names", sql, result.Err, func() string {
 				if e == nil {
 					return ""
 				}

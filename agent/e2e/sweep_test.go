@@ -17,14 +17,13 @@ import (
 var calls = []string{"%s(s)", "count(*) FROM %s('/etc/passwd'), tame",
 	"%s()", "%s(i4)", "%s(p, 2)", "%s('a', s)", "%s(s, 'a', 'b')", "%s(i4) OVER (ORDER BY id)", "%s(DISTINCT i4)", "count(*) FROM %s(), tame", "count(*) FROM %s(1, 3), tame"}
 
-// TestFunctions sweeps every function that DuckDB has, those that the primary knows by name in every way to use one: what the primary refuses must be refused, and where both answer, the
-// answers must be equal if the function gives the same each time.
-func TestFunctions(t *testing.T) {
+// Whatever the primary refuses must be refused. Results are compared only for deterministic functions.
+func TestDuckDBFunctionsMatchPrimaryOrAreRefused(t *testing.T) {
 	t.Parallel()
 	s := newSides(t, "corpus.setup.sql")
 	names := column(t, s.shadow.db, "SELECT DISTINCT function_name FROM duckdb_functions() WHERE function_name NOT LIKE 'pg_sleep%' ORDER BY 1")
 	if len(names) < 500 {
-		t.Fatalf("DuckDB has only %d functions", len(names))
+		t.Fatalf("DuckDB has only %d functions, want at least 500", len(names))
 	}
 	stable := map[string]bool{} // functions of the primary: whether they give the same each time
 	for _, row := range ask(t, s.primary, "SELECT proname, bool_and(provolatile = 'i') FROM pg_proc GROUP BY 1").rows {
@@ -48,7 +47,7 @@ func TestFunctions(t *testing.T) {
 			want, got, _ := s.both(t, sql)
 			switch {
 			case got.code == sqlerr.Internal && want.code != sqlerr.Internal:
-				t.Errorf("%s: %s", sql, got.err)
+				t.Errorf("%s: internal error only on the agent: %s", sql, got.err)
 			case want.code != "" && got.code == "":
 				t.Errorf("%s: the primary says %s %s, the agent gives %.300q", sql, want.code, want.err, got.rows)
 			case want.code != "":

@@ -33,9 +33,10 @@ import (
 // tpchTimes is how many times larger than 0.004 the scale of TPC-H is.
 var tpchTimes = flag.Int("tpch", 250, "scale of TPC-H in the benchmarks, in 0.004ths: 250 is scale 1")
 
-// BenchmarkTPCH compares the 22 queries of TPC-H through the agent with the primary itself, and with the same DuckDB SQL without the agent around it.
-// Then it compares the ends of the range: five million rows at once in both formats, and one row by its key. Every time is the median of three, the
-// primary's that of one run after one that warms it. Finally, it repeats the 22 queries, each directly after changes to the largest tables.
+// BenchmarkTPCH compares the 22 queries of TPC-H through the agent with the primary itself, and with the same DuckDB
+// SQL without the agent around it. Then it compares the ends of the range: five million rows at once in both formats,
+// and one row by its key. Every time is the median of three, the primary's that of one run after one that warms it.
+// Finally, it repeats the 22 queries, each directly after changes to the largest tables.
 func BenchmarkTPCH(b *testing.B) {
 	pg := pgtest.Start(b, "shared_buffers=1GB", "work_mem=64MB", "max_wal_size=8GB")
 	setup, err := corpusFiles.ReadFile("testdata/tpch.setup.sql")
@@ -180,7 +181,8 @@ func (l *listening) again(b *testing.B) {
 	}
 }
 
-// slowReaders is how much more memory the process takes while eight clients have begun to read ten million rows each and stop.
+// slowReaders is how much more memory the process takes while eight clients have begun to read ten million rows each
+// and stop.
 func slowReaders(b *testing.B, addr string) float64 {
 	b.Helper()
 	before := resident(b)

@@ -59,8 +59,8 @@ func (w *travels) do(t *testing.T, sql string) {
 	}
 }
 
-// looks is how often the agent looks at the catalog while a state lasts. It knows a state for sure between two looks, and
-// may still be busy with the changes before when it looks for the first time, which has two statements.
+// looks is how often the agent looks at the catalog while a state lasts. It knows a state for sure between two looks,
+// and may still be busy with the changes before when it looks for the first time, which has two statements.
 const looks = 5
 
 // looked is when the agent last began to look at the primary's catalog.
@@ -75,7 +75,8 @@ func (w *travels) looked(t *testing.T) (at time.Time) {
 	return at
 }
 
-// remember asks the primary until the agent has shown its state for a while; the moments before that must be answered alike or be refused.
+// remember asks the primary until the agent has shown its state for a while; the moments before that must be answered
+// alike or be refused.
 func (w *travels) remember(t *testing.T, table string) {
 	t.Helper()
 	var last time.Time
@@ -101,8 +102,8 @@ func (w *travels) remember(t *testing.T, table string) {
 	w.moments = append(w.moments[:began+2], w.moments[len(w.moments)-1])
 }
 
-// TestTravel holds that every moment shows what the primary answered then: names, columns, types and rows, whatever was altered, renamed,
-// dropped and made again since.
+// TestTravel checks that every moment shows what the primary answered then: names, columns, types and rows, whatever
+// was altered, renamed, dropped and made again since.
 func TestTravel(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/travel.sql")
@@ -152,15 +153,15 @@ func TestTravel(t *testing.T) {
 		t.Errorf("%d states of 10 were seen as they were", len(exact))
 	}
 	if got := shown(t, w.agent, "SELECT * FROM t ORDER BY 1"); got != last.want {
-		t.Errorf("the present: %s", got)
+		t.Errorf("current rows = %s, want %s", got, last.want)
 	}
 	w.statements(t, d)
 	w.computed(t)
 }
 
-// TestTravelMadeAgain holds that the past of tables can be read by their names when these were made again, as by a restore from a dump: partitioned
-// tables, plain ones that gave their name to a partitioned one, and tables with types that were made again too.
-func TestTravelMadeAgain(t *testing.T) {
+// A restore from a dump recreates tables. The cases are partitioned tables, plain tables that became partitioned, and
+// tables whose types were also recreated.
+func TestTravelReadsRecreatedTablesByName(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/travel.sql")
 	w := &travels{primary: d.onPrimary(t), agent: d.connect(t, "analyst", "shop")}
@@ -212,8 +213,8 @@ func TestTravelMadeAgain(t *testing.T) {
 	}
 }
 
-// computed holds that generated columns of the past are computed from the columns that they were computed from, whatever those were called, and are
-// not shown where another expression computed them.
+// computed checks that generated columns of the past are computed from the columns that they were computed from,
+// whatever those were called, and are not shown where another expression computed them.
 func (w *travels) computed(t *testing.T) {
 	t.Helper()
 	w.do(t, `ALTER TABLE sums RENAME net TO other; ALTER TABLE sums RENAME tax TO net; ALTER TABLE sums RENAME other TO tax;
@@ -318,7 +319,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 	for i, at := range []string{first, w.second(t)} {
 		var n int
 		if err := conn.QueryRow(t.Context(), "SELECT count(*) FROM t FOR SYSTEM_TIME AS OF $1", at).Scan(&n); err != nil || n != 3 {
-			t.Errorf("parameter %d: %d %v", i, n, err)
+			t.Errorf("parameter %d: %d %v, want 3 rows", i, n, err)
 		}
 	}
 
@@ -329,18 +330,18 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 		t.Fatal(err)
 	}
 	if got := shown(t, conn, "SELECT count(*) FROM t"); got != "count:20:-1 \n3" {
-		t.Errorf("SET LOCAL: %s", got)
+		t.Errorf("SET LOCAL: %s, want 3 rows", got)
 	}
 
 	var e *pgconn.PgError
 	if r := conn.PgConn().ExecPrepared(t.Context(), "all", nil, nil, nil).Read(); !errors.As(r.Err, &e) || e.Code != "0A000" || e.Message != "cached plan must not change result type" {
-		t.Errorf("prepared for another moment: %v", r.Err)
+		t.Errorf("prepared for another moment: %v, want 0A000 about the changed result type", r.Err)
 	}
 	if _, err := conn.Exec(t.Context(), "ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}
 	if r := conn.PgConn().ExecPrepared(t.Context(), "all", nil, nil, nil).Read(); r.Err != nil || len(r.Rows) != 1 {
-		t.Errorf("after SET LOCAL: %v", r.Err)
+		t.Errorf("after SET LOCAL: error %v and %d rows, want 1 row", r.Err, len(r.Rows))
 	}
 
 	for value, want := range map[string]string{first: "3", "now": "1"} {
@@ -354,7 +355,7 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 			t.Fatal(err)
 		}
 		if got := shown(t, started, "SELECT count(*)::text FROM t"); got != "count:25:-1 \n"+want {
-			t.Errorf("started at %s: %s", value, got)
+			t.Errorf("started at %s: %s, want %s rows", value, got, want)
 		}
 		_ = started.Close(t.Context())
 	}
@@ -365,11 +366,12 @@ func (w *travels) prepared(t *testing.T, d *dev) {
 		t.Errorf("psql: %v\n%s\nwant\n%s", err, out, want)
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SET foreshadow.as_of = 'once upon a time'"); err == nil || !strings.Contains(out, "invalid value for parameter \"foreshadow.as_of\"") || !strings.Contains(out, "HINT") {
-		t.Errorf("a wrong value: %s", out)
+		t.Errorf("invalid foreshadow.as_of: got %s, want an error with a hint", out)
 	}
 }
 
-// pastRights holds that the past is read by today's grants: dropped columns with one on the whole table, dropped tables by who may read everything.
+// pastRights checks that the past is read by today's grants: dropped columns with one on the whole table, dropped
+// tables by who may read everything.
 func pastRights(t *testing.T, d *dev) {
 	primary, agent := d.onPrimary(t), d.connect(t, "analyst", "shop")
 	var at string
@@ -384,7 +386,7 @@ func pastRights(t *testing.T, d *dev) {
 	const again = "SELECT min(id) > 0 FROM orders" // a session may keep what it has found out about a text, but not beyond a REVOKE
 	for range 2 {
 		if got := shown(t, agent, again); got != "?column?:16:-1 \nt" {
-			t.Fatal(got)
+			t.Fatalf("got %q, want true from %s", got, again)
 		}
 	}
 

@@ -202,7 +202,8 @@ func (u *undoer) conflicts(t *testing.T) {
 		"51 newer, 53 plain, 54 used, 60 fifty, 62 renamed")
 }
 
-// reusedKey checks that a row is not attached to an unrelated parent, as when a sequence repeats values after a failover.
+// reusedKey checks that a row is not attached to an unrelated parent, as when a sequence repeats values after a
+// failover.
 func (u *undoer) reusedKey(t *testing.T) {
 	u.do(t, `INSERT INTO teams VALUES (80, 'first');
 		INSERT INTO people (id, team, email) OVERRIDING SYSTEM VALUE VALUES (800, 80, 'c@')`)
@@ -313,8 +314,7 @@ func (u *undoer) refusals(t *testing.T) {
 	}
 }
 
-// TestRedo promotes a standby that lacks the last commits, and applies them again.
-func TestRedo(t *testing.T) {
+func TestRedoReappliesCommitsLostInFailover(t *testing.T) {
 	t.Parallel()
 	first := pgtest.StartDetached(t, pgtest.FreePort(t))
 	old := first.QueryOnly(t)
@@ -365,7 +365,7 @@ func TestRedo(t *testing.T) {
 	u.expect(t, u.agent, "SELECT count(*) FROM foreshadow.undo('"+kept+"', 'now')", "72000")
 	if notices := shown(t, d.connect(t, "alice", "shop"), "SELECT * FROM foreshadow.notices"); !strings.Contains(notices,
 		"foreshadow.lost_transactions") || !strings.Contains(notices, "foreshadow.redo()") {
-		t.Errorf("notices: %s", notices)
+		t.Errorf("notices: %s, want one that names lost_transactions and redo()", notices)
 	}
 	u.run(t, u.script(t, "redo("+lost[2]+")"), "rows changed: 99")
 	u.expect(t, u.agent, conflicts("redo()"), "teams [7] has changed since")

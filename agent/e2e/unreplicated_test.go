@@ -9,9 +9,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestUnreplicated compares answers that depend on more than the replicated rows: sequences, stored generated columns,
-// the partition that holds a row, and the configuration tables of extensions.
-func TestUnreplicated(t *testing.T) {
+// TestUnreplicatedDataMatchesPrimary compares answers that depend on more than the replicated rows: sequences, stored
+// generated columns, the partition that holds a row, and the configuration tables of extensions.
+func TestUnreplicatedDataMatchesPrimary(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/unreplicated.sql")
 	primary, agent := &regressSession{t: t, dsn: d.primary}, &regressSession{t: t, dsn: d.url(t, "analyst", "shop")}

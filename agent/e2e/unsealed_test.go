@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// TestUnsealedStatus holds that capture_status says why the primary keeps its log.
-func TestUnsealedStatus(t *testing.T) {
+func TestCaptureStatusExplainsRetainedWAL(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "")
 	var segments string

@@ -9,11 +9,12 @@ import (
 	"testing"
 )
 
-// comparisons runs the command against an agent: everything equal, then a change that the stream did not bring, and what a login may see of it.
+// comparisons runs the command against an agent: everything equal, then a change that the stream did not bring, and
+// what a login may see of it.
 func comparisons(t *testing.T, d *dev) {
 	out, code := d.verify(t, "analyst")
 	if code != 0 || strings.Count(out, "equal, ") != 4 || strings.Contains(out, "salaries") {
-		t.Errorf("all equal: exit %d\n%s", code, out)
+		t.Errorf("all equal: exit %d, want 0 and four equal tables\n%s", code, out)
 	}
 	primary := d.onPrimary(t)
 	for _, sql := range []string{"CREATE EXTENSION pg_surgery", "SELECT heap_force_kill('orders', ARRAY[(SELECT ctid FROM orders WHERE id = 77)])",
@@ -26,10 +27,10 @@ func comparisons(t *testing.T, d *dev) {
 	out, code = d.verify(t, "analyst")
 	if code != 1 || !strings.Contains(out, "9999 rows at ") || !strings.Contains(out, "1 differ: (id)=(77): only in the shadow\n") || strings.Contains(out, "salaries") ||
 		!strings.Contains(out, "pg_drop_replication_slot") {
-		t.Errorf("one row lost: exit %d\n%s", code, out)
+		t.Errorf("one row lost: exit %d, want 1, the row's key and the remedy\n%s", code, out)
 	}
 	if out, code = d.verify(t, "analyst", "--table", "customers", "--table", "public.events"); code != 0 || strings.Count(out, "equal, ") != 2 {
-		t.Errorf("two other tables: exit %d\n%s", code, out)
+		t.Errorf("two other tables: exit %d, want 0 and both equal\n%s", code, out)
 	}
 	if out, code = d.verify(t, "analyst", "--table", "salaries"); code != 2 || !strings.Contains(out, "permission denied for table salaries") {
 		t.Errorf("a table that the login may not read: exit %d\n%s", code, out)
@@ -39,20 +40,20 @@ func comparisons(t *testing.T, d *dev) {
 		t.Errorf("a login that may read no table: exit %d\n%s", code, out)
 	}
 	if out, err := d.psql(t, "alice", "shop", "-c", "VERIFY SHADOW"); err != nil || !strings.Contains(out, "nothing was compared") {
-		t.Errorf("the same in SQL: %v\n%s", err, out)
+		t.Errorf("VERIFY SHADOW: %v\n%s\nwant \"nothing was compared\"", err, out)
 	}
 	if got := d.value(t, "analyst", "shop", "SELECT message FROM foreshadow.capture_status"); !strings.Contains(got, "public.orders differs from the primary in 1 rows") {
-		t.Errorf("capture_status: %s", got)
+		t.Errorf("capture_status: %s, want one differing row of public.orders", got)
 	}
 
 	if _, err := d.psql(t, "analyst", "shop", "-c", "VERIFY SHADOW TABLE guarded"); err == nil {
 		t.Error("a table that does not exist was verified")
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SET statement_timeout = 1", "-c", "VERIFY SHADOW"); err == nil || !strings.Contains(out, "canceling statement due to") {
-		t.Errorf("a comparison with a timeout: %v\n%s", err, out)
+		t.Errorf("a comparison with a timeout: %v, want a cancellation\n%s", err, out)
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "VERIFY SHADOW TABLE customers"); err != nil || !strings.Contains(out, "equal") {
-		t.Errorf("a comparison after a timeout: %v\n%s", err, out)
+		t.Errorf("a comparison after a timeout: %v, want equal\n%s", err, out)
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// TestWalk is the product's main job on a small shop: capture, history, forecast, a predictive instance by two accounts, and its end.
+// TestWalk is the product's main job on a small shop: capture, history, forecast, a predictive instance by two
+// accounts, and its end.
 func TestWalk(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "")
@@ -26,7 +27,7 @@ func TestWalk(t *testing.T) {
 		return d.value(t, "analyst", "shop", "SELECT city FROM customers WHERE id = 1") == "Atlantis"
 	})
 	if got := d.value(t, "analyst", "shop", "SELECT transaction_type || ' ' || (primary_key ->> 'id') || ' ' || (after ->> 'city') FROM foreshadow.change_log WHERE relation = 'public.customers'"); got != "update 1 Atlantis" {
-		t.Errorf("change log: %q", got)
+		t.Errorf("change log: %q, want update 1 Atlantis", got)
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", `\d orders`); err != nil || !strings.Contains(out, `"orders_customer_id_fkey" FOREIGN KEY (customer_id) REFERENCES customers(id)`) {
 		t.Errorf(`\d orders: %v`+"\n%s", err, out)
@@ -38,7 +39,7 @@ func TestWalk(t *testing.T) {
 		t.Errorf("events.id runs out within the year: %q", got)
 	}
 	if got := d.value(t, "analyst", "shop", "SELECT count(DISTINCT relation) >= 4 AND bool_and(probability > 0 AND probability < 1) FROM foreshadow.schema_forecast WHERE what = 'any change'"); got != "t" {
-		t.Errorf("how likely tables change: %q", got)
+		t.Errorf("how likely tables change: %q, want t", got)
 	}
 	if got := d.value(t, "analyst", "shop", "SELECT bool_or(total) AND count(DISTINCT s) = 1 FROM (SELECT at, relation = 'total' AS total, round(sum(p50)) AS s FROM foreshadow.volume_forecast WHERE measure = 'rows' AND run_id = (SELECT max(run_id) FROM foreshadow.volume_forecast) AND at = (SELECT max(at) FROM foreshadow.volume_forecast WHERE run_id = (SELECT max(run_id) FROM foreshadow.volume_forecast)) GROUP BY at, relation = 'total') x"); got != "t" {
 		t.Errorf("tables add up to the total: %q", got)
@@ -56,7 +57,7 @@ func TestWalk(t *testing.T) {
 		t.Errorf("keys of a table that analyst may read: %s", got)
 	}
 	if out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.chart('key.last:public.salaries.id')"); err == nil || !strings.Contains(out, "does not exist") {
-		t.Errorf("a chart of such a key: %s", out)
+		t.Errorf("chart of an unreadable key = %s, want \"does not exist\"", out)
 	}
 	build(t, d, "CREATE PREDICTIVE INSTANCE next_quarter AT HORIZON '90 days'")
 	checkInstance(t, d)
@@ -79,13 +80,13 @@ func TestWalk(t *testing.T) {
 		return d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.instances") == "0"
 	})
 	if out, err := d.psql(t, "analyst", "next_quarter", "-c", "SELECT 1"); err == nil || !strings.Contains(out, "does not exist") {
-		t.Errorf("connecting to what is gone: %v %s", err, out)
+		t.Errorf("connecting to a dropped instance: %v %s, want \"does not exist\"", err, out)
 	}
 	if left := filesNamed(t, filepath.Join(d.dir, "agent"), "next_quarter"); len(left) > 0 {
 		t.Errorf("left on disk: %v", left)
 	}
-	if out := d.value(t, "bob", "shop", "VERIFY AUDIT"); !strings.Contains(out, "t") {
-		t.Errorf("VERIFY AUDIT: %s", out)
+	if out := d.value(t, "bob", "shop", "VERIFY AUDIT"); !strings.Contains(out, "|t|") {
+		t.Errorf("VERIFY AUDIT = %s, want ok", out)
 	}
 }
 
@@ -98,7 +99,7 @@ func build(t *testing.T, d *dev, statement string) {
 		t.Errorf("alice approved twice:\n%s", out)
 	}
 	if got := d.value(t, "alice", "shop", "SELECT state FROM foreshadow.requests WHERE request_id = "+request); got != "PENDING" {
-		t.Errorf("after one account: %s", got)
+		t.Errorf("state after one approval = %s, want PENDING", got)
 	}
 	d.approve(t, "bob", request)
 	d.executed(t, request)
@@ -110,7 +111,7 @@ func (d *dev) executed(t *testing.T, request string) {
 	eventually(t, 3*time.Minute, "the instance is built", func() bool {
 		state := d.value(t, "alice", "shop", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+request)
 		if strings.HasPrefix(state, "FAILED") || strings.HasPrefix(state, "INDETERMINATE") {
-			t.Fatalf("request %s: %s", request, state)
+			t.Fatalf("request %s: %s, want EXECUTED", request, state)
 		}
 		return strings.HasPrefix(state, "EXECUTED")
 	})
@@ -125,18 +126,18 @@ func checkInstance(t *testing.T, d *dev) {
 		relation, projected, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if strings.HasSuffix(relation, "salaries") { // analyst may not read it, here as on the primary
 			if out, err := d.psql(t, "analyst", "next_quarter", "-c", "SELECT * FROM "+relation); err == nil || !strings.Contains(out, "permission denied") {
-				t.Errorf("%s must be closed to analyst: %s", relation, out)
+				t.Errorf("analyst reads %s: got %s, want permission denied", relation, out)
 			}
 			continue
 		}
 		checked++
 		if actual := d.value(t, "analyst", "next_quarter", "SELECT count(*) FROM "+relation); actual != projected {
-			t.Errorf("%s has %s rows, projected were %s", relation, actual, projected)
+			t.Errorf("%s has %s rows, want the projected %s", relation, actual, projected)
 		}
 	}
 
 	if checked < 4 {
-		t.Errorf("only %d tables in the report:\n%s", checked, rows)
+		t.Errorf("the report has %d tables, want at least 4:\n%s", checked, rows)
 	}
 	if got := d.value(t, "analyst", "next_quarter", "SELECT (SELECT count(*) FROM carts) || ' ' || (SELECT count(*) FROM cities)"); got != "300 4" {
 		t.Errorf("an unlogged table and a materialized view have %s rows", got)
@@ -167,7 +168,7 @@ func (d *dev) propose(t testing.TB, login, statement string) string {
 	})
 	id := number.FindString(out)
 	if id == "" {
-		t.Fatalf("%s answered no request:\n%s", statement, out)
+		t.Fatalf("%s returned no request ID:\n%s", statement, out)
 	}
 	return id
 }

@@ -20,12 +20,11 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// onlyWire bounds TestWire to the files whose names contain this.
+// onlyWire bounds TestWireMessagesMatchPrimary to the files whose names contain this.
 var onlyWire = flag.String("wire", "", "run only the wire scripts whose names contain this")
 
-// TestWire sends the same bytes to the primary and to the agent and compares the answers message by message. The golden files hold what
-// PostgreSQL answers; where the agent's answer is another, both are shown: PostgreSQL's lines after -, the agent's after +.
-func TestWire(t *testing.T) {
+// The golden files contain PostgreSQL's replies. Where the agent differs, - marks PostgreSQL's lines and + the agent's.
+func TestWireMessagesMatchPrimary(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", pg.Collations(t, setupSQL))
@@ -169,20 +168,19 @@ func meet(a, b []string) (skipA, skipB int) {
 	return len(a), len(b)
 }
 
-// TestDifferences holds how two answers are shown as one.
-func TestDifferences(t *testing.T) {
+func TestDifferencesMergeTwoAnswers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ a, b, want string }{
 		{"x y z", "x y z", "x|y|z|"}, {"x y z", "x z", "x|- y|z|"}, {"x z", "x y z", "x|+ y|z|"}, {"x y z", "x w z", "x|- y|+ w|z|"}, {"", "x", "+ x|"}, {"x", "", "- x|"},
 	} {
 		got := strings.ReplaceAll(differences(strings.Fields(c.a), strings.Fields(c.b)), "\n", "|")
 		if got != c.want {
-			t.Errorf("%q and %q: %q", c.a, c.b, got)
+			t.Errorf("differences(%q, %q) = %q, want %q", c.a, c.b, got, c.want)
 		}
 	}
 }
 
-// temporaryTables holds that they are private to their session and bounded in size, and that there is room again where
+// temporaryTables checks that they are private to their session and bounded in size, and that there is room again where
 // one was dropped.
 func temporaryTables(t *testing.T, parts []engine.Source) {
 	addr := serveWire(t, newEngine(t, engine.Options{Sources: parts, MaxTemporary: 12 << 20}))

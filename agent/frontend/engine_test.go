@@ -12,11 +12,11 @@ func TestVerdictIsWrapped(t *testing.T) {
 	reason := strings.Repeat("no query got slower; ", 20) + "no call was blocked"
 	got := verdict(&rehearse.Report{ID: 7, Verdict: rehearse.Pass, Reason: reason})
 	if strings.ReplaceAll(got, "\n", "") != "rehearsal 7: pass: "+reason {
-		t.Errorf("the words changed: %q", got)
+		t.Errorf("verdict = %q, want the unchanged reason %q", got, reason)
 	}
 	for line := range strings.SplitSeq("NOTICE:  "+got, "\n") {
 		if len(line) > 160 {
-			t.Errorf("%d columns: %s", len(line), line)
+			t.Errorf("line has %d columns, want at most 160: %s", len(line), line)
 		}
 	}
 }

@@ -13,8 +13,7 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// TestFleetRows follows findings from one agent's summary to another agent's views.
-func TestFleetRows(t *testing.T) {
+func TestFleetViewsShowOtherAgentsFindings(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	shop := summarizeFindings(findings.List{At: now, Findings: []findings.Finding{
@@ -27,7 +26,7 @@ func TestFleetRows(t *testing.T) {
 	sent, err := json.Marshal(summary{Version: "v1", Host: "0.0.0.0", Port: "6543", Sources: []sourceSummary{shop, hr},
 		Instances: []instanceSummary{{Name: "spring", State: "ready", Source: "shop", Fidelity: "full", Size: 7}}})
 	if err != nil || strings.Contains(string(sent), "secret") {
-		t.Fatalf("summary %s: %v", sent, err)
+		t.Fatalf("summary = %s, %v, want no secret in it", sent, err)
 	}
 
 	all := decodeFleet([]cluster.Report{
@@ -50,7 +49,8 @@ func TestFleetRows(t *testing.T) {
 			for _, row := range view.lines(a) {
 				got += fmt.Sprint(row)
 				if len(row) != len(catalog.RelationNamed(name).Columns) {
-					t.Errorf("a row of %s has %d columns", name, len(row))
+					t.Errorf("a row of %s has %d columns, want %d",
+						name, len(row), len(catalog.RelationNamed(name).Columns))
 				}
 			}
 		}
@@ -61,7 +61,7 @@ func TestFleetRows(t *testing.T) {
 }
 
 // SWITCH OVER and other statements about an instance run in a source, but a session on an instance does not.
-func TestDatabaseOf(t *testing.T) {
+func TestDatabaseOfDistinguishesStatementsFromSessions(t *testing.T) {
 	t.Parallel()
 	a := fleetAgent{summary: summary{Sources: []sourceSummary{{Name: "shop"}, {Name: "hr"}}, Successors: []string{"next"},
 		Instances: []instanceSummary{{Name: "spring", Source: "hr"}}}}

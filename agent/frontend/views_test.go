@@ -13,8 +13,8 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// TestForeignDatabase lets who cannot connect to a database learn its columns from no list. Members see all.
-func TestForeignDatabase(t *testing.T) {
+// Account members see all databases.
+func TestViewsHideColumnsOfInaccessibleDatabase(t *testing.T) {
 	t.Parallel()
 	told := notice.Notice{Topic: "policy", Source: "hr", Subject: "salary", Statement: "salary"}
 	earlier := told
@@ -48,14 +48,13 @@ func TestForeignDatabase(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := fmt.Sprint(rows); strings.Contains(got, "salary") != want {
-				t.Errorf("account %q sees %s: %s", account, name, got)
+				t.Errorf("account %q sees %s: %s, want salary visible = %t", account, name, got, want)
 			}
 		}
 	}
 }
 
-// TestRehearsalsShown holds that values of rows in a report are for members of the accounts only.
-func TestRehearsalsShown(t *testing.T) {
+func TestOnlyMembersSeeRowValuesInRehearsals(t *testing.T) {
 	t.Parallel()
 	p := rehearse.Report{Reason: "secret 1", Steps: []rehearse.Step{{Text: "secret 2", Detail: "secret 3"}}}
 	for account, want := range map[string]int{"": 0, "data_owner": 3} {

@@ -24,9 +24,7 @@ func (absent) Execute(ctx context.Context, _ state.Request) (string, error) {
 	return "", ctx.Err()
 }
 
-// TestMembershipAndResolution proposes what the statements word: a member is a person of one account, and both accounts
-// end a request whose agent is lost.
-func TestMembershipAndResolution(t *testing.T) {
+func TestAccountsChangeMembersAndResolveLostRequests(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	var ahead atomic.Int64
@@ -51,14 +49,14 @@ func TestMembershipAndResolution(t *testing.T) {
 		plan, err := p.membership(&q, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol", Person: person})
 		if want == "" && (err != nil || plan["person"] != "Carol" || plan["role"] != "carol") ||
 			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%q: %v, %v", person, plan, err)
+			t.Errorf("person %q: plan = %v, error = %v, want error %q", person, plan, err, want)
 		}
 	}
 
 	var unnamed state.Propose
 	plan, err := p.membership(&unnamed, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol"})
 	if err != nil || unnamed.Kind != state.AddMember || plan["person"] != "carol" || plan["first_password"] == "" {
-		t.Errorf("without a person: %v, %v", plan, err)
+		t.Errorf("without a person: %v, %v, want AddMember for carol with a first password", plan, err)
 	}
 	drop := func(login string) error {
 		_, err := p.membership(new(state.Propose), ast.AlterAccount{Account: "platform_owner", Member: login})
@@ -95,7 +93,7 @@ func TestMembershipAndResolution(t *testing.T) {
 		{"data_owner", "a"}, {"platform_owner", "b"}, {"platform_owner", "c"},
 	} {
 		if _, ok := n.Local.Decider("carol"); ok != (line.password == "c") {
-			t.Errorf("before password %s: carol decides: %v", line.password, ok)
+			t.Errorf("before password %s: carol decides: %v, want %t", line.password, ok, !ok)
 		}
 		carol := state.Member{Login: "carol", Account: line.account, Verifier: "SCRAM-SHA-256$" + line.password + "$:"}
 		if err := d.firstPasswords(ctx, []config.User{{Member: carol}}); err != nil {
@@ -114,7 +112,7 @@ func TestMembershipAndResolution(t *testing.T) {
 		Args: map[string]string{state.ArgAccount: "platform_owner", state.ArgLogin: "carol"}})
 	again := ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol"}
 	if _, err := p.membership(new(state.Propose), again); err == nil || !strings.Contains(err.Error(), "old password") {
-		t.Errorf("added again without a person: %v", err)
+		t.Errorf("added again without a person: %v, want an error about the old password", err)
 	}
 	again.Person = "Carol Jones"
 	if _, err := p.membership(new(state.Propose), again); err != nil {
@@ -138,10 +136,10 @@ func TestMembershipAndResolution(t *testing.T) {
 		t.Fatalf("people are not told that the agent is there: %v, %v", plan, err)
 	}
 	if r := decide(q); r.Phase != state.Executed {
-		t.Errorf("the resolution is %s: %s", r.Phase, r.Message)
+		t.Errorf("the resolution is %s: %s, want EXECUTED", r.Phase, r.Message)
 	}
 	if r, _ := n.Local.Request(lost); r.Phase != state.Failed {
-		t.Errorf("the lost request is %s", r.Phase)
+		t.Errorf("the lost request is %s, want FAILED", r.Phase)
 	}
 	if found := unknown(n, map[string]int64{"x": int64(lost)}); len(found) != 1 {
 		t.Errorf("built for request %d, which was resolved as failed: %q", lost, found)
@@ -160,7 +158,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	}
 
 	if v, err := l.Verifier(ctx, "dora"); v == "" {
-		t.Errorf("the first password opens nothing: %v", err)
+		t.Errorf("the new member has no verifier: %v", err)
 	}
 	ahead.Add(int64(8 * 24 * time.Hour)) // by the cluster's time, not the host's
 	if v, _ := l.Verifier(ctx, "dora"); v != "" {
@@ -176,18 +174,17 @@ func TestMembershipAndResolution(t *testing.T) {
 		t.Errorf("a reading login with a long name cannot propose: %v", err)
 	}
 	if again, err := l.Login(ctx, r.Proposer); again != reads {
-		t.Errorf("%+v is %+v, %v", reads, again, err)
+		t.Errorf("want login %+v under its governance name, got %+v, %v", reads, again, err)
 	}
 }
 
-// A request for several agents lists them in order, and no name or address can pass for two.
-func TestPlaceAgents(t *testing.T) {
+func TestAgentListKeepsOrderAndRejectsAmbiguity(t *testing.T) {
 	q := state.Propose{Args: map[string]string{}}
 	a, b := ast.AgentAddress{Agent: "a", Address: "a:1"}, ast.AgentAddress{Agent: "b", Address: "[::1]:2"}
 	plan, err := placeAgents(&q, []ast.AgentAddress{b, a})
 	if listed, _ := plan["agents"].(map[string]string); err != nil || len(listed) != 2 || listed["a"] != "a:1" ||
 		q.Args[state.ArgAgent] != "b,a" || q.Args[state.ArgAddress] != "[::1]:2,a:1" {
-		t.Errorf("plan %v, arguments %v, error %v", plan, q.Args, err)
+		t.Errorf("plan %v, arguments %v, error %v, want agents b and a with their addresses", plan, q.Args, err)
 	}
 	for _, bad := range []ast.AgentAddress{{Agent: "c,d", Address: "c:1"}, {Agent: "c", Address: "c,d:1"}, {Agent: "c"}} {
 		if _, err := placeAgents(&q, []ast.AgentAddress{a, bad}); err == nil {

@@ -14,8 +14,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// TestBehindSchedule has capture be behind when a policy is due: whatever reads the past begins when that is here.
-func TestBehindSchedule(t *testing.T) {
+func TestScheduledRunWaitsForCapture(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s, err := config.Default()
@@ -36,15 +35,14 @@ func TestBehindSchedule(t *testing.T) {
 		defer cancel()
 		d := policy.Definition{Source: "shop", Every: "@daily", Do: do}
 		if _, err := rt.Act(ctx, state.Policy{}, d, time.Now()); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s did not wait: %v", do, err)
+			t.Errorf("%s: error = %v, want it to wait until the deadline", do, err)
 		}
 	}
 }
 
-// TestReleaseName has two tests begin at once: the second must not find its instance's name taken.
-func TestReleaseName(t *testing.T) {
+func TestReleaseNamesAreUnique(t *testing.T) {
 	t.Parallel()
 	if a, b := releaseName(), releaseName(); a == b {
-		t.Errorf("both are %s", a)
+		t.Errorf("releaseName returned %s twice, want different names", a)
 	}
 }

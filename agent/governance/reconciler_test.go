@@ -30,9 +30,7 @@ func (builder) Execute(ctx context.Context, r state.Request) (string, error) {
 	return "", ctx.Err()
 }
 
-// TestDropUnknown holds that what governance does not know is dropped, unless governance is frozen or it could be the
-// last copy of a primary.
-func TestDropUnknown(t *testing.T) {
+func TestUnknownObjectsAreDroppedUnlessFrozenOrLastCopy(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	n, err := cluster.New(cluster.Options{ID: "a1", Dir: t.TempDir(), Executor: builder{}})
@@ -122,6 +120,6 @@ func TestDropUnknown(t *testing.T) {
 	decide(state.Propose{Kind: state.Unfreeze}, state.Executed)
 	d.dropUnknown(ctx)
 	if there() != "building last_copy " {
-		t.Errorf("there is %s", there())
+		t.Errorf("remaining = %q, want building and last_copy", there())
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// The webhook is told who has still to approve, and no text that could hold a secret. One that is down or wants fewer
-// messages is told later, one that refuses a message is not asked again, and no error shows the URL.
-func TestWebhook(t *testing.T) {
+// The message names the missing account. It is retried if the receiver is down or rate-limited, but not if it is
+// rejected.
+func TestWebhookRetriesAndLeaksNoSecret(t *testing.T) {
 	t.Parallel()
 	var bodies []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func TestWebhook(t *testing.T) {
 		Statement: "CREATE ... 'secret'", Plan: `{"secret":1}`, Message: "secret",
 		ExpiresAt: 1_800_000_000_000}
 	if err := w.deliver(t.Context(), newNotice(r, "data_owner")); err != nil || len(bodies) != 8 {
-		t.Fatalf("%q %v", bodies, err)
+		t.Fatalf("deliver: bodies = %q, error = %v, want 8 bodies", bodies, err)
 	}
 
 	var got requestNotice
@@ -49,7 +49,7 @@ func TestWebhook(t *testing.T) {
 		!strings.Contains(got.Text, "waits for `data_owner` until 2027-01-15") ||
 		strings.Contains(got.Text, "<") || !strings.Contains(got.Text, "`&lt;!channel&gt; @all ˋx@a1`") ||
 		strings.Contains(bodies[1], "secret") {
-		t.Errorf("%s %v", bodies[1], err)
+		t.Errorf("body = %s, %v, want request 7 waiting for data_owner, escaped and without secrets", bodies[1], err)
 	}
 
 	if err := w.deliver(t.Context(), newNotice(r, "")); err == nil || len(bodies) != 9 {
@@ -58,6 +58,6 @@ func TestWebhook(t *testing.T) {
 	server.Close()
 	w.retryLimit = 10 * time.Millisecond
 	if err := w.deliver(t.Context(), newNotice(r, "")); err == nil || strings.Contains(err.Error(), "token") {
-		t.Errorf("a server that is gone: %v", err)
+		t.Errorf("stopped server: error = %v, want an error without the URL", err)
 	}
 }

@@ -26,7 +26,7 @@ func decisions(t *testing.T, pages int) (made []*state.Page, to state.Mark) {
 		}
 		res, err := s.Apply(index, entry)
 		if err != nil || res.Refusal != nil {
-			t.Fatal(err, res.Refusal)
+			t.Fatalf("Apply: error = %v, refusal = %v, want neither", err, res.Refusal)
 		}
 		return res
 	}
@@ -56,8 +56,7 @@ func open(t *testing.T, dir string, pages ...*state.Page) *Store {
 	return s
 }
 
-// Everything is found again after a restart, in a folder of any name.
-func TestStore(t *testing.T) {
+func TestStoreFindsEverythingAfterRestart(t *testing.T) {
 	t.Parallel()
 	pages, to := decisions(t, 3)
 	dir := filepath.Join(t.TempDir(), "a [b-", "archive")
@@ -73,25 +72,24 @@ func TestStore(t *testing.T) {
 		t.Error(err)
 	}
 	if r, err := s.Request(2); err != nil || r.ID != 2 || r.Phase != state.Withdrawn {
-		t.Errorf("request 2: %+v %v", r, err)
+		t.Errorf("request 2: %+v %v, want WITHDRAWN", r, err)
 	}
 
 	if _, err := s.Request(4); !errors.Is(err, ErrMissing) {
-		t.Errorf("request 4: %v", err)
+		t.Errorf("request 4: %v, want ErrMissing", err)
 	}
 	for _, e := range pages[1].Entries {
 		if hash, err := s.EntryHash(e.Seq); err != nil || hash != e.Hash {
-			t.Errorf("entry %d: %q %v", e.Seq, hash, err)
+			t.Errorf("entry %d: %q %v, want %q", e.Seq, hash, err, e.Hash)
 		}
 	}
 	if last := s.Latest(to, 2); len(last) != 2 || last[0].To != pages[1].To || last[1].To != to {
-		t.Errorf("the last two pages: %+v", last)
+		t.Errorf("the last two pages: %+v, want them to end at %v and %v", last, pages[1].To, to)
 	}
 }
 
-// A page that is not there, belongs to another history or was cut short by a power cut is to be copied again; one that
-// was altered is not, since somebody did that.
-func TestGap(t *testing.T) {
+// A missing, foreign or truncated page is copied again. An altered page is evidence of tampering, and is kept.
+func TestGapReportsMissingButNotAlteredPages(t *testing.T) {
 	t.Parallel()
 	pages, to := decisions(t, 3)
 	text, err := pages[1].Encode()
@@ -120,7 +118,7 @@ func TestGap(t *testing.T) {
 
 		for _, s := range []*Store{s, open(t, dir)} {
 			if s.Verify(context.Background(), to) == nil {
-				t.Errorf("%s: the archive is called whole", what)
+				t.Errorf("%s: Verify succeeded, want an error", what)
 			}
 			n, end := s.Gap(to)
 			if n != c.gap || n != 0 && end != pages[1].To {
@@ -140,8 +138,7 @@ func TestGap(t *testing.T) {
 	}
 }
 
-// A page that the disk refuses can be read, and is written when there is space again.
-func TestRefusedByDisk(t *testing.T) {
+func TestUnwrittenPageStaysReadableUntilSpaceReturns(t *testing.T) {
 	t.Parallel()
 	pages, to := decisions(t, 1)
 	dir := t.TempDir()
@@ -164,7 +161,7 @@ func TestRefusedByDisk(t *testing.T) {
 }
 
 // A snapshot may be written while pages are copied from another agent: both have the archive synced.
-func TestSyncAtOnce(t *testing.T) {
+func TestConcurrentSyncsSucceed(t *testing.T) {
 	t.Parallel()
 	pages, to := decisions(t, 40)
 	s := open(t, t.TempDir())

@@ -31,7 +31,7 @@ func TestReplaceFollowsNoLink(t *testing.T) {
 	wantContent(t, path, "new")
 	wantContent(t, other, "other")
 	if info, err := os.Lstat(path); err != nil || info.Mode() != 0o600 {
-		t.Errorf("file: %v, %v", info, err)
+		t.Errorf("file: %v, %v, want a regular file with mode 0600", info, err)
 	}
 }
 
@@ -44,18 +44,18 @@ func TestFailedReplaceKeepsOldFile(t *testing.T) {
 		return errors.Join(err, full)
 	})
 	if !errors.Is(err, full) {
-		t.Errorf("Replace returned %v", err)
+		t.Errorf("Replace returned %v, want %v", err, full)
 	}
 	wantContent(t, path, "old")
 	if _, err := os.Lstat(TemporaryName(path)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("temporary file: %v", err)
+		t.Errorf("temporary file: %v, want ErrNotExist", err)
 	}
 }
 
-func TestRecords(t *testing.T) {
+func TestRecordsLoadInOrderAndSkipDamagedFiles(t *testing.T) {
 	d := Records[int]{Dir: filepath.Join(t.TempDir(), "records"), Numbered: true}
 	if all, err := d.Load(); err != nil || len(all) != 0 {
-		t.Fatalf("new directory: %v, %v", all, err)
+		t.Fatalf("new directory: %v, %v, want no records", all, err)
 	}
 	other, incomplete := filepath.Join(d.Dir, "other"), TemporaryName(d.Path("5"))
 	must(t, WriteJSON(d.Path("3"), 3), WriteJSON(d.Path("1"), 1), WriteJSON(d.Path("2"), "no number"),
@@ -67,10 +67,10 @@ func TestRecords(t *testing.T) {
 	skipped := 0
 	d.Unreadable = func(error) { skipped++ }
 	if all, err := d.Load(); err != nil || !slices.Equal(all, []int{1, 3}) || skipped != 1 {
-		t.Errorf("loaded %v and skipped %d: %v", all, skipped, err)
+		t.Errorf("loaded %v and skipped %d: %v, want [1 3] and 1 skipped", all, skipped, err)
 	}
 	wantContent(t, other, "6")
 	if _, err := os.Lstat(incomplete); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("incomplete write: %v", err)
+		t.Errorf("incomplete write: %v, want ErrNotExist", err)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// TestLoops checks the seconds at which each loop runs until its context ends, and that a loop can be left early.
-func TestLoops(t *testing.T) {
+func TestLoopsRunOnScheduleUntilStopped(t *testing.T) {
 	for name, c := range map[string]struct {
 		loop func(ctx context.Context, body func() bool)
 		want []int

@@ -2,7 +2,7 @@ package person
 
 import "testing"
 
-func TestKey(t *testing.T) {
+func TestLookalikeNamesAreOnePerson(t *testing.T) {
 	t.Parallel()
 	for _, same := range [][]string{
 		{"Alice", "alice", "ALICE", " alice ", "Ａｌｉｃｅ", "аlice", "al\u200bice", "A1ice", "aIice"},
@@ -13,7 +13,7 @@ func TestKey(t *testing.T) {
 	} {
 		for _, name := range same {
 			if !Same(same[0], name) {
-				t.Errorf("%q and %q are two people: %q, %q", same[0], name, Key(same[0]), Key(name))
+				t.Errorf("%q and %q are two people: %q, %q, want one", same[0], name, Key(same[0]), Key(name))
 			}
 		}
 	}
@@ -21,7 +21,7 @@ func TestKey(t *testing.T) {
 	for _, two := range [][2]string{{"Alice", "Alicia"}, {"Alice Smith", "Alice"}, {"Анна", "Иван"}, {"李", "王"},
 		{"राम", "रमा"}, {"มานี", "มานู"}, {"Nina", "Vina"}} {
 		if Same(two[0], two[1]) {
-			t.Errorf("%q and %q are one person", two[0], two[1])
+			t.Errorf("%q and %q are one person, want two", two[0], two[1])
 		}
 	}
 	if Key(" -\u200b. ") != "" {

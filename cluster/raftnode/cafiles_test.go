@@ -8,13 +8,11 @@ import (
 	"time"
 )
 
-// TestSavedCA issues by a CA that was read back: agents that hold the first certificate must accept the one issued
-// later.
-func TestSavedCA(t *testing.T) {
+func TestReloadedCAIssuesCompatibleCertificates(t *testing.T) {
 	t.Parallel()
 	dir, now := t.TempDir(), time.Now()
 	if _, err := OpenCA(dir, "shops"); !errors.Is(err, os.ErrNotExist) {
-		t.Fatalf("a folder without a CA: %v", err)
+		t.Fatalf("a folder without a CA: %v, want ErrNotExist", err)
 	}
 	if _, err := NewCA("shops.", now); err == nil {
 		t.Error("a name was accepted that no certificate can carry")
@@ -32,7 +30,7 @@ func TestSavedCA(t *testing.T) {
 		t.Error("a CA was overwritten")
 	}
 	if _, err := OpenCA(dir, "other"); !errors.Is(err, ErrOtherCluster) {
-		t.Errorf("the CA of another cluster: %v", err)
+		t.Errorf("the CA of another cluster: %v, want ErrOtherCluster", err)
 	}
 	read, err := OpenCA(dir, "shops")
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An agent whose certificate has ended starts; it has no leader.
-func TestEndedCertificate(t *testing.T) {
+func TestNodeStartsWithExpiredCertificate(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	ca, err := NewCA("test", time.Now())
@@ -25,7 +24,7 @@ func TestEndedCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if end, err := CertificateExpiry(old.CertFile); err != nil || time.Since(end) < 300*24*time.Hour {
-		t.Errorf("it ends at %s: %v", end, err)
+		t.Errorf("CertificateExpiry = %s, %v, want at least 300 days ago", end, err)
 	}
 
 	n, err := New(Options{ID: "a", Peers: g.peers, TLS: old, Dir: t.TempDir(), FSM: &listFSM{}})
@@ -40,8 +39,7 @@ func TestEndedCertificate(t *testing.T) {
 	}
 }
 
-// TestConnectionEndsWithCertificate holds that an agent whose certificate has ended keeps no connection from before.
-func TestConnectionEndsWithCertificate(t *testing.T) {
+func TestConnectionClosesWhenCertificateExpires(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	var err error
@@ -96,7 +94,7 @@ func (*fullStore) DeleteRange(uint64, uint64) error { return nil }
 func (*fullStore) LastIndex() (uint64, error)       { return 4, nil }
 
 // A full disk refuses entries and holds up votes; the process goes on.
-func TestFullDisk(t *testing.T) {
+func TestFullDiskRefusesEntriesWithoutExit(t *testing.T) {
 	t.Parallel()
 	open := func(full int32) *guardedStore {
 		return &guardedStore{logStore: &fullStore{full: full}, deadline: time.Minute, closed: make(chan struct{}),
@@ -108,10 +106,10 @@ func TestFullDisk(t *testing.T) {
 
 	g := open(1)
 	if err := g.StoreLog(&raft.Log{Index: 5}); !errors.Is(err, ErrFull) || !errors.Is(classify(err), ErrFull) {
-		t.Fatalf("an entry: %v", err)
+		t.Fatalf("StoreLog on a full disk = %v, want ErrFull", err)
 	}
 	if err := g.StoreLog(&raft.Log{Index: 5}); err != nil || g.full.Load() {
-		t.Fatalf("with space again: %v", err)
+		t.Fatalf("StoreLog after space was freed = %v, want success and the full flag cleared", err)
 	}
 	if err := open(1).SetUint64([]byte("CurrentTerm"), 7); err != nil {
 		t.Fatalf("a term waits for space: %v", err)

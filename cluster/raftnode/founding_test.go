@@ -83,8 +83,8 @@ func TestSlowFounderVotes(t *testing.T) {
 	})
 }
 
-// A founding that was interrupted between its two writes begins anew at the next start.
-func TestFoundingInterrupted(t *testing.T) {
+// A founding that was interrupted between its two writes starts over at the next start.
+func TestInterruptedBootstrapRestarts(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	g.peers = []Peer{{ID: "a"}}
@@ -105,8 +105,7 @@ func TestFoundingInterrupted(t *testing.T) {
 	g.apply("founded")
 }
 
-// The disk of a node is full when the group is founded: the others go on, and it follows when there is space.
-func TestFoundingWithFullDisk(t *testing.T) {
+func TestFounderWithFullDiskCatchesUpLater(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
@@ -130,7 +129,7 @@ func TestFoundingWithFullDisk(t *testing.T) {
 	_, err = io.Copy(f, zeros{})
 	f.Close()
 	if !isFull(err) {
-		t.Fatal(err)
+		t.Fatalf("filling the disk: %v, want ENOSPC", err)
 	}
 	g.start("b", "c")
 	long := strings.Repeat("decided", 10_000) // what bbolt has reserved does not hold it

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestRepeatedMessages holds that what the library repeats about one agent is said once, and everything else each time.
-func TestRepeatedMessages(t *testing.T) {
+func TestRepeatedPeerMessagesAreLoggedOnce(t *testing.T) {
 	t.Parallel()
 	var said bytes.Buffer
 	l := libraryLog(slog.New(slog.NewTextHandler(&said, nil)))
@@ -19,6 +18,7 @@ func TestRepeatedMessages(t *testing.T) {
 	}
 	if b, c, commits := strings.Count(said.String(), "peer=b"), strings.Count(said.String(), "peer=c"),
 		strings.Count(said.String(), "no space"); b != 1 || c != 1 || commits != 3 {
-		t.Errorf("%d about b, %d about c, %d about the disk:\n%s", b, c, commits, said.String())
+		t.Errorf("got %d messages about b, %d about c and %d about the disk, want 1, 1 and 3:\n%s",
+			b, c, commits, said.String())
 	}
 }

@@ -92,7 +92,7 @@ type group struct {
 	fatal func(error)
 }
 
-// newGroup makes addresses, certificates and folders.
+// newGroup makes addresses, certificates and directories.
 func newGroup(t *testing.T) *group {
 	t.Helper()
 	g := &group{
@@ -163,9 +163,8 @@ func (g *group) apply(entry string) {
 	})
 }
 
-// Entries reach every node; one that was away gets a snapshot; all of them may come back on other addresses without
-// Raft noticing.
-func TestGroup(t *testing.T) {
+// A node that was down catches up from a snapshot.
+func TestGroupReplicatesAcrossRestartsAndAddressChanges(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	g.start("a", "b", "c")
@@ -194,7 +193,7 @@ func TestGroup(t *testing.T) {
 	want := g.fsms[away]
 	pacetest.Eventually(t, "all entries are applied", func() bool { return strings.HasSuffix(want.text(), "e60") })
 	if got := len(strings.Fields(want.text())); got != 61 {
-		t.Fatalf("%d entries", got)
+		t.Fatalf("applied %d entries, want 61", got)
 	}
 
 	for id, n := range g.nodes {
@@ -219,7 +218,7 @@ func TestGroup(t *testing.T) {
 	defer cancel()
 	answer, err := g.nodes["a"].Call(ctx, "b", []byte("hello"))
 	if err != nil || string(answer) != "b heard hello from a" {
-		t.Fatalf("%q %v", answer, err)
+		t.Fatalf("Call = %q, %v, want b's reply to a", answer, err)
 	}
 	checkStrangers(t, g)
 }
@@ -246,7 +245,7 @@ func checkStrangers(t *testing.T, g *group) {
 		n.ctx, n.cancel = context.WithCancel(context.Background())
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		if b, err := n.call(ctx, "b", streamCall, []byte("hello")); err == nil {
-			t.Errorf("%s was answered: %q", what, b)
+			t.Errorf("%s was answered: %q, want a refusal", what, b)
 		}
 		cancel()
 		n.stop()
@@ -269,8 +268,7 @@ func stranger(t *testing.T, g *group) *TLS {
 	return out
 }
 
-// A certificate of another agent and a folder of another agent are refused at the start, with the reason.
-func TestRefusedAtStart(t *testing.T) {
+func TestAnotherAgentsCertificateOrDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	if err := os.MkdirAll(g.dirs["b"], 0o700); err != nil {
@@ -320,7 +318,7 @@ func TestRefusedAtStart(t *testing.T) {
 
 // An entry that the FSM does not understand ends the process; should it go on, nothing more is applied and no snapshot
 // is written.
-func TestPoisonedEntry(t *testing.T) {
+func TestUnknownEntryHaltsNode(t *testing.T) {
 	t.Parallel()
 	var fatal atomic.Value
 	f := &listFSM{}
@@ -337,14 +335,14 @@ func TestPoisonedEntry(t *testing.T) {
 		return err == nil
 	})
 	if _, _, err := n.Apply(ctx, []byte("poison")); !errors.Is(err, ErrUnknown) {
-		t.Errorf("poison: %v", err)
+		t.Errorf("Apply of an invalid entry = %v, want ErrUnknown", err)
 	}
 
 	if _, _, err := n.Apply(ctx, []byte("after")); err == nil {
 		t.Error("an entry after the poison was applied")
 	}
 	if fatal.Load() != "poisoned" || f.text() != "good" {
-		t.Errorf("fatal %v, applied %q", fatal.Load(), f.text())
+		t.Errorf("fatal %v, applied %q, want poisoned and only the good entry", fatal.Load(), f.text())
 	}
 	if err := n.Snapshot(); err == nil {
 		t.Error("a snapshot was written after the poison")
@@ -369,7 +367,7 @@ func (s *slowStore) StoreLogs(logs []*raft.Log) error {
 
 // A write that hangs ends the process at its deadline, while it still hangs, and no later write begins; one that fails
 // ends it at once.
-func TestDiskHangs(t *testing.T) {
+func TestHangingOrFailedWriteIsFatal(t *testing.T) {
 	t.Parallel()
 	fatal := make(chan error, 2)
 	s := &slowStore{logStore: nopStore{}, let: make(chan struct{})}
@@ -377,23 +375,23 @@ func TestDiskHangs(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- g.StoreLog(&raft.Log{Index: 1}) }()
 	if err := <-fatal; !strings.Contains(err.Error(), "did not answer") {
-		t.Fatal(err)
+		t.Fatalf("fatal error = %v, want \"did not answer\"", err)
 	}
 	if err := g.SetUint64([]byte("CurrentTerm"), 7); !errors.Is(err, errDead) {
-		t.Fatalf("a write after the deadline: %v", err)
+		t.Fatalf("a write after the deadline: %v, want errDead", err)
 	}
 
 	close(s.let)
 	if err := <-done; !errors.Is(err, errDead) {
-		t.Fatalf("the late write reports %v", err)
+		t.Fatalf("the late write reports %v, want errDead", err)
 	}
 	s.err = errors.New("no space left on device")
 	g = &guardedStore{logStore: s, deadline: time.Minute, fatal: func(err error) { fatal <- err }}
 	if err := g.StoreLog(&raft.Log{Index: 1}); !errors.Is(err, errDead) {
-		t.Fatal(err)
+		t.Fatalf("StoreLog on a failing disk = %v, want errDead", err)
 	}
 	if err := <-fatal; !strings.Contains(err.Error(), "no space left") {
-		t.Fatal(err)
+		t.Fatalf("fatal error = %v, want \"no space left\"", err)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // Each letter is an agent, and the last healthy one is the leader.
-func TestPlanVoters(t *testing.T) {
+func TestVoterPlanPrefersHealthyAgents(t *testing.T) {
 	for _, c := range []struct{ name, voters, healthy, gone, spares, want string }{
 		{"five healthy voters", "abcde", "bcdea", "", "x", ""},
 		{"a short outage", "abcde", "bcda", "", "x", ""},

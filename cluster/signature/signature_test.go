@@ -27,7 +27,7 @@ const (
 	message = "a message\n"
 )
 
-// sshKeygen runs the real program in a folder.
+// sshKeygen runs the real program in a directory.
 func sshKeygen(t *testing.T, dir, stdin string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("ssh-keygen", args...)
@@ -41,8 +41,8 @@ func sshKeygen(t *testing.T, dir, stdin string, args ...string) string {
 	return string(out)
 }
 
-// What ssh-keygen signs is verified, for this message and namespace only, and the key has the fingerprint it shows.
-func TestSSHKeygen(t *testing.T) {
+// The key's fingerprint must also match ssh-keygen's.
+func TestSSHKeygenSignatureIsBoundToMessageAndNamespace(t *testing.T) {
 	t.Parallel()
 	for _, kind := range [][]string{
 		{"ed25519"}, {"ecdsa", "-b", "256"}, {"ecdsa", "-b", "384"}, {"ecdsa", "-b", "521"}, {"rsa", "-b", "3072"},
@@ -62,7 +62,7 @@ func TestSSHKeygen(t *testing.T) {
 
 			got, err := Verify(signed, space, message)
 			if err != nil || got.String() != want.String() {
-				t.Fatalf("verified by %v, %v", got, err)
+				t.Fatalf("Verify = %v, %v, want key %v", got, err, want)
 			}
 			if shown := sshKeygen(t, dir, "", "-l", "-f", "key.pub"); !strings.Contains(shown, " "+want.Fingerprint()+" ") {
 				t.Errorf("fingerprint %s, ssh-keygen shows %s", want.Fingerprint(), shown)
@@ -78,7 +78,7 @@ func TestSSHKeygen(t *testing.T) {
 				"two signatures":    second(Verify(signed+signed, space, message)),
 			} {
 				if err == nil {
-					t.Errorf("%s is verified", what)
+					t.Errorf("%s is verified, want an error", what)
 				}
 			}
 		})
@@ -134,8 +134,8 @@ func (k securityKey) Sign(_ io.Reader, data []byte) (*ssh.Signature, error) {
 	return &ssh.Signature{Format: ssh.KeyAlgoSKECDSA256, Blob: blob, Rest: counter}, err
 }
 
-// Security keys sign too, if they were touched. ssh-keygen agrees that these are such signatures.
-func TestSecurityKeys(t *testing.T) {
+// ssh-keygen confirms that the test's signatures are well formed.
+func TestSecurityKeysRequireTouch(t *testing.T) {
 	t.Parallel()
 	_, edKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -154,10 +154,10 @@ func TestSecurityKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		if known, err := ParseKey(got.String()); err != nil || known.String() != got.String() {
-			t.Errorf("%s is read as %v, %v", got, known, err)
+			t.Errorf("%s is read as %v, %v, want the same key", got, known, err)
 		}
 		if _, err := Verify(signed, space, "x"); err == nil {
-			t.Errorf("%s signs another message", got.Type())
+			t.Errorf("the %s signature is also valid for another message", got.Type())
 		}
 
 		dir := t.TempDir()
@@ -171,13 +171,12 @@ func TestSecurityKeys(t *testing.T) {
 		k.flags = 0
 		_, err = Verify(signtest.Sign(k, space, message), space, message)
 		if err == nil || !strings.Contains(err.Error(), "touched") {
-			t.Errorf("untouched: %v", err)
+			t.Errorf("untouched key: error = %v, want it to mention the touch", err)
 		}
 	}
 }
 
-// Keys that are weak, of another kind or written in another way are refused, each for its reason.
-func TestRefusedKeys(t *testing.T) {
+func TestWeakOrMalformedKeysAreRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	sshKeygen(t, dir, "", "-q", "-N", "", "-t", "rsa", "-b", "2048", "-f", "short")
@@ -202,7 +201,7 @@ func TestRefusedKeys(t *testing.T) {
 		"ssh-ed25519 ?":                "base64",
 	} {
 		if k, err := ParseKey(line); err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("%q is read as %v, %v", line, k, err)
+			t.Errorf("ParseKey(%q) = %v, %v, want an error with %q", line, k, err, why)
 		}
 	}
 	if _, err := ParseKey("ssh-ed25519 " + good + " with a comment"); err != nil {

@@ -18,8 +18,7 @@ func entryOf(t testing.TB, stamp Millis, c Command) []byte {
 	return b
 }
 
-// Every command comes back from its bytes, under its own number.
-func TestCommandNumbers(t *testing.T) {
+func TestCommandsRoundTripUnderFixedNumbers(t *testing.T) {
 	t.Parallel()
 	for n := range commands[1:] {
 		c := newCommand(uint16(n + 1))
@@ -31,13 +30,12 @@ func TestCommandNumbers(t *testing.T) {
 		}
 		e, err := Decode(entryOf(t, 5, c))
 		if err != nil || e.Op != "op" || e.Stamp != 5 || numberOf(e.Command) != uint16(n+1) {
-			t.Errorf("command %d comes back as %+v, %v", n+1, e, err)
+			t.Errorf("command %d decodes as %+v, %v, want it unchanged", n+1, e, err)
 		}
 	}
 }
 
-// Entries of logs that earlier versions wrote are read, and are still written so.
-func TestStoredEntries(t *testing.T) {
+func TestStoredEntriesKeepTheirEncoding(t *testing.T) {
 	t.Parallel()
 	for entry, want := range map[string]Command{
 		"\x05" + `{"by":"alice","id":3,"hash":"h"}`:                    &Approve{By: "alice", ID: 3, Hash: "h"},
@@ -50,10 +48,10 @@ func TestStoredEntries(t *testing.T) {
 		stored := "\x01\x00" + entry[:1] + "\x00\x00\x00\x00\x00\x00\x00\x05\x02op" + entry[1:]
 		e, err := Decode([]byte(stored))
 		if err != nil || !reflect.DeepEqual(e.Command, want) {
-			t.Errorf("%q is read as %+v, %v", stored, e.Command, err)
+			t.Errorf("Decode(%q) = %+v, %v, want %+v", stored, e.Command, err, want)
 		}
 		if b := entryOf(t, 5, want); string(b) != stored {
-			t.Errorf("%+v is written as %q, not %q", want, b, stored)
+			t.Errorf("%+v is written as %q, want %q", want, b, stored)
 		}
 	}
 }
@@ -75,7 +73,7 @@ func TestUnknownEntriesHalt(t *testing.T) {
 		_, err := s.Apply(1, entry)
 		var halt *Halt
 		if !errors.As(err, &halt) || !strings.Contains(err.Error(), what) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v, want a halt that names it", what, err)
 		}
 		if after, _ := s.Snapshot(); !bytes.Equal(before, after) {
 			t.Errorf("%s: the state changed", what)
@@ -83,8 +81,7 @@ func TestUnknownEntriesHalt(t *testing.T) {
 	}
 }
 
-// A snapshot that was tampered with is refused: the audit chain and the request hashes are verified before it is taken.
-func TestRestoreVerifies(t *testing.T) {
+func TestRestoreRejectsTamperedSnapshot(t *testing.T) {
 	t.Parallel()
 	s := New()
 	for i, c := range []Command{
@@ -120,7 +117,7 @@ func TestRestoreVerifies(t *testing.T) {
 			t.Fatalf("%s does not stand in the snapshot", change[0])
 		}
 		if _, err := Restore(bad); err == nil {
-			t.Errorf("%s for %s was restored", change[1], change[0])
+			t.Errorf("Restore accepted %s in place of %s", change[1], change[0])
 		}
 	}
 }
@@ -135,8 +132,8 @@ func mustEncode(t testing.TB, c Command) []byte {
 	return b
 }
 
-// The canonical bytes are fixed for ever: approvals given under one version must hold under the next.
-func TestCanonicalBytes(t *testing.T) {
+// Approvals given under one version must remain valid under the next.
+func TestCanonicalBytesNeverChange(t *testing.T) {
 	t.Parallel()
 	r := Request{
 		ID: 3, Kind: CreateInstance, Target: Target{Agent: "a1", SystemID: "7", Source: "shop", Name: "nq"}, Statement: "CREATE ...",

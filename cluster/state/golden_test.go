@@ -25,8 +25,7 @@ type golden struct {
 	now   Millis
 }
 
-// TestGolden runs every file of testdata: each transition and each refusal stands there as text.
-func TestGolden(t *testing.T) {
+func TestGoldenTransitionsAndRefusals(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.test")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no files: %v", err)
@@ -112,7 +111,7 @@ func (g *golden) compare() {
 		g.t.Fatal(err)
 	}
 	if !bytes.Equal(a, b) {
-		g.t.Fatalf("the twin differs:\n%s\n%s", a, b)
+		g.t.Fatalf("the snapshots of the two replicas differ:\n%s\n%s", a, b)
 	}
 	if g.twin, err = Restore(b); err != nil {
 		g.t.Fatal(err)

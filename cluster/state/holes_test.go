@@ -20,7 +20,7 @@ func (m *machine) decide(p *Propose) (id uint64) {
 	id = m.must(p).Request
 	for _, by := range []string{"alice", "bob"} {
 		if refusal := m.approve(by, id); refusal != nil {
-			m.t.Fatalf("%s: %v", by, refusal)
+			m.t.Fatalf("the approval by %s was refused: %v", by, refusal)
 		}
 	}
 	return id
@@ -59,7 +59,7 @@ func TestOnePersonCannotFillBothAccounts(t *testing.T) {
 	m.decide(member(AddMember, "data", "alice_at_home", "alice"))
 	id := m.must(proposal("bob", 1)).Request
 	if refusal := m.approve("alice", id); refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the approval was refused: %v", refusal)
 	}
 	m.refused(m.approve("alice_at_home", id), `"alice" has approved request`)
 	m.in(id, Pending)
@@ -87,7 +87,7 @@ func TestNobodyForcesAnApproval(t *testing.T) {
 	m.refused(m.approve("analyst", id), "may not approve")
 	m.refused(m.do(&Claim{ID: id, Agent: "a"}).Refusal, "is PENDING")
 	if r := m.in(id, Pending); len(r.Approvals) != 0 {
-		t.Fatalf("approvals %+v", r.Approvals)
+		t.Fatalf("approvals %+v, want none", r.Approvals)
 	}
 }
 
@@ -97,16 +97,16 @@ func TestDoubleClickIsOneApproval(t *testing.T) {
 	m := newMachine(t)
 	id := m.must(proposal("alice", 1)).Request
 	if refusal := m.approve("alice", id); refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the approval was refused: %v", refusal)
 	}
 	m.refused(m.approve("alice", id), `"alice" has approved request 1 already`)
 	if r := m.in(id, Pending); len(r.ActiveApprovals()) != 1 {
-		t.Fatalf("approvals %+v", r.Approvals)
+		t.Fatalf("approvals %+v, want one active approval", r.Approvals)
 	}
 }
 
-// GitLab, Kviklet and bytebase had moments in which an approval stood for a text that was edited after it. Here, another
-// text is another request.
+// GitLab, Kviklet and bytebase had moments in which an approval stood for a text that was edited after it. Here,
+// another text is another request.
 func TestApprovalHoldsForOneTextOnly(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -141,7 +141,7 @@ func TestApprovalsEndWithTheMembership(t *testing.T) {
 		id := m.must(proposal("alice", 1)).Request
 		for _, by := range []string{"amy", other} {
 			if refusal := m.approve(by, id); refusal != nil {
-				t.Fatal(refusal)
+				t.Fatalf("the approval was refused: %v", refusal)
 			}
 		}
 		m.in(id, Approved)
@@ -163,7 +163,7 @@ func TestApprovedWorkIsDoneOnce(t *testing.T) {
 	once := m.s.Instances()
 	m.must(&Complete{Hold: done}) // the answer to the first report was lost
 	if again := m.s.Instances(); len(again) != 1 || again[0] != once[0] {
-		t.Fatalf("reported twice: %+v, then %+v", once, again)
+		t.Fatalf("a repeated report changed the instances from %+v to %+v", once, again)
 	}
 	m.refused(m.do(&Claim{ID: id, Agent: "a"}).Refusal, "is EXECUTED")
 }
@@ -187,7 +187,7 @@ func TestSilenceIsNoApproval(t *testing.T) {
 	m := newMachine(t)
 	id := m.must(proposal("alice", 1)).Request
 	if refusal := m.approve("alice", id); refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the approval was refused: %v", refusal)
 	}
 	m.now = m.in(id, Pending).ExpiresAt
 	m.must(&Tick{})
@@ -203,7 +203,7 @@ func TestTimeDoesNotGoBack(t *testing.T) {
 	m.now -= 3600_000
 	m.must(&Tick{})
 	if now := m.s.Clock(); now != before {
-		t.Fatalf("the time was %d and is %d", before, now)
+		t.Fatalf("the clock moved from %d to %d, want no change", before, now)
 	}
 }
 
@@ -227,8 +227,7 @@ func TestClaimTrustsNothing(t *testing.T) {
 	}
 }
 
-// A snapshot is written while commands are applied: what they change must not get into it.
-func TestSnapshotStandsStill(t *testing.T) {
+func TestSnapshotExcludesLaterCommands(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	id := m.decide(proposal("alice", 1))
@@ -240,6 +239,6 @@ func TestSnapshotStandsStill(t *testing.T) {
 	m.must(&Revoke{By: "bob", ID: id})
 	m.must(&Freeze{By: "bob"})
 	if after, err := still.Snapshot(); err != nil || string(before) != string(after) {
-		t.Fatalf("%v\n%s\n%s", err, before, after)
+		t.Fatalf("later commands changed the snapshot (error: %v):\n%s\n%s", err, before, after)
 	}
 }

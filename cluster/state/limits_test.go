@@ -46,7 +46,7 @@ func (m *machine) must(c Command) Result {
 	m.t.Helper()
 	res := m.do(c)
 	if res.Refusal != nil {
-		m.t.Fatalf("%T: %v", c, res.Refusal)
+		m.t.Fatalf("%T was refused: %v", c, res.Refusal)
 	}
 	return res
 }
@@ -60,8 +60,7 @@ func proposal(by string, n int) *Propose {
 		Nonce: strings.Repeat("0", 32)}
 }
 
-// However much reading logins have open, members can propose; and whatever anybody has open, they can propose UNFREEZE.
-func TestReadersHoldUpNobody(t *testing.T) {
+func TestOpenRequestsBlockNeitherMembersNorUnfreeze(t *testing.T) {
 	t.Parallel()
 	readers := []string{"r1", "r2", "r3", "r4", "r5", "r6"}
 	m := newMachine(t, readers...)
@@ -72,13 +71,13 @@ func TestReadersHoldUpNobody(t *testing.T) {
 		}
 	}
 	if res := m.do(proposal("r6", 1)); res.Refusal == nil || res.Refusal.Code != codeLimit {
-		t.Fatalf("a reading login beyond the limit: %+v", res)
+		t.Fatalf("a reader login beyond the limit: %+v, want SQLSTATE %s", res, codeLimit)
 	}
 	for n := range maxPerProposer {
 		m.must(proposal("alice", n+1))
 	}
 	if res := m.do(proposal("alice", 99)); res.Refusal == nil || res.Refusal.Code != codeLimit {
-		t.Fatalf("a member beyond the limit: %+v", res)
+		t.Fatalf("a member beyond the limit: %+v, want SQLSTATE %s", res, codeLimit)
 	}
 	m.must(&Freeze{By: "bob"})
 	m.must(proposal("alice", 0))
@@ -95,7 +94,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 	}
 
 	if n := len(m.s.d.Ops); n > maxOps+1 {
-		t.Fatalf("%d operation ids are kept", n)
+		t.Fatalf("%d operation ids are kept, want at most %d", n, maxOps+1)
 	}
 	b, err := m.s.Snapshot()
 	if err != nil {
@@ -116,8 +115,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 	}
 }
 
-// A proposal that would be refused is refused before it is written; a repeated one is let through to its first outcome.
-func TestAdmit(t *testing.T) {
+func TestAdmitRefusesBeforeWritingButPassesRepeats(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "r")
 	m.must(&LimitLogins{})
@@ -125,7 +123,7 @@ func TestAdmit(t *testing.T) {
 		proposal("nobody", 1), proposal("r", 0), &Approve{By: "alice", ID: 1, Hash: strings.Repeat("x", 1<<20)},
 	} {
 		if m.s.Admit(Envelope{Op: "new", Command: c}) == nil {
-			t.Errorf("%T is admitted", c)
+			t.Errorf("%T is admitted, want a refusal", c)
 		}
 	}
 	for n := range maxPerProposer {
@@ -140,7 +138,7 @@ func TestAdmit(t *testing.T) {
 
 // A state of version 1 has no field that version 1 does not know, until the first of the new commands is applied. Then
 // what is old moves into pages, and the snapshot becomes small.
-func TestStateOfVersion1(t *testing.T) {
+func TestVersion1StateStaysCompatibleUntilNewCommand(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	const decided = 3000
@@ -175,7 +173,7 @@ func TestStateOfVersion1(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p, err = DecodePage(text); err != nil || p.From != to || p.Check(p.To) != nil {
-			t.Fatalf("page %+v after %+v: %v", p.PageHead, to, err)
+			t.Fatalf("page %+v after %+v: %v, want a valid continuation", p.PageHead, to, err)
 		}
 		to, requests = p.To, requests+len(p.Requests)
 	}
@@ -185,12 +183,11 @@ func TestStateOfVersion1(t *testing.T) {
 		t.Errorf("%d of %d bytes are left, %d requests are archived: %v", len(now), len(old), requests, err)
 	}
 	if r, refusal := m.s.Request(open); refusal != nil || r.Phase != Pending {
-		t.Errorf("the open request: %+v %v", r, refusal)
+		t.Errorf("the open request: %+v %v, want PENDING", r, refusal)
 	}
 }
 
-// What a login has written, and operation ids, count as long as they would have when the time is set back.
-func TestLimitsWhenTimeIsSetBack(t *testing.T) {
+func TestLimitsExpireOnTimeAfterClockIsSetBack(t *testing.T) {
 	d := New().d
 	d.Clock, d.Limited = 100*day, true
 	x := &step{d: &d}
@@ -204,6 +201,6 @@ func TestLimitsWhenTimeIsSetBack(t *testing.T) {
 	d.Clock += day
 	d.forgetOps()
 	if len(d.Ops) != 0 || d.spent("analyst of a1") != 0 {
-		t.Errorf("a day later: %d operations, %d bytes", len(d.Ops), d.spent("analyst of a1"))
+		t.Errorf("a day later: %d operations, %d bytes, want none", len(d.Ops), d.spent("analyst of a1"))
 	}
 }

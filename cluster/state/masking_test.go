@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestMaskingRules holds that all agents of a primary share its decisions, that another primary can only mask more, and
+// All agents of a primary share its decisions, that another primary can only mask more, and
 // that OIDs of another primary never leave a column unmasked.
-func TestMaskingRules(t *testing.T) {
+func TestMaskingRulesOfOtherPrimariesOnlyMaskMore(t *testing.T) {
 	t.Parallel()
 	s := New()
 	primaries := map[string]string{"a": "1", "b": "1", "other": "2"}
@@ -49,7 +49,7 @@ func TestMaskingRules(t *testing.T) {
 	}{{"a", "1", shared}, {"b", "1", shared}, {"b", "upgraded", []MaskingRule{{"t.a", "mask", 0, 0, 2, true},
 		{"t.b", keep, 0, 0, 4, false}, {"t.c", "mask", 7, 3, 4, false}, {"t.d", "mask", 0, 0, 6, true}}}} {
 		if rules := s.MaskingRules(c.agent, c.primary, "shop"); !slices.Equal(rules, c.want) {
-			t.Errorf("agent %s of primary %s: %+v", c.agent, c.primary, rules)
+			t.Errorf("agent %s of primary %s: %+v, want %+v", c.agent, c.primary, rules, c.want)
 		}
 	}
 

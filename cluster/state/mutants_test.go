@@ -16,9 +16,10 @@ var mutants = flag.Bool("mutants", false, "try every fault of testdata/mutants.t
 // mutant is a fault in the rules.
 type mutant struct{ name, file, old, new string }
 
-// TestMutants shows that the tests would notice if a rule were wrong: each fault of testdata/mutants.txt is put into a
-// copy of its file, with which the tests must fail. Without -mutants it only checks that the faults still fit.
-func TestMutants(t *testing.T) {
+// TestMutantsAreDetected shows that the tests would notice if a rule were wrong: each fault of testdata/mutants.txt is
+// put into a copy of its file, with which the tests must fail. Without -mutants it only checks that the faults still
+// fit.
+func TestMutantsAreDetected(t *testing.T) {
 	t.Parallel()
 	for _, m := range readMutants(t) {
 		t.Run(m.name, func(t *testing.T) {
@@ -27,7 +28,7 @@ func TestMutants(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n := strings.Count(string(b), m.old); n != 1 {
-				t.Fatalf("%s has %d times, not once: %s", m.file, n, m.old)
+				t.Fatalf("%s contains this text %d times, want once: %s", m.file, n, m.old)
 			}
 			if *mutants {
 				t.Parallel()

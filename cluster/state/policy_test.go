@@ -75,7 +75,7 @@ func TestStandingApprovalEndsWithTheMembership(t *testing.T) {
 	m.allowed(member(DropMember, "data", "amy", ""))
 	id, refusal := m.fires(policy)
 	if refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the policy's run was refused: %v", refusal)
 	}
 	m.must(&Claim{ID: id, Agent: "a"})
 	m.must(&Fail{Hold: Hold{ID: id, Agent: "a", Fence: m.in(id, Executing).Fence}})
@@ -84,7 +84,7 @@ func TestStandingApprovalEndsWithTheMembership(t *testing.T) {
 	m.refused(refusal, `"bob" is no longer a member of account platform`)
 	m.in(id, Pending)
 	if p := m.s.Policies(); !strings.Contains(p[0].Waits, "bob") {
-		t.Errorf("the policy waits because %q", p[0].Waits)
+		t.Errorf("the policy waits because %q, want a reason that names bob", p[0].Waits)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestStandingApprovalIsSigned(t *testing.T) {
 	}
 	approved, refusal := m.fires(unsigned)
 	if refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the policy's run was refused: %v", refusal)
 	}
 	m.allowed(&Propose{By: "alice", Kind: RequireSignatures, Nonce: strings.Repeat("0", 32),
 		Args: map[string]string{ArgKeys: m.s.KeyList()}})
@@ -111,12 +111,12 @@ func TestStandingApprovalIsSigned(t *testing.T) {
 	signed := m.allowed(m.policyOf(AlterPolicy, map[string]string{ArgInstances: "5", ArgRuns: "5"}))
 	begun, refusal := m.fires(signed)
 	if refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the policy's run was refused: %v", refusal)
 	}
 	m.must(&Claim{ID: begun, Agent: "a"})
 	waiting, refusal := m.fires(signed)
 	if refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the policy's run was refused: %v", refusal)
 	}
 	spare := member(AddKey, "platform", "bob", "")
 	spare.Args[ArgKey] = publicKey("spare")
@@ -133,8 +133,7 @@ func TestStandingApprovalIsSigned(t *testing.T) {
 	}
 }
 
-// An agent acts upon a policy's run only if the policy itself is proven, and allows it.
-func TestProvenByPolicy(t *testing.T) {
+func TestPolicyRunRequiresVerifiedPolicy(t *testing.T) {
 	t.Parallel()
 	for what, tamper := range map[string]func(made, r *Request){
 		"":                              func(*Request, *Request) {},
@@ -152,7 +151,7 @@ func TestProvenByPolicy(t *testing.T) {
 		policy := m.allowed(m.policyOf(CreatePolicy, nil))
 		id, refusal := m.fires(policy)
 		if refusal != nil {
-			t.Fatal(refusal)
+			t.Fatalf("the policy's run was refused: %v", refusal)
 		}
 		m.must(&Claim{ID: id, Agent: "a"})
 		r := m.in(id, Executing)
@@ -161,7 +160,7 @@ func TestProvenByPolicy(t *testing.T) {
 		case what != "":
 			m.refused(refusal, what)
 		case refusal != nil:
-			t.Error(refusal)
+			t.Errorf("refusal = %v, want none", refusal)
 		}
 	}
 }
@@ -193,7 +192,7 @@ func TestPolicyIsNotArchived(t *testing.T) {
 	archive()
 	id, refusal := m.fires(policy)
 	if refusal != nil {
-		t.Fatal(refusal)
+		t.Fatalf("the policy's run was refused: %v", refusal)
 	}
 
 	m.must(&Claim{ID: id, Agent: "a"})
@@ -201,7 +200,7 @@ func TestPolicyIsNotArchived(t *testing.T) {
 	archive()
 	r := m.in(id, Executing)
 	if refusal := m.s.VerifyApprovals(&r); refusal != nil {
-		t.Errorf("without its policy: %v", refusal)
+		t.Errorf("VerifyApprovals without the policy = %v, want nil", refusal)
 	}
 	m.must(&Complete{Hold: Hold{ID: id, Agent: "a", Fence: r.Fence}})
 	archive()
@@ -221,8 +220,7 @@ func TestRecoveredPoliciesArePaused(t *testing.T) {
 	m.refused(refusal, "operator has paused it")
 }
 
-// TestRunsHaveAPlace has a policy run while its proposer has as many open requests as he may.
-func TestRunsHaveAPlace(t *testing.T) {
+func TestPolicyRunsIgnoreProposersRequestLimit(t *testing.T) {
 	t.Parallel()
 	for _, limited := range []bool{false, true} {
 		m := newMachine(t)
@@ -232,7 +230,7 @@ func TestRunsHaveAPlace(t *testing.T) {
 			m.must(proposal("alice", n+1))
 		}
 		if _, refusal := m.fires(policy); refusal != nil {
-			t.Error(refusal)
+			t.Errorf("the policy's run was refused: %v", refusal)
 		}
 		again := &Propose{By: "alice", Kind: CreateInstance, Statement: doBuild, Plan: builtPlan(nil),
 			Target: Target{Agent: "a", SystemID: "7", Source: "shop", Name: "y"}, Nonce: strings.Repeat("0", 32)}

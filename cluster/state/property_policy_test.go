@@ -124,8 +124,8 @@ func (w *world) checkRun(t *rapid.T, old, r Request) {
 	}
 }
 
-// checkForce demands of a policy that it is in force, that its approvals would count if they were given now, and that it
-// has not done too much.
+// checkForce demands of a policy that it is in force, that its approvals would count if they were given now, and that
+// it has not done too much.
 func (w *world) checkForce(t *rapid.T, made Request, p *watched) {
 	limit := func(arg string) int {
 		n, err := strconv.Atoi(made.Args[arg])

@@ -171,7 +171,7 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 	}
 
 	if r.Hash != HashOf(&r, "c") || (old.Hash != "" && old.Hash != r.Hash) {
-		t.Fatalf("request %d: the hash moved", r.ID)
+		t.Fatalf("request %d: the hash changed", r.ID)
 	}
 	if r.Fence != 0 {
 		if fence, claimed := w.claims[r.ID]; claimed && fence != r.Fence {
@@ -188,7 +188,7 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 		}
 		if r.Phase == Approved {
 			if len(r.ActiveApprovals()) != 2 {
-				t.Fatalf("request %d is approved by %v", r.ID, r.ActiveApprovals())
+				t.Fatalf("request %d is approved by %v, want two approvals", r.ID, r.ActiveApprovals())
 			}
 			break
 		}
@@ -243,7 +243,7 @@ func checkRevoked(t *rapid.T, c Command, old, r Request) {
 func checkQuorum(t *rapid.T, r Request) {
 	a := r.ActiveApprovals()
 	if len(a) != 2 || a[0].Account == a[1].Account || a[0].Person == a[1].Person || a[0].Hash != r.Hash || a[1].Hash != r.Hash {
-		t.Fatalf("request %d is %s with approvals %+v", r.ID, r.Phase, a)
+		t.Fatalf("request %d is %s with approvals %+v, want two accounts and people for its hash", r.ID, r.Phase, a)
 	}
 	if r.Fence == 0 || a[0].Index > r.Fence || a[1].Index > r.Fence {
 		t.Fatalf("request %d: approved at %d and %d, claimed at %d", r.ID, a[0].Index, a[1].Index, r.Fence)
@@ -493,7 +493,7 @@ func (w *world) checkTwin(t *rapid.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(a, b) {
-		t.Fatalf("the twin differs:\n%s\n%s", a, b)
+		t.Fatalf("the snapshots of the two replicas differ:\n%s\n%s", a, b)
 	}
 	if w.twin, err = Restore(b); err != nil {
 		t.Fatal(err)
@@ -503,9 +503,9 @@ func (w *world) checkTwin(t *rapid.T) {
 	}
 }
 
-// TestInvariants applies random commands and checks after each one what must always hold. It also makes sure that the
-// commands reach every phase: a property over states that never occur would prove nothing.
-func TestInvariants(t *testing.T) {
+// TestInvariantsHoldUnderRandomCommands applies random commands and checks after each one what must always hold. It
+// also makes sure that the commands reach every phase: a property over states that never occur would prove nothing.
+func TestInvariantsHoldUnderRandomCommands(t *testing.T) {
 	t.Parallel()
 	reached := map[Phase]int{}
 	rapid.Check(t, func(t *rapid.T) {

@@ -7,8 +7,7 @@ import (
 	"foreshadow/cluster/signature/signtest"
 )
 
-// An agent does not act upon a request into which somebody wrote an approval, whatever phase he gave it.
-func TestProven(t *testing.T) {
+func TestForgedApprovalsFailVerification(t *testing.T) {
 	t.Parallel()
 	s := New()
 	index := uint64(0)
@@ -16,7 +15,7 @@ func TestProven(t *testing.T) {
 		t.Helper()
 		index++
 		if res, err := s.Apply(index, mustEncode(t, c)); err != nil || res.Refusal != nil {
-			t.Fatalf("%+v: %v %v", c, res.Refusal, err)
+			t.Fatalf("Apply(%+v): refusal = %v, error = %v, want neither", c, res.Refusal, err)
 		}
 	}
 
@@ -29,7 +28,7 @@ func TestProven(t *testing.T) {
 		}
 		line, kind := s.ToSign(id, by)
 		if kind != "ssh-ed25519" {
-			t.Fatalf("%s has a key of type %q", by, kind)
+			t.Fatalf("%s has a key of type %q, want ssh-ed25519", by, kind)
 		}
 		do(&SignedApprove{a, signtest.Sign(signtest.Key(by), Namespace, line)})
 	}
@@ -74,13 +73,13 @@ func TestProven(t *testing.T) {
 		change(&r)
 		refusal := s.VerifyApprovals(&r)
 		if what == "" && refusal != nil || what != "" && (refusal == nil || !strings.Contains(refusal.Message, what)) {
-			t.Errorf("%q: %v", what, refusal)
+			t.Errorf("VerifyApprovals: want refusal %q, got %v", what, refusal)
 		}
 	}
 }
 
-// Agents that know no keys stop at fields that they do not know: none may come before the first key.
-func TestSnapshotWithoutKeys(t *testing.T) {
+// Agents that predate keys halt on unknown fields.
+func TestSnapshotOmitsKeyFieldsUntilFirstKey(t *testing.T) {
 	t.Parallel()
 	s := New()
 	for i, c := range []Command{
@@ -100,11 +99,11 @@ func TestSnapshotWithoutKeys(t *testing.T) {
 
 	b, err := s.Snapshot()
 	if err != nil || !strings.Contains(string(b), `"approvals"`) {
-		t.Fatalf("%s %v", b, err)
+		t.Fatalf("Snapshot = %s, %v, want approvals in it", b, err)
 	}
 	for _, field := range []string{`"keys"`, `"key"`, `"signed_since"`, `"signature"`} {
 		if strings.Contains(string(b), field) {
-			t.Errorf("the snapshot has %s", field)
+			t.Errorf("the snapshot has %s, want no field of keys", field)
 		}
 	}
 }

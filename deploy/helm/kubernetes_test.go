@@ -14,9 +14,10 @@ import (
 	"foreshadow/cluster/pace/pacetest"
 )
 
-// TestKubernetesInstall installs the values in ci/ with Helm 3 and 4 on a real API server, in namespaces that admit only
-// restricted pods. An upgrade keeps what was generated; what the manual says stays after uninstalling does.
-func TestKubernetesInstall(t *testing.T) {
+// TestKubernetesChartInstallsUpgradesAndUninstalls installs the values in ci/ with Helm 3 and 4 on a real API server,
+// in namespaces that admit only restricted pods. An upgrade keeps what was generated; what the manual says stays after
+// uninstalling does.
+func TestKubernetesChartInstallsUpgradesAndUninstalls(t *testing.T) {
 	plane := kubetest.Start(t)
 	t.Setenv("KUBECONFIG", plane.Kubeconfig)
 	for _, kind := range []string{"monitoring.coreos.com/ServiceMonitor", "monitoring.coreos.com/PrometheusRule", "cert-manager.io/Issuer", "cert-manager.io/Certificate"} {
@@ -128,7 +129,7 @@ func list(t *testing.T, plane *kubetest.ControlPlane, namespace, what string) ma
 		err = json.Unmarshal(text, &answer)
 	}
 	if err != nil || status != http.StatusOK {
-		t.Fatalf("list %s: %d %s %v", what, status, text, err)
+		t.Fatalf("list %s: %d %s %v, want status 200", what, status, text, err)
 	}
 	found := map[string]string{}
 	for _, item := range answer.Items {

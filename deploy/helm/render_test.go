@@ -45,9 +45,8 @@ func examples(t *testing.T) map[string]string {
 	return list
 }
 
-// TestTemplates has the agent's own code read the settings that the values in ci/ give, and compares all objects with
-// testdata/ for those values that differ most.
-func TestTemplates(t *testing.T) {
+// The values come from ci/. Only those that differ most have golden files.
+func TestTemplatesRenderValidSettingsAndGoldenObjects(t *testing.T) {
 	helm := binary(t)
 	for name, file := range examples(t) {
 		t.Run(name, func(t *testing.T) {
@@ -60,8 +59,7 @@ func TestTemplates(t *testing.T) {
 	}
 }
 
-// TestRefusals has wrong and missing values refused in words that help.
-func TestRefusals(t *testing.T) {
+func TestInvalidValuesAreRefusedWithAdvice(t *testing.T) {
 	helm := binary(t)
 	for values, want := range map[string]string{
 		"mode=sidecar,settings.instances.maxsize=1GB":          "maxsize",
@@ -103,7 +101,8 @@ func documents(t *testing.T, out string) (all []map[string]any) {
 	}
 }
 
-// stable writes objects in one order, without their labels, what is new each time, and the SQL that TestCopies compares.
+// stable writes objects in one order, without their labels, what is new each time, and the SQL that
+// TestCopiesInChartMatchOriginals compares.
 func stable(t *testing.T, objects []map[string]any) string {
 	t.Helper()
 	var texts []string
@@ -126,8 +125,7 @@ func stable(t *testing.T, objects []map[string]any) string {
 	return strings.Join(texts, "---\n")
 }
 
-// TestEmbedded has a chart that depends on this one put the agent into a pod of its own.
-func TestEmbedded(t *testing.T) {
+func TestParentChartCanEmbedSidecar(t *testing.T) {
 	helm, parent := binary(t), t.TempDir()
 	if err := os.CopyFS(filepath.Join(parent, "charts/foreshadow"), os.DirFS("foreshadow")); err != nil {
 		t.Fatal(err)
@@ -164,12 +162,11 @@ spec:
 	}
 	slices.Sort(kinds)
 	if !slices.Equal(kinds, []string{"ConfigMap", "Pod"}) {
-		t.Errorf("the charts make %v", kinds)
+		t.Errorf("rendered kinds = %v, want ConfigMap and Pod", kinds)
 	}
 }
 
-// TestGroup checks that all pods of a highly available cluster get the same slot and observe their own server.
-func TestGroup(t *testing.T) {
+func TestGroupPodsShareSlotAndObserveOwnServer(t *testing.T) {
 	values := "usersSecret=u,source.host=shop-rw,source.database=shop,source.secret=s,source.group=shop," +
 		"cluster.peers={shop-0=shop-0.pods:6545,shop-1=shop-1.pods:6545,shop-2=shop-2.pods:6545},"
 	for more, wanted := range map[string][]string{

@@ -19,9 +19,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the expected outputs, the tables of values and the chart's copies of files anew")
 
-// TestValues holds the table of values in the README to values.yaml, whose comments are its text, and the schema to its
-// keys.
-func TestValues(t *testing.T) {
+// The README's table is generated from the comments in values.yaml.
+func TestValuesMatchReadmeAndSchema(t *testing.T) {
 	t.Parallel()
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(read(t, "foreshadow/values.yaml")), &document); err != nil {
@@ -105,16 +104,16 @@ func table(t *testing.T, values *yaml.Node, prefix string, schema property) stri
 	return rows
 }
 
-// TestCopies compares the chart's copies of other files: a package of the chart has only what is in its folder.
-func TestCopies(t *testing.T) {
+// A packaged chart contains only the files in its directory.
+func TestCopiesInChartMatchOriginals(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"sql/role.sql", "sql/publication_trigger.sql", "monitoring/alerts.yaml", "monitoring/dashboard.json"} {
 		same(t, "foreshadow/files/"+filepath.Base(name), read(t, "../"+name))
 	}
 }
 
-// TestSnippets wants the same container in the snippets of all operators, but for names of volumes and places of files.
-func TestSnippets(t *testing.T) {
+// Only volume names and file paths may differ between operators.
+func TestSnippetsShareOneContainer(t *testing.T) {
 	t.Parallel()
 	found := map[string][]string{}
 	files, err := filepath.Glob("foreshadow/snippets/*.yaml")

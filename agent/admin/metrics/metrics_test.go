@@ -63,14 +63,13 @@ func scrape(t *testing.T) (all []scraped, problems []promlint.Problem) {
 	return all, problems
 }
 
-// TestMetrics holds the metrics to Prometheus's rules for names, to the golden list, since dashboards and alerts depend on
-// them, and to the manual's table; -rewrite writes both.
-func TestMetrics(t *testing.T) {
+// The names must also follow Prometheus's rules. -rewrite updates the list and the manual's table.
+func TestMetricsMatchGoldenListAndManual(t *testing.T) {
 	t.Parallel()
 	all, problems := scrape(t)
 	for _, p := range problems {
 		if renamed[p.Metric] == "" && strings.HasPrefix(p.Metric, "foreshadow_") {
-			t.Errorf("%s: %s", p.Metric, p.Text)
+			t.Errorf("metric %s breaks a naming rule: %s", p.Metric, p.Text)
 		}
 	}
 
@@ -96,8 +95,7 @@ func TestMetrics(t *testing.T) {
 		"\n| older name, still given | name |\n|---|---|\n"+older.String()+"<!-- end -->")
 }
 
-// TestFirstLimits holds that the earliest date of a kind counts, and that good news is no limit.
-func TestFirstLimits(t *testing.T) {
+func TestFirstLimitsKeepEarliestDateAndIgnoreGoodNews(t *testing.T) {
 	t.Parallel()
 	at, got := time.Unix(1_800_000_000, 0), map[string]float64{}
 	firstLimits([]forecast.Limit{{Kind: "disk", P10: at.Add(time.Hour), P50: at.Add(time.Hour)}, {Kind: "disk", P10: at},

@@ -50,8 +50,7 @@ func checkQuery(t *testing.T, all []scraped, where, query string) {
 	}
 }
 
-// TestAlerts wants every alert to ask for what an agent has, and to have its heading in the manual.
-func TestAlerts(t *testing.T) {
+func TestAlertsUseExistingMetricsAndAreDocumented(t *testing.T) {
 	t.Parallel()
 	var file struct {
 		Groups []struct {
@@ -87,7 +86,7 @@ func TestAlerts(t *testing.T) {
 			}
 			delete(headings, r.Alert)
 			if want := "docs/alerts.md#" + strings.ToLower(r.Alert); r.Annotations["runbook_url"] != want {
-				t.Errorf("%s: the runbook is %q, not %q", r.Alert, r.Annotations["runbook_url"], want)
+				t.Errorf("%s: the runbook is %q, want %q", r.Alert, r.Annotations["runbook_url"], want)
 			}
 			if r.For == "" || r.Annotations["summary"] == "" || r.Annotations["description"] == "" ||
 				!slices.Contains([]string{"critical", "warning"}, r.Labels["severity"]) {
@@ -100,8 +99,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestDashboard wants every panel of the dashboard to ask for what an agent has, and to say what it shows.
-func TestDashboard(t *testing.T) {
+func TestDashboardPanelsUseExistingMetricsAndAreDescribed(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../../deploy/monitoring/dashboard.json")
 	if err != nil {
@@ -132,7 +130,7 @@ func TestDashboard(t *testing.T) {
 			for y := range p.GridPos.H {
 				at := place{X: p.GridPos.X + x, Y: p.GridPos.Y + y}
 				if taken[at] != "" || at.X >= 24 {
-					t.Fatalf("%q lies on %q or outside", p.Title, taken[at])
+					t.Fatalf("panel %q overlaps %q or is outside the grid", p.Title, taken[at])
 				}
 				taken[at] = p.Title
 			}

@@ -91,7 +91,7 @@ func numbers(t *testing.T, lines []string) (n uint64) {
 		}
 		if e.Seq > n+1 || e.Agent != "a1" || e.Time != "2027-01-15T08:00:00.000Z" ||
 			!strings.HasPrefix(e.Detail, "line 1\nline 2 \x1b") {
-			t.Fatalf("after %d: %s", n, l)
+			t.Fatalf("entry after %d = %s, want no gap and the original agent, time and detail", n, l)
 		}
 		if strings.ContainsAny(l, "\n\x1b\u202e\U000e0041") || !strings.Contains(l, "ü") {
 			t.Fatalf("text that is more than text: %q", l)
@@ -114,8 +114,8 @@ func linesOf(t *testing.T, file string) []string {
 	return strings.Split(text, "\n")
 }
 
-// TestFile rotates the file in both ways of logrotate, and restarts the agent.
-func TestFile(t *testing.T) {
+// Both methods of logrotate are used.
+func TestFileSurvivesRotationAndRestart(t *testing.T) {
 	t.Parallel()
 	dir, h := t.TempDir(), &history{}
 	o := Options{Dir: filepath.Join(dir, "own"), File: filepath.Join(dir, "audit.log"), Decisions: h}
@@ -131,7 +131,7 @@ func TestFile(t *testing.T) {
 	stop()
 	renamed, now := linesOf(t, o.File+".1"), linesOf(t, o.File)
 	if n := numbers(t, append(renamed, now...)); n != 255 || len(renamed) != 250 || len(now) != 5 {
-		t.Errorf("%d in %d and %d lines", n, len(renamed), len(now))
+		t.Errorf("got %d entries in %d and %d lines, want 255 in 250 and 5", n, len(renamed), len(now))
 	}
 
 	if err := os.WriteFile(o.File, []byte(`{"log":"decis`), 0o600); err != nil { // truncated, and cut by a full disk
@@ -141,13 +141,12 @@ func TestFile(t *testing.T) {
 	forwarder, _ = start(t, o)
 	pacetest.Eventually(t, "one is sent after a restart", func() bool { return forwarder.Behind() == 0 })
 	if got := linesOf(t, o.File); len(got) != 2 || !strings.Contains(got[1], `"seq":256,`) {
-		t.Errorf("after a restart: %q", got)
+		t.Errorf("lines after a restart = %q, want two, ending with entry 256", got)
 	}
 }
 
-// TestBegunAnew has an agent go on where an earlier version has stopped, and send the whole log of a governance that was
-// begun anew.
-func TestBegunAnew(t *testing.T) {
+// Before the reset, the agent resumes at an offset that an earlier version stored.
+func TestResetGovernanceIsForwardedFromStart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, File: filepath.Join(dir, "audit.log")}
@@ -166,13 +165,13 @@ func TestBegunAnew(t *testing.T) {
 		stop()
 		lines := linesOf(t, o.File)
 		if len(lines) != c.lines || !strings.Contains(lines[len(lines)-1], `"cluster":"`+c.cluster+`"`) {
-			t.Errorf("%d lines of the %s cluster: %q", len(lines), c.cluster, lines)
+			t.Errorf("%d lines of the %s cluster: %q, want %d lines", len(lines), c.cluster, lines, c.lines)
 		}
 	}
 }
 
-// TestWebhook has a server that fails every third time, sometimes after it has read the entry.
-func TestWebhook(t *testing.T) {
+// TestFlakyWebhookReceivesEveryEntry has a server that fails every third time, sometimes after it has read the entry.
+func TestFlakyWebhookReceivesEveryEntry(t *testing.T) {
 	t.Parallel()
 	h := &history{}
 	var mu sync.Mutex
@@ -199,12 +198,12 @@ func TestWebhook(t *testing.T) {
 	stop()
 	refused := `"actor":"mallory","action":"APPROVE","request":7`
 	if n := numbers(t, lines); n != 20 || !strings.Contains(strings.Join(lines, "\n"), refused) {
-		t.Errorf("%d: %q", n, lines)
+		t.Errorf("received %d entries: %q, want 20 and the refusal", n, lines)
 	}
 }
 
-// TestSyslog reads what comes by TCP and TLS, whose server is down at first, and what the host's own socket gets.
-func TestSyslog(t *testing.T) {
+// The TCP and TLS servers are down at first.
+func TestSyslogReceivesEntries(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewTLSServer(nil) // for its certificate
 	defer web.Close()
@@ -220,7 +219,7 @@ func TestSyslog(t *testing.T) {
 
 		s := forwarder.senders[0]
 		if _, err := s.round(t.Context()); err == nil || s.behind() != 3 {
-			t.Errorf("a server that is down: %v, %d behind", err, s.behind())
+			t.Errorf("a server that is down: %v, %d behind, want an error and 3 behind", err, s.behind())
 		}
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
@@ -246,7 +245,7 @@ func TestSyslog(t *testing.T) {
 			got <- string(b)
 		}()
 		if _, err := s.round(t.Context()); err != nil || s.behind() != 0 {
-			t.Fatalf("%s: %v, %d behind", scheme, err, s.behind())
+			t.Fatalf("%s: %v, %d behind, want 0 behind", scheme, err, s.behind())
 		}
 
 		var lines []string
@@ -258,13 +257,13 @@ func TestSyslog(t *testing.T) {
 			_, text, _ = strings.Cut(text, " ")
 			head, body, _ := strings.Cut(text[:size], " audit - ")
 			if !strings.HasPrefix(head, "<85>1 2027-01-15T08:00:00.000Z ") || len(strings.Fields(head)) != 5 {
-				t.Errorf("%s: %q", scheme, head)
+				t.Errorf("%s: syslog header = %q, want five fields with priority 85 and the entry's time", scheme, head)
 			}
 			lines, text = append(lines, body), text[size:]
 		}
 
 		if n := numbers(t, lines); n != 3 {
-			t.Errorf("%s: %d of 3 in %q", scheme, n, lines)
+			t.Errorf("%s: got %d entries in %q, want 3", scheme, n, lines)
 		}
 		h.grow(1)
 		soon, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -288,12 +287,12 @@ func TestSyslog(t *testing.T) {
 	n, _, err := c.ReadFrom(b)
 	if text := string(b[:n]); err != nil || !strings.HasPrefix(text, "<85>Jan 15 ") ||
 		!strings.Contains(text, `]: {"log":"decisions"`) {
-		t.Errorf("%q %v", text, err)
+		t.Errorf("datagram = %q, %v, want a decision in the local syslog format", text, err)
 	}
 }
 
-// TestRefusals floods the log, which must stay small, keep who else was refused, and never give a number twice.
-func TestRefusals(t *testing.T) {
+// Other logins' refusals must be kept, and no sequence number may be reused.
+func TestRefusalLogStaysSmallUnderFlood(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "own", "refusals.jsonl")
 	open := func() *Refusals {
@@ -312,11 +311,11 @@ func TestRefusals(t *testing.T) {
 	r.Add(at, Refusal{Actor: "alice", Action: "APPROVE"})
 	flood := r.List(0)
 	if n := len(flood); n != 8+13+2 || flood[n-3].Times != 1<<16 || flood[n-2].Times != 1 || flood[n-1].Times != 1 {
-		t.Errorf("%d refusals: %+v", n, flood)
+		t.Errorf("%d refusals: %+v, want 23, ending with the counts 65536, 1 and 1", n, flood)
 	}
 	r.Add(at.Add(time.Hour), Refusal{Action: SignIn})
 	if got := r.List(23); len(got) != 1 || got[0].Seq != 24 || got[0].Times != 1 {
-		t.Errorf("in the next hour: %+v", got)
+		t.Errorf("in the next hour: %+v, want only refusal 24, counted once", got)
 	}
 
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
@@ -328,19 +327,19 @@ func TestRefusals(t *testing.T) {
 	r = open()
 	r.Add(at, Refusal{Actor: "bob"})
 	if got := open().List(0); len(got) != 25 || got[24].Seq != 25 || got[24].Actor != "bob" {
-		t.Errorf("after a line was cut: %+v", got)
+		t.Errorf("after a line was cut: %+v, want 25 refusals, ending with bob's", got)
 	}
 }
 
-// TestAddresses refuses what is no address, without showing a URL, which can hold a token.
-func TestAddresses(t *testing.T) {
+// A URL can contain a token.
+func TestInvalidAddressErrorsHideURL(t *testing.T) {
 	t.Parallel()
 	for _, o := range []Options{{File: "audit.log"}, {Syslog: "udp://h:1"}, {Syslog: "tcp://h"}, {Syslog: "h:514"},
 		{Webhook: "token"}, {Webhook: "ftp://token"}, {Webhook: "http://token\x7f"}} {
 		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
 		if _, err := Open(o); err == nil || !strings.HasPrefix(err.Error(), "audit.") ||
 			strings.Contains(err.Error(), "token") {
-			t.Errorf("%+v: %v", o, err)
+			t.Errorf("Open(%+v) = %v, want an error that names the setting but not the URL", o, err)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (d *decisions) apply(c state.Command) {
 		d.t.Fatal(err)
 	}
 	if res, err := d.s.Apply(d.index, entry); err != nil || res.Refusal != nil {
-		d.t.Fatal(err, res.Refusal)
+		d.t.Fatalf("Apply: error = %v, refusal = %v, want neither", err, res.Refusal)
 	}
 }
 
@@ -180,8 +180,7 @@ func code(err error) int {
 	return 1
 }
 
-// TestLetters judges an export whose names have letters that the output has not.
-func TestLetters(t *testing.T) {
+func TestVerifierEscapesNamesOutsideOutputEncoding(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, file := newTestKey(t, "a1")
@@ -189,7 +188,7 @@ func TestLetters(t *testing.T) {
 	cmd := exec.Command("python3", "-B", "../../../deploy/evidence/verify_export.py", dir, "--key", file)
 	cmd.Env = append(os.Environ(), "PYTHONIOENCODING=ascii")
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.HasPrefix(string(out), `valid: snapshot '\u043c`) {
-		t.Errorf("%v %s", err, out)
+		t.Errorf("Python verifier: %v, %s, want valid with an escaped name", err, out)
 	}
 }
 
@@ -227,8 +226,8 @@ print(json.dumps(codes))`)
 	return codes
 }
 
-// TestKeys holds that only the keys of all who signed make an export valid, and that none makes it invalid either.
-func TestKeys(t *testing.T) {
+// Without a key, the result is inconclusive.
+func TestExportIsValidOnlyWithAllSignersKeys(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, file := newTestKey(t, "agent a+1")
@@ -261,9 +260,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// TestSignedApprovals holds that both verifiers find signed approvals in the audit log, also when one was revoked, and
-// miss one whose signature is another.
-func TestSignedApprovals(t *testing.T) {
+// A revoked approval is accepted, and a replaced signature is not.
+func TestVerifiersMatchSignedApprovalsToAuditLog(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	nonce := strings.Repeat("0", 32)
@@ -286,12 +284,12 @@ func TestSignedApprovals(t *testing.T) {
 	k, file := newTestKey(t, "agent a1")
 	good := asked{Dir: d.auditLog(t, k), Key: file}
 	if err, got := judge(good), python(t, []asked{good}); err != nil || got[0] != 0 {
-		t.Errorf("%v, and %d by the other verifier", err, got[0])
+		t.Errorf("Go verifier = %v, Python verifier = %d, want both valid", err, got[0])
 	}
 	r, _ = d.s.Request(2)
 	r.Approvals[1].Signature = r.Approvals[0].Signature
 	if err := checkRequest(&r, d.s.Audit(0), "c1"); code(err) != 1 {
-		t.Errorf("another signature: %v", err)
+		t.Errorf("replaced signature: error = %v, want invalid", err)
 	}
 }
 
@@ -334,9 +332,7 @@ var texts = [][2]string{
 	{`"rows":1`, `"rows":2`}, {`"kind":"snapshot"`, `"kind":"audit"`}, {`"kind":"audit"`, `"kind":"snapshot"`},
 }
 
-// TestMutations changes, cuts, drops, adds and exchanges what is in an export. Neither verifier may call any of it
-// valid.
-func TestMutations(t *testing.T) {
+func TestVerifiersRejectEveryMutation(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, file := newTestKey(t, "a1")
@@ -419,7 +415,7 @@ func TestMutations(t *testing.T) {
 	for i, c := range cases {
 		err := judge(c)
 		if valid := i == 0; valid != (err == nil) || valid != (got[i] == 0) {
-			t.Errorf("%s: %v, and %d by the other verifier", names[i], err, got[i])
+			t.Errorf("%s: Go verifier = %v, Python verifier = %d, want valid = %t", names[i], err, got[i], valid)
 		} else if code(err) != got[i] {
 			t.Logf("%s: %v, but %d by the other verifier", names[i], err, got[i])
 		}
@@ -452,8 +448,7 @@ func files(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// TestFolder holds that no name leads out of the data's folder and that no two share one.
-func TestFolder(t *testing.T) {
+func TestTableDirsAreUniqueAndStayInsideExport(t *testing.T) {
 	t.Parallel()
 	names := []string{"a", "A", "a.b", "..", ".", "/etc", `a\b`, "ä", "a%2e", strings.Repeat("ü", 31),
 		strings.Repeat("ü", 30) + "x", "a b\n", "~"}
@@ -464,21 +459,21 @@ func TestFolder(t *testing.T) {
 			base, ok := strings.CutPrefix(folder, "data/")
 			if !ok || strings.Trim(base, "abcdefghijklmnopqrstuvwxyz0123456789_-%.~ABCDEF") != "" ||
 				strings.HasPrefix(base, ".") || len(base) > 200 {
-				t.Errorf("%q.%q lies in %q", schema, name, folder)
+				t.Errorf("TableDir(%q, %q) = %q, want a short, plain name under data/", schema, name, folder)
 			}
 			if low := strings.ToLower(folder); seen[low] {
-				t.Errorf("%q.%q shares %q", schema, name, folder)
+				t.Errorf("TableDir(%q, %q) = %q, which another table also has", schema, name, folder)
 			} else {
 				seen[low] = true
 			}
 		}
 	}
 	if f := TableDir("public", "orders"); f != "data/public.orders" {
-		t.Error(f)
+		t.Errorf("TableDir = %q, want data/public.orders", f)
 	}
 }
 
-func TestCanonicalEscapes(t *testing.T) {
+func TestCanonicalJSONHasFixedEscapes(t *testing.T) {
 	t.Parallel()
 	got, err := Canonical(struct {
 		Z string `json:"z"`

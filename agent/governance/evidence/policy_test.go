@@ -170,9 +170,8 @@ func (d *decisions) interrupt() {
 	d.both("bob", state.Unfreeze, state.Target{}, nil)
 }
 
-// TestPolicies holds that a snapshot which a policy approved is valid if the policy allowed it and was in force by the
-// audit log, and that nothing of this is believed: the agent that exports here forges what it signs.
-func TestPolicies(t *testing.T) {
+// The policy must have allowed the snapshot and been in force. The exporting agent forges what it signs.
+func TestVerifiersCheckPolicyApprovalsAgainstAuditLog(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, file := newTestKey(t, "a1")

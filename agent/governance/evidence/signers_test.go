@@ -21,9 +21,8 @@ func sign(t *testing.T, dir, name string) string {
 	return signtest.Sign(signtest.Key(name), signatureNamespace, string(text)) + "\n"
 }
 
-// TestSigners puts signatures beside a checkpoint: right ones, and those that are missing, broken, of something else or
-// of somebody else. Both verifiers must judge them alike.
-func TestSigners(t *testing.T) {
+// The signatures are correct, missing, damaged, for another text, or by another person.
+func TestVerifiersAgreeOnCheckpointSignatures(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, key := newTestKey(t, "a1")
@@ -84,8 +83,7 @@ func TestSigners(t *testing.T) {
 	}
 }
 
-// TestAfter holds that an export continues the checkpoints of those before it, and none of a log that was rewritten.
-func TestAfter(t *testing.T) {
+func TestExportContinuesEarlierCheckpointsUnlessRewritten(t *testing.T) {
 	t.Parallel()
 	d, rewritten := decided(t), decided(t)
 	k, key := newTestKey(t, "a1")
@@ -135,8 +133,8 @@ func TestAfter(t *testing.T) {
 	}
 }
 
-// TestOpenSSH signs and verifies with nothing but ssh-keygen, as the manual says.
-func TestOpenSSH(t *testing.T) {
+// The commands are those of the manual.
+func TestSSHKeygenAloneSignsAndVerifies(t *testing.T) {
 	t.Parallel()
 	d := decided(t)
 	k, key := newTestKey(t, "a1")

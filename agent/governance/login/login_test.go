@@ -16,9 +16,8 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// TestReaders follows the users file: a password that a reader chose counts until his line changes, also after a
-// restart, and a file that cannot be read changes nothing.
-func TestReaders(t *testing.T) {
+// It also survives a restart and an unreadable file.
+func TestReaderPasswordLastsUntilUsersFileEntryChanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file, own := filepath.Join(dir, "users"), filepath.Join(dir, "passwords")
@@ -42,7 +41,7 @@ func TestReaders(t *testing.T) {
 	want := func(verifier string, reads bool) {
 		t.Helper()
 		if u, ok := r.find("ann"); ok != reads || ok && u.Verifier != verifier {
-			t.Errorf("ann reads %v, with %q", ok, u.Verifier)
+			t.Errorf("find(ann) = %v with verifier %q, want %v with %q", ok, u.Verifier, reads, verifier)
 		}
 	}
 
@@ -70,9 +69,8 @@ func TestReaders(t *testing.T) {
 	want("", false)
 }
 
-// TestHolders holds that only members who never had a role on the primary are admitted as approvers to instances, where
-// these read all rows.
-func TestHolders(t *testing.T) {
+// That role reads all rows of instances.
+func TestOnlyMembersWhoNeverHadRoleGetApproverRole(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "role-holders")
 	roles, failed := map[string]bool{}, errors.New("the mirror is not ready")
@@ -89,7 +87,7 @@ func TestHolders(t *testing.T) {
 	want := func(m state.Member, role string) {
 		t.Helper()
 		if got, err := r.role(m); got != role || !errors.Is(err, failed) {
-			t.Errorf("%s is %s: %v", m.Login, got, err)
+			t.Errorf("role of %s = %s, %v, want %s, %v", m.Login, got, err, role, failed)
 		}
 	}
 
@@ -106,8 +104,7 @@ func TestHolders(t *testing.T) {
 	want(ann, catalog.Approver)
 }
 
-// A server certificate that is renewed serves the next client, without a restart; half of it does not.
-func TestRenewedCertificate(t *testing.T) {
+func TestRenewedCertificateIsServedOnceComplete(t *testing.T) {
 	t.Parallel()
 	s := config.Server{DataDir: t.TempDir(), Listen: "127.0.0.1:1"}
 	c, err := TLSConfig(s)
@@ -138,8 +135,7 @@ func TestRenewedCertificate(t *testing.T) {
 	}
 }
 
-// A certificate is complained about from 30 days before its end.
-func TestCertificateFindings(t *testing.T) {
+func TestCertificateWarningBegins30DaysBeforeExpiry(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	cert, key := dir+"/server.crt", dir+"/server.key"
@@ -152,10 +148,10 @@ func TestCertificateFindings(t *testing.T) {
 	} {
 		got := strings.Join(CheckCertificates(end.Add(when), []string{cert}), "")
 		if !strings.Contains(got, want) || (want == "") != (got == "") {
-			t.Errorf("%s from the end: %q", when, got)
+			t.Errorf("findings %s from the expiry = %q, want %q", when, got, want)
 		}
 	}
 	if got := CheckCertificates(time.Now(), []string{key, dir + "/none"}); len(got) != 2 {
-		t.Errorf("files without a certificate: %q", got)
+		t.Errorf("files without a certificate: %q, want 2 findings", got)
 	}
 }

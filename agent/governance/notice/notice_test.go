@@ -94,9 +94,8 @@ func (h *hook) subjects(t *testing.T) string {
 	return strings.Join(out, ", ")
 }
 
-// A server that is down gets all notices in their order when it is back, once each. One that it always refuses keeps no
-// other one back, is dead in the end, and comes again after a restart, when the server may have been mended.
-func TestDelivery(t *testing.T) {
+// A notice that is always rejected blocks no other. It is marked dead, and retried after a restart.
+func TestNoticesArriveOnceAndInOrderAfterOutage(t *testing.T) {
 	t.Parallel()
 	calls := 0
 	h := &hook{answer: func(body string) int {
@@ -129,7 +128,7 @@ func TestDelivery(t *testing.T) {
 	s.retryLimit = 0
 	s.round(t.Context(), s.outlets[0])
 	if d := s.List()[1]; d.State != Dead || d.Tries < 2 || !strings.Contains(d.Error, "500") || s.Dead() != 1 {
-		t.Errorf("after a day: %+v", d)
+		t.Errorf("delivery after a day = %+v, want it dead after repeated status 500", d)
 	}
 
 	h.mu.Lock()
@@ -140,12 +139,12 @@ func TestDelivery(t *testing.T) {
 		return strings.HasPrefix(states(s, "webhook"), "poison sent")
 	})
 	if got := h.subjects(t); got != "b, c, d, e, poison" {
-		t.Errorf("arrived: %s", got)
+		t.Errorf("arrived: %s, want b, c, d, e, poison", got)
 	}
 }
 
-// A receiver that hangs delays neither another one nor the sender, and is still owed its notice after a stop.
-func TestHanging(t *testing.T) {
+// Its notices remain pending after the sender stops.
+func TestHangingReceiverDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	hangs := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-hangs }))
@@ -162,13 +161,12 @@ func TestHanging(t *testing.T) {
 	begun := time.Now()
 	stop()
 	if took := time.Since(begun); took > 5*time.Second || states(s, "webhook") != "0 waiting, 1 waiting, 2 waiting" {
-		t.Errorf("stopped after %v: %s", took, states(s, "webhook"))
+		t.Errorf("stopped after %v: %s, want a prompt stop with all three waiting", took, states(s, "webhook"))
 	}
 }
 
-// What was last said of an object is counted for an hour, and then told with the count. What changes is told at once,
-// also when it changes back, or wants another answer: the last thing that people read must be true.
-func TestRepeated(t *testing.T) {
+// Repeats are sent after an hour, with their count. The last notice that people read must always be true.
+func TestRepeatsAreCountedAndChangesSentAtOnce(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t, Options{Dir: t.TempDir()})
 	at := time.Now()
@@ -194,12 +192,11 @@ func TestRepeated(t *testing.T) {
 		got = append(got, fmt.Sprintf("%d %s %s %d", m.ID, m.Object, m.Subject, m.Times))
 	}
 	if want := "1 next ready 1,2 other ready 1,3 next not ready 1,4 next ready 1,5 other ready 30,6 other ready 1"; strings.Join(got, ",") != want || len(heard) > 0 || states(s, "listen") == "" {
-		t.Errorf("%q, and %d more", got, len(heard))
+		t.Errorf("notices = %q and %d more, want only %q", got, len(heard), want)
 	}
 }
 
-// What stands is told each time, however often that is, and keeps nothing else waiting.
-func TestStanding(t *testing.T) {
+func TestStandaloneNoticesAreNotRateLimited(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t, Options{Dir: t.TempDir(), Command: "true"})
 	want := ""
@@ -211,8 +208,8 @@ func TestStanding(t *testing.T) {
 	pacetest.Eventually(t, "all are told", func() bool { return states(s, "command") == want+"ends sent" })
 }
 
-// Who changes his mind all the time is told ten times an hour, and then only the last word, with a count.
-func TestFlapping(t *testing.T) {
+// After that, only the last notice is sent, with a count.
+func TestFlappingObjectIsLimitedToTenNoticesPerHour(t *testing.T) {
 	t.Parallel()
 	h := &hook{}
 	server := httptest.NewServer(h)
@@ -243,12 +240,12 @@ func TestFlapping(t *testing.T) {
 	defer h.mu.Unlock()
 	if last := h.bodies[len(h.bodies)-1]; len(h.bodies) != 13 || !strings.Contains(last, `"times":91,`) ||
 		!strings.Contains(last, `"subject":"ready"`) {
-		t.Errorf("%d arrived, at last %s", len(h.bodies), last)
+		t.Errorf("got %d notices ending with %s, want 13 ending with ready, counted 91 times", len(h.bodies), last)
 	}
 }
 
-// However long the texts, a client that listens gets valid JSON that PostgreSQL could carry, and no part of a statement.
-func TestHeard(t *testing.T) {
+// A statement is never truncated.
+func TestListenPayloadIsValidJSONWithinSizeLimit(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t, Options{Dir: t.TempDir()})
 	heard := s.Watch(t.Context())
@@ -259,13 +256,14 @@ func TestHeard(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &m); err != nil || len(text) >= 8000 || m.Subject == "" ||
 			m.Statement != long && m.Statement != fmt.Sprint("SELECT statement FROM foreshadow.notices WHERE notice = ", m.ID) &&
 				(m.Statement != "" || len(long) < maxSQLBytes) || strings.ContainsAny(text, "\x1b\n\u202e") {
-			t.Errorf("%d bytes, %v: %.200q", len(text), err, text)
+			t.Errorf("payload of %d bytes, %v: %.200q, want printable JSON under 8000 bytes without a partial statement",
+				len(text), err, text)
 		}
 	}
 }
 
-// Old notices and too many of them go, those first that wait for nobody; a file that is broken is left out.
-func TestKept(t *testing.T) {
+// A damaged file is skipped.
+func TestRetentionRemovesDeliveredNoticesFirst(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir()}
 	s, stop := start(t, o)
@@ -281,18 +279,17 @@ func TestKept(t *testing.T) {
 
 	files, _ := filepath.Glob(o.Dir + "/*.json")
 	if list := s.List(); len(list) != 20 || len(files) != 20 || list[0].Subject != "owed" || list[1].Subject != "n3" {
-		t.Errorf("%d notices in %d files: %+v", len(list), len(files), list[:2])
+		t.Errorf("%d notices in %d files: %+v, want 20, beginning with owed and n3", len(list), len(files), list[:2])
 	}
 	stop()
 	_ = os.WriteFile(files[10], []byte(`{"not`), 0o600)
 	s, _ = start(t, o)
 	if list := s.List(); len(list) != 19 || list[0].State != Dead || list[0].Subject != "owed" {
-		t.Errorf("%d notices after a restart: %+v", len(list), list[0])
+		t.Errorf("%d notices after a restart: %+v, want 19, beginning with the dead one", len(list), list[0])
 	}
 }
 
-// The news may be that the disk is full: it is told all the same, and written down when there is space.
-func TestFullDisk(t *testing.T) {
+func TestNoticeIsSentDespiteFullDisk(t *testing.T) {
 	t.Parallel()
 	h := &hook{}
 	server := httptest.NewServer(h)
@@ -316,13 +313,13 @@ func TestFullDisk(t *testing.T) {
 	pacetest.Eventually(t, "the next is told", func() bool { return states(s, "webhook") == "full sent, space sent" })
 	stop()
 	if s, _ = start(t, o); states(s, "webhook") != "space sent" || h.subjects(t) != "full, space" {
-		t.Errorf("after a restart: %s; told: %s", states(s, "webhook"), h.subjects(t))
+		t.Errorf("after a restart: stored %q and delivered %q, want \"space sent\" and \"full, space\"",
+			states(s, "webhook"), h.subjects(t))
 	}
 }
 
-// TestKill kills a process while it sends, again and again. Each notice that Send has taken arrives, in order; only one
-// whose answer was lost may come twice.
-func TestKill(t *testing.T) {
+// Notices arrive in order. Only one whose acknowledgment was lost may arrive twice.
+func TestKilledSenderLosesNoAcceptedNotice(t *testing.T) {
 	t.Parallel()
 	stored := func(s *Sender) int { // without the test notices for new receivers
 		return len(slices.DeleteFunc(s.List(), func(d Delivery) bool { return d.Topic == "notices" }))
@@ -339,7 +336,7 @@ func TestKill(t *testing.T) {
 	dir, taken := t.TempDir(), 0
 	for range 5 {
 		server := httptest.NewServer(h)
-		cmd := exec.Command(os.Args[0], "-test.run=^TestKill$")
+		cmd := exec.Command(os.Args[0], "-test.run=^TestKilledSenderLosesNoAcceptedNotice$")
 		cmd.Env = append(os.Environ(), "NOTICE_TEST_DIR="+dir, "NOTICE_TEST_URL="+server.URL)
 		out, err := cmd.StdoutPipe()
 		if err != nil || cmd.Start() != nil {
@@ -368,7 +365,7 @@ func TestKill(t *testing.T) {
 		} else if subject == fmt.Sprint(next-1) {
 			twice++
 		} else {
-			t.Fatalf("%s comes after %d", subject, next-1)
+			t.Fatalf("notice %s arrived after %d, want them in order", subject, next-1)
 		}
 	}
 	if next <= taken || next != stored(s) || twice > 5 {

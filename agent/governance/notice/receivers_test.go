@@ -33,8 +33,7 @@ func sample() *message {
 	return &message{ID: 7, Key: "KEY7", Agent: "shop-1", Times: 3, Notice: n}
 }
 
-// The signature is what OpenSSL computes from the headers, the body and the secret, also while there are two secrets.
-func TestSignature(t *testing.T) {
+func TestWebhookSignaturesMatchOpenSSL(t *testing.T) {
 	t.Parallel()
 	var header http.Header
 	var body []byte
@@ -54,7 +53,7 @@ func TestSignature(t *testing.T) {
 		t.Fatal(err)
 	}
 	if at := header.Get("webhook-timestamp"); at == "" || header.Get("webhook-id") != "KEY7" {
-		t.Errorf("%v", header)
+		t.Errorf("headers = %v, want a timestamp and the ID KEY7", header)
 	}
 
 	signatures := strings.Fields(header.Get("webhook-signature"))
@@ -63,30 +62,28 @@ func TestSignature(t *testing.T) {
 		cmd.Stdin = io.MultiReader(strings.NewReader("KEY7."+header.Get("webhook-timestamp")+"."), bytes.NewReader(body))
 		sum, err := cmd.Output()
 		if err != nil || len(signatures) != 2 || signatures[i] != "v1,"+base64.StdEncoding.EncodeToString(sum) {
-			t.Errorf("%q by %s: %v", signatures, secret, err)
+			t.Errorf("signatures = %q, want two, including OpenSSL's for %s (error: %v)", signatures, secret, err)
 		}
 	}
 
 	for _, text := range []string{"", "whsec_%"} {
 		_ = os.WriteFile(file, []byte(text), 0o600)
 		if _, err := newWebhook(Options{Webhook: server.URL, SecretFile: file}); err == nil {
-			t.Errorf("the secret %q is taken", text)
+			t.Errorf("the invalid secret %q was accepted", text)
 		}
 	}
 }
 
-// A chat shows users' words as code and finds nothing in them to act upon.
-func TestChat(t *testing.T) {
+func TestChatQuotesUserTextAsCode(t *testing.T) {
 	t.Parallel()
 	text := sample().chat()
 	if strings.ContainsAny(text, "<>\x1b\u202e") || strings.Count(text, "`") != 2+2+3*2+3+3 ||
 		!strings.HasPrefix(text, "`shop-1`, 2027-01-15 08:00 UTC: `policy x") || !strings.Contains(text, "fires` (3 times)\n`") {
-		t.Errorf("%q", text)
+		t.Errorf("chat text = %q, want user text escaped and quoted as code", text)
 	}
 }
 
-// A command gets what users wrote as text, on its input and in its environment.
-func TestCommand(t *testing.T) {
+func TestCommandReceivesUserTextAsData(t *testing.T) {
 	t.Parallel()
 	dir, m := t.TempDir(), sample()
 	c := command{`cd ` + dir + ` && cat > json && printf %s "$NOTICE_STATEMENT" > statement && printf %s "$NOTICE_AT" > at &&
@@ -98,20 +95,20 @@ func TestCommand(t *testing.T) {
 	statement, _ := os.ReadFile(dir + "/statement")
 	at, _ := os.ReadFile(dir + "/at")
 	if words, _ := os.ReadFile(dir + "/words"); len(words) == 0 || bytes.ContainsAny(words, "\x1b\u202e") {
-		t.Errorf("a terminal would act upon %q", words)
+		t.Errorf("environment text = %q, want it nonempty and without control characters", words)
 	}
 	var got message
 	if err := json.Unmarshal(text, &got); err != nil || got.Statement != m.Statement || string(statement) != m.Statement ||
 		string(at) != "2027-01-15T08:00:00Z" {
-		t.Errorf("%v %q %q %s", err, text, statement, at)
+		t.Errorf("command input: %v, %q, %q, %s, want the notice's statement and time", err, text, statement, at)
 	}
 	if files, _ := os.ReadDir(dir); len(files) != 4 {
-		t.Errorf("somebody's text was a command: %v", files)
+		t.Errorf("files = %v, want 4; user text may have been executed", files)
 	}
 }
 
-// A command ends in time with what it has started, and one that leaves a child behind has still succeeded.
-func TestCommandEnds(t *testing.T) {
+// A command that exits and leaves a child behind has still succeeded.
+func TestCommandTimeoutEndsItsChildren(t *testing.T) {
 	t.Parallel()
 	for text, fails := range map[string]string{
 		"sleep 600 & echo $! > $DIR/child; sleep 600": "longer than",
@@ -123,10 +120,10 @@ func TestCommandEnds(t *testing.T) {
 		err := c.take(t.Context(), sample())
 		slog.New(slog.NewTextHandler(log, nil)).Warn("it failed", "error", err)
 		if (err == nil) != (fails == "") || err != nil && !strings.Contains(err.Error(), fails) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("%s: %v, want error %q", text, err, fails)
 		}
 		if err != nil && (strings.Contains(err.Error(), "secret") || !strings.Contains(log.String(), "secret")) {
-			t.Errorf("%s: the log has %q", text, log)
+			t.Errorf("%s: the log has %q, want the command's output there and not in the error", text, log)
 		}
 
 		pid := 0
@@ -141,8 +138,7 @@ func TestCommandEnds(t *testing.T) {
 	}
 }
 
-// The host's sendmail gets a mail that others can read, in which users' words are no headers.
-func TestMail(t *testing.T) {
+func TestMailIsWellFormedAndResistsHeaderInjection(t *testing.T) {
 	t.Parallel()
 	dir, m := t.TempDir(), sample()
 	program := filepath.Join(dir, "sendmail")
@@ -162,11 +158,11 @@ func TestMail(t *testing.T) {
 	text, _ := os.ReadFile(dir + "/mail")
 	got, err := mail.ReadMessage(bytes.NewReader(text))
 	if err != nil || string(options) != "-t -i\n" {
-		t.Fatalf("%q %v:\n%s", options, err, text)
+		t.Fatalf("sendmail: options %q, error %v, want -t -i and a valid message:\n%s", options, err, text)
 	}
 	for line := range strings.Lines(string(text)) {
 		if len(line) > 100 || strings.Contains(line, "\r") {
-			t.Errorf("line %q", line)
+			t.Errorf("line = %q, want at most 100 bytes and no carriage return", line)
 		}
 	}
 
@@ -174,25 +170,26 @@ func TestMail(t *testing.T) {
 	subject, _ := new(mime.WordDecoder).DecodeHeader(got.Header.Get("Subject"))
 	if err != nil || len(to) != 2 || to[0].Name != "Jürgen Dba" || len(got.Header) != 8 ||
 		subject != "[foreshadow shop-1] "+post.Visible(m.Subject)+" (3 times)" {
-		t.Errorf("%v %v %q", err, got.Header, subject)
+		t.Errorf("mail: error %v, headers %v, subject %q, want 2 recipients, 8 headers and the notice's subject",
+			err, got.Header, subject)
 	}
 	if when, err := got.Header.Date(); err != nil || !when.Equal(m.At) || got.Header.Get("Auto-Submitted") != "auto-generated" {
-		t.Errorf("%v %v", when, err)
+		t.Errorf("date = %v, %v, want %v in an auto-generated mail", when, err, m.At)
 	}
 
 	body, err := io.ReadAll(quotedprintable.NewReader(got.Body))
 	if want := post.Visible(m.Statement); err != nil || !strings.HasSuffix(string(body), "\n\n"+want+"\n") {
-		t.Errorf("%v %q", err, body)
+		t.Errorf("mail: error %v, body %q, want it to end with %q", err, body, want)
 	}
 	for _, address := range []string{"ops", "a@b\nBcc: c@d", "a@b c@d"} {
 		if _, err := newMail(Options{Mail: address}); err == nil {
-			t.Errorf("the address %q is taken", address)
+			t.Errorf("the invalid address %q was accepted", address)
 		}
 	}
 }
 
-// Where no process may gain privileges, the host's mail server gets the mail, and the program where there is no server.
-func TestMailServer(t *testing.T) {
+// Without a server, it falls back to sendmail.
+func TestMailUsesLocalServerWithoutNewPrivileges(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -246,11 +243,11 @@ func TestMailServer(t *testing.T) {
 
 	text := <-said
 	if !strings.Contains(log.String(), "left@example.org: 550") {
-		t.Errorf("the log has %q", &log)
+		t.Errorf("the log has %q, want the rejected recipient", &log)
 	}
 	if !regexp.MustCompile(`^\nEHLO localhost\nMAIL FROM:<\w+@db1.example.org>\n`+
 		`RCPT TO:<left@example.org>\nRCPT TO:<dba@example.org>\nRCPT TO:<ops@example.org>\nDATA\nFrom: <\w+@db1.example.org>\nTo: `).MatchString(text) || !strings.Contains(text, "\na\n.\nb\n") {
-		t.Errorf("%s", text)
+		t.Errorf("SMTP session:\n%s\nwant three recipients and the whole body", text)
 	}
 	l.Close() // a process that another test is starting has the socket for a moment longer
 	pacetest.Eventually(t, "without a server the program's error is told", func() bool {

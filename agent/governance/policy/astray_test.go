@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// TestApprovedBefore has an approval count of which this agent did not hear in time: nobody is asked for another one.
-func TestApprovedBefore(t *testing.T) {
+func TestLateKnownApprovalIsNotRequestedAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -25,8 +24,7 @@ func TestApprovedBefore(t *testing.T) {
 	})
 }
 
-// TestClock has the host's clock put right, which was ahead when the policies ran last.
-func TestClock(t *testing.T) {
+func TestPoliciesContinueAfterClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -47,8 +45,7 @@ func TestClock(t *testing.T) {
 	})
 }
 
-// TestDamaged has files that cannot be read: the agent starts, and runs nothing twice.
-func TestDamaged(t *testing.T) {
+func TestDamagedFilesCauseNoRepeatedRun(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"1.json", progressFile} {
 		synctest.Test(t, func(t *testing.T) {
@@ -68,9 +65,8 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// TestBegunAnew has governance begin anew, whose first request has the number that the policy had before: neither its
-// runs nor its progress count.
-func TestBegunAnew(t *testing.T) {
+// The new policy's request has the same ID as the old one's.
+func TestResetGovernanceDiscardsRunsAndProgress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)

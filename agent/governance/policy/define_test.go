@@ -40,8 +40,7 @@ func defined(t testing.TB, st ast.CreatePolicy, now time.Time) (Definition, erro
 	return Define(in)
 }
 
-// TestDefaults shows what the shortest statements mean.
-func TestDefaults(t *testing.T) {
+func TestShortestStatementsGetDefaultLimits(t *testing.T) {
 	t.Parallel()
 	for sql, want := range map[string]string{
 		"WHEN LIMIT 'disk' REACHED WITHIN '30 days' DO CREATE PREDICTIVE INSTANCE next AT HORIZON '90 days'": `
@@ -80,12 +79,12 @@ func TestDefaults(t *testing.T) {
 			t.Errorf("%s:\n%s\nlacks\n%s", sql, text, envelope)
 		}
 		if again, err := Parse(string(text)); err != nil || !cmp.Equal(again, d) {
-			t.Errorf("%s is read back as %+v: %v", sql, again, err)
+			t.Errorf("%s is read back as %+v: %v, want %+v", sql, again, err, d)
 		}
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidDefinitionsAreRefused(t *testing.T) {
 	t.Parallel()
 	instance := "DO CREATE PREDICTIVE INSTANCE next"
 	for sql, want := range map[string]string{
@@ -124,18 +123,17 @@ func TestRefused(t *testing.T) {
 
 	for _, name := range []string{"disk\u200b", "disk ", "a\nb", strings.Repeat("a", 64)} {
 		if _, err := defined(t, ast.CreatePolicy{Name: name, Every: "@daily", Do: "NOTIFY"}, sunday); sqlerr.Code(err) != sqlerr.InvalidName {
-			t.Errorf("the name %q: %v", name, err)
+			t.Errorf("the name %q: %v, want SQLSTATE %s", name, err, sqlerr.InvalidName)
 		}
 	}
 
 	drop := ast.CreatePolicy{Every: "@daily", Do: "DROP PREDICTIVE INSTANCE a", Action: ast.DropInstance{Name: "a"}}
 	if _, err := defined(t, drop, sunday); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-		t.Errorf("a policy that drops: %v", err)
+		t.Errorf("a policy that drops: %v, want SQLSTATE 0A000", err)
 	}
 }
 
-// TestEnvelope holds what a policy's runs ask for against what was approved.
-func TestEnvelope(t *testing.T) {
+func TestEnvelopeCoversOnlyApprovedRuns(t *testing.T) {
 	t.Parallel()
 	d, err := define(t, "CREATE PREDICTIVE POLICY p EVERY '@weekly' WITH (max_size = '5GB') DO "+
 		"CREATE PREDICTIVE INSTANCE next", sunday)
@@ -152,13 +150,13 @@ func TestEnvelope(t *testing.T) {
 		r := state.Request{Kind: state.CreateInstance, Target: where, Statement: d.Do,
 			Plan: `{"masking":{"mode":"rules"},` + plan + `}`}
 		if refusal := state.Covers(&approved, &r); (refusal == nil) != covered {
-			t.Errorf("%s: %v", plan, refusal)
+			t.Errorf("Covers(%s) = %v, want covered = %t", plan, refusal, covered)
 		}
 	}
 }
 
-// TestMasked has a label taken from a column on the primary, by somebody who needs nobody for that: people are asked again.
-func TestMasked(t *testing.T) {
+// One person can remove a label on the primary without approval.
+func TestRemovedMaskingLabelRequiresNewApproval(t *testing.T) {
 	t.Parallel()
 	d, err := define(t, "CREATE PREDICTIVE POLICY p EVERY '@weekly' DO CREATE PREDICTIVE INSTANCE next", sunday)
 	if err != nil {
@@ -178,7 +176,7 @@ func TestMasked(t *testing.T) {
 	} {
 		r := state.Request{Kind: state.CreateInstance, Statement: d.Do, Plan: plan}
 		if refusal := state.Covers(&approved, &r); (refusal == nil) != covered {
-			t.Errorf("%s: %v", plan, refusal)
+			t.Errorf("Covers(%s) = %v, want covered = %t", plan, refusal, covered)
 		}
 	}
 
@@ -190,8 +188,7 @@ func TestMasked(t *testing.T) {
 	}
 }
 
-// TestMerge alters one policy step by step.
-func TestMerge(t *testing.T) {
+func TestAlterMergesIntoDefinition(t *testing.T) {
 	t.Parallel()
 	d, err := define(t, "CREATE PREDICTIVE POLICY p WHEN LIMIT 'disk' REACHED WITHIN '30 days' "+
 		"WITH (runs = 3, max_size = '5GB', pause = '1 day') DO CREATE PREDICTIVE INSTANCE next", sunday)
@@ -228,13 +225,12 @@ func TestMerge(t *testing.T) {
 			d, err = defined(t, whole, sunday.Add(2*day))
 		}
 		if err != nil || !c.check(d) {
-			t.Errorf("%s gives %+v: %v", c.sql, d, err)
+			t.Errorf("%s: definition = %+v, %v, want the change merged", c.sql, d, err)
 		}
 	}
 }
 
-// TestStatement shows what a run executes beyond the text that was approved.
-func TestStatement(t *testing.T) {
+func TestRunCompletesApprovedStatement(t *testing.T) {
 	t.Parallel()
 	for do, want := range map[string]ast.Statement{
 		"CREATE PREDICTIVE INSTANCE a WITH (ttl = '1 h')": ast.CreateInstance{Name: "a",
@@ -255,7 +251,7 @@ func TestStatement(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := d.Statement(sunday); err != nil || !cmp.Equal(got, want) {
-			t.Errorf("%s runs %+v: %v", do, got, err)
+			t.Errorf("%s runs %+v: %v, want %+v", do, got, err, want)
 		}
 	}
 }

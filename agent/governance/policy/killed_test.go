@@ -18,8 +18,7 @@ import (
 // killedAt has a process of this test stop in the middle of a run, before or after the run has made its request.
 const killedAt, killedDir = "FORESHADOW_TEST_KILLED_AT", "FORESHADOW_TEST_KILLED_DIR"
 
-// TestKilled kills an agent in the middle of a run. The next one does what was not done, and nothing twice.
-func TestKilled(t *testing.T) {
+func TestKilledRunIsFinishedWithoutRepeats(t *testing.T) {
 	if at := os.Getenv(killedAt); at != "" {
 		actAndWait(t, at, os.Getenv(killedDir))
 		return
@@ -40,7 +39,7 @@ func TestKilled(t *testing.T) {
 			s.approve("often EVERY '@hourly' WITH (runs = 9) DO " + want.do)
 			s.policies[0].Request.ChangedAt -= 3 * 3600_000 // so that runs were missed
 			s.keep(t)
-			agent := exec.Command(os.Args[0], "-test.run=^TestKilled$")
+			agent := exec.Command(os.Args[0], "-test.run=^TestKilledRunIsFinishedWithoutRepeats$")
 			agent.Env = append(os.Environ(), killedAt+"="+at, killedDir+"="+s.dir)
 			out, err := agent.StdoutPipe()
 			if err == nil {
@@ -50,7 +49,7 @@ func TestKilled(t *testing.T) {
 				t.Fatal(err)
 			}
 			if line, err := bufio.NewReader(out).ReadString('\n'); line != "acting\n" {
-				t.Errorf("%q: %v", line, err)
+				t.Errorf("child's output = %q, %v, want acting", line, err)
 			}
 			_ = agent.Process.Kill()
 			_ = agent.Wait()
@@ -62,12 +61,13 @@ func TestKilled(t *testing.T) {
 				return !r.Runs()[0].EndedAt.IsZero()
 			})
 			if runs := r.Runs(); len(runs) != 1 || runs[0].Outcome != want.outcome {
-				t.Errorf("there are the runs %+v", runs)
+				t.Errorf("runs = %+v, want one with outcome %v", runs, want.outcome)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if governed := want.outcome == Done; len(s.acted) != want.acted || governed != (len(s.requests) == 2) {
-				t.Errorf("acted %q, requests %+v", s.acted, s.requests)
+				t.Errorf("acted %q, requests %+v, want %d actions, and a run's request = %t",
+					s.acted, s.requests, want.acted, governed)
 			}
 		})
 	}

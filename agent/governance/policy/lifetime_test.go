@@ -9,9 +9,8 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// TestOutdated has a condition ask for a run, and cease to hold while nobody looks: the policy is paused, or the agent is
-// away.
-func TestOutdated(t *testing.T) {
+// The condition changes while the policy is paused or the agent is down.
+func TestPendingRunLapsesWhenConditionStopsHolding(t *testing.T) {
 	t.Parallel()
 	for _, away := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -51,8 +50,7 @@ func TestOutdated(t *testing.T) {
 	}
 }
 
-// TestEnds has people hear in time that a policy ends, unless they have just approved that.
-func TestEnds(t *testing.T) {
+func TestExpiryIsAnnouncedUnlessJustApproved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -73,8 +71,7 @@ func TestEnds(t *testing.T) {
 	})
 }
 
-// TestAltered has two people alter a policy that has acted, and make it anew.
-func TestAltered(t *testing.T) {
+func TestPolicyCanBeAlteredAndRecreatedAfterRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -94,9 +91,7 @@ func TestAltered(t *testing.T) {
 	})
 }
 
-// TestMissedInstance has an agent be away when a schedule builds its instance: the one that makes up for it is gone when
-// the schedule comes again, and hardly sooner.
-func TestMissedInstance(t *testing.T) {
+func TestCatchUpInstanceExpiresJustBeforeNextRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -119,8 +114,7 @@ func TestMissedInstance(t *testing.T) {
 	})
 }
 
-// TestLateInstance has people approve an instance of a schedule so late that it lives on when the next one is due.
-func TestLateInstance(t *testing.T) {
+func TestLateApprovedInstanceOverlapsNextRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -138,8 +132,7 @@ func TestLateInstance(t *testing.T) {
 	})
 }
 
-// TestCoinciding has two policies ask for the same at the same time.
-func TestCoinciding(t *testing.T) {
+func TestIdenticalSimultaneousRunIsSkipped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -150,7 +143,7 @@ func TestCoinciding(t *testing.T) {
 		time.Sleep(day + time.Hour) // 2 January was a Sunday
 		s.seen("acted", &s.acted, "02 00h day")
 		if runs := r.Runs(); len(runs) != 2 || runs[1].Outcome != Skipped || runs[1].Detail != "run 1, of policy day, did the same" {
-			t.Errorf("there are the runs %+v", runs)
+			t.Errorf("runs = %+v, want the second of two skipped as a duplicate", runs)
 		}
 	})
 }

@@ -243,7 +243,7 @@ func ahead(early, median time.Duration) func(time.Time) (condition.Finding, erro
 
 const disk = "disk WHEN LIMIT 'disk' REACHED WITHIN '30 days' DO CREATE PREDICTIVE INSTANCE next"
 
-func TestCondition(t *testing.T) {
+func TestConditionStartsRunWhenItBecomesTrue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { // it begins on 1 January 2000
 		s := newSite(t)
@@ -278,8 +278,7 @@ func TestCondition(t *testing.T) {
 	})
 }
 
-// TestPause has a condition come true again soon after a run.
-func TestPause(t *testing.T) {
+func TestRecurringConditionRespectsPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -301,8 +300,7 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// TestNameTaken has a condition come true again while the instance that it has made lives longer than the pause.
-func TestNameTaken(t *testing.T) {
+func TestRecurringConditionHandlesExistingInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -323,8 +321,7 @@ func TestNameTaken(t *testing.T) {
 	})
 }
 
-// TestNoData has forecasts fail, which is neither true nor false.
-func TestNoData(t *testing.T) {
+func TestFailedForecastIsNeitherTrueNorFalse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -350,7 +347,7 @@ func TestNoData(t *testing.T) {
 	})
 }
 
-func TestSchedule(t *testing.T) {
+func TestScheduleStartsRunsWhenDue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -387,8 +384,8 @@ func TestSchedule(t *testing.T) {
 	})
 }
 
-// TestOften has one policy run for weeks, minute by minute: another one still knows that it has no run left.
-func TestOften(t *testing.T) {
+// Another policy fills the journal by running every minute for weeks.
+func TestRunLimitSurvivesJournalTrimming(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -404,13 +401,12 @@ func TestOften(t *testing.T) {
 		r.mu.Unlock()
 		s.is(r, Ended, "1 runs are used up")
 		if n := len(r.Runs()); n != maxRuns+1 {
-			t.Errorf("%d runs are kept", n)
+			t.Errorf("%d runs are kept, want %d", n, maxRuns+1)
 		}
 	})
 }
 
-// TestFrozen has governance frozen for days: what makes requests begins afterwards, and people are told of the rest.
-func TestFrozen(t *testing.T) {
+func TestFreezeDefersRunsThatMakeRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -437,8 +433,7 @@ func TestFrozen(t *testing.T) {
 	})
 }
 
-// TestLastingError has runs fail before they have made a request. They use up nothing, and people hear of the first.
-func TestLastingError(t *testing.T) {
+func TestRepeatedFailuresUseNoRunsAndNotifyOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -460,8 +455,7 @@ func TestLastingError(t *testing.T) {
 	})
 }
 
-// TestVerdict has people hear of a rehearsal only when it ends in another way than the one before.
-func TestVerdict(t *testing.T) {
+func TestOnlyChangedVerdictsAreNotified(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -479,8 +473,7 @@ func TestVerdict(t *testing.T) {
 	})
 }
 
-// TestRequest follows requests that the standing approval does not cover.
-func TestRequest(t *testing.T) {
+func TestRunFollowsRequestOutsideStandingApproval(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -502,8 +495,7 @@ func TestRequest(t *testing.T) {
 	})
 }
 
-// TestStopped has people pause a policy, and the folder of its runs be away.
-func TestStopped(t *testing.T) {
+func TestPauseOrUnwritableJournalStopsRuns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
@@ -522,7 +514,7 @@ func TestStopped(t *testing.T) {
 		s.policies[0].Waits = "an approver has left"
 		s.mu.Unlock()
 		if message := r.Status()[0].Message; message != "it waits for its schedule" {
-			t.Errorf("a drill, which needs no approval, %s", message)
+			t.Errorf("status of the drill = %q, want it waiting for its schedule", message)
 		}
 
 		away := s.dir + ".away"
@@ -541,8 +533,7 @@ func TestStopped(t *testing.T) {
 	})
 }
 
-// TestResumed has people let a policy go on, while its agent is at work and while it is away.
-func TestResumed(t *testing.T) {
+func TestResumeWorksWhileAgentIsUpOrDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)

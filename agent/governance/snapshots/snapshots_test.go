@@ -55,7 +55,7 @@ func (s auditLog) apply(c state.Command) {
 		s.t.Fatal(err)
 	}
 	if res, err := s.Apply(s.Index()+1, entry); err != nil || res.Refusal != nil {
-		s.t.Fatal(err, res.Refusal)
+		s.t.Fatalf("Apply: error = %v, refusal = %v, want neither", err, res.Refusal)
 	}
 }
 
@@ -136,9 +136,8 @@ func newKeeper(t *testing.T, db *shadow.DB, logged io.Writer) *Keeper {
 	return k
 }
 
-// TestSnapshot holds that a snapshot keeps its rows while the past expires around it, that both verifiers take its
-// exports, that a cancelled one leaves nothing, and that the rows expire once it is dropped.
-func TestSnapshot(t *testing.T) {
+// Both verifiers must accept its exports, and a canceled export must leave no files.
+func TestSnapshotKeepsRowsUntilDropped(t *testing.T) {
 	t.Parallel()
 	db, s := stored(t), auditLog{state.New(), t}
 	var logged strings.Builder
@@ -147,16 +146,16 @@ func TestSnapshot(t *testing.T) {
 		{Login: "alice", Account: "a", Person: "alice"}, {Login: "bob", Account: "b", Person: "bob"}}})
 	plan, err := k.Plan(t.Context(), "shop", history.AsOf{LSN: 20}, nil)
 	if err != nil || len(plan.Tables) != 1 || len(plan.Excluded) != 0 {
-		t.Fatalf("%+v %v", plan, err)
+		t.Fatalf("Plan = %+v, %v, want one table and no exclusions", plan, err)
 	}
 
 	early := history.AsOf{Time: time.Now().Add(-time.Hour + 10*time.Second)} // of the copy, which no commit had followed
 	p, err := k.Plan(t.Context(), "shop", early, nil)
 	if err != nil || p.Source.Position != "0/A" || len(p.Tables) != 1 {
-		t.Errorf("%+v %v", p, err)
+		t.Errorf("Plan = %+v, %v, want one table at position 0/A", p, err)
 	}
 	if p, err := k.Plan(t.Context(), "shop", history.AsOf{Time: early.Time.Add(-time.Hour)}, nil); err == nil {
-		t.Errorf("before the history: %+v", p)
+		t.Errorf("Plan before the history = %+v, want an error", p)
 	}
 
 	r := s.approve(state.CreateSnapshot, plan)
@@ -165,7 +164,7 @@ func TestSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	if again, err := k.Create(t.Context(), r); again != receipt || err != nil {
-		t.Errorf("a second try: %s %v, not %s", again, err, receipt)
+		t.Errorf("a second try: %s %v, want %s", again, err, receipt)
 	}
 	r = s.complete(r, receipt)
 	expire := func() {
@@ -176,11 +175,11 @@ func TestSnapshot(t *testing.T) {
 
 	expire()
 	if line := verify(t, k, r); line != "public.../Orders equal 100" {
-		t.Error(line)
+		t.Errorf("verification = %q, want 100 equal rows", line)
 	}
 	checkExport(t, k, s, r)
 	if logged.Len() > 0 {
-		t.Errorf("it warns: %s", logged.String())
+		t.Errorf("log = %s, want no warning", logged.String())
 	}
 	if err := os.Remove(filepath.Join(k.o.Dir, "key")); err != nil {
 		t.Fatal(err)
@@ -192,7 +191,7 @@ func TestSnapshot(t *testing.T) {
 		}
 	}
 	if strings.Count(logged.String(), "a new key") != 1 {
-		t.Errorf("a new key: %s", logged.String())
+		t.Errorf("log = %s, want one warning about a new key", logged.String())
 	}
 
 	other := s.approve(state.DropSnapshot, DropPlan{Drop: "q4", Database: "shop", Request: r.ID})
@@ -202,13 +201,13 @@ func TestSnapshot(t *testing.T) {
 	expire()
 	_, err = k.Plan(t.Context(), "shop", history.AsOf{LSN: 20}, []uint32{7})
 	if sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("a dropped snapshot holds its rows: %v", err)
+		t.Errorf("reading a dropped snapshot: error = %v, want SQLSTATE 72000", err)
 	}
 }
 
-// TestRelabeled holds that a snapshot has the texts that it was made with: a label of an enum is renamed before and
-// twice after, and its old name given to another one. Governance that is begun anew holds none of it.
-func TestRelabeled(t *testing.T) {
+// A label is renamed before the snapshot and twice after it, and its old name is reused. A reset of governance releases
+// the snapshot.
+func TestSnapshotKeepsOriginalEnumLabels(t *testing.T) {
 	t.Parallel()
 	db, s := stored(t), auditLog{state.New(), t}
 	k := newKeeper(t, db, io.Discard)
@@ -258,7 +257,7 @@ func TestRelabeled(t *testing.T) {
 	relabel("opened", "done")
 	relabel("begun", "done", "open")
 	if line := verify(t, k, r); line != "public.t equal 2" {
-		t.Error(line)
+		t.Errorf("verification = %q, want 2 equal rows", line)
 	}
 	if err := k.Snapshot(t.Context(), s, "bob", r, "one", func(Line) error { return nil }); err != nil {
 		t.Error(err)
@@ -267,17 +266,16 @@ func TestRelabeled(t *testing.T) {
 	for _, held := range [][]uint64{{r.ID}, nil} {
 		n, err := Release(t.Context(), db, func() ([]uint64, error) { return held, nil })
 		if n != 1 || err != nil {
-			t.Errorf("%d snapshots are released but for %v: %v", n, held, err)
+			t.Errorf("released %d snapshots while keeping %v: %v, want 1", n, held, err)
 		}
 	}
 	r.Hash = "of a governance that was begun anew"
 	if again, err := k.Create(t.Context(), r); again == receipt || err != nil {
-		t.Errorf("another snapshot of this number: %v", err)
+		t.Errorf("Create with a reused request ID: error %v, receipt %v, want a new receipt", err, again)
 	}
 }
 
-// TestNoTables holds that a database without tables is not blamed on the time.
-func TestNoTables(t *testing.T) {
+func TestEmptyDatabaseErrorNamesMissingTables(t *testing.T) {
 	t.Parallel()
 	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -286,7 +284,7 @@ func TestNoTables(t *testing.T) {
 	defer db.Close()
 	_, err = newKeeper(t, db, io.Discard).Plan(t.Context(), "shop", history.AsOf{}, nil)
 	if err == nil || sqlerr.From(err).Message != `database "shop" has no captured tables` {
-		t.Error(err)
+		t.Errorf("error = %v, want \"no captured tables\"", err)
 	}
 }
 
@@ -305,11 +303,11 @@ func checkExport(t *testing.T, k *Keeper, s auditLog, r state.Request) {
 	t.Helper()
 	stop := errors.New("stop")
 	if err := k.Snapshot(t.Context(), s, "bob", r, "cut", func(Line) error { return stop }); !errors.Is(err, stop) {
-		t.Error(err)
+		t.Errorf("interrupted export: error = %v, want %v", err, stop)
 	}
 	for _, name := range []string{"", ".", "..", "a/b", "/a", ".a", "a\nb", strings.Repeat("a", 300)} {
 		if err := k.ExportAuditLog(t.Context(), s, "bob", name, nil); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-			t.Errorf("folder %q: %v", name, err)
+			t.Errorf("export to %q: error = %v, want SQLSTATE 22023", name, err)
 		}
 	}
 	if left, err := os.ReadDir(k.o.Exports); len(left) > 0 || err != nil {
@@ -321,10 +319,10 @@ func checkExport(t *testing.T, k *Keeper, s auditLog, r state.Request) {
 	err := errors.Join(k.Snapshot(t.Context(), s, "bob", r, "one", keep), k.Snapshot(t.Context(), s, "bob", r, "two", keep),
 		k.ExportAuditLog(t.Context(), s, "bob", "log", keep))
 	if err != nil || len(lines) != 5 {
-		t.Fatal(err, lines)
+		t.Fatalf("export: error = %v, lines = %v, want 5 lines", err, lines)
 	}
 	if err := k.ExportAuditLog(t.Context(), s, "bob", "log", keep); sqlerr.Code(err) != sqlerr.DuplicateObject {
-		t.Errorf("a folder that is there: %v", err)
+		t.Errorf("export to an existing directory: error = %v, want SQLSTATE 42710", err)
 	}
 
 	key, err := k.PublicKey()
@@ -360,7 +358,8 @@ func checkExport(t *testing.T, k *Keeper, s auditLog, r state.Request) {
 	}
 }
 
-// checkErasure holds that rows can be erased, that this is never passed over, and that the others must be as they were.
+// checkErasure checks that rows can be erased, that this is never passed over, and that the others must be as they
+// were.
 func checkErasure(t *testing.T, dir, key, file string) {
 	t.Helper()
 	left := func(folder string) (int64, error) { return Remaining(t.Context(), folder) }
@@ -369,30 +368,30 @@ func checkErasure(t *testing.T, dir, key, file string) {
 		n             int64
 	}{{"id", "7", 1}, {"Name", "0/14", 1}, {"Name", "nobody", 0}, {"id", "' OR true --", 0}} {
 		if n, err := Erase(t.Context(), dir, "public.../Orders", c.column, c.value); n != c.n || err != nil {
-			t.Errorf("%s = %s: %d rows erased, %v", c.column, c.value, n, err)
+			t.Errorf("%s = %s: %d rows erased, %v, want %d", c.column, c.value, n, err, c.n)
 		}
 	}
 
 	if _, err := Erase(t.Context(), dir, "public.orders", "id", "1"); sqlerr.Code(err) != sqlerr.UndefinedTable {
-		t.Error(err)
+		t.Errorf("Erase in an unknown table = %v, want SQLSTATE 42P01", err)
 	}
 	if _, err := Erase(t.Context(), dir, "public.../Orders", "ID", "1"); sqlerr.Code(err) != sqlerr.UndefinedColumn {
-		t.Error(err)
+		t.Errorf("Erase by an unknown column = %v, want SQLSTATE 42703", err)
 	}
 
 	_, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}})
 	if err == nil || !strings.Contains(err.Error(), "rows were erased") {
-		t.Errorf("an erasure is passed over: %v", err)
+		t.Errorf("Verify = %v, want an error about erased rows", err)
 	}
 	m, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}, Remaining: left})
 	if err != nil || m.Erased != 2 {
-		t.Fatalf("after an erasure: %v %v", m, err)
+		t.Fatalf("after an erasure: %v %v, want 2 erased rows", m, err)
 	}
 
 	script := filepath.Join(dir, evidence.VerifierFile)
 	out, _ := exec.Command("python3", "-B", script, dir, "--key", file).CombinedOutput()
 	if !strings.HasPrefix(string(out), "cannot judge: all is valid but for data/") {
-		t.Errorf("the other verifier: %s", out)
+		t.Errorf("Python verifier = %s, want \"cannot judge\"", out)
 	}
 
 	folder := filepath.Join(dir, filepath.FromSlash(m.Snapshot.Tables[0].Folder))
@@ -411,7 +410,7 @@ func checkErasure(t *testing.T, dir, key, file string) {
 				t.Fatal(err)
 			}
 			if _, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}, Remaining: left}); err == nil {
-				t.Errorf("%s, %s, is valid", name, what)
+				t.Errorf("%s, %s, is valid, want invalid", name, what)
 			}
 		}
 		if err := os.WriteFile(filepath.Join(folder, name), whole, 0o600); err != nil {
@@ -420,9 +419,8 @@ func checkErasure(t *testing.T, dir, key, file string) {
 	}
 }
 
-// TestPolicySnapshot holds that both verifiers take the export of a snapshot that a policy approved, also when the
-// policy was paused and resumed before, and dropped since.
-func TestPolicySnapshot(t *testing.T) {
+// The policy was also paused and resumed before the snapshot.
+func TestPolicySnapshotVerifiesAfterPolicyIsDropped(t *testing.T) {
 	t.Parallel()
 	db, s := stored(t), auditLog{state.New(), t}
 	k := newKeeper(t, db, io.Discard)

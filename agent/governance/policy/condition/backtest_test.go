@@ -41,13 +41,14 @@ func TestGrowthIntoALimitFiresOnceAndRightly(t *testing.T) {
 		fired := backtest(t, s, c)
 		if len(fired) != 1 || fired[0].Outcome != Right || fired[0].Reached.Sub(met).Abs() > 2*day ||
 			fired[0].At.Sub(met.Add(-28*day)).Abs() > 3*day {
-			t.Errorf("%s was met on %s: %+v", name, met.Format(time.DateOnly), fired)
+			t.Errorf("%s was met on %s: %+v, want one correct alarm about 28 days earlier",
+				name, met.Format(time.DateOnly), fired)
 		}
 	}
 }
 
 // On the agent's first day the past is known from the rows' creation dates, and later from what was stored on that day.
-func TestTheFirstDay(t *testing.T) {
+func TestFirstDayUsesRowCreationDates(t *testing.T) {
 	t.Parallel()
 	for name, first := range map[string]int{"today": 0, "50 days ago": 50} {
 		s := newStore()
@@ -81,8 +82,7 @@ func TestTheFirstDay(t *testing.T) {
 	}
 }
 
-// A table, and a load, that are younger than the time that is tested.
-func TestYoungSeries(t *testing.T) {
+func TestSeriesShorterThanBacktestStillFires(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.table(line(60, 40_000, 100)...)
@@ -91,7 +91,7 @@ func TestYoungSeries(t *testing.T) {
 		{Kind: kindLoad, Measure: "cpu", Value: "70 %"}} {
 		c.Within = 30 * day
 		if fired := backtest(t, s, c); len(fired) != 1 || fired[0].Outcome != Undecided {
-			t.Errorf("%s: %+v", c, fired)
+			t.Errorf("%s: %+v, want one undecided alarm", c, fired)
 		}
 	}
 	if _, _, err := s.evaluator(t).Backtest(t.Context(), Condition{Kind: kindVolume, Object: "public.lost", Value: "1 GB",
@@ -100,8 +100,7 @@ func TestYoungSeries(t *testing.T) {
 	}
 }
 
-// Alarms that what came afterwards refutes, or does not decide yet.
-func TestOutcomes(t *testing.T) {
+func TestLaterDataRefutesAlarmOrLeavesItUndecided(t *testing.T) {
 	t.Parallel()
 	grows := func(until int) *store { // by 100 rows a day, up to so many days ago
 		rows := line(300, 40_000, 100)
@@ -131,7 +130,7 @@ func TestOutcomes(t *testing.T) {
 	}
 	c.Value = "42000"
 	if fired := backtest(t, grows(0), c); len(fired) != 1 || fired[0].Outcome != Undecided {
-		t.Errorf("the limit comes in 20 days: %+v", fired)
+		t.Errorf("the limit comes in 20 days: %+v, want one undecided alarm", fired)
 	}
 }
 
@@ -151,7 +150,7 @@ func TestFlatSeriesNeverFire(t *testing.T) {
 		{Kind: kindLimit, Value: "cpu", Within: 60 * day},
 	} {
 		if fired := backtest(t, s, c); len(fired) > 0 {
-			t.Errorf("%+v fired %+v", c, fired)
+			t.Errorf("%+v fired %+v, want no alarm", c, fired)
 		}
 	}
 }
@@ -169,7 +168,7 @@ func TestNoiseDoesNotFlap(t *testing.T) {
 		s.table(rows...)
 		c := Condition{Kind: kindVolume, Object: "public.orders", Measure: "rows", Value: "37000", Within: 30 * day}
 		if fired := backtest(t, s, c); len(fired) != 1 || fired[0].Outcome != Right {
-			t.Errorf("seed %d: %+v", seed, fired)
+			t.Errorf("seed %d: %+v, want one correct alarm", seed, fired)
 		}
 	}
 }
@@ -238,7 +237,8 @@ func TestTheFutureIsNotRead(t *testing.T) {
 			}
 		}
 		if d := cmp.Diff(said[0], said[1]); d != "" || len(said[0]) < 20 {
-			t.Errorf("%+v on %d days, in another future: %s", c, len(said[0]), d)
+			t.Errorf("%+v on %d days, in another future: %s, want at least 20 days and no difference",
+				c, len(said[0]), d)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestParse(t *testing.T) {
+func TestParseValidatesConditions(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		ast.Condition
@@ -68,13 +68,12 @@ func TestParse(t *testing.T) {
 		}
 		var again Condition
 		if err := json.Unmarshal(text, &again); err != nil || again != got {
-			t.Errorf("%s: %s was read as %+v: %v", name, text, again, err)
+			t.Errorf("%s: %s was read as %+v: %v, want %+v", name, text, again, err, got)
 		}
 	}
 }
 
-// A condition is written as it was read.
-func TestString(t *testing.T) {
+func TestConditionPrintsAsWritten(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"LIMIT 'disk' REACHED WITHIN '30 days'", "LIMIT 'integer_key' OF 'public.a.id' REACHED WITHIN '30 days'",
@@ -97,7 +96,7 @@ func TestString(t *testing.T) {
 	}
 }
 
-func TestAmounts(t *testing.T) {
+func TestAmountsAreParsedWithUnits(t *testing.T) {
 	t.Parallel()
 	got := map[string]float64{}
 	for text, unit := range map[string]string{"500 GB": "bytes", "1.5tb": "bytes", "10 MB/s": "bytes/s", "4096": "bytes",
@@ -112,7 +111,7 @@ func TestAmounts(t *testing.T) {
 	want := map[string]float64{"500 GB": 500 << 30, "1.5tb": 3 << 39, "10 MB/s": 10 << 20, "4096": 4096, "80 %": 0.8,
 		"0.8": 0.8, "2000/s": 2000, "2000": 2000, "1e6": 1e6, "40 connections": 40}
 	if d := cmp.Diff(want, got); d != "" {
-		t.Error(d)
+		t.Errorf("amounts differ (-want +got):\n%s", d)
 	}
 	for want, v := range map[string]struct {
 		v    float64
@@ -120,7 +119,7 @@ func TestAmounts(t *testing.T) {
 	}{"500 GB": {500 << 30, "bytes"}, "1.5 TB/s": {3 << 39, "bytes/s"}, "12 bytes": {12, "bytes"}, "80 %": {0.8, "share"},
 		"2000/s": {2000, "1/s"}, "2147483647 ids": {1<<31 - 1, "ids"}, "0.25": {0.25, ""}} {
 		if got := amount(v.v, v.unit); got != want {
-			t.Errorf("%v %s is worded %q, not %q", v.v, v.unit, got, want)
+			t.Errorf("%v %s is worded %q, want %q", v.v, v.unit, got, want)
 		}
 	}
 }

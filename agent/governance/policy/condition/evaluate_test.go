@@ -37,7 +37,7 @@ func shop(days int) *store {
 	return s
 }
 
-func TestEvaluate(t *testing.T) {
+func TestEvaluateDatesEachKindOfCondition(t *testing.T) {
 	t.Parallel()
 	e := shop(100).evaluator(t)
 	for name, c := range map[string]struct {
@@ -68,7 +68,7 @@ func TestEvaluate(t *testing.T) {
 		}
 		if f.Object != c.object || math.Abs(days-c.days) > max(1.5, c.days/50) || !strings.Contains(f.Value, c.value) ||
 			!f.Median.IsZero() && (f.Early.IsZero() || f.Early.After(f.Median)) || !f.At.Equal(today) {
-			t.Errorf("%s: in %.1f days, %+v", name, days, f)
+			t.Errorf("%s: in %.1f days, %+v, want %s at %q in %v days", name, days, f, c.object, c.value, c.days)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestAgreesWithTheStoredRun(t *testing.T) {
 	}
 	for _, l := range s.run.Limits {
 		if l.Kind == "disk" && (!l.P50.Equal(disk.Median) || !l.P10.Equal(disk.Early)) {
-			t.Errorf("the disk: %+v, stored %+v", disk, l)
+			t.Errorf("disk forecast = %+v, want the dates of the stored %+v", disk, l)
 		}
 	}
 
@@ -109,7 +109,7 @@ func TestAgreesWithTheStoredRun(t *testing.T) {
 		}
 	}
 	if len(median) < 10 {
-		t.Errorf("%d points were stored", len(median))
+		t.Errorf("%d points were stored, want at least 10", len(median))
 	}
 }
 
@@ -140,18 +140,17 @@ func TestNotKnownIsAnError(t *testing.T) {
 	} {
 		f, err := c.Evaluate(t.Context(), c.Condition, c.at)
 		if err == nil || c.want != nil && !errors.Is(err, c.want) {
-			t.Errorf("%s: %+v, %v", name, f, err)
+			t.Errorf("%s: %+v, %v, want an error (%v)", name, f, err, c.want)
 		}
 	}
 
 	_, err := old.Evaluate(t.Context(), Condition{Kind: kindVolume, Object: "orders", Value: "1 GB", Within: day}, today)
 	if sqlerr.Code(err) != sqlerr.UndefinedTable {
-		t.Errorf("an unknown table: %v", err)
+		t.Errorf("an unknown table: %v, want SQLSTATE 42P01", err)
 	}
 }
 
-// A change that is careful from one day on, and dangerous from a later one.
-func TestRisk(t *testing.T) {
+func TestRiskConditionDatesEachVerdict(t *testing.T) {
 	t.Parallel()
 	first, second := today.Add(20*day), today.Add(50*day)
 	e := shop(100).evaluator(t)
@@ -174,7 +173,7 @@ func TestRisk(t *testing.T) {
 		c := Condition{Kind: kindRisk, Object: "CREATE INDEX ON orders (state)", Value: verdict, Within: 60 * day}
 		f, err := e.Evaluate(t.Context(), c, today)
 		if err != nil || !f.Early.Equal(want[0]) || !f.Median.Equal(want[1]) || !c.Holds(f) {
-			t.Errorf("%s: %+v, %v", verdict, f, err)
+			t.Errorf("%s: %+v, %v, want it to hold with the dates %v", verdict, f, err, want)
 		}
 		if f, err = e.Evaluate(t.Context(), c, today.Add(-time.Hour)); err != nil {
 			t.Errorf("an hour earlier: %+v, %v", f, err)
@@ -183,36 +182,36 @@ func TestRisk(t *testing.T) {
 
 	c := Condition{Kind: kindRisk, Object: "CREATE INDEX a ON orders (state)", Value: "careful", Within: day}
 	if f, err := e.Evaluate(t.Context(), c, today); err == nil {
-		t.Errorf("a change that fails is judged: %+v", f)
+		t.Errorf("forecast for a failing change = %+v, want an error", f)
 	}
 	e.o.Assess = func(context.Context, string, time.Duration) ([]Verdict, error) {
 		return []Verdict{{Verdict: "safe"}}, nil
 	}
 	if f, err := e.Evaluate(t.Context(), c, today.Add(day)); !errors.Is(err, ErrStale) {
-		t.Errorf("by forecasts of yesterday: %+v, %v", f, err)
+		t.Errorf("by forecasts of yesterday: %+v, %v, want ErrStale", f, err)
 	}
 	c.Within = maxWithin
 	if f, err := e.Evaluate(t.Context(), c, today); !errors.Is(err, ErrNoData) {
-		t.Errorf("beyond the forecasts: %+v, %v", f, err)
+		t.Errorf("beyond the forecasts: %+v, %v, want ErrNoData", f, err)
 	}
 }
 
-func TestPlanChanges(t *testing.T) {
+func TestPlanChangesAreCountedUpToHorizon(t *testing.T) {
 	t.Parallel()
 	e := New(Options{Flips: func(context.Context, string) ([]time.Time, time.Time, error) {
 		return []time.Time{today.Add(30 * day), today.Add(5 * day), today.Add(10 * day)}, today.Add(40 * day), nil
 	}})
 	c := Condition{Kind: kindPlanChanges, Object: "next", Value: "1", Within: 20 * day}
 	if f, err := e.Evaluate(t.Context(), c, today); err != nil || !f.Median.Equal(today.Add(10*day)) {
-		t.Errorf("the second change: %+v, %v", f, err)
+		t.Errorf("the second change: %+v, %v, want a median in 10 days", f, err)
 	}
 	c.Value = "3"
 	if f, err := e.Evaluate(t.Context(), c, today); err != nil || !f.Median.IsZero() {
-		t.Errorf("a fourth change: %+v, %v", f, err)
+		t.Errorf("a fourth change: %+v, %v, want no date", f, err)
 	}
 	c.Within = 60 * day
 	if f, err := e.Evaluate(t.Context(), c, today); !errors.Is(err, ErrNoData) {
-		t.Errorf("beyond the instance's horizon: %+v, %v", f, err)
+		t.Errorf("beyond the instance's horizon: %+v, %v, want ErrNoData", f, err)
 	}
 }
 

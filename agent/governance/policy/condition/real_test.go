@@ -11,8 +11,8 @@ import (
 	"foreshadow/forecast/forecasttest"
 )
 
-// TestAlarmsOnRealGrowth asks of real series how many alarms of a size 30 days ahead were right, and how many sizes were
-// reached without one.
+// TestAlarmsOnRealGrowth asks of real series how many alarms of a size 30 days ahead were right, and how many sizes
+// were reached without one.
 func TestAlarmsOnRealGrowth(t *testing.T) {
 	t.Parallel()
 	const every = 6 // 1 takes a minute

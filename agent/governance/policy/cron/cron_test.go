@@ -21,7 +21,7 @@ func zone(t testing.TB, name string) *time.Location {
 	return z
 }
 
-func TestNext(t *testing.T) {
+func TestNextFollowsCalendarAndTimeZone(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ schedule, zone, after, want string }{
 		{"@daily", "UTC", "2026-12-20T00:00:00Z", "2026-12-21T00:00Z 2026-12-22T00:00Z"},
@@ -60,7 +60,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidSchedulesAreRefusedWithHint(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"": "five fields", "* * * *": "five fields", "0 0 0 * * *": "five fields", "@reboot": "five fields",
@@ -73,13 +73,12 @@ func TestRefused(t *testing.T) {
 		_, err := Parse(text, time.UTC)
 		if e := sqlerr.From(err); err == nil || e.Code != sqlerr.InvalidParameterValue || e.Hint == "" ||
 			!strings.Contains(e.Message, want) {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("%q: %v, want 22023 with a hint and %q", text, err, want)
 		}
 	}
 }
 
-// TestAgainstMinutes compares Next with a clock that is watched minute by minute.
-func TestAgainstMinutes(t *testing.T) {
+func TestNextMatchesMinuteByMinuteSearch(t *testing.T) {
 	t.Parallel()
 	zones := []string{"UTC", "Europe/Berlin", "America/New_York", "America/Sao_Paulo", "Australia/Lord_Howe",
 		"Asia/Kathmandu", "Africa/Cairo", "America/Havana", "Antarctica/Troll", "Pacific/Apia"}
