@@ -30,7 +30,7 @@ func TestPromotedSuccessorStartsEvenIfAgentCannot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, state := range []string{"primary", "building"} { // also one that was promoted when it should be built anew
+	for _, state := range []string{"primary", "building"} { // also one that was promoted when it should be built again
 		if err := primary.Stop(t.Context()); err != nil { // with its host, whose present life the record does not name
 			t.Fatal(err)
 		}

@@ -215,7 +215,7 @@ func TestAgentCannotActForAnother(t *testing.T) {
 		t.Fatalf("reply = %s, want an unknown question", a)
 	}
 
-	// Who has just lost its disk knows nobody, and is still taken for the leader.
+	// An agent that has just lost its disk knows no peers, but they may still regard it as the leader.
 	a = c.nodes[rest[0]].link.serveRPC(wait(t), "agent-9", []byte(`{"ask":"apply"}`))
 	if string(a) != `{"outcome":{},"problem":"not_leader"}` {
 		t.Fatalf("reply = %s, want not_leader", a)

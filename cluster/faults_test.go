@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// client decides requests on whatever agents run, and remembers what it was told.
+// client decides requests on any running agent, and records the replies.
 type client struct {
 	name   string
 	login  string // who proposes
@@ -143,6 +144,8 @@ func TestRandomCrashesLoseNoDecision(t *testing.T) {
 // clients were told.
 func checkDecisions(t *testing.T, c *agents, clients []*client) {
 	t.Helper()
+	waitUntilSettled(t, c)
+
 	n := c.nodes["agent-1"]
 	for _, cl := range clients {
 		for id := range cl.done {
@@ -172,8 +175,12 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 			}
 		}
 	}
+}
 
-	pacetest.Eventually(t, "all agents have the same state", func() bool {
+// waitUntilSettled also waits for requests whose approval was committed without an acknowledgment.
+func waitUntilSettled(t *testing.T, c *agents) {
+	t.Helper()
+	pacetest.Eventually(t, "all agents have the same state, and no work is left", func() bool {
 		var first []byte
 		for _, n := range c.nodes {
 			b, err := readState(n.fsm, (*state.State).Copy).Snapshot()
@@ -187,6 +194,8 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 				return false
 			}
 		}
-		return true
+		return !slices.ContainsFunc(c.nodes["agent-1"].Local.Requests(), func(r state.Request) bool {
+			return r.Phase == state.Approved || r.Phase == state.Executing
+		})
 	})
 }

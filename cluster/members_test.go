@@ -114,7 +114,7 @@ func TestEmptyAgentsCannotOutvoteHistory(t *testing.T) {
 	c.start("agent-2")
 	c.start("agent-3")
 	c.start("agent-1")
-	for _, id := range []string{"agent-2", "agent-3"} { // they have heard of the history
+	for _, id := range []string{"agent-2", "agent-3"} { // they know that a history exists
 		pacetest.Eventually(t, "the agent has neither leader nor cluster", func() bool {
 			return c.nodes[id].link.raft.Leader() == "" && c.nodes[id].Local.ClusterID() == ""
 		})
@@ -173,7 +173,7 @@ func TestOtherHistoryIsKeptOut(t *testing.T) {
 	t.Run("recovered too", func(t *testing.T) { t.Parallel(); keptOut(t, "agent-1", "agent-2") })
 }
 
-// keptOut recovers copies of a cluster's history, and wants agent-1 and agent-2 not to come together.
+// keptOut recovers copies of a cluster's history, and checks that agent-1 and agent-2 stay apart.
 func keptOut(t *testing.T, recovered ...string) {
 	t.Helper()
 	c := startAgents(t, 3)
@@ -238,7 +238,7 @@ func TestHostIsReplacedWhileClusterRuns(t *testing.T) {
 	vote(t, c.nodes["agent-4"], 3)
 	c.agree(before)
 
-	// The new agent moves to another address: it alone is told by its settings.
+	// The new agent moves to another address, and only its own settings change.
 	c.stop["agent-4"]()
 	delete(c.nodes, "agent-4")
 	moved := freePeers(t, 1)[0].Addr
@@ -284,7 +284,7 @@ func TestNewStatementWaitsForLastUpgrade(t *testing.T) {
 
 	k := archiver{link: n.link, pages: n.fsm.pages}
 	wantCode(t, k.shrink(wait(t)), sqlerr.ObjectNotInState) // nor is anything moved that it does not know
-	propose(t, n, createRequest("analyst", "known", ""))    // what it knows goes on
+	propose(t, n, createRequest("analyst", "known", ""))    // older kinds of requests still work
 	if b, err := readState(n.fsm, (*state.State).Copy).Snapshot(); err != nil || strings.Contains(string(b), `"version"`) {
 		t.Errorf("release 1 could not read the snapshot %s %v", b, err)
 	}
@@ -364,7 +364,7 @@ func TestAgentReachesLeaderThroughPeer(t *testing.T) {
 	c.peers = append([]raftnode.Peer{}, peers...)
 	for i, p := range c.peers {
 		if p.ID == leader {
-			c.peers[i].Addr = freePeers(t, 1)[0].Addr // where nobody is
+			c.peers[i].Addr = freePeers(t, 1)[0].Addr // an unused address
 		}
 	}
 

@@ -29,7 +29,7 @@ var genesis = state.Bootstrap{
 	},
 }
 
-// fakeExecutor counts executions by request hash and can be told how to end.
+// fakeExecutor counts executions by request hash, and has a configurable result.
 type fakeExecutor struct {
 	mu    sync.Mutex
 	runs  map[string]int
@@ -43,7 +43,7 @@ func newExecutor() *fakeExecutor {
 	return &fakeExecutor{runs: map[string]int{}, begun: make(chan state.Request, 16)}
 }
 
-// Execute counts and ends as it was told.
+// Execute counts the call and returns the configured result.
 func (e *fakeExecutor) Execute(ctx context.Context, r state.Request) (string, error) {
 	e.mu.Lock()
 	e.runs[r.Hash]++
@@ -51,7 +51,7 @@ func (e *fakeExecutor) Execute(ctx context.Context, r state.Request) (string, er
 	e.mu.Unlock()
 	select {
 	case e.begun <- r:
-	default: // nobody looks
+	default: // the test is not waiting
 	}
 	if e.hold != nil {
 		select {

@@ -81,7 +81,7 @@ func TestPolicyRunsUnattendedOnlyWithinItsLimits(t *testing.T) {
 	}
 }
 
-// Agents of the last release would stop at a policy: it waits until all are newer, and what they know goes on.
+// Older agents would halt on a policy, so it is refused until all are upgraded. Other requests still work.
 func TestPolicyWaitsForUpgrade(t *testing.T) {
 	t.Parallel()
 	c := planned(t, 3)

@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// processConf is what an agent's process is told.
+// processConf is the configuration of an agent's process.
 type processConf struct {
 	ID      string
 	Peers   []raftnode.Peer

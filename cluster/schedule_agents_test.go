@@ -153,7 +153,7 @@ func (c *troubled) strike(f fault) {
 		c.kill(a)
 		c.revive()
 	case diskLost:
-		if !c.whole() { // with two disks lost at a time, nobody could go on
+		if !c.whole() { // the cluster cannot survive two lost disks at once
 			return
 		}
 		c.kill(a)

@@ -290,7 +290,7 @@ func (w *world) trust(r *topic, q ask) bool {
 	return true
 }
 
-// distrust sends back to people what a policy has approved and nobody has begun.
+// distrust returns unstarted requests that a policy approved to manual approval.
 func (w *world) distrust(name string) {
 	for i, r := range w.requests[:w.n] {
 		if r.policy != 0 && r.name == name {

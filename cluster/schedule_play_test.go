@@ -22,7 +22,7 @@ type stage interface {
 	ask(agent int, itself bool, entry []byte) (state.Outcome, error)
 	// show gives a request as it stands on the leader.
 	show(agent int, id uint64) (state.Request, error)
-	// strike lets something go wrong, until mend.
+	// strike injects a fault, which lasts until mend.
 	strike(f fault)
 	mend()
 	// agree gives the snapshot that all agents come to have, once nothing is wrong any more.
@@ -306,7 +306,7 @@ func (p *playing) record(client int, began time.Duration, q ask, a told, never b
 	p.tell(began, text)
 }
 
-// told tells what happened, in the order in which it began.
+// told describes the operations in the order in which they began.
 func (p *playing) told() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -39,7 +39,7 @@ type replicated struct {
 	down  bool
 	ahead time.Duration
 	saved []byte // snapshot
-	from  int    // where the log goes on after it
+	from  int    // where the log continues after it
 }
 
 func newSimulated(t *testing.T, seed uint64) *simulated {

@@ -42,7 +42,7 @@ func TestSimulatedSchedulesAreLinearizable(t *testing.T) {
 	})
 }
 
-// byPolicy stands among the phases for requests that people did not approve, and that were begun.
+// byPolicy is a pseudo-phase for requests that started on a policy's approval.
 const byPolicy state.Phase = "by a policy"
 
 // playAll plays so many schedules, and demands that something was decided in them.

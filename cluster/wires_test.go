@@ -17,11 +17,11 @@ type trouble int
 const (
 	sound  trouble = iota
 	cut            // no connection comes about
-	silent         // connections hang: nothing arrives, and nobody is told
+	silent         // connections hang without an error
 	deaf           // questions arrive, and the connection breaks before the answer
 )
 
-// wires are the connections between agents, each direction by itself: whoever dials goes through a relay of its own.
+// wires are the connections between agents. Each direction has its own relay.
 type wires struct {
 	peers []raftnode.Peer
 	lines map[[2]string]*line // by who dials and who is dialled

@@ -208,7 +208,7 @@ func pgxErrors(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// pgxTransaction fails in a transaction, in a savepoint too, and goes on after it.
+// pgxTransaction fails in a transaction, in a savepoint too, and continues after it.
 func pgxTransaction(ctx context.Context, conn *pgx.Conn) error {
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	if err != nil {
@@ -314,7 +314,7 @@ func pgxEncodings(ctx context.Context, _ *pgx.Conn) error {
 	return nil
 }
 
-// pgxCancel cancels what never ends, on the shadow and on PostgreSQL, and goes on.
+// pgxCancel cancels what never ends, on the shadow and on PostgreSQL, and continues.
 func pgxCancel(ctx context.Context, conn *pgx.Conn) error {
 	for _, sql := range []string{neverEnds, "SELECT pg_sleep(60)"} {
 		done := make(chan struct{})

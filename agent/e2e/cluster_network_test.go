@@ -66,7 +66,7 @@ func (n *network) add(a *clusterAgent, address string) *netAgent {
 func (a *netAgent) cut()  { a.net.ip("-n " + a.net.name + " link set dev " + a.id + " nomaster") }
 func (a *netAgent) join() { a.net.ip("-n " + a.net.name + " link set dev " + a.id + " master switch") }
 
-// lose drops all that the agent sends to another one, which it still hears; find ends that.
+// lose drops the agent's packets to another agent, in that direction only. find reverses it.
 func (a *netAgent) lose(b *netAgent) {
 	a.net.ip("-n " + a.net.name + a.id + " neighbour replace " + b.address + " lladdr 02:00:00:00:00:01 dev cable nud permanent")
 }

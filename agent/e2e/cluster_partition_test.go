@@ -57,7 +57,7 @@ func TestClusterRecoversFromNetworkPartitions(t *testing.T) {
 	}
 	decide(agents...)
 
-	for range 4 { // whoever leads is cut off as soon as another one does
+	for range 4 { // each new leader is isolated in turn
 		lost, rest = leaderApart(t, agents)
 		lost.cut()
 		decide(rest...)
@@ -95,7 +95,7 @@ func decideThrough(t *testing.T, one, other *netAgent) string {
 	return request
 }
 
-// refuses wants an agent to refuse what needs the others, and to say why.
+// refuses checks that an agent refuses a decision, and states the reason.
 func refuses(t *testing.T, a *netAgent, reason string) {
 	t.Helper()
 	last := ""

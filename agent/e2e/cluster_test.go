@@ -101,7 +101,7 @@ func decideWithout(t testing.TB, agents []*clusterAgent, lost, target *clusterAg
 	}
 }
 
-// checkHistories wants one claim of each request, and one history on all agents, which each of them can verify.
+// checkHistories checks that each request was claimed once, and that all agents verify the same audit log.
 func checkHistories(t testing.TB, agents []*clusterAgent, requests ...string) {
 	t.Helper()
 	histories := map[string]string{}
@@ -206,7 +206,7 @@ func startAgents(t testing.TB, program string, primary *pgtest.Server, databases
 		a.waitReady(t)
 	}
 
-	for _, a := range agents { // logins are there once most agents are, and an agent has heard of it
+	for _, a := range agents { // logins exist once a majority has committed them and the agent has caught up
 		eventually(t, 30*time.Second, "agent "+a.id+" knows the logins", func() bool {
 			for _, login := range []string{"alice", "bob", "analyst"} {
 				if _, err := a.psql(t, login, a.database, "-c", "SELECT 1"); err != nil {

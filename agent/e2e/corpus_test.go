@@ -176,7 +176,7 @@ func TestCorpusMatchesPrimary(t *testing.T) {
 		t.Errorf("the earliest date as a timestamp: %q on the primary, %q %v through the agent", want.code, got.code, got.rows)
 	}
 	if a := run(t, s.agent, "EXPLAIN SELECT id FROM public.mine ORDER BY big"); len(a.rows) != 2 || !strings.Contains(a.rows[0][0], "rows=1000 ") {
-		t.Errorf("the plan tells of hidden rows: %s %v", a.err, a.rows)
+		t.Errorf("the plan reveals hidden rows: %s %v", a.err, a.rows)
 	}
 }
 

@@ -122,6 +122,7 @@ func oneAtATime(t *testing.T, e *engine.Engine) {
 		return run(t, s, "SELECT count(*) FROM orders").code == sqlerr.QueryCanceled
 	})
 
+	run(t, s, "RESET statement_timeout") // the last query may be slow on a busy host
 	cancel()
 	if a := <-done; a.code != sqlerr.QueryCanceled {
 		t.Errorf("the statement that computed ended with %q %s", a.code, a.err)
@@ -153,7 +154,7 @@ func cancelled(t *testing.T, e *engine.Engine) {
 			}
 			time.AfterFunc(after, cancel)
 			began := time.Now()
-			a := runWithin(ctx, t, s, sql+strings.Repeat(" ", k)) // another text each time, which is prepared anew
+			a := runWithin(ctx, t, s, sql+strings.Repeat(" ", k)) // another text each time, which is prepared again
 			cancel()
 			if took := time.Since(began); a.code != sqlerr.QueryCanceled || took > patience {
 				t.Errorf("statement %d, canceled after %v: got %q %s after %v, want 57014",

@@ -14,7 +14,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// expiring is a shadow whose past expires whenever somebody has planned to read it.
+// expiring is a shadow whose history expires right after a statement is planned.
 type expiring struct {
 	realShadow
 	t *testing.T

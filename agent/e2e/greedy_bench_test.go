@@ -104,7 +104,7 @@ func beats(ctx context.Context, primary, watcher *pgx.Conn, worst, starved *atom
 	}
 }
 
-// ended tells the end that was asked for from a failure.
+// ended distinguishes the requested cancellation from a failure.
 func ended(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil

@@ -52,6 +52,6 @@ func checkLoad(t *testing.T, d *dev, instance string) {
 			t.Errorf("canceled load: error = %v, want SQLSTATE 57014", err)
 		}
 	case <-time.After(patience):
-		t.Error("the load goes on after its end")
+		t.Error("the load still runs after its cancellation")
 	}
 }

@@ -77,7 +77,7 @@ func (d *dev) decide(t testing.TB, statement string) {
 	})
 }
 
-// searchInstance wants no planted word in any file of an instance.
+// searchInstance checks that no file of an instance contains a planted word.
 func searchInstance(t *testing.T, d *dev, name string, planted ...string) {
 	t.Helper()
 	files := 0

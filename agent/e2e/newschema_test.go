@@ -175,7 +175,7 @@ func stored(t *testing.T, pg *pgtest.Server, db *shadow.DB, mark int, before map
 	return true
 }
 
-// live follows a primary: its rows and its schema. changed is called before the shadow is told of another catalog.
+// live captures a primary's rows and schema. changed is called before the shadow receives a new catalog.
 func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shadow.DB) {
 	t.Helper()
 	dir, log := t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil))

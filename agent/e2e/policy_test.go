@@ -33,7 +33,7 @@ func TestPolicyBuildsInstanceWhenConditionHolds(t *testing.T) {
 		t.Errorf("%s people approved what the policy did", got)
 	}
 	if got := d.value(t, "alice", "shop", "SELECT count(*) FROM foreshadow.notices WHERE object = 'keys'"); got == "0" {
-		t.Error("nobody was told")
+		t.Error("the policy sent no notice")
 	}
 	d.value(t, "bob", "shop", "PAUSE PREDICTIVE POLICY keys REASON 'not this week'")
 	resume := d.propose(t, "bob", "RESUME PREDICTIVE POLICY keys")

@@ -67,7 +67,7 @@ func TestRandomQueriesMatchPrimaryOrAreRefused(t *testing.T) {
 	t.Logf("seeds up to %d in %s: %v", seed, time.Since(began).Round(time.Second), count)
 }
 
-// unsigned writes 0 for -0: which of the two stands for a group or comes from a sum is the plan's.
+// unsigned writes 0 for -0, because the plan determines which of them a group or a sum returns.
 func unsigned(a answer) answer {
 	for _, row := range a.rows {
 		for i := range row {

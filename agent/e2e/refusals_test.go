@@ -14,8 +14,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// refusals gives bad input and wants the error that PostgreSQL's users would expect, with its code, and a session that
-// goes on.
+// refusals checks that bad input gets the error and SQLSTATE that PostgreSQL's users expect, and that the session
+// remains usable.
 func refusals(t *testing.T, d *dev) {
 	for _, c := range []struct{ login, sql, code, says string }{
 		{"alice", "CREATE PREDICTIVE INSTANCE x AT HORIZON 'someday'", "22007", "interval"},

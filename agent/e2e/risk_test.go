@@ -27,7 +27,7 @@ func assessesRisk(t *testing.T, d *dev) {
 		{"EXPLAIN RISK DROP TABLE orders AT HORIZON '-1 day'", []string{"ERROR:  22023: horizon must be positive"}},
 		{"SELECT DISTINCT statement, command, verdict FROM foreshadow.assess_ddl('CREATE TABLE x (id int); CREATE INDEX ON x (id)') ORDER BY 1", []string{"1|CREATE TABLE|safe\n2|CREATE INDEX|safe"}},
 	} {
-		out, _ := d.psql(t, "analyst", "shop", "-At", "-v", "VERBOSITY=verbose", "-c", c.sql) // what is told of an error is in the output
+		out, _ := d.psql(t, "analyst", "shop", "-At", "-v", "VERBOSITY=verbose", "-c", c.sql) // the output includes any error
 		for _, want := range c.want {
 			if !strings.Contains(out, want) {
 				t.Errorf("%s: no %q in\n%s", c.sql, want, out)

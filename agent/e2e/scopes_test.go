@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// scope is a tree of joins as what stands outside sees it: names has those that need no table, in the order of *.
+// scope is a join tree as seen from outside. names lists the columns that need no qualifier, in the order of *.
 type scope struct {
 	text  string
 	names []string

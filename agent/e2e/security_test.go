@@ -280,7 +280,7 @@ func attacked(t *testing.T, conn *pgx.Conn, a attack) {
 	}
 }
 
-// starved runs a greedy statement for a moment, cancels it once, and wants an answer soon. Its session goes on.
+// starved cancels an expensive statement once, and checks that it ends and that its session remains usable.
 func (d *dev) starved(t *testing.T, sql string) {
 	t.Helper()
 	conn := d.connect(t, "analyst", "shop")
@@ -304,7 +304,7 @@ func (d *dev) starved(t *testing.T, sql string) {
 	})
 }
 
-// unharmed wants a change of the primary to be seen, and what the attacks must not have changed to be as before.
+// unharmed checks that capture continues, and that the hostile statements changed nothing.
 func (d *dev) unharmed(t *testing.T) {
 	t.Helper()
 	if _, err := d.onPrimary(t).Exec(t.Context(), "INSERT INTO events (kind) VALUES ('after')"); err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// approver is somebody with a key of his own, as ssh-keygen makes it.
+// approver is a login with a key from ssh-keygen.
 type approver struct{ login, key string }
 
 // signedApprovals registers two keys, has signatures required, and pastes into psql what SHOW REQUEST gives. Then
@@ -74,7 +74,7 @@ func newApprover(t *testing.T, d *dev, login, kind string) approver {
 	return a
 }
 
-// paste runs in psql the line that SHOW REQUEST gives to the login, with his key.
+// paste runs the line that SHOW REQUEST prints in psql, with the approver's key.
 func (a approver) paste(t *testing.T, d *dev, request string) (string, error) {
 	t.Helper()
 	shown := d.value(t, a.login, "shop", "SHOW REQUEST "+request)

@@ -34,7 +34,7 @@ func TestSurfaceServesCommonClientTasks(t *testing.T) {
 		t.Run(name, func(t *testing.T) { test(t, d) })
 	}
 	t.Run("past rights", func(t *testing.T) { pastRights(t, d) })   // drops and revokes what the others read
-	t.Run("password", func(t *testing.T) { changedPassword(t, d) }) // last, as nobody knows the passwords then
+	t.Run("password", func(t *testing.T) { changedPassword(t, d) }) // last, because it changes the passwords
 }
 
 // backslashCommands are psql's own questions.
@@ -74,7 +74,7 @@ func showsStatus(t *testing.T, d *dev) {
 	}
 }
 
-// ownRelations reads every relation of schema foreshadow as a reader and as an approver who is nobody on the primary.
+// ownRelations reads all of schema foreshadow as a reader, and as an approver without a role on the primary.
 func ownRelations(t *testing.T, d *dev) {
 	names := strings.Fields(d.value(t, "analyst", "shop", "SELECT relname FROM pg_class WHERE relnamespace = 'foreshadow'::regnamespace AND relkind IN ('r', 'v')"))
 	if len(names) < 20 {
@@ -199,7 +199,7 @@ func psqlCopy(t *testing.T, d *dev) {
 	}
 }
 
-// listens hears of requests: at once while idle, after the transaction otherwise, and from nobody but the agent.
+// listens checks that notifications arrive at once or after the transaction, and that only the agent can send them.
 func listens(t *testing.T, d *dev) {
 	listener, alice := d.connect(t, "analyst", "shop"), d.connect(t, "alice", "shop")
 	exec := func(c *pgx.Conn, sql string) {
@@ -291,7 +291,7 @@ func codeAndPosition(err error) string {
 	return fmt.Sprintf("%s %d", e.Code, e.Position)
 }
 
-// timedOut wants statement_timeout to hold for the shadow too.
+// timedOut checks that statement_timeout also applies to the shadow.
 func timedOut(t *testing.T, d *dev) {
 	conn := d.connect(t, "analyst", "shop")
 	if _, err := conn.Exec(t.Context(), "SET statement_timeout = '300ms'"); err != nil {
@@ -309,7 +309,7 @@ func timedOut(t *testing.T, d *dev) {
 	}
 }
 
-// noInnerNames wants errors in constants and parameters without the names that the agent uses inside.
+// noInnerNames checks that errors about constants and parameters contain no internal names.
 func noInnerNames(t *testing.T, d *dev) {
 	conn := d.connect(t, "analyst", "shop")
 	for _, sql := range []string{"SELECT $1::int", "SELECT id FROM orders WHERE id = $1::int", "SELECT id FROM orders WHERE id = $1", "SELECT id + 1 / $1::int FROM orders"} {

@@ -250,7 +250,7 @@ func (w *travels) computed(t *testing.T) {
 	})
 }
 
-// statements tries moments in all the places where they may stand.
+// statements uses a point in time wherever the syntax allows one.
 func (w *travels) statements(t *testing.T, d *dev) {
 	t.Helper()
 	first, last := w.moments[0], w.moments[len(w.moments)-1]

@@ -28,7 +28,7 @@ func TestCaptureStatusExplainsRetainedWAL(t *testing.T) {
 	if _, err := d.onPrimary(t).Exec(t.Context(), "UPDATE orders SET id = id WHERE id = 77"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 2*time.Minute, "the status tells of it", func() bool {
+	eventually(t, 2*time.Minute, "the status reports the failure", func() bool {
 		return strings.Contains(d.value(t, "analyst", "shop", "SELECT message FROM foreshadow.capture_status"),
 			"changes cannot be written to the segments")
 	})

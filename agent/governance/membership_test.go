@@ -16,7 +16,7 @@ import (
 	"foreshadow/sql/ast"
 )
 
-// absent is an executor whose agent is not heard of any more.
+// absent is an executor whose agent has stopped responding.
 type absent struct{}
 
 func (absent) Execute(ctx context.Context, _ state.Request) (string, error) {

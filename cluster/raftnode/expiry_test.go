@@ -93,7 +93,7 @@ func (s *fullStore) SetUint64([]byte, uint64) error { return s.write() }
 func (*fullStore) DeleteRange(uint64, uint64) error { return nil }
 func (*fullStore) LastIndex() (uint64, error)       { return 4, nil }
 
-// A full disk refuses entries and holds up votes; the process goes on.
+// A full disk also delays votes.
 func TestFullDiskRefusesEntriesWithoutExit(t *testing.T) {
 	t.Parallel()
 	open := func(full int32) *guardedStore {

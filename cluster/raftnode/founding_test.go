@@ -14,8 +14,8 @@ import (
 	"foreshadow/cluster/pace/pacetest"
 )
 
-// door stands before a node's address and answers nobody until it is opened.
-func door(t *testing.T, behind string) (addr string, open func()) {
+// gatedProxy is a proxy for a node's address that forwards nothing until it is opened.
+func gatedProxy(t *testing.T, behind string) (addr string, open func()) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -61,7 +61,7 @@ func TestSlowFounderVotes(t *testing.T) {
 	g.peers = append([]Peer{}, all...)
 	var open [2]func()
 	for i := range open {
-		g.peers[i].Addr, open[i] = door(t, all[i].Addr)
+		g.peers[i].Addr, open[i] = gatedProxy(t, all[i].Addr)
 	}
 
 	g.start("c")

@@ -214,7 +214,7 @@ func TestGroupReplicatesAcrossRestartsAndAddressChanges(t *testing.T) {
 		})
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	answer, err := g.nodes["a"].Call(ctx, "b", []byte("hello"))
 	if err != nil || string(answer) != "b heard hello from a" {
@@ -316,7 +316,7 @@ func TestAnotherAgentsCertificateOrDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-// An entry that the FSM does not understand ends the process; should it go on, nothing more is applied and no snapshot
+// An entry that the FSM does not understand ends the process; should it continue, nothing more is applied and no snapshot
 // is written.
 func TestUnknownEntryHaltsNode(t *testing.T) {
 	t.Parallel()

@@ -65,7 +65,7 @@ func (m *machine) allowed(p *Propose) (id uint64) {
 	return id
 }
 
-// A policy goes on when others come and go, but not without those who approved it.
+// A policy survives membership changes, unless one of its approvers leaves.
 func TestStandingApprovalEndsWithTheMembership(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -165,7 +165,7 @@ func TestPolicyRunRequiresVerifiedPolicy(t *testing.T) {
 	}
 }
 
-// rehash has the approvals stand for the request as it is now.
+// rehash makes the approvals match the modified request.
 func rehash(r *Request) {
 	for i := range r.Approvals {
 		r.Approvals[i].Hash = r.Hash
@@ -209,7 +209,7 @@ func TestPolicyIsNotArchived(t *testing.T) {
 	}
 }
 
-// What a recovered copy does not know may be that somebody had paused a policy.
+// A recovered copy may lack the entry that paused a policy.
 func TestRecoveredPoliciesArePaused(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)

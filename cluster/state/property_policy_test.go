@@ -65,7 +65,7 @@ func (w *world) drawEnvelope(t *rapid.T) map[string]string {
 	})
 }
 
-// drawFiring has a policy propose something, and now and then somebody stop it.
+// drawFiring draws a policy's proposal, or occasionally a command that stops the policy.
 func (w *world) drawFiring(t *rapid.T) Command {
 	r := w.before[w.policies[rapid.SampledFrom(sortedKeys(w.policies)).Draw(t, "firing")].made]
 	by := rapid.SampledFrom(worldLogins).Draw(t, "by")

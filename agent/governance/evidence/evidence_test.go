@@ -168,7 +168,7 @@ func newTestKey(t *testing.T, name string) (*Key, string) {
 	return k, file
 }
 
-// code is the exit status that a judgement stands for.
+// code returns the exit status for a verification result.
 func code(err error) int {
 	var unjudged *Inconclusive
 	switch {
@@ -323,7 +323,7 @@ var edges = map[string]func([]byte) []byte{
 	"space":       func(b []byte) []byte { return append([]byte(" "), b...) },
 }
 
-// texts are changes of what stands in a file, where it does.
+// texts are replacements, applied to each file that contains the text.
 var texts = [][2]string{
 	{`"seq":2`, `"seq":3`}, {`"request":1`, `"request":2`}, {`"actor":"alice"`, `"actor":"bob"`},
 	{`"proof":["`, `"proof":["A`}, {`{"entries":[`, `{"entries":[],"entries":[`}, {`{"action"`, `{"a":1,"action"`},

@@ -42,7 +42,7 @@ func (d *decisions) both(other string, kind state.Kind, target state.Target, arg
 	return r.ID
 }
 
-// account has both accounts decide about a member or his key.
+// account executes a request about a member or a member's key.
 func (d *decisions) account(other string, kind state.Kind, account, login string) {
 	d.t.Helper()
 	args := map[string]string{state.ArgAccount: account, state.ArgLogin: login}
@@ -87,7 +87,7 @@ func (f *forged) sooner(action, detail string) {
 	f.log = slices.Insert(f.log, f.begun(), f.log[f.find(action, detail)])
 }
 
-// rehash gives a request the hash of what stands in it now, wherever the old one is.
+// rehash recomputes a request's hash, and replaces the old one everywhere.
 func (f *forged) rehash(r *state.Request) {
 	old := r.Hash
 	r.Hash = state.HashOf(r, "c1")
@@ -99,7 +99,7 @@ func (f *forged) rehash(r *state.Request) {
 	}
 }
 
-// chain numbers and hashes the entries anew.
+// chain numbers and hashes the entries again.
 func chain(log []state.AuditEntry) []state.AuditEntry {
 	prev := ""
 	for i := range log {
@@ -124,7 +124,7 @@ func chain(log []state.AuditEntry) []state.AuditEntry {
 	return log
 }
 
-// export seals a copy of an export anew.
+// export seals a copy of an export again.
 func (f *forged) export(k *Key, from string) string {
 	f.t.Helper()
 	dir := f.t.TempDir()

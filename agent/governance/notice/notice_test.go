@@ -54,7 +54,7 @@ func states(s *Sender, receiver string) string {
 	return strings.Join(out, ", ")
 }
 
-// hook is a server that keeps what it is sent and answers as told.
+// hook is a server that records requests and returns configured responses.
 type hook struct {
 	mu     sync.Mutex
 	bodies []string

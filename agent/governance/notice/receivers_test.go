@@ -116,7 +116,10 @@ func TestCommandTimeoutEndsItsChildren(t *testing.T) {
 		"sleep 600 & echo $! > $DIR/child; exit 3":    "exit status 3",
 	} {
 		dir, log := t.TempDir(), &bytes.Buffer{}
-		c := command{"DIR=" + dir + "; echo secret; " + text, 2 * time.Second}
+		c := command{"DIR=" + dir + "; echo secret; " + text, commandTimeout}
+		if fails == "longer than" {
+			c.timeout = 2 * time.Second
+		}
 		err := c.take(t.Context(), sample())
 		slog.New(slog.NewTextHandler(log, nil)).Warn("it failed", "error", err)
 		if (err == nil) != (fails == "") || err != nil && !strings.Contains(err.Error(), fails) {

@@ -19,7 +19,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// site is what a Runner has around it: the decisions of all agents, forecasts, and people who are told.
+// site is a Runner's environment: the cluster's decisions, the forecasts and the notices sent.
 type site struct {
 	t    *testing.T
 	dir  string
@@ -97,7 +97,7 @@ func (s *site) freeze(frozen bool) {
 	s.frozen = frozen
 }
 
-// pause pauses the first policy, or lets it go on.
+// pause pauses or resumes the first policy.
 func (s *site) pause(paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
