@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/cluster/durable"
 	"foreshadow/sql/sqlerr"
 )
@@ -261,12 +261,11 @@ func (g *registry) checkVacant() error {
 				WithHint("Drop it first: DROP PREDICTIVE INSTANCE %s.", other)
 		}
 	}
-	l, err := net.Listen("tcp", g.opts.Listen)
-	if err != nil {
+	if err := machine.CheckAddress(g.opts.Listen); err != nil {
 		return sqlerr.New(sqlerr.ObjectInUse, "a successor cannot listen on %s", g.opts.Listen).WithDetail("%v.", err).
 			WithHint("Choose another address in successor.listen.")
 	}
-	return l.Close()
+	return nil
 }
 
 // forget unregisters a successor, unless another one has taken its name.

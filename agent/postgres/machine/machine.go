@@ -1,6 +1,6 @@
 // Package machine reports how much memory this process may use: the limit of its container or service, or else the
 // host's memory. For CPUs, use runtime.GOMAXPROCS(0), which also respects such limits. It also reports the host's disk
-// space and boot ID.
+// space and boot ID, and whether an address is free.
 package machine
 
 import (

@@ -10,9 +10,10 @@ import (
 	"fmt"
 	"math/big"
 	"net"
-	"syscall"
 	"testing"
 	"time"
+
+	"foreshadow/agent/postgres/machine"
 )
 
 // Certificate returns a server certificate and its key in PEM format.
@@ -43,30 +44,12 @@ func FreePort(t testing.TB) int {
 			continue
 		}
 		t.Cleanup(func() { _ = claim.Close() })
-		if canBind(t, port) {
+		if machine.CheckAddress(fmt.Sprintf("127.0.0.1:%d", port)) == nil {
 			return port
 		}
 	}
 	t.Fatal("no port is free")
 	return 0
-}
-
-// canBind probes a loopback port while forks are locked out. A child would inherit the probe's socket, and so keep the
-// port in use after the probe has closed it.
-func canBind(t testing.TB, port int) bool {
-	t.Helper()
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	if err != nil {
-		t.Fatalf("create a socket: %v", err)
-	}
-	defer func() { _ = syscall.Close(socket) }()
-
-	if err := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
-		t.Fatalf("set SO_REUSEADDR: %v", err)
-	}
-	return syscall.Bind(socket, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
 }
 
 // FreeAddress returns the loopback address with a FreePort.
