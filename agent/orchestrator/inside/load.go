@@ -189,6 +189,8 @@ func BulkLoadSettings(settings map[string]string, memory int64) map[string]strin
 		"max_wal_senders": "0", "autovacuum": "off", "max_wal_size": "256MB", "checkpoint_timeout": "1h", "jit": "off",
 		"max_parallel_workers_per_gather": "0", "work_mem": most(256, memory/8), "maintenance_work_mem": most(512, memory/4),
 		"hash_mem_multiplier": "1", "temp_file_limit": "-1", "checkpoint_warning": "0",
+		// The load's WAL is then written once, and removed before the files are flushed to disk.
+		"wal_init_zero": "off", "wal_recycle": "off",
 	})
 	return out
 }

@@ -125,17 +125,28 @@ func (p *planner) inspect(ctx context.Context) error {
 	return nil
 }
 
-// eachInParallel runs a step for each table, under the rules of eachTable. The step gets a separate planner.
-func (p *planner) eachInParallel(ctx context.Context, tables []*table,
-	step func(context.Context, *planner, *table) error) error {
-	return p.db.eachTable(ctx, p.report, tables, func(ctx context.Context, db *session, report *Report, i int) error {
+// planningStep plans one table. It gets a separate planner.
+type planningStep func(context.Context, *planner, *table) error
+
+// eachInParallel runs a step for each table, under the rules of eachTable.
+func (p *planner) eachInParallel(ctx context.Context, tables []*table, step planningStep) error {
+	return p.db.eachTable(ctx, p.report, tables, p.jobFor(tables, step))
+}
+
+// eachInAnyOrder is like eachInParallel, for a step that does not depend on its own results for other tables.
+func (p *planner) eachInAnyOrder(ctx context.Context, tables []*table, step planningStep) error {
+	return p.db.runParallel(ctx, p.report, len(tables), p.jobFor(tables, step))
+}
+
+func (p *planner) jobFor(tables []*table, step planningStep) job {
+	return func(ctx context.Context, db *session, report *Report, i int) error {
 		own := *p
 		own.db, own.report, own.inspector = db, report, inspector{db, p.opts, report}
 		if err := step(ctx, &own, tables[i]); err != nil {
 			return fmt.Errorf("plan growth of %s: %w", tables[i].label(), err)
 		}
 		return nil
-	})
+	}
 }
 
 // runSteps runs steps for a table until one fails.

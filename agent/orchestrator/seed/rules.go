@@ -24,7 +24,7 @@ func ratio(a, b int64) float64 { return float64(a) / float64(max(1, b)) }
 func measureFanOut(ctx context.Context, db *session, t *table, ref *foreignKey) (fanOut, error) {
 	older, kind := "false", "NULL::text"
 	if t.created() && ref.parent.created() {
-		older = fmt.Sprintf("%s + interval '1 day' < %s", t.time.at("t"), ref.parent.time.at("p"))
+		older = fmt.Sprintf("%s + interval '24 hours' < %s", t.time.at("t"), ref.parent.time.at("p"))
 	}
 	if s := t.subject; s != nil && s.foreignKey == ref && len(s.once) > 0 {
 		kind = fmt.Sprintf("CASE WHEN %s THEN %s END", s.isOnce(), s.kind)

@@ -78,7 +78,7 @@ func namesKind(c *column) bool {
 }
 
 func (p *planner) readSubjects(ctx context.Context, growing []*table) error {
-	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
+	err := p.eachInAnyOrder(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
 		return p.inspector.tolerate(t, p.readSubject(ctx, t))
 	})
 	for _, t := range growing {
