@@ -16,7 +16,7 @@ from typing import Any
 import tables
 from forecasts import measure_growth, measure_load
 from history import History
-from instances import NOISE_PERIOD, measure_instances, run_backtest
+from instances import MEASURES, NOISE_PERIOD, measure_instances, run_backtest
 from servers import run_postgres
 from sources import REPOSITORIES, STATUSES, Sources, read_commit_log
 
@@ -83,16 +83,18 @@ def score_history(options: argparse.Namespace, history: History, cuts: list[date
         path = results / f"{cut:%F}-{days}-{measure.__name__}.json"
         return measure_once(path, measure, options.program, history, cut, days)
 
-    rows, measured = [], []
+    verdicts, measured = [], []
     for cut in cuts:
         measured.append(run_step(measure_instances, cut))
         verdict = "not run" if options.no_backtest else tables.shorten_verdict(run_step(run_backtest, cut))
-        rows.append([name, f"{cut:%F}", str(days), *tables.score_instances(measured[-1:]), verdict])
-    if len(cuts) > 1:
-        rows.append([name, "mean", str(days), *tables.score_instances(measured), ""])
+        verdicts.append([name, f"{cut:%F}", str(days), verdict])
 
     outcomes = run_step(measure_growth, cuts[-1])
-    return {"instances": rows, "growth": [[name, *tables.score_growth(outcomes)]] if outcomes else []}
+    return {
+        "instances": [[name, measure, *tables.score_instances(measured, measure)] for measure in MEASURES],
+        "cuts": verdicts,
+        "growth": [[name, *tables.score_growth(outcomes)]] if outcomes else [],
+    }
 
 
 def find_histories(options: argparse.Namespace, sources: Sources) -> dict[str, Path]:

@@ -5,29 +5,26 @@ import re
 from itertools import combinations
 from statistics import fmean, geometric_mean, median
 
-from instances import MEASURES, Work
+from instances import Work
 
 HEADERS = {
     "load": ["forecast", "sMAPE", "MASE", "OWA", "inside the 95% interval"],
     "growth": ["history", "forecasts", "error", "error of the line", "above p90", "key: median date / truth",
                "key: early date too late"],
-    "instances": ["history", "cut", "days", "instance", "plain copy", "scaled copy", "seed against seed",
-                  "a week later", "backtest"],
+    "instances": ["history", "measure", "instance", "plain copy", "scaled copy", "seed against seed", "a week later"],
+    "cuts": ["history", "cut", "days", "backtest"],
 }
 # The published scores of the M4 competition's baseline, Naive2, on the hourly series.
 NAIVE_SMAPE, NAIVE_MASE = 18.383, 2.395
 
 
-def format_q_errors(pairs: list[tuple[Work, Work]]) -> str:
-    means = []
-    for measure in MEASURES:
-        ratios = [first[query][measure] / second[query][measure] for first, second in pairs for query in first]
-        means.append(geometric_mean(max(ratio, 1 / ratio) for ratio in ratios))
-    return " / ".join(f"{mean:.2f}" for mean in means)
+def format_q_error(pairs: list[tuple[Work, Work]], measure: str) -> str:
+    ratios = [first[query][measure] / second[query][measure] for first, second in pairs for query in first]
+    return f"{geometric_mean(max(ratio, 1 / ratio) for ratio in ratios):.2f}"
 
 
-def score_instances(cuts: list[dict]) -> list[str]:
-    return [format_q_errors(pairs) for pairs in (
+def score_instances(cuts: list[dict], measure: str) -> list[str]:
+    return [format_q_error(pairs, measure) for pairs in (
         [(seed, cut["real"]) for cut in cuts for seed in cut["seeds"]],
         [(cut["copy"], cut["real"]) for cut in cuts],
         [(cut["scaled"], cut["real"]) for cut in cuts],

@@ -12,7 +12,8 @@ from sources import FILES, Sources
 class ScoreTest(unittest.TestCase):
     def test_opposite_errors_do_not_cancel(self) -> None:
         low, real, high = ({"query": {"rows": rows, "buffers": 5}} for rows in (4, 8, 64))
-        self.assertEqual(tables.format_q_errors([(low, real), (high, real)]), "4.00 / 1.00")
+        self.assertEqual(tables.format_q_error([(low, real), (high, real)], "rows"), "4.00")
+        self.assertEqual(tables.format_q_error([(low, real), (high, real)], "buffers"), "1.00")
 
     def test_only_unbounded_queries_are_scaled(self) -> None:
         forecast = {"small": {"now": 1, "p50": 5}, "large": {"now": 10, "p50": 20}}
