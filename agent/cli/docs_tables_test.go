@@ -3,6 +3,7 @@ package cli
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -33,53 +34,83 @@ func model(t *testing.T) (all, settings *kong.Application) {
 	return k.Model, f.Model
 }
 
-// TestDocsTables holds the tables of commands and settings in docs/ to the program; -rewrite writes them.
+// TestDocsTables compares the reference of settings and commands with the program; -rewrite writes it.
 func TestDocsTables(t *testing.T) {
 	all, settings := model(t)
-	inFile := map[string]bool{"config": true, "help": true}
-	var rows strings.Builder
-	rows.WriteString("| setting | default | meaning |\n|---|---|---|\n")
-	for _, f := range settings.Flags {
-		if !inFile[f.Name] {
-			fmt.Fprintf(&rows, "| `%s` | %s | %s |\n", config.Key(f.Name), code(f.Default), f.Help)
-		}
-		inFile[f.Name] = true
-	}
-	block(t, "../../docs/operating.md", "settings", rows.String())
-
 	var text strings.Builder
-	for _, c := range all.Leaves(true) {
-		fmt.Fprintf(&text, "### %s\n\n%s\n", strings.TrimPrefix(c.FullPath(), "foreshadow "), c.Help)
-		takesSettings := slices.ContainsFunc(c.Flags, func(f *kong.Flag) bool { return f.Name == "source-dsn" })
-		if takesSettings {
-			text.WriteString("It takes `--config FILE` and every [setting](operating.md#settings) as a flag.\n")
+	text.WriteString("| setting | default | meaning |\n|---|---|---|\n")
+	for _, f := range settings.Flags {
+		if f.Name != "config" && f.Name != "help" {
+			fmt.Fprintf(&text, "| `%s` | %s | %s |\n", config.Key(f.Name), code(f.Default), f.Help)
 		}
-		var flags []string
-		for _, p := range c.Positional {
-			flags = append(flags, fmt.Sprintf("| `%s` | | %s |\n", p.Summary(), p.Help))
-		}
-
-		for _, f := range c.Flags {
-			if f.Name == "help" || takesSettings && inFile[f.Name] {
-				continue
-			}
-			name := "--" + f.Name
-			if f.Short != 0 {
-				name = fmt.Sprintf("-%c, %s", f.Short, name)
-			}
-			value := code(f.Default)
-			if f.Required {
-				value = "required"
-			}
-			flags = append(flags, fmt.Sprintf("| `%s` | %s | %s |\n", name, value, f.Help))
-		}
-
-		if len(flags) > 0 {
-			text.WriteString("\n| argument | default | meaning |\n|---|---|---|\n" + strings.Join(flags, ""))
-		}
-		text.WriteString("\n")
 	}
-	block(t, "../../docs/commands.md", "commands", strings.TrimSuffix(text.String(), "\n"))
+	block(t, "../../docs/settings.md", "settings", text.String())
+
+	connection := describeArguments(kong.Must(&clientFlags{}).Model.Node)
+	series := describeArguments(kong.Must(&seriesFlags{}).Model.Node)
+	shared := []struct {
+		link  string
+		items []string
+	}{
+		{"[settings](settings.md), as flags", describeArguments(settings.Node)},
+		{"[connection arguments](#connection-arguments)", connection},
+		{"[series arguments](#series-arguments)", series},
+	}
+
+	text.Reset()
+	for _, c := range all.Leaves(true) {
+		items := describeArguments(c)
+		for _, group := range shared {
+			own := slices.DeleteFunc(slices.Clone(items), func(s string) bool { return slices.Contains(group.items, s) })
+			if len(own)+len(group.items) == len(items) {
+				items = append([]string{"- All " + group.link + ".\n"}, own...)
+			}
+		}
+		fmt.Fprintf(&text, "## %s\n\n%s\n\n", strings.TrimPrefix(c.FullPath(), "foreshadow "), c.Help)
+		if len(items) > 0 {
+			text.WriteString(strings.Join(items, "") + "\n")
+		}
+	}
+	text.WriteString("## Connection arguments\n\n" + strings.Join(connection, ""))
+	text.WriteString("\n## Series arguments\n\n" + strings.Join(series, ""))
+	block(t, "../../docs/commands.md", "commands", text.String())
+}
+
+// describeArguments returns a list item for each argument and flag of a command, and for flags that exclude each other.
+func describeArguments(command *kong.Node) (items []string) {
+	for _, p := range command.Positional {
+		items = append(items, listItem(code(p.Summary())+": "+p.Help))
+	}
+
+	exclusive := map[string][]string{}
+	for _, f := range command.Flags {
+		if f.Name == "help" {
+			continue
+		}
+		name := code("--" + f.Name)
+		for _, group := range f.Xor {
+			exclusive[group] = append(exclusive[group], name)
+		}
+		if f.Short != 0 {
+			name = fmt.Sprintf("`-%c`, %s", f.Short, name)
+		}
+		switch {
+		case f.Required:
+			name += " (required)"
+		case f.Default != "":
+			name += " (" + code(f.Default) + ")"
+		}
+		items = append(items, listItem(name+": "+f.Help))
+	}
+
+	for _, group := range slices.Sorted(maps.Keys(exclusive)) {
+		items = append(items, listItem("Give only one of "+strings.Join(exclusive[group], ", ")+"."))
+	}
+	return items
+}
+
+func listItem(text string) string {
+	return strings.ReplaceAll(strings.TrimSpace(wrap("- "+text, " ")), "\n", "\n  ") + "\n"
 }
 
 // These patterns match the parts of the definition of schema foreshadow that the reference shows.
@@ -89,8 +120,7 @@ var (
 	comment  = regexp.MustCompile(`COMMENT ON (?:TABLE|COLUMN|FUNCTION) foreshadow\.([\w.]+)(?:\([^)]*\))? IS '((?:[^']|'')*)'`)
 )
 
-// TestDocsRelations holds the reference of schema foreshadow in docs/sql.md to its definition, whose comments are its
-// text; -rewrite writes it.
+// TestDocsRelations compares the reference of schema foreshadow with its definition and comments; -rewrite writes it.
 func TestDocsRelations(t *testing.T) {
 	comments := map[string]string{}
 	for _, m := range comment.FindAllStringSubmatch(catalog.SQL, -1) {
@@ -110,7 +140,7 @@ func TestDocsRelations(t *testing.T) {
 		var notes string
 		for _, column := range columns(m[2]) {
 			if c := comments[m[1]+"."+column]; c != "" {
-				notes += strings.ReplaceAll(strings.TrimSpace(wrap(fmt.Sprintf("- `%s`: %s", column, c), " ")), "\n", "\n  ") + "\n"
+				notes += listItem(code(column) + ": " + c)
 			}
 		}
 		if notes != "" {

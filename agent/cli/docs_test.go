@@ -42,12 +42,11 @@ var (
 	metric   = regexp.MustCompile(`foreshadow_(?:audit|build|capture|cluster|database|group|mirror|notice|offsite|orchestrator|pgwire|policy|predict|ready|shadow|successor|verify)_[a-z_]+`)
 	dotted   = regexp.MustCompile("`((?:source|shadow|storage|verify|forecast|cluster|audit|instances|notices|successor|log)\\.[a-z-]+)(?::|`)")
 	target   = regexp.MustCompile("(?m)(?:^|`)make ([a-z-]+)")
-	link     = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	folder   = regexp.MustCompile("`((?:agent|sql|forecast|cluster|pgwire|deploy|scripts)/[a-z/_.]*)")
 )
 
-// TestDocsNames wants every command, flag, variable, setting, metric, make target and link that the pages name to
-// exist, and every metric to be named.
+// TestDocsNames checks that every command, flag, variable, setting, metric and make target in the pages exists, and
+// that every metric is named.
 func TestDocsNames(t *testing.T) {
 	t.Parallel()
 	all, settings := model(t)
@@ -110,7 +109,6 @@ func TestDocsNames(t *testing.T) {
 				t.Errorf("%s: %v", file, err)
 			}
 		}
-		links(t, file, text)
 	}
 
 	for m := range metrics {
@@ -132,7 +130,7 @@ func TestDocsInstalled(t *testing.T) {
 	}
 	err := filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
 		if err == nil && strings.HasSuffix(name, ".md") {
-			links(t, name, read(t, name))
+			checkLinks(t, name, read(t, name))
 		}
 		return err
 	})
@@ -146,20 +144,35 @@ func TestDocsInstalled(t *testing.T) {
 	}
 }
 
-// TestDocsHeadlines checks that every figure that the README emphasizes comes from the page of benchmarks.
+// TestDocsHeadlines checks the figures that the README emphasizes. All figures of one item must be in the tables of one
+// section of the benchmarks, so that an unrelated number is unlikely to match.
 func TestDocsHeadlines(t *testing.T) {
 	t.Parallel()
 	_, headlines, _ := strings.Cut(read(t, "../../README.md"), "## Figures")
-	figures := regexp.MustCompile(`\*\*([^*]+)\*\*`).FindAllStringSubmatch(headlines, -1)
-	if len(figures) == 0 {
+	headlines, _, _ = strings.Cut(headlines, "\n## ")
+	emphasis := regexp.MustCompile(`\*\*[^*]+\*\*`)
+	if !emphasis.MatchString(headlines) {
 		t.Fatal("README.md has no figures")
 	}
-	benchmarks := read(t, "../../docs/benchmarks.md")
-	for _, m := range figures {
-		if !regexp.MustCompile(` ` + regexp.QuoteMeta(m[1]) + `\D`).MatchString(benchmarks) {
-			t.Errorf("docs/benchmarks.md does not have the figure %s", m[1])
+
+	sections := strings.Split(read(t, "../../docs/benchmarks.md"), "\n## ")
+	for item := range strings.SplitSeq(headlines, "\n- ") {
+		figures := emphasis.FindAllString(item, -1)
+		if !slices.ContainsFunc(sections, func(section string) bool { return tablesContain(section, figures) }) {
+			t.Errorf("no section of docs/benchmarks.md has all of %v in its tables", figures)
 		}
 	}
+}
+
+// tablesContain reports whether each emphasized figure is in a table row, and not just as part of a longer number.
+func tablesContain(text string, figures []string) bool {
+	for _, figure := range figures {
+		row := regexp.MustCompile(`(?m)^\|.* ` + regexp.QuoteMeta(strings.Trim(figure, "*")) + `[,;)]? `)
+		if !row.MatchString(text) {
+			return false
+		}
+	}
+	return true
 }
 
 // TestDocsExamples checks that every line of an example fits 160 columns, and that none looks for the newest run.
@@ -167,7 +180,7 @@ func TestDocsHeadlines(t *testing.T) {
 func TestDocsExamples(t *testing.T) {
 	t.Parallel()
 	for file, text := range pages(t) {
-		for _, block := range regexp.MustCompile("(?ms)^ *```.*?^ *```").FindAllString(text, -1) {
+		for _, block := range codeBlock.FindAllString(text, -1) {
 			for line := range strings.SplitSeq(block, "\n") {
 				if utf8.RuneCountInString(line) > 160 || strings.Contains(line, "max(run_id)") {
 					t.Errorf("%s: %s", file, line)
@@ -189,7 +202,7 @@ func TestDocsIndex(t *testing.T) {
 	}
 }
 
-// TestDocsStatements wants every statement of our own grammar in the SQL reference; agent/e2e runs the examples.
+// TestDocsStatements checks that the SQL reference has every statement of the grammar; agent/e2e runs the examples.
 func TestDocsStatements(t *testing.T) {
 	t.Parallel()
 	leads := regexp.MustCompile(`(?m)^\s*\{"([a-z ]+)", \w+\},$`).FindAllStringSubmatch(read(t, "../../sql/parse/parse.go"), -1)
@@ -204,7 +217,7 @@ func TestDocsStatements(t *testing.T) {
 	}
 }
 
-// TestDocsSchema wants every relation, function and column of schema foreshadow that the pages name to exist.
+// TestDocsSchema checks that every relation, function and column of schema foreshadow in the pages exists.
 func TestDocsSchema(t *testing.T) {
 	t.Parallel()
 	known := map[string]bool{"as_of": true, "expires": true, "relay": true, "yaml": true, "service": true}
@@ -251,40 +264,6 @@ func callable(app *kong.Application, words []string) error {
 		}
 	}
 	return nil
-}
-
-// links wants files and headings that a page points to.
-func links(t *testing.T, file, text string) {
-	t.Helper()
-	for _, m := range link.FindAllStringSubmatch(text, -1) {
-		if strings.Contains(m[1], "://") {
-			continue
-		}
-		path, heading, _ := strings.Cut(m[1], "#")
-		to := file
-		if path != "" {
-			to = filepath.Join(filepath.Dir(file), path)
-		}
-		if _, err := os.Stat(to); err != nil {
-			t.Errorf("%s: %s: %v", file, m[1], err)
-			continue
-		}
-		if heading != "" && !slices.Contains(anchors(read(t, to)), heading) {
-			t.Errorf("%s: %s: no such heading", file, m[1])
-		}
-	}
-}
-
-// anchors are the names that GitHub gives a page's headings.
-func anchors(text string) []string {
-	var out []string
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "#") {
-			title := strings.ToLower(strings.TrimSpace(strings.TrimLeft(line, "#")))
-			out = append(out, strings.ReplaceAll(regexp.MustCompile("[^a-z0-9 _-]").ReplaceAllString(title, ""), " ", "-"))
-		}
-	}
-	return out
 }
 
 func read(t *testing.T, name string) string {

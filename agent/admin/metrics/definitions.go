@@ -97,9 +97,9 @@ func (o Options) storeMetrics() []metric {
 		databaseMetric("foreshadow_verify_differing_rows", "Rows of the shadow that differed from the primary in the last "+
 			"comparison of each table.",
 			func(d *database.Database, to emitFunc) { to(float64(d.Verifier.Status().Differing)) }),
-		agentMetric("foreshadow_mirror_checked_timestamp_seconds", "When the private PostgreSQL was last seen to have the "+
+		agentMetric("foreshadow_mirror_checked_timestamp_seconds", "When the private PostgreSQL server last had the "+
 			"primary's schema.", func(to emitFunc) { to.at(o.Mirror.Checked()) }),
-		databaseMetric("foreshadow_mirror_warnings", "Schema objects that could not be copied to the private PostgreSQL.",
+		databaseMetric("foreshadow_mirror_warnings", "Schema objects that the private PostgreSQL server lacks.",
 			func(d *database.Database, to emitFunc) { to(float64(len(o.Mirror.Warnings(d.Name)))) }),
 	}
 }
