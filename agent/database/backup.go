@@ -212,7 +212,8 @@ func copySegments(ctx context.Context, from, to string) (*archive.Manifest, erro
 
 		listed, outdated := map[string]bool{}, false
 		for _, f := range m.Files() {
-			if listed[f.Name] = true; copied[f] || missed[f] {
+			listed[f.Name] = true
+			if copied[f] || missed[f] {
 				continue
 			}
 			err := copyFile(ctx, filepath.Join(from, f.Name), filepath.Join(to, f.Name))

@@ -54,7 +54,8 @@ func copyUnchanged(ctx context.Context, from, to, entry string, wanted pathFilte
 		if err != nil {
 			return err
 		}
-		if owner := info.Sys().(*syscall.Stat_t); os.Geteuid() == 0 { // some files belong to PostgreSQL's OS user
+		owner := info.Sys().(*syscall.Stat_t)
+		if os.Geteuid() == 0 { // some files belong to PostgreSQL's OS user
 			err = os.Lchown(target, int(owner.Uid), int(owner.Gid))
 		}
 		return errors.Join(err, os.Chmod(target, info.Mode().Perm()))

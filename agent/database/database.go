@@ -136,12 +136,22 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	s := ds.o.Settings
 	source, err := capture.New(o)
-	budget, budgetErr := config.ParseSize(s.Source.WALBudget)
-	free, freeErr := config.ParseSize(s.Shadow.MinFree)
-	claim, claimErr := ownClaim(s)
-	if err := cmp.Or(err, budgetErr, freeErr, claimErr); err != nil {
+	if err != nil {
 		return err
 	}
+	budget, err := config.ParseSize(s.Source.WALBudget)
+	if err != nil {
+		return err
+	}
+	free, err := config.ParseSize(s.Shadow.MinFree)
+	if err != nil {
+		return err
+	}
+	claim, err := ownClaim(s)
+	if err != nil {
+		return err
+	}
+
 	d.source = source
 	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,
 		LogFree: func(ctx context.Context) (int64, bool) { return d.Sampler.WALFree(ctx) },

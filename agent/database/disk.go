@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/pace"
 )
 
@@ -52,7 +53,12 @@ func (ds *Set) enforceBudget(ctx context.Context) error {
 }
 
 // BudgetError returns why the last attempt to enforce shadow.budget failed, or nil.
-func (ds *Set) BudgetError() error { return *cmp.Or(ds.budgetError.Load(), new(error)) }
+func (ds *Set) BudgetError() error {
+	if err := ds.budgetError.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // checkFiles verifies the files of every history, at startup and then daily.
 func (ds *Set) checkFiles(ctx context.Context) error {
@@ -74,7 +80,7 @@ func (ds *Set) reportPauses(ctx context.Context) error {
 	for range pace.Ticks(ctx, pauseInterval) {
 		for _, d := range ds.List() {
 			s := d.Status()
-			paused := s.State == "paused"
+			paused := s.State == ingest.Paused
 			if paused && !wasPaused[d.Name] {
 				ds.o.Alert(Alert{d.Name, fmt.Sprintf("capture of database %s is paused", d.Name), s.Message})
 			}

@@ -1,12 +1,12 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 
-	"cmp"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
@@ -89,7 +89,7 @@ func (st *stream) Append(ctx context.Context, txs []change.Tx) error {
 func (st *stream) skip(tx *change.Tx) {
 	for i := range tx.Changes {
 		if rel := tx.Changes[i].Relation; rel != nil {
-			st.tables.adopted[rel.OID] = rel
+			st.tables.adoptMessage(rel)
 		}
 		tx.Changes[i].RemoveFiles()
 	}
@@ -105,11 +105,17 @@ func (st *stream) Abort() {
 	}
 }
 
+// discardOpenTransaction prepares for reopening the file. If that loses parts of a transaction, Append fails until Abort.
+func (st *stream) discardOpenTransaction() {
+	st.partsLost = st.partsLost || st.journal.open
+	st.tx.discard()
+}
+
 // Passed is like Advance, but only in memory. It allows queries as of that LSN at no cost.
 func (st *stream) Passed(to history.LSN) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.journal.passed = max(st.journal.passed, to)
+	st.journal.advanceInMemory(to)
 }
 
 // Advance records that the stream has reached an LSN without new changes. The LSN may be confirmed to the primary once
@@ -123,23 +129,19 @@ func (st *stream) Advance(_ context.Context, to history.LSN) error {
 	if to <= st.journal.pos.End {
 		return nil
 	}
-	return st.tx.run(func() error { st.journal.pos.End = to; return nil })
+	return st.tx.run(func() error { st.journal.advance(to); return nil })
 }
 
 // appendTx appends txs[0]. The other transactions are only used to prefetch the values that they will need.
 func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	tx := &txs[0]
 	if !tx.Last && !st.journal.open {
-		if err := st.split(); err != nil {
+		if err := st.beginLargeTransaction(); err != nil {
 			return err
 		}
 	}
-	if st.journal.out == nil {
-		a, err := st.file.w.Appender("changes", changeColumns)
-		if err != nil {
-			return err
-		}
-		st.journal.out = &writer{Appender: a}
+	if err := st.journal.openWriter(); err != nil {
+		return err
 	}
 
 	merged := st.journal.pos.mergedN
@@ -170,15 +172,16 @@ func (st *stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	return nil
 }
 
-// split merges and commits everything before a large transaction, so that readers need no merge while it is open.
-func (st *stream) split() error {
+// beginLargeTransaction merges and commits all earlier changes, so that readers need no merge while it is open.
+func (st *stream) beginLargeTransaction() error {
 	if err := st.tx.finish(st.pending.mergeAll); err != nil {
 		return err
 	}
 	if err := st.file.w.Begin(); err != nil {
 		return err
 	}
-	st.journal.open, st.tables.before = true, st.tables.all.Copy()
+	st.journal.beginLargeTransaction()
+	st.tables.preserveCommitted()
 	return nil
 }
 
@@ -282,7 +285,7 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 		}
 	}
 
-	st.tables.adopted[message.OID] = message
+	st.tables.adoptMessage(message)
 	v := message.Version
 	if !st.file.replaying {
 		var err error
@@ -292,8 +295,7 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 	}
 	if t == nil {
 		t = st.tables.newTable(rel.OID)
-		st.tables.all[rel.OID] = t
-		t.Changed = true
+		st.tables.register(t)
 	}
 
 	k := &relationCache{message: message, t: t, version: v, form: st.tables.forms.of(shapeKey{rel.OID, v}),
@@ -309,7 +311,7 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 	if t.Synced && t.Dropped == 0 {
 		k.risky = table.Risky(t.Current())
 	}
-	st.tables.known[message.OID] = k
+	st.tables.cacheRelation(k)
 	return k, nil
 }
 
@@ -346,6 +348,6 @@ func (st *stream) widen(t *table.Table, col int, in table.Mark) error {
 	name := t.Shape().Columns[col].Name
 	st.log.Warn("a column is kept as text from now on, because its DuckDB type cannot hold one of its values", "table",
 		t.Shape().Name, "column", name)
-	clear(st.tables.known)
+	st.tables.invalidateRelations()
 	return t.Writer(st.file.w).Widen(col, st.journal.last(), in)
 }

@@ -160,15 +160,7 @@ func (ar *archived) Forget(p archive.Place) error {
 	}
 	ar.mu.Lock()
 	defer ar.mu.Unlock()
-	upTo := min(p.N, ar.journal.pos.mergedN)
-	if ar.journal.open || upTo <= ar.journal.deleted || ar.journal.events <= ar.journal.deleted {
-		return nil // left for the next seal
-	}
-	if err := ar.tx.run(func() error { return ar.file.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
-		return err
-	}
-	ar.journal.deleted = upTo
-	return nil
+	return ar.journal.deleteSealed(p.N, ar.tx.run)
 }
 
 // Away lists the table files that exist only in object storage. Files missing from the list are deleted there, so Away

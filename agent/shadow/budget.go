@@ -135,7 +135,7 @@ func (rt *retention) measureHistory(ctx context.Context) (s historySize, err err
 	if err != nil {
 		return s, err
 	}
-	aged, err := newCutoffs(rt.file, rt.confirmed()).aged(undoWindow)
+	aged, err := newCutoffs(rt.file, rt.boundedNow()).aged(undoWindow)
 	if err != nil {
 		return s, err
 	}
@@ -171,7 +171,7 @@ func (d *DB) trimHistory(ctx context.Context, upTo history.LSN) error {
 	if upTo == 0 {
 		return nil
 	}
-	now := d.confirmed()
+	now := d.boundedNow()
 	cutoff, err := newCutoffs(d.file, now).aged(undoWindow)
 	if err != nil {
 		return err

@@ -33,6 +33,22 @@ func readUsage(c *duckdb.Conn) (u memoryUsage, err error) {
 	return memoryUsage{u.total, by["BASE_TABLE"], by["IN_MEMORY_TABLE"], by["ALLOCATOR"]}, err
 }
 
+// measureUnwritten corrects the estimate of unwritten rows. The caller holds the writer lock.
+func (df *dbFile) measureUnwritten() error {
+	u, err := readUsage(df.w)
+	df.unwritten = float64(u.unwritten)
+	return err
+}
+
+// accountInsert adds an insert to the estimate of unwritten rows, and reports whether they still use little memory.
+func (df *dbFile) accountInsert(columns int) bool {
+	df.unwritten += insertMemory(columns, df.block)
+	return df.unwritten < df.memory/8
+}
+
+func (df *dbFile) beginComputing() { df.computing.Add(1) }
+func (df *dbFile) endComputing()   { df.computing.Add(-1) }
+
 // watchMemory adjusts DuckDB's buffers periodically, and whenever the guard of a long statement asks for it. It runs
 // less often while the process is far below its limit.
 func (df *dbFile) watchMemory(ctx context.Context) {
@@ -45,7 +61,8 @@ func (df *dbFile) watchMemory(ctx context.Context) {
 		case <-df.checkMemory:
 			asked = true
 		}
-		if pause = time.Second; asked || machine.Private("self") > df.options.ProcessMemory/4 {
+		pause = time.Second
+		if asked || machine.Private("self") > df.options.ProcessMemory/4 {
 			pause = 250 * time.Millisecond
 		}
 		if exhausted := pause < time.Second && df.options.exhausted(); asked || exhausted || df.interimLimit.Load() != 0 {
@@ -97,6 +114,19 @@ func extendedLimit(limit, process int64) int64 {
 		return limit / 8 * 11
 	}
 	return min(limit/8*11, (limit+process)/2)
+}
+
+// configureMemory replaces the configured limit. The caller holds the writer lock.
+func (df *dbFile) configureMemory(limit string) error {
+	df.limiting.Lock()
+	defer df.limiting.Unlock()
+
+	if err := df.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
+		return err
+	}
+	df.options.MemoryLimit = limit
+	df.interimLimit.Store(0)
+	return df.readMemory()
 }
 
 // setLimit sets DuckDB's limit in bytes, or restores the configured one for 0. The caller holds limiting.

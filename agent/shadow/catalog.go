@@ -3,7 +3,6 @@ package shadow
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -41,9 +40,7 @@ func stayedPublished(was, now string) bool {
 func (cat *catalog) CatalogPolled(m table.Mark) {
 	cat.mu.Lock()
 	defer cat.mu.Unlock()
-	if m.After(cat.journal.polled) {
-		cat.journal.polled = m
-	}
+	cat.journal.notePoll(m)
 }
 
 // Drop records that a table was dropped on the primary. Its history stays readable.
@@ -59,7 +56,7 @@ func (cat *catalog) Drop(_ context.Context, oid uint32, at table.Mark) error {
 
 func (cat *catalog) drop(t *table.Table, at table.Mark) error {
 	return cat.merger.transactMerged(func() error {
-		clear(cat.tables.known)
+		cat.tables.invalidateRelations()
 		if err := t.Writer(cat.file.w).Drop(cat.journal.polled, at); err != nil {
 			return err
 		}
@@ -121,7 +118,7 @@ func (cat *catalog) DetectReusedOIDs(ctx context.Context, copied, others []*chan
 				return err
 			}
 		}
-		clear(cat.tables.known)
+		cat.tables.invalidateRelations()
 		if err := cat.tx.run(func() error { t.ReuseOID(i < len(copied)); return nil }); err != nil {
 			return err
 		}
@@ -161,25 +158,11 @@ func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, s
 	if cat.journal.open {
 		return nil // the next catalog poll retries
 	}
-	if cat.tables.placed.LSN > same.LSN {
-		same = cat.tables.placed
-	}
-
-	parents, news := cat.tables.parents.See(all, same, now)
-	if !news {
+	parents, changed := cat.tables.parentsAfterPoll(all, now, same)
+	if !changed {
 		return nil
 	}
-	gone := map[uint32]bool{} // dropped tables with no remaining partitions
-	for _, p := range parents {
-		gone[p.OID] = p.Name == "" && len(cat.tables.all.PartsOf(p.OID)) == 0
-	}
-
-	parents = slices.DeleteFunc(parents, func(p table.Parent) bool { return gone[p.OID] })
-	err := cat.tx.run(func() error { return cat.journal.setMetaJSON("parents", parents) })
-	if err == nil {
-		cat.tables.parents = parents
-	}
-	return err
+	return cat.tx.run(func() error { return cat.tables.storeParents(parents) })
 }
 
 // Reshape alters a table to a definition from the catalog, for a column change that no row change has followed yet.
@@ -230,7 +213,7 @@ func (cat *catalog) carryOver(t *table.Table, v int32, lost bool, in table.Mark)
 	if err := cat.pending.mergeAll(); err != nil {
 		return err
 	}
-	clear(cat.tables.known)
+	cat.tables.invalidateRelations()
 	return t.Writer(cat.file.w).Reshape(v, lost, cat.journal.last(), cat.journal.polled, in)
 }
 
@@ -242,37 +225,7 @@ func (cat *catalog) Place(_ context.Context, parents map[uint32][]uint32, now, s
 	if cat.journal.open {
 		return nil
 	}
-	return cat.tx.run(func() error {
-		before, whole := cat.tables.placed, true
-		if same.LSN > before.LSN {
-			before = same
-		}
-		for oid, of := range parents {
-			t := cat.tables.all[oid]
-			if t != nil && t.Unlogged { // an unlogged table can leave parents but not join any
-				of = slices.DeleteFunc(slices.Clone(of), func(parent uint32) bool { return !t.Parts.Has(parent) })
-			}
-			if t == nil || !t.Synced && !t.Unlogged {
-				whole = false
-			} else if t.Parts.Place(of, now, before) {
-				t.Changed = true
-			}
-		}
-
-		cat.tables.placed = before
-		words := map[string]string{}
-		if whole {
-			cat.tables.placed = now
-			words["whole"] = "true"
-		}
-
-		b, err := json.Marshal(cat.tables.placed)
-		if err != nil {
-			return err
-		}
-		words["placed"] = string(b)
-		return cat.journal.setMeta(words)
-	})
+	return cat.tx.run(func() error { return cat.tables.placePartitions(parents, now, same) })
 }
 
 // Published compares the tables' publication memberships with the known ones, and returns the tables whose changes may
@@ -305,8 +258,6 @@ func (cat *catalog) Published(_ context.Context, members map[uint32]change.Membe
 	if err != nil {
 		return nil, err
 	}
-	for oid, m := range members {
-		cat.tables.members[oid] = m.Key
-	}
+	cat.tables.noteMemberships(members)
 	return lapsed, nil
 }

@@ -111,7 +111,8 @@ func (s *steps) take(t *testing.T, rows int64) {
 			s.d.file.memory = float64(s.begun * rowMemory)
 		}
 		s.m, err = s.d.compactor.beginCompaction(t.Context())
-		if s.d.file.memory = memory; err != nil {
+		s.d.file.memory = memory
+		if err != nil {
 			t.Fatal(err)
 		}
 		if s.m == nil {
@@ -304,7 +305,7 @@ func still(t *testing.T, o Options) *DB {
 	}
 	t.Cleanup(d.shut)
 	d.stop()
-	d.parts.Wait()
+	d.workers.Wait()
 	return d
 }
 
@@ -349,7 +350,8 @@ func TestBesideOfFormat5(t *testing.T) {
 		d.mu.Lock()
 		err = d.merger.transactMerged(func() (err error) {
 			items, rows := d.tables.all[items().OID], "FROM b10_1 ANTI JOIN e10_1 USING (c0) UNION ALL FROM n10_1"
-			if items.Merges, items.Changed = 0, true; compacted {
+			items.Merges, items.Changed = 0, true
+			if compacted {
 				rows, err = "FROM b10_1", items.Writer(d.file.w).Compact()
 			}
 			return errors.Join(err, d.file.w.ExecAll("ALTER TABLE n10_1 DROP m", "ALTER TABLE e10_1 DROP m",

@@ -98,7 +98,8 @@ func (cp *compactor) compactDue(ctx context.Context) error {
 	err = m.Find()
 	took := time.Since(began)
 	for rows := int64(initialStepRows); rows > 0; {
-		if began = time.Now(); err == nil {
+		began = time.Now()
+		if err == nil {
 			err = m.Step(rows)
 		}
 		took += time.Since(began)
@@ -180,8 +181,8 @@ func (cp *compactor) checkpointIfDue() {
 	if cp.checkpointChecked == cp.journal.stored.N && !full {
 		return
 	}
-	u, err := readUsage(cp.file.w)
-	cp.file.unwritten = float64(u.unwritten)
+
+	err := cp.file.measureUnwritten()
 	if err == nil && (cp.file.unwritten > cp.file.memory/4 || full) {
 		err = cp.withReaders((*duckdb.Conn).Checkpoint)
 	}

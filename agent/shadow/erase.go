@@ -182,7 +182,8 @@ func (er Erasing) eraseFound(ctx context.Context, e *table.Eraser, record table.
 	away := slices.Clone(e.Table.Away)
 	err := e.RewriteOffloaded(func(old *table.OffloadedFile, g *table.Generation, sql string) error {
 		f, err := d.offloader.exportFile(e.Conn, fmt.Sprintf("past-%d_%d-%.16s", e.Table.OID, g.N, old.SHA256), g, sql)
-		if i := slices.Index(away, *old); f == nil {
+		i := slices.Index(away, *old)
+		if f == nil {
 			away = slices.Delete(away, i, i+1)
 		} else {
 			away[i], added = *f, append(added, *f)
@@ -271,9 +272,8 @@ func (er Erasing) rewriteDatabase(ctx context.Context) error {
 		return err
 	}
 
-	replaced := make(chan struct{})
-	d.file.replaced.Store(&replaced)
-	defer close(replaced)
+	admitStatements := d.file.holdStatements()
+	defer admitStatements()
 	for began := time.Now(); !d.file.db.Load().InvalidateIfAlone(); {
 		if time.Since(began) > drainTime || !pace.Sleep(ctx, 5*time.Millisecond) {
 			return errHistoryInUse

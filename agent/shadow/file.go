@@ -66,7 +66,13 @@ func (df *dbFile) takeOver(n *dbFile) {
 	df.db.Store(n.db.Load())
 }
 
-// meta returns the table meta as the writer's transaction sees it. Only journal.setMeta may change the result.
+// beginReplay prepares a new file for being rebuilt from the files of a manifest.
+func (df *dbFile) beginReplay(m *archive.Manifest) {
+	df.replaying = true
+	df.archive.Start(m, false)
+}
+
+// meta returns the table meta as the writer's transaction sees it. Only writeMeta may change the result.
 func (df *dbFile) meta() (map[string]string, error) {
 	if df.cachedMeta == nil {
 		rows, err := df.w.Rows("SELECT key, value FROM meta")
@@ -79,6 +85,30 @@ func (df *dbFile) meta() (map[string]string, error) {
 		}
 	}
 	return df.cachedMeta, nil
+}
+
+func (df *dbFile) invalidateMeta() { df.cachedMeta = nil }
+
+// writeMeta stores a value in the writer's transaction. Use journal.setMeta, so that a rebuild restores it.
+func (df *dbFile) writeMeta(key, value string) error {
+	meta, err := df.meta()
+	if err != nil {
+		return err
+	}
+	if old, exists := meta[key]; exists {
+		if old == value {
+			return nil
+		}
+		if err := df.w.Exec("DELETE FROM meta WHERE key = $1", key); err != nil {
+			return err
+		}
+	}
+
+	if err := df.w.Exec("INSERT INTO meta VALUES ($1, $2)", key, value); err != nil {
+		return err
+	}
+	meta[key] = value
+	return nil
 }
 
 // readMeta decodes the JSON stored under key into to, and returns its text, or "" if the key is missing.
@@ -113,6 +143,13 @@ func (df *dbFile) readIn(ctx context.Context) table.Read {
 		defer df.archive.Values().Reading()()
 		return c.Rows(sql, args...)
 	}
+}
+
+// holdStatements makes new statements wait until admit is called.
+func (df *dbFile) holdStatements() (admit func()) {
+	replaced := make(chan struct{})
+	df.replaced.Store(&replaced)
+	return func() { close(replaced) }
 }
 
 // borrow returns a connection for one query. It waits while an erasure replaces the file.
@@ -282,9 +319,14 @@ func (df *dbFile) ensureBlockSize(rel *change.Relation) error {
 	if !df.hasRoom() {
 		return nil
 	}
+	df.switchToSmallBlocks()
+	return duckdb.ErrInvalid
+}
+
+// switchToSmallBlocks invalidates the file, which is then rewritten when it is reopened.
+func (df *dbFile) switchToSmallBlocks() {
 	df.options.small = true
 	df.db.Load().Invalidate()
-	return duckdb.ErrInvalid
 }
 
 // checkBlockSize fails if the file must be rewritten before anything is added to it.

@@ -136,12 +136,12 @@ func TestWrongClocks(t *testing.T) {
 	if m, err := table.LastCommit(d.file.read, day(0)); err != nil || m.LSN != 0 {
 		t.Errorf("before all of them there is %d, %v", m.LSN, err)
 	}
-	if at := d.retention.confirmed(); at.Before(day(4)) || at.After(day(5)) {
+	if at := d.retention.boundedNow(); at.Before(day(4)) || at.After(day(5)) {
 		t.Errorf("the last commit was on day 4, and it counts as %s", at)
 	}
 
 	d.CatalogPolled(table.Mark{LSN: 71, Time: day(6)})
-	if at := d.retention.confirmed(); !at.Equal(day(6)) {
+	if at := d.retention.boundedNow(); !at.Equal(day(6)) {
 		t.Errorf("the catalog was seen on day 6, and it counts as %s", at)
 	}
 	if err := d.Expire(t.Context(), day(4)); err != nil {

@@ -19,6 +19,9 @@ type gapLog struct {
 	summary atomic.Pointer[Gaps]
 }
 
+// takeOver continues with the gaps that n has loaded from the reopened file.
+func (gl *gapLog) takeOver(n *gapLog) { gl.summary.Store(n.summary.Load()) }
+
 func (gl *gapLog) addFork(f history.Fork) error {
 	text, err := json.Marshal(append(slices.Clone(gl.summary.Load().Forks), f))
 	if err != nil {

@@ -1,7 +1,6 @@
 package shadow
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -181,6 +180,18 @@ func (j *journal) discard() {
 	j.values, j.queuedEvents, j.open = nil, nil, false
 }
 
+func (j *journal) openWriter() error {
+	if j.out != nil {
+		return nil
+	}
+	a, err := j.file.w.Appender("changes", changeColumns)
+	if err != nil {
+		return err
+	}
+	j.out = &writer{Appender: a}
+	return nil
+}
+
 func (j *journal) closeWriter() {
 	if j.out != nil {
 		j.out.Close()
@@ -192,6 +203,9 @@ func (j *journal) closeWriter() {
 func (j *journal) takeOver(n *journal) {
 	j.pos, j.stored, j.events, j.deleted = n.pos, n.stored, n.events, 0
 }
+
+// beginLargeTransaction keeps the writer's transaction open across appends, until complete or discard.
+func (j *journal) beginLargeTransaction() { j.open = true }
 
 // complete moves the position past a transaction whose last part has been appended.
 func (j *journal) complete(tx *change.Tx) {
@@ -209,6 +223,48 @@ func (j *journal) restart(from history.LSN) {
 	j.pos.Commit, j.pos.Proof, j.pos.End, j.pos.merged, j.passed = from-1, from-1, from, from, 0
 }
 
+// restore moves the position to a place of the archive, up to which everything is merged.
+func (j *journal) restore(p archive.Place) {
+	j.polled = p.Looked
+	j.pos = position{Place: p, merged: p.Commit, mergedN: p.N}
+}
+
+// advance moves the position over WAL without changes. The next commit stores it.
+func (j *journal) advance(to history.LSN) { j.pos.End = max(j.pos.End, to) }
+
+func (j *journal) advanceInMemory(to history.LSN) { j.passed = max(j.passed, to) }
+
+// notePoll records that the catalog was still unchanged at a time.
+func (j *journal) notePoll(at table.Mark) {
+	if at.After(j.polled) {
+		j.polled = at
+	}
+}
+
+// notePartialMerge records that all changes up to a record number are in their tables, while later ones are pending.
+func (j *journal) notePartialMerge(upTo int64) { j.pos.mergedN = upTo }
+
+// noteFullMerge records that no change is pending.
+func (j *journal) noteFullMerge(lastCommit history.LSN) {
+	j.pos.merged, j.pos.mergedN = lastCommit, j.pos.N
+}
+
+// reserveRecord uses up a record number for data that is stored outside the journal.
+func (j *journal) reserveRecord() { j.pos.N++ }
+
+// deleteSealed deletes the merged records up to a record number, in a transaction that transact runs.
+func (j *journal) deleteSealed(sealed int64, transact func(func() error) error) error {
+	upTo := min(sealed, j.pos.mergedN)
+	if j.open || upTo <= j.deleted || j.events <= j.deleted {
+		return nil // left for the next seal
+	}
+	if err := transact(func() error { return j.file.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
+		return err
+	}
+	j.deleted = upTo
+	return nil
+}
+
 // lower limits the LSNs that were reached without changes.
 func (j *journal) lower(left history.LSN) {
 	j.pos.End, j.passed, j.polled.LSN = min(j.pos.End, left), min(j.passed, left), min(j.polled.LSN, left)
@@ -216,25 +272,13 @@ func (j *journal) lower(left history.LSN) {
 
 func (j *journal) last() table.Mark { return table.Mark{LSN: j.pos.Commit, Time: j.pos.Time} }
 
-func (j *journal) setMeta(words map[string]string) error {
-	meta, err := j.file.meta()
-	if err != nil {
-		return err
-	}
-	for k, v := range words {
-		old, exists := meta[k]
-		if exists && old == v {
-			continue
-		}
-		if exists {
-			err = j.file.w.Exec("DELETE FROM meta WHERE key = $1", k)
-		}
-		if err = cmp.Or(err, j.file.w.Exec("INSERT INTO meta VALUES ($1, $2)", k, v)); err != nil {
+func (j *journal) setMeta(entries map[string]string) error {
+	for key, value := range entries {
+		if err := j.file.writeMeta(key, value); err != nil {
 			return err
 		}
-		meta[k] = v
 	}
-	return j.addEvent(event{Meta: words})
+	return j.addEvent(event{Meta: entries})
 }
 
 // setMetaJSON stores the JSON of a value under a key; see dbFile.readMeta.

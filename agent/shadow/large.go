@@ -2,7 +2,6 @@ package shadow
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -91,8 +90,11 @@ func (d *hexReader) Read(p []byte) (int, error) {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
 	}
-	n, failed := hex.Decode(p, d.buf[:n])
-	return n, cmp.Or(failed, err)
+	n, decodeErr := hex.Decode(p, d.buf[:n])
+	if decodeErr != nil {
+		return n, decodeErr
+	}
+	return n, err
 }
 
 // regArrayTypes lists the array types of regclass and similar object identifier types.

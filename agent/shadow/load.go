@@ -71,23 +71,22 @@ func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, 
 	t := ld.tables.tableOf(rel.OID)
 	l := &Load{Relation: *rel, LSN: lsn, At: at, Filter: filter, Gen: t.NextGen(rel),
 		Stood: StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}, Member: ld.tables.members[rel.OID], loads: ld}
-	if l.unseen(t) {
+	if l.missesCommit(t) {
 		return nil, ErrUnseen
 	}
 
 	err := ld.tx.run(func() error {
-		ld.tables.all[rel.OID] = t
-		t.Changed = true
+		ld.tables.register(t)
 		if err := forgetCopies(ld.file.w, rel.OID); err != nil {
 			return err
 		}
 		if err := ld.file.w.ExecAll(append(l.Gen.Create(rel.OID), l.Gen.CreateBase(rel, distinct))...); err != nil {
 			return err
 		}
-		return l.note(ld.file.w)
+		return l.saveProgress(ld.file.w)
 	})
 	if err != nil {
-		return nil, l.failed(err)
+		return nil, l.wrapError(err)
 	}
 	return l, nil
 }
@@ -130,7 +129,7 @@ func forgetCopies(c *duckdb.Conn, oids ...uint32) error {
 	return c.Exec(fmt.Sprintf("DELETE FROM copies WHERE oid IN (%s); DELETE FROM copied WHERE oid IN (%[1]s)", list))
 }
 
-func (l *Load) note(c *duckdb.Conn) error {
+func (l *Load) saveProgress(c *duckdb.Conn) error {
 	b, err := json.Marshal(l)
 	if err != nil {
 		return err
@@ -140,8 +139,8 @@ func (l *Load) note(c *duckdb.Conn) error {
 
 func (l *Load) base() string { return l.Gen.Stored(l.Relation.OID).Base }
 
-// unseen reports whether the copy's snapshot misses a transaction that was logged but not applied to the table.
-func (l *Load) unseen(t *table.Table) bool {
+// missesCommit reports whether the copy's snapshot misses a transaction that was logged but not applied to the table.
+func (l *Load) missesCommit(t *table.Table) bool {
 	return slices.ContainsFunc(t.Await, func(x table.Xact) bool { return !l.Shows(x.LSN, x.XID) })
 }
 
@@ -189,7 +188,7 @@ func (l *Load) Part() (p *Part, err error) {
 	}
 	if err != nil {
 		p.Abort()
-		return nil, l.failed(err)
+		return nil, l.wrapError(err)
 	}
 	return p, nil
 }
@@ -201,7 +200,7 @@ func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, fil
 	next := *l
 	next.LSN, next.At, next.Filter = lsn, at, filter
 	l.loads.mu.Lock()
-	unseen := next.unseen(l.loads.tables.all[l.Relation.OID])
+	unseen := next.missesCommit(l.loads.tables.all[l.Relation.OID])
 	l.loads.mu.Unlock()
 	if unseen {
 		return nil, ErrUnseen
@@ -233,7 +232,7 @@ func (p *Part) remove(rows [][]change.Value) error {
 			}
 		}
 	}
-	return p.l.failed(p.l.Gen.Remove(p.c, p.l.Relation.OID, key, p.large, rows))
+	return p.l.wrapError(p.l.Gen.Remove(p.c, p.l.Relation.OID, key, p.large, rows))
 }
 
 // asText marks a column to be stored as text in the next copy.
@@ -286,7 +285,7 @@ func (p *Part) Row(row []change.Value) error {
 		}
 	}
 	if err := table.SetRow(p.w, row); err != nil {
-		return p.l.failed(err)
+		return p.l.wrapError(err)
 	}
 	duckdb.Set(p.w, len(row), uint64(cmp.Or(p.next, p.l).LSN))
 	return p.w.Next()
@@ -315,7 +314,7 @@ func (p *Part) Commit(at change.Extent) error {
 	if p.next == nil {
 		err = p.c.Exec("INSERT INTO copied VALUES ($1, $2, $3, $4)", oid, at.File, at.From, at.To)
 	} else if err = p.c.Exec("DELETE FROM copies WHERE oid = $1", oid); err == nil {
-		err = p.next.note(p.c)
+		err = p.next.saveProgress(p.c)
 	}
 	if err == nil {
 		err = p.c.Commit()
@@ -339,8 +338,8 @@ func (p *Part) Abort() {
 	}
 }
 
-// failed adds the table's name to an error, if there is one.
-func (l *Load) failed(err error) error {
+// wrapError adds the table's name to an error, if there is one.
+func (l *Load) wrapError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -352,17 +351,17 @@ func (l *Load) Commit() error {
 	ld, oid := l.loads, l.Relation.OID
 	c, err := ld.file.connect()
 	if err != nil {
-		return l.failed(err)
+		return l.wrapError(err)
 	}
 	defer c.Close() // until then the file is not reopened, which would remove the export as unreferenced
 
 	file, err := l.export(c)
 	if err != nil {
-		return l.failed(err)
+		return l.wrapError(err)
 	}
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
-	if l.unseen(ld.tables.all[oid]) {
+	if l.missesCommit(ld.tables.all[oid]) {
 		ld.file.archive.Discard(file)
 		return ErrUnseen
 	}
@@ -374,7 +373,7 @@ func (l *Load) Commit() error {
 func (l *Load) adopt(t *table.Table, file *archive.File) error {
 	ld := l.loads
 	return ld.merger.transactMerged(func() error {
-		ld.tables.all[t.OID] = t
+		ld.tables.register(t)
 		if err := l.install(t, loaded{File: *file}); err != nil {
 			return err
 		}
@@ -396,7 +395,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 		return err
 	}
 	l.Gen.Version = v
-	clear(ld.tables.known)
+	ld.tables.invalidateRelations()
 	g, err := t.Writer(ld.file.w).Adopt(l.Gen, l.Filter, ld.journal.polled, at)
 	if err != nil {
 		return err

@@ -26,10 +26,11 @@ func (ld *loads) ExpectSmallTables(ctx context.Context, n int) error {
 		return err
 	}
 	ld.mu.Lock()
-	ld.options.small = true
-	ld.file.db.Load().Invalidate()
+	ld.file.switchToSmallBlocks()
 	ld.mu.Unlock()
-	for pace.Wake(ld.merger.kick); ld.file.db.Load().Invalid(); {
+
+	pace.Wake(ld.merger.kick)
+	for ld.file.db.Load().Invalid() {
 		if !pace.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}

@@ -72,14 +72,14 @@ func newMemoryGuard(ctx context.Context, file *dbFile) *memoryGuard {
 
 // enter marks the start of a call into DuckDB.
 func (g *memoryGuard) enter() {
-	g.file.computing.Add(1)
+	g.file.beginComputing()
 	g.busy.Store(true)
 	g.arm()
 }
 
 // leave marks the end of the call, and converts its error.
 func (g *memoryGuard) leave(ctx context.Context, err error) error {
-	g.file.computing.Add(-1)
+	g.file.endComputing()
 	g.busy.Store(false)
 	if err != nil && !errors.Is(err, io.EOF) && errors.Is(context.Cause(g.ctx), errMemory) {
 		return errMemory

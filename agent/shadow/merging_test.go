@@ -44,7 +44,7 @@ func TestMergesWhatIsRead(t *testing.T) {
 		}
 	}
 	d.stop() // nothing is merged by itself
-	d.parts.Wait()
+	d.workers.Wait()
 
 	update(10, "1")
 	source(t, d, history.Ref{OID: 11})
@@ -80,7 +80,7 @@ func TestMergesInPortions(t *testing.T) {
 	d := start(t, t.TempDir())
 	defer d.Close()
 	d.stop() // nothing is merged by itself
-	d.parts.Wait()
+	d.workers.Wait()
 	rels := []*change.Relation{items(), items()}
 	for i, rel := range rels {
 		rel.OID, rel.Name = uint32(10+i), "t"+strconv.Itoa(i)

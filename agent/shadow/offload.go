@@ -107,7 +107,8 @@ func (ol *offloader) offloadTable(ctx context.Context, oid uint32, upTo history.
 	defer func() { ol.discard(files...) }()
 	for i := range gens.Gens {
 		more, err := ol.exportHistory(ctx, c, gens, &gens.Gens[i], upTo)
-		if files = append(files, more...); err != nil {
+		files = append(files, more...)
+		if err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // DB is an open shadow. It opens and closes the file and runs background maintenance. The embedded parts provide the
-// rest of its methods. Each part owns its fields and uses only the parts that newDB passes to it.
+// rest of its methods. Each part changes only its own fields, and uses only the parts that newDB passes to it.
 type DB struct {
 	log      *slog.Logger
 	options  *Options
@@ -48,8 +48,8 @@ type DB struct {
 	*measurements.Store
 	*statistics.Statistics
 
-	stop  context.CancelFunc
-	parts sync.WaitGroup
+	stop    context.CancelFunc
+	workers sync.WaitGroup
 }
 
 // newDB connects the parts of a DB, each to earlier ones only. It does not open the file.

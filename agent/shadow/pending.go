@@ -45,7 +45,8 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 			return err
 		}
 	}
-	pc.journal.pos.mergedN = pc.journal.pos.N
+
+	allMerged := pc.journal.pos.N // the record before the first change that stays pending
 	for oid, tl := range pc.byTable {
 		t := pc.tables.all[oid]
 		if len(tl.Entries) == 0 {
@@ -56,13 +57,13 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 		if which != nil {
 			until := which(oid)
 			if tl.Entries[0].LSN > until {
-				pc.journal.pos.mergedN = min(pc.journal.pos.mergedN, tl.Entries[0].N-1)
+				allMerged = min(allMerged, tl.Entries[0].N-1)
 				continue
 			}
 			rest = tl.Split(until)
 		}
-		pc.file.unwritten += insertMemory(len(tl.Shape.Columns), pc.file.block)
-		if err := t.Writer(pc.file.w).Merge(tl, pc.options.Direct, pc.file.unwritten < pc.file.memory/8); err != nil {
+		spareMemory := pc.file.accountInsert(len(tl.Shape.Columns))
+		if err := t.Writer(pc.file.w).Merge(tl, pc.options.Direct, spareMemory); err != nil {
 			return fmt.Errorf("merge changes of %s.%s: %w", tl.Shape.Schema, tl.Shape.Name, err)
 		}
 
@@ -77,17 +78,19 @@ func (pc *pendingChanges) merge(upTo history.LSN, which func(oid uint32) history
 			}
 		} else {
 			pc.byTable[oid], merged = rest, rest.Entries[0].N-1
-			pc.journal.pos.mergedN = min(pc.journal.pos.mergedN, merged)
+			allMerged = min(allMerged, merged)
 		}
 		if which != nil {
 			t.MergedN, t.Changed = merged, true
 		}
 	}
 
-	if pc.count == 0 {
-		pc.byTable = map[uint32]*table.Pending{} // also drops cached rows of tables without changes
-		pc.journal.pos.merged = upTo
+	if pc.count > 0 {
+		pc.journal.notePartialMerge(allMerged)
+		return nil
 	}
+	pc.byTable = map[uint32]*table.Pending{} // also drops cached rows of tables without changes
+	pc.journal.noteFullMerge(upTo)
 	return nil
 }
 

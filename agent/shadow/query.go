@@ -136,7 +136,10 @@ func (rd *reader) fields(oid uint32) []result.Field {
 func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query) (*rows, error) {
 	mayBeLong := func(f result.Field) bool { return f.TypeSize < 0 && f.TypeOID != types.Numeric }
 	limit := !q.ReadAhead && (q.Fields == nil || slices.ContainsFunc(q.Fields, mayBeLong))
-	if err := cmp.Or(c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")), c.LimitReadAhead(limit)); err != nil {
+	if err := c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")); err != nil {
+		return nil, queryError(ctx, err)
+	}
+	if err := c.LimitReadAhead(limit); err != nil {
 		return nil, queryError(ctx, err)
 	}
 	for _, t := range q.Tables {
@@ -156,7 +159,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 	sql, receipts := qs.withReceipts(c, q.SQL, args)
 	g := newMemoryGuard(ctx, qs.file)
 	g.enter()
-	r, err := c.QueryIf(g.ctx, sql, args, q.Fields, func() error { return qs.reader.fresh(ctx) })
+	r, err := c.QueryIf(g.ctx, sql, args, q.Fields, func() error { return qs.reader.checkSourcesCurrent(ctx) })
 	if err = g.leave(ctx, err); err != nil {
 		g.cancel(nil)
 		return nil, err

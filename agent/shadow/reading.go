@@ -79,8 +79,8 @@ func (s *readings) held(before history.LSN) bool {
 	return false
 }
 
-// fresh returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
-func (rd *reader) fresh(ctx context.Context) error {
+// checkSourcesCurrent returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
+func (rd *reader) checkSourcesCurrent(ctx context.Context) error {
 	var sources []currentSource
 	rd.readings.update(ctx, func(r *reading) { sources = r.sources })
 	if len(sources) == 0 || sources[0].turns == rd.tables.sourceChanges.Load() {

@@ -225,7 +225,8 @@ func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n 
 		if step != p.Step {
 			p.Step, p.Done = step, 0
 		}
-		if p.Done += n; step != before.Step || p.Percent()/10 > before.Percent()/10 {
+		p.Done += n
+		if step != before.Step || p.Percent()/10 > before.Percent()/10 {
 			progress(p)
 		}
 	}
@@ -242,8 +243,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, report func(stri
 	defer d.shut()
 	defer d.file.w.Within(ctx)()
 
-	d.file.replaying = true
-	d.archive.Start(m, false)
+	d.file.beginReplay(m)
 	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}
 	var from archive.Place
 	if m.Checkpoint != nil {
@@ -316,8 +316,7 @@ func (r *replay) restore(ctx context.Context, c *archive.Checkpoint, report func
 // setPlace merges all changes and stores the position.
 func (d *DB) setPlace(p archive.Place) error {
 	return d.merger.transactMerged(func() error {
-		d.journal.polled = p.Looked
-		d.journal.pos = position{Place: p, merged: p.Commit, mergedN: p.N}
+		d.journal.restore(p)
 		return nil
 	})
 }

@@ -37,7 +37,7 @@ type registry struct {
 	octal           atomic.Pointer[[]string] // tables that contain invalid UTF-8
 	largeValueNames atomic.Pointer[[]string] // the functions and views through which queries read large values
 	copied          atomic.Uint64            // see Copied
-	sourceChanges   atomic.Int64             // counts changes of any table's SELECT; see reader.fresh
+	sourceChanges   atomic.Int64             // counts changes of any table's SELECT; see reader.checkSourcesCurrent
 }
 
 // reset forgets all tables and ends their compactions.
@@ -114,7 +114,7 @@ func (reg *registry) save() error {
 	if len(list) == 0 {
 		return nil
 	}
-	reg.journal.pos.N++ // the states follow all journal records so far
+	reg.journal.reserveRecord() // the states follow all journal records so far
 	if err := reg.file.w.Exec("DELETE FROM tables WHERE oid IN (" + strings.Join(list, ", ") + ")"); err != nil {
 		return err
 	}
@@ -148,7 +148,8 @@ func (reg *registry) listNames() {
 	reg.octal.Store(new(reg.all.Names(func(t *table.Table) bool { return t.Octal && t.Dropped == 0 })))
 	names, large := slices.Collect(maps.Values(table.ValueFunctions)), false
 	for _, t := range reg.all {
-		if large = large || len(t.Large) > 0; len(t.Large) > 0 && len(t.Gens) > 0 {
+		large = large || len(t.Large) > 0
+		if len(t.Large) > 0 && len(t.Gens) > 0 {
 			names = append(names, t.Stored().View)
 		}
 	}
@@ -165,6 +166,32 @@ func (reg *registry) committed() table.Set {
 	}
 	return reg.all
 }
+
+// preserveCommitted copies the tables for readers, before a large transaction changes them.
+func (reg *registry) preserveCommitted() { reg.before = reg.all.Copy() }
+
+// register adds or replaces a table. The next commit stores it.
+func (reg *registry) register(t *table.Table) {
+	reg.all[t.OID] = t
+	t.Changed = true
+}
+
+// forget removes a table whose whole history has expired, in the open transaction.
+func (reg *registry) forget(t *table.Table, upTo history.LSN) error {
+	reg.invalidateRelations()
+	delete(reg.adopted, t.OID)
+	if err := t.Writer(reg.file.w).Forget(upTo); err != nil {
+		return err
+	}
+	return reg.file.w.Exec("DELETE FROM shapes WHERE oid = $1", t.OID)
+}
+
+func (reg *registry) adoptMessage(message *change.Relation) { reg.adopted[message.OID] = message }
+
+func (reg *registry) cacheRelation(k *relationCache) { reg.known[k.message.OID] = k }
+
+// invalidateRelations makes the stream resolve its relation messages again, after storage or labels have changed.
+func (reg *registry) invalidateRelations() { clear(reg.known) }
 
 // lose marks a table's rows as unknown until they are copied again.
 func (reg *registry) lose(t *table.Table) { t.Lose(reg.journal.last(), reg.journal.polled) }

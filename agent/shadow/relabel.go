@@ -65,7 +65,7 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 			return err
 		}
 		rewritten := rewrittenLabels(was, writers, now)
-		doubtful, err := lb.recordOldTexts(e, rewritten, was, now)
+		doubtful, err := lb.old.recordPoll(lb.journal, e, rewritten, was, now)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (lb *labels) Relabel(_ context.Context, now change.Labels) error {
 		if err := lb.journal.setMeta(meta); err != nil {
 			return err
 		}
-		clear(lb.tables.known)
+		lb.tables.invalidateRelations()
 		return lb.old.load(lb.file, lb.journal)
 	})
 }
@@ -89,7 +89,7 @@ func (lb *labels) apply(e *table.Relabeling) error {
 	return inOrder(
 		func() error { return lb.journal.addEvent(event{Relabel: e}) },
 		func() error { return lb.keepFormer(e) },
-		func() error { return lb.relabel(e) },
+		func() error { return lb.tables.relabel(e) },
 		func() error { return lb.file.w.Exec("DELETE FROM copies; DELETE FROM copied") }) // their rows have the old texts
 }
 
@@ -139,51 +139,6 @@ func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string
 		}
 	}
 	return out
-}
-
-func (lb *labels) relabel(e *table.Relabeling) error {
-	lb.tables.relabels++
-	if err := lb.relabelShapes(e); err != nil {
-		return err
-	}
-	for _, t := range lb.tables.all {
-		if err := t.Writer(lb.file.w).Relabel(e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// relabelShapes relabels the values that older rows have in added columns.
-func (lb *labels) relabelShapes(r *table.Relabeling) error {
-	for oid, all := range lb.tables.shapes {
-		shapes := *all
-		for v := range shapes {
-			changed := false
-			for i := range shapes[v].Columns {
-				c := &shapes[v].Columns[i]
-				if c.Missing == nil || !r.Affects(c.TypeOID) {
-					continue
-				}
-				if now := r.Value(c.TypeOID, *c.Missing); now != *c.Missing {
-					c.Missing, changed = &now, true
-				}
-			}
-
-			if !changed {
-				continue
-			}
-			b, err := json.Marshal(shapes[v])
-			if err != nil {
-				return err
-			}
-			if err := lb.file.w.Exec("UPDATE shapes SET columns = $1 WHERE oid = $2 AND version = $3", string(b), oid,
-				int32(v+1)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // firstLabels holds the labels with which rows were copied before Relabel had seen them. A copy runs ahead of the

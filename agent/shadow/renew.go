@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )
 
@@ -43,7 +44,8 @@ const (
 
 func textBytes(row []*string) (n int) {
 	for _, s := range row {
-		if n += 4; s != nil {
+		n += 4
+		if s != nil {
 			n += len(*s)
 		}
 	}
@@ -95,7 +97,7 @@ func (ld *loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, err
 	}
 	if err != nil {
 		r.Close()
-		return nil, l.failed(err)
+		return nil, l.wrapError(err)
 	}
 	return r, nil
 }
@@ -105,8 +107,8 @@ func (ld *loads) renewal(rel *change.Relation, logged bool) (l *Load, begins boo
 	t := ld.tables.all[rel.OID]
 	if t == nil && !logged {
 		t = ld.tables.newTable(rel.OID)
-		t.Unlogged, t.Changed = true, true
-		ld.tables.all[rel.OID] = t
+		t.Unlogged = true
+		ld.tables.register(t)
 	}
 	if t == nil || t.Dropped == 0 && t.Unlogged == logged { // the shadow has not yet seen SET LOGGED or UNLOGGED
 		return nil, false, table.ErrMoved
@@ -159,7 +161,7 @@ func textRow(cols []result.Column, i int) []*string {
 // Commit makes the rows the table's current rows and returns how many differed. f is the snapshot in which they were
 // read. All streamed changes up to its LSN must be stored.
 func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n int64, err error) {
-	c, ld, g, oid := r.p.c, r.p.l.loads, &r.p.l.Gen, r.p.l.Relation.OID
+	ld, oid := r.p.l.loads, r.p.l.Relation.OID
 	if err := errors.Join(r.p.w.Flush(), r.p.values.Sync()); err != nil {
 		return 0, err
 	}
@@ -171,78 +173,99 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 	defer ld.mu.Unlock()
 
 	t := ld.tables.all[oid]
-	if t == nil {
+	if t == nil || r.isOutdated(t, f.LSN) {
 		return 0, table.ErrMoved
 	}
-	last := len(t.Gens)
-	if ld.journal.open || r.relabels != ld.tables.relabels ||
-		!r.begins && (!t.Synced || t.Dropped != 0 || last != g.N) ||
-		r.begins && (last != g.N-1 || !t.Unlogged && t.Dropped == 0) ||
-		t.Renewed.LSN > f.LSN || t.Renewed.LSN == f.LSN && t.Synced {
-		return 0, table.ErrMoved
+	if n, err = r.findDifferences(t, table.Snapshot{UpTo: f.LSN, Hidden: hidden}); err != nil {
+		return 0, err
 	}
 
-	rows := "SELECT *, 1 AS n FROM again"
+	readAt := table.Mark{LSN: f.LSN, Time: at}
+	if n == 0 && !r.begins && t.Unfilled != r.filled {
+		t.Used = readAt
+		return 0, ld.tx.compute(t, r.p.l.Relation.Generated, readAt)
+	}
+	return n, ld.tx.run(func() error { return r.storeDifferences(ctx, t, readAt) })
+}
+
+// isOutdated reports whether the shadow has changed so that the rows, which were read at an LSN, cannot be stored.
+func (r *Renewal) isOutdated(t *table.Table, readAt history.LSN) bool {
+	ld, generation := r.p.l.loads, r.p.l.Gen.N
+	switch {
+	case ld.journal.open, r.relabels != ld.tables.relabels:
+		return true
+	case t.Renewed.LSN > readAt, t.Renewed.LSN == readAt && t.Synced:
+		return true
+	case r.begins:
+		return len(t.Gens) != generation-1 || !t.Unlogged && t.Dropped == 0
+	}
+	return len(t.Gens) != generation || !t.Synced || t.Dropped != 0
+}
+
+// findDifferences compares the rows with the table in a snapshot. It fills the temporary table differing, and returns
+// the number of rows that differ.
+func (r *Renewal) findDifferences(t *table.Table, snapshot table.Snapshot) (int64, error) {
+	ld, rows := r.p.l.loads, "SELECT *, 1 AS n FROM again"
 	if !r.begins {
-		if err := ld.merger.mergeFor(oid); err != nil {
+		if err := ld.merger.mergeFor(t.OID); err != nil {
 			return 0, err
 		}
-		emptied, _, err := duckdb.One[bool](ld.file.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND op = $2 AND lsn > "+
-			"$3", oid, int32(change.Truncate), uint64(f.LSN))
-		if err != nil || emptied {
+		const sql = "SELECT count(*) > 0 FROM log WHERE oid = $1 AND op = $2 AND lsn > $3"
+		truncated, _, err := duckdb.One[bool](ld.file.w, sql, t.OID, int32(change.Truncate), uint64(snapshot.UpTo))
+		if err != nil || truncated {
 			return 0, errors.Join(err, table.ErrMoved)
 		}
 		rows += fmt.Sprintf(" UNION ALL SELECT *, -1 AS n FROM %s WHERE %s = 1", t.Layout().Referring(),
-			table.Snapshot{UpTo: f.LSN, Hidden: hidden}.Contains("lo"))
+			snapshot.Contains("lo"))
 	}
 
-	if err := c.Exec("CREATE TEMP TABLE differing AS " + g.Differing(rows)); err != nil {
+	if err := r.p.c.Exec("CREATE TEMP TABLE differing AS " + r.p.l.Gen.Differing(rows)); err != nil {
 		return 0, err
 	}
-	if n, _, err = duckdb.One[int64](c, "SELECT coalesce(sum(abs(n)), 0)::BIGINT FROM differing"); err != nil {
-		return 0, err
-	}
-	if n == 0 && !r.begins && t.Unfilled != r.filled {
-		t.Used = table.Mark{LSN: f.LSN, Time: at}
-		return 0, ld.tx.compute(t, r.p.l.Relation.Generated, t.Used)
-	}
+	n, _, err := duckdb.One[int64](r.p.c, "SELECT coalesce(sum(abs(n)), 0)::BIGINT FROM differing")
+	return n, err
+}
 
-	return n, ld.tx.run(func() error {
-		if err := r.p.keep(); err != nil {
+// storeDifferences applies and journals the table differing in batches, in the open transaction.
+func (r *Renewal) storeDifferences(ctx context.Context, t *table.Table, readAt table.Mark) (err error) {
+	if err := r.p.keep(); err != nil {
+		return err
+	}
+	ld := r.p.l.loads
+	empty := renewed{OID: t.OID, At: readAt, Unfilled: !r.filled}
+	batch := empty
+	if r.begins {
+		if batch.Version, err = ld.tables.version(&r.p.l.Relation); err != nil {
 			return err
 		}
-		e := renewed{OID: oid, At: table.Mark{LSN: f.LSN, Time: at}, Unfilled: !r.filled}
-		if r.begins {
-			if e.Version, err = ld.tables.version(&r.p.l.Relation); err != nil {
-				return err
-			}
-		}
+	}
 
-		flush := func() error {
-			if err := ld.renew(&e); err != nil {
-				return err
-			}
-			defer func() { e.Rows, e.Times, e.Version, e.bytes = nil, nil, 0, 0 }()
-			return ld.journalRenewed(e)
+	flush := func() error {
+		full := batch
+		batch = empty
+		if err := ld.renew(&full); err != nil {
+			return err
 		}
+		return ld.journalRenewed(full)
+	}
+	addRow := func(cols []result.Column, i int) error {
+		row := textRow(cols[:len(cols)-1], i)
+		if !batch.add(row, cols[len(row)].Ints[i], ld.file.memory) {
+			return nil
+		}
+		return flush()
+	}
 
-		take := func(cols []result.Column, i int) error {
-			row := textRow(cols[:len(cols)-1], i)
-			if !e.add(row, cols[len(row)].Ints[i], ld.file.memory) {
-				return nil
-			}
-			return flush()
+	for _, sign := range []string{"<", ">"} { // deletions first: each batch with any scans the table
+		if err := r.p.c.Each(ctx, "FROM differing WHERE n "+sign+" 0", nil, addRow); err != nil {
+			return err
 		}
-
-		for _, sign := range []string{"<", ">"} { // deletions first: each batch with any scans the table
-			if err := c.Each(ctx, "FROM differing WHERE n "+sign+" 0", nil, take); err != nil {
-				return err
-			}
-		}
-		err := flush()
-		t.Compute(r.p.l.Relation.Generated, e.At)
+	}
+	if err := flush(); err != nil {
 		return err
-	})
+	}
+	t.Compute(r.p.l.Relation.Generated, readAt)
+	return nil
 }
 
 // Unlogged lists the known materialized views and unlogged tables.
@@ -264,7 +287,7 @@ func (ld *loads) renew(e *renewed) error {
 	t := ld.tables.all[e.OID]
 	if e.Version > 0 {
 		t = ld.tables.tableOf(e.OID)
-		ld.tables.all[e.OID] = t
+		ld.tables.register(t)
 		g, err := t.Writer(ld.file.w).BeginUnlogged(e.Version, ld.journal.polled, e.At)
 		if err == nil && g != nil {
 			err = ld.gaps.add(&Gap{Relation: table.QualifiedName(t.Shape()), From: g.From.LSN, To: e.At.LSN, At: e.At.Time,

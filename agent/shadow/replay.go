@@ -246,7 +246,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	case e.Follow != nil:
 		return d.merger.transactMerged(func() error { d.stream.restart(*e.Follow); return nil })
 	case e.Relabel != nil:
-		return d.merger.transactMerged(func() error { return d.labels.relabel(e.Relabel) })
+		return d.merger.transactMerged(func() error { return d.tables.relabel(e.Relabel) })
 	}
 
 	return d.tx.run(func() error { // joins the open transaction, if any
@@ -327,10 +327,10 @@ func (r *replay) conclude() error {
 		}
 		// Merge and compaction progress is not part of the history.
 		t.Delta, t.Merges, t.MergedN = now.Delta, now.Merges, now.MergedN
-		t.Shapes, t.Changed = d.tables.shapesOf(t.OID), true
-		d.tables.all[t.OID] = t
+		t.Shapes = d.tables.shapesOf(t.OID)
+		d.tables.register(t)
 	}
 	clear(r.states)
-	clear(d.tables.known)
+	d.tables.invalidateRelations()
 	return nil
 }

@@ -73,7 +73,7 @@ func (rt *retention) expireAll(ctx context.Context, now time.Time, overBudget ta
 
 		due := logged[oid].rows > 0 && logged[oid].first <= upTo.LSN
 		if err == nil && !due {
-			due, err = rt.ended(oid, upTo.LSN, pinned)
+			due, err = rt.hasExpirable(oid, upTo.LSN, pinned)
 		}
 		if err == nil && due {
 			err = rt.expireUpTo(oid, upTo)
@@ -141,8 +141,8 @@ func (c cutoffs) logged(limits map[uint32]tableLimit) (map[uint32]logged, error)
 	return all, err
 }
 
-// ended reports whether a table has history outside the change log that ended by upTo or is no longer pinned.
-func (rt *retention) ended(oid uint32, upTo history.LSN, pinned pins) (bool, error) {
+// hasExpirable reports whether a table has history outside the change log that ended by upTo or is no longer pinned.
+func (rt *retention) hasExpirable(oid uint32, upTo history.LSN, pinned pins) (bool, error) {
 	rt.mu.Read()
 	defer rt.mu.Unlock()
 	t := rt.tables.all[oid]
@@ -279,7 +279,7 @@ func (rt *retention) expire(t *table.Table, e expired) error {
 	return rt.merger.transactMerged(func() error {
 		err := rt.expireLog(t.OID, e.UpTo.LSN)
 		if err == nil && e.Gone {
-			err = rt.forget(t, e.UpTo.LSN)
+			err = rt.tables.forget(t, e.UpTo.LSN)
 		} else if err == nil {
 			err = t.Writer(rt.file.w).Expire(e.UpTo, e.Lost, e.Held)
 		}
@@ -298,15 +298,6 @@ func (rt *retention) noteExpired() error {
 	return rt.journal.setMeta(map[string]string{"expired": fmt.Sprint(rt.journal.pos.N + 1)})
 }
 
-func (rt *retention) forget(t *table.Table, upTo history.LSN) error {
-	clear(rt.tables.known)
-	delete(rt.tables.adopted, t.OID)
-	if err := t.Writer(rt.file.w).Forget(upTo); err != nil {
-		return err
-	}
-	return rt.file.w.Exec("DELETE FROM shapes WHERE oid = $1", t.OID)
-}
-
 func (rt *retention) expireLog(oid uint32, upTo history.LSN) error {
 	for _, log := range append([]string{"renewals"}, logTables...) {
 		if err := rt.file.w.Exec("DELETE FROM "+log+" WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo)); err != nil {
@@ -316,9 +307,9 @@ func (rt *retention) expireLog(oid uint32, upTo history.LSN) error {
 	return nil
 }
 
-// confirmed returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire
+// boundedNow returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire
 // everything. The bound is the last catalog poll, or the last commit plus the time elapsed since it arrived.
-func (rt *retention) confirmed() time.Time {
+func (rt *retention) boundedNow() time.Time {
 	rt.mu.Read()
 	defer rt.mu.Unlock()
 	now := time.Now()

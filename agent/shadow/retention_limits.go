@@ -76,7 +76,8 @@ func (k *retentionLimits) lookup(t *table.Table) (_ Limit, listed bool) {
 		if !slices.ContainsFunc(oids, func(oid uint32) bool { return oid == t.OID || t.Parts.Had(oid) }) {
 			continue
 		}
-		if l := k.KeepTables[name]; found {
+		l := k.KeepTables[name]
+		if found {
 			widest = widest.wider(l)
 		} else {
 			widest, found = l, true

@@ -95,7 +95,7 @@ func sealer(dir, step string) error {
 	d.archive.OnStep = onStep
 	if strings.HasPrefix(name, "compact") {
 		d.stop() // the steps are those of compactAlong only
-		d.parts.Wait()
+		d.workers.Wait()
 	}
 
 	ctx := context.Background()
@@ -152,7 +152,7 @@ func TestCheckpointFails(t *testing.T) {
 	d := start(t, t.TempDir())
 	defer d.Close()
 	d.stop() // nothing is written by itself
-	d.parts.Wait()
+	d.workers.Wait()
 	load(t, d, &numbers, 1)
 	if err := errors.Join(d.Append(t.Context(), []change.Tx{numberedTx(10)}), d.Seal()); err != nil {
 		t.Fatal(err)
@@ -178,7 +178,8 @@ func TestCheckpointFails(t *testing.T) {
 			return
 		}
 		for _, name := range files() { // the one that is being written tells how the last one will be called
-			if first, place, _ := strings.Cut(name, "-"); strings.HasSuffix(name, ".new") {
+			first, place, _ := strings.Cut(name, "-")
+			if strings.HasSuffix(name, ".new") {
 				if err := os.Mkdir(filepath.Join(d.archive.Dir, "h7_1-"+place), 0o700); err != nil {
 					t.Errorf("beside %s: %v", first, err)
 				}

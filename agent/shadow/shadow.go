@@ -19,7 +19,6 @@ import (
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
-	"foreshadow/sql/quote"
 )
 
 //go:embed schema.sql
@@ -73,16 +72,20 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open shadow: %w", err)
 	}
-	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
-	d.parts.Go(func() { d.background(ctx) })
-	d.parts.Go(func() { d.compactor.run(ctx) })
-	d.parts.Go(func() { d.archive.Run(ctx) })
-	d.parts.Go(func() { d.maintainHistory(ctx) })
-	d.parts.Go(func() { d.file.watchMemory(ctx) })
-	if o.Offsite != nil {
-		d.parts.Go(func() { o.Offsite.Run(ctx, d.archive) })
-	}
+	d.startBackground(context.WithoutCancel(ctx))
 	return d, nil
+}
+
+func (d *DB) startBackground(ctx context.Context) {
+	ctx, d.stop = context.WithCancel(ctx)
+	d.workers.Go(func() { d.background(ctx) })
+	d.workers.Go(func() { d.compactor.run(ctx) })
+	d.workers.Go(func() { d.archive.Run(ctx) })
+	d.workers.Go(func() { d.maintainHistory(ctx) })
+	d.workers.Go(func() { d.file.watchMemory(ctx) })
+	if offsite := d.options.Offsite; offsite != nil {
+		d.workers.Go(func() { offsite.Run(ctx, d.archive) })
+	}
 }
 
 func (o Options) withDefaults() Options {
@@ -167,7 +170,7 @@ func (d *DB) prepare() error {
 // Close merges and seals the remaining changes if it can, and closes the file. All Rows must be closed first.
 func (d *DB) Close() error {
 	d.stop()
-	d.parts.Wait()
+	d.workers.Wait()
 	d.mu.Lock()
 	var err error
 	if d.journal.open {
@@ -250,21 +253,21 @@ func (d *DB) reopen() error {
 	if n := d.file.db.Load().Interrupt(d.file.w); n > 0 {
 		return fmt.Errorf("%d statements must end first", n)
 	}
-	d.stream.partsLost = d.stream.partsLost || d.journal.open
-	d.tx.discard()
+	d.stream.discardOpenTransaction()
 	d.shut()
 	n, err := openOrRebuild(context.Background(), *d.options)
 	if err != nil {
 		return err
 	}
+
 	// The file, not the state in memory, determines whether the last commit happened.
 	d.journal.takeOver(n.journal)
 	d.tables.takeOver(n.tables)
 	d.pending.takeOver(n.pending)
-	*d.old = *n.old
+	d.old.takeOver(n.old)
 	d.archive.Follow(n.archive)
 	d.measured.Continue(n.measured.Last())
-	d.gaps.summary.Store(n.gaps.summary.Load())
+	d.gaps.takeOver(n.gaps)
 	d.file.takeOver(n.file) // last, because statements connect without the lock
 	return nil
 }
@@ -273,14 +276,7 @@ func (d *DB) reopen() error {
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.file.limiting.Lock()
-	defer d.file.limiting.Unlock()
-	if err := d.file.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
-		return err
-	}
-	d.options.MemoryLimit = limit
-	d.file.interimLimit.Store(0)
-	return d.file.readMemory()
+	return d.file.configureMemory(limit)
 }
 
 // maintainHistory periodically expires and offloads history.
@@ -292,7 +288,7 @@ func (d *DB) maintainHistory(ctx context.Context) {
 			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}
 		logged = logged || d.logUnknownKeepTables()
-		if err := d.Expire(ctx, d.retention.confirmed()); err != nil && ctx.Err() == nil {
+		if err := d.Expire(ctx, d.retention.boundedNow()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not remove expired history; retrying", "error", err)
 		}
 		if free, err := d.Free(); err == nil && free < d.archive.Reserve() {

@@ -65,13 +65,14 @@ func (ld *loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *
 	return ld.merger.transactMerged(func() error {
 		for i, l := range copies {
 			t := ld.tables.tableOf(l.Relation.OID)
-			if l.unseen(t) {
+			if l.missesCommit(t) {
 				return ErrUnseen
 			}
 			t.NoteOctal(all[i].octal)
-			ld.tables.all[t.OID], t.AsText = t, all[i].asText
+			t.AsText = all[i].asText
+			ld.tables.register(t)
 			if err := l.install(t, loaded{Rows: all[i].rows}); err != nil {
-				return l.failed(err)
+				return l.wrapError(err)
 			}
 			t.Note = all[i].Note
 		}
@@ -133,7 +134,7 @@ func (ld *loads) storeSmall(all []*Small, copies []*Load) error {
 	oids := make([]uint32, len(copies))
 	for i, l := range copies {
 		if all[i].octal, err = l.fill(c, all[i].rows); err != nil {
-			return l.failed(err)
+			return l.wrapError(err)
 		}
 		oids[i] = l.Relation.OID
 	}

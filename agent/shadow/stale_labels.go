@@ -36,7 +36,8 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 			if by, known := writers[n]; had && old == text && (!known || by == now.Written[n]) {
 				continue
 			}
-			if w.now = append(w.now, text); had {
+			w.now = append(w.now, text)
+			if had {
 				w.old[old] = text
 			}
 		}
@@ -47,12 +48,12 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 	return out
 }
 
-// recordOldTexts records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
+// recordPoll records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
 // all written labels of an enum in which several were written, texts that moved to another value along with the first
 // value's new text, and composites with more than one change.
-func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
+func (o *oldTexts) recordPoll(j *journal, e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
 	now change.Labels) (map[uint32]map[string]string, error) {
-	o, doubtful, changed := lb.old, map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
+	doubtful, changed := map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
 	doubt := func(typ uint32, texts ...string) {
 		for _, text := range texts {
 			putText(doubtful, typ, text, text)
@@ -101,7 +102,7 @@ func (lb *labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[u
 		return nil, nil
 	}
 	o.Made, o.Until = now.Made, now.LSN
-	return doubtful, lb.journal.setMetaJSON("renamed", o)
+	return doubtful, j.setMetaJSON("renamed", o)
 }
 
 // anyText stands for all values of a composite whose attributes have changed.
@@ -122,7 +123,7 @@ func putText[K string | uint32, V any](byType map[uint32]map[K]V, typ uint32, ke
 	byType[typ][key] = v
 }
 
-// load loads the state saved by recordOldTexts, and the current labels.
+// load loads the state saved by recordPoll, and the current labels.
 func (o *oldTexts) load(file *dbFile, j *journal) error {
 	*o = oldTexts{Doubtful: map[uint32]map[string]history.LSN{},
 		Relabeling: table.Relabeling{Texts: map[uint32]map[string]string{}, Now: map[uint32]map[string]bool{}}}
@@ -139,6 +140,9 @@ func (o *oldTexts) load(file *dbFile, j *journal) error {
 	}
 	return err
 }
+
+// takeOver continues with the texts that n has loaded from the reopened file.
+func (o *oldTexts) takeOver(n *oldTexts) { *o = *n }
 
 // labeled returns the columns that may still receive an outdated text.
 func (st *stream) labeled(rel *change.Relation) (cols []int) {

@@ -3,13 +3,13 @@ package shadow
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
-	"sync"
 )
 
 // transactor runs the transactions of the writer connection. It saves the parts that it lists with each commit, and
@@ -27,7 +27,7 @@ type transactor struct {
 
 // reload reads the committed state, at startup and after a rollback.
 func (tr *transactor) reload() error {
-	tr.file.cachedMeta = nil
+	tr.file.invalidateMeta()
 	tr.tables.reset()
 	tr.pending.reset()
 	loadOld := func() error { return tr.old.load(tr.file, tr.journal) }
@@ -104,7 +104,7 @@ func (tr *transactor) rollback() {
 
 // discard drops what the open transaction has not written yet.
 func (tr *transactor) discard() {
-	tr.file.cachedMeta = nil
+	tr.file.invalidateMeta()
 	tr.journal.discard()
 	tr.tables.discard()
 }
@@ -112,7 +112,8 @@ func (tr *transactor) discard() {
 // lockBetweenTransactions acquires the lock at a time when no large transaction is open.
 func (tr *transactor) lockBetweenTransactions(ctx context.Context) error {
 	for {
-		if tr.mu.Lock(); !tr.journal.open {
+		tr.mu.Lock()
+		if !tr.journal.open {
 			return nil
 		}
 		tr.mu.Unlock()
@@ -142,7 +143,8 @@ func (l *writerLock) Read() { l.mu.Lock() }
 // ReadFor is like Read. A reader of the past also waits for a running checkpoint, because its change log queries would
 // otherwise wait while holding the lock.
 func (l *writerLock) ReadFor(past bool) {
-	if l.Read(); past {
+	l.Read()
+	if past {
 		l.waitWritable()
 	}
 }

@@ -26,7 +26,8 @@ var (
 func (rd *reader) Transitions(ctx context.Context, r *history.Script) (all []table.Transition, err error) {
 	rd.readings.hold(ctx, history.AsOf{LSN: 1})
 	_, err = rd.fetched(ctx, true, func(log table.Log) (string, error) {
-		if rd.mu.waitWritable(); !rd.journal.open {
+		rd.mu.waitWritable()
+		if !rd.journal.open {
 			if err := rd.merger.mergeAll(); err != nil {
 				return "", err
 			}
@@ -70,8 +71,11 @@ func resolveCommits(log table.Log, r *history.Script) (err error) {
 	default:
 		return nil
 	}
-	if err != nil || len(rows) == 0 {
-		return cmp.Or(err, error(missing))
+	if err != nil {
+		return err
+	}
+	if len(rows) == 0 {
+		return missing
 	}
 
 	r.From.LSN, r.To.LSN = history.LSN(rows[0][0].(int64)), history.LSN(rows[0][1].(int64))
@@ -110,7 +114,12 @@ func transitions(tables table.Set, log table.Log, r *history.Script) (all []tabl
 	}
 	logged, reread := map[uint32]bool{}, map[uint32]bool{}
 	for _, row := range rows {
-		map[bool]map[uint32]bool{false: logged, true: reread}[row[1].(bool)][uint32(row[0].(int64))] = true
+		oid, wasReread := uint32(row[0].(int64)), row[1].(bool)
+		if wasReread {
+			reread[oid] = true
+		} else {
+			logged[oid] = true
+		}
 	}
 	span := table.Span{From: r.From, To: r.To, Forward: r.Redo, Restore: !r.Redo && r.XID == nil}
 	targets := restoreTargets(tables, span)

@@ -149,7 +149,8 @@ func (m *Member) Run(ctx context.Context) error {
 		if m.observer == (c.Owner == m.id) {
 			return ErrRoleChanged
 		}
-		if pause = electionInterval; waiting == "" {
+		pause = electionInterval
+		if waiting == "" {
 			pause = ownerInterval
 		}
 	}

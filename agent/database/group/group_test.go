@@ -117,7 +117,8 @@ func TestOneOwner(t *testing.T) {
 				}
 				r := last(id)
 				r.Claim, r.Choice, _ = cluster.resolve(id, r, peers)
-				if sent[id] = append(sent[id], r); r.Claim.Owner == id && !slices.Contains(owners, id) {
+				sent[id] = append(sent[id], r)
+				if r.Claim.Owner == id && !slices.Contains(owners, id) {
 					owners = append(owners, id)
 				}
 			}

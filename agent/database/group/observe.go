@@ -65,7 +65,8 @@ func (m *Member) Observe(ctx context.Context, dsn string, interval time.Duration
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			if s = (Server{Role: Unreachable, System: last.System}); last.Role != Unreachable {
+			s = Server{Role: Unreachable, System: last.System}
+			if last.Role != Unreachable {
 				m.o.Log.Warn("could not read the server beside this agent; retrying", "error", err)
 			}
 		case s.Role == Standby:

@@ -267,7 +267,8 @@ func (v *Values) remove(f *valueFile) {
 	all, _ := v.index(&f.File) // stale entries of an unreadable file are harmless
 	for _, e := range all {
 		left := slices.DeleteFunc(slices.Clone(v.at[e.Sum]), func(s *span) bool { return s.in == f })
-		if v.at[e.Sum] = left; len(left) == 0 {
+		v.at[e.Sum] = left
+		if len(left) == 0 {
 			delete(v.at, e.Sum)
 		}
 	}

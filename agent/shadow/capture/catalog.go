@@ -200,7 +200,8 @@ func scanLabels(rows pgx.Rows) (change.Labels, error) {
 		case l.Texts[typ] == nil:
 			l.Texts[typ] = map[uint32]string{}
 		}
-		if l.Texts[typ][value] = text; len(parts) > 0 {
+		l.Texts[typ][value] = text
+		if len(parts) > 0 {
 			l.Written[value] = parts[0]
 		}
 		return nil

@@ -335,7 +335,8 @@ func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows
 	w := &tuples{messages: messagesOf(c.PgConn()), row: rows.Each, values: make([]change.Value, len(rows.Binary)),
 		states: make([]change.State, len(rows.Binary))}
 	for i, b := range rows.Binary {
-		if w.states[i] = change.Set; b {
+		w.states[i] = change.Set
+		if b {
 			w.states[i] = change.Binary
 		}
 	}

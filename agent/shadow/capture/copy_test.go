@@ -99,7 +99,8 @@ func TestRenamedWhileRead(t *testing.T) {
 
 	swap, got := swapSchemas, ""
 	rows := Rows{Binary: make([]bool, 3), Each: func(row []change.Value) error {
-		if got = shown(&r.Relation, row); swap != "" {
+		got = shown(&r.Relation, row)
+		if swap != "" {
 			pg.Exec(t, "postgres", swap)
 			swap = ""
 		}

@@ -191,7 +191,8 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	if !exact {
 		rel.Later = []int16{} // keeps the shadow from inferring the attribute numbers
 	}
-	if d.relations[rel.OID] = rel; same {
+	d.relations[rel.OID] = rel
+	if same {
 		d.relations[rel.OID] = now
 	}
 	return nil

@@ -195,7 +195,8 @@ func (t *tuples) next(b []byte) (used int, err error) {
 			return 0, errTuple
 		}
 		r.uint32() // flags
-		if r.take(int(r.uint32())); r.short {
+		r.take(int(r.uint32()))
+		if r.short {
 			return 0, nil
 		}
 		t.headerRead = true

@@ -205,7 +205,8 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 	}
 	return l.rowsOf(ctx, []Table{*t}, sql, func(values [][]byte) error {
 		for i, v := range values {
-			if out[i] = (change.Value{Text: v, State: change.Set}); v == nil {
+			out[i] = change.Value{Text: v, State: change.Set}
+			if v == nil {
 				out[i] = change.Value{}
 			}
 		}

@@ -1,7 +1,6 @@
 package duckdb
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -12,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	duck "github.com/duckdb/duckdb-go-bindings"
-
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
+
+	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
 // Conn is a DuckDB connection. Only Interrupt may be called concurrently with other methods.
@@ -119,7 +118,8 @@ func (c *Conn) Within(ctx context.Context) (stop func()) {
 		}
 	})
 	return func() {
-		if end(); !unwatch() {
+		end()
+		if !unwatch() {
 			<-ended // a late interrupt would cancel the next user's statement
 		}
 	}
@@ -151,8 +151,11 @@ func (c *Conn) Exec(sql string, args ...any) error {
 	if err != nil {
 		return err
 	}
-	err = c.ExecAlone(sql, args...)
-	return cmp.Or(err, end(err == nil))
+	if err := c.ExecAlone(sql, args...); err != nil {
+		_ = end(false) // the statement's error is the cause
+		return err
+	}
+	return end(true)
 }
 
 // ExecAlone is Exec without an enclosing transaction, for statements that read no table, such as CHECKPOINT.

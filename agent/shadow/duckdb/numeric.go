@@ -1,13 +1,12 @@
 package duckdb
 
 import (
-	"cmp"
 	"errors"
 	"unsafe"
 
-	duck "github.com/duckdb/duckdb-go-bindings"
-
 	"foreshadow/sql/numeric"
+
+	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
 // numericFunction is an SQL function with PostgreSQL's numeric semantics. Its arguments are DECIMALs, numeric strings,
@@ -96,7 +95,8 @@ func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err err
 	}
 
 	null := nullsOf(n, vectors...)
-	if setNulls(out, null); f.do == nil {
+	setNulls(out, null)
+	if f.do == nil {
 		return args[0].print(n, null, out)
 	}
 	for k := range duck.IdxT(2) {
@@ -116,7 +116,10 @@ func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err err
 			z, ok = f.fast(x, y)
 		}
 		if !ok {
-			if err := cmp.Or(args[0].load(i), args[1].load(i)); err != nil {
+			if err := args[0].load(i); err != nil {
+				return err
+			}
+			if err := args[1].load(i); err != nil {
 				return err
 			}
 			if err := f.do(&general, &args[0].Number, &args[1].Number); err != nil {

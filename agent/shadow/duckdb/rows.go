@@ -1,7 +1,6 @@
 package duckdb
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	duck "github.com/duckdb/duckdb-go-bindings"
-
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
+
+	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
 // Rows streams a statement's result. The bytes of a batch point into DuckDB's memory, and are valid until the next
@@ -84,7 +83,10 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		k := duck.PreparedStatementType(r.s.p)
 		r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
 	}
-	if err = cmp.Or(may(r.writes), err); err == nil {
+	if refusal := may(r.writes); refusal != nil { // it also explains a statement that could not be prepared
+		err = refusal
+	}
+	if err == nil {
 		err = c.execute(r.s, duck.PendingPreparedStreaming, &r.res)
 	}
 	if err == nil {
@@ -211,7 +213,10 @@ func (r *Rows) leave(err error) error {
 		r.done = true
 		duck.DestroyResult(&r.res) // waits for running tasks
 		r.s.close()
-		err = cmp.Or(err, r.end(err == nil && r.writes))
+		endErr := r.end(err == nil && r.writes)
+		if err == nil {
+			err = endErr
+		}
 	})
 	return err
 }

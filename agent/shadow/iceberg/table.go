@@ -7,7 +7,6 @@
 package iceberg
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,7 +65,12 @@ const keptSnapshots = 50
 func New(o Options) *Table { return &Table{Options: o} }
 
 // Problem returns the error of the last append, if any.
-func (t *Table) Problem() error { return *cmp.Or(t.problem.Load(), new(error)) }
+func (t *Table) Problem() error {
+	if err := t.problem.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // Run appends periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (t *Table) Run(ctx context.Context) {
@@ -75,7 +79,8 @@ func (t *Table) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if t.problem.Store(&err); err != nil {
+		t.problem.Store(&err)
+		if err != nil {
 			t.Log.Warn("could not append changes to the Iceberg table; retrying", "place", t.Store.String(), "error", err)
 		}
 	}

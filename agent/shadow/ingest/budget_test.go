@@ -43,7 +43,7 @@ func held(t *testing.T, budget int64) (pg *pgtest.Server, a *agent, dir string, 
 	release = sync.OnceFunc(func() { close(g.open) })
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Budget: budget, Copies: 1, Part: smallParts, Log: slog.New(g)})
 	t.Cleanup(release) // before the agent is stopped
-	until(t, "the copy has begun", func() bool { return a.in.Status().State == "copying" })
+	until(t, "the copy has begun", func() bool { return a.in.Status().State == Copying })
 	return pg, a, dir, release
 }
 
@@ -61,7 +61,7 @@ func TestCopyWithinBudget(t *testing.T) {
 	release()
 	until(t, "a table waits", func() bool {
 		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool {
-			return o.Object == "public.third" && o.Phase == "waiting" && strings.Contains(o.Message, "source.wal-budget")
+			return o.Object == "public.third" && o.Phase == PhaseWaiting && strings.Contains(o.Message, "source.wal-budget")
 		})
 	})
 
@@ -101,7 +101,7 @@ func TestCopyBreaksBudget(t *testing.T) {
 	release()
 	until(t, "capture pauses", func() bool {
 		s := a.in.Status()
-		return s.State == "paused" && strings.Contains(s.Message, "raise the budget") && s.Retained == 0
+		return s.State == Paused && strings.Contains(s.Message, "raise the budget") && s.Retained == 0
 	})
 	if n := pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_replication_slots WHERE NOT temporary")[0][0]; n != "0" {
 		t.Errorf("%s slots are left", n)

@@ -85,7 +85,7 @@ func TestReadyAfterDrop(t *testing.T) {
 	until(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
 	a.stop()
 	a = launch(t, pg, dir)
-	until(t, "the stream runs", func() bool { return a.in.Status().State == "streaming" })
+	until(t, "the stream runs", func() bool { return a.in.Status().State == Streaming })
 	if _, err := writer.Exec(t.Context(), "DROP TABLE gone; COMMIT"); err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 		if !g.tables.writersEnded(oid) {
 			later = true
 			g.progress.updateCopy(t, func(o *Operation) {
-				o.Phase, o.Started, o.Message = "waiting", time.Now(), "waits for a transaction that wrote to the "+
+				o.Phase, o.Started, o.Message = PhaseWaiting, time.Now(), "waits for a transaction that wrote to the "+
 					"table before it was published"
 			})
 			continue
@@ -59,10 +59,10 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 	if len(todo) == 0 {
 		return !later, nil
 	}
-	g.progress.update(func(s *Status) { s.State, s.Message = "copying", "" })
+	g.progress.update(func(s *Status) { s.State, s.Message = Copying, "" })
 	for _, t := range todo {
 		g.progress.updateCopy(t, func(o *Operation) {
-			o.Phase, o.Total, o.Done, o.Kept, o.Started, o.Message = "waiting", t.Rows, 0, 0, time.Now(), ""
+			o.Phase, o.Total, o.Done, o.Kept, o.Started, o.Message = PhaseWaiting, t.Rows, 0, 0, time.Now(), ""
 		})
 	}
 
@@ -237,7 +237,7 @@ func (c *copier) next(ctx context.Context) func(context.Context) error {
 func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 	r, err := c.o.Source.Open(ctx, t.Relation.OID, c.snap, c.maxWait)
 	if errors.Is(err, capture.ErrDropped) {
-		c.progress.updateCopy(t, func(o *Operation) { o.Phase = "done" })
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase = PhaseDone })
 		slot, err := c.o.Source.SlotState(ctx) // for the primary's clock
 		if err != nil {
 			return err
@@ -254,7 +254,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 		r.Close()
 		if c.visibilityTimedOut(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
 			const why = "a transaction that changed it waits for a standby"
-			c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", why })
+			c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = PhaseFailed, why })
 			c.tables.fail(t.Relation.OID, fault{reason: why}, yieldPause)
 			return nil
 		}
@@ -283,7 +283,7 @@ func (c *copier) visibilityTimedOut(oid uint32) (late bool) {
 
 func (c *copier) add(j *job) {
 	c.progress.updateCopy(j.t, func(o *Operation) {
-		o.Phase, o.Total, o.Done, o.Kept, o.Started = "copying", j.r.Rows, j.load.Rows, j.load.Rows, time.Now()
+		o.Phase, o.Total, o.Done, o.Kept, o.Started = PhaseCopying, j.r.Rows, j.load.Rows, j.load.Rows, time.Now()
 	})
 	c.update(func() { c.jobs = append(c.jobs, j) })
 }
@@ -355,7 +355,8 @@ func (c *copier) readPart(ctx context.Context, j *job, at change.Extent) error {
 		if n++; n%step == 0 {
 			c.progress.updateCopy(j.t, func(o *Operation) { o.Done += step })
 			var failed error // error of another part
-			if c.update(func() { failed = j.err }); failed != nil {
+			c.update(func() { failed = j.err })
+			if failed != nil {
 				return failed
 			}
 		}
@@ -395,7 +396,7 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 	if err != nil {
 		return c.handleError(j.t, err)
 	}
-	c.progress.updateCopy(j.t, func(o *Operation) { o.Phase, o.Total = "done", o.Done })
+	c.progress.updateCopy(j.t, func(o *Operation) { o.Phase, o.Total = PhaseDone, o.Done })
 	c.tables.succeed(j.t.Relation.OID)
 	if !j.t.HasIdentity() {
 		return c.o.Store.Note(ctx, j.t.Relation.OID, insertsOnly)
@@ -406,11 +407,11 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 // handleError ends a failed copy. A table that is unreadable or too wide is skipped for a while; other tables continue.
 func (c *copier) handleError(t *capture.Table, err error) error {
 	if errors.Is(err, yield.ErrWaitedFor) {
-		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "waiting", "interrupted: "+err.Error() })
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = PhaseWaiting, "interrupted: "+err.Error() })
 		c.update(func() { c.yielded = append(c.yielded, t) })
 		return nil
 	}
-	c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", err.Error() })
+	c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = PhaseFailed, err.Error() })
 	if u, ok := errors.AsType[*capture.Unreadable](err); ok {
 		c.tables.fail(t.Relation.OID, fault{reason: u.Error(), broken: true}, firstPause)
 	} else if wide, ok := errors.AsType[*shadow.TooWideError](err); ok {

@@ -54,7 +54,7 @@ func TestCopyInParts(t *testing.T) {
 	}
 
 	for _, o := range a.in.Operations() {
-		if o.Phase != "done" || o.Kept != 0 {
+		if o.Phase != PhaseDone || o.Kept != 0 {
 			t.Errorf("operation %+v", o)
 		}
 	}
@@ -240,7 +240,7 @@ func TestCopyBegunAgain(t *testing.T) {
 
 			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
 			a.ready()
-			if o := a.operation("public.large"); !strings.HasPrefix(o.Message, c.message) || o.Phase != "done" {
+			if o := a.operation("public.large"); !strings.HasPrefix(o.Message, c.message) || o.Phase != PhaseDone {
 				t.Errorf("%+v", o)
 			}
 			a.catchUp()
@@ -259,7 +259,7 @@ func TestCopyRenamed(t *testing.T) {
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Part: smallParts, Copies: 1})
 	until(t, "the first table is being copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 0 })
 	pg.Exec(t, "postgres", `ALTER TABLE a RENAME TO a_old; ALTER TABLE a_new RENAME TO a; ALTER TABLE b RENAME v TO x; ALTER TABLE b RENAME w TO v; ALTER TABLE b RENAME x TO w; ALTER TABLE c DROP v; ALTER TABLE d RENAME v TO x`)
-	if o := a.operation("public.a"); o.Phase != "waiting" {
+	if o := a.operation("public.a"); o.Phase != PhaseWaiting {
 		t.Fatalf("the tables were copied before they were renamed: %+v", o)
 	}
 
@@ -284,7 +284,7 @@ func TestCopyStopped(t *testing.T) {
 	dir := t.TempDir()
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
 	until(t, "some rows are copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 2000 })
-	if o := a.in.Operations()[0]; o.Phase == "copying" {
+	if o := a.in.Operations()[0]; o.Phase == PhaseCopying {
 		if left, ok := o.ETA(); !ok || left <= 0 {
 			t.Errorf("%+v: no time is told", o)
 		}
@@ -330,7 +330,8 @@ func TestParts(t *testing.T) {
 				from = &done
 			}
 			e := (*from)[0]
-			if *from = (*from)[1:]; e.From != at || e.File != 7 || e.To != 0 && e.To <= e.From || e.To == 0 && len(done)+len(left) > 0 {
+			*from = (*from)[1:]
+			if e.From != at || e.File != 7 || e.To != 0 && e.To <= e.From || e.To == 0 && len(done)+len(left) > 0 {
 				t.Fatalf("%+v after %d, then %v and %v", e, at, done, left)
 			}
 			at = e.To
@@ -415,7 +416,7 @@ func TestCopyForStandby(t *testing.T) {
 	}
 
 	until(t, "the table is copied", func() bool {
-		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool { return o.Object == "public.busy" && o.Phase == "done" })
+		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool { return o.Object == "public.busy" && o.Phase == PhaseDone })
 	})
 	for _, o := range a.in.Operations() {
 		if o.Message != "" {

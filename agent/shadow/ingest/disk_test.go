@@ -93,7 +93,7 @@ func TestDiskFull(t *testing.T) {
 		d.leave(2 + int(seed>>(8*round)%8))
 		until(t, "the disk is full", func() bool {
 			free, err := a.store.Free()
-			return err == nil && free < 1<<20 || a.in.Status().State == "retrying"
+			return err == nil && free < 1<<20 || a.in.Status().State == Retrying
 		})
 		<-time.After(time.Second) // whatever fails, fails meanwhile
 	}
@@ -127,7 +127,7 @@ func TestDiskGuard(t *testing.T) {
 	a.catchUp()
 	d.leave(150 + 8)
 	stop := loaded(t, pg, seed, 50)
-	until(t, "capture pauses", func() bool { return a.in.Status().State == "paused" })
+	until(t, "capture pauses", func() bool { return a.in.Status().State == Paused })
 	if m := a.in.Status().Message; !strings.Contains(m, "continues when there is space") {
 		t.Errorf("message: %q", m)
 	}
@@ -139,7 +139,7 @@ func TestDiskGuard(t *testing.T) {
 		t.Errorf("%d bytes free (%v): the pause came late", free, err)
 	}
 	d.resize(2000)
-	until(t, "capture goes on", func() bool { return a.in.Status().State == "streaming" })
+	until(t, "capture goes on", func() bool { return a.in.Status().State == Streaming })
 	stop()
 	a.whole()
 }

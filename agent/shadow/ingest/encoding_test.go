@@ -80,7 +80,7 @@ func (a *agent) meetsUnsendable(db string) {
 	a.pg.Exec(a.t, db, "UPDATE ill SET id = 2; INSERT INTO fine VALUES (3, 'and on')")
 	until(a.t, "the other tables go on", func() bool {
 		s := a.in.Status()
-		return s.State == "streaming" && strings.Contains(s.LeftOut, "public.ill (the primary cannot read it")
+		return s.State == Streaming && strings.Contains(s.LeftOut, "public.ill (the primary cannot read it")
 	})
 	a.pg.Exec(a.t, db, "INSERT INTO fine VALUES (4, 'and on'); UPDATE ill SET id = 3")
 	end, err := history.ParseLSN(a.pg.Query(a.t, db, "SELECT pg_current_wal_flush_lsn()::text")[0][0])

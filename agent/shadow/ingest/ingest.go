@@ -115,7 +115,7 @@ func New(o Options) (*Ingest, error) {
 	sealed, _ := o.Store.Sealed()
 	g := &Ingest{o: o, ready: make(chan struct{}), tables: newTables()}
 	g.markReady = sync.OnceFunc(func() { close(g.ready) })
-	g.progress = &progress{copies: map[uint32]*Operation{}, status: Status{Source: o.Name, State: "starting",
+	g.progress = &progress{copies: map[uint32]*Operation{}, status: Status{Source: o.Name, State: Starting,
 		Slot: o.Source.Slot(), Received: st.End, Confirmed: sealed, LastCommit: st.CommitTime, Changes: st.Changes,
 		Transactions: st.Transactions}}
 	g.partitions = &partitions{o: &g.o, progress: g.progress, stored: inheritance{knownUntil: map[uint32]history.LSN{}}}
@@ -145,8 +145,8 @@ var errRestart = errors.New("a table has to be copied")
 
 // Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
 func (g *Ingest) Run(ctx context.Context) error {
-	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "starting", "", "", 0 })
-	defer g.progress.update(func(s *Status) { s.State = stopped })
+	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Starting, "", "", 0 })
+	defer g.progress.update(func(s *Status) { s.State = Stopped })
 	defer g.o.Source.Close(context.WithoutCancel(ctx))
 
 	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second, Jitter: 0.3}
@@ -180,7 +180,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 
 		why := g.explain(ctx)
 		g.progress.update(func(s *Status) {
-			s.State, s.Message, s.Trouble, s.Failures = "retrying", err.Error(), why, s.Failures+1
+			s.State, s.Message, s.Trouble, s.Failures = Retrying, err.Error(), why, s.Failures+1
 			if progress {
 				s.Failures = 0
 			}

@@ -165,7 +165,8 @@ func (a *agent) query(sql string, args ...any) [][]string {
 	for rows.Next() {
 		var row []string
 		for _, v := range rows.RawValues() {
-			if row = append(row, string(v)); v == nil {
+			row = append(row, string(v))
+			if v == nil {
 				row[len(row)-1] = pgtest.Null
 			}
 		}

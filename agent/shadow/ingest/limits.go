@@ -68,7 +68,7 @@ func (l *limits) run(ctx context.Context, session func(context.Context) error) (
 		return broken, err
 	}
 	l.dropSlot(ctx)
-	if l.progress.now().State == "copying" {
+	if l.progress.now().State == Copying {
 		return broken, errCopyOverBudget
 	}
 	return broken, errOverBudget
@@ -179,7 +179,7 @@ func (l *limits) warn(slot capture.SlotState) {
 // warnSyncStandby warns if commits on the primary wait for the agent while it is not streaming.
 func (l *limits) warnSyncStandby(slot capture.SlotState) {
 	before, text := l.progress.now(), ""
-	if slot.Needed && before.State != "streaming" {
+	if slot.Needed && before.State != Streaming {
 		text = "commits on the primary wait for the agent, which must first copy tables or create its slot: remove the agent from " +
 			"synchronous_standby_names"
 	}
@@ -220,7 +220,7 @@ func (l *limits) pause(ctx context.Context) {
 	pause := pace.Backoff{First: firstPause, Max: time.Hour}.Pause(l.overruns)
 	text := "initial copy exceeded source.wal-budget; raise the budget, or do not capture the table; the next attempt " +
 		"is at " + time.Now().Add(pause).UTC().Format(time.RFC3339)
-	l.progress.update(func(s *Status) { s.State, s.Message = "paused", text })
+	l.progress.update(func(s *Status) { s.State, s.Message = Paused, text })
 	l.o.Log.Error("initial copy exceeded the WAL budget; capture pauses, then copies every table again",
 		"budget_bytes", l.o.Budget, "pause", pause)
 	pace.Sleep(ctx, pause)
@@ -277,7 +277,7 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 				free, "bound_bytes", l.o.MinFree)
 		}
 		l.progress.update(func(s *Status) {
-			s.State, s.Message = "paused", fmt.Sprintf("the disk of the data directory has %d MB left, less than the "+
+			s.State, s.Message = Paused, fmt.Sprintf("the disk of the data directory has %d MB left, less than the "+
 				"required %d MB; capture continues when there is space", free>>20, l.o.MinFree>>20)
 		})
 		if !pace.Sleep(ctx, diskInterval) {

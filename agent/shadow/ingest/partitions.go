@@ -147,7 +147,7 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 
 	now, err := p.o.Source.Inheritance(within, tables)
 	if err != nil {
-		if before.State != stopped {
+		if before.State != Stopped {
 			<-within.Done()
 		}
 		if p.progress.now().Received != before.Received {
@@ -186,7 +186,7 @@ func (g *Ingest) WaitForTable(ctx context.Context, oid uint32) bool {
 		case t.Synced:
 			return true
 		case current, // a copy would have begun
-			g.Status().State == stopped, !pace.Sleep(ctx, partitionPoll):
+			g.Status().State == Stopped, !pace.Sleep(ctx, partitionPoll):
 			return false
 		}
 	}

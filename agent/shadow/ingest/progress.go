@@ -13,7 +13,7 @@ import (
 
 // Status is the state of capture.
 type Status struct {
-	Source, State, Slot   string      // State: starting, copying, streaming, paused, retrying, stopped
+	Source, State, Slot   string
 	Received, Confirmed   history.LSN // Confirmed is the LSN reported to the primary as durable
 	LastCommit            time.Time
 	LagMs                 float64 // last measured delay from commit to durable storage
@@ -29,13 +29,29 @@ type Status struct {
 	Failures              int    // failed sessions since the last progress
 }
 
-const stopped = "stopped" // the state outside Run
+// The values of Status.State.
+const (
+	Starting  = "starting"
+	Copying   = "copying"
+	Streaming = "streaming"
+	Paused    = "paused"
+	Retrying  = "retrying"
+	Stopped   = "stopped" // outside Run
+)
+
+// The values of Operation.Phase.
+const (
+	PhaseWaiting = "waiting"
+	PhaseCopying = "copying"
+	PhaseDone    = "done"
+	PhaseFailed  = "failed"
+)
 
 // Operation is the initial copy of one table, or the sum of all copies.
 type Operation struct {
-	Name, Object, Phase string // Phase: waiting, copying, done, failed
-	Done, Total         int64  // Total is an estimate; 0 is unknown
-	Kept                int64  // part of Done: rows that were durable before the copy was resumed
+	Name, Object, Phase string
+	Done, Total         int64 // Total is an estimate; 0 is unknown
+	Kept                int64 // part of Done: rows that were durable before the copy was resumed
 	Unit                string
 	Started, Updated    time.Time
 	Message             string
@@ -44,7 +60,7 @@ type Operation struct {
 // ETA estimates the remaining time from the rate so far. ok is false if it is unknown.
 func (o *Operation) ETA() (left time.Duration, ok bool) {
 	read := o.Done - o.Kept
-	if o.Phase != "copying" || read <= 0 || o.Total < o.Done {
+	if o.Phase != PhaseCopying || read <= 0 || o.Total < o.Done {
 		return 0, false
 	}
 	return time.Duration(float64(o.Updated.Sub(o.Started)) * float64(o.Total-o.Done) / float64(read)), true
@@ -108,16 +124,16 @@ func (g *Ingest) Operations() []Operation {
 const AllTables = "all tables"
 
 func summarize(ops []Operation) Operation {
-	all := Operation{Name: ops[0].Name, Object: AllTables, Phase: "done", Unit: ops[0].Unit, Started: ops[0].Started}
+	all := Operation{Name: ops[0].Name, Object: AllTables, Phase: PhaseDone, Unit: ops[0].Unit, Started: ops[0].Started}
 	known := true
 	for _, o := range ops {
 		switch {
-		case o.Phase == "failed":
-			all.Phase = "failed"
-		case o.Phase != "done" && all.Phase != "failed":
-			all.Phase = "copying"
+		case o.Phase == PhaseFailed:
+			all.Phase = PhaseFailed
+		case o.Phase != PhaseDone && all.Phase != PhaseFailed:
+			all.Phase = PhaseCopying
 		}
-		known = known && (o.Phase == "done" || o.Total > 0)
+		known = known && (o.Phase == PhaseDone || o.Total > 0)
 		all.Done, all.Total, all.Kept = all.Done+o.Done, all.Total+max(o.Total, o.Done), all.Kept+o.Kept
 		if o.Updated.After(all.Updated) {
 			all.Updated = o.Updated

@@ -329,7 +329,7 @@ func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated)
 // isQuick reports whether a query may reread a table. always is true if that is cheap enough to do even with unchanged
 // counters, which sessions report late.
 func (u *unstreamed) isQuick(oid uint32) (isQuick, always bool) {
-	streaming := u.progress.now().State == "streaming"
+	streaming := u.progress.now().State == Streaming
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	t := u.tables[oid]

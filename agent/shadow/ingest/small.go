@@ -73,7 +73,7 @@ func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
 	for _, s := range read {
 		t := by[s.Relation.OID]
 		delete(by, s.Relation.OID)
-		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Done, o.Total = "done", s.Rows, s.Rows })
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Done, o.Total = PhaseDone, s.Rows, s.Rows })
 		c.tables.succeed(t.Relation.OID)
 	}
 

@@ -46,7 +46,7 @@ func TestSmallTables(t *testing.T) {
 		a.same(fmt.Sprintf("t%d", i+1))
 	}
 
-	if o := a.operation("public.t6"); o.Phase != "done" || o.Done != 6 {
+	if o := a.operation("public.t6"); o.Phase != PhaseDone || o.Done != 6 {
 		t.Errorf("%+v", o)
 	}
 	if alone, err := filepath.Glob(filepath.Join(dir, "segments", "copy-*")); err != nil || len(alone) > 10 {

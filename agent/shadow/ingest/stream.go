@@ -114,7 +114,7 @@ func (g *Ingest) stream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "streaming", "", "", 0 })
+	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Streaming, "", "", 0 })
 	q := newQueue()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
@@ -162,7 +162,8 @@ func (g *Ingest) confirm(ctx context.Context) error {
 		lsn, _ := g.o.Store.Sealed()
 		g.o.Source.Confirm(lsn)
 		g.progress.update(func(s *Status) { s.Confirmed = max(s.Confirmed, lsn) })
-		if pause = min(2*pause, quietConfirmInterval); lsn != last {
+		pause = min(2*pause, quietConfirmInterval)
+		if lsn != last {
 			last, pause = lsn, confirmInterval
 		}
 		if !pace.Tick(ctx, pause) {

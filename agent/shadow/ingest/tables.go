@@ -117,7 +117,8 @@ func (t *tables) checkWriters(ctx context.Context, source *capture.Source) error
 		if before := t.writers[oid]; before.key == w.key { // transactions that began later are in the stream
 			w.left = slices.DeleteFunc(before.left, func(tx string) bool { return !slices.Contains(now[oid], tx) })
 		}
-		if t.writers[oid] = w; len(w.left) == 0 {
+		t.writers[oid] = w
+		if len(w.left) == 0 {
 			t.settled[oid] = w.key
 			delete(t.writers, oid)
 		}

@@ -42,7 +42,7 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	if err != nil {
 		return nil, err
 	}
-	if g.Status().State == "streaming" { // on timeout, the status shows the lag
+	if g.Status().State == Streaming { // on timeout, the status shows the lag
 		within, cancel := context.WithTimeout(ctx, partitionWait)
 		defer cancel()
 		defer g.flushSoon(within).Stop()
@@ -74,11 +74,11 @@ func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
 	for pause := time.Duration(0); pace.Sleep(ctx, pause); {
 		state, late := g.Status().State, time.Now().After(end)
-		if state == stopped || state == "retrying" {
+		if state == Stopped || state == Retrying {
 			break
 		}
-		late, pause = late || state == "paused", partitionPoll
-		if !late && (state != "streaming" || !current()) {
+		late, pause = late || state == Paused, partitionPoll
+		if !late && (state != Streaming || !current()) {
 			g.o.Source.PollSoon()
 			continue
 		}
@@ -86,7 +86,8 @@ func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 		began := time.Now()
 		within, cancel := context.WithTimeout(ctx, partitionWait)
 		cat, err := g.o.Source.Catalog(within) // reread, because a table may be dropped before it is copied
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			break
 		}
 		if late || len(g.lacking(cat.Tables)) == 0 {
@@ -122,7 +123,7 @@ func (g *Ingest) WaitConsistent(ctx context.Context, tables []uint32, from histo
 	defer g.flushSoon(ctx).Stop()
 	for began := time.Now(); g.Received() < until; {
 		switch waited := time.Since(began); {
-		case g.Status().State == stopped:
+		case g.Status().State == Stopped:
 			return false, nil // a stopped database no longer changes
 		case waited > partitionWait:
 			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
@@ -146,7 +147,7 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 	for range backoff.Attempts(ctx) {
 		s, stored := g.Status(), g.o.Store.Stored()
 		switch waited := time.Since(began); {
-		case s.State == stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes
+		case s.State == Stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes
 			return nil
 		case !at.After(time.Now()) && (!stored.Before(at) || !s.Reached.Before(at)):
 			return nil
@@ -174,7 +175,7 @@ func (g *Ingest) flushSoon(ctx context.Context) *time.Timer {
 // CatchUp waits up to partitionWait for the shadow to apply the primary's current catalog.
 func (g *Ingest) CatchUp(ctx context.Context) error {
 	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
-	for !current() && g.Status().State != stopped && time.Now().Before(end) {
+	for !current() && g.Status().State != Stopped && time.Now().Before(end) {
 		if !pace.Sleep(ctx, partitionPoll) {
 			return ctx.Err()
 		}

@@ -1,7 +1,6 @@
 package measurements
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"testing"
@@ -36,7 +35,13 @@ func TestSeriesAfterRollback(t *testing.T) {
 	s, j := start(t)
 	samples := []forecast.Sample{{Series: series.LoadCalls.Series("7"), At: monday, Value: 1}}
 	failed := errors.New("disk full")
-	if err := j.transact(func(c *duckdb.Conn) error { return cmp.Or(j.writeSamples(c, samples), failed) }); !errors.Is(err, failed) {
+	writeAndFail := func(c *duckdb.Conn) error {
+		if err := j.writeSamples(c, samples); err != nil {
+			return err
+		}
+		return failed
+	}
+	if err := j.transact(writeAndFail); !errors.Is(err, failed) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(s.AppendSamples(t.Context(), samples), s.AppendSamples(t.Context(), samples)); err != nil {

@@ -79,7 +79,8 @@ func TestVerbs(t *testing.T) {
 	}
 
 	names, err := s.List(ctx)
-	if slices.Sort(names); err != nil || !slices.Equal(names, []string{"manifest", "x-1.parquet"}) {
+	slices.Sort(names)
+	if err != nil || !slices.Equal(names, []string{"manifest", "x-1.parquet"}) {
 		t.Errorf("listed %q, %v", names, err)
 	}
 	for _, name := range append(names, "nothing") {

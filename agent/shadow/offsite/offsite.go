@@ -256,7 +256,8 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 func (c *Copy) recoverLostValues(ctx context.Context, a *archive.Archive) (lost map[string]bool) {
 	lost = map[string]bool{}
 	for _, f := range a.Values().Lost() {
-		if lost[f.Name] = true; !c.stored[object(&f)] {
+		lost[f.Name] = true
+		if !c.stored[object(&f)] {
 			continue
 		}
 		err := c.fetch(ctx, &f, filepath.Join(a.Dir, f.Name))

@@ -67,7 +67,8 @@ func (c *Copy) heartbeat(ctx context.Context, m *archive.Manifest) error {
 	if err != nil {
 		return nil
 	}
-	if c.tag = tag; h.Writer != c.writer || errors.Is(c.write(ctx, m, false), errTaken) {
+	c.tag = tag
+	if h.Writer != c.writer || errors.Is(c.write(ctx, m, false), errTaken) {
 		c.tag = ""
 		return errTaken
 	}

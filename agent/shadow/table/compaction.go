@@ -170,7 +170,8 @@ func (m *Compaction) Step(rows int64) error {
 		case renew:
 			more, err = m.drain(m.stored.Newer, m.stored.Base, rows)
 		}
-		if m.stepped = (progress{at.stage, at.moved + rows}); !more {
+		m.stepped = progress{at.stage, at.moved + rows}
+		if !more {
 			m.stepped = progress{stage: at.stage + 1}
 		}
 		return err

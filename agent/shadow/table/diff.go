@@ -56,7 +56,7 @@ func (h History) sideOf(a history.AsOf) (*side, error) {
 		_, err := h.Rows(history.Ref{})
 		return nil, err
 	}
-	at, i, err := h.within(a)
+	at, i, err := h.resolveEpoch(a)
 	if err != nil {
 		return nil, err
 	}

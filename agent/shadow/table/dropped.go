@@ -4,23 +4,23 @@ import "fmt"
 
 // DroppedIn reports whether the table existed at the start of a span, and may have been dropped within it.
 func (t *Table) DroppedIn(s Span) bool {
-	return t.Dropped != 0 && !t.Unlogged && len(t.Epochs) > 0 && notBefore(s.From, t.Epochs[0].In) &&
-		!notBefore(s.From, t.droppedAt()) && !notAfter(s.To, t.Epochs.Last().Last)
+	return t.Dropped != 0 && !t.Unlogged && len(t.Epochs) > 0 && atOrAfter(s.From, t.Epochs[0].In) &&
+		!atOrAfter(s.From, t.droppedAt()) && !atOrBefore(s.To, t.Epochs.Last().Last)
 }
 
 // CreatedAfter reports whether the table exists, and was first copied after the start of a span.
 func (t *Table) CreatedAfter(s Span) bool {
-	return t.Dropped == 0 && t.Synced && len(t.Epochs) > 0 && !notBefore(s.From, t.Epochs[0].In)
+	return t.Dropped == 0 && t.Synced && len(t.Epochs) > 0 && !atOrAfter(s.From, t.Epochs[0].In)
 }
 
 // Restore turns the omitted Transition of target into the insertion of the rows that h, a dropped table, had at the
 // start of a span. target is that table itself, or a new table with its name. If Restore cannot, it notes why.
 func (h History) Restore(tr *Transition, target *Table, s Span) error {
-	at, err := h.position(s.From)
+	at, err := h.resolveLSN(s.From)
 	if err != nil {
 		return err
 	}
-	epoch := h.t.Epochs.at(at)
+	epoch := h.t.Epochs.indexAt(at)
 	then, p := h.t.shapeOf(epoch), target.History(h.log).currentProjection()
 	if target == h.t {
 		p.relation.Columns, p.types = then.Columns, h.t.Gens[h.t.Epochs[epoch].N-1].Types

@@ -193,7 +193,7 @@ func (e *Eraser) versionPlaces(g *Generation) (all []place) {
 	if g.N == t.Current().N && (t.Synced || t.Delta > 0) {
 		add("", t.Layout().uncompacted(g), nil)
 	} else { // the last rows before a column change, or before capture of the table ended
-		add(stored.Base, fmt.Sprintf("SELECT *, rowid AS r, %d::UBIGINT AS hi FROM %s", uint64(t.Epochs.left(g.N)), stored.Base), nil)
+		add(stored.Base, fmt.Sprintf("SELECT *, rowid AS r, %d::UBIGINT AS hi FROM %s", uint64(t.Epochs.generationEnd(g.N)), stored.Base), nil)
 	}
 	for _, f := range t.Away {
 		if f.N == g.N && e.Fetch != nil {
@@ -386,7 +386,7 @@ func (e *Eraser) Erase(record Erased) error {
 // then destroy data: a row without its past looks newly inserted, and an erased value looks like NULL.
 func (t *Table) erasedWithin(s Span) (warning string, harmful bool) {
 	for _, e := range t.Erased {
-		if notBefore(s.From, e.At) || !s.Logged && !s.Reread && !s.Restore {
+		if atOrAfter(s.From, e.At) || !s.Logged && !s.Reread && !s.Restore {
 			continue
 		}
 		warning = fmt.Sprintf("lacks the history that request %d erased", e.Request)

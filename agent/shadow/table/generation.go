@@ -253,7 +253,7 @@ func (w Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err 
 
 // fullyExpired reports whether all of an earlier generation has expired.
 func (t *Table) fullyExpired(g *Generation) bool {
-	return t.Epochs.left(g.N) <= t.Expired && len(t.heldIn(g.N, t.Held)) == 0
+	return t.Epochs.generationEnd(g.N) <= t.Expired && len(t.heldIn(g.N, t.Held)) == 0
 }
 
 // LostBefore reports whether the table's rows have been unknown since before a commit.
@@ -266,7 +266,7 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 	due := func(ended history.LSN) bool { return t.Expired < ended && ended <= upTo }
 	if due(t.Dropped) || t.Dropped != 0 && t.Dropped <= upTo && len(t.Held) == 0 || due(t.Before) ||
 		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return due(a.Last) }) ||
-		slices.ContainsFunc(t.Gens, func(g Generation) bool { return due(t.Epochs.left(g.N)) }) {
+		slices.ContainsFunc(t.Gens, func(g Generation) bool { return due(t.Epochs.generationEnd(g.N)) }) {
 		return true, nil
 	}
 

@@ -37,8 +37,8 @@ func (t *Table) StatesToHold(read Read, pinned []history.LSN, upTo Mark) ([]Held
 			continue
 		}
 
-		i := t.Epochs.at(at)
-		s := HeldState{LSN: at, From: t.Epochs[i].In.covering(Mark{Time: t.SinceTime}).Time, Until: upTo.Time}
+		i := t.Epochs.indexAt(at)
+		s := HeldState{LSN: at, From: t.Epochs[i].In.latest(Mark{Time: t.SinceTime}).Time, Until: upTo.Time}
 		if i+1 < len(t.Epochs) && t.Epochs[i+1].In.Time.Before(s.Until) {
 			s.Until = t.Epochs[i+1].In.Time
 		}
@@ -53,7 +53,7 @@ func (t *Table) StatesToHold(read Read, pinned []history.LSN, upTo Mark) ([]Held
 // heldIn returns the LSNs of those states that are read from generation n.
 func (t *Table) heldIn(n int, states []HeldState) (held []history.LSN) {
 	for _, s := range states {
-		if t.Epochs[t.Epochs.at(s.LSN)].N == n {
+		if t.Epochs[t.Epochs.indexAt(s.LSN)].N == n {
 			held = append(held, s.LSN)
 		}
 	}
@@ -69,7 +69,7 @@ func (t *Table) expireSQL(g *Generation, upTo history.LSN, lost bool, held []Hel
 		base += fmt.Sprintf(" AND lo > %d", at)
 	}
 
-	if lost || t.Epochs.left(g.N) <= upTo { // also rows that were current at a column change
+	if lost || t.Epochs.generationEnd(g.N) <= upTo { // also rows that were current at a column change
 		return []string{past, base}
 	}
 	return []string{past}

@@ -121,7 +121,8 @@ func escapes(s []byte) (more int, ascii bool) {
 		n := min(8, len(s))
 		if n == 8 {
 			w := binary.LittleEndian.Uint64(s)
-			if all |= w; ((w-' '*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&^w&highs == 0 {
+			all |= w
+			if ((w-' '*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&^w&highs == 0 {
 				s = s[8:]
 				continue
 			}

@@ -70,14 +70,14 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 		gone := p.Out != (Mark{})
 		switch {
 		case p.Of != of:
-		case at == (history.AsOf{}):
+		case isNow(at):
 			if !gone && t.Dropped == 0 {
 				return true, nil
 			}
-		case p.NotYet != (Mark{}) && notAfter(at, p.NotYet) || gone && notBefore(at, p.Out):
-		case notBefore(at, p.In) && (!gone || notAfter(at, p.Last)):
+		case p.NotYet != (Mark{}) && atOrBefore(at, p.NotYet) || gone && atOrAfter(at, p.Out):
+		case atOrAfter(at, p.In) && (!gone || atOrBefore(at, p.Last)):
 			return true, nil
-		case p.NotYet == (Mark{}) && !notBefore(at, p.In):
+		case p.NotYet == (Mark{}) && !atOrAfter(at, p.In):
 			return false, t.TooOld()
 		default:
 			return false, sqlerr.New(sqlerr.SnapshotTooOld,
@@ -92,7 +92,7 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 // when the table is first known to be a partition and has history.
 func (h History) stayedPart(p history.Ref) (history.Ref, error) {
 	i := slices.IndexFunc(h.t.Parts, func(m part) bool {
-		return m.Of == p.OID && (m.Out == (Mark{}) || p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, m.Last))
+		return m.Of == p.OID && (m.Out == (Mark{}) || !isNow(p.AsOf) && atOrBefore(p.AsOf, m.Last))
 	})
 	if i < 0 {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "it is not known whether table %q was a partition at this AS OF "+
@@ -102,7 +102,7 @@ func (h History) stayedPart(p history.Ref) (history.Ref, error) {
 	if p.Since == (history.AsOf{}) {
 		p.Since.LSN = max(in.LSN, h.t.Since)
 	}
-	if !notBefore(p.Since, in) {
+	if !atOrAfter(p.Since, in) {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "table %q became a partition within the interval", h.t.Shape().Name).
 			WithHint("Use an interval that begins at %s or later, or query the partitions themselves.", formatTime(in.Time))
 	}
@@ -174,8 +174,8 @@ func (p Parents) Had(schema, name string) (oids []uint32) {
 func (p Parents) named(schema, name string, at history.AsOf) (oid uint32, err error) {
 	for _, e := range p {
 		named := e.Schema == schema && e.Name == name
-		switch later := at != (history.AsOf{}) && !notBefore(at, e.Since); {
-		case !named && e.OID != oid || later && notAfter(at, e.Before):
+		switch later := !isNow(at) && !atOrAfter(at, e.Since); {
+		case !named && e.OID != oid || later && atOrBefore(at, e.Before):
 		case later:
 			return 0, sqlerr.New(sqlerr.SnapshotTooOld, "it is not known which table was called %q at this AS OF time", name).
 				WithHint("Use an AS OF time since %s, or before %s.", formatTime(e.Since.Time), formatTime(e.Before.Time))
@@ -222,7 +222,7 @@ func (s Set) parentAt(log Log, oid uint32, at history.AsOf) (*history.Shape, err
 // partitionsAt is like partsAt, but rejects a time before the first partition, when the table may not have existed.
 func (s Set) partitionsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
 	parts, show, err = s.partsAt(oid, at)
-	if err != nil || len(parts) == 0 || len(show) > 0 || at == (history.AsOf{}) {
+	if err != nil || len(parts) == 0 || len(show) > 0 || isNow(at) {
 		return parts, show, err
 	}
 	var first *Mark
@@ -233,7 +233,7 @@ func (s Set) partitionsAt(oid uint32, at history.AsOf) (parts, show []*Table, er
 			}
 		}
 	}
-	if notBefore(at, *first) {
+	if atOrAfter(at, *first) {
 		return parts, nil, nil
 	}
 	return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when the table had its first partition",

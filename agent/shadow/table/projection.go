@@ -33,7 +33,7 @@ func (p *projection) texts() (all []string) {
 // droppedWithin returns the name of a column that may have been dropped within a span, or "".
 func (t *Table) droppedWithin(s Span) string {
 	for i := 1; i < len(t.Epochs) && !s.Forward; i++ {
-		if notBefore(s.From, t.Epochs[i].In) || notAfter(s.To, t.Epochs[i-1].Last) {
+		if atOrAfter(s.From, t.Epochs[i].In) || atOrBefore(s.To, t.Epochs[i-1].Last) {
 			continue
 		}
 		for _, c := range t.shapeOf(i - 1).Columns {

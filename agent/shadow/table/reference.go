@@ -108,7 +108,8 @@ func compared(column, typ string) string {
 func (g *Generation) keyed(alias string, cols, large []int) []string {
 	parts := make([]string, len(cols))
 	for i, j := range cols {
-		if parts[i] = fmt.Sprintf("%s.c%d", alias, j); slices.Contains(large, j) {
+		parts[i] = fmt.Sprintf("%s.c%d", alias, j)
+		if slices.Contains(large, j) {
 			parts[i] = compared(parts[i], g.Types[j])
 		}
 	}

@@ -111,7 +111,7 @@ func (h History) wasWidenedInPlace(old, c *change.Column) bool {
 	}
 
 	hasType := func(at Mark, want *change.Column) bool {
-		shape := h.t.shapeOf(h.t.Epochs.at(at.LSN))
+		shape := h.t.shapeOf(h.t.Epochs.indexAt(at.LSN))
 		k := origin(shape, want)
 		return k >= 0 && sameType(&shape.Columns[k], want)
 	}

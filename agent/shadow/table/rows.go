@@ -30,8 +30,8 @@ func (r *Rows) typeOf(column string) string {
 
 // Rows returns the SELECT of the table's rows, excluding partitions and child tables.
 func (h History) Rows(p history.Ref) (Rows, error) {
-	lost := h.t.Lost != nil && p.AsOf != (history.AsOf{}) && (!h.t.LostBefore(h.t.Expired) || len(h.t.Held) > 0)
-	if lost && !notAfter(p.AsOf, h.t.Lost.Looked) {
+	lost := h.t.Lost != nil && !isNow(p.AsOf) && (!h.t.LostBefore(h.t.Expired) || len(h.t.Held) > 0)
+	if lost && !atOrBefore(p.AsOf, h.t.Lost.Looked) {
 		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", h.t.Shape().Name,
 			formatTime(h.t.Lost.Looked.Time), reason(h.t.Note)).
 			WithDetail("Its changes after position %s are not known, so it must be copied from the primary again.",
@@ -61,11 +61,11 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		}
 	}
 
-	if h.t.Unfilled && p.AsOf == (history.AsOf{}) {
+	if h.t.Unfilled && isNow(p.AsOf) {
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "materialized view \"%s\" has not been populated",
 			h.t.Shape().Name).WithHint("Use the REFRESH MATERIALIZED VIEW command.")
 	}
-	if p.AsOf == (history.AsOf{}) {
+	if isNow(p.AsOf) {
 		if h.t.Dropped != 0 {
 			return Rows{}, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped on the primary", h.t.Shape().Name).
 				WithHint("Use AS OF a time before it was dropped.")
@@ -74,18 +74,18 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 	}
 
 	if p.Historic {
-		at, i, err := h.within(p.AsOf)
+		at, i, err := h.resolveEpoch(p.AsOf)
 		if err != nil {
 			return Rows{}, err
 		}
 		return h.asOf(i, at, true)
 	}
 
-	at, err := h.position(p.AsOf)
+	at, err := h.resolveLSN(p.AsOf)
 	if err != nil {
 		return Rows{}, err
 	}
-	return h.asOf(h.t.Epochs.at(at), at, false)
+	return h.asOf(h.t.Epochs.indexAt(at), at, false)
 }
 
 // reason returns a suffix for errors that explains from its note why a table is not captured, or "".
@@ -238,7 +238,7 @@ func unite(sets []Rows, same bool) (string, error) {
 // InSnapshot returns a SELECT of the rows that a snapshot of the primary shows. Everything up to its LSN must be
 // stored. The columns are c0, c1, ... and times: the row's count, which can be negative.
 func (h History) InSnapshot(s Snapshot) (string, error) {
-	begun := h.t.Epochs.begun(h.t.Current().N)
+	begun := h.t.Epochs.generationStart(h.t.Current().N)
 	switch {
 	case !h.t.Synced:
 		return "", sqlerr.New(sqlerr.ObjectNotInState, "the table is being copied from the primary")

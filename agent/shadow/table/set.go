@@ -110,9 +110,9 @@ func (s Set) PartsOf(oid uint32) (parts []*Table) {
 
 // partsAt returns all current and former partitions of a table, and in show those at a point in time.
 func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
-	attached := func(p part) bool { return p.Of == oid && (p.NotYet == (Mark{}) || !notAfter(at, p.NotYet)) }
+	attached := func(p part) bool { return p.Of == oid && (p.NotYet == (Mark{}) || !atOrBefore(at, p.NotYet)) }
 	for _, t := range s {
-		if t.Forgotten() && at != (history.AsOf{}) && slices.ContainsFunc(t.Parts, attached) && !notBefore(at, t.droppedAt()) {
+		if t.Forgotten() && !isNow(at) && slices.ContainsFunc(t.Parts, attached) && !atOrAfter(at, t.droppedAt()) {
 			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose history has "+
 				"expired", formatTime(t.DroppedTime)).WithHint("Use a later AS OF time.")
 		}
@@ -171,7 +171,7 @@ func (t *Table) describe(rel *change.Relation) *history.Shape {
 }
 
 func (h History) at(a history.AsOf) (*history.Shape, error) {
-	_, i, err := h.within(a)
+	_, i, err := h.resolveEpoch(a)
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +229,7 @@ func (s Set) Reach(commit Mark, stream history.LSN) Mark {
 		}
 		for _, m := range []Mark{e.In, t.Renewed} {
 			if t.Filter == nil || m.LSN != t.Filter.LSN || m.LSN <= stream {
-				commit = commit.covering(m)
+				commit = commit.latest(m)
 			}
 		}
 	}
@@ -287,7 +287,7 @@ func (s Set) RelationsAt(at history.LSN) []change.Relation {
 	then := map[string]bool{}
 	for _, t := range s {
 		if len(t.Epochs) > 0 && t.Epochs[0].In.LSN <= at {
-			name := QualifiedName(t.shapeOf(t.Epochs.at(at)))
+			name := QualifiedName(t.shapeOf(t.Epochs.indexAt(at)))
 			then[name] = then[name] || t.Dropped == 0 || t.Dropped > at
 		}
 	}
@@ -300,7 +300,7 @@ func (s Set) RelationsAt(at history.LSN) []change.Relation {
 // Knows fails if the rows of a table from RelationsAt are unknown at a time, even if they are known at its LSN.
 func (s Set) Knows(log Log, a history.AsOf) error {
 	for _, r := range s.RelationsAt(a.LSN) {
-		if _, err := s[r.OID].History(log).position(a); err != nil {
+		if _, err := s[r.OID].History(log).resolveLSN(a); err != nil {
 			return err
 		}
 	}
@@ -311,7 +311,7 @@ func (s Set) Knows(log Log, a history.AsOf) error {
 func (s Set) ChangedSince(at history.LSN) (altered, dropped []string) {
 	there := func(t *Table) bool { return t.Epochs[0].In.LSN <= at }
 	altered = s.Names(func(t *Table) bool {
-		return there(t) && t.Dropped == 0 && t.Epochs[t.Epochs.at(at)].N != t.Epochs.Last().N
+		return there(t) && t.Dropped == 0 && t.Epochs[t.Epochs.indexAt(at)].N != t.Epochs.Last().N
 	})
 	return altered, s.Names(func(t *Table) bool { return there(t) && t.Dropped > at })
 }

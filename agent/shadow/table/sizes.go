@@ -17,7 +17,7 @@ func (t *Table) VersionSizes() (selects []string) {
 		}
 		add("hi", s.Past)
 		if !current {
-			add(fmt.Sprint(uint64(t.Epochs.left(g.N))), s.Base)
+			add(fmt.Sprint(uint64(t.Epochs.generationEnd(g.N))), s.Base)
 		} else if t.Delta > 0 {
 			add("hi", "("+t.Layout().uncompacted(g)+") WHERE "+kept("lo", "hi", t.Expired))
 		}

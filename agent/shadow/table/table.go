@@ -131,7 +131,7 @@ type gaps []gap
 // at returns the gap that contains a point in time, or nil.
 func (all gaps) at(a history.AsOf) *gap {
 	for i := range all {
-		if g := &all[i]; !notAfter(a, g.From) && !notBefore(a, g.To) {
+		if g := &all[i]; !atOrBefore(a, g.From) && !atOrAfter(a, g.To) {
 			return g
 		}
 	}

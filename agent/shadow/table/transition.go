@@ -60,15 +60,15 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 		}
 	}
 
-	if t.Dropped != 0 && (len(t.Epochs) == 0 || notBefore(s.From, t.droppedAt()) ||
-		!s.Logged && notAfter(s.To, t.Epochs.Last().Last)) {
+	if t.Dropped != 0 && (len(t.Epochs) == 0 || atOrAfter(s.From, t.droppedAt()) ||
+		!s.Logged && atOrBefore(s.To, t.Epochs.Last().Last)) {
 		return tr, nil
 	}
 	if t.Synced && t.Dropped == 0 && len(t.Epochs) > 0 {
 		if err := h.readCurrent(&tr, h.currentProjection()); err != nil {
 			return tr, err
 		}
-		if !s.Forward && (t.Unlogged || !identified(t.Shape())) && notBefore(s.From, t.Epochs.Last().In) {
+		if !s.Forward && (t.Unlogged || !identified(t.Shape())) && atOrAfter(s.From, t.Epochs.Last().In) {
 			tr.Unstreamed, _ = h.rowsAt(s.From, "true", h.currentProjection()) // an expired start is reported below
 		}
 	}
@@ -79,13 +79,13 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 	}
 	for k := range t.Gaps {
 		// The gap that a failover leaves may begin before the last lost commit, although no change is missing.
-		if g := &t.Gaps[k]; !notAfter(s.To, g.From) && !notBefore(s.From, g.To) &&
-			(!s.Forward || s.Logged || notBefore(s.To, g.To)) {
-			return tr, h.notKnown(g)
+		if g := &t.Gaps[k]; !atOrBefore(s.To, g.From) && !atOrAfter(s.From, g.To) &&
+			(!s.Forward || s.Logged || atOrAfter(s.To, g.To)) {
+			return tr, h.gapError(g)
 		}
 	}
 
-	if !notBefore(s.From, Mark{t.Since, t.SinceTime}) {
+	if !atOrAfter(s.From, Mark{t.Since, t.SinceTime}) {
 		return tr, t.TooOld()
 	}
 	if t.Unlogged || !identified(t.Shape()) {
@@ -138,7 +138,7 @@ func (h History) omission(s Span) string {
 		return "no longer exists on the primary"
 	case !t.Synced || len(t.Epochs) == 0:
 		return "is being copied or is not captured" + reason(t.Note)
-	case t.Expired < t.Since && !notBefore(s.From, Mark{t.Since, t.SinceTime}):
+	case t.Expired < t.Since && !atOrAfter(s.From, Mark{t.Since, t.SinceTime}):
 		return "was created or first copied after the start of the range, at " + formatTime(t.SinceTime)
 	case s.Reread && !s.Named:
 		return "is not fully replicated, so the times of its changes are not exact; name it in tables to include it"
@@ -157,10 +157,10 @@ func (h History) changes(tr *Transition, s Span) (err error) {
 	var at [2]history.LSN
 	var epochs [2]int
 	for i, a := range []history.AsOf{s.From, s.To} {
-		if at[i], err = h.position(a); err != nil {
+		if at[i], err = h.resolveLSN(a); err != nil {
 			return err
 		}
-		epochs[i] = h.t.Epochs.at(at[i])
+		epochs[i] = h.t.Epochs.indexAt(at[i])
 	}
 	p, err := h.project(tr, epochs, s)
 	if err != nil {
@@ -193,11 +193,11 @@ func (h History) readCurrent(tr *Transition, p projection) (err error) {
 
 // rowsAt selects the rows at a point in time that meet a condition on lo and hi.
 func (h History) rowsAt(a history.AsOf, condition string, p projection) (string, error) {
-	at, err := h.position(a)
+	at, err := h.resolveLSN(a)
 	if err != nil {
 		return "", err
 	}
-	i, l := h.t.Epochs.at(at), h.t.Layout()
+	i, l := h.t.Epochs.indexAt(at), h.t.Layout()
 	l.largeColumns = nil // keep the references, which need little memory in joins and sorts
 	g := &h.t.Gens[h.t.Epochs[i].N-1]
 	cols := []string{"true"} // a table may have no columns

@@ -35,7 +35,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 		h.t.Layout().uncompacted(now), uint64(to), uint64(from))}
 	for n := range last {
 		g := &h.t.Gens[n]
-		if h.t.Epochs.left(g.N) <= from {
+		if h.t.Epochs.generationEnd(g.N) <= from {
 			continue
 		}
 		cols, err := h.carried(g, shape, &r)
@@ -75,7 +75,7 @@ func (h History) versions(p history.Ref) (Rows, error) {
 // interval returns an interval's LSNs and the epoch at its end. It fails at a gap, unless p.Incomplete is set. An
 // interval that ends before it begins is empty; a time and an LSN are compared by the commits between them.
 func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error) {
-	if to, i, err = h.within(p.AsOf); err != nil {
+	if to, i, err = h.resolveEpoch(p.AsOf); err != nil {
 		return 0, 0, 0, err
 	}
 	since := p.Since
@@ -88,26 +88,26 @@ func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error
 
 	for k := range h.t.Gaps {
 		g := &h.t.Gaps[k]
-		if p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, g.From) || notBefore(since, g.To) {
+		if !isNow(p.AsOf) && atOrBefore(p.AsOf, g.From) || atOrAfter(since, g.To) {
 			continue
 		}
 		if p.Incomplete == nil {
-			return 0, 0, 0, h.notKnown(g)
+			return 0, 0, 0, h.gapError(g)
 		}
-		p.Incomplete(sqlerr.From(h.notKnown(g)).WithDetail("Versions within this gap are missing. All earlier versions " +
+		p.Incomplete(sqlerr.From(h.gapError(g)).WithDetail("Versions within this gap are missing. All earlier versions " +
 			"are shown as ending with the gap, and all rows as beginning again there."))
-		if !notAfter(since, g.From) {
+		if !atOrBefore(since, g.From) {
 			since = history.AsOf{LSN: g.To.LSN}
 		}
 	}
 
-	if from, err = h.position(since); err != nil || from <= to && !backwards(&p) {
+	if from, err = h.resolveLSN(since); err != nil || from <= to && !backwards(&p) {
 		return from, to, i, err
 	}
 	if backwards(&p) {
 		return to + 1, to, i, nil
 	}
-	empty, err := h.log.empty(to, from)
+	empty, err := h.log.hasNoCommits(to, from)
 	if empty {
 		from = to
 	}
@@ -116,7 +116,7 @@ func (h History) interval(p history.Ref) (from, to history.LSN, i int, err error
 
 // backwards reports whether an interval of two times or two LSNs ends before it begins.
 func backwards(p *history.Ref) bool {
-	if p.AsOf == (history.AsOf{}) || p.AsOf.Time.IsZero() != p.Since.Time.IsZero() {
+	if isNow(p.AsOf) || p.AsOf.Time.IsZero() != p.Since.Time.IsZero() {
 		return false
 	}
 	return p.AsOf.Time.Before(p.Since.Time) || p.AsOf.Time.IsZero() && p.AsOf.LSN < p.Since.LSN
@@ -149,7 +149,7 @@ func (h History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 		case from.Columns[j].TypeOID != c.TypeOID && from.Columns[j].AttNum == stored.Columns[j].AttNum:
 			return "", sqlerr.New(sqlerr.FeatureNotSupported,
 				"column %q of table %q had another type within the interval", c.Name, to.Name).
-				WithHint("Query the time before position %s and the time after it separately.", h.t.Epochs.left(g.N))
+				WithHint("Query the time before position %s and the time after it separately.", h.t.Epochs.generationEnd(g.N))
 		case g.Types[j] != r.Types[k] && r.Types[k] == "VARCHAR":
 			value = asText(value, g.Types[j])
 		}

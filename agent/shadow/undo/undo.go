@@ -106,7 +106,7 @@ func Script(ctx context.Context, shadow Shadow, r history.Script) (string, error
 	}
 
 	var sql [4]strings.Builder
-	if err := cmp.Or(templates.ExecuteTemplate(&sql[0], "triggers.sql", s),
+	if err := errors.Join(templates.ExecuteTemplate(&sql[0], "triggers.sql", s),
 		templates.ExecuteTemplate(&sql[1], "begin.sql", strings.TrimSpace(catalog.ColumnsSQL)),
 		templates.ExecuteTemplate(&sql[2], "apply.sql", nil)); err != nil {
 		return "", err

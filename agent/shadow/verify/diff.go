@@ -180,7 +180,8 @@ func (d *differences) add(rel *change.Relation, key, shown []int, rows map[uint6
 
 	for _, p := range pairs {
 		slices.SortFunc(p, func(a, b *rowCount) int { return cmp.Compare(b.primary-b.shadow, a.primary-a.shadow) })
-		if d.count++; len(p) == 1 {
+		d.count++
+		if len(p) == 1 {
 			d.count += max(p[0].primary-p[0].shadow, p[0].shadow-p[0].primary) - 1
 		}
 	}

@@ -230,7 +230,8 @@ func (v *Verifier) compareTable(ctx context.Context, l *capture.TableSnapshot, j
 // finishPiece adds a piece to the result, which is complete with the last one.
 func (j *job) finishPiece(at history.LSN, sums []sum, unknown int64) {
 	for i := range sums {
-		if j.out.Rows += j.primary[i].rows; j.primary[i] != (sum{}) || sums[i] != (sum{}) {
+		j.out.Rows += j.primary[i].rows
+		if j.primary[i] != (sum{}) || sums[i] != (sum{}) {
 			j.out.Chunks++
 		}
 	}

@@ -112,7 +112,8 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 		var again []*job
 		for _, j := range jobs[:n] {
 			if !j.done {
-				if again = append(again, j); j.tries > 0 {
+				again = append(again, j)
+				if j.tries > 0 {
 					rest = max(rest, pause)
 				}
 				continue
