@@ -13,12 +13,12 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestDatabaseNames holds that each database has a folder and a slot of its own, whatever its name, and that the one of the connection string has those that it always had.
-func TestDatabaseNames(t *testing.T) {
+func TestEachDatabaseHasItsOwnDirectoryAndSlot(t *testing.T) {
 	t.Parallel()
 	s := &config.Settings{Source: config.Source{DSN: "dbname=shop", Slot: "foreshadow"}, Server: config.Server{DataDir: "/data"}}
 	if databaseDir(s, "shop") != "/data" || SlotName(s, "shop") != "foreshadow" {
-		t.Errorf("the first has %s and %s", databaseDir(s, "shop"), SlotName(s, "shop"))
+		t.Errorf("directory and slot of the first database = %s, %s; want /data, foreshadow",
+			databaseDir(s, "shop"), SlotName(s, "shop"))
 	}
 	seen := map[string]string{}
 	for _, name := range []string{"billing", "Billing", "a-b", "a_b", "..", ".", "a/b", strings.Repeat("x", 63), strings.Repeat("x", 62) + "y", "größe"} {
@@ -27,7 +27,7 @@ func TestDatabaseNames(t *testing.T) {
 			t.Errorf("the folder %s of %q stands for %q", dir, name, got)
 		}
 		if len(slot) > 63 || notInSlots.MatchString(slot) {
-			t.Errorf("%q is no name for a slot", slot)
+			t.Errorf("slot name = %q, want at most 63 valid characters", slot)
 		}
 		for _, v := range []string{dir, slot} {
 			if seen[v] != "" {
@@ -38,8 +38,7 @@ func TestDatabaseNames(t *testing.T) {
 	}
 }
 
-// TestCaptureSlots holds that a database which was dropped does not keep a switch waiting for its capture.
-func TestCaptureSlots(t *testing.T) {
+func TestDroppedDatabaseDoesNotDelaySwitchover(t *testing.T) {
 	t.Parallel()
 	s := &config.Settings{}
 	s.Source.DSN, s.Source.Slot = "dbname=shop", "foreshadow"
@@ -47,17 +46,16 @@ func TestCaptureSlots(t *testing.T) {
 	ds.all[1].inactive.Store(true)
 	want := []string{"shop", "billing"}
 	if got := ds.Captured(); !slices.Equal(got, want) {
-		t.Errorf("%v", got)
+		t.Errorf("Captured() = %v, want %v", got, want)
 	}
 	s.Source.Databases = []string{"shop", "billing"}
 	slices.Reverse(want) // by name
 	if got := KnownNames(s); !slices.Equal(got, want) {
-		t.Errorf("before the databases are open: %v", got)
+		t.Errorf("before the databases are open: %v; want %v", got, want)
 	}
 }
 
-// TestStorageAway holds that an agent with a history starts without its object storage, and one without any does not.
-func TestStorageAway(t *testing.T) {
+func TestOnlyAgentWithHistoryStartsWithoutObjectStorage(t *testing.T) {
 	t.Parallel()
 	addr := pgtest.FreeAddress(t)
 	s, err := config.Default()
@@ -83,9 +81,7 @@ func TestStorageAway(t *testing.T) {
 	}
 }
 
-// TestPasswordCommand checks that connections use the last output of the command, and that a failing command changes
-// nothing.
-func TestPasswordCommand(t *testing.T) {
+func TestConnectionsUseLastOutputOfPasswordCommand(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	token := filepath.Join(dir, "token")
@@ -97,7 +93,7 @@ func TestPasswordCommand(t *testing.T) {
 	s.Source.PasswordCommand = "cat '" + token + "'"
 	log := slog.New(slog.DiscardHandler)
 	if err := OpenPassword(s, log); err == nil || !strings.Contains(err.Error(), "No such file") {
-		t.Errorf("a command that fails: %v", err)
+		t.Errorf("a command that fails: %v; want a mention of %q", err, "No such file")
 	}
 
 	dsn := ""

@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"foreshadow/agent/config"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // following is an agent's work on the databases of a primary, without a mirror that finds them.
@@ -53,18 +54,8 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 	return f
 }
 
-func (f *following) until(what string, done func() bool) {
-	f.t.Helper()
-	for end := time.Now().Add(3 * time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			f.t.Fatalf("not in time: %s", what)
-		}
-	}
-}
-
-// TestLeaveDatabase holds that an agent lets go of a closed database and goes on without a gap when it is open again, that
-// no slot keeps log for one that is gone, closed for too long or not listed any more, and that another agent's slot stays.
-func TestLeaveDatabase(t *testing.T) {
+// A database that is closed only briefly continues without a gap.
+func TestUncapturedDatabaseReleasesSessionsAndOwnSlot(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	for _, name := range []string{"shop", "billing", "stock"} {
@@ -85,7 +76,7 @@ func TestLeaveDatabase(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.until("all are copied", f.Settled)
+		pacetest.Eventually(f.t, "all are copied", f.Settled)
 
 		f.update(f.ctx, f.parts, closed)
 		f.divideMemory(f.List())
@@ -102,7 +93,7 @@ func TestLeaveDatabase(t *testing.T) {
 		pg.Exec(t, "billing", "INSERT INTO goods VALUES (2)")
 		before := billing.Ingest.Status().Changes
 		f.update(f.ctx, f.parts, open)
-		f.until("what was written meanwhile has arrived", func() bool { return billing.Ingest.Status().Changes == before+1 })
+		pacetest.Eventually(f.t, "what was written meanwhile has arrived", func() bool { return billing.Ingest.Status().Changes == before+1 })
 
 		f.update(f.ctx, f.parts, closed)
 		f.o.Settings.Source.WALBudget = "1kB"
@@ -115,7 +106,8 @@ func TestLeaveDatabase(t *testing.T) {
 		billing.slotDropped = false
 		f.update(f.ctx, f.parts, &mirror.Found{Open: []string{"shop", "stock"}})
 		if s := billing.Ingest.Status(); !strings.Contains(s.Warning, "SELECT pg_drop_replication_slot('foreshadow_billing')") {
-			t.Errorf("of another agent's slot the status says %q", s.Warning)
+			t.Errorf("of another agent's slot the status says %q, want a mention of %q",
+				s.Warning, "SELECT pg_drop_replication_slot('foreshadow_billing')")
 		}
 	})
 

@@ -8,7 +8,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-func TestChangedAge(t *testing.T) {
+func TestChangedAgeFindsOldestChangedRow(t *testing.T) {
 	t.Parallel()
 	d, rel := start(t, t.TempDir()), items()
 	rel.Columns[1].Name, rel.Columns[1].TypeOID = "created", types.Date

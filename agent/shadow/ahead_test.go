@@ -10,9 +10,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestAhead copies two tables in a snapshot that the stream has not come to. Until it has, their position is none to read
-// others at.
-func TestAhead(t *testing.T) {
+func TestCopiesAreAheadUntilStreamPassesTheirSnapshot(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -47,9 +45,7 @@ func TestAhead(t *testing.T) {
 	}
 }
 
-// TestCopiedOnce holds that a table that was copied after a rewrite, with the columns that it had, is not lost again when the
-// stream passes the copy's snapshot.
-func TestCopiedOnce(t *testing.T) {
+func TestRewrittenTableIsCopiedOnlyOnce(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

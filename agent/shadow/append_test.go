@@ -9,10 +9,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestOlderMessage holds that a commit is stored that begins where a message ends which an older version stored with
-// its end as its position: also in the log's next checkpoint, and after a rebuild. The message itself comes again
-// with the position that it has now, and is known.
-func TestOlderMessage(t *testing.T) {
+// Earlier releases stored a message at its end, where the next commit can begin.
+func TestCommitAtPositionOfOldMessageIsStored(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -36,7 +34,7 @@ func TestOlderMessage(t *testing.T) {
 	rows := "SELECT string_agg(id || '=' || v, ' ' ORDER BY id) FROM (" + source(t, d, history.Ref{OID: numbers.OID}) + ")"
 	want, held := ask(t, d, log), ask(t, d, rows)
 	if n := ask(t, d, "SELECT count(*) || ' ' || count(*) FILTER (op = 5) FROM log"); n != "5 1" {
-		t.Fatalf("the log has %s changes and messages:\n%s", n, want)
+		t.Fatalf("changes and messages in the log = %s, want 5 1:\n%s", n, want)
 	}
 
 	for _, checkpoint := range []bool{false, true} {

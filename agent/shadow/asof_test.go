@@ -14,8 +14,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// told is a table's shape and rows at a time, or the error's code.
-func told(t *testing.T, d *DB, oid uint32, at history.AsOf) string {
+// describeAsOf is a table's shape and rows at a time, or the error's code.
+func describeAsOf(t *testing.T, d *DB, oid uint32, at history.AsOf) string {
 	t.Helper()
 	s, err := d.At(t.Context(), history.Named{OID: oid}, at)
 	if err != nil {
@@ -33,9 +33,7 @@ func told(t *testing.T, d *DB, oid uint32, at history.AsOf) string {
 		strings.ReplaceAll(ask(t, d, "FROM ("+sql+") ORDER BY ALL"), "\n", " ")
 }
 
-// TestAsOf holds that an AS OF time shows the table's name, columns and rows of then, whatever became of them since,
-// also after a restart.
-func TestAsOf(t *testing.T) {
+func TestAsOfShowsFormerNameColumnsAndRows(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -86,7 +84,7 @@ func TestAsOf(t *testing.T) {
 		t.Helper()
 		for lsn, w := range want {
 			for _, at := range []history.AsOf{{LSN: lsn}, {Time: stamp(lsn)}} {
-				if got := told(t, d, 5, at); got != w {
+				if got := describeAsOf(t, d, 5, at); got != w {
 					t.Errorf("as of %v:\n got %s\nwant %s", at, got, w)
 				}
 			}
@@ -94,8 +92,8 @@ func TestAsOf(t *testing.T) {
 	}
 
 	check()
-	if got := told(t, d, 5, history.AsOf{LSN: 55}); got != want[54] { // the log's end when its last byte was 54
-		t.Errorf("as of the log's end: %s", got)
+	if got := describeAsOf(t, d, 5, history.AsOf{LSN: 55}); got != want[54] { // the log's end when its last byte was 54
+		t.Errorf("as of the log's end: %s; want %v", got, want[54])
 	}
 	for _, c := range []struct {
 		name string
@@ -125,15 +123,14 @@ func TestAsOf(t *testing.T) {
 	defer d.Close()
 
 	for _, at := range []history.AsOf{{LSN: 90}, {Time: stamp(90)}} {
-		if got := told(t, d, 5, at); got != sqlerr.UndefinedTable {
-			t.Errorf("after the drop, as of %+v: %s", at, got)
+		if got := describeAsOf(t, d, 5, at); got != sqlerr.UndefinedTable {
+			t.Errorf("after the drop, as of %+v: %s; want %v", at, got, sqlerr.UndefinedTable)
 		}
 	}
 	check()
 }
 
-// TestVersions holds which versions an interval has, and when each was valid.
-func TestVersions(t *testing.T) {
+func TestVersionsOfIntervalHaveTheirValidity(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -176,9 +173,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestVersionsOfPartitioned holds that all versions of a partitioned table begin with the history of its partitions, which is
-// later than they were seen to be partitions once they were copied, or some of it has expired.
-func TestVersionsOfPartitioned(t *testing.T) {
+func TestVersionsOfPartitionedTableBeginWithItsPartitions(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -190,12 +185,11 @@ func TestVersionsOfPartitioned(t *testing.T) {
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
 	all := source(t, d, history.Ref{OID: 4, Versions: true})
 	if got := ask(t, d, "SELECT string_agg(body, ' ' ORDER BY body) FROM ("+all+")"); got != "first second" {
-		t.Errorf("the versions are %s", got)
+		t.Errorf("the versions are %s, want first second", got)
 	}
 }
 
-// TestAsOfAddedColumn holds that older rows have the value that a column was added with, whatever its text.
-func TestAsOfAddedColumn(t *testing.T) {
+func TestOlderRowsHaveDefaultOfAddedColumn(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

@@ -20,15 +20,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestAside makes the same random changes in a shadow that changes its tables in place and in one that keeps newer
-// rows beside them, and compares the table as it is and at every earlier position. The latter's compactions are in
-// midst of it most of the time, are left after any step and follow each other. Some transactions are merged in parts.
-func TestAside(t *testing.T) {
+// Two shadows get the same random changes. Compactions are abandoned after any step, and some transactions are merged
+// in parts.
+func TestDeltasShowSameHistoryAsChangesInPlace(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			dbs := [2]*DB{still(t, Options{Dir: t.TempDir(), Direct: 1 << 40}), still(t, Options{Dir: t.TempDir()})}
+			dbs := [2]*DB{openWithoutBackground(t, Options{Dir: t.TempDir(), Direct: 1 << 40}), openWithoutBackground(t, Options{Dir: t.TempDir()})}
 			for _, d := range dbs {
 				load(t, d, items(), 10, row("1", "first", "0"), row("2", "second", "0"), row("3", "third", "0"))
 			}
@@ -233,9 +232,7 @@ func compactOnce(ctx context.Context, d *DB, onStep func(string)) error {
 	return nil
 }
 
-// TestKilledWhileCompacting kills a process after each of the first steps of compactions, again and again in the same
-// place, and holds that the table is the same as without one: now, at every position before, and when it is rebuilt.
-func TestKilledWhileCompacting(t *testing.T) {
+func TestKillDuringCompactionKeepsHistory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for step := range 5 {
@@ -275,11 +272,9 @@ func endStep(d *DB, m *table.Compaction, failed error) (next int64, err error) {
 	return d.compactor.endStep(m, 1, failed)
 }
 
-// TestCompactsWhatIsRead holds that a table with few changes beside it is compacted once statements read it, and not because they
-// read another one.
-func TestCompactsWhatIsRead(t *testing.T) {
+func TestSmallDeltasAreCompactedOnlyWhenRead(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir()})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 	load(t, d, items(), 10, row("1", "first", "0"))
 	load(t, d, &numbers, 10)
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
@@ -290,13 +285,14 @@ func TestCompactsWhatIsRead(t *testing.T) {
 		source(t, d, history.Ref{OID: read})
 		d.merger.lastAsked.Store(time.Now().Add(time.Hour).UnixNano()) // however slow the test is
 		if due, err := d.compactor.nextToCompact(); err != nil || (due != nil) != (read == items().OID) {
-			t.Errorf("after table %d was read, %v is due: %v", read, due, err)
+			t.Errorf("after table %d was read, %v is due: %v; want a table only if it has deltas and was read",
+				read, due, err)
 		}
 	}
 }
 
-// still opens a shadow in which nothing happens by itself. Every table is large, unless Direct is set.
-func still(t *testing.T, o Options) *DB {
+// openWithoutBackground opens a shadow in which nothing happens by itself. Every table is large, unless Direct is set.
+func openWithoutBackground(t *testing.T, o Options) *DB {
 	t.Helper()
 	o.MemoryLimit, o.Threads, o.Direct = "256MB", 1, cmp.Or(o.Direct, -1)
 	d, err := Open(t.Context(), o)
@@ -309,11 +305,10 @@ func still(t *testing.T, o Options) *DB {
 	return d
 }
 
-// TestOpenStep holds what happens between a step of a compaction and its commit: DuckDB makes no checkpoint, which would
-// give rows other numbers, and a version that expires does not get into the history afterwards.
-func TestOpenStep(t *testing.T) {
+// A DuckDB checkpoint would renumber the rows.
+func TestOpenCompactionStepBlocksCheckpointAndRespectsExpiry(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}})
 	load(t, d, items(), 1, row("1", "gone", "1"), row("2", "b", "2"), row("3", "c", "3"))
 	put(t, d, 10, change.Change{Op: change.Delete, Relation: items(), Before: row("1", "-", "-")})
 	put(t, d, 50, change.Change{Op: change.Delete, Relation: items(), Before: row("2", "-", "-")})
@@ -322,7 +317,7 @@ func TestOpenStep(t *testing.T) {
 	defer steps.leave()
 	steps.take(t, 10)
 	if err := execLocked(d, "CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
-		t.Errorf("a checkpoint within a step gives %v", err)
+		t.Errorf("a checkpoint within a step gives %v, want a Transaction error", err)
 	}
 	if err := d.Expire(t.Context(), stamp(65)); err != nil {
 		t.Fatal(err)
@@ -331,12 +326,11 @@ func TestOpenStep(t *testing.T) {
 		steps.take(t, 10)
 	}
 	if got := ask(t, d, "SELECT string_agg(c1, ' ') FROM h10_1"); got != "b" {
-		t.Errorf("the history has %s", got)
+		t.Errorf("the history has %s, want b", got)
 	}
 }
 
-// TestBesideOfFormat5 goes on from what releases before format 6 left beside tables, with changes or without.
-func TestBesideOfFormat5(t *testing.T) {
+func TestDeltasOfFormat5AreContinued(t *testing.T) {
 	t.Parallel()
 	for _, compacted := range []bool{false, true} {
 		dir := t.TempDir()
@@ -362,19 +356,18 @@ func TestBesideOfFormat5(t *testing.T) {
 		if err := errors.Join(err, d.Close()); err != nil {
 			t.Fatal(err)
 		}
-		d = still(t, Options{Dir: dir})
+		d = openWithoutBackground(t, Options{Dir: dir})
 		put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
 		if got := ask(t, d, "FROM ("+source(t, d, history.Ref{OID: items().OID})+") ORDER BY 1"); got != "1|third|0\n2|second|0" {
-			t.Errorf("compacted %t, the table has\n%s", compacted, got)
+			t.Errorf("compacted %t, the table has\n%s\nwant\n%q", compacted, got, "1|third|0\n2|second|0")
 		}
 	}
 }
 
-// TestCopyOfFormat5 finishes a copy that a release before format 6 began and was killed in, with changes of the table pending.
-func TestCopyOfFormat5(t *testing.T) {
+func TestInterruptedCopyOfFormat5IsFinished(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := still(t, Options{Dir: dir})
+	d := openWithoutBackground(t, Options{Dir: dir})
 	load(t, d, items(), 10, row("1", "first", "0"))
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
 	l, err := d.Load(t.Context(), items(), 25, stamp(25), nil)
@@ -387,23 +380,21 @@ func TestCopyOfFormat5(t *testing.T) {
 	}
 
 	d.shut()
-	d = still(t, Options{Dir: dir})
+	d = openWithoutBackground(t, Options{Dir: dir})
 	if l, err = d.Unfinished(items().OID); err != nil || l == nil {
-		t.Fatal(l, err)
+		t.Fatalf("Unfinished() = %v, %v; want the interrupted copy", l, err)
 	}
 	if err := l.Commit(); err != nil {
 		t.Fatal(err)
 	}
 	put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|third|0" {
-		t.Errorf("the table has %s", got)
+		t.Errorf("the table has %s, want 1|third|0", got)
 	}
 }
 
-// TestMigrationBetweenUpdates changes a large table before and after another one gets a column, in one transaction. What
-// came before is merged for the new column's sake. A statement that has asked for the table before sees the whole
-// transaction, also while the table is compacted, and after the state was read again.
-func TestMigrationBetweenUpdates(t *testing.T) {
+// Adding a column merges the transaction's earlier changes.
+func TestTransactionWithMigrationIsSeenWhole(t *testing.T) {
 	t.Parallel()
 	wider := numbers
 	wider.Columns = append(slices.Clone(numbers.Columns), change.Column{Name: "x", TypeOID: types.Int8, TypMod: -1, AttNum: 3})
@@ -411,7 +402,7 @@ func TestMigrationBetweenUpdates(t *testing.T) {
 		return change.Change{Op: change.Update, Relation: items(), After: row(id, body, "0")}
 	}
 	for _, rollback := range []bool{false, true} {
-		d := still(t, Options{Dir: t.TempDir()})
+		d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 		load(t, d, items(), 10, row("1", "old", "0"), row("2", "old", "0"))
 		load(t, d, &numbers, 10)
 		rows := "FROM (" + source(t, d, history.Ref{OID: items().OID}) + ") ORDER BY ALL"
@@ -424,7 +415,7 @@ func TestMigrationBetweenUpdates(t *testing.T) {
 		for steps.finished == 0 {
 			steps.take(t, 10)
 			if got := ask(t, d, rows); got != "1|new|0\n2|new|0" {
-				t.Fatalf("with a rollback %t, the table has\n%s", rollback, got)
+				t.Fatalf("with a rollback %t, the table has\n%s\nwant\n%q", rollback, got, "1|new|0\n2|new|0")
 			}
 		}
 		steps.leave()
@@ -438,10 +429,9 @@ func rollBack(d *DB) {
 	_ = d.tx.run(func() error { return errors.New("on purpose") })
 }
 
-// TestRollbackInStep holds that a step that was open during a rollback is not in the way of what comes next.
-func TestRollbackInStep(t *testing.T) {
+func TestRollbackEndsOpenCompactionStep(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir()})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 	load(t, d, items(), 10, row("1", "old", "0"))
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "new", "0")})
 	source(t, d, history.Ref{OID: items().OID})
@@ -451,14 +441,13 @@ func TestRollbackInStep(t *testing.T) {
 	rollBack(d)
 	put(t, d, 30, change.Change{Op: change.Truncate, Relation: items()})
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "" {
-		t.Errorf("the table has %s", got)
+		t.Errorf("the table has %s, want none", got)
 	}
 }
 
-// TestKeyAfterEmptyMerge gives a large table another key after a merge that has left nothing beside it.
-func TestKeyAfterEmptyMerge(t *testing.T) {
+func TestKeyCanChangeAfterEmptyMerge(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir()})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 	load(t, d, items(), 10, row("1", "stays", "7"))
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: items(), After: row("2", "goes", "8")},
 		change.Change{Op: change.Delete, Relation: items(), Before: row("2", "-", "-")})
@@ -470,14 +459,13 @@ func TestKeyAfterEmptyMerge(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|stays|7" {
-		t.Errorf("the table has %s", got)
+		t.Errorf("the table has %s, want 1|stays|7", got)
 	}
 }
 
-// TestCompactionInRounds holds that a compaction takes on no more than its memory allows, and that later ones do the rest.
-func TestCompactionInRounds(t *testing.T) {
+func TestCompactionIsSplitToFitMemory(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir()})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 	ref := history.Ref{OID: 10}
 	load(t, d, items(), 1, row("1", "a", "0"), row("2", "b", "0"))
 	for lsn := history.LSN(10); lsn < 16; lsn++ {

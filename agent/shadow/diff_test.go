@@ -11,9 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestDiff holds what foreshadow.diff shows: inserted, updated and deleted keys, values as the change log prints
-// them, and multisets.
-func TestDiff(t *testing.T) {
+func TestDiffShowsInsertsUpdatesAndDeletes(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -64,15 +62,15 @@ func TestDiff(t *testing.T) {
 		want string
 	}{{20, 20, ""}, {30, 20, `deleted|{"id": 3}|{"id": 3, ` + nulls + `|~|~`}, {5, 20, "72000"}, {20, 99, "72000"}} {
 		if got := diff(c.a, c.b); got != c.want {
-			t.Errorf("%d to %d: %s", c.a, c.b, got)
+			t.Errorf("%d to %d: %s; want %v", c.a, c.b, got, c.want)
 		}
 	}
 
 	narrow := *rel
 	narrow.Columns = rel.Columns[:2]
 	put(t, d, 40, change.Change{Op: change.Update, Relation: &narrow, After: row("4", "x")})
-	if got := diff(30, 40); got != `updated|{"id": 4}|{"id": 4, `+nulls+`|{"id": 4, "te\"xt": "x"}|{"te\"xt"}` {
-		t.Errorf("over a change of columns: %s", got)
+	if got, want := diff(30, 40), `updated|{"id": 4}|{"id": 4, `+nulls+`|{"id": 4, "te\"xt": "x"}|{"te\"xt"}`; got != want {
+		t.Errorf("over a change of columns: %s; want %q", got, want)
 	}
 
 	bare := &change.Relation{OID: 6, Schema: "public", Name: "bare", Identity: change.IdentityFull,
@@ -91,9 +89,7 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// TestDiffWholeRows holds that rows whose identity is the whole row are paired by their primary key where no other
-// that differs has it, and nowhere else.
-func TestDiffWholeRows(t *testing.T) {
+func TestDiffPairsFullIdentityRowsOnlyByUniqueKey(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

@@ -32,8 +32,8 @@ func BenchmarkDiskBudget(b *testing.B) {
 }
 
 // BenchmarkSimulatedYear ages an agent with 1,000 idle tables. SQL repeats its samples, expectations and runs for each
-// day, and the agent's own code thins them. Only the five days before a measurement get the full rate of samples, and only
-// its last day the full rate of runs; thinning would have removed the others.
+// day, and the agent's own code thins them. Only the five days before a measurement get the full rate of samples, and
+// only its last day the full rate of runs; thinning would have removed the others.
 func BenchmarkSimulatedYear(b *testing.B) {
 	ctx, now := b.Context(), stamp(0).Add(23*time.Hour)
 	d := openManual(b, Options{MemoryLimit: "1GB"})

@@ -36,8 +36,8 @@ func eraseItems(ctx context.Context, d *DB, s table.Selection, progress func(str
 // secretRow selects the row of storeSecrets by its last key.
 var secretRow = table.Selection{Columns: []string{"id"}, Keys: [][]string{{"9"}}}
 
-// storeSecrets stores a row that has "SECRET" in all of its versions. Its key changes from 1 to 8 and 9, its table gets a
-// new generation, and another row reuses its first key.
+// storeSecrets stores a row that has "SECRET" in all of its versions. Its key changes from 1 to 8 and 9, its table gets
+// a new generation, and another row reuses its first key.
 func storeSecrets(t *testing.T, d *DB, padding int) {
 	t.Helper()
 	rel, wider := items(), items()

@@ -5,17 +5,15 @@ import (
 	"io"
 	"strconv"
 	"testing"
-	"time"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
-// TestFailures holds what DuckDB's errors become for whoever caused them, and that they stay without effect for
-// everybody else, whatever the values say that they show.
-func TestFailures(t *testing.T) {
+func TestQueryErrorsAreTranslatedAndAffectNobodyElse(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -50,13 +48,13 @@ func TestFailures(t *testing.T) {
 			rows.Close()
 		}
 		if errors.Is(err, io.EOF) {
-			t.Errorf("%s: no error", sql)
+			t.Errorf("%s succeeded, want an error", sql)
 			continue
 		}
 
 		e := sqlerr.From(err)
 		if got := e.Code + " " + e.Message; got != want {
-			t.Errorf("%s: %s %v", sql, got, e.Detail)
+			t.Errorf("%s: %s %v; want %v", sql, got, e.Detail, want)
 		}
 		if d.file.db.Load().Invalid() {
 			t.Fatalf("%s stopped the shadow", sql)
@@ -64,9 +62,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// TestFarDates holds that dates beyond DuckDB's timestamps, which PostgreSQL has, do not end what the forecasts ask
-// of a table.
-func TestFarDates(t *testing.T) {
+func TestStatisticsAcceptDatesBeyondDuckDBTimestamps(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -74,19 +70,17 @@ func TestFarDates(t *testing.T) {
 		Columns: []change.Column{{Name: "day", TypeOID: 1082, TypMod: -1, AttNum: 1}}}
 	load(t, d, rel, 1, row("2026-01-01"), row("5000000-01-01"), row("infinity"), row("~"))
 	if _, counts, err := d.DailyCounts(t.Context(), 7, "day"); err != nil || len(counts) != 1 {
-		t.Errorf("daily counts: %v, %v", counts, err)
+		t.Errorf("daily counts: %v, %v; want one day", counts, err)
 	}
 	if c, err := d.TimeColumns(t.Context(), 7); err != nil || len(c) != 1 || c[0].Future != 2 {
-		t.Errorf("time columns: %+v, %v", c, err)
+		t.Errorf("time columns: %+v, %v; want one with 2 future values", c, err)
 	}
 	if u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnRequest{{Name: "day"}}, "day"); err != nil || len(u) != 1 {
-		t.Errorf("column uses: %+v, %v", u, err)
+		t.Errorf("column uses: %+v, %v; want one", u, err)
 	}
 }
 
-// TestPartsLostWithTheFile holds that a transaction whose first parts were lost, since the file had to be opened again, is not
-// taken for whole: it comes again from its beginning.
-func TestPartsLostWithTheFile(t *testing.T) {
+func TestReopeningDiscardsWholeOpenTransaction(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -114,12 +108,11 @@ func TestPartsLostWithTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{OID: 10})+")"); got != "10" {
-		t.Errorf("%s rows of 10", got)
+		t.Errorf("rows = %s, want 10", got)
 	}
 }
 
-// TestOutOfMemory holds that a statement which needs too much memory is told what helps.
-func TestOutOfMemory(t *testing.T) {
+func TestOutOfMemoryErrorHasHint(t *testing.T) {
 	t.Parallel()
 	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "50MB", Threads: 1})
 	if err != nil {
@@ -133,7 +126,7 @@ func TestOutOfMemory(t *testing.T) {
 		_ = rows.Close()
 	}
 	if e := sqlerr.From(err); e.Code != sqlerr.OutOfMemory || e.Hint != hintMemory {
-		t.Errorf("%+v", e)
+		t.Errorf("error = %+v, want SQLSTATE 53200 with a hint", e)
 	}
 }
 
@@ -142,9 +135,5 @@ func TestOutOfMemory(t *testing.T) {
 func forceReopen(t *testing.T, d *DB) {
 	t.Helper()
 	d.file.db.Load().Invalidate()
-	for end := time.Now().Add(time.Minute); d.file.db.Load().Invalid(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the file was not reopened")
-		}
-	}
+	pacetest.Eventually(t, "the file is reopened", func() bool { return !d.file.db.Load().Invalid() })
 }

@@ -40,6 +40,6 @@ func TestExportIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f.Rows != rows {
-		t.Errorf("%d rows were written", f.Rows)
+		t.Errorf("%d rows were written, want %v", f.Rows, rows)
 	}
 }

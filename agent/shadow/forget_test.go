@@ -11,15 +11,13 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
 
-// TestForgotten holds that nothing is left of tables that were dropped longer ago than their past is kept, copied or not,
-// nor in checkpoints of the storage that a table had before; that a rebuild agrees; and that another table can have the
-// number later.
-func TestForgotten(t *testing.T) {
+func TestExpiredDroppedTablesLeaveNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour}
@@ -57,7 +55,7 @@ func TestForgotten(t *testing.T) {
 			"shapes": "SELECT count(*) FROM shapes WHERE oid IN (10, 11)",
 			"log":    "SELECT count(*) FROM log WHERE oid IN (10, 11)"} {
 			if got := ask(t, d, sql); got != "0" {
-				t.Errorf("%s: %s in %s", when, got, what)
+				t.Errorf("%s: %s in %s; want 0", when, got, what)
 			}
 		}
 		shows(t, d, history.Ref{OID: 99}, "9|k|9")
@@ -110,9 +108,7 @@ func TestForgotten(t *testing.T) {
 	shows(t, d, history.Ref{OID: 7, AsOf: history.AsOf{LSN: 50}}, "1|1|1", "2|2|2")
 }
 
-// TestWrongClocks holds that neither a commit with a time of long ago or far ahead, nor an agent's clock that is ahead,
-// lets history go that is young, or shows the rows of another time.
-func TestWrongClocks(t *testing.T) {
+func TestWrongClocksNeitherExpireNorMisplaceHistory(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -134,7 +130,7 @@ func TestWrongClocks(t *testing.T) {
 		}
 	}
 	if m, err := table.LastCommit(d.file.read, day(0)); err != nil || m.LSN != 0 {
-		t.Errorf("before all of them there is %d, %v", m.LSN, err)
+		t.Errorf("last commit before all commits = %d, %v; want 0", m.LSN, err)
 	}
 	if at := d.retention.boundedNow(); at.Before(day(4)) || at.After(day(5)) {
 		t.Errorf("the last commit was on day 4, and it counts as %s", at)
@@ -148,13 +144,11 @@ func TestWrongClocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := ask(t, d, "SELECT string_agg(lsn, ' ' ORDER BY lsn) FROM log"); got != "70" {
-		t.Errorf("the log has %s", got)
+		t.Errorf("the log has %s, want 70", got)
 	}
 }
 
-// TestClockAheadForAMoment holds that one commit with a time that is too late hides none of those after it, and that what
-// follows it does not expire before that time is over.
-func TestClockAheadForAMoment(t *testing.T) {
+func TestLateCommitTimeHidesNoLaterCommit(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -183,9 +177,7 @@ func TestClockAheadForAMoment(t *testing.T) {
 	}
 }
 
-// TestLostExpires holds that the past of a table whose changes do not come any more expires too, and its last rows with it,
-// and that a rebuild agrees.
-func TestLostExpires(t *testing.T) {
+func TestHistoryOfUncapturedTableExpires(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour}
@@ -219,7 +211,7 @@ func TestLostExpires(t *testing.T) {
 		}
 		sql, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 50}})
 		if (err == nil) != readable || readable && ask(t, d, "SELECT count(*) FROM ("+sql+")") != "2" {
-			t.Errorf("%s: as of the last known commit: %s, %v", when, sql, err)
+			t.Errorf("%s: as of the last known commit: %s, %v; want 2 readable rows: %t", when, sql, err, readable)
 		}
 		if got := ask(t, d, "SELECT (SELECT count(*) FROM b10_1) + (SELECT count(*) FROM h10_1)"); got != rows {
 			t.Errorf("%s: %s rows and versions, want %s", when, got, rows)
@@ -243,20 +235,18 @@ func TestLostExpires(t *testing.T) {
 	}
 
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 70}}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("since then: %v", err)
+		t.Errorf("reading after the loss: %v; want SQLSTATE %s", err, sqlerr.ObjectNotInState)
 	}
 	published("again")
 	load(t, d, items(), 100, row("1", "d", "4"))
 	defer d.Close()
 	shows(t, d, history.Ref{OID: 10}, "1|d|4")
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 70}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("before the copy: %v", err)
+		t.Errorf("before the copy: %v; want SQLSTATE %s", err, sqlerr.SnapshotTooOld)
 	}
 }
 
-// TestExpiresUncompacted holds that a row of a large table that expired before it was compacted is neither in its history nor
-// in a checkpoint then.
-func TestExpiresUncompacted(t *testing.T) {
+func TestUncompactedRowsExpire(t *testing.T) {
 	t.Parallel()
 	d, err := Open(t.Context(), Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour, Direct: -1})
 	if err != nil {
@@ -273,14 +263,12 @@ func TestExpiresUncompacted(t *testing.T) {
 	compactItems(t, d)
 	for where, from := range map[string]string{"history": "h10_1", "checkpoint": d.archive.Parquet(past)} {
 		if got := ask(t, d, "SELECT string_agg(c1, ' ') FROM "+from); got != "b" {
-			t.Errorf("the %s has %s", where, got)
+			t.Errorf("the %s has %s, want b", where, got)
 		}
 	}
 }
 
-// TestPurged holds that what has expired leaves the segments' folder too, with a checkpoint a day at most, and that there is none
-// for it where nothing has.
-func TestPurged(t *testing.T) {
+func TestExpiredDataLeavesSegmentsAtMostDaily(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, KeepTables: map[string]Limit{"public.items": {Age: 20 * time.Second}}, Seal: time.Hour}
@@ -299,11 +287,9 @@ func TestPurged(t *testing.T) {
 		}
 		before := d.archive.Manifest().Checkpoint
 		d.archive.CheckpointIfDue(t.Context())
-		for end := time.Now().Add(time.Minute); due && d.archive.Manifest().Checkpoint == before; time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("there is no checkpoint")
-			}
-		}
+		pacetest.Eventually(t, "a due checkpoint is written", func() bool {
+			return !due || d.archive.Manifest().Checkpoint != before
+		})
 		if now := d.archive.Manifest().Checkpoint; now != nil {
 			at = now.PurgedAt
 		}
@@ -357,12 +343,12 @@ func TestPurged(t *testing.T) {
 		}
 		made(true)
 		if n := holding(address); n > 0 {
-			t.Errorf("%d files have %s", n, address)
+			t.Errorf("%d files have %s, want none", n, address)
 		}
 	}
 
 	if got := ask(t, d, "SELECT count(*) FROM log"); got != "20" {
-		t.Errorf("the log has %s changes", got)
+		t.Errorf("the log has %s changes, want 20", got)
 	}
 	if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 		t.Fatal(err)
@@ -372,6 +358,6 @@ func TestPurged(t *testing.T) {
 	}
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(*) FROM log"); got != "20" {
-		t.Errorf("rebuilt, the log has %s changes", got)
+		t.Errorf("rebuilt, the log has %s changes; want 20", got)
 	}
 }

@@ -8,9 +8,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestGeneratedSince holds since when a generated column is computed as it is: on another server, whose form of the same
-// expression differs, for as long as before; of an unlogged table, since the first look that shows another expression.
-func TestGeneratedSince(t *testing.T) {
+// Another server stores the same expression in another form, which is no change.
+func TestGeneratedColumnDatesFromLastChangeOfExpression(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	rel, unlogged := items(), items()

@@ -49,8 +49,7 @@ func valueFiles(t *testing.T, dir string) []string {
 	return files
 }
 
-// TestLargeValues holds that values that are kept apart are there wherever a row is shown, and are as durable as the rows.
-func TestLargeValues(t *testing.T) {
+func TestLargeValuesAreShownEverywhereAndDurable(t *testing.T) {
 	t.Parallel()
 	for _, identity := range []change.Identity{change.IdentityDefault, change.IdentityFull} {
 		t.Run(string(identity), func(t *testing.T) {
@@ -89,12 +88,12 @@ func TestLargeValues(t *testing.T) {
 				}
 				if got := ask(t, d, "SELECT count(*), sum(strlen(body)) FROM ("+source(t, d, history.Ref{OID: 20, Versions: true})+")"); got !=
 					fmt.Sprintf("6|%d", 2*len(a)+2*len(b)+5+len(marked)) {
-					t.Errorf("%s, all versions: %s", when, got)
+					t.Errorf("%s, all versions: %s; want 6 and their total length", when, got)
 				}
 				if got := ask(t, d, "SELECT lsn, md5(after->>'body'), md5(after->>'image') FROM ("+source(t, d, history.Ref{Name: "change_log"})+
 					") WHERE after IS NOT NULL ORDER BY lsn, seq"); got !=
 					fmt.Sprintf("20|%s|~\n20|%s|%s\n30|%[1]s|%[4]s", sum(b), sum(a), sum(bBytes), sum(`\x01`)) {
-					t.Errorf("%s, the log: %s", when, got)
+					t.Errorf("%s, the log: %s; want the hashes of the whole values", when, got)
 				}
 			}
 
@@ -122,8 +121,7 @@ func TestLargeValues(t *testing.T) {
 	}
 }
 
-// TestLargeValuesExpire holds that values go with the last row that has them.
-func TestLargeValuesExpire(t *testing.T) {
+func TestLargeValuesExpireWithTheirLastRow(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -148,7 +146,7 @@ func TestLargeValuesExpire(t *testing.T) {
 	}
 
 	if n := size(); n < 2*table.Large {
-		t.Fatalf("%d bytes are kept apart", n)
+		t.Fatalf("bytes stored out of line = %d, want at least %v", n, 2*table.Large)
 	}
 	reading := d.archive.Values().Reading()
 	if err := d.Expire(context.Background(), stamp(30).Add(time.Hour)); err != nil {
@@ -163,10 +161,10 @@ func TestLargeValuesExpire(t *testing.T) {
 	}
 	reading()
 	if n := size(); n < table.Large || n >= 2*table.Large {
-		t.Errorf("%d bytes are kept for one value", n)
+		t.Errorf("%d bytes are kept for one value, want at least %d and less than twice that", n, table.Large)
 	}
 	if got := ask(t, d, "SELECT id, body = '"+b+"' FROM ("+source(t, d, history.Ref{OID: 20})+")"); got != "2|true" {
-		t.Error(got)
+		t.Errorf("id|body is intact = %s, want 2|true", got)
 	}
 }
 
@@ -180,9 +178,7 @@ func earlier(t *testing.T, dir string) *DB {
 	return d
 }
 
-// TestLargeValuesOfEarlierReleases holds that changes find the rows whose large values stand in the rows themselves, in
-// the tables, in the pending changes and in the segments.
-func TestLargeValuesOfEarlierReleases(t *testing.T) {
+func TestChangesFindRowsWithInlineLargeValues(t *testing.T) {
 	t.Parallel()
 	a, aBytes := long("first ")
 	b, bBytes := long("second")
@@ -223,7 +219,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 					}
 					if got := ask(t, d, "SELECT count(*), count(valid_to) FROM ("+source(t, d, history.Ref{OID: 20, Versions: true})+
 						")"); got != "7|4" {
-						t.Errorf("%s, versions and those that ended: %s", when, got)
+						t.Errorf("%s, versions and those that ended: %s; want 7|4", when, got)
 					}
 				}
 
@@ -241,8 +237,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// TestLargeValuesRenewed holds that a table that is read again does not differ by where its large values are kept.
-func TestLargeValuesRenewed(t *testing.T) {
+func TestRenewalIgnoresWhereLargeValuesAreStored(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	rel := documents(change.IdentityDefault)
@@ -257,16 +252,15 @@ func TestLargeValuesRenewed(t *testing.T) {
 	d = start(t, dir)
 	defer func() { _ = d.Close() }()
 	if n, err := renewal(t, d, rel, true, 20, row("1", a, aBytes), row("2", b, bBytes)); n != 0 || err != nil {
-		t.Errorf("%d rows differ, %v", n, err)
+		t.Errorf("%d rows differ, %v; want 0", n, err)
 	}
 	if n, err := renewal(t, d, rel, true, 30, row("1", a, aBytes)); n != 1 || err != nil {
-		t.Errorf("%d rows differ, %v", n, err)
+		t.Errorf("%d rows differ, %v; want 1", n, err)
 	}
 	shows(t, d, history.Ref{OID: 20}, "1|"+a+"|"+a)
 }
 
-// TestLargeValuesOfAnotherType holds that a past with large values is read in the types that their columns have now.
-func TestLargeValuesOfAnotherType(t *testing.T) {
+func TestPastLargeValuesAreReadInCurrentTypes(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer func() { _ = d.Close() }()
@@ -277,13 +271,12 @@ func TestLargeValuesOfAnotherType(t *testing.T) {
 	load(t, d, now, 30, row("1", `\x00`, "now"))
 	if got := ask(t, d, "SELECT id, body = encode('"+a+"'), image = '"+aBytes+"' FROM ("+source(t, d, history.Ref{OID: 20,
 		AsOf: history.AsOf{LSN: 10}})+")"); got != "1|true|true" {
-		t.Error(got)
+		t.Errorf("id|past values are intact = %s, want 1|true|true", got)
 	}
 }
 
-// TestLargeValueInFile holds that a value is found in its file, however short that one's name is, and that a query returns
-// it along with a parameter whose type nothing tells.
-func TestLargeValueInFile(t *testing.T) {
+// The file's name is short, and the query has a parameter of unknown type.
+func TestLargeValueIsReadFromSpoolFile(t *testing.T) {
 	d := start(t, t.TempDir())
 	defer func() { _ = d.Close() }()
 	t.Chdir(t.TempDir())
@@ -307,16 +300,14 @@ func TestLargeValueInFile(t *testing.T) {
 
 	b, err := r.Next(t.Context())
 	if err != nil || len(b.Columns) != 2 || string(b.Columns[0].Bytes[0]) != given || string(b.Columns[1].Bytes[0]) != a {
-		t.Errorf("%d columns, %v", len(b.Columns), err)
+		t.Errorf("%d columns, %v; want the parameter and the whole value", len(b.Columns), err)
 	}
 }
 
-// TestManyUnchangedValues holds that values which stay in their rows, and which the primary does not send again, are found for
-// more rows than are fetched at once, and do not all wait in memory. The second change of a row finds the first one's merged.
-// A chunk of such rows, which takes a third of the memory, is written to the segments.
-func TestManyUnchangedValues(t *testing.T) {
+// There are more rows than one fetch returns, and one chunk of them takes a third of the memory.
+func TestManyUnchangedValuesAreFoundInBoundedMemory(t *testing.T) {
 	t.Parallel()
-	d := still(t, Options{Dir: t.TempDir()})
+	d := openWithoutBackground(t, Options{Dir: t.TempDir()})
 	const size = 60_000
 	rel, n := items(), d.pending.maxBytes()/size*2/3
 	var rows [][]change.Value
@@ -335,7 +326,7 @@ func TestManyUnchangedValues(t *testing.T) {
 
 	put(t, d, 20, changes...)
 	if d.pending.bytes > d.pending.maxBytes() {
-		t.Errorf("%d bytes are pending", d.pending.bytes)
+		t.Errorf("%d bytes are pending, want at most %v", d.pending.bytes, d.pending.maxBytes())
 	}
 	if err := d.Seal(); err != nil {
 		t.Error(err)

@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestLockRests holds that a state that rests can be read, and that whoever wants to change it waits.
-func TestLockRests(t *testing.T) {
+func TestReadOnlyPeriodAdmitsReadersAndDelaysWriters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var l writerLock
@@ -36,7 +35,7 @@ func TestLockRests(t *testing.T) {
 
 		synctest.Wait()
 		if changed != 2 {
-			t.Errorf("%d of 2 changes were made after the rest", changed)
+			t.Errorf("changes after the read-only period = %d, want 2", changed)
 		}
 		l.Lock()
 		defer l.Unlock()
@@ -46,9 +45,7 @@ func TestLockRests(t *testing.T) {
 	})
 }
 
-// TestReadersBesideCheckpoint reads current rows while DuckDB's file has its checkpoint, and a reader of the past waits. Of a
-// table that was asked for before, everything that is stored is there.
-func TestReadersBesideCheckpoint(t *testing.T) {
+func TestReadersBesideCheckpointWaitOnlyForHistory(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -64,12 +61,12 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	err := d.compactor.withReaders(func(c *duckdb.Conn) error {
 		later.Go(func() {
 			if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {
-				t.Errorf("the last commit is %s: %v", at.LSN, err)
+				t.Errorf("the last commit is %s: %v; want 0/A", at.LSN, err)
 			}
 		})
 		shows(t, d, ref, "1|b|2")
 		if n, err := d.Count(t.Context(), 10, 0); err != nil || n != 1 {
-			t.Errorf("%d rows: %v", n, err)
+			t.Errorf("%d rows: %v; want 1", n, err)
 		}
 		return c.Checkpoint()
 	})

@@ -12,8 +12,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestWithin holds that the views which count by minute show the same rows of some times, whether or not they are told the times.
-func TestWithin(t *testing.T) {
+func TestTimeBoundsDoNotChangeRowsOfViews(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -38,7 +37,7 @@ func TestWithin(t *testing.T) {
 			sql := "FROM (%s) WHERE " + column + " BETWEEN " + w.Since + " AND " + w.Until + " AND surprise > 0 ORDER BY ALL"
 			want := ask(t, d, fmt.Sprintf(sql, source(t, d, history.Ref{Name: view})))
 			if got := ask(t, d, fmt.Sprintf(sql, source(t, d, history.Ref{Name: view, Within: w}))); got != want || want == "" {
-				t.Errorf("%s within %v:\n%s\nand not\n%s", view, w, got, want)
+				t.Errorf("%s within %v:\n%s\nwant\n%s", view, w, got, want)
 			}
 		}
 	}
@@ -55,7 +54,7 @@ func TestWithin(t *testing.T) {
 	for want, unread := range map[string][]string{"34|34": {"forecast_run"}, "34|0": {"forecast_run", "surprise"}} {
 		log := source(t, d, history.Ref{Name: "change_log", Unread: unread})
 		if got := ask(t, d, "SELECT count(*), count(surprise) FROM ("+log+")"); got != want {
-			t.Errorf("without %v the log has %s, not %s", unread, got, want)
+			t.Errorf("without %v the log has %s, want %s", unread, got, want)
 		}
 	}
 }
@@ -71,9 +70,7 @@ func fillLog(t *testing.T, d *DB, commits string) {
 	}
 }
 
-// TestCommitOfLongLog finds the commits of times in a log of several row groups, of which most are passed over. Its times are
-// up to two seconds out of order, and a few by hours.
-func TestCommitOfLongLog(t *testing.T) {
+func TestLastCommitIsFoundInLongDisorderedLog(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -91,19 +88,18 @@ func TestCommitOfLongLog(t *testing.T) {
 		}
 		want := table.Mark{LSN: lsn(rows[0][0]), Time: duckdb.Time(rows[0][1])}
 		if got, err := table.SurelyCommitted(d.file.read, at); err != nil || got != want {
-			t.Errorf("second %d: %v, not %v: %v", second, got, want, err)
+			t.Errorf("last commit at second %d = %v, want %v; error: %v", second, got, want, err)
 		}
 	}
 }
 
-// TestSurpriseOfRunningMinute holds that too few changes are no surprise before their minute has ended.
-func TestSurpriseOfRunningMinute(t *testing.T) {
+func TestFewChangesAreNoSurpriseBeforeMinuteEnds(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
 	got := ask(t, d, "SELECT surprise_of(n, minute_of(now()) - to_minutes(ago), 100, 90, 110)::INTEGER "+
 		"FROM (VALUES (0, 20), (0, 150), (1, 20), (1, 150)) v(ago, n) ORDER BY ago, n")
 	if want := "0\n5\n8\n5"; got != want {
-		t.Errorf("%q, not %q", got, want)
+		t.Errorf("surprises = %q, want %q", got, want)
 	}
 }

@@ -61,8 +61,7 @@ func bodies(t *testing.T, d *DB) string {
 	return strings.Join(all, " ")
 }
 
-// TestLostValues holds that lost and damaged files of large values fail who reads their values, and nothing else.
-func TestLostValues(t *testing.T) {
+func TestLostValueFilesFailOnlyTheirReaders(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -117,20 +116,18 @@ func TestLostValues(t *testing.T) {
 	defer func() { _ = d.Close() }()
 
 	if got := bodies(t, d); got != "first XX001 third" {
-		t.Errorf("after a rebuild: %s", got)
+		t.Errorf("after a rebuild: %s; want first XX001 third", got)
 	}
 	put(t, d, 50, change.Change{Op: change.Update, Relation: rel, After: row("2", b, "~")})
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if got := bodies(t, d); got != "first secon third" || len(d.LostValues()) > 0 {
-		t.Errorf("after all values came again: %s, %q are lost", got, d.LostValues())
+		t.Errorf("after all values came again: %s, %q are lost; want all three and none lost", got, d.LostValues())
 	}
 }
 
-// TestLostValuesFetched holds that lost files of large values come back from an object storage, and that one that is
-// nowhere holds neither its copy nor a restore up.
-func TestLostValuesFetched(t *testing.T) {
+func TestLostValueFilesReturnFromObjectStorage(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	dir := t.TempDir()
@@ -160,22 +157,21 @@ func TestLostValuesFetched(t *testing.T) {
 
 	flip(t, fileOf(t, dir, texts["2"]))
 	if got := bodies(t, d); got != "XX001 XX001 XX001" {
-		t.Errorf("without their files: %s", got)
+		t.Errorf("without their files: %s; want XX001 XX001 XX001", got)
 	}
 	update()
 	if got := bodies(t, d); got != "first secon XX001" {
-		t.Errorf("after they were fetched: %s", got)
+		t.Errorf("after they were fetched: %s; want first secon XX001", got)
 	}
 
 	other := restored(t, s)
 	defer func() { _ = other.Close() }()
 	if got := bodies(t, other); got != "first secon XX001" {
-		t.Errorf("on another host: %s", got)
+		t.Errorf("on another host: %s; want first secon XX001", got)
 	}
 }
 
-// TestValuesWithoutLock holds that nobody waits while the large values of a copy are made durable.
-func TestValuesWithoutLock(t *testing.T) {
+func TestSyncingLargeValuesHoldsNoLock(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer func() { _ = d.Close() }()
@@ -195,9 +191,8 @@ func TestValuesWithoutLock(t *testing.T) {
 	}
 }
 
-// TestReopenUnmaps holds that a file that was opened again leaves no large values mapped, whose space would not be given
-// back.
-func TestReopenUnmaps(t *testing.T) {
+// A mapped file would keep its disk space.
+func TestReopeningUnmapsLargeValues(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -214,13 +209,13 @@ func TestReopenUnmaps(t *testing.T) {
 	}
 
 	if got := bodies(t, d); got != "first first first" || mapped() != 1 {
-		t.Fatalf("%s, %d files are mapped", got, mapped())
+		t.Fatalf("bodies = %s with %d mapped files, want first three times with 1", got, mapped())
 	}
 	forceReopen(t, d)
 	if n := mapped(); n != 0 {
-		t.Errorf("%d files are still mapped", n)
+		t.Errorf("%d files are still mapped, want 0", n)
 	}
 	if got := bodies(t, d); got != "first first first" {
-		t.Error(got)
+		t.Errorf("bodies after reopening = %s, want first three times", got)
 	}
 }

@@ -4,16 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// A new shadow with many small tables uses small blocks, and does not keep them in memory.
-func TestManySmallTables(t *testing.T) {
+func TestManySmallTablesUseSmallBlocksAndLittleMemory(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -43,27 +42,25 @@ func TestManySmallTables(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for end := time.Now().Add(2 * time.Minute); ; <-time.After(100 * time.Millisecond) {
+	pacetest.Eventually(t, "the tables have left memory", func() bool {
 		d.mu.Lock()
 		u, err := readUsage(d.file.w)
 		d.mu.Unlock()
-		if err != nil || time.Now().After(end) {
-			t.Fatalf("memory: %+v, %v", u, err)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if u.total < 3*keptCache {
-			break
-		}
-	}
+		return u.total < 3*keptCache
+	})
 
 	if size := d.file.size(""); size < manyTables*smallBlock || size > 2*manyTables*smallBlock {
-		t.Errorf("the file has %d bytes", size)
+		t.Errorf("the file has %d bytes, want one or two small blocks per table", size)
 	}
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: &all[7].Relation, After: row("2", "new", "2")})
 	shows(t, d, history.Ref{OID: 17}, "1|items7|1", "2|new|2")
 }
 
-// A shadow that has tables is not rewritten, because nothing can be read or stored meanwhile.
-func TestManySmallTablesLater(t *testing.T) {
+// Nothing could be read or stored during the rewrite.
+func TestShadowWithTablesIsNotRewrittenForSmallTables(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

@@ -10,9 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestManyTables holds that memory does not grow with the number of tables and series that are written to: a row in
-// each of 40 tables of the file took 100 MB, a thousand series took as much.
-func TestManyTables(t *testing.T) {
+func TestMemoryDoesNotGrowWithTablesAndSeries(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// While the process is at its memory limit, a long statement fails with 53200 and changes are still stored.
-func TestProcessMemoryExhausted(t *testing.T) {
+func TestExhaustedMemoryFailsStatementsButNotCapture(t *testing.T) {
 	t.Parallel()
 	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, ProcessMemory: 1 << 20})
 	if err != nil {
@@ -26,7 +25,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 		_ = rows.Close()
 	}
 	if sqlerr.Code(err) != sqlerr.OutOfMemory {
-		t.Errorf("an endless statement ended with %v", err)
+		t.Errorf("an endless statement ended with %v, want SQLSTATE %s", err, sqlerr.OutOfMemory)
 	}
 
 	d.mu.Lock()
@@ -34,7 +33,7 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	d.file.evict(d.file.w, 100<<20)
 	before := d.file.memory
 	if err := d.file.readMemory(); err != nil || d.file.memory != before {
-		t.Errorf("DuckDB's limit is %v instead of %v: %v", d.file.memory, before, err)
+		t.Errorf("DuckDB's limit = %v, want %v; error: %v", d.file.memory, before, err)
 	}
 	d.mu.Unlock()
 	d.file.limiting.Unlock()
@@ -43,12 +42,12 @@ func TestProcessMemoryExhausted(t *testing.T) {
 	load(t, d, rel, 10, row("1", "a", "1"))
 	put(t, d, 20, change.Change{Op: change.Insert, Relation: rel, After: row("2", "b", "2")})
 	if n, err := d.RowCount(t.Context(), rel.OID); n != 2 || err != nil {
-		t.Errorf("%d rows, %v", n, err)
+		t.Errorf("%d rows, %v; want 2", n, err)
 	}
 }
 
 // A stream of strings is computed only a chunk ahead of its reader. The error in a later row shows how far it is.
-func TestReadAheadOfStrings(t *testing.T) {
+func TestStringsAreComputedOnlyOneChunkAhead(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -60,7 +59,7 @@ func TestReadAheadOfStrings(t *testing.T) {
 			_ = rows.Close()
 		}
 		if (err != nil) != ahead {
-			t.Errorf("the first batch with ReadAhead = %t: %v", ahead, err)
+			t.Errorf("the first batch with ReadAhead = %t: %v; want an error only with ReadAhead", ahead, err)
 		}
 	}
 }
@@ -101,7 +100,7 @@ func TestCancellationIsOnlyExtended(t *testing.T) {
 	}
 }
 
-func TestExtendedLimit(t *testing.T) {
+func TestExtendedLimitStaysBelowProcessLimit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ limit, process, want int64 }{{1024, 1792, 1408}, {2048, 2560, 2304}, {256, 640, 352}, {1024, 0, 1408}} {
 		if got := extendedLimit(c.limit<<20, c.process<<20) >> 20; got != c.want {

@@ -65,7 +65,7 @@ func TestMergesWhatIsRead(t *testing.T) {
 	source(t, d, history.Ref{OID: 10}) // somebody else's
 	if got := ask(t, d, "SELECT a.n, b.n FROM ("+first+") a JOIN ("+
 		second+") b USING (id) WHERE id = 1"); got != "3|3" {
-		t.Errorf("the tables show the points in time %s", got)
+		t.Errorf("the tables show the points in time %s, want 3|3", got)
 	}
 	for _, rel := range rels {
 		shows(t, d, history.Ref{OID: rel.OID}, "1|a|3", "10|b|1", "20|b|2", "30|b|3")
@@ -73,9 +73,7 @@ func TestMergesWhatIsRead(t *testing.T) {
 	}
 }
 
-// TestMergesInPortions merges the first of many pending changes as the background does: whole transactions of all tables
-// that are read together. The rest waits, also over a failed transaction, and is merged for who reads.
-func TestMergesInPortions(t *testing.T) {
+func TestBackgroundMergesWholeTransactionsInPortions(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -102,14 +100,14 @@ func TestMergesInPortions(t *testing.T) {
 	waiting := func(want string) {
 		t.Helper()
 		if got := fmt.Sprint(len(d.pending.byTable[10].Entries), len(d.pending.byTable[11].Entries), d.pending.count); got != want {
-			t.Errorf("%s changes wait to be merged instead of %s", got, want)
+			t.Errorf("pending changes = %s, want %s", got, want)
 		}
 	}
 
 	d.mu.Lock()
 	more, err := d.merger.mergePortion(d.journal.pos.N)
 	if err != nil || !more {
-		t.Fatal(more, err)
+		t.Fatalf("mergePortion() = %t, %v; want true", more, err)
 	}
 
 	left := fmt.Sprint(each+1, 1, each+2)
@@ -127,13 +125,13 @@ func TestMergesInPortions(t *testing.T) {
 			at := history.Ref{OID: rel.OID, AsOf: history.AsOf{LSN: history.LSN(max(1, 10*n))}}
 			got := ask(t, d, "SELECT n FROM ("+source(t, d, at)+") WHERE id = 0")
 			if got != strconv.Itoa(n) {
-				t.Errorf("after transaction %d table %s shows %s", n, rel.Name, got)
+				t.Errorf("after transaction %d table %s shows %s, want %v", n, rel.Name, got, strconv.Itoa(n))
 			}
 		}
 	}
 
 	rows := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{OID: 10})+")")
 	if rows != strconv.Itoa(transactions*each+1) {
-		t.Errorf("the table has %s rows", rows)
+		t.Errorf("the table has %s rows, want %v", rows, strconv.Itoa(transactions*each+1))
 	}
 }

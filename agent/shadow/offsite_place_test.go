@@ -16,9 +16,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestRestoredBackup holds that an agent which goes on from an old copy of its data folder never takes the place of the later
-// history in the storage, however far it gets and however often it starts.
-func TestRestoredBackup(t *testing.T) {
+func TestRestoredBackupNeverReplacesLaterOffsiteHistory(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
@@ -47,7 +45,7 @@ func TestRestoredBackup(t *testing.T) {
 		c := copyTo(s)
 		for _, err := range []error{c.Update(t.Context(), d.archive), grow(c, from, from+20)} {
 			if err == nil || !strings.Contains(err.Error(), "later state") {
-				t.Errorf("from %d on: %v", from, err)
+				t.Errorf("from %d on: %v; want a mention of %q", from, err, "later state")
 			}
 		}
 		if err := d.Close(); err != nil {
@@ -62,9 +60,7 @@ func TestRestoredBackup(t *testing.T) {
 	}
 }
 
-// TestHostComesBack holds that an agent whose last changes were never copied does not take the place of another one that
-// went on from the storage, though that is not as far.
-func TestHostComesBack(t *testing.T) {
+func TestReturningHostDoesNotReplaceItsSuccessor(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	dir := t.TempDir()
@@ -97,7 +93,7 @@ func TestHostComesBack(t *testing.T) {
 	d = start(t, dir)
 	defer d.Close()
 	if err := copyTo(s).Update(t.Context(), d.archive); err == nil || !strings.Contains(err.Error(), "later state") {
-		t.Errorf("the first host: %v", err)
+		t.Errorf("the first host: %v; want a mention of %q", err, "later state")
 	}
 }
 
@@ -120,8 +116,7 @@ func (s *forgetful) Read(ctx context.Context, name string) (io.ReadCloser, strin
 	return s.Store.Read(ctx, name)
 }
 
-// TestLostAnswer holds that an agent knows its own copy after a start, though it never heard that it was stored.
-func TestLostAnswer(t *testing.T) {
+func TestUnacknowledgedUploadIsRecognizedAfterRestart(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	d := start(t, t.TempDir())

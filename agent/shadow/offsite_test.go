@@ -80,14 +80,12 @@ func restored(t *testing.T, s *objectstore.Store) *DB {
 	t.Helper()
 	dir := t.TempDir()
 	if found, err := copyTo(s).Restore(t.Context(), filepath.Join(dir, "segments")); !found || err != nil {
-		t.Fatalf("restoring: found %v, %v", found, err)
+		t.Fatalf("restoring: found %v, %v; want a copy", found, err)
 	}
 	return start(t, dir)
 }
 
-// TestLostHost holds that another host goes on from the storage, and that the first one, if it comes back, spoils
-// nothing there.
-func TestLostHost(t *testing.T) {
+func TestLostHostIsReplacedFromObjectStorage(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	first := start(t, t.TempDir())
@@ -106,11 +104,11 @@ func TestLostHost(t *testing.T) {
 		}
 	}
 	if st := c.Status(); st.Sealed != 51 || st.Problem != nil {
-		t.Errorf("the copy is at %s, %v", st.Sealed, st.Problem)
+		t.Errorf("the copy is at %s, %v; want 0/33 and no problem", st.Sealed, st.Problem)
 	}
 	names, err := s.List(t.Context())
 	if want := len(first.archive.Manifest().Files()) + 1; err != nil || len(names) != want {
-		t.Errorf("%d objects for %d files: %q, %v", len(names), want, names, err)
+		t.Errorf("%d objects, want %d: %q, %v", len(names), want, names, err)
 	}
 
 	// Objects that vanish are uploaded again.
@@ -129,7 +127,7 @@ func TestLostHost(t *testing.T) {
 	second := restored(t, s)
 	defer second.Close()
 	if got := ask(t, second, "SELECT (SELECT count(*) FROM b7_1), (SELECT count(*) FROM log)"); got != "5|10" {
-		t.Errorf("restored %s", got)
+		t.Errorf("restored %s, want 5|10", got)
 	}
 	taken := copyTo(s)
 	if err := errors.Join(second.Append(t.Context(), []change.Tx{numberedTx(60)}), second.Seal(),
@@ -149,12 +147,11 @@ func TestLostHost(t *testing.T) {
 	other := start(t, t.TempDir())
 	defer other.Close()
 	if err := copyTo(s).Update(t.Context(), other.archive); err == nil || !strings.Contains(err.Error(), "another history") {
-		t.Errorf("another history in the same place: %v", err)
+		t.Errorf("another history in the same place: %v; want a mention of %q", err, "another history")
 	}
 }
 
-// TestLongUpload holds that an agent shows that it is there while it stores a file.
-func TestLongUpload(t *testing.T) {
+func TestOwnershipIsRenewedDuringLongUpload(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	d := start(t, t.TempDir())
@@ -183,13 +180,11 @@ func TestLongUpload(t *testing.T) {
 		}
 	}})
 	if err := c.Update(t.Context(), d.archive); err != nil || puts == 0 {
-		t.Errorf("after %d files: %v", puts, err)
+		t.Errorf("Update() after %d uploads = %v, want success after at least one", puts, err)
 	}
 }
 
-// TestBrokenStorage holds that only what came back whole counts as stored, that capture and sealing do not depend on a
-// storage that fails, and that a damaged copy is refused whole.
-func TestBrokenStorage(t *testing.T) {
+func TestFailingStorageNeitherStopsCaptureNorCountsAsCopy(t *testing.T) {
 	t.Parallel()
 	if *realEndpoint != "" {
 		t.Skip("SKIPPED: a real storage cannot be broken")
@@ -228,11 +223,11 @@ func TestBrokenStorage(t *testing.T) {
 		}
 		server.Fail(f)
 		if err := c.Update(t.Context(), d.archive); err == nil || c.Status().Problem == nil {
-			t.Errorf("%s: the storage counts as good", what)
+			t.Errorf("%s: the update succeeded, want an error and a reported problem", what)
 		}
 		server.Fail(nil)
 		if err := c.Update(t.Context(), d.archive); err != nil || c.Status().Sealed != at+1 {
-			t.Errorf("%s: afterwards %v, at %s", what, err, c.Status().Sealed)
+			t.Errorf("%s: afterwards %v, at %s; want %v", what, err, c.Status().Sealed, at+1)
 		}
 	}
 
@@ -247,17 +242,14 @@ func TestBrokenStorage(t *testing.T) {
 
 	dir := t.TempDir()
 	if _, err := copyTo(s).Restore(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "damaged") {
-		t.Errorf("restoring a damaged copy: %v", err)
+		t.Errorf("restoring a damaged copy: %v; want a mention of %q", err, "damaged")
 	}
 	if _, err := os.Stat(filepath.Join(dir, "manifest.json")); err == nil {
-		t.Error("a damaged copy counts")
+		t.Error("a damaged copy left a manifest, want none")
 	}
 }
 
-// TestKilledWhileStoring kills a process at every step of copying, again and again in the same place. What had been
-// said to be stored must come back on a new host, without anything missing or twice, and the first one must still know
-// all of the past, wherever that is.
-func TestKilledWhileStoring(t *testing.T) {
+func TestKilledWhileStoringLosesNothingAcknowledged(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -268,7 +260,7 @@ func TestKilledWhileStoring(t *testing.T) {
 		stored = max(stored, killed(t, dir, step, env...))
 		d := restored(t, s)
 		if end := uint64(d.journal.stored.End); end < stored {
-			t.Fatalf("after %s: the storage has %d, and had said %d", step, end, stored)
+			t.Fatalf("after %s: restored position = %d, want at least %d", step, end, stored)
 		}
 
 		last := int64(d.journal.stored.Commit) / 10
@@ -329,8 +321,7 @@ var varied = change.Relation{OID: 9, Schema: "public", Name: "varied", Identity:
 		{Name: "timestamptz", TypeOID: 1184, TypMod: -1, AttNum: 8}, {Name: "jsonb", TypeOID: 3802, TypMod: -1, AttNum: 9},
 		{Name: "integers", TypeOID: 1007, TypMod: -1, AttNum: 10}, {Name: "lsn", TypeOID: 3220, TypMod: -1, AttNum: 11}}}
 
-// TestPastMovedAtOnce holds that a past which two move away at the same time is in the storage once.
-func TestPastMovedAtOnce(t *testing.T) {
+func TestConcurrentOffloadsStoreHistoryOnce(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	d := startWith(t, t.TempDir(), s)
@@ -382,9 +373,7 @@ func TestOffloadedHistorySurvivesLostManifestAndReportsItsOwnLoss(t *testing.T) 
 	}
 }
 
-// TestPastInStorage holds that what moved to the storage is answered as before, also after a restart, a rebuild and on
-// another host; that it is refused while the storage cannot be read; and that it goes when it expires.
-func TestPastInStorage(t *testing.T) {
+func TestPastInStorageStaysReadableUntilItExpires(t *testing.T) {
 	t.Parallel()
 	s, server, _ := storageOf(t)
 	dir := t.TempDir()
@@ -449,10 +438,10 @@ func TestPastInStorage(t *testing.T) {
 		})
 		_, err := d.Source(t.Context(), history.Ref{OID: 7, AsOf: history.AsOf{LSN: 20}})
 		if sqlerr.Code(err) != sqlerr.ConnectionFailure {
-			t.Errorf("without the storage: %v", err)
+			t.Errorf("without the storage: %v; want SQLSTATE %s", err, sqlerr.ConnectionFailure)
 		}
 		if got := summed(t, d, 90); got != sumAt(90) {
-			t.Errorf("without the storage there are %s as of 90", got)
+			t.Errorf("without the storage there are %s as of 90, want %v", got, sumAt(90))
 		}
 		server.Fail(nil)
 	}
@@ -463,7 +452,7 @@ func TestPastInStorage(t *testing.T) {
 
 	dir = t.TempDir()
 	if found, err := copyTo(s).Restore(t.Context(), filepath.Join(dir, "segments")); !found || err != nil {
-		t.Fatalf("restoring: found %v, %v", found, err)
+		t.Fatalf("restoring: found %v, %v; want a copy", found, err)
 	}
 	d = startWith(t, dir, s)
 	defer d.Close()
@@ -478,9 +467,9 @@ func TestPastInStorage(t *testing.T) {
 	}
 }
 
-// TestSamePast holds that it changes no answer where versions of rows are: random changes are kept twice, and one of the
-// two shadows moves its past away now and then. Then that shadow loses sight of its state, and nothing else.
-func TestSamePast(t *testing.T) {
+// Two shadows get the same random changes. Finally, the one that offloads cannot read its state, which must delete no
+// object.
+func TestOffloadingChangesNoAnswer(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	whole, parted := start(t, t.TempDir()), startWith(t, t.TempDir(), s)
@@ -568,12 +557,11 @@ func TestSamePast(t *testing.T) {
 	parted.mu.Unlock()
 	_ = parted.options.Offsite.Update(t.Context(), parted.archive) // it may fail
 	if now := stored(); len(before) == 0 || !slices.Equal(now, before) {
-		t.Errorf("the storage had %q, and has %q", before, now)
+		t.Errorf("the storage had %q, and has %q; want the same objects", before, now)
 	}
 }
 
-// TestOtherStorage holds that a shadow whose checkpoints are in one storage only can be copied to another one.
-func TestOtherStorage(t *testing.T) {
+func TestThinArchiveCanMoveToAnotherStorage(t *testing.T) {
 	t.Parallel()
 	s, _, _ := storageOf(t)
 	d := start(t, t.TempDir())
@@ -597,16 +585,15 @@ func TestOtherStorage(t *testing.T) {
 	}
 }
 
-// TestAwayAges holds that no file of the past keeps for long what has expired.
-func TestAwayAges(t *testing.T) {
+func TestOffloadedFilesAreSplitByAge(t *testing.T) {
 	t.Parallel()
 	if got := offloadAges(30, 0); !slices.Equal(got, []time.Duration{30}) {
-		t.Errorf("without an end: %v", got)
+		t.Errorf("without an end: %v; want %v", got, []time.Duration{30})
 	}
 	if got := offloadAges(30, 50); !slices.Equal(got, []time.Duration{45, 40, 35, 30}) {
-		t.Errorf("with an end: %v", got)
+		t.Errorf("with an end: %v; want %v", got, []time.Duration{45, 40, 35, 30})
 	}
 	if got := offloadAges(30, 20); !slices.Equal(got, []time.Duration{30}) {
-		t.Errorf("with an end before: %v", got)
+		t.Errorf("with an end before: %v; want %v", got, []time.Duration{30})
 	}
 }

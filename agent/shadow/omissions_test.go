@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-func TestOmissions(t *testing.T) {
+func TestOmissionsOfViewsAreReported(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -37,8 +37,7 @@ func TestOmissions(t *testing.T) {
 	expect(history.Ref{Name: "change_log", Within: history.Within{Since: "TIMESTAMPTZ '2999-01-01'"}}, "")
 }
 
-// TestForksOfEarlierReleases checks that a history with only a small offset refuses LSNs as ambiguous.
-func TestForksOfEarlierReleases(t *testing.T) {
+func TestForksOfEarlierReleasesMakeLSNsAmbiguous(t *testing.T) {
 	t.Parallel()
 	const offset = 16 << 20
 	d := start(t, t.TempDir())
@@ -51,9 +50,9 @@ func TestForksOfEarlierReleases(t *testing.T) {
 		t.Errorf("an LSN that may belong to a lost commit is read as %s", at.LSN)
 	}
 	if at, err := d.Moment(t.Context(), history.AsOf{LSN: 3 * offset}); err == nil {
-		t.Errorf("an LSN after the gap is read as %s", at.LSN)
+		t.Errorf("an LSN after the gap is read as %s, want an error", at.LSN)
 	}
 	if got := d.Forks().Primary(offset + 5); got != 5 {
-		t.Errorf("the slot's LSN on the primary is %s", got)
+		t.Errorf("the slot's LSN on the primary is %s, want 5", got)
 	}
 }

@@ -8,9 +8,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestReadersOfAnOpenTransaction holds that nobody sees anything of a large transaction before its commit, now or as of a
-// time, whatever it does to its tables.
-func TestReadersOfAnOpenTransaction(t *testing.T) {
+func TestOpenTransactionIsInvisible(t *testing.T) {
 	t.Parallel()
 	wider := items()
 	wider.Columns = append(wider.Columns, change.Column{Name: "more", TypeOID: 25, TypMod: -1, AttNum: 4})
@@ -40,7 +38,7 @@ func TestReadersOfAnOpenTransaction(t *testing.T) {
 					}
 				}
 				if all := d.Readable(); len(all) != 1 || len(all[0].Columns) != 3 {
-					t.Errorf("%s, the tables are %+v", when, all)
+					t.Errorf("%s, the tables are %+v; want one with 3 columns", when, all)
 				}
 			}
 

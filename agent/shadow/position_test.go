@@ -22,7 +22,7 @@ func TestSavedPositionExcludesCheckpoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := other.Checkpoint(); err == nil || !strings.Contains(err.Error(), "other write transactions") {
-		t.Errorf("a checkpoint before the writer's commit returned %v", err)
+		t.Errorf("a checkpoint before the writer's commit returned %v, want a mention of %q", err, "other write transactions")
 	}
 	if err := d.file.w.Commit(); err != nil {
 		t.Error(err)
@@ -41,7 +41,7 @@ func TestMissingPositionIsAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	if place, err := readPlace(d.file.w, 0); err == nil {
-		t.Errorf("a missing position was read as %+v", place)
+		t.Errorf("a missing position was read as %+v, want an error", place)
 	}
 	if err := d.file.w.Rollback(); err != nil {
 		t.Error(err)

@@ -9,9 +9,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestStaleSource changes a table between its source and the beginning of the query. Where the source would then show other
-// rows than the table has, the query is made again.
-func TestStaleSource(t *testing.T) {
+func TestQueryWithStaleSourceIsRetried(t *testing.T) {
 	t.Parallel()
 	wide := func(oid uint32) *change.Relation {
 		rel := items()
@@ -73,8 +71,7 @@ func TestStaleSource(t *testing.T) {
 	}
 }
 
-// TestTimeBesideOpenTransaction holds that no time is given the position of a transaction whose last part has not come.
-func TestTimeBesideOpenTransaction(t *testing.T) {
+func TestTimeNeverResolvesToOpenTransaction(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()

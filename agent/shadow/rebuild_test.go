@@ -43,9 +43,7 @@ func rebuilt(t *testing.T, d *DB) *DB {
 	return d
 }
 
-// TestRebuildWideRows rebuilds, with little memory, what merging has made one segment of: thousands of rows that are
-// small there and large outside.
-func TestRebuildWideRows(t *testing.T) {
+func TestRebuildOfCompressedWideRowsNeedsLittleMemory(t *testing.T) {
 	t.Parallel()
 	const each, wide = 120, 100_000
 	d := unsealed(t)
@@ -67,16 +65,15 @@ func TestRebuildWideRows(t *testing.T) {
 	}
 
 	if n := len(d.archive.Manifest().Segments); n > 2 {
-		t.Fatalf("%d segments", n)
+		t.Fatalf("%d segments, want at most 2", n)
 	}
 	d = rebuilt(t, d)
 	if n, err := d.RowCount(t.Context(), 7); err != nil || n != archive.MergeSegments*each {
-		t.Errorf("%d rows, %v", n, err)
+		t.Errorf("%d rows, %v; want %v", n, err, archive.MergeSegments*each)
 	}
 }
 
-// TestRebuildNeverLoaded rebuilds a history in which a table was dropped before it had any rows here.
-func TestRebuildNeverLoaded(t *testing.T) {
+func TestRebuildAcceptsTableDroppedBeforeItsCopy(t *testing.T) {
 	t.Parallel()
 	d := unsealed(t)
 	rel := items()
@@ -92,9 +89,7 @@ func TestRebuildNeverLoaded(t *testing.T) {
 	rebuilt(t, d)
 }
 
-// TestRebuildVersions rebuilds changes whose columns had no numbers, since the catalog had moved on: in the log they keep the
-// version of the table that they had.
-func TestRebuildVersions(t *testing.T) {
+func TestRebuildKeepsVersionsOfUnnumberedColumns(t *testing.T) {
 	t.Parallel()
 	d := unsealed(t)
 	rel := items()
@@ -113,9 +108,7 @@ func TestRebuildVersions(t *testing.T) {
 	}
 }
 
-// TestRebuildLostWithin rebuilds a transaction in parts between which a table's rows ceased to be known: the log has all of
-// it.
-func TestRebuildLostWithin(t *testing.T) {
+func TestRebuildKeepsTransactionDuringWhichTableWasLost(t *testing.T) {
 	t.Parallel()
 	d := unsealed(t)
 	published := func(key string) {
@@ -149,10 +142,10 @@ func TestRebuildLostWithin(t *testing.T) {
 
 	d = rebuilt(t, d)
 	if got := ask(t, d, "SELECT count(*) FROM log"); got != "6" {
-		t.Errorf("%s of 6 changes", got)
+		t.Errorf("changes in the log = %s, want 6", got)
 	}
 	shows(t, d, history.Ref{OID: 10}, "0|x|0", "1|x|0", "2|x|0")
 	if note := d.tables.all[7].Note; note != "not captured" {
-		t.Errorf("the table's note is %q", note)
+		t.Errorf("the table's note is %q, want not captured", note)
 	}
 }

@@ -13,10 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestNumberGivenAgain holds that a table which has the number of an earlier one shows nothing of it to those who may read
-// the new one, after a rebuild neither, that the log keeps what it has for those who may read all, and that a table which
-// is back, or was renamed, keeps its past.
-func TestNumberGivenAgain(t *testing.T) {
+// A table that returns or was renamed keeps its history.
+func TestReusedOIDHidesEarlierTable(t *testing.T) {
 	t.Parallel()
 	for name, back := range map[string]bool{"dropped": false, "put back": true} {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +55,7 @@ func TestNumberGivenAgain(t *testing.T) {
 					for _, ref := range []history.Ref{{AsOf: at}, {AsOf: at, Historic: true}, {Since: at, Versions: true}} {
 						ref.OID = news.OID
 						if sql, err := d.Source(t.Context(), ref); err == nil {
-							t.Errorf("%s: %+v shows %s", when, ref, ask(t, d, sql))
+							t.Errorf("%s: %+v shows %s; want an error", when, ref, ask(t, d, sql))
 						}
 					}
 				}
@@ -84,7 +82,7 @@ func TestNumberGivenAgain(t *testing.T) {
 			check("copied")
 			if s, err := d.At(t.Context(), history.Named{Schemas: []string{"public"}, Name: "salaries"},
 				history.AsOf{LSN: 15}); s != nil || err != nil {
-				t.Errorf("salaries: %v, %v", s, err)
+				t.Errorf("table named salaries = %v, %v; want none", s, err)
 			}
 
 			if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
@@ -96,15 +94,13 @@ func TestNumberGivenAgain(t *testing.T) {
 			shows(t, d, history.Ref{OID: news.OID}, "7|public|7")
 			if _, err := d.Source(t.Context(), history.Ref{OID: news.OID, AsOf: history.AsOf{LSN: 15}}); sqlerr.Code(err) !=
 				sqlerr.SnapshotTooOld {
-				t.Errorf("before its time: %v", err)
+				t.Errorf("before its time: %v; want SQLSTATE 72000", err)
 			}
 		})
 	}
 }
 
-// TestNumberOfNoCopy holds that a relation which is never copied shows nothing of the table that had its number, that a
-// partitioned one shows its partitions, and that a table which is dropped before its first copy stops nobody.
-func TestNumberOfNoCopy(t *testing.T) {
+func TestUncopiedRelationWithReusedOIDHidesEarlierTable(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -120,7 +116,7 @@ func TestNumberOfNoCopy(t *testing.T) {
 	refused := func(ref history.Ref) {
 		t.Helper()
 		if sql, err := d.Source(t.Context(), ref); err == nil {
-			t.Errorf("%+v shows %s", ref, ask(t, d, sql))
+			t.Errorf("%+v shows %s, want an error", ref, ask(t, d, sql))
 		}
 	}
 	for range 2 { // the second time tells nothing new
@@ -134,7 +130,7 @@ func TestNumberOfNoCopy(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := ask(t, d, "SELECT count(*) FROM ("+sql+")"); got != "0" {
-				t.Errorf("%s has %s rows of it", view, got)
+				t.Errorf("%s has %s rows of it, want 0", view, got)
 			}
 		}
 	}
@@ -157,9 +153,7 @@ func TestNumberOfNoCopy(t *testing.T) {
 	shows(t, d, history.Ref{OID: 12}, "7|public|7")
 }
 
-// TestLeftByEarlierTable holds that what a table left expires although the one that has its number now is still to be copied,
-// whose history begins with the copy all the same.
-func TestLeftByEarlierTable(t *testing.T) {
+func TestEarlierTableExpiresWhileReusedOIDAwaitsCopy(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -178,10 +172,10 @@ func TestLeftByEarlierTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := ask(t, d, "SELECT count(*) FROM h10_1"); got != "0" {
-		t.Errorf("%s versions of the earlier table are left", got)
+		t.Errorf("%s versions of the earlier table are left, want 0", got)
 	}
 	load(t, d, news, 100, row("7", "public", "7"))
 	if sql, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 70}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("before the copy: %s, %v", sql, err)
+		t.Errorf("before the copy: %s, %v; want SQLSTATE %s", sql, err, sqlerr.SnapshotTooOld)
 	}
 }

@@ -11,9 +11,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestRelabel renames labels of an enum in stored rows. Where two labels were exchanged, a table that was read since
-// the last look may have the new ones already.
-func TestRelabel(t *testing.T) {
+// If two labels were exchanged, a table that was read since the last poll may already have the new ones.
+func TestRelabelRenamesStoredLabels(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { d.Close() }()
@@ -45,12 +44,11 @@ func TestRelabel(t *testing.T) {
 	relabel("happy", "calm")
 	shows(t, d, history.Ref{OID: 1}, "1|happy", "2|calm")
 	if again := d.Unsynced(); !slices.Equal(again, []uint32{2}) {
-		t.Errorf("copied again: %v", again)
+		t.Errorf("copied again: %v; want %v", again, []uint32{2})
 	}
 }
 
-// TestRelabelUnseen has a table copied again that holds a label which was renamed before the catalog was looked at.
-func TestRelabelUnseen(t *testing.T) {
+func TestUnseenLabelCausesNewCopy(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -74,7 +72,7 @@ func TestRelabelUnseen(t *testing.T) {
 	again := d.Unsynced()
 	slices.Sort(again)
 	if !slices.Equal(again, []uint32{1, 3}) {
-		t.Errorf("copied again: %v", again)
+		t.Errorf("copied again: %v; want %v", again, []uint32{1, 3})
 	}
 
 	load(t, d, &change.Relation{OID: 5, Schema: "public", Name: "twice", Identity: change.IdentityDefault,
@@ -138,10 +136,10 @@ func TestRelabelWhileRead(t *testing.T) {
 	}
 	relabel("happy")
 	if l, err := d.Unfinished(2); l != nil || err != nil {
-		t.Errorf("the copy goes on: %v, %v", l, err)
+		t.Errorf("Unfinished() = %v, %v; want no copy", l, err)
 	}
 	if _, err := r.Commit(t.Context(), table.Filter{LSN: 20}, stamp(20)); !errors.Is(err, table.ErrMoved) {
-		t.Errorf("the renewal: %v", err)
+		t.Errorf("the renewal: %v; want %v", err, table.ErrMoved)
 	}
 	shows(t, d, history.Ref{OID: 1}, "1|happy")
 }
@@ -200,7 +198,7 @@ func TestRelabelAfterCopy(t *testing.T) {
 				t.Fatal(err)
 			}
 			if again := len(d.Unsynced()) > 0; again != (c.want == "") {
-				t.Fatalf("copied again: %v", again)
+				t.Fatalf("copied again: %v; want %t", again, !again)
 			} else if !again {
 				shows(t, d, history.Ref{OID: 1}, "1|"+c.want)
 			}

@@ -12,8 +12,9 @@ import (
 	"foreshadow/sql/types"
 )
 
-// BenchmarkRenewal measures for how long capture waits while a table of a million rows is compared with what was read again, and the differences
-// are stored: where all rows are new, none differs, and all do. The reference is a copy of the same rows.
+// BenchmarkRenewal measures for how long capture waits while a table of a million rows is compared with what was read
+// again, and the differences are stored: where all rows are new, none differs, and all do. The reference is a copy of
+// the same rows.
 func BenchmarkRenewal(b *testing.B) {
 	rel := &change.Relation{OID: 11, Schema: "public", Name: "jobs", Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, AttNum: 1},
 		{Name: "state", TypeOID: types.Text, TypMod: -1, AttNum: 2}, {Name: "text", TypeOID: types.Text, TypMod: -1, AttNum: 3}}}

@@ -32,9 +32,7 @@ func renewal(t *testing.T, d *DB, rel *change.Relation, logged bool, lsn history
 	return r.Commit(t.Context(), table.Filter{LSN: lsn, Xmin: uint32(lsn) + 1, Xmax: uint32(lsn) + 1}, stamp(lsn))
 }
 
-// TestRenewal holds that a table whose updates the log does not tell comes to what the primary has by its
-// differences, that its past stays, and that the segments have it too.
-func TestRenewal(t *testing.T) {
+func TestRenewalStoresDifferencesAndKeepsHistory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -53,10 +51,10 @@ func TestRenewal(t *testing.T) {
 	// the snapshot does not show it
 	put(t, d, 40, change.Change{Op: change.Insert, Relation: rel, After: row("later", "5", "~")})
 	if n, err := renewal(t, d, rel, true, 30, now...); n != 7 || err != nil {
-		t.Errorf("%d rows differ, %v", n, err)
+		t.Errorf("%d rows differ, %v; want 7", n, err)
 	}
 	if n, err := renewal(t, d, rel, true, 35, now...); n != 0 || err != nil {
-		t.Errorf("%d rows differ the second time, %v", n, err)
+		t.Errorf("%d rows differ the second time, %v; want 0", n, err)
 	}
 
 	check := func() {
@@ -81,12 +79,11 @@ func TestRenewal(t *testing.T) {
 	check()
 	put(t, d, 50, change.Change{Op: change.Truncate, Relation: rel})
 	if _, err := renewal(t, d, rel, true, 45, now...); !errors.Is(err, table.ErrMoved) {
-		t.Errorf("a snapshot from before a TRUNCATE: %v", err)
+		t.Errorf("a snapshot from before a TRUNCATE: %v; want %v", err, table.ErrMoved)
 	}
 }
 
-// TestRenewalTimes holds that each reading of a table counts from its own time, also where no commit lies between them.
-func TestRenewalTimes(t *testing.T) {
+func TestEachRenewalHasItsOwnTime(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -111,12 +108,12 @@ func TestRenewalTimes(t *testing.T) {
 			at := stamp(history.LSN(15 + 10*n))
 			shows(t, d, history.Ref{OID: 11, AsOf: history.AsOf{Time: at}}, fmt.Sprint(n, "|"))
 			if lsn, _, err := d.PositionAt(t.Context(), at); err != nil || lsn != history.LSN(10+10*n) {
-				t.Errorf("the position at %s is %d, %v", at, lsn, err)
+				t.Errorf("the position at %s is %d, %v; want %v", at, lsn, err, history.LSN(10+10*n))
 			}
 		}
 		versions := source(t, d, history.Ref{OID: 11, Versions: true, Since: history.AsOf{Time: stamp(25)}, AsOf: history.AsOf{Time: stamp(35)}})
 		if got := ask(t, d, "SELECT n, second(valid_from), second(valid_to) FROM ("+versions+") ORDER BY 1"); got != "1|20|30\n2|30|40" {
-			t.Errorf("the versions are\n%s", got)
+			t.Errorf("the versions are\n%s\nwant\n%q", got, "1|20|30\n2|30|40")
 		}
 	}
 
@@ -128,8 +125,7 @@ func TestRenewalTimes(t *testing.T) {
 	check()
 }
 
-// TestLargeRenewal holds that differences are sealed and rebuilt which do not fit into memory together.
-func TestLargeRenewal(t *testing.T) {
+func TestRenewalLargerThanMemoryIsSealedAndRebuilt(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), MemoryLimit: "300MB", Threads: 2, Log: slog.New(slog.DiscardHandler)}
 	d, err := Open(t.Context(), o)
@@ -153,13 +149,11 @@ func TestLargeRenewal(t *testing.T) {
 	}
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(DISTINCT n), count(*) FROM ("+source(t, d, history.Ref{OID: 11})+")"); got != "150000|150000" {
-		t.Errorf("after a rebuild: %s", got)
+		t.Errorf("after a rebuild: %s; want 150000|150000", got)
 	}
 }
 
-// TestSetLogged holds that a table which becomes unlogged, whatever its name is then, and logged again keeps its past, and
-// that nobody sees rows of times at which nothing told their changes.
-func TestSetLogged(t *testing.T) {
+func TestUnloggedPeriodsBecomeGapsInHistory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -170,14 +164,14 @@ func TestSetLogged(t *testing.T) {
 	refused := func(code string, at history.LSN) {
 		t.Helper()
 		if _, err := d.Source(t.Context(), history.Ref{OID: events.OID, AsOf: history.AsOf{LSN: at}}); sqlerr.Code(err) != code {
-			t.Errorf("as of %s: %v", at, err)
+			t.Errorf("as of %s: %v; want SQLSTATE %s", at, err, code)
 		}
 	}
 
 	renamed := items()
 	renamed.Name = "events_old"
 	if _, err := renewal(t, d, renamed, false, 30, row("1", "a", "3")); !errors.Is(err, table.ErrMoved) {
-		t.Errorf("read before the stream has passed SET UNLOGGED: %v", err)
+		t.Errorf("read before the stream has passed SET UNLOGGED: %v; want %v", err, table.ErrMoved)
 	}
 
 	place := func(at history.LSN, parents ...uint32) error {
@@ -208,7 +202,7 @@ func TestSetLogged(t *testing.T) {
 
 	shows(t, d, history.Ref{OID: events.OID}, "1|a|4")
 	if n, err := renewal(t, d, renamed, false, 45, row("1", "a", "4")); n != 0 || err != nil {
-		t.Errorf("%d rows differ, %v", n, err)
+		t.Errorf("%d rows differ, %v; want 0", n, err)
 	}
 	put(t, d, 50, change.Change{Op: change.Update, Relation: renamed, After: row("1", "a", "5")})
 	if err := d.SetLogged(t.Context(), events.OID, true); err != nil {
@@ -227,7 +221,7 @@ func TestSetLogged(t *testing.T) {
 			refused(sqlerr.SnapshotTooOld, at)
 		}
 		if got := ask(t, d, "SELECT string_agg(from_lsn || '-' || to_lsn, ' ' ORDER BY from_lsn) FROM gaps"); got != "22-40 45-60" {
-			t.Errorf("the gaps are %s", got)
+			t.Errorf("the gaps are %s, want 22-40 45-60", got)
 		}
 	}
 

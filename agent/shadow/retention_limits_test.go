@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestKeptByName holds that a table's own limit goes on when it is renamed, and is that of its partitions too.
-func TestKeptByName(t *testing.T) {
+func TestTableLimitFollowsRenamesAndPartitions(t *testing.T) {
 	t.Parallel()
 	all, day, week := Limit{}, Limit{Age: 24 * time.Hour, Bytes: 5}, Limit{Age: 7 * 24 * time.Hour}
 	o := Options{Dir: t.TempDir(), Keep: day, KeepTables: map[string]Limit{"public.ledger": all, "public.events": week,
@@ -59,9 +58,9 @@ func TestKeptByName(t *testing.T) {
 		t.Errorf("limits are %v, want %v", got, want)
 	}
 	if names := kept.unknown(); len(names) != 1 || names[0] != "public.typo" {
-		t.Errorf("no table is known by %v", names)
+		t.Errorf("unknown names = %v, want public.typo", names)
 	}
 	if n, err := d.Count(t.Context(), 10, history.LSN(0)); err != nil || n != 1 {
-		t.Errorf("%d rows, %v", n, err)
+		t.Errorf("%d rows, %v; want 1", n, err)
 	}
 }

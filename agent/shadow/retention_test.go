@@ -27,16 +27,13 @@ func past(t *testing.T, d *DB) (oldest history.LSN, first, versions string) {
 		case err == nil && oldest == 0:
 			oldest = at
 		case err != nil && (oldest != 0 || !errors.As(err, &se) || se.Code != sqlerr.SnapshotTooOld):
-			t.Errorf("as of %d: %v", at, err)
+			t.Errorf("as of %d: %v; want rows, or SQLSTATE 72000 before the history", at, err)
 		}
 	}
 	return oldest, ask(t, d, "SELECT min(lsn) FROM log WHERE oid = 7"), ask(t, d, "SELECT count(*) FROM h7_1")
 }
 
-// TestRetention holds that what is older than a table's age, or beyond its size, goes, that a pin keeps it, that a
-// time outside is refused, that the rows as they are stay, and that a rebuild brings nothing back and loses nothing
-// that was kept.
-func TestRetention(t *testing.T) {
+func TestHistoryExpiresByAgeAndSizeUnlessPinned(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: time.Second},
@@ -72,7 +69,7 @@ func TestRetention(t *testing.T) {
 				oldest, first, versions)
 		}
 		if got := ask(t, d, source(t, d, history.Ref{OID: 7})+" ORDER BY ALL"); got != rows {
-			t.Errorf("%s: rows %s", when, got)
+			t.Errorf("%s: rows %s; want %v", when, got, rows)
 		}
 		if got := ask(t, d, "SELECT date_diff('second', TIMESTAMPTZ '2026-01-01 00:00:00+00', min(valid_from)) FROM ("+
 			source(t, d, history.Ref{OID: 7, Versions: true})+")"); got != strconv.Itoa(int(oldest)) {
@@ -97,7 +94,7 @@ func TestRetention(t *testing.T) {
 
 	expire()
 	if got := ask(t, d, "SELECT count(*) FROM expectations"); got != "1" {
-		t.Errorf("%s minutes have an expectation", got)
+		t.Errorf("%s minutes have an expectation, want 1", got)
 	}
 	check("with a pin", 30, "40", "7")
 	if err := d.Checkpoint(t.Context()); err != nil {
@@ -117,7 +114,7 @@ func TestRetention(t *testing.T) {
 	lose()
 	check("rebuilt with a pin", 30, "40", "7")
 	if pins, err := d.Pins(t.Context()); err != nil || len(pins) != 1 || pins[0].LSN != 30 {
-		t.Errorf("pins %v, %v", pins, err)
+		t.Errorf("pins %v, %v; want one at LSN 30", pins, err)
 	}
 	if err := d.Pin(t.Context(), "late", 10); err == nil {
 		t.Error("a position that has expired was pinned")
@@ -132,10 +129,10 @@ func TestRetention(t *testing.T) {
 	expire()
 	check("without", 50, "60", "5")
 	if got := ask(t, d, "SELECT count(*) FROM log WHERE oid = 8"); got != "1" {
-		t.Errorf("%s changes of the other table", got)
+		t.Errorf("%s changes of the other table, want 1", got)
 	}
 	if got := ask(t, d, "SELECT string_agg(lsn, ' ' ORDER BY lsn) FROM log WHERE oid = 0"); got != "101" {
-		t.Errorf("messages at %s are left", got)
+		t.Errorf("messages at %s are left, want 101", got)
 	}
 
 	lose() // from the checkpoint, whose files are older, and segments
@@ -175,8 +172,7 @@ func threeVersions(t *testing.T) *DB {
 	return d
 }
 
-// TestPinnedMeanwhile holds that a pin that is set after the search for what expires keeps it too.
-func TestPinnedMeanwhile(t *testing.T) {
+func TestPinSetDuringExpiryIsRespected(t *testing.T) {
 	t.Parallel()
 	d := threeVersions(t)
 	defer d.Close()
@@ -189,7 +185,7 @@ func TestPinnedMeanwhile(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 15}}, "1|a|1")
 }
 
-// TestReadMeanwhile holds that what somebody has planned to read does not expire before it is read, and expires
+// TestReadMeanwhile checks that what somebody has planned to read does not expire before it is read, and expires
 // afterwards.
 func TestReadMeanwhile(t *testing.T) {
 	t.Parallel()
@@ -217,7 +213,7 @@ func TestReadMeanwhile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := ask(t, d, sql); got != want || want == "" {
-			t.Errorf("%s: %q, expired %q", name, want, got)
+			t.Errorf("%s: want %q, got %q after the expiry", name, want, got)
 		}
 		done()
 	}
@@ -232,12 +228,11 @@ func TestReadMeanwhile(t *testing.T) {
 	}
 	if _, err := d.Source(t.Context(), history.Ref{OID: 10,
 		AsOf: history.AsOf{LSN: 15}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("what nobody reads any more: %v", err)
+		t.Errorf("what nobody reads any more: %v; want SQLSTATE %s", err, sqlerr.SnapshotTooOld)
 	}
 }
 
-// TestPinWaits holds that a pin comes after a large transaction, of which a part is stored, and is not refused.
-func TestPinWaits(t *testing.T) {
+func TestPinWaitsForLargeTransaction(t *testing.T) {
 	t.Parallel()
 	d := threeVersions(t)
 	defer d.Close()
@@ -251,7 +246,7 @@ func TestPinWaits(t *testing.T) {
 	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	if err := d.Pin(soon, "impatient", 15); sqlerr.Code(err) != sqlerr.ObjectInUse {
-		t.Errorf("within a transaction: %v", err)
+		t.Errorf("within a transaction: %v; want SQLSTATE %s", err, sqlerr.ObjectInUse)
 	}
 	pinned := make(chan error)
 	go func() { pinned <- d.Pin(t.Context(), "patient", 15) }()

@@ -1,16 +1,17 @@
 package shadow
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"time"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 )
 
-// TestNoRoom holds that no checkpoint takes the space that capture needs, and that the next one does not follow at once.
-func TestNoRoom(t *testing.T) {
+func TestCheckpointLeavesDiskSpaceForCapture(t *testing.T) {
 	t.Parallel()
 	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MinFree: 1 << 60, Checkpoint: 1, Seal: 10 * time.Millisecond})
 	if err != nil {
@@ -24,12 +25,11 @@ func TestNoRoom(t *testing.T) {
 		}
 	}
 	if err := d.Checkpoint(t.Context()); err == nil || d.archive.Manifest().Checkpoint != nil {
-		t.Errorf("a checkpoint was written: %v", err)
+		t.Errorf("Checkpoint() = %v, want an error and no checkpoint", err)
 	}
 }
 
-// TestUnsealed holds that it is told for as long as sealing fails.
-func TestUnsealed(t *testing.T) {
+func TestSealErrorLastsWhileSealingFails(t *testing.T) {
 	t.Parallel()
 	d, err := Open(t.Context(), Options{Dir: t.TempDir(), Seal: time.Millisecond})
 	if err != nil {
@@ -46,14 +46,12 @@ func TestUnsealed(t *testing.T) {
 		if err := os.Rename(c.from, c.to); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(time.Minute); (d.SealError() != nil) != c.fails; {
-			if time.Now().After(deadline) {
-				t.Fatalf("with the segments in %s: %v", c.to, d.SealError())
-			}
+		pacetest.Eventually(t, fmt.Sprint("sealing fails: ", c.fails), func() bool {
 			at += 10
 			if err := d.Append(t.Context(), []change.Tx{numberedTx(at)}); err != nil {
 				t.Fatal(err)
 			}
-		}
+			return (d.SealError() != nil) == c.fails
+		})
 	}
 }

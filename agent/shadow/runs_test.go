@@ -24,8 +24,7 @@ func hourly(id, kind, unit string, step time.Duration, hours int, value func(h i
 	return out
 }
 
-// TestAccuracy holds two runs against what happened after them, by hand-made errors.
-func TestAccuracy(t *testing.T) {
+func TestAccuracyComparesRunsWithLaterSamples(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -92,12 +91,11 @@ func TestAccuracy(t *testing.T) {
 	}
 	if got := ask(t, d, "SELECT DISTINCT model_version, parameters FROM ("+source(t, d,
 		history.Ref{Name: "foreshadow.forecast_runs"})+")"); got != `7|{"level":"95"}` {
-		t.Errorf("the runs' parameters: %s", got)
+		t.Errorf("the runs' parameters: %s; want %q", got, `7|{"level":"95"}`)
 	}
 }
 
-// TestFlags holds that every view of forecasts flags the skill at or below zero that was measured, and no other.
-func TestFlags(t *testing.T) {
+func TestForecastViewsFlagOnlyMeasuredLackOfSkill(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -131,8 +129,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// TestLatestViews checks that the views of the newest run omit earlier runs, and the limits of unreadable tables.
-func TestLatestViews(t *testing.T) {
+func TestLatestViewsOmitEarlierRunsAndUnreadableTables(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -156,8 +153,7 @@ func TestLatestViews(t *testing.T) {
 	}
 }
 
-// A partitioned table has no rows of its own, but its limits are shown to those who may read it.
-func TestLimitsOfPartitionedTables(t *testing.T) {
+func TestLimitsOfPartitionedTableAreShownToItsReaders(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -173,6 +169,6 @@ func TestLimitsOfPartitionedTables(t *testing.T) {
 	}
 	view := source(t, d, history.Ref{Name: "foreshadow.limits_forecast", Readable: []uint32{7}})
 	if got := ask(t, d, "SELECT object, coverage IS NULL FROM ("+view+")"); got != "public.pay.at|true" {
-		t.Errorf("the limits are %q", got)
+		t.Errorf("the limits are %q, want public.pay.at|true", got)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"
@@ -145,9 +146,7 @@ func sealer(dir, step string) error {
 	}
 }
 
-// TestCheckpointFails holds that a checkpoint which fails, as on a full disk, leaves no files, and that the next one is
-// written once.
-func TestCheckpointFails(t *testing.T) {
+func TestFailedCheckpointLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -188,10 +187,10 @@ func TestCheckpointFails(t *testing.T) {
 	}
 
 	if err := d.Checkpoint(t.Context()); err == nil || written < 3 {
-		t.Fatalf("the checkpoint did not fail after %d files: %v", written, err)
+		t.Fatalf("Checkpoint() after %d files = %v, want an error after at least 3", written, err)
 	}
 	if after := files(); !slices.Equal(after, before) {
-		t.Errorf("it left %q beside %q", after, before)
+		t.Errorf("files after the failure = %q, want %q", after, before)
 	}
 	if err := d.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
@@ -202,9 +201,7 @@ func TestCheckpointFails(t *testing.T) {
 	}
 }
 
-// TestSealedAfterPromotion holds that the promoted primary hears what is sealed, though it was written to before the next
-// seal, and never of what was only heard of the old one.
-func TestSealedAfterPromotion(t *testing.T) {
+func TestSealedPositionFollowsPromotedPrimary(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	load(t, d, &numbers, 1)
@@ -216,7 +213,7 @@ func TestSealedAfterPromotion(t *testing.T) {
 		t.Fatal(err)
 	}
 	if end, _ := d.Sealed(); end != 20 {
-		t.Errorf("%s counts as sealed after a promotion at 20", end)
+		t.Errorf("%s counts as sealed after a promotion at 20, want 0/14", end)
 	}
 	if err := errors.Join(d.Append(t.Context(), []change.Tx{numberedTx(30)}), d.Seal()); err != nil {
 		t.Fatal(err)
@@ -226,10 +223,8 @@ func TestSealedAfterPromotion(t *testing.T) {
 	}
 }
 
-// TestKilledWhileSealing kills a process at every step of sealing, merging and checkpointing, again and again in the
-// same folder. Whatever had been said to be sealed must come back when the DuckDB file is lost as well, and nothing
-// may be missing or twice either way.
-func TestKilledWhileSealing(t *testing.T) {
+// The DuckDB file is sometimes lost as well.
+func TestKillWhileSealingLosesNothingSealed(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -249,7 +244,7 @@ func TestKilledWhileSealing(t *testing.T) {
 
 		d := start(t, dir)
 		if end := uint64(d.journal.stored.End); end < confirmed {
-			t.Fatalf("after %s: the shadow stands at %d, %d was confirmed", steps[i], end, confirmed)
+			t.Fatalf("after %s: position = %d, want at least %d", steps[i], end, confirmed)
 		}
 		if len(d.tables.all) == 0 { // nothing had been sealed when the file was lost
 			if err := d.Close(); err != nil || confirmed > 0 {
@@ -320,9 +315,7 @@ func filled(t *testing.T) string {
 	return dir
 }
 
-// TestDamagedSegment holds that a rebuild refuses a segment of which a byte was changed, or which is missing, by its
-// name, and leaves everything as it was.
-func TestDamagedSegment(t *testing.T) {
+func TestRebuildRefusesDamagedOrMissingSegment(t *testing.T) {
 	t.Parallel()
 	dir := filled(t)
 	segments := filepath.Join(dir, "segments")
@@ -352,16 +345,16 @@ func TestDamagedSegment(t *testing.T) {
 			}
 			_, err := Rebuild(t.Context(), Options{Dir: dir}, nil)
 			if err == nil || !strings.Contains(err.Error(), name) && !strings.Contains(err.Error(), segments) {
-				t.Errorf("%s %s: %v", f.Name, what, err)
+				t.Errorf("%s %s: %v; want an error that names the file", f.Name, what, err)
 			}
 			if err := os.WriteFile(name, good, 0o600); err != nil {
 				t.Fatal(err)
 			}
 			if left, _ := filepath.Glob(filepath.Join(dir, "*damaged*")); len(left) > 0 {
-				t.Errorf("%s %s: left %v", f.Name, what, left)
+				t.Errorf("%s %s: left %v; want none", f.Name, what, left)
 			}
 			if left, _ := filepath.Glob(filepath.Join(dir, "rebuild*")); len(left) > 0 {
-				t.Errorf("%s %s: left %v", f.Name, what, left)
+				t.Errorf("%s %s: left %v; want none", f.Name, what, left)
 			}
 		}
 	}
@@ -369,12 +362,11 @@ func TestDamagedSegment(t *testing.T) {
 	d := start(t, dir)
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(*) FROM b7_1"); got != "5" {
-		t.Errorf("%s rows", got)
+		t.Errorf("%s rows, want 5", got)
 	}
 }
 
-// TestKilledAtFirst holds that an agent which was killed while it made its first DuckDB file starts.
-func TestKilledAtFirst(t *testing.T) {
+func TestKillWhileCreatingFileDoesNotPreventStart(t *testing.T) {
 	t.Parallel()
 	for _, written := range []int{0, 4096, 8192} {
 		dir := t.TempDir()
@@ -392,9 +384,7 @@ func TestKilledAtFirst(t *testing.T) {
 	}
 }
 
-// TestDamagedFile holds that a DuckDB file that is cut off, overwritten, older than its segments or missing is
-// rebuilt at the next start, and the old one kept.
-func TestDamagedFile(t *testing.T) {
+func TestDamagedFileIsRebuiltAndKept(t *testing.T) {
 	t.Parallel()
 	for what, damage := range map[string]func(name string) error{
 		"cut off": func(name string) error { return os.Truncate(name, 5000) },
@@ -424,22 +414,21 @@ func TestDamagedFile(t *testing.T) {
 			defer d.Close()
 
 			if got := ask(t, d, "SELECT count(*), count(DISTINCT id) FROM (SELECT c0 AS id FROM b7_1)"); got != "5|5" {
-				t.Errorf("%s rows", got)
+				t.Errorf("%s rows, want 5|5", got)
 			}
 			if pos, _, _ := d.Position(t.Context()); pos != 50 {
-				t.Errorf("position %s", pos)
+				t.Errorf("position %s, want 0/32", pos)
 			}
 			if kept, _ := filepath.Glob(filepath.Join(dir,
 				fileName+".damaged-*")); (len(kept) == 1) != (what != "missing") {
-				t.Errorf("kept %v", kept)
+				t.Errorf("damaged files = %v, want one unless the file was missing", kept)
 			}
 			put(t, d, 60, change.Change{Op: change.Insert, Relation: &numbers, After: row("60", "60")})
 		})
 	}
 }
 
-// TestRebuildStopped holds that a rebuild at the start logs its progress, ends with its context, and is done at the next start.
-func TestRebuildStopped(t *testing.T) {
+func TestCanceledRebuildIsRepeatedAtNextStart(t *testing.T) {
 	t.Parallel()
 	dir := filled(t)
 	if err := os.Remove(filepath.Join(dir, fileName)); err != nil {
@@ -457,18 +446,16 @@ func TestRebuildStopped(t *testing.T) {
 
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: stop}))
 	if _, err := Open(ctx, Options{Dir: dir, Log: log}); !errors.Is(err, context.Canceled) {
-		t.Fatalf("it ends with %v", err)
+		t.Fatalf("Open() = %v, want %v", err, context.Canceled)
 	}
 	d := start(t, dir)
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(*) FROM b7_1"); got != "5" {
-		t.Errorf("%s rows", got)
+		t.Errorf("%s rows, want 5", got)
 	}
 }
 
-// TestFolderLikeAPartition holds that segments are read as they are below a folder whose name DuckDB would take for a
-// column.
-func TestFolderLikeAPartition(t *testing.T) {
+func TestDirectoryNameIsNotReadAsHivePartition(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "oid=9")
 	if err := os.Rename(filled(t), dir); err != nil {
@@ -480,13 +467,11 @@ func TestFolderLikeAPartition(t *testing.T) {
 	d := start(t, dir)
 	defer d.Close()
 	if got := ask(t, d, "SELECT sum(c0) FROM b7_1"); got != "150" {
-		t.Errorf("the sum is %s", got)
+		t.Errorf("the sum is %s, want 150", got)
 	}
 }
 
-// TestMixedFolders holds that the DuckDB file of one shadow beside the segments of another is refused, and that
-// nothing is replaced.
-func TestMixedFolders(t *testing.T) {
+func TestSegmentsOfAnotherShadowAreRefused(t *testing.T) {
 	t.Parallel()
 	dir, other := filled(t), filled(t)
 	name := filepath.Join(dir, fileName)
@@ -498,15 +483,14 @@ func TestMixedFolders(t *testing.T) {
 		_ = d.Close()
 	}
 	if !errors.Is(err, errForeign) || !strings.Contains(err.Error(), dir) {
-		t.Errorf("opening gives %v", err)
+		t.Errorf("Open() = %v, want errForeign with the directory", err)
 	}
 	if kept, _ := filepath.Glob(name + ".damaged-*"); len(kept) > 0 {
-		t.Errorf("kept %v", kept)
+		t.Errorf("kept %v, want none", kept)
 	}
 }
 
-// TestNoSegments holds that a shadow without segments begins with a checkpoint, before which nothing counts as sealed.
-func TestNoSegments(t *testing.T) {
+func TestShadowWithoutSegmentsBeginsWithCheckpoint(t *testing.T) {
 	t.Parallel()
 	dir := filled(t)
 	if err := os.RemoveAll(filepath.Join(dir, "segments")); err != nil {
@@ -517,15 +501,10 @@ func TestNoSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for end := time.Now().Add(5 * time.Minute); ; {
-		if lsn, _ := d.Sealed(); lsn == 51 {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("no checkpoint was made")
-		}
-		<-time.After(10 * time.Millisecond)
-	}
+	pacetest.Eventually(t, "a checkpoint seals everything", func() bool {
+		sealed, _ := d.Sealed()
+		return sealed == 51
+	})
 
 	if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 		t.Fatal(err)
@@ -533,6 +512,6 @@ func TestNoSegments(t *testing.T) {
 	d = start(t, dir)
 	defer d.Close()
 	if got := ask(t, d, "SELECT count(*) FROM b7_1"); got != "5" {
-		t.Errorf("%s rows", got)
+		t.Errorf("%s rows, want 5", got)
 	}
 }

@@ -157,7 +157,7 @@ func items() *change.Relation {
 		}}
 }
 
-func TestChangesAndTimeTravel(t *testing.T) {
+func TestChangesAreReadableAtEveryPosition(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
@@ -185,7 +185,7 @@ func TestChangesAndTimeTravel(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 40}}, "4|new|5")
 	for _, at := range []history.AsOf{{LSN: 9}, {LSN: 1000}, {Time: stamp(9)}, {Time: time.Now().Add(time.Hour)}} {
 		if _, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: at}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-			t.Errorf("as of %v: %v", at, err)
+			t.Errorf("as of %v: %v; want SQLSTATE %s", at, err, sqlerr.SnapshotTooOld)
 		}
 	}
 
@@ -198,7 +198,7 @@ func TestChangesAndTimeTravel(t *testing.T) {
 40|0|truncate|~|~|~|~
 40|1|insert|{"id": 4}|~|{"id": 4, "body": "new", "n": 5}|~`
 	if got != want {
-		t.Errorf("change log:\n%s", got)
+		t.Errorf("change log:\n%s\nwant\n%v", got, want)
 	}
 	for _, v := range []string{"change_profile", "capture_gaps", "tables", "series", "series_points",
 		"volume_forecast", "load_forecast", "limits_forecast", "forecast_runs"} {
@@ -206,8 +206,7 @@ func TestChangesAndTimeTravel(t *testing.T) {
 	}
 }
 
-// Each hour is the mean of its samples and counts once, whatever the number of samples in it.
-func TestLoadByHourOfWeek(t *testing.T) {
+func TestLoadByHourOfWeekWeighsHoursEqually(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -231,9 +230,8 @@ func TestLoadByHourOfWeek(t *testing.T) {
 	}
 }
 
-// TestHiddenChanges holds that a condition sees nothing of the changes that the caller may not read: its error would
-// show it.
-func TestHiddenChanges(t *testing.T) {
+// An error in a condition would reveal their values.
+func TestConditionsCannotSeeHiddenChanges(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -244,12 +242,12 @@ func TestHiddenChanges(t *testing.T) {
 		"CASE WHEN after IS NOT NULL THEN error('seen') IS NULL END"} {
 		if got := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{Name: "change_log", Readable: []uint32{11}})+
 			") WHERE "+condition); got != "0" {
-			t.Errorf("%s: %s", condition, got)
+			t.Errorf("%s: %s; want 0", condition, got)
 		}
 	}
 }
 
-func TestUnknownIsSaid(t *testing.T) {
+func TestUnknownValuesAreReported(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -258,15 +256,15 @@ func TestUnknownIsSaid(t *testing.T) {
 	put(t, d, 20, change.Change{Op: change.Update, Relation: rel, After: row("1", "=", "11")})
 	got := ask(t, d, "SELECT after, unknown_columns FROM ("+source(t, d, history.Ref{Name: "change_log"})+")")
 	if got != `{"id": 1, "n": 11}|body` {
-		t.Error(got)
+		t.Errorf("row|unknown columns = %s, want body to be omitted and unknown", got)
 	}
 	if got := ask(t, d, "SELECT note FROM ("+source(t, d, history.Ref{Name: "tables"})+
 		")"); got != "1 large values of its changes are not known" {
-		t.Error(got)
+		t.Errorf("note = %q, want a count of 1 unknown value", got)
 	}
 }
 
-func TestNoKey(t *testing.T) {
+func TestChangesApplyToTableWithoutKey(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -287,7 +285,7 @@ func TestNoKey(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 30}}, "1|x|~", "1|x|~", "1|x|~", "5|y|1")
 }
 
-func TestShapes(t *testing.T) {
+func TestRowsSurviveColumnChanges(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -322,8 +320,7 @@ func TestShapes(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 40}}, "2|2|7.50", "3|3|1.25", "4|4|NaN")
 }
 
-// TestParts holds that a transaction in parts is seen only whole, and that what was stored is not stored again.
-func TestParts(t *testing.T) {
+func TestTransactionInPartsIsStoredWholeAndOnce(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -364,15 +361,14 @@ func TestParts(t *testing.T) {
 	app(part(0, 150_000, false))
 	app(part(150_000, 1000, true))
 	if got := ask(t, d, "SELECT count(*) FROM ("+source(t, d, history.Ref{OID: 10})+")"); got != "151001" {
-		t.Error(got)
+		t.Errorf("rows = %s, want 151001", got)
 	}
 	if got := ask(t, d, "SELECT count(*), count(DISTINCT (lsn, seq)) FROM log"); got != "151001|151001" {
-		t.Error(got)
+		t.Errorf("changes|distinct changes = %s, want 151001 of each", got)
 	}
 }
 
-// TestInterrupt holds that a cancelled statement ends at once.
-func TestInterrupt(t *testing.T) {
+func TestCanceledQueryEndsPromptly(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -386,7 +382,7 @@ func TestInterrupt(t *testing.T) {
 		r.Close()
 	}
 	if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > time.Minute {
-		t.Error(err, time.Since(began))
+		t.Errorf("the query ended with %v after %v, want a prompt timeout", err, time.Since(began))
 	}
 	if _, err := d.Query(t.Context(), history.Query{SQL: "DELETE FROM changes"}); sqlerr.Code(err) != sqlerr.ReadOnlyTransaction {
 		t.Error(err)
@@ -407,8 +403,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// TestLooksAlike holds that of rows without a key the very one is taken out, though DuckDB takes others for equal.
-func TestLooksAlike(t *testing.T) {
+func TestDeleteDistinguishesRowsThatDuckDBConsidersEqual(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -422,13 +417,12 @@ func TestLooksAlike(t *testing.T) {
 	}
 	if got := ask(t, d, "SELECT f, signbit(f), i::VARCHAR FROM ("+source(t, d, history.Ref{OID: 1})+
 		")"); got != "0|false|1 month\n0|false|1 month" {
-		t.Error(got)
+		t.Errorf("remaining rows = %q, want 0|false|1 month twice", got)
 	}
 }
 
-// TestHeld holds that a change which the copy holds already takes no large value from it, which may be newer, and has
-// its own shape.
-func TestHeld(t *testing.T) {
+// The copy's value may be newer.
+func TestChangeIncludedInCopyTakesNoValueFromIt(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -453,12 +447,11 @@ func TestHeld(t *testing.T) {
 	shows(t, d, history.Ref{OID: rel.OID}, "1|newer|26")
 	got := ask(t, d, "SELECT after, unknown_columns FROM ("+source(t, d, history.Ref{Name: "change_log"})+") ORDER BY lsn")
 	if got != `{"gone": 0, "id": 1, "n": 20}|body`+"\n"+`{"id": 1, "body": "newer", "n": 26}|~` {
-		t.Error(got)
+		t.Errorf("change log = %s, want body to be unknown in the first change only", got)
 	}
 }
 
-// TestFilterWraps holds that transactions' numbers are compared in a circle, as PostgreSQL does.
-func TestFilterWraps(t *testing.T) {
+func TestFilterHandlesXIDWraparound(t *testing.T) {
 	t.Parallel()
 	const top = 1<<32 - 1
 	f := &table.Filter{LSN: 100, Xmin: top - 10, Xmax: 20, Xip: []uint32{top - 10, top, 3, 15}}
@@ -476,9 +469,8 @@ func TestFilterWraps(t *testing.T) {
 	}
 }
 
-// TestClockGoesBack holds what a time stands for when commit times are not in the log's order: the last commit, by
-// the log's order, whose time is not after it, with everything before that. A later time never shows less.
-func TestClockGoesBack(t *testing.T) {
+// A time resolves to the last commit, in LSN order, whose time is not after it.
+func TestLaterTimeNeverShowsFewerCommits(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -510,17 +502,15 @@ func TestClockGoesBack(t *testing.T) {
 		}
 		lsn, err := d.LSNAt(t.Context(), when)
 		if err != nil || fmt.Sprint(int(lsn)/10-1) != want {
-			t.Errorf("at %d: position %d %v", at, lsn, err)
+			t.Errorf("at %d: position %d %v; want that of commit %s", at, lsn, err, want)
 		}
 	}
 	if _, when, _ := d.Position(t.Context()); !when.Equal(stamp(60)) {
-		t.Errorf("the last commit was at %s", when)
+		t.Errorf("the last commit was at %s, want %s", when, stamp(60))
 	}
 }
 
-// TestBytesThatAreNoText holds that bytes that are no UTF-8 are shown, by the tables and the log, and told apart
-// where they identify a row.
-func TestBytesThatAreNoText(t *testing.T) {
+func TestInvalidUTF8IsEscapedAndIdentifiesRows(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -532,9 +522,9 @@ func TestBytesThatAreNoText(t *testing.T) {
 		change.Change{Op: change.Delete, Relation: rel, Before: row("\x9c")})
 	if got, want := ask(t, d, "SELECT * FROM ("+source(t, d, history.Ref{OID: 77})+") ORDER BY 1"),
 		`\235`+"\n"+`a\377b \342\202 long enough to lie elsewhere`+"\né"; got != want {
-		t.Errorf("the table has\n%s", got)
+		t.Errorf("the table has\n%s\nwant\n%v", got, want)
 	}
 	if got := ask(t, d, "SELECT before->>'$.a' FROM log WHERE before IS NOT NULL"); got != `\234` {
-		t.Errorf("the log has %q", got)
+		t.Errorf("the log has %q, want %q", got, `\234`)
 	}
 }

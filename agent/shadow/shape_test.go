@@ -11,11 +11,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestStaleCatalog holds that a catalog older than the shape that the stream brought changes nothing: taking a column
-// away and adding it again would overwrite what was written with the column's default. Where that really happened,
-// and the stream tells the two columns apart by nothing, rows that came may have either of them: the table is copied
-// again.
-func TestStaleCatalog(t *testing.T) {
+// Dropping a column and adding it again would overwrite its values. If that really happened, the table is copied again.
+func TestCatalogOlderThanStreamChangesNothing(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -46,7 +43,7 @@ func TestStaleCatalog(t *testing.T) {
 		sql, err := d.Source(t.Context(), history.Ref{OID: 7})
 		if c.want == "" {
 			if sqlerr.Code(err) != sqlerr.ObjectNotInState {
-				t.Errorf("%s: %v", c.what, err)
+				t.Errorf("%s: %v; want SQLSTATE %s", c.what, err, sqlerr.ObjectNotInState)
 			}
 			continue
 		}
@@ -59,9 +56,8 @@ func TestStaleCatalog(t *testing.T) {
 	}
 }
 
-// TestRenamedSchema holds that a table stays in its renamed schema although the stream, which does not tell of that before
-// PostgreSQL 16, still names the old one: also a new stream, which begins with the last transaction that is stored.
-func TestRenamedSchema(t *testing.T) {
+// Before PostgreSQL 16, the stream keeps sending the old name.
+func TestTableStaysInRenamedSchema(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -80,13 +76,12 @@ func TestRenamedSchema(t *testing.T) {
 	put(t, d, 40, change.Change{Op: change.Insert, Relation: again, After: row("3", "c", "~")})
 	if got := ask(t, d, "SELECT relation FROM ("+source(t, d, history.Ref{Name: "change_log"})+
 		") ORDER BY lsn"); got != "public.items\nsales.items\nsales.items" {
-		t.Errorf("the log names the table %q", got)
+		t.Errorf("the log names the table %q, want %q", got, "public.items\nsales.items\nsales.items")
 	}
 }
 
-// TestRenamedText holds that a column which is kept as text stays so under another name, and when the table has been
-// copied again without the value that made it text: its past still has that value.
-func TestRenamedText(t *testing.T) {
+// The history still has the value that did not fit.
+func TestTextStorageSurvivesRenameAndNewCopy(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -112,13 +107,11 @@ func TestRenamedText(t *testing.T) {
 		}
 	}
 	if got := d.AsText(7); !slices.Equal(got, []string{"is", "was"}) {
-		t.Errorf("kept as text: %q", got)
+		t.Errorf("kept as text: %q; want %v", got, []string{"is", "was"})
 	}
 }
 
-// TestUnknownStretch holds that the time between a change that old rows cannot be known after and the new copy is
-// refused, not guessed.
-func TestUnknownStretch(t *testing.T) {
+func TestTimeBetweenLossAndNewCopyIsRefused(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -139,7 +132,7 @@ func TestUnknownStretch(t *testing.T) {
 			if want == "" {
 				if err == nil || !strings.Contains(err.Error(),
 					"between 2026-01-01 00:00:10.000000+00 and 2026-01-01 00:00:30.000000+00") {
-					t.Errorf("as of %v: %v", at, err)
+					t.Errorf("as of %v: %v; want an error that names the gap", at, err)
 				}
 				continue
 			}

@@ -18,10 +18,11 @@ import (
 // scattered is a stride at which the keys of a table lie in no order, and all occur.
 const scattered = 7_368_787
 
-// BenchmarkTableSize measures what a change costs on tables of growing size: random updates, stored and merged in
-// full batches, as many as it takes to compact the largest table more than once; and the time that a reader waits
-// while a hundred of them come every 10 ms, most of the time and at worst, while the table is compacted. The costs of the
-// smallest table are the reference of the ratios. The rows of a scattered table are not stored in the order of their keys.
+// BenchmarkTableSize measures what a change costs on tables of growing size: random updates, stored and merged in full
+// batches, as many as it takes to compact the largest table more than once; and the time that a reader waits while a
+// hundred of them come every 10 ms, most of the time and at worst, while the table is compacted. The costs of the
+// smallest table are the reference of the ratios. The rows of a scattered table are not stored in the order of their
+// keys.
 func BenchmarkTableSize(b *testing.B) {
 	const seed, batch, batches = 1, 100_000, 20
 	var change1, wait1 time.Duration
@@ -62,8 +63,8 @@ func BenchmarkTableSize(b *testing.B) {
 	}
 }
 
-// BenchmarkWholeUpdate measures what a change costs in one transaction that updates all rows of a table whose keys lie in no
-// order, against that in the smallest one.
+// BenchmarkWholeUpdate measures what a change costs in one transaction that updates all rows of a table whose keys lie
+// in no order, against that in the smallest one.
 func BenchmarkWholeUpdate(b *testing.B) {
 	const part = 10_000
 	var smallest time.Duration
@@ -94,7 +95,7 @@ func BenchmarkWholeUpdate(b *testing.B) {
 	}
 }
 
-// finish holds that the table has all its rows and the sum of their balances, and closes the shadow.
+// finish checks that the table has all its rows and the sum of their balances, and closes the shadow.
 func (u *updates) finish(b *testing.B, d *DB) {
 	b.Helper()
 	got := ask(b, d, "SELECT count(*), sum(balance) FROM ("+source(b, d, history.Ref{OID: u.rel.OID})+")")
@@ -149,8 +150,8 @@ type updates struct {
 	got  map[int]int
 }
 
-// accounts opens a shadow with a loaded table of this many rows, whose balances are zero. The keys of rows that follow each
-// other are stride apart.
+// accounts opens a shadow with a loaded table of this many rows, whose balances are zero. The keys of rows that follow
+// each other are stride apart.
 func accounts(b *testing.B, rows, stride int, seed uint64) (*DB, *updates) {
 	b.Helper()
 	d := start(b, b.TempDir())

@@ -12,8 +12,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestSmall holds that the rows of small tables that are loaded together are there, with their past and with changes since, also after a rebuild.
-func TestSmall(t *testing.T) {
+func TestSmallTablesLoadedTogetherSurviveRebuild(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), MemoryLimit: "400MB", Threads: 1, Seal: time.Hour, Log: slog.New(slog.DiscardHandler)}
 	d, err := Open(t.Context(), o)
@@ -50,7 +49,7 @@ func TestSmall(t *testing.T) {
 		shows(t, d, history.Ref{OID: 11, AsOf: history.AsOf{LSN: 10}}, `7|a\377|NaN`, "8||1.50")
 		shows(t, d, history.Ref{OID: 12}, "3|three|3")
 		if as := d.AsText(11); len(as) != 1 || as[0] != "n" || len(d.Octal()) != 1 {
-			t.Errorf("as text: %s; with other bytes: %s", as, d.Octal())
+			t.Errorf("text columns = %s, tables with invalid UTF-8 = %s; want n and one table", as, d.Octal())
 		}
 	}
 
@@ -66,6 +65,6 @@ func TestSmall(t *testing.T) {
 	}
 	check()
 	if err := d.Small(first).Row(row("1", string(bytes.Repeat([]byte("x"), 64<<10)), "1")); !errors.Is(err, ErrNotSmall) {
-		t.Errorf("a large value: %v", err)
+		t.Errorf("a large value: %v; want %v", err, ErrNotSmall)
 	}
 }

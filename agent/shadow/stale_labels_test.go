@@ -13,9 +13,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestOldTexts holds that a text which the stream brings is stored as the value that it meant, or its table copied again, and
-// that the log is the same after a rebuild.
-func TestOldTexts(t *testing.T) {
+func TestOutdatedLabelIsTranslatedOrTableCopiedAgain(t *testing.T) {
 	t.Parallel()
 	const enum, regclass = 20_000, 2205
 
@@ -105,12 +103,12 @@ func TestOldTexts(t *testing.T) {
 			holds := func() {
 				t.Helper()
 				if again := len(d.Unsynced()) > 0; again != (c.want == "") {
-					t.Errorf("copied again: %v", again)
+					t.Errorf("copied again: %v; want %t", again, !again)
 				} else if !again {
 					shows(t, d, history.Ref{OID: 1}, "1|"+c.want)
 				}
-				if got := ask(t, d, "SELECT after FROM log WHERE op = 1"); got != fmt.Sprintf(`{"id": 1, "v": %q}`, c.log) {
-					t.Errorf("the log has %s", got)
+				if got, want := ask(t, d, "SELECT after FROM log WHERE op = 1"), fmt.Sprintf(`{"id": 1, "v": %q}`, c.log); got != want {
+					t.Errorf("the log has %s, want %q", got, want)
 				}
 			}
 
@@ -124,15 +122,14 @@ func TestOldTexts(t *testing.T) {
 			if c.want == "" {
 				load(t, d, rel, 9000)
 				if _, err := d.Source(t.Context(), history.Ref{OID: 1, AsOf: history.AsOf{Time: stamp(inserted + 5)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-					t.Errorf("the time after the INSERT: %v", err)
+					t.Errorf("the time after the INSERT: %v; want SQLSTATE %s", err, sqlerr.SnapshotTooOld)
 				}
 			}
 		})
 	}
 }
 
-// TestSwapInUnlogged holds that a table is read again which may have been read under labels that were exchanged already.
-func TestSwapInUnlogged(t *testing.T) {
+func TestSwappedLabelsCauseRereadOfUnloggedTable(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -143,7 +140,7 @@ func TestSwapInUnlogged(t *testing.T) {
 			t.Fatal(err)
 		}
 		if unread := d.Unread(); len(unread) != i {
-			t.Errorf("after %d swaps these are read again: %v", i, unread)
+			t.Errorf("after %d swaps these are read again: %v; want %v", i, unread, i)
 		}
 		if _, err := renewal(t, d, rel, false, 10, row("1", "b")); err != nil { // the log of an idle primary stands still
 			t.Fatal(err)
@@ -152,15 +149,14 @@ func TestSwapInUnlogged(t *testing.T) {
 	shows(t, d, history.Ref{OID: 1}, "1|b")
 }
 
-// TestOneStep holds which changes of a composite's attributes leave no doubt about a value.
-func TestOneStep(t *testing.T) {
+func TestOnlySingleAttributeChangesAreUnambiguous(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		now  []int16
 		want bool
 	}{{[]int16{1, 2, 3}, true}, {[]int16{2}, true}, {[]int16{1, 2, 4}, false}, {[]int16{1, 3}, false}, {[]int16{1, 2, 3, 4}, false}, {[]int16{3}, false}} {
 		if oneStep([]int16{1, 2}, c.now) != c.want {
-			t.Errorf("from 1 and 2 to %v: %v", c.now, !c.want)
+			t.Errorf("oneStep([1 2], %v) = %v; want %v", c.now, !c.want, c.want)
 		}
 	}
 }

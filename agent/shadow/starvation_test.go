@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
@@ -45,7 +46,7 @@ func TestCaptureBesideGreedyStatements(t *testing.T) {
 				case sqlerr.CannotConnectNow:
 					<-time.After(10 * time.Millisecond)
 				default:
-					t.Errorf("a statement ended with %v", err)
+					t.Errorf("a statement ended with %v, want SQLSTATE 53200 or 57P03", err)
 					failed.Add(1)
 				}
 			}
@@ -66,13 +67,14 @@ func TestCaptureBesideGreedyStatements(t *testing.T) {
 	}
 
 	clients.Wait()
-	n, err := d.RowCount(ctx, rel.OID)
-	for ; sqlerr.Code(err) == sqlerr.CannotConnectNow && ctx.Err() == nil; n, err = d.RowCount(ctx, rel.OID) {
-		<-time.After(10 * time.Millisecond)
-	}
+	var n int64
+	pacetest.Eventually(t, "the file is open", func() bool {
+		n, err = d.RowCount(ctx, rel.OID)
+		return sqlerr.Code(err) != sqlerr.CannotConnectNow
+	})
 	t.Logf("%d transactions needed %d retries", stored, retries)
 	if n != stored || err != nil {
-		t.Errorf("%d of %d rows, %v", n, stored, err)
+		t.Errorf("rows = %d, want %d; error: %v", n, stored, err)
 	}
 }
 

@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestSubset reads rows by their keys, by a share and by what they lack.
-func TestSubset(t *testing.T) {
+func TestSubsetSelectsByKeysShareAndNulls(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -30,7 +29,7 @@ func TestSubset(t *testing.T) {
 
 	load(t, d, rel, 1, rows...)
 	if n, err := d.Count(t.Context(), 1, 0); n != 1000 || err != nil {
-		t.Errorf("counted %d, %v", n, err)
+		t.Errorf("counted %d, %v; want 1000", n, err)
 	}
 	for _, c := range []struct {
 		s         history.Subset
@@ -63,7 +62,8 @@ func TestSubset(t *testing.T) {
 
 		_ = got.Close()
 		if n < c.low || n > c.high || got.Fields()[1].Name != "a b" {
-			t.Errorf("%+v: %d rows of %v", c.s, n, got.Fields())
+			t.Errorf("%+v: %d rows of %v; want low to high rows, with the second column named a b",
+				c.s, n, got.Fields())
 		}
 	}
 }

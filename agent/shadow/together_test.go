@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// TestTogether holds that all queries of one call see the time of the first one, and that Query does not.
-func TestTogether(t *testing.T) {
+func TestQueriesInSnapshotSeeSameRows(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -57,9 +56,9 @@ func TestTogether(t *testing.T) {
 	}
 
 	if seen[0] != 1 || seen[1] != 1 || seen[2] != 1 {
-		t.Errorf("the counts were %d", seen)
+		t.Errorf("the counts were %d, want 1 each time", seen)
 	}
 	if got := ask(t, d, count().SQL); got != "4" {
-		t.Errorf("afterwards the count was %s", got)
+		t.Errorf("afterwards the count was %s, want 4", got)
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"strconv"
 	"testing"
-	"time"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"
 )
@@ -31,10 +31,8 @@ func wideRow(columns, id, v int) []change.Value {
 	return row(texts...)
 }
 
-// TestWideTable changes a table for whose columns DuckDB's own blocks would take more than all memory. The file is
-// written anew for it: when the table is loaded beside another one, and when a file that has it is opened with less
-// memory.
-func TestWideTable(t *testing.T) {
+// The file is rewritten when the table is loaded, or when it is opened with less memory.
+func TestWideTableSwitchesFileToSmallBlocks(t *testing.T) {
 	for _, before := range []string{"150MB", "2GB"} {
 		t.Run(before, func(t *testing.T) {
 			changeWide(t, Options{Dir: t.TempDir(), MemoryLimit: before, Threads: 2, Checkpoint: 1})
@@ -64,15 +62,13 @@ func changeWide(t *testing.T, o Options) {
 	if err := d.Seal(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) {
+	pacetest.Eventually(t, "the file accepts the table", func() bool {
 		_, err := d.Load(t.Context(), rel, 20, stamp(20), nil)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, duckdb.ErrInvalid) || time.Now().After(end) {
+		if err != nil && !errors.Is(err, duckdb.ErrInvalid) {
 			t.Fatal(err)
 		}
-	}
+		return err == nil
+	})
 	loaded := make([][]change.Value, rows)
 	for i := range loaded {
 		loaded[i] = wideRow(columns, i, 1)
@@ -100,13 +96,13 @@ func changeWide(t *testing.T, o Options) {
 			got := ask(t, d, "SELECT count(*), sum(c299)::BIGINT FROM ("+
 				source(t, d, history.Ref{OID: rel.OID, AsOf: history.AsOf{LSN: at}})+")")
 			if got != want {
-				t.Errorf("at %d the table has %s instead of %s", at, got, want)
+				t.Errorf("at %d the table has %s, want %s", at, got, want)
 			}
 		}
 		shows(t, d, history.Ref{OID: 10}, "1|one|2")
 		shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 10}}, "1|one|1")
 		if n := ask(t, d, "SELECT count(*) FROM log"); n != "16" {
-			t.Errorf("the log has %s changes", n)
+			t.Errorf("the log has %s changes, want 16", n)
 		}
 	}
 	check()
@@ -119,8 +115,7 @@ func changeWide(t *testing.T, o Options) {
 	closed(d)
 }
 
-// TestUnread holds that the SELECT of current rows leaves out the columns that a statement does not read, and no row.
-func TestUnread(t *testing.T) {
+func TestSourceOmitsUnreadColumnsButNoRows(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
@@ -128,6 +123,6 @@ func TestUnread(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, Unread: []string{"body"}}, "1|7", "2|8")
 	none := source(t, d, history.Ref{OID: 10, Unread: []string{"id", "body", "n"}})
 	if got := ask(t, d, "SELECT count(*) FROM ("+none+")"); got != "2" {
-		t.Errorf("%s rows without columns", got)
+		t.Errorf("%s rows without columns, want 2", got)
 	}
 }

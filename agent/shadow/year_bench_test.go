@@ -18,8 +18,8 @@ var yearSQL string
 
 var yearMillions = flag.Int("year-millions", 30, "how many million changes the longer log of BenchmarkYear has")
 
-// BenchmarkYear measures what needs only a little of the log, or nothing, beside a year of a million changes and of many more:
-// the time with the longer log, and its ratio to that with the shorter one.
+// BenchmarkYear measures what needs only a little of the log, or nothing, beside a year of a million changes and of
+// many more: the time with the longer log, and its ratio to that with the shorter one.
 func BenchmarkYear(b *testing.B) {
 	for b.Loop() {
 		short, long := askYear(b, 1), askYear(b, *yearMillions)

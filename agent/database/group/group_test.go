@@ -89,8 +89,7 @@ func TestElectionDuringUpgrade(t *testing.T) {
 	}
 }
 
-// TestOneOwner gives each agent arbitrarily old reports of the others, and drops the owner twice.
-func TestOneOwner(t *testing.T) {
+func TestOutdatedReportsElectOnlyOneOwner(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(300) {
 		cluster := &fakeCluster{records: seed%2 == 0}
@@ -124,7 +123,7 @@ func TestOneOwner(t *testing.T) {
 			}
 
 			if len(owners) != 1 {
-				t.Fatalf("seed %d: the owners among %v are %v", seed, ids, owners)
+				t.Fatalf("seed %d: the owners among %v are %v; want 1", seed, ids, owners)
 			}
 			ids = slices.DeleteFunc(ids, func(id string) bool { return id == owners[0] })
 		}
@@ -143,19 +142,18 @@ func member(t *testing.T, barrier error, peers ...Peer) *Member {
 	return m
 }
 
-// TestLocalWithoutGroup checks that a single agent counts the standby in source.local even if it cannot read it.
-func TestLocalWithoutGroup(t *testing.T) {
+func TestSingleAgentCountsUnreadableLocalStandby(t *testing.T) {
 	t.Parallel()
 	for local, want := range map[string]int{"": 0, "host=standby": 1} {
 		m := member(t, nil, Peer{ID: "unrelated"})
 		m.report, m.o.Settings.Source = Report{Server: Server{Role: Unreachable}}, config.Source{Local: local}
 		if got := m.Standbys("1", "postgres"); len(got) != want {
-			t.Errorf("with source.local %q, the standbys are %v", local, got)
+			t.Errorf("with source.local %q, the standbys are %v; want %v", local, got, want)
 		}
 	}
 }
 
-func TestConfirm(t *testing.T) {
+func TestConfirmRequiresCurrentOwnership(t *testing.T) {
 	t.Parallel()
 	for want, m := range map[string]*Member{
 		"<nil>":                    member(t, nil, inGroup("b", "a", Claim{}), Peer{ID: "c"}),

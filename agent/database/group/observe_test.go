@@ -9,15 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
-	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
+
+	"github.com/jackc/pgx/v5"
 )
 
-// TestStandbyFindings observes a real standby, and computes the findings of its primary from the report.
-func TestStandbyFindings(t *testing.T) {
+func TestReportOfStandbyAffectsFindingsOfPrimary(t *testing.T) {
 	t.Parallel()
 	settings := []string{"max_connections=20", "superuser_reserved_connections=12"}
 	primary := pgtest.StartDetached(t, 5432, settings...)
@@ -46,12 +45,13 @@ func TestStandbyFindings(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
 	ended := make(chan error)
 	go func() { ended <- beside.Observe(ctx, standby.DSN("postgres"), 100*time.Millisecond) }()
-	for len(beside.Report().Server.Indexes["postgres"].Used) == 0 && pace.Sleep(ctx, 50*time.Millisecond) {
-	}
+	pacetest.Eventually(t, "the standby reports a used index", func() bool {
+		return len(beside.Report().Server.Indexes["postgres"].Used) > 0
+	})
 	report := Peer{ID: "b", Known: true, Reporting: true, Report: beside.Report()}
 	stop()
 	if err := <-ended; err != nil || report.Server.Role != Standby || report.Server.Connections != 5 {
-		t.Fatalf("the standby is reported as %+v: %v", report.Server, err)
+		t.Fatalf("the standby is reported as %+v: %v; want a standby with 5 connections", report.Server, err)
 	}
 
 	db, err := findings.Connect(t.Context(), primary.DSN("postgres"))
@@ -106,13 +106,8 @@ func TestCrashRestartsStatistics(t *testing.T) {
 	if err := syscall.Kill(int(conn.PgConn().PID()), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	for {
+	pacetest.Eventually(t, "the statistics begin after the crash", func() bool {
 		s, usage, _, err := Read(ctx, dsn)
-		if err == nil && s.Started.Before(crashed) && usage.Since.After(crashed) {
-			return
-		}
-		if !pace.Sleep(ctx, 50*time.Millisecond) {
-			t.Fatalf("after a crash at %s, the statistics begin at %s: %v", crashed, usage.Since, err)
-		}
-	}
+		return err == nil && s.Started.Before(crashed) && usage.Since.After(crashed)
+	})
 }

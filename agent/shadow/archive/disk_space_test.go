@@ -6,9 +6,7 @@ import (
 	"testing"
 )
 
-// TestRoom holds that large files are neither begun nor gone on with while the disk has no room, and that the reason is
-// told.
-func TestRoom(t *testing.T) {
+func TestFullDiskStopsLargeFiles(t *testing.T) {
 	t.Parallel()
 	full := errors.New("full")
 	untilFull := func(ctx context.Context) error {
@@ -23,9 +21,9 @@ func TestRoom(t *testing.T) {
 		return full
 	}
 	if err := within(t.Context(), filling, untilFull); !errors.Is(err, full) {
-		t.Errorf("a disk that fills up: %v", err)
+		t.Errorf("a disk that fills up: %v; want %v", err, full)
 	}
 	if err := within(t.Context(), filling, func(context.Context) error { panic("begun") }); !errors.Is(err, full) {
-		t.Errorf("a full disk: %v", err)
+		t.Errorf("a full disk: %v; want %v", err, full)
 	}
 }

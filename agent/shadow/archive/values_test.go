@@ -11,8 +11,7 @@ import (
 	"testing"
 )
 
-// TestNoRoomForValues holds that large values are not copied any further once the disk has no room.
-func TestNoRoomForValues(t *testing.T) {
+func TestFullDiskStopsCollectionOfValues(t *testing.T) {
 	t.Parallel()
 	a := Open(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}, nil)
 	live := map[[sha256.Size]byte]bool{}
@@ -31,15 +30,14 @@ func TestNoRoomForValues(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if left, err := a.Values().collect(ctx, a.Values().List(), live, false); !errors.Is(err, context.Canceled) {
-		t.Errorf("%d files are kept: %v", len(left), err)
+		t.Errorf("%d files are kept: %v; want %v", len(left), err, context.Canceled)
 	}
 	if files, err := os.ReadDir(a.Dir); len(files) != 2 || err != nil {
-		t.Errorf("the folder has %v: %v", files, err)
+		t.Errorf("the folder has %v: %v; want 2", files, err)
 	}
 }
 
-// TestValueOnce holds that of a value that several files have a checkpoint keeps one, however large the files are.
-func TestValueOnce(t *testing.T) {
+func TestCollectionKeepsOneCopyOfEachValue(t *testing.T) {
 	t.Parallel()
 	a := Open(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}, nil)
 	v, value := a.Values(), bytes.Repeat([]byte("0123456789abcdef"), valuesSmall/16+1)
@@ -67,7 +65,7 @@ func TestValueOnce(t *testing.T) {
 	sum := write([]byte("other"), []byte("other"), value)
 	left, err := v.collect(t.Context(), v.List(), map[[sha256.Size]byte]bool{sum: true}, false)
 	if err != nil || len(left) != 1 {
-		t.Fatalf("%d files are kept: %v", len(left), err)
+		t.Fatalf("%d files are kept: %v; want 1", len(left), err)
 	}
 
 	for _, f := range v.List() {

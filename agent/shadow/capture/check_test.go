@@ -11,7 +11,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// finding holds that there is one which says what, with a remedy.
+// finding checks that there is one which says what, with a remedy.
 func finding(t *testing.T, found []Finding, what, remedy string) {
 	t.Helper()
 	for _, f := range found {
@@ -51,13 +51,12 @@ func level(found []Finding, what string) Level {
 	return ""
 }
 
-// TestCheckServer holds that settings without which no slot can be made are errors, with the command that mends them.
-func TestCheckServer(t *testing.T) {
+func TestCheckRejectsSettingsThatPreventSlots(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_level=replica", "max_replication_slots=0", "max_wal_senders=0", "max_connections=12")
 	found := check(t, pg.DSN("postgres", "postgres"))
 	if !blocking(found) {
-		t.Error("capture could begin")
+		t.Error("no finding blocks capture, want one")
 	}
 	for what, remedy := range map[string]string{
 		"wal_level is replica": "ALTER SYSTEM SET wal_level = 'logical'", "all 0 replication slots are in use": "ALTER SYSTEM SET max_replication_slots = 4",
@@ -65,7 +64,7 @@ func TestCheckServer(t *testing.T) {
 	} {
 		finding(t, found, what, remedy)
 		if level(found, what) != Error {
-			t.Errorf("%q is no error", what)
+			t.Errorf("finding %q is not an error, want one", what)
 		}
 	}
 	finding(t, found, "max_slot_wal_keep_size", "ALTER SYSTEM SET max_slot_wal_keep_size")
@@ -73,24 +72,23 @@ func TestCheckServer(t *testing.T) {
 	finding(t, found, "pg_stat_statements", "CREATE EXTENSION pg_stat_statements")
 }
 
-// TestCheckSlots holds that a server whose slots are all taken is refused, unless one of them is ours.
-func TestCheckSlots(t *testing.T) {
+func TestCheckNeedsFreeOrOwnSlot(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "max_replication_slots=1", "max_slot_wal_keep_size=1GB")
 	pg.Exec(t, "postgres", "CREATE EXTENSION pg_stat_statements")
 	dsn := pg.DSN("postgres", "postgres")
 	if found := check(t, dsn); len(found) > 0 {
-		t.Errorf("a server that lacks nothing: %q", found)
+		t.Errorf("a server that lacks nothing: %q; want none", found)
 	}
 	pg.Exec(t, "postgres", "SELECT pg_create_physical_replication_slot('other')")
 	found := check(t, dsn)
 	finding(t, found, "all 1 replication slots are in use", "ALTER SYSTEM SET max_replication_slots = 5")
 	if !blocking(found) {
-		t.Error("capture could begin")
+		t.Error("no finding blocks capture, want one")
 	}
 	pg.Exec(t, "postgres", "SELECT pg_drop_replication_slot('other'); SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
 	if found := check(t, dsn); len(found) > 0 {
-		t.Errorf("with our own slot: %q", found)
+		t.Errorf("with our own slot: %q; want none", found)
 	}
 }
 
@@ -117,8 +115,7 @@ func standby(t *testing.T, pg *pgtest.Server, name string) {
 	}
 }
 
-// TestCheckHarm holds that commits which would wait for the agent, and releases that lose changes, are told.
-func TestCheckHarm(t *testing.T) {
+func TestCheckReportsWaitingCommitsAndFaultyReleases(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "synchronous_commit=local")
 	said := func(names string, want Level, what string) {
@@ -146,19 +143,18 @@ func TestCheckHarm(t *testing.T) {
 	said("foreshadow", Warning, "makes commits wait for the agent alone") // an agent that runs has its slot
 	for setting, want := range map[string]string{"pgoutput, test_decoding": "pgoutput|test_decoding", `wal2json , "pgoutput"`: "wal2json|pgoutput", "": ""} {
 		if got := strings.Join(splitList(setting), "|"); got != want {
-			t.Errorf("plugins in %q: %s", setting, got)
+			t.Errorf("plugins in %q: %s; want %v", setting, got, want)
 		}
 	}
 
 	for version, want := range map[int64]bool{140017: true, 150013: false, 160008: true, 170005: false, 180000: false} {
 		if keepsStaleCatalog(version) != want {
-			t.Errorf("release %d: %v", version, !want)
+			t.Errorf("keepsStaleCatalog(%d) = %v, want %v", version, !want, want)
 		}
 	}
 }
 
-// TestCheckRole holds what is said of a role that may not replicate, does not own its tables or may not read them.
-func TestCheckRole(t *testing.T) {
+func TestCheckReportsMissingPrivileges(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE plain LOGIN; CREATE TABLE hidden (id int PRIMARY KEY); CREATE TABLE "Shown" (id int PRIMARY KEY); GRANT SELECT ON "Shown" TO plain;
@@ -191,8 +187,7 @@ func TestCheckRole(t *testing.T) {
 	}
 }
 
-// TestCheckTables holds what is said of tables that cannot be followed, wholly or in part, and of a publication that would harm them.
-func TestCheckTables(t *testing.T) {
+func TestCheckReportsUncapturableTables(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE bare (a int); CREATE TABLE keyed (id int PRIMARY KEY); CREATE TABLE whole (a int); ALTER TABLE whole REPLICA IDENTITY FULL;
@@ -215,12 +210,11 @@ func TestCheckTables(t *testing.T) {
 		}
 	}
 	if _, err := source(t, "host=/nonexistent user=nobody password=secret").Check(t.Context()); err == nil || strings.Contains(err.Error(), "secret") {
-		t.Errorf("an unreachable server: %v", err)
+		t.Errorf("an unreachable server: %v; want an error without the password", err)
 	}
 }
 
-// TestCheckSlot holds what is said of a slot and a publication of our names that are there already, and of what could end the slot.
-func TestCheckSlot(t *testing.T) {
+func TestCheckReportsExistingSlotAndPublication(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_sender_timeout=2s", "max_slot_wal_keep_size=1MB", "min_wal_size=32MB", "max_wal_size=32MB")
 	pg.CreateDatabase(t, "other")

@@ -10,9 +10,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestClock holds that times which history is read by are those of the primary's clock, whatever the agent's says. That
-// stands in the year 2000 here.
-func TestClock(t *testing.T) {
+// The agent's clock shows the year 2000 here.
+func TestTimesComeFromClockOfPrimary(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE t (id int PRIMARY KEY)")
@@ -59,7 +58,7 @@ func TestClock(t *testing.T) {
 		}
 		for name, at := range times {
 			if at.Before(began) {
-				t.Errorf("%s: %s", name, at)
+				t.Errorf("%s: %s; want %s or later", name, at, began)
 			}
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 const (
@@ -39,8 +40,7 @@ func shown(rel *change.Relation, row []change.Value) string {
 	return strings.Join(out, " ")
 }
 
-// TestRenamedBeforeCopy holds that a copy in an exported snapshot has the rows of its own table and columns, whatever has which name by now.
-func TestRenamedBeforeCopy(t *testing.T) {
+func TestCopyReadsItsOwnTableAfterRenames(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	s := source(t, pg.DSN("postgres", "postgres"))
@@ -84,8 +84,8 @@ func TestRenamedBeforeCopy(t *testing.T) {
 	}
 }
 
-// TestRenamedWhileRead holds that what was read is not taken for the table's when its schema, which no lock holds, was renamed meanwhile.
-func TestRenamedWhileRead(t *testing.T) {
+// No lock prevents renaming a schema.
+func TestReadIsRejectedAfterSchemaRename(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", twoSchemas)
@@ -108,33 +108,32 @@ func TestRenamedWhileRead(t *testing.T) {
 	}}
 
 	if err := r.Read(t.Context(), r.Whole, rows); err != nil && !errors.Is(err, ErrRetry) || swap != "" {
-		t.Errorf("the schema was renamed: %v", err)
+		t.Errorf("the schema was renamed: %v; want ErrRetry or success after the rename", err)
 	}
 	if err = r.Read(t.Context(), r.Whole, rows); errors.Is(err, ErrRetry) {
 		err = r.Read(t.Context(), r.Whole, rows)
 	}
 	if err != nil || got != ownRow {
-		t.Errorf("read again: %q, %v", got, err)
+		t.Errorf("read again: %q, %v; want %v", got, err, ownRow)
 	}
 
 	err = s.InSnapshot(t.Context(), []uint32{oid}, time.Minute, func(ctx context.Context, l *TableSnapshot) error {
 		if err := l.ReadTable(ctx, &l.Tables[0], rows.Each); err != nil || got != ownRow {
-			t.Errorf("looked at: %q, %v", got, err)
+			t.Errorf("looked at: %q, %v; want %v", got, err, ownRow)
 		}
 		pg.Exec(t, "postgres", "ALTER SCHEMA live RENAME TO next; ALTER SCHEMA old RENAME TO live")
 		pg.Exec(t, "postgres", "CREATE SCHEMA old; CREATE TABLE old.t (LIKE live.t)")
 		if err := l.ReadTable(ctx, &l.Tables[0], rows.Each); !errors.Is(err, yield.ErrWaitedFor) {
-			t.Errorf("looked at after the schema was renamed: %v", err)
+			t.Errorf("looked at after the schema was renamed: %v; want %v", err, yield.ErrWaitedFor)
 		}
 		return l.Rows(ctx, "SELECT count(*) FROM "+l.Tables[0].SQLName(), func([][]byte) error { return nil })
 	})
 	if !errors.Is(err, yield.ErrWaitedFor) {
-		t.Errorf("counted after the schema was renamed: %v", err)
+		t.Errorf("counted after the schema was renamed: %v; want %v", err, yield.ErrWaitedFor)
 	}
 }
 
-// TestRowEstimates holds that a table is read whatever PostgreSQL believes its number of rows to be.
-func TestRowEstimates(t *testing.T) {
+func TestCopyAcceptsAnyRowEstimate(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE t (id int); INSERT INTO t VALUES (1)")
@@ -156,8 +155,7 @@ func TestRowEstimates(t *testing.T) {
 	}
 }
 
-// TestGeneratedExpressions holds that an expression counts as the same wherever its parts stand in its text.
-func TestGeneratedExpressions(t *testing.T) {
+func TestGeneratedExpressionsIgnoreTextLocations(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE t (a int, b int, x int GENERATED ALWAYS AS (a + abs(b)) STORED, y int GENERATED ALWAYS AS (a  +  abs(b)) STORED,
@@ -167,21 +165,20 @@ func TestGeneratedExpressions(t *testing.T) {
 		t.Fatal(err)
 	}
 	if g := cat.Tables[0].Relation.Generated; len(g) != 3 || g[0].Expression != g[1].Expression || g[0].Expression == g[2].Expression {
-		t.Errorf("%+v", g)
+		t.Errorf("generated columns = %+v, want three, of which only the first two are equal", g)
 	}
 }
 
-// TestUnguarded holds that no copy goes on when nobody can see whether it blocks the application.
-func TestUnguarded(t *testing.T) {
+func TestCopyStopsWithoutLockWatcher(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 10); CREATE ROLE agent LOGIN IN ROLE pg_read_all_data")
 	s := source(t, pg.DSN("agent", "postgres"))
 	oid := first(t, s)
 	s.Close(t.Context())
-	for pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE usename = 'agent'")[0][0] != "0" {
-		time.Sleep(10 * time.Millisecond) // or the closed session would count
-	}
+	pacetest.Eventually(t, "the closed session has ended", func() bool {
+		return len(pg.Query(t, "postgres", "SELECT FROM pg_stat_activity WHERE usename = 'agent'")) == 0
+	})
 
 	pg.Exec(t, "postgres", "ALTER ROLE agent CONNECTION LIMIT 1")
 	r, err := s.Open(t.Context(), oid, nil, FirstWait)

@@ -7,8 +7,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestFrozenAgent holds that a copy's lock would end with an agent that does nothing any more, but not while others read.
-func TestFrozenAgent(t *testing.T) {
+func TestLockOfFrozenAgentTimesOut(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE t (id int PRIMARY KEY)")
@@ -21,7 +20,7 @@ func TestFrozenAgent(t *testing.T) {
 
 	var limit string
 	if err := r.leader.QueryRow(t.Context(), "SHOW idle_in_transaction_session_timeout").Scan(&limit); err != nil || limit != "1min" {
-		t.Errorf("the session may be idle for %s: %v", limit, err)
+		t.Errorf("the session may be idle for %s: %v; want 1min", limit, err)
 	}
 	used := func() string {
 		return pg.Query(t, "postgres", "SELECT max(state_change)::text FROM pg_stat_activity WHERE application_name LIKE 'foreshadow copy %'")[0][0]

@@ -12,8 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// TestMessages holds that pgx gets every message whole and in order, however the bytes come, and that the large ones are read apart.
-func TestMessages(t *testing.T) {
+func TestMessagesArriveWholeAndInOrder(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	sizes := []int{largeMessage, 0, 10, largeMessage - 5, 3 << 20, 2 << 20, 1}
@@ -45,11 +44,11 @@ func TestMessages(t *testing.T) {
 					t.Fatalf("message %d of %d bytes came as %T of %d", i, size, m, len(all.payload(d.Data)))
 				}
 				if apart := len(d.Data) < size; apart != (size+4 > largeMessage) {
-					t.Errorf("a message of %d bytes was read apart: %t", size, apart)
+					t.Errorf("a message of %d bytes was read apart: %t; want %t", size, apart, !apart)
 				}
 			}
 			if _, err := f.Receive(); !errors.Is(err, io.ErrUnexpectedEOF) {
-				t.Errorf("at the end: %v", err)
+				t.Errorf("at the end: %v; want %v", err, io.ErrUnexpectedEOF)
 			}
 		})
 	}

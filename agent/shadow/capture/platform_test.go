@@ -8,9 +8,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestPlaces holds what is said on servers with the roles of managed services: each remedy is one that the service
-// allows, and what is SQL among them works for its administrator.
-func TestPlaces(t *testing.T) {
+func TestRemediesSuitManagedServices(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_level=replica")
 	pg.Exec(t, "postgres", "CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret ENABLE ROW LEVEL SECURITY")
@@ -53,9 +51,8 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-// TestClusterManagers checks that settings and slots are changed where the manager does not overwrite them.
-// TestPatroni of agent/e2e runs the commands for Patroni.
-func TestClusterManagers(t *testing.T) {
+// The Patroni test in agent/e2e runs these commands.
+func TestRemediesSuitClusterManagers(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_level=replica")
 	dsn := pg.DSN("postgres", "postgres")
@@ -77,12 +74,11 @@ func TestClusterManagers(t *testing.T) {
 	finding(t, found, "pg_stat_statements is not installed", "set pg_stat_statements.max")
 }
 
-// TestUnverified holds that a proxy on this host needs no certificate.
-func TestUnverified(t *testing.T) {
+func TestLocalProxyNeedsNoCertificate(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]bool{"127.0.0.1": false, "10.1.2.3": true} {
 		if got := unverified(at{&net.TCPAddr{IP: net.ParseIP(address)}}, nil); got != want {
-			t.Errorf("%s without TLS: %t", address, got)
+			t.Errorf("%s without TLS: %t; want %v", address, got, want)
 		}
 	}
 }

@@ -34,15 +34,14 @@ func prepare(t *testing.T, pg *pgtest.Server, role, db string, p Preparation) (r
 const password = "SCRAM-SHA-256$4096:IoB/Y1o0nwJNZoolZqE+9w==$hhPxEpmjv0bOGZJJ0nkPU4mSfjHGEqPBRnBACFY55TM=" +
 	":qgp0GH2ZIg9xIk2J5Xmqr15HQLWmC4CR2q2JX7gPhK4="
 
-// TestPrepare holds that a superuser's run leaves nothing to do for a second one, and nothing that prevents capture.
-func TestPrepare(t *testing.T) {
+func TestPreparationIsCompleteAndIdempotent(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE "the shop"; CREATE TABLE mine (id int PRIMARY KEY); CREATE TABLE sold (id int PRIMARY KEY);
 		ALTER TABLE sold OWNER TO "the shop"`)
 	steps, refused := prepare(t, pg, "postgres", "postgres", Preparation{Verifier: password, Owners: true})
 	if len(refused) > 0 || len(steps) < 8 {
-		t.Errorf("of %q these were refused: %q", steps, refused)
+		t.Errorf("of %q these were refused: %q; want at least 8 steps and none refused", steps, refused)
 	}
 	for _, s := range steps {
 		if strings.Contains(s.Shown, "SCRAM") || strings.Contains(s.Shown, "GRANT postgres TO") {
@@ -55,7 +54,7 @@ func TestPrepare(t *testing.T) {
 		t.Errorf("for a new table of the superuser's a run does %q", later)
 	}
 	if again, _ := prepare(t, pg, "postgres", "postgres", Preparation{Verifier: password, Owners: true}); len(again) > 0 {
-		t.Errorf("a second run would do %q", again)
+		t.Errorf("a second run would do %q, want none", again)
 	}
 
 	for _, f := range check(t, pg.DSN(Role, "postgres")) {
@@ -64,13 +63,12 @@ func TestPrepare(t *testing.T) {
 		}
 	}
 	if got := pg.Query(t, "postgres", "SELECT rolpassword FROM pg_authid WHERE rolname = 'foreshadow'"); got[0][0] != password {
-		t.Errorf("the password is %s", got[0][0])
+		t.Errorf("the password is %s, want %v", got[0][0], password)
 	}
 }
 
-// TestPrepareManaged does the same as the administrator of a managed service, who is no superuser. What only the
-// service adds to PostgreSQL is done by a superuser here: event triggers, and replication by members of rds_replication.
-func TestPrepareManaged(t *testing.T) {
+// A superuser imitates what the service adds: event triggers, and replication by members of rds_replication.
+func TestPreparationWorksWithoutSuperuser(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE rds_superuser; CREATE ROLE rds_replication; CREATE ROLE master LOGIN CREATEROLE;
@@ -81,7 +79,7 @@ func TestPrepareManaged(t *testing.T) {
 		ALTER TABLE kept OWNER TO master; ALTER TABLE sold OWNER TO shop`)
 	_, refused := prepare(t, pg, "master", "shop", Preparation{Verifier: password, Owners: true})
 	if len(refused) != 2 || !strings.Contains(refused[0].SQL, "EXTENSION") || !strings.Contains(refused[1].SQL, "EVENT TRIGGER") {
-		t.Fatalf("refused: %q", refused)
+		t.Fatalf("refused: %q; want the extension and the event trigger", refused)
 	}
 
 	functions, triggers, _ := strings.Cut(refused[1].SQL, "DROP EVENT TRIGGER")
@@ -106,6 +104,6 @@ func TestPrepareManaged(t *testing.T) {
 			" DROP CONSTRAINT "+table+"_pkey; UPDATE "+table+" SET n = 1; RESET ROLE")
 	}
 	if left := pg.Query(t, "shop", "SELECT tablename FROM pg_publication_tables WHERE pubname = 'foreshadow'"); len(left) > 0 {
-		t.Errorf("still published: %q", left)
+		t.Errorf("still published: %q; want none", left)
 	}
 }

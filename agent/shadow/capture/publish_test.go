@@ -16,7 +16,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// identities are tables of every kind of replica identity: whether their updates can be followed, and what a name without a row here needs to exist.
+// identities are tables of every kind of replica identity: whether their updates can be followed, and what a name
+// without a row here needs to exist.
 var identities = []struct {
 	name     string
 	since    int // major version
@@ -50,9 +51,7 @@ func always(int) bool         { return true }
 func never(int) bool          { return false }
 func before18(major int) bool { return major < 18 }
 
-// TestPublishable holds that a published table can be written as before whatever its replica identity is, and that all its changes are published where they
-// can be: by the agent, and by the script for sites where it may not, on its own and where an older one has put tables into the wrong place.
-func TestPublishable(t *testing.T) {
+func TestPublishedTablesStayWritableWithAnyIdentity(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	script, err := os.ReadFile("../../../deploy/sql/publication.sql")
@@ -74,7 +73,7 @@ func TestPublishable(t *testing.T) {
 				t.Fatal(err)
 			}
 			if p, err := s.Publish(t.Context(), pointers(cat.Tables)); err != nil || len(p.Refused) > 0 {
-				t.Errorf("publish: %v, refused: %v", err, p.Refused)
+				t.Errorf("publish: %v, refused: %v; want none", err, p.Refused)
 			}
 		},
 		"script": func(db string) { gexec(t, pg.Conn(t, db), string(script)) },
@@ -122,8 +121,7 @@ func TestPublishable(t *testing.T) {
 	}
 }
 
-// TestPublishedPartition holds that a partition can lose its identity where its partitioned table is published, which stays so.
-func TestPublishedPartition(t *testing.T) {
+func TestPartitionOfPublishedTableCanLoseIdentity(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	c := pg.Conn(t, "postgres")
@@ -132,17 +130,16 @@ func TestPublishedPartition(t *testing.T) {
 	gexec(t, c, deployed.Publication)
 	run(t, c, deployed.PublicationTrigger)
 	run(t, c, "ALTER TABLE p1 REPLICA IDENTITY NOTHING; UPDATE p SET v = 2")
-	if got := pg.Query(t, "postgres", "SELECT string_agg(pubname || ' ' || tablename, ', ' ORDER BY tablename) FROM pg_publication_tables")[0][0]; got != "foreshadow p1, foreshadow p2" {
-		t.Errorf("published: %s", got)
+	if got, want := pg.Query(t, "postgres", "SELECT string_agg(pubname || ' ' || tablename, ', ' ORDER BY tablename) FROM pg_publication_tables")[0][0], "foreshadow p1, foreshadow p2"; got != want {
+		t.Errorf("published: %s; want %q", got, want)
 	}
 	run(t, c, "ALTER TABLE p DROP CONSTRAINT p_pkey; UPDATE p SET v = 3")
 	if got := pg.Query(t, "postgres", "SELECT string_agg(DISTINCT relreplident::text, '') FROM pg_class WHERE relname ~ '^p.$'")[0][0]; got != "d" {
-		t.Errorf("partitions have the identities %q", got)
+		t.Errorf("partitions have the identities %q, want d", got)
 	}
 }
 
-// TestPublishLocked holds that a table which somebody keeps locked holds up no other one, and is put where it belongs soon afterwards, as is one that lost its identity.
-func TestPublishLocked(t *testing.T) {
+func TestLockedTableDelaysPublishingOfNoOther(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE locked (id int PRIMARY KEY); CREATE TABLE lost (id int PRIMARY KEY)")
@@ -189,22 +186,22 @@ func TestPublishLocked(t *testing.T) {
 	})
 
 	if !errors.Is(err, context.Canceled) || seen != 3 {
-		t.Errorf("%d looks: %v", seen, err)
+		t.Errorf("Watch ended after %d polls with %v, want 3 and a cancellation", seen, err)
 	}
 	if got := pg.Query(t, "postgres", "SELECT pubname FROM pg_publication_tables WHERE tablename = 'lost'")[0][0]; got != "foreshadow_inserts" {
 		t.Errorf("the table that lost its identity is in %s", got)
 	}
 }
 
-// TestPublishTogether holds that many tables are published in few transactions, which other logical slots pay for.
-func TestPublishTogether(t *testing.T) {
+// Each transaction costs the other logical slots.
+func TestManyTablesArePublishedInFewTransactions(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "DO $$ BEGIN FOR i IN 1..120 LOOP EXECUTE 'CREATE TABLE t' || i || ' (id int PRIMARY KEY)'; END LOOP; END $$")
 	together := func(who string) {
 		t.Helper()
 		if got := pg.Query(t, "postgres", "SELECT count(*), count(DISTINCT xmin::text) FROM pg_publication_rel")[0]; got[0] != "120" || got[1] != "3" {
-			t.Errorf("%s: %s tables are published in %s transactions", who, got[0], got[1])
+			t.Errorf("%s: %s tables are published in %s transactions; want 120 in 3", who, got[0], got[1])
 		}
 	}
 	s := source(t, pg.DSN("postgres", "postgres"))

@@ -11,8 +11,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// BenchmarkReceive measures the processor time that a pgbench load of small transactions costs until it is decoded, but not stored: the walsender's, which
-// also pays for waking its reader, and this process's.
+// BenchmarkReceive measures the processor time that a pgbench load of small transactions costs until it is decoded, but
+// not stored: the walsender's, which also pays for waking its reader, and this process's.
 func BenchmarkReceive(b *testing.B) {
 	const transactions = 50_000
 	for b.Loop() {

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -10,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // remedyCase provokes a finding. Its remedy, run in psql as printed, must remove the finding.
@@ -69,8 +70,7 @@ var remedyCases = []remedyCase{
 		"CREATE TABLE derived (a int NOT NULL UNIQUE, b int GENERATED ALWAYS AS (a + 1) STORED PRIMARY KEY)"}},
 }
 
-// TestRemedies runs the remedy of every finding of a self-managed server.
-func TestRemedies(t *testing.T) {
+func TestRemediesResolveTheirFindings(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.StartDetached(t, 5432, "synchronous_commit=local")
 	mustRun(t, pg, "CREATE ROLE agent LOGIN IN ROLE pg_monitor")
@@ -104,8 +104,7 @@ func TestRemedies(t *testing.T) {
 	}
 }
 
-// TestStaleSlot checks that the slot on a former primary is reported with a remedy that drops it.
-func TestStaleSlot(t *testing.T) {
+func TestSlotOnFormerPrimaryIsReportedWithRemedy(t *testing.T) {
 	t.Parallel()
 	old := pgtest.StartDetached(t, 5432)
 	next := old.Follow(t, 5433, "next")
@@ -132,7 +131,7 @@ func TestStaleSlot(t *testing.T) {
 func TestEveryRemedyIsRun(t *testing.T) {
 	t.Parallel()
 	covered := []string{
-		"has not advanced since", // TestStaleSlot
+		"has not advanced since", // TestSlotOnFormerPrimaryIsReportedWithRemedy
 		"Patroni runs this",      // TestPatroni of agent/e2e
 		"only if it is not",      // the remedy of "is in use for plugin", whose text is that of an error
 	}
@@ -207,20 +206,17 @@ func restart(t *testing.T, pg *pgtest.Detached) {
 }
 
 // awaitFinding waits until a finding is present or absent, because a reload of the configuration is asynchronous.
-func awaitFinding(t *testing.T, dsn, what string, present bool) Finding {
+func awaitFinding(t *testing.T, dsn, what string, present bool) (finding Finding) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	pacetest.Eventually(t, fmt.Sprintf("the presence of finding %q is %t", what, present), func() bool {
 		s := source(t, dsn)
 		found, err := s.Check(t.Context())
 		s.Close(t.Context())
 		i := slices.IndexFunc(found, func(f Finding) bool { return strings.Contains(f.What, what) })
-		switch {
-		case err == nil && present && i >= 0:
-			return found[i]
-		case err == nil && !present && i < 0:
-			return Finding{}
-		case time.Now().After(deadline):
-			t.Fatalf("%q should be present: %t; error: %v; findings: %q", what, present, err, found)
+		if present && i >= 0 {
+			finding = found[i]
 		}
-	}
+		return err == nil && present == (i >= 0)
+	})
+	return finding
 }

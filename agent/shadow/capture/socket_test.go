@@ -35,8 +35,7 @@ func sockets(t *testing.T) (ours *socket, theirs net.Conn) {
 	return c.(*socket), theirs
 }
 
-// TestNobodyWaitsForTheSocket holds that the runtime does not wait for the stream's connection, as it does for the other end here.
-func TestNobodyWaitsForTheSocket(t *testing.T) {
+func TestRuntimeDoesNotPollStreamSocket(t *testing.T) {
 	t.Parallel()
 	ours, theirs := sockets(t)
 	raw, err := theirs.(*net.UnixConn).SyscallConn()
@@ -74,9 +73,7 @@ func waitedFor(t *testing.T, fd uintptr) bool {
 	return false
 }
 
-// TestSocketEnds holds that what the other side has sent before it closed is read, and that a read that waits ends with the connection's deadline and when it
-// is closed.
-func TestSocketEnds(t *testing.T) {
+func TestSocketReadEndsOnCloseAndDeadline(t *testing.T) {
 	t.Parallel()
 	t.Run("there", func(t *testing.T) {
 		t.Parallel()
@@ -86,7 +83,7 @@ func TestSocketEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		if b, err := io.ReadAll(ours); err != nil || string(b) != "last words" {
-			t.Errorf("read %q: %v", b, err)
+			t.Errorf("read %q: %v; want last words", b, err)
 		}
 	})
 
@@ -109,7 +106,7 @@ func TestSocketEnds(t *testing.T) {
 				t.Fatal(err)
 			}
 			if err := <-read; err == nil || errors.Is(err, os.ErrDeadlineExceeded) != (name == "deadline") {
-				t.Errorf("the read ended with: %v", err)
+				t.Errorf("the read ended with: %v; want an error that matches the cause", err)
 			}
 		})
 	}

@@ -12,7 +12,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// block wraps messages as the primary streams them before the commit: each is a sub-transaction's number and a message without it.
+// block wraps messages as the primary streams them before the commit: each is a sub-transaction's number and a message
+// without it.
 type sent struct {
 	sub uint32
 	m   []byte
@@ -71,8 +72,7 @@ func decoding(t testing.TB, out *[]string) *streamed {
 	return &streamed{d: d, spool: sp}
 }
 
-// TestStreamedTransactions holds that interleaved transactions come out whole, at their commits, without what was rolled back.
-func TestStreamedTransactions(t *testing.T) {
+func TestInterleavedTransactionsArriveWholeAtCommit(t *testing.T) {
 	t.Parallel()
 	var got []string
 	s := decoding(t, &got)
@@ -91,23 +91,23 @@ func TestStreamedTransactions(t *testing.T) {
 	add(aborted(40, 41), committed(40, 300))
 	for i, m := range messages {
 		if taken, err := s.message(t.Context(), m); err != nil || !taken {
-			t.Fatalf("message %d: %v %v", i, taken, err)
+			t.Fatalf("message %d: taken = %v, %v; want true", i, taken, err)
 		}
 	}
 
 	want := []string{"0/64 insert 2|two", "0/64 insert 7|seven", "0/C8 insert 1|one", "0/C8 insert 8|" + strings.Repeat("x", 300_000), "0/134 idle"}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
-		t.Errorf("%.300q", got)
+		t.Errorf("transactions = %.300q, want %.300q", got, want)
 	}
 	if left, err := os.ReadDir(s.spool.dir); err != nil || len(left) != 0 {
-		t.Errorf("%d transactions are left in the spool: %v", len(left), err)
+		t.Errorf("%d transactions are left in the spool: %v; want none", len(left), err)
 	}
 	if _, err := s.message(t.Context(), committed(77, 300)); err == nil {
 		t.Error("a commit without changes was taken")
 	}
 }
 
-// FuzzMessages holds that no bytes make the decoder panic or take memory without bound.
+// FuzzMessages checks that no bytes make the decoder panic or take memory without bound.
 func FuzzMessages(f *testing.F) {
 	for _, m := range [][]byte{shape(), inserted("1", "x"), committed(1, 2), aborted(1, 2), block(1)[0], []byte("B12345678123456781234"), []byte("C0123456781234567812345678"), []byte("T\x00\x00\x00\x01\x01\x00\x00\x00\x07")} {
 		f.Add(m, m)
@@ -124,8 +124,7 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// TestPartsBoundFiles holds that a transaction's large values do not wait for its end in any number.
-func TestPartsBoundFiles(t *testing.T) {
+func TestPartsLimitSpooledLargeValues(t *testing.T) {
 	t.Parallel()
 	var got []string
 	s := decoding(t, &got)
@@ -144,6 +143,6 @@ func TestPartsBoundFiles(t *testing.T) {
 		}
 	}
 	if len(got) != 2 {
-		t.Errorf("%d changes are passed on", len(got))
+		t.Errorf("%d changes are passed on, want 2", len(got))
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestStalledStore holds that the primary goes on hearing from an agent whose store takes longer than wal_sender_timeout for one transaction. Meanwhile
-// a second agent is told that the slot is in use, also where it wants the slot to be another one on standbys, for which the primary would let it wait.
-func TestStalledStore(t *testing.T) {
+// The store takes longer than wal_sender_timeout. Meanwhile, a second agent must get an error instead of waiting for
+// the slot.
+func TestStreamOutlivesStalledStore(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_sender_timeout=3s")
 	pg.Exec(t, "postgres", "CREATE TABLE t (id int PRIMARY KEY)")
@@ -56,19 +56,19 @@ func TestStalledStore(t *testing.T) {
 				err = second.Stream(ctx, Stored{Commit: snap.LSN - 1, End: snap.LSN}, nil)
 			}
 			if pg := (*pgconn.PgError)(nil); !errors.As(err, &pg) || pg.Code != "55006" {
-				t.Errorf("the second agent is told: %v", err)
+				t.Errorf("error of the second agent = %v, want SQLSTATE 55006", err)
 			}
 		}
 		<-time.After(5 * time.Second) // the store is busy
 		return nil
 	})
 	if !errors.Is(err, enough) || got != 2 {
-		t.Errorf("%d transactions came, then: %v", got, err)
+		t.Errorf("%d transactions came, then: %v; want 2", got, err)
 	}
 }
 
-// TestManySmallTransactions holds that the stream keeps up with an application over TCP, where Debian's PostgreSQL encrypts each message by itself.
-func TestManySmallTransactions(t *testing.T) {
+// With TLS, the server encrypts each message separately.
+func TestStreamKeepsUpWithSmallTransactionsOverTCP(t *testing.T) {
 	t.Parallel()
 	dir := pgtest.Dir(t)
 	control, err := postgres.NewControl("", dir, "")

@@ -9,10 +9,9 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestTimersMayBeLate holds that the process's threads have inherited the setting, but not a server that it starts.
-func TestTimersMayBeLate(t *testing.T) {
+func TestTimerSlackAppliesToThreadsButNotServers(t *testing.T) {
 	if slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil || slack != 1_000_000 {
-		t.Errorf("a thread's timers may be %d ns late, %v", slack, err)
+		t.Errorf("a thread's timers may be %d ns late, %v; want 1000000", slack, err)
 	}
 
 	// Reading the slack of another process needs a capability, so the server reads its own.

@@ -5,18 +5,16 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
+	deployed "foreshadow/deploy/sql"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"foreshadow/agent/postgres/pgtest"
-	deployed "foreshadow/deploy/sql"
 )
 
-// TestPublicationTrigger holds that statements succeed and fail in a database whose tables are published as they do in one without a publication, also in the
-// transaction that takes a table's identity away. Each script begins with what there is before.
-func TestPublicationTrigger(t *testing.T) {
+func TestTriggerKeepsOutcomesOfStatements(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	text, err := os.ReadFile("testdata/migrations.sql")
@@ -62,8 +60,7 @@ func TestPublicationTrigger(t *testing.T) {
 	}
 }
 
-// TestPublicationTriggerAlone holds that a schema change takes no other table out of the publications, and locks none, whatever is said beside it.
-func TestPublicationTriggerAlone(t *testing.T) {
+func TestTriggerLeavesOtherTablesAlone(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE PUBLICATION foreshadow FOR TABLE a, b; CREATE PUBLICATION foreshadow_inserts")
@@ -77,8 +74,7 @@ func TestPublicationTriggerAlone(t *testing.T) {
 	}
 }
 
-// TestPublicationTriggerMeanwhile holds that SET UNLOGGED succeeds on a table that is being published when it begins.
-func TestPublicationTriggerMeanwhile(t *testing.T) {
+func TestSetUnloggedSucceedsWhileTableIsPublished(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE PUBLICATION foreshadow")
@@ -90,17 +86,16 @@ func TestPublicationTriggerMeanwhile(t *testing.T) {
 		_, err := c.Exec(t.Context(), "ALTER TABLE a SET UNLOGGED")
 		done <- err
 	}()
-	for pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_locks WHERE NOT granted")[0][0] == "0" && len(done) == 0 {
-		time.Sleep(10 * time.Millisecond)
-	}
+	pacetest.Eventually(t, "the statement waits or ends", func() bool {
+		return len(pg.Query(t, "postgres", "SELECT FROM pg_locks WHERE NOT granted")) > 0 || len(done) > 0
+	})
 	run(t, agent, "COMMIT")
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
 }
 
-// TestPublicationTriggerOwn holds that tables leave the agent's publications alone, whatever these are called and whoever the agent is, and keep the identity that they were given.
-func TestPublicationTriggerOwn(t *testing.T) {
+func TestTriggerChangesOnlyPublicationsOfAgent(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE ROLE agent LOGIN REPLICATION; GRANT CREATE ON DATABASE postgres TO agent; GRANT CREATE ON SCHEMA public TO agent; SET ROLE agent;
@@ -130,8 +125,8 @@ func TestPublicationTriggerOwn(t *testing.T) {
 	}
 }
 
-// TestPublicationTriggerTogether holds that migrations which take away keys at the same time do not wait for each other, since each could have what the other needs next.
-func TestPublicationTriggerTogether(t *testing.T) {
+// They could deadlock otherwise.
+func TestConcurrentMigrationsDoNotWaitInTrigger(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "deadlock_timeout=10s")
 	pg.Exec(t, "postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int PRIMARY KEY); INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)")
@@ -157,13 +152,11 @@ func TestPublicationTriggerTogether(t *testing.T) {
 	}
 	run(t, first, "UPDATE b SET id = 3; COMMIT")
 	if got := <-done; got != "success" {
-		t.Errorf("SET UNLOGGED while another migration ends: %s", got)
+		t.Errorf("SET UNLOGGED while another migration ends: %s; want success", got)
 	}
 }
 
-// TestPublicationTriggerReleases holds that agents of two releases do not go on replacing each other's event triggers: those of the one that
-// started last stay.
-func TestPublicationTriggerReleases(t *testing.T) {
+func TestTriggersOfLastStartedAgentStay(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	publish := func(s *Source) string {

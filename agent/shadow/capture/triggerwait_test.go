@@ -9,9 +9,7 @@ import (
 	deployed "foreshadow/deploy/sql"
 )
 
-// TestPublicationTriggerWaitsOnce holds that a script of many tables waits no longer than one of a single table while another
-// transaction has altered the publication.
-func TestPublicationTriggerWaitsOnce(t *testing.T) {
+func TestTriggerWaitsOnceForManyTables(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	if pg.Version() < 15 {
@@ -28,6 +26,6 @@ func TestPublicationTriggerWaitsOnce(t *testing.T) {
 	began := time.Now()
 	_, err := pg.Conn(t, "postgres").PgConn().Exec(t.Context(), script).ReadAll()
 	if took := time.Since(began); err == nil || took > 5*time.Second { // each table waited for 0.8 s
-		t.Errorf("the script took %s and ended with error %v", took, err)
+		t.Errorf("the script took %s and ended with error %v, want an error within 5s", took, err)
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestTuples holds that a copy comes out the same however it is cut into pieces.
-func TestTuples(t *testing.T) {
+func TestCopyDataCanBeSplitAnywhere(t *testing.T) {
 	t.Parallel()
 	b := append([]byte(nil), signature...)
 	b = append(b, 0, 0, 0, 0, 0, 0, 0, 3, 'e', 'x', 't')

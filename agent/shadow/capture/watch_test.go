@@ -6,8 +6,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestFingerprint holds that temporary tables, which applications make all the time, do not have the catalog read.
-func TestFingerprint(t *testing.T) {
+func TestFingerprintIgnoresTemporaryTables(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	s := source(t, pg.DSN("postgres", "postgres"))
@@ -29,7 +28,7 @@ func TestFingerprint(t *testing.T) {
 			t.Fatal(err)
 		}
 		if (now.hash != last) != step.changes {
-			t.Errorf("%s: the hash changes: %t", step.sql, !step.changes)
+			t.Errorf("%s: the hash changes: %t; want %t", step.sql, !step.changes, step.changes)
 		}
 		last = now.hash
 	}

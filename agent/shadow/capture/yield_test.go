@@ -10,10 +10,10 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// TestYield holds that a schema change does not wait for the end of a table's copy or comparison, and that other tables are read on meanwhile.
-func TestYield(t *testing.T) {
+func TestReadsYieldToSchemaChanges(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "deadlock_timeout=1min")
 	pg.Exec(t, "postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)")
@@ -36,7 +36,7 @@ func TestYield(t *testing.T) {
 	run(t, app, "ALTER TABLE a ADD v int")
 	rows := Rows{Binary: []bool{true}, Each: func([]change.Value) error { return nil }}
 	if err := reading[0].Read(t.Context(), reading[0].Whole, rows); !errors.Is(err, yield.ErrWaitedFor) {
-		t.Errorf("a table is read on that was changed: %v", err)
+		t.Errorf("a table is read on that was changed: %v; want %v", err, yield.ErrWaitedFor)
 	}
 	if err := reading[1].Read(t.Context(), reading[1].Whole, rows); err != nil {
 		t.Errorf("the other table: %v", err)
@@ -47,12 +47,11 @@ func TestYield(t *testing.T) {
 		return l.Rows(ctx, "SELECT 1", func([][]byte) error { return nil })
 	})
 	if !errors.Is(err, yield.ErrWaitedFor) {
-		t.Errorf("the look outlasted a schema change: %v", err)
+		t.Errorf("the look outlasted a schema change: %v; want %v", err, yield.ErrWaitedFor)
 	}
 }
 
-// TestPublishYields holds that an index can be created concurrently while the agent waits for the table to publish it: each would wait for the other's end.
-func TestPublishYields(t *testing.T) {
+func TestPublishYieldsToConcurrentIndexBuild(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE a (id int PRIMARY KEY)")
@@ -66,11 +65,10 @@ func TestPublishYields(t *testing.T) {
 	run(t, writer, "BEGIN; INSERT INTO a VALUES (1)")
 	waits := func(query string) {
 		t.Helper()
-		for pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query ~ '"+query+"'")[0][0] == "0" {
-			if t.Context().Err() != nil {
-				t.Fatal(t.Context().Err())
-			}
-		}
+		pacetest.Eventually(t, query+" waits", func() bool {
+			const sql = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query ~ $1"
+			return len(pg.Query(t, "postgres", sql, query)) > 0
+		})
 	}
 
 	created, published := make(chan error, 1), make(chan error, 1)
@@ -94,9 +92,8 @@ func TestPublishYields(t *testing.T) {
 	}
 }
 
-// TestPublishInterrupted holds that a table is refused which a migration has taken out of the publication, if the agent has to give
-// way while it puts that back: its copy would never learn of later changes.
-func TestPublishInterrupted(t *testing.T) {
+// Its copy would miss all later changes.
+func TestInterruptedPublishRefusesTable(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE locked (id int PRIMARY KEY); CREATE TABLE migrated (id int PRIMARY KEY)")
@@ -131,6 +128,6 @@ func TestPublishInterrupted(t *testing.T) {
 
 	p, err := s.Publish(t.Context(), pointers(cat.Tables))
 	if oid := cat.Tables[1].Relation.OID; err != nil || p.Members[oid].Key != "" || p.Refused[oid] == "" || !s.publishAgain.Load() {
-		t.Errorf("%+v, %v; it is tried again: %t", p, err, s.publishAgain.Load())
+		t.Errorf("Publish() = %+v, %v, retry = %t; want the table refused and a retry", p, err, s.publishAgain.Load())
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"unsafe"
 )
 
-// TestStringsOfEveryLength writes strings that are held in each way, more than one block and one chunk of them, hands
-// them on at the beginning of a chunk and in its midst, and reads them back.
-func TestStringsOfEveryLength(t *testing.T) {
+func TestAppenderKeepsStringsOfEveryLength(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.Exec("CREATE TABLE strings (n BIGINT, t VARCHAR, b BLOB)"); err != nil {
@@ -59,7 +57,7 @@ func TestStringsOfEveryLength(t *testing.T) {
 	}
 	got, err := c.Rows("SELECT t, b FROM strings ORDER BY n")
 	if err != nil || len(got) != rows {
-		t.Fatalf("%d rows: %v", len(got), err)
+		t.Fatalf("%d rows: %v; want %v", len(got), err, rows)
 	}
 	for i, r := range got {
 		if r[0] != text(i) || r[1] != string(raw(i)) {
@@ -68,20 +66,19 @@ func TestStringsOfEveryLength(t *testing.T) {
 	}
 }
 
-// TestIntegersAtTheirBounds reads what lies at the ends of each type, and refuses what lies beyond.
-func TestIntegersAtTheirBounds(t *testing.T) {
+func TestIntegersBeyondTheirTypeAreRefused(t *testing.T) {
 	t.Parallel()
 	var v int16
 	c := &cell{ptr: unsafe.Pointer(&v)}
 	for text, want := range map[string]int16{"0": 0, "-1": -1, "32767": math.MaxInt16, "-32768": math.MinInt16} {
 		if err := putInt[int16](c, 0, []byte(text)); err != nil || v != want {
-			t.Errorf("%s is read as %d: %v", text, v, err)
+			t.Errorf("%s is read as %d: %v; want %v", text, v, err, want)
 		}
 	}
 
 	for _, text := range []string{"", "-", "32768", "-32769", "1.5", "65536", "9999999999999999999999"} {
 		if err := putInt[int16](c, 0, []byte(text)); err == nil {
-			t.Errorf("%q is read as %d", text, v)
+			t.Errorf("%q is read as %d, want an error", text, v)
 		}
 	}
 
@@ -92,13 +89,13 @@ func TestIntegersAtTheirBounds(t *testing.T) {
 		"-999999999999999999": -999999999999999999,
 	} {
 		if err := putInt[int64](wide, 0, []byte(text)); err != nil || n != want {
-			t.Errorf("%s is read as %d", text, n)
+			t.Errorf("%s is read as %d, want %v", text, n, want)
 		}
 	}
 
 	for _, text := range []string{"9223372036854775808", "--1", "1-"} {
 		if err := putInt[int64](wide, 0, []byte(text)); err == nil {
-			t.Errorf("%q is read as %d", text, n)
+			t.Errorf("%q is read as %d, want an error", text, n)
 		}
 	}
 }
@@ -148,11 +145,10 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 	}
 }
 
-// TestFeedIsNotForOthers holds that a statement cannot read an appender's rows through its table function.
-func TestFeedIsNotForOthers(t *testing.T) {
+func TestStatementsCannotReadRowsOfAppender(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.Exec("FROM " + feedName + "('')"); !Is(err, Binder) {
-		t.Errorf("a call by somebody else: %v", err)
+		t.Errorf("a call by somebody else: %v; want a Binder error", err)
 	}
 }

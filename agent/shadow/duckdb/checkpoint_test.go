@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestCheckpointBesideLimit holds that rows keep their numbers while a query with a LIMIT runs, and only then.
-func TestCheckpointBesideLimit(t *testing.T) {
+func TestRowsKeepTheirIDsDuringQueryWithLimit(t *testing.T) {
 	t.Parallel()
 	d, w := start(t)
 	c := connect(t, d)
@@ -34,8 +33,7 @@ func TestCheckpointBesideLimit(t *testing.T) {
 	}
 }
 
-// TestLimitWaits holds that a query with a LIMIT does not begin during a checkpoint, and that others do.
-func TestLimitWaits(t *testing.T) {
+func TestOnlyQueriesWithLimitWaitForCheckpoint(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
 	if !d.limited.TryAcquire(limitedQueries) {
@@ -47,7 +45,7 @@ func TestLimitWaits(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := c.Query(ctx, "SELECT 1 LIMIT 1", nil, nil); !errors.Is(err, context.Canceled) {
-		t.Fatalf("during a checkpoint: %v", err)
+		t.Fatalf("during a checkpoint: %v; want %v", err, context.Canceled)
 	}
 	go d.limited.Release(limitedQueries)
 	if _, err := c.Rows("SELECT 1 LIMIT 1"); err != nil {

@@ -37,8 +37,7 @@ func connect(t *testing.T, d *DB) *Conn {
 	return c
 }
 
-// TestValues holds that what an appender reads of PostgreSQL's texts comes back from a query, and from a parameter.
-func TestValues(t *testing.T) {
+func TestPostgreSQLTextsRoundTrip(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	at := time.Date(2026, 12, 20, 4, 9, 0, 123456000, time.UTC)
@@ -69,13 +68,12 @@ func TestValues(t *testing.T) {
 		w.Close()
 		rows, err := c.Rows("SELECT v FROM "+table+" WHERE v IS NULL OR $1 ORDER BY v NULLS FIRST", true)
 		if err != nil || len(rows) != 2 || rows[0][0] != nil || rows[1][0] != v.want {
-			t.Errorf("%s %q came back as %v, %v", v.typ, v.text, rows, err)
+			t.Errorf("%s %q came back as %v, %v; want NULL and %v", v.typ, v.text, rows, err, v.want)
 		}
 	}
 }
 
-// TestLeave holds that rows that were left no longer keep checkpoints from their work, and that their last batch stays.
-func TestLeave(t *testing.T) {
+func TestLeaveAllowsCheckpointsAndKeepsLastBatch(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
 	if err := c.ExecAlone("CREATE TABLE t AS SELECT 'value ' || i AS v FROM range(100_000) r(i); CHECKPOINT"); err != nil {
@@ -101,22 +99,20 @@ func TestLeave(t *testing.T) {
 	}
 
 	if ended, err := r.Leave(); ended || err != nil {
-		t.Errorf("%v, %v, though rows are left", ended, err)
+		t.Errorf("Leave() = %v, %v; want false while rows are left", ended, err)
 	}
 	if err := c.ExecAlone("CHECKPOINT"); err != nil {
 		t.Error(err)
 	}
 	if got := string(b.Columns[0].Bytes[7]); got != "value 7" {
-		t.Errorf("the last batch has %q", got)
+		t.Errorf("the last batch has %q, want value 7", got)
 	}
 	if _, err := r.Next(t.Context()); !errors.Is(err, io.EOF) {
-		t.Errorf("behind the last batch: %v", err)
+		t.Errorf("behind the last batch: %v; want %v", err, io.EOF)
 	}
 }
 
-// TestErrorTypes holds that an error has its type whether it comes before, with or after the first rows, and that a
-// value in its message has no influence.
-func TestErrorTypes(t *testing.T) {
+func TestErrorTypeDependsOnNeitherTimingNorValues(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
 	for sql, want := range map[string]ErrorType{
@@ -128,23 +124,22 @@ func TestErrorTypes(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 		}
 		if err := c.Exec(sql); !Is(err, want) && want != Parser {
-			t.Errorf("%s, without its rows: %v", sql, err)
+			t.Errorf("%s, without its rows: %v; want type %v", sql, err, want)
 		}
 	}
 
 	if err := c.Exec("COPY (SELECT 1) TO '/dev/full'"); !Is(err, IO) || !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("a full disk: %v", err)
+		t.Errorf("a full disk: %v; want an I/O error with ENOSPC", err)
 	}
 	if _, err := c.Query(t.Context(), "CREATE TABLE t (i INTEGER)", nil, nil); !errors.Is(err, ErrNotQuery) {
-		t.Errorf("a writing statement: %v", err)
+		t.Errorf("a writing statement: %v; want %v", err, ErrNotQuery)
 	}
 	if d.Invalid() {
 		t.Error("the file counts as broken")
 	}
 }
 
-// TestFullDisk holds that a commit which fails for want of disk space says so: the file itself is sound.
-func TestFullDisk(t *testing.T) {
+func TestCommitReportsFullDisk(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "full.duckdb")
 	d, err := Open(file, nil)
@@ -157,13 +152,11 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.Exec("CREATE TABLE t AS SELECT 1 AS v"); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("a commit on a full disk: %v", err)
+		t.Errorf("a commit on a full disk: %v; want %v", err, syscall.ENOSPC)
 	}
 }
 
-// TestInvalid holds that nothing runs once the file must be opened again, and that it can be, after every connection
-// is closed.
-func TestInvalid(t *testing.T) {
+func TestInvalidFileRunsNothingUntilReopened(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
 	other, err := d.Connect()
@@ -172,22 +165,21 @@ func TestInvalid(t *testing.T) {
 	}
 	d.Invalidate()
 	if err := c.Exec("SELECT 1"); !errors.Is(err, ErrInvalid) {
-		t.Errorf("a statement runs: %v", err)
+		t.Errorf("a statement runs: %v; want %v", err, ErrInvalid)
 	}
 	if _, err := d.Connect(); !errors.Is(err, ErrInvalid) {
-		t.Errorf("a connection opens: %v", err)
+		t.Errorf("a connection opens: %v; want %v", err, ErrInvalid)
 	}
 	if n := d.Interrupt(c); n != 1 {
-		t.Errorf("%d other connections", n)
+		t.Errorf("%d other connections, want 1", n)
 	}
 	other.Close()
 	if n := d.Interrupt(c); n != 0 {
-		t.Errorf("%d other connections are left", n)
+		t.Errorf("%d other connections are left, want 0", n)
 	}
 }
 
-// TestCancel holds that a query ends when its context does.
-func TestCancel(t *testing.T) {
+func TestQueryEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -201,13 +193,11 @@ func TestCancel(t *testing.T) {
 	}
 	cancel()
 	if _, err := rows.Next(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the end of its context: %v", err)
+		t.Errorf("after the end of its context: %v; want %v", err, context.Canceled)
 	}
 }
 
-// TestCancelAnyTime holds that the end of a query's context is not lost whenever it comes, before DuckDB begins too, and
-// that the connection goes on.
-func TestCancelAnyTime(t *testing.T) {
+func TestCancellationIsNeverLost(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.Exec("CREATE TABLE o AS SELECT i, hash(i) / 3 AS v FROM range(3000) r(i)"); err != nil {
@@ -226,18 +216,18 @@ func TestCancelAnyTime(t *testing.T) {
 				rows.Close()
 			}
 			if end, _ := ctx.Deadline(); !Is(err, Interrupted) || time.Since(end) > 20*time.Second {
-				t.Errorf("%s, cancelled after %v: ended %v later, %v", sql, after, time.Since(end), err)
+				t.Errorf("%s, cancelled after %v: ended %v later, %v; want a prompt interruption",
+					sql, after, time.Since(end), err)
 			}
 			cancel()
 			if n, _, err := One[int64](c, "SELECT 1::BIGINT"); err != nil || n != 1 {
-				t.Fatalf("the next statement: %d, %v", n, err)
+				t.Fatalf("the next statement: %d, %v; want 1", n, err)
 			}
 		}
 	}
 }
 
-// TestTemp holds that a small relation can be queried.
-func TestTemp(t *testing.T) {
+func TestTemporaryTableCanBeQueried(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	table := result.Table{Name: `a "b"`, Columns: []result.TableColumn{{Name: "x", Type: "INTERVAL"},
@@ -253,16 +243,14 @@ func TestTemp(t *testing.T) {
 	defer rows.Close()
 	b, err := rows.Next(t.Context())
 	if err != nil || string(b.Columns[0].Bytes[0]) != "one" {
-		t.Errorf("%v, %v", b, err)
+		t.Errorf("first batch = %v, %v; want one", b, err)
 	}
 	if _, err := rows.Next(t.Context()); !errors.Is(err, io.EOF) || rows.Tag() != "SELECT 1" {
-		t.Errorf("%s, %v", rows.Tag(), err)
+		t.Errorf("tag and error at the end = %s, %v; want SELECT 1, EOF", rows.Tag(), err)
 	}
 }
 
-// TestReturnedHoldsNothing holds that a connection whose query was read to its end lets the file drop deleted rows,
-// which an open transaction would keep.
-func TestReturnedHoldsNothing(t *testing.T) {
+func TestReturnedConnectionRetainsNoDeletedRows(t *testing.T) {
 	t.Parallel()
 	d, w := start(t)
 	blocks := func() int64 {
@@ -287,20 +275,18 @@ func TestReturnedHoldsNothing(t *testing.T) {
 	}
 
 	if n, _, err := One[int64](c, "SELECT count(*) FROM t"); err != nil || n != 500000 {
-		t.Fatalf("%d rows, %v", n, err)
+		t.Fatalf("%d rows, %v; want 500000", n, err)
 	}
 	c.Return()
 	if err := w.Exec("DELETE FROM t"); err != nil {
 		t.Fatal(err)
 	}
 	if left := blocks(); left > full/2 {
-		t.Errorf("%d of %d blocks are still used", left, full)
+		t.Errorf("%d of %d blocks are still used, want at most %v", left, full, full/2)
 	}
 }
 
-// TestBorrow holds that a returned connection is used again, in the time zone of its next user, that it keeps no
-// transaction, and that it does not keep the file from being closed.
-func TestBorrow(t *testing.T) {
+func TestReturnedConnectionIsReusedWithoutItsState(t *testing.T) {
 	t.Parallel()
 	d, w := start(t)
 	file, _, err := One[string](w, "SELECT path FROM duckdb_databases() WHERE NOT internal")
@@ -320,7 +306,7 @@ func TestBorrow(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, _, err := One[string](c, "SELECT current_setting('TimeZone')"); err != nil || got != zone {
-			t.Errorf("time zone %s: %v", got, err)
+			t.Errorf("time zone %s: %v; want %v", got, err, zone)
 		}
 
 		rows, err := c.Query(t.Context(), "SELECT v FROM t", nil, nil)
@@ -330,10 +316,10 @@ func TestBorrow(t *testing.T) {
 
 		b, err := rows.Next(t.Context())
 		if err != nil || b.Columns[0].Ints[0] != want || rows.Ended() {
-			t.Errorf("%v, %v", b, err)
+			t.Errorf("first batch = %v, %v; want %d and no end yet", b, err, want)
 		}
 		if _, err := rows.Next(t.Context()); !errors.Is(err, io.EOF) || !rows.Ended() {
-			t.Errorf("at the end: %v", err)
+			t.Errorf("at the end: %v; want EOF and Ended", err)
 		}
 		rows.Close()
 		c.Return()
@@ -342,7 +328,7 @@ func TestBorrow(t *testing.T) {
 
 	first := read("Asia/Tokyo", 1)
 	if n := d.Interrupt(w); n != 0 {
-		t.Errorf("%d connections are in use", n)
+		t.Errorf("%d connections are in use, want 0", n)
 	}
 	if err := w.Exec("UPDATE t SET v = 2"); err != nil {
 		t.Fatal(err)
@@ -360,8 +346,7 @@ func TestBorrow(t *testing.T) {
 	again.Close()
 }
 
-// TestErrorWhileStreaming holds that an error of another thread is not taken for an interruption.
-func TestErrorWhileStreaming(t *testing.T) {
+func TestErrorOfAnotherThreadIsNoInterruption(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.ExecAlone("SET threads = 4; SET preserve_insertion_order = false; CREATE TABLE many AS FROM range(1000000) r(i)"); err != nil {

@@ -9,9 +9,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// TestFunction holds that a function in Go gets its arguments, NULL too, for more rows than DuckDB hands over at once, and
-// that its error ends the statement with its words.
-func TestFunction(t *testing.T) {
+func TestGoFunctionGetsArgumentsAndReportsErrors(t *testing.T) {
 	t.Parallel()
 	db, err := Open(filepath.Join(t.TempDir(), "f.duckdb"), nil)
 	if err != nil {
@@ -53,6 +51,6 @@ func TestFunction(t *testing.T) {
 		}
 	}
 	if _, _, err := One[string](c, "SELECT repeated(99::UINTEGER, 'ab'::BLOB)"); err == nil || !strings.Contains(err.Error(), "99 is too often") {
-		t.Errorf("the error of the function came as %v", err)
+		t.Errorf("the error of the function came as %v, want a mention of %q", err, "99 is too often")
 	}
 }

@@ -31,7 +31,7 @@ func TestInsertIsSeenAtItsCommit(t *testing.T) {
 				for first, last := true, false; !last; first = false {
 					last = done.Load()
 					if n, _, err := One[int64](c, "SELECT count(*) FROM (FROM old UNION ALL FROM new)"); n != rows || err != nil {
-						t.Errorf("%d rows of %d: %v", n, rows, err)
+						t.Errorf("rows = %d, want %d; error: %v", n, rows, err)
 					}
 					if first {
 						writer.Go(func() {

@@ -19,8 +19,7 @@ func randomNumber(rnd *rand.Rand, most int) string {
 	return fmt.Sprintf("%s%se-%d", []string{"", "-"}[rnd.IntN(2)], digits, rnd.IntN(len(digits)+3))
 }
 
-// TestNumerics holds that the functions of numerics give PostgreSQL's texts, for more rows than DuckDB hands over at once.
-func TestNumerics(t *testing.T) {
+func TestNumericFunctionsMatchPostgreSQL(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	_, c := start(t)
@@ -51,13 +50,12 @@ func TestNumerics(t *testing.T) {
 		wrong, err := c.Rows("FROM (SELECT *, (" + f.ours + ")::VARCHAR AS got FROM (VALUES " + strings.Join(rows, ", ") +
 			") v (a, b, want)) WHERE got IS DISTINCT FROM want LIMIT 3")
 		if err != nil || len(wrong) > 0 {
-			t.Errorf("%s: %v %v", f.postgres, wrong, err)
+			t.Errorf("%s: wrong results = %v, %v; want none", f.postgres, wrong, err)
 		}
 	}
 }
 
-// TestNumericErrors holds that no digit is lost silently.
-func TestNumericErrors(t *testing.T) {
+func TestNumericFunctionsLoseNoDigitSilently(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	for call, want := range map[string]string{

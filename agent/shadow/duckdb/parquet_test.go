@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestWriteParquet holds that each row is written once, with its columns, however many a chunk has.
-func TestWriteParquet(t *testing.T) {
+func TestWriteParquetWritesEachRowOnce(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	file := filepath.Join(t.TempDir(), "rows.parquet")

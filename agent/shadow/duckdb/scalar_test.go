@@ -7,9 +7,8 @@ import (
 	"foreshadow/sql/result"
 )
 
-// TestFourInequalities holds that each kind of function that is computed in Go can stand in the fourth inequality of a join,
-// where DuckDB passes it a vector that is not flat. None of them changes which rows differ.
-func TestFourInequalities(t *testing.T) {
+// DuckDB passes such a vector in the fourth inequality of a join.
+func TestGoFunctionsAcceptVectorsThatAreNotFlat(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.Exec(`CREATE TABLE t AS SELECT i AS x, hash(i) % 3000 AS y, hash(i + 9) % 7 AS z, nullif(i % 4, 3)::INTEGER AS n,

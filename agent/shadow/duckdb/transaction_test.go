@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestPlanFitsItsRows counts the numbers up to one that was committed last, while greater ones are being committed. A plan that
-// is older than its rows knows that there are none, and drops the condition.
+// TestPlanFitsItsRows counts the numbers up to one that was committed last, while greater ones are being committed. A
+// plan that is older than its rows knows that there are none, and drops the condition.
 func TestPlanFitsItsRows(t *testing.T) {
 	t.Parallel()
 	ways := map[string]func(c *Conn, sql string) (int64, error){
@@ -71,7 +71,8 @@ func TestPlanFitsItsRows(t *testing.T) {
 	}
 }
 
-// TestOwnTransactionEnds holds that a statement's own transaction ends with it, however that ends, and another one does not.
+// TestOwnTransactionEnds checks that a statement's own transaction ends with it, however that ends, and another one
+// does not.
 func TestOwnTransactionEnds(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
@@ -100,7 +101,7 @@ func TestOwnTransactionEnds(t *testing.T) {
 		"an error in the second": func() error { return c.Exec("INSERT INTO t VALUES (1); INSERT INTO t VALUES ('one')") },
 	} {
 		if fail() == nil {
-			t.Fatalf("%s is no error", name)
+			t.Fatalf("%s succeeded, want an error", name)
 		}
 		if err := rows("INSERT INTO t VALUES (1) RETURNING n"); err != nil {
 			t.Fatalf("after %s: %v", name, err)

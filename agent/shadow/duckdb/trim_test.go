@@ -2,9 +2,7 @@ package duckdb
 
 import "testing"
 
-// TestTrims compares the trims with DuckDB's own, on texts of every size that is written in another way, other blanks and
-// NULL, in more rows than a chunk has.
-func TestTrims(t *testing.T) {
+func TestTrimFunctionsMatchDuckDB(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	if err := c.Exec(`CREATE TABLE t AS SELECT repeat(' ', i % 3) || ['', chr(160), chr(9), NULL, 'é '][i % 5 + 1] ||

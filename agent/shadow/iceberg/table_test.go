@@ -114,9 +114,7 @@ func storage(t *testing.T) (*storetest.Server, *objectstore.Store) {
 	return server, s
 }
 
-// TestOnce ends the writer at each of its writes, before and after it took effect: the next one neither repeats a change
-// nor leaves one out.
-func TestOnce(t *testing.T) {
+func TestInterruptedWriterAppendsEachChangeOnce(t *testing.T) {
 	t.Parallel()
 	for _, after := range []bool{false, true} {
 		for at := 1; ; at++ {
@@ -132,7 +130,7 @@ func TestOnce(t *testing.T) {
 			}
 			if failed == nil {
 				if at < 10 {
-					t.Errorf("only %d writes", at-1)
+					t.Errorf("only %d writes, want at least 10", at-1)
 				}
 				break
 			}
@@ -140,8 +138,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// TestExpire has few files besides those with changes, however often something is appended.
-func TestExpire(t *testing.T) {
+func TestOldMetadataFilesExpire(t *testing.T) {
 	t.Parallel()
 	server, s := storage(t)
 	end := keptSnapshots + 10
@@ -149,7 +146,7 @@ func TestExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := strings.Count(content(t, s), " "); n != end {
-		t.Errorf("%d of %d changes", n, end)
+		t.Errorf("changes = %d, want %d", n, end)
 	}
 	server.Objects(func(all map[string][]byte) {
 		var names []string
@@ -160,13 +157,12 @@ func TestExpire(t *testing.T) {
 		}
 		slices.Sort(names)
 		if len(names) != 3*keptSnapshots+1 { // a state, a list and a manifest for each, and the hint
-			t.Errorf("%d files: %q", len(names), names)
+			t.Errorf("%d files: %q; want %v", len(names), names, 3*keptSnapshots+1)
 		}
 	})
 }
 
-// TestOtherPrimary leaves a table alone that has the changes of another primary, but not that of one which was upgraded.
-func TestOtherPrimary(t *testing.T) {
+func TestTableOfAnotherPrimaryIsRefusedUnlessUpgraded(t *testing.T) {
 	t.Parallel()
 	_, s := storage(t)
 	end := 1
@@ -176,7 +172,7 @@ func TestOtherPrimary(t *testing.T) {
 	other := open(t, s, &end)
 	other.System = func() string { return "2" }
 	if err := other.Append(t.Context()); err == nil || !strings.Contains(err.Error(), "another primary") {
-		t.Errorf("appended to it: %v", err)
+		t.Errorf("appended to it: %v; want a mention of %q", err, "another primary")
 	}
 	end = 2
 	other.Has = func(_ context.Context, last change.Range) (bool, error) {
@@ -186,12 +182,11 @@ func TestOtherPrimary(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := other.state.Properties[systemProperty]; got != "2" || other.version != 2 {
-		t.Errorf("version %d is of primary %s", other.version, got)
+		t.Errorf("version %d is of primary %s, want version 2 of primary 2", other.version, got)
 	}
 }
 
-// TestMissing has the table tell where changes had left the log before they were appended.
-func TestMissing(t *testing.T) {
+func TestSummaryRecordsMissingChanges(t *testing.T) {
 	t.Parallel()
 	_, s := storage(t)
 	end := 2
@@ -203,7 +198,7 @@ func TestMissing(t *testing.T) {
 	table := open(t, s, &end)
 	table.Changes = func(ctx context.Context, from change.Range, file string) (change.Range, error) {
 		if !from.At.Equal(time.Unix(int64(from.Last), 1000)) || from.Stream != "1" {
-			t.Errorf("the table ends with %+v", from)
+			t.Errorf("the table ends with %+v, want its commit's time and stream 1", from)
 		}
 		c, err := changes(&end)(ctx, from, file)
 		c.Broken = true
@@ -214,13 +209,13 @@ func TestMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := table.state.current().Summary[brokenSummary]; got != "0/2" {
-		t.Errorf("changes are missing after %q", got)
+		t.Errorf("changes are missing after %q, want 0/2", got)
 	}
 }
 
-// TestStoredTable appends to a table that an earlier version wrote with iceberg-go. A new table with the same changes
-// must have the same manifests, apart from random IDs and names.
-func TestStoredTable(t *testing.T) {
+// TestTableOfEarlierReleaseCanBeContinued appends to a table that an earlier version wrote with iceberg-go. A new table
+// with the same changes must have the same manifests, apart from random IDs and names.
+func TestTableOfEarlierReleaseCanBeContinued(t *testing.T) {
 	t.Parallel()
 	_, stored := storage(t)
 	files, _ := filepath.Glob("testdata/stored/*/*")
@@ -236,7 +231,7 @@ func TestStoredTable(t *testing.T) {
 		}
 	}
 	if got := content(t, stored); len(files) == 0 || got != "1 2 3 " {
-		t.Errorf("the table from %d files has %q", len(files), got)
+		t.Errorf("the table from %d files has %q, want 1 2 3", len(files), got)
 	}
 }
 
@@ -249,7 +244,7 @@ func appendAndDescribe(t *testing.T, s Store, end int) []any {
 	}
 	list, err := table.manifests(t.Context(), table.state.current())
 	if err != nil || len(list) != 1 {
-		t.Fatalf("manifests: %v, %v", list, err)
+		t.Fatalf("manifests: %v, %v; want 1", list, err)
 	}
 	entries, err := readAvro[manifestEntry](t.Context(), table, list[0].Path)
 	if err != nil {
@@ -257,7 +252,7 @@ func appendAndDescribe(t *testing.T, s Store, end int) []any {
 	}
 	for i, e := range entries {
 		if *e.Snapshot != table.state.Snapshots[i].ID {
-			t.Errorf("entry %d belongs to snapshot %d", i, *e.Snapshot)
+			t.Errorf("entry %d belongs to snapshot %d, want %v", i, *e.Snapshot, table.state.Snapshots[i].ID)
 		}
 		entries[i].Snapshot, e.File["file_path"] = nil, ""
 	}

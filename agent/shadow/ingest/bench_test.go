@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // benchNumber is a benchmark's size, which an environment variable can change.
@@ -22,8 +23,9 @@ func benchNumber(variable string, otherwise int) int {
 	return otherwise
 }
 
-// BenchmarkCapture measures how fast the same WAL is read by three consumers, one after the other: pg_recvlogical writing to /dev/null, the agent (change log and
-// current tables), and PostgreSQL's own subscriber. The WAL is that of a pgbench load of small transactions, and of one large transaction.
+// BenchmarkCapture measures how fast the same WAL is read by three consumers, one after the other: pg_recvlogical
+// writing to /dev/null, the agent (change log and current tables), and PostgreSQL's own subscriber. The WAL is that of
+// a pgbench load of small transactions, and of one large transaction.
 func BenchmarkCapture(b *testing.B) {
 	transactions := benchNumber("FORESHADOW_BENCH_TRANSACTIONS", 100_000)
 	rows := benchNumber("FORESHADOW_BENCH_ROWS", 1_000_000)
@@ -65,12 +67,12 @@ func consume(b *testing.B, changes int, load func(*pgtest.Server)) {
 			b.Fatal(err)
 		}
 		captured := time.Since(began)
-		a.same("pgbench_tellers")
+		a.awaitEqual("pgbench_tellers")
 		a.stop()
 
 		began = time.Now()
 		sub.Exec(b, "postgres", "ALTER SUBSCRIPTION s ENABLE")
-		until(b, "the subscriber has applied everything", func() bool {
+		pacetest.Within(b, patience, "the subscriber has applied everything", func() bool {
 			return sub.Query(b, "postgres", "SELECT max(n)::text FROM beat")[0][0] == pg.Query(b, "postgres", "SELECT max(n)::text FROM beat")[0][0]
 		})
 		applied := time.Since(began)
@@ -111,7 +113,7 @@ func subscriber(b *testing.B, pg *pgtest.Server) *pgtest.Server {
 	sub.Exec(b, "postgres", "CREATE TABLE beat (n bigint PRIMARY KEY)")
 	pg.Exec(b, "postgres", "CREATE PUBLICATION p FOR ALL TABLES")
 	sub.Exec(b, "postgres", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION %s PUBLICATION p", "$$"+pg.DSN("postgres", "postgres")+"$$"))
-	until(b, "the subscriber has its copy", func() bool {
+	pacetest.Within(b, patience, "the subscriber has its copy", func() bool {
 		return sub.Query(b, "postgres", "SELECT count(*)::text FROM pg_subscription_rel WHERE srsubstate <> 'r'")[0][0] == "0"
 	})
 	sub.Exec(b, "postgres", "ALTER SUBSCRIPTION s DISABLE")
@@ -125,9 +127,10 @@ func receiver(b *testing.B, pg *pgtest.Server, publication string, args ...strin
 		"-o", "proto_version=1", "-o", "publication_names=" + publication}, args...)...)
 }
 
-// BenchmarkLatency measures how long after its commit a row can be read from the shadow, while pgbench makes changes at half of the peak rate:
-// the rate at which the agent captures a load that waits for it, or the one that pgbench reaches without an agent, whichever is less. Commits are synchronous
-// here: the primary sends no others before its WAL writer has flushed them, up to 200 ms later.
+// BenchmarkLatency measures how long after its commit a row can be read from the shadow, while pgbench makes changes at
+// half of the peak rate: the rate at which the agent captures a load that waits for it, or the one that pgbench reaches
+// without an agent, whichever is less. Commits are synchronous here: the primary sends no others before its WAL writer
+// has flushed them, up to 200 ms later.
 func BenchmarkLatency(b *testing.B) {
 	const warmup, probes = 20_000, 300
 	for b.Loop() {

@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // gate is a log that holds up who copies a table, until it is open.
@@ -43,23 +44,21 @@ func held(t *testing.T, budget int64) (pg *pgtest.Server, a *agent, dir string, 
 	release = sync.OnceFunc(func() { close(g.open) })
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Budget: budget, Copies: 1, Part: smallParts, Log: slog.New(g)})
 	t.Cleanup(release) // before the agent is stopped
-	until(t, "the copy has begun", func() bool { return a.in.Status().State == Copying })
+	pacetest.Eventually(t, "the copy has begun", func() bool { return a.in.Status().State == Copying })
 	return pg, a, dir, release
 }
 
-// TestCopyWithinBudget holds that a first copy during which more log is written than the budget allows comes to its end without a gap: tables that were
-// not begun wait until the stream has let the log go.
-func TestCopyWithinBudget(t *testing.T) {
+func TestCopyDefersTablesToStayWithinWALBudget(t *testing.T) {
 	t.Parallel()
 	pg, a, _, release := held(t, 160<<20)
 	for a.in.Status().Retained <= 80<<20 {
 		pg.Exec(t, "postgres", "UPDATE third SET v = v + 1 WHERE id < 10; SELECT pg_switch_wal()")
 		kept := a.in.Status().Retained
-		until(t, "the log is measured", func() bool { return a.in.Status().Retained > kept })
+		pacetest.Eventually(t, "the log is measured", func() bool { return a.in.Status().Retained > kept })
 	}
 
 	release()
-	until(t, "a table waits", func() bool {
+	pacetest.Eventually(t, "a table waits", func() bool {
 		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool {
 			return o.Object == "public.third" && o.Phase == PhaseWaiting && strings.Contains(o.Message, "source.wal-budget")
 		})
@@ -69,11 +68,11 @@ func TestCopyWithinBudget(t *testing.T) {
 		pg.Exec(t, "postgres", "DELETE FROM third WHERE id = 500 + (SELECT count(*) FROM third) % 97; UPDATE third SET v = v + 1 WHERE id < 10; SELECT pg_switch_wal(); CHECKPOINT")
 		if i%2 == 1 { // so that never more than the budget is kept at a time
 			at := pg.Query(t, "postgres", "SELECT pg_current_wal_lsn()::text")[0][0]
-			until(t, "the stream goes on", func() bool { return slot(t, pg, "confirmed_flush_lsn >= '"+at+"' OR restart_lsn IS NULL") == "true" })
+			pacetest.Eventually(t, "the stream goes on", func() bool { return slot(t, pg, "confirmed_flush_lsn >= '"+at+"' OR restart_lsn IS NULL") == "true" })
 		}
 	}
 
-	until(t, "every table is copied", func() bool {
+	pacetest.Eventually(t, "every table is copied", func() bool {
 		pg.Exec(t, "postgres", "CHECKPOINT") // the slot's position follows
 		select {
 		case <-a.in.Ready():
@@ -85,31 +84,30 @@ func TestCopyWithinBudget(t *testing.T) {
 
 	a.catchUp()
 	for _, table := range []string{"first", "second", "third"} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
-	a.gapless()
+	a.checkNoGaps()
 }
 
-// TestCopyBreaksBudget holds that a copy which cannot end within the budget gives the slot up and pauses, instead of beginning again for ever, and says what helps.
-func TestCopyBreaksBudget(t *testing.T) {
+func TestCopyOverWALBudgetDropsSlotAndPauses(t *testing.T) {
 	t.Parallel()
 	pg, a, dir, release := held(t, 48<<20)
-	until(t, "the budget is used up", func() bool {
+	pacetest.Eventually(t, "the budget is used up", func() bool {
 		pg.Exec(t, "postgres", "UPDATE third SET v = v + 1 WHERE id < 10; SELECT pg_switch_wal()")
 		return a.in.Status().Retained > 48<<20
 	})
 	release()
-	until(t, "capture pauses", func() bool {
+	pacetest.Eventually(t, "capture pauses", func() bool {
 		s := a.in.Status()
 		return s.State == Paused && strings.Contains(s.Message, "raise the budget") && s.Retained == 0
 	})
 	if n := pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_replication_slots WHERE NOT temporary")[0][0]; n != "0" {
-		t.Errorf("%s slots are left", n)
+		t.Errorf("%s slots are left, want 0", n)
 	}
 	a.stop()
 	a = runWith(t, pg, dir, 1<<30)
 	a.catchUp()
 	for _, table := range []string{"first", "second", "third"} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// stage is a case's view of the agent that all cases share. Tables are the case's own; after each step they are compared with the primary's,
-// and what the primary showed is kept, to be compared with the shadow AS OF then.
+// stage is a case's view of the agent that all cases share. Tables are the case's own; after each step they are
+// compared with the primary's, and what the primary showed is kept, to be compared with the shadow AS OF then.
 type stage struct {
 	*agent
 	tables []string
@@ -25,9 +25,7 @@ var groups = map[string]map[string]func(*stage){
 	"toast": toastCases, "identity": identityCases, "ddl": ddlCases, "truncate": truncateCases, "transactions": transactionCases,
 }
 
-// TestCases walks through the cases of changes that are told apart in the stream, each on tables of its own. Large transactions are streamed.
-// At the end the agent is restarted, and the past must be what it was.
-func TestCases(t *testing.T) {
+func TestEveryKindOfChangeKeepsItsHistoryAcrossRestart(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "logical_decoding_work_mem=64kB", "max_prepared_transactions=20", "track_commit_timestamp=on")
 	dir := t.TempDir()
@@ -88,7 +86,7 @@ func (s *stage) do(sqls ...string) {
 	}
 	s.catchUp()
 	for _, table := range s.tables {
-		s.same(table)
+		s.awaitEqual(table)
 	}
 	if s.t.Failed() {
 		s.t.Fatalf("after: %s", strings.Join(sqls, "\n"))
@@ -171,10 +169,10 @@ func (s *stage) noted(table string) string {
 	return string(b.Columns[0].Bytes[0])
 }
 
-// whole holds that nothing of a table's changes is unknown.
+// whole checks that nothing of a table's changes is unknown.
 func (s *stage) whole(table string) {
 	s.t.Helper()
 	if got := s.log("lsn, seq, unknown_columns", fmt.Sprintf("relation = 'public.%s' AND unknown_columns IS NOT NULL", table)); len(got) > 0 {
-		s.t.Errorf("unknown values of %s in the log: %q", table, got)
+		s.t.Errorf("unknown values of %s in the log: %q; want none", table, got)
 	}
 }

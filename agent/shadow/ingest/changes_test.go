@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 )
@@ -18,7 +19,8 @@ func transactions(all []forecast.Transactions) (out []string) {
 	return out
 }
 
-// TestChanges walks through everything that can happen to a table while it is followed, comparing with the primary after each step.
+// TestChanges walks through everything that can happen to a table while it is followed, comparing with the primary
+// after each step.
 func TestChanges(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
@@ -36,7 +38,7 @@ func TestChanges(t *testing.T) {
 		t.Helper()
 		pos := a.catchUp()
 		for _, table := range tables {
-			a.same(table)
+			a.awaitEqual(table)
 		}
 		return pos
 	}
@@ -69,7 +71,7 @@ func TestChanges(t *testing.T) {
 	pg.Exec(t, "postgres", "CREATE TABLE late (id int PRIMARY KEY, v text); INSERT INTO late SELECT g, 'x' FROM generate_series(1, 1000) g")
 	pg.Exec(t, "postgres", "UPDATE late SET v = 'y' WHERE id % 3 = 0")
 	tables = append(tables, "late")
-	until(t, "the new table is captured", func() bool { n, err := a.store.RowCount(t.Context(), a.oid("late")); return err == nil && n > 0 })
+	pacetest.Eventually(t, "the new table is captured", func() bool { n, err := a.store.RowCount(t.Context(), a.oid("late")); return err == nil && n > 0 })
 	check()
 	got, err := a.then(a.oid("docs"), first)
 	if err != nil {
@@ -81,7 +83,7 @@ func TestChanges(t *testing.T) {
 
 	bare, err := a.shadowed(a.oid("bare"), 0)
 	if err != nil || len(bare) != 3 {
-		t.Errorf("table without identity: %q %v", bare, err)
+		t.Errorf("table without identity: %q %v; want 3", bare, err)
 	}
 	if n, _ := a.store.ChangeCounts(t.Context(), time.Time{}, time.Minute); len(n) == 0 {
 		t.Error("no change counts")
@@ -89,18 +91,17 @@ func TestChanges(t *testing.T) {
 
 	written, err := a.store.Transactions(t.Context(), time.Now().Add(-time.Hour))
 	if both := "delete public.docs, insert public.docs: 1"; err != nil || !strings.Contains(fmt.Sprint(transactions(written)), both) {
-		t.Errorf("%v %v, without %s", transactions(written), err, both)
+		t.Errorf("transactions = %v, %v; want them to include %s", transactions(written), err, both)
 	}
 	oid := a.oid("late")
 	pg.Exec(t, "postgres", "DROP TABLE late")
-	until(t, "the dropped table is gone", func() bool {
+	pacetest.Eventually(t, "the dropped table is gone", func() bool {
 		_, err := a.store.Source(t.Context(), history.Ref{OID: oid})
 		return err != nil
 	})
 }
 
-// TestTimeTravel holds that every earlier position shows exactly what the primary showed then.
-func TestTimeTravel(t *testing.T) {
+func TestEveryPositionShowsWhatPrimaryShowed(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE acc (id int PRIMARY KEY, v int, t text)")
@@ -135,13 +136,12 @@ func TestTimeTravel(t *testing.T) {
 		}
 		sql, err := a.store.Source(t.Context(), history.Ref{OID: oid, AsOf: history.AsOf{Time: m.when}})
 		if err != nil || sql == "" {
-			t.Errorf("step %d by time: %v", i, err)
+			t.Errorf("step %d by time: %v; want a SELECT", i, err)
 		}
 	}
 }
 
-// TestLostSlot holds that a slot that is gone leads to a new copy with the history kept and the gap recorded.
-func TestLostSlot(t *testing.T) {
+func TestLostSlotRecordsGapAndKeepsHistory(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE acc (id int PRIMARY KEY, v int); INSERT INTO acc SELECT g, g FROM generate_series(1, 10) g")
@@ -154,13 +154,13 @@ func TestLostSlot(t *testing.T) {
 	pg.Exec(t, "postgres", "DELETE FROM acc WHERE id > 3; UPDATE acc SET v = 7")
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
+	a.awaitEqual("acc")
 	got, err := a.shadowed(a.oid("acc"), at)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if d := differ(got, old); d != "" {
-		t.Error(d)
+		t.Errorf("rows as of before the gap: %s", d)
 	}
 
 	rows, err := a.store.Query(t.Context(), history.Query{SQL: "SELECT reason FROM gaps"})

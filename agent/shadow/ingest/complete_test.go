@@ -7,13 +7,12 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
-// TestComplete holds that the position after WaitForAllTables has tables that were made or rewritten just before, that one which cannot be copied yet
-// is named, and which tables a copy of the database needs at an earlier position.
-func TestComplete(t *testing.T) {
+func TestCopiedWaitsForNewAndRewrittenTables(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE old (id int PRIMARY KEY); CREATE TABLE swapped (id int PRIMARY KEY); CREATE TABLE bare ();"+
@@ -22,7 +21,7 @@ func TestComplete(t *testing.T) {
 	a.ready()
 	complete := func() history.LSN {
 		t.Helper()
-		until(t, "no table is being copied", func() bool { return a.in.Copied(t.Context()) == nil })
+		pacetest.Eventually(t, "no table is being copied", func() bool { return a.in.Copied(t.Context()) == nil })
 		at, _, err := a.store.Position(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -36,7 +35,7 @@ func TestComplete(t *testing.T) {
 			names = append(names, r.Name)
 		}
 		if got := strings.Join(names, " "); got != want {
-			t.Errorf("at %s a copy needs %q, not %q", at, got, want)
+			t.Errorf("tables at %s = %q, want %q", at, got, want)
 		}
 	}
 	before := complete()
@@ -47,7 +46,7 @@ func TestComplete(t *testing.T) {
 		at := complete()
 		for _, table := range tables {
 			if got, err := a.shadowed(a.oid(table), at); err != nil || differ(got, a.primary(table)) != "" {
-				t.Errorf("%s has %v, %v", table, got, err)
+				t.Errorf("%s has %v, %v; want %v", table, got, err, a.primary(table))
 			}
 		}
 		return at
@@ -64,15 +63,14 @@ func TestComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE old") // its copy has to wait for that transaction
-	until(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	pacetest.Eventually(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
 	needs(after, "carts fresh old prices swapped")
 	if err := a.in.Copied(t.Context()); sqlerr.Code(err) != sqlerr.ObjectNotInState || !strings.Contains(err.Error(), "public.old") {
-		t.Errorf("while a table waits for its copy: %v", err)
+		t.Errorf("while a table waits for its copy: %v; want SQLSTATE 55000 that names public.old", err)
 	}
 }
 
-// TestReadyAfterDrop holds that an agent gets ready if the only table that it waits for is dropped.
-func TestReadyAfterDrop(t *testing.T) {
+func TestReadyOnceLastMissingTableIsDropped(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t), t.TempDir()
 	pg.Exec(t, "postgres", "CREATE TABLE kept (id int PRIMARY KEY); CREATE TABLE gone (id int PRIMARY KEY)")
@@ -82,10 +80,10 @@ func TestReadyAfterDrop(t *testing.T) {
 		t.Fatal(err)
 	}
 	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE gone")
-	until(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	pacetest.Eventually(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
 	a.stop()
 	a = launch(t, pg, dir)
-	until(t, "the stream runs", func() bool { return a.in.Status().State == Streaming })
+	pacetest.Eventually(t, "the stream runs", func() bool { return a.in.Status().State == Streaming })
 	if _, err := writer.Exec(t.Context(), "DROP TABLE gone; COMMIT"); err != nil {
 		t.Fatal(err)
 	}

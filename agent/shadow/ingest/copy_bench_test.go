@@ -12,9 +12,10 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// BenchmarkInitialCopy measures how long the initial copy of one large table takes, from the agent's start until every row can be queried, beside the
-// time of COPY TO a file of the same server for the same table, taken in turn, and the CPU time that agent and server spend on both, which a busy
-// machine does not change as much. FORESHADOW_BENCH_ROWS sets the rows, 2,000,000 when it is not set.
+// BenchmarkInitialCopy measures how long the initial copy of one large table takes, from the agent's start until every
+// row can be queried, beside the time of COPY TO a file of the same server for the same table, taken in turn, and the
+// CPU time that agent and server spend on both, which a busy machine does not change as much. FORESHADOW_BENCH_ROWS
+// sets the rows, 2,000,000 when it is not set.
 func BenchmarkInitialCopy(b *testing.B) {
 	rows := benchNumber("FORESHADOW_BENCH_ROWS", 2_000_000)
 	pg := pgtest.Start(b, "shared_buffers=1GB", "max_wal_size=8GB", "synchronous_commit=off", "autovacuum=off")

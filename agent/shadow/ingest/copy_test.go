@@ -14,18 +14,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // smallParts make many parts of a table that a test can afford: one of few but wide rows, as tests compare them all.
 const smallParts = 256 << 10
 
-// TestCopyInParts holds that tables of all sizes, copied by several sessions in parts, equal the primary's while they are written to.
+// TestCopyInParts checks that tables of all sizes, copied by several sessions in parts, equal the primary's while they
+// are written to.
 func TestCopyInParts(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
@@ -50,20 +52,21 @@ func TestCopyInParts(t *testing.T) {
 	load.Wait()
 	a.catchUp()
 	for _, table := range []string{"large", "empty", "one", "wide", "bare", "whole", `"Odd ""name"""`} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
 
 	for _, o := range a.in.Operations() {
 		if o.Phase != PhaseDone || o.Kept != 0 {
-			t.Errorf("operation %+v", o)
+			t.Errorf("operation %+v, want it done with no rows kept", o)
 		}
 	}
 	if o := a.in.Operations()[0]; o.Object != AllTables || o.Done < 110_000 { // some were deleted before
-		t.Errorf("all together: %+v", o)
+		t.Errorf("summary = %+v, want at least 110000 rows of all tables", o)
 	}
 }
 
-// disturb changes random rows of two tables until ctx ends: values, keys, deleted and new rows, with large values unchanged, and space used again.
+// disturb changes random rows of two tables until ctx ends: values, keys, deleted and new rows, with large values
+// unchanged, and space used again.
 func disturb(ctx context.Context, t testing.TB, pg *pgtest.Server, r *rand.Rand, large, wide string) {
 	for ctx.Err() == nil {
 		c, err := pgx.Connect(ctx, pg.DSN("postgres", "postgres"))
@@ -105,13 +108,15 @@ func disturbance(r *rand.Rand, large, wide string) string {
 	return "VACUUM " + large
 }
 
-// interrupt runs an agent process until it has copied so many parts, and kills it. It says whether it came so far before everything was copied.
+// interrupt runs an agent process until it has copied so many parts, and kills it. It says whether it came so far
+// before everything was copied.
 func interrupt(t testing.TB, pg *pgtest.Server, dir string, parts int) bool {
 	t.Helper()
 	return killAfter(t, agentProcess(t, pg, dir, crashPart+"="+strconv.Itoa(smallParts), crashLarge+"=500"), "copied a part of a table", parts)
 }
 
-// killAfter runs an agent process until it has logged a message so many times, and kills it. It says whether it came so far.
+// killAfter runs an agent process until it has logged a message so many times, and kills it. It says whether it came so
+// far.
 func killAfter(t testing.TB, cmd *exec.Cmd, message string, times int) bool {
 	t.Helper()
 	out, err := cmd.StderrPipe()
@@ -135,9 +140,7 @@ func killAfter(t testing.TB, cmd *exec.Cmd, message string, times int) bool {
 	return seen == times
 }
 
-// TestCopyResumed kills the agent several times in the middle of a large table's copy, while rows change, move and go. The rows must come out right,
-// and the parts that were durable must not be read again.
-func TestCopyResumed(t *testing.T) {
+func TestKilledCopyResumesWithoutRereadingParts(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	if s := os.Getenv("FORESHADOW_SEED"); s != "" {
@@ -172,7 +175,7 @@ func TestCopyResumed(t *testing.T) {
 
 	cancel()
 	load.Wait()
-	until(t, "the sessions that wrote have ended and told their statistics", func() bool {
+	pacetest.Eventually(t, "the sessions that wrote have ended and told their statistics", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()")[0][0] == "0"
 	})
 	pg.Exec(t, "postgres", "SELECT pg_stat_reset()")
@@ -180,18 +183,18 @@ func TestCopyResumed(t *testing.T) {
 	a.ready()
 	large := a.operation("public.large")
 	if large.Kept == 0 || !strings.HasPrefix(large.Message, "resumed: ") {
-		t.Errorf("%+v", large)
+		t.Errorf("operation = %+v, want it resumed with rows kept", large)
 	}
 
-	until(t, "the sessions that copied have ended", func() bool {
+	pacetest.Eventually(t, "the sessions that copied have ended", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE application_name = 'foreshadow' AND xact_start IS NOT NULL")[0][0] == "0"
 	})
 	if n, want := read(), large.Done-large.Kept; n > want+want/10 {
 		t.Errorf("%d rows were read from the table, %d were missing, %d kept", n, want, large.Kept)
 	}
 	a.catchUp()
-	a.same("large")
-	a.same("wide")
+	a.awaitEqual("large")
+	a.awaitEqual("wide")
 	t.Logf("%+v", large)
 }
 
@@ -206,8 +209,7 @@ func (a *agent) operation(object string) Operation {
 	return Operation{}
 }
 
-// TestCopyBegunAgain holds that a copy that cannot be taken up begins again, and says why; and that one whose sessions the primary ended goes on.
-func TestCopyBegunAgain(t *testing.T) {
+func TestInterruptedCopyResumesOrExplainsRestart(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, before, meanwhile, message string }{
 		{"nothing", "", "", "resumed: "},
@@ -241,23 +243,22 @@ func TestCopyBegunAgain(t *testing.T) {
 			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
 			a.ready()
 			if o := a.operation("public.large"); !strings.HasPrefix(o.Message, c.message) || o.Phase != PhaseDone {
-				t.Errorf("%+v", o)
+				t.Errorf("operation = %+v, want it done with the message %q", o, c.message)
 			}
 			a.catchUp()
-			a.same("large")
+			a.awaitEqual("large")
 		})
 	}
 }
 
-// TestCopyRenamed renames tables and columns, also such that names change places, after the slot's snapshot and before their copy.
-func TestCopyRenamed(t *testing.T) {
+func TestCopySurvivesRenamesAfterSnapshot(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE large (id bigint PRIMARY KEY, v int, t text); INSERT INTO large SELECT g, g % 100, repeat(md5(g::text), 12) FROM generate_series(1, 40000) g;
 		CREATE TABLE a (id int PRIMARY KEY, v text, w text); CREATE TABLE a_new (LIKE a INCLUDING ALL); CREATE TABLE b (LIKE a INCLUDING ALL); CREATE TABLE c (LIKE a INCLUDING ALL); CREATE TABLE d (LIKE a INCLUDING ALL);
 		INSERT INTO a VALUES (1, 'old', 'a'); INSERT INTO a_new VALUES (1, 'new', 'a'), (2, 'new', 'a'); INSERT INTO b VALUES (1, 'v', 'w'); INSERT INTO c VALUES (1, 'v', 'w'); INSERT INTO d VALUES (1, 'v', 'w')`)
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Part: smallParts, Copies: 1})
-	until(t, "the first table is being copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 0 })
+	pacetest.Eventually(t, "the first table is being copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 0 })
 	pg.Exec(t, "postgres", `ALTER TABLE a RENAME TO a_old; ALTER TABLE a_new RENAME TO a; ALTER TABLE b RENAME v TO x; ALTER TABLE b RENAME w TO v; ALTER TABLE b RENAME x TO w; ALTER TABLE c DROP v; ALTER TABLE d RENAME v TO x`)
 	if o := a.operation("public.a"); o.Phase != PhaseWaiting {
 		t.Fatalf("the tables were copied before they were renamed: %+v", o)
@@ -268,47 +269,45 @@ func TestCopyRenamed(t *testing.T) {
 		pg.Exec(t, "postgres", sql)
 		a.catchUp()
 		for _, table := range []string{"a", "a_old", "b", "c", "d"} {
-			a.same(table)
+			a.awaitEqual(table)
 		}
 	}
 	if s := a.in.Status(); s.LeftOut != "" {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want no table left out", s)
 	}
 }
 
-// TestCopyStopped holds that a copy ends at once when it is told to, and leaves nothing on the primary.
-func TestCopyStopped(t *testing.T) {
+func TestStoppedCopyLeavesNoSessionAndResumes(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE large (id bigint PRIMARY KEY, v int, t text); INSERT INTO large SELECT g, g % 100, repeat(md5(g::text), 12) FROM generate_series(1, 40000) g")
 	dir := t.TempDir()
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
-	until(t, "some rows are copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 2000 })
+	pacetest.Eventually(t, "some rows are copied", func() bool { ops := a.in.Operations(); return len(ops) > 0 && ops[0].Done > 2000 })
 	if o := a.in.Operations()[0]; o.Phase == PhaseCopying {
 		if left, ok := o.ETA(); !ok || left <= 0 {
-			t.Errorf("%+v: no time is told", o)
+			t.Errorf("operation %+v has no ETA, want one", o)
 		}
 	}
 
 	began := time.Now()
 	a.stop()
 	if took := time.Since(began); took > patience {
-		t.Errorf("it took %s to stop", took)
+		t.Errorf("it took %s to stop, want at most %v", took, patience)
 	}
-	until(t, "no session is left", func() bool {
+	pacetest.Eventually(t, "no session is left", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE application_name LIKE 'foreshadow%'")[0][0] == "0"
 	})
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
 	a.ready()
 	if o := a.operation("public.large"); o.Kept == 0 {
-		t.Errorf("%+v", o)
+		t.Errorf("operation = %+v, want rows kept", o)
 	}
 	a.catchUp()
-	a.same("large")
+	a.awaitEqual("large")
 }
 
-// TestParts holds that what is left of a table has no gaps and no overlaps, and ends open.
-func TestParts(t *testing.T) {
+func TestRemainingPartsCoverTableExactly(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(9, 9))
 	for range 2000 {
@@ -332,18 +331,17 @@ func TestParts(t *testing.T) {
 			e := (*from)[0]
 			*from = (*from)[1:]
 			if e.From != at || e.File != 7 || e.To != 0 && e.To <= e.From || e.To == 0 && len(done)+len(left) > 0 {
-				t.Fatalf("%+v after %d, then %v and %v", e, at, done, left)
+				t.Fatalf("extent = %+v, want a valid one from page %d; remaining: %v and %v", e, at, done, left)
 			}
 			at = e.To
 		}
 		if at != 0 {
-			t.Fatalf("nobody reads from page %d on", at)
+			t.Fatalf("the last extent ends at page %d, want an open end", at)
 		}
 	}
 }
 
-// TestEvenParts holds that no worker has more of a table than its share, but for a page of each part, and no part is larger than wanted.
-func TestEvenParts(t *testing.T) {
+func TestPartsAreSpreadEvenlyOverWorkers(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(3, 3))
 	for range 2000 {
@@ -351,7 +349,7 @@ func TestEvenParts(t *testing.T) {
 		part, workers := 1+r.Int64N(1000), 1+r.IntN(4)
 		size := evenPart(c, part, workers)
 		if size > max(part, c.PageSize) {
-			t.Fatalf("parts of %d bytes, not %d", size, part)
+			t.Fatalf("part size = %d, want at most %d", size, part)
 		}
 		rounds := (len(splitPages(c, nil, size)) + workers - 1) / workers
 		most, small := rounds*int(max(1, size/c.PageSize)), int64(c.Pages)*c.PageSize <= part/4
@@ -361,23 +359,20 @@ func TestEvenParts(t *testing.T) {
 	}
 }
 
-// TestCopyLargeValues copies values that are too large to wait for other rows on their way, and captures a change of one.
-func TestCopyLargeValues(t *testing.T) {
+func TestVeryLargeValuesAreCopiedAndStreamed(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE heavy (id int PRIMARY KEY, t text, b bytea);
 		INSERT INTO heavy SELECT g, repeat('größe' || g, 700000), decode(repeat('00ff0' || g, 800000), 'hex') FROM generate_series(1, 3) g;
 		INSERT INTO heavy VALUES (4, 'small', NULL)`)
 	a := run(t, pg, t.TempDir())
-	a.same("heavy")
+	a.awaitEqual("heavy")
 	pg.Exec(t, "postgres", "UPDATE heavy SET t = t || 'more' WHERE id = 2")
 	a.catchUp()
-	a.same("heavy")
+	a.awaitEqual("heavy")
 }
 
-// TestCopyForStandby holds that an agent which is the only synchronous standby says what stops its slot and all commits, begins once the setting is
-// changed, and copies a new table while commits to it wait for the agent.
-func TestCopyForStandby(t *testing.T) {
+func TestCopyWorksWhileAgentIsSynchronousStandby(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -402,11 +397,11 @@ func TestCopyForStandby(t *testing.T) {
 
 	waitFor("foreshadow")
 	write("UPDATE acc SET v = v + 1 WHERE id = 1")
-	until(t, "a commit waits", func() bool {
+	pacetest.Eventually(t, "a commit waits", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")[0][0] == "1"
 	})
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir(), Seal: time.Second}, Options{})
-	until(t, "the agent says why", func() bool { return strings.Contains(a.in.Status().Standby, "synchronous_standby_names") })
+	pacetest.Eventually(t, "the agent says why", func() bool { return strings.Contains(a.in.Status().Standby, "synchronous_standby_names") })
 	waitFor("")
 	a.ready()
 	waitFor("foreshadow")
@@ -415,12 +410,12 @@ func TestCopyForStandby(t *testing.T) {
 		write("INSERT INTO busy DEFAULT VALUES")
 	}
 
-	until(t, "the table is copied", func() bool {
+	pacetest.Eventually(t, "the table is copied", func() bool {
 		return slices.ContainsFunc(a.in.Operations(), func(o Operation) bool { return o.Object == "public.busy" && o.Phase == PhaseDone })
 	})
 	for _, o := range a.in.Operations() {
 		if o.Message != "" {
-			t.Errorf("%s: %s", o.Object, o.Message)
+			t.Errorf("message of %s = %q, want none", o.Object, o.Message)
 		}
 	}
 }

@@ -14,13 +14,15 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// BenchmarkPrimaryCost measures what capture costs the primary: the throughput of pgbench's standard script on a server that nobody follows, against
-// the same server followed by an agent, in turns on one machine, so that the agent's own work counts too. A third kind of turn has the agent at
-// niceness 7, which weighs as much as the CPUWeight of deploy/systemd, and a fourth has pg_recvlogical writing to /dev/null in the agent's place: what any
-// reader of the log costs. The agent has the settings that users have. It prints the medians, and the CPU time of walsender and agent for each
-// million changes.
+// BenchmarkPrimaryCost measures what capture costs the primary: the throughput of pgbench's standard script on a server
+// that nobody follows, against the same server followed by an agent, in turns on one machine, so that the agent's own
+// work counts too. A third kind of turn has the agent at niceness 7, which weighs as much as the CPUWeight of
+// deploy/systemd, and a fourth has pg_recvlogical writing to /dev/null in the agent's place: what any reader of the log
+// costs. The agent has the settings that users have. It prints the medians, and the CPU time of walsender and agent for
+// each million changes.
 func BenchmarkPrimaryCost(b *testing.B) {
 	turn, turns := 10*time.Second, 5
 	if s := os.Getenv("FORESHADOW_BENCH_TURN"); s != "" {
@@ -76,7 +78,8 @@ func (c *cost) throughput() float64 {
 	return tps
 }
 
-// turn is the throughput while an agent of some niceness, in a process of its own, follows. The log of turns without an agent is caught up with before.
+// turn is the throughput while an agent of some niceness, in a process of its own, follows. The log of turns without an
+// agent is caught up with before.
 func (c *cost) turn(niceness int) (tps float64) {
 	c.b.Helper()
 	agent := agentProcess(c.b, c.pg, c.dir, crashSeal+"=10s", "GOGC=50") // as foreshadow run sets them
@@ -118,19 +121,20 @@ func (c *cost) receiving() float64 {
 	active := func() string {
 		return c.pg.Query(c.b, "postgres", "SELECT active::text FROM pg_replication_slots WHERE slot_name = 'receiver'")[0][0]
 	}
-	until(c.b, "the receiver reads", func() bool { return active() == "true" })
+	pacetest.Within(c.b, patience, "the receiver reads", func() bool { return active() == "true" })
 	tps := c.throughput()
 	if active() != "true" {
 		c.b.Fatal("the receiver did not read to the end")
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait() // it was killed
-	until(c.b, "the receiver has let go", func() bool { return active() == "false" })
+	pacetest.Within(c.b, patience, "the receiver has let go", func() bool { return active() == "false" })
 	c.pg.Exec(c.b, "postgres", "SELECT pg_drop_replication_slot('receiver')")
 	return tps
 }
 
-// renice gives a process that leads a session its niceness: as a group, where Linux weighs the processes of each session together, else by itself.
+// renice gives a process that leads a session its niceness: as a group, where Linux weighs the processes of each
+// session together, else by itself.
 func renice(pid, niceness int) error {
 	err := os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", pid), []byte(strconv.Itoa(niceness)), 0)
 	if errors.Is(err, os.ErrNotExist) {
@@ -143,10 +147,10 @@ func renice(pid, niceness int) error {
 // would begin after it.
 func (c *cost) caughtUp() {
 	c.b.Helper()
-	until(c.b, "the agent has its slot", func() bool { return slot(c.b, c.pg, "active AND confirmed_flush_lsn IS NOT NULL") == "true" })
+	pacetest.Within(c.b, patience, "the agent has its slot", func() bool { return slot(c.b, c.pg, "active AND confirmed_flush_lsn IS NOT NULL") == "true" })
 	c.pg.Exec(c.b, "postgres", "INSERT INTO beat SELECT coalesce(max(n), 0) + 1 FROM beat")
 	at := c.pg.Query(c.b, "postgres", "SELECT pg_current_wal_lsn()::text")[0][0]
-	until(c.b, "the agent has caught up", func() bool {
+	pacetest.Within(c.b, patience, "the agent has caught up", func() bool {
 		return slot(c.b, c.pg, "active AND confirmed_flush_lsn >= '"+at+"'") == "true"
 	})
 }
@@ -167,7 +171,8 @@ func cpu(b *testing.B, pid, times int) float64 {
 	return sum
 }
 
-// cpuOf sums the first of a process's times, in seconds: its own in user and in system mode, then those of its children that have ended.
+// cpuOf sums the first of a process's times, in seconds: its own in user and in system mode, then those of its children
+// that have ended.
 func cpuOf(pid, times int) (sum float64, err error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

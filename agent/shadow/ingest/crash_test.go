@@ -18,13 +18,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // The variables that turn the test binary into an agent, which only a signal ends.
@@ -106,7 +107,8 @@ const crashSchema = `CREATE TABLE journal (client int, n bigint, PRIMARY KEY (cl
 	CREATE TABLE heap (a int, b text); ALTER TABLE heap REPLICA IDENTITY FULL;
 	CREATE TABLE beat (n bigint PRIMARY KEY)`
 
-// work is one client of the load, held back where the agent cannot follow. Whether a commit that failed happened is for the primary to say, so it counts there.
+// work is one client of the load, held back where the agent cannot follow. Whether a commit that failed happened is for
+// the primary to say, so it counts there.
 func work(ctx context.Context, dsn string, client int, r *rand.Rand, slot *slotWatch) {
 	for ctx.Err() == nil {
 		c, err := pgx.Connect(ctx, dsn)
@@ -157,9 +159,7 @@ func transaction(ctx context.Context, c *pgx.Conn, client int, r *rand.Rand) err
 // crashes is how often something is killed.
 const crashes = 22
 
-// TestCrashes kills agent and primary at random moments under load. Afterwards every table must equal the primary's row by row,
-// and the change log must hold every committed transaction exactly once.
-func TestCrashes(t *testing.T) {
+func TestCrashesNeitherLoseNorRepeatTransactions(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	if s := os.Getenv("FORESHADOW_SEED"); s != "" {
@@ -184,7 +184,7 @@ func TestCrashes(t *testing.T) {
 		kill := spawn(t, pg, dir)
 		if round > 2 && round%3 != 0 { // most are killed while they stream, some while they start or copy
 			before := slot.confirmed.Load()
-			until(t, "the agent has confirmed something new", func() bool { return slot.confirmed.Load() > before })
+			pacetest.Eventually(t, "the agent has confirmed something new", func() bool { return slot.confirmed.Load() > before })
 		}
 		<-time.After(time.Duration(50+r.IntN(600)) * time.Millisecond)
 		if r.IntN(10) < 3 { // the agent lives on through the primary's crash for a while
@@ -202,9 +202,9 @@ func TestCrashes(t *testing.T) {
 	a := run(t, pg, dir)
 	a.catchUp()
 	for _, table := range []string{"journal", "counter", "acc", "items", "heap"} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
-	a.once()
+	a.checkLoggedOnce()
 }
 
 // slotWatch follows the slot on one connection: how far it was ever confirmed, and how many bytes of WAL are not.
@@ -255,7 +255,8 @@ func spawn(t testing.TB, pg *pgtest.Server, dir string) func() {
 	}
 }
 
-// revive kills the primary and starts it again. A backend that was being forked when its postmaster died can hold the shared memory a moment longer.
+// revive kills the primary and starts it again. A backend that was being forked when its postmaster died can hold the
+// shared memory a moment longer.
 func revive(t testing.TB, pg *pgtest.Server) {
 	t.Helper()
 	if err := pg.Server.Kill(); err != nil {
@@ -264,7 +265,7 @@ func revive(t testing.TB, pg *pgtest.Server) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	var err error
-	until(t, "the primary starts again", func() bool {
+	pacetest.Eventually(t, "the primary starts again", func() bool {
 		err = pg.Server.Start(ctx)
 		return err == nil || !strings.Contains(err.Error(), "still in use")
 	})
@@ -273,8 +274,8 @@ func revive(t testing.TB, pg *pgtest.Server) {
 	}
 }
 
-// once holds that the log has every transaction of the journal, and every step of every counter, exactly once.
-func (a *agent) once() {
+// checkLoggedOnce checks that the log has every transaction of the journal, and every step of every counter, exactly once.
+func (a *agent) checkLoggedOnce() {
 	a.t.Helper()
 	want := a.pg.Query(a.t, "postgres", "SELECT (SELECT count(*) FROM journal)::text, (SELECT sum(n) FROM counter)::text")[0]
 	rows, err := a.store.Query(a.t.Context(), history.Query{SQL: fmt.Sprintf(`SELECT
@@ -301,7 +302,7 @@ func (a *agent) once() {
 		}
 	}
 	if got(4) != 0 || got(5) != 0 {
-		a.t.Errorf("%d changes stand twice, %d gaps", got(4), got(5))
+		a.t.Errorf("duplicate changes = %d, gaps = %d; want none", got(4), got(5))
 	}
 	a.t.Logf("%d transactions in the log, %d copied", got(0), copied)
 }

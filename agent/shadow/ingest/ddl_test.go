@@ -8,6 +8,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // The cases of changes of the schema.
@@ -17,7 +18,8 @@ var ddlCases = map[string]func(*stage){
 	"reused": reused,
 }
 
-// relabeled gives values another text in the catalog: labels of an enum, in values of other types too, and names of objects. One transaction began before.
+// relabeled gives values another text in the catalog: labels of an enum, in values of other types too, and names of
+// objects. One transaction began before.
 func relabeled(s *stage) {
 	s.setUp(`CREATE TYPE lbm AS ENUM ('calm', 'hapy'); CREATE TYPE lbp AS (a text, m lbm); CREATE DOMAIN lbd AS lbm; CREATE TABLE lba (id int); CREATE DOMAIN lbt AS regtype; CREATE TABLE lbl (id int PRIMARY KEY, m lbm, l lbm[], p lbp, d lbd[], c regclass, t lbt DEFAULT 'lba');
 		INSERT INTO lbl VALUES (1, 'hapy', '{hapy,calm}', '(hapy,hapy)', '{hapy}', 'lba'), (2, 'calm', NULL, NULL, NULL, 'pg_class'); CREATE TABLE lbw (m lbm, n int); ALTER TABLE lbw REPLICA IDENTITY FULL;
@@ -35,7 +37,8 @@ func relabeled(s *stage) {
 	s.do("UPDATE lbl SET id = id + 10")
 }
 
-// reused gives the old text of a label, and the name of a dropped table, to new ones: later, at once, and while a transaction is open that wrote the old one.
+// reused gives the old text of a label, and the name of a dropped table, to new ones: later, at once, and while a
+// transaction is open that wrote the old one.
 func reused(s *stage) {
 	s.setUp(`CREATE TYPE rum AS ENUM ('a', 'b', 'c', 'd'); CREATE TABLE rux (id int); CREATE TABLE rul (id int PRIMARY KEY, m rum, l rum[]); CREATE TABLE ruc (id int PRIMARY KEY, c regclass);
 		INSERT INTO rul VALUES (1, 'a', '{a,b,c,d}'); INSERT INTO ruc VALUES (1, 'rux')`, "rul", "ruc")
@@ -103,7 +106,8 @@ func addedDefaults(s *stage) {
 	s.do("UPDATE adf SET c0 = NULL WHERE id % 2 = 0; ALTER TABLE adf ALTER c1 SET DEFAULT 'other', ALTER c3 DROP DEFAULT; INSERT INTO adf (id) VALUES (200)")
 }
 
-// lostDefault takes the default away again and rewrites the table before anybody has looked: then nothing tells what older rows hold but a copy.
+// lostDefault takes the default away again and rewrites the table before anybody has looked: then nothing tells what
+// older rows hold but a copy.
 func lostDefault(s *stage) {
 	s.setUp("CREATE TABLE ldf (id int PRIMARY KEY); INSERT INTO ldf SELECT generate_series(1, 5)", "ldf")
 	s.gaps = true
@@ -135,7 +139,7 @@ func schemas(s *stage) {
 	oid := s.oid("sch")
 	named := func(want string) {
 		s.catchUp()
-		until(s.t, "the table is called "+want, func() bool {
+		pacetest.Eventually(s.t, "the table is called "+want, func() bool {
 			rels, err := s.store.Relations(s.t.Context())
 			return err == nil && slices.ContainsFunc(rels, func(r change.Relation) bool { return r.OID == oid && r.Schema+"."+r.Name == want })
 		})
@@ -151,7 +155,7 @@ func schemas(s *stage) {
 	s.query("UPDATE sch2.sch SET v = 'e' WHERE id = 1")
 	named("sch2.sch")
 	if got := s.log("relation", "after->>'v' IN ('d', 'e') AND relation LIKE '%.sch'"); len(got) != 2 || got[0] != "sch2.sch" || got[1] != got[0] {
-		s.t.Errorf("the log names the table %q", got)
+		s.t.Errorf("the log names the table %q, want sch2.sch twice", got)
 	}
 	s.do("ALTER TABLE sch2.sch SET SCHEMA public; DELETE FROM sch WHERE id = 2")
 }
@@ -167,7 +171,7 @@ func rewrites(s *stage) {
 	}
 	s.do("ALTER TABLE rew ALTER d TYPE timestamptz, ALTER w TYPE text, ALTER v TYPE text USING 'v' || v", "UPDATE rew SET w = 'long enough for more than ten' WHERE id = 3")
 	if got, err := s.shadowed(s.oid("rew"), before); err != nil || differ(got, []string{"1|10|2026-01-01 00:00:00+00|w", "2|20|2026-01-01 00:00:00+00|w", "3|30|2026-01-01 00:00:00+00|w", "4|40|2026-01-01 00:00:00+00|w", "5|50|2026-01-01 00:00:00+00|w"}) != "" {
-		s.t.Errorf("before the columns' types were changed: %v %q", err, got)
+		s.t.Errorf("before the columns' types were changed: %v %q; want the old values in the new types", err, got)
 	}
 	s.do("ALTER TABLE rew ALTER id TYPE int USING id * 10", "UPDATE rew SET w = 'x' WHERE id = 10") // no other type: only the catalog tells
 	s.do("UPDATE rew SET w = 'before' WHERE id = 20; ALTER TABLE rew ALTER id TYPE int USING id + 1; INSERT INTO rew VALUES (22, 'x', now(), 'y')")
@@ -184,7 +188,7 @@ func droppedAndAdded(s *stage) {
 	s.past = nil
 	s.do("BEGIN; INSERT INTO agn VALUES (6, 'lost'); DROP TABLE agn; CREATE TABLE agn (a text, id int PRIMARY KEY); INSERT INTO agn VALUES ('fresh', 1); COMMIT", "INSERT INTO agn VALUES ('more', 2)")
 	s.do("DROP TABLE agn", "CREATE TABLE agn (id int PRIMARY KEY, b int)", "INSERT INTO agn VALUES (1, 2)")
-	until(s.t, "the dropped table's past can be read", func() bool {
+	pacetest.Eventually(s.t, "the dropped table's past can be read", func() bool {
 		got, err := s.shadowed(old, at)
 		return err == nil && differ(got, want) == ""
 	})
@@ -229,8 +233,7 @@ func logged(s *stage) {
 	s.do("INSERT INTO ulg VALUES (3, 'unseen')", "ALTER TABLE ulg SET LOGGED; DELETE FROM ulg WHERE id = 1")
 }
 
-// TestColumnless holds that a table without columns, which DuckDB cannot have, is left out loudly and stops nothing, and comes with its first column.
-func TestColumnless(t *testing.T) {
+func TestTableWithoutColumnsIsLeftOutUntilItHasOne(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE bare (); INSERT INTO bare DEFAULT VALUES; CREATE TABLE made (a int GENERATED ALWAYS AS (1) STORED);
@@ -239,20 +242,20 @@ func TestColumnless(t *testing.T) {
 	left := func(names ...string) {
 		t.Helper()
 		for _, name := range names {
-			until(t, name+" is left out", func() bool { return strings.Contains(a.in.Status().LeftOut, "public."+name+" (it has no columns)") })
+			pacetest.Eventually(t, name+" is left out", func() bool { return strings.Contains(a.in.Status().LeftOut, "public."+name+" (it has no columns)") })
 		}
 		pg.Exec(t, "postgres", "INSERT INTO beside SELECT count(*) FROM beside")
 		a.catchUp()
-		a.same("beside")
+		a.awaitEqual("beside")
 	}
 
 	left("bare", "made")
 	pg.Exec(t, "postgres", "INSERT INTO bare DEFAULT VALUES; ALTER TABLE bare ADD COLUMN id int DEFAULT 7; INSERT INTO bare VALUES (8)")
 	a.catchUp()
-	until(t, "the table is copied", func() bool { return !strings.Contains(a.in.Status().LeftOut, "bare") && len(a.store.Unsynced()) == 0 })
+	pacetest.Eventually(t, "the table is copied", func() bool { return !strings.Contains(a.in.Status().LeftOut, "bare") && len(a.store.Unsynced()) == 0 })
 	pg.Exec(t, "postgres", "INSERT INTO bare VALUES (9)")
 	a.catchUp()
-	a.same("bare")
+	a.awaitEqual("bare")
 	then := a.catchUp()
 	rows, oid := a.primary("bare"), a.oid("bare")
 	pg.Exec(t, "postgres", "INSERT INTO bare VALUES (10)")
@@ -265,5 +268,5 @@ func TestColumnless(t *testing.T) {
 	if _, err := a.shadowed(oid, a.catchUp()); err == nil || !strings.Contains(err.Error(), `no history for table "bare" after`) {
 		t.Errorf("as of a time when it has none: %v", err)
 	}
-	a.gapless()
+	a.checkNoGaps()
 }

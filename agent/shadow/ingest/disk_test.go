@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // disk is a small file system of a test's own.
@@ -55,7 +56,8 @@ func (d *disk) leave(mb int) {
 	d.resize(int((st.Blocks-st.Bfree)*uint64(st.Bsize)>>20) + 1 + mb)
 }
 
-// loaded runs the crash test's load, and transactions of some large rows that fill the disk, until the function it gives is called.
+// loaded runs the crash test's load, and transactions of some large rows that fill the disk, until the function it
+// gives is called.
 func loaded(t *testing.T, pg *pgtest.Server, seed uint64, rows int) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var load sync.WaitGroup
@@ -78,8 +80,7 @@ func loaded(t *testing.T, pg *pgtest.Server, seed uint64, rows int) (stop func()
 	return func() { cancel(); load.Wait() }
 }
 
-// TestDiskFull lets the disk run full under load, again and again at another place, without any guard. When there is space, everything is there once.
-func TestDiskFull(t *testing.T) {
+func TestFullDiskLosesNoChange(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -91,7 +92,7 @@ func TestDiskFull(t *testing.T) {
 	stop := loaded(t, pg, seed, 500)
 	for round := range 3 {
 		d.leave(2 + int(seed>>(8*round)%8))
-		until(t, "the disk is full", func() bool {
+		pacetest.Eventually(t, "the disk is full", func() bool {
 			free, err := a.store.Free()
 			return err == nil && free < 1<<20 || a.in.Status().State == Retrying
 		})
@@ -105,18 +106,17 @@ func TestDiskFull(t *testing.T) {
 	rebuild(t, d.dir)
 }
 
-// whole holds that the shadow has everything of the crash test's load once.
+// whole checks that the shadow has everything of the crash test's load once.
 func (a *agent) whole() {
 	a.t.Helper()
 	a.catchUp()
 	for _, table := range []string{"journal", "counter", "acc", "items", "heap", "fill"} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
-	a.once()
+	a.checkLoggedOnce()
 }
 
-// TestDiskGuard holds that capture pauses before the disk is full, says so, keeps answering, and goes on by itself.
-func TestDiskGuard(t *testing.T) {
+func TestCapturePausesBeforeDiskIsFull(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -127,19 +127,19 @@ func TestDiskGuard(t *testing.T) {
 	a.catchUp()
 	d.leave(150 + 8)
 	stop := loaded(t, pg, seed, 50)
-	until(t, "capture pauses", func() bool { return a.in.Status().State == Paused })
+	pacetest.Eventually(t, "capture pauses", func() bool { return a.in.Status().State == Paused })
 	if m := a.in.Status().Message; !strings.Contains(m, "continues when there is space") {
-		t.Errorf("message: %q", m)
+		t.Errorf("message: %q; want a mention of %q", m, "continues when there is space")
 	}
 
 	if _, err := a.store.RowCount(t.Context(), a.oid("fill")); err != nil {
 		t.Errorf("while paused: %v", err)
 	}
 	if free, err := a.store.Free(); err != nil || free < 20<<20 {
-		t.Errorf("%d bytes free (%v): the pause came late", free, err)
+		t.Errorf("%d bytes free (%v): the pause came late; want at least %v", free, err, 20<<20)
 	}
 	d.resize(2000)
-	until(t, "capture goes on", func() bool { return a.in.Status().State == Streaming })
+	pacetest.Eventually(t, "capture goes on", func() bool { return a.in.Status().State == Streaming })
 	stop()
 	a.whole()
 }

@@ -8,9 +8,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestDistinctColumns checks that a copy skips dictionary compression only for the columns that are distinct by the
-// statistics, and that outdated statistics do no harm.
-func TestDistinctColumns(t *testing.T) {
+func TestOnlyDistinctColumnsSkipDictionaryCompression(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t, "autovacuum=off"), t.TempDir()
 	pg.Exec(t, "postgres", `CREATE TABLE notes (id int PRIMARY KEY, state text, token text);
@@ -18,7 +16,7 @@ func TestDistinctColumns(t *testing.T) {
 		UPDATE notes SET token = state`)
 	run(t, pg, dir).stop() // closing the file compresses the rows
 	a := run(t, pg, dir)
-	a.same("notes")
+	a.awaitEqual("notes")
 	rows, err := a.store.Query(t.Context(), history.Query{SQL: fmt.Sprintf(`SELECT string_agg(DISTINCT column_name ||
 		' ' || compression, ', ' ORDER BY column_name || ' ' || compression) FROM pragma_storage_info('b%d_1')
 		WHERE segment_type = 'VARCHAR'`, a.oid("notes"))})

@@ -9,12 +9,11 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 )
 
-// TestOddText holds that text which the primary cannot send as UTF-8 holds nothing up: what can be translated is, other bytes are kept and shown, and it
-// is said where they are. Nor does a table that the primary fails to read.
-func TestOddText(t *testing.T) {
+func TestUnconvertibleTextDoesNotStopCapture(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	for _, c := range []struct{ encoding, copied, streamed, want string }{
@@ -32,7 +31,7 @@ func TestOddText(t *testing.T) {
 			pg.Exec(t, db, "INSERT INTO odd VALUES (3, "+c.streamed+"); INSERT INTO fine VALUES (2, 'after')")
 			for table, want := range map[string]string{"odd": c.want, "fine": "before after"} {
 				oid, _ := strconv.Atoi(pg.Query(t, db, "SELECT '"+table+"'::regclass::oid::text")[0][0])
-				until(t, table+" has its rows", func() bool {
+				pacetest.Eventually(t, table+" has its rows", func() bool {
 					rows, err := a.shadowed(uint32(oid), 0)
 					if err != nil || len(rows) <= strings.Count(want, " ") {
 						return false
@@ -45,10 +44,10 @@ func TestOddText(t *testing.T) {
 			}
 
 			if got := a.store.Octal(); !slices.Equal(got, []string{"public.odd"}) {
-				t.Errorf("said to have text that is no UTF-8: %q", got)
+				t.Errorf("tables with invalid UTF-8 = %q, want %v", got, []string{"public.odd"})
 			}
 			if got := a.in.Status().LeftOut; !strings.Contains(got, "public.sick (the primary cannot read it: invalid internal value for enum") {
-				t.Errorf("said to be left out: %q", got)
+				t.Errorf("LeftOut = %q, want public.sick as unreadable", got)
 			}
 			if c.encoding == "EUC_JP" { // the last one
 				a.meetsUnsendable(db)
@@ -72,13 +71,13 @@ func numbered(words string) string {
 func (a *agent) meetsUnsendable(db string) {
 	a.t.Helper()
 	a.pg.Exec(a.t, db, "CREATE TYPE late AS ENUM ('a', 'b'); CREATE TABLE ill (id int PRIMARY KEY, m late); INSERT INTO ill VALUES (1, 'b')")
-	until(a.t, "the table is copied", func() bool {
+	pacetest.Eventually(a.t, "the table is copied", func() bool {
 		rels, err := a.store.Relations(a.t.Context())
 		return err == nil && slices.ContainsFunc(rels, func(r change.Relation) bool { return r.Name == "ill" })
 	})
 	a.pg.Exec(a.t, db, "DELETE FROM pg_enum WHERE enumlabel = 'b' AND enumtypid = 'late'::regtype")
 	a.pg.Exec(a.t, db, "UPDATE ill SET id = 2; INSERT INTO fine VALUES (3, 'and on')")
-	until(a.t, "the other tables go on", func() bool {
+	pacetest.Eventually(a.t, "the other tables go on", func() bool {
 		s := a.in.Status()
 		return s.State == Streaming && strings.Contains(s.LeftOut, "public.ill (the primary cannot read it")
 	})
@@ -87,5 +86,5 @@ func (a *agent) meetsUnsendable(db string) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	until(a.t, "the stream has passed the table", func() bool { return a.in.Status().Received >= end })
+	pacetest.Eventually(a.t, "the stream has passed the table", func() bool { return a.in.Status().Received >= end })
 }

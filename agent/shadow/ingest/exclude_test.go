@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )
@@ -34,7 +35,7 @@ func TestExclusionsApplyToColumnsOfInvisibleCommit(t *testing.T) {
 		pg.Exec(t, "postgres", `SET synchronous_commit = on; ALTER TABLE plain ADD secret text;
 			UPDATE plain SET secret = 'planted'; ALTER TABLE users ADD city text; UPDATE users SET city = 'Oslo'`)
 	})
-	until(t, "the waiting commit is stored", func() bool {
+	pacetest.Eventually(t, "the waiting commit is stored", func() bool {
 		return a.in.Status().Changes >= 2 &&
 			len(a.query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0
 	})
@@ -53,5 +54,5 @@ func TestExclusionsApplyToColumnsOfInvisibleCommit(t *testing.T) {
 		}
 		t.Errorf("changes with an excluded value = %s, want none", batch.Columns[0].Bytes)
 	}
-	a.same("users")
+	a.awaitEqual("users")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // standby runs a server that follows a primary, which is restarted for it.
@@ -32,7 +33,7 @@ func either(a, b *pgtest.Server) string {
 func replayed(t *testing.T, primary, standby *pgtest.Server) {
 	t.Helper()
 	at := primary.Query(t, "postgres", "SELECT pg_current_wal_lsn()::text")[0][0]
-	until(t, "the standby has everything", func() bool {
+	pacetest.Eventually(t, "the standby has everything", func() bool {
 		return standby.Query(t, "postgres", "SELECT (pg_last_wal_replay_lsn() >= '"+at+"')::text")[0][0] == "true"
 	})
 }
@@ -57,9 +58,7 @@ func (a *agent) timeline() int32 {
 	return st.Identity.Timeline
 }
 
-// TestFailover holds that an agent whose connection string names both servers finds the promoted standby by itself. The slot did not come along:
-// the gap is recorded and everything is copied again, with its history kept.
-func TestFailover(t *testing.T) {
+func TestFailoverWithoutSlotRecordsGap(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
 	primary.Exec(t, "postgres", accSchema)
@@ -69,20 +68,19 @@ func TestFailover(t *testing.T) {
 	replayed(t, primary, second)
 	a.failOver(second)
 	second.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id < 20")
-	until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
+	pacetest.Eventually(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
 	a.catchUp()
-	a.same("acc")
-	a.still(before)
+	a.awaitEqual("acc")
+	a.checkHistory(before)
 	if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], "the replication slot is gone; the primary was promoted to timeline 2") {
-		t.Errorf("gaps: %q", g)
+		t.Errorf("gaps: %q; want one for the slot that the promotion lost", g)
 	}
 	if n := a.timeline(); n != 2 {
-		t.Errorf("timeline %d is followed", n)
+		t.Errorf("timeline %d is followed, want 2", n)
 	}
 }
 
-// TestFailoverWithSlot holds that capture goes on without a gap where the standby kept a copy of the slot.
-func TestFailoverWithSlot(t *testing.T) {
+func TestFailoverWithSlotLeavesNoGap(t *testing.T) {
 	if pgtest.Major(t) < 17 {
 		return // standbys keep no slots
 	}
@@ -94,7 +92,7 @@ func TestFailoverWithSlot(t *testing.T) {
 	primary.Exec(t, "postgres", "SELECT pg_reload_conf()")
 	a := launchOn(t, primary, t.TempDir(), either(primary, second), 0)
 	first := a.remember()
-	until(t, "the standby keeps the slot", func() bool {
+	pacetest.Eventually(t, "the standby keeps the slot", func() bool {
 		primary.Exec(t, "postgres", "CHECKPOINT") // the copy waits for a record of the running transactions
 		return slot(t, second, "synced AND NOT temporary") == "true"
 	})
@@ -108,18 +106,17 @@ func TestFailoverWithSlot(t *testing.T) {
 	a.failOver(second)
 	second.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id < 20; DELETE FROM acc WHERE id = 1")
 	a.catchUp()
-	a.same("acc")
-	a.still(first)
-	a.still(before)
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkHistory(first)
+	a.checkHistory(before)
+	a.checkNoGaps()
 	if n := a.timeline(); n != 2 {
-		t.Errorf("timeline %d is followed", n)
+		t.Errorf("timeline %d is followed, want 2", n)
 	}
 }
 
-// TestPromotedBehindPosition holds that nothing is skipped after a promotion from a point that lies before the position which the old primary had
-// told last: everything captured is before it, but the new primary writes other transactions at the same positions.
-func TestPromotedBehindPosition(t *testing.T) {
+// The new primary writes other transactions at LSNs that the old one had already reported.
+func TestPromotionBeforeIdlePositionSkipsNothing(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -130,7 +127,7 @@ func TestPromotedBehindPosition(t *testing.T) {
 	shelf := shelve(t, pg)
 	a = run(t, pg, dir)
 	told := a.lsn() + 20<<20
-	until(t, "the agent has heard of a position far ahead", func() bool {
+	pacetest.Eventually(t, "the agent has heard of a position far ahead", func() bool {
 		if a.lsn() < told {
 			fill(t, pg)
 		}
@@ -146,7 +143,7 @@ func TestPromotedBehindPosition(t *testing.T) {
 	}
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
-	a.still(first)
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkHistory(first)
+	a.checkNoGaps()
 }

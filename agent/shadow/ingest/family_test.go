@@ -11,8 +11,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestWhole holds that a reader who sees a transaction also sees the rows of partitions and child tables that were made before it.
-func TestWhole(t *testing.T) {
+func TestReadersSeeNewPartitionsAndChildren(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE sales (id int, day date, "V alue" text, PRIMARY KEY (id, day)) PARTITION BY LIST (id);
@@ -47,14 +46,12 @@ func TestWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := a.texts(rows); err != nil || len(got) != want {
-			t.Errorf("ONLY %s: %d rows, %v", table, len(got), err)
+			t.Errorf("ONLY %s: %d rows, %v; want %v", table, len(got), err, want)
 		}
 	}
 }
 
-// TestPartitionBesideWriters makes partitions while transactions are open. Only one that writes to the new partition itself, since before it was published, is
-// waited for, and only by who asks for the partition's table.
-func TestPartitionBesideWriters(t *testing.T) {
+func TestNewPartitionWaitsOnlyForItsOwnWriters(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE other (id int PRIMARY KEY);
@@ -94,8 +91,7 @@ func TestPartitionBesideWriters(t *testing.T) {
 	same("p")
 }
 
-// TestSilentPrimary holds that a partitioned table is read soon where the primary can be reached but does not answer.
-func TestSilentPrimary(t *testing.T) {
+func TestPartitionsAreReadableWhilePrimaryHangs(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); INSERT INTO p VALUES (1)`)
@@ -137,6 +133,6 @@ func TestSilentPrimary(t *testing.T) {
 		}
 	}
 	if took := time.Since(began); took > patience {
-		t.Errorf("it took %s", took)
+		t.Errorf("WaitForPartitions took %s, want at most %v", took, patience)
 	}
 }

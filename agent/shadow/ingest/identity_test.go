@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // The cases of what identifies a row.
@@ -23,15 +25,15 @@ func duplicates(s *stage) {
 	s.do("DELETE FROM idd WHERE "+fmt.Sprintf(one, "a = 5", 1999), "DELETE FROM idd")
 }
 
-// insertOnly has a table without a replica identity, whose updates are not sent: it must not fail on the primary, and be said; when it gets an identity
-// it is copied again.
+// insertOnly has a table without a replica identity, whose updates are not sent: it must not fail on the primary, and
+// be said; when it gets an identity it is copied again.
 func insertOnly(s *stage) {
 	s.gaps = true
 	s.setUp("CREATE TABLE idn (a int, b text); INSERT INTO idn VALUES (1, 'x'), (1, 'x')", "idn")
 	s.do("INSERT INTO idn VALUES (2, 'y')")
 	s.pg.Exec(s.t, "postgres", "UPDATE idn SET b = 'changed' WHERE a = 1; DELETE FROM idn WHERE a = 2")
 	if note := s.noted("idn"); !strings.Contains(note, "only inserts are captured") {
-		s.t.Errorf("foreshadow.tables says %q", note)
+		s.t.Errorf("foreshadow.tables says %q, want a mention of %q", note, "only inserts are captured")
 	}
 	s.do("ALTER TABLE idn REPLICA IDENTITY FULL")
 	s.do("UPDATE idn SET b = 'again' WHERE ctid IN (SELECT ctid FROM idn LIMIT 1)")
@@ -39,7 +41,7 @@ func insertOnly(s *stage) {
 		s.t.Errorf("foreshadow.tables says %q of a table with an identity", note)
 	}
 	s.pg.Exec(s.t, "postgres", "ALTER TABLE idn REPLICA IDENTITY NOTHING")
-	until(s.t, "the table has lost its identity", func() bool { return strings.Contains(s.noted("idn"), "only inserts are captured") })
+	pacetest.Eventually(s.t, "the table has lost its identity", func() bool { return strings.Contains(s.noted("idn"), "only inserts are captured") })
 	s.do("TRUNCATE idn; INSERT INTO idn VALUES (3, 'z')")
 	s.pg.Exec(s.t, "postgres", "UPDATE idn SET a = 4")
 	s.do("ALTER TABLE idn ADD PRIMARY KEY (a); ALTER TABLE idn REPLICA IDENTITY DEFAULT")
@@ -72,7 +74,8 @@ func lookAlike(s *stage) {
 	}
 }
 
-// named has a table whose rows are sent whole and shown by their primary key, which goes and comes with rows that have one key twice.
+// named has a table whose rows are sent whole and shown by their primary key, which goes and comes with rows that have
+// one key twice.
 func named(s *stage) {
 	s.setUp("CREATE TABLE idp (id int PRIMARY KEY, t text); ALTER TABLE idp REPLICA IDENTITY FULL; INSERT INTO idp SELECT g, 'a' FROM generate_series(1, 5) g", "idp")
 	s.do("UPDATE idp SET t = 'b' WHERE id = 1; DELETE FROM idp WHERE id = 2")

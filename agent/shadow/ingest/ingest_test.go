@@ -17,14 +17,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // patience bounds every wait for something new to happen; a loaded machine is slow.
@@ -188,37 +189,27 @@ func (a *agent) lsn() history.LSN {
 	return l
 }
 
-// until polls a condition.
-func until(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	for end, pause := time.Now().Add(patience), 10*time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) { // most conditions cost the primary a session
-		if f() {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		<-time.After(pause)
-	}
-}
-
-// progress polls a condition for as long as the agent gets on. A transaction of some hundred megabytes shows only at its end.
+// progress polls a condition for as long as the agent gets on. A transaction of some hundred megabytes shows only at
+// its end.
 func (a *agent) progress(what string, f func() bool) {
 	a.t.Helper()
 	state := func() string {
 		s := a.in.Status()
 		return fmt.Sprint(s.Received, s.Changes, a.in.Operations())
 	}
-	last, end := state(), time.Now().Add(patience)
-	for pause := 5 * time.Millisecond; !f(); pause = min(pause*3/2, 50*time.Millisecond) {
-		if now := state(); now != last {
-			last, end = now, time.Now().Add(patience)
-		}
-		if time.Now().After(end) {
+	done := false
+	defer func() {
+		if !done {
 			stacks := make([]byte, 1<<20)
-			a.t.Fatalf("nothing happens any more while waiting until %s: %+v\n%s", what, a.in.Status(), stacks[:runtime.Stack(stacks, true)])
+			a.t.Logf("capture is stuck: %+v\n%s", a.in.Status(), stacks[:runtime.Stack(stacks, true)])
 		}
-		<-time.After(pause)
+	}()
+	for !done {
+		before := state()
+		pacetest.Within(a.t, patience, what, func() bool {
+			done = f()
+			return done || state() != before
+		})
 	}
 }
 
@@ -227,7 +218,7 @@ func (a *agent) catchUp() history.LSN {
 	a.t.Helper()
 	a.query("CREATE TABLE IF NOT EXISTS public.beat (n bigint PRIMARY KEY)")
 	oid := a.oid("beat")
-	until(a.t, "table beat is captured", func() bool { _, err := a.store.RowCount(a.t.Context(), oid); return err == nil })
+	pacetest.Eventually(a.t, "table beat is captured", func() bool { _, err := a.store.RowCount(a.t.Context(), oid); return err == nil })
 	a.query("INSERT INTO public.beat VALUES ((random() * 1e18)::bigint)")
 	end := a.lsn()
 	a.progress("the last commit is stored", func() bool { return a.in.Status().Received >= end })
@@ -328,22 +319,25 @@ func (a *agent) texts(rows result.Rows) ([]string, error) {
 	}
 }
 
-// same compares a table with the primary row by row. A change of columns that no row followed is seen in the catalog, a moment later.
-func (a *agent) same(table string) {
+// awaitEqual compares a table with the primary row by row. A change of columns that no row followed is seen in the catalog, a
+// moment later.
+func (a *agent) awaitEqual(table string) {
 	a.t.Helper()
 	want := a.primary(table)
 	diff := ""
-	for end, pause := time.Now().Add(patience), 10*time.Millisecond; time.Now().Before(end); pause = min(2*pause, 500*time.Millisecond) {
-		got, err := a.shadowed(a.oid(table), 0)
-		if diff = differ(got, want); err == nil && diff == "" {
-			return
+	defer func() {
+		if diff != "" {
+			a.t.Logf("table %s: %.2000s", table, diff)
 		}
+	}()
+	pacetest.Eventually(a.t, "table "+table+" equals the primary's", func() bool {
+		got, err := a.shadowed(a.oid(table), 0)
+		diff = differ(got, want)
 		if err != nil {
 			diff = err.Error()
 		}
-		<-time.After(pause)
-	}
-	a.t.Errorf("table %s: %.2000s", table, diff)
+		return diff == ""
+	})
 }
 
 func differ(got, want []string) string {

@@ -6,11 +6,10 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// TestLabelsAfterCopy stops an agent between its first copy and its first look at the catalog. Then the copied values get
-// other texts.
-func TestLabelsAfterCopy(t *testing.T) {
+func TestLabelsChangedBeforeFirstPollAreUpdated(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t), t.TempDir()
 	pg.Exec(t, "postgres", `CREATE TYPE mood AS ENUM ('a', 'b'); CREATE TYPE pair AS (x int, y int); CREATE TABLE named ();
@@ -21,10 +20,10 @@ func TestLabelsAfterCopy(t *testing.T) {
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Changed: func() { <-looks }})
 	a.ready()
 	streams := func() bool { return slot(t, pg, "active") == "true" }
-	until(t, "the stream begins", streams)
+	pacetest.Eventually(t, "the stream begins", streams)
 	var stopping sync.WaitGroup
 	stopping.Go(a.stop)
-	until(t, "the stream ends", func() bool { return !streams() })
+	pacetest.Eventually(t, "the stream ends", func() bool { return !streams() })
 	close(looks)
 	stopping.Wait()
 
@@ -32,6 +31,6 @@ func TestLabelsAfterCopy(t *testing.T) {
 		"ALTER TYPE pair ADD ATTRIBUTE z int; ALTER TABLE named RENAME TO renamed")
 	a = run(t, pg, dir)
 	for _, table := range []string{"moods", "pairs", "names"} {
-		a.same(table)
+		a.awaitEqual(table)
 	}
 }

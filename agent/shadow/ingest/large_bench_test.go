@@ -18,8 +18,9 @@ import (
 
 var millions = flag.Int("millions", 1, "how many million rows BenchmarkLargeTransaction changes")
 
-// BenchmarkLargeTransaction captures one transaction that inserts many rows and one that updates all of them, each by an agent process of its own, and
-// measures the most memory that it ever had, and its time beside that of the primary's own statement.
+// BenchmarkLargeTransaction captures one transaction that inserts many rows and one that updates all of them, each by
+// an agent process of its own, and measures the most memory that it ever had, and its time beside that of the primary's
+// own statement.
 func BenchmarkLargeTransaction(b *testing.B) {
 	rows := *millions * 1_000_000
 	for b.Loop() {
@@ -51,8 +52,8 @@ func BenchmarkLargeTransaction(b *testing.B) {
 	}
 }
 
-// captureLarge runs a statement while an agent process captures, until the slot is confirmed. It gives the process's most memory in MB, and how much longer
-// all took than the statement.
+// captureLarge runs a statement while an agent process captures, until the slot is confirmed. It gives the process's
+// most memory in MB, and how much longer all took than the statement.
 func captureLarge(b *testing.B, pg *pgtest.Server, dir, sql string) (peak, times float64) {
 	b.Helper()
 	cmd := agentProcess(b, pg, dir, crashMemory+"=192MB", "GOGC=50") // as foreshadow run sets it
@@ -87,9 +88,9 @@ func captureLarge(b *testing.B, pg *pgtest.Server, dir, sql string) (peak, times
 	return peak, took.Seconds() / ran.Seconds()
 }
 
-// BenchmarkLargeValue copies a row with one large text, captures another one and then, in one transaction, five with an update of all of them, and reads
-// them. It prints how much more memory than an idle agent a process had at most, as a multiple of the size of one. FORESHADOW_BENCH_MB sets that, 200 when
-// it is not set.
+// BenchmarkLargeValue copies a row with one large text, captures another one and then, in one transaction, five with an
+// update of all of them, and reads them. It prints how much more memory than an idle agent a process had at most, as a
+// multiple of the size of one. FORESHADOW_BENCH_MB sets that, 200 when it is not set.
 func BenchmarkLargeValue(b *testing.B) {
 	size := benchNumber("FORESHADOW_BENCH_MB", 200)
 	insert := fmt.Sprintf("INSERT INTO heavy SELECT repeat(md5('x'), %d)", size<<20/32)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -26,12 +27,12 @@ const accSchema = "CREATE TABLE acc (id int PRIMARY KEY, v int); INSERT INTO acc
 
 func (a *agent) remember() known {
 	a.t.Helper()
-	a.same("acc")
+	a.awaitEqual("acc")
 	return known{a.catchUp(), a.primary("acc")}
 }
 
-// still holds that a known state can be read.
-func (a *agent) still(k known) {
+// checkHistory checks that a known state can be read.
+func (a *agent) checkHistory(k known) {
 	a.t.Helper()
 	got, err := a.shadowed(a.oid("acc"), k.at)
 	if err != nil {
@@ -62,16 +63,15 @@ func (a *agent) gaps() []string {
 	return strings.FieldsFunc(a.text("SELECT coalesce(string_agg(reason, '\n' ORDER BY from_lsn), '') FROM gaps WHERE relation IS NULL"), func(r rune) bool { return r == '\n' })
 }
 
-// gapless holds that capture has no gap.
-func (a *agent) gapless() {
+// checkNoGaps checks that capture has no gap.
+func (a *agent) checkNoGaps() {
 	a.t.Helper()
 	if g := a.gaps(); len(g) != 0 {
-		a.t.Errorf("gaps: %q", g)
+		a.t.Errorf("gaps: %q; want none", g)
 	}
 }
 
-// TestBudget holds that the slot is given up when the primary keeps too much log, and that everything comes again with the history kept.
-func TestBudget(t *testing.T) {
+func TestSlotOverWALBudgetIsDropped(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "min_wal_size=32MB")
 	pg.Exec(t, "postgres", accSchema)
@@ -81,28 +81,27 @@ func TestBudget(t *testing.T) {
 	for i := range 5 {
 		pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1; SELECT pg_switch_wal()")
 		if i == 2 {
-			until(t, "a warning is given", func() bool { return a.in.Status().Warning != "" })
+			pacetest.Eventually(t, "a warning is given", func() bool { return a.in.Status().Warning != "" })
 		}
 	}
 
-	until(t, "the slot is given up", func() bool {
+	pacetest.Eventually(t, "the slot is given up", func() bool {
 		return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_replication_slots WHERE confirmed_flush_lsn IS NOT NULL AND pg_current_wal_lsn() - restart_lsn > 50000000")[0][0] == "0"
 	})
 	if _, err := c.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
+	pacetest.Eventually(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
 	pg.Exec(t, "postgres", "DELETE FROM acc WHERE id > 50")
 	a.catchUp()
-	a.same("acc")
-	a.still(before)
+	a.awaitEqual("acc")
+	a.checkHistory(before)
 	if g := a.gaps(); !strings.Contains(g[0], "more than the budget of 48 MB") {
-		t.Errorf("gaps: %q", g)
+		t.Errorf("gaps: %q; want a mention of %q", g, "more than the budget of 48 MB")
 	}
 }
 
-// TestBackOverBudget holds that an agent which was stopped for long catches up instead of giving the slot up.
-func TestBackOverBudget(t *testing.T) {
+func TestRestartedAgentCatchesUpDespiteWALBudget(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "min_wal_size=32MB")
 	pg.Exec(t, "postgres", accSchema)
@@ -115,13 +114,13 @@ func TestBackOverBudget(t *testing.T) {
 	}
 	a = runWith(t, pg, dir, 48<<20)
 	a.catchUp()
-	until(t, "the primary lets its log go", func() bool {
+	pacetest.Eventually(t, "the primary lets its log go", func() bool {
 		pg.Exec(t, "postgres", "CHECKPOINT")
 		kept := a.in.Status().Retained
 		return kept > 0 && kept < 48<<20
 	})
-	a.same("acc")
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkNoGaps()
 }
 
 // shelve stops a server, keeps a copy of its files and starts it again.
@@ -179,10 +178,8 @@ func restore(t *testing.T, pg *pgtest.Server, from string, promoted bool) {
 	}
 }
 
-// TestPrimaryGoesBack holds that a primary that lacks what was captured, restored from a backup or promoted too early, is recognised: the tables are
-// copied again, positions go on upwards, and the past stays as it was seen. A new table that gets the number of one that was
-// lost shows nothing of it.
-func TestPrimaryGoesBack(t *testing.T) {
+// A new table with the OID of a lost one must show nothing of it.
+func TestRewoundPrimaryIsCopiedAgainAndHistoryKept(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name     string
@@ -204,8 +201,8 @@ func TestPrimaryGoesBack(t *testing.T) {
 			}
 
 			pg.Exec(t, "postgres", "CREATE TABLE salaries (id int PRIMARY KEY); CREATE TABLE bonuses (id int); INSERT INTO salaries VALUES (1); INSERT INTO bonuses VALUES (1)")
-			a.same("salaries")
-			a.same("bonuses")
+			a.awaitEqual("salaries")
+			a.awaitEqual("bonuses")
 			pg.Exec(t, "postgres", "INSERT INTO salaries VALUES (2); INSERT INTO bonuses VALUES (2)")
 			salaries, bonuses := a.oid("salaries"), a.oid("bonuses")
 			lost := a.remember()
@@ -217,24 +214,24 @@ func TestPrimaryGoesBack(t *testing.T) {
 			}
 
 			pg.Exec(t, "postgres", "UPDATE acc SET v = -1 WHERE id < 10")
-			until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
+			pacetest.Eventually(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
 			a.catchUp()
-			a.same("acc")
-			a.still(first)
-			a.still(lost)
-			a.same("news")
+			a.awaitEqual("acc")
+			a.checkHistory(first)
+			a.checkHistory(lost)
+			a.awaitEqual("news")
 			if rows, err := a.shadowed(salaries, lost.at); err == nil {
 				t.Errorf("the new table shows %q of the lost one", rows)
 			}
 
-			a.hidden(salaries, bonuses)
+			a.checkChangesHidden(salaries, bonuses)
 			pg.Exec(t, "postgres", "DELETE FROM acc WHERE id = 1")
 			after := a.remember()
 			if after.at <= lost.at {
 				t.Errorf("the position went back from %s to %s", lost.at, after.at)
 			}
 			if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], c.reason) || !strings.Contains(g[0], "raised by") {
-				t.Errorf("gaps: %q", g)
+				t.Errorf("gaps: %q; want one with %q and the offset", g, c.reason)
 			}
 
 			a.lostCommits(first.at, lost.at, c.promoted)
@@ -243,10 +240,10 @@ func TestPrimaryGoesBack(t *testing.T) {
 			a.lostCommits(first.at, lost.at, c.promoted)
 			pg.Exec(t, "postgres", "UPDATE acc SET v = 5 WHERE id = 2")
 			a.catchUp()
-			a.same("acc")
-			a.still(after)
+			a.awaitEqual("acc")
+			a.checkHistory(after)
 			if g := a.gaps(); len(g) != 1 {
-				t.Errorf("gaps after a restart: %q", g)
+				t.Errorf("gaps after a restart: %q; want 1", g)
 			}
 		})
 	}
@@ -273,12 +270,12 @@ func (a *agent) lostCommits(kept, lost history.LSN, exact bool) {
 		a.t.Errorf("%s gaps of tables claim that their changes are in the log", n)
 	}
 	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: lost}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		a.t.Errorf("the LSN of a lost commit is read as %s: %v", at.LSN, err)
+		a.t.Errorf("the LSN of a lost commit is read as %s: %v; want SQLSTATE %s", at.LSN, err, sqlerr.SnapshotTooOld)
 	}
 
 	later := lost + 1<<30
 	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: later}); err != nil || at.LSN != later+history.BranchSize {
-		a.t.Errorf("%s of the new primary is read as %s: %v", later, at.LSN, err)
+		a.t.Errorf("%s of the new primary is read as %s: %v; want %v", later, at.LSN, err, later+history.BranchSize)
 	}
 	log, err := a.store.Source(a.t.Context(), history.Ref{Name: "change_log"})
 	if err != nil {
@@ -290,8 +287,8 @@ func (a *agent) lostCommits(kept, lost history.LSN, exact bool) {
 	}
 }
 
-// hidden requires that who may read tables sees no changes of others, which had their numbers before.
-func (a *agent) hidden(oids ...uint32) {
+// checkChangesHidden requires that who may read tables sees no changes of others, which had their numbers before.
+func (a *agent) checkChangesHidden(oids ...uint32) {
 	a.t.Helper()
 	log, err := a.store.Source(a.t.Context(), history.Ref{Name: "foreshadow.change_log", Readable: oids})
 	if err != nil {
@@ -302,8 +299,7 @@ func (a *agent) hidden(oids ...uint32) {
 	}
 }
 
-// TestPromotedWithEverything holds that capture goes on without a gap on a promoted server that has the slot and all that was captured.
-func TestPromotedWithEverything(t *testing.T) {
+func TestPromotionWithSlotAndAllCommitsLeavesNoGap(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -316,11 +312,11 @@ func TestPromotedWithEverything(t *testing.T) {
 	pg.Exec(t, "postgres", "UPDATE acc SET v = -1 WHERE id < 10")
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
-	a.still(first)
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkHistory(first)
+	a.checkNoGaps()
 	if n := a.timeline(); n != 2 {
-		t.Errorf("timeline %d is followed", n)
+		t.Errorf("timeline %d is followed, want 2", n)
 	}
 
 	second := a.remember()
@@ -328,8 +324,8 @@ func TestPromotedWithEverything(t *testing.T) {
 	restore(t, pg, shelf, false)
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
-	a.still(second)
+	a.awaitEqual("acc")
+	a.checkHistory(second)
 	if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], "the primary is on timeline 1, which does not come from timeline 2") {
 		t.Errorf("gaps after the primary was put back to timeline 1: %q", g)
 	}

@@ -9,9 +9,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestMeasure holds that the agent never says that it has more than it has: while it is behind, it has what the primary had
-// committed when its log ended where the agent now is.
-func TestMeasure(t *testing.T) {
+func TestReachedTimeNeverExceedsStoredWAL(t *testing.T) {
 	t.Parallel()
 	l := &limits{progress: &progress{}}
 	start := time.Now()
@@ -34,13 +32,12 @@ func TestMeasure(t *testing.T) {
 		l.measure(capture.SlotState{Exists: true, Confirmed: 50, Behind: int64(step.end) - 50,
 			Time: start.Add(time.Duration(i) * time.Second)})
 		if got := int(l.progress.now().Reached.Sub(start) / time.Second); got != step.reached {
-			t.Errorf("step %d: reached %d, not %d", i, got, step.reached)
+			t.Errorf("step %d: reached = %d, want %d", i, got, step.reached)
 		}
 	}
 }
 
-// TestBudgetExceptions holds when a slot is given up that retains more than the budget of 1,600 MB.
-func TestBudgetExceptions(t *testing.T) {
+func TestWALBudgetToleratesCatchUpAndFreeSpace(t *testing.T) {
 	t.Parallel()
 	type look struct{ after, retained, behind, free int64 } // seconds and MB; nothing is known of the disk if free is 0
 	for _, c := range []struct {

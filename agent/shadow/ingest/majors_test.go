@@ -7,8 +7,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestInfiniteIntervals holds that intervals without end, which PostgreSQL 17 brought, are held as it holds them, in three extreme parts.
-func TestInfiniteIntervals(t *testing.T) {
+func TestInfiniteIntervalsAreStoredAsExtremes(t *testing.T) {
 	if pgtest.Major(t) < 17 {
 		return // there are none
 	}
@@ -28,7 +27,8 @@ func TestInfiniteIntervals(t *testing.T) {
 	}
 }
 
-// TestNewerMajors holds that what PostgreSQL 18 added is captured whole: virtual generated columns, keys without overlaps and late NOT NULL.
+// TestNewerMajors checks that what PostgreSQL 18 added is captured whole: virtual generated columns, keys without
+// overlaps and late NOT NULL.
 func TestNewerMajors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -53,10 +53,10 @@ func TestNewerMajors(t *testing.T) {
 			pg.Exec(t, "postgres", c.create)
 			pg.Exec(t, "postgres", c.copied)
 			a := run(t, pg, t.TempDir())
-			a.same("t")
+			a.awaitEqual("t")
 			pg.Exec(t, "postgres", c.now)
 			a.catchUp()
-			a.same("t")
+			a.awaitEqual("t")
 		})
 	}
 }

@@ -8,9 +8,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// TestLeftSlot holds that a slot is told from one that another agent has made under its name, and that capture goes on
-// when two databases have exchanged their names.
-func TestLeftSlot(t *testing.T) {
+func TestOwnSlotIsRecognizedAfterDatabaseRename(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.CreateDatabase(t, "prod")
@@ -51,7 +49,7 @@ func TestLeftSlot(t *testing.T) {
 	expect := func(want bool) {
 		t.Helper()
 		if slot, own, err := OrphanSlot(t.Context(), db, via); err != nil || !slot.Exists || own != want {
-			t.Errorf("the slot is %+v, own %t, error %v", slot, own, err)
+			t.Errorf("the slot is %+v, own %t, error %v; want it to exist with own %t", slot, own, err, want)
 		}
 	}
 	expect(true)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -43,9 +44,7 @@ func (a *agent) family(table string, at history.AsOf) ([]string, error) {
 	}
 }
 
-// TestPartitions holds that a partitioned table shows the rows of its leaves, whatever the order of their columns, now and at every
-// earlier moment, while partitions are made, attached, detached and dropped.
-func TestPartitions(t *testing.T) {
+func TestPartitionedTableShowsItsLeavesAtEveryTime(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE sales (id int, day date, "V alue" text, PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
@@ -69,7 +68,7 @@ func TestPartitions(t *testing.T) {
 		want := a.primary("sales")
 		var got []string
 		var err error
-		until(t, "the partitions are as on the primary after: "+after, func() bool {
+		pacetest.Eventually(t, "the partitions are as on the primary after: "+after, func() bool {
 			got, err = a.family("sales", history.AsOf{})
 			return err == nil && differ(got, want) == ""
 		})
@@ -80,7 +79,7 @@ func TestPartitions(t *testing.T) {
 
 		// any change of the catalog lets the shadow know that the partitions were still the same then
 		pg.Exec(t, "postgres", fmt.Sprintf("ALTER TABLE beat SET (fillfactor = %d)", 50+len(past)))
-		until(t, "the catalog is seen", func() bool {
+		pacetest.Eventually(t, "the catalog is seen", func() bool {
 			rows, err := a.store.Query(t.Context(), history.Query{SQL: "SELECT (value->>'LSN')::BIGINT FROM meta WHERE key = 'placed'"})
 			if err != nil {
 				t.Fatal(err)
@@ -115,13 +114,11 @@ func TestPartitions(t *testing.T) {
 		}
 	}
 	if _, err := a.family("sales", history.AsOf{LSN: 1}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("before the history: %v", err)
+		t.Errorf("before the history: %v; want SQLSTATE %s", err, sqlerr.SnapshotTooOld)
 	}
 }
 
-// TestIdle holds that the slot of a database in which nothing happens moves on while another database of the server writes,
-// and that the agent takes up its work there.
-func TestIdle(t *testing.T) {
+func TestIdleSlotAdvancesAndResumesWithoutCopy(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.CreateDatabase(t, "busy")
@@ -133,7 +130,7 @@ func TestIdle(t *testing.T) {
 	for _, n := range []int{200_000, 1000} { // so much that it is confirmed at once, so little that it is confirmed in time
 		pg.Exec(t, "busy", fmt.Sprintf("CREATE TABLE busy_%[1]d AS SELECT g, repeat('x', 100) FROM generate_series(1, %[1]d) g", n))
 		written := a.lsn()
-		until(t, "what another database wrote is confirmed", func() bool {
+		pacetest.Eventually(t, "what another database wrote is confirmed", func() bool {
 			return pg.Query(t, "postgres", "SELECT (confirmed_flush_lsn >= $1::pg_lsn)::text FROM pg_replication_slots", written.String())[0][0] == "true"
 		})
 		if s := a.in.Status(); s.Confirmed < written || s.Changes != stored {
@@ -145,7 +142,7 @@ func TestIdle(t *testing.T) {
 
 	pg.Exec(t, "postgres", "INSERT INTO quiet VALUES (2)")
 	a.catchUp()
-	a.same("quiet")
+	a.awaitEqual("quiet")
 	for _, o := range a.in.Operations() {
 		if !strings.HasSuffix(o.Object, ".beat") {
 			t.Errorf("%s was copied again", o.Object)

@@ -14,8 +14,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// program makes random statements, the same ones for the same seed as long as the primary answers the same. It asks the primary what there is
-// before each statement and keeps no model of its own: the primary's answers are the model.
+// program makes random statements, the same ones for the same seed as long as the primary answers the same. It asks the
+// primary what there is before each statement and keeps no model of its own: the primary's answers are the model.
 type program struct {
 	t        testing.TB
 	pg       *pgtest.Server
@@ -30,7 +30,8 @@ type program struct {
 	parted   bool     // a statement has ended otherwise there, for a known reason
 }
 
-// values gives expressions for each type that the tables use, extremes among them; %d is a number that differs from row to row.
+// values gives expressions for each type that the tables use, extremes among them; %d is a number that differs from row
+// to row.
 var values = map[string][]string{
 	"integer":                  {"%d", "-%d", "2147483647", "-2147483648", "NULL"},
 	"bigint":                   {"%d", "9223372036854775807", "-9223372036854775808", "NULL"},
@@ -106,7 +107,8 @@ func (p *program) must(sql string) {
 	}
 }
 
-// exec runs a statement in a session. An error of PostgreSQL's is part of the program; a transaction that it broke is rolled back.
+// exec runs a statement in a session. An error of PostgreSQL's is part of the program; a transaction that it broke is
+// rolled back.
 func (p *program) exec(i int, sql string) error {
 	p.trace = append(p.trace, fmt.Sprintf("%d: %.200s", i, sql))
 	alone := make(chan error, 1)
@@ -138,7 +140,8 @@ func (p *program) exec(i int, sql string) error {
 	return err
 }
 
-// locked says that an open transaction lets nobody read some table, a TRUNCATE's for one: a check would wait for it for ever.
+// locked says that an open transaction lets nobody read some table, a TRUNCATE's for one: a check would wait for it for
+// ever.
 func (p *program) locked() bool {
 	return p.pg.Query(p.t, "postgres", "SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND granted)::text")[0][0] == "true"
 }
@@ -189,7 +192,8 @@ func (p *program) step() {
 	}
 }
 
-// message sends a logical message with a row beside it, so that each can be told from the other. One outside a transaction stays when the row does not.
+// message sends a logical message with a row beside it, so that each can be told from the other. One outside a
+// transaction stays when the row does not.
 func (p *program) message(i int) {
 	p.next++
 	if !p.within[i] && p.r.IntN(3) > 0 {

@@ -8,8 +8,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestDroppedWhileWaiting holds that the copy of a table which is dropped before its turn is not waited for.
-func TestDroppedWhileWaiting(t *testing.T) {
+func TestDroppedTableLeavesCopyQueue(t *testing.T) {
 	t.Parallel()
 	g := &Ingest{progress: &progress{copies: map[uint32]*Operation{}}}
 	tables := []capture.Table{{Logged: true, Relation: change.Relation{OID: 1, Name: "kept"}}, {Logged: true, Relation: change.Relation{OID: 2, Name: "dropped"}}}
@@ -20,6 +19,6 @@ func TestDroppedWhileWaiting(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ops := g.Operations(); len(ops) != 1 || ops[0].Phase != PhaseDone {
-		t.Errorf("%+v", ops)
+		t.Errorf("operations = %+v, want one that is done", ops)
 	}
 }

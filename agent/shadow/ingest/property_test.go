@@ -34,9 +34,10 @@ type moment struct {
 	rows  []string
 }
 
-// TestPrograms runs random programs on a primary while the agent follows, is killed and restarted. Whenever the program rests, every table of the
-// shadow must equal the primary's row by row, as it is now and as it was at earlier rests, and every transaction must be in the log once.
-func TestPrograms(t *testing.T) {
+// TestProgramsOfRandomStatementsAreCapturedExactly runs random programs on a primary while the agent follows, is killed
+// and restarted. Whenever the program rests, every table of the shadow must equal the primary's row by row, as it is
+// now and as it was at earlier rests, and every transaction must be in the log once.
+func TestProgramsOfRandomStatementsAreCapturedExactly(t *testing.T) {
 	t.Parallel()
 	seed := firstSeed()
 	steps := 150
@@ -140,7 +141,7 @@ func (p *program) check(a *agent, past *[]moment) {
 	}
 
 	for _, table := range append(tables, "journal") {
-		a.same(table)
+		a.awaitEqual(table)
 	}
 	p.ddl = false
 	at := a.catchUp() // after every copy that the tables needed
@@ -169,7 +170,7 @@ func (p *program) check(a *agent, past *[]moment) {
 	p.journal(a)
 }
 
-// journal holds that the log has every transaction of the journal once, and no change twice.
+// journal checks that the log has every transaction of the journal once, and no change twice.
 func (p *program) journal(a *agent) {
 	p.t.Helper()
 	want := a.query("SELECT count(*)::text FROM journal")[0][0]

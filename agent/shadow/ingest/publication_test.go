@@ -6,6 +6,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 	deployed "foreshadow/deploy/sql"
 )
 
@@ -15,9 +16,7 @@ func (a *agent) lapses() string {
 	return a.text("SELECT coalesce(string_agg(DISTINCT relation, ' ' ORDER BY relation), '') FROM gaps WHERE relation IS NOT NULL")
 }
 
-// TestPublicationChanged holds that changes which passed the stream by, because somebody changed our publications, are noticed: what was missed is
-// recorded, copied again, and the publications are set right. Whether the agent runs meanwhile makes no difference.
-func TestPublicationChanged(t *testing.T) {
+func TestChangedPublicationIsRepairedAndGapRecorded(t *testing.T) {
 	t.Parallel()
 	const update = "UPDATE acc SET v = v + 1 WHERE id < 50"
 	for _, c := range []struct {
@@ -64,27 +63,26 @@ func TestPublicationChanged(t *testing.T) {
 				if stopped {
 					a = run(t, pg, dir)
 				}
-				until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 || strings.Contains(a.lapses(), "public.acc") })
+				pacetest.Eventually(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 || strings.Contains(a.lapses(), "public.acc") })
 				a.query("UPDATE acc SET v = v + 1")
 				a.catchUp()
-				a.same("acc")
-				a.still(before)
+				a.awaitEqual("acc")
+				a.checkHistory(before)
 				if whole := strings.Contains(strings.Join(a.gaps(), " "), "the publication did not exist"); whole != c.all {
-					t.Errorf("gaps: %q, of tables: %q", a.gaps(), a.lapses())
+					t.Errorf("gaps: %q, of tables: %q; want a gap of all tables: %t", a.gaps(), a.lapses(), c.all)
 				}
 
 				want := [][]string{{"true", "true", "true"}}
 				if got := pg.Query(t, "postgres", "SELECT pubupdate::text, (pubdelete AND coalesce(to_jsonb(p) ->> 'pubgencols', 'n') = 'n')::text, (SELECT count(*) = 3 FROM pg_publication_tables WHERE pubname = 'foreshadow')::text FROM pg_publication p WHERE pubname = 'foreshadow'"); strings.Join(got[0], " ") != strings.Join(want[0], " ") {
-					t.Errorf("the publication is %q", got)
+					t.Errorf("the publication is %q, want %q", got, want)
 				}
 			})
 		}
 	}
 }
 
-// TestSchemaPublished holds that schemas which somebody added to our publications are taken out again, because UPDATE and DELETE fail on their tables without a
-// replica identity, and that nothing is copied for it.
-func TestSchemaPublished(t *testing.T) {
+// UPDATE and DELETE would fail on their tables that have no replica identity.
+func TestSchemasAreRemovedFromPublications(t *testing.T) {
 	t.Parallel()
 	if pgtest.Major(t) < 15 {
 		t.Skip("SKIPPED: whole schemas are published since PostgreSQL 15")
@@ -94,20 +92,19 @@ func TestSchemaPublished(t *testing.T) {
 	a := run(t, pg, t.TempDir())
 	for _, name := range []string{"foreshadow", "foreshadow_inserts"} {
 		pg.Exec(t, "postgres", "ALTER PUBLICATION "+name+` ADD TABLES IN SCHEMA public, "Other one"`)
-		until(t, "the schemas are taken out", func() bool {
+		pacetest.Eventually(t, "the schemas are taken out", func() bool {
 			return pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_publication_namespace")[0][0] == "0"
 		})
 		pg.Exec(t, "postgres", "UPDATE bare SET v = v; UPDATE acc SET v = v + 1; DELETE FROM acc WHERE id = (SELECT min(id) FROM acc)")
 		a.catchUp()
-		a.same("acc")
+		a.awaitEqual("acc")
 	}
 	if l := a.lapses(); l != "" {
-		t.Errorf("rows are not known: %q", l)
+		t.Errorf("tables with gaps = %q, want none", l)
 	}
 }
 
-// TestIdentityMoves holds that a table which loses its replica identity, or gets one, changes publications without missing an insert.
-func TestIdentityMoves(t *testing.T) {
+func TestMoveBetweenPublicationsMissesNoInsert(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -122,26 +119,23 @@ func TestIdentityMoves(t *testing.T) {
 	}
 	a.query("INSERT INTO acc VALUES (-1, 0)")
 	a.catchUp()
-	a.same("acc")
+	a.awaitEqual("acc")
 	if l := a.lapses(); strings.Contains(l, "acc") {
-		t.Errorf("rows are not known: %q", l)
+		t.Errorf("tables with gaps = %q, want none of acc", l)
 	}
 }
 
-// TestLapseBeforeMove holds that a table's move to the other publication does not hide that it was out before.
-func TestLapseBeforeMove(t *testing.T) {
+func TestMoveBetweenPublicationsHidesNoEarlierLapse(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t), t.TempDir()
 	pg.Exec(t, "postgres", accSchema)
 	run(t, pg, dir).stop()
 	pg.Exec(t, "postgres", `ALTER PUBLICATION foreshadow DROP TABLE acc; INSERT INTO acc VALUES (-1, 0);
 		ALTER PUBLICATION foreshadow ADD TABLE acc; ALTER TABLE acc DROP CONSTRAINT acc_pkey`)
-	run(t, pg, dir).same("acc")
+	run(t, pg, dir).awaitEqual("acc")
 }
 
-// TestLockedInWrongPublication holds that a table has no rows while its updates pass by, because it has gained an identity and
-// a lock keeps it among those without one.
-func TestLockedInWrongPublication(t *testing.T) {
+func TestTableLockedInWrongPublicationIsUnknown(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t), t.TempDir()
 	pg.Exec(t, "postgres", "CREATE TABLE x AS SELECT 1 AS id")
@@ -152,11 +146,11 @@ func TestLockedInWrongPublication(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := run(t, pg, dir)
-	until(t, "the rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	pacetest.Eventually(t, "the rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
 	if _, err := app.Exec(t.Context(), "UPDATE x SET id = 2; COMMIT"); err != nil {
 		t.Fatal(err)
 	}
-	a.same("x")
+	a.awaitEqual("x")
 }
 
 // TestNarrowedPublicationIsNeverWidened also checks that the publication's other options are corrected.
@@ -175,13 +169,13 @@ func TestNarrowedPublicationIsNeverWidened(t *testing.T) {
 	a.catchUp()
 	pg.Exec(t, "postgres", "INSERT INTO par VALUES (2, 1); UPDATE listed SET secret = 'new'; UPDATE filtered SET v = 'x'; DELETE FROM filtered WHERE id = 1")
 	a.catchUp()
-	a.same("par1")
+	a.awaitEqual("par1")
 
 	pg.Exec(t, "postgres", deployed.PublicationTrigger)
 	pg.Exec(t, "postgres", `ALTER TABLE filtered DROP CONSTRAINT filtered_pkey; UPDATE filtered SET v = 'y';
 		ALTER PUBLICATION foreshadow DROP TABLE later; ALTER PUBLICATION foreshadow ADD TABLE later (id);
 		INSERT INTO later VALUES (1, 's')`)
-	until(t, "capture of the table ends", func() bool { return len(a.store.Unsynced()) > 0 })
+	pacetest.Eventually(t, "capture of the table ends", func() bool { return len(a.store.Unsynced()) > 0 })
 	for _, table := range []string{"listed", "filtered", "derived", "later"} {
 		if rows, err := a.shadowed(a.oid(table), 0); err == nil {
 			t.Errorf("rows of %s = %q, want an error", table, rows)
@@ -193,12 +187,10 @@ func TestNarrowedPublicationIsNeverWidened(t *testing.T) {
 	}
 
 	a.query("ALTER PUBLICATION foreshadow DROP TABLE later")
-	a.same("later")
+	a.awaitEqual("later")
 }
 
-// TestPartitionAway holds that changes of a partition which was detached for a moment, so that its table's publication left it out, are noticed, and that a new
-// owner of a publication, or an option of the other one, changes nothing.
-func TestPartitionAway(t *testing.T) {
+func TestBriefDetachIsNoticedButNewOwnerIsNoGap(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE par (id int PRIMARY KEY, v int) PARTITION BY RANGE (id); CREATE TABLE par1 PARTITION OF par FOR VALUES FROM (0) TO (9);
@@ -208,7 +200,7 @@ func TestPartitionAway(t *testing.T) {
 	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow OWNER TO dba; ALTER PUBLICATION foreshadow_inserts SET (publish = 'insert')")
 	a.catchUp()
 	pg.Exec(t, "postgres", "CREATE TABLE later (id int PRIMARY KEY)")
-	until(t, "the catalog is looked at", func() bool {
+	pacetest.Eventually(t, "the catalog is looked at", func() bool {
 		return len(pg.Query(t, "postgres", "SELECT FROM pg_publication_tables WHERE tablename = 'later'")) > 0
 	})
 	a.catchUp()
@@ -216,26 +208,25 @@ func TestPartitionAway(t *testing.T) {
 		t.Errorf("rows are not known after a change of the owner: %q", l)
 	}
 	pg.Exec(t, "postgres", `BEGIN; ALTER TABLE par DETACH PARTITION par1; UPDATE par1 SET v = 2; ALTER TABLE par ATTACH PARTITION par1 FOR VALUES FROM (0) TO (9); COMMIT`)
-	until(t, "the gap is noticed", func() bool { return a.lapses() == "public.par1" })
+	pacetest.Eventually(t, "the gap is noticed", func() bool { return a.lapses() == "public.par1" })
 	a.catchUp()
-	a.same("par1")
+	a.awaitEqual("par1")
 }
 
-// TestUnheldTable holds that a table which this agent cannot store stays published for others, and that the rest is captured.
-func TestUnheldTable(t *testing.T) {
+func TestTooWideTableStaysPublished(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE fine (id int PRIMARY KEY); INSERT INTO fine VALUES (1)")
 	pg.Exec(t, "postgres", `DO $$ BEGIN EXECUTE 'CREATE TABLE wide (id int PRIMARY KEY, ' || (SELECT string_agg('c' || g || ' int', ', ') FROM generate_series(1, 1500) g) || ')'; END $$`)
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir(), MemoryLimit: "150MB"}, Options{})
 	a.ready()
-	until(t, "the table is left out", func() bool {
+	pacetest.Eventually(t, "the table is left out", func() bool {
 		return strings.Contains(a.in.Status().LeftOut, "public.wide (table public.wide has too many columns")
 	})
 	pg.Exec(t, "postgres", "INSERT INTO wide VALUES (1); INSERT INTO fine VALUES (2)")
 	a.catchUp()
-	a.same("fine")
+	a.awaitEqual("fine")
 	if n := len(pg.Query(t, "postgres", "SELECT FROM pg_publication_tables WHERE tablename = 'wide'")); n != 1 {
-		t.Errorf("the table is in %d publications", n)
+		t.Errorf("the table is in %d publications, want 1", n)
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestQueueBoundsFiles holds that large values that wait in files fill the queue too.
-func TestQueueBoundsFiles(t *testing.T) {
+func TestSpooledValuesCountTowardQueueLimit(t *testing.T) {
 	t.Parallel()
 	q := newQueue()
 	q.put(capture.Event{Tx: &change.Tx{Changes: []change.Change{{Op: change.Insert,
@@ -21,8 +20,7 @@ func TestQueueBoundsFiles(t *testing.T) {
 	}
 }
 
-// TestCollect holds that changes wait for others to share their commit, but for a full batch and the end of a backlog.
-func TestCollect(t *testing.T) {
+func TestBatchWaitsUnlessFullOrBacklogEnds(t *testing.T) {
 	t.Parallel()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -39,7 +37,7 @@ func TestCollect(t *testing.T) {
 			q, began := newQueue(), time.Now()
 			q.put(capture.Event{Tx: &change.Tx{Changes: make([]change.Change, c.changes), Last: true}})
 			if err := g.collect(t.Context(), q, c.backlog); err != nil || time.Since(began) != c.want {
-				t.Errorf("%+v waited for %s: %v", c, time.Since(began), err)
+				t.Errorf("%+v waited for %s: %v; want %v", c, time.Since(began), err, c.want)
 			}
 		})
 	}

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
-// TestReached holds that who asks for the recent past gets all that had committed by then, or an error while capture cannot
-// know it.
-func TestReached(t *testing.T) {
+func TestRecentTimeIsCompleteOrRefused(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE notes (id int PRIMARY KEY)")
@@ -29,7 +28,7 @@ func TestReached(t *testing.T) {
 			t.Fatal(err)
 		}
 		if rows, err := a.then(notes, moment.LSN); err != nil || len(rows) != n+1 {
-			t.Errorf("%d rows after %d commits, %v", len(rows), n+1, err)
+			t.Errorf("%d rows after %d commits, %v; want %v", len(rows), n+1, err, n+1)
 		}
 	}
 
@@ -37,13 +36,11 @@ func TestReached(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := a.in.Reached(t.Context(), time.Now()); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("without a primary: %v", err)
+		t.Errorf("without a primary: %v; want SQLSTATE %s", err, sqlerr.SnapshotTooOld)
 	}
 }
 
-// TestDroppedMeanwhile holds that what was written to a table that was dropped while the agent was away can be read as of
-// then.
-func TestDroppedMeanwhile(t *testing.T) {
+func TestTableDroppedWhileStoppedKeepsLastChanges(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE orders (id int PRIMARY KEY, v text); INSERT INTO orders VALUES (1, 'old')")
@@ -57,11 +54,11 @@ func TestDroppedMeanwhile(t *testing.T) {
 	pg.Exec(t, "postgres", "DROP TABLE orders")
 	a = run(t, pg, dir)
 	a.catchUp()
-	until(t, "the table is dropped", func() bool {
+	pacetest.Eventually(t, "the table is dropped", func() bool {
 		st, err := a.store.State(t.Context())
 		return err == nil && st.Tables[orders].Dropped
 	})
 	if rows, err := a.shadowed(orders, at); err != nil || differ(rows, []string{"1|new", "2|late"}) != "" {
-		t.Errorf("as of before the drop: %q, %v", rows, err)
+		t.Errorf("as of before the drop: %q, %v; want 1|new and 2|late", rows, err)
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestReadyOnceWhole opens what a first copy left that was killed between two tables: nothing that was begun is missing, and still not everything is there.
-func TestReadyOnceWhole(t *testing.T) {
+func TestReadyOnlyAfterEveryTableWasCopied(t *testing.T) {
 	t.Parallel()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB"})
 	if err != nil {

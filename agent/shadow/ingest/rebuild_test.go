@@ -16,7 +16,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// portrait is everything that a closed shadow holds, by name, as text: every table as it is and as it was, the log, gaps, series and forecast runs.
+// portrait is everything that a closed shadow holds, by name, as text: every table as it is and as it was, the log,
+// gaps, series and forecast runs.
 func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]string {
 	t.Helper()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2})
@@ -150,9 +151,7 @@ var eventful = []string{
 	"DROP TABLE short", "UPDATE late SET v = -v WHERE id % 3 = 0", "ALTER TABLE docs DROP COLUMN num; UPDATE docs SET note = NULL WHERE id = 9",
 }
 
-// TestRebuild loses the DuckDB file after an eventful life and makes it again from segments alone, from a checkpoint and segments, and from segments that were merged.
-// Capture then goes on where it was, with nothing missing and nothing twice.
-func TestRebuild(t *testing.T) {
+func TestCaptureContinuesAfterRebuild(t *testing.T) {
 	t.Parallel()
 	for name, checkpoint := range map[string]int{"segments": -1, "checkpoint early": 4, "checkpoint late": 13} {
 		t.Run(name, func(t *testing.T) {
@@ -179,7 +178,7 @@ func TestRebuild(t *testing.T) {
 			pg.Exec(t, "postgres", valuesSQL)
 			pg.Exec(t, "postgres", "SELECT pg_logical_emit_message(true, 'x', 'y')") // a transaction without changes
 			moments = append(moments, a.catchUp())
-			a.same("docs")
+			a.awaitEqual("docs")
 			a.stop()
 			pg.Exec(t, "postgres", "SELECT pg_drop_replication_slot('foreshadow')")
 			pg.Exec(t, "postgres", "UPDATE late SET v = '1 day' WHERE id = 1")
@@ -192,14 +191,14 @@ func TestRebuild(t *testing.T) {
 			a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Seal: 50 * time.Millisecond}, Options{})
 			a.catchUp()
 			for _, table := range []string{"docs", "whole", "parts1", "parts2", "late", "kinds"} {
-				a.same(table)
+				a.awaitEqual(table)
 			}
 
 			if g := a.gaps(); len(g) != 1 {
-				t.Errorf("gaps: %q", g)
+				t.Errorf("gaps: %q; want 1", g)
 			}
 			if twice := text(t, a.store, "SELECT lsn, seq FROM log GROUP BY ALL HAVING count(*) > 1"); twice != "" {
-				t.Errorf("changes that are twice in the log: %s", twice)
+				t.Errorf("changes that are twice in the log: %s; want none", twice)
 			}
 			a.stop()
 			rebuild(t, dir, some...) // what was rebuilt, and has gone on, can be rebuilt

@@ -9,55 +9,55 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// TestRenew updates and deletes rows that the log does not tell: by itself, and at once for who asks, the shadow shows what the primary has.
-func TestRenew(t *testing.T) {
+func TestUnstreamedChangesAreReread(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE jobs (job text, done int); CREATE UNIQUE INDEX ON jobs (job); INSERT INTO jobs SELECT 'job ' || g, 0 FROM generate_series(1, 9) g`)
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Renew: 100 * time.Millisecond})
 	a.ready()
 	pg.Exec(t, "postgres", "UPDATE jobs SET done = 1 WHERE job < 'job 5'; DELETE FROM jobs WHERE job = 'job 7'; INSERT INTO jobs VALUES ('job 10', 0), (NULL, NULL), (NULL, NULL)")
-	a.same("jobs")
+	a.awaitEqual("jobs")
 	pg.Exec(t, "postgres", "UPDATE jobs SET done = 2")
 	pg.Exec(t, "postgres", `CREATE MATERIALIZED VIEW sums AS SELECT done, count(*), 'NaN'::numeric(8,2) AS n FROM jobs GROUP BY 1; CREATE UNLOGGED TABLE pages (id int PRIMARY KEY, hits int);
 		INSERT INTO pages SELECT g, 0 FROM generate_series(1, 9) g`)
-	until(t, "an unlogged table and a materialized view are read", func() bool { return len(a.store.Unlogged()) == 2 })
-	a.same("sums")
-	a.same("pages")
+	pacetest.Eventually(t, "an unlogged table and a materialized view are read", func() bool { return len(a.store.Unlogged()) == 2 })
+	a.awaitEqual("sums")
+	a.awaitEqual("pages")
 	pg.Exec(t, "postgres", "UPDATE pages SET hits = 1 WHERE id > 5; DELETE FROM pages WHERE id = 1; REFRESH MATERIALIZED VIEW sums; INSERT INTO jobs VALUES ('new', 7)")
-	a.same("sums")
-	a.same("pages")
+	a.awaitEqual("sums")
+	a.awaitEqual("pages")
 	pages := a.oid("pages")
 	pg.Exec(t, "postgres", "ALTER TABLE pages SET LOGGED; UPDATE pages SET hits = 2")
-	until(t, "a table that is in the log by now is captured", func() bool {
+	pacetest.Eventually(t, "a table that is in the log by now is captured", func() bool {
 		st, err := a.store.State(t.Context())
 		return err == nil && st.Tables[pages].Synced && !st.Tables[pages].Dropped
 	})
 
-	a.same("pages")
+	a.awaitEqual("pages")
 	logged, rows, looks := a.catchUp(), a.primary("pages"), a.in.current.Load()
-	until(t, "the catalog is known to be the same", func() bool { return a.in.current.Load() > looks+1 })
+	pacetest.Eventually(t, "the catalog is known to be the same", func() bool { return a.in.current.Load() > looks+1 })
 	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE pages; ALTER TABLE pages SET UNLOGGED; ALTER TABLE pages RENAME TO sites; UPDATE sites SET hits = 3")
-	until(t, "a table that is in the log no more is read", func() bool { return slices.Contains(a.store.Unlogged(), pages) })
-	a.same("sites")
+	pacetest.Eventually(t, "a table that is in the log no more is read", func() bool { return slices.Contains(a.store.Unlogged(), pages) })
+	a.awaitEqual("sites")
 	pg.Exec(t, "postgres", "ALTER TABLE sites RENAME TO hosts")
-	a.same("hosts")
+	a.awaitEqual("hosts")
 	if got, err := a.shadowed(pages, logged); err != nil || differ(got, rows) != "" {
-		t.Errorf("while it was logged: %v, %v", got, err)
+		t.Errorf("while it was logged: %v, %v; want %v", got, err, rows)
 	}
 
 	pg.Exec(t, "postgres", "DROP TABLE hosts")
-	until(t, "the dropped table is known as such", func() bool { return len(a.store.Unlogged()) == 1 })
-	until(t, "who asks sees the last update", func() bool {
+	pacetest.Eventually(t, "the dropped table is known as such", func() bool { return len(a.store.Unlogged()) == 1 })
+	pacetest.Eventually(t, "who asks sees the last update", func() bool {
 		left := a.in.Renew(t.Context(), a.oid("jobs"))
 		got, err := a.shadowed(a.oid("jobs"), 0)
 		return err == nil && len(left) == 0 && differ(got, a.primary("jobs")) == ""
 	})
 
 	pg.Exec(t, "postgres", "UPDATE jobs SET done = 3")
-	until(t, "the last position shows the last update", func() bool {
+	pacetest.Eventually(t, "the last position shows the last update", func() bool {
 		if err := a.in.Copied(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -70,15 +70,14 @@ func TestRenew(t *testing.T) {
 	})
 }
 
-// TestRenewUnreported holds that an update is noticed which the counters do not show: before 15 an idle session does not report it, none does within a
-// transaction, and some servers count nothing.
-func TestRenewUnreported(t *testing.T) {
+// Sessions report nothing within a transaction or, before PostgreSQL 15, while idle. Some servers count nothing.
+func TestUpdateMissingFromStatisticsIsNoticed(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE jobs (job int, done int); INSERT INTO jobs SELECT g, 0 FROM generate_series(1, 9) g")
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Renew: 50 * time.Millisecond})
 	a.ready()
-	until(t, "the table is read", func() bool {
+	pacetest.Eventually(t, "the table is read", func() bool {
 		a.in.unstreamed.mu.Lock()
 		defer a.in.unstreamed.mu.Unlock()
 		jobs := a.in.unstreamed.tables[a.oid("jobs")]
@@ -87,11 +86,10 @@ func TestRenewUnreported(t *testing.T) {
 	if _, err := pg.Conn(t, "postgres").PgConn().Exec(t.Context(), "SET track_counts = off; BEGIN; UPDATE jobs SET done = 1; COMMIT; BEGIN").ReadAll(); err != nil {
 		t.Fatal(err)
 	}
-	a.same("jobs")
+	a.awaitEqual("jobs")
 }
 
-// TestRenewOverdue holds that tables whose counters stay the same are all read, for a small share of the time, and hardly delay one that changes.
-func TestRenewOverdue(t *testing.T) {
+func TestUnchangedTablesAreRereadRarely(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		u := &unstreamed{o: &Options{Renew: 10 * time.Second}, tables: map[uint32]*unstreamedTable{}}
@@ -128,8 +126,7 @@ func TestRenewOverdue(t *testing.T) {
 	})
 }
 
-// TestRenewInTurn holds that many large tables are read for a twentieth of the time together, each as often as the others.
-func TestRenewInTurn(t *testing.T) {
+func TestRereadsShareATwentiethOfTheTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		u := &unstreamed{o: &Options{Renew: 10 * time.Second}, tables: map[uint32]*unstreamedTable{}}
@@ -154,7 +151,7 @@ func TestRenewInTurn(t *testing.T) {
 		}
 
 		if share := float64(reading) / float64(time.Since(began)); share < 0.045 || share > 0.051 {
-			t.Errorf("tables are read for %.1f %% of the time", 100*share)
+			t.Errorf("tables are read for %.1f %% of the time, want about 5 %%", 100*share)
 		}
 		for oid := range u.tables {
 			if n := times[oid]; n < times[0]-1 || n > times[0]+1 {
@@ -164,8 +161,7 @@ func TestRenewInTurn(t *testing.T) {
 	})
 }
 
-// TestRenewAfterLag holds that a table is soon read again after a read that had to wait for capture.
-func TestRenewAfterLag(t *testing.T) {
+func TestWaitForCaptureDoesNotMultiplyPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		u := &unstreamed{o: &Options{Renew: 10 * time.Second}, progress: &progress{}}

@@ -7,14 +7,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pglogrepl"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // slot asks for one column of our slot.
@@ -44,9 +45,7 @@ func hold(t testing.TB, pg *pgtest.Server) *pgx.Conn {
 	return c
 }
 
-// TestSlotTrouble holds that whatever happens to the slot of a stopped agent is recognised: where something was missed the gap is recorded and everything
-// copied again, with the history kept, and where nothing was, capture just goes on.
-func TestSlotTrouble(t *testing.T) {
+func TestChangedSlotRecordsGapOnlyIfChangesWereMissed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name     string
@@ -75,10 +74,10 @@ func TestSlotTrouble(t *testing.T) {
 			pg.Exec(t, "postgres", "SELECT pg_copy_logical_replication_slot('early', 'foreshadow'); SELECT pg_drop_replication_slot('early')")
 		}, ""},
 		{"lost", 14, []string{"max_slot_wal_keep_size=1MB", "min_wal_size=32MB", "max_wal_size=32MB"}, func(t *testing.T, pg *pgtest.Server) {
-			until(t, "the slot is lost", func() bool { fill(t, pg); return slot(t, pg, "wal_status") == "lost" })
+			pacetest.Eventually(t, "the slot is lost", func() bool { fill(t, pg); return slot(t, pg, "wal_status") == "lost" })
 		}, "the replication slot was invalidated"},
 		{"timed out", 18, []string{"idle_replication_slot_timeout=1s"}, func(t *testing.T, pg *pgtest.Server) {
-			until(t, "the slot is idle for too long", func() bool { fill(t, pg); return slot(t, pg, "wal_status") == "lost" })
+			pacetest.Eventually(t, "the slot is idle for too long", func() bool { fill(t, pg); return slot(t, pg, "wal_status") == "lost" })
 		}, "the replication slot was invalidated: it was inactive for longer than idle_replication_slot_timeout"},
 	} {
 		if pgtest.Major(t) < c.since {
@@ -102,8 +101,8 @@ func TestSlotTrouble(t *testing.T) {
 			pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1; DELETE FROM acc WHERE id = 7")
 			a = run(t, pg, dir)
 			a.catchUp()
-			a.same("acc")
-			a.still(before)
+			a.awaitEqual("acc")
+			a.checkHistory(before)
 			g := strings.Join(a.gaps(), "\n")
 			if !strings.Contains(g, c.reason) || (g == "") != (c.reason == "") || len(a.gaps()) > 1 {
 				t.Errorf("gaps: %q, want one of %q", g, c.reason)
@@ -115,31 +114,29 @@ func TestSlotTrouble(t *testing.T) {
 	}
 }
 
-// says waits until the agent's message holds some words.
-func (a *agent) says(words string) {
+// awaitMessage waits until the agent's message holds some words.
+func (a *agent) awaitMessage(words string) {
 	a.t.Helper()
-	until(a.t, fmt.Sprintf("the agent says %q", words), func() bool { return strings.Contains(a.in.Status().Message, words) })
+	pacetest.Eventually(a.t, fmt.Sprintf("the agent says %q", words), func() bool { return strings.Contains(a.in.Status().Message, words) })
 }
 
-// TestSlotOfSomebodyElse holds that a slot of our name in another database, or with another plugin, is left alone, and that capture begins when it is gone.
-func TestSlotOfSomebodyElse(t *testing.T) {
+func TestForeignSlotIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.CreateDatabase(t, "other")
 	pg.Exec(t, "postgres", accSchema)
 	pg.Exec(t, "other", "SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
 	a := launch(t, pg, t.TempDir())
-	a.says(`is in use for plugin "pgoutput", database "other"`)
+	a.awaitMessage(`is in use for plugin "pgoutput", database "other"`)
 	if got := slot(t, pg, "database"); got != "other" {
-		t.Errorf("the slot is of database %s now", got)
+		t.Errorf("the slot is of database %s now, want other", got)
 	}
 	pg.Exec(t, "other", "SELECT pg_drop_replication_slot('foreshadow')")
 	a.catchUp()
-	a.same("acc")
+	a.awaitEqual("acc")
 }
 
-// TestForeignDatabase holds that a database whose tables have the numbers of captured ones is refused before anything is changed, there or in the history.
-func TestForeignDatabase(t *testing.T) {
+func TestOtherDatabaseWithSameOIDsIsRefused(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -150,7 +147,7 @@ func TestForeignDatabase(t *testing.T) {
 	a.catchUp()
 	a.stop()
 	a = launchFrom(t, pg, capture.Options{DSN: pg.DSN("postgres", "other"), Slot: "other"}, shadow.Options{Dir: dir}, Options{})
-	a.says("use a new data directory")
+	a.awaitMessage("use a new data directory")
 	a.stop()
 	if got := pg.Query(t, "other", "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_event_trigger)")[0][0]; got != "0" {
 		t.Errorf("the other database has %s publications and event triggers", got)
@@ -158,16 +155,14 @@ func TestForeignDatabase(t *testing.T) {
 
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkNoGaps()
 	if got := a.lapses(); got != "" {
-		t.Errorf("tables were copied again: %s", got)
+		t.Errorf("tables were copied again: %s; want none", got)
 	}
 }
 
-// TestSlotInUse holds that a slot that is being read is not taken away from its reader, neither by an agent that begins nor by one that comes back,
-// and that the agent goes on without a gap once it is free.
-func TestSlotInUse(t *testing.T) {
+func TestActiveSlotIsNotTakenFromItsReader(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -176,10 +171,10 @@ func TestSlotInUse(t *testing.T) {
 	a.catchUp()
 	pid := slot(t, pg, "active_pid")
 	second := launch(t, pg, t.TempDir())
-	second.says("another process uses it")
+	second.awaitMessage("another process uses it")
 	pg.Exec(t, "postgres", "UPDATE acc SET v = 5")
 	a.catchUp()
-	second.says("another process uses it")
+	second.awaitMessage("another process uses it")
 	second.stop()
 	if now := slot(t, pg, "active_pid"); now != pid {
 		t.Errorf("the slot is read by process %s instead of %s", now, pid)
@@ -196,17 +191,16 @@ func TestSlotInUse(t *testing.T) {
 	}
 	pg.Exec(t, "postgres", "UPDATE acc SET v = 6")
 	a = launch(t, pg, dir)
-	a.says("another process uses it")
+	a.awaitMessage("another process uses it")
 	if err := other.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	a.catchUp()
-	a.same("acc")
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkNoGaps()
 }
 
-// TestInterruptions holds that capture goes on by itself, without a gap, after whatever cuts it off from the primary.
-func TestInterruptions(t *testing.T) {
+func TestLostConnectionsLeaveNoGap(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -232,7 +226,7 @@ func TestInterruptions(t *testing.T) {
 			if err := pg.Stop(t.Context(), true); err != nil {
 				t.Fatal(err)
 			}
-			a.says("connect to source")
+			a.awaitMessage("connect to source")
 			if err := pg.Server.Start(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -244,15 +238,13 @@ func TestInterruptions(t *testing.T) {
 		pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id % 3 = 0")
 		a.catchUp()
 		t.Log(cut.name)
-		a.same("acc")
+		a.awaitEqual("acc")
 	}
-	a.still(first)
-	a.gapless()
+	a.checkHistory(first)
+	a.checkNoGaps()
 }
 
-// TestOtherHistory holds that a primary that was put back to an earlier state, and has written more than we saw since, is recognised although its
-// positions fit: the last transaction that was captured is not in its log.
-func TestOtherHistory(t *testing.T) {
+func TestRestoredPrimaryIsDetectedDespiteHigherLSN(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
@@ -263,7 +255,7 @@ func TestOtherHistory(t *testing.T) {
 	shelf := shelve(t, pg)
 	a = run(t, pg, dir)
 	pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1; CREATE TABLE salaries (id int PRIMARY KEY); INSERT INTO salaries VALUES (1)")
-	a.same("salaries")
+	a.awaitEqual("salaries")
 	pg.Exec(t, "postgres", "INSERT INTO salaries VALUES (2)")
 	salaries, lost := a.oid("salaries"), a.remember()
 	a.stop()
@@ -271,29 +263,28 @@ func TestOtherHistory(t *testing.T) {
 	a.conn = nil
 	pg.Exec(t, "postgres", "UPDATE acc SET v = -v; CREATE TABLE news (id int PRIMARY KEY)")
 	if n := a.oid("news"); n != salaries {
-		t.Fatalf("the new table has the number %d, not %d", n, salaries)
+		t.Fatalf("OID of the new table = %d, want %d", n, salaries)
 	}
 
 	fill(t, pg)
 	a = run(t, pg, dir)
-	until(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
+	pacetest.Eventually(t, "the gap is recorded", func() bool { return len(a.gaps()) > 0 })
 	a.catchUp()
-	a.same("acc")
-	a.still(first)
-	a.still(lost)
+	a.awaitEqual("acc")
+	a.checkHistory(first)
+	a.checkHistory(lost)
 	if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], "no longer has the transaction of") {
-		t.Errorf("gaps: %q", g)
+		t.Errorf("gaps: %q; want one for the missing transaction", g)
 	}
-	a.hidden(salaries)
+	a.checkChangesHidden(salaries)
 }
 
-// TestConfirmedIsSealed holds that the primary never hears that it may let go of what is not sealed, from the first moment on.
-func TestConfirmedIsSealed(t *testing.T) {
+func TestOnlySealedWALIsConfirmed(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
 	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir(), Seal: time.Hour}, Options{})
-	until(t, "the slot has a position", func() bool {
+	pacetest.Eventually(t, "the slot has a position", func() bool {
 		return a.query("SELECT count(confirmed_flush_lsn)::text FROM pg_replication_slots")[0][0] == "1"
 	})
 	began, err := history.ParseLSN(slot(t, pg, "confirmed_flush_lsn"))
@@ -304,7 +295,7 @@ func TestConfirmedIsSealed(t *testing.T) {
 	for range 5 {
 		pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1")
 		end := a.lsn()
-		until(t, "the primary has heard of it", func() bool {
+		pacetest.Eventually(t, "the primary has heard of it", func() bool {
 			return a.query("SELECT coalesce(max(write_lsn), '0/0') >= $1::pg_lsn FROM pg_stat_replication", end.String())[0][0] == "t"
 		})
 		confirmed, err := history.ParseLSN(slot(t, pg, "confirmed_flush_lsn"))
@@ -317,9 +308,8 @@ func TestConfirmedIsSealed(t *testing.T) {
 	}
 }
 
-// TestEmptyTransaction holds that a transaction without published changes is no proof of the primary's history: a table's rewrite is sent when it is larger
-// than the primary's memory for decoding, and left out when it comes again and is not.
-func TestEmptyTransaction(t *testing.T) {
+// A rewrite is sent only if it exceeds logical_decoding_work_mem, so it may not be sent again.
+func TestEmptyTransactionIsNoProofOfHistory(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "logical_decoding_work_mem=64kB")
 	pg.Exec(t, "postgres", "CREATE TABLE wide (id int PRIMARY KEY, v text); INSERT INTO wide SELECT g, repeat('x', 100) FROM generate_series(1, 5000) g; CREATE TABLE beat (n bigint PRIMARY KEY)")
@@ -339,12 +329,11 @@ func TestEmptyTransaction(t *testing.T) {
 	}
 	a = launch(t, pg, dir)
 	a.catchUp()
-	a.same("wide")
-	a.gapless()
+	a.awaitEqual("wide")
+	a.checkNoGaps()
 }
 
-// TestIdleDatabase holds that a database in which nothing happens holds back no log of a busy one beside it, nor of tables that are not captured.
-func TestIdleDatabase(t *testing.T) {
+func TestIdleDatabaseRetainsNoWAL(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, database, load string }{
 		{"another database is busy", "other", "INSERT INTO busy SELECT repeat('x', 1000) FROM generate_series(1, 5000)"},
@@ -365,21 +354,20 @@ func TestIdleDatabase(t *testing.T) {
 			}
 
 			written := a.lsn() - from
-			until(t, "the log is let go", func() bool {
+			pacetest.Eventually(t, "the log is let go", func() bool {
 				pg.Exec(t, "postgres", "CHECKPOINT")
 				return slot(t, pg, "pg_current_wal_lsn() - restart_lsn < 2000000 AND pg_current_wal_lsn() - confirmed_flush_lsn < 2000000") == "true"
 			})
 			t.Logf("%d MB were written; the slot keeps %s bytes", written>>20, slot(t, pg, "pg_current_wal_lsn() - restart_lsn"))
 			if written < 20<<20 {
-				t.Errorf("only %d bytes of log were written", written)
+				t.Errorf("only %d bytes of log were written, want at least %v", written, 20<<20)
 			}
-			until(t, "the agent shows what the primary keeps", func() bool { s := a.in.Status(); return s.Retained > 0 && s.Retained < 4_000_000 && s.Warning == "" })
+			pacetest.Eventually(t, "the agent shows what the primary keeps", func() bool { s := a.in.Status(); return s.Retained > 0 && s.Retained < 4_000_000 && s.Warning == "" })
 		})
 	}
 }
 
-// TestServersOwnLimit holds that the agent warns when max_slot_wal_keep_size is about to take the slot away.
-func TestServersOwnLimit(t *testing.T) {
+func TestWarningPrecedesMaxSlotWALKeepSize(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "max_slot_wal_keep_size=64MB", "min_wal_size=32MB")
 	pg.Exec(t, "postgres", accSchema)
@@ -389,26 +377,25 @@ func TestServersOwnLimit(t *testing.T) {
 	for range 3 {
 		fill(t, pg)
 	}
-	until(t, "there is a warning", func() bool { return a.in.Status().Warning != "" })
+	pacetest.Eventually(t, "there is a warning", func() bool { return a.in.Status().Warning != "" })
 	if w := a.in.Status().Warning; !strings.Contains(w, "max_slot_wal_keep_size") {
-		t.Errorf("the warning is %q", w)
+		t.Errorf("the warning is %q, want a mention of %q", w, "max_slot_wal_keep_size")
 	}
 }
 
-// TestSlotWaits holds that the status names the transaction whose end a new slot waits for.
-func TestSlotWaits(t *testing.T) {
+func TestStatusNamesTransactionThatBlocksSlot(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", accSchema)
 	c := hold(t, pg)
 	a := launch(t, pg, t.TempDir())
-	a.says(fmt.Sprintf("waits for the transaction of process %d, open since", c.PgConn().PID()))
+	a.awaitMessage(fmt.Sprintf("waits for the transaction of process %d, open since", c.PgConn().PID()))
 	if _, err := c.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
 	}
 	a.ready()
-	a.same("acc")
+	a.awaitEqual("acc")
 	if m := a.in.Status().Message; m != "" {
-		t.Errorf("afterwards it says %q", m)
+		t.Errorf("message after the commit = %q, want none", m)
 	}
 }

@@ -13,9 +13,7 @@ import (
 	"foreshadow/agent/shadow"
 )
 
-// TestSmallTables holds that small tables, which are copied together, equal the primary's while they are written to, also when the agent is killed in the
-// midst, and those among them that must be copied by themselves too.
-func TestSmallTables(t *testing.T) {
+func TestSmallTablesCopiedTogetherSurviveKill(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	const n = 200
@@ -43,13 +41,13 @@ func TestSmallTables(t *testing.T) {
 	load.Wait()
 	a.catchUp()
 	for i := range n {
-		a.same(fmt.Sprintf("t%d", i+1))
+		a.awaitEqual(fmt.Sprintf("t%d", i+1))
 	}
 
 	if o := a.operation("public.t6"); o.Phase != PhaseDone || o.Done != 6 {
-		t.Errorf("%+v", o)
+		t.Errorf("operation = %+v, want it done with 6 rows", o)
 	}
 	if alone, err := filepath.Glob(filepath.Join(dir, "segments", "copy-*")); err != nil || len(alone) > 10 {
-		t.Errorf("%d tables were copied by themselves: %s", len(alone), strings.Join(alone, ", "))
+		t.Errorf("%d tables were copied by themselves: %s; want at most 10", len(alone), strings.Join(alone, ", "))
 	}
 }

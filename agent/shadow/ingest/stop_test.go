@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // stopPrimary stops a primary as an administrator does, and says how long that took.
@@ -21,10 +22,7 @@ func stopPrimary(t *testing.T, pg *pgtest.Server) time.Duration {
 	return time.Since(began)
 }
 
-// TestStopOfPrimary holds that a primary that stops does not wait for the next seal: what it sent is sealed at once and
-// confirmed, after which it ends the stream. Afterwards capture goes on without a gap, also where a large transaction was
-// not received any more.
-func TestStopOfPrimary(t *testing.T) {
+func TestStoppingPrimaryDoesNotWaitForNextSeal(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "logical_decoding_work_mem=64kB")
 	pg.Exec(t, "postgres", accSchema)
@@ -47,7 +45,7 @@ func TestStopOfPrimary(t *testing.T) {
 		pg.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id = 1")
 		a.catchUp()
 		before := a.in.current.Load()
-		until(t, "the stream has passed the latest catalog, so that no table is copied any more", func() bool {
+		pacetest.Eventually(t, "the stream has passed the latest catalog, so that no table is copied any more", func() bool {
 			return a.in.current.Load() > before+1
 		})
 		pg.Exec(t, "postgres", c.sql)
@@ -63,7 +61,7 @@ func TestStopOfPrimary(t *testing.T) {
 		}
 		a.conn = nil
 		a.catchUp()
-		a.same("acc")
-		a.gapless()
+		a.awaitEqual("acc")
+		a.checkNoGaps()
 	}
 }

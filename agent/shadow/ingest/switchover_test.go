@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // successor is a standby without a keeper.
@@ -55,9 +56,7 @@ func switcher(t *testing.T, dsn string, next *pgtest.Detached, slots ...switchov
 	}
 }
 
-// TestSwitchover holds that capture goes on without a gap on a primary that took over as planned, in a database that is
-// written to until the last moment and in one that is idle, and that later changes come too.
-func TestSwitchover(t *testing.T) {
+func TestSwitchoverLeavesNoGap(t *testing.T) {
 	t.Parallel()
 	first := pgtest.StartDetached(t, 5432)
 	pg := first.QueryOnly(t)
@@ -89,11 +88,11 @@ func TestSwitchover(t *testing.T) {
 	a.pg, a.conn = second, nil
 	second.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id < 20; DELETE FROM acc WHERE id = 1")
 	a.catchUp()
-	a.same("acc")
-	a.still(before)
+	a.awaitEqual("acc")
+	a.checkHistory(before)
 	proven(t, first, a)
 	if n := a.timeline(); n != 2 {
-		t.Errorf("timeline %d is followed", n)
+		t.Errorf("timeline %d is followed, want 2", n)
 	}
 
 	second.Exec(t, "idle", "UPDATE acc SET v = -1 WHERE id < 20")
@@ -101,20 +100,20 @@ func TestSwitchover(t *testing.T) {
 	if _, err := fmt.Sscan(second.Query(t, "idle", "SELECT 'acc'::regclass::oid::text")[0][0], &oid); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the idle database's change is there", func() bool {
+	pacetest.Eventually(t, "the idle database's change is there", func() bool {
 		rows, err := idle.shadowed(oid, 0)
 		return err == nil && len(rows) > 0 && strings.Count(strings.Join(rows, "\n")+"\n", "|-1\n") == 19
 	})
 	proven(t, first, idle)
 }
 
-// proven holds that there is no gap, or that it is recorded where the server's own pg_waldump is missing for the proof.
+// proven checks that there is no gap, or that it is recorded where the server's own pg_waldump is missing for the proof.
 func proven(t *testing.T, server *pgtest.Detached, a *agent) {
 	t.Helper()
 	version, err := server.Command(t.Context(), "pg_waldump", "--version").Output()
 	if err == nil && strings.Contains(string(version), fmt.Sprintf("(PostgreSQL) %d", pgtest.Major(t))) {
-		a.gapless()
+		a.checkNoGaps()
 	} else if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], "ahead of the stored position") {
-		t.Errorf("gaps without a proof: %q", g)
+		t.Errorf("gaps without a proof: %q; want one for the slot that is ahead", g)
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// BenchmarkSmallTables measures the initial copy of many small tables, from the agent's start until every row can be queried, and the CPU time that agent
-// and server spend on it. FORESHADOW_BENCH_TABLES sets their number, 1,000 when it is not set.
+// BenchmarkSmallTables measures the initial copy of many small tables, from the agent's start until every row can be
+// queried, and the CPU time that agent and server spend on it. FORESHADOW_BENCH_TABLES sets their number, 1,000 when it
+// is not set.
 func BenchmarkSmallTables(b *testing.B) {
 	n := benchNumber("FORESHADOW_BENCH_TABLES", 1000)
 	pg := pgtest.Start(b, "max_locks_per_transaction=1024", "autovacuum=off")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // The cases of large values, which the primary does not send again where an update leaves them as they were.
@@ -92,8 +94,8 @@ func largeMoves(s *stage) {
 	s.whole("top2")
 }
 
-// largeHeld changes a table while its copy waits: the changes come after the copy, which holds them already and has newer values than they had.
-// Such a value is not known, and the log says so.
+// largeHeld changes a table while its copy waits: the changes come after the copy, which holds them already and has
+// newer values than they had. Such a value is not known, and the log says so.
 func largeHeld(s *stage) {
 	s.setUp(`CREATE TABLE toh (id int PRIMARY KEY, n int, a text); ALTER TABLE toh ALTER a SET STORAGE EXTERNAL; INSERT INTO toh VALUES (1, 1, repeat('old', 2000))`, "toh")
 	blocker := s.pg.Conn(s.t, "postgres")
@@ -105,7 +107,7 @@ func largeHeld(s *stage) {
 
 	oid := s.oid("toh")
 	s.pg.Exec(s.t, "postgres", "ALTER TABLE toh ALTER n TYPE bigint USING n + 1; UPDATE toh SET n = 5")
-	until(s.t, "the table is to be copied again", func() bool { _, err := s.store.RowCount(s.t.Context(), oid); return err != nil })
+	pacetest.Eventually(s.t, "the table is to be copied again", func() bool { _, err := s.store.RowCount(s.t.Context(), oid); return err != nil })
 	s.pg.Exec(s.t, "postgres", "UPDATE toh SET n = 6")
 	s.pg.Exec(s.t, "postgres", "UPDATE toh SET a = repeat('newer', 2000)")
 	s.pg.Exec(s.t, "postgres", "ALTER TABLE toh ADD late int DEFAULT 4")
@@ -117,6 +119,6 @@ func largeHeld(s *stage) {
 	s.do("UPDATE toh SET n = 7")
 	got := strings.Join(s.log("after->>'n', left(after->>'a', 5), unknown_columns", "relation = 'public.toh' AND transaction_type = 'update'"), " ")
 	if !strings.HasPrefix(got, "5|a 6|a ") || !strings.HasSuffix(got, "|newer 7|newer") {
-		s.t.Errorf("the log: %s", got)
+		s.t.Errorf("the log: %s; want a unknown in the first two updates only", got)
 	}
 }

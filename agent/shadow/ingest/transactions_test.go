@@ -35,7 +35,8 @@ func savepoints(s *stage) {
 	}
 }
 
-// interleaved runs several large transactions at once, each of which is streamed in pieces; one of them is rolled back, and they commit in another order.
+// interleaved runs several large transactions at once, each of which is streamed in pieces; one of them is rolled back,
+// and they commit in another order.
 func interleaved(s *stage) {
 	s.setUp("CREATE TABLE itl (id int PRIMARY KEY, v text); INSERT INTO itl SELECT g, 'old' FROM generate_series(1, 40) g", "itl")
 	sessions := make([]*pgx.Conn, 4)
@@ -71,7 +72,8 @@ func interleaved(s *stage) {
 	}
 }
 
-// preparedTransactions prepares transactions, large and small, and commits or rolls them back later; the agent is told of them only then.
+// preparedTransactions prepares transactions, large and small, and commits or rolls them back later; the agent is told
+// of them only then.
 func preparedTransactions(s *stage) {
 	s.setUp("CREATE TABLE prp (id int PRIMARY KEY, v text)", "prp")
 	for i, rows := range []int{2, 3000} {
@@ -121,7 +123,7 @@ func messages(s *stage) {
 	}
 	// the row's change stands between the transaction's messages
 	if got := s.log("transaction_type", "xid = (SELECT max(xid) FROM ("+s.source("change_log")+") WHERE relation = 'public.msg')"); strings.Join(got, " ") != "message insert message" {
-		s.t.Errorf("the transaction's changes: %q", got)
+		s.t.Errorf("the transaction's changes: %q; want message insert message", got)
 	}
 	s.do("BEGIN; INSERT INTO msg VALUES (2); SELECT pg_logical_emit_message(false, 'beat', 'the commit begins where this ends'); COMMIT")
 }
@@ -143,8 +145,7 @@ func streamedMessages(s *stage) {
 	}
 }
 
-// TestPreparedOverRestart holds that what a prepared transaction changed comes with its end, whenever the agent runs, and that it holds nothing up until then.
-func TestPreparedOverRestart(t *testing.T) {
+func TestPreparedTransactionsSurviveAgentRestart(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t, "max_prepared_transactions=10"), t.TempDir()
 	pg.Exec(t, "postgres", accSchema)
@@ -163,7 +164,7 @@ func TestPreparedOverRestart(t *testing.T) {
 	pg.Exec(t, "postgres", "COMMIT PREPARED 'ended'")
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("acc")
+	a.awaitEqual("acc")
 	before := a.remember()
 	a.stop()
 	pg.Exec(t, "postgres", "COMMIT PREPARED 'seen'")
@@ -171,13 +172,12 @@ func TestPreparedOverRestart(t *testing.T) {
 	a = run(t, pg, dir)
 	pg.Exec(t, "postgres", "COMMIT PREPARED 'missed'")
 	a.catchUp()
-	a.same("acc")
-	a.still(before)
-	a.gapless()
+	a.awaitEqual("acc")
+	a.checkHistory(before)
+	a.checkNoGaps()
 }
 
-// TestReplicatedTime holds that a transaction counts from when it came to this server, whatever time it has from the one that committed it first.
-func TestReplicatedTime(t *testing.T) {
+func TestReplicatedCommitsGetLocalTime(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t, "logical_decoding_work_mem=64kB"), t.TempDir()
 	pg.Exec(t, "postgres", "CREATE TABLE rep (id int PRIMARY KEY); SELECT pg_replication_origin_create('elsewhere')")
@@ -198,7 +198,7 @@ func TestReplicatedTime(t *testing.T) {
 	a.stop() // the last one may come again
 	a = run(t, pg, dir)
 	a.catchUp()
-	a.same("rep")
+	a.awaitEqual("rep")
 	rows, err := a.store.Query(t.Context(), history.Query{SQL: fmt.Sprintf("SELECT count(*) FROM log WHERE oid = %d AND commit_time > to_timestamp(%d / 1e6) AND commit_time <= now()", a.oid("rep"), began.UnixMicro())})
 	if err != nil {
 		t.Fatal(err)

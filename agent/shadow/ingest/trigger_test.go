@@ -9,9 +9,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// TestEventTrigger holds that the exact text of schema changes stands in the log, in its transaction, with the optional event trigger, and that the trigger
-// makes no change of the schema fail.
-func TestEventTrigger(t *testing.T) {
+func TestEventTriggerLogsTextOfSchemaChanges(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	trigger, err := os.ReadFile("../../../deploy/sql/event_trigger.sql")
@@ -33,10 +31,10 @@ func TestEventTrigger(t *testing.T) {
 	}
 
 	if got := s.log("after->>'statement'", "transaction_type = 'ddl' AND (after->>'$.objects[0]') = 'public.evt'"); len(got) != 1 || got[0] != "ALTER TABLE evt  ADD v text DEFAULT 'é \"q\"'; INSERT INTO evt VALUES (1)" {
-		t.Errorf("the statement: %q", got)
+		t.Errorf("the statement: %q; want the exact text of the ALTER TABLE and INSERT", got)
 	}
 	if got := s.log("transaction_type", "xid = (SELECT min(xid) FROM ("+s.source("change_log")+") WHERE relation = 'public.evt')"); strings.Join(got, " ") != "ddl insert" {
-		t.Errorf("the transaction: %q", got)
+		t.Errorf("the transaction: %q; want ddl insert", got)
 	}
 	some, err := a.store.Source(t.Context(), history.Ref{Name: "change_log", Readable: []uint32{a.oid("evt")}})
 	if err != nil {

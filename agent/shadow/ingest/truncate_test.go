@@ -18,7 +18,7 @@ func truncateSeveral(s *stage) {
 	s.do("BEGIN; INSERT INTO tra (v) VALUES (3); UPDATE trb SET a = 3 WHERE id = 1; DELETE FROM trd; INSERT INTO trd VALUES ('y'); TRUNCATE tra, trd RESTART IDENTITY CASCADE; INSERT INTO tra (v) VALUES (10), (11); INSERT INTO trd VALUES ('z'); " +
 		"UPDATE tra SET v = 12 WHERE id = 1; COMMIT")
 	if got := s.log("relation", "relation IN ('public.tra', 'public.trb', 'public.trc', 'public.trd') AND transaction_type = 'truncate'"); len(got) != 4 {
-		s.t.Errorf("truncations in the log: %q", got)
+		s.t.Errorf("truncations in the log: %q; want 4", got)
 	}
 	s.do("BEGIN; TRUNCATE trd; TRUNCATE trd; INSERT INTO trd VALUES ('again'); ROLLBACK", "BEGIN; SAVEPOINT s; TRUNCATE trd; ROLLBACK TO s; INSERT INTO trd VALUES ('kept'); COMMIT")
 	s.do("BEGIN; TRUNCATE trd; INSERT INTO trd VALUES ('a'); TRUNCATE trd; INSERT INTO trd VALUES ('b'); COMMIT")
@@ -55,7 +55,8 @@ func partitionMoves(s *stage) {
 	s.do("ALTER TABLE pam ATTACH PARTITION pam2 FOR VALUES FROM (10) TO (20); UPDATE pam SET k = 16 WHERE k = 15")
 }
 
-// partitionsMade makes partitions while changes are streamed, in the transaction that fills them, and moves rows out of the default one into a new one.
+// partitionsMade makes partitions while changes are streamed, in the transaction that fills them, and moves rows out of
+// the default one into a new one.
 func partitionsMade(s *stage) {
 	s.setUp("CREATE TABLE pan (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE TABLE pan1 PARTITION OF pan FOR VALUES FROM (0) TO (100); INSERT INTO pan VALUES (1, 'a')", "pan1")
 	s.tables = append(s.tables, "pan2")

@@ -25,7 +25,7 @@ func ordinary(t *testing.T, pg *pgtest.Server) {
 	pg.Exec(t, "postgres", types)
 }
 
-// TestTypes holds that every ordinary type's extremes arrive unaltered, through the copy and through the stream.
+// TestTypes checks that every ordinary type's extremes arrive unaltered, through the copy and through the stream.
 func TestTypes(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
@@ -37,9 +37,9 @@ func TestTypes(t *testing.T) {
 	a := run(t, pg, t.TempDir())
 	a.catchUp()
 	pg.Exec(t, "postgres", "ALTER DATABASE postgres RESET ALL; ALTER DATABASE postgres SET timezone = 'UTC'")
-	a.same("kinds")
+	a.awaitEqual("kinds")
 	pg.Exec(t, "postgres", valuesSQL)
 	pg.Exec(t, "postgres", "UPDATE kinds SET i4 = 7, num2 = 1.5 WHERE id % 2 = 1")
 	a.catchUp()
-	a.same("kinds")
+	a.awaitEqual("kinds")
 }

@@ -24,9 +24,8 @@ func sqlState(err error) string {
 	return ""
 }
 
-// TestUnnoticed holds that an application cannot tell that there is an agent: every statement of a random program ends as on a primary without one, while
-// tables are copied and published. make soak runs new programs.
-func TestUnnoticed(t *testing.T) {
+// Every statement must end as on a primary without an agent. make soak runs new programs.
+func TestUnnoticedByApplicationRunningRandomStatements(t *testing.T) {
 	t.Parallel()
 	for seed, end := firstSeed(), time.Now().Add(*soak); ; seed++ {
 		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { unnoticed(t, seed) }) || !time.Now().Before(end) {
@@ -84,7 +83,8 @@ func (p *program) excused(sql string, err error) bool {
 
 var partition = regexp.MustCompile(`parts\d`)
 
-// theirs lets a role that is no superuser own everything, and an event trigger of the application's note each change of the schema.
+// theirs lets a role that is no superuser own everything, and an event trigger of the application's note each change of
+// the schema.
 const theirs = `CREATE ROLE app CREATEDB; GRANT ALL ON SCHEMA public TO app; GRANT CREATE ON DATABASE postgres TO app; ALTER SCHEMA aside OWNER TO app; ALTER TYPE mood OWNER TO app;
 	CREATE SCHEMA audit; CREATE TABLE audit.ddl (tag text); GRANT USAGE ON SCHEMA audit TO PUBLIC; GRANT INSERT ON audit.ddl TO PUBLIC;
 	DO $$ DECLARE t regclass; BEGIN
@@ -93,7 +93,8 @@ const theirs = `CREATE ROLE app CREATEDB; GRANT ALL ON SCHEMA public TO app; GRA
 	CREATE FUNCTION audit.note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit.ddl VALUES (tg_tag); END';
 	CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION audit.note()`
 
-// migrations are what applications do to a table, one message to the server a line; $t is the table and $n a number that was not used before.
+// migrations are what applications do to a table, one message to the server a line; $t is the table and $n a number
+// that was not used before.
 var migrations = []string{
 	"ALTER TABLE $t REPLICA IDENTITY NOTHING; UPDATE $t SET id = id; ALTER TABLE $t REPLICA IDENTITY DEFAULT\nUPDATE $t SET id = id",
 	"ALTER TABLE $t DROP CONSTRAINT $t_pkey; DELETE FROM $t WHERE id % 7 = 0\nUPDATE $t SET id = id\nALTER TABLE $t ADD PRIMARY KEY (id)\nUPDATE $t SET id = id",
@@ -126,8 +127,7 @@ func (p *program) migrate() {
 	}
 }
 
-// TestMigrationsTogether holds that migrations in several sessions at the same time succeed at full speed, whatever the agent does with their tables meanwhile.
-func TestMigrationsTogether(t *testing.T) {
+func TestMigrationsTogetherSucceedBesideAgent(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE s0 (id int PRIMARY KEY, v int); CREATE TABLE s1 (LIKE s0 INCLUDING ALL); CREATE TABLE s2 (LIKE s0 INCLUDING ALL)")
@@ -156,12 +156,11 @@ func TestMigrationsTogether(t *testing.T) {
 
 	sessions.Wait()
 	for i := range 3 {
-		a.same(fmt.Sprint("s", i))
+		a.awaitEqual(fmt.Sprint("s", i))
 	}
 }
 
-// TestCopyWhileAltered holds that a table whose lock the application needs again and again is copied all the same, and that nobody waits for that for long.
-func TestCopyWhileAltered(t *testing.T) {
+func TestFrequentlyLockedTableIsCopied(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE altered (id int PRIMARY KEY, v text); INSERT INTO altered SELECT g, repeat(md5(g::text), 8) FROM generate_series(1, 2000) g")
@@ -181,7 +180,7 @@ func TestCopyWhileAltered(t *testing.T) {
 			}
 		}
 	})
-	run(t, pg, t.TempDir()).same("altered")
+	run(t, pg, t.TempDir()).awaitEqual("altered")
 	close(done)
 	application.Wait()
 }

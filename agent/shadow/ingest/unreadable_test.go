@@ -7,11 +7,10 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// TestUnreadable holds that nothing is stored of a table that the agent's role may not read, although it is published, that
-// everything else is, and that the table is copied once it may be read, whatever was written meanwhile.
-func TestUnreadable(t *testing.T) {
+func TestUnreadableTableIsNotStoredUntilGranted(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE customers (id int PRIMARY KEY, address text); CREATE TABLE secrets (LIKE customers INCLUDING ALL); CREATE TABLE beat (n bigint PRIMARY KEY);
@@ -31,7 +30,7 @@ func TestUnreadable(t *testing.T) {
 
 	leftOut := func(tables ...string) {
 		t.Helper()
-		until(t, "the tables are left out", func() bool {
+		pacetest.Eventually(t, "the tables are left out", func() bool {
 			s := a.in.Status().LeftOut
 			return strings.Count(s, "no SELECT privilege") == len(tables) && strings.Contains(s, strings.Join(tables, " (no SELECT privilege), "))
 		})
@@ -52,7 +51,7 @@ func TestUnreadable(t *testing.T) {
 		known(second)
 		oid := a.oid("customers")
 		if _, err := a.shadowed(oid, a.catchUp()); err == nil || !strings.Contains(err.Error(), "(not captured: no SELECT privilege)") {
-			t.Errorf("reading it: %v", err)
+			t.Errorf("reading the table: %v; want a mention of %q", err, "(not captured: no SELECT privilege)")
 		}
 
 		a.stop()
@@ -62,9 +61,9 @@ func TestUnreadable(t *testing.T) {
 		known(second)
 		pg.Exec(t, "postgres", c.grant)
 		leftOut("public.secrets")
-		a.same("customers")
+		a.awaitEqual("customers")
 		if l := a.lapses(); l != "public.customers" {
-			t.Errorf("rows are not known of %q", l)
+			t.Errorf("tables with gaps = %q, want public.customers", l)
 		}
 	}
 
@@ -73,5 +72,5 @@ func TestUnreadable(t *testing.T) {
 	}
 	pg.Exec(t, "postgres", "UPDATE customers SET address = 'third' WHERE id = 1")
 	known(second + ` {"id": 1, "address": "third"}`)
-	a.same("customers")
+	a.awaitEqual("customers")
 }

@@ -61,9 +61,7 @@ const extremeTypes = `CREATE EXTENSION hstore; CREATE EXTENSION citext; CREATE E
 	CREATE TYPE nested AS (p pair, a int[], m mood); CREATE DOMAIN positive AS int CHECK (value > 0); CREATE DOMAIN small AS positive CHECK (value < 10); CREATE DOMAIN words AS text[]; CREATE DOMAIN price AS numeric(10,2);
 	CREATE DOMAIN moment_d AS timestamptz(3); CREATE TYPE textrange AS RANGE (subtype = text, multirange_type_name = textmultirange); `
 
-// TestExtremes holds that every type's extremes are kept exactly and shown as PostgreSQL shows them, by the copy and by the stream, as values and as what
-// identifies a row: no table has a key, so that only the very row is found again.
-func TestExtremes(t *testing.T) {
+func TestExtremesOfEveryTypeAreExactAndIdentifyRows(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", extremeTypes)
@@ -138,18 +136,18 @@ func TestExtremes(t *testing.T) {
 	}
 }
 
-// TestHighChar holds that values of "char" beyond ASCII, which PostgreSQL 14 prints as a byte that is no text, are shown as later ones print them, and told apart.
-func TestHighChar(t *testing.T) {
+// PostgreSQL 14 prints them as invalid UTF-8.
+func TestNonASCIICharValuesStayDistinct(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE chars (id int PRIMARY KEY, c "char"); CREATE TABLE whole (id int, c "char"); ALTER TABLE whole REPLICA IDENTITY FULL;
 		INSERT INTO chars SELECT g, g::"char" FROM generate_series(-128, 127) g; INSERT INTO whole SELECT * FROM chars`)
 	a := run(t, pg, t.TempDir())
 	a.catchUp()
-	a.same("chars")
-	a.same("whole")
+	a.awaitEqual("chars")
+	a.awaitEqual("whole")
 	pg.Exec(t, "postgres", `UPDATE chars SET c = (-id - 1)::"char"; UPDATE whole SET id = id + 1 WHERE id % 3 = 0; DELETE FROM whole WHERE id % 5 = 0; INSERT INTO whole VALUES (-128, (-128)::"char")`)
 	a.catchUp()
-	a.same("chars")
-	a.same("whole")
+	a.awaitEqual("chars")
+	a.awaitEqual("whole")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // An unchanged size is stored once an hour. Loads are averaged, so all of their samples are stored.
-func TestUnchangedLevels(t *testing.T) {
+func TestUnchangedLevelsAreStoredHourly(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	for i, value := range []float64{1, 1, 2, 1, 1, 1} {
@@ -25,12 +25,11 @@ func TestUnchangedLevels(t *testing.T) {
 	}
 	rows, err := s.read("SELECT string_agg(minute(ts), ' ' ORDER BY ts) FROM points GROUP BY id ORDER BY id")
 	if got := fmt.Sprint(rows); err != nil || got != "[[0 15 30 45 0 15] [0 30 45 0]]" {
-		t.Errorf("minutes of the stored samples: %s, %v", got, err)
+		t.Errorf("minutes of the stored samples: %s, %v; want [[0 15 30 45 0 15] [0 30 45 0]]", got, err)
 	}
 }
 
-// A series whose first sample was rolled back is described by its next sample.
-func TestSeriesAfterRollback(t *testing.T) {
+func TestSeriesIsDescribedAgainAfterRollback(t *testing.T) {
 	t.Parallel()
 	s, j := start(t)
 	samples := []forecast.Sample{{Series: series.LoadCalls.Series("7"), At: monday, Value: 1}}
@@ -48,6 +47,6 @@ func TestSeriesAfterRollback(t *testing.T) {
 		t.Fatal(err)
 	}
 	if rows, err := s.read("SELECT id FROM series"); err != nil || len(rows) != 1 {
-		t.Errorf("series: %v, %v", rows, err)
+		t.Errorf("series: %v, %v; want 1", rows, err)
 	}
 }

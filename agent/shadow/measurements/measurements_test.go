@@ -34,8 +34,7 @@ func start(t *testing.T) (*Store, *Journal) {
 	return New(db.Connect)
 }
 
-// TestThinning keeps the points of the newest runs, and of older ones enough to be held against what happens.
-func TestThinning(t *testing.T) {
+func TestThinningKeepsNewRunsAndOnePerOlderDay(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	r := forecast.Result{Series: forecast.Series{ID: "x", Step: time.Hour},
@@ -57,10 +56,10 @@ func TestThinning(t *testing.T) {
 
 	runs, days, fresh := rows[0][0].(int64), rows[0][1].(int64), rows[0][2].(int64)
 	if runs < 22 || runs > 26 || runs-days > 1 {
-		t.Errorf("%d older runs of %d days are kept", runs, days)
+		t.Errorf("%d older runs of %d days are kept, want 22 to 26, one per day", runs, days)
 	}
 	if fresh != 30 {
-		t.Errorf("%d new runs are kept", fresh)
+		t.Errorf("%d new runs are kept, want 30", fresh)
 	}
 
 	// After a day, only the runs that keep their points keep their models.
@@ -73,9 +72,7 @@ func TestThinning(t *testing.T) {
 	}
 }
 
-// TestStatementOfOneRound checks that a statement that was among the busiest in one round of an hour does not get that
-// rate for the whole hour, before and after thinning.
-func TestStatementOfOneRound(t *testing.T) {
+func TestRateOfOneRoundDoesNotCountForWholeHour(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	samples := []forecast.Sample{{Series: series.LoadCalls.Series("7"), At: monday, Value: 40}}
@@ -98,9 +95,7 @@ func TestStatementOfOneRound(t *testing.T) {
 	}
 }
 
-// TestSamplesThinned holds that older samples shrink to one an hour, also those of a file that never was thinned, and
-// that the series are the same as before.
-func TestSamplesThinned(t *testing.T) {
+func TestThinningSamplesKeepsSeriesUnchanged(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	wait := forecast.Series{ID: "lock.writers:public.t", Kind: "load", Unit: "s", Step: time.Hour}
@@ -120,7 +115,7 @@ func TestSamplesThinned(t *testing.T) {
 	before, err := s.Series(t.Context(), forecast.SeriesFilter{})
 	if err != nil || len(before) != 3 || len(before[1].Values) != 240 || before[1].Values[1] != 89.5 ||
 		len(before[2].Values) != 10 || before[2].Values[1] != 2*24*60-1 {
-		t.Fatalf("%+v, %v", before, err)
+		t.Fatalf("series before thinning = %+v, %v; want the third to have 10 daily values", before, err)
 	}
 	for range 2 {
 		if err := s.Thin(t.Context(), monday.Add(10*24*time.Hour-time.Minute)); err != nil {
@@ -130,15 +125,15 @@ func TestSamplesThinned(t *testing.T) {
 
 	left, err := s.read("SELECT count(*) FROM points GROUP BY id ORDER BY id")
 	if err != nil || !reflect.DeepEqual(left, [][]any{{int64(14400)}, {int64(8*24 + 2*1440)}, {int64(8*24 + 2*1440)}}) {
-		t.Errorf("%v samples are left, %v", left, err)
+		t.Errorf("%v samples are left, %v; want all of the first series, and one per older hour of the others",
+			left, err)
 	}
 	if after, err := s.Series(t.Context(), forecast.SeriesFilter{}); err != nil || !reflect.DeepEqual(after, before) {
 		t.Errorf("thinned series differ, %v", err)
 	}
 }
 
-// TestLateText holds that a series gets its text when that becomes known, and keeps it.
-func TestLateText(t *testing.T) {
+func TestSeriesKeepsTextThatArrivesLate(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	for _, text := range []string{"", "SELECT 1", ""} {
@@ -149,13 +144,11 @@ func TestLateText(t *testing.T) {
 	}
 	all, err := s.Series(t.Context(), forecast.SeriesFilter{})
 	if err != nil || len(all) != 1 || all[0].Text != "SELECT 1" {
-		t.Errorf("%+v, %v", all, err)
+		t.Errorf("series = %+v, %v; want one with the text SELECT 1", all, err)
 	}
 }
 
-// TestRestore holds that the journal tells all that was stored: another file that takes its records answers alike,
-// and has no records of its own.
-func TestRestore(t *testing.T) {
+func TestJournalRestoresAllMeasurements(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	series := forecast.Series{ID: "load.calls", Kind: "load", Object: "calls", Measure: "m", Unit: "1/s",
@@ -181,14 +174,14 @@ func TestRestore(t *testing.T) {
 	}
 	for want := range 2 { // the second time it is known
 		if n, err := s.AppendSchemaEvents(t.Context(), []forecast.SchemaEvent{event}); err != nil || n != 1-want {
-			t.Fatalf("%d events are new, %v", n, err)
+			t.Fatalf("%d events are new, %v; want %v", n, err, 1-want)
 		}
 	}
 
 	other, journal := start(t)
 	records, err := s.read("SELECT kind, data FROM aside ORDER BY n")
 	if err != nil || len(records) != 4 {
-		t.Fatalf("%d records, %v", len(records), err)
+		t.Fatalf("%d records, %v; want 4", len(records), err)
 	}
 	for _, r := range records {
 		if err := journal.Restore(uint8(r[0].(int64)), []byte(r[1].(string))); err != nil {
@@ -205,18 +198,17 @@ func TestRestore(t *testing.T) {
 			was = nil
 		}
 		if is, err := other.read("FROM " + table); err != nil || !reflect.DeepEqual(is, was) {
-			t.Errorf("%s has %v, %v, not %v", table, is, err, was)
+			t.Errorf("%s has %v, %v; want %v", table, is, err, was)
 		}
 	}
 
 	const counts = "SELECT run_id, (SELECT count(*) FROM run_series), (SELECT count(*) FROM run_limits) FROM runs"
 	if got, err := other.read(counts); err != nil || fmt.Sprint(got) != "[[1 1 1]]" {
-		t.Errorf("the run came back as %v, %v", got, err)
+		t.Errorf("the run came back as %v, %v; want [[1 1 1]]", got, err)
 	}
 }
 
-// TestSeriesBesideNewOnes reads series while others come.
-func TestSeriesBesideNewOnes(t *testing.T) {
+func TestSeriesCanBeReadWhileOthersAreAdded(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
 	done := make(chan error, 1)
@@ -235,7 +227,7 @@ func TestSeriesBesideNewOnes(t *testing.T) {
 		}
 		for _, one := range all {
 			if one.Step != time.Hour || len(one.Values) != 1 {
-				t.Fatalf("%+v", one)
+				t.Fatalf("series = %+v, want one hourly value", one)
 			}
 		}
 

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// TestStalledAnswer holds that an answer that stops in its midst ends, and that a slow one does not.
-func TestStalledAnswer(t *testing.T) {
+func TestStalledResponseFailsButSlowOneSucceeds(t *testing.T) {
 	t.Parallel()
 	const most = 500 * time.Millisecond
 	stalled := make(chan struct{})

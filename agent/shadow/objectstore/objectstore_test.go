@@ -39,8 +39,7 @@ func open(t *testing.T) *Store {
 	return s
 }
 
-// TestVerbs holds what the shadow relies on: files come back as they were stored, and only one of two writers wins.
-func TestVerbs(t *testing.T) {
+func TestVerbsRoundTripAndOnlyOneSwapWins(t *testing.T) {
 	t.Parallel()
 	s := open(t).Below("agent 1", "a/b ü")
 	ctx := t.Context()
@@ -52,18 +51,18 @@ func TestVerbs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := read(t, s, "x-1.parquet"); got != strings.Repeat("content ", 100_000) {
-		t.Errorf("%d bytes came back", len(got))
+		t.Errorf("%d bytes came back, want the 800000 that were stored", len(got))
 	}
 	if _, _, err := s.Read(ctx, "nothing"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("reading a missing object: %v", err)
+		t.Errorf("reading a missing object: %v; want %v", err, fs.ErrNotExist)
 	}
 	if err := s.Put(ctx, "nothing", file+"-missing"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("storing a missing file: %v", err)
+		t.Errorf("storing a missing file: %v; want %v", err, fs.ErrNotExist)
 	}
 
 	first, ok, err := s.Swap(ctx, "manifest", []byte("one"), "")
 	if !ok || err != nil {
-		t.Fatal(ok, err)
+		t.Fatalf("first Swap() = %t, %v; want true", ok, err)
 	}
 	if _, ok, err := s.Swap(ctx, "manifest", []byte("another"), ""); ok || err != nil {
 		t.Errorf("an object was replaced as if there were none: %v %v", ok, err)
@@ -75,13 +74,13 @@ func TestVerbs(t *testing.T) {
 		t.Errorf("a newer object was replaced: %v %v", ok, err)
 	}
 	if got := read(t, s, "manifest"); got != "two" {
-		t.Errorf("the manifest is %q", got)
+		t.Errorf("the manifest is %q, want two", got)
 	}
 
 	names, err := s.List(ctx)
 	slices.Sort(names)
 	if err != nil || !slices.Equal(names, []string{"manifest", "x-1.parquet"}) {
-		t.Errorf("listed %q, %v", names, err)
+		t.Errorf("listed %q, %v; want %v", names, err, []string{"manifest", "x-1.parquet"})
 	}
 	for _, name := range append(names, "nothing") {
 		if err := s.Delete(ctx, name); err != nil {
@@ -89,29 +88,26 @@ func TestVerbs(t *testing.T) {
 		}
 	}
 	if names, err := s.List(ctx); err != nil || len(names) > 0 {
-		t.Errorf("left %q, %v", names, err)
+		t.Errorf("left %q, %v; want none", names, err)
 	}
 }
 
-// TestTry holds that foreshadow check leaves nothing, and passes on what the storage says.
-func TestTry(t *testing.T) {
+func TestTryLeavesNothingAndReportsErrors(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	if exclusive, err := s.Try(t.Context()); !exclusive || err != nil {
-		t.Error(exclusive, err)
+		t.Errorf("Try() = %t, %v; want true", exclusive, err)
 	}
 	if names, err := s.List(t.Context()); err != nil || len(names) > 0 {
-		t.Errorf("left %q, %v", names, err)
+		t.Errorf("left %q, %v; want none", names, err)
 	}
 	s.bucket = "another"
 	if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), "NoSuchBucket") {
-		t.Errorf("a missing bucket: %v", err)
+		t.Errorf("a missing bucket: %v; want a mention of %q", err, "NoSuchBucket")
 	}
 }
 
-// TestKeys holds where the key comes from: the environment's variables, or the token that Kubernetes gives a pod, which
-// is exchanged for one.
-func TestKeys(t *testing.T) {
+func TestKeysComeFromEnvironmentOrWebIdentity(t *testing.T) {
 	server, _ := storetest.Start(t)
 	var used atomic.Value
 	server.Fail(func(_ http.ResponseWriter, r *http.Request) bool {
@@ -159,8 +155,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// TestKeyFileChanges holds that a new key in the file counts from the next request on.
-func TestKeyFileChanges(t *testing.T) {
+func TestChangedKeyFileAppliesToNextRequest(t *testing.T) {
 	t.Parallel()
 	server, file := storetest.Start(t)
 	var used atomic.Value
@@ -202,14 +197,13 @@ func read(t *testing.T, s *Store, name string) string {
 	return string(b)
 }
 
-// TestRefusesOptions holds that a wrong setting is an error before anything is asked of a storage.
-func TestRefusesOptions(t *testing.T) {
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, o := range []Options{{}, {URL: "https://bucket/x"}, {URL: "s3:///x"}, {URL: "s3://key:secret@bucket"},
 		{URL: "s3://b", Endpoint: "127.0.0.1:1"}, {URL: "s3://b", Endpoint: "http://127.0.0.1:1/path"},
 		{URL: "s3://b", Endpoint: "http://127.0.0.1:1", CAFile: "missing.pem"}} {
 		if _, err := New(o); err == nil {
-			t.Errorf("%+v was taken", o)
+			t.Errorf("New(%+v) succeeded, want an error", o)
 		}
 	}
 }

@@ -22,8 +22,9 @@ func (h onlyHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	return (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
 }
 
-// TestRoles checks which source of credentials is used, against a mock of the credential services on loopback.
-func TestRoles(t *testing.T) {
+// TestCredentialSourceFollowsEnvironment checks which source of credentials is used, against a mock of the credential
+// services on loopback.
+func TestCredentialSourceFollowsEnvironment(t *testing.T) {
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := func(id string) {
 			fmt.Fprintf(w, `{"Code": "Success", "AccessKeyId": %q, "SecretAccessKey": "s", "Token": "t", "Expiration": "2100-01-01T00:00:00Z"}`, id)

@@ -16,10 +16,10 @@ func TestDownloadIsNotEvicted(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.makeRoom(1); sqlerr.Code(err) != sqlerr.ConfigurationLimit || len(c.files) != 1 {
-		t.Fatalf("during the download: error %v, %d files", err, len(c.files))
+		t.Fatalf("during the download: error %v, %d files; want SQLSTATE 53400 and 1 file", err, len(c.files))
 	}
 	close(f.done)
 	if err := c.makeRoom(1); err != nil || len(c.files) != 0 {
-		t.Fatalf("after the download: error %v, %d files", err, len(c.files))
+		t.Fatalf("after the download: error %v, %d files; want none", err, len(c.files))
 	}
 }

@@ -6,9 +6,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestGenerated holds since when generated columns are known to be computed as they are: from the beginning, though they
-// are noted only later, until their expression changes.
-func TestGenerated(t *testing.T) {
+func TestGeneratedColumnsAreKnownUntilExpressionChanges(t *testing.T) {
 	t.Parallel()
 	shapes := Shapes{{Trace: &change.Trace{Width: 3}}, {Trace: &change.Trace{Width: 4}}}
 	tbl := NewTable(5, &shapes)
@@ -27,7 +25,7 @@ func TestGenerated(t *testing.T) {
 		{Mark{LSN: 60}, []change.Generated{late}, []Generated{{late, Mark{LSN: 50}}}},
 	} {
 		if news := tbl.Compute(c.seen, c.at); news != (c.want != nil) {
-			t.Errorf("at %s: news is %t", c.at.LSN, news)
+			t.Errorf("Compute() at %s = %t, want %t", c.at.LSN, news, !news)
 		}
 		for i, want := range c.want {
 			if len(tbl.Generated) != len(c.want) || tbl.Generated[i] != want {

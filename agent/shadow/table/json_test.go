@@ -10,7 +10,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// anyRow draws the columns of a table and a row of it, with texts that are what their types print and texts that are not.
+// anyRow draws the columns of a table and a row of it, with texts that are what their types print and texts that are
+// not.
 func anyRow(t *rapid.T) (*change.Relation, []change.Value) {
 	pieces := rapid.SampledFrom([]string{"abcdefgh", "abc", " ", "!", "#", "[", "]", `"`, `\`, "\n", "\t", "\r", "\x00", "\x1f",
 		"\x7f", "é", "\xa2", "\xdc", "\xff"})
@@ -35,14 +36,13 @@ func anyRow(t *rapid.T) (*change.Relation, []change.Value) {
 	return rel, row
 }
 
-// TestJSONSize holds that counting a row's JSON gives what writing it does.
-func TestJSONSize(t *testing.T) {
+func TestJSONSizeMatchesWrittenJSON(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		rel, row := anyRow(t)
 		text := AppendJSON(nil, JSONColumns(rel), row, nil)
 		if size, valid := JSONSize(JSONColumns(rel), row); size != len(text) || valid != utf8.Valid(text) {
-			t.Errorf("%q has %d bytes, not %d, and valid is not %t", text, len(text), size, valid)
+			t.Errorf("JSONSize(%q): want %d and its UTF-8 validity, got %d, %t", text, len(text), size, valid)
 		}
 	})
 }

@@ -10,8 +10,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestPacked holds that a packed row has the values and the keys of the row, and that one that is cut off is refused.
-func TestPacked(t *testing.T) {
+func TestPackedRowsRoundTripUnlessTruncated(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		_, row := anyRow(t)
@@ -31,11 +30,11 @@ func TestPacked(t *testing.T) {
 		}
 
 		if key := string(p.key(nil, cols)); key != keyOf(row, cols) {
-			t.Errorf("columns %v of %v are %q", cols, row, key)
+			t.Errorf("columns %v of %v are %q, want %v", cols, row, key, keyOf(row, cols))
 		}
 		if n := len(row); n > 0 && row[n-1].State == change.Set {
 			if got, err := p[:len(p)-1].Values(); err == nil {
-				t.Errorf("without its last byte %v is unpacked as %v", row, got)
+				t.Errorf("without its last byte %v is unpacked as %v, want an error", row, got)
 			}
 		}
 	})

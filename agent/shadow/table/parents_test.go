@@ -9,9 +9,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestParents holds that a name stands for the partitioned table that had it at a time, and for none between two looks at the catalog of which only the
-// later one shows it.
-func TestParents(t *testing.T) {
+// Between two polls of which only the later shows the table, the name resolves to none.
+func TestNameResolvesToPartitionedTableOfItsTime(t *testing.T) {
 	t.Parallel()
 	mark := func(n int) Mark { return Mark{LSN: history.LSN(n), Time: time.Unix(int64(n), 0)} }
 	var p Parents
@@ -31,10 +30,10 @@ func TestParents(t *testing.T) {
 		}
 		var news bool
 		if p, news = p.See(all, mark(look.at-5), mark(look.at)); !news {
-			t.Errorf("the look at %d is no news", look.at)
+			t.Errorf("the poll at %d shows no change, want one", look.at)
 		}
 		if _, news = p.See(all, mark(look.at), mark(look.at+1)); news {
-			t.Errorf("another look at %d is news", look.at)
+			t.Errorf("a repeated poll at %d shows a change, want none", look.at)
 		}
 	}
 
@@ -46,15 +45,15 @@ func TestParents(t *testing.T) {
 				got = unknown
 			}
 			if got != want {
-				t.Errorf("at %d the name stood for %d, not %d", at, got, want)
+				t.Errorf("OID of the name at %d = %d, want %d", at, got, want)
 			}
 		}
 	}
 
 	if got, err := p.named("public", "p", history.AsOf{}); got != 3 || err != nil {
-		t.Errorf("now the name stands for %d, %v", got, err)
+		t.Errorf("now the name stands for %d, %v; want 3", got, err)
 	}
 	if had := p.Had("public", "p"); len(had) != 3 {
-		t.Errorf("%v had the name", had)
+		t.Errorf("%v had the name, want 3", had)
 	}
 }

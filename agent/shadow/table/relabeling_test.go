@@ -6,8 +6,7 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// TestRelabelText holds how a value's text changes with a label within it, written as PostgreSQL writes it.
-func TestRelabelText(t *testing.T) {
+func TestRelabelQuotesNestedLabelsLikePostgreSQL(t *testing.T) {
 	t.Parallel()
 	const mood, moods, pair, pairs, domain, span, spans, text = 1, 2, 3, 4, 5, 6, 7, 8
 	r := &Relabeling{Texts: map[uint32]map[string]string{mood: {"hapy": "happy", "sad": "very sad", `a"b`: "c",
@@ -36,8 +35,7 @@ func TestRelabelText(t *testing.T) {
 	}
 }
 
-// TestRelabelComposite holds how values follow a composite whose attributes came and went, within others too.
-func TestRelabelComposite(t *testing.T) {
+func TestRelabelFollowsChangedAttributes(t *testing.T) {
 	t.Parallel()
 	const mood, address, addresses, person, text = 1, 2, 3, 4, 5
 	r := &Relabeling{Texts: map[uint32]map[string]string{mood: {"hapy": "happy"}}, Made: map[uint32]change.ContainerType{

@@ -20,9 +20,7 @@ func row(texts ...string) []change.Value {
 	return out
 }
 
-// TestMerge holds that changes show in the rows of now and of every time before, whether they are merged in place or
-// beside a large table, and after it was compacted.
-func TestMerge(t *testing.T) {
+func TestMergeAndCompactionKeepEveryVersion(t *testing.T) {
 	t.Parallel()
 	for name, direct := range map[string]int64{"in place": 100, "beside": -1} {
 		db, err := duckdb.Open(filepath.Join(t.TempDir(), "test.duckdb"), map[string]string{"threads": "1"})
@@ -72,7 +70,7 @@ func TestMerge(t *testing.T) {
 				}
 				rows, err := c.Rows("FROM (" + r.SQL + ") ORDER BY id")
 				if got := strings.Trim(fmt.Sprint(rows), "[]"); err != nil || "["+got+"]" != want {
-					t.Errorf("%s, %s, as of %d: [%s], not %s, %v", name, when, at, got, want, err)
+					t.Errorf("%s, %s, as of %d: [%s], want %s; error: %v", name, when, at, got, want, err)
 				}
 			}
 		}

@@ -71,8 +71,8 @@ func isRow(statement string) bool {
 	return strings.HasPrefix(statement, "INSERT INTO pg_temp.foreshadow_rows")
 }
 
-// TestMemoryLimit checks that large scripts are complete, and have their other statements in the same order as a small one.
-func TestMemoryLimit(t *testing.T) {
+// Large scripts are complete, and have their other statements in the same order as a small one.
+func TestLargeScriptsAreCompleteWithinMemoryLimit(t *testing.T) {
 	small := generate(t, 12, 1)
 	first := slices.IndexFunc(small, isRow)
 	for i, statement := range small[first : first+12] {

@@ -8,7 +8,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// BenchmarkVerify measures a comparison of a table of eight columns, and what it is to a plain checksum of the table on the primary, in one run.
+// BenchmarkVerify measures a comparison of a table of eight columns, and what it is to a plain checksum of the table on
+// the primary, in one run.
 func BenchmarkVerify(b *testing.B) {
 	const rows = 1_000_000
 	pg := pgtest.Start(b, "shared_buffers=512MB", "max_wal_size=8GB", "max_parallel_workers_per_gather=0")

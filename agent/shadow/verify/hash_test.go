@@ -8,8 +8,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestHash compares our hash with the server's, for texts of every length up to some blocks and several seeds.
-func TestHash(t *testing.T) {
+func TestHashMatchesServer(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	rows := pg.Query(t, "postgres", `SELECT n::text, s::text, hashtextextended(left(repeat('Aé~' || E'\x01', 20), n) COLLATE "C", s)::text
@@ -23,12 +22,11 @@ func TestHash(t *testing.T) {
 		}
 	}
 	if len(rows) != 61*6 {
-		t.Errorf("%d answers", len(rows))
+		t.Errorf("%d answers, want %v", len(rows), 61*6)
 	}
 }
 
-// TestHashOfBytes holds that text of a database without an encoding has the same hash on both sides, where the shadow shows bytes that are no UTF-8 in octal digits.
-func TestHashOfBytes(t *testing.T) {
+func TestHashOfInvalidUTF8MatchesServer(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE DATABASE bytes ENCODING 'SQL_ASCII' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0")

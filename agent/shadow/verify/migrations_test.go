@@ -6,7 +6,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
-	"foreshadow/sql/history"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // migrations are changes of columns that no row follows; some rewrite the table.
@@ -20,8 +20,7 @@ var migrations = []string{
 	"ALTER TABLE other ADD g int GENERATED ALWAYS AS (id * 2) STORED", "ALTER TABLE other ADD s serial",
 }
 
-// TestMigrations holds that every table is equal to the primary's soon after a change of its columns, though nobody writes any more.
-func TestMigrations(t *testing.T) {
+func TestIdleTablesBecomeEqualAfterMigrations(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := startKeeping(t, pg, `CREATE SCHEMA aside; CREATE TABLE rank (id int PRIMARY KEY, a int); INSERT INTO rank SELECT g, g FROM generate_series(1, 9) g;
@@ -29,21 +28,13 @@ func TestMigrations(t *testing.T) {
 		CREATE TABLE parts_1 PARTITION OF parts FOR VALUES IN (1); INSERT INTO parts VALUES (7, 1)`, shadow.Limit{}, 200*time.Millisecond, Options{})
 	for _, sql := range migrations {
 		w.exec(sql)
-		var got map[string]history.Comparison
-		for end := time.Now().Add(patience); ; {
-			got = w.verify()
-			equal := 0
-			for _, r := range got {
-				if r.State == Equal {
-					equal++
+		pacetest.Eventually(t, "all tables are equal after "+sql, func() bool {
+			for _, r := range w.verify() {
+				if r.State != Equal {
+					return false
 				}
 			}
-			if equal == len(got) {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("after %s: %+v; %+v", sql, got, w.in.Status())
-			}
-		}
+			return true
+		})
 	}
 }

@@ -9,12 +9,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestWaitedFor holds that tables which the application needed while they were compared are compared again, first each by itself, and not for ever.
-func TestWaitedFor(t *testing.T) {
+func TestInterruptedComparisonsAreRetriedAFewTimes(t *testing.T) {
 	t.Parallel()
 	v, jobs := &Verifier{}, []*job{{}, {}}
 	if err := v.handleError(t.Context(), yield.ErrWaitedFor, jobs); err != nil || jobs[0].done || jobs[1].done {
-		t.Errorf("after the first time: %v, %+v", err, jobs)
+		t.Errorf("after the first time: %v, %+v; want no job done", err, jobs)
 	}
 	for n := range maxTries {
 		if jobs[0].done {
@@ -25,7 +24,7 @@ func TestWaitedFor(t *testing.T) {
 		}
 	}
 	if j := jobs[0]; !j.done || j.out.State != NotVerified {
-		t.Errorf("at last: %+v", j)
+		t.Errorf("job after the last try = %+v, want it done and not verified", j)
 	}
 }
 
@@ -36,7 +35,7 @@ func TestOutOfMemoryFailsOneTable(t *testing.T) {
 		j := &job{alone: true}
 		err := (&Verifier{}).handleError(t.Context(), cause, []*job{j})
 		if err != nil || j.out.State != NotVerified || !strings.Contains(j.out.Detail, "too little memory") {
-			t.Errorf("%T: %v, %+v", cause, err, j.out)
+			t.Errorf("%T: %v, %+v; want not verified for lack of memory", cause, err, j.out)
 		}
 	}
 }

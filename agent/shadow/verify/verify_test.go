@@ -14,15 +14,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // patience bounds every wait for something new to happen; a loaded machine is slow.
@@ -86,7 +87,7 @@ func startKeeping(t testing.TB, pg *pgtest.Server, sql string, keep shadow.Limit
 	}
 
 	w := &world{t: t, pg: pg, store: store, in: in, v: v}
-	w.until("every table is copied", func() bool {
+	pacetest.Eventually(w.t, "every table is copied", func() bool {
 		select {
 		case <-in.Ready():
 			return in.Status().State == "streaming"
@@ -125,15 +126,6 @@ func (h *firstLook) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-func (w *world) until(what string, f func() bool) {
-	w.t.Helper()
-	for end := time.Now().Add(patience); !f(); <-time.After(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.t.Fatalf("timed out waiting until %s: %+v", what, w.in.Status())
-		}
-	}
-}
-
 func (w *world) exec(sql string) {
 	w.t.Helper()
 	w.pg.Exec(w.t, "postgres", sql)
@@ -142,7 +134,8 @@ func (w *world) exec(sql string) {
 // watch is so long that capture does not notice in a test that a publication was changed: it would copy the table again.
 const watch = time.Hour
 
-// hidden runs SQL that the stream does not bring, because the table is out of its publication meanwhile: in one transaction, so that nobody sees it missing.
+// hidden runs SQL that the stream does not bring, because the table is out of its publication meanwhile: in one
+// transaction, so that nobody sees it missing.
 func (w *world) hidden(publication, table, sql string) {
 	w.t.Helper()
 	w.exec(fmt.Sprintf("ALTER PUBLICATION %[1]s DROP TABLE %[2]s; %[3]s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s", publication, table, sql))
@@ -161,7 +154,7 @@ func (w *world) verify() map[string]history.Comparison {
 	return out
 }
 
-// want holds what a table's comparison comes to.
+// want checks what a table's comparison comes to.
 func (w *world) want(table string, state string, differing int64, detail string) {
 	w.t.Helper()
 	if r := w.verify()[table]; r.State != state || r.Differing != differing || r.Detail != detail {
@@ -191,7 +184,8 @@ var loads = []string{
 	"UPDATE wide SET x = x + 1, f = random() WHERE id = $1", "UPDATE many SET v = v + 1 WHERE id BETWEEN $1 * 100 AND $1 * 100 + $2",
 }
 
-// load writes until the test ends, some of it without waiting for the disk, so that commits become visible in another order than the log's.
+// load writes until the test ends, some of it without waiting for the disk, so that commits become visible in another
+// order than the log's.
 func (w *world) load(ctx context.Context, workers int) *sync.WaitGroup {
 	var running sync.WaitGroup
 	for n := range workers {
@@ -225,8 +219,7 @@ func (w *world) load(ctx context.Context, workers int) *sync.WaitGroup {
 	return &running
 }
 
-// TestLoad holds that nothing differs while many sessions write: on every comparison, of every table.
-func TestLoad(t *testing.T) {
+func TestNothingDiffersUnderLoad(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "fsync=on", "logical_decoding_work_mem=64kB")
 	w := start(t, pg, loadSQL, Options{Piece: 700})
@@ -238,19 +231,18 @@ func TestLoad(t *testing.T) {
 	for n := range *repeat {
 		for name, r := range w.verify() {
 			if r.State != Equal {
-				t.Errorf("comparison %d: %s: %+v", n, name, r)
+				t.Errorf("comparison %d: %s: %+v; want %v", n, name, r, Equal)
 			}
 		}
 	}
-	w.until("the load was captured", func() bool { return w.in.Status().Transactions > before })
+	pacetest.Eventually(w.t, "the load was captured", func() bool { return w.in.Status().Transactions > before })
 	t.Logf("%d comparisons, %d transactions", *repeat, w.in.Status().Transactions-before)
 	if s := w.v.Status(); s.At.IsZero() || s.LSN == 0 || s.Message != "" {
-		t.Errorf("status: %+v", s)
+		t.Errorf("status: %+v; want a time, an LSN and no message", s)
 	}
 }
 
-// TestShortRetention holds that nothing differs where the past expires, but for its last second, while tables are compared.
-func TestShortRetention(t *testing.T) {
+func TestNothingDiffersWhileHistoryExpires(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := startKeeping(t, pg, loadSQL, shadow.Limit{Age: time.Millisecond}, watch, Options{Piece: 700})
@@ -270,7 +262,7 @@ func TestShortRetention(t *testing.T) {
 	for n := range *repeat {
 		for name, r := range w.verify() {
 			if r.State == Different {
-				t.Errorf("comparison %d: %s: %+v", n, name, r)
+				t.Errorf("comparison %d: %s: %+v; want no difference", n, name, r)
 			}
 		}
 	}
@@ -279,13 +271,12 @@ func TestShortRetention(t *testing.T) {
 	running.Wait()
 	for name, r := range w.verify() {
 		if r.State != Equal {
-			t.Errorf("at rest: %s: %+v", name, r)
+			t.Errorf("at rest: %s: %+v; want %v", name, r, Equal)
 		}
 	}
 }
 
-// TestFound holds that every kind of difference is found and named.
-func TestFound(t *testing.T) {
+func TestEveryKindOfDifferenceIsReported(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := start(t, pg, `CREATE TABLE k (id int PRIMARY KEY, v text, n numeric, gone int, gen int GENERATED ALWAYS AS (id) STORED); ALTER TABLE k DROP COLUMN gone;
@@ -297,7 +288,7 @@ func TestFound(t *testing.T) {
 		CREATE TABLE empty (id int PRIMARY KEY)`, Options{})
 	for name, r := range w.verify() {
 		if r.State != Equal {
-			t.Errorf("%s before anything was hidden: %+v", name, r)
+			t.Errorf("%s before anything was hidden: %+v; want %v", name, r, Equal)
 		}
 	}
 
@@ -317,21 +308,20 @@ func TestFound(t *testing.T) {
 	w.want("pair", Different, 1, "(a, b)=(x, 1): differs in v")
 	w.hidden("foreshadow", "k", "UPDATE k SET v = v || '!'")
 	if r := w.verify()["k"]; r.Differing != 1001 || !strings.HasSuffix(r.Detail, "; and 996 more") {
-		t.Errorf("all rows changed: %+v", r)
+		t.Errorf("all rows changed: %+v; want 1001 differences, of which 5 are named", r)
 	}
 
 	if s := w.v.Status(); s.Differing != 1001+3+1+1+1 || !strings.Contains(s.Message, "public.k differs from the primary in 1001 rows; public.nokey") {
-		t.Errorf("status: %+v", s)
+		t.Errorf("status: %+v; want 1007 differences and the names of their tables", s)
 	}
 	w.exec("DROP TABLE k, nokey, whole, parts, pair")
-	w.until("the other tables are gone", func() bool { return len(w.verify()) == 1 })
+	pacetest.Eventually(w.t, "the other tables are gone", func() bool { return len(w.verify()) == 1 })
 	if s := w.v.Status(); s.Differing != 0 || s.Message != "" {
-		t.Errorf("status without the tables: %+v", s)
+		t.Errorf("status without the tables: %+v; want no differences and no message", s)
 	}
 }
 
-// TestTypes compares the extremes of every ordinary type, as they were copied and as they were streamed, whatever the database's own settings.
-func TestTypes(t *testing.T) {
+func TestExtremesOfAllTypesCompareEqual(t *testing.T) {
 	t.Parallel()
 	var sql [2]string
 	for i, name := range []string{"types", "values"} {
@@ -354,8 +344,7 @@ func TestTypes(t *testing.T) {
 	w.want("kinds", Different, 2, "(id)=(2): differs in f8, comp; (id)=(5): differs in f8")
 }
 
-// TestPieces holds that the pieces of a large table cover it, and that a difference in one is found.
-func TestPieces(t *testing.T) {
+func TestPiecesCoverLargeTable(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := start(t, pg, `CREATE TABLE large (v text, id bigint PRIMARY KEY); CREATE TABLE other (a text PRIMARY KEY, b int NOT NULL); CREATE INDEX ON other (b);
@@ -364,7 +353,7 @@ func TestPieces(t *testing.T) {
 	equal := w.verify()
 	for _, name := range []string{"large", "other"} {
 		if r := equal[name]; r.State != Equal || r.Rows != 1000 || r.Chunks < 900 {
-			t.Errorf("%s: %+v", name, r)
+			t.Errorf("%s: %+v; want 1000 equal rows in at least 900 chunks", name, r)
 		}
 	}
 
@@ -383,12 +372,11 @@ func TestPieces(t *testing.T) {
 	w.want("large", Different, 3, "(id)=(-5000): only on the primary; (id)=(249000): only in the shadow; (id)=(5000000): only on the primary")
 	w.hidden("foreshadow", "other", "DELETE FROM other WHERE b = 1")
 	if r := w.verify()["other"]; r.State != Different || r.Differing != 300 || r.Rows != 700 {
-		t.Errorf("other: %+v", r)
+		t.Errorf("other: %+v; want 700 rows and 300 differences", r)
 	}
 }
 
-// TestNotVerified holds what is said of tables whose rows are not known, and that they are never called equal.
-func TestNotVerified(t *testing.T) {
+func TestUnknownTablesAreNeverCalledEqual(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := start(t, pg, `CREATE TABLE inserts (a int); INSERT INTO inserts VALUES (1); CREATE TABLE ok (id int PRIMARY KEY); CREATE TABLE slow (id text PRIMARY KEY);
@@ -396,11 +384,11 @@ func TestNotVerified(t *testing.T) {
 	got := w.verify()
 	for name, detail := range map[string]string{"inserts": "it has no replica identity: only its inserts are captured; its updates and deletes appear when it is read again", "none": "it has no columns"} {
 		if r := got[name]; r.State != NotVerified || r.Detail != detail || r.LSN != 0 {
-			t.Errorf("%s: %+v", name, r)
+			t.Errorf("%s: %+v; want not verified, because %q", name, r, detail)
 		}
 	}
 	if got["ok"].State != Equal {
-		t.Errorf("ok: %+v", got["ok"])
+		t.Errorf("ok: %+v; want %v", got["ok"], Equal)
 	}
 
 	c := pg.Conn(t, "postgres")
@@ -440,8 +428,7 @@ func TestWithheldValuesAreNotRead(t *testing.T) {
 	}
 }
 
-// TestBehind holds that a comparison says so when capture does not get as far as the primary.
-func TestBehind(t *testing.T) {
+func TestLaggingCaptureIsReported(t *testing.T) {
 	t.Parallel()
 	w := start(t, pgtest.Start(t), "CREATE TABLE t (id int PRIMARY KEY)", Options{Hold: 20 * time.Second})
 	reached := w.v.o.Reached()
@@ -450,8 +437,7 @@ func TestBehind(t *testing.T) {
 	w.want("t", NotVerified, 0, errBehind.Error())
 }
 
-// TestStops holds that a comparison ends at once when it is cancelled, on the primary too, and that it says when the primary cannot be asked.
-func TestStops(t *testing.T) {
+func TestComparisonEndsOnCancelOrLostPrimary(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	w := start(t, pg, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 1500000)`, Options{})
@@ -461,28 +447,27 @@ func TestStops(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- w.v.Verify(ctx, nil, func(history.Comparison) error { return nil }) }()
-	w.until("the primary computes", running)
+	pacetest.Eventually(w.t, "the primary computes", running)
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled: %v", err)
+		t.Errorf("cancelled: %v; want %v", err, context.Canceled)
 	}
-	w.until("the primary has stopped", func() bool { return !running() })
+	pacetest.Eventually(w.t, "the primary has stopped", func() bool { return !running() })
 	if err := pg.Stop(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 
 	err := w.v.Verify(t.Context(), nil, func(history.Comparison) error { return nil })
 	if sqlerr.Code(err) != sqlerr.ConnectionFailure {
-		t.Errorf("without the primary: %v", err)
+		t.Errorf("without the primary: %v; want SQLSTATE %s", err, sqlerr.ConnectionFailure)
 	}
 	if err := pg.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestHiddenCommit compares while a commit is in the log and captured, but not visible on the primary, because it waits for a standby, and later commits
-// are visible. Where rows have no key, one of those took out a row that is equal to the invisible one's.
-func TestHiddenCommit(t *testing.T) {
+// The commit is captured but waits for a standby. A later, visible one deletes an equal row from a table without a key.
+func TestInvisibleCommitCausesNoDifference(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "synchronous_standby_names=nobody", "synchronous_commit=local")
 	w := start(t, pg, `CREATE TABLE k (id int PRIMARY KEY, v text); INSERT INTO k VALUES (1, 'old');
@@ -490,7 +475,7 @@ func TestHiddenCommit(t *testing.T) {
 	captured := func(what string, n int64, f func()) {
 		before := w.in.Status().Changes
 		f()
-		w.until(what, func() bool { return w.in.Status().Changes == before+n })
+		pacetest.Eventually(w.t, what, func() bool { return w.in.Status().Changes == before+n })
 	}
 
 	waiting := pg.Conn(t, "postgres")
@@ -500,7 +485,7 @@ func TestHiddenCommit(t *testing.T) {
 			_, err := waiting.Exec(t.Context(), "SET synchronous_commit = on; INSERT INTO k VALUES (2, 'hidden'); UPDATE k SET v = 'new'; INSERT INTO nokey VALUES (1, 'x')", pgx.QueryExecModeSimpleProtocol)
 			done <- err
 		}()
-		w.until("the commit waits", func() bool {
+		pacetest.Eventually(w.t, "the commit waits", func() bool {
 			return len(pg.Query(t, "postgres", "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'")) == 1
 		})
 	})
@@ -509,12 +494,12 @@ func TestHiddenCommit(t *testing.T) {
 		w.exec("INSERT INTO k VALUES (3, 'later'); DELETE FROM nokey WHERE a = 1")
 	})
 	if rows := pg.Query(t, "postgres", "SELECT id FROM k"); len(rows) != 2 {
-		t.Fatalf("the primary shows %v", rows)
+		t.Fatalf("the primary shows %v, want 2", rows)
 	}
 
 	hidden := w.verify()
 	if k, n := hidden["k"], hidden["nokey"]; k.State != Equal || k.Rows != 2 || n.State != Equal || n.Rows != 1 {
-		t.Errorf("with a hidden commit: %+v, %+v", k, n)
+		t.Errorf("with a hidden commit: %+v, %+v; want 2 and 1 equal rows", k, n)
 	}
 	w.exec("ALTER SYSTEM SET synchronous_standby_names = ''")
 	w.exec("SELECT pg_reload_conf()")
@@ -524,6 +509,6 @@ func TestHiddenCommit(t *testing.T) {
 
 	visible := w.verify()
 	if k, n := visible["k"], visible["nokey"]; k.State != Equal || k.Rows != 3 || n.State != Equal || n.Rows != 2 {
-		t.Errorf("with all commits visible: %+v, %+v", k, n)
+		t.Errorf("with all commits visible: %+v, %+v; want 3 and 2 equal rows", k, n)
 	}
 }
