@@ -47,7 +47,7 @@ func versioned(b *testing.B, d *DB) {
 		b.Fatal(err)
 	}
 	if n := ask(b, d, "SELECT (SELECT count(*) FROM h9_1) + (SELECT count(*) FROM b9_1)"); n != "10000000" {
-		b.Fatalf("the query returned the wrong count %v", n)
+		b.Fatalf("versions = %s, want 10000000", n)
 	}
 }
 

@@ -50,7 +50,7 @@ func BenchmarkMillionRowSelect(b *testing.B) {
 
 		r.Close()
 		if n != 1_000_000 {
-			b.Fatalf("the query returned the wrong count %v", n)
+			b.Fatalf("rows = %d, want 1000000", n)
 		}
 	}
 	b.ReportMetric(float64(b.N)*1e6/b.Elapsed().Seconds(), "rows/s")

@@ -4,6 +4,7 @@ import "testing"
 
 // TestExportIsBounded writes 200 MB of wide rows to Parquet with less memory than they have.
 func TestExportIsBounded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	opened := func(limit string) *DB {
 		d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: limit, Threads: 2})

@@ -12,6 +12,7 @@ import (
 // TestMergesWhatIsRead reads some of the tables that have changes: the others wait in the pending changes, also over a
 // seal and a failed transaction, and tables that were read lately always show one point in time.
 func TestMergesWhatIsRead(t *testing.T) {
+	t.Parallel()
 	d := start(t, t.TempDir())
 	defer d.Close()
 	rels := make([]*change.Relation, 3)

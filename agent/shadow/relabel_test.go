@@ -13,6 +13,7 @@ import (
 
 // If two labels were exchanged, a table that was read since the last poll may already have the new ones.
 func TestRelabelRenamesStoredLabels(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, dir)
 	defer func() { d.Close() }()

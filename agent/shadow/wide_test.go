@@ -33,8 +33,10 @@ func wideRow(columns, id, v int) []change.Value {
 
 // The file is rewritten when the table is loaded, or when it is opened with less memory.
 func TestWideTableSwitchesFileToSmallBlocks(t *testing.T) {
+	t.Parallel()
 	for _, before := range []string{"150MB", "2GB"} {
 		t.Run(before, func(t *testing.T) {
+			t.Parallel()
 			changeWide(t, Options{Dir: t.TempDir(), MemoryLimit: before, Threads: 2, Checkpoint: 1})
 		})
 	}

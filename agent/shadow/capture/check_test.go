@@ -5,10 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
+
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"foreshadow/agent/postgres/pgtest"
 )
 
 // finding checks that there is one which says what, with a remedy.
@@ -134,8 +135,9 @@ func TestCheckReportsWaitingCommitsAndFaultyReleases(t *testing.T) {
 	said(`FIRST 1 (a, "Foreshadow")`, Error, "makes commits wait for the agent alone")
 	said("ANY 1 (a, foreshadow2)", "", "")
 	standby(t, pg, "a")
-	for pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'")[0][0] != "1" {
-	}
+	pacetest.Eventually(t, "the standby counts for the quorum", func() bool {
+		return len(pg.Query(t, "postgres", "SELECT FROM pg_stat_replication WHERE sync_state = 'quorum'")) == 1
+	})
 
 	said("ANY 1 (a, foreshadow)", Warning, "matches the agent")
 	said("ANY 2 (a, foreshadow)", Error, "makes commits wait for the agent alone")

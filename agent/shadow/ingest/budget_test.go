@@ -92,10 +92,10 @@ func TestCopyDefersTablesToStayWithinWALBudget(t *testing.T) {
 func TestCopyOverWALBudgetDropsSlotAndPauses(t *testing.T) {
 	t.Parallel()
 	pg, a, dir, release := held(t, 48<<20)
-	pacetest.Eventually(t, "the budget is used up", func() bool {
+	for range 5 {
 		pg.Exec(t, "postgres", "UPDATE third SET v = v + 1 WHERE id < 10; SELECT pg_switch_wal()")
-		return a.in.Status().Retained > 48<<20
-	})
+	}
+	pacetest.Eventually(t, "the budget is used up", func() bool { return a.in.Status().Retained > 48<<20 })
 	release()
 	pacetest.Eventually(t, "capture pauses", func() bool {
 		s := a.in.Status()

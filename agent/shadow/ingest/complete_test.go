@@ -65,6 +65,7 @@ func TestCopiedWaitsForNewAndRewrittenTables(t *testing.T) {
 	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE old") // its copy has to wait for that transaction
 	pacetest.Eventually(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
 	needs(after, "carts fresh old prices swapped")
+	a.in.copyWait = 500 * time.Millisecond
 	if err := a.in.Copied(t.Context()); sqlerr.Code(err) != sqlerr.ObjectNotInState || !strings.Contains(err.Error(), "public.old") {
 		t.Errorf("while a table waits for its copy: %v; want SQLSTATE 55000 that names public.old", err)
 	}

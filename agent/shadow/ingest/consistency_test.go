@@ -3,6 +3,7 @@ package ingest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
@@ -20,7 +21,7 @@ func TestReadsOfTwoSnapshotsWaitForStream(t *testing.T) {
 	if again, err := a.in.WaitConsistent(t.Context(), both, from); !again || err != nil {
 		t.Errorf("beside a stream that goes on: again is %v, error %v", again, err)
 	}
-	stuck := &Ingest{o: a.in.o, progress: &progress{}}
+	stuck := &Ingest{o: a.in.o, progress: &progress{}, copyWait: 100 * time.Millisecond}
 	if again, err := stuck.WaitConsistent(t.Context(), both[1:], from); again || err != nil {
 		t.Errorf("one table alone: again is %v, error %v; want false", again, err)
 	}

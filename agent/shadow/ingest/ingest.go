@@ -61,6 +61,7 @@ type Ingest struct {
 	o         Options
 	ready     chan struct{}
 	markReady func()
+	copyWait  time.Duration // how long readers wait for a table to be copied, or for the stream to pass its copy
 
 	progress   *progress
 	tables     *tables
@@ -113,7 +114,7 @@ func New(o Options) (*Ingest, error) {
 	}
 
 	sealed, _ := o.Store.Sealed()
-	g := &Ingest{o: o, ready: make(chan struct{}), tables: newTables()}
+	g := &Ingest{o: o, ready: make(chan struct{}), copyWait: partitionWait, tables: newTables()}
 	g.markReady = sync.OnceFunc(func() { close(g.ready) })
 	g.progress = &progress{copies: map[uint32]*Operation{}, status: Status{Source: o.Name, State: Starting,
 		Slot: o.Source.Slot(), Received: st.End, Confirmed: sealed, LastCommit: st.CommitTime, Changes: st.Changes,

@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
@@ -219,6 +220,10 @@ func (a *agent) catchUp() history.LSN {
 	a.query("CREATE TABLE IF NOT EXISTS public.beat (n bigint PRIMARY KEY)")
 	oid := a.oid("beat")
 	pacetest.Eventually(a.t, "table beat is captured", func() bool { _, err := a.store.RowCount(a.t.Context(), oid); return err == nil })
+	if _, bench := a.t.(*testing.B); !bench { // capture does not wait for a full batch while someone is reading
+		_, _ = a.store.Source(a.t.Context(), history.Ref{OID: oid})
+	}
+
 	a.query("INSERT INTO public.beat VALUES ((random() * 1e18)::bigint)")
 	end := a.lsn()
 	a.progress("the last commit is stored", func() bool { return a.in.Status().Received >= end })
@@ -330,7 +335,8 @@ func (a *agent) awaitEqual(table string) {
 			a.t.Logf("table %s: %.2000s", table, diff)
 		}
 	}()
-	pacetest.Eventually(a.t, "table "+table+" equals the primary's", func() bool {
+	backoff := pace.Backoff{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}
+	pacetest.Poll(a.t, backoff, patience, "table "+table+" equals the primary's", func() bool {
 		got, err := a.shadowed(a.oid(table), 0)
 		diff = differ(got, want)
 		if err != nil {

@@ -71,7 +71,7 @@ func (g *Ingest) Copied(ctx context.Context) error {
 // awaitCopies waits until the shadow has applied the primary's current catalog and copied its tables. It returns that
 // catalog, or an empty one if capture is not running or the primary does not respond.
 func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
-	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
+	current, end := g.awaitPoll(), time.Now().Add(g.copyWait)
 	for pause := time.Duration(0); pace.Sleep(ctx, pause); {
 		state, late := g.Status().State, time.Now().After(end)
 		if state == Stopped || state == Retrying {
@@ -125,7 +125,7 @@ func (g *Ingest) WaitConsistent(ctx context.Context, tables []uint32, from histo
 		switch waited := time.Since(began); {
 		case g.Status().State == Stopped:
 			return false, nil // a stopped database no longer changes
-		case waited > partitionWait:
+		case waited > g.copyWait:
 			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
 				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
 		case !pace.Sleep(ctx, readDelay):
