@@ -106,7 +106,8 @@ func (r *Runner) changes(ctx context.Context, last *snapshot, ahead time.Duratio
 		if a, ok := risk.AssessKind(c.What, c.Relation, o, days); ok {
 			f := a.Findings[0]
 			risks = append(risks, forecast.ChangeRisk{Relation: c.Relation, What: c.What, Lock: f.Lock.String(),
-				Work: f.Work(), Probability: c.Probability, Hold: f.Hold, Verdict: string(a.Verdict), Because: a.Because})
+				Work: string(f.Work()), Probability: c.Probability, Hold: f.Hold,
+				Verdict: string(a.Verdict), Because: a.Because})
 		}
 	}
 	return all, risks, nil

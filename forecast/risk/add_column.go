@@ -51,7 +51,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 	switch {
 	case e.Rewrite && (!own || value == nil || !a.saferValue(c, value)):
 		a.step.note("add the column without a value, fill it in batches, then set default, sequence or constraint")
-	case !e.Rewrite && e.Builds == 1 && !e.Scan && a.r.Kind != "p":
+	case !e.Rewrite && e.Builds == 1 && !e.Scan && a.r.Kind != kindPartitionedTable:
 		a.saferUnique(c)
 	}
 	return each(e, true)

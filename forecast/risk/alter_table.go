@@ -43,9 +43,9 @@ func (k *classifier) alterTable(n *pg.AlterTableStmt) {
 	k.step.Command = "ALTER " + objectName(n.Objtype)
 	switch r := k.rel(n.Relation, n.MissingOk); {
 	case r == nil:
-	case r.Table != nil && r.Kind != "S":
+	case r.Table != nil && r.Kind != kindSequence:
 		k.alterIndex(n, r)
-	case r.Kind == "c":
+	case r.Kind == kindCompositeType:
 		k.alterAttributes(n, r)
 	default:
 		a := alteration{catalog: k.catalog, r: r, rv: n.Relation, st: k.st, step: k.step, made: k.made, cmds: n.Cmds}
@@ -69,8 +69,9 @@ func (a *alteration) apply() {
 			if ch.work != nil && t.stored() {
 				e = ch.work(t)
 			}
-			heavy = heavy || !eased[i] && e.Work() != "metadata"
-			if e.Lock = lock; t != a.r && ch.below != NoLock {
+			heavy = heavy || !eased[i] && e.Work() != MetadataOnly
+			e.Lock = lock
+			if t != a.r && ch.below != NoLock {
 				e.Lock = ch.below
 			}
 			a.step.on(e, t)
@@ -190,7 +191,8 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 	case pg.AlterTableType_AT_DropIdentity:
 		a.step.locks(AccessExclusive, a.catalog.identity(a.r, column.Number))
 	case pg.AlterTableType_AT_AlterConstraint:
-		if con, _ := a.r.constraint(c.Def.GetConstraint().GetConname()); a.st.newer.unenforced { // NOT ENFORCED drops the triggers
+		if a.st.newer.unenforced { // NOT ENFORCED drops the triggers
+			con, _ := a.r.constraint(c.Def.GetConstraint().GetConname())
 			a.step.locks(AccessExclusive, a.catalog.relation(con.References))
 		}
 	case pg.AlterTableType_AT_EnableRowSecurity:
@@ -240,7 +242,7 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	}
 
 	a.step.Reshaped = a.r
-	a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "dropped", Certain: true})
+	a.step.breaks(nameBreak(a.r, c.Name, ""))
 	a.step.note("the column's space is not reclaimed until the rows are rewritten")
 	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...)
 	a.step.locks(AccessExclusive, collect(a.r.indexesOn(col.Number), a.catalog.index)...)

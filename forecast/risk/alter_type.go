@@ -53,7 +53,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	return change{lock: AccessExclusive, recurse: true, work: func(t *Relation) Effect {
 		tc, _ := t.column(c.Name)
 		e := Effect{Rewrite: rewrite, Scan: !rewrite && slices.ContainsFunc(t.Constraints,
-			func(o Constraint) bool { return o.Type == "c" && slices.Contains(o.Columns, tc.Number) })}
+			func(o Constraint) bool { return o.Type == checkConstraint && slices.Contains(o.Columns, tc.Number) })}
 		for _, i := range t.indexesOn(tc.Number) {
 			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
 			if !rewrite && (i.Expressions || def.CollClause != nil || a.catalog.rebuildsIndex(tc, to)) {

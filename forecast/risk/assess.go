@@ -363,7 +363,7 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 
 	unused := known(f.Conflicting) && f.Conflicting == 0
 	switch {
-	case !f.Known && f.Work() != "metadata" && f.Work() != "new files":
+	case !f.Known && f.Work() != MetadataOnly && f.Work() != NewFiles:
 		return Careful, "the size of " + f.Relation.Name + " is not known"
 	case stall <= maxSafeStall && !givesUp:
 		return Safe, ""

@@ -44,7 +44,7 @@ type Catalog struct {
 type Relation struct {
 	OID          uint32       `json:"oid"`
 	Name         string       `json:"name"` // schema.name
-	Kind         string       `json:"kind"` // as in pg_class.relkind
+	Kind         RelationKind `json:"kind"`
 	Persistence  string       `json:"persistence"`
 	Identity     string       `json:"replica_identity"` // as in pg_class.relreplident
 	Readable     bool         `json:"readable"`         // by the requesting role
@@ -115,18 +115,18 @@ func (i Index) method() string {
 	return method
 }
 
-// Constraint is one constraint of a table; Type is as in pg_constraint.contype.
+// Constraint is one constraint of a table.
 type Constraint struct {
-	Name       string  `json:"name"`
-	Type       string  `json:"type"`
-	Columns    []int16 `json:"columns"`
-	Valid      bool    `json:"valid"`
-	References uint32  `json:"references"`
-	Referenced []int16 `json:"referenced"`
-	Index      uint32  `json:"index"`
-	Check      string  `json:"check"`    // the expression of a CHECK
-	Foreign    string  `json:"foreign"`  // definition of a foreign key; empty for derived ones
-	Deferral   string  `json:"deferral"` // such as DEFERRABLE INITIALLY DEFERRED
+	Name       string         `json:"name"`
+	Type       ConstraintType `json:"type"`
+	Columns    []int16        `json:"columns"`
+	Valid      bool           `json:"valid"`
+	References uint32         `json:"references"`
+	Referenced []int16        `json:"referenced"`
+	Index      uint32         `json:"index"`
+	Check      string         `json:"check"`    // the expression of a CHECK
+	Foreign    string         `json:"foreign"`  // definition of a foreign key; empty for derived ones
+	Deferral   string         `json:"deferral"` // such as DEFERRABLE INITIALLY DEFERRED
 }
 
 // ViewUse is a view that reads a column or, if Column is 0, any part of the table.
@@ -273,16 +273,16 @@ func ReadCatalog(text string) (*Catalog, error) {
 		return nil, fmt.Errorf("read catalog: %w", err)
 	}
 	for _, r := range c.Relations[:len(c.Relations):len(c.Relations)] {
-		kind := "i"
-		if r.Kind == "p" {
-			kind = "I"
+		kind := kindIndex
+		if r.Kind == kindPartitionedTable {
+			kind = kindPartitionedIndex
 		}
 		for _, i := range r.Indexes {
 			c.Relations = append(c.Relations, &Relation{OID: i.OID, Name: i.Name, Kind: kind, Table: r})
 		}
 		for _, s := range r.Sequences {
 			if c.relation(s.OID) == nil {
-				c.Relations = append(c.Relations, &Relation{OID: s.OID, Name: s.Name, Kind: "S", Table: r})
+				c.Relations = append(c.Relations, &Relation{OID: s.OID, Name: s.Name, Kind: kindSequence, Table: r})
 			}
 		}
 	}
@@ -359,7 +359,7 @@ func (c *Catalog) partitions(r *Relation) []*Relation {
 	if r == nil {
 		return nil
 	}
-	return c.tree(r, r.Kind != "p")
+	return c.tree(r, r.Kind != kindPartitionedTable)
 }
 
 func (c *Catalog) ancestors(r *Relation) []*Relation {
@@ -392,7 +392,9 @@ func (c *Catalog) viewsOf(r *Relation, column int16) string {
 
 // references returns the tables referenced by foreign keys that include a column.
 func (c *Catalog) references(r *Relation, column int16) []*Relation {
-	keys := where(r.Constraints, func(f Constraint) bool { return f.Type == "f" && covers(f.Columns, column) })
+	keys := where(r.Constraints, func(f Constraint) bool {
+		return f.Type == foreignKeyConstraint && covers(f.Columns, column)
+	})
 	return collect(keys, func(f Constraint) *Relation { return c.relation(f.References) })
 }
 
@@ -412,7 +414,9 @@ func (c *Catalog) needing(r *Relation, index uint32) []*Relation {
 
 func (c *Catalog) withForeignKey(is func(Constraint) bool) []*Relation {
 	return where(c.Relations, func(r *Relation) bool {
-		return slices.ContainsFunc(r.Constraints, func(f Constraint) bool { return f.Type == "f" && is(f) })
+		return slices.ContainsFunc(r.Constraints, func(f Constraint) bool {
+			return f.Type == foreignKeyConstraint && is(f)
+		})
 	})
 }
 
@@ -462,7 +466,7 @@ func (r *Relation) owner() *Relation {
 	return r
 }
 
-func (r *Relation) stored() bool { return r.Kind == "r" || r.Kind == "m" }
+func (r *Relation) stored() bool { return r.Kind.storesRows() }
 
 func (r *Relation) column(name string) (Column, bool) {
 	return first(r.Columns, func(c Column) bool { return c.Name == name })
@@ -479,7 +483,7 @@ func (r *Relation) constraint(name string) (Constraint, bool) {
 // keyOf returns the primary key or unique constraint that an index backs, or nil.
 func (r *Relation) keyOf(i Index) *Constraint {
 	for _, c := range r.Constraints {
-		if c.Index == i.OID && (c.Type == "p" || c.Type == "u") {
+		if c.Index == i.OID && (c.Type == primaryKeyConstraint || c.Type == uniqueConstraint) {
 			return &c
 		}
 	}
@@ -488,7 +492,7 @@ func (r *Relation) keyOf(i Index) *Constraint {
 
 // usingIndex returns a statement that adds a key like c to a table. The arguments are SQL.
 func (c *Constraint) usingIndex(table, name, index string) string {
-	kind := map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE"}[c.Type]
+	kind := map[ConstraintType]string{primaryKeyConstraint: "PRIMARY KEY", uniqueConstraint: "UNIQUE"}[c.Type]
 	return "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + kind + " USING INDEX " + index + c.Deferral + ";"
 }
 
@@ -496,7 +500,7 @@ func (c *Constraint) usingIndex(table, name, index string) string {
 func (r *Relation) neverNull(name string) bool {
 	col, ok := r.column(name)
 	if ok && col.NotNull && !slices.ContainsFunc(r.Constraints, func(c Constraint) bool {
-		return c.Type == "n" && !c.Valid && slices.Contains(c.Columns, col.Number)
+		return c.Type == notNullConstraint && !c.Valid && slices.Contains(c.Columns, col.Number)
 	}) {
 		return true
 	}
@@ -506,7 +510,7 @@ func (r *Relation) neverNull(name string) bool {
 // checked returns the predicates that valid CHECK constraints guarantee.
 func (r *Relation) checked() (out []predicate) {
 	for _, c := range r.Constraints {
-		if c.Type == "c" && c.Valid {
+		if c.Type == checkConstraint && c.Valid {
 			out = append(out, conjuncts(c.Check)...)
 		}
 	}

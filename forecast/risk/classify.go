@@ -12,12 +12,12 @@ import (
 
 // classifier applies rules to determine the effects of a script's statements, in order.
 type classifier struct {
-	catalog *Catalog        // state before the statement
-	made    map[string]bool // names that the script creates or removes; their absence is not a user error
-	lost    bool            // an earlier statement failed or was skipped, so any name may be missing
-	st      *statement
-	step    *Step
-	err     error // the first unknown name that the user must correct
+	catalog    *Catalog        // state before the statement
+	made       map[string]bool // names that the script creates or removes; their absence is not a user error
+	incomplete bool            // an earlier statement failed or was skipped, so any name may be missing
+	st         *statement
+	step       *Step
+	err        error // the first unknown name that the user must correct
 }
 
 // Classify derives the effects of each statement from rules alone, all with the same catalog. Unknown names are
@@ -127,7 +127,7 @@ func (k *classifier) find(name string, location int32, missingOK bool) *Relation
 	case r != nil:
 	case missingOK:
 		k.step.note(plain + " does not exist: nothing is done")
-	case k.made[name] || k.lost:
+	case k.made[name] || k.incomplete:
 		k.step.Fails = e.Message
 	case k.err == nil:
 		k.err = k.st.at(e, location).

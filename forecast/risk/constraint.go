@@ -68,13 +68,17 @@ func (a *alteration) nameOf(con *pg.Constraint, words ...string) string {
 // replacing returns a statement that adds a constraint and drops the ones that it replaces, so that the table always
 // has one of them.
 func (a *alteration) replacing(con *pg.Constraint, name string) []string {
-	kinds := map[pg.ConstrType]string{pg.ConstrType_CONSTR_PRIMARY: "pu", pg.ConstrType_CONSTR_UNIQUE: "pu",
-		pg.ConstrType_CONSTR_FOREIGN: "f", pg.ConstrType_CONSTR_CHECK: "c"}
+	replaceable := map[pg.ConstrType][]ConstraintType{
+		pg.ConstrType_CONSTR_PRIMARY: {primaryKeyConstraint, uniqueConstraint},
+		pg.ConstrType_CONSTR_UNIQUE:  {primaryKeyConstraint, uniqueConstraint},
+		pg.ConstrType_CONSTR_FOREIGN: {foreignKeyConstraint},
+		pg.ConstrType_CONSTR_CHECK:   {checkConstraint},
+	}
 	cmds := where(a.cmds, func(c *pg.Node) bool {
 		cmd := c.GetAlterTableCmd()
 		old, ok := a.r.constraint(cmd.Name)
 		return cmd.Subtype == pg.AlterTableType_AT_DropConstraint && ok && !slices.Contains(a.moved, c) &&
-			(cmd.Name == name || strings.Contains(kinds[con.Contype], old.Type))
+			(cmd.Name == name || slices.Contains(replaceable[con.Contype], old.Type))
 	})
 	a.moved = append(a.moved, cmds...)
 	con.Conname = name
@@ -93,7 +97,7 @@ func (a *alteration) saferConstraint(con *pg.Constraint, words ...string) {
 
 // addForeignKey checks every row and blocks writes to both tables.
 func (a *alteration) addForeignKey(con *pg.Constraint) change {
-	scans, partitioned := !con.SkipValidation, a.r.Kind == "p"
+	scans, partitioned := !con.SkipValidation, a.r.Kind == kindPartitionedTable
 	if !scans && partitioned && a.catalog.Version < 18 {
 		a.step.Fails = "a foreign key of a partitioned table cannot be NOT VALID before PostgreSQL 18"
 	}
@@ -157,7 +161,7 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 
 func (a *alteration) addKey(con *pg.Constraint) change {
 	nullable := a.nullable(con, pgquery.Strings(con.Keys))
-	if a.r.Kind == "p" {
+	if a.r.Kind == kindPartitionedTable {
 		a.step.note("of a partitioned table: add it to ONLY the parent, build each partition's unique index concurrently, " +
 			"add the constraint USING INDEX there, and ALTER INDEX ... ATTACH PARTITION")
 	} else {
@@ -205,11 +209,11 @@ func (a *alteration) validate(c *pg.AlterTableCmd) change {
 	if !ok {
 		a.step.note(fmt.Sprintf("constraint %q is not known yet; taken for a CHECK", c.Name))
 	}
-	scans, foreign := !con.Valid, con.Type == "f"
+	scans, foreign := !con.Valid, con.Type == foreignKeyConstraint
 	if foreign && scans {
 		a.step.on(Effect{Lock: RowShare, Scan: true}, a.catalog.relation(con.References))
 	}
-	return change{lock: ShareUpdateExclusive, recurse: !foreign || a.r.Kind == "p",
+	return change{lock: ShareUpdateExclusive, recurse: !foreign || a.r.Kind == kindPartitionedTable,
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans && foreign} }}
 }
 
@@ -220,10 +224,10 @@ func (a *alteration) dropConstraint(c *pg.AlterTableCmd) change {
 		a.step.Fails = fmt.Sprintf("constraint %q of %s does not exist", c.Name, a.r.Name)
 	}
 	switch con.Type {
-	case "f":
+	case foreignKeyConstraint:
 		a.step.locks(AccessExclusive, a.catalog.relation(con.References))
-		return catalogOnly(AccessExclusive, a.r.Kind == "p")
-	case "u", "p", "x":
+		return catalogOnly(AccessExclusive, a.r.Kind == kindPartitionedTable)
+	case uniqueConstraint, primaryKeyConstraint, exclusionConstraint:
 		a.step.locks(AccessExclusive, a.catalog.relation(con.Index))
 		a.step.losesIndex(a.r, con.Index)
 		for _, o := range a.catalog.needing(a.r, con.Index) {

@@ -204,7 +204,8 @@ func corpus(t *testing.T, major int) (out []string) {
 			if _, err := fmt.Sscanf(m[1], "since %d", &since); err != nil {
 				t.Fatal(err)
 			}
-			if text = text[len(m[0]):]; major < since {
+			text = text[len(m[0]):]
+			if major < since {
 				continue
 			}
 		}

@@ -141,7 +141,7 @@ func (e Effect) work(t Table, rows, factor float64) (w Work) {
 // statement touches no rows, or if its duration would not reflect the work, because it waits for other transactions or
 // an earlier statement resized its table.
 func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
-	k := &classifier{catalog: c, made: map[string]bool{}, lost: true}
+	k := &classifier{catalog: c, made: map[string]bool{}, incomplete: true}
 	out, resized := make([]Work, len(s.statements)), map[*Relation]bool{}
 	for i, st := range s.statements {
 		step := Step{Text: st.text}
@@ -154,11 +154,12 @@ func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
 		for _, e := range step.Effects {
 			known = known && e.untimed() == ""
 			w := e.work(tables[e.Relation.Name], tables[e.Relation.Name].Rows, 1)
-			if sum = sum.add(w); e.Work() != "metadata" && e.Relation.Table == nil {
+			sum = sum.add(w)
+			if e.Work() != MetadataOnly && e.Relation.Table == nil {
 				_, sized := tables[e.Relation.Name]
 				known = known && sized && !resized[e.Relation]
 			}
-			resized[e.Relation] = resized[e.Relation] || e.Lock == RowExclusive || e.Fresh
+			resized[e.Relation] = resized[e.Relation] || e.Lock == RowExclusive || e.Emptied
 		}
 		if known {
 			out[i] = sum

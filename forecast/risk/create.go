@@ -89,7 +89,7 @@ func (k *classifier) createView(n *pg.ViewStmt) {
 // createTrigger blocks writes only while it changes the catalog.
 func (k *classifier) createTrigger(n *pg.CreateTrigStmt) {
 	if r := k.rel(n.Relation, false); r != nil {
-		k.step.locks(ShareRowExclusive, k.catalog.tree(r, r.Kind != "p" || !n.Row)...)
+		k.step.locks(ShareRowExclusive, k.catalog.tree(r, r.Kind != kindPartitionedTable || !n.Row)...)
 		k.step.locks(AccessShare, k.catalog.named(n.Constrrel))
 	}
 }

@@ -60,11 +60,12 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 		return
 	}
 
-	for _, t := range k.catalog.tree(r.Table, r.Kind != "I") {
+	for _, t := range k.catalog.tree(r.Table, r.Kind != kindPartitionedIndex) {
 		k.step.locks(AccessExclusive, t)
 		k.step.locks(AccessExclusive, collect(where(t.Indexes, r.includes), k.catalog.index)...)
 	}
-	if r.Kind == "i" && len(k.catalog.needing(r.Table, r.OID)) == 0 { // CONCURRENTLY allows only one index and no CASCADE
+	// CONCURRENTLY allows only one index and no CASCADE.
+	if r.Kind == kindIndex && len(k.catalog.needing(r.Table, r.OID)) == 0 {
 		k.step.suggest(k.st.changed(func(n *pg.Node) {
 			s := n.GetDropStmt()
 			s.Concurrent, s.Behavior, s.Objects = true, pg.DropBehavior_DROP_RESTRICT, []*pg.Node{o}
@@ -75,7 +76,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 // dropRelation locks the relation with its indexes, sequences, partitions and the tables at the other end of foreign
 // keys.
 func (k *classifier) dropRelation(n *pg.DropStmt, r *Relation) {
-	k.step.breaks(Break{Relation: r, How: "dropped", Certain: true})
+	k.step.breaks(nameBreak(r, "", ""))
 	if views := k.catalog.viewsOf(r, 0); views != "" {
 		k.step.cascades(n.Behavior, "view "+views+" reads "+r.Name)
 		k.step.locks(AccessExclusive, k.catalog.withIndexes(k.catalog.readers(r, 0)...)...)

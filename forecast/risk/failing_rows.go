@@ -54,11 +54,11 @@ func (f *filling) subcommandConditions(r *Relation, c *pg.AlterTableCmd) []strin
 		return extremes(r, c.Name)
 	case pg.AlterTableType_AT_ValidateConstraint:
 		switch con, _ := r.constraint(c.Name); con.Type {
-		case "c":
+		case checkConstraint:
 			return []string{" WHERE NOT (" + con.Check + ")"}
-		case "n":
+		case notNullConstraint:
 			return null(r, r.names(con.Columns))
-		case "f":
+		case foreignKeyConstraint:
 			return orphans(r, f.kept(r, con))
 		}
 	case pg.AlterTableType_AT_AddConstraint:
@@ -113,7 +113,7 @@ func (f *filling) added(con *pg.Constraint) link {
 
 // links returns a table's foreign keys, including those that the script adds.
 func (f *filling) links(r *Relation) (out []link) {
-	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == "f" }) {
+	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == foreignKeyConstraint }) {
 		out = append(out, f.kept(r, c))
 	}
 	for _, c := range f.altering(r) {

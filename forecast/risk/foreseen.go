@@ -30,7 +30,7 @@ func AssessKind(kind, relation string, o *Outlook, day int) (a Assessment, ok bo
 		return a, false
 	}
 	t := o.Tables[relation]
-	e.Relation = &Relation{OID: 1, Name: relation, Kind: "r",
+	e.Relation = &Relation{OID: 1, Name: relation, Kind: kindTable,
 		Indexes: make([]Index, int(t.Index/max(t.Rows*indexEntryBytes, 1)+0.5))}
 	return Assess([]Step{{Command: kind, Effects: []Effect{e}}}, &Catalog{Relations: []*Relation{e.Relation}}, o,
 		day)[0], true

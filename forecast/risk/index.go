@@ -27,7 +27,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		k.step.Command, k.step.Waits = "CREATE INDEX CONCURRENTLY", true
 		k.step.note("it reads the table twice, waits for older transactions, and leaves an INVALID index behind if it " +
 			"fails: drop that and begin again")
-		if r.Kind == "p" {
+		if r.Kind == kindPartitionedTable {
 			k.step.Fails = "an index of a partitioned table cannot be created concurrently"
 		}
 		k.step.on(Effect{Lock: ShareUpdateExclusive, Builds: 1, Repeats: 2, Method: n.AccessMethod}, r)
@@ -35,9 +35,9 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 	}
 
 	build := Effect{Lock: Share, Builds: 1, Method: n.AccessMethod}
-	if r.Kind != "p" || !n.Relation.Inh { // inheritance children get no index
+	if r.Kind != kindPartitionedTable || !n.Relation.Inh { // inheritance children get no index
 		k.step.on(build, r)
-		if r.Kind != "p" {
+		if r.Kind != kindPartitionedTable {
 			k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
 		}
 		return
@@ -114,8 +114,8 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	k.step.breaks(Break{Object: "index " + old.Name, How: "left INVALID by an earlier attempt: no query uses it, and " +
 		"nothing is built"})
 	k.step.Remedy = true
-	if r.Kind == "p" { // it becomes valid when its last partition index is attached
-		nested := func(t *Relation) bool { return t != r && t.Kind == "p" }
+	if r.Kind == kindPartitionedTable { // it becomes valid when its last partition index is attached
+		nested := func(t *Relation) bool { return t != r && t.Kind == kindPartitionedTable }
 		if old.form() == form(n) && !slices.ContainsFunc(k.catalog.tree(r, false), nested) {
 			k.perPartition(n, r, old)
 		}
@@ -137,7 +137,7 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 			return
 		}
 		attached := func(i Index) bool { return i.Parent != 0 && i.Parent == begun.OID }
-		if t.Kind != "p" && !t.stored() || slices.ContainsFunc(t.Indexes, attached) {
+		if t.Kind != kindPartitionedTable && !t.stored() || slices.ContainsFunc(t.Indexes, attached) {
 			continue
 		}
 
@@ -152,7 +152,8 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 		} else if t != r || begun.OID == 0 {
 			k.step.suggest(k.st.changed(func(n *pg.Node) {
 				s := n.GetIndexStmt()
-				s.Idxname, s.Concurrent, s.Relation.Inh = index, t.Kind != "p", t.Kind != "p"
+				isLeaf := t.Kind != kindPartitionedTable
+				s.Idxname, s.Concurrent, s.Relation.Inh = index, isLeaf, isLeaf
 				s.Relation.Schemaname, s.Relation.Relname = schema, table
 			})...)
 		}
@@ -197,7 +198,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		k.step.Command, k.step.Waits = "REINDEX CONCURRENTLY", true
 		e = Effect{Lock: ShareUpdateExclusive, Repeats: 2}
 	}
-	for _, t := range k.catalog.tree(r.owner(), r.Kind != "p" && r.Kind != "I") {
+	for _, t := range k.catalog.tree(r.owner(), r.Kind != kindPartitionedTable && r.Kind != kindPartitionedIndex) {
 		k.step.on(e.building(where(t.Indexes, r.includes)), t)
 		if r.Table == nil && !concurrent {
 			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)

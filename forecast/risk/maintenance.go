@@ -17,7 +17,7 @@ func (k *classifier) refresh(n *pg.RefreshMatViewStmt) {
 		k.step.on(Effect{Lock: Exclusive, Scan: true}, r)
 		return
 	}
-	k.step.on(Effect{Lock: AccessExclusive, Rewrite: !n.SkipData, Fresh: n.SkipData}, r)
+	k.step.on(Effect{Lock: AccessExclusive, Rewrite: !n.SkipData, Emptied: n.SkipData}, r)
 	k.step.locks(AccessExclusive, k.catalog.indexes(r)...)
 	if slices.ContainsFunc(r.Indexes, func(i Index) bool { return i.Unique && i.Whole && !i.Expressions }) {
 		k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetRefreshMatViewStmt().Concurrent = true })...)

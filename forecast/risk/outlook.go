@@ -178,7 +178,7 @@ func (c *Catalog) spellings(all []*Relation) (out []string) {
 // conflicting returns an estimate of the statements per second that a lock blocks in each hour. It returns nil if
 // that is unknown: for composite types, or if only statements without a known text could be blocked.
 func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
-	if len(o.Statements) == 0 || e.Relation.Kind == "c" {
+	if len(o.Statements) == 0 || e.Relation.Kind == kindCompositeType {
 		return nil
 	}
 	names := c.spellings(append([]*Relation{e.Relation}, c.ancestors(e.Relation)...))

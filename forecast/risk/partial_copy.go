@@ -66,7 +66,7 @@ func (f *filling) matchingConstants(r *Relation) []string {
 	for _, i := range where(r.Indexes, func(i Index) bool { return i.Unique }) {
 		names = append(names, r.names(i.Columns)...)
 	}
-	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == "f" }) {
+	for _, c := range where(r.Constraints, func(c Constraint) bool { return c.Type == foreignKeyConstraint }) {
 		names = append(names, r.names(c.Columns)...)
 	}
 	for _, st := range f.script.statements { // include columns that the script turns into keys
@@ -85,7 +85,7 @@ func (r *rehearsal) partly(n *pg.Node, step *Step) string {
 	for _, e := range step.Effects {
 		inserts := n.GetInsertStmt() != nil &&
 			len(n.GetInsertStmt().GetSelectStmt().GetSelectStmt().GetValuesLists()) == 0 && e.Lock == RowExclusive
-		if e.Relation.Copied > 0 && (inserts || e.Work() != "metadata") && !r.searchedWholeTable(n, e.Relation) {
+		if e.Relation.Copied > 0 && (inserts || e.Work() != MetadataOnly) && !r.searchedWholeTable(n, e.Relation) {
 			return fmt.Sprintf("of %s only %d rows were copied", e.Relation.Name, e.Relation.Copied)
 		}
 	}

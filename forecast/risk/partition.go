@@ -16,7 +16,7 @@ import (
 // that belong to the new one.
 func (a *alteration) attach(p *pg.PartitionCmd) change {
 	onParent := catalogOnly(ShareUpdateExclusive, false)
-	if a.r.Kind == "I" {
+	if a.r.Kind == kindPartitionedIndex {
 		return onParent
 	}
 	newPartition(a.catalog, a.step, a.r, p.Bound)
@@ -38,7 +38,8 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	for _, f := range foreign {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.catalog.partitions(a.catalog.relation(f.References))...)
 	}
-	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // partitioned tables allow neither CONCURRENTLY nor NOT VALID
+	// Partitioned tables allow neither CONCURRENTLY nor NOT VALID.
+	if child.Kind == kindPartitionedTable && len(missing)+len(foreign) > 0 {
 		return onParent
 	}
 	for _, i := range missing {
@@ -84,12 +85,12 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 		return
 	}
 	words := "pkey"
-	if con.Type == "u" {
+	if con.Type == uniqueConstraint {
 		words = strings.Join(a.r.names(con.Columns), "_") + "_key"
 	}
 	name := ident(rv.Relname + "_" + words)
 	a.step.suggest("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
-	if con.Type == "p" {
+	if con.Type == primaryKeyConstraint {
 		a.saferNotNull(child, rv, a.r.names(i.Columns)...)
 	}
 	a.step.suggest(con.usingIndex(table, name, name))

@@ -48,7 +48,8 @@ func downgradeSyntax(text string) (plain string, n pg18Syntax) {
 		case ")":
 			depth--
 			if depth == generated && t.word(i+1) != "stored" && t.word(i-1) != "(" {
-				if generated = -1; t.has(i+1, "virtual") {
+				generated = -1
+				if t.has(i+1, "virtual") {
 					t.replace(&t.newer.virtual, i+1, i+1, "STORED")
 				} else {
 					t.replace(&t.newer.virtual, i, i, ") STORED")
@@ -129,7 +130,8 @@ func (t *translation) word(i int) string {
 
 // replace replaces the tokens from first to last, and sets the flag for that kind of syntax.
 func (t *translation) replace(flag *bool, first, last int, by string) {
-	if *flag = true; t.at[first].Start >= t.from { // replacements overlap only in invalid statements
+	*flag = true
+	if t.at[first].Start >= t.from { // replacements overlap only in invalid statements
 		t.out.WriteString(t.text[t.from:t.at[first].Start] + by)
 		t.from = t.at[last].End
 	}

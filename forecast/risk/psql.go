@@ -51,7 +51,8 @@ func forPsql(sql string) (plain string, data map[int][]string, commands []string
 		case command != nil:
 			commands = append(commands, command[1])
 		default:
-			if out.WriteString(line); strings.HasSuffix(strings.TrimSpace(bare), ";") {
+			out.WriteString(line)
+			if strings.HasSuffix(strings.TrimSpace(bare), ";") {
 				if statement := out.String()[begun:]; copyFromStdin.MatchString(statement) {
 					copying = begun + len(strings.TrimRight(statement, "; \t\r\n"))
 				}

@@ -84,7 +84,7 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 			return nil, err
 		}
 	}
-	r.settle()
+	r.removeResolvedBreaks()
 	return s.markOmission(r.steps), nil
 }
 
@@ -120,7 +120,7 @@ func errorText(e *sqlerr.Error) string {
 func (r *rehearsal) statement(ctx context.Context, st *statement, at place) error {
 	step := Step{Text: st.text, Group: at.group, GivesUp: at.givesUp}
 	if r.stopped != "" {
-		r.rules.catalog, r.rules.lost = r.all, true // objects that the script created are unknown
+		r.rules.catalog, r.rules.incomplete = r.all, true // objects that the script created are unknown
 	} else if err := r.catalog(ctx, st); err != nil {
 		return err
 	}
@@ -137,8 +137,8 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 		return err
 	}
 
-	r.rules.lost = r.rules.lost || step.Fails != "" || r.firstUntried != ""
-	heavy := func(e Effect) bool { return e.BlocksWriters() || e.Work() != "metadata" || e.Each != Work{} }
+	r.rules.incomplete = r.rules.incomplete || step.Fails != "" || r.firstUntried != ""
+	heavy := func(e Effect) bool { return e.BlocksWriters() || e.Work() != MetadataOnly || e.Each != Work{} }
 	if !isAuxiliary(st.node) || step.Fails != "" || len(step.Breaks) > 0 || slices.ContainsFunc(step.Effects, heavy) {
 		step.order()
 		r.steps = append(r.steps, step)
@@ -209,7 +209,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 	switch {
 	case e == nil:
 		step.Fails = ""
-		r.add(step, was)
+		r.addObserved(step, was)
 		step.Untried = cmp.Or(unread(st.node, step), r.partly(st.node, step))
 	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e),
 		r.firstUntried != "" && isCode(st.node) && e.Code == sqlerr.ObjectNotInState:
@@ -301,7 +301,7 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 	}
 	k := *rel
 	k.Name = r.start.relations[rel.OID].Name
-	if k.Kind == "r" {
+	if k.Kind == kindTable {
 		k.Unread = "the script does not name the table"
 	}
 	if slices.Contains(r.all.Hidden, rel.OID) {
@@ -312,9 +312,9 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 	return &k
 }
 
-// add adds to a step the changes observed on the copy since the snapshot was.
-func (r *rehearsal) add(step *Step, was *snapshot) {
-	of := func(s shape) *Relation {
+// addObserved adds to a step the changes observed on the copy since the snapshot was.
+func (r *rehearsal) addObserved(step *Step, was *snapshot) {
+	resolve := func(s relationState) *Relation {
 		return r.known(cmp.Or(r.rules.catalog.relation(s.OID), &Relation{OID: s.OID, Name: s.Name, Kind: s.Kind}))
 	}
 	commits := !r.inBlock && isCode(r.rules.st.node)
@@ -323,7 +323,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	}
 
 	effects := observedEffects(was, r.now, r.all)
-	if from, each := r.copying(r.rules.st.node, was); from != 0 {
+	if from, each := r.findCopySource(r.rules.st.node, was); from != 0 {
 		e := effects[from]
 		e.Each = each
 		effects[from] = e
@@ -338,21 +338,26 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 			e = e.afterCommits()
 		}
 		if r.rules.st.node.GetTruncateStmt() != nil {
-			e = Effect{Lock: e.Lock, Fresh: e.Rewrite}
+			e = Effect{Lock: e.Lock, Emptied: e.Rewrite}
 		}
-		if e.Relation = of(s); s.Table == 0 && e.Relation != nil &&
-			(e.Lock >= ShareUpdateExclusive || e.Rewrite || e.Relation.Copied > 0 && e.Work() != "metadata" || e.Each != Work{}) {
+
+		e.Relation = resolve(s)
+		if s.Table != 0 || e.Relation == nil {
+			continue
+		}
+		worksOnLargeTable := e.Relation.Copied > 0 && e.Work() != MetadataOnly
+		if e.Lock >= ShareUpdateExclusive || e.Rewrite || worksOnLargeTable || e.Each != (Work{}) {
 			step.complete(e)
 		}
 	}
 
-	for _, b := range lost(was, r.now, of) {
+	for _, b := range droppedOrRenamed(was, r.now, resolve) {
 		if !slices.ContainsFunc(step.Breaks,
 			func(o Break) bool { return o.Relation == b.Relation && (o.Column == b.Column || o.Column == "") }) {
 			step.Breaks = append(step.Breaks, b)
 		}
 	}
-	step.Breaks = append(step.Breaks, r.newlyRequired(was, of)...)
+	step.Breaks = append(step.Breaks, r.newlyRequired(was, resolve)...)
 }
 
 // afterCommits infers the lock that the work required. Code that commits releases its locks before they can be
@@ -378,8 +383,8 @@ func (s *Step) complete(e Effect) {
 	}
 	o := &s.Effects[i]
 	o.Lock, o.Each = max(o.Lock, e.Lock), e.Each
-	if o.Work() == "metadata" {
-		o.Rewrite, o.Fresh, o.Builds, o.Scan, o.Changes = e.Rewrite, e.Fresh, e.Builds, e.Scan, e.Changes
+	if o.Work() == MetadataOnly {
+		o.Rewrite, o.Emptied, o.Builds, o.Scan, o.Changes = e.Rewrite, e.Emptied, e.Builds, e.Scan, e.Changes
 		o.Method = e.Method
 	}
 }

@@ -25,35 +25,35 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 		return
 	}
 
-	lock, also := AccessExclusive, false // also: descendants are locked too
+	lock, recurse := AccessExclusive, false
 	table, is := written(n.Relation), ident(n.Newname)
 	switch n.RenameType {
 	case pg.ObjectType_OBJECT_INDEX:
 		lock = ShareUpdateExclusive
 	case pg.ObjectType_OBJECT_COLUMN:
-		also = n.Relation.Inh
+		recurse = n.Relation.Inh
 		if _, ok := r.column(n.Subname); !ok && len(r.Columns) > 0 {
 			k.step.Fails = fmt.Sprintf("column %q of %s does not exist", n.Subname, r.Name)
 		}
 		k.step.Reshaped = r
-		k.step.breaks(Break{Relation: r, Column: n.Subname, How: "renamed to " + n.Newname, Certain: true})
+		k.step.breaks(nameBreak(r, n.Subname, n.Newname))
 		k.step.suggest("-- expand and contract: ALTER TABLE " + table + " ADD COLUMN " + is +
 			" of the same type; a trigger keeps both alike; fill it in batches; move the clients; ALTER TABLE " +
 			table + " DROP COLUMN " + ident(n.Subname))
 	case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_VIEW, pg.ObjectType_OBJECT_MATVIEW,
 		pg.ObjectType_OBJECT_SEQUENCE, pg.ObjectType_OBJECT_FOREIGN_TABLE:
-		if r.Table != nil && r.Kind != "S" { // ALTER TABLE on an index
+		if r.Table != nil && r.Kind != kindSequence { // ALTER TABLE on an index
 			lock = ShareUpdateExclusive
 			break
 		}
-		k.step.breaks(Break{Relation: r, How: "renamed to " + n.Newname, Certain: true})
+		k.step.breaks(nameBreak(r, "", n.Newname))
 		k.makes(n.Newname, n.Relation)
 		k.oldName(n, r)
 	case pg.ObjectType_OBJECT_TABCONSTRAINT:
 		c, _ := r.constraint(n.Subname)
-		also = c.Type == "c" && n.Relation.Inh
+		recurse = c.Type == checkConstraint && n.Relation.Inh
 	}
-	k.step.locks(lock, k.catalog.tree(r, !also)...)
+	k.step.locks(lock, k.catalog.tree(r, !recurse)...)
 }
 
 // oldName suggests a security_invoker view under the old name, so that clients keep working with their own privileges.
@@ -61,7 +61,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 func (k *classifier) oldName(n *pg.RenameStmt, r *Relation) {
 	renamed := k.st.changed(func(*pg.Node) {})
 	switch {
-	case r.Kind == "S" || renamed == nil: // nextval needs a sequence
+	case r.Kind == kindSequence || renamed == nil: // nextval needs a sequence
 		return
 	case k.catalog.Version < 15:
 		k.step.note("a view under the old name reads the table with its owner's rights before PostgreSQL 15: whom the " +

@@ -52,7 +52,7 @@ type Effect struct {
 	Lock      Lock
 	Rewrite   bool // all rows and indexes are rewritten
 	Copy      bool // the file is copied unchanged
-	Fresh     bool // files are replaced by empty ones
+	Emptied   bool // files are replaced by empty ones
 	Scan      bool // every row is read under the lock
 	Check     bool // the scan looks up every row in another table
 	Changes   bool // every row is updated or deleted
@@ -78,23 +78,36 @@ func (e Effect) untimed() string {
 	return method
 }
 
-// Work describes what happens to the relation's rows.
-func (e Effect) Work() string {
+// WorkKind is what a statement does to a relation's rows. Its value is shown to users.
+type WorkKind string
+
+const (
+	MetadataOnly WorkKind = "metadata"
+	TableRewrite WorkKind = "rewrite"
+	FileCopy     WorkKind = "copy"
+	NewFiles     WorkKind = "new files"
+	RowChanges   WorkKind = "every row"
+	IndexBuild   WorkKind = "index build"
+	TableScan    WorkKind = "scan"
+)
+
+// Work returns the heaviest kind of work in the effect.
+func (e Effect) Work() WorkKind {
 	switch {
 	case e.Rewrite:
-		return "rewrite"
+		return TableRewrite
 	case e.Copy:
-		return "copy"
-	case e.Fresh:
-		return "new files"
+		return FileCopy
+	case e.Emptied:
+		return NewFiles
 	case e.Changes:
-		return "every row"
+		return RowChanges
 	case e.Builds > 0:
-		return "index build"
+		return IndexBuild
 	case e.Scan:
-		return "scan"
+		return TableScan
 	}
-	return "metadata"
+	return MetadataOnly
 }
 
 // BlocksReads reports whether a SELECT from the relation waits.
@@ -121,7 +134,7 @@ func (e Effect) BlocksWriters() bool { return e.Lock.BlocksWrites() || e.Changes
 // merge adds the effect of another subcommand of the same statement. They share one pass over the rows.
 func (e *Effect) merge(o Effect) {
 	e.Lock = max(e.Lock, o.Lock)
-	e.Rewrite, e.Copy, e.Fresh = e.Rewrite || o.Rewrite, e.Copy || o.Copy, e.Fresh || o.Fresh
+	e.Rewrite, e.Copy, e.Emptied = e.Rewrite || o.Rewrite, e.Copy || o.Copy, e.Emptied || o.Emptied
 	e.Scan, e.Check = e.Scan || o.Scan, e.Check || o.Check
 	e.Changes = e.Changes || o.Changes
 	e.Builds += o.Builds
@@ -147,8 +160,19 @@ type Break struct {
 	Column   string    // empty for the whole relation
 	Omitted  string    // a newly mandatory column; affects only INSERTs that omit it
 	Object   string    // kind and name, such as of a type
-	How      string    // dropped, renamed, ...
+	How      string    // for display only: dropped, renamed, ...
 	Certain  bool
+
+	newName string // set by nameBreak
+}
+
+// nameBreak returns the break for a relation or column that is renamed, or dropped if newName is empty.
+func nameBreak(r *Relation, column, newName string) Break {
+	how := "dropped"
+	if newName != "" {
+		how = "renamed to " + newName
+	}
+	return Break{Relation: r, Column: column, How: how, Certain: true, newName: newName}
 }
 
 // What returns the name of the affected object.
@@ -193,7 +217,7 @@ func (s *Step) clientEffects() []Effect {
 	out := where(s.Effects, func(e Effect) bool { return e.Relation.Table == nil })
 	for _, e := range s.Effects {
 		t := e.Relation.Table
-		if t == nil || e.Relation.Kind == "S" || !e.Lock.BlocksReads() {
+		if t == nil || e.Relation.Kind == kindSequence || !e.Lock.BlocksReads() {
 			continue
 		}
 		i := slices.IndexFunc(out, func(o Effect) bool { return o.Relation == t })
@@ -253,8 +277,8 @@ func (s *Step) order() {
 }
 
 func (e Effect) weight() int {
-	w := int(e.Lock) + map[string]int{"rewrite": 300, "copy": 300, "index build": 200, "scan": 100}[e.Work()]
-	if e.Relation.Kind == "i" || e.Relation.Kind == "I" {
+	w := int(e.Lock) + map[WorkKind]int{TableRewrite: 300, FileCopy: 300, IndexBuild: 200, TableScan: 100}[e.Work()]
+	if e.Relation.Kind == kindIndex || e.Relation.Kind == kindPartitionedIndex {
 		w -= 1000
 	}
 	return w

@@ -51,7 +51,7 @@ type filled struct {
 func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, ask RowReader) error {
 	f := &filling{catalog: c, script: s, ask: ask, whole: whole, left: allBytes}
 	for _, r := range c.Relations {
-		if r.Kind != "r" || r.Table != nil {
+		if r.Kind != kindTable || r.Table != nil {
 			continue
 		}
 		stored := where(r.Columns, func(c Column) bool { return !c.Generated })
@@ -68,7 +68,8 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	var copies [][2]string
 	var after []string
 	for _, t := range f.tables {
-		if t.Filled = len(t.lines); t.part {
+		t.Filled = len(t.lines)
+		if t.part {
 			t.Copied = t.Filled
 		}
 		if len(t.lines) > 0 {
@@ -80,7 +81,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	}
 
 	for _, r := range c.Relations {
-		if r.Kind == "m" && r.Name != hidden {
+		if r.Kind == kindMaterializedView && r.Name != hidden {
 			after = append(after,
 				"DO "+quote.Literal("BEGIN REFRESH MATERIALIZED VIEW "+r.quoted()+"; EXCEPTION WHEN OTHERS THEN NULL; END"))
 		}

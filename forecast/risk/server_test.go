@@ -139,7 +139,8 @@ func (s *server) scripts(t *testing.T) {
 	}
 	datadriven.RunTest(t, "testdata/scripts.test", func(t *testing.T, d *datadriven.TestData) string {
 		since := 0
-		if d.MaybeScanArgs(t, "since", &since); s.major < since {
+		d.MaybeScanArgs(t, "since", &since)
+		if s.major < since {
 			return d.Expected
 		}
 		script, err := risk.Parse(d.Input)
@@ -282,7 +283,7 @@ func (s *server) gentle(t *testing.T, sql string, filled map[string]bool) error 
 	}
 	for _, one := range steps {
 		for _, e := range one.Effects {
-			if w := e.Work(); e.Lock.BlocksWrites() && w != "metadata" && filled[e.Relation.Name] {
+			if w := e.Work(); e.Lock.BlocksWrites() && w != risk.MetadataOnly && filled[e.Relation.Name] {
 				return fmt.Errorf("  not safer: %s: %s under %s on %s", sql, w, e.Lock, e.Relation.Name)
 			}
 		}
@@ -417,7 +418,7 @@ func (s *server) ask(t *testing.T, script *risk.Script) (*risk.Catalog, error) {
 func expected(step risk.Step) map[string]seen {
 	out := map[string]seen{}
 	for _, e := range step.Effects {
-		out[e.Relation.Name] = seen{lock: e.Lock, files: e.Rewrite || e.Copy || e.Fresh, built: e.Builds,
+		out[e.Relation.Name] = seen{lock: e.Lock, files: e.Rewrite || e.Copy || e.Emptied, built: e.Builds,
 			read: e.Scan || e.Rewrite || e.Builds > 0, kind: e.Relation.Kind}
 	}
 	return out

@@ -36,7 +36,7 @@ func (k *classifier) truncate(n *pg.TruncateStmt) {
 
 func (k *classifier) empty(tables ...*Relation) {
 	for _, t := range tables {
-		k.step.on(Effect{Lock: AccessExclusive, Fresh: true}, t)
+		k.step.on(Effect{Lock: AccessExclusive, Emptied: true}, t)
 		if t.stored() {
 			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)
 		}

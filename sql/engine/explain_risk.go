@@ -45,14 +45,7 @@ func explainRisk(st ast.ExplainRisk) handler {
 			if err != nil {
 				return outcome{}, placed(err)
 			}
-			out := outcome{tag: "EXPLAIN"}
-			if len(found) > 1 {
-				out.rows = append(out.rows, []any{"script verdict", scriptVerdict(found)})
-			}
-			for i := range found {
-				out.rows = append(out.rows, riskRows(i+1, len(found), &found[i], stats)...)
-			}
-			return out, nil
+			return outcome{tag: "EXPLAIN", rows: riskRows(found, stats)}, nil
 		}}
 }
 
@@ -126,96 +119,113 @@ func scriptVerdict(all []risk.Assessment) string {
 	return fmt.Sprintf("%s: statement %d: %s", all[i].Verdict, i+1, all[i].Because)
 }
 
-func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
-	var out [][]any
-	say := func(item, format string, args ...any) {
-		out = append(out, []any{item, fmt.Sprintf(format, args...)})
-	}
-	if of > 1 {
-		say(fmt.Sprintf("statement %d", n), "%s", strings.Join(strings.Fields(a.Text), " "))
-	}
+// riskReport holds the rows of EXPLAIN RISK, each an item and its text.
+type riskReport [][]any
 
-	say("verdict", "%s: %s", a.Verdict, a.Because)
+func riskRows(all []risk.Assessment, showQueries bool) riskReport {
+	var r riskReport
+	if len(all) > 1 {
+		r.add("script verdict", "%s", scriptVerdict(all))
+	}
+	for i, a := range all {
+		if len(all) > 1 {
+			r.add(fmt.Sprintf("statement %d", i+1), "%s", strings.Join(strings.Fields(a.Text), " "))
+		}
+		r.addAssessment(a, showQueries)
+	}
+	return r
+}
+
+func (r *riskReport) add(item, format string, args ...any) {
+	*r = append(*r, []any{item, fmt.Sprintf(format, args...)})
+}
+
+func (r *riskReport) addAssessment(a risk.Assessment, showQueries bool) {
+	r.add("verdict", "%s: %s", a.Verdict, a.Because)
 	if a.Untried != "" && !strings.Contains(a.Because, a.Untried) {
-		say("not tried", "%s", a.Untried)
+		r.add("not tried", "%s", a.Untried)
 	}
 	if !a.ChangesOn.IsZero() {
 		early := ""
 		if !a.EarlyOn.IsZero() && a.EarlyOn.Before(a.ChangesOn) {
 			early = " (if it grows fast, from " + a.EarlyOn.Format(time.DateOnly) + ")"
 		}
-		say("changes", "%s from %s on%s", a.Becomes, a.ChangesOn.Format(time.DateOnly), early)
+		r.add("changes", "%s from %s on%s", a.Becomes, a.ChangesOn.Format(time.DateOnly), early)
 	}
 
 	for _, f := range a.Findings {
-		say("lock", "%s on %s, blocks %s", f.Lock, f.Relation.Name, f.Blocks())
-		if f.Work() != "metadata" {
-			say("work", "%s of %.0f rows, %s", f.Work(), f.Rows.P50, units.Size(f.Bytes.P50))
-		}
-		if !f.BlocksWriters() {
-			continue
-		}
-
-		if math.IsNaN(f.Hold.P50) {
-			say("held", "how long is not known")
-		} else {
-			say("held", "%s, most likely between %s and %s", units.Seconds(f.Hold.P50), units.Seconds(f.Hold.P10),
-				units.Seconds(f.Hold.P90))
-		}
-		if f.Wait > 0 {
-			say("wait", "%s expected, for transactions that hold %s", units.Seconds(f.Wait), f.Relation.Name)
-		}
-
-		if f.Longest.Seconds >= 1 {
-			say("longest", "a transaction has held %s %s", f.Relation.Name, f.Longest)
-		}
-		if !math.IsNaN(f.Conflicting) {
-			say("load", "%.3g statements/s would wait, %.0f at the end", f.Conflicting, f.Queued)
-			if f.QueuedBest < 0.9*f.Queued {
-				say("best hour", "%s: %.3g statements/s, %.0f at the end",
-					f.BestHour.UTC().Format("Mon 2006-01-02 15:04 MST"), f.AtBest, f.QueuedBest)
-			}
-		}
+		r.addFinding(f)
 	}
 
 	if a.Disk > 0 {
-		say("disk", "%s more, %s of write-ahead log, replicas %s behind", units.Size(a.Disk), units.Size(a.WAL),
+		r.add("disk", "%s more, %s of write-ahead log, replicas %s behind", units.Size(a.Disk), units.Size(a.WAL),
 			units.Seconds(a.ReplicaLag))
 	}
 	for _, b := range a.Breaks {
-		say("clients", "%s", broken(b))
+		r.add("clients", "%s", describeBreak(b))
 	}
 
-	if !stats && len(a.Broken) > 0 {
-		say("used by", "%d of the application's statements, whose texts require pg_read_all_stats", len(a.Broken))
+	if !showQueries && len(a.Broken) > 0 {
+		r.add("used by", "%d of the application's statements, whose texts require pg_read_all_stats", len(a.Broken))
 	}
 	for i, q := range a.Broken {
-		if stats && i < 5 {
-			say("used by", "%s", strings.Join(strings.Fields(q), " "))
+		if showQueries && i < 5 {
+			r.add("used by", "%s", strings.Join(strings.Fields(q), " "))
 		}
 	}
 
-	if slices.ContainsFunc(a.Findings, func(f risk.Finding) bool { return f.Work() != "metadata" }) {
+	if slices.ContainsFunc(a.Findings, func(f risk.Finding) bool { return f.Work() != risk.MetadataOnly }) {
 		basis := "shipped rates of a small machine; foreshadow calibrate measures this one"
 		if !a.Rates.Measured.IsZero() {
 			basis = "rates measured on this host on " + a.Rates.Measured.Format(time.DateOnly)
 		}
-		say("durations", "%s", basis)
+		r.add("durations", "%s", basis)
 	}
 	if a.GivesUp == 0 && slices.ContainsFunc(a.Findings, risk.Finding.BlocksWriters) {
-		say("timeout", "run SET lock_timeout = '2s' first, and try again if it expires")
+		r.add("timeout", "run SET lock_timeout = '2s' first, and try again if it expires")
 	}
 
 	for _, note := range a.Notes {
-		say("note", "%s", note)
+		r.add("note", "%s", note)
 	}
 	for _, sql := range a.Safer {
-		say("safer", "%s", sql)
+		r.add("safer", "%s", sql)
 	}
-	return out
 }
 
-func broken(b risk.Break) string { return b.What() + " is " + b.How }
+// addFinding describes the lock on one relation, and who waits for it.
+func (r *riskReport) addFinding(f risk.Finding) {
+	r.add("lock", "%s on %s, blocks %s", f.Lock, f.Relation.Name, f.Blocks())
+	if f.Work() != risk.MetadataOnly {
+		r.add("work", "%s of %.0f rows, %s", f.Work(), f.Rows.P50, units.Size(f.Bytes.P50))
+	}
+	if !f.BlocksWriters() {
+		return
+	}
+
+	if math.IsNaN(f.Hold.P50) {
+		r.add("held", "how long is not known")
+	} else {
+		r.add("held", "%s, most likely between %s and %s", units.Seconds(f.Hold.P50), units.Seconds(f.Hold.P10),
+			units.Seconds(f.Hold.P90))
+	}
+	if f.Wait > 0 {
+		r.add("wait", "%s expected, for transactions that hold %s", units.Seconds(f.Wait), f.Relation.Name)
+	}
+
+	if f.Longest.Seconds >= 1 {
+		r.add("longest", "a transaction has held %s %s", f.Relation.Name, f.Longest)
+	}
+	if !math.IsNaN(f.Conflicting) {
+		r.add("load", "%.3g statements/s would wait, %.0f at the end", f.Conflicting, f.Queued)
+		if f.QueuedBest < 0.9*f.Queued {
+			r.add("best hour", "%s: %.3g statements/s, %.0f at the end",
+				f.BestHour.UTC().Format("Mon 2006-01-02 15:04 MST"), f.AtBest, f.QueuedBest)
+		}
+	}
+}
+
+func describeBreak(b risk.Break) string { return b.What() + " is " + b.How }
 
 // assessed returns the rows of foreshadow.assess_ddl, one per statement and relation.
 func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duration) ([][]any, error) {
@@ -227,7 +237,7 @@ func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duratio
 	var rows [][]any
 	for i := range found {
 		a := &found[i]
-		breaks := quote.Join(a.Breaks, "; ", broken)
+		breaks := quote.Join(a.Breaks, "; ", describeBreak)
 		tail := []any{a.Disk, a.WAL, a.ReplicaLag, orNull(breaks), string(a.Verdict), a.Because,
 			orNull(a.ChangesOn), orNull(a.EarlyOn), orNull(string(a.Becomes))}
 		safer := orNull(strings.Join(a.Safer, "\n"))
@@ -235,7 +245,7 @@ func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duratio
 			rows = append(rows, slices.Concat([]any{int32(i + 1), a.Command}, make([]any, 12), tail, []any{nil, safer}))
 		}
 		for _, f := range a.Findings {
-			row := []any{int32(i + 1), a.Command, f.Relation.Name, f.Lock.String(), f.Blocks(), f.Work(),
+			row := []any{int32(i + 1), a.Command, f.Relation.Name, f.Lock.String(), f.Blocks(), string(f.Work()),
 				f.Rows.P50, f.Bytes.P50, orUnknown(f.Hold.P10), orUnknown(f.Hold.P50), orUnknown(f.Hold.P90), f.Wait,
 				orUnknown(f.Conflicting), f.Queued}
 			rows = append(rows, slices.Concat(row, tail, []any{orNull(f.BestHour), safer}))
@@ -314,7 +324,8 @@ func copyOut(ctx context.Context, reader session.Session, sql string, bytes int)
 			return "", err
 		}
 		for _, line := range b.Columns[0].Bytes[:b.Len] {
-			if out.Write(line); out.Len() >= bytes {
+			out.Write(line)
+			if out.Len() >= bytes {
 				return out.String(), nil
 			}
 		}
