@@ -59,7 +59,8 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 func (c *client) newPortal(
 	ctx context.Context, st session.Statement, params []session.Param, formats []int16,
 ) (p *portal, err error) {
-	if p = new(portal); st == nil {
+	p = new(portal)
+	if st == nil {
 		return p, nil
 	}
 	if p.session, err = st.Bind(ctx, params, formats); err != nil {

@@ -59,8 +59,9 @@ func (c *client) loop(ctx context.Context, limit int) error {
 			c.work.setWaiting()
 		}
 		kind, body, err := c.in.next(limit)
-		if gone := c.setIdle(false); err == nil {
-			err = gone
+		idleErr := c.setIdle(false)
+		if err == nil {
+			err = idleErr
 		}
 		if why := c.ended.Load(); err == nil && why != nil {
 			err = why // do not process messages that are already buffered

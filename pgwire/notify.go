@@ -35,7 +35,8 @@ func (c *client) sendNotifications() {
 func (c *client) setIdle(idle bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.idle = idle; idle {
+	c.idle = idle
+	if idle {
 		c.sendNotifications() // those that arrived while ReadyForQuery was written
 		return c.out.flush()
 	}

@@ -53,7 +53,8 @@ func (r *reader) take(length uint32, limit, least int) ([]byte, error) {
 	if n > limit {
 		return nil, fmt.Errorf("%w: %d bytes", errTooLong, n)
 	}
-	if r.body.Reset(); r.body.Cap() > keptBuffer {
+	r.body.Reset()
+	if r.body.Cap() > keptBuffer {
 		r.body = bytes.Buffer{} // release the memory of a large message
 	}
 	_, err := io.CopyN(&r.body, r.r, int64(n))

@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"cmp"
 	"context"
 
 	"foreshadow/sql/session"
@@ -39,8 +38,11 @@ func (c *client) useStatement(ctx context.Context, name string) (*statement, err
 		return nil, sqlerr.New(sqlerr.InvalidStatementName, "unnamed prepared statement does not exist")
 	}
 	prepared, err := c.sess.Prepared(ctx, name)
-	if err != nil || prepared == nil {
-		return nil, cmp.Or(err, unprepared(name))
+	if err != nil {
+		return nil, err
+	}
+	if prepared == nil {
+		return nil, unprepared(name)
 	}
 	return &statement{session: prepared, refs: 1}, nil
 }

@@ -1,7 +1,6 @@
 package predict
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -17,8 +16,8 @@ import (
 
 // Notes for limits that need no model.
 const (
-	atBound = "at its bound: more is refused"
-	noNulls = "from then on the column can be NOT NULL"
+	noteAtBound = "at its bound: more is refused"
+	noNulls     = "from then on the column can be NOT NULL"
 )
 
 // Columns are read hourly. Their usage is stored from storeShare of the capacity, and reported from reportShare.
@@ -176,7 +175,10 @@ func (t *table) columnSamples(at time.Time) []forecast.Sample {
 func (b *bounds) columns(ctx context.Context) error {
 	for i := range b.volumes.tables {
 		for _, u := range b.volumes.tables[i].columns {
-			if err := cmp.Or(ctx.Err(), b.column(&u)); err != nil {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := b.column(&u); err != nil {
 				return fmt.Errorf("%s: %w", u.object, err)
 			}
 		}
@@ -191,12 +193,13 @@ func (b *bounds) column(u *columnUse) (err error) {
 	if u.share() < reportShare || u.kind == "not_null" && !falling {
 		return nil
 	}
-	l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: atBound}
+	l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: noteAtBound}
 	if value < bound {
 		ask := limits.Resource{Kind: u.kind, Object: u.object, Unit: u.unit, Max: bound + lift(s.Values)}
 		l, err = b.reach(ask, s, len(s.Values), value)
 	}
-	if l.Current, l.Max = value, u.bound; u.falls {
+	l.Current, l.Max = value, u.bound
+	if u.falls {
 		l.Current = -value
 	}
 	if u.kind == "not_null" && l.Note == "" {

@@ -87,7 +87,8 @@ func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partiti
 			return time.Time{}, nil, err
 		}
 		name, long := forecast.CreatedColumn(columns)
-		if m.created, m.chosenAt = name, now; !long && !partition {
+		m.created, m.chosenAt = name, now
+		if !long && !partition {
 			m.created = ""
 		}
 	}

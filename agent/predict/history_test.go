@@ -152,7 +152,8 @@ func TestInsertOnlyChildOfShrinkingParent(t *testing.T) {
 		t.Errorf("inherited history: %v", got)
 	}
 	child.history = until(noon, forecast.Series{}, days(20, func(d int) float64 { return float64(4981 + d) }))
-	if child.extendHistory(); len(child.history.Values) != 100 || !slices.IsSorted(child.history.Values) {
+	child.extendHistory()
+	if len(child.history.Values) != 100 || !slices.IsSorted(child.history.Values) {
 		t.Errorf("extended history: %v", child.history.Values)
 	}
 }

@@ -23,12 +23,12 @@ func (b *bounds) disk() error {
 	}
 	ask := limits.Resource{Kind: "disk", Object: "host", Unit: "bytes", Max: total}
 	l, err := b.space(ask, series.HostDiskFree.Name, series.HostDiskTotal.Name, free)
-	if err == nil && l.Note == tooLittle && !slices.ContainsFunc(b.samples.ids(), ofTablespace) {
+	if err == nil && l.Note == noteShortHistory && !slices.ContainsFunc(b.samples.ids(), ofTablespace) {
 		s := b.filled(total - free)
 		l, err = b.reach(ask, s, max(minDays, len(s.Values)), total-free)
 		// A few days give so wide an interval that an early date without a median means nothing.
 		if len(s.Values) < minDays && l.Note == limits.Unlikely && free > nearlyFull*total {
-			l.P10, l.Note = time.Time{}, tooLittle
+			l.P10, l.Note = time.Time{}, noteShortHistory
 		}
 	}
 	b.addDisk(l, series.HostDiskFree.Name, series.HostDiskTotal.Name)
@@ -237,7 +237,7 @@ func (b *bounds) wraparound(kind, unit string, ages, freezeAges series.Measure) 
 	case age >= maxAge:
 		l.P10, l.P50, l.P90, l.Note = b.samples.at, b.samples.at, b.samples.at, limits.Reached
 	case fast == 0:
-		l.Note = "old rows are not being frozen; " + tooLittle
+		l.Note = "old rows are not being frozen; " + noteShortHistory
 	default:
 		date := func(pace float64) time.Time {
 			ahead := (maxAge - age) / pace * float64(s.Step)

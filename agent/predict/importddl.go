@@ -115,7 +115,8 @@ func (h *historyFile) row(record []string) (err error) {
 		return fmt.Errorf("expected %d columns but found %d", len(h.csv.Header), len(record))
 	}
 	project := h.field(record, "project")
-	if h.projects[project] = true; h.project != "" && project != h.project {
+	h.projects[project] = true
+	if h.project != "" && project != h.project {
 		return nil
 	}
 

@@ -1,13 +1,11 @@
 package predict
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/change"
@@ -29,11 +27,10 @@ type inputs struct {
 	learned []forecast.Sample // samples to store: today's counts and the derived history
 }
 
-// reader reads the inputs of runs and caches what changes rarely.
+// reader reads the inputs of runs and caches what changes rarely. Runner.turn guards the cache.
 type reader struct {
 	o             *Options
 	rows          Rows
-	mu            sync.Mutex             // serializes runs
 	tables        map[uint32]*tableCache // by OID
 	lastStatement time.Time              // time of the last DDL statement read
 }
@@ -78,7 +75,10 @@ func (r *reader) gatherVolumes(ctx context.Context, in *inputs) error {
 
 	for _, rel := range relations {
 		t, err := r.gatherTable(ctx, in, rel, ancestors[rel.Schema+"."+rel.Name])
-		if err = cmp.Or(err, ctx.Err()); err != nil { // the scans of thousands of tables must not delay a shutdown
+		if err == nil {
+			err = ctx.Err() // the scans of thousands of tables must not delay a shutdown
+		}
+		if err != nil {
 			return fmt.Errorf("read history of %s.%s: %w", rel.Schema, rel.Name, err)
 		}
 		v.tables = append(v.tables, t)

@@ -15,8 +15,8 @@ import (
 	"foreshadow/forecast/volume"
 )
 
-// tooLittle is the note for a limit whose history is too short.
-const tooLittle = "too little history to say when"
+// noteShortHistory is the note for a limit whose history is too short.
+const noteShortHistory = "too little history to say when"
 
 // bounds forecasts when keys, partitions, columns, tables, disks, CPU, memory, connections and transaction IDs run out.
 type bounds struct {
@@ -92,7 +92,7 @@ func (b *bounds) reach(ask limits.Resource, s forecast.Series, known int, now fl
 	known, s.Values = known-b.back, s.Values[:max(len(s.Values)-b.back, 0)]
 	if known < minDays {
 		return forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Current: now, Max: ask.Max,
-			Note: tooLittle}, nil
+			Note: noteShortHistory}, nil
 	}
 	if last := lastKnown(s.Values); b.ahead > 0 && last+float64(b.ahead)*steepest(s.Values) < ask.Max {
 		return forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Current: last, Max: ask.Max,
@@ -182,7 +182,7 @@ func (b *bounds) ownKey(object string) error {
 		l.Note = meetsKeys
 	}
 	if share := last / ceiling; !meets && share > nearlyUsed && share < 1 && l.P10.IsZero() && b.ahead == 0 {
-		if l.Note == tooLittle { // it could run out today
+		if l.Note == noteShortHistory { // it could run out today
 			l.P10 = b.samples.at
 		}
 		l.Note = fmt.Sprintf("more than %.0f %% of its range is used; %s", 100*nearlyUsed, l.Note)

@@ -102,7 +102,7 @@ func TestEveryLimit(t *testing.T) {
 		}
 	}
 	for name, note := range map[string]string{
-		"toast_values public.events": limits.NoneInSight, "check_bound public.events.full_at_100": atBound,
+		"toast_values public.events": limits.NoneInSight, "check_bound public.events.full_at_100": noteAtBound,
 		"text_length public.events.flag": limits.NoneInSight,
 	} {
 		if l := found[name]; l.Note != note || !l.P50.IsZero() {

@@ -61,7 +61,8 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 				log.Warn("could not forecast a load series", "series", id, "error", err)
 				continue
 			}
-			if out = append(out, r); !parts {
+			out = append(out, r)
+			if !parts {
 				totals[measure] = &r
 			}
 		}

@@ -144,7 +144,8 @@ func spanText(d time.Duration) string {
 const seasonsFound = "found"
 
 func readSeasons(p *Params, text string) error {
-	if p.Seasons = nil; text == seasonsFound {
+	p.Seasons = nil
+	if text == seasonsFound {
 		return nil
 	}
 	for _, part := range strings.Split(text, ",") {

@@ -106,7 +106,7 @@ func (b *bounds) keyPartition(object string) (err error) {
 		return nil
 	}
 
-	l := forecast.Limit{Object: object, Max: end, Unit: "ids", Note: tooLittle}
+	l := forecast.Limit{Object: object, Max: end, Unit: "ids", Note: noteShortHistory}
 	keys := b.samples.series[series.KeyLast.Of(object)]
 	switch last, known := b.samples.recent(keys.ID); {
 	case known && extended(b.samples.series[id], end-last, func(at time.Time) float64 { return valueBefore(keys, at) }):
@@ -114,7 +114,8 @@ func (b *bounds) keyPartition(object string) (err error) {
 	case known:
 		l, err = b.key(object, last, end, 1)
 	}
-	if l.Kind = "partition_range"; !l.P10.IsZero() {
+	l.Kind = "partition_range"
+	if !l.P10.IsZero() {
 		l.Note = b.afterLastPartition(object)
 	}
 	b.found = append(b.found, l)
@@ -179,7 +180,7 @@ func (b *bounds) sizes() error {
 			if err != nil {
 				return err
 			}
-			if l.Note == tooLittle && now < reportShare*k.max {
+			if l.Note == noteShortHistory && now < reportShare*k.max {
 				l.Note = limits.NoneInSight
 			}
 			b.found = append(b.found, l)

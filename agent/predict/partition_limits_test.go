@@ -32,7 +32,8 @@ func TestPartitionsAddedInTime(t *testing.T) {
 				if l.Kind != "partition_range" {
 					continue
 				}
-				if n++; l.P50.IsZero() == near || l.P50.Sub(noon) > 3*day {
+				n++
+				if l.P50.IsZero() == near || l.P50.Sub(noon) > 3*day {
 					t.Errorf("%s, %d days ahead, stopped %d days ago: %+v", l.Object, ahead, stopped, l)
 				}
 			}

@@ -122,7 +122,8 @@ func (v *volumes) routes(g *group) []*route {
 			r = &route{timed: top.Timed, spans: map[keySpan][]int{}}
 			byName[top.Parent], out = r, append(out, r)
 		}
-		if r.share += gains[i]; top.Default {
+		r.share += gains[i]
+		if top.Default {
 			r.fallback = append(r.fallback, i)
 		} else if s.from < s.until {
 			r.spans[s] = append(r.spans[s], i)

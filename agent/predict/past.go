@@ -24,7 +24,7 @@ func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Dura
 	if err != nil {
 		return nil, "", err
 	}
-	if _, err := last.in.sum(t.Series); err != nil {
+	if _, err := last.in.sumSeries(t.Series); err != nil {
 		return nil, "", err
 	}
 
@@ -121,7 +121,7 @@ func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.P
 	} else {
 		var found []forecast.Limit
 		found, err = b.find(ctx, h.Kind, hours)
-		p = in.ofKind(h.Threshold, found)
+		p = in.selectLimits(h.Threshold, found)
 	}
 
 	p.At = at
@@ -198,7 +198,8 @@ func (s samples) before(at time.Time) samples {
 		if one.Step > 0 {
 			n = min(max(int(at.Sub(one.Start)/one.Step), 0), len(one.Values))
 		}
-		if one.Values = one.Values[:n:n]; n == 0 {
+		one.Values = one.Values[:n:n]
+		if n == 0 {
 			delete(past.series, id)
 			continue
 		}

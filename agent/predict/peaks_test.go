@@ -76,7 +76,7 @@ func TestHostLimitsAreHonest(t *testing.T) {
 	}{
 		"level":       {90, level(0.6), limits.NoneInSight},
 		"falling":     {90, func(d int) float64 { return 0.9 - 0.004*float64(d) }, limits.NoneInSight},
-		"short":       {12, level(0.6), tooLittle},
+		"short":       {12, level(0.6), noteShortHistory},
 		"always busy": {90, level(1), limits.Reached},
 	} {
 		f := &fake{now: noon}
@@ -90,7 +90,7 @@ func TestHostLimitsAreHonest(t *testing.T) {
 	for d := range 60 { // the agent was away for most of each day: no day's peak is known
 		f.sample("host.cpu", time.Duration(d)*day, 0.01*float64(60-d))
 	}
-	if l := limitOf(t, f, "cpu"); l.Note != tooLittle {
+	if l := limitOf(t, f, "cpu"); l.Note != noteShortHistory {
 		t.Errorf("one hour a day: %+v", l)
 	}
 }
@@ -147,7 +147,8 @@ func TestDiskOfATablespace(t *testing.T) {
 	for _, l := range run.Limits {
 		found[l.Kind+" "+l.Object] = l
 	}
-	if in := found["disk /fast"].P50.Sub(f.now).Hours() / 24; in < 25 || in > 36 || found["disk host"].Note != tooLittle {
+	if in := found["disk /fast"].P50.Sub(f.now).Hours() / 24; in < 25 || in > 36 ||
+		found["disk host"].Note != noteShortHistory {
 		t.Errorf("in %.0f days: %+v", in, run.Limits)
 	}
 }
@@ -179,7 +180,8 @@ func TestNightlyTransactions(t *testing.T) {
 		age := float64(maxAge - 200e6)
 		for h := range c.hours {
 			f.sample("limit.xid_age", time.Duration(h)*time.Hour, age)
-			if age -= 0.2e6; h%c.every == 10 {
+			age -= 0.2e6
+			if h%c.every == 10 {
 				age -= c.burst - 0.2e6
 			}
 		}

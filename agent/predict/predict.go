@@ -217,8 +217,6 @@ func (r *Runner) refresh(ctx context.Context) (*forecast.Run, error) {
 		}
 	}
 
-	r.reader.mu.Lock()
-	defer r.reader.mu.Unlock()
 	r.reader.forgetSmallTables()
 	model, began := r.model.Load(), time.Now()
 	in, err := r.reader.gather(ctx, model.params)

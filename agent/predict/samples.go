@@ -42,7 +42,8 @@ func (s samples) cut() {
 			continue
 		}
 		n := max(0, int((s.at.Sub(one.Start)+one.Step)/one.Step))
-		if one.Values = one.Values[:min(n, len(one.Values))]; n == 0 {
+		one.Values = one.Values[:min(n, len(one.Values))]
+		if n == 0 {
 			delete(s.series, id)
 			continue
 		}

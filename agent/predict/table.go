@@ -56,7 +56,8 @@ func (t *table) past() forecast.Series {
 func (t *table) rescale(values []float64, parentRows, rows float64) []float64 {
 	out, least := make([]float64, len(values)), rows
 	for i, v := range slices.Backward(values) {
-		if out[i] = v / parentRows * rows; t.insertOnly && measured(v) {
+		out[i] = v / parentRows * rows
+		if t.insertOnly && measured(v) {
 			least = min(least, out[i])
 			out[i] = least
 		}

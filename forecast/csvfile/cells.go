@@ -149,7 +149,8 @@ func (t *Table) Time(cell string) (time.Time, error) {
 			return time.Time{}, fmt.Errorf("%q can be read in two ways; use --dates dmy or --dates mdy",
 				cell)
 		}
-		if forms = byDay; t.month {
+		forms = byDay
+		if t.month {
 			forms = byMon
 		}
 	}

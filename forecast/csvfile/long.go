@@ -199,7 +199,8 @@ func resample(id string, rows []measured) (forecast.Series, error) {
 	values := slices.Repeat([]float64{math.NaN()}, at(rows[len(rows)-1].at)+1)
 	counts := make([]int, len(values))
 	for _, row := range rows {
-		if i := at(row.at); !math.IsNaN(row.value) {
+		if !math.IsNaN(row.value) {
+			i := at(row.at)
 			if counts[i]++; counts[i] == 1 {
 				values[i] = 0
 			}

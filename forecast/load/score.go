@@ -74,7 +74,8 @@ func (r *run) backtest() forecast.Backtest {
 	if b.Origins == 0 {
 		return b
 	}
-	if b.MASE = own / float64(b.Origins) / scale; own == 0 {
+	b.MASE = own / float64(b.Origins) / scale
+	if own == 0 {
 		b.MASE = 0
 	} else if scale == 0 {
 		b.MASE = math.NaN() // undefined for a constant history

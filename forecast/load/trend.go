@@ -94,7 +94,8 @@ func lineOf(values []float64) *trend {
 		if 2*len(part) < width {
 			return nil
 		}
-		if medians[i] = forecast.Median(part); i > 0 {
+		medians[i] = forecast.Median(part)
+		if i > 0 {
 			changes[i-1] = medians[i] - medians[i-1]
 		}
 	}

@@ -22,7 +22,8 @@ func TestWander(t *testing.T) {
 
 	values := make([]float64, 28*24)
 	for i := range values {
-		if values[i] = 50 + wobble(i); i >= len(values)-4 {
+		values[i] = 50 + wobble(i)
+		if i >= len(values)-4 {
 			values[i] = 62
 		}
 	}

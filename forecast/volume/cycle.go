@@ -92,7 +92,8 @@ func findBatches(values []float64, meanSteps float64) (batches, bool) {
 			last = i
 		}
 		// A load that straddles two steps leaves a smaller part beside the large one.
-		if part := max(c-usual, 0); i-last <= 1 {
+		if i-last <= 1 {
+			part := max(c-usual, 0)
 			if i == last && b.at[len(b.at)-1] == i+1 && i > 0 {
 				before := max(changes[i-1]-usual, 0)
 				b.rest[i] -= before
@@ -140,7 +141,7 @@ func (b batches) schedule(period, jitter float64, horizon int) curve {
 		since := float64(len(b.rest)-1-b.at[n-1]) + max(-1, min(z, 1))*math.Ceil(jitter)
 		for k := range out {
 			count := max(0, math.Floor((since+float64(k+1)+0.5)/period))
-			width := math.Hypot(lowerWidth*deviation*math.Sqrt(count), count*size*drifting(k+1))
+			width := math.Hypot(lowerWidth*deviation*math.Sqrt(count), count*size*minUncertainty(k+1))
 			out[k] += max(0, count*size+slope*count*(count+1)/2+z*width)
 		}
 		return out

@@ -10,7 +10,7 @@ import (
 
 // byDrift forecasts a series without a regular growth rate: bursts between pauses, or a level that fluctuates or falls.
 // The forecast median is the median of three robust slopes and of the damped recent pace. Quantiles come from the
-// changes observed over the same number of steps. recent holds the values since the last change of pace, without
+// changes observed over the same number of steps. recent holds the values since the last change of rate, without
 // isolated drops.
 func byDrift(values, recent []float64, horizon int) curve {
 	at, year, lately := knots(horizon), lastSteps(recent, window), lastSteps(recent, lastWeeks*week+1)
@@ -24,7 +24,7 @@ func byDrift(values, recent []float64, horizon int) curve {
 	return func(p float64) []float64 {
 		out, z, width := slices.Clone(median), logisticQuantile(p), 0.0
 		for i := 0; i < len(at) && z != 0; i++ {
-			least := math.Abs(z*median[i]) * max(drifting(at[i]), 1-float64(len(values))/minKnownPoints,
+			least := math.Abs(z*median[i]) * max(minUncertainty(at[i]), 1-float64(len(values))/minKnownPoints,
 				unsteady*min(1, float64(at[i])/(minWeeks*week)))
 			width = max(width, least, seenWidth(values, at[i], median[i], p)) // never narrows with the horizon
 			out[i] += math.Copysign(width, z)
@@ -46,8 +46,8 @@ func unsteadiness(values []float64) float64 {
 // minKnownPoints is the number of values from which the growth rate is considered known.
 const minKnownPoints = 30
 
-// drifting returns the minimum relative uncertainty of the growth over k steps, since rates change over time.
-func drifting(k int) float64 { return 0.15 * math.Sqrt(float64(k)/window) }
+// minUncertainty returns the minimum relative uncertainty of the growth over k steps, since rates change over time.
+func minUncertainty(k int) float64 { return 0.15 * math.Sqrt(float64(k)/window) }
 
 // unknownShare is the uncertainty after one step if no change was observed.
 const unknownShare = 0.1

@@ -94,7 +94,8 @@ func quantiles(values []float64, horizon int, probabilities ...float64) [][]floa
 			if neverFell {
 				least = max(least, last, v)
 			}
-			if v = max(v, least); p < 0.5 {
+			v = max(v, least)
+			if p < 0.5 {
 				v = min(v, out[0][k])
 			} else if p > 0.5 {
 				v = max(v, out[0][k])
@@ -110,14 +111,14 @@ func isConstant(values []float64) bool { return slices.Equal(values[1:], values[
 // byTrend forecasts a series without periodic jobs. Isolated drops do not count as negative growth.
 func byTrend(values []float64, horizon int) curve {
 	whole := withoutDrops(values)
-	recent := pace(whole, lastWeeks)
+	recent := sinceRateChange(whole, lastWeeks)
 	var change curve
 	if growsRegularly(recent) {
 		change = byRate(values, recent, horizon)
 	} else {
 		change = byDrift(values, recent, horizon)
 	}
-	lately := pace(lastSteps(whole, window+1), lastWeeks-1)
+	lately := sinceRateChange(lastSteps(whole, window+1), lastWeeks-1)
 	if len(lately) != (lastWeeks-1)*week+1 || len(lately) == len(whole) {
 		return change
 	}

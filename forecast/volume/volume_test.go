@@ -299,7 +299,8 @@ func TestRealGrowth(t *testing.T) {
 				actual := values[o+c.horizon-1]
 				own += math.Abs(actual-quantiles(values[:o], c.horizon, 0.5)[0][c.horizon-1]) / scale
 				naive += math.Abs(actual-values[o-1]) / scale
-				if n++; i%3 != 0 || (o-365)%270 != 0 { // intervals are dear
+				n++
+				if i%3 != 0 || (o-365)%270 != 0 { // intervals are dear
 					continue
 				}
 
@@ -418,7 +419,8 @@ func TestBeatsALine(t *testing.T) {
 					came := values[o+h-1]
 					missed[i] += math.Abs(came - q[0][h-1])
 					lineMissed[i] += math.Abs(came - now - (now-values[o-92])/91*float64(h))
-					if grown[i] += came - now; came > q[1][h-1] {
+					grown[i] += came - now
+					if came > q[1][h-1] {
 						above[i]++
 					}
 				}

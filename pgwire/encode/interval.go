@@ -73,7 +73,8 @@ func (s *span) postgres(dst []byte) []byte {
 	if s.started && s.timeIsZero() {
 		return dst
 	}
-	if dst = s.separate(dst, s.timeIsNegative()); s.negative {
+	dst = s.separate(dst, s.timeIsNegative())
+	if s.negative {
 		dst = append(dst, '-')
 	}
 	return s.clock(dst, 2)

@@ -112,7 +112,8 @@ func TestHuge(t *testing.T) {
 				t.Fatalf("%d bytes are appended: %v", len(buf), err)
 			}
 			if buf, err = e.Complete(buf, func(piece []byte) error {
-				if got = append(got, piece...); len(piece) > 64<<10 {
+				got = append(got, piece...)
+				if len(piece) > 64<<10 {
 					t.Errorf("a piece has %d bytes", len(piece))
 				}
 				return nil

@@ -45,14 +45,14 @@ func list(columns []Column) string {
 // create returns the function's DDL, with one overload per time type if it takes AnyTime. Only the first gets the
 // comment.
 func (f Function) create() (out []string) {
-	said, nulls := f.Comment, quote.List(f.Columns, func(c Column) string { return "NULL::" + c.Type })
+	description, nulls := f.Comment, quote.List(f.Columns, func(c Column) string { return "NULL::" + c.Type })
 	for _, time := range []string{"text", "timestamptz", "pg_lsn"} {
 		var params, kinds []string
-		again := false
+		overloaded := false
 		for _, p := range f.Params {
 			kind := p.Type
 			if kind == AnyTime {
-				kind, again = time, true
+				kind, overloaded = time, true
 			}
 			param := p.Name + " " + kind
 			if p.Default != "" {
@@ -63,8 +63,9 @@ func (f Function) create() (out []string) {
 
 		out = append(out, "CREATE FUNCTION foreshadow."+f.Name+"("+strings.Join(params, ", ")+
 			") RETURNS TABLE ("+list(f.Columns)+") LANGUAGE sql AS 'SELECT "+nulls+" WHERE false';",
-			comment("FUNCTION", f.Name+"("+strings.Join(kinds, ", ")+")", said))
-		if said = ""; !again {
+			comment("FUNCTION", f.Name+"("+strings.Join(kinds, ", ")+")", description))
+		description = ""
+		if !overloaded {
 			break
 		}
 	}

@@ -33,7 +33,8 @@ func TestCancelledBlock(t *testing.T) {
 	} {
 		b := &backend{MirrorSession: strictMirror{&fakeMirror{tx: 'I'}}}
 		err := b.beginImplicit(c.begin)
-		if ended := b.endImplicit(c.end); err == nil {
+		ended := b.endImplicit(c.end)
+		if err == nil {
 			err = ended
 		}
 		if sqlerr.Code(err) != sqlerr.QueryCanceled || b.TxStatus() != 'I' {

@@ -111,7 +111,7 @@ func (st *shadowStatement) evaluate(ctx context.Context, f *fold, params []sessi
 	}
 
 	if len(k.answer) < len(settings)+st.computed {
-		return nil, sqlerr.New(sqlerr.Internal, "the mirror did not compute the constants")
+		return nil, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server did not compute the constants")
 	}
 	if k.namesChanged = text(k.answer[6]) != st.names; k.namesChanged {
 		return k, nil

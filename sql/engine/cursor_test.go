@@ -44,7 +44,8 @@ func TestCursorMemory(t *testing.T) {
 	if n, err := c.move(ctx, true, 1); n != 1 || err != nil {
 		t.Errorf("moved %d, %v", n, err)
 	}
-	if runtime.GC(); oldest.Value() != nil {
+	runtime.GC()
+	if oldest.Value() != nil {
 		t.Error("rows that it has dropped are still in memory")
 	}
 
@@ -107,10 +108,12 @@ func TestCursorUnasked(t *testing.T) {
 		}
 	}
 
-	if runtime.GC(); oldest.Value() != nil {
+	runtime.GC()
+	if oldest.Value() != nil {
 		t.Error("rows that it has given up are still in memory")
 	}
-	if c.close(); kept.Load() != 0 {
+	c.close()
+	if kept.Load() != 0 {
 		t.Errorf("it keeps %d bytes", kept.Load())
 	}
 }

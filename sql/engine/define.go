@@ -193,7 +193,7 @@ func interval(value string, p catalog.Param) (time.Duration, error) {
 	var months, days int
 	var us int64
 	if _, err := fmt.Sscan(value, &months, &days, &us); err != nil {
-		return 0, sqlerr.New(sqlerr.Internal, "the mirror gave no interval")
+		return 0, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server gave no interval")
 	}
 	now := time.Now().UTC()
 	d := now.AddDate(0, months, days).Sub(now)

@@ -210,14 +210,15 @@ func (e *Engine) open(ctx context.Context, src *Source, login Login, s session.S
 		m, err = src.Mirror.Session(ctx, login.Role, s.Params)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open mirror session: %w", err)
+		return nil, fmt.Errorf("connect to the private PostgreSQL server: %w", err)
 	}
 	q := newQuerySession(e, src, login, m)
 	if err := q.checkStartup(ctx, s.Params); err != nil {
 		_ = q.Close()
 		return nil, err
 	}
-	if q.client = s; s.Signal != nil {
+	q.client = s
+	if s.Signal != nil {
 		e.clients.Store(q, nil)
 	}
 	return q, nil

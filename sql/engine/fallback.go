@@ -145,7 +145,8 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		return "", err
 	}
 	if len(rows) != len(part.Columns) {
-		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(part.Columns))
+		return "", sqlerr.New(sqlerr.Internal, "the private PostgreSQL server described %d columns of %d",
+			len(rows), len(part.Columns))
 	}
 	if i := slices.IndexFunc(rows, func(r []*string) bool { return isTrue(r[7]) }); i >= 0 {
 		part.fromPrimary, generated = "generated column "+quote.Ident(part.Columns[i].Name), false
@@ -177,7 +178,8 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		if !c.Generated {
 			part.fields = append(part.fields, result.Field{Name: c.Name, TypeOID: c.OID, TypMod: c.TypMod})
 		}
-		if part.arrays = append(part.arrays, arrayType(c.OID)); part.fromPrimary != "" {
+		part.arrays = append(part.arrays, arrayType(c.OID))
+		if part.fromPrimary != "" {
 			part.arrays[len(items)] = types.TextArray
 		}
 

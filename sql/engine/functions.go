@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -92,25 +91,43 @@ const maxInlined = 8
 // inline replaces calls in FROM with the functions' bodies, and resolves the relations in these. The mirror checks the
 // privileges of the statement as it was written, which omits the bodies, so the role must be able to read every
 // relation in full.
-func (s *resolver) inline(ctx context.Context, q *rewrite.Query, m *resolution) (err error) {
+func (s *resolver) inline(ctx context.Context, q *rewrite.Query, m *resolution) error {
+	var defineErr error
 	define := func(c rewrite.Call) (f *rewrite.Function) {
-		rows, failed := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
+		if defineErr != nil {
+			return nil
+		}
+		rows, err := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
 			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), quote.Array(c.Columns), quote.Array(c.Types))
 		if len(rows) == 1 {
-			failed = json.Unmarshal([]byte(text(rows[0][0])), &f)
+			err = json.Unmarshal([]byte(text(rows[0][0])), &f)
 		}
-		err = cmp.Or(err, failed)
+		defineErr = err
 		return f
 	}
-	for depth := 0; depth < maxInlined && err == nil && q.Inline(define); depth++ {
-		more, failed := s.known.resolve(ctx, s.mirror, q, m.key)
+
+	for range maxInlined {
+		changed := q.Inline(define)
+		if defineErr != nil {
+			return defineErr
+		}
+		if !changed {
+			break
+		}
+		more, err := s.known.resolve(ctx, s.mirror, q, m.key)
+		if err != nil {
+			return err
+		}
 		maps.Copy(m.relations, more)
-		err = cmp.Or(err, failed)
 	}
+
 	for _, r := range m.relations {
-		if err == nil && q.Inlined() && !r.system {
-			err = mayRead(ctx, s.mirror, r.OID, r.Name, []int{0}) // no column has this number
+		if !q.Inlined() || r.system {
+			continue
+		}
+		if err := mayRead(ctx, s.mirror, r.OID, r.Name, []int{0}); err != nil { // no column has this number
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -271,13 +270,13 @@ func (l timeline) shapeAt(
 
 	same, missing := l.at(ctx, history.Named{OID: now.OID}, at)
 	switch {
-	case same == nil:
-		return nil, cmp.Or(err, missing)
-	case same.Parent != 0 && !same.Dropped: // a partitioned table can also be read by a later name
+	case same != nil && same.Parent != 0 && !same.Dropped: // a partitioned table can also be read by a later name
 		same.Schema, same.Name = now.Schema, now.Name
 		return l.partitionedAt(ctx, now, same)
 	case err != nil:
 		return nil, err
+	case same == nil:
+		return nil, missing
 	}
 
 	none := sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist", n.Name)
@@ -389,7 +388,8 @@ func describe(
 		return nil, nil, err
 	}
 	if len(rows) != len(shape.Columns) {
-		return nil, nil, sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(shape.Columns))
+		return nil, nil, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server described %d columns of %d",
+			len(rows), len(shape.Columns))
 	}
 	for i, c := range shape.Columns {
 		r := rows[i]

@@ -68,7 +68,8 @@ func TestNotices(t *testing.T) {
 	}
 	defer reader.Close()
 	var out strings.Builder
-	if execute(t.Context(), reader, "LISTEN foreshadow_notices", &out); !strings.HasPrefix(out.String(), sqlerr.InsufficientPrivilege) {
+	execute(t.Context(), reader, "LISTEN foreshadow_notices", &out)
+	if !strings.HasPrefix(out.String(), sqlerr.InsufficientPrivilege) {
 		t.Errorf("a reader: %s", out.String())
 	}
 }

@@ -90,7 +90,7 @@ func (b *backend) called(ctx context.Context, sql string, params []uint32) ([]st
 	}
 	b.Notices()
 	if len(trees) == 0 {
-		return nil, sqlerr.New(sqlerr.Internal, "the mirror does not show what a statement calls")
+		return nil, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server does not show what a statement calls")
 	}
 
 	var oids []string

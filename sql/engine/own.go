@@ -86,7 +86,6 @@ func handlerOf(st ast.Statement) handler {
 		return decision("REJECT REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Reject(ctx, s.login.Name, st.ID, st.Reason)
 		})
-
 	case ast.RevokeApproval:
 		return decision("REVOKE APPROVAL", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Revoke(ctx, s.login.Name, st.ID)
@@ -95,7 +94,6 @@ func handlerOf(st ast.Statement) handler {
 		return decision("WITHDRAW REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
 			return s.e.o.Governance.Withdraw(ctx, s.login.Name, st.ID)
 		})
-
 	case ast.Freeze:
 		return freeze(st)
 	case ast.Unfreeze:

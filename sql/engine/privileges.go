@@ -101,7 +101,7 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 		return rights{}, err
 	}
 	if len(rows) != 1 {
-		return rights{}, sqlerr.New(sqlerr.Internal, "the mirror returned no rights")
+		return rights{}, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server returned no rights")
 	}
 	if outside, err := mirror.lacksConnect(ctx); err != nil || outside {
 		return rights{readable: []uint32{}, partial: true, member: mirror.member}, err

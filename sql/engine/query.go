@@ -90,7 +90,8 @@ func firstColumn(ctx context.Context, rows result.Rows) ([]*string, error) {
 func decode(row []*string, targets map[int]any) error {
 	for at, target := range targets {
 		if row[at] != nil && json.Unmarshal([]byte(*row[at]), target) != nil {
-			return sqlerr.New(sqlerr.Internal, "the mirror returned an unexpected value in column %d", at+1)
+			return sqlerr.New(sqlerr.Internal, "the private PostgreSQL server returned an unexpected value in column %d",
+				at+1)
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func sessionContextOf(ctx context.Context, mirror *backend) (now sessionContext,
 		return now, err
 	}
 	if len(rows) != 1 || json.Unmarshal([]byte(text(rows[0][1])), &now.path) != nil {
-		return now, sqlerr.New(sqlerr.Internal, "the mirror returned no search path")
+		return now, sqlerr.New(sqlerr.Internal, "the private PostgreSQL server returned no search path")
 	}
 	now.asOf, now.key, now.names = rows[0][0], text(rows[0][2]), text(rows[0][3])
 	if mirror.steady() {

@@ -25,8 +25,9 @@ func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mir
 		return st, nil
 	}
 	ids, err := s.prepareMirror(ctx, session.Text{SQL: sql}, st.params)
-	if closed := st.Close(); err == nil {
-		err = closed
+	closeErr := st.Close()
+	if err == nil {
+		err = closeErr
 	}
 	if err != nil {
 		return nil, withoutPosition(err)

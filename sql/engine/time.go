@@ -171,7 +171,7 @@ func (l timeline) compute(ctx context.Context, items []string) ([]*string, error
 	}
 	values, err := firstColumn(ctx, rows)
 	if err == nil && len(values) != len(items) {
-		err = sqlerr.New(sqlerr.Internal, "the mirror did not compute the times")
+		err = sqlerr.New(sqlerr.Internal, "the private PostgreSQL server did not compute the times")
 	}
 	return values, err
 }

@@ -156,7 +156,8 @@ func blockEnd(sql string, i int) int {
 		case strings.HasPrefix(sql[i:], "/*"):
 			depth, i = depth+1, i+2
 		case strings.HasPrefix(sql[i:], "*/"):
-			if depth, i = depth-1, i+2; depth == 0 {
+			depth, i = depth-1, i+2
+			if depth == 0 {
 				return i
 			}
 		default:

@@ -155,7 +155,8 @@ func (how Rounding) away(negative, half bool) bool {
 
 // Round sets z to x rounded to scale.
 func (z *Number) Round(x *Number, scale int, how Rounding) error {
-	if z.Scale = scale; scale >= x.Scale {
+	z.Scale = scale
+	if scale >= x.Scale {
 		z.Units.Mul(&x.Units, power(scale-x.Scale))
 	} else if !z.quotient(&x.Units, power(x.Scale-scale), how) && how == Exact {
 		return ErrInexact
@@ -166,7 +167,8 @@ func (z *Number) Round(x *Number, scale int, how Rounding) error {
 // quotient sets Units to n / d and reports whether the division was exact. n may be z.a, and d may be z.b.
 func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
 	sign := n.Sign() * d.Sign()
-	if z.Units.QuoRem(n, d, &z.a); z.a.Sign() == 0 {
+	z.Units.QuoRem(n, d, &z.a)
+	if z.a.Sign() == 0 {
 		return true
 	}
 	if how.away(sign < 0, z.a.Lsh(&z.a, 1).CmpAbs(d) >= 0) {

@@ -17,7 +17,8 @@ type Small struct {
 
 // Big sets z to the units and returns it. big.Word has 64 bits on all platforms that DuckDB supports.
 func (x Small) Big(z *big.Int) *big.Int {
-	if z.SetBits(append(z.Bits()[:0], big.Word(x.Lo), big.Word(x.Hi))); x.Negative {
+	z.SetBits(append(z.Bits()[:0], big.Word(x.Lo), big.Word(x.Hi)))
+	if x.Negative {
 		z.Neg(z)
 	}
 	return z

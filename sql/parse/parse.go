@@ -122,7 +122,8 @@ func foreign(sql string, tokens []token) (ast.Statement, error) {
 	rest := tokens
 	for _, s := range statements {
 		p := &reader{sql: sql, tokens: tokens}
-		if p.expect(strings.Fields(s.lead)...); len(p.tokens) < len(rest) {
+		p.expect(strings.Fields(s.lead)...)
+		if len(p.tokens) < len(rest) {
 			rest = p.tokens
 		}
 	}

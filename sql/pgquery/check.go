@@ -40,7 +40,8 @@ func Check(sql string) error {
 		if err := cost.add(t); err != nil {
 			return err
 		}
-		if d.add(t); d.levels() > MaxDepth {
+		d.add(t)
+		if d.levels() > MaxDepth {
 			return errTooDeep
 		}
 	}

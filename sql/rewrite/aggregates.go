@@ -169,7 +169,8 @@ func extreme(f string) aggregate {
 		v.konst, v.shifted = false, false // the result is NULL for no rows
 		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql
-			if v.sql = run("arg_"+f, arg+", "+key); v.oid == types.Interval {
+			v.sql = run("arg_"+f, arg+", "+key)
+			if v.oid == types.Interval {
 				v.sql = "CASE WHEN " + ambiguousExtreme(f, arg, run) + " THEN " +
 					fail("0A000", "the shadow cannot choose between equal intervals that print differently") +
 					" ELSE " + v.sql + " END"

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -90,12 +89,16 @@ func (q *Query) Constants(ctx context.Context) ([]string, error) {
 		if !f.folds(n) {
 			return failed == nil && n.GetTypeName() == nil
 		}
-		if failed = cmp.Or(failed, ctx.Err()); failed != nil {
+		if failed == nil {
+			failed = ctx.Err()
+		}
+		if failed != nil {
 			return false
 		}
 
 		text, err := deparse(n)
-		if q.printed[n] = text; sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		q.printed[n] = text
+		if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 			failed = err
 		} else if err != nil {
 			failed = sqlerr.New(sqlerr.FeatureNotSupported, "this expression is not supported by the shadow").

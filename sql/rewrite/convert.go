@@ -351,7 +351,8 @@ func (c *converter) commonType(l, r value, at int32) uint32 {
 	case isNumber(l.oid) && isNumber(r.oid):
 		oid = wider(l.oid, r.oid)
 	case isText(l.oid) && isText(r.oid):
-		if oid = types.Text; l.oid != types.Text && r.oid != types.Text {
+		oid = types.Text
+		if l.oid != types.Text && r.oid != types.Text {
 			oid = types.Varchar
 		}
 	case isDateTime(l.oid) && isDateTime(r.oid):

@@ -248,7 +248,8 @@ func (e *expressions) variadic(f string, values []value) value {
 		return call(f, texts...)
 	}
 	out := e.convert.settled(values)
-	if out.sql = choice(e.convert.castAllLike(values, out)); f == "coalesce" {
+	out.sql = choice(e.convert.castAllLike(values, out))
+	if f == "coalesce" {
 		return picked(out, values, choice, firstScale)
 	}
 	return picked(out, values, choice, func(numbers, scales []string) string { // among equal values PostgreSQL keeps the first

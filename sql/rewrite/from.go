@@ -73,7 +73,8 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 
 	item := f.add(s, n.Relname, n.Alias, u.place(), cols)
 	added := s.tables[len(s.tables)-1]
-	if u.named(added); u.inlined() {
+	u.named(added)
+	if u.inlined() {
 		added.item = item
 	}
 	return item

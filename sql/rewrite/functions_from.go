@@ -122,7 +122,8 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 			args[i].sql = cast(c.as(a, oid).sql, "BIGINT")
 		}
 	case isDateTime(oid) && isDateTime(args[1].oid) && len(args) == 3:
-		if oid = laterDateTime(oid, args[1].oid); args[0].oid == types.Date && args[1].oid == types.Date {
+		oid = laterDateTime(oid, args[1].oid)
+		if args[0].oid == types.Date && args[1].oid == types.Date {
 			oid = types.TimestampTZ
 		}
 		args = []value{c.explicit(args[0], oid), c.explicit(args[1], oid), c.as(args[2], types.Interval)}

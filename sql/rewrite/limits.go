@@ -44,7 +44,8 @@ func once(translate func(args []value) value, args ...value) value {
 	var fields []string
 	variables, size := slices.Clone(args), 0
 	for i, a := range args {
-		if size += len(a.sql); !a.konst && !a.untyped() { // bind short ones too: a lambda cannot contain a subquery
+		size += len(a.sql)
+		if !a.konst && !a.untyped() { // bind short ones too: a lambda cannot contain a subquery
 			fields = append(fields, fmt.Sprintf("a%d: %s", i, a.sql))
 			variables[i].sql = fmt.Sprintf("y.a%d", i)
 		}
@@ -122,7 +123,8 @@ func (s *shape) addJoin(inner bool) {
 // addSubquery counts a subquery in an expression. DuckDB joins with it, and aggregates it first unless it is IN.
 func (s *shape) addSubquery(query shape, scalar bool) {
 	s.stacked = max(s.stacked, query.stacked+1)
-	if s.addJoin(!scalar); scalar {
+	s.addJoin(!scalar)
+	if scalar {
 		s.joins -= query.joins
 	}
 }

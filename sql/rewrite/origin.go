@@ -69,7 +69,8 @@ func picked(out value, values []value, number func([]string) string, scale func(
 	}
 	numbers, scales, widest := make([]string, len(values)), make([]string, len(values)), fixed("", 1, 0)
 	for i, v := range values {
-		if numbers[i], scales[i] = "NULL", "0"; v.null {
+		numbers[i], scales[i] = "NULL", "0"
+		if v.null {
 			continue
 		}
 		n, shown, ok := v.split()

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -68,9 +67,13 @@ func deparseVerified(stmt *pg.Node) (string, error) {
 	}
 	again := parse(text)
 	if again == nil {
-		return "", cmp.Or(pgquery.Check(text), errors.New("it would be no statement, or several"))
+		if err := pgquery.Check(text); err != nil {
+			return "", err
+		}
+		return "", errors.New("it would be no statement, or several")
 	}
-	if relocate(again, unlocated); !proto.Equal(again, stmt) {
+	relocate(again, unlocated)
+	if !proto.Equal(again, stmt) {
 		return "", errors.New("it would mean something else")
 	}
 	return text, nil

@@ -361,7 +361,8 @@ func impliedName(n *pg.Node) (name string, weak bool) {
 
 // onlyName returns the name of a query's only column.
 func onlyName(n *pg.SelectStmt) string {
-	switch n = first(n); {
+	n = first(n)
+	switch {
 	case len(n.ValuesLists) > 0:
 		return "column1"
 	case len(n.TargetList) != 1 || isStar(n.TargetList[0].GetResTarget().Val):

@@ -91,7 +91,8 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 	var values []*pg.Node
 	table, ok := visibleName(rv), true
 	add := func(of string) {
-		if ok = ok && of != ""; of != table {
+		ok = ok && of != ""
+		if of != table {
 			values = append(values, pg.MakeResTargetNodeWithVal(
 				pg.MakeColumnRefNode([]*pg.Node{pg.MakeStrNode(of), pg.MakeAStarNode()}, -1), -1))
 			return

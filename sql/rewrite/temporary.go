@@ -203,7 +203,8 @@ func (q *Query) createdAs(n *pg.CreateTableAsStmt) (c Change, ok bool) {
 		end--
 	}
 	if tokens[end-1].Token == pg.Token_DATA_P && depth[end-1] == 0 { // WITH DATA, WITH NO DATA
-		if end -= 2; n.Into.SkipData {
+		end -= 2
+		if n.Into.SkipData {
 			end--
 		}
 	}

@@ -231,7 +231,8 @@ func (u *Use) query(definition string) string {
 func (p *Plan) SQL(definitions []string) string {
 	var with, places []string
 	for i, u := range p.Uses {
-		if query := u.query(definitions[i]); u.inlined() {
+		query := u.query(definitions[i])
+		if u.inlined() {
 			places = append(places, u.place(), query)
 		} else {
 			with = append(with, u.CTE+" AS "+query)

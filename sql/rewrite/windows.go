@@ -40,7 +40,8 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		base := s.windows[w.Refname]
 		refuseIf(base == nil, w.Location, "window \"%s\" cannot be found in the shadow", w.Refname)
 		refuseIf(base.Refname != "", w.Location, "windows of windows are not supported by the shadow")
-		if partition = base.PartitionClause; len(order) == 0 {
+		partition = base.PartitionClause
+		if len(order) == 0 {
 			order = base.OrderClause
 		}
 	}

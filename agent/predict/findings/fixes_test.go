@@ -267,7 +267,8 @@ func (r *fixRun) startClients(t *testing.T, random *rand.Rand, want map[string]i
 					failures++
 					continue
 				}
-				if committed[i] = append(committed[i], changes...); err != nil || ended {
+				committed[i] = append(committed[i], changes...)
+				if err != nil || ended {
 					return err
 				}
 			}

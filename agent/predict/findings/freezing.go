@@ -20,7 +20,7 @@ func checkFreezing(ctx context.Context, f *finder) error {
 	}
 	pace := f.TransactionRate
 	if pace == 0 {
-		pace, err = measurePace(ctx, f, "SELECT max(age(datfrozenxid)) FROM pg_database")
+		pace, err = measureRate(ctx, f, "SELECT max(age(datfrozenxid)) FROM pg_database")
 	}
 
 	for _, t := range tables {

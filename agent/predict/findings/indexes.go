@@ -57,8 +57,8 @@ func checkIndexes(ctx context.Context, f *finder) error {
 	replicas := readReplicaUsage(ctx, f)
 	indexes, err := query[index](ctx, f.db, script("indexes"), LockedTables(ctx, f.db, &f.list), replicas.used)
 
-	var young, unknown []string
-	var youngBytes float64
+	var unjudged, unknown []string
+	var unjudgedBytes float64
 	for _, x := range indexes {
 		x.Server, x.Replicas = f.server, replicas
 		switch {
@@ -77,14 +77,14 @@ func checkIndexes(ctx context.Context, f *finder) error {
 		case x.isObserved(f.MinStatistics):
 			f.add("unused_index", x, publicSubject("unused_index", x.Object, Info))
 		default:
-			young, youngBytes = append(young, x.Object), youngBytes+x.Bytes
+			unjudged, unjudgedBytes = append(unjudged, x.Object), unjudgedBytes+x.Bytes
 		}
 	}
 
-	if len(young) > 0 {
+	if len(unjudged) > 0 {
 		f.list.Note("Indexes without a scan, but not observed for long enough to call them unused: %d (%s), such as %s. "+
 			"The statistics cover %.0f days. To list them anyway, use --min-statistics 0d.",
-			len(young), units.Size(youngBytes), young[0], f.server.StatisticsDays())
+			len(unjudged), units.Size(unjudgedBytes), unjudged[0], f.server.StatisticsDays())
 	}
 	if len(unknown) > 0 {
 		f.list.Note("Indexes without a known scan, which are not called unused because the statistics of %d of %d "+

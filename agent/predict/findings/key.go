@@ -78,7 +78,8 @@ func explainKey(ctx context.Context, f *finder, l forecast.Limit) error {
 		return err
 	}
 
-	if k.Limit = l; k.isHarmless() {
+	k.Limit = l
+	if k.isHarmless() {
 		return nil
 	}
 	if err := k.widen(ctx, f); err != nil {

@@ -85,7 +85,8 @@ func (p *plainLimit) findGrowing(tables map[string]float64, daily float64) {
 	p.Growing = map[string]float64{}
 	var sum float64
 	for name, bytes := range tables {
-		if sum += bytes; bytes >= daily/10 {
+		sum += bytes
+		if bytes >= daily/10 {
 			p.Growing[name] = bytes
 		}
 	}

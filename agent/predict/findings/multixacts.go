@@ -32,7 +32,7 @@ func checkMultixactMembers(ctx context.Context, f *finder) error {
 	if s.Share() >= 0.8 {
 		s.severity = Critical
 	}
-	pace, err := measurePace(ctx, f, "SELECT max(mxid_age(datminmxid)) FROM pg_database")
+	pace, err := measureRate(ctx, f, "SELECT max(mxid_age(datminmxid)) FROM pg_database")
 	s.project(f.At, maxMembers-s.Limit.Current, pace*m.Mean)
 	f.add("multixact_members", m, s)
 	return err

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+
+	"foreshadow/cluster/pace"
 )
 
 // oldSnapshot is a holder and the tables in which it keeps dead rows.
@@ -45,8 +47,8 @@ func checkSnapshots(ctx context.Context, f *finder) error {
 
 	// The snapshot of a healthy standby or of a short transaction moves on.
 	if slices.ContainsFunc(found, func(s *oldSnapshot) bool { return s.Holder.Seconds < 60 }) {
-		if err := wait(ctx, f.Observation); err != nil {
-			return err
+		if !pace.Sleep(ctx, f.Observation) {
+			return ctx.Err()
 		}
 		holders = readHolders(ctx, f)
 	}

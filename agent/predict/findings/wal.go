@@ -8,6 +8,7 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/units"
 )
@@ -48,8 +49,8 @@ func checkWAL(ctx context.Context, f *finder) error {
 	first := readLargeBacklogs(ctx, f, usual)
 	last := first
 	if slices.ContainsFunc(first, func(b *backlog) bool { return b.Working }) {
-		if err := wait(ctx, f.Observation); err != nil {
-			return err
+		if !pace.Sleep(ctx, f.Observation) {
+			return ctx.Err()
 		}
 		last = readLargeBacklogs(ctx, f, usual)
 	}

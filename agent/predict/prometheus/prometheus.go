@@ -106,7 +106,8 @@ func (c client) checkOneServer(ctx context.Context, e *exporter) error {
 		return fmt.Errorf("list the servers of %s: %w", e.name, err)
 	}
 	days := len(servers)
-	if maps.DeleteFunc(servers, func(_ time.Time, n float64) bool { return n <= 1 }); len(servers) <= days/20 {
+	maps.DeleteFunc(servers, func(_ time.Time, n float64) bool { return n <= 1 })
+	if len(servers) <= days/20 {
 		return nil
 	}
 	list := slices.Sorted(maps.Keys(names))

@@ -167,7 +167,8 @@ func (s *survey) sample(ctx context.Context, t *table, blocks int) error {
 		if t.rows < f.Rows/2 { // the statistics have been reset, or are missing
 			t.rows = f.Rows
 		}
-		if t.quantiles[c.Name] = q; len(q) < 2 || !timed(c.TypeOID) && forecast.Ticks(q[0], q[len(q)-1]) == 0 ||
+		t.quantiles[c.Name] = q
+		if len(q) < 2 || !timed(c.TypeOID) && forecast.Ticks(q[0], q[len(q)-1]) == 0 ||
 			c.Key {
 			continue
 		}
@@ -177,7 +178,8 @@ func (s *survey) sample(ctx context.Context, t *table, blocks int) error {
 			if !timed(c.TypeOID) {
 				q[k] /= float64(forecast.Ticks(q[len(q)-1], q[len(q)-1]))
 			}
-			if days[int64(q[k]/86400)] = true; q[k] > float64(s.at.Add(day).Unix()) && k < len(q)-1 {
+			days[int64(q[k]/86400)] = true
+			if q[k] > float64(s.at.Add(day).Unix()) && k < len(q)-1 {
 				future++
 			}
 		}

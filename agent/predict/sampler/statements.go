@@ -263,7 +263,8 @@ func (st *statements) readTexts(ctx context.Context, conn *pgx.Conn, schema stri
 		return err
 	}
 	for _, id := range unknown {
-		if st.texts[id] = sanitize(texts[id]); ownText.MatchString(texts[id]) {
+		st.texts[id] = sanitize(texts[id])
+		if ownText.MatchString(texts[id]) {
 			st.texts[id] = series.OwnStatement
 		}
 	}

@@ -25,7 +25,8 @@ func sanitize(text string) string {
 		if out.Len() > 0 && t.From > end {
 			out.WriteByte(' ')
 		}
-		if end = t.To; out.Len() == 0 {
+		end = t.To
+		if out.Len() == 0 {
 			unnormalized = slices.ContainsFunc(utilityWords, t.Is)
 		}
 		if t.Kind == lexer.Literal || t.Kind == lexer.Numeral && unnormalized {

@@ -3,26 +3,19 @@ package findings
 import (
 	"context"
 	"time"
+
+	"foreshadow/cluster/pace"
 )
 
-func wait(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
-
-// measurePace returns by how much the result of a query rises in a second.
-func measurePace(ctx context.Context, f *finder, sql string) (float64, error) {
+// measureRate returns by how much the result of a query rises in a second.
+func measureRate(ctx context.Context, f *finder, sql string) (float64, error) {
 	var before, after float64
 	began := time.Now()
 	if err := f.db.QueryRow(ctx, sql).Scan(&before); err != nil {
 		return 0, err
 	}
-	if err := wait(ctx, f.Observation/3); err != nil {
-		return 0, err
+	if !pace.Sleep(ctx, f.Observation/3) {
+		return 0, ctx.Err()
 	}
 	err := f.db.QueryRow(ctx, sql).Scan(&after)
 	return max(0, after-before) / time.Since(began).Seconds(), err
