@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/pgwire"
 	"foreshadow/pgwire/wiretest"
 )
@@ -44,7 +44,7 @@ func TestManyConnections(t *testing.T) {
 		t.Errorf("one too many: %v %v", got, err)
 	}
 	_ = clients[0].Conn.Close()
-	waitFor(t, "a place to become free", func() bool { return s.Connections() < n })
+	pacetest.Eventually(t, "a connection slot is free", func() bool { return s.Connections() < n })
 	connect(t, s)
 }
 
@@ -101,18 +101,6 @@ func ask(t testing.TB, c *wiretest.Client, query string) []string {
 		t.Errorf("%s: %v", query, err)
 	}
 	return got
-}
-
-// waitFor polls with a deadline.
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-		runtime.Gosched()
-		<-time.After(time.Millisecond)
-	}
 }
 
 // TestSlowReader asks for 200 MB and reads nothing for a while: the server must wait, not collect.

@@ -62,7 +62,7 @@ func TestRelayedSessionRunsOnTheOtherServer(t *testing.T) {
 	}
 	result := make(chan error, 1)
 	go func() { result <- c.Exec(context.Background(), "wait").Close() }()
-	waiting(t, engine, 1)
+	awaitWaitingStatements(t, engine, 1)
 	if err := c.CancelRequest(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -74,9 +74,9 @@ func TestRelayedSessionRunsOnTheOtherServer(t *testing.T) {
 	if _, err := c.Conn().Write([]byte("Q\x00\x00\x00\x09wait\x00")); err != nil {
 		t.Fatal(err)
 	}
-	waiting(t, engine, 1)
+	awaitWaitingStatements(t, engine, 1)
 	_ = c.Conn().Close()
-	waiting(t, engine, 0)
+	awaitWaitingStatements(t, engine, 0)
 }
 
 func TestSessionStaysLocalIfRelayIsDeclined(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/pgwire"
 	"foreshadow/pgwire/auth"
 	"foreshadow/pgwire/wiretest"
@@ -166,24 +168,16 @@ func TestCancel(t *testing.T) {
 		c := pgxConn(t, dsn(s, mode)).PgConn()
 		result := make(chan error, 1)
 		go func() { result <- c.Exec(context.Background(), "wait").Close() }()
-		deadline := time.Now().Add(10 * time.Second)
-		for {
+
+		pacetest.Eventually(t, "the statement is canceled", func() bool {
 			if err := c.CancelRequest(context.Background()); err != nil {
 				t.Fatal(err)
 			}
-			var pe *pgconn.PgError
-			select {
-			case err := <-result:
-				if !errors.As(err, &pe) || pe.Code != "57014" {
-					t.Errorf("%s: got %v", mode, err)
-				}
-			case <-time.After(10 * time.Millisecond):
-				if time.Now().After(deadline) {
-					t.Fatal("the statement is not cancelled")
-				}
-				continue
-			}
-			break
+			return len(result) > 0
+		})
+		err := <-result
+		if pe, ok := errors.AsType[*pgconn.PgError](err); !ok || pe.Code != "57014" {
+			t.Errorf("%s: error = %v, want SQLSTATE 57014", mode, err)
 		}
 	}
 }
@@ -214,7 +208,7 @@ func TestCancelBetween(t *testing.T) {
 	_ = c.Exec(t.Context(), "call").Close() // it may end in either way
 	result := make(chan error, 1)
 	go func() { result <- c.Exec(context.Background(), "wait").Close() }()
-	waiting(t, engine, 1)
+	awaitWaitingStatements(t, engine, 1)
 	engine.Call()
 	if err := <-result; !errors.As(err, &pe) || pe.Code != "57014" {
 		t.Errorf("the next query: %v", err)
@@ -235,25 +229,18 @@ func TestClientGone(t *testing.T) {
 		if err := client.Start(); err != nil {
 			t.Fatal(err)
 		}
-		waiting(t, engine, 1)
+		awaitWaitingStatements(t, engine, 1)
 		if err := client.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
 		_ = client.Wait()
-		waiting(t, engine, 0)
+		awaitWaitingStatements(t, engine, 0)
 	}
 }
 
-// waiting polls until so many sessions wait.
-func waiting(t *testing.T, engine *pgwire.ScriptedEngine, want int64) {
+func awaitWaitingStatements(t *testing.T, engine *pgwire.ScriptedEngine, want int64) {
 	t.Helper()
-	for deadline := time.After(20 * time.Second); engine.Waiting.Load() != want; {
-		select {
-		case <-deadline:
-			t.Fatalf("%d statements wait, want %d", engine.Waiting.Load(), want)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
+	pacetest.Eventually(t, fmt.Sprint(want, " statements wait"), func() bool { return engine.Waiting.Load() == want })
 }
 
 // TestStartupDeadline ends connections that say nothing, and those that stop half-way.
@@ -345,7 +332,7 @@ func TestPanic(t *testing.T) {
 		t.Errorf("got %v %v", got, err)
 	}
 	ask(t, connect(t, s), "rows 1")
-	waitFor(t, "the session to be closed", func() bool { return engine.Live.Load() == 1 })
+	pacetest.Eventually(t, "the session is closed", func() bool { return engine.Live.Load() == 1 })
 }
 
 // TestUnixSocket needs no TLS, and takes over a socket that nobody serves.

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/forecast/hazard"
 )
@@ -75,7 +76,12 @@ func TestCapturedDDL(t *testing.T) {
 		t.Helper()
 		slices.Sort(want)
 		var got []string
-		for deadline := time.Now().Add(60 * time.Second); time.Now().Before(deadline); {
+		defer func() {
+			if !slices.Equal(got, want) {
+				t.Logf("schema history = %q, want %q", got, want)
+			}
+		}()
+		pacetest.Eventually(t, "the schema history is complete", func() bool {
 			events, from, err := r.reader.schemaEvents(t.Context())
 			if err != nil || from.IsZero() {
 				t.Fatal(from, err)
@@ -85,11 +91,8 @@ func TestCapturedDDL(t *testing.T) {
 				got = append(got, strings.TrimSpace(e.Relation+" "+e.Kind+" "+e.Object))
 			}
 			slices.Sort(got)
-			if slices.Equal(got, want) {
-				return
-			}
-		}
-		t.Fatalf("the history is\n%s, want\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+			return slices.Equal(got, want)
+		})
 	}
 	pg.Exec(t, "postgres", `ALTER TABLE busy ADD c int, DROP COLUMN a; INSERT INTO busy VALUES (1, 2, 3)`)
 	seen := []string{"public.busy add_column c", "public.busy drop_column a"}
@@ -119,8 +122,7 @@ func TestCapturedDDL(t *testing.T) {
 
 	var run *forecast.Run
 	chance := map[string]float64{}
-	// the renamed table comes under its new name a moment later
-	for deadline := time.Now().Add(60 * time.Second); len(chance) < 4 && time.Now().Before(deadline); {
+	pacetest.Eventually(t, "the renamed table is forecast under its new name", func() bool {
 		clear(chance)
 		if run, err = r.Refresh(t.Context()); err != nil {
 			t.Fatal(err)
@@ -130,7 +132,8 @@ func TestCapturedDDL(t *testing.T) {
 				chance[c.Relation] = c.Probability
 			}
 		}
-	}
+		return len(chance) >= 4
+	})
 	if len(chance) != 4 || !(chance["public.busy"] > 1.2*chance["public.still"]) ||
 		!(chance["public.fresh"] > chance["public.still"]) {
 		t.Errorf("chances are %v", chance)

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -232,18 +233,20 @@ func TestShopLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	count := `SELECT count(*) >= 6 FROM pg_stat_statements WHERE calls > 0 AND (query LIKE 'INSERT INTO order%' OR query LIKE 'INSERT INTO events%' OR query LIKE 'UPDATE orders%' OR query LIKE 'SELECT%LIMIT $%' OR query LIKE 'SELECT o.id%') AND userid = 'shop_app'::regrole`
-	deadline := time.Now().Add(90 * time.Second)
-	for {
-		if pg.Query(t, "shop", count)[0][0] == "t" {
-			break
+	t.Cleanup(func() {
+		if t.Failed() {
+			_ = load.Process.Signal(os.Interrupt)
+			_ = load.Wait()
+			t.Logf("output of the load: %s", &said)
 		}
-		if time.Now().After(deadline) {
-			t.Errorf("not all statements of the load were seen: %v; it said %s",
-				pg.Query(t, "shop", `SELECT calls, left(query, 60) FROM pg_stat_statements WHERE userid = 'shop_app'::regrole`), &said)
-			break
-		}
-	}
+	})
+
+	count := `SELECT count(*) >= 6 FROM pg_stat_statements WHERE calls > 0 AND userid = 'shop_app'::regrole
+		AND (query LIKE 'INSERT INTO order%' OR query LIKE 'INSERT INTO events%' OR query LIKE 'UPDATE orders%'
+			OR query LIKE 'SELECT%LIMIT $%' OR query LIKE 'SELECT o.id%')`
+	pacetest.Eventually(t, "all statements of the load have run", func() bool {
+		return pg.Query(t, "shop", count)[0][0] == "t"
+	})
 
 	if err := load.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -253,10 +256,8 @@ func TestShopLoad(t *testing.T) {
 	}
 	sessions := `SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop_app' AND state = 'active'`
 
-	// a server ends the statement at hand before it sees that its client has gone
-	for deadline = time.Now().Add(90 * time.Second); pg.Query(t, "shop", sessions)[0][0] != "0"; {
-		if time.Now().After(deadline) {
-			t.Fatal("sessions of the load are left")
-		}
-	}
+	// A backend finishes its statement before it notices that the client is gone.
+	pacetest.Eventually(t, "the sessions of the load have ended", func() bool {
+		return pg.Query(t, "shop", sessions)[0][0] == "0"
+	})
 }

@@ -20,6 +20,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
 )
@@ -82,13 +83,9 @@ func TestFixesInterruptAutovacuum(t *testing.T) {
 	}
 	_ = loader.Close(t.Context()) // reports its statistics
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for len(r.Query(t, primary, "SELECT pid FROM pg_stat_progress_vacuum WHERE relid = 't'::regclass")) == 0 {
-		if !pace.Sleep(ctx, 50*time.Millisecond) {
-			t.Fatal("autovacuum did not start")
-		}
-	}
+	pacetest.Eventually(t, "autovacuum starts", func() bool {
+		return len(r.Query(t, primary, "SELECT pid FROM pg_stat_progress_vacuum WHERE relid = 't'::regclass")) > 0
+	})
 	if err := r.run(t, script); err != nil {
 		t.Errorf("got %v, want the script to finish", err)
 	}
@@ -335,12 +332,10 @@ func (r *fixRun) awaitSubscriber(t *testing.T) {
 	}
 
 	sql = "SELECT md5(string_agg(r, '' ORDER BY r)) FROM (" + sql + ") rows (r)"
-	want, deadline := r.Query(t, primary, sql)[0][0], time.Now().Add(time.Minute)
-	for r.Query(t, subscriber, sql)[0][0] != want {
-		if !pace.Sleep(t.Context(), 10*time.Millisecond) || time.Now().After(deadline) {
-			t.Fatal("the subscriber's rows differ from the primary's")
-		}
-	}
+	want := r.Query(t, primary, sql)[0][0]
+	pacetest.Eventually(t, "the subscriber has the primary's rows", func() bool {
+		return r.Query(t, subscriber, sql)[0][0] == want
+	})
 }
 
 // dump returns the schema as sorted lines, each with the start of its statement, so the order of columns is ignored.

@@ -8,6 +8,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func fixOf(t *testing.T, r *Report, object string) string {
@@ -83,7 +84,9 @@ func TestStandby(t *testing.T) {
 		return db
 	}
 	await := func(sql string) {
-		waitFor(t, sql, func() bool { return standby.Value(t, "postgres", "SELECT ("+sql+")::text") == "true" })
+		pacetest.Eventually(t, sql, func() bool {
+			return standby.Value(t, "postgres", "SELECT ("+sql+")::text") == "true"
+		})
 	}
 	standby.Value(t, "postgres", "SELECT pg_stat_reset()::text")
 	db, replica := connect(primary), connect(standby)

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 var allOutages = flag.Bool("outages", false, "run every outage mechanism, also into its failure")
@@ -61,7 +62,9 @@ func (o outage) runFixed(t *testing.T) {
 	}
 	d.psql(t, strings.ReplaceAll(found.Fix, "'10 minutes'", "'0'")) // sessions are not idle for that long here
 
-	waitFor(t, "the end of the finding", func() bool { return !slices.Contains(kinds(d.read(t)), found.Kind+" "+found.Object) })
+	pacetest.Eventually(t, "the finding is gone", func() bool {
+		return !slices.Contains(kinds(d.read(t)), found.Kind+" "+found.Object)
+	})
 	if o.fails != nil && o.fails(t, d) {
 		t.Error("the failure happened in spite of the fix")
 	}
@@ -137,7 +140,7 @@ func (d *database) isTrue(t *testing.T, sql string) bool {
 
 func (d *database) await(t *testing.T, sql string) {
 	t.Helper()
-	waitFor(t, sql, func() bool { return d.isTrue(t, sql) })
+	pacetest.Eventually(t, sql, func() bool { return d.isTrue(t, sql) })
 }
 
 // holds returns a test of a failure that a query can show.

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
 )
@@ -80,7 +81,7 @@ func (d *database) psql(t *testing.T, script string) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s\n%.500s", err, out, script)
 	}
-	waitFor(t, "the end of psql's session", func() bool {
+	pacetest.Eventually(t, "psql's session has ended", func() bool {
 		return d.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql'")[0][0] == "0"
 	})
 }
@@ -92,18 +93,6 @@ func (d *database) stops(t *testing.T, script, want string) {
 	cmd.Stdin = strings.NewReader(script)
 	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 		t.Fatalf("got %v: %s, want an error with %q", err, out, want)
-	}
-}
-
-// waitFor polls until a condition is true.
-func waitFor(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(2 * time.Minute)
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 
 	"github.com/google/go-cmp/cmp"
@@ -79,17 +80,15 @@ func TestSamplesRealServer(t *testing.T) {
 		INSERT INTO "Child" (parent_id) SELECT 1 + g % 200 FROM generate_series(1, 500) g;
 		INSERT INTO natural_key VALUES (77);
 		ANALYZE`)
-	known := func(what, condition string) { // a session tells what it did when it ends, a little after its client
+	// A session reports its statistics when it ends, shortly after its client does.
+	awaitStatistics := func(what, condition string) {
 		t.Helper()
-		for deadline := time.Now().Add(30 * time.Second); pg.Query(t, "postgres",
-			`SELECT count(*) FROM pg_stat_user_tables WHERE `+condition)[0][0] != "1"; {
-			if time.Now().After(deadline) {
-				t.Fatalf("the statistics do not know of the %s", what)
-			}
-		}
+		pacetest.Eventually(t, "the statistics show the "+what, func() bool {
+			return pg.Query(t, "postgres", `SELECT count(*) FROM pg_stat_user_tables WHERE `+condition)[0][0] == "1"
+		})
 	}
 
-	known("inserted rows", `relname = 'Child' AND n_tup_ins = 500`)
+	awaitStatistics("inserted rows", `relname = 'Child' AND n_tup_ins = 500`)
 	s, store, clock, log := start(t, pg.DSN("watcher", "postgres"))
 	round(t, s, clock, 0)
 	conn := pg.Conn(t, "postgres")
@@ -108,7 +107,7 @@ func TestSamplesRealServer(t *testing.T) {
 		if err := conn.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		known("calls", `relname = 'parent' AND seq_scan + idx_scan >= 530`) // the 500 are of the foreign key
+		awaitStatistics("calls", `relname = 'parent' AND seq_scan + idx_scan >= 530`) // the 500 are of the foreign key
 	}
 
 	round(t, s, clock, 10*time.Second)
@@ -241,11 +240,9 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 
 	waiting := pg.Conn(t, "postgres").PgConn()
 	ended := waiting.Exec(t.Context(), `ALTER TABLE waited ADD b int`)
-	for pg.Query(t, "postgres", `SELECT count(*) FROM pg_locks WHERE NOT granted`)[0][0] != "1" {
-		if t.Context().Err() != nil {
-			t.Fatal("nothing waits for a lock")
-		}
-	}
+	pacetest.Eventually(t, "a session waits for the lock", func() bool {
+		return pg.Query(t, "postgres", `SELECT count(*) FROM pg_locks WHERE NOT granted`)[0][0] == "1"
+	})
 
 	round(t, s, clock, 0)
 	if store.find("volume.heap_bytes:public.free", "") == nil {
