@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestMeasures(t *testing.T) {
+func TestStatisticsMatchKnownValues(t *testing.T) {
 	t.Parallel()
 	nan := math.NaN()
 	for name, c := range map[string]struct{ got, want float64 }{
@@ -30,8 +30,7 @@ func TestMeasures(t *testing.T) {
 	}
 }
 
-// A quantile that is selected equals that of the sorted values.
-func TestQuantileSelects(t *testing.T) {
+func TestSelectedQuantileEqualsSortedQuantile(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.SliceOfN(rapid.Float64Range(-5, 5), 1, 60).Draw(t, "v")
@@ -42,7 +41,7 @@ func TestQuantileSelects(t *testing.T) {
 		}
 		k := rapid.IntRange(0, len(v)-1).Draw(t, "k")
 		if got := Nth(v, k); got != sorted[k] {
-			t.Fatalf("%v at %d of %v", got, k, sorted)
+			t.Fatalf("Nth = %v at %d of %v, want %v", got, k, sorted, sorted[k])
 		}
 	})
 }
@@ -70,7 +69,7 @@ func TestNthIsNotQuadratic(t *testing.T) {
 	}
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckRejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
 	if err := Check(Series{Values: []float64{1}}, 10, 95); err != nil {
 		t.Error(err)
@@ -80,7 +79,7 @@ func TestCheck(t *testing.T) {
 		"step": Check(Series{Step: -1}, 1, 0), "dates": Check(Series{Step: math.MaxInt64}, 2, 0),
 	} {
 		if err == nil {
-			t.Errorf("%s: no error", name)
+			t.Errorf("invalid %s: got no error", name)
 		}
 	}
 }

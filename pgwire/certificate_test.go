@@ -14,8 +14,7 @@ import (
 	"foreshadow/pgwire/wiretest"
 )
 
-// TestRotatedCertificate binds the channel to the certificate that was presented, while the next one is already in use.
-func TestRotatedCertificate(t *testing.T) {
+func TestChannelBindsToPresentedCertificateDuringRotation(t *testing.T) {
 	t.Parallel()
 	pairs := []tls.Certificate{certificate(t), certificate(t)}
 	var calls atomic.Int64
@@ -30,8 +29,8 @@ func TestRotatedCertificate(t *testing.T) {
 	}
 }
 
-// TestEd25519Certificate does not offer a binding that psql could not compute; psql connects without one.
-func TestEd25519Certificate(t *testing.T) {
+// psql runs the real psql.
+func TestEd25519CertificateOffersNoChannelBinding(t *testing.T) {
 	t.Parallel()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -47,12 +46,12 @@ func TestEd25519Certificate(t *testing.T) {
 	})
 	out, err := psql(t, dsn(s, "sslmode=require"), "-c", "rows 1")
 	if err != nil || out != "1\n" || engine.LastStartup().ChannelBound {
-		t.Errorf("%v: %s, bound %v", err, out, engine.LastStartup().ChannelBound)
+		t.Errorf("psql: %v, output = %q, bound = %v, want one row without channel binding",
+			err, out, engine.LastStartup().ChannelBound)
 	}
 }
 
-// TestSlowedDown makes the fourth wrong password wait, and the right one still gets in.
-func TestSlowedDown(t *testing.T) {
+func TestLoginIsDelayedAfterThreeFailures(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	attempt := func(word string) (time.Duration, error) {
@@ -63,14 +62,14 @@ func TestSlowedDown(t *testing.T) {
 	}
 	for range 3 {
 		if _, err := attempt("wrong"); err == nil {
-			t.Fatal("a wrong password got in")
+			t.Fatal("a wrong password was accepted")
 		}
 	}
 	took, err := attempt(password)
 	if err != nil || took < 900*time.Millisecond {
-		t.Errorf("the right password after three wrong ones: %v after %v", err, took)
+		t.Errorf("the right password after three wrong ones: %v after %v, want success after about 1s", err, took)
 	}
 	if took, err := attempt(password); err != nil || took > 900*time.Millisecond {
-		t.Errorf("after a success: %v after %v", err, took)
+		t.Errorf("after a success: %v after %v, want success without a delay", err, took)
 	}
 }

@@ -82,7 +82,7 @@ func (a *authority) client(t *testing.T, name string) string {
 	return out
 }
 
-// certified wants a certificate of one name from everybody.
+// certified requires a certificate with one name from every client.
 type certified struct {
 	pgwire.Handler
 	alone bool
@@ -90,9 +90,8 @@ type certified struct {
 
 func (c certified) Certificate(string) (string, bool) { return "alice@shop", c.alone }
 
-// TestClientCertificates lets a login in by certificate and password, or by certificate alone, and by no other name or
-// authority. Who lacks the certificate hears what a wrong password hears.
-func TestClientCertificates(t *testing.T) {
+// A login may need a password as well. A missing certificate gives the same error as a wrong password.
+func TestClientCertificateMustMatchNameAndAuthority(t *testing.T) {
 	t.Parallel()
 	ours := newAuthority(t)
 	right, other := ours.client(t, "alice@shop"), ours.client(t, "bob@shop")
@@ -110,17 +109,16 @@ func TestClientCertificates(t *testing.T) {
 		}{{dsn(s, right), true}, {wrong + right, alone}, {dsn(s, other), false}, {dsn(s, "sslmode=require"), false}} {
 			out, err := psql(t, c.conninfo, "-c", "rows 1")
 			if (err == nil) != c.in || err != nil && !strings.Contains(out, `password authentication failed for user "alice"`) {
-				t.Errorf("alone %v: %s: %v: %s", alone, c.conninfo, err, out)
+				t.Errorf("alone %v: %s: %v: %s, want admitted = %t", alone, c.conninfo, err, out, c.in)
 			}
 		}
 		if _, err := psql(t, dsn(s, newAuthority(t).client(t, "alice@shop")), "-c", "rows 1"); err == nil {
-			t.Error("a certificate of another authority got in")
+			t.Error("a certificate of another authority was accepted")
 		}
 	}
 }
 
-// TestEnd ends what a login has open, and nothing else.
-func TestEnd(t *testing.T) {
+func TestTerminateUserEndsOnlyThatLoginsSessions(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	c := pgxConn(t, dsn(s, "sslmode=require"))
@@ -130,16 +128,16 @@ func TestEnd(t *testing.T) {
 	}
 	s.TerminateUser("alice")
 	if _, err := c.Exec(context.Background(), "rows 1"); err == nil || !strings.Contains(err.Error(), sqlerr.AdminShutdown) {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("error after TerminateUser = %v, want SQLSTATE 57P01", err)
 	}
 	c = pgxConn(t, dsn(s, "sslmode=require")) // and may come again
 	client := engine.LastStartup()
 	if client.PID != c.PgConn().PID() {
-		t.Errorf("the session knows process %d, the client %d", client.PID, c.PgConn().PID())
+		t.Errorf("the session's PID = %d, want the client's %d", client.PID, c.PgConn().PID())
 	}
 	client.Signal(true) // as pg_terminate_backend() does
 	if _, err := c.Exec(context.Background(), "rows 1"); err == nil || !strings.Contains(err.Error(), "administrator command") {
-		t.Errorf("after the end by another session: %v", err)
+		t.Errorf("error after a termination signal = %v, want an administrator command", err)
 	}
 }
 
@@ -154,8 +152,7 @@ func (c changing) Verifier(ctx context.Context, user string) (string, error) {
 	return c.Handler.Verifier(ctx, user)
 }
 
-// TestEndAmidSignIn ends a connection whose login changes while it signs in.
-func TestEndAmidSignIn(t *testing.T) {
+func TestLoginChangeDuringAuthenticationEndsConnection(t *testing.T) {
 	t.Parallel()
 	var s *pgwire.Server
 	ready := make(chan struct{})
@@ -164,6 +161,6 @@ func TestEndAmidSignIn(t *testing.T) {
 	})
 	close(ready)
 	if out, err := psql(t, dsn(s, "sslmode=require"), "-c", "rows 1"); err == nil || !strings.Contains(out, "its login has changed") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("psql: %v, output = %q, want a refusal because the login has changed", err, out)
 	}
 }

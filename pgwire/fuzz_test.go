@@ -49,7 +49,7 @@ func feed(t *testing.T, data []byte, use func(context.Context, *conn) error) {
 	}
 }
 
-// FuzzStartup looks for first bytes of a connection that do harm.
+// FuzzStartup fuzzes the first bytes of a connection.
 func FuzzStartup(f *testing.F) {
 	for _, seed := range []string{
 		"00000008 04d2162f", "00000008 04d21630 00000008 04d2162f", "00000010 04d2162e 00000001 00000002", "00000017 00030000 7573657200616c69636500 00",
@@ -66,7 +66,7 @@ func FuzzStartup(f *testing.F) {
 	})
 }
 
-// FuzzMessages looks for messages after the startup that do harm. What the golden files send are the seeds.
+// FuzzMessages fuzzes the messages after startup, seeded with those of the golden files.
 func FuzzMessages(f *testing.F) {
 	for _, seed := range sentIn(f) {
 		f.Add(seed)

@@ -16,8 +16,7 @@ import (
 	"foreshadow/pgwire/wiretest"
 )
 
-// TestManyConnections has a hundred at once, and refuses those beyond the limit with a clear word.
-func TestManyConnections(t *testing.T) {
+func TestConnectionsBeyondTheLimitAreRefused(t *testing.T) {
 	t.Parallel()
 	const n = 100
 	s, _ := serve(t, func(o *pgwire.Options) { o.MaxConnections = n })
@@ -33,7 +32,7 @@ func TestManyConnections(t *testing.T) {
 			}
 			clients[i] = c
 			if got := ask(t, c, "rows 100"); got[len(got)-2] != "CommandComplete SELECT 100" {
-				t.Errorf("connection %d: %v", i, got)
+				t.Errorf("connection %d: %v, want SELECT 100", i, got)
 			}
 		})
 	}
@@ -41,14 +40,14 @@ func TestManyConnections(t *testing.T) {
 	all.Wait()
 	got, err := wiretest.NewClient(dial(t, s)).Start(wiretest.Login{Params: map[string]string{"user": "alice"}, Password: password})
 	if !errors.Is(err, io.EOF) || len(got) != 1 || !strings.Contains(got[0], "53300") {
-		t.Errorf("one too many: %v %v", got, err)
+		t.Errorf("connection beyond the limit got %v, %v, want SQLSTATE 53300 and EOF", got, err)
 	}
 	_ = clients[0].Conn.Close()
 	pacetest.Eventually(t, "a connection slot is free", func() bool { return s.Connections() < n })
 	connect(t, s)
 }
 
-// reserving keeps places for one login.
+// reserving reserves connection slots for one login.
 type reserving struct {
 	pgwire.Handler
 	login string
@@ -56,8 +55,7 @@ type reserving struct {
 
 func (r reserving) Reserved(user string) bool { return user == r.login }
 
-// TestReservedPlaces lets a login in that must always get in, when others have taken all places.
-func TestReservedPlaces(t *testing.T) {
+func TestReservedLoginConnectsToAFullServer(t *testing.T) {
 	t.Parallel()
 	places := func(login string) *pgwire.Server {
 		s, _ := serve(t, func(o *pgwire.Options) { o.MaxConnections, o.Handler = 1, reserving{o.Handler, login} })
@@ -81,7 +79,7 @@ func TestReservedPlaces(t *testing.T) {
 	connect(t, s)
 	got, err := wiretest.NewClient(dial(t, places("bob"))).Start(wiretest.Login{Params: map[string]string{"user": "alice"}, Password: password})
 	if !errors.Is(err, io.EOF) || len(got) == 0 || !strings.Contains(got[len(got)-1], "53300") {
-		t.Errorf("another login: %v %v", got, err)
+		t.Errorf("login without a reserved slot got %v, %v, want SQLSTATE 53300 and EOF", got, err)
 	}
 }
 
@@ -103,8 +101,8 @@ func ask(t testing.TB, c *wiretest.Client, query string) []string {
 	return got
 }
 
-// TestSlowReader asks for 200 MB and reads nothing for a while: the server must wait, not collect.
-func TestSlowReader(t *testing.T) {
+// The client requests 200 MB, and reads nothing for a while.
+func TestSlowReaderDoesNotGrowServerMemory(t *testing.T) {
 	s, _ := serve(t, nil)
 	before := heap()
 	c := connect(t, s)
@@ -126,7 +124,7 @@ func TestSlowReader(t *testing.T) {
 		total += n
 	}
 	if grown := int64(peak) - int64(before); grown > 8<<20 {
-		t.Errorf("the heap grew by %d bytes", grown)
+		t.Errorf("the heap grew by %d bytes, want at most 8 MiB", grown)
 	}
 }
 
@@ -137,8 +135,7 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// TestHugeLength claims sizes that never arrive: nothing is allocated for a claim.
-func TestHugeLength(t *testing.T) {
+func TestClaimedMessageLengthIsNotAllocated(t *testing.T) {
 	s, _ := serve(t, nil)
 	before := heap()
 	for range 20 {
@@ -150,7 +147,7 @@ func TestHugeLength(t *testing.T) {
 	}
 
 	if grown := int64(heap()) - int64(before); grown > 8<<20 {
-		t.Errorf("the heap grew by %d bytes", grown)
+		t.Errorf("the heap grew by %d bytes, want at most 8 MiB", grown)
 	}
 	for _, length := range []uint32{1 << 30, 0xffffffff, 3, 0, 17 << 20} {
 		c := connect(t, s)
@@ -159,7 +156,7 @@ func TestHugeLength(t *testing.T) {
 		}
 		got, err := c.Read(func(pgproto3.BackendMessage) (bool, error) { return false, nil })
 		if !errors.Is(err, io.EOF) || len(got) != 1 || !strings.HasPrefix(got[0], "ErrorResponse FATAL 08P01") {
-			t.Errorf("length %d: %v %v", length, got, err)
+			t.Errorf("length %d: %v %v, want FATAL 08P01 and EOF", length, got, err)
 		}
 	}
 }

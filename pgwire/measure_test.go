@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// TestSlow holds that a slow statement is logged with its trace and without its text.
-func TestSlow(t *testing.T) {
+func TestSlowStatementIsLoggedWithTraceButWithoutText(t *testing.T) {
 	t.Parallel()
 	const comment = " /*action='x',traceparent='00-7c1f0e5a9b3d4862a1e0c4f7d29b6e35-4be01c92a7d3f658-01'*/"
 	for _, c := range []struct {
@@ -25,10 +24,10 @@ func TestSlow(t *testing.T) {
 			options: &Options{Slow: time.Second, Ran: func(_ time.Duration, code string) { told = code }}}
 		one.measure("57014")
 		if got := log.String(); !strings.HasSuffix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "secret") {
-			t.Errorf("%s after %v: %q", c.sql, c.took, got)
+			t.Errorf("log of %s after %v = %q, want the suffix %q and no query text", c.sql, c.took, got, c.want)
 		}
 		if told != "57014" {
-			t.Errorf("Ran was told %q", told)
+			t.Errorf("code passed to Ran = %q, want 57014", told)
 		}
 	}
 }

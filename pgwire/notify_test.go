@@ -9,9 +9,7 @@ import (
 	"foreshadow/pgwire/wiretest"
 )
 
-// TestNotify holds when a notification reaches a client: at once while it waits for nothing, before ReadyForQuery at
-// the end of its transaction otherwise.
-func TestNotify(t *testing.T) {
+func TestNotificationsArriveWhenIdleOrAfterTransaction(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	listener, sender := connect(t, s), connect(t, s)
@@ -19,7 +17,7 @@ func TestNotify(t *testing.T) {
 		t.Helper()
 		got, err := c.Send(line, "")
 		if err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: %q, %v", line, got, err)
+			t.Errorf("%s: %q, %v, want %q", line, got, err, want)
 		}
 	}
 
@@ -30,7 +28,7 @@ func TestNotify(t *testing.T) {
 	tell("one")
 	got, err := listener.Read(func(pgproto3.BackendMessage) (bool, error) { return true, nil })
 	if err != nil || !slices.Equal(got, []string{`NotificationResponse news "one"`}) {
-		t.Errorf("while idle: %q, %v", got, err)
+		t.Errorf("while idle: %q, %v, want the notification", got, err)
 	}
 
 	send(listener, "Query begin", "CommandComplete BEGIN", "ReadyForQuery T")

@@ -25,8 +25,7 @@ type proxySession struct {
 func (p *proxySession) Proxy() *session.Proxy { return p.proxy }
 func (p *proxySession) Close() error          { return p.proxy.Conn.Close() }
 
-// TestProxy joins the client with another server after the startup.
-func TestProxy(t *testing.T) {
+func TestProxyForwardsMessagesAfterStartup(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
 	sess := &proxySession{proxy: &session.Proxy{Conn: near, Start: []byte("S\x00\x00\x00\x08a\x00b\x00Z\x00\x00\x00\x05I"), Cancel: func() {}}}
@@ -35,7 +34,7 @@ func TestProxy(t *testing.T) {
 	c := wiretest.NewClient(dial(t, s))
 	got, err := c.Start(wiretest.Login{Params: map[string]string{"user": "alice"}, Password: password})
 	if err != nil || strings.Join(got[len(got)-3:], ", ") != "BackendKeyData (key of 4 bytes), ParameterStatus a=b, ReadyForQuery I" {
-		t.Fatalf("got %v %v", got, err)
+		t.Fatalf("startup = %v, %v, want it to end with the key, a=b and ReadyForQuery", got, err)
 	}
 
 	server := make(chan string, 1)
@@ -48,18 +47,17 @@ func TestProxy(t *testing.T) {
 	}()
 
 	if got := ask(t, c, "anything"); len(got) != 2 {
-		t.Errorf("got %v", got)
+		t.Errorf("response = %v, want the other server's 2 messages", got)
 	}
 	if q := <-server; !strings.Contains(q, "anything") {
-		t.Errorf("the server got %q", q)
+		t.Errorf("the server got %q, want the client's query", q)
 	}
 	if _, err := c.Read(func(pgproto3.BackendMessage) (bool, error) { return false, nil }); !errors.Is(err, io.EOF) {
-		t.Errorf("after the server's end: %v", err)
+		t.Errorf("read after the server has closed = %v, want EOF", err)
 	}
 }
 
-// TestProxyCancel maps the client's key to the session.
-func TestProxyCancel(t *testing.T) {
+func TestCancelRequestReachesProxiedSession(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
 	defer func() { _ = far.Close() }()
@@ -85,6 +83,6 @@ func TestProxyCancel(t *testing.T) {
 	select {
 	case <-cancelled:
 	case <-time.After(10 * time.Second):
-		t.Error("the session is not cancelled")
+		t.Error("timed out waiting for the session to be canceled")
 	}
 }

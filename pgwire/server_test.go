@@ -25,13 +25,13 @@ import (
 	"foreshadow/pgwire/wiretest"
 )
 
-// dsn is for clients with a library of their own.
+// dsn returns a connection string for psql and pgx.
 func dsn(s *pgwire.Server, more string) string {
 	host, port, _ := net.SplitHostPort(s.Addr().String())
 	return "host=" + host + " port=" + port + " user=alice password='" + password + "' dbname=shop " + more
 }
 
-// psql runs the real one.
+// psql runs the real psql.
 func psql(t *testing.T, conninfo string, args ...string) (string, error) {
 	t.Helper()
 	bin, err := postgres.FindBinDir()
@@ -46,8 +46,7 @@ func psql(t *testing.T, conninfo string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// TestPsql connects with the real psql in each way that it has.
-func TestPsql(t *testing.T) {
+func TestPsqlConnectsInEveryTLSMode(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	for _, c := range []struct {
@@ -61,19 +60,18 @@ func TestPsql(t *testing.T) {
 	} {
 		out, err := psql(t, dsn(s, c.options), "-c", "rows 3", "-c", "copy 1")
 		if err != nil || out != "1\n2\n3\nline 1\n" {
-			t.Errorf("%s: %v: %s", c.options, err, out)
+			t.Errorf("%s: %v: %s, want 3 rows and a line of COPY", c.options, err, out)
 		}
 		if engine.LastStartup().ChannelBound != c.bound {
-			t.Errorf("%s: channel bound is %v", c.options, !c.bound)
+			t.Errorf("%s: channel bound is %v, want %v", c.options, !c.bound, c.bound)
 		}
 	}
 	if p := engine.LastStartup().Params["application_name"]; p != "psql" {
-		t.Errorf("application_name is %q", p)
+		t.Errorf("application_name is %q, want psql", p)
 	}
 }
 
-// TestPsqlIsRefused shows the words that a user sees.
-func TestPsqlIsRefused(t *testing.T) {
+func TestPsqlShowsWhyItIsRefused(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, func(o *pgwire.Options) { o.AllowPlain = false })
 	for _, c := range []struct{ conninfo, want string }{
@@ -89,13 +87,12 @@ func TestPsqlIsRefused(t *testing.T) {
 	}
 }
 
-// TestPsqlShowsPositions has psql point at the error.
-func TestPsqlShowsPositions(t *testing.T) {
+func TestPsqlShowsErrorPositions(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	out, _ := psql(t, dsn(s, "sslmode=require"), "-c", "rows 1; bad")
 	if !strings.Contains(out, "LINE 1: rows 1; bad\n                ^") {
-		t.Errorf("psql shows:\n%s", out)
+		t.Errorf("psql output:\n%s\nwant a caret under the second statement", out)
 	}
 }
 
@@ -115,8 +112,7 @@ func pgxConn(t testing.TB, conninfo string) *pgx.Conn {
 	return c
 }
 
-// TestPgx uses the extended protocol of a real driver, with its own decoding of binary results.
-func TestPgx(t *testing.T) {
+func TestPgxWorksWithExtendedProtocolAndBinaryResults(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	for _, options := range []string{"sslmode=require channel_binding=require", "sslmode=disable"} {
@@ -128,27 +124,26 @@ func TestPgx(t *testing.T) {
 			}
 			got, err := pgx.CollectRows(rows, pgx.RowTo[int32])
 			if err != nil || len(got) != 5 || got[4] != 5 {
-				t.Fatalf("%s: %v %v", options, got, err)
+				t.Fatalf("%s: rows = %v, %v, want 1 to 5", options, got, err)
 			}
 		}
 
 		var number, word string
 		if err := c.QueryRow(context.Background(), "param 23 25", 42, "hello").Scan(&number, &word); err != nil || number != "42" || word != "hello" {
-			t.Errorf("parameters came back as %q, %q: %v", number, word, err)
+			t.Errorf("parameters came back as %q, %q: %v, want 42 and hello", number, word, err)
 		}
 		_, err := c.Exec(context.Background(), "error 22012 3 division by zero")
 		var pe *pgconn.PgError
 		if !errors.As(err, &pe) || pe.Code != "22012" || pe.Position != 3 || pe.Hint != "the hint" {
-			t.Errorf("got %#v", err)
+			t.Errorf("error = %#v, want SQLSTATE 22012 at position 3 with its hint", err)
 		}
 	}
 	if !engine.Startups[0].ChannelBound || engine.Startups[1].ChannelBound {
-		t.Error("the channel is bound in the wrong connection")
+		t.Error("want channel binding in the first connection only")
 	}
 }
 
-// TestDirectTLS starts with the handshake; without the protocol's name it is refused.
-func TestDirectTLS(t *testing.T) {
+func TestDirectTLSRequiresALPN(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	for _, names := range [][]string{{"postgresql"}, nil} {
@@ -160,8 +155,7 @@ func TestDirectTLS(t *testing.T) {
 	}
 }
 
-// TestCancel interrupts a statement by a request on another connection, over TLS and without.
-func TestCancel(t *testing.T) {
+func TestCancelRequestInterruptsStatement(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	for _, mode := range []string{"sslmode=require", "sslmode=disable"} {
@@ -182,9 +176,7 @@ func TestCancel(t *testing.T) {
 	}
 }
 
-// TestCancelBetween holds that a request that comes while nothing runs ends the next step of what the client has asked
-// for, and nothing that it asks for later.
-func TestCancelBetween(t *testing.T) {
+func TestCancelBetweenStatementsAffectsOnlyPendingWork(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	c := pgxConn(t, dsn(s, "sslmode=disable")).PgConn()
@@ -199,11 +191,11 @@ func TestCancelBetween(t *testing.T) {
 	pipeline.ExecParams("wait", nil, nil, nil, nil)
 	var pe *pgconn.PgError
 	if err := c.Exec(t.Context(), "call; wait").Close(); !errors.As(err, &pe) || pe.Code != "57014" {
-		t.Errorf("in a query string: %v", err)
+		t.Errorf("in a query string: %v, want SQLSTATE 57014", err)
 	}
 
 	if err := c.ExecBatch(t.Context(), pipeline).Close(); !errors.As(err, &pe) || pe.Code != "57014" {
-		t.Errorf("in a pipeline: %v", err)
+		t.Errorf("in a pipeline: %v, want SQLSTATE 57014", err)
 	}
 	_ = c.Exec(t.Context(), "call").Close() // it may end in either way
 	result := make(chan error, 1)
@@ -211,13 +203,12 @@ func TestCancelBetween(t *testing.T) {
 	awaitWaitingStatements(t, engine, 1)
 	engine.Call()
 	if err := <-result; !errors.As(err, &pe) || pe.Code != "57014" {
-		t.Errorf("the next query: %v", err)
+		t.Errorf("the next query: %v, want SQLSTATE 57014", err)
 	}
 }
 
-// TestClientGone cancels a statement whose client was killed: nobody says a word then, unlike a driver that cancels
-// when it gives up.
-func TestClientGone(t *testing.T) {
+// A killed client sends no cancel request.
+func TestDisconnectCancelsRunningStatement(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	bin, err := postgres.FindBinDir()
@@ -243,8 +234,7 @@ func awaitWaitingStatements(t *testing.T, engine *pgwire.ScriptedEngine, want in
 	pacetest.Eventually(t, fmt.Sprint(want, " statements wait"), func() bool { return engine.Waiting.Load() == want })
 }
 
-// TestStartupDeadline ends connections that say nothing, and those that stop half-way.
-func TestStartupDeadline(t *testing.T) {
+func TestStalledStartupTimesOut(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, func(o *pgwire.Options) { o.StartupTimeout = 100 * time.Millisecond })
 	for _, sent := range []string{"", "\x00\x00\x00\x20\x00\x03", "\x00\x00\x00\x08\x04\xd2\x16\x2f"} {
@@ -259,8 +249,7 @@ func TestStartupDeadline(t *testing.T) {
 	}
 }
 
-// TestStop ends idle connections with a word, lets a running statement end in its time, and cancels one that does not.
-func TestStop(t *testing.T) {
+func TestShutdownDrainsAndThenCancelsConnections(t *testing.T) {
 	t.Parallel()
 	engine := &pgwire.ScriptedEngine{Verifiers: map[string]string{"alice": auth.VerifierWith(password, []byte("0123456789abcdef"), 64)}}
 	stopped := make(chan error, 1)
@@ -280,7 +269,7 @@ func TestStop(t *testing.T) {
 	all := func(pgproto3.BackendMessage) (bool, error) { return false, nil }
 	got, err := idle.Read(all)
 	if !errors.Is(err, io.EOF) || len(got) != 1 || !strings.Contains(got[0], "FATAL 57P01") {
-		t.Errorf("the idle connection got %v %v", got, err)
+		t.Errorf("the idle connection got %v %v, want FATAL 57P01 and EOF", got, err)
 	}
 
 	if err := <-stopped; err != nil {
@@ -288,15 +277,14 @@ func TestStop(t *testing.T) {
 	}
 	got, err = busy.Read(all)
 	if text := strings.Join(got, "\n"); !errors.Is(err, io.EOF) || !strings.Contains(text, "57P01") {
-		t.Errorf("the busy connection got %v %v", got, err)
+		t.Errorf("the busy connection got %v %v, want 57P01 and EOF", got, err)
 	}
 	if n := engine.Live.Load(); n != 0 {
 		t.Errorf("%d sessions, statements and portals were not closed", n)
 	}
 }
 
-// TestEndOfSession ends the connection of a session that has ended, with one message.
-func TestEndOfSession(t *testing.T) {
+func TestEndedSessionClosesConnectionWithOneError(t *testing.T) {
 	t.Parallel()
 	s, _ := serve(t, nil)
 	for _, sent := range [][]pgproto3.FrontendMessage{
@@ -313,13 +301,12 @@ func TestEndOfSession(t *testing.T) {
 		got, err := c.Read(func(pgproto3.BackendMessage) (bool, error) { return false, nil })
 		if text := strings.Join(got, "\n"); !errors.Is(err, io.EOF) || strings.Count(text, "Error") != 1 ||
 			!strings.HasSuffix(text, `ErrorResponse FATAL 57P05 "too idle"`) {
-			t.Errorf("got %v %v", got, err)
+			t.Errorf("messages = %v, %v, want one FATAL 57P05 and EOF", got, err)
 		}
 	}
 }
 
-// TestPanic ends one connection, not the server.
-func TestPanic(t *testing.T) {
+func TestPanicEndsOnlyItsConnection(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, func(o *pgwire.Options) { o.Log = nil })
 	c := connect(t, s)
@@ -329,14 +316,13 @@ func TestPanic(t *testing.T) {
 	}
 	got, err := c.Read(func(pgproto3.BackendMessage) (bool, error) { return false, nil })
 	if !errors.Is(err, io.EOF) || !strings.Contains(strings.Join(got, ""), "FATAL XX000") {
-		t.Errorf("got %v %v", got, err)
+		t.Errorf("messages = %v, %v, want FATAL XX000 and EOF", got, err)
 	}
 	ask(t, connect(t, s), "rows 1")
 	pacetest.Eventually(t, "the session is closed", func() bool { return engine.Live.Load() == 1 })
 }
 
-// TestUnixSocket needs no TLS, and takes over a socket that nobody serves.
-func TestUnixSocket(t *testing.T) {
+func TestUnixSocketNeedsNoTLSAndReplacesOnlyStaleSockets(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "pw")
 	if err != nil {
@@ -346,10 +332,10 @@ func TestUnixSocket(t *testing.T) {
 	s, engine := serve(t, func(o *pgwire.Options) { o.Addr, o.TLS, o.AllowPlain = dir, nil, false })
 	out, err := psql(t, "host="+dir+" port=5432 user=alice dbname=shop password='"+password+"'", "-c", "rows 2")
 	if err != nil || out != "1\n2\n" {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("psql: %v, output = %q, want 2 rows", err, out)
 	}
 	if remote := engine.LastStartup().Remote; remote != "local" {
-		t.Errorf("remote is %q", remote)
+		t.Errorf("remote is %q, want local", remote)
 	}
 	if _, err := pgwire.New(pgwire.Options{Addr: dir, Handler: engine}); err == nil {
 		t.Error("a socket in use was taken over")

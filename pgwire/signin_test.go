@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// witness notes who was refused.
+// witness records refused logins.
 type witness struct {
 	pgwire.Handler
 	refused *[]string
@@ -19,14 +19,13 @@ type witness struct {
 
 func (w witness) Refused(user, remote string) { *w.refused = append(*w.refused, user+" "+remote) }
 
-// TestSignIn lets in by a password without the protocol, and slows guessing down as the protocol does.
-func TestSignIn(t *testing.T) {
+func TestSignInChecksPasswordsAndThrottlesFailures(t *testing.T) {
 	t.Parallel()
 	var refused []string
 	s, _ := serve(t, func(o *pgwire.Options) { o.Handler = witness{o.Handler, &refused} })
 	by, err := s.SignIn(t.Context(), "alice", password, "192.0.2.1:1")
 	if now, _ := s.PasswordVerifier(t.Context(), "alice"); err != nil || by == "" || by != now {
-		t.Errorf("the password gives %q, %v", by, err)
+		t.Errorf("SignIn = %q, %v, want the current verifier", by, err)
 	}
 	for _, user := range []string{"alice", "mallory", "alice", "alice"} {
 		if _, err := s.SignIn(t.Context(), user, "wrong", "192.0.2.1:2"); sqlerr.Code(err) != sqlerr.InvalidPassword {
@@ -34,7 +33,7 @@ func TestSignIn(t *testing.T) {
 		}
 	}
 	if want := []string{"alice 192.0.2.1:2", "mallory 192.0.2.1:2", "alice 192.0.2.1:2", "alice 192.0.2.1:2"}; !slices.Equal(refused, want) {
-		t.Errorf("refused were %v", refused)
+		t.Errorf("refusals = %v, want %v", refused, want)
 	}
 	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -44,6 +43,6 @@ func TestSignIn(t *testing.T) {
 
 	certain, _ := serve(t, func(o *pgwire.Options) { o.Handler = certified{o.Handler, false} })
 	if _, err := certain.SignIn(t.Context(), "alice", password, "192.0.2.1:1"); sqlerr.Code(err) != sqlerr.InvalidPassword {
-		t.Errorf("a login that needs a certificate: %v", err)
+		t.Errorf("a login that needs a certificate: %v, want SQLSTATE 28P01", err)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"foreshadow/pgwire/wiretest"
 )
 
-// password is everybody's in these tests.
+// password is shared by all logins in these tests.
 const password = "correct horse"
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -101,8 +101,7 @@ func connect(t testing.TB, s *pgwire.Server) *wiretest.Client {
 	return c
 }
 
-// TestWire runs the golden files: what a client sends, and what it gets.
-func TestWire(t *testing.T) {
+func TestWireMessagesMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.wire")
 	if err != nil || len(files) == 0 {

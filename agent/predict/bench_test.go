@@ -10,8 +10,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// BenchmarkRefresh is a whole run of a middling primary: 100 tables of a year's history with a key each, and 80 series
-// of eight weeks' load.
+// BenchmarkRefresh measures a run on a medium primary: 100 tables with a key and a year of history, and 80 series with
+// eight weeks of load.
 func BenchmarkRefresh(b *testing.B) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	f := &fake{now: noon}

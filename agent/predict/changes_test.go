@@ -23,10 +23,11 @@ func TestChangesAreExpectedBeforeTheyHappen(t *testing.T) {
 			}
 			for _, e := range f.expectations[before:] {
 				if !e.Bucket.After(f.now) {
-					t.Errorf("at %v the bucket of %v was expected", f.now, e.Bucket)
+					t.Errorf("at %v, got an expectation for the bucket of %v, want only future buckets",
+						f.now, e.Bucket)
 				}
 				if _, twice := saved[e.OID][e.Bucket]; twice {
-					t.Errorf("the bucket of %v was expected twice", e.Bucket)
+					t.Errorf("got two expectations for the bucket of %v, want one", e.Bucket)
 				}
 				saved[e.OID][e.Bucket] = e
 			}
@@ -43,10 +44,10 @@ func TestChangesAreExpectedBeforeTheyHappen(t *testing.T) {
 
 	late := noon.Add(12 * time.Minute)
 	if e, ok := saved[100][late]; !ok || e.Expected < 50 || e.Expected > 70 || e.Lo > 55 || e.Hi < 65 || e.Lo < 0 {
-		t.Errorf("busy: %+v, %v", e, ok)
+		t.Errorf("expectation of the busy table = %+v (found: %v), want about 60", e, ok)
 	}
 	if e, ok := saved[101][late]; !ok || e.Expected != 0 || e.Lo != 0 {
-		t.Errorf("quiet: %+v, %v", e, ok)
+		t.Errorf("expectation of the quiet table = %+v (found: %v), want 0", e, ok)
 	}
 }
 
@@ -60,9 +61,10 @@ func TestOneBurstDoesNotRaiseTheLevelMuch(t *testing.T) {
 	values[29] = 10_000
 	after, half := expect(values)
 	if after > before*1.1 || half > 30 {
-		t.Errorf("level %v, after a burst %v with half width %v", before, after, half)
+		t.Errorf("level %v, after a burst %v with half width %v, "+
+			"want a rise of at most 10%% and a half width of at most 30", before, after, half)
 	}
 	if level, half := expect(make([]float64, 5)); level != 0 || half != 0 {
-		t.Errorf("of nothing: %v, %v", level, half)
+		t.Errorf("level and half width without changes = %v, %v, want 0, 0", level, half)
 	}
 }

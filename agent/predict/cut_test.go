@@ -45,7 +45,7 @@ func TestVolumesFromIgnoresWhatCameLater(t *testing.T) {
 			}
 			got = append(got, volumes)
 			if _, err := r.VolumesFrom(t.Context(), now.Add(-295*day), now, measured, nil); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-				t.Errorf("a cut after five days of history gives %v", err)
+				t.Errorf("cut after five days of history: error = %v, want SQLSTATE 55000", err)
 			}
 		}
 

@@ -57,6 +57,6 @@ func TestKnownEventsChangeTheLoad(t *testing.T) {
 	}
 	with := inSale()
 	if math.Abs(with/without-3) > 0.3 {
-		t.Errorf("in the sale %.1f calls/s, without events %.1f", with, without)
+		t.Errorf("load during the sale = %.1f calls/s, want three times %.1f", with, without)
 	}
 }

@@ -2,7 +2,6 @@ package predict
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -21,8 +20,8 @@ import (
 	"foreshadow/forecast/hazard"
 )
 
-// captured starts capture of a primary into a shadow of its own, until the test's end.
-func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
+// startCapture captures a primary into a new shadow until the test ends.
+func startCapture(t *testing.T, pg *pgtest.Server) *shadow.DB {
 	t.Helper()
 	dir := t.TempDir()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "512MB", Threads: 1})
@@ -55,19 +54,18 @@ func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
 	case err := <-done:
 		t.Fatal(err)
 	case <-time.After(90 * time.Second):
-		t.Fatal("the initial copy does not end")
+		t.Fatal("timed out waiting for the initial copy")
 	}
 	return store
 }
 
-// TestCapturedDDL holds that what happens to the schema of a real primary becomes its tables' history, with the
-// trigger's exact statements and without, and that the forecast follows from it.
-func TestCapturedDDL(t *testing.T) {
+// The history is built both with and without the event trigger, and the forecast follows from it.
+func TestCapturedDDLBecomesSchemaHistory(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres",
 		`CREATE TABLE busy (id int PRIMARY KEY, a text, b int); CREATE TABLE still (id int PRIMARY KEY); CREATE TABLE gone (id int PRIMARY KEY); CREATE SCHEMA s; CREATE TABLE s.moved (id int PRIMARY KEY)`)
-	store := captured(t, pg)
+	store := startCapture(t, pg)
 	r, err := New(Options{Store: store})
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +82,7 @@ func TestCapturedDDL(t *testing.T) {
 		pacetest.Eventually(t, "the schema history is complete", func() bool {
 			events, from, err := r.reader.schemaEvents(t.Context())
 			if err != nil || from.IsZero() {
-				t.Fatal(from, err)
+				t.Fatalf("schema events are complete from %v, %v, want a time", from, err)
 			}
 			got = nil
 			for _, e := range events {
@@ -136,14 +134,14 @@ func TestCapturedDDL(t *testing.T) {
 	})
 	if len(chance) != 4 || !(chance["public.busy"] > 1.2*chance["public.still"]) ||
 		!(chance["public.fresh"] > chance["public.still"]) {
-		t.Errorf("chances are %v", chance)
+		t.Errorf("probabilities = %v, want 4 tables, with busy and fresh above still", chance)
 	}
 	wantStored(t, store, run, len(run.Schema), "run_schema", "true")
 	first := run.Schema[0]
 	wantStored(t, store, run, 1, "run_schema", "relation = $1 AND what = $2 AND because = $3", first.Relation, first.What, first.Because)
 }
 
-func TestToldEvents(t *testing.T) {
+func TestDDLStatementsBecomeSchemaEvents(t *testing.T) {
 	t.Parallel()
 	at := noon.Add(-30 * day)
 	text := `ALTER TABLE orders ADD a int; ALTER TABLE "S".items RENAME TO lines`
@@ -163,8 +161,7 @@ func TestToldEvents(t *testing.T) {
 	}
 }
 
-// A table's past goes with it when it is renamed, and what two told counts once.
-func TestLineage(t *testing.T) {
+func TestSchemaHistoryFollowsRenamesWithoutDuplicates(t *testing.T) {
 	t.Parallel()
 	e := func(days int, relation, kind, object string) forecast.SchemaEvent {
 		return forecast.SchemaEvent{At: noon.Add(time.Duration(days) * day), Relation: relation, Kind: kind,
@@ -175,7 +172,7 @@ func TestLineage(t *testing.T) {
 	imported.Source = "imported"
 	got := currentEvents([]forecast.SchemaEvent{imported, e(0, "p.a", "add_column", "x")})
 	if len(got) != 1 || got[0].Source != "captured" {
-		t.Errorf("what was imported and captured: %+v", got)
+		t.Errorf("events = %+v, want only the captured one", got)
 	}
 
 	got = currentEvents([]forecast.SchemaEvent{e(0, "p.a", "create_table", ""), e(1, "p.a", "add_column", "x"),
@@ -187,12 +184,11 @@ func TestLineage(t *testing.T) {
 	}
 	if s := strings.Join(told,
 		", "); s != "p.b create_table, p.b add_column, p.b rename_table, p.a create_table, p.b drop_column, p.b add_column" {
-		t.Error(s)
+		t.Errorf("events = %s, want those before the rename under p.b, and no duplicates", s)
 	}
 }
 
-// A key that runs out is a change of its column's type to come, and the predicted state says both.
-func TestLimitForcesAChange(t *testing.T) {
+func TestExhaustedKeyForcesATypeChange(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon, watched: noon.Add(-300 * day)}
 	f.table("orders", 0, days(200, func(int) float64 { return 100 })...)
@@ -214,14 +210,15 @@ func TestLimitForcesAChange(t *testing.T) {
 		find("public.calm", hazard.AnyChange)
 	if left := forced.P50.Sub(noon).Hours() / 24; math.Abs(left-28) > 3 || forced.Probability < 0.9 ||
 		forced.Within != 90*day || !strings.Contains(forced.Because, "integer_key of public.orders.id") {
-		t.Errorf("forced in %v days: %+v", left, forced)
+		t.Errorf("forced change in %v days = %+v, want a likely one in 28 days because of the key", left, forced)
 	}
 	if any.Probability < forced.Probability || any.P50.After(forced.P50) || calm.Probability > 0.2 {
-		t.Errorf("any change %+v, of the calm table %+v", any, calm)
+		t.Errorf("any change %+v, of the calm table %+v, "+
+			"want the first to include the forced change, and the second to be unlikely", any, calm)
 	}
 }
 
-func TestChanceBy(t *testing.T) {
+func TestProbabilityIsInterpolatedBetweenLimitDates(t *testing.T) {
 	t.Parallel()
 	at := func(d float64) time.Time { return noon.Add(time.Duration(d * float64(day))) }
 	l := forecast.Limit{P10: at(10), P50: at(20), P90: at(30)}
@@ -233,7 +230,7 @@ func TestChanceBy(t *testing.T) {
 	}{{l, 0, 0}, {l, 5, 0.05}, {l, 10, 0.1}, {l, 15, 0.3}, {l, 30, 0.9}, {l, 40, 0.95}, {open, 40, 0.5},
 		{forecast.Limit{}, 40, 0}, {reached, 1, 1}} {
 		if got := probabilityBy(c.l, noon, at(c.by)); math.Abs(got-c.out) > 1e-9 {
-			t.Error(fmt.Sprint(c.by, " days: ", got, ", want ", c.out))
+			t.Errorf("probability within %v days = %v, want %v", c.by, got, c.out)
 		}
 	}
 }

@@ -14,8 +14,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// TestAging checks that the change history decides from which age rows count as old.
-func TestAging(t *testing.T) {
+func TestChangeHistoryDecidesWhenRowsAreOld(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("log", 0, slices.Repeat([]float64{100}, 600)...)
@@ -35,11 +34,11 @@ func TestAging(t *testing.T) {
 	got := r.reader.aging(t.Context(), &in.volumes, 1e6)
 	if len(got) != 1 || got[0].ChangedDays != 94 || got[0].WatchedDays != 60 || got[0].KeepDays != 150 ||
 		math.Abs(got[0].OldBytes-450e6) > 2e6 || math.Abs(got[0].Daily-1e6) > 2e4 {
-		t.Errorf("%+v", got)
+		t.Errorf("aging = %+v, want one table: 94 days changed, 60 watched, 150 kept, 450 MB old, 1 MB a day", got)
 	}
 }
 
-func TestSummariesOfLoadLimits(t *testing.T) {
+func TestLoadLimitSummariesNameResourceAndDate(t *testing.T) {
 	t.Parallel()
 	for want, l := range map[string]forecast.Limit{
 		"The primary's host runs out of CPU capacity around 2026-11-04 12:00 UTC.": {Kind: "cpu", P10: noon,

@@ -9,9 +9,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// TestPartsAddUp holds that tables add up to the total and partitions to their table, at every stored moment, and that
-// the newest partition takes what the older ones took before it.
-func TestPartsAddUp(t *testing.T) {
+// The newest partition also takes over the growth of the older ones.
+func TestTablesAndPartitionsAddUpToTheirTotals(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	for m := range 6 { // a partition of 30 days each, the last of which began three days ago
@@ -56,7 +55,7 @@ func TestPartsAddUp(t *testing.T) {
 		} {
 			got := byID[measure+whole]
 			if len(got.Points) < 10 || got.Model != modelSum || got.Backtest.Origins == 0 {
-				t.Fatalf("%s%s: %+v", measure, whole, got)
+				t.Fatalf("forecast of %s%s = %+v, want a backtested sum with at least 10 points", measure, whole, got)
 			}
 			for k, p := range got.Points {
 				for _, part := range parts {
@@ -64,7 +63,7 @@ func TestPartsAddUp(t *testing.T) {
 					p.Mean, p.Lo, p.Hi = p.Mean-o.Mean, p.Lo-o.Lo, p.Hi-o.Hi
 				}
 				if math.Abs(p.Mean)+math.Abs(p.Lo)+math.Abs(p.Hi) > 1e-6 {
-					t.Errorf("%s%s is off by %+v", measure, whole, p)
+					t.Errorf("%s%s minus its parts = %+v, want 0", measure, whole, p)
 				}
 			}
 		}
@@ -80,14 +79,14 @@ func TestPartsAddUp(t *testing.T) {
 	}
 
 	if end := old.Points[len(old.Points)-1]; math.Abs(end.Mean-3_000) > 1 {
-		t.Errorf("a full partition in 90 days: %+v", end)
+		t.Errorf("a full partition in 90 days: %+v, want 3,000 rows", end)
 	}
 	if got := volumeOf(t, state(t, r, 90*day), "public.log_5"); math.Abs(got.Rows.P50-9_300) > 500 {
-		t.Errorf("the predicted state has %+v", got.Rows)
+		t.Errorf("predicted rows of the newest partition = %+v, want 9,300", got.Rows)
 	}
 	s, _, err := r.forecastSeries(t.Context(), "volume.rows:public.log", 30*day, 90)
 	if err != nil || len(s.Values) != 153 || s.Values[152] != 15_300 {
-		t.Errorf("the history of the whole: %v, %d values", err, len(s.Values))
+		t.Errorf("history of the partitioned table: %v, %d values, want 153 that end at 15,300", err, len(s.Values))
 	}
 
 	var stored float64
@@ -97,6 +96,6 @@ func TestPartsAddUp(t *testing.T) {
 		}
 	}
 	if stored != 17_300 {
-		t.Errorf("the stored total is %v", stored)
+		t.Errorf("the stored total is %v, want 17,300", stored)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"foreshadow/forecast"
 )
 
-func TestCreatedColumn(t *testing.T) {
+func TestCreationColumnIsChosenAmongTimeColumns(t *testing.T) {
 	t.Parallel()
 	full := func(name string) forecast.TimeColumn { return forecast.TimeColumn{Name: name, Rows: 1000, Days: 100} }
 	with := func(c forecast.TimeColumn, f func(*forecast.TimeColumn)) forecast.TimeColumn { f(&c); return c }
@@ -38,7 +38,7 @@ func TestCreatedColumn(t *testing.T) {
 	}
 }
 
-func TestCumulate(t *testing.T) {
+func TestDailyCountsAccumulateToCurrentRows(t *testing.T) {
 	t.Parallel()
 	start := noon.Truncate(day).Add(-3 * day)
 	s := cumulate(forecast.Series{}, start, []float64{10, 20, 30, 8}, 68, noon)
@@ -50,21 +50,21 @@ func TestCumulate(t *testing.T) {
 	}
 
 	if !s.Start.Add(3 * day).Equal(noon) {
-		t.Errorf("it starts at %v", s.Start)
+		t.Errorf("start = %v, want three days ago", s.Start)
 	}
 	if s := cumulate(forecast.Series{}, start, []float64{10, 20, 30, 8}, 136, noon); s.Values[3] != 136 ||
 		s.Values[0] != 10 {
-		t.Errorf("rows without a time: %v", s.Values)
+		t.Errorf("history with undated rows = %v, want it scaled to run from 10 to 136", s.Values)
 	}
 	if s := cumulate(forecast.Series{}, start, []float64{0, 0}, 5, noon); len(s.Values) != 0 {
-		t.Errorf("nothing created: %v", s.Values)
+		t.Errorf("history without created rows = %v, want none", s.Values)
 	}
 	if s := cumulate(forecast.Series{}, noon.Add(5*day), []float64{7}, 5, noon); len(s.Values) != 0 {
-		t.Errorf("all in the future: %v", s.Values)
+		t.Errorf("history of rows dated in the future = %v, want none", s.Values)
 	}
 }
 
-func TestOverlayPutsMeasuredOverTold(t *testing.T) {
+func TestMeasuredHistoryOverridesDerivedHistory(t *testing.T) {
 	t.Parallel()
 	midnight := noon.Truncate(day)
 	told := cumulate(forecast.Series{}, midnight.Add(-5*day), []float64{10, 10, 10, 10, 10, 10}, 60, noon)
@@ -73,27 +73,27 @@ func TestOverlayPutsMeasuredOverTold(t *testing.T) {
 	got := overlay(told, measured, 112, noon)
 	if n := len(got.Values); n != 6 || got.Values[5] != 112 || got.Values[2] != 100 || !math.IsNaN(got.Values[3]) ||
 		got.Values[4] != 102 {
-		t.Fatalf("%v", got.Values)
+		t.Fatalf("overlay = %v, want 6 values that end in 100 NaN 102 112", got.Values)
 	}
 
 	if got.Values[0] >= got.Values[1] || got.Values[1] >= 100 || got.Values[1] < 80 {
-		t.Errorf("the older part does not meet the measured one: %v", got.Values)
+		t.Errorf("overlay = %v, want the derived part to rise to just below 100", got.Values)
 	}
 	if !got.Start.Add(5 * day).Equal(noon) {
-		t.Errorf("it starts at %v", got.Start)
+		t.Errorf("start = %v, want five days ago", got.Start)
 	}
 	if got := overlay(forecast.Series{}, forecast.Series{}, 7, noon); len(got.Values) != 1 || got.Values[0] != 7 {
-		t.Errorf("nothing known: %v", got.Values)
+		t.Errorf("overlay without history = %v, want [7]", got.Values)
 	}
 
 	stale := forecast.Series{Start: midnight.Add(-30 * day), Step: day, Values: []float64{1, 2, 3}}
 	if got := overlay(forecast.Series{}, stale, 50, noon); len(got.Values) != 31 || got.Values[30] != 50 {
-		t.Errorf("after a long pause: %d values", len(got.Values))
+		t.Errorf("after a long pause: %d values, want 31 that end at 50", len(got.Values))
 	}
 }
 
 // A second run on the next day sees what the first measured, and the past from created-at columns is stored once.
-func TestHistoryIsKeptOnce(t *testing.T) {
+func TestDerivedHistoryIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 0, days(100, func(int) float64 { return 10 })...)
@@ -121,7 +121,7 @@ func TestHistoryIsKeptOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	if h := r.last.Load().in.volumes.tables[0].history.Values; len(h) < 100 || h[len(h)-1] != 1010 || h[0] < 0 {
-		t.Errorf("%d values, the last %v", len(h), h[len(h)-1])
+		t.Errorf("history has %d values and ends at %v, want at least 100 that end at 1010", len(h), h[len(h)-1])
 	}
 }
 
@@ -131,29 +131,29 @@ func TestRoundingIntroducesNoDecrease(t *testing.T) {
 		derived := until(noon, forecast.Series{}, slices.Repeat([]float64{1000 + n/7}, 6))
 		stored := forecast.Series{Start: noon.Truncate(day).Add(-2 * day), Step: day, Values: []float64{1214, 1214}}
 		if got := overlay(derived, stored, 1214, noon).Values; !slices.IsSorted(got) {
-			t.Fatalf("overlay: %v", got)
+			t.Fatalf("overlay: %v, want no decrease", got)
 		}
 		if got := new(table).rescale([]float64{n}, n, 1214); got[0] != 1214 {
-			t.Fatalf("rescale from %v: %v", n, got)
+			t.Fatalf("rescale from %v: %v, want 1214", n, got)
 		}
 	}
 }
 
-func TestInsertOnlyChildOfShrinkingParent(t *testing.T) {
+func TestInsertOnlyChildDoesNotShrinkWithItsParent(t *testing.T) {
 	t.Parallel()
 	parent := &table{rows: 901, history: until(noon, forecast.Series{},
 		days(100, func(d int) float64 { return float64(1000 - d) }))}
 	child := &table{rows: 5000, insertOnly: true, parent: parent}
 	fan := followParent(child, forecast.Fan{Quantiles: []forecast.Quantiles{{P10: 700, P50: 800, P90: 1802}}})
 	if got := fan.Quantiles[0]; got != (forecast.Quantiles{P10: 5000, P50: 5000, P90: 10000}) {
-		t.Errorf("forecast: %+v", got)
+		t.Errorf("forecast: %+v, want 5000, 5000 and 10000", got)
 	}
 	if got := child.past().Values; len(got) != 100 || !slices.IsSorted(got) {
-		t.Errorf("inherited history: %v", got)
+		t.Errorf("inherited history: %v, want 100 values without a decrease", got)
 	}
 	child.history = until(noon, forecast.Series{}, days(20, func(d int) float64 { return float64(4981 + d) }))
 	child.extendHistory()
 	if len(child.history.Values) != 100 || !slices.IsSorted(child.history.Values) {
-		t.Errorf("extended history: %v", child.history.Values)
+		t.Errorf("extended history: %v, want 100 values without a decrease", child.history.Values)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 const ddlHeader = "project,timestamp,committed_at,migration,table,kind,object\n"
 
-func TestReadHistory(t *testing.T) {
+func TestReadHistorySkipsBulkAndUnusableEvents(t *testing.T) {
 	t.Parallel()
 	text := ddlHeader + "shop,2024-09-24T11:35:30Z,x,m1,users,create_table,\nshop,2024-10-01 10:00:00,,m2,users,add_column,email\nshop,2024-10-02,,m3,users,rename_table,accounts\n" +
 		"shop,2024-10-03,,m4,logs,rename_table,TO\nshop,2024-10-04,,m5,,add_constraint,\nshop,2024-10-05,,m6,mood,create_type,\nother,never,,m,t,k,\n"
@@ -38,11 +38,11 @@ func TestReadHistory(t *testing.T) {
 	want := "2024-09-24T11:35:30 users create_table |2024-10-01T10:00:00 users add_column email|2024-10-02T00:00:00 accounts rename_table users|" +
 		"2024-10-03T00:00:00 logs rename_table |2025-01-01T00:00:00 orders create_table "
 	if s := strings.Join(got, "|"); s != want || h.Bulk != 1 || h.Skipped != 2 {
-		t.Errorf("%s, %d bulk, %d passed", s, h.Bulk, h.Skipped)
+		t.Errorf("events = %s, %d bulk, %d skipped; want %s, 1 bulk, 2 skipped", s, h.Bulk, h.Skipped, want)
 	}
 }
 
-func TestBadHistory(t *testing.T) {
+func TestMalformedHistoryIsRejected(t *testing.T) {
 	t.Parallel()
 	long := ddlHeader
 	for range 30 {
@@ -67,11 +67,11 @@ func TestBadHistory(t *testing.T) {
 	var e *sqlerr.Error
 	if _, err := ReadHistory(strings.NewReader(ddlHeader+"a,2024-01-01,,m,users,add_column,a\n"), csvfile.Format{},
 		"b", noon); !errors.As(err, &e) || !strings.Contains(e.Hint, "Its projects are a") {
-		t.Errorf("a project that is not there: %v", err)
+		t.Errorf("unknown project: error = %v, want a hint that lists the projects", err)
 	}
 }
 
-// fullDisk is a store that takes no schema events for now.
+// fullDisk is a store that rejects schema events while it is full.
 type fullDisk struct {
 	*fake
 	full bool
@@ -84,8 +84,7 @@ func (f *fullDisk) AppendSchemaEvents(ctx context.Context, events []forecast.Sch
 	return f.fake.AppendSchemaEvents(ctx, events)
 }
 
-// A history that the store could not take stays where it is, and is taken later.
-func TestInboxWaitsForTheStore(t *testing.T) {
+func TestInboxKeepsFilesUntilTheStoreAcceptsThem(t *testing.T) {
 	t.Parallel()
 	store, inbox := &fullDisk{fake: &fake{now: noon}, full: true}, t.TempDir()
 	r, err := New(Options{Store: store, Inbox: inbox, Clock: func() time.Time { return noon }})
@@ -98,16 +97,15 @@ func TestInboxWaitsForTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.importInbox(t.Context()) {
-		t.Error("taken by a store that is full")
+		t.Error("importInbox with a full store = true, want false")
 	}
 	store.full = false
 	if !r.importInbox(t.Context()) || len(store.events) != 1 {
-		t.Errorf("not taken afterwards: %v", store.events)
+		t.Errorf("events after the store has recovered = %v, want one", store.events)
 	}
 }
 
-// A history that was left for the agent is taken once, whatever is left of it again, and the forecast learns from it.
-func TestInbox(t *testing.T) {
+func TestInboxImportsHistoryOnceAndInformsForecasts(t *testing.T) {
 	t.Parallel()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "512MB", Threads: 1})
 	if err != nil {
@@ -145,26 +143,27 @@ func TestInbox(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !r.importInbox(t.Context()) || r.importInbox(t.Context()) {
-			t.Error("what was left is taken once")
+			t.Error("importInbox did not report an import exactly once")
 		}
 	}
 
 	events, err := store.SchemaEvents(t.Context())
 	if err != nil || len(events) != 61 || events[0].Relation != "public.calm" || events[0].Source != "imported" {
-		t.Fatalf("%v, %d events, first %+v", err, len(events), events[:min(len(events), 1)])
+		t.Fatalf("imported events: %v, %d in all, first %+v; want 61, starting with public.calm",
+			err, len(events), events[:min(len(events), 1)])
 	}
 	if left, _ := filepath.Glob(filepath.Join(inbox, "*")); len(left) != 1 ||
 		!strings.HasSuffix(left[0], inboxDDL+inboxRefused) {
-		t.Errorf("left in the inbox: %v", left)
+		t.Errorf("left in the inbox: %v, want only the refused file", left)
 	}
 	if s, err := store.Series(t.Context(), forecast.SeriesFilter{ID: "db.commits"}); err != nil || len(s) != 1 ||
 		len(s[0].Values) != 1 || s[0].Values[0] != 12.5 || s[0].Source != "import" {
-		t.Errorf("%v: the imported series is %+v", err, s)
+		t.Errorf("%v: the imported series is %+v, want one value of 12.5", err, s)
 	}
 
 	known, from, err := r.reader.schemaEvents(t.Context())
 	if err != nil || from.Year() != 2020 {
-		t.Fatal(from, err)
+		t.Fatalf("schema events are complete from %v, %v, want 2020", from, err)
 	}
 
 	in := inputs{samples: samples{at: noon}, schema: known, watched: from}
@@ -176,6 +175,6 @@ func TestInbox(t *testing.T) {
 		}
 	}
 	if chance["public.busy"] < 0.8 || chance["public.calm"] > 0.2 {
-		t.Errorf("chances are %v", chance)
+		t.Errorf("probabilities = %v, want at least 0.8 for busy and at most 0.2 for calm", chance)
 	}
 }

@@ -26,8 +26,7 @@ func (f *fake) key(last float64) {
 	f.sample("volume.rows_deleted:public.events", 0, last-30e6)
 }
 
-// TestKeyOfDeletedRows has a key of which most rows are deleted, and which ends in 47 days.
-func TestKeyOfDeletedRows(t *testing.T) {
+func TestKeyLimitIsDatedDespiteDeletedRows(t *testing.T) {
 	t.Parallel()
 	for _, known := range []int{1, 7, 28} { // days
 		f := &fake{now: noon}
@@ -40,14 +39,13 @@ func TestKeyOfDeletedRows(t *testing.T) {
 		}
 		l := limitOf(t, f, "integer_key")
 		if in := l.P50.Sub(noon).Hours() / 24; math.Abs(in-47) > 3 || l.P10.Sub(noon) < 30*day {
-			t.Errorf("known for %d days: in %.1f days: %+v", known, in, l)
+			t.Errorf("with %d days of samples, the key runs out in %.1f days, want 47: %+v", known, in, l)
 		}
 	}
 }
 
-// TestKeyOfAnotherTime has a key of a table that was dropped, and one of a table that was renamed yesterday and whose
-// samples a clock once put into next month.
-func TestKeyOfAnotherTime(t *testing.T) {
+// The renamed table also has samples that a wrong clock dated next month.
+func TestKeyLimitsFollowDropsAndRenames(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	for ago := range 60 {
@@ -74,11 +72,11 @@ func TestKeyOfAnotherTime(t *testing.T) {
 		found[l.Object] = l
 	}
 	if l, there := found["public.dropped.id"]; there {
-		t.Errorf("the dropped table's key: %+v", l)
+		t.Errorf("limit of the dropped table's key = %+v, want none", l)
 	}
 	l := found["public.renamed.id"]
 	if in := l.P50.Sub(noon).Hours() / 24; math.Abs(in-50) > 3 || l.Current != 1e6 {
-		t.Errorf("the renamed table's key: in %.1f days: %+v", in, l)
+		t.Errorf("the renamed table's key runs out in %.1f days, want 50: %+v", in, l)
 	}
 }
 
@@ -91,7 +89,7 @@ func TestNearlyUsedKeyWarnsWithoutHistory(t *testing.T) {
 		f.sample("key.max:public.events.id", 0, math.Copysign(1<<31-1, last))
 		if l := limitOf(t, f, "integer_key"); l.P10.Equal(noon) != warns || !l.P50.IsZero() ||
 			strings.Contains(l.Note, "80 %") != warns {
-			t.Errorf("the key is at %v: %+v", last, l)
+			t.Errorf("limit of a key at %v = %+v, want no median date and warning = %t", last, l, warns)
 		}
 	}
 }
@@ -111,7 +109,7 @@ func TestFirstRunWaitsForTheKeys(t *testing.T) {
 		close(sampled)
 		synctest.Wait()
 		if _, limits := r.Last(); err != nil || len(limits) != 1 {
-			t.Errorf("%+v, %v", limits, err)
+			t.Errorf("limits = %+v, %v, want one", limits, err)
 		}
 	})
 }

@@ -14,14 +14,13 @@ import (
 	"foreshadow/forecast/limits"
 )
 
-// TestEveryLimit provokes every kind of limit on a real primary, through capture and sampling. What only the past can
-// tell, and a new server has not, is put into the store as it would have been measured.
-func TestEveryLimit(t *testing.T) {
+// A new server has no history, so the test stores the samples that would have been measured.
+func TestEveryKindOfLimitIsFoundOnARealPrimary(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off", "autovacuum_freeze_max_age=100000",
 		"autovacuum_multixact_freeze_max_age=10000")
 	pg.Exec(t, "postgres", script(t, "limits.sql"))
-	store := captured(t, pg)
+	store := startCapture(t, pg)
 	now := time.Now().UTC().Truncate(time.Second)
 	clock := now.Add(-time.Hour)
 	s, err := sampler.New(sampler.Options{DSN: pg.DSN("postgres", "postgres"), Store: steadyHost{store},
@@ -98,7 +97,7 @@ func TestEveryLimit(t *testing.T) {
 		}
 		if in := l.P50.Sub(now).Hours() / 24; !ok || l.P50.IsZero() || in < c.from || in > c.to ||
 			l.P10.After(l.P50) || !l.P90.IsZero() && l.P90.Before(l.P50) {
-			t.Errorf("%s: in %.1f days, not %v to %v: %+v", name, in, c.from, c.to, l)
+			t.Errorf("%s is reached in %.1f days, want %v to %v: %+v", name, in, c.from, c.to, l)
 		}
 	}
 	for name, note := range map[string]string{
@@ -111,12 +110,12 @@ func TestEveryLimit(t *testing.T) {
 	}
 	for name := range found {
 		if name == "not_null public.events.doc" || name == "integer_range public.events.id" {
-			t.Errorf("%s is no limit: %+v", name, found[name])
+			t.Errorf("limit of %s = %+v, want none", name, found[name])
 		}
 	}
 }
 
-func TestSlope(t *testing.T) {
+func TestStepsAreSmoothedIntoASlope(t *testing.T) {
 	t.Parallel()
 	nan := math.NaN()
 	for want, values := range map[string][]float64{

@@ -32,7 +32,7 @@ func TestOutagesOfADisk(t *testing.T) {
 	pg.Exec(t, "postgres", "CREATE TABLESPACE small LOCATION '"+disk+"'")
 	pg.Exec(t, "postgres", "CREATE TABLE lines (id bigserial PRIMARY KEY, line text) TABLESPACE small")
 
-	now, store, conn := time.Now().Add(-7*day), captured(t, pg), pg.Conn(t, "postgres")
+	now, store, conn := time.Now().Add(-7*day), startCapture(t, pg), pg.Conn(t, "postgres")
 	clock, dsn := func() time.Time { return now }, pg.DSN("postgres", "postgres")
 	s, err := sampler.New(sampler.Options{DSN: dsn, Store: store, Clock: clock})
 	if err != nil {

@@ -5,9 +5,7 @@ import (
 	"time"
 )
 
-// TestPartitionsAddedInTime has tables whose partitions a job adds each night, some days ahead: they have an end only
-// once the job has stopped.
-func TestPartitionsAddedInTime(t *testing.T) {
+func TestScheduledPartitionsRunOutOnlyAfterTheJobStops(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []int{1, 5} { // days at the end of each
 		for stopped, near := range map[int]bool{0: false, 4: true} { // days ago
@@ -34,11 +32,12 @@ func TestPartitionsAddedInTime(t *testing.T) {
 				}
 				n++
 				if l.P50.IsZero() == near || l.P50.Sub(noon) > 3*day {
-					t.Errorf("%s, %d days ahead, stopped %d days ago: %+v", l.Object, ahead, stopped, l)
+					t.Errorf("%s, %d days ahead, stopped %d days ago: %+v, want a near date = %t",
+						l.Object, ahead, stopped, l, near)
 				}
 			}
 			if n != 2 {
-				t.Errorf("%d partitioned tables have a row", n)
+				t.Errorf("got %d partition limits, want 2", n)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (p *partitioned) check(t *testing.T, want map[string]float64) *Runner {
 	}
 
 	if len(want) > 0 {
-		t.Errorf("missing: %v", want)
+		t.Errorf("predicted_state lacks the tables %v", want)
 	}
 	return r
 }
@@ -102,8 +102,8 @@ func TestPartitionsFillByTheirBounds(t *testing.T) {
 	}
 }
 
-// No daily partition has a history that is long enough by itself, and each tenant keeps its share.
-func TestDailyPartitionsOfTenants(t *testing.T) {
+// No daily partition has enough history by itself.
+func TestTenantsKeepTheirShareOfDailyPartitions(t *testing.T) {
 	t.Parallel()
 	p := &partitioned{fake: fake{now: noon}}
 	for d := -20; d < 5; d++ {
@@ -113,7 +113,7 @@ func TestDailyPartitionsOfTenants(t *testing.T) {
 	p.check(t, map[string]float64{"log": 44_200, "a_19": 300, "a_20": 300, "a_23": 300, "b_23": 100})
 }
 
-func TestPartitionsByNumber(t *testing.T) {
+func TestNumericPartitionsFillInKeyOrder(t *testing.T) {
 	t.Parallel()
 	p := &partitioned{fake: fake{now: noon}}
 	for n := range 4 {
@@ -125,12 +125,12 @@ func TestPartitionsByNumber(t *testing.T) {
 	p.sample("key.max:public.log.id", 0, 12_050)
 	r := p.check(t, map[string]float64{"log_0": 5000, "log_1": 5000, "log_2": 5000, "log_3": 1050})
 	if _, limits := r.Last(); len(limits) != 1 || limits[0].P50.Sub(noon.Add(50*day)).Abs() > day {
-		t.Errorf("the table's key ends in 50 days: %+v", limits)
+		t.Errorf("limits = %+v, want one in 50 days", limits)
 	}
 }
 
-// Ranges of a date that does not advance with time, such as that of birth, do not direct new rows.
-func TestRangesThatRowsDoNotFollow(t *testing.T) {
+// An example is a table that is partitioned by date of birth.
+func TestRangesUnrelatedToTimeDoNotRouteNewRows(t *testing.T) {
 	t.Parallel()
 	p := &partitioned{fake: fake{now: noon}}
 	for n := range 2 {

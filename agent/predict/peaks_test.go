@@ -10,9 +10,9 @@ import (
 	"foreshadow/forecast/limits"
 )
 
-// office is the use of a gauge in so many days up to today, by their number: busy in the middle of working days, a
-// fifth at other times.
-func office(f *fake, id string, n int, peak func(day int) float64) {
+// addOfficeLoad adds hourly samples for some days up to today. They peak in the middle of working days, and are a fifth
+// of that at other times.
+func addOfficeLoad(f *fake, id string, n int, peak func(day int) float64) {
 	for h := n * 24; h > 0; h-- {
 		at := f.now.Add(-time.Duration(h) * time.Hour)
 		v := peak(n - int(f.now.Truncate(day).Sub(at.Truncate(day))/day))
@@ -39,9 +39,9 @@ func limitOf(t *testing.T, f *fake, kind string) forecast.Limit {
 	return forecast.Limit{}
 }
 
-// TestBusiestHoursReachTheirLimit lets the working days' peak grow by a hundredth of the processors a week. Rest, an
-// odd day and days without samples move nothing: 0.70 now, so that all are busy in 30 weeks.
-func TestBusiestHoursReachTheirLimit(t *testing.T) {
+// The weekday peak is 0.70 and grows by 0.01 a week, so the limit is 30 weeks away. Idle days, an outlier and gaps must
+// not move it.
+func TestCPULimitFollowsPeakHours(t *testing.T) {
 	t.Parallel()
 	growing := func(d int) float64 { return 0.70 - 0.01*float64(120-d)/7 }
 	for name, peak := range map[string]func(int) float64{
@@ -56,17 +56,17 @@ func TestBusiestHoursReachTheirLimit(t *testing.T) {
 	} {
 		for _, at := range []time.Time{noon, noon.AddDate(0, 0, -2)} { // a Monday and a Saturday
 			f := &fake{now: at}
-			office(f, "host.cpu", 120, peak)
+			addOfficeLoad(f, "host.cpu", 120, peak)
 			l := limitOf(t, f, "cpu")
 			if in := l.P50.Sub(f.now).Hours() / 24 / 7; l.P50.IsZero() || in < 24 || in > 38 ||
 				math.Abs(l.Current-0.70) > 0.02 || l.P10.After(l.P50) || l.Max != 1 {
-				t.Errorf("%s, on %s: in %.1f weeks: %+v", name, at.Weekday(), in, l)
+				t.Errorf("%s, on %s: the CPU limit is in %.1f weeks, want 24 to 38: %+v", name, at.Weekday(), in, l)
 			}
 		}
 	}
 }
 
-func TestHostLimitsAreHonest(t *testing.T) {
+func TestUndatedHostLimitsStateTheReason(t *testing.T) {
 	t.Parallel()
 	level := func(v float64) func(int) float64 { return func(int) float64 { return v } }
 	for name, c := range map[string]struct {
@@ -80,7 +80,7 @@ func TestHostLimitsAreHonest(t *testing.T) {
 		"always busy": {90, level(1), limits.Reached},
 	} {
 		f := &fake{now: noon}
-		office(f, "host.cpu", c.days, c.peak)
+		addOfficeLoad(f, "host.cpu", c.days, c.peak)
 		if l := limitOf(t, f, "cpu"); l.Note != c.note || l.P50.IsZero() != (c.note != limits.Reached) {
 			t.Errorf("%s: %+v, want %q", name, l, c.note)
 		}
@@ -91,25 +91,23 @@ func TestHostLimitsAreHonest(t *testing.T) {
 		f.sample("host.cpu", time.Duration(d)*day, 0.01*float64(60-d))
 	}
 	if l := limitOf(t, f, "cpu"); l.Note != noteShortHistory {
-		t.Errorf("one hour a day: %+v", l)
+		t.Errorf("limit with one sample a day = %+v, want the note %q", l, noteShortHistory)
 	}
 }
 
-// TestConnectionsBeyondTheLoadForecast lets them run out in ten weeks, which the forecast of a week's load does not
-// see.
-func TestConnectionsBeyondTheLoadForecast(t *testing.T) {
+func TestConnectionLimitIsDatedBeyondTheLoadHorizon(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
-	office(f, "db.connections", 60, func(d int) float64 { return 30 + float64(d)/2 })
+	addOfficeLoad(f, "db.connections", 60, func(d int) float64 { return 30 + float64(d)/2 })
 	f.sample("db.max_connections", 0, 97)
 	l := limitOf(t, f, "connections")
 	if in := l.P50.Sub(f.now).Hours() / 24; l.P50.IsZero() || in < 55 || in > 95 {
-		t.Errorf("in %.0f days: %+v", in, l)
+		t.Errorf("connections run out in %.0f days, want 55 to 95: %+v", in, l)
 	}
 }
 
-// TestDiskFilledByOthers lets something else than the tables take a gigabyte a day. The disk became larger lately.
-func TestDiskFilledByOthers(t *testing.T) {
+// Other files take a gigabyte a day, and the disk was recently enlarged.
+func TestDiskLimitIncludesGrowthOutsideTables(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("steady", 1000)
@@ -123,12 +121,11 @@ func TestDiskFilledByOthers(t *testing.T) {
 	}
 	l := limitOf(t, f, "disk")
 	if in := l.P50.Sub(f.now).Hours() / 24; l.P50.IsZero() || in < 25 || in > 36 {
-		t.Errorf("in %.0f days: %+v", in, l)
+		t.Errorf("the disk is full in %.0f days, want 25 to 36: %+v", in, l)
 	}
 }
 
-// TestDiskOfATablespace fills one, and not that of the data, on which the growing table does not lie.
-func TestDiskOfATablespace(t *testing.T) {
+func TestTablespaceDiskFillsSeparatelyFromDataDisk(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("growing", 0, days(100, func(int) float64 { return 1000 })...)
@@ -149,12 +146,12 @@ func TestDiskOfATablespace(t *testing.T) {
 	}
 	if in := found["disk /fast"].P50.Sub(f.now).Hours() / 24; in < 25 || in > 36 ||
 		found["disk host"].Note != noteShortHistory {
-		t.Errorf("in %.0f days: %+v", in, run.Limits)
+		t.Errorf("the tablespace is full in %.0f days, want 25 to 36, and no date for the data disk: %+v",
+			in, run.Limits)
 	}
 }
 
-// TestLateFreezing holds that an age close to the end has a date, also where the server freezes as late as it can.
-func TestLateFreezing(t *testing.T) {
+func TestWraparoundIsDatedDespiteMaximumFreezeAge(t *testing.T) {
 	t.Parallel()
 	for last, note := range map[float64]string{1.5e9: limits.NoneInSight, 1.9e9: "if old rows stay unfrozen"} {
 		f := &fake{now: noon}
@@ -163,14 +160,13 @@ func TestLateFreezing(t *testing.T) {
 		}
 		f.sample("limit.xid_freeze", 0, 2e9)
 		if l := limitOf(t, f, "transaction_ids"); !strings.HasPrefix(l.Note, note) || l.P50.IsZero() != (last < 1.6e9) {
-			t.Errorf("at an age of %v: %+v", last, l)
+			t.Errorf("limit at an age of %v = %+v, want the note %q, and a date only from 1.6e9", last, l, note)
 		}
 	}
 }
 
-// TestNightlyTransactions takes most ids in one hour of each day, or one day of each week: 24.6 million a day, of which
-// 200 million are left.
-func TestNightlyTransactions(t *testing.T) {
+// Most IDs are used in one hour a day, or on one day a week: 24.6 million a day, with 200 million left.
+func TestWraparoundDateAveragesOverBatches(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		hours, every int
@@ -188,13 +184,12 @@ func TestNightlyTransactions(t *testing.T) {
 		l := limitOf(t, f, "transaction_ids")
 		if in := l.P50.Sub(f.now).Hours() / 24; math.Abs(in-8.13) > 0.2 || l.P10.After(l.P50) ||
 			l.P90.Before(l.P50) || l.P10.Sub(f.now) < 7*day {
-			t.Errorf("%s: in %.1f days: %+v", name, in, l)
+			t.Errorf("%s: transaction IDs run out in %.1f days, want 8.13: %+v", name, in, l)
 		}
 	}
 }
 
-// TestLimitsWithoutHistory checks that a new agent dates a limit only if the present use is near it.
-func TestLimitsWithoutHistory(t *testing.T) {
+func TestOnlyNearLimitsAreDatedWithoutHistory(t *testing.T) {
 	t.Parallel()
 	for _, used := range []float64{30, 70, 96} {
 		f := &fake{now: noon}
@@ -206,7 +201,7 @@ func TestLimitsWithoutHistory(t *testing.T) {
 		f.sample("host.disk_total", 0, 100e9)
 		for _, kind := range []string{"connections", "disk"} {
 			if l := limitOf(t, f, kind); l.P10.IsZero() != (used < 96) {
-				t.Errorf("with %v%% in use: %+v", used, l)
+				t.Errorf("limit with %v%% in use = %+v, want a date only from 96%%", used, l)
 			}
 		}
 	}

@@ -24,7 +24,7 @@ func state(t *testing.T, r *Runner, ahead time.Duration) forecast.PredictedState
 	return s
 }
 
-func TestGrowthFromCreatedAt(t *testing.T) {
+func TestGrowthIsDerivedFromCreationTimes(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 0, days(401, func(int) float64 { return 100 })...)
@@ -36,20 +36,21 @@ func TestGrowthFromCreatedAt(t *testing.T) {
 		t.Errorf("rows in 90 days: %+v, want %v", v.Rows, want)
 	}
 	if v.RowsNow != 40_100 || math.Abs(v.Heap.P50-100*v.Rows.P50) > 1e-6*v.Heap.P50 {
-		t.Errorf("now %v rows, heap %+v for rows %+v", v.RowsNow, v.Heap, v.Rows)
+		t.Errorf("now %v rows, heap %+v for rows %+v, want 40,100 rows now and 100 bytes per row",
+			v.RowsNow, v.Heap, v.Rows)
 	}
 	if s.AsOfLSN != "16/B374D848" || s.RunID != 1 || !s.Horizon.Equal(noon.Add(90*day)) {
-		t.Errorf("state %v %v %v", s.AsOfLSN, s.RunID, s.Horizon)
+		t.Errorf("LSN, run and horizon = %v, %v, %v, want 16/B374D848, 1 and 90 days ahead",
+			s.AsOfLSN, s.RunID, s.Horizon)
 	}
 	if half := volumeOf(t, state(t, newRunner(t, f), 12*time.Hour),
 		"public.orders"); math.Abs(half.Rows.P50-40_150) > 20 {
-		t.Errorf("rows in half a day: %+v", half.Rows)
+		t.Errorf("rows in half a day: %+v, want 40,150", half.Rows)
 	}
 }
 
-// Tables with noise, weekly rhythm and growth of their own: what comes must lie inside p10 to p90 about as often as it
-// says, and nothing is negative.
-func TestIntervalsCoverWhatComes(t *testing.T) {
+// Each table has its own noise, weekly season and growth.
+func TestVolumeIntervalsCoverActualGrowth(t *testing.T) {
 	t.Parallel()
 	const seed = 7
 	t.Logf("seed %d", seed)
@@ -88,7 +89,7 @@ func TestIntervalsCoverWhatComes(t *testing.T) {
 
 	t.Logf("%d of %d inside p10 to p90", inside, len(s.ProjectedDataVolume))
 	if inside < 26 {
-		t.Errorf("only %d of 40 were inside; 32 should be", inside)
+		t.Errorf("%d of 40 outcomes are between p10 and p90, want at least 26", inside)
 	}
 }
 
@@ -106,13 +107,13 @@ func TestChildFollowsParentAndUnknownStaysWide(t *testing.T) {
 	s := state(t, r, 30*day)
 	orders, items := volumeOf(t, s, "public.orders"), volumeOf(t, s, "public.order_items")
 	if math.Abs(items.Rows.P50-3*orders.Rows.P50) > 1 || items.RowsNow != 45_000 {
-		t.Errorf("items %+v, orders %+v", items, orders)
+		t.Errorf("items %+v, orders %+v, want three items per order", items, orders)
 	}
 	if v := volumeOf(t, s, "public.settings"); v.Rows.P50 != 12 || v.Rows.P10 != 0 || v.Rows.P90 <= 12 {
-		t.Errorf("a table of unknown past: %+v", v.Rows)
+		t.Errorf("rows of a table without history = %+v, want a wide interval around 12", v.Rows)
 	}
 	if v := volumeOf(t, s, "public.empty"); v.Rows.P50 != 0 || v.Rows.P10 != 0 {
-		t.Errorf("an empty table: %+v", v.Rows)
+		t.Errorf("rows of an empty table = %+v, want 0", v.Rows)
 	}
 }
 
@@ -128,8 +129,8 @@ func TestRetentionIsNotGrowth(t *testing.T) {
 	}
 }
 
-// Where some rows are deleted again, how many of them is not known from those that are left, and the forecast says so.
-func TestDeletedRowsAreDoubt(t *testing.T) {
+// The remaining rows do not show how many were deleted.
+func TestDeletionsWidenTheInterval(t *testing.T) {
 	t.Parallel()
 	width := func(deleted float64) (forecast.TableVolume, float64) {
 		f := &fake{now: noon}
@@ -139,7 +140,8 @@ func TestDeletedRowsAreDoubt(t *testing.T) {
 		r := newRunner(t, f)
 		v := volumeOf(t, state(t, r, 90*day), "public.log")
 		if text := r.last.Load().run.Results[0].Series.Text; strings.Contains(text, "deleted") != (deleted > 0) {
-			t.Errorf("%v deleted: the series is %q", deleted, text)
+			t.Errorf("with %v deleted rows, description = %q, want it to mention deletions only if there are any",
+				deleted, text)
 		}
 		return v, v.Rows.P90 - v.Rows.P10
 	}
@@ -148,7 +150,8 @@ func TestDeletedRowsAreDoubt(t *testing.T) {
 	_, none := width(1_000_000)
 	if math.Abs(all.Rows.P50-390_000) > 4000 || math.Abs(half.Rows.P50-390_000) > 4000 || unsure < certain+40_000 ||
 		none > unsure {
-		t.Errorf("all stay: %+v, half: %+v; widths %v, %v, none %v", all.Rows, half.Rows, certain, unsure, none)
+		t.Errorf("rows = %+v without deletions and %+v with half deleted, want 390,000; widths = %v, %v, %v, "+
+			"want the second to be widest", all.Rows, half.Rows, certain, unsure, none)
 	}
 }
 
@@ -179,23 +182,23 @@ func TestIntegerKeyRunsOut(t *testing.T) {
 	key, truth := found["integer_key"], noon.Add(200*day)
 	if off := key.P50.Sub(truth); off.Abs() > 10*day || key.P10.After(truth) ||
 		(!key.P90.IsZero() && key.P90.Before(truth)) || key.Current != last {
-		t.Errorf("the key runs out %v %v %v, truth %v", key.P10, key.P50, key.P90, truth)
+		t.Errorf("dates of the key's limit = %v, %v, %v, want them around %v", key.P10, key.P50, key.P90, truth)
 	}
 	if run.Limits[0].Kind != "integer_key" {
-		t.Errorf("the first limit is %+v", run.Limits[0])
+		t.Errorf("the first limit is %+v, want integer_key", run.Limits[0])
 	}
 	for _, kind := range []string{"sequence", "transaction_ids", "disk"} {
 		if l, there := found[kind]; !there || !l.P50.IsZero() || l.Note == "" {
-			t.Errorf("%s: %+v", kind, l)
+			t.Errorf("limit of %s = %+v, want a note and no median date", kind, l)
 		}
 	}
 
 	s := state(t, r, 365*day)
 	if l := s.RiskAssessment.Limits; len(l) != 1 || l[0].Kind != "integer_key" {
-		t.Errorf("risks within a year: %+v", s.RiskAssessment)
+		t.Errorf("risks within a year: %+v, want only integer_key", s.RiskAssessment)
 	}
 	if s := state(t, r, 30*day); len(s.RiskAssessment.Limits) != 0 {
-		t.Errorf("risks within a month: %+v", s.RiskAssessment)
+		t.Errorf("risks within a month: %+v, want none", s.RiskAssessment)
 	}
 }
 
@@ -225,28 +228,29 @@ func TestStatementsShareTheWholeLoad(t *testing.T) {
 	total, one := byID["load.total_calls"], byID["load.calls:42"]
 	if len(total.Points) != 168 || total.Backtest.Origins == 0 || total.Backtest.Skill < 0.1 ||
 		total.Backtest.Coverage < 0.8 {
-		t.Errorf("total: %d points, %+v", len(total.Points), total.Backtest)
+		t.Errorf("total: %d points, %+v, want 168 points, skill >= 0.1 and coverage >= 0.8",
+			len(total.Points), total.Backtest)
 	}
 	if !total.Points[0].At.Equal(noon) {
-		t.Errorf("the step under way was taken for a whole one: first point at %v", total.Points[0].At)
+		t.Errorf("first point at %v, want the start of the incomplete hour, %v", total.Points[0].At, noon)
 	}
 	if one.Model != modelShare || len(one.Points) != 168 || one.Points[3].Mean > total.Points[3].Mean ||
 		one.Points[3].Hi-one.Points[3].Lo <= 0 {
-		t.Errorf("one statement: %s, %+v", one.Model, one.Points[3])
+		t.Errorf("one statement: %s, %+v, want a share of the total, with an interval", one.Model, one.Points[3])
 	}
 
 	s := state(t, r, 90*day)
 	if len(s.AnticipatedQueryLoad) != 24 {
-		t.Fatalf("%d hours of load", len(s.AnticipatedQueryLoad))
+		t.Fatalf("got %d hours of load, want 24", len(s.AnticipatedQueryLoad))
 	}
 	for _, q := range s.AnticipatedQueryLoad {
 		if c := q.CallsPerSec; c.P10 < 0 || c.P10 > c.P50 || c.P50 > c.P90 || q.At.After(s.Horizon) {
-			t.Errorf("%+v", q)
+			t.Errorf("load = %+v, want ordered, nonnegative quantiles within the horizon", q)
 		}
 	}
 }
 
-func TestHorizonsAreChecked(t *testing.T) {
+func TestInvalidHorizonsAreRejected(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 0, days(100, func(int) float64 { return 5 })...)
@@ -258,7 +262,7 @@ func TestHorizonsAreChecked(t *testing.T) {
 	}
 }
 
-func TestRunWaitsAndRepeats(t *testing.T) {
+func TestRunWaitsForCaptureAndThenRepeats(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{now: noon}
@@ -275,7 +279,7 @@ func TestRunWaitsAndRepeats(t *testing.T) {
 		time.Sleep(time.Hour) // of the test's own clock
 		synctest.Wait()
 		if _, err := r.PredictedState(ctx, time.Now().Add(day)); sqlerr.Code(err) != "55000" || len(f.runs) != 0 {
-			t.Errorf("before capture was ready: %v, %d runs", err, len(f.runs))
+			t.Errorf("before capture was ready: %v, %d runs, want SQLSTATE 55000 and no run", err, len(f.runs))
 		}
 
 		f.failing = errors.New("the store is away")
@@ -286,7 +290,7 @@ func TestRunWaitsAndRepeats(t *testing.T) {
 		time.Sleep(10*time.Hour + time.Minute)
 		synctest.Wait()
 		if n := len(f.runs); n < 10 || n > 12 {
-			t.Errorf("%d runs in ten hours", n)
+			t.Errorf("%d runs in ten hours, want 10 to 12", n)
 		}
 		cancel()
 		if err := <-done; err != nil {
@@ -329,6 +333,6 @@ func TestDescendantsGrowInProportion(t *testing.T) {
 		}
 	}
 	if v := volumeOf(t, s, "public.settings"); v.Rows.P10 != 10 || v.Rows.P50 != 10 {
-		t.Errorf("a small table that never lost a row: %+v", v.Rows)
+		t.Errorf("a small table that never lost a row: %+v, want p10 and p50 of 10", v.Rows)
 	}
 }

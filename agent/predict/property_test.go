@@ -11,9 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever the store holds — gaps, zeros, tables without rows, keys beyond their limit, new and stale series — a run
-// gives finite, ordered values that are not negative, and limits whose dates are in order.
-func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
+// The data includes gaps, zeros, empty tables, keys beyond their limit, and new and stale series.
+func TestRunsAreFiniteAndOrderedForAnyStoredData(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		f := &fake{now: noon.Add(time.Duration(rapid.IntRange(0, 86_399).Draw(t, "second")) * time.Second)}
@@ -53,7 +52,7 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 		for _, res := range run.Results {
 			for _, p := range res.Points {
 				if math.IsNaN(p.Lo+p.Mean+p.Hi) || p.Lo < 0 || p.Lo > p.Mean || p.Mean > p.Hi || math.IsInf(p.Hi, 0) {
-					t.Fatalf("%s by %s: %+v", res.Series.ID, res.Model, p)
+					t.Fatalf("%s by %s: %+v, want finite, ordered, nonnegative values", res.Series.ID, res.Model, p)
 				}
 			}
 		}
@@ -72,7 +71,7 @@ func TestRunsHoldWhateverTheStoreHolds(t *testing.T) {
 		for _, v := range s.ProjectedDataVolume {
 			for _, q := range []forecast.Quantiles{v.Rows, v.Heap, v.Index, v.Toast} {
 				if !(q.P10 >= 0 && q.P10 <= q.P50 && q.P50 <= q.P90) {
-					t.Fatalf("%s: %+v", v.Relation, v)
+					t.Fatalf("%s: %+v, want ordered, nonnegative quantiles", v.Relation, v)
 				}
 			}
 		}

@@ -31,7 +31,7 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 		reconcile(results)
 		for k, whole := range results[0].Points {
 			if whole != before[k] {
-				t.Fatalf("the whole was changed to %+v", whole)
+				t.Fatalf("total = %+v, want it unchanged at %+v", whole, before[k])
 			}
 			var sum, any float64
 			for _, r := range results[1:4] {
@@ -39,29 +39,27 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 				sum += p.Mean
 				any += p.Hi
 				if p.Mean < 0 || p.Lo < 0 || p.Lo > p.Mean || p.Mean > p.Hi+1e-9 {
-					t.Fatalf("a part became %+v", p)
+					t.Fatalf("part = %+v, want ordered, nonnegative values", p)
 				}
 			}
 			if any > 0 && math.Abs(sum-whole.Mean) > 1e-6*(1+whole.Mean) {
-				t.Fatalf("parts add up to %v of %v", sum, whole.Mean)
+				t.Fatalf("sum of the parts = %v, want %v", sum, whole.Mean)
 			}
 		}
 	})
 }
 
-// What is not sure gives way: the difference goes to the part with the wide interval.
-func TestUnsurePartsGiveWay(t *testing.T) {
+func TestReconciliationAdjustsTheWidestPartMost(t *testing.T) {
 	t.Parallel()
 	sure, unsure := &forecast.Point{Mean: 10, Lo: 9.9, Hi: 10.1}, &forecast.Point{Mean: 10, Lo: 5, Hi: 15}
 	share([]*forecast.Point{sure, unsure}, 16)
 	if math.Abs(sure.Mean-10) > 0.01 || math.Abs(unsure.Mean-6) > 0.01 {
-		t.Errorf("%+v and %+v", sure, unsure)
+		t.Errorf("narrow and wide parts = %+v and %+v, want means of 10 and 6", sure, unsure)
 	}
 }
 
-// A statement that was not among the busiest for a day is part of "other" by now, or gone: it has no forecast of its
-// own.
-func TestStatementsThatLeftAreNotForecast(t *testing.T) {
+// After a day outside the busiest statements, a statement is part of "other", or gone.
+func TestStatementsNoLongerSampledAreNotForecast(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	for h := range 30 * 24 {
@@ -83,7 +81,7 @@ func TestStatementsThatLeftAreNotForecast(t *testing.T) {
 	sums := map[time.Time]float64{}
 	for _, r := range run.Results {
 		if r.Series.ID == "load.calls:2" {
-			t.Error("a statement that left is forecast")
+			t.Error("got a forecast for the statement that is no longer sampled, want none")
 		}
 		if r.Series.ID == "load.calls:1" || r.Series.ID == "load.calls:other" {
 			for _, p := range r.Points {
@@ -99,7 +97,7 @@ func TestStatementsThatLeftAreNotForecast(t *testing.T) {
 
 	for at, off := range sums {
 		if math.Abs(off) > 1e-6 {
-			t.Fatalf("at %v the statements miss the whole by %v", at, off)
+			t.Fatalf("at %v, the statements differ from the total by %v, want 0", at, off)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestUnchangedTablesAreNotScanned(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := in.volumes.tables[0].rows; got != float64(step.want) {
-			t.Errorf("%+v: %v rows", step, got)
+			t.Errorf("step %+v: rows = %v, want %v", step, got, step.want)
 		}
 	}
 }

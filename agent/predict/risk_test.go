@@ -10,8 +10,8 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// TestAssessUsesTheForecasts holds a rewrite against a table that follows its parent, as predicted_state has both.
-func TestAssessUsesTheForecasts(t *testing.T) {
+// The rewritten table grows with its parent.
+func TestAssessAgreesWithPredictedState(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 0, days(200, func(int) float64 { return 1000 })...)
@@ -48,19 +48,17 @@ func TestAssessUsesTheForecasts(t *testing.T) {
 	rows := volumeOf(t, state, "public.items").Rows
 	got := found[0].Findings[0]
 	if math.Abs(got.Rows.P50/rows.P50-1) > 1e-9 || got.Rows.P50 < 700_000 || got.Bytes.P50 <= 90e6 {
-		t.Errorf("rows %+v, predicted state %+v, bytes %+v", got.Rows, rows, got.Bytes)
+		t.Errorf("assessed rows = %+v, want the predicted %+v; bytes = %+v, want over 90 MB", got.Rows, rows, got.Bytes)
 	}
 	if got.Wait != 0.5 || found[0].Verdict != risk.Careful {
-		t.Errorf("wait %v s, %s: %s", got.Wait, found[0].Verdict, found[0].Because)
+		t.Errorf("wait %v s, %s: %s, want 0.5 s and careful", got.Wait, found[0].Verdict, found[0].Because)
 	}
 	if now, err := r.Tables().Assess(t.Context(), steps, c, 0); err != nil || now[0].Findings[0].Rows.P50 != 600_000 {
-		t.Errorf("now: %+v, %v", now, err)
+		t.Errorf("assessment for today = %+v, %v, want 600,000 rows", now, err)
 	}
 }
 
-// TestExpectedChangesAreAssessed takes a key that runs out, which will force a rewrite of a table that is large by
-// then.
-func TestExpectedChangesAreAssessed(t *testing.T) {
+func TestForcedRewriteIsAssessedAtItsFutureSize(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 0, days(200, func(int) float64 { return 100_000 })...)
@@ -77,12 +75,12 @@ func TestExpectedChangesAreAssessed(t *testing.T) {
 	i := slices.IndexFunc(state.RiskAssessment.Changes,
 		func(c forecast.ChangeRisk) bool { return c.What == "alter_type" })
 	if i < 0 {
-		t.Fatalf("%+v", state.RiskAssessment)
+		t.Fatalf("risks = %+v, want a change of kind alter_type", state.RiskAssessment)
 	}
 	c := state.RiskAssessment.Changes[i]
 	if c.Relation != "public.orders" || c.Verdict != string(risk.Dangerous) || c.Work != "rewrite" ||
 		c.Lock != "ACCESS EXCLUSIVE" || c.Hold.P50 < 10 || c.Probability < 0.5 {
-		t.Errorf("%+v", c)
+		t.Errorf("change = %+v, want a likely, dangerous rewrite of public.orders that takes at least 10 s", c)
 	}
 
 	table, err := r.Tables().predictedState(t.Context(), 120*day)
@@ -93,20 +91,20 @@ func TestExpectedChangesAreAssessed(t *testing.T) {
 		return row[1] == "alter_type_seconds" &&
 			row[4] == c.Hold.P50
 	}) {
-		t.Errorf("no such row in %v", table)
+		t.Errorf("predicted_state = %v, want alter_type_seconds of %v", table, c.Hold.P50)
 	}
 }
 
-// TestAssessUsesTheLoadToCome has a load of office days that doubles in 80 days, of which half are statements on the
-// table, and a report that holds the table every night from three to five.
-func TestAssessUsesTheLoadToCome(t *testing.T) {
+// The load follows office hours and doubles in 80 days. Half of it uses the table, which a report locks every night
+// from three to five.
+func TestAssessUsesTheForecastLoad(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("orders", 100_000)
 	f.sample("volume.heap_bytes:public.orders", 0, 10e6)
 	growing := func(d int) float64 { return 100 * (1 + float64(d-80)/160) }
-	office(f, "load.total_calls", 80, growing)
-	office(f, "load.calls:1", 80, func(d int) float64 { return growing(d) / 2 })
+	addOfficeLoad(f, "load.total_calls", 80, growing)
+	addOfficeLoad(f, "load.calls:1", 80, func(d int) float64 { return growing(d) / 2 })
 	for i := range f.samples {
 		if f.samples[i].Series.ID == "load.calls:1" {
 			f.samples[i].Series.Text = "SELECT * FROM orders WHERE id = $1"
@@ -145,10 +143,11 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 
 	now, week, then := finding(0), finding(7*day), finding(87*day)
 	if now.Conflicting <= 0 || week.Conflicting != now.Conflicting {
-		t.Errorf("the week that is forecast: %v statements a second now, %v in a week", now.Conflicting, week.Conflicting)
+		t.Errorf("conflicting statements/s = %v now and %v in a week, want the same positive rate",
+			now.Conflicting, week.Conflicting)
 	}
 	if grown := then.Conflicting / now.Conflicting; grown < 1.3 || grown > 1.6 {
-		t.Errorf("in 80 days more the load is %.2f times that of the coming week, not 1.5", grown)
+		t.Errorf("load growth in 80 days = %.2f, want about 1.5", grown)
 	}
 
 	anticipated := func(ahead time.Duration) (calls forecast.Quantiles) {
@@ -159,7 +158,7 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 		}
 		for _, q := range state.AnticipatedQueryLoad {
 			if q.CallsPerSec.P10 > q.CallsPerSec.P50 || q.CallsPerSec.P50 > q.CallsPerSec.P90 {
-				t.Fatalf("%+v", q)
+				t.Fatalf("load = %+v, want ordered quantiles", q)
 			}
 			calls.P50 += q.CallsPerSec.P50
 			calls.P90 += q.CallsPerSec.P90
@@ -169,18 +168,20 @@ func TestAssessUsesTheLoadToCome(t *testing.T) {
 
 	from, growth, err := r.LoadGrowth(t.Context(), noon.Add(91*day))
 	if err != nil || !from.Equal(noon) || len(growth) != 1095 || growth[0].P50 != 1 || growth[90].P50 < 1.3 || growth[90].P50 > 1.6 {
-		t.Errorf("the load's growth from %v: %d days, %v", from, len(growth), err)
+		t.Errorf("the load's growth from %v: %d days, %v, want 1095 days, with a factor of about 1.5 on day 90",
+			from, len(growth), err)
 	}
 	soon, later := anticipated(7*day), anticipated(91*day) // the same day of the week
 	if grown := later.P50 / soon.P50; grown < 1.3 || grown > 1.65 || later.P90-later.P50 <= soon.P90-soon.P50 {
-		t.Errorf("the anticipated load of a day grows from %+v to %+v", soon, later)
+		t.Errorf("the anticipated load of a day grows from %+v to %+v, want a factor of about 1.5 and a wider interval",
+			soon, later)
 	}
 	if h := now.BestHour.Hour(); h == 3 || h == 4 || math.Abs(now.Wait-10) > 0.1 || now.QueuedBest >= now.Queued/5 {
-		t.Errorf("the best hour is %v: %+v", now.BestHour, now)
+		t.Errorf("best hour = %v, want a quiet one outside the nightly report: %+v", now.BestHour, now)
 	}
 }
 
-func TestWaitsByTheHour(t *testing.T) {
+func TestLockWaitsGetDailyThenWeeklyPatterns(t *testing.T) {
 	t.Parallel()
 	held := func(days int) []float64 { // at ten on any day, and all Sunday
 		f := &fake{now: noon}
@@ -200,16 +201,16 @@ func TestWaitsByTheHour(t *testing.T) {
 	}
 
 	if got := held(6); got != nil {
-		t.Errorf("of six days: %v", got)
+		t.Errorf("waits from six days = %v, want none", got)
 	}
 	if got := held(14); got[21] != 60 || got[0] <= 0 || got[0] >= 20 || got[0] != got[24] {
-		t.Errorf("of two weeks, by the hour of the day: %v", got)
+		t.Errorf("waits from two weeks = %v, want a daily pattern with 60 at ten", got)
 	}
 
 	// noon is a Monday: the first hour to come is Monday's thirteenth, and Sunday begins 131 hours later.
 	if got := held(35); got[21] != 60 || got[0] != 0 || got[130] != 0 || got[131] != 60 || got[154] != 60 ||
 		got[155] != 0 {
-		t.Errorf("of five weeks, by the hour of the week: %v", got)
+		t.Errorf("waits from five weeks = %v, want 60 only at ten and on Sunday", got)
 	}
 }
 

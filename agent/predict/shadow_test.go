@@ -14,8 +14,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// The real store takes what the runner gives and gives back what the runner took from it.
-func TestOnTheShadow(t *testing.T) {
+func TestRunsAreStoredInTheRealShadow(t *testing.T) {
 	t.Parallel()
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -40,7 +39,7 @@ func TestOnTheShadow(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n, err := r.ImportCSV(t.Context(), path); err != nil || n != 6*168 {
-		t.Fatalf("%d, %v", n, err)
+		t.Fatalf("ImportCSV = %d, %v, want %d values", n, err, 6*168)
 	}
 
 	f := &fake{now: now}
@@ -73,7 +72,7 @@ func TestOnTheShadow(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s, err := r.PredictedState(t.Context(), now.Add(90*day)); err != nil || len(s.AnticipatedQueryLoad) != 24 {
-		t.Errorf("%v, %d hours", err, len(s.AnticipatedQueryLoad))
+		t.Errorf("PredictedState: %v, %d hours of load, want 24", err, len(s.AnticipatedQueryLoad))
 	}
 }
 
@@ -94,6 +93,6 @@ func wantStored(t *testing.T, store *shadow.DB, run *forecast.Run, want int, tab
 		t.Fatal(err)
 	}
 	if got := b.Columns[0].Ints[0]; got != int64(want) {
-		t.Errorf("%s with %v gives %d, not %d", q.SQL, args, got, want)
+		t.Errorf("%s with %v = %d, want %d", q.SQL, args, got, want)
 	}
 }

@@ -131,8 +131,8 @@ func run(t *testing.T, pg *pgtest.Server, name string, args ...string) *exec.Cmd
 	return cmd
 }
 
-// The demo's shop, from an empty server to a predicted state: what its data was made with is what must come out.
-func TestShop(t *testing.T) {
+// The shop is the database of the demo.
+func TestShopForecastMatchesItsGenerator(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	began := time.Now()
@@ -201,11 +201,11 @@ func checkShop(t *testing.T, r *Runner, last *forecast.Run) {
 	t.Logf("first limit: %+v", key)
 	if left := key.P50.Sub(last.StartedAt); key.Object != "public.events.id" || left < 150*day || left > 300*day ||
 		key.P10.After(key.P50) {
-		t.Errorf("events.id runs out in %v: %+v", left, key)
+		t.Errorf("first limit in %v = %+v, want public.events.id in 150 to 300 days", left, key)
 	}
 	for _, res := range last.Results {
 		if res.Series.ID == "load.total_calls" && (res.Backtest.Skill <= 0 || res.Backtest.Coverage < 0.8) {
-			t.Errorf("the imported load: %s, %+v", res.Model, res.Backtest)
+			t.Errorf("the imported load: %s, %+v, want positive skill and coverage >= 0.8", res.Model, res.Backtest)
 		}
 	}
 
@@ -218,8 +218,7 @@ func checkShop(t *testing.T, r *Runner, last *forecast.Run) {
 	}
 }
 
-// The load runs its real statements without an error, and stops when it is told to.
-func TestShopLoad(t *testing.T) {
+func TestShopLoadRunsAndStopsOnInterrupt(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	if out, err := run(t, pg, "create", "shop").CombinedOutput(); err != nil {

@@ -10,8 +10,7 @@ import (
 	"foreshadow/forecast/limits"
 )
 
-// TestDroppedPartitions keeps thirty daily partitions: the table, the database and the disk stay as large as they are.
-func TestDroppedPartitions(t *testing.T) {
+func TestRollingPartitionsKeepSizesConstant(t *testing.T) {
 	t.Parallel()
 	for _, measuredDays := range []int{10, 60} { // of the disk
 		f := &fake{now: noon}
@@ -45,7 +44,8 @@ func TestDroppedPartitions(t *testing.T) {
 		}
 		for _, l := range run.Limits {
 			if l.Kind == "disk" && l.Note != limits.NoneInSight {
-				t.Errorf("after %d days the disk is full on %s: %+v", measuredDays, date(l.P50), l)
+				t.Errorf("after %d days the disk is full on %s: %+v, want no limit in sight",
+					measuredDays, date(l.P50), l)
 			}
 		}
 
@@ -58,9 +58,8 @@ func TestDroppedPartitions(t *testing.T) {
 	}
 }
 
-// TestFilesKeepTheirRoom forecasts the heap of a table that had ten times its rows, with the file as it was then and
-// after VACUUM FULL, and that of a queue, which is nearly empty at most times.
-func TestFilesKeepTheirRoom(t *testing.T) {
+// The cases are a table that once had ten times its rows, before and after VACUUM FULL, and a mostly empty queue.
+func TestHeapForecastReusesFreeSpace(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		rows func(ago int) float64
@@ -86,13 +85,13 @@ func TestFilesKeepTheirRoom(t *testing.T) {
 		s, out, err := r.forecastSeries(t.Context(), "volume.heap_bytes:public.t", 90*day, 80)
 		if err != nil || math.Abs(out.Points[89].Mean-c.want) > 0.05*c.want || s.Values[199] != c.heap(0) ||
 			math.Abs(s.Values[0]-c.heap(199)) > 1 {
-			t.Errorf("%s: %v, %+v after %v", name, err, out.Points[89], s.Values)
+			t.Errorf("%s: %v, heap forecast = %+v after %v, want %v", name, err, out.Points[89], s.Values, c.want)
 		}
 	}
 }
 
-// TestShortHistory has a table of 13 days that gains a million rows a day.
-func TestShortHistory(t *testing.T) {
+// The table is 13 days old and gains a million rows a day.
+func TestShortHistoryGivesWideIntervals(t *testing.T) {
 	t.Parallel()
 	f := &fake{now: noon}
 	f.table("events", 13_000_000)
@@ -109,6 +108,7 @@ func TestShortHistory(t *testing.T) {
 	}
 	_, wide, err := r.forecastSeries(t.Context(), "volume.rows:public.events", 30*day, 95)
 	if err != nil || wide.Level != 95 || wide.Points[29].Hi < narrow.Points[29].Hi+20e6 {
-		t.Errorf("%v: at 95 %% %+v, at 50 %% %+v", err, wide.Points[29], narrow.Points[29])
+		t.Errorf("%v: at 95 %% %+v, at 50 %% %+v, want an upper bound at least 20 million higher at 95 %%",
+			err, wide.Points[29], narrow.Points[29])
 	}
 }

@@ -47,10 +47,8 @@ func (tr *traffic) send(minute time.Time, table int, op change.Op, n int) {
 	}
 }
 
-// TestSurpriseFindsWhatWasInjected holds that, in an hour of traffic with its own ups and downs, a mass delete and a
-// burst of ten times the usual inserts are the two most surprising minutes, although a busier table changes more in
-// every minute.
-func TestSurpriseFindsWhatWasInjected(t *testing.T) {
+// The traffic fluctuates for an hour, and a busier table changes more rows in every minute.
+func TestMassDeleteAndBurstAreMostSurprising(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{1, 2, 3} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { injected(t, seed) })
@@ -126,7 +124,7 @@ func injected(t *testing.T, seed uint64) {
 	}
 
 	if !got["public.sessions 35"] || !got["public.orders 50"] {
-		t.Errorf("the most surprising minutes are %v", got)
+		t.Errorf("the most surprising minutes are %v, want public.sessions 35 and public.orders 50", got)
 	}
 	checkMostSurprisingTransaction(t, store)
 }

@@ -46,7 +46,7 @@ var shapes = map[string]func(t int) float64{
 	"small": func(t int) float64 { return -0.002 + 0.0001*float64(t%40) },
 }
 
-func TestGolden(t *testing.T) {
+func TestChartsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/charts", func(t *testing.T, d *datadriven.TestData) string {
 		shape, step := "", "1h"
@@ -66,7 +66,7 @@ func TestGolden(t *testing.T) {
 	})
 }
 
-func TestAnyChart(t *testing.T) {
+func TestAnyChartFitsItsSize(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.OneOf(rapid.Float64Range(0, 100), rapid.Float64(), rapid.Just(math.NaN()),
@@ -83,11 +83,11 @@ func TestAnyChart(t *testing.T) {
 		out := Draw(s, r, width, height)
 		lines := strings.Split(strings.TrimSuffix(out, "\n"), "\n")
 		if len(lines) > max(height, minHeight) {
-			t.Fatalf("%d lines of %d", len(lines), height)
+			t.Fatalf("chart has %d lines, want at most %d", len(lines), height)
 		}
 		for _, line := range lines {
 			if n := utf8.RuneCountInString(line); n > max(width, minWidth) {
-				t.Fatalf("line of %d characters of %d: %q", n, width, line)
+				t.Fatalf("line has %d characters, want at most %d: %q", n, width, line)
 			}
 		}
 	})

@@ -25,7 +25,7 @@ func read(text string) (series []forecast.Series, err error) {
 	return series, err
 }
 
-func TestGolden(t *testing.T) {
+func TestParsedSeriesMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(_ *testing.T, d *datadriven.TestData) string {
@@ -46,7 +46,7 @@ func TestGolden(t *testing.T) {
 	})
 }
 
-func TestAnyText(t *testing.T) {
+func TestAnyTextGivesSeriesOrAnError(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		header := rapid.SampledFrom([]string{"id,V1,V2\n", "id,time,value\n", "", "time,value\n"}).Draw(t, "header")
@@ -60,31 +60,29 @@ func TestAnyText(t *testing.T) {
 		}
 		for _, s := range series {
 			if len(s.Values) == 0 || s.Step <= 0 {
-				t.Fatalf("%+v", s)
+				t.Fatalf("series = %+v, want values and a positive step", s)
 			}
 		}
 	})
 }
 
-// A wide file is read line by line: the first series is there before the second line is looked at, and an error of the
-// taker ends the reading.
-func TestEachStreams(t *testing.T) {
+func TestEachStreamsLinesAndStopsOnCallbackError(t *testing.T) {
 	t.Parallel()
 	enough := errors.New("enough")
 	taken := 0
 	err := Each(strings.NewReader("id,V1\na,1\nb,not a number\n"), Format{}, func(s forecast.Series) error {
 		taken++
 		if s.ID != "a" {
-			t.Errorf("took %q", s.ID)
+			t.Errorf("series ID = %q, want a", s.ID)
 		}
 		return enough
 	})
 	if !errors.Is(err, enough) || taken != 1 {
-		t.Errorf("%v after %d series", err, taken)
+		t.Errorf("Each = %v after %d series, want the callback's error after 1", err, taken)
 	}
 }
 
-func TestWrite(t *testing.T) {
+func TestWritePrintsOneRowPerPoint(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	err := Write(&b, []*forecast.Result{
@@ -93,20 +91,20 @@ func TestWrite(t *testing.T) {
 	})
 	want := "id,h,mean,lo,hi\n\"a,b\",1,1,0.5,1.5\n\"a,b\",2,3.141592654,0,1e+12\n"
 	if err != nil || b.String() != want {
-		t.Errorf("%v\n%s", err, b.String())
+		t.Errorf("Write: %v, output = %q, want %q", err, b.String(), want)
 	}
 }
 
-func TestEvents(t *testing.T) {
+func TestEventsMayRecurOrHaveNoEnd(t *testing.T) {
 	t.Parallel()
 	got, err := Events(strings.NewReader("name,start,end,every\nsale,2026-11-27,2026-11-28,\nbackup,2026-11-01 02:00,2026-11-01 03:00,168h\ndeploy,2026-11-05T10:00:00Z,,\n"), Format{})
 	if err != nil || len(got) != 3 || got[1].Every != 168*time.Hour || !got[2].To.IsZero() ||
 		got[0].To.Sub(got[0].From) != 24*time.Hour {
-		t.Errorf("%v %+v", err, got)
+		t.Errorf("Events: %v, %+v, want a one-day sale, a weekly backup and a deploy without an end", err, got)
 	}
 	got, err = Events(strings.NewReader("name,start,end\nSale,2026-11-27,\nSALE,2026-12-27,\n"), Format{})
 	if err != nil || got[1].Name != "Sale" {
-		t.Errorf("names that differ in case: %v %+v", err, got)
+		t.Errorf("names that differ in case: %v %+v, want the first spelling", err, got)
 	}
 
 	for text, want := range map[string]string{
@@ -119,13 +117,13 @@ func TestEvents(t *testing.T) {
 		"name,start,end,every\nx,2026-01-01,,24h\n":           "must have an end",
 	} {
 		if _, err := Events(strings.NewReader(text), Format{}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("Events(%q) = %v, want %q", text, err, want)
 		}
 	}
 }
 
-// TestCalendar holds that months, quarters and years are steps, however long each is, and four weeks are four weeks.
-func TestCalendar(t *testing.T) {
+// Months, quarters and years vary in length. Four weeks must not be taken for a month.
+func TestCalendarPeriodsAreSingleSteps(t *testing.T) {
 	t.Parallel()
 	for name, next := range map[string]func(i int) time.Time{
 		"months":        func(i int) time.Time { return time.Date(2001, time.Month(1+i), 1, 0, 0, 0, 0, time.UTC) },
@@ -146,23 +144,23 @@ func TestCalendar(t *testing.T) {
 		}
 		got, err := read(text)
 		if err != nil || len(got) != 1 || !cmp.Equal(want, got[0].Values, cmpopts.EquateNaNs()) {
-			t.Errorf("%s: %v %+v", name, err, got)
+			t.Errorf("%s: %v %+v, want one series of %v", name, err, got, want)
 		}
 	}
 }
 
-func TestNamedZones(t *testing.T) {
+func TestSpellingsOfUTCAreAccepted(t *testing.T) {
 	t.Parallel()
 	for _, zone := range []string{" UTC", " GMT", "Z", " +00:00"} {
 		got, err := read("time,value\n2026-01-31 15:04:05" + zone + ",1\n")
 		if err != nil || !got[0].Start.Equal(time.Date(2026, 1, 31, 15, 4, 5, 0, time.UTC)) {
-			t.Errorf("%q: %v %+v", zone, err, got)
+			t.Errorf("%q: %v %+v, want a start at 15:04:05 UTC", zone, err, got)
 		}
 	}
 	for _, zone := range []string{" EST", " CEST", " America/New_York"} {
 		if _, err := read("time,value\n2026-01-31 15:04:05" + zone + ",1\n"); err == nil ||
 			!strings.Contains(err.Error(), "offset from UTC") {
-			t.Errorf("%q: %v", zone, err)
+			t.Errorf("zone %q: error = %v, want a request for the offset from UTC", zone, err)
 		}
 	}
 }
@@ -170,7 +168,7 @@ func TestNamedZones(t *testing.T) {
 // same is one series as different programs, countries and people save it.
 const same = "id,time,value\na,2026-03-12 00:00,1013.5\na,2026-03-13 00:00,7\na,2026-03-14 00:00,-16.25\n"
 
-func TestAsPeopleSaveIt(t *testing.T) {
+func TestSpreadsheetDialectsGiveTheSameSeries(t *testing.T) {
 	t.Parallel()
 	want, err := read(same)
 	if err != nil {
@@ -208,34 +206,34 @@ func TestAsPeopleSaveIt(t *testing.T) {
 	} {
 		got, err := read(text)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("%s: %v %s", name, err, diff)
+			t.Errorf("%s: %v, series (-want +got):\n%s", name, err, diff)
 		}
 	}
 
 	got, err := read("Sales 2026;;\nid;V1;V2\nGröße;1,5;2.000,5\n")
 	if err != nil || got[0].ID != "Größe" || got[0].Values[0] != 1.5 || got[0].Values[1] != 2000.5 {
-		t.Errorf("wide: %v %+v", err, got)
+		t.Errorf("wide file: %v, %+v, want Größe with 1.5 and 2000.5", err, got)
 	}
 }
 
-func TestReadInTwoWays(t *testing.T) {
+func TestAmbiguousFilesNeedAnExplicitFormat(t *testing.T) {
 	t.Parallel()
 	for text, c := range map[string]struct {
-		told string
-		f    Format
-		want float64
+		message string
+		f       Format
+		want    float64
 	}{
 		"id;time;value\na;2026-03-01;1.234\n":   {`line 2, column 3: "1.234" can be read in two ways; use --decimal`, Format{Decimal: "comma"}, 1234},
 		"id;time;value\na;2026-03-01;1,234\n":   {`line 2, column 3: "1,234" can be read in two ways; use --decimal`, Format{Decimal: "comma"}, 1.234},
 		"id,time,value\na,01/02/2026,3\n":       {`line 2, column 2: "01/02/2026" can be read in two ways; use --dates`, Format{Dates: "mdy"}, 3},
 		"id,time,value\nGr\xf6\xdfe,2026-1-1,3": {`line 2: "Gr\xf6\xdfe" is not UTF-8; name the file's encoding with --encoding`, Format{Encoding: "windows-1252"}, 3},
 	} {
-		if _, err := read(text); err == nil || !strings.Contains(err.Error(), c.told) {
-			t.Errorf("%q: %v", text, err)
+		if _, err := read(text); err == nil || !strings.Contains(err.Error(), c.message) {
+			t.Errorf("read(%q) = %v, want %q", text, err, c.message)
 		}
 		err := Each(strings.NewReader(text), c.f, func(s forecast.Series) error {
 			if s.Values[0] != c.want || s.ID != "a" && s.ID != "Größe" {
-				t.Errorf("%q: %+v", text, s)
+				t.Errorf("%q: %+v, want a first value of %v", text, s, c.want)
 			}
 			return nil
 		})

@@ -76,7 +76,7 @@ func projects(t testing.TB) []project {
 	return out
 }
 
-// outcome is one probability that was given and what came of it.
+// outcome is a forecast probability and whether the change occurred.
 type outcome struct {
 	p float64
 	y bool
@@ -208,9 +208,9 @@ func TestPrintPrior(t *testing.T) {
 	}
 }
 
-// TestAccuracy forecasts each application by the histories of the others until 2022 and its own until each origin,
-// quarters from 2022 on.
-func TestAccuracy(t *testing.T) {
+// TestAccuracyHoldsOnRealMigrations forecasts each application at quarterly origins from 2022. It trains on the other
+// applications until 2022, and on the application's own history until the origin.
+func TestAccuracyHoldsOnRealMigrations(t *testing.T) {
 	t.Parallel()
 	ps := projects(t)
 	from, to := time.Date(2022, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -229,7 +229,8 @@ func TestAccuracy(t *testing.T) {
 	t.Logf("%-22s %5d tables and origins: AUC %.3f, Brier skill %.1f %%, %.3f changed, %.3f said", "all", len(all),
 		auc, 100*skill, base, mean)
 	if auc < 0.80 || skill < 0.08 || math.Abs(mean/base-1) > 0.25 {
-		t.Error("that is worse than it was")
+		t.Errorf("AUC = %.3f, skill = %.3f, bias = %.2f, want >= 0.80, >= 0.08 and within 0.25",
+			auc, skill, mean/base-1)
 	}
 
 	slices.SortFunc(all, func(a, b outcome) int { return cmp.Compare(a.p, b.p) })

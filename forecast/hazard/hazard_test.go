@@ -31,7 +31,7 @@ func schema() []forecast.SchemaEvent {
 	return append(out, event("new", CreateTable, 695))
 }
 
-func TestForecast(t *testing.T) {
+func TestOftenChangedTablesAreLikelierToChange(t *testing.T) {
 	t.Parallel()
 	o := Options{At: start.AddDate(0, 0, 700), Horizon: 1095 * day}
 	any := map[string]forecast.SchemaChange{}
@@ -47,34 +47,34 @@ func TestForecast(t *testing.T) {
 	busy, old := any["busy"], any["old"]
 	if len(any) != 13 || busy.Probability < 0.5 || old.Probability > 0.1 ||
 		any["new"].Probability <= any["still1"].Probability {
-		t.Errorf("busy %v, old %v, new %v, still %v of %d", busy.Probability, old.Probability, any["new"].Probability,
-			any["still1"].Probability, len(any))
+		t.Errorf("probabilities: busy %v, old %v, new %v, still %v, of %d tables; "+
+			"want busy >= 0.5, old <= 0.1, new > still, of 13",
+			busy.Probability, old.Probability, any["new"].Probability, any["still1"].Probability, len(any))
 	}
 	if busy.P50.IsZero() || busy.P50.After(o.At.AddDate(0, 3, 0)) || !busy.P10.Before(busy.P50) || !old.P50.IsZero() {
-		t.Errorf("busy at %v, old at %v", busy.P50, old.P50)
+		t.Errorf("median dates: busy %v, old %v, want within 3 months and none", busy.P50, old.P50)
 	}
 	if kinds["busy add_column"] < 0.3 || kinds["busy drop_table"] > 0 {
-		t.Errorf("kinds are %v", kinds)
+		t.Errorf("probabilities by kind = %v, want add_column >= 0.3 and no drop_table for busy", kinds)
 	}
 
 	if b := busy.Basis; b.Model != Name || b.Backtest.Origins != 4 || !(b.Backtest.Skill > 0.3) || !b.From.Equal(start) {
-		t.Errorf("the basis is %+v", b)
+		t.Errorf("the basis is %+v, want 4 origins and skill > 0.3, trained from the start", b)
 	}
 	if want := "changed on 18 days in the last year, on 33 in all, last 8 days ago"; busy.Because != want {
-		t.Errorf("because %q, not %q", busy.Because, want)
+		t.Errorf("reason = %q, want %q", busy.Because, want)
 	}
 	if got := Forecast(schema(), Options{At: o.At, Tables: []Table{{Name: "old"}}}); len(got) != 1 ||
 		got[0].Relation != "old" || !got[0].P10.IsZero() {
-		t.Errorf("of one table: %+v", got)
+		t.Errorf("forecast of one table = %+v, want only old, without a date", got)
 	}
 	if Forecast(nil, o) != nil {
-		t.Error("a forecast from nothing")
+		t.Error("got a forecast without events or tables, want nil")
 	}
 }
 
-// On the first day nothing is known but that tables exist: they are taken as tables usually are, the young ones for
-// busier. What happened is learnt.
-func TestFirstDay(t *testing.T) {
+// The prior expects more changes of new tables.
+func TestPriorAppliesUntilChangesAreObserved(t *testing.T) {
 	t.Parallel()
 	o := Options{At: start.AddDate(0, 0, 1), From: start, Horizon: 1095 * day,
 		Tables: []Table{{Name: "old", Since: start.AddDate(-5, 0, 0)}, {Name: "unknown"},
@@ -92,20 +92,19 @@ func TestFirstDay(t *testing.T) {
 	p := chances()
 	if len(p) != 3 || !(p["young"] > 2*p["unknown"]) || p["unknown"] < 0.005 || p["unknown"] > 0.1 ||
 		p["old"] < 0.005 || p["old"] > 0.1 {
-		t.Errorf("on the first day: %v", p)
+		t.Errorf("probabilities on the first day = %v, want low ones, and over twice as much for young", p)
 	}
 	if q := chances(event("old", "add_column", 0.5), event("gone", DropTable, 0.6)); len(q) != 3 ||
 		!(q["old"] > p["old"]) {
-		t.Errorf("after a change: %v, before %v", q, p)
+		t.Errorf("probabilities after a change = %v, want old higher than in %v", q, p)
 	}
 	o.At = start.AddDate(0, 0, 400)
 	if q := chances(); !(q["old"] < p["old"]) {
-		t.Errorf("after a still year: %v, before %v", q, p)
+		t.Errorf("probabilities after a year without changes = %v, want old lower than in %v", q, p)
 	}
 }
 
-// What happens after a moment must not change what is forecast at it, whatever the past.
-func TestAnyHistory(t *testing.T) {
+func TestLaterEventsDoNotAffectAForecast(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		kind := rapid.SampledFrom([]string{CreateTable, DropTable, "add_column", "alter_type", "nonsense"})
@@ -123,31 +122,31 @@ func TestAnyHistory(t *testing.T) {
 			Within: time.Duration(rapid.IntRange(1, 400).Draw(t, "within")) * day}
 		got, want := Forecast(all, o), Forecast(past, o)
 		if len(got) != len(want) {
-			t.Fatalf("%d rows, not %d", len(got), len(want))
+			t.Fatalf("got %d rows with later events, want %d", len(got), len(want))
 		}
 
 		for i, c := range got {
 			if c.Probability != want[i].Probability || c.What != want[i].What {
-				t.Fatalf("%+v, not %+v", c, want[i])
+				t.Fatalf("forecast with later events = %+v, want %+v", c, want[i])
 			}
 			if !(c.Probability >= 0 && c.Probability <= 1) || c.P50.Before(c.P10) && !c.P50.IsZero() ||
 				c.P90.Before(c.P50) && !c.P90.IsZero() || !c.P10.IsZero() && c.P10.Before(o.At) {
-				t.Fatalf("%+v", c)
+				t.Fatalf("forecast = %+v, want a probability from 0 to 1 and ordered future dates", c)
 			}
 		}
 	})
 }
 
-func TestTime(t *testing.T) {
+func TestProbabilityAndWaitingTimeAreInverse(t *testing.T) {
 	t.Parallel()
 	for _, p := range []float64{0.01, 0.3, 0.9} {
 		for _, q := range []float64{0.1, 0.5, 0.9} {
 			if got := chanceWithin(p, daysUntil(p, q), shape); math.Abs(got-q) > 1e-9 {
-				t.Errorf("after the days of %v the chance is %v", q, got)
+				t.Errorf("probability by the quantile's date = %v, want %v", got, q)
 			}
 		}
 		if got := chanceWithin(p, window, shape); math.Abs(got-p) > 1e-12 {
-			t.Errorf("within the window the chance is %v, not %v", got, p)
+			t.Errorf("probability within the window = %v, want %v", got, p)
 		}
 	}
 }

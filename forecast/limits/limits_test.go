@@ -21,7 +21,7 @@ func fan(days int) forecast.Fan {
 	return f
 }
 
-func TestReach(t *testing.T) {
+func TestReachDatesEachQuantile(t *testing.T) {
 	t.Parallel()
 	day := func(d float64) time.Time {
 		return start.Add(time.Duration((d + 1) * 24 * float64(time.Hour)))
@@ -46,10 +46,11 @@ func TestReach(t *testing.T) {
 	} {
 		got := Reach(Resource{Kind: "integer_key", Object: "orders.id", Unit: "rows", Max: c.max}, c.series, fan(c.days))
 		if !got.P10.Equal(c.p10) || !got.P50.Equal(c.p50) || !got.P90.Equal(c.p90) || got.Note != c.note {
-			t.Errorf("%s: %v, %v, %v, %q", name, got.P10, got.P50, got.P90, got.Note)
+			t.Errorf("%s: %v, %v, %v, %q, want %v, %v, %v, %q",
+				name, got.P10, got.P50, got.P90, got.Note, c.p10, c.p50, c.p90, c.note)
 		}
 		if got.Kind != "integer_key" || got.Object != "orders.id" || got.Unit != "rows" || got.Max != c.max {
-			t.Errorf("%s: words lost in %+v", name, got)
+			t.Errorf("%s: limit = %+v, want the resource's kind, object, unit and maximum", name, got)
 		}
 	}
 }

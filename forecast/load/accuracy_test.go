@@ -14,13 +14,13 @@ import (
 	"foreshadow/forecast/forecasttest"
 )
 
-// dataset is series with what came after each.
+// dataset holds series and their actual future values.
 type dataset struct {
 	ids         []string
 	train, test [][]float64
 }
 
-// data reads the two files of a folder of shared data.
+// data reads the training and test files in a directory of shared data.
 func data(t testing.TB, folder, trainFile, testFile string) dataset {
 	t.Helper()
 	var d dataset
@@ -152,11 +152,12 @@ func TestM4Hourly(t *testing.T) {
 			a := measure(t, d, Options{})
 			t.Logf("%d series: OWA %.4f, %+v", len(d.ids), a.owa(), a)
 			if a.smape > c.smape || a.mase > c.mase || a.owa() > c.owa {
-				t.Errorf("sMAPE %.3f, MASE %.3f, OWA %.4f; at most %v, %v, %v are wanted", a.smape, a.mase, a.owa(),
-					c.smape, c.mase, c.owa)
+				t.Errorf("sMAPE %.3f, MASE %.3f, OWA %.4f, want at most %v, %v, %v",
+					a.smape, a.mase, a.owa(), c.smape, c.mase, c.owa)
 			}
 			if c.hours > 1000 && (a.coverage < 0.93 || a.coverage > 0.97 || a.msis > 6.1) {
-				t.Errorf("95 %% intervals cover %.4f, MSIS %.3f", a.coverage, a.msis)
+				t.Errorf("95 %% intervals cover %.4f, MSIS %.3f, want 0.93 to 0.97, and at most 6.1",
+					a.coverage, a.msis)
 			}
 		})
 	}
@@ -170,14 +171,14 @@ func TestCoverageAtAnyLevel(t *testing.T) {
 		a := measure(t, sample, Options{Level: level})
 		t.Logf("%v %% intervals cover %.3f", level, a.coverage)
 		if math.Abs(a.coverage-level/100) > 0.07 {
-			t.Errorf("%v %% intervals cover %.3f", level, a.coverage)
+			t.Errorf("%v %% intervals cover %.3f, want the level within 0.07", level, a.coverage)
 		}
 	}
 }
 
-// Load of machines has fewer rhythms and more shocks than the M4 series: what is wanted is stated against repeating
-// yesterday, because the part of the virtual machines at hand is harder or easier than the whole.
-func TestMachines(t *testing.T) {
+// Machine load has weaker seasons and more shocks than the M4 series. The bound is relative to the seasonal naive
+// forecast, because the sample may be harder or easier than the whole set.
+func TestMachineLoadIsForecastWithinErrorBounds(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		folder         string
@@ -198,15 +199,15 @@ func TestMachines(t *testing.T) {
 			t.Logf("%d series: MASE %.4f, the seasonal naive's %.4f, 95 %% intervals cover %.3f, MSIS %.2f", len(d.ids),
 				mase, naive, coverage, msis)
 			if mase > c.mase || mase > c.relative*naive {
-				t.Errorf("MASE %.3f, the seasonal naive's %.3f", mase, naive)
+				t.Errorf("MASE %.3f, the seasonal naive's %.3f, want at most %v and a ratio of %v",
+					mase, naive, c.mase, c.relative)
 			}
 		})
 	}
 }
 
-// The load of a database server in which the level shifts: over seven days no worse than repeating the last value,
-// which is best there.
-func TestDatabaseServer(t *testing.T) {
+// The series is a real database server's load, for which the last value is the best baseline.
+func TestLevelShiftsAreForecastAsWellAsByLastValue(t *testing.T) {
 	t.Parallel()
 	d := data(t, "nab", "hourly_train.csv", "hourly_test.csv")
 	var own, last float64
@@ -228,7 +229,8 @@ func TestDatabaseServer(t *testing.T) {
 
 	t.Logf("mean absolute error over seven days %.3f, of the last value %.3f", own/7, last/7)
 	if own > 1.02*last {
-		t.Errorf("mean absolute error over seven days %.3f, of the last value %.3f", own/7, last/7)
+		t.Errorf("mean absolute error over seven days %.3f, of the last value %.3f, want a ratio of at most 1.02",
+			own/7, last/7)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// TestDays holds that the models of whole days know what follows a day: here a busy one follows a quiet one.
-func TestDays(t *testing.T) {
+// In this series, a busy day follows a quiet one.
+func TestDayModelsLearnWhichDayFollows(t *testing.T) {
 	t.Parallel()
 	at := func(t int) float64 {
 		v := shapes["daily"](t)
@@ -37,7 +37,7 @@ func TestDays(t *testing.T) {
 				off += math.Abs(p.scale.back(v)-at(days*24+k)) / 48
 			}
 			if off > 8 {
-				t.Errorf("%s after %d days: off by %.1f", name, days, off)
+				t.Errorf("%s after %d days: off by %.1f, want at most 8", name, days, off)
 			}
 		}
 	}

@@ -8,10 +8,9 @@ import (
 	"foreshadow/forecast"
 )
 
-// Sales double the load for six hours at times that no season knows, and a deployment halves it for good: a coming
-// sale is forecast, one that is over does not come back as a seasonal echo, and the history before the deployment
-// still tells of the rhythm after it.
-func TestEvents(t *testing.T) {
+// Irregular sales double the load for six hours, and a deployment halves it permanently. A coming sale must be
+// forecast, a past one must not recur as a season, and the history before the deployment must still supply the season.
+func TestKnownEventsImproveTheForecast(t *testing.T) {
 	t.Parallel()
 	at := func(hour int) time.Time { return start.Add(time.Duration(hour) * time.Hour) }
 	var events []forecast.Event
@@ -44,7 +43,7 @@ func TestEvents(t *testing.T) {
 		for k, p := range r.Points {
 			mean += math.Abs(p.Mean-true1(len(values)+k)) / 24
 			if p.Lo > p.Mean || p.Mean > p.Hi || p.Lo < 0 {
-				t.Errorf("%+v", p)
+				t.Errorf("point = %+v, want 0 <= Lo <= Mean <= Hi", p)
 			}
 		}
 		return mean, r
@@ -54,7 +53,7 @@ func TestEvents(t *testing.T) {
 	with, r := off(Options{Events: events})
 	t.Logf("off by %.2f with events (%s), by %.2f without", with, r.Model, without)
 	if with > 4 || with > without/2 {
-		t.Errorf("off by %.2f with events, by %.2f without", with, without)
+		t.Errorf("error with events = %.2f, want at most 4 and half of %.2f", with, without)
 	}
 
 	// What never happened has no effect, and no harm comes of it.
@@ -64,8 +63,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// Where nothing else moves at all, the effect is still found.
-func TestEventsOfConstantLoad(t *testing.T) {
+func TestEventEffectIsFoundInConstantLoad(t *testing.T) {
 	t.Parallel()
 	values := make([]float64, 20*24)
 	var events []forecast.Event
@@ -92,13 +90,13 @@ func TestEventsOfConstantLoad(t *testing.T) {
 	}
 }
 
-func TestRecurringEvents(t *testing.T) {
+func TestRecurringEventCoversEachRepetition(t *testing.T) {
 	t.Parallel()
 	e := forecast.Event{From: start, To: start.Add(2 * time.Hour), Every: 10 * time.Hour}
 	for hour, want := range map[int]bool{-1: false, 0: true, 1: true, 2: false, 10: true, 12: false, 101: true,
 		-10: false} {
 		if e.Covers(start.Add(time.Duration(hour)*time.Hour)) != want {
-			t.Errorf("hour %d: %v", hour, !want)
+			t.Errorf("Covers(hour %d) = %v, want %v", hour, !want, want)
 		}
 	}
 }

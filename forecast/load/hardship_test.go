@@ -17,9 +17,8 @@ func busy() []float64 {
 	return values
 }
 
-// What happens to series of a living server must not throw the forecast of the next day off: each case harms the
-// history and says how far the forecast may then lie from what the rhythm, or what is left of it, would give.
-func TestHardship(t *testing.T) {
+// Each case damages the history, and bounds the error of the next day's forecast.
+func TestForecastToleratesDamagedHistory(t *testing.T) {
 	t.Parallel()
 	after := func(t int) float64 { return 100 + 50*math.Sin(float64(t)*math.Pi/12) }
 	for name, c := range map[string]struct {
@@ -98,12 +97,12 @@ func TestHardship(t *testing.T) {
 			for k, p := range r.Points {
 				off += math.Abs(p.Mean-c.want(28*24+k)) / 24
 				if p.Lo < 0 || p.Lo > p.Mean || p.Mean > p.Hi || math.IsNaN(p.Hi) {
-					t.Errorf("hour %d: %+v", k, p)
+					t.Errorf("hour %d: %+v, want 0 <= Lo <= Mean <= Hi", k, p)
 				}
 			}
 			t.Logf("%s is off by %.2f", r.Model, off)
 			if off > c.off {
-				t.Errorf("%s is off by %.2f, at most %v is wanted: %v", r.Model, off, c.off, r.Points[:6])
+				t.Errorf("error of %s = %.2f, want at most %v: %v", r.Model, off, c.off, r.Points[:6])
 			}
 		})
 	}

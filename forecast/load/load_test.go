@@ -47,7 +47,7 @@ var shapes = map[string]func(t int) float64{
 	},
 }
 
-// wobble is noise that is the same everywhere: a small linear congruence.
+// wobble returns deterministic noise from a linear congruential generator.
 func wobble(t int) float64 {
 	x := uint32(t)*2654435761 + 12345
 	x ^= x >> 13
@@ -55,7 +55,7 @@ func wobble(t int) float64 {
 	return float64(x>>16)/65536*10 - 5
 }
 
-func TestGolden(t *testing.T) {
+func TestForecastsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -120,8 +120,8 @@ func golden(t *testing.T, d *datadriven.TestData) string {
 	return b.String()
 }
 
-// wild draws any series at all.
-func wild(t *rapid.T) forecast.Series {
+// drawSeries generates an arbitrary series.
+func drawSeries(t *rapid.T) forecast.Series {
 	value := rapid.OneOf(
 		rapid.Float64Range(0, 100), rapid.Just(0.0), rapid.Just(math.NaN()), rapid.Just(7.0), rapid.Float64(),
 		rapid.Just(math.Inf(1)), rapid.Float64Range(-10, 10),
@@ -136,10 +136,10 @@ func wild(t *rapid.T) forecast.Series {
 	return forecast.Series{ID: "wild", Start: start, Step: step, Values: values}
 }
 
-func TestAnySeries(t *testing.T) {
+func TestAnySeriesGivesAValidRepeatableForecast(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		s := wild(t)
+		s := drawSeries(t)
 		horizon := rapid.IntRange(1, 60).Draw(t, "horizon")
 		opt := Options{
 			Level:   rapid.SampledFrom([]float64{0, 1, 50, 80, 99.9}).Draw(t, "level"),
@@ -158,35 +158,33 @@ func TestAnySeries(t *testing.T) {
 		if diff := cmp.Diff(r, again, cmpopts.EquateNaNs()); diff != "" {
 			t.Fatalf("two runs differ: %s", diff)
 		}
-		holds(t, s, r, horizon)
+		checkInvariants(t, s, r, horizon)
 	})
 }
 
-// holds checks what is promised of every result.
-func holds(t *rapid.T, s forecast.Series, r forecast.Result, horizon int) {
+// checkInvariants checks the properties that every result must have.
+func checkInvariants(t *rapid.T, s forecast.Series, r forecast.Result, horizon int) {
 	positive := true
 	for _, v := range s.Values {
 		positive = positive && !(forecast.Finite(v) && v < 0)
 	}
 	if len(r.Points) != horizon {
-		t.Fatalf("%d points of %d", len(r.Points), horizon)
+		t.Fatalf("got %d points, want %d", len(r.Points), horizon)
 	}
 	for k, p := range r.Points {
 		if !forecast.Finite(p.Mean) || !forecast.Finite(p.Lo) || !forecast.Finite(p.Hi) || p.Lo > p.Mean || p.Mean > p.Hi {
-			t.Fatalf("step %d: %v [%v, %v] by %s", k, p.Mean, p.Lo, p.Hi, r.Model)
+			t.Fatalf("step %d: %v [%v, %v] by %s, want finite, ordered values", k, p.Mean, p.Lo, p.Hi, r.Model)
 		}
 		if positive && p.Lo < 0 {
 			t.Fatalf("step %d: %v is negative", k, p.Lo)
 		}
 	}
 	if b := r.Backtest; b.Origins > 0 && (b.MASE < 0 || b.Coverage < 0 || b.Coverage > 1) {
-		t.Fatalf("backtest %+v", b)
+		t.Fatalf("backtest %+v, want a nonnegative MASE and a coverage from 0 to 1", b)
 	}
 }
 
-// A series must not be changed by being forecast, nor may its future leak into it: what comes later cannot change an
-// earlier forecast.
-func TestInputIsLeftAlone(t *testing.T) {
+func TestForecastDoesNotModifyItsInput(t *testing.T) {
 	t.Parallel()
 	s := forecast.Series{ID: "x", Start: start, Step: time.Hour}
 	for i := range 400 {
@@ -198,11 +196,11 @@ func TestInputIsLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(before, s.Values, cmpopts.EquateNaNs()); diff != "" {
-		t.Error(diff)
+		t.Errorf("Forecast changed its input (-before +after):\n%s", diff)
 	}
 }
 
-func TestWrongAsks(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	t.Parallel()
 	s := forecast.Series{ID: "x", Step: time.Hour, Values: []float64{1, 2, 3}}
 	for name, try := range map[string]func() error{
@@ -216,7 +214,7 @@ func TestWrongAsks(t *testing.T) {
 		},
 	} {
 		if try() == nil {
-			t.Errorf("%s: no error", name)
+			t.Errorf("invalid %s: got no error", name)
 		}
 	}
 }

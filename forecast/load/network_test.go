@@ -17,8 +17,7 @@ import (
 
 var trainNetwork = flag.Bool("train", false, "train the network of the pool and write its weights anew")
 
-// The network corrects the first two days, where a series is predictable.
-func TestCorrection(t *testing.T) {
+func TestNetworkCorrectsTwoDaysOfPredictableSeries(t *testing.T) {
 	t.Parallel()
 	noise := func(t int) float64 { return 100 + wobble(t) }
 	for name, c := range map[string]struct {
@@ -45,7 +44,7 @@ func TestCorrection(t *testing.T) {
 			}
 		}
 		if changed != c.steps {
-			t.Errorf("%s: the first %d steps are corrected, %d are wanted", name, changed, c.steps)
+			t.Errorf("%s: corrected steps = %d, want %d", name, changed, c.steps)
 		}
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// The model's text says which seasons were found in a series, given, or assumed.
-func TestSeasons(t *testing.T) {
+func TestModelNamesFoundGivenAndAssumedSeasons(t *testing.T) {
 	t.Parallel()
 	batch := func(every int) func(int) float64 {
 		return func(t int) float64 {
@@ -86,8 +85,7 @@ func TestSeasons(t *testing.T) {
 	}
 }
 
-// A season is looked for in steps of other lengths, and in steps of unknown length, where there is no day and no week.
-func TestSeasonsOfOtherSteps(t *testing.T) {
+func TestSeasonsAreFoundAtAnyStepLength(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		step   time.Duration
@@ -111,9 +109,9 @@ func TestSeasonsOfOtherSteps(t *testing.T) {
 	}
 }
 
-// Chance must not be taken for a season much more often than in the one of ten that the tests for a day and for a week
-// allow: white noise, and noise up to a random walk, whose own slow course is the harder to tell from a season.
-func TestSeasonsOfChance(t *testing.T) {
+// The tests for daily and weekly seasons allow 10% false positives. The noise ranges from white to a random walk, which
+// is harder to distinguish from a season.
+func TestNoiseIsRarelyTakenForASeason(t *testing.T) {
 	t.Parallel()
 	const series = 300
 	for _, memory := range []float64{0, 0.5, 0.95, 1} {
@@ -131,13 +129,12 @@ func TestSeasonsOfChance(t *testing.T) {
 		}
 		t.Logf("memory %v: a season in %d of %d", memory, wrong, series)
 		if float64(wrong) > 0.17*series {
-			t.Errorf("memory %v: a season in %d of %d", memory, wrong, series)
+			t.Errorf("memory %v: a season in %d of %d, want at most 17%%", memory, wrong, series)
 		}
 	}
 }
 
-// What a forecast without a season rests on are the last values, not those of a day before.
-func TestNoSeasonNoRepetition(t *testing.T) {
+func TestNaiveForecastWithoutSeasonRepeatsLastValue(t *testing.T) {
 	t.Parallel()
 	values := make([]float64, 850)
 	for i := range values {
@@ -150,7 +147,7 @@ func TestNoSeasonNoRepetition(t *testing.T) {
 	last := p.onScale[len(p.onScale)-1]
 	for k, v := range seasonalNaive(shortSeason)(p, len(p.onScale), 24) {
 		if v != last {
-			t.Fatalf("step %d repeats %v, not the last value %v", k, v, last)
+			t.Fatalf("step %d = %v, want the last value %v", k, v, last)
 		}
 	}
 }

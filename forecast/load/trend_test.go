@@ -9,10 +9,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// TestAsOnTheChart forecasts daily series as a person would who looks at their chart: from the level and the line of
-// now, past what happened once. The mean error over 40 days and the mean width of the interval must stay below what is
-// given.
-func TestAsOnTheChart(t *testing.T) {
+// One-time events are ignored. Each case bounds the mean error and interval width over 40 days.
+func TestDailyForecastFollowsCurrentLevelAndTrend(t *testing.T) {
 	t.Parallel()
 	since := func(t, day int, v float64) float64 {
 		if t >= day {
@@ -60,7 +58,7 @@ func TestAsOnTheChart(t *testing.T) {
 		}
 		t.Logf("%-22s off by %6.2f, %6.1f wide, %s", name, off, width, r.Model)
 		if off > c.off || width > c.width {
-			t.Errorf("%s: off by %.2f, %.1f wide; at most %v and %v are wanted", name, off, width, c.off, c.width)
+			t.Errorf("%s: error = %.2f, width = %.1f, want at most %v and %v", name, off, width, c.off, c.width)
 		}
 	}
 }

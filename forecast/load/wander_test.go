@@ -7,9 +7,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// A load without rhythm that has been higher for some hours may stay there, or go back: the interval holds both. One with a
-// rhythm goes on with it, and a burst two days ago does not widen its interval.
-func TestWander(t *testing.T) {
+// A load without a season may stay at its new level or return, so the interval covers both.
+func TestRecentShiftWidensOnlyNonseasonalIntervals(t *testing.T) {
 	t.Parallel()
 	dayAhead := func(values []float64) forecast.Point {
 		t.Helper()
@@ -29,7 +28,7 @@ func TestWander(t *testing.T) {
 	}
 
 	if p := dayAhead(values); p.Lo > 50 || p.Hi < 62 {
-		t.Errorf("after four hours at 62 instead of 50: %+v", p)
+		t.Errorf("after four hours at 62 instead of 50: %+v, want an interval that covers both", p)
 	}
 	values = busy()
 	calm := dayAhead(values)
@@ -37,6 +36,6 @@ func TestWander(t *testing.T) {
 		values[i] *= 1.5
 	}
 	if p := dayAhead(values); p.Hi > 1.1*calm.Hi {
-		t.Errorf("after a burst: %+v, without it: %+v", p, calm)
+		t.Errorf("after a burst: %+v, without it: %+v, want an upper bound at most 10%% higher", p, calm)
 	}
 }

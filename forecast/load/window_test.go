@@ -7,8 +7,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// A night from three to five o'clock in which little happens is found on every coming day, and was found before.
-func TestLowWindows(t *testing.T) {
+func TestQuietHoursAreFoundOnEveryDay(t *testing.T) {
 	t.Parallel()
 	values := busy()
 	for i := range values {
@@ -28,17 +27,17 @@ func TestLowWindows(t *testing.T) {
 			t.Errorf("day %d: from %v to %v, want from %v", d, w.From, w.To, want)
 		}
 		if w.Tested < 5 || w.Hits != w.Tested || w.Mean > 15 || w.Day < 80 {
-			t.Errorf("day %d: %+v", d, w)
+			t.Errorf("window of day %d = %+v, want a mean of at most 15, and at least 5 backtests that all hit", d, w)
 		}
 	}
 
 	for _, width := range []int{0, 25} {
 		if _, err := LowWindows(s, width, 1, Options{}); err == nil {
-			t.Errorf("a window of %d hours was given", width)
+			t.Errorf("LowWindows accepted a width of %d hours", width)
 		}
 	}
 	if _, err := LowWindows(forecast.Series{Step: time.Hour, Values: []float64{1}}, 1, 2, Options{}); err != nil {
-		t.Errorf("of one value: %v", err)
+		t.Errorf("LowWindows of a single value: %v", err)
 	}
 }
 
@@ -75,12 +74,11 @@ func TestLowWindowsKeepClearOfEvents(t *testing.T) {
 			job.From, job.To)
 	}
 	if away := windows[1].From.Sub(quiet[1].From).Abs(); away > 2*time.Hour {
-		t.Errorf("the day without a job has its window at %v, and %v without events", windows[1].From, quiet[1].From)
+		t.Errorf("window on the day without a job = %v, want within 2 hours of %v", windows[1].From, quiet[1].From)
 	}
 }
 
-// Load without a rhythm has its lowest hour anywhere: the hit rate must say so.
-func TestLowWindowsOfNoise(t *testing.T) {
+func TestLowWindowsOfNoiseHaveALowHitRate(t *testing.T) {
 	t.Parallel()
 	values := make([]float64, 28*24)
 	for i := range values {
@@ -91,12 +89,11 @@ func TestLowWindowsOfNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	if w := windows[0]; w.Tested < 5 || 2*w.Hits > w.Tested {
-		t.Errorf("%+v", w)
+		t.Errorf("window = %+v, want at least 5 backtests, at most half of them hits", w)
 	}
 }
 
-// On virtual machines the named window of two hours must be a low one on most days, as the hit rate promises.
-func TestLowWindowsOfMachines(t *testing.T) {
+func TestLowWindowsOfMachinesMatchTheirHitRate(t *testing.T) {
 	t.Parallel()
 	d := data(t, "azure_vm", "hourly_train.csv", "hourly_test.csv")
 	var hits, tested, promised float64
@@ -118,6 +115,7 @@ func TestLowWindowsOfMachines(t *testing.T) {
 
 	t.Logf("%.0f of %.0f windows were low, %.1f were promised", hits, tested, promised)
 	if hits < 0.7*tested || hits < promised-0.15*tested {
-		t.Errorf("%.0f of %.0f windows were low, %.1f were promised", hits, tested, promised)
+		t.Errorf("%.0f of %.0f windows were low, want at least 70%% and about the predicted %.1f",
+			hits, tested, promised)
 	}
 }

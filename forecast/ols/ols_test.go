@@ -31,7 +31,7 @@ func whole(d *Design) *Gram {
 }
 
 // The sums that lags share, added in two parts, and those of single rows equal the sums by their definition.
-func TestSumsOfProducts(t *testing.T) {
+func TestSumsOfProductsMatchTheirDefinition(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		const longest = 8
@@ -87,14 +87,15 @@ func TestRegressIsExact(t *testing.T) {
 			a, errA := g.Solve(ridge)
 			b, errB := g.Regress(ridge)
 			if errA != nil || errB != nil {
-				t.Fatalf("p %d: %v, %v", p, errA, errB)
+				t.Fatalf("%d predictors: Solve: %v, Regress: %v", p, errA, errB)
 			}
 			if d := math.Abs(a.Intercept - b.Intercept); d > 1e-9 {
-				t.Errorf("p %d ridge %v: intercepts %v and %v", p, ridge, a.Intercept, b.Intercept)
+				t.Errorf("p %d ridge %v: intercepts %v and %v, want them equal", p, ridge, a.Intercept, b.Intercept)
 			}
 			for j := range a.Slopes {
 				if d := math.Abs(a.Slopes[j] - b.Slopes[j]); d > 1e-10 {
-					t.Errorf("p %d ridge %v slope %d: %v and %v", p, ridge, j, a.Slopes[j], b.Slopes[j])
+					t.Errorf("p %d ridge %v slope %d: %v and %v, want them equal",
+						p, ridge, j, a.Slopes[j], b.Slopes[j])
 				}
 			}
 		}
@@ -109,11 +110,11 @@ func TestSolveFindsSlopes(t *testing.T) {
 	}
 	for j, b := range f.Slopes {
 		if math.Abs(b-float64(j+1)) > 0.01 {
-			t.Errorf("slope %d is %v", j, b)
+			t.Errorf("slope %d is %v, want %d", j, b, j+1)
 		}
 	}
 	if math.Abs(f.Intercept-3) > 0.05 {
-		t.Errorf("intercept is %v", f.Intercept)
+		t.Errorf("intercept is %v, want 3", f.Intercept)
 	}
 }
 
@@ -129,25 +130,24 @@ func TestHuberIgnoresOutliers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if math.Abs(robust.Intercept-3) > 0.5 || math.Abs(plain.Intercept-3) < 2 {
-		t.Errorf("intercepts: robust %v, plain %v, true 3", robust.Intercept, plain.Intercept)
+		t.Errorf("intercepts: robust %v, plain %v, want only the robust one near 3", robust.Intercept, plain.Intercept)
 	}
 }
 
-func TestSingular(t *testing.T) {
+func TestSingularSystemsAreRejected(t *testing.T) {
 	t.Parallel()
 	d := NewDesign([][]float64{{0, 1, 2, 3}, {0, 2, 4, 6}}, []float64{0, 1, 2, 3}, nil, 0)
 	for name, g := range map[string]*Gram{"collinear": whole(d), "no rows": NewGram(2)} {
 		if _, err := g.Solve(0); !errors.Is(err, ErrSingular) {
-			t.Errorf("%s: Solve says %v", name, err)
+			t.Errorf("%s: Solve = %v, want ErrSingular", name, err)
 		}
 		if _, err := g.Regress(0); !errors.Is(err, ErrSingular) {
-			t.Errorf("%s: Regress says %v", name, err)
+			t.Errorf("%s: Regress = %v, want ErrSingular", name, err)
 		}
 	}
 }
 
-// TestDual holds that the weights of the dual form predict as the regression on the same rows does.
-func TestDual(t *testing.T) {
+func TestDualFormPredictsLikeRegression(t *testing.T) {
 	t.Parallel()
 	rows := [][]float64{{1, 2, 0}, {0, 1, 1}, {2, 0, 1}, {1, 1, 1}, {3, 1, 2}}
 	x := []float64{1, 3, 2}
@@ -156,11 +156,11 @@ func TestDual(t *testing.T) {
 		got += w * (2*rows[i][0] - rows[i][1] + 5*rows[i][2])
 	}
 	if want := 2*x[0] - x[1] + 5*x[2]; math.Abs(got-want) > 1e-5 {
-		t.Errorf("%v, %v is wanted", got, want)
+		t.Errorf("prediction = %v, want %v", got, want)
 	}
 	for _, w := range NewDual([][]float64{{0, 0}, {0, 0}}, 0.1).Weights([]float64{1, 1}) {
 		if w != 0 {
-			t.Errorf("rows of zeros have the weight %v", w)
+			t.Errorf("rows of zeros have the weight %v, want 0", w)
 		}
 	}
 }

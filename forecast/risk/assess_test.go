@@ -80,7 +80,7 @@ func TestDroppingASearchedIndexIsNotSafe(t *testing.T) {
 			Definition: "CREATE INDEX ON orders USING btree (" + test.otherIndex + ")"})
 		o.Rare = []risk.Statement{{Text: test.query}}
 		if got := assess(t, "DROP INDEX CONCURRENTLY orders_pkey", c, o, 0)[0]; got.Verdict != test.want {
-			t.Errorf("%+v: got %s: %s", test, got.Verdict, got.Because)
+			t.Errorf("%+v: got %s: %s, want %s", test, got.Verdict, got.Because, test.want)
 		}
 	}
 }
@@ -91,20 +91,21 @@ func TestVerdictChangesAsTheTableGrows(t *testing.T) {
 	rewrite := "ALTER TABLE orders ADD COLUMN a float8 DEFAULT random()"
 	a := assess(t, rewrite, c, o, 0)[0]
 	if a.Verdict != risk.Safe || a.Becomes != risk.Careful || a.ChangesOn.IsZero() || !a.EarlyOn.Before(a.ChangesOn) {
-		t.Fatalf("%s, %s on %v, early %v", a.Verdict, a.Becomes, a.ChangesOn, a.EarlyOn)
+		t.Fatalf("verdict = %s, then %s on %v (early: %v), want safe, then careful",
+			a.Verdict, a.Becomes, a.ChangesOn, a.EarlyOn)
 	}
 	day := int(a.ChangesOn.Sub(monday) / (24 * time.Hour))
 	if before, on := assess(t, rewrite, c, o, day-1)[0],
 		assess(t, rewrite, c, o, day)[0]; before.Verdict != risk.Safe || on.Verdict != risk.Careful {
-		t.Errorf("the day before %s, on the day %s", before.Verdict, on.Verdict)
+		t.Errorf("verdict = %s on the day before and %s on the day, want safe and careful", before.Verdict, on.Verdict)
 	}
 	if b := assess(t, "ALTER TABLE orders ADD COLUMN a int", c, o, 300)[0]; b.Verdict != risk.Safe ||
 		!b.ChangesOn.IsZero() {
-		t.Errorf("a change of the catalog is %s, and changes on %v", b.Verdict, b.ChangesOn)
+		t.Errorf("a change of the catalog is %s, and changes on %v, want safe without a date", b.Verdict, b.ChangesOn)
 	}
 }
 
-func TestLoadDecides(t *testing.T) {
+func TestVerdictDependsOnConflictingLoad(t *testing.T) {
 	t.Parallel()
 	c, o := shop(50_000_000)
 	o.Statements = []risk.Statement{load("SELECT * FROM orders WHERE id = $1", 200),
@@ -113,30 +114,30 @@ func TestLoadDecides(t *testing.T) {
 	o.FreeConnections = 50
 	f := assess(t, "ALTER TABLE orders ALTER COLUMN state TYPE bigint", c, o, 0)[0].Findings[0]
 	if math.Abs(f.Conflicting-222*(1-0.9/24)) > 1e-6 {
-		t.Errorf("%v statements a second conflict with ACCESS EXCLUSIVE", f.Conflicting)
+		t.Errorf("%v statements a second conflict with ACCESS EXCLUSIVE, want about 213.7", f.Conflicting)
 	}
 
 	if f.BestHour.Hour() != 3 || math.Abs(f.AtBest-22.2) > 1e-6 {
-		t.Errorf("the best hour is %v with %v statements a second", f.BestHour, f.AtBest)
+		t.Errorf("the best hour is %v with %v statements a second, want 03:00 with 22.2", f.BestHour, f.AtBest)
 	}
 	if f.Verdict != risk.Dangerous || !strings.Contains(f.Because, "connections are free") {
-		t.Errorf("%s: %s", f.Verdict, f.Because)
+		t.Errorf("verdict = %s (%s), want dangerous for lack of connections", f.Verdict, f.Because)
 	}
 
 	a := assess(t, "CREATE INDEX ON orders (state)", c, o, 0)[0]
 	if f := a.Findings[0]; math.Abs(f.Conflicting-20*(1-0.9/24)) > 1e-6 {
-		t.Errorf("%v statements a second conflict with SHARE", f.Conflicting)
+		t.Errorf("%v statements a second conflict with SHARE, want 19.25", f.Conflicting)
 	}
 	if a := assess(t, "CREATE INDEX CONCURRENTLY ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Safe || a.Disk == 0 {
-		t.Errorf("concurrently: %s: %s, %v bytes", a.Verdict, a.Because, a.Disk)
+		t.Errorf("concurrently: %s: %s, %v bytes, want safe and some disk space", a.Verdict, a.Because, a.Disk)
 	}
 	o.Statements = []risk.Statement{load("SELECT 1 FROM customers", 500)}
 	if a := assess(t, "CREATE INDEX ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Careful {
-		t.Errorf("of a table that nobody uses: %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict for an unused table = %s (%s), want careful", a.Verdict, a.Because)
 	}
 }
 
-func TestClientsBreak(t *testing.T) {
+func TestStatementsThatAChangeBreaksAreReported(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
 	o.Statements = []risk.Statement{load("UPDATE orders SET state = $1 WHERE id = $2", 3),
@@ -159,7 +160,8 @@ func TestClientsBreak(t *testing.T) {
 		"ALTER TABLE orders DROP COLUMN id CASCADE":                               {risk.Dangerous, 2},
 	} {
 		if a := assess(t, sql, c, o, 0)[0]; a.Verdict != want.verdict || len(a.Broken) != want.broken {
-			t.Errorf("%s: %s, %q", sql, a.Verdict, a.Broken)
+			t.Errorf("%s: %s, %q, want %s and %d broken statements",
+				sql, a.Verdict, a.Broken, want.verdict, want.broken)
 		}
 	}
 
@@ -169,7 +171,7 @@ func TestClientsBreak(t *testing.T) {
 	changes := []string{"ALTER TABLE orders ADD COLUMN a int", "ALTER TABLE orders ALTER note TYPE varchar(40)"}
 	for _, sql := range changes {
 		if notes := assess(t, sql, c, o, 0)[0].Notes; len(notes) > 0 {
-			t.Errorf("%s: nobody reads all columns: %q", sql, notes)
+			t.Errorf("%s: notes without a SELECT * = %q, want none", sql, notes)
 		}
 	}
 
@@ -177,13 +179,12 @@ func TestClientsBreak(t *testing.T) {
 	for _, sql := range changes {
 		notes := assess(t, sql, c, o, 0)[0].Notes
 		if len(notes) != 1 || !strings.Contains(notes[0], "cached plan must not change result type") {
-			t.Errorf("%s: a prepared SELECT *: %q", sql, notes)
+			t.Errorf("%s: notes with a SELECT * = %q, want one about cached plans", sql, notes)
 		}
 	}
 }
 
-// TestUnratedIndexes has no opinion on how long an index takes whose access method has no rate.
-func TestUnratedIndexes(t *testing.T) {
+func TestUnratedIndexMethodsHaveUnknownDuration(t *testing.T) {
 	t.Parallel()
 	c, o := shop(10_000)
 	for sql, want := range map[string]risk.Verdict{
@@ -195,23 +196,23 @@ func TestUnratedIndexes(t *testing.T) {
 	} {
 		a := assess(t, sql, c, o, 0)[0]
 		if unknown := math.IsNaN(a.Findings[0].Hold.P50); a.Verdict != want || unknown != (want == risk.Careful) {
-			t.Errorf("%s: %s: %s, %v", sql, a.Verdict, a.Because, a.Findings[0].Hold)
+			t.Errorf("%s: %s: %s, %v, want %s, with an unknown duration only if careful",
+				sql, a.Verdict, a.Because, a.Findings[0].Hold, want)
 		}
 	}
 
 	orders := c.Relations[0]
 	orders.Indexes[0].Definition = "CREATE INDEX i ON public.orders USING gist (state)"
 	if a := assess(t, "VACUUM FULL orders", c, o, 0)[0]; a.Verdict != risk.Careful {
-		t.Errorf("written anew with its indexes: %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict for a rewrite with a GiST index = %s (%s), want careful", a.Verdict, a.Because)
 	}
 	_, small := shop(1000)
 	if a := assess(t, "CREATE INDEX ON orders USING gin (state)", c, small, 0)[0]; a.Verdict != risk.Safe {
-		t.Errorf("of few rows: %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict for a small table = %s (%s), want safe", a.Verdict, a.Because)
 	}
 }
 
-// TestOmittedColumns has clients that leave out a column which has to have a value from now on.
-func TestOmittedColumns(t *testing.T) {
+func TestNewlyRequiredColumnBreaksInsertsThatOmitIt(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
 	listed, unlisted := load("INSERT INTO orders (id) VALUES ($1)", 1), load("INSERT INTO orders VALUES ($1, $2)", 1)
@@ -230,13 +231,12 @@ func TestOmittedColumns(t *testing.T) {
 		o.Statements = test.load
 		step := risk.Step{Breaks: []risk.Break{{Relation: c.Relations[0], Omitted: test.column, Certain: test.added}}}
 		if a := risk.Assess([]risk.Step{step}, c, o, 0)[0]; a.Verdict != test.verdict {
-			t.Errorf("%+v: %s: %s", test, a.Verdict, a.Because)
+			t.Errorf("%+v: %s: %s, want %s", test, a.Verdict, a.Because, test.verdict)
 		}
 	}
 }
 
-// TestOldNameOfATable lets clients go on under the old name with what they may see.
-func TestOldNameOfATable(t *testing.T) {
+func TestRenameSuggestsAViewWithTheSamePrivileges(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
 	c.Relations[0].Grants = []risk.Grant{{What: "SELECT", Whom: "clerk"}}
@@ -246,13 +246,13 @@ func TestOldNameOfATable(t *testing.T) {
 		c.Version = version
 		a := assess(t, "ALTER TABLE orders RENAME TO sales", c, o, 0)[0]
 		if got, _, _ := strings.Cut(strings.Join(a.Safer, "\n"), " --"); got != want {
-			t.Errorf("PostgreSQL %d: %s", version, got)
+			t.Errorf("PostgreSQL %d: safer script = %q, want %q", version, got, want)
 		}
 	}
 }
 
-// TestSaferWayServes leaves out steps that would fail as the statement does, or fill the wrong columns.
-func TestSaferWayServes(t *testing.T) {
+// Such a script would fail like the statement, or make clients fill the wrong columns.
+func TestUnusableSaferScriptsAreOmitted(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
 	orders, steps := c.Relations[0], []string{"first", "second"}
@@ -270,7 +270,7 @@ func TestSaferWayServes(t *testing.T) {
 	} {
 		test.step.Safer, o.Statements = steps, []risk.Statement{test.load}
 		if a := risk.Assess([]risk.Step{test.step}, c, o, 0)[0]; len(a.Safer) != test.want {
-			t.Errorf("%+v, %s: %q", test.step, test.load.Text, a.Safer)
+			t.Errorf("%+v, %s: %q, want %d safer statements", test.step, test.load.Text, a.Safer, test.want)
 		}
 	}
 
@@ -279,7 +279,8 @@ func TestSaferWayServes(t *testing.T) {
 		"ALTER TABLE orders ALTER id TYPE bigint": true} {
 		orders.Views, orders.Indexes = nil, nil
 		if a := assess(t, sql, c, o, 0)[0]; len(a.Safer) == 0 || (a.Last != nil) != last {
-			t.Errorf("%s makes the column the last: %v, %q", sql, a.Last != nil, a.Safer)
+			t.Errorf("%s makes the column the last: %v, %q, want %v and a safer script",
+				sql, a.Last != nil, a.Safer, last)
 		}
 	}
 }
@@ -290,22 +291,23 @@ func TestLocksAreHeldToCommit(t *testing.T) {
 	add, index := "ALTER TABLE orders ADD COLUMN a int", "CREATE INDEX ON orders (state)"
 	alone := assess(t, add, c, o, 0)[0]
 	if alone.Verdict != risk.Safe {
-		t.Fatalf("alone: %s: %s", alone.Verdict, alone.Because)
+		t.Fatalf("verdict of ADD COLUMN alone = %s (%s), want safe", alone.Verdict, alone.Because)
 	}
 	build := assess(t, index, c, o, 0)[0].Findings[0].Hold.P50
 	for _, script := range []string{add + "; " + index, "BEGIN; " + add + "; SAVEPOINT s; " + index +
 		"; COMMIT; " + add} {
 		a := assess(t, script, c, o, 0)[0]
 		if a.Verdict != risk.Dangerous || a.Findings[0].Hold.P50 < build {
-			t.Errorf("%s: %s, held %v s and not at least %v s", script, a.Verdict, a.Findings[0].Hold.P50, build)
+			t.Errorf("%s: %s, held %v s, want dangerous and at least %v s",
+				script, a.Verdict, a.Findings[0].Hold.P50, build)
 		}
 	}
 	if after := assess(t, "BEGIN; "+add+"; COMMIT; "+index, c, o, 0)[0]; after.Verdict != risk.Safe {
-		t.Errorf("committed before: %s: %s", after.Verdict, after.Because)
+		t.Errorf("verdict with a commit before the build = %s (%s), want safe", after.Verdict, after.Because)
 	}
 }
 
-func TestWaitingAndDisk(t *testing.T) {
+func TestLockWaitsAndDiskSpaceAffectTheVerdict(t *testing.T) {
 	t.Parallel()
 	c, o := shop(10_000)
 	orders := o.Tables["public.orders"]
@@ -313,10 +315,10 @@ func TestWaitingAndDisk(t *testing.T) {
 	o.Tables["public.orders"] = orders
 	if a := assess(t, "ALTER TABLE orders ADD COLUMN a int", c, o, 0)[0]; a.Verdict != risk.Dangerous ||
 		a.Findings[0].Wait != 45 {
-		t.Errorf("behind long reports: %s: %s", a.Verdict, a.Because)
+		t.Errorf("behind long reports: %s: %s, want dangerous with a wait of 45 s", a.Verdict, a.Because)
 	}
 	if a := assess(t, "CREATE INDEX ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Safe {
-		t.Errorf("reports do not hold up SHARE, but it is %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict of a SHARE lock beside long reports = %s (%s), want safe", a.Verdict, a.Because)
 	}
 
 	for sql, want := range map[string]risk.Verdict{
@@ -329,26 +331,26 @@ func TestWaitingAndDisk(t *testing.T) {
 		"SET lock_timeout = '2s'; RESET ALL; ALTER TABLE orders ADD a int":                                         risk.Dangerous,
 	} {
 		if a := assess(t, sql, c, o, 0); a[len(a)-1].Verdict != want {
-			t.Errorf("behind long reports, %s: %s: %s", sql, a[len(a)-1].Verdict, a[len(a)-1].Because)
+			t.Errorf("behind long reports, %s: %s: %s, want %s", sql, a[len(a)-1].Verdict, a[len(a)-1].Because, want)
 		}
 	}
 
 	o.Tables["public.orders"] = risk.Table{Readers: orders.Readers, Unsized: true}
 	if a := assess(t, "SET lock_timeout = '2s'; CREATE INDEX ON orders (state)", c, o, 0)[0]; a.Verdict != risk.Careful ||
 		!strings.Contains(a.Because, "size") {
-		t.Errorf("of an unknown size: %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict for an unknown size = %s (%s), want careful because of the size", a.Verdict, a.Because)
 	}
 	orders.Readers.Mean = 0
 	o.Tables["public.orders"] = orders
 	o.DiskFree = 1000
 	if a := assess(t, "VACUUM FULL orders", c, o, 0)[0]; a.Verdict != risk.Dangerous ||
 		!strings.Contains(a.Because, "disk") || a.ReplicaLag <= 0 {
-		t.Errorf("without disk: %s: %s", a.Verdict, a.Because)
+		t.Errorf("verdict with a full disk = %s (%s), want dangerous because of the disk, and replica lag",
+			a.Verdict, a.Because)
 	}
 }
 
-// TestLoadGrows lets the load, and not the table, change: it doubles in a year, or dries up.
-func TestLoadGrows(t *testing.T) {
+func TestVerdictChangesWithTheLoad(t *testing.T) {
 	t.Parallel()
 	sql := "CREATE INDEX ON orders (state)"
 	follow := func(rate, perDay float64) *risk.Outlook {
@@ -371,33 +373,34 @@ func TestLoadGrows(t *testing.T) {
 	now = assess(t, sql, c, o, 0)[0]
 	if now.Verdict != risk.Careful || now.Becomes != risk.Dangerous ||
 		math.Abs(now.ChangesOn.Sub(monday).Hours()/24-183) > 2 || !now.EarlyOn.Before(now.ChangesOn) {
-		t.Errorf("half more load in half a year: %s, %s on %v, early on %v", now.Verdict, now.Becomes,
-			now.ChangesOn, now.EarlyOn)
+		t.Errorf("verdict with a rising load = %s, then %s on %v (early: %v), want careful, then dangerous in 183 days",
+			now.Verdict, now.Becomes, now.ChangesOn, now.EarlyOn)
 	}
 
 	then := assess(t, sql, c, o, 365)[0]
 	if f := then.Findings[0]; then.Verdict != risk.Dangerous ||
 		math.Abs(f.Conflicting/now.Findings[0].Conflicting-2) > 1e-9 ||
 		math.Abs(f.AtBest/now.Findings[0].AtBest-2) > 1e-9 {
-		t.Errorf("in a year: %s, %v statements a second and not twice %v", then.Verdict, f.Conflicting,
-			now.Findings[0].Conflicting)
+		t.Errorf("in a year: %s, %v statements/s, want dangerous and twice %v",
+			then.Verdict, f.Conflicting, now.Findings[0].Conflicting)
 	}
 
 	o = follow(20, -1.0/100)
 	o.FreeConnections = now.Findings[0].Queued / 2
 	if a := assess(t, sql, c, o, 0)[0]; a.Verdict != risk.Dangerous || a.Becomes != risk.Careful ||
 		math.Abs(a.ChangesOn.Sub(monday).Hours()/24-50) > 2 {
-		t.Errorf("half of the load in fifty days: %s, %s on %v", a.Verdict, a.Becomes, a.ChangesOn)
+		t.Errorf("verdict with a falling load = %s, then %s on %v, want dangerous, then careful in 50 days",
+			a.Verdict, a.Becomes, a.ChangesOn)
 	}
 	o.FreeConnections = math.NaN()
 	if a := assess(t, "ALTER TABLE orders RENAME COLUMN state TO status", c, follow(20, 1.0/365),
 		365)[0]; math.Abs(a.BrokenRate/(40*(1-0.9/24))-1) > 1e-9 {
-		t.Errorf("%v broken statements a second", a.BrokenRate)
+		t.Errorf("%v broken statements a second, want 38.5", a.BrokenRate)
 	}
 }
 
-// TestBestHourWaitsLittle has the least load at three, when a report holds the table, and little more at four.
-func TestBestHourWaitsLittle(t *testing.T) {
+// The load is lowest at three, when a report locks the table, and slightly higher at four.
+func TestBestHourAvoidsLongLocks(t *testing.T) {
 	t.Parallel()
 	c, o := shop(100_000)
 	o.Statements = []risk.Statement{load("SELECT * FROM orders", 100)}
@@ -411,7 +414,7 @@ func TestBestHourWaitsLittle(t *testing.T) {
 		return assess(t, "ALTER TABLE orders ADD COLUMN a int", c, o, 0)[0].Findings[0]
 	}
 	if f := best(); f.BestHour.Hour() != 3 {
-		t.Errorf("by load alone the best hour is %v", f.BestHour)
+		t.Errorf("by load alone the best hour is %v, want 03:00", f.BestHour)
 	}
 
 	orders := o.Tables["public.orders"]
@@ -424,23 +427,22 @@ func TestBestHourWaitsLittle(t *testing.T) {
 
 	o.Tables["public.orders"] = orders
 	if f := best(); f.BestHour.Hour() != 4 || f.AtBest != 20 || f.QueuedBest >= f.Queued || f.Wait != 30 {
-		t.Errorf("%+v", f)
+		t.Errorf("finding = %+v, want the best hour at 04:00 with 20 statements/s, and a mean wait of 30 s", f)
 	}
 	clear(o.Statements[0].Hours)
 	if f := best(); f.BestHour.Hour() != 11 || f.QueuedBest != 0 {
-		t.Errorf("without load the first hour without a wait is best, not %v", f.BestHour)
+		t.Errorf("best hour without load = %v, want 11:00, the first without a wait", f.BestHour)
 	}
 }
 
-// TestManyStatements holds that a script's length costs no more than itself.
-func TestManyStatements(t *testing.T) {
+func TestLongScriptsAreAssessedQuickly(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1e6)
 	o.Statements = []risk.Statement{load("UPDATE orders SET state = $1", 20)}
 	began := time.Now()
 	found := assess(t, strings.Repeat("ALTER TABLE orders ADD COLUMN IF NOT EXISTS a int; ", 3000), c, o, 1)
 	if took := time.Since(began); len(found) != 3000 || took > 20*time.Second {
-		t.Errorf("%d statements in %s", len(found), took)
+		t.Errorf("assessed %d statements in %s, want 3000 within 20 s", len(found), took)
 	}
 }
 
@@ -451,6 +453,6 @@ func TestSaferWayQuotesKeyWords(t *testing.T) {
 	c.Relations[0].Columns[1].Name = "left"
 	safer := strings.Join(assess(t, `ALTER TABLE orders ALTER "left" SET NOT NULL`, c, o, 0)[0].Safer, "\n")
 	if _, err := risk.Parse(safer); err != nil || !strings.Contains(safer, `CHECK ("left" IS NOT NULL)`) {
-		t.Errorf("%s: %v", safer, err)
+		t.Errorf("safer script = %s, %v, want valid SQL with the column quoted", safer, err)
 	}
 }

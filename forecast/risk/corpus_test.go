@@ -41,9 +41,8 @@ type outcome struct {
 	busy   map[string]bool
 }
 
-// TestCorpus runs migrations on a real server, where a second session looks whom they hold up, and on an empty copy of
-// its schema, and compares.
-func TestCorpus(t *testing.T) {
+// Each migration runs on a real server, where a second session observes what it blocks, and on a copy of the schema.
+func TestCorpusPredictionsMatchARealServer(t *testing.T) {
 	t.Parallel()
 	s := &server{Server: pgtest.Start(t), major: pgtest.Major(t)}
 	schema, err := os.ReadFile("testdata/corpus/schema.sql")
@@ -72,8 +71,8 @@ func TestCorpus(t *testing.T) {
 			continue
 		}
 		tried++
-		got, steps := s.foretold(t, script)
-		want := s.happens(t, script)
+		got, steps := s.predict(t, script)
+		want := s.execute(t, script)
 		fails, untried := false, false
 		for _, a := range steps {
 			fails, untried = fails || a.Verdict == risk.Fails, untried || a.Untried != ""
@@ -83,7 +82,7 @@ func TestCorpus(t *testing.T) {
 		}
 
 		safe := !slices.ContainsFunc(steps, func(a risk.Assessment) bool { return a.Verdict != risk.Safe })
-		missed := unforetold(got, want)
+		missed := unpredictedBlock(got, want)
 		switch {
 		case safe && (want.code != "" || len(want.busy) > 0), want.code == "" && missed != "" && !untried:
 			harmful++
@@ -91,7 +90,8 @@ func TestCorpus(t *testing.T) {
 				want.code, keys(want.reads), want.busy, missed, script)
 		case fails != (want.code != "") && !untried:
 			wrong++
-			t.Errorf("said to fail: %v (%s %s), fails with %q:\n%s", fails, got.code, because(steps), want.code, script)
+			t.Errorf("predicted failure = %v (%s %s), want SQLSTATE %q as on the server:\n%s",
+				fails, got.code, because(steps), want.code, script)
 		case untried:
 			unsure++
 			t.Logf("not tried (%s), %q:\n%s", because(steps), want.code, script)
@@ -114,9 +114,9 @@ func (s *server) copies(t *testing.T) {
 		"INSERT INTO order_items (order_id, product_id, qty) VALUES (1, 30, 1)":    risk.Safe,
 		"INSERT INTO sensors SELECT i, 'new' FROM generate_series(10001, 11000) i": risk.Safe,
 	} {
-		_, steps := s.foretold(t, "ALTER TABLE settings ADD COLUMN a int; "+sql)
+		_, steps := s.predict(t, "ALTER TABLE settings ADD COLUMN a int; "+sql)
 		if steps[0].Verdict != want {
-			t.Errorf("settings is locked during %s: %s: %s", sql, steps[0].Verdict, steps[0].Because)
+			t.Errorf("settings is locked during %s: %s: %s, want %s", sql, steps[0].Verdict, steps[0].Because, want)
 		}
 	}
 }
@@ -130,9 +130,9 @@ func (s *server) loops(t *testing.T) {
 		"UPDATE readings SET note = code WHERE id = 1; " + fmt.Sprintf(loop, ""): "dangerous: changes of the same rows on public.readings wait",
 		"DO $$ BEGIN CREATE INDEX ON orders (quantity); COMMIT; END $$":          "dangerous: writes on public.orders wait",
 	} {
-		_, steps := s.foretold(t, script)
+		_, steps := s.predict(t, script)
 		if a := steps[risk.Worst(steps)]; !strings.HasPrefix(string(a.Verdict)+": "+a.Because, want) {
-			t.Errorf("%s: %s: %s", script, a.Verdict, a.Because)
+			t.Errorf("%s: %s: %s, want %s", script, a.Verdict, a.Because, want)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func (s *server) violatingRows(t *testing.T) {
 	}
 
 	for script, code := range want {
-		if got, steps := s.foretoldIn(t, "parcels", "no_parcels", "LOCK parcels; "+script); got.code != code {
+		if got, steps := s.predictIn(t, "parcels", "no_parcels", "LOCK parcels; "+script); got.code != code {
 			t.Errorf("%s: fails with %q, want %q: %s", script, got.code, code, because(steps))
 		}
 	}
@@ -216,19 +216,19 @@ func corpus(t *testing.T, major int) (out []string) {
 	return out
 }
 
-// foretold is what is said of a script, for tables that are large.
-func (s *server) foretold(t *testing.T, text string) (outcome, []risk.Assessment) {
+// predict assesses a script as if its tables were large.
+func (s *server) predict(t *testing.T, text string) (outcome, []risk.Assessment) {
 	t.Helper()
-	return s.foretoldIn(t, "filled", "bare", text)
+	return s.predictIn(t, "filled", "bare", text)
 }
 
-// foretoldIn is the same for a database and the template of its copies.
-func (s *server) foretoldIn(t *testing.T, database, template, text string) (outcome, []risk.Assessment) {
+// predictIn is like predict, for a given database and the template of its copies.
+func (s *server) predictIn(t *testing.T, database, template, text string) (outcome, []risk.Assessment) {
 	t.Helper()
 	ctx := t.Context()
 	script, err := risk.Parse(text)
 	if err != nil {
-		t.Fatalf("%v:\n%s", err, text)
+		t.Fatalf("parse: %v:\n%s", err, text)
 	}
 	real := s.connectTo(t, database)
 	defer real.Close(ctx)
@@ -257,7 +257,7 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 		return out.String(), err
 	}
 	if err := script.Fill(ctx, scratch, c, 5000, rows); err != nil {
-		t.Fatalf("%v:\n%s", err, text)
+		t.Fatalf("fill the copy: %v:\n%s", err, text)
 	}
 
 	out := outcome{reads: map[string]bool{}, writes: map[string]bool{}}
@@ -288,8 +288,8 @@ func (s *server) foretoldIn(t *testing.T, database, template, text string) (outc
 	return out, risk.Assess(steps, c, o, 0)
 }
 
-// unforetold names a table that others could not use though nothing was said of it.
-func unforetold(got, want outcome) string {
+// unpredictedBlock returns a table that was blocked although the assessment did not predict it.
+func unpredictedBlock(got, want outcome) string {
 	for _, name := range keys(want.reads) {
 		if !got.reads[name] {
 			return "that reads of " + name + " wait"
@@ -303,9 +303,9 @@ func unforetold(got, want outcome) string {
 	return ""
 }
 
-// happens runs a script as its author would: a string is one transaction unless it has its own, and what is written
-// for psql is given to psql.
-func (s *server) happens(t *testing.T, text string) outcome {
+// execute runs a script as its author would: in one transaction unless it has its own, and through psql if it was
+// written for psql.
+func (s *server) execute(t *testing.T, text string) outcome {
 	t.Helper()
 	ctx := t.Context()
 	database := "filled"
@@ -337,7 +337,7 @@ func (s *server) happens(t *testing.T, text string) outcome {
 	if errors.As(err, &e) {
 		r.out.code = e.Code
 	} else if err != nil {
-		t.Fatalf("%v:\n%s", err, text)
+		t.Fatalf("run on the server: %v:\n%s", err, text)
 	}
 	return r.out
 }
@@ -364,11 +364,10 @@ func (s *server) connectTo(t *testing.T, database string) *pgx.Conn {
 
 var apart = regexp.MustCompile(`CONCURRENTLY|VACUUM|CLUSTER|REINDEX|CALL|SAVEPOINT|ROLLBACK|(?s:COMMIT;.)|(?m:^\\)|^SET [a-z]`)
 
-// alone is what PostgreSQL refuses in a transaction, so that nobody sends it with others.
+// alone matches the statements that PostgreSQL rejects in a transaction block.
 var alone = regexp.MustCompile(`(INDEX|TABLE|PARTITION \w+) CONCURRENTLY|VACUUM`)
 
-// oneTransaction says that nothing is left of a script when its only transaction is rolled back, so that it needs no
-// database of its own.
+// oneTransaction reports whether a rollback undoes the whole script, so that it needs no database of its own.
 func oneTransaction(text string) bool { return strings.Contains(text, ";") && !apart.MatchString(text) }
 
 // lasting is a copy that is used for many scripts, each of which is rolled back where it commits.
@@ -413,7 +412,7 @@ func (l *lasting) Fill(ctx context.Context, copies [][2]string, after []string) 
 	return nil
 }
 
-// Exec rolls back what would be committed, once PostgreSQL has looked at what it looks at then.
+// Exec replaces COMMIT with a check of deferred constraints and a rollback.
 func (l *lasting) Exec(ctx context.Context, sql string) error {
 	if sql != "COMMIT" {
 		return l.Scratch.Exec(ctx, sql)
@@ -443,7 +442,7 @@ func texts(ctx context.Context, conn *pgx.Conn, sql string, args []string) ([][]
 	return out, r.Err
 }
 
-// runner is a script under way beside a session of somebody else.
+// runner runs a script while a second session observes it.
 type runner struct {
 	*server
 	conn, other *pgx.Conn

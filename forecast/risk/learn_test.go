@@ -8,8 +8,7 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// TestLearn holds that measurements that agree prevail, and that a single odd one does not.
-func TestLearn(t *testing.T) {
+func TestRatesFollowConsistentMeasurementsButNotOutliers(t *testing.T) {
 	t.Parallel()
 	measured := func(times float64, seconds ...float64) (all []risk.Measured) {
 		for i, s := range seconds { // of a rewrite that takes one second by the shipped rates, and of one that is larger
@@ -48,22 +47,20 @@ func TestLearn(t *testing.T) {
 	calibrated := risk.DefaultRates
 	calibrated.Measured = monday.Add(30 * time.Minute)
 	if r := calibrated.Learn(measured(1, 2)); r != calibrated {
-		t.Error("what was measured before a calibration corrects it")
+		t.Errorf("rates after a measurement older than the calibration = %+v, want %+v", r, calibrated)
 	}
 }
 
-// TestLearnShares holds that work of two kinds corrects each rate by its share of the time.
-func TestLearnShares(t *testing.T) {
+func TestMixedWorkCorrectsEachRateByItsShare(t *testing.T) {
 	t.Parallel()
 	d := risk.DefaultRates
 	r := d.Learn([]risk.Measured{{At: monday, Seconds: 8, Work: risk.Work{Scan: d.Scan, Index: 3 * d.Index}}})
 	if scan, index := math.Log(d.Scan/r.Scan), math.Log(d.Index/r.Index); math.Abs(index-3*scan) > 1e-9 || scan <= 0 {
-		t.Errorf("corrected by e^%v and e^%v", scan, index)
+		t.Errorf("corrections of the scan and index rates = e^%v and e^%v, want exponents of 1 to 3", scan, index)
 	}
 }
 
-// TestBasis holds that an assessment says when that was measured on which its duration rests.
-func TestBasis(t *testing.T) {
+func TestAssessmentStatesWhenItsRatesWereMeasured(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1_000_000)
 	o.Rates = o.Rates.Learn([]risk.Measured{{At: monday, Seconds: 4, Work: risk.Work{Index: 2 * o.Rates.Index}}})
@@ -75,8 +72,7 @@ func TestBasis(t *testing.T) {
 	}
 }
 
-// TestWorks holds that the work of a statement is told only where its time says how fast it was done.
-func TestWorks(t *testing.T) {
+func TestWorkIsReportedOnlyIfItsDurationGivesARate(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1024)
 	script, err := risk.Parse(`BEGIN; ALTER TABLE orders ADD CHECK (state > 0); CREATE INDEX CONCURRENTLY ON orders (state);
@@ -87,7 +83,7 @@ func TestWorks(t *testing.T) {
 	want := []risk.Work{{}, {Scan: 102_400}, {}, {}, {Change: 1024}, {}, {}}
 	got := script.Works(c, o.Tables)
 	if len(got) != len(want) || len(got) != len(script.Parts()) {
-		t.Fatalf("%d statements", len(got))
+		t.Fatalf("got the work of %d statements, want %d", len(got), len(want))
 	}
 	for i := range want {
 		if got[i] != want[i] {
@@ -95,6 +91,6 @@ func TestWorks(t *testing.T) {
 		}
 	}
 	if got = script.Works(c, nil); got[1] != (risk.Work{}) {
-		t.Errorf("without the table's size: %+v", got[1])
+		t.Errorf("without the table's size: %+v, want no work", got[1])
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestSpoken finds the tables of dynamic SQL in every kind of string constant.
-func TestSpoken(t *testing.T) {
+func TestTablesAreFoundInDynamicSQL(t *testing.T) {
 	t.Parallel()
 	for _, constant := range []string{`'UPDATE t SET a = ''x'''`, `E'UPDATE t SET a = 1'`, `$$UPDATE t SET a = 1$$`,
 		`$x$UPDATE t SET a = $y$$y$ $x$`, "'UPDATE '\n't SET a = 1'"} {
@@ -18,7 +17,7 @@ func TestSpoken(t *testing.T) {
 			t.Fatal(err)
 		}
 		if names := script.namesInCode(); !slices.Contains(names, `"t"`) {
-			t.Errorf("%s: %q", constant, names)
+			t.Errorf("names in %s = %q, want t among them", constant, names)
 		}
 	}
 }
@@ -36,12 +35,12 @@ func TestCopyDataIsNotACommand(t *testing.T) {
 		t.Errorf("data %q, want %q", got, data)
 	}
 	if _, err := Parse(sql + "\\copy t FROM file\n"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-		t.Errorf("a command after the data: %v", err)
+		t.Errorf("a command after the data: %v, want SQLSTATE 0A000", err)
 	}
 }
 
-// TestNegativeBounds proves a negative partition bound from a CHECK constraint in the form that the server prints.
-func TestNegativeBounds(t *testing.T) {
+// The constraint has the form in which the server prints it.
+func TestCheckConstraintProvesNegativePartitionBound(t *testing.T) {
 	t.Parallel()
 	columns := []Column{{Number: 1, Name: "a"}}
 	parent := &Relation{Columns: columns, Strategy: "r", Key: []int16{1}}

@@ -8,7 +8,7 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// stuck is a copy of a database that answers so many questions and then no more.
+// stuck is a database copy that stops responding after a number of queries.
 type stuck struct {
 	risk.Scratch
 	left int
@@ -25,9 +25,8 @@ func (s *stuck) Query(ctx context.Context, _ string, _ ...string) ([][]*string, 
 	return [][]*string{{&answer}}, nil
 }
 
-// TestCopyDoesNotAnswer has the copy stop answering at every moment: the script is assessed all the same, and never
-// said to be safe.
-func TestCopyDoesNotAnswer(t *testing.T) {
+// The copy stops responding at each possible point.
+func TestUnresponsiveCopyLeavesStepsUntried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		script, err := risk.Parse("ALTER TABLE orders ADD a int; ALTER TABLE orders ADD b int; ALTER TABLE orders ADD c int")
@@ -41,7 +40,7 @@ func TestCopyDoesNotAnswer(t *testing.T) {
 				t.Fatal(err)
 			}
 			if len(steps) == 0 || steps[len(steps)-1].Untried == "" || len(steps) != 3 {
-				t.Errorf("after %d answers: %+v", answers, steps)
+				t.Errorf("after %d answers: %+v, want 3 steps, the last untried", answers, steps)
 			}
 		}
 	})

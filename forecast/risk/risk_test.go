@@ -8,8 +8,8 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// TestPeriod reads foreign keys over time, which PostgreSQL 18 has, and columns of that name.
-func TestPeriod(t *testing.T) {
+// PostgreSQL 18 uses the keyword for temporal foreign keys.
+func TestPeriodParsesAsKeywordAndAsColumn(t *testing.T) {
 	t.Parallel()
 	for _, sql := range []string{
 		"ALTER TABLE a ADD FOREIGN KEY (id, PERIOD during) REFERENCES b (id, PERIOD during)",
@@ -22,8 +22,7 @@ func TestPeriod(t *testing.T) {
 	}
 }
 
-// TestSyntaxOf18 parses what the grammar of PostgreSQL 17 lacks.
-func TestSyntaxOf18(t *testing.T) {
+func TestSyntaxOfPostgreSQL18IsAccepted(t *testing.T) {
 	t.Parallel()
 	for sql, valid := range map[string]bool{
 		"CREATE TABLE a (NOT NULL b, b int, c int, CONSTRAINT n NOT /* */ NULL c NO INHERIT)": true,
@@ -37,7 +36,7 @@ func TestSyntaxOf18(t *testing.T) {
 		"UPDATE a SET b = 1 RETURNING WITH (OLD AS o":                                         false,
 	} {
 		if _, err := risk.Parse(sql); (err == nil) != valid {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("Parse(%q) = %v, want valid = %t", sql, err, valid)
 		}
 	}
 }
@@ -61,7 +60,8 @@ func FuzzClassify(f *testing.F) {
 
 		relations, types, functions := script.Names()
 		for _, kind := range []string{"r", "p", "i", "v"} {
-			table := &risk.Relation{OID: 1, Name: "public.t", Kind: kind, Children: []uint32{1}, Parents: []uint32{1},
+			table := &risk.Relation{OID: 1, Name: "public.t", Kind: risk.RelationKind(kind),
+				Children: []uint32{1}, Parents: []uint32{1},
 				Default: 1, Strategy: "r", Key: []int16{1},
 				Columns: []risk.Column{{Number: 1, Name: "id", Type: 1}}}
 			if kind == "i" {

@@ -132,7 +132,7 @@ func TestServerAgrees(t *testing.T) {
 	t.Logf("PostgreSQL %d: %d of %d schema changes compared", major, tried, len(changes))
 }
 
-// scripts holds what is said of scripts against testdata/scripts.test.
+// scripts compares the assessments of scripts with testdata/scripts.test.
 func (s *server) scripts(t *testing.T) {
 	if err := mirror.PrepareScratch(t.Context(), s.Server.Server, "postgres", "copied", false); err != nil {
 		t.Fatal(err)
@@ -145,7 +145,7 @@ func (s *server) scripts(t *testing.T) {
 		}
 		script, err := risk.Parse(d.Input)
 		if err != nil {
-			return told(err)
+			return formatError(err)
 		}
 
 		scratch, err := mirror.OpenScratch(t.Context(), s.Server.Server, "postgres", "copied", "scratch",
@@ -160,11 +160,11 @@ func (s *server) scripts(t *testing.T) {
 			err = catalog.Restrict()
 		}
 		if err != nil {
-			return told(err)
+			return formatError(err)
 		}
 		steps, err := script.Rehearse(t.Context(), scratch, catalog)
 		if err != nil {
-			return told(err)
+			return formatError(err)
 		}
 
 		var out strings.Builder
@@ -204,15 +204,15 @@ func isGenerated(step risk.Step) bool {
 	return strings.Contains(strings.Join(step.Safer, ""), "zzz_wide")
 }
 
-// told is an error as a user sees it.
-func told(err error) string {
+// formatError returns an error as a user sees it.
+func formatError(err error) string {
 	e := sqlerr.From(err)
 	return fmt.Sprintf("%s at %d: %s\nhint: %s\n", e.Code, e.Position, e.Message, e.Hint)
 }
 
-// saferIs runs what is said to be safer, and says whether one of the steps holds up writes for more than a moment, and
-// whether they leave something else than the change itself. What cannot run in a transaction has a database of its own.
-func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step risk.Step) error {
+// checkSafer runs the safer script. It reports steps that block writes for more than a moment, and a result that
+// differs from the original change. A script that cannot run in a transaction gets its own database.
+func (s *server) checkSafer(ctx context.Context, t *testing.T, c schemaChange, step risk.Step) error {
 	t.Helper()
 	if len(step.Safer) == 0 {
 		return nil
@@ -226,7 +226,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 	}
 
 	table := step.Effects[0].Relation
-	want, err := tried.leaves(ctx, c, table)
+	want, err := tried.stateAfter(ctx, c, table)
 	if err != nil {
 		return fmt.Errorf("  safer than what fails: %w", err)
 	}
@@ -254,7 +254,7 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 			continue
 		}
 		if !isGenerated(step) { // the rules cannot classify procedural code
-			if err := tried.gentle(t, sql, filled); err != nil {
+			if err := tried.checkNonblocking(t, sql, filled); err != nil {
 				return err
 			}
 		}
@@ -267,11 +267,11 @@ func (s *server) saferIs(ctx context.Context, t *testing.T, c schemaChange, step
 	if err != nil || !whole {
 		return err
 	}
-	return unlike(want, got)
+	return schemaDifferences(want, got)
 }
 
-// gentle says whether a step does more than to change the catalog while it holds up writes.
-func (s *server) gentle(t *testing.T, sql string, filled map[string]bool) error {
+// checkNonblocking reports a step that does more than change the catalog while it blocks writes.
+func (s *server) checkNonblocking(t *testing.T, sql string, filled map[string]bool) error {
 	t.Helper()
 	script, err := risk.Parse(sql)
 	if err != nil {
@@ -291,8 +291,8 @@ func (s *server) gentle(t *testing.T, sql string, filled map[string]bool) error 
 	return nil
 }
 
-// leaves is what a change leaves, which is taken back.
-func (s *server) leaves(ctx context.Context, c schemaChange, table *risk.Relation) ([]string, error) {
+// stateAfter runs a change, describes the result, and rolls it back.
+func (s *server) stateAfter(ctx context.Context, c schemaChange, table *risk.Relation) ([]string, error) {
 	if c.alone {
 		_, err := s.conn.Exec(ctx, "SELECT 1")
 		return nil, err
@@ -330,8 +330,8 @@ func (s *server) left(ctx context.Context, c schemaChange, table *risk.Relation)
 	return append(out, values), err
 }
 
-// unlike names what two schemas do not have in common. A view more is no harm.
-func unlike(want, got []string) error {
+// schemaDifferences describes how two schemas differ, ignoring additional views.
+func schemaDifferences(want, got []string) error {
 	var out []string
 	for _, line := range want {
 		if i := slices.Index(got, line); i >= 0 {
@@ -349,7 +349,7 @@ func unlike(want, got []string) error {
 	return errors.New(strings.Join(out, "\n"))
 }
 
-// compare runs one change and says what differs from the rules.
+// compare runs one change, and reports how its effects differ from the rules.
 func (s *server) compare(t *testing.T, c schemaChange) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -382,7 +382,7 @@ func (s *server) compare(t *testing.T, c schemaChange) error {
 	if *single != "" {
 		t.Logf("%s\n%s", c.sql, strings.Join(append(steps[0].Notes, steps[0].Safer...), "\n"))
 	}
-	if err := s.saferIs(ctx, t, c, steps[0]); err != nil {
+	if err := s.checkSafer(ctx, t, c, steps[0]); err != nil {
 		return err
 	}
 
@@ -414,18 +414,18 @@ func (s *server) ask(t *testing.T, script *risk.Script) (*risk.Catalog, error) {
 	})
 }
 
-// expected words a step as what should be seen.
+// expected converts a step into the effects that the server should show.
 func expected(step risk.Step) map[string]seen {
 	out := map[string]seen{}
 	for _, e := range step.Effects {
 		out[e.Relation.Name] = seen{lock: e.Lock, files: e.Rewrite || e.Copy || e.Emptied, built: e.Builds,
-			read: e.Scan || e.Rewrite || e.Builds > 0, kind: e.Relation.Kind}
+			read: e.Scan || e.Rewrite || e.Builds > 0, kind: string(e.Relation.Kind)}
 	}
 	return out
 }
 
-// differences compares all relations that either side knows. Of indexes only strong locks count, since every statement
-// opens those of its table; of reading only that of tables that are not written anew; of locks none below ROW SHARE.
+// differences compares all relations that either side knows. It ignores weak locks on indexes, which every statement
+// takes, reads of rewritten tables, and locks below ROW SHARE.
 func differences(want, got map[string]seen, lockOnly bool) error {
 	var out []string
 	names := map[string]bool{}
@@ -553,8 +553,8 @@ var modes = map[string]risk.Lock{"AccessShareLock": risk.AccessShare, "RowShareL
 	"ShareRowExclusiveLock": risk.ShareRowExclusive,
 	"ExclusiveLock":         risk.Exclusive, "AccessExclusiveLock": risk.AccessExclusive}
 
-// observed holds what was before against what is after. An index under a new OID with an old one's file was taken
-// over, not built.
+// observed compares the states before and after a change. An index with a new OID but an old file was reused, not
+// built.
 func observed(before, after map[uint32]relation, locks map[uint32]risk.Lock) map[string]seen {
 	files := map[uint32]bool{}
 	for _, r := range before {
@@ -577,8 +577,8 @@ func observed(before, after map[uint32]relation, locks map[uint32]risk.Lock) map
 	return out
 }
 
-// alone runs a change outside a transaction against a table that another session holds, so that the lock it waits for
-// can be seen; then it is let go.
+// alone runs a change outside a transaction while another session locks the table, observes the lock that it waits for,
+// and then lets it proceed.
 func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.Step) (map[string]seen, error) {
 	t.Helper()
 	table := step.Effects[0].Relation
@@ -614,7 +614,7 @@ func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.
 			return nil, err
 		}
 		if mode != "" {
-			got[table.Name] = seen{lock: modes[mode], kind: table.Kind}
+			got[table.Name] = seen{lock: modes[mode], kind: string(table.Kind)}
 		}
 		select {
 		case err := <-done:
@@ -631,7 +631,7 @@ func (s *server) alone(ctx context.Context, t *testing.T, sql string, step risk.
 	}
 	for _, e := range step.Effects { // one table's lock is seen; the others are by the rules alone
 		if e.Relation != table {
-			got[e.Relation.Name] = seen{lock: e.Lock, kind: e.Relation.Kind}
+			got[e.Relation.Name] = seen{lock: e.Lock, kind: string(e.Relation.Kind)}
 		}
 	}
 	return got, nil

@@ -12,37 +12,36 @@ import (
 	"time"
 )
 
-func TestParse(t *testing.T) {
+func TestSeriesIDsRoundTrip(t *testing.T) {
 	t.Parallel()
 	s := VolumeHeapBytes.Series("public.orders")
 	if s.ID != "volume.heap_bytes:public.orders" || s.Kind != "volume" || s.Object != "public.orders" ||
 		s.Measure != "heap_bytes" || s.Step != 24*time.Hour {
-		t.Errorf("%+v", s)
+		t.Errorf("series = %+v, want the daily volume heap_bytes of public.orders", s)
 	}
 	if s := HostCPU.Series(""); s.ID != "host.cpu" || s.Object != "host" {
-		t.Errorf("%+v", s)
+		t.Errorf("series = %+v, want host.cpu of the object host", s)
 	}
 
 	for _, m := range measures {
 		for _, object := range []string{"", "public.a:b"} {
 			if got, of, ok := Parse(m.Series(object).ID); !ok || got != m || of != object {
-				t.Errorf("%s: %+v, %q, %v", m.Series(object).ID, got, of, ok)
+				t.Errorf("Parse(%s) = %+v, %q, %v, want %+v, %q, true", m.Series(object).ID, got, of, ok, m, object)
 			}
 		}
 	}
 
 	if m, _, ok := Parse("agent.disk_free"); !ok || m != HostDiskFree.OfAgent() {
-		t.Errorf("%+v, %v", m, ok)
+		t.Errorf("Parse(agent.disk_free) = %+v, %v, want the agent's free disk space", m, ok)
 	}
 	for _, id := range []string{"nothing:at all", "agent.nothing", ""} {
 		if _, _, ok := Parse(id); ok {
-			t.Errorf("%q is known", id)
+			t.Errorf("Parse accepted the unknown series %q", id)
 		}
 	}
 }
 
-// TestNames holds that production code takes the names of series from here.
-func TestNames(t *testing.T) {
+func TestOtherPackagesDoNotSpellSeriesNames(t *testing.T) {
 	t.Parallel()
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") ||

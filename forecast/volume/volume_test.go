@@ -45,7 +45,7 @@ var shapes = map[string]func(day int) float64{
 	},
 }
 
-func TestGolden(t *testing.T) {
+func TestForecastsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/shapes", func(t *testing.T, d *datadriven.TestData) string {
 		var shape string
@@ -78,7 +78,7 @@ func TestGolden(t *testing.T) {
 	})
 }
 
-func TestAnySeries(t *testing.T) {
+func TestAnySeriesGivesAValidRepeatableForecast(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.OneOf(rapid.Float64Range(0, 1e9), rapid.Just(math.NaN()), rapid.Just(0.0), rapid.Just(5e6),
@@ -104,7 +104,7 @@ func TestAnySeries(t *testing.T) {
 			q := fan.Quantiles[k]
 			for _, v := range []float64{p.Mean, p.Lo, p.Hi, q.P10, q.P50, q.P90} {
 				if math.IsNaN(v) || math.IsInf(v, 0) || v < 0 {
-					t.Fatalf("step %d: %+v %+v", k, p, q)
+					t.Fatalf("step %d: %+v %+v, want finite, nonnegative values", k, p, q)
 				}
 			}
 			if p.Lo > p.Mean || p.Mean > p.Hi || q.P10 > q.P50 || q.P50 > q.P90 || q.P50 != p.Mean {
@@ -145,9 +145,8 @@ func after(t, day int, v float64) float64 {
 	return 0
 }
 
-// TestAccidents holds that drops, bulk loads and archive jobs are no trend: the growth between them goes on from where
-// they left off, and jobs come again.
-func TestAccidents(t *testing.T) {
+// Growth continues from the new level, and archive jobs recur.
+func TestDropsAndBulkLoadsAreNotATrend(t *testing.T) {
 	t.Parallel()
 	const days, horizon, seed = 400, 90, 5
 	t.Logf("seed %d", seed)
@@ -177,15 +176,14 @@ func TestAccidents(t *testing.T) {
 		t.Logf("%-22s off by %5.0f on average, the last value by %5.0f; %.2f inside", name, off, naive, inside)
 		every, _ := archived(s.Values)
 		if off > 0.25*naive || inside < 0.9 || c.job != (every > 0) {
-			t.Errorf("%s: off by %.0f, the last value by %.0f, %.2f inside, every %.0f days", name, off, naive, inside,
-				every)
+			t.Errorf("%s: error = %.0f, want at most a quarter of %.0f; coverage = %.2f, want 0.9; period = %.0f "+
+				"days, want a job = %t", name, off, naive, inside, every, c.job)
 		}
 	}
 }
 
-// TestGrowthAfterPurges holds that growth goes on as it was before rows were purged or files rewritten, and that it ends
-// when a job begins to keep only the last rows. The table grows by 2 % a month for three years.
-func TestGrowthAfterPurges(t *testing.T) {
+// The table grows by 2% a month for three years.
+func TestGrowthResumesAfterPurgesButEndsWithRetention(t *testing.T) {
 	t.Parallel()
 	const days, seed = 3 * 365, 5
 	t.Logf("seed %d", seed)
@@ -230,15 +228,15 @@ func TestGrowthAfterPurges(t *testing.T) {
 		for _, k := range []int{30, 90, 365} {
 			wanted, got := at(days-1+k)-at(days-1), fan.Points[k-1].Mean-at(days-1)
 			if usual := grown[days-1+k] - grown[days-1]; math.Abs(got-wanted) > 0.3*usual {
-				t.Errorf("purged %s: %.0f rows more in %d days, %.0f were wanted", name, got, k, wanted)
+				t.Errorf("purged %s: growth = %.0f rows in %d days, want %.0f", name, got, k, wanted)
 			}
 		}
 	}
 }
 
-// TestPaces holds that growth goes on at the pace of now, be it new, changing or in batches, and that bursts are none.
-// Rows a day are wanted between the bounds, and the 90 % point at early or above.
-func TestPaces(t *testing.T) {
+// The rate may be new, changing or batched; bursts do not count. The median must be between from and to rows per day,
+// and p90 at least early.
+func TestGrowthContinuesAtTheCurrentRate(t *testing.T) {
 	t.Parallel()
 	var rng *rand.Rand
 	noise := func(v float64) float64 { return v * (0.7 + 0.6*rng.Float64()) }
@@ -275,7 +273,8 @@ func TestPaces(t *testing.T) {
 		q := fan.Quantiles[90]
 		if got, early := (q.P50-s.Values[299])/91, (q.P90-s.Values[299])/91; got < c.from || got > c.to ||
 			early < c.early {
-			t.Errorf("%s: %.0f rows a day, at most %.0f; wanted are %.0f to %.0f", name, got, early, c.from, c.to)
+			t.Errorf("%s: rows per day = %.0f (p90: %.0f), want %.0f to %.0f (p90: at least %v)",
+				name, got, early, c.from, c.to, c.early)
 		}
 	}
 }
@@ -321,10 +320,12 @@ func TestRealGrowth(t *testing.T) {
 
 		t.Logf("%d days: %.0f forecasts, MASE %.3f, last value %.3f; of %.0f 95 %% covers %.3f, p10 to p90 covers %.3f", c.horizon, n, own/n, naive/n, judged, inside/judged, inside80/judged)
 		if own/n > c.mase || own > naive {
-			t.Errorf("%d days: MASE %.3f, last value %.3f", c.horizon, own/n, naive/n)
+			t.Errorf("%d days: MASE = %.3f, want at most the last value's %.3f and %v",
+				c.horizon, own/n, naive/n, c.mase)
 		}
 		if inside/judged < c.cover || inside80/judged < c.cover80 {
-			t.Errorf("%d days: coverage %.3f and %.3f", c.horizon, inside/judged, inside80/judged)
+			t.Errorf("%d days: coverage %.3f and %.3f, want at least %v and %v",
+				c.horizon, inside/judged, inside80/judged, c.cover, c.cover80)
 		}
 	}
 }
@@ -363,7 +364,7 @@ func growth(t *testing.T) [][]float64 {
 
 // Batches on the first day of a month or a quarter come again, alone or on top of daily growth, and no quantile of a
 // table that never lost a row is below its size.
-func TestPeriodicBatches(t *testing.T) {
+func TestMonthlyAndQuarterlyBatchesRecur(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		months       int // 0 is weekly
@@ -397,7 +398,7 @@ func TestPeriodicBatches(t *testing.T) {
 				}
 			}
 			if wrong > 10 {
-				t.Errorf("%s after %d days: %d of 200 days are off by half a batch", name, days, wrong)
+				t.Errorf("%s after %d days: %d of 200 days are off by half a batch, want at most 10", name, days, wrong)
 			}
 		}
 	}
@@ -433,7 +434,7 @@ func TestBeatsALine(t *testing.T) {
 		for i, h := range horizons {
 			t.Logf("%s, %d days: %.2f of the line's error, %.0f %% above p90", set, h, own[i]/line[i], 100*above[i]/origins)
 			if own[i] > 0.9*line[i] || above[i] > 0.18*origins {
-				t.Errorf("%s is not forecast well enough at %d days", set, h)
+				t.Errorf("%s at %d days: want at most 0.9 of the line's error, and at most 18%% above p90", set, h)
 			}
 		}
 	}

@@ -19,9 +19,8 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestVerifierAsPostgreSQL makes PostgreSQL hash passwords and gets the same keys for the same salt, also for passwords
-// that SASLprep changes or refuses.
-func TestVerifierAsPostgreSQL(t *testing.T) {
+// The passwords include some that SASLprep changes or rejects.
+func TestVerifierMatchesPostgreSQL(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "password_encryption=scram-sha-256")
 	for _, password := range []string{"secret", "IX", "I\u00adX", "ª", "\u0007bell", "pässwörd", " leading", "\u0627\u0031",
@@ -35,13 +34,13 @@ func TestVerifierAsPostgreSQL(t *testing.T) {
 			t.Fatal(err)
 		}
 		if ours := VerifierWith(password, []byte(c.Salt), c.Iters); ours != theirs {
-			t.Errorf("%q: PostgreSQL has %s, we have %s", password, theirs, ours)
+			t.Errorf("verifier of %q = %s, want PostgreSQL's %s", password, ours, theirs)
 		}
 	}
 }
 
-// talk runs a whole exchange with a client of the same library.
-func talk(t *testing.T, s *Server, mechanism, user, verifier, password string, server, client Binding) error {
+// runExchange runs a whole exchange with a client of the same library.
+func runExchange(t *testing.T, s *Server, mechanism, user, verifier, password string, server, client Binding) error {
 	t.Helper()
 	x, err := s.Start(mechanism, user, verifier, server)
 	if err != nil {
@@ -76,16 +75,15 @@ func talk(t *testing.T, s *Server, mechanism, user, verifier, password string, s
 		return err
 	}
 	if _, err := conversation.Step(string(proof)); err != nil {
-		t.Errorf("the client does not believe the server: %v", err)
+		t.Errorf("the client rejected the server's proof: %v", err)
 	}
 	if x.Bound() != (mechanism == Plus) {
-		t.Error("Bound is wrong")
+		t.Errorf("Bound() = %t with %s, want %t", x.Bound(), mechanism, mechanism == Plus)
 	}
 	return nil
 }
 
-// TestExchange covers right and wrong passwords, users who do not exist, and channels that are not the same.
-func TestExchange(t *testing.T) {
+func TestExchangeNeedsTheRightUserPasswordAndChannel(t *testing.T) {
 	t.Parallel()
 	s := NewServer([]byte("secret"), 8)
 	v := VerifierWith("right", []byte("salt"), 8)
@@ -105,17 +103,16 @@ func TestExchange(t *testing.T) {
 		{"bound without TLS", Plus, v, "right", Binding{}, here, ErrProtocol},
 		{"unknown mechanism", "PLAIN", v, "right", here, here, ErrProtocol},
 	} {
-		if err := talk(t, s, c.mechanism, "alice", c.verifier, c.password, c.server, c.client); !errors.Is(err, c.want) {
+		if err := runExchange(t, s, c.mechanism, "alice", c.verifier, c.password, c.server, c.client); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}
 	}
 	if _, err := s.Start(Plain, "alice", "damaged", Binding{}); err == nil || errors.Is(err, ErrPassword) {
-		t.Errorf("a damaged verifier gives %v", err)
+		t.Errorf("a damaged verifier gives %v, want an error other than ErrPassword", err)
 	}
 }
 
-// TestDowngradeIsRefused is about a client that could bind and was told that the server cannot, and about flags that do
-// not fit.
+// The cases are a client that wrongly believes that the server lacks channel binding, and inconsistent flags.
 func TestDowngradeIsRefused(t *testing.T) {
 	t.Parallel()
 	s, v, here := NewServer(nil, 8), VerifierWith("x", []byte("salt"), 8), Binding{hash: []byte("here")}
@@ -135,7 +132,7 @@ func TestDowngradeIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := x.First([]byte(c.first)); !errors.Is(err, ErrProtocol) {
-			t.Errorf("%s %q: got %v", c.mechanism, c.first, err)
+			t.Errorf("%s %q: got %v, want ErrProtocol", c.mechanism, c.first, err)
 		}
 	}
 }
@@ -164,7 +161,7 @@ func TestUnknownUsersLookKnown(t *testing.T) {
 	_, count = challenge(server(), "alice", VerifierWith("x", make([]byte, saltSize), 4096))
 	real[count] = true
 	if _, random := challenge(server(), "alice", VerifierOfRandom("x")); random != count {
-		t.Errorf("a random password has %s, one from psql %s", random, count)
+		t.Errorf("iterations for a random password = %s, want psql's %s", random, count)
 	}
 
 	salts := map[string]bool{}
@@ -172,17 +169,17 @@ func TestUnknownUsersLookKnown(t *testing.T) {
 		salt, count := challenge(server(), user, "")
 		again, sameCount := challenge(server(), user, "")
 		if len(salt) != len(knownSalt) || salt != again || count != sameCount || salts[salt] {
-			t.Errorf("%s: %s %s, again %s %s; a known user has %s", user, salt, count, again, sameCount, knownSalt)
+			t.Errorf("%s: challenges = %s %s and %s %s, want equal ones with a unique salt as long as %s",
+				user, salt, count, again, sameCount, knownSalt)
 		}
 		seen[count], salts[salt] = true, true
 	}
 	if !maps.Equal(real, seen) {
-		t.Errorf("users who exist have %v, others %v", real, seen)
+		t.Errorf("iteration counts of unknown users = %v, want those of real users, %v", seen, real)
 	}
 }
 
-// TestParse refuses what is not a verifier.
-func TestParse(t *testing.T) {
+func TestMalformedVerifiersAreInvalid(t *testing.T) {
 	t.Parallel()
 	good := VerifierWith("x", []byte("salt"), 4096)
 	key := base64.StdEncoding.EncodeToString(make([]byte, 32))
@@ -191,13 +188,13 @@ func TestParse(t *testing.T) {
 		"SCRAM-SHA-256$4096:!!$" + key + ":" + key: false, "SCRAM-SHA-256$4096:c2FsdA==$" + key: false, "SCRAM-SHA-256$4096:c2FsdA==$YQ==:YQ==": false,
 	} {
 		if Valid(verifier) != want {
-			t.Errorf("Valid(%q) is %v", verifier, !want)
+			t.Errorf("Valid(%q) is %v, want %v", verifier, !want, want)
 		}
 	}
 }
 
-// TestBindingOf hashes what RFC 5929 says, and has no value for certificates whose signature names no hash.
-func TestBindingOf(t *testing.T) {
+// A certificate whose signature names no hash has no binding.
+func TestBindingFollowsRFC5929(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	certPEM, keyPEM, err := SelfSigned([]string{"localhost", "::1"}, now, now.Add(time.Hour))
@@ -211,7 +208,7 @@ func TestBindingOf(t *testing.T) {
 	}
 	sum := sha256.Sum256(pair.Certificate[0])
 	if b, err := BindingOf(&pair); err != nil || string(b.hash) != string(sum[:]) {
-		t.Errorf("got %x, %v", b.hash, err)
+		t.Errorf("binding = %x, %v, want %x", b.hash, err, sum)
 	}
 
 	public, private, err := ed25519.GenerateKey(rand.Reader)
@@ -223,12 +220,11 @@ func TestBindingOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	if b, err := BindingOf(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}); err != nil || b.usable() {
-		t.Errorf("Ed25519 gives %x, %v", b.hash, err)
+		t.Errorf("Ed25519 gives %x, %v, want no usable binding", b.hash, err)
 	}
 }
 
-// TestThrottle follows one source through failures, patience and success.
-func TestThrottle(t *testing.T) {
+func TestThrottleDelaysFailuresUntilSuccessOrExpiry(t *testing.T) {
 	t.Parallel()
 	th, now := NewThrottle(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	wait := func(source, user string) time.Duration {
@@ -249,7 +245,7 @@ func TestThrottle(t *testing.T) {
 	}
 
 	if d := wait("b", "alice"); d != 0 {
-		t.Errorf("another source waits %v", d)
+		t.Errorf("another source waits %v, want 0", d)
 	}
 	for i, want := range []time.Duration{longestDelay, longestDelay, -1} {
 		if got := wait("a", "alice"); got != want {
@@ -259,48 +255,47 @@ func TestThrottle(t *testing.T) {
 
 	th.Succeeded("a", "alice")
 	if d := wait("a", "alice"); d != 0 {
-		t.Errorf("after success: %v", d)
+		t.Errorf("delay after a success = %v, want 0", d)
 	}
 	for k := range freeForSource {
 		th.Failed("c", "user"+string(rune('a'+k)), now)
 	}
 
 	if d := wait("c", "fresh"); d != time.Second {
-		t.Errorf("a source that tries many users waits %v", d)
+		t.Errorf("a source that tries many users waits %v, want 1s", d)
 	}
 	th.Succeeded("c", "regular")
 	if d := wait("c", "regular"); d != 0 {
-		t.Errorf("who has signed in from there waits %v for others' failures", d)
+		t.Errorf("delay of a user who has signed in from that source = %v, want 0", d)
 	}
 	now = now.Add(forgetAfter + time.Second)
 	if d := wait("c", "fresh"); d != 0 {
-		t.Errorf("after a while: %v", d)
+		t.Errorf("delay after the failures have expired = %v, want 0", d)
 	}
 
 	for k := range maxKeys + 100 {
 		th.Failed(string(rune(k)), "x", now)
 	}
 	if len(th.keys) > maxKeys {
-		t.Errorf("%d keys are kept", len(th.keys))
+		t.Errorf("%d keys are kept, want at most %d", len(th.keys), maxKeys)
 	}
 }
 
-// TestSource puts one host into one bucket.
-func TestSource(t *testing.T) {
+func TestAddressesOfOneHostShareASource(t *testing.T) {
 	t.Parallel()
 	for remote, want := range map[string]string{
 		"10.1.2.3:5": "10.1.2.3", "[::ffff:10.1.2.3]:5": "10.1.2.3", "[2001:db8:1:2:3:4:5:6]:5": "2001:db8:1:2::/64", "local": "local",
 	} {
 		if got := Source(remote); got != want {
-			t.Errorf("%s: %s", remote, got)
+			t.Errorf("Source(%s) = %s, want %s", remote, got, want)
 		}
 	}
 }
 
-func TestOpens(t *testing.T) {
+func TestVerifierMatchesOnlyItsPassword(t *testing.T) {
 	t.Parallel()
 	v := VerifierWith("open sesame", []byte("salt salt salt"), 4096)
 	if !Matches(v, "open sesame") || Matches(v, "") || Matches("nonsense", "") || !Matches(VerifierWith("", []byte("salt"), 4096), "") {
-		t.Error("a verifier must be opened by its own password and no other")
+		t.Error("Matches must accept a verifier's own password and no other")
 	}
 }

@@ -6,9 +6,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestCharsets holds that text comes back as it was, by each of PostgreSQL's names, and that what an encoding lacks is
-// refused.
-func TestCharsets(t *testing.T) {
+func TestCharsetsRoundTripAndRejectMissingCharacters(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{"WIN1252": "Grüße, 5 €", "windows-1252": "ü", "latin1": "ü", "iso_8859_5": "мир",
 		"KOI8R": "мир", "sjis": "表示 \\", "EUC_KR": "한국", "Big5": "繁體", "GBK": "简体"} {
@@ -18,7 +16,7 @@ func TestCharsets(t *testing.T) {
 		}
 		b, err := c.Encode([]byte(text))
 		if err != nil || string(b) == text {
-			t.Fatalf("%s: %q, %v", name, b, err)
+			t.Fatalf("Encode to %s = %q, %v, want converted bytes", name, b, err)
 		}
 		if back, err := c.Decode(b); err != nil || string(back) != text {
 			t.Errorf("%s: %q comes back as %q, %v", name, text, back, err)
@@ -26,14 +24,14 @@ func TestCharsets(t *testing.T) {
 	}
 
 	if _, err := Find("LATIN1").Encode([]byte("5 €")); sqlerr.Code(err) != "22P05" {
-		t.Errorf("LATIN1 has no euro sign: %v", err)
+		t.Errorf("euro sign in LATIN1: error = %v, want SQLSTATE 22P05", err)
 	}
 	if got := Find("LATIN1").String("5 € für"); got != "5 ? f\xfcr" {
-		t.Errorf("an error's words: %q", got)
+		t.Errorf("String = %q, want LATIN1 with ? for the euro sign", got)
 	}
 	for _, name := range []string{"UTF8", "SQL_ASCII", "", "nothing"} {
 		if Find(name) != nil {
-			t.Errorf("%q is translated", name)
+			t.Errorf("Find(%q) returned a conversion, want nil", name)
 		}
 	}
 }

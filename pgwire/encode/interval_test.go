@@ -7,8 +7,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// TestLeastInterval checks that the least interval is written as -infinity only since PostgreSQL 17.
-func TestLeastInterval(t *testing.T) {
+func TestLeastIntervalIsInfiniteSincePostgreSQL17(t *testing.T) {
 	least := &result.Column{Intervals: []result.Span{{Months: math.MinInt32, Days: math.MinInt32, Micros: math.MinInt64}}}
 	for version, want := range map[string]string{
 		"16.4 (Debian 16.4-1)": "-178956970 years -8 mons -2147483648 days -2562047788:00:54.775808",

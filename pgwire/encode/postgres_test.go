@@ -233,8 +233,8 @@ func compare(t *testing.T, pg *pgconn.PgConn, set *Settings, s sample) {
 	}
 }
 
-// TestSameAsPostgreSQL compares every type, in text and binary, under several session settings.
-func TestSameAsPostgreSQL(t *testing.T) {
+// Both formats are compared, under several session settings.
+func TestEveryTypeEncodesLikePostgreSQL(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t).Conn(t, "postgres").PgConn()
 	for _, status := range settingSets {
@@ -260,8 +260,7 @@ func apply(t *testing.T, pg *pgconn.PgConn, status map[string]string) *Settings 
 	return set
 }
 
-// TestRandomValuesAsPostgreSQL compares many values of the types whose text is computed.
-func TestRandomValuesAsPostgreSQL(t *testing.T) {
+func TestRandomValuesEncodeLikePostgreSQL(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

@@ -15,8 +15,7 @@ import (
 // iso is how a new session writes values.
 var iso = &Settings{Location: time.UTC}
 
-// TestUnknownBinaryIsRefused is about columns that can only be sent as text.
-func TestUnknownBinaryIsRefused(t *testing.T) {
+func TestBinaryFormatIsRefusedForTextOnlyColumns(t *testing.T) {
 	t.Parallel()
 	settings := func() (*Settings, error) { return iso, nil }
 	for _, c := range []struct {
@@ -29,13 +28,12 @@ func TestUnknownBinaryIsRefused(t *testing.T) {
 		}
 		b := &result.Batch{Len: 1, Columns: []result.Column{{Kind: c.kind, Bytes: [][]byte{{'x'}}}}}
 		if err := e.Batch(b); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-			t.Errorf("kind %d as type %d: got %v", c.kind, c.oid, err)
+			t.Errorf("kind %d as type %d: got %v, want SQLSTATE 0A000", c.kind, c.oid, err)
 		}
 	}
 }
 
-// TestSmallDecimals covers the way of decimals that fit 64 bits, with NULLs between them.
-func TestSmallDecimals(t *testing.T) {
+func TestSmallDecimalsEncodeLikeBigOnes(t *testing.T) {
 	t.Parallel()
 	ints := []int64{0, 5, -5, 123456, -9223372036854775808}
 	for scale := range 20 {
@@ -44,15 +42,15 @@ func TestSmallDecimals(t *testing.T) {
 			large := result.Column{Kind: result.Decimal, Scale: scale, Bigs: []*big.Int{big.NewInt(v)}}
 			for format := range int16(2) {
 				if a, b := encodeOne(t, types.Numeric, format, iso, small), encodeOne(t, types.Numeric, format, iso, large); string(a) != string(b) {
-					t.Errorf("%d with %d decimals in format %d: %x and %x", v, scale, format, a, b)
+					t.Errorf("%d with %d decimals in format %d: %x and %x, want them equal", v, scale, format, a, b)
 				}
 			}
 		}
 	}
 }
 
-// TestNothingIsAllocated holds for every kind that is not kept as big numbers.
-func TestNothingIsAllocated(t *testing.T) {
+// Big numbers are the exception.
+func TestEncodingRowsDoesNotAllocate(t *testing.T) {
 	fields := make([]result.Field, 0, 16)
 	b := &result.Batch{Len: 1}
 	add := func(oid uint32, c result.Column) {
@@ -77,13 +75,12 @@ func TestNothingIsAllocated(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n := testing.AllocsPerRun(100, func() { _, _ = e.AppendRow(buf, b, 0) }); n > 0 {
-			t.Errorf("format %d: %v allocations for each row", format, n)
+			t.Errorf("format %d: %v allocations for each row, want 0", format, n)
 		}
 	}
 }
 
-// TestHuge holds that values which no buffer is to hold arrive as all others do, in pieces.
-func TestHuge(t *testing.T) {
+func TestHugeValuesAreStreamedInPieces(t *testing.T) {
 	t.Parallel()
 	value := bytes.Repeat([]byte("value "), huge)[:3*huge+1]
 	b := &result.Batch{Len: 2, Columns: []result.Column{{Kind: result.Bytea, Bytes: [][]byte{value, {1}}},
@@ -109,20 +106,20 @@ func TestHuge(t *testing.T) {
 		e.Apart = true
 		for i := range b.Len {
 			if buf, err = e.AppendRow(buf, b, i); err != nil || len(buf) > 1000 {
-				t.Fatalf("%d bytes are appended: %v", len(buf), err)
+				t.Fatalf("AppendRow buffered %d bytes, %v, want at most 1000", len(buf), err)
 			}
 			if buf, err = e.Complete(buf, func(piece []byte) error {
 				got = append(got, piece...)
 				if len(piece) > 64<<10 {
-					t.Errorf("a piece has %d bytes", len(piece))
+					t.Errorf("a piece has %d bytes, want at most 64 KiB", len(piece))
 				}
 				return nil
 			}); err != nil || len(buf) > 0 {
-				t.Fatalf("%d bytes are left: %v", len(buf), err)
+				t.Fatalf("Complete left %d bytes, %v, want none", len(buf), err)
 			}
 		}
 		if !bytes.Equal(got, want) {
-			t.Errorf("format %d: %d bytes arrive, not %d, or others", format, len(got), len(want))
+			t.Errorf("format %d: the %d streamed bytes differ from the %d buffered ones", format, len(got), len(want))
 		}
 	}
 }

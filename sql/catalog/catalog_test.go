@@ -2,13 +2,12 @@ package catalog
 
 import "testing"
 
-// TestTypes holds that every type of a definition is known.
-func TestTypes(t *testing.T) {
+func TestAllDefinitionsUseKnownTypes(t *testing.T) {
 	t.Parallel()
 	check := func(of string, columns []Column) {
 		for _, c := range columns {
 			if c.Name == "" || c.OID() == 0 {
-				t.Errorf("%s: column %+v", of, c)
+				t.Errorf("%s: column %+v, want a name and a known type", of, c)
 			}
 		}
 	}
@@ -19,7 +18,7 @@ func TestTypes(t *testing.T) {
 		check(f.Name, f.Columns)
 		for _, p := range f.Params {
 			if p.OID() == 0 && p.Type != AnyTime {
-				t.Errorf("%s: parameter %+v", f.Name, p)
+				t.Errorf("%s: parameter %+v, want a known type", f.Name, p)
 			}
 		}
 	}

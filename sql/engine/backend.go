@@ -171,8 +171,8 @@ func withoutPosition(err error) error {
 	return e
 }
 
-// fresh reports that no client statement has run in the current transaction.
-func (b *backend) fresh() bool { return !b.begun && b.TxStatus() == 'I' }
+// atTransactionStart reports whether no client statement has run in the current transaction.
+func (b *backend) atTransactionStart() bool { return !b.begun && b.TxStatus() == 'I' }
 
 // writable lets the transaction create temporary tables. A transaction block already can. An implicit transaction is
 // restarted, because it cannot leave READ ONLY after its first query.

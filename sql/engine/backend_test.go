@@ -23,8 +23,7 @@ func (m strictMirror) Execute(
 	return newMemoryRows(nil, outcome{tag: name}), err
 }
 
-// TestCancelledBlock holds that a cancel request leaves no client in a transaction block that it has not begun.
-func TestCancelledBlock(t *testing.T) {
+func TestCancelLeavesNoImplicitTransactionOpen(t *testing.T) {
 	t.Parallel()
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -38,14 +37,13 @@ func TestCancelledBlock(t *testing.T) {
 			err = ended
 		}
 		if sqlerr.Code(err) != sqlerr.QueryCanceled || b.TxStatus() != 'I' {
-			t.Errorf("%s: %v, and the transaction is %c", name, err, b.TxStatus())
+			t.Errorf("%s: error = %v, transaction status = %c, want SQLSTATE 57014 and I", name, err, b.TxStatus())
 		}
 	}
 }
 
-// TestSettingsKnown holds that the mirror is asked for its settings only after what may have changed them: it refuses such
-// a question here.
-func TestSettingsKnown(t *testing.T) {
+// The fake server rejects any query for its settings.
+func TestSettingsAreRereadOnlyAfterPossibleChanges(t *testing.T) {
 	t.Parallel()
 	for sql, asks := range map[string]bool{"BEGIN": false, "START TRANSACTION": false, "SET TimeZone = 'UTC'": true} {
 		b := &backend{MirrorSession: strictMirror{&fakeMirror{tx: 'I'}}}
@@ -58,7 +56,7 @@ func TestSettingsKnown(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := b.settings(t.Context()); (err != nil) != asks {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("settings after %s: error = %v, want a new query = %t", sql, err, asks)
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"foreshadow/sql/rewrite"
 )
 
-// TestCopyLines writes what PostgreSQL writes; the end to end test compares with PostgreSQL itself.
-func TestCopyLines(t *testing.T) {
+// An end-to-end test compares them with a real server.
+func TestCopyLinesFollowPostgreSQLFormat(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string

@@ -29,24 +29,24 @@ func (w *wideRows) Next(context.Context) (*result.Batch, error) {
 	return &result.Batch{Len: 1, Columns: []result.Column{{Kind: result.Text, Bytes: [][]byte{make([]byte, 8<<20)}}}}, nil
 }
 
-// TestCursorMemory holds that a scrollable cursor keeps no more than its bound, refuses what it has dropped, and goes
-// forward all the same.
-func TestCursorMemory(t *testing.T) {
+// It refuses to return to dropped rows, but still moves forward.
+func TestScrollCursorDropsRowsBeyondItsMemoryBound(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	var kept atomic.Int64
 	c := &cursor{name: "c", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
 	if n, err := c.move(ctx, true, 14); n != 14 || err != nil || c.size > maxCursorBytes || len(c.pieces) != 7 {
-		t.Errorf("moved %d, %v: %d pieces of %d bytes", n, err, len(c.pieces), c.size)
+		t.Errorf("moved %d, %v: %d pieces of %d bytes, want 14 rows and 7 pieces within the bound",
+			n, err, len(c.pieces), c.size)
 	}
 
 	oldest := weak.Make(c.pieces[0].batch)
 	if n, err := c.move(ctx, true, 1); n != 1 || err != nil {
-		t.Errorf("moved %d, %v", n, err)
+		t.Errorf("move = %d, %v, want 1", n, err)
 	}
 	runtime.GC()
 	if oldest.Value() != nil {
-		t.Error("rows that it has dropped are still in memory")
+		t.Error("the cursor's dropped rows are still in memory")
 	}
 
 	for _, step := range []struct {
@@ -64,35 +64,34 @@ func TestCursorMemory(t *testing.T) {
 			}
 		}
 		if sqlerr.Code(err) != step.code {
-			t.Errorf("%+v: %v", step.f, err)
+			t.Errorf("fetch %+v: error = %v, want SQLSTATE %q", step.f, err, step.code)
 		}
 	}
 
 	if s, err := c.scan(true, 1); err != nil {
 		t.Error(err)
 	} else if _, err := s.batch(ctx); !errors.Is(err, io.EOF) {
-		t.Errorf("behind the last row: %v", err)
+		t.Errorf("read after the last row = %v, want EOF", err)
 	}
 
 	other := &cursor{name: "other", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
 	kept.Add(maxAllCursorBytes)
 	if _, err := other.move(ctx, true, 15); err != nil || len(other.pieces) != 1 {
-		t.Errorf("%v: %d pieces, though other cursors keep all there is to keep", err, len(other.pieces))
+		t.Errorf("move with the shared budget used up: %v, %d pieces kept, want 1", err, len(other.pieces))
 	}
 	c.close()
 	other.close()
 	if kept.Load() != maxAllCursorBytes {
-		t.Errorf("closed cursors keep %d bytes", kept.Load()-maxAllCursorBytes)
+		t.Errorf("closed cursors keep %d bytes, want 0", kept.Load()-maxAllCursorBytes)
 	}
 }
 
-// TestCursorUnasked holds that a cursor declared without SCROLL goes back while little was read, and only forward later.
-func TestCursorUnasked(t *testing.T) {
+func TestCursorWithoutScrollMovesBackOnlyWhileSmall(t *testing.T) {
 	t.Parallel()
 	var kept atomic.Int64
 	c := &cursor{name: "c", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, implicitScroll: true, kept: &kept}
 	if n, err := c.move(t.Context(), true, 1); n != 1 || err != nil {
-		t.Errorf("moved %d, %v", n, err)
+		t.Errorf("move = %d, %v, want 1", n, err)
 	}
 
 	oldest := weak.Make(c.pieces[0].batch)
@@ -104,16 +103,16 @@ func TestCursorUnasked(t *testing.T) {
 		{false, 1, 0, ""}, {true, 6, 6, ""}, {false, 1, 0, sqlerr.ObjectNotInState}, {true, 20, 14, ""},
 	} {
 		if n, err := c.move(t.Context(), step.forward, step.count); n != step.want || sqlerr.Code(err) != step.code {
-			t.Errorf("%+v: moved %d, %v", step, n, err)
+			t.Errorf("%+v: moved %d, %v, want %d and SQLSTATE %q", step, n, err, step.want, step.code)
 		}
 	}
 
 	runtime.GC()
 	if oldest.Value() != nil {
-		t.Error("rows that it has given up are still in memory")
+		t.Error("the cursor's dropped rows are still in memory")
 	}
 	c.close()
 	if kept.Load() != 0 {
-		t.Errorf("it keeps %d bytes", kept.Load())
+		t.Errorf("the closed cursor keeps %d bytes, want 0", kept.Load())
 	}
 }

@@ -334,9 +334,8 @@ func newTestEngine(t *testing.T) (*Engine, *fakeMirror, *fakeWorld) {
 	return e, m, w
 }
 
-// TestStatements reads testdata: statements of one session in turn, each with its tag, rows, notices or error; or
-// where they would run, under "route".
-func TestStatements(t *testing.T) {
+// Each file is one session. It records the statements' tags, rows, notices and errors, or under "route" where they run.
+func TestStatementsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		e, _, _ := newTestEngine(t)
@@ -347,7 +346,7 @@ func TestStatements(t *testing.T) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			var b strings.Builder
 			if d.Cmd == "route" {
-				return routed(t, s.(*querySession), d.Input)
+				return describeRoutes(t, s.(*querySession), d.Input)
 			}
 			execute(t.Context(), s, d.Input, &b)
 			return b.String()
@@ -355,8 +354,8 @@ func TestStatements(t *testing.T) {
 	})
 }
 
-// TestOtherDatabase lets a reader who cannot connect to a database see none of its plans. Members see all.
-func TestOtherDatabase(t *testing.T) {
+// Account members see all plans.
+func TestReaderSeesNoPlansOfInaccessibleDatabases(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
 	for user, want := range map[string][4]string{
@@ -373,14 +372,14 @@ func TestOtherDatabase(t *testing.T) {
 			execute(t.Context(), s, sql, &b)
 			told := strings.Contains(b.String(), "salary") // the request's target
 			if !strings.Contains(b.String(), want[i]) || told != (user == "alice" && i%2 == 1) {
-				t.Errorf("%s: %s: %s", user, sql, b.String())
+				t.Errorf("%s: %s = %s, want %q, and the target only for members", user, sql, b.String(), want[i])
 			}
 		}
 	}
 }
 
-// TestOutside refuses approvers what everybody may read who can connect on the primary, as they could not.
-func TestOutside(t *testing.T) {
+// They could not connect to the primary either.
+func TestApproversWithoutARoleCannotReadPublicTables(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
 	s, err := e.Connect(t.Context(), session.Startup{User: "carol", Database: "shop"})
@@ -391,13 +390,13 @@ func TestOutside(t *testing.T) {
 		var b strings.Builder
 		execute(t.Context(), s, sql, &b)
 		if !strings.Contains(b.String(), "permission denied for table orders") {
-			t.Errorf("%s: %s", sql, b.String())
+			t.Errorf("%s: %s, want permission denied", sql, b.String())
 		}
 	}
 }
 
-// routed tells for each line where the statement runs.
-func routed(t *testing.T, s *querySession, input string) string {
+// describeRoutes reports where each line's statement runs.
+func describeRoutes(t *testing.T, s *querySession, input string) string {
 	var b strings.Builder
 	for sql := range strings.Lines(input) {
 		p, err := s.parsed(session.Text{SQL: sql})
@@ -504,32 +503,30 @@ func one(ctx context.Context, s session.Session, t session.Text, b io.Writer) er
 	return nil
 }
 
-// TestConnect holds where a database's name leads.
-func TestConnect(t *testing.T) {
+func TestConnectRoutesByDatabaseName(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
 	if s, err := e.Connect(t.Context(), session.Startup{User: "alice", Database: "future"}); err != nil || s.Proxy() == nil {
-		t.Errorf("instance: %v, %v", s, err)
+		t.Errorf("Connect to an instance = %v, %v, want a proxy session", s, err)
 	}
 	if s, err := e.Connect(t.Context(), session.Startup{User: "shop"}); err != nil || s.Proxy() != nil {
-		t.Errorf("source by the user's name: %v, %v", s, err)
+		t.Errorf("Connect without a database = %v, %v, want the source named like the user", s, err)
 	}
 	if _, err := e.Connect(t.Context(), session.Startup{User: "alice", Database: "nowhere"}); sqlerr.Code(err) != sqlerr.InvalidCatalogName {
-		t.Errorf("unknown database: %v", err)
+		t.Errorf("unknown database: %v, want SQLSTATE 3D000", err)
 	}
 	if _, err := e.Connect(t.Context(), session.Startup{User: "dave", Database: "shop"}); err != nil {
-		t.Errorf("a member who has lost his role: %v", err)
+		t.Errorf("member whose role was dropped: error = %v, want none", err)
 	}
 	if _, err := e.Connect(t.Context(), session.Startup{User: "erin", Database: "shop"}); sqlerr.Code(err) != sqlerr.InvalidAuthorization {
-		t.Errorf("a reader who has: %v", err)
+		t.Errorf("reader login whose role was dropped: error = %v, want SQLSTATE 28000", err)
 	}
 	if v, err := e.Verifier(t.Context(), "alice"); v != "v:alice" || err != nil {
-		t.Errorf("verifier: %q, %v", v, err)
+		t.Errorf("verifier: %q, %v, want v:alice", v, err)
 	}
 }
 
-// TestShownHash holds that another session's look at a request lets nobody approve without a hash.
-func TestShownHash(t *testing.T) {
+func TestApprovalWithoutHashNeedsShowInTheSameSession(t *testing.T) {
 	t.Parallel()
 	e, _, w := newTestEngine(t)
 	var out strings.Builder
@@ -541,6 +538,6 @@ func TestShownHash(t *testing.T) {
 		execute(t.Context(), s, sql, &out)
 	}
 	if len(w.approved) != 0 {
-		t.Errorf("approved %v\n%s", w.approved, out.String())
+		t.Errorf("approvals = %v, want none\n%s", w.approved, out.String())
 	}
 }

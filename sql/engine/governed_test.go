@@ -9,8 +9,7 @@ import (
 	"foreshadow/sql/session"
 )
 
-// TestToldScripts holds that a migration is told to members of the accounts and to who proposed it.
-func TestToldScripts(t *testing.T) {
+func TestScriptsAreShownOnlyToMembersAndProposer(t *testing.T) {
 	t.Parallel()
 	for statement, has := range map[string]bool{
 		"TEST RELEASE 'UPDATE customers SET email = NULL' AT HORIZON '1 day'":              true,
@@ -30,7 +29,8 @@ func TestToldScripts(t *testing.T) {
 					t.Fatal(err)
 				}
 				if hidden := told[0].Statement+told[0].Plan+told[0].Message == ""; hidden != (has && login.Name == "eve") {
-					t.Errorf("%s is told %+v", login.Name, told[0])
+					t.Errorf("request shown to %s = %+v, want only a script hidden, and only from eve",
+						login.Name, told[0])
 				}
 			}
 		}

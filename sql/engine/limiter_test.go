@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestPlaces holds that one login leaves places to others, and that what gave up waiting holds none.
-func TestPlaces(t *testing.T) {
+// A canceled wait must not keep a slot.
+func TestLimiterKeepsSlotsForOtherLogins(t *testing.T) {
 	t.Parallel()
 	p := newLimiter(4)
 	over, cancel := context.WithCancel(t.Context())
@@ -21,7 +21,7 @@ func TestPlaces(t *testing.T) {
 	}
 
 	if _, err := p.acquire(over, "greedy"); err == nil {
-		t.Error("a login has more than half of the places")
+		t.Error("one login acquired more than half of the slots")
 	}
 	for range 2 {
 		l, err := p.acquire(t.Context(), "modest")
@@ -32,7 +32,7 @@ func TestPlaces(t *testing.T) {
 	}
 
 	if _, err := p.acquire(over, "third"); err == nil {
-		t.Error("there are more places than four")
+		t.Error("acquired a fifth slot, want at most 4")
 	}
 	for _, l := range leave {
 		l()

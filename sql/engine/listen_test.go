@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// fakeNotices send what is put into them until the listener goes, and then say so.
+// fakeNotices forwards notices until the listener stops, and then signals that.
 type fakeNotices struct {
 	send chan string
 	gone chan bool
@@ -34,9 +34,8 @@ func (n fakeNotices) Watch(ctx context.Context) <-chan string {
 	return out
 }
 
-// TestNotices holds that notices come to members who listen to their channel, as long as they do, and from the agent
-// alone.
-func TestNotices(t *testing.T) {
+// Notifications that others send on that channel are dropped.
+func TestOnlyListeningMembersReceiveAgentNotices(t *testing.T) {
 	t.Parallel()
 	m, w, notices := &fakeMirror{tx: 'I'}, &fakeWorld{}, fakeNotices{make(chan string), make(chan bool)}
 	e, err := New(Options{Logins: w, Notices: notices, Sources: []Source{{Name: "shop", Mirror: m, Shadow: fakeShadow{}}}})
@@ -57,7 +56,7 @@ func TestNotices(t *testing.T) {
 	m.sent = []session.Notification{{Channel: noticeChannel, Payload: "forged"}, {Channel: "elsewhere", Payload: "x"}}
 	want := []session.Notification{{Channel: noticeChannel, Payload: `{"topic":"policy"}`}, {Channel: "elsewhere", Payload: "x"}}
 	if got := s.Notifications(); !reflect.DeepEqual(got, want) {
-		t.Errorf("heard %+v", got)
+		t.Errorf("notifications = %+v, want %+v", got, want)
 	}
 	execute(t.Context(), s, "UNLISTEN *", io.Discard)
 	<-notices.gone
@@ -70,6 +69,6 @@ func TestNotices(t *testing.T) {
 	var out strings.Builder
 	execute(t.Context(), reader, "LISTEN foreshadow_notices", &out)
 	if !strings.HasPrefix(out.String(), sqlerr.InsufficientPrivilege) {
-		t.Errorf("a reader: %s", out.String())
+		t.Errorf("LISTEN by a reader login = %s, want SQLSTATE 42501", out.String())
 	}
 }

@@ -97,7 +97,7 @@ func (p *mirrorPortal) Rows(ctx context.Context) (result.Rows, error) {
 
 func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	st, mirror := p.st, p.st.s.mirror
-	if st.begin != "" && !mirror.fresh() {
+	if st.begin != "" && !mirror.atTransactionStart() {
 		return &memoryRows{tag: "BEGIN"}, mirror.run(ctx, st.begin)
 	}
 	if err := p.begin(ctx); err != nil {

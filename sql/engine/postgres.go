@@ -189,7 +189,7 @@ func (s *querySession) prepareAsIs(ctx context.Context, p *parsed) (session.Stat
 	if name, explained, ok := p.q.Executed(); ok {
 		return s.prepareExecute(ctx, p, name, explained)
 	}
-	if sql, ok := p.q.ReadWrite(); ok && s.mirror.fresh() {
+	if sql, ok := p.q.ReadWrite(); ok && s.mirror.atTransactionStart() {
 		return s.prepareBegin(ctx, p.text, sql)
 	}
 	return s.prepareChecked(ctx, p)

@@ -8,8 +8,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestNestedExecute holds that EXECUTEs of each other end at some depth: Go's stack would end the agent.
-func TestNestedExecute(t *testing.T) {
+// Without one, a stack overflow would end the agent.
+func TestNestedExecuteHasADepthLimit(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
 	s, err := e.session(t.Context(), session.Startup{User: "alice", Database: "shop"})
@@ -27,6 +27,6 @@ func TestNestedExecute(t *testing.T) {
 		sql = "EXECUTE " + name
 	}
 	if len(sent) != maxExecutes+2 || sqlerr.Code(err) != "54001" {
-		t.Errorf("%d statements, %v", len(sent), err)
+		t.Errorf("%d statements, %v, want %d and SQLSTATE 54001", len(sent), err, maxExecutes+2)
 	}
 }

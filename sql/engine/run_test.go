@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestRun holds what a policy's run gets from a statement: its request, with the text that was approved, or its error.
-func TestRun(t *testing.T) {
+// Policies call Run, and their requests must have the approved text.
+func TestRunReturnsAStatementsResultOrError(t *testing.T) {
 	t.Parallel()
 	e, _, _ := newTestEngine(t)
 	alice := session.Startup{User: "alice", Database: "shop"}
@@ -22,12 +22,12 @@ func TestRun(t *testing.T) {
 	want := [][]any{{int64(7), "PENDING", "abc", `{"horizon":"2160h0m0s","lsn":0,"source":"shop"}`,
 		"ast.CreateInstance: Create Predictive Instance bigger", "horizon: 2160h0m0s / lsn: 0 / source: shop"}}
 	if !reflect.DeepEqual(a.Rows, want) || len(a.Columns) != len(want[0]) || a.Columns[0] != "request_id" {
-		t.Errorf("%q of %q", a.Rows, a.Columns)
+		t.Errorf("rows = %q with columns %q, want %q", a.Rows, a.Columns, want)
 	}
 
 	st = ast.CreateInstance{Name: "future", IfNotExists: true}
 	if a, err := e.Run(t.Context(), alice, st, ""); err != nil || len(a.Rows) != 0 || len(a.Notices) != 1 {
-		t.Errorf("one that exists: %+v, %v", a, err)
+		t.Errorf("IF NOT EXISTS for an existing instance = %+v, %v, want only a notice", a, err)
 	}
 	for name, c := range map[string]struct {
 		database string
@@ -40,7 +40,7 @@ func TestRun(t *testing.T) {
 		"no database":            {"nowhere", ast.VerifyAudit{}, sqlerr.InvalidCatalogName},
 	} {
 		if a, err := e.Run(t.Context(), session.Startup{User: "alice", Database: c.database}, c.st, ""); sqlerr.Code(err) != c.code {
-			t.Errorf("%s: %+v, %v", name, a, err)
+			t.Errorf("%s: %+v, %v, want SQLSTATE %s", name, a, err, c.code)
 		}
 	}
 }

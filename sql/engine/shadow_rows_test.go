@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// leavingRows tell when their snapshot is given up.
+// leavingRows signals when its snapshot is released.
 type leavingRows struct {
 	wideRows
 	left chan struct{}
@@ -20,16 +20,16 @@ func (l *leavingRows) Leave() (ended bool, err error) {
 	return l.wideRows.left == 0, nil
 }
 
-// TestRested holds that a client that leaves rows half read does not keep their snapshot, and is told when it reads on.
-func TestRested(t *testing.T) {
+// The client gets an error when it continues to read.
+func TestIdlePortalReleasesItsSnapshot(t *testing.T) {
 	t.Parallel()
 	s := &querySession{e: &Engine{running: newLimiter(2)}}
 	for rows, want := range map[int]string{3: sqlerr.SnapshotTooOld, 1: ""} {
-		rested(t, s, rows, want)
+		checkIdleTimeout(t, s, rows, want)
 	}
 }
 
-func rested(t *testing.T, s *querySession, rows int, want string) {
+func checkIdleTimeout(t *testing.T, s *querySession, rows int, want string) {
 	t.Helper()
 	inner := &leavingRows{wideRows{left: rows}, make(chan struct{})}
 	r := &shadowRows{Rows: &prefetchedRows{Rows: inner}, running: begin(t.Context()), s: s, idleTimeout: time.Hour}

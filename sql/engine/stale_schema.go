@@ -60,7 +60,7 @@ func (f schemaFollower) restartable() bool {
 	if f.mirror.temporary || len(f.names.cursors) > 0 {
 		return false
 	}
-	return f.mirror.fresh() || f.mirror.TxStatus() == 'T' && f.mirror.block != ""
+	return f.mirror.atTransactionStart() || f.mirror.TxStatus() == 'T' && f.mirror.block != ""
 }
 
 // advance waits for a newer schema version and restarts the transaction with it.

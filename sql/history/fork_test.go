@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-func TestResolve(t *testing.T) {
+func TestLSNsResolveAcrossForksUnlessAmbiguous(t *testing.T) {
 	t.Parallel()
 	const b = BranchSize
 	once := Forks{{Shared: 0x100, End: 0x200, After: b}}
@@ -39,7 +39,7 @@ func TestResolve(t *testing.T) {
 			t.Errorf("%s: %s is %s, %+v; want %s %s", c.name, c.lsn, got, err, c.want, c.choices)
 		}
 		if err == nil && c.forks.Primary(got) != c.lsn%b {
-			t.Errorf("%s: %s has the LSN %s on the primary", c.name, got, c.forks.Primary(got))
+			t.Errorf("%s: %s has the LSN %s on the primary, want %s", c.name, got, c.forks.Primary(got), c.lsn%b)
 		}
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// TestStatements holds that a script is cut only where PostgreSQL ends a statement.
-func TestStatements(t *testing.T) {
+func TestScriptsSplitOnlyAtStatementEnds(t *testing.T) {
 	t.Parallel()
 	want := []string{
 		`CREATE ROLE "a;
@@ -34,7 +33,7 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-func TestRepairCycleMarks(t *testing.T) {
+func TestCastsInCycleMarksBecomeTypedLiterals(t *testing.T) {
 	for printed, want := range map[string]string{
 		"x CYCLE a SET c TO 'y'::text DEFAULT 'n''o'::text USING p":      "x CYCLE a SET c TO text 'y' DEFAULT text 'n''o' USING p",
 		"x CYCLE a SET c TO '1'::character varying(3) DEFAULT 0 USING p": "x CYCLE a SET c TO character varying(3) '1' DEFAULT 0 USING p",

@@ -34,8 +34,7 @@ func general(x Small) *Number {
 	return z
 }
 
-// TestSmall checks that every result of the fast path is that of the general path, and that the fast path is used.
-func TestSmall(t *testing.T) {
+func TestFastPathIsUsedAndMatchesGeneralPath(t *testing.T) {
 	t.Parallel()
 	rnd, used := rand.New(rand.NewPCG(1, 2)), map[string]int{}
 	const rounds = 50_000
@@ -70,7 +69,7 @@ func TestSmall(t *testing.T) {
 	}
 }
 
-func TestParseRejects(t *testing.T) {
+func TestParseRejectsAnythingButPlainDecimals(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "-", ".", "NaN", "Infinity", "-Infinity", "1.2.3", "1..2", "--1", "1.-2", "1e3", "1_0", " 1"} {
 		if _, ok := ParseSmall([]byte(text)); ok || new(Number).Parse([]byte(text)) == nil {

@@ -13,8 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestStatements reads testdata: each input is a statement (or, under "split", a query string) with what becomes of it.
-func TestStatements(t *testing.T) {
+// Each input is a statement, or under "split" a query string.
+func TestParsedStatementsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -103,7 +103,7 @@ func errorText(err error) string {
 	return out
 }
 
-// FuzzSplit holds that no text makes the splitter panic, and that pieces lie in the text where they say.
+// FuzzSplit checks that the splitter never panics, and that each statement's offset is correct.
 func FuzzSplit(f *testing.F) {
 	for _, s := range []string{"", ";", "select 1;", "create predictive instance x at horizon '1 day'", "select $$;$$", "/* ; */", "approve request 1 hash e'\\'", "select * from t for system_time as of ("} {
 		f.Add(s)
@@ -116,7 +116,7 @@ func FuzzSplit(f *testing.F) {
 		runes := []rune(s)
 		for _, x := range texts {
 			if got := string(runes[x.Offset : x.Offset+len([]rune(x.SQL))]); got != x.SQL {
-				t.Fatalf("piece at %d is %q, not %q", x.Offset, got, x.SQL)
+				t.Fatalf("text at offset %d = %q, want %q", x.Offset, got, x.SQL)
 			}
 		}
 	})

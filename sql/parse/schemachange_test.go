@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSchemaChanges(t *testing.T) {
+func TestDDLIsClassifiedIntoSchemaChanges(t *testing.T) {
 	t.Parallel()
 	for sql, want := range map[string]string{
 		"CREATE TABLE a (id int); CREATE TEMP TABLE b (id int); CREATE TABLE s.c AS SELECT 1; CREATE MATERIALIZED VIEW v AS SELECT 1":       ".a create_table , s.c create_table ",
@@ -31,6 +31,6 @@ func TestSchemaChanges(t *testing.T) {
 		}
 	}
 	if _, err := SchemaChanges("ALTER TABLE"); err == nil {
-		t.Error("no syntax error")
+		t.Error("SchemaChanges accepted an incomplete statement")
 	}
 }

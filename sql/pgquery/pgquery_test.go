@@ -48,7 +48,7 @@ func TestDeepStatementsAreRefused(t *testing.T) {
 			_, normalizeErr := Normalize(text)
 			for _, err := range []error{parseErr, scanErr, splitErr, normalizeErr} {
 				if sqlerr.Code(err) != sqlerr.StatementTooComplex {
-					t.Errorf("%s, %d times: got %v", s.text(1), n, err)
+					t.Errorf("%s, %d times: got %v, want SQLSTATE 54001", s.text(1), n, err)
 				}
 			}
 		}
@@ -58,7 +58,7 @@ func TestDeepStatementsAreRefused(t *testing.T) {
 			n -= 1 + n/50
 		}
 		if n < 200 {
-			t.Errorf("%s is accepted only %d times", s.text(1), n)
+			t.Errorf("%s is accepted only %d times, want at least 200", s.text(1), n)
 		}
 
 		tree, err := Parse(s.text(n))
@@ -92,7 +92,7 @@ func TestLongTextsAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, s := range []shape{{"", "1", ",1"}, {"", "1", "/**/"}, {"/*", "", "*/"}} {
 		if err := Check(s.text(maxTokens / 2)); sqlerr.Code(err) != sqlerr.StatementTooComplex {
-			t.Errorf("%s: got %v", s.text(1), err)
+			t.Errorf("%s: got %v, want SQLSTATE 54001", s.text(1), err)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func TestCostlyPlansAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", c.text(1), err)
 		}
 		if err := Check(c.text(c.limit + 1)); sqlerr.Code(err) != sqlerr.StatementTooComplex {
-			t.Errorf("%s: got %v", c.text(1), err)
+			t.Errorf("%s: got %v, want SQLSTATE 54001", c.text(1), err)
 		}
 	}
 
@@ -136,7 +136,7 @@ func TestDeepTreesAreNotPrinted(t *testing.T) {
 		target.Val = pg.MakeBoolExprNode(pg.BoolExprType_NOT_EXPR, []*pg.Node{target.Val}, 0)
 	}
 	if _, err := Deparse(tree); sqlerr.Code(err) != sqlerr.StatementTooComplex {
-		t.Errorf("got %v", err)
+		t.Errorf("Deparse = %v, want SQLSTATE 54001", err)
 	}
 }
 

@@ -2,7 +2,7 @@ package quote
 
 import "testing"
 
-func TestQuoting(t *testing.T) {
+func TestQuotingEscapesSpecialCharacters(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ got, want string }{
 		{Ident("a\"b.c"), `"a""b.c"`},
@@ -22,7 +22,7 @@ func TestQuoting(t *testing.T) {
 	}
 }
 
-func TestLists(t *testing.T) {
+func TestListsAndArraysQuoteEachItem(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][2]string{
 		{List([]string{"a", `b"`}, Ident), `"a", "b"""`},

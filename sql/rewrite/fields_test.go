@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestFields holds which fields are taken for functions, and which may be.
-func TestFields(t *testing.T) {
+func TestFieldNotationMayCallFunctions(t *testing.T) {
 	t.Parallel()
 	for sql, want := range map[string]string{
 		"SELECT t.id, t.*, other FROM t":               "[] [{ id}]",

@@ -29,14 +29,14 @@ func TestTranslationIsLinear(t *testing.T) {
 		for _, w := range wrappers {
 			text, err := translate("SELECT "+nested(w, core, levels)+" FROM orders", Collation{})
 			if err != nil || len(text) > levels*2*maxRepeated {
-				t.Errorf("%s: %d bytes, %v", w, len(text), err)
+				t.Errorf("%s: %d bytes, %v, want at most %d bytes", w, len(text), err, levels*2*maxRepeated)
 			}
 		}
 	}
 }
 
-// TestPlannerLimits has pairs of sizes: one that DuckDB plans quickly, and one that is left to PostgreSQL or refused.
-func TestPlannerLimits(t *testing.T) {
+// Each case has a size that DuckDB plans quickly, and one that is left to PostgreSQL or refused.
+func TestQueriesThatDuckDBPlansSlowlyAreNotTranslated(t *testing.T) {
 	t.Parallel()
 	const fallback, refused = sqlerr.FeatureNotSupported, sqlerr.StatementTooComplex
 	for _, c := range []struct {
@@ -74,7 +74,7 @@ func TestViewsThatDoubleAreRefused(t *testing.T) {
 		err = q.ExpandView(fmt.Sprintf(`"v%d"`, i), definition, false, nil)
 	}
 	if sqlerr.Code(err) != sqlerr.StatementTooComplex {
-		t.Errorf("got %v", err)
+		t.Errorf("ExpandView = %v, want SQLSTATE 54001", err)
 	}
 }
 
@@ -89,6 +89,6 @@ func TestTranslationIsInterrupted(t *testing.T) {
 	_, constantsErr := q.Constants(ctx)
 	_, err = q.Translate(Input{Relations: relations, Interrupted: ctx.Err})
 	if sqlerr.Code(constantsErr) != sqlerr.QueryCanceled || sqlerr.Code(err) != sqlerr.QueryCanceled {
-		t.Errorf("got %v and %v", constantsErr, err)
+		t.Errorf("Constants = %v and Translate = %v, want SQLSTATE 57014 from both", constantsErr, err)
 	}
 }

@@ -44,10 +44,9 @@ var (
 	typeIDs     = map[string]uint32{"timestamptz": types.TimestampTZ, "int4": types.Int4, "text": types.Text, "numeric": types.Numeric, "interval": types.Interval, "tid": 27, "int4[]": 1007, "date": types.Date}
 )
 
-// TestTranslate reads testdata: PostgreSQL's SQL in, DuckDB's out, or the refusal. A line "-- type value" gives the
-// type and the value of each constant expression in turn, as the mirror would. Arguments tell the database's
-// encoding.
-func TestTranslate(t *testing.T) {
+// The input is PostgreSQL's SQL, and the output DuckDB's or an error. Each line "-- type value" supplies the next
+// constant expression. Arguments set the database's encoding.
+func TestTranslationsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -187,8 +186,8 @@ func fallback(input string) (string, error) {
 	return out.String() + text, err
 }
 
-// TestMoney holds that money is read in binary form whatever lc_monetary is, and as text only where the primary's is like it.
-func TestMoney(t *testing.T) {
+// The binary format does not depend on lc_monetary.
+func TestMoneyAsTextNeedsAMatchingLocale(t *testing.T) {
 	t.Parallel()
 	for _, in := range []Input{{}, {Dollars: true}, {Formats: []int16{0, 0}}, {Formats: []int16{0, 1}}, {Formats: []int16{1, 0}}} {
 		q, err := Parse("SELECT id, price FROM documents", nil)
@@ -198,13 +197,12 @@ func TestMoney(t *testing.T) {
 		in.Relations, in.Types, in.Plain = relations, described, true
 		_, err = q.Translate(in)
 		if read := in.Dollars || in.Formats != nil && in.Formats[1] == 1; (err == nil) != read {
-			t.Errorf("lc_monetary = C: %t, formats %v: %v", in.Dollars, in.Formats, err)
+			t.Errorf("lc_monetary = C: %t, formats %v: %v, want success = %t", in.Dollars, in.Formats, err, read)
 		}
 	}
 }
 
-// TestSQL holds the form in which relations' definitions join the body: with the columns that it reads.
-func TestSQL(t *testing.T) {
+func TestPlanSelectsOnlyUsedColumnsFromDefinitions(t *testing.T) {
 	t.Parallel()
 	for sql, want := range map[string]string{
 		"SELECT description FROM foreshadow.series": `WITH r1 AS (SELECT CAST(CASE WHEN s.kind = 'load' THEN NULL ELSE s."description" END AS VARCHAR) AS c2 FROM (SELECT 1) AS s)
@@ -222,13 +220,13 @@ SELECT CAST(s2.c1 AS VARCHAR) AS c1 FROM (SELECT t1.c2 AS c1 FROM r1 AS t1) AS s
 			t.Fatal(err)
 		}
 		if got := plan.SQL([]string{"SELECT 1"}); got != want {
-			t.Errorf("%s: got %s", sql, got)
+			t.Errorf("%s: got %s, want %s", sql, got, want)
 		}
 	}
 }
 
-// TestDropped holds that a name keeps its schema, pg_catalog too: without it, it might stand for a temporary table.
-func TestDropped(t *testing.T) {
+// Without its schema, even pg_catalog, a name could refer to a temporary table.
+func TestDroppedNamesKeepTheirSchema(t *testing.T) {
 	t.Parallel()
 	q, err := Parse("DROP TABLE pg_catalog.a, b", nil)
 	if err != nil {
@@ -240,7 +238,7 @@ func TestDropped(t *testing.T) {
 	}
 }
 
-// FuzzTranslate holds that no statement makes the translator panic.
+// FuzzTranslate checks that the translator never panics.
 func FuzzTranslate(f *testing.F) {
 	for _, s := range []string{"select * from orders", "select avg(amount) over (order by id) from orders group by 1", "with recursive a as (select 1 union all select 1 from a) table a",
 		"select (select), row(1), array[1], t.* from orders t join customers using (id) limit null", "select case when 1 then end from orders", "values (1,2),(3)"} {

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestBarrier holds that conditions pass a view that hides rows only if they cannot fail.
-func TestBarrier(t *testing.T) {
+func TestOnlyConditionsThatCannotFailPassAViewBarrier(t *testing.T) {
 	t.Parallel()
 	const mine = "SELECT id, qty, amount * 2 AS twice, note FROM orders WHERE paid"
 	for _, c := range []struct {
@@ -54,7 +53,7 @@ func TestBarrier(t *testing.T) {
 			continue
 		}
 		if got := strings.Contains(plan.body, "OFFSET 0"); got != c.barrier {
-			t.Errorf("%s of %s: barrier %v\n%s", c.sql, c.view, got, plan.body)
+			t.Errorf("%s of %s: barrier = %v, want %v\n%s", c.sql, c.view, got, c.barrier, plan.body)
 		}
 	}
 }

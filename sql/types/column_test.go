@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestColumn holds that no two names become one in DuckDB, and that each is found again.
-func TestColumn(t *testing.T) {
+func TestColumnNamesStayDistinctInDuckDBAndRoundTrip(t *testing.T) {
 	t.Parallel()
 	seen := map[string]string{}
 	for _, name := range []string{"", "a", "A", "ab", "aB", "Ab", "AB", "ü", "Ü", "a 1", "A 1", strings.Repeat("x", 63), strings.Repeat("X", 63), strings.Repeat("x", 62) + "X"} {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestIntervals(t *testing.T) {
+func TestParsedIntervalsAdvanceDates(t *testing.T) {
 	t.Parallel()
 	from := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]string{
@@ -18,15 +18,14 @@ func TestIntervals(t *testing.T) {
 	} {
 		s, err := ParseInterval(text)
 		if (err != nil) != (want == "") {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("ParseInterval(%q) = %v, want valid = %t", text, err, want != "")
 		} else if got := s.Add(from).Format(time.RFC3339); err == nil && got != want {
 			t.Errorf("%q leads to %s, want %s", text, got, want)
 		}
 	}
 }
 
-// TestSummerTime holds that a day of an interval has 24 hours whatever the time zone of the host.
-func TestSummerTime(t *testing.T) {
+func TestIntervalDaysIgnoreDaylightSavingTime(t *testing.T) {
 	t.Parallel()
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -34,11 +33,11 @@ func TestSummerTime(t *testing.T) {
 	}
 	from := time.Date(2026, 8, 1, 0, 0, 0, 0, berlin)
 	if s, err := ParseInterval("90 days"); err != nil || s.Add(from).Sub(from) != 90*24*time.Hour {
-		t.Errorf("90 days last until %s: %v", s.Add(from), err)
+		t.Errorf("90 days last until %s: %v, want 2160 hours later", s.Add(from), err)
 	}
 }
 
-func TestSizes(t *testing.T) {
+func TestParseSizeAcceptsOnlyValidSizes(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int64{"20GB": 20 << 30, "1.5 MB": 3 << 19, "512": 512, "10 kB": 10240,
 		"1TiB": 1 << 40, "7 bytes": 7, "x": -1, "-1GB": -1, "1PB": -1, "99999999TB": -1} {
@@ -49,7 +48,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestFormats(t *testing.T) {
+func TestSizesAndDurationsUseReadableUnits(t *testing.T) {
 	t.Parallel()
 	for want, got := range map[string]string{
 		"0 bytes": Size(0), "1023 bytes": Size(1023), "1 kB": Size(1024), "7.63 MB": Size(8e6), "1000 MB": Size(1000 << 20),
@@ -63,7 +62,7 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-func TestNominalLength(t *testing.T) {
+func TestNominalLengthUsesFixedMonthsAndYears(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]time.Duration{
 		"1 year": 365 * day, "12 months": 360 * day, "2 weeks 1 day 12:00": 372 * time.Hour,

@@ -8,7 +8,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-func TestWidening(t *testing.T) {
+func TestWideningScriptHandlesHazards(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	for name, test := range map[string]func(*testing.T, *fixRun){

@@ -18,14 +18,14 @@ import (
 
 var now = time.Date(2026, 11, 2, 12, 34, 56, 0, time.UTC)
 
-// known is what the server of a test has: by the query, series with their labels and their values.
+// known holds a fake server's series by query, with their labels and values.
 type known map[string][]struct {
 	labels map[string]string
 	at     func(time.Time) float64
 }
 
-// server answers as Prometheus's HTTP API does (prometheus.io/docs/prometheus/latest/querying/api), with its limits
-// and its words.
+// server imitates the HTTP API of Prometheus (prometheus.io/docs/prometheus/latest/querying/api), including its limits
+// and error messages.
 type server struct {
 	*httptest.Server
 	mu        sync.Mutex
@@ -162,7 +162,7 @@ func read(t *testing.T, s *server, change func(*Options)) (map[string][]forecast
 	return got, missing, err
 }
 
-func TestRead(t *testing.T) {
+func TestReadImportsEveryHourOnce(t *testing.T) {
 	t.Parallel()
 	for name, s := range map[string]*server{"plain": {}, "busy": {busy: 3}, "login": {login: "Bearer secret"},
 		"small": {maxPoints: 100}, "slow": {slow: 100}} {
@@ -181,34 +181,36 @@ func TestRead(t *testing.T) {
 		commits := got["db.commits"]
 		if len(commits) != 2400 || len(got["host.cpu"]) != 2300 || len(got["host.disk_free"]) != 2400 ||
 			len(got["volume.rows:public.orders"]) != 100 || len(got["volume.rows:billing.invoices"]) != 30 {
-			t.Errorf("%s: %d commits, %d cpu, %d rows, %d young rows", name, len(commits), len(got["host.cpu"]),
-				len(got["volume.rows:public.orders"]), len(got["volume.rows:billing.invoices"]))
+			t.Errorf("%s: got %d values of commits, %d of CPU, %d of orders and %d of invoices, "+
+				"want 2400, 2300, 100 and 30",
+				name, len(commits), len(got["host.cpu"]), len(got["volume.rows:public.orders"]),
+				len(got["volume.rows:billing.invoices"]))
 			continue
 		}
 
 		for i, p := range commits { // each belongs to the hour before the point, once, in order
 			if p.Value != float64(p.At.Unix()/3600+1) || p.Series.Source != "import" || p.Series.Unit != "1/s" ||
 				i > 0 && p.At.Sub(commits[i-1].At) != time.Hour {
-				t.Fatalf("%s: %+v", name, p)
+				t.Fatalf("%s: sample = %+v, want consecutive imported hours, each with the value at its end", name, p)
 			}
 		}
 
 		if last := commits[2399].At; !last.Equal(now.Truncate(time.Hour).Add(-time.Hour)) {
-			t.Errorf("%s: the last hour is %v", name, last)
+			t.Errorf("%s: the last hour is %v, want the last complete one", name, last)
 		}
 		if len(missing) != len(sources)-4 || missing[0] != "db.rollbacks" {
-			t.Errorf("%s: missing %v", name, missing)
+			t.Errorf("%s: missing %v, want all but 4 series, starting with db.rollbacks", name, missing)
 		}
 		if n := len(steps); n < len(sources) || steps[3].Done != steps[3].Total || steps[3].Values != 2400 ||
 			steps[0].Values >= 2400 {
 			if name != "small" && name != "slow" && name != "busy" {
-				t.Errorf("%s: progress %+v", name, steps[:min(n, 5)])
+				t.Errorf("%s: progress %+v, want 2400 values at the fourth step", name, steps[:min(n, 5)])
 			}
 		}
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestFailuresAreExplainedWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	text := func(status int, body string) func(http.ResponseWriter) {
 		return func(w http.ResponseWriter) {
@@ -252,7 +254,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%v, want %q", err, want)
 		}
 		if c.asked >= 0 && c.s.asked != c.asked {
-			t.Errorf("%s: asked %d times, not %d", want, c.s.asked, c.asked)
+			t.Errorf("%s: got %d requests, want %d", want, c.s.asked, c.asked)
 		}
 	}
 
@@ -260,11 +262,11 @@ func TestRefusals(t *testing.T) {
 	gone.Close()
 	if _, _, err := read(t, gone, nil); sqlerr.Code(err) != sqlerr.ConnectionFailure ||
 		strings.Contains(err.Error(), "query=") {
-		t.Errorf("a server that is away: %v", err)
+		t.Errorf("stopped server: error = %v, want a connection failure without the query", err)
 	}
 }
 
-func TestSeveralServers(t *testing.T) {
+func TestOverlappingServersNeedASelector(t *testing.T) {
 	t.Parallel()
 	present := func(from, to int) func(time.Time) float64 { // between so many days ago
 		return func(at time.Time) float64 {
@@ -284,17 +286,18 @@ func TestSeveralServers(t *testing.T) {
 			got, _, err := read(t, serve(t, &server{known: k}), nil)
 			if !refused && err != nil || refused && (err == nil || len(got) > 0 ||
 				!strings.Contains(sqlerr.From(err).Hint, e.flag+` 'instance="new"'`)) {
-				t.Errorf("%s, the old server until %d days ago: %d series, %v", e.name, oldUntil, len(got), err)
+				t.Errorf("%s, the old server until %d days ago: %d series, %v, want refused = %t",
+					e.name, oldUntil, len(got), err, refused)
 			}
 		}
 	}
 }
 
-func TestHintsAreNoWarnings(t *testing.T) {
+func TestPromQLInfoIsNotAWarning(t *testing.T) {
 	t.Parallel()
 	found, err := parseResponse(200, []byte(`{"status":"success","warnings":["PromQL info: metric might not be a counter"],`+
 		`"data":{"resultType":"matrix","result":[{"values":[[1,"5"]]}]}}`))
 	if err != nil || len(found) != 1 {
-		t.Errorf("%v, %v", found, err)
+		t.Errorf("parseResponse = %v, %v, want one series", found, err)
 	}
 }

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestSourceNames checks that every line of sources.txt is a comment or names a known series.
-func TestSourceNames(t *testing.T) {
+func TestEverySourceNamesAKnownSeries(t *testing.T) {
 	lines := 0
 	for line := range strings.Lines(sourcesText) {
 		if !strings.HasPrefix(line, "#") {
@@ -14,6 +13,6 @@ func TestSourceNames(t *testing.T) {
 		}
 	}
 	if lines == 0 || lines != len(sources) {
-		t.Errorf("%d of %d lines name a series", len(sources), lines)
+		t.Errorf("%d of %d lines name a series, want all", len(sources), lines)
 	}
 }

@@ -20,7 +20,7 @@ func TestMeasuredRatesAreKept(t *testing.T) {
 	t.Parallel()
 	dir := pgtest.Dir(t)
 	if r, err := rates.Read(dir); err != nil || alone(r) != risk.DefaultRates {
-		t.Fatalf("of an empty folder: %+v, %v", r, err)
+		t.Fatalf("rates of an empty directory = %+v, %v, want the defaults", r, err)
 	}
 
 	told := map[string]float64{}
@@ -31,10 +31,10 @@ func TestMeasuredRatesAreKept(t *testing.T) {
 	}
 
 	if len(told) != 5 || r.Rewrite != told["bytes rewritten"] || r.Rewrite == risk.DefaultRates.Rewrite || r.Measured.IsZero() {
-		t.Errorf("told %v, kept %+v", told, r)
+		t.Errorf("reported %v and returned %+v, want the same 5 measured rates", told, r)
 	}
 	if _, err := os.Stat(server); !os.IsNotExist(err) {
-		t.Errorf("the server is left behind: %v", err)
+		t.Errorf("stat of the server's directory = %v, want it removed", err)
 	}
 	if err := rates.Write(dir, r); err != nil {
 		t.Fatal(err)
@@ -45,12 +45,12 @@ func TestMeasuredRatesAreKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if alone(again) != r {
-		t.Errorf("wrote %+v, read %+v", r, again)
+		t.Errorf("rates read back = %+v, want %+v", again, r)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "rates.json"), []byte(`{"Scan": -1}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if r, err := rates.Read(dir); err == nil || alone(r) != risk.DefaultRates {
-		t.Errorf("of a damaged file: %+v, %v", r, err)
+		t.Errorf("rates of a damaged file = %+v, %v, want the defaults and an error", r, err)
 	}
 }

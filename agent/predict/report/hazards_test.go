@@ -68,7 +68,7 @@ func partitionsFollowTheLastOne(t *testing.T, d *database) {
 	}
 }
 
-func TestStandby(t *testing.T) {
+func TestIndexFindingsAccountForStandbys(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.StartDetached(t, pgtest.FreePort(t), "autovacuum_naptime=1h")
 	primary.QueryOnly(t).Exec(t, "postgres", `CREATE TABLE t AS SELECT md5(i::text) AS m FROM generate_series(1, 25000) i;
@@ -94,7 +94,7 @@ func TestStandby(t *testing.T) {
 		return fmt.Sprint(findings.Find(t.Context(), db, findings.Input{Options: findings.Options{Replicas: replicas}}))
 	}
 	if list := find(replica); !strings.Contains(list, "a build that is still running") {
-		t.Errorf("a standby cannot know that a build has failed: %s", list)
+		t.Errorf("findings on a standby = %s, want a caveat that the build may still be running", list)
 	}
 	broken := connect(standby)
 	broken.Close()

@@ -156,7 +156,7 @@ func (d *database) assess(t *testing.T, sql string, outlook *risk.Outlook) {
 	t.Helper()
 	script, err := risk.Parse(sql)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, sql)
+		t.Fatalf("parse: %v\n%s", err, sql)
 	}
 	scratch, err := mirror.OpenScratch(t.Context(), d.Server.Server, "postgres", "copied", "scratch", nil)
 	if err != nil {
@@ -170,7 +170,7 @@ func (d *database) assess(t *testing.T, sql string, outlook *risk.Outlook) {
 	}
 	steps, err := script.Rehearse(t.Context(), scratch, catalog)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, sql)
+		t.Fatalf("rehearse: %v\n%s", err, sql)
 	}
 
 	if slices.ContainsFunc(steps, func(s risk.Step) bool { return strings.Contains(s.Untried, "not done with it") }) {
@@ -179,7 +179,7 @@ func (d *database) assess(t *testing.T, sql string, outlook *risk.Outlook) {
 	}
 	for _, a := range risk.Assess(steps, catalog, outlook, 0) {
 		if a.Verdict != risk.Safe && a.Verdict != risk.Careful {
-			t.Errorf("%.300s: %s: %s", a.Text, a.Verdict, a.Because)
+			t.Errorf("verdict of %.300s = %s (%s), want safe or careful", a.Text, a.Verdict, a.Because)
 		}
 	}
 }
@@ -188,7 +188,7 @@ const oddKey = "odd $$ schema.<b>a.b\nDROP TABLE customers; --.select"
 
 func planted(t *testing.T, d *database) {
 	if r := d.read(t); !strings.Contains(fmt.Sprint(r.Notes), "public.products_unused") {
-		t.Errorf("young statistics must give a note instead of a finding: %q", r.Notes)
+		t.Errorf("notes with recently reset statistics = %q, want one about public.products_unused", r.Notes)
 	}
 	restricted(t, d)
 	d.MinStatistics = 0
@@ -200,7 +200,7 @@ func planted(t *testing.T, d *database) {
 		"partition_range public.visits.day", "sequence public.tickets", "unused_index public.products_unused")
 	for _, f := range r.Findings {
 		if days := f.Median.Sub(r.At).Hours() / 24; f.Object == "public.orders.id" && (days < 90 || days > 110 || !f.Private) {
-			t.Errorf("the key of orders lasts for 100 days, and is private: %+v", f)
+			t.Errorf("finding for the key of orders = %+v, want a private one in 100 days", f)
 		}
 		if f.Kind == "unused_index" && !strings.HasPrefix(f.Fix, "-- WARNING: no statistics of replicas") {
 			t.Errorf("no warning about replicas:\n%s", f.Fix)
@@ -259,7 +259,7 @@ func formats(t *testing.T, r *Report) {
 		}
 		for line := range strings.Lines(out.String()) {
 			if format == "text" && len(line) > 101 || format == "html" && (strings.Contains(line, "<b>") || strings.Contains(line, "Zgotmpl")) {
-				t.Errorf("%s: %s", format, line)
+				t.Errorf("the %s report has an overlong or badly escaped line: %s", format, line)
 			}
 		}
 	}
@@ -284,7 +284,7 @@ func partitioning(t *testing.T, d *database) {
 	d.psql(t, "CREATE UNIQUE INDEX log_initial_pkey ON log (id, created_at)") // as an interrupted fix leaves it
 	r := d.expect(t, "archive public.metrics", "partitioning public.log")
 	if r.Due(365*day) || !strings.Contains(fmt.Sprint(r.Notes), "public.edited") {
-		t.Errorf("advice is never due, and changed rows give a note: %v", r.List)
+		t.Errorf("report = %v, want nothing due, and a note about public.edited", r.List)
 	}
 	d.fix(t, r, "log")
 	d.expect(t)
@@ -301,7 +301,7 @@ func archive(t *testing.T, d *database) {
 	d.DiskSize += 2 << 20
 	r := d.expect(t, "archive public.log", "archive public.metrics", "disk host")
 	if !r.Due(365*day) || !strings.Contains(fmt.Sprint(r.Findings), "and moves the date of a full disk from") {
-		t.Errorf("no effect on the disk: %v", r.Findings)
+		t.Errorf("findings = %v, want a due one, and the effect of archiving on the disk", r.Findings)
 	}
 	d.stops(t, fixOf(t, r, "public.log"), "of free disk space")
 	for i := range r.Findings {
@@ -312,12 +312,12 @@ func archive(t *testing.T, d *database) {
 	d.unreadable(t)
 	d.DiskSize = 1 << 50
 	for _, f := range d.read(t).Findings {
-		t.Errorf("it remains: %v", f)
+		t.Errorf("finding after the fix = %v, want none", f)
 	}
 
 	moved := d.Query(t, d.name, "SELECT relname FROM pg_class WHERE relname LIKE 'log_before%'")[0][0]
 	if n := d.Query(t, d.name, "SELECT (SELECT count(*) FROM log) + count(*) FROM "+moved)[0][0]; n != "17520" {
-		t.Errorf("%s rows are left", n)
+		t.Errorf("rows in the table and its archive = %s, want 17520", n)
 	}
 }
 

@@ -168,8 +168,7 @@ func (s *survey) sample(ctx context.Context, t *table, blocks int) error {
 			t.rows = f.Rows
 		}
 		t.quantiles[c.Name] = q
-		if len(q) < 2 || !timed(c.TypeOID) && forecast.Ticks(q[0], q[len(q)-1]) == 0 ||
-			c.Key {
+		if len(q) < 2 || !timed(c.TypeOID) && forecast.Ticks(q[0], q[len(q)-1]) == 0 || c.Key {
 			continue
 		}
 

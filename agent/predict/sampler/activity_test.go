@@ -23,12 +23,12 @@ func TestActivityKeepsTheBusiest(t *testing.T) {
 	}
 	want := map[string]float64{"activity.user:web": 3, "activity.user:batch": 0, "activity.user:other": 3}
 	if diff := cmp.Diff(want, values(b.samples)); diff != "" {
-		t.Error(diff)
+		t.Errorf("activity (-want +got):\n%s", diff)
 	}
 	for range 100_000 {
 		a.emit(&batch{}, series.ActivityUser, score, nil)
 	}
 	if len(score) > 0 {
-		t.Errorf("names that are gone are kept: %v", score)
+		t.Errorf("scores after a long idle time = %v, want none", score)
 	}
 }

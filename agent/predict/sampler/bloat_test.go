@@ -9,8 +9,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestBloatOnRealServer compares estimates with what a table of the same rows, written anew, takes.
-func TestBloatOnRealServer(t *testing.T) {
+func TestBloatEstimateMatchesARewrittenTable(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	pg.Exec(t, "postgres", `CREATE ROLE watcher LOGIN; GRANT pg_monitor, pg_read_all_data TO watcher`)
@@ -55,16 +54,16 @@ func TestBloatOnRealServer(t *testing.T) {
 
 	for _, table := range []string{"tiny", "untold"} {
 		if got := store.find("volume.bloat_bytes:public."+table, ""); got != nil {
-			t.Errorf("%s: %+v", table, got)
+			t.Errorf("bloat of %s = %+v, want no estimate", table, got)
 		}
 	}
 	if strings.Contains(log.String(), "reading=bloat") {
-		t.Errorf("log: %s", log)
+		t.Errorf("reading bloat failed: %s", log)
 	}
 }
 
-// TestRowLength holds expected rows against those that PostgreSQL makes (pg_column_size of the row, aligned).
-func TestRowLength(t *testing.T) {
+// The expected lengths are the rows' pg_column_size, aligned.
+func TestRowLengthMatchesPostgreSQL(t *testing.T) {
 	t.Parallel()
 	int2, int4, int8, boolean := column{2, 2, 0, 2}, column{4, 4, 0, 4}, column{8, 8, 0, 8}, column{1, 1, 0, 1}
 	text := column{-1, 4, 0, 10}

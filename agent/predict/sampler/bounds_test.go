@@ -11,7 +11,7 @@ import (
 	"foreshadow/forecast"
 )
 
-func TestBounds(t *testing.T) {
+func TestBoundsAreReadFromChecksAndPartitions(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum_freeze_max_age=150000000")
 	pg.Exec(t, "postgres", `CREATE TABLE checked (a int CHECK (a > 0 AND a <= 100), b numeric CHECK (b < 99.5) CHECK (b < 50), c text CHECK (length(c) <= 30), d date CHECK (d < '2027-01-01'),
@@ -39,7 +39,7 @@ func TestBounds(t *testing.T) {
 		TopLevel: true, From: -inf, Until: year + 31*86400}
 	if r := s.Ranges(); len(r) != 5 || r[0] != daily || r[2].From != year || r[2].Until != inf || r[3].From != -10 ||
 		r[3].Until != 5000 || r[3].Timed || !r[4].Default {
-		t.Errorf("the ranges are %+v", r)
+		t.Errorf("ranges = %+v, want the bounds of 5 partitions, starting with %+v", r, daily)
 	}
 
 	got := map[string]float64{}
@@ -56,9 +56,9 @@ func TestBounds(t *testing.T) {
 		t.Errorf("got\n%v, want\n%v", got, want)
 	}
 	if a := store.find("limit.mxid_age", ""); a == nil || a.Value < 0 {
-		t.Errorf("age of multixacts: %+v", a)
+		t.Errorf("age of multixacts: %+v, want a nonnegative sample", a)
 	}
 	if strings.Contains(log.String(), "reading=bounds") {
-		t.Errorf("log: %s", log)
+		t.Errorf("reading bounds failed: %s", log)
 	}
 }

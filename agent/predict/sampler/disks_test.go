@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestDisks has two tablespaces on a disk of their own and one beside the data.
-func TestDisks(t *testing.T) {
+// Two tablespaces share a disk, and a third is on the data disk.
+func TestEachAdditionalDiskIsSampledOnce(t *testing.T) {
 	t.Parallel()
 	data, err := os.MkdirTemp("/tmp", "foreshadow") // TMPDIR may be in /dev/shm
 	if err != nil {
@@ -39,6 +39,6 @@ func TestDisks(t *testing.T) {
 	}
 	got := values(b.samples)
 	if len(got) != 2 || got["host.disk_free:"+first] <= 0 || got["host.disk_total:"+first] < got["host.disk_free:"+first] {
-		t.Errorf("%v", got)
+		t.Errorf("samples = %v, want only the free and total space of %s", got, first)
 	}
 }

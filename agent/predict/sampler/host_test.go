@@ -21,7 +21,7 @@ func values(samples []forecast.Sample) map[string]float64 {
 	return m
 }
 
-func TestHostFigures(t *testing.T) {
+func TestHostUsageIsReadFromProc(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	dir := filepath.Join(root, "proc")
@@ -50,7 +50,7 @@ func TestHostFigures(t *testing.T) {
 	got := values(b.samples)
 	if _, there := got["host.cpu"]; there || got["host.memory_used"] != 600*1024 || got["host.disk_free"] <= 0 ||
 		got["host.disk_total"] < got["host.disk_free"] {
-		t.Fatalf("first reading: %v", got)
+		t.Fatalf("first reading: %v, want memory and disk space, but no CPU rate yet", got)
 	}
 	write("stat", "cpu  160 0 120 800 120 0 0 0 0 0\n")
 	write("diskstats", " 8 0 sda 9 0 110 0 9 0 10 0\n 8 1 sda1 9 0 99 0 9 0 9 0\n 253 0 dm-0 9 0 99 0 9 0 9 0\n 8 16 sdb 9 0 11 0 9 0 12 0\n")
@@ -70,14 +70,14 @@ func TestHostFigures(t *testing.T) {
 	}
 
 	if !countsTraffic("eth0", nil) || countsTraffic("lo", nil) {
-		t.Error("without a network card all interfaces but loopback count")
+		t.Error("without a physical interface, want the traffic of eth0 counted, and not that of lo")
 	}
 	if _, there := values(b.samples)["host.network_out"]; there {
 		t.Error("a counter that fell gave a rate")
 	}
 	write("stat", "nonsense\n")
 	if err := s.readHost(t.Context(), b); err == nil {
-		t.Fatal("nonsense in stat was taken for figures")
+		t.Fatal("readHost accepted a malformed stat file")
 	}
 
 	s.host.remote, s.host.data, s.host.disk = true, "", dir
@@ -88,7 +88,7 @@ func TestHostFigures(t *testing.T) {
 	}
 	for id := range values(b.samples) {
 		if !strings.HasPrefix(id, "agent.") {
-			t.Errorf("%s of a host that is not the primary's", id)
+			t.Errorf("got series %s with a remote primary, want only agent.*", id)
 		}
 	}
 
@@ -96,11 +96,11 @@ func TestHostFigures(t *testing.T) {
 	s.host.proc = filepath.Join(dir, "missing")
 	b = &batch{at: time.Unix(20, 0)}
 	if err := s.readHost(t.Context(), b); err != nil || values(b.samples)["host.disk_total"] <= 0 {
-		t.Fatalf("without /proc: %v, %v", err, values(b.samples))
+		t.Fatalf("without /proc: %v, %v, want the disk size", err, values(b.samples))
 	}
 }
 
-func TestHere(t *testing.T) {
+func TestServerIsLocalOnlyIfAddressesMatch(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -122,7 +122,7 @@ func TestHere(t *testing.T) {
 	}{{"127.0.0.1", "127.0.0.1", port, true}, {"127.0.0.1", "127.0.0.1", port + 1, false},
 		{"10.9.8.7", "127.0.0.1", port, false}, {"127.0.0.1", "10.9.8.7", port, false}, {"", "", 0, false}} {
 		if got := isLocal(conn, c.server, c.client, c.port); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("isLocal(%+v) = %v, want %v", c, got, c.want)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestLogFree holds that only the disk of the log itself counts, and not that of the data nor of another folder at its path.
-func TestLogFree(t *testing.T) {
+// Neither the data disk counts, nor another directory at the same path.
+func TestWALFreeMeasuresOnlyTheWALDisk(t *testing.T) {
 	t.Parallel()
 	s, _, _, _ := start(t, "host=/nonexistent")
 	s.endSearch()
@@ -21,7 +21,7 @@ func TestLogFree(t *testing.T) {
 			s.data = where
 		}
 		if free, known := s.WALFree(t.Context()); known != want || known != (free > 0) {
-			t.Errorf("%d bytes are free, %t", free, known)
+			t.Errorf("WALFree = %d, %t, want known = %t", free, known, want)
 		}
 	}
 
@@ -46,8 +46,7 @@ func TestLogFree(t *testing.T) {
 	look(false, data) // a disk that the agent does not see
 }
 
-// TestLogFreeWaits holds that nobody takes the primary for one on another host before it was looked for, which ends.
-func TestLogFreeWaits(t *testing.T) {
+func TestWALFreeWaitsALimitedTimeToLocateThePrimary(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, _, _, _ := start(t, "host=/nonexistent")
@@ -57,7 +56,7 @@ func TestLogFreeWaits(t *testing.T) {
 		began := time.Now()
 		for range 2 {
 			if _, known := s.WALFree(ctx); known || time.Since(began) != locateTimeout {
-				t.Errorf("known: %t, after %s", known, time.Since(began))
+				t.Errorf("WALFree: known = %t after %s, want false after %s", known, time.Since(began), locateTimeout)
 			}
 		}
 		end()

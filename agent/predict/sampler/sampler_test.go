@@ -27,7 +27,7 @@ func (m *memory) AppendSamples(_ context.Context, s []forecast.Sample) error {
 	return nil
 }
 
-// find gives the last sample whose series' text or ID holds the words.
+// find returns the last sample whose series matches an ID and a text.
 func (m *memory) find(prefix, words string) *forecast.Sample {
 	for i := len(m.samples) - 1; i >= 0; i-- {
 		if s := &m.samples[i]; strings.HasPrefix(s.Series.ID, prefix) &&
@@ -63,7 +63,7 @@ func round(t *testing.T, s *Sampler, c *steps, after time.Duration) {
 	}
 }
 
-func TestSamplesRealServer(t *testing.T) {
+func TestSamplerMeasuresARealServer(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "max_prepared_transactions=5")
 	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements`)
@@ -112,10 +112,10 @@ func TestSamplesRealServer(t *testing.T) {
 
 	round(t, s, clock, 10*time.Second)
 	if got := store.find("load.calls:", "FROM parent WHERE id"); got == nil || got.Value != 3 {
-		t.Errorf("30 calls in 10 s: %+v", got)
+		t.Errorf("30 calls in 10 s: %+v, want 3 per second", got)
 	}
 	if got := store.find("load.total_calls", ""); got == nil || got.Value < 3 {
-		t.Errorf("total calls: %+v", got)
+		t.Errorf("total calls: %+v, want at least 3 per second", got)
 	}
 	if store.find("load.calls:", "pg_relation_size") != nil || store.find("load.calls:", "pg_stat_database") != nil {
 		t.Error("the sampler's own statements are part of the load")
@@ -135,7 +135,7 @@ func TestSamplesRealServer(t *testing.T) {
 	}
 
 	if free, known := s.WALFree(t.Context()); !known || free <= 0 {
-		t.Errorf("of the log's disk %d bytes are free, %t", free, known)
+		t.Errorf("WALFree = %d, %t, want a known, positive size", free, known)
 	}
 	for _, id := range []string{"volume.heap_bytes:public.parent", "volume.index_bytes:public.parent",
 		"volume.toast_bytes:public.parent",
@@ -143,24 +143,24 @@ func TestSamplesRealServer(t *testing.T) {
 		"host.disk_free",
 		"db.checkpoints", "db.cache_hits", "activity.total", "activity.user:other", "volume.dead_rows:public.parent"} {
 		if got := store.find(id, ""); got == nil || got.Value < 0 || strings.Contains(id, "bytes:") && got.Value == 0 {
-			t.Errorf("%s: got %+v", id, got)
+			t.Errorf("%s: got %+v, want a nonnegative sample, positive for a size", id, got)
 		}
 	}
 
 	locksAreSampled(t, pg, s, store, clock)
 	if diff := cmp.Diff([]forecast.Reference{{Child: "public.Child", Parent: "public.parent"},
 		{Child: "public.natural_key", Parent: "public.Child", Guessed: true}}, s.References()); diff != "" {
-		t.Error(diff)
+		t.Errorf("references (-want +got):\n%s", diff)
 	}
 	if _, err := s.conn.Exec(t.Context(), `CREATE TABLE written (a int)`); err == nil {
 		t.Error("the sampler's session can write")
 	}
 	if strings.Contains(log.String(), "WARN") {
-		t.Errorf("log: %s", log)
+		t.Errorf("unexpected warning in the log: %s", log)
 	}
 }
 
-// locksAreSampled holds two tables in a transaction: one that is read, one that is written to.
+// locksAreSampled reads one table and writes another in an open transaction, and checks the lock samples.
 func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory, clock *steps) {
 	t.Helper()
 	tx, err := pg.Conn(t, "postgres").BeginTx(t.Context(), pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
@@ -176,7 +176,7 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 		"lock.readers:public.natural_key": true,
 		"lock.writers:public.natural_key": true, "lock.snapshot": true} {
 		if got := store.find(id, ""); got == nil || got.Value > 0 != held {
-			t.Errorf("%s: got %+v, held %v", id, got, held)
+			t.Errorf("%s = %+v, want held = %v", id, got, held)
 		}
 	}
 
@@ -187,7 +187,7 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 	round(t, s, clock, 10*time.Second)
 	if got := store.find("lock.writers:public.parent", ""); got == nil || got.Value <= 0 ||
 		s.Held()["public.parent"].Writers <= 0 {
-		t.Errorf("held by a prepared transaction: %+v, %v", got, s.Held())
+		t.Errorf("held by a prepared transaction: %+v, %v, want a positive age", got, s.Held())
 	}
 
 	pg.Exec(t, "postgres", `ROLLBACK PREPARED 'left behind'`)
@@ -199,16 +199,16 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 
 	round(t, s, clock, 10*time.Second)
 	if got := store.find("lock.snapshot", ""); got == nil || got.Value != 0 {
-		t.Errorf("held by the agent itself: %+v", got)
+		t.Errorf("held by the agent itself: %+v, want 0", got)
 	}
 	for _, id := range []string{"lock.readers:public.parent", "lock.writers:public.natural_key"} {
 		if got := store.find(id, ""); got == nil || got.Value != 0 {
-			t.Errorf("%s at rest: got %+v", id, got)
+			t.Errorf("%s at rest: got %+v, want 0", id, got)
 		}
 	}
 }
 
-func TestMissingExtensionIsSaidOnce(t *testing.T) {
+func TestMissingExtensionIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	s, store, clock, log := start(t, pg.DSN("postgres", "postgres"))
@@ -216,17 +216,17 @@ func TestMissingExtensionIsSaidOnce(t *testing.T) {
 		round(t, s, clock, 10*time.Second)
 	}
 	if n := strings.Count(log.String(), "pg_stat_statements is not installed"); n != 1 {
-		t.Errorf("said %d times: %s", n, log)
+		t.Errorf("the missing extension was logged %d times, want once: %s", n, log)
 	}
 	if store.find("db.commits", "") == nil || store.find("load.", "") != nil {
-		t.Error("the other readings must go on without it")
+		t.Error("want db.commits, and no load series, without the extension")
 	}
 	if got := store.find("activity.total", ""); got == nil || got.Value != 0 {
-		t.Errorf("active sessions of an idle server: %+v", got)
+		t.Errorf("active sessions of an idle server: %+v, want 0", got)
 	}
 }
 
-func TestLockedTableAndLostPrimary(t *testing.T) {
+func TestSamplerSkipsLockedTablesAndReconnects(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE free (a int); CREATE TABLE held (a int); CREATE TABLE indexed (a int PRIMARY KEY);
@@ -246,7 +246,7 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 
 	round(t, s, clock, 0)
 	if store.find("volume.heap_bytes:public.free", "") == nil {
-		t.Errorf("the others are measured all the same: %s", log)
+		t.Errorf("the unlocked table was not measured: %s", log)
 	}
 	for _, name := range []string{"held", "indexed", "waited"} {
 		if store.find("volume.heap_bytes:public."+name, "") != nil {
@@ -268,7 +268,7 @@ func TestLockedTableAndLostPrimary(t *testing.T) {
 	}
 
 	if n := strings.Count(log.String(), "could not connect"); n != 1 {
-		t.Errorf("said %d times that the primary is away: %s", n, log)
+		t.Errorf("the connection failure was logged %d times, want once: %s", n, log)
 	}
 	if err := pg.Server.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -295,18 +295,18 @@ func TestFailingReadingBacksOff(t *testing.T) {
 		round(t, s, clock, 10*time.Second)
 	}
 	if calls < 3 || calls > 12 {
-		t.Errorf("%d attempts in 100 rounds", calls)
+		t.Errorf("%d attempts in 100 rounds, want 3 to 12", calls)
 	}
 }
 
-func TestOptionsAreChecked(t *testing.T) {
+func TestInvalidOptionsAreRejected(t *testing.T) {
 	t.Parallel()
 	if _, err := New(Options{DSN: "host=x"}); err == nil {
-		t.Error("no store was accepted")
+		t.Error("New accepted options without a store")
 	}
 	if _, err := New(Options{Store: &memory{}, DSN: "password=hunter2 port=x"}); err == nil ||
 		strings.Contains(err.Error(), "hunter2") {
-		t.Errorf("a bad DSN: %v", err)
+		t.Errorf("invalid DSN: error = %v, want one without the password", err)
 	}
 }
 

@@ -8,8 +8,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestManySequences holds that all sequences are read where one transaction could not lock them all.
-func TestManySequences(t *testing.T) {
+func TestSequencesAreReadBeyondLockTableCapacity(t *testing.T) {
 	t.Parallel()
 	const many = 1500
 	pg := pgtest.Start(t, "max_locks_per_transaction=10", "max_connections=10")
@@ -26,12 +25,12 @@ func TestManySequences(t *testing.T) {
 	}
 	for i := 1; i <= many; i++ {
 		if got := last[fmt.Sprintf("key.last:public.s%d", i)]; got != float64(i) {
-			t.Fatalf("sequence %d is at %v; %s", i, got, log)
+			t.Fatalf("last value of sequence %d = %v, want %[1]d; log: %[3]s", i, got, log)
 		}
 	}
 }
 
-func TestKeysWithoutACalledSequence(t *testing.T) {
+func TestKeysAreReadWithoutACalledSequence(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE t (imported serial PRIMARY KEY, restarted serial UNIQUE, ahead serial UNIQUE,

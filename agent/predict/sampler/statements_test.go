@@ -22,7 +22,7 @@ func newStatements(top int) *statements {
 	return &statements{top: top, texts: map[int64]string{}, score: map[int64]score{}}
 }
 
-func TestCountersOfEachEntry(t *testing.T) {
+func TestCounterGrowthIsComputedPerEntry(t *testing.T) {
 	t.Parallel()
 	type now = map[entry]counters
 	const ann, bob = 1, 2
@@ -50,14 +50,13 @@ func TestCountersOfEachEntry(t *testing.T) {
 		}
 		growth, elapsed := st.advance(c.now, at.Add(10*time.Second))
 		if diff := cmp.Diff(c.want, growth, cmp.AllowUnexported(counters{})); diff != "" || elapsed != 10 {
-			t.Errorf("%s: elapsed %v, growth: %s", name, elapsed, diff)
+			t.Errorf("%s: elapsed = %v, want 10; growth (-want +got):\n%s", name, elapsed, diff)
 		}
 	}
 }
 
-// TestLoadOfRealEntries drops one user's entry of a busy statement, and calls a function whose own statement carries
-// comments.
-func TestLoadOfRealEntries(t *testing.T) {
+// One user's entry of a busy statement is dropped, and a function's nested statement contains comments.
+func TestLoadExcludesNestedCallsAndSurvivesResets(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "pg_stat_statements.track=all")
 	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements; CREATE ROLE ann SUPERUSER LOGIN; CREATE ROLE watcher LOGIN; GRANT pg_monitor TO watcher; CREATE TABLE t (a int);
@@ -95,20 +94,19 @@ func TestLoadOfRealEntries(t *testing.T) {
 	}
 
 	if got := value("load.total_calls", ""); got != 2.1 {
-		t.Errorf("21 calls in 10 s are %v a second", got)
+		t.Errorf("total calls/s = %v, want 2.1", got)
 	}
 	if calls, inner := value("load.calls:", "UPDATE t SET a = a"),
 		value("load.inner_calls:", "UPDATE t SET a = a"); calls != 0 || inner != 2 {
-		t.Errorf("20 calls within a function: %v and %v a second", calls, inner)
+		t.Errorf("top-level and nested calls/s = %v and %v, want 0 and 2", calls, inner)
 	}
 	if whole, call := value("load.total_time_ms", ""), value("load.time_ms:", "SELECT f()"); call < 40 ||
 		whole > 1.2*call {
-		t.Errorf("%v ms a second, of which the calls took %v", whole, call)
+		t.Errorf("total time = %v ms/s, want about the function's %v, which must be at least 40", whole, call)
 	}
 }
 
-// TestManyTexts holds that statements are measured without their texts where those are too many to read.
-func TestManyTexts(t *testing.T) {
+func TestLoadIsMeasuredWhenTextsAreTooLarge(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements`)
@@ -125,14 +123,15 @@ func TestManyTexts(t *testing.T) {
 		round(t, s, clock, 10*time.Second)
 	}
 	if n := strings.Count(log.String(), errLargeTexts.Error()); n != 1 {
-		t.Errorf("said %d times: %s", n, log)
+		t.Errorf("the size of the texts was logged %d times, want once: %s", n, log)
 	}
 	if total := store.find("load.total_calls", ""); total == nil || len(s.statements.texts) > 0 {
-		t.Errorf("total calls: %+v, texts: %v", total, s.statements.texts)
+		t.Errorf("total calls: %+v, texts: %v, want a total and no texts", total, s.statements.texts)
 	}
 }
 
-// TestNightlyJobKeepsItsSeries has a job of an hour, a day with more busy statements than have series, and a new one.
+// TestNightlyJobKeepsItsSeries runs a job for an hour, then for a day more busy statements than can have series, and
+// then a new one.
 func TestNightlyJobKeepsItsSeries(t *testing.T) {
 	t.Parallel()
 	st := newStatements(4)
@@ -147,7 +146,7 @@ func TestNightlyJobKeepsItsSeries(t *testing.T) {
 	}
 	for range 23 * 360 {
 		if top := st.rank(growth, 10); !top[job] || len(top) != 4 {
-			t.Fatalf("the statements with a series are %v", top)
+			t.Fatalf("the statements with a series are %v, want 4 including the job", top)
 		}
 	}
 
@@ -156,18 +155,18 @@ func TestNightlyJobKeepsItsSeries(t *testing.T) {
 		st.rank(growth, 10)
 	}
 	if top := st.rank(growth, 10); !top[job] || !top[late] {
-		t.Errorf("after five minutes of a new busy statement those with a series are %v", top)
+		t.Errorf("statements with a series = %v, want both the job and the new statement", top)
 	}
 }
 
-func TestTailIsAddedUp(t *testing.T) {
+func TestMinorStatementsAreSummed(t *testing.T) {
 	t.Parallel()
 	st := newStatements(2)
 	growth := map[int64]counters{0: {calls: 1000, timeMs: 1000}, 1: {calls: 10, timeMs: 90, wal: 500},
 		2: {calls: 5, timeMs: 80}, 3: {calls: 20, timeMs: 1}, 4: {calls: 10}}
 	top := st.rank(growth, 10)
 	if diff := cmp.Diff(map[int64]bool{1: true, 2: true}, top); diff != "" {
-		t.Fatal(diff)
+		t.Fatalf("busiest statements (-want +got):\n%s", diff)
 	}
 
 	b := &batch{at: time.Unix(0, 0)}
@@ -187,7 +186,7 @@ func TestTailIsAddedUp(t *testing.T) {
 	}
 }
 
-func TestTextsWithoutCommentsAndLiterals(t *testing.T) {
+func TestTextsLoseCommentsAndLiterals(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
 		"select *\n\tfrom t where a = $1":                             "select * from t where a = $1",
@@ -209,24 +208,23 @@ func TestTextsWithoutCommentsAndLiterals(t *testing.T) {
 	}
 }
 
-func TestBackoffGrowsAndEnds(t *testing.T) {
+func TestBackoffGrowsToItsMaximum(t *testing.T) {
 	t.Parallel()
 	last := time.Duration(0)
 	for fails := range 50 {
 		d := retryPause(fails, maxBackoff)
 		if d < last || d > maxBackoff {
-			t.Fatalf("after %d failures: %v", fails, d)
+			t.Fatalf("pause after %d failures = %v, want %v to %v", fails, d, last, maxBackoff)
 		}
 		last = d
 	}
 	if last != maxBackoff {
-		t.Fatalf("it ends at %v", last)
+		t.Fatalf("last pause = %v, want %v", last, maxBackoff)
 	}
 }
 
-// TestOwnStatements holds that the agent's sessions add nothing to the load, also if the application uses the same
-// superuser, and that the load is known by role.
-func TestOwnStatements(t *testing.T) {
+// This also applies if the application uses the same superuser. Usage is recorded by role.
+func TestAgentStatementsAreNotLoad(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements; CREATE ROLE watcher LOGIN; GRANT pg_monitor TO watcher`)
@@ -242,16 +240,15 @@ func TestOwnStatements(t *testing.T) {
 		}
 		round(t, s, clock, 10*time.Second)
 		if total := store.find("load.total_calls", ""); total == nil || total.Value != 0.1 {
-			t.Errorf("as %s, one call in 10 s is %+v", role, total)
+			t.Errorf("as %s, total calls/s = %+v, want 0.1", role, total)
 		}
 		if u := s.Usage(); len(u) != 2 || u[0].Role != "postgres" || u[0].Calls != 1 {
-			t.Errorf("as %s, the usage is %+v", role, u)
+			t.Errorf("as %s, the usage is %+v, want 2 entries, the first with one call by postgres", role, u)
 		}
 	}
 }
 
-// TestReportsAndScriptsAreNotLoad holds that the statements of a report and of an undo script are recognized under the
-// application's role.
+// The statements of a report and of an undo script are recognized even under the application's role.
 func TestReportsAndScriptsAreNotLoad(t *testing.T) {
 	t.Parallel()
 	pg, ctx := pgtest.Start(t), t.Context()
@@ -286,7 +283,7 @@ func TestReportsAndScriptsAreNotLoad(t *testing.T) {
 	}
 	load := slices.DeleteFunc(slices.Collect(maps.Values(st.texts)), func(s string) bool { return s == series.OwnStatement })
 	if err != nil || len(all) < 10 || !slices.Equal(load, []string{"SELECT $1"}) {
-		t.Errorf("of %d statements, the load is %q: %v", len(all), load, err)
+		t.Errorf("of %d statements, the load is %q: %v, want only SELECT $1", len(all), load, err)
 	}
 
 	heaviest, err := Heaviest(ctx, conn, 100)
