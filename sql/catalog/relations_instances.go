@@ -123,7 +123,7 @@ var instanceRelations = []Relation{
 	},
 	{
 		Name:    "test_grants",
-		Comment: "The read-only logins of this agent that may run TEST and RUN LOAD",
+		Comment: "The reader logins of this agent that may run TEST and RUN LOAD",
 		Columns: []Column{
 			{"instance", "text", ""},
 			{"login", "text", ""},

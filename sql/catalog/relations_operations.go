@@ -51,7 +51,7 @@ var operationRelations = []Relation{
 		Columns: []Column{
 			{"notice", "bigint", ""},
 			{"at", "timestamptz", ""},
-			{"topic", "text", "policy, successor or capture"},
+			{"topic", "text", "policy, successor, capture or finding"},
 			{"object", "text", "Name of the object that the notice is about"},
 			{"subject", "text", ""},
 			{"statement", "text", "The statement to run in response"},
