@@ -102,7 +102,7 @@ func BenchmarkMirrorRows(b *testing.B) {
 		}
 
 		if n != 1000000 {
-			b.Fatal(n)
+			b.Fatalf("rows = %d, want 1000000", n)
 		}
 		if err := s.Sync(ctx); err != nil {
 			b.Fatal(err)

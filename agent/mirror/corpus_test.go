@@ -106,7 +106,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 	t.Logf("%d statements: %d with the primary's columns and number of rows; "+
 		"%d with the number listed for a primary without us", len(expected), same, asListed)
 	if len(expected) == 0 || len(differ) > 0 {
-		t.Errorf("%d differ:\n%s", len(differ), strings.Join(differ, "\n"))
+		t.Errorf("%d statements differ from the primary, want none:\n%s", len(differ), strings.Join(differ, "\n"))
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestDatabases holds that new databases are found, and that a dropped one keeps its last schema until another gets its
+// New databases are found, and that a dropped one keeps its last schema until another gets its
 // name. No session of ours keeps the application from dropping a database.
-func TestDatabases(t *testing.T) {
+func TestFollowsCreatedAndDroppedDatabases(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -35,7 +35,7 @@ func TestDatabases(t *testing.T) {
 					return got.Closed
 				}
 			case <-deadline(t).Done():
-				t.Fatalf("the primary's databases never were %q", want)
+				t.Fatalf("timed out waiting until the primary's databases are %q", want)
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func TestDatabases(t *testing.T) {
 
 	p.Exec(t, "postgres", "ALTER DATABASE late ALLOW_CONNECTIONS false")
 	if why := present("shop")["late"]; why != "it does not allow connections" {
-		t.Errorf("the closed database is left for the reason %q", why)
+		t.Errorf("reason for omitting the database = %q, want that it does not allow connections", why)
 	}
 	p.Exec(t, "postgres", "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'late' "+
 		"AND application_name NOT LIKE 'foreshadow%'") // the test's own
@@ -85,7 +85,7 @@ func TestDatabases(t *testing.T) {
 	tables("shop", has("shop"))
 	tables("late", old)
 	if w := strings.Join(f.Warnings("late"), "; "); !strings.Contains(w, "late: database was dropped or closed") {
-		t.Errorf("the warnings are %q", w)
+		t.Errorf("the warnings are %q, want one about the dropped database", w)
 	}
 
 	p.CreateDatabase(t, "late")
@@ -96,9 +96,9 @@ func TestDatabases(t *testing.T) {
 	tables("late", has("late"))
 }
 
-// TestDroppedWithoutOIDs holds that a dropped database whose schema cannot be restored is refused. An empty one would look
+// A dropped database whose schema cannot be restored is refused. An empty one would look
 // as if it had never had a table. Its instances are open to roles that the primary has.
-func TestDroppedWithoutOIDs(t *testing.T) {
+func TestDroppedDatabaseWithoutOIDsIsRefused(t *testing.T) {
 	if pgtest.Major(t) >= 18 {
 		t.Skip("SKIPPED: pg_dump keeps the OIDs there whether the role may read sequences or not")
 	}
@@ -124,7 +124,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 	}
 
 	if got := connect("late"); got != "[[0]] <nil>" {
-		t.Fatalf("before the role may read sequences, late has %s", got)
+		t.Fatalf("without access to sequences, tables with the primary's OIDs = %s, want 0", got)
 	}
 	p.Exec(t, "postgres", "ALTER DATABASE late ALLOW_CONNECTIONS false")
 	p.Exec(t, "shop", "GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO agent")
@@ -134,7 +134,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if shop, late := connect("shop"), connect("late"); shop != "[[1]] <nil>" || !strings.Contains(late, "cannot be read") {
-			t.Errorf("shop has %s, the database that was copied without OIDs %s", shop, late)
+			t.Errorf("shop = %s, late = %s; want one table and a refusal", shop, late)
 		}
 	}
 
@@ -147,7 +147,7 @@ func TestDroppedWithoutOIDs(t *testing.T) {
 		{"guest", "late", ""}, {"guest", "unknown", ""}, {"nobody", "late", sqlerr.InvalidAuthorization},
 	} {
 		if err := f.MayConnect(deadline(t), c.role, c.database); sqlerr.Code(err) != c.want {
-			t.Errorf("%s may connect to %s: %v", c.role, c.database, err)
+			t.Errorf("MayConnect(%s, %s) = %v, want SQLSTATE %q", c.role, c.database, err, c.want)
 		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestDefaults holds that a session starts with the settings of a new connection to the primary, also after a change there
+// A session starts with the settings of a new connection to the primary, also after a change there
 // without one of the schema. No function of the primary's users may run as the private server's superuser meanwhile.
-func TestDefaults(t *testing.T) {
+func TestSessionsStartWithThePrimarysSettings(t *testing.T) {
 	t.Parallel()
 	const trap = `; CREATE TABLE trap (who name); GRANT SELECT ON trap TO PUBLIC;
 		CREATE FUNCTION spring(text[],
@@ -99,7 +99,7 @@ func TestDefaults(t *testing.T) {
 	s := f.session(t, "postgres")
 	defer s.Close()
 	if who := must(t, s, "SELECT acting()"); who[0][0] != "foreshadow_mirror_of_primary" {
-		t.Errorf("a function of a role with our superuser's name runs as %s", who)
+		t.Errorf("a function owned by a namesake of the superuser runs as %s, want foreshadow_mirror_of_primary", who)
 	}
 	if caught := must(t, s, "SELECT who FROM trap JOIN pg_roles ON rolname = who WHERE rolsuper"); len(caught) > 0 {
 		t.Errorf("a function of the primary's ran in the mirror as the superuser %s", caught)

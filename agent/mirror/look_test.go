@@ -43,9 +43,7 @@ var removals = []string{
 	`BEGIN; SAVEPOINT a; GRANT SELECT ON a TO reader; SAVEPOINT b; REVOKE ALL ON a FROM renamed; RELEASE a; COMMIT`,
 }
 
-// TestLooksSeeEveryChange holds that a look at what has changed since the last one knows the same as one at everything, also
-// while a transaction stays open that began before the changes.
-func TestLooksSeeEveryChange(t *testing.T) {
+func TestIncrementalFingerprintEqualsFullFingerprint(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -110,9 +108,7 @@ func TestLooksSeeEveryChange(t *testing.T) {
 	}
 }
 
-// TestSmallThingsChangeTheFingerprint holds that a change is noticed that alters nothing of a table but one property, and
-// above all one that takes a privilege away.
-func TestSmallThingsChangeTheFingerprint(t *testing.T) {
+func TestSinglePropertiesAndPrivilegesChangeTheFingerprint(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -143,7 +139,7 @@ func TestSmallThingsChangeTheFingerprint(t *testing.T) {
 			t.Fatal(err)
 		}
 		if now == last {
-			t.Errorf("not noticed: %s", change)
+			t.Errorf("the fingerprint is unchanged after %s", change)
 		}
 		last = now
 	}

@@ -17,7 +17,7 @@ func TestSessionsShareMemory(t *testing.T) {
 	fails := func(sql string) {
 		t.Helper()
 		if _, _, err := do(t, second, sql); sqlerr.Code(err) != sqlerr.OutOfMemory {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want SQLSTATE %q", sql, err, sqlerr.OutOfMemory)
 		}
 	}
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestLongMigration holds that a migration which keeps tables locked does not wait for the mirror, and that other changes
+// A migration which keeps tables locked does not wait for the mirror, and that other changes
 // arrive meanwhile, above all revoked privileges, even on those tables. Their definitions stay as they were until then.
-func TestLongMigration(t *testing.T) {
+func TestChangesArriveWhileAMigrationHoldsLocks(t *testing.T) {
 	t.Parallel()
 	f := start(t, `CREATE TABLE stock (id serial PRIMARY KEY, sku text UNIQUE); CREATE INDEX ON stock (lower(sku));
 	CREATE VIEW listed AS SELECT id FROM stock;

@@ -88,7 +88,7 @@ func (f *fixture) run(t testing.TB) {
 	select {
 	case <-m.Ready():
 	case <-deadline(t).Done():
-		t.Fatal("the mirror did not get ready")
+		t.Fatal("timed out waiting until the mirror is ready")
 	}
 }
 
@@ -197,7 +197,7 @@ func TestSchemaIsMirrored(t *testing.T) {
 	t.Parallel()
 	f := start(t, shop+";"+pgtest.Traps)
 	if w := f.Warnings("shop"); len(w) > 0 {
-		t.Errorf("warnings: %v", w)
+		t.Errorf("warnings: %v, want none", w)
 	}
 
 	s := f.session(t, "boss")
@@ -226,16 +226,16 @@ func TestSchemaIsMirrored(t *testing.T) {
 	}
 
 	if got := must(t, s, "SELECT count(*) FROM customers"); got[0][0] != "0" {
-		t.Errorf("the mirror holds rows: %v", got)
+		t.Errorf("rows in the private server = %v, want 0", got)
 	}
 	if got := must(t, s, "SELECT count(*), min(oid) >= 2000000000 FROM pg_class "+
 		"WHERE relnamespace = 'foreshadow'::regnamespace AND relkind = 'r'"); got[0][0] == "0" || got[0][1] != "t" {
-		t.Errorf("schema foreshadow: %v", got)
+		t.Errorf("count of tables in schema foreshadow, and whether their OIDs are reserved = %v, want some and t",
+			got)
 	}
 }
 
-// TestCollations holds that the mirror orders text as the primary does, by ICU or the C library.
-func TestCollations(t *testing.T) {
+func TestTextSortsAsOnThePrimary(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	if p.Version() < 15 || !p.HasICU(t) {

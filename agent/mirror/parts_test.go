@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// TestDumpInParts holds that a schema with too many tables for the lock table is copied as another one is.
-func TestDumpInParts(t *testing.T) {
+func TestSchemaLargerThanTheLockTableIsDumpedInParts(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t, "max_connections=30")
 	restart := func(locks string) {
@@ -43,10 +42,10 @@ func TestDumpInParts(t *testing.T) {
 		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
 	f.run(t)
 	if n, err := f.Parts(deadline(t), "shop"); n != 3 || err != nil {
-		t.Errorf("dumped in %d parts, not 3: %v", n, err)
+		t.Errorf("Parts = %d, %v; want 3", n, err)
 	}
 	if w := f.Warnings("shop"); len(w) > 0 {
-		t.Errorf("warnings: %v", w)
+		t.Errorf("warnings: %v, want none", w)
 	}
 	restart("1000")
 	f.sameAsWhole(t)

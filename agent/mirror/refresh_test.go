@@ -58,7 +58,7 @@ func TestRefreshAfterSchemaChange(t *testing.T) {
 	late.Schema(ended)
 	must(t, late, "SELECT 1") // the end of a statement does not end the session that moved for it
 	if got := must(t, busy, "SELECT to_regclass('added')"); got[0][0] != pgtest.Null {
-		t.Error("a transaction moved in the middle")
+		t.Error("an open transaction sees the new schema, want the old one")
 	}
 	must(t, busy, "COMMIT")
 	if got := must(t, busy, "SELECT to_regclass('added')"); got[0][0] != "added" {
@@ -70,10 +70,10 @@ func TestRefreshAfterSchemaChange(t *testing.T) {
 	must(t, busy, "EXPLAIN SELECT note FROM orders, secret")
 	if got := must(t, idle, "SELECT current_setting('search_path'), current_setting('foreshadow.as_of'), "+
 		"current_setting('TimeZone')"); strings.Join(got[0], "|") != "public, pg_temp|then|Asia/Tokyo" {
-		t.Errorf("settings after the move: %v", got)
+		t.Errorf("settings after the move: %v, want the session's own", got)
 	}
 	if got := must(t, idle, "SELECT current_setting('request.jwt.claims', true)"); got[0][0] != "me" {
-		t.Errorf("a custom setting after the move: %v", got)
+		t.Errorf("a custom setting after the move: %v, want me", got)
 	}
 	fails(t, tenant, "28000", "SELECT 1") // it must not go on with the rights of clerk
 	must(t, idle, "EXECUTE mine")
@@ -85,7 +85,7 @@ func TestRefreshAfterSchemaChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := readAll(ctx, r); err != nil || got[0][0] != "7MB" {
-		t.Error(got, err)
+		t.Errorf("prepared statement after the move = %v, %v; want 7MB", got, err)
 	}
 	if err := idle.Sync(ctx); err != nil {
 		t.Fatal(err)
@@ -111,14 +111,14 @@ func TestNothingIsRebuiltWithoutNeed(t *testing.T) {
 	}
 
 	if after, err := f.SchemaDump("shop"); err != nil || after != before {
-		t.Errorf("rebuilt: %v %v", after, err)
+		t.Errorf("dump after changes of rows = %v, %v; want %v", after, err, before)
 	}
 	f.primary.Exec(t, "shop", "REVOKE SELECT ON orders FROM reader")
 	if err := f.Refresh(deadline(t)); err != nil {
 		t.Fatal(err)
 	}
 	if after, err := f.SchemaDump(""); err != nil || after == before {
-		t.Errorf("not rebuilt: %v %v", after, err)
+		t.Errorf("dump after REVOKE = %v, %v; want a new one", after, err)
 	}
 	fails(t, f.session(t, "clerk"), "42501", "EXPLAIN SELECT * FROM orders")
 }
@@ -136,7 +136,7 @@ func TestServesWithoutThePrimary(t *testing.T) {
 
 	must(t, s, "EXPLAIN SELECT * FROM orders")
 	if err := f.Refresh(deadline(t)); err == nil {
-		t.Error("refreshed from a dead primary")
+		t.Error("Refresh succeeded without the primary, want an error")
 	}
 	f.stop()
 	fails(t, s, "57P01", "SELECT 1")
@@ -166,7 +166,7 @@ func TestServesWithoutThePrimary(t *testing.T) {
 		return must(t, s, "SELECT to_regclass('added')")[0][0] == "added"
 	})
 	if left, _ := filepath.Glob(f.opts.Dir + "/generation-*"); len(left) > 2 {
-		t.Errorf("left over: %v", left)
+		t.Errorf("generations = %v, want at most 2", left)
 	}
 }
 
@@ -178,18 +178,17 @@ func closed(t *testing.T, file string) {
 		t.Fatal(err)
 	}
 	if info.Mode().Perm() != 0o600 {
-		t.Errorf("%s: %s", file, info.Mode())
+		t.Errorf("mode of %s = %s, want 0600", file, info.Mode())
 	}
 }
 
-// TestHostRestart holds that a server is used again only if it had been stopped before the host went down.
-func TestHostRestart(t *testing.T) {
+func TestOnlyCleanlyStoppedServerIsReusedAfterReboot(t *testing.T) {
 	t.Parallel()
 	f := start(t, shop)
 	generation := func() string {
 		left, err := filepath.Glob(f.opts.Dir + "/generation-*")
 		if err != nil || len(left) != 1 {
-			t.Fatalf("%v %v", left, err)
+			t.Fatalf("generations = %v, %v; want one", left, err)
 		}
 		return left[0]
 	}
@@ -215,7 +214,7 @@ func TestHostRestart(t *testing.T) {
 	otherBoot()
 	f.run(t)
 	if _, err := os.Stat(mark); err != nil {
-		t.Error("a server that had been stopped is not used")
+		t.Error("a cleanly stopped server was rebuilt, want it reused")
 	}
 	otherBoot()
 	if err := os.WriteFile(filepath.Join(generation(), "data", "postmaster.pid"), []byte("999999\n"), 0o600); err != nil {
@@ -223,7 +222,7 @@ func TestHostRestart(t *testing.T) {
 	}
 	f.run(t)
 	if _, err := os.Stat(mark); err == nil {
-		t.Error("a server that the host took down with it is used")
+		t.Error("a server that crashed with its host was reused, want it rebuilt")
 	}
 	must(t, f.session(t, "clerk"), "EXPLAIN SELECT * FROM orders")
 }
@@ -274,12 +273,11 @@ func TestSchemaFilesBuildAnInstance(t *testing.T) {
 
 	if got := p.Query(t, "next", "SELECT count(*) FROM pg_constraint WHERE connamespace = 'public'::regnamespace "+
 		"AND contype <> 'n'"); got[0][0] != "6" {
-		t.Errorf("constraints: %v", got)
+		t.Errorf("constraints: %v, want 6", got)
 	}
 }
 
-// TestRarerKindsAreNoticed makes, one after the other, objects of kinds that no change of a table comes with.
-func TestRarerKindsAreNoticed(t *testing.T) {
+func TestObjectsOtherThanTablesAreCopied(t *testing.T) {
 	t.Parallel()
 	f := start(t, shop)
 	s := f.session(t, "postgres")
@@ -353,7 +351,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 		Log:        slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
 	f.run(t)
 	if w := strings.Join(f.Warnings("shop"), "\n"); !strings.Contains(w, "type public.pairs is replaced by text") {
-		t.Errorf("warnings: %s", w)
+		t.Errorf("warnings: %s, want one about the replaced type", w)
 	}
 
 	s := f.session(t, "postgres")
@@ -366,7 +364,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 	must(t, s, "SELECT p, ps FROM things")
 }
 
-func TestUnprivilegedSourceRole(t *testing.T) {
+func TestUnreadableTablesAreOmittedWithAWarning(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -376,15 +374,14 @@ func TestUnprivilegedSourceRole(t *testing.T) {
 		Log:        slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
 	f.run(t)
 	if w := strings.Join(f.Warnings("shop"), "\n"); !strings.Contains(w, "public.secret is left out") {
-		t.Errorf("warnings: %s", w)
+		t.Errorf("warnings: %s, want one about the omitted table", w)
 	}
 	s := f.session(t, "clerk")
 	must(t, s, "EXPLAIN SELECT * FROM orders")
 	fails(t, s, "42P01", "SELECT * FROM secret")
 }
 
-// TestForeignOIDs holds that no table has the OID of one of the primary's where the schema cannot be copied with these: captured rows are found by them.
-func TestForeignOIDs(t *testing.T) {
+func TestFallbackOIDsCannotCollideWithThePrimarys(t *testing.T) {
 	t.Parallel()
 	bin, err := postgres.FindBinDir()
 	if err != nil {
@@ -422,7 +419,7 @@ func TestForeignOIDs(t *testing.T) {
 	f.run(t)
 	got := must(t, f.session(t, "postgres"), "SELECT count(*), min(oid::int8) >= 1000000000 FROM pg_class WHERE relname IN ('a', 'b')")
 	if want := [][]string{{"2", "t"}}; !equal(got, want) {
-		t.Errorf("tables and whether their OIDs are apart: %v", got)
+		t.Errorf("count of tables, and whether their OIDs are in the separate range = %v, want %v", got, want)
 	}
 
 	f.stop()
@@ -431,14 +428,14 @@ func TestForeignOIDs(t *testing.T) {
 	f.run(t)
 	const oid = "SELECT 'a'::regclass::oid"
 	if got, want := must(t, f.session(t, "postgres"), oid), p.Query(t, "shop", oid); !equal(got, want) {
-		t.Errorf("after a failure that has passed, a table has the OID %v instead of %v", got, want)
+		t.Errorf("OID after a transient failure = %v, want %v", got, want)
 	}
 	if _, err := os.Stat(filepath.Join(own, "refused")); err != nil {
-		t.Errorf("nothing was refused: %v", err)
+		t.Errorf("pg_dump never failed, want one failure: %v", err)
 	}
 }
 
-func TestNoPrimaryYet(t *testing.T) {
+func TestSessionsAreRefusedBeforeTheFirstCopy(t *testing.T) {
 	t.Parallel()
 	m, err := mirror.New(mirror.Options{Dir: pgtest.Dir(t), SourceDSN: "host=/nowhere user=x dbname=y password=hidden",
 		CatalogSQL: catalog.SQL})
@@ -450,7 +447,7 @@ func TestNoPrimaryYet(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- m.Run(ctx) }()
 	if _, err := m.Session(ctx, "x", nil); sqlerr.Code(err) != "57P03" {
-		t.Error(err)
+		t.Errorf("Session: %v, want SQLSTATE 57P03", err)
 	}
 
 	if err := m.Refresh(ctx); err == nil || strings.Contains(err.Error(), "hidden") {

@@ -34,8 +34,7 @@ CREATE ROLE boss SUPERUSER; CREATE ROLE r_guest LOGIN; GRANT boss TO r_guest WIT
   CREATE ROLE r_guests LOGIN IN ROLE r_guest;`
 )
 
-// TestPrivileges holds that the mirror grants what the primary grants, also after changes of a membership's options.
-func TestPrivileges(t *testing.T) {
+func TestPrivilegesFollowThePrimary(t *testing.T) {
 	t.Parallel()
 	f := start(t, roles)
 	check := func() {
@@ -68,8 +67,7 @@ func TestPrivileges(t *testing.T) {
 	check()
 }
 
-// TestConnect lets superusers, and approvers who are nobody on the primary, connect where not everybody may.
-func TestConnect(t *testing.T) {
+func TestSuperusersAndApproversNeedNoConnectPrivilege(t *testing.T) {
 	t.Parallel()
 	f := start(t, "CREATE ROLE boss SUPERUSER; CREATE ROLE clerk LOGIN; CREATE ROLE seller; "+
 		"CREATE ROLE heir; GRANT boss, seller TO heir WITH ADMIN OPTION; "+
@@ -77,7 +75,7 @@ func TestConnect(t *testing.T) {
 	for role, want := range map[string]string{"boss": "", "foreshadow_approver": "", "clerk": sqlerr.InsufficientPrivilege} {
 		s, err := f.Session(deadline(t), role, nil)
 		if sqlerr.Code(err) != want {
-			t.Errorf("%s: %v", role, err)
+			t.Errorf("%s: %v, want SQLSTATE %q", role, err, want)
 		}
 		if err == nil {
 			_ = s.Close()
@@ -86,6 +84,6 @@ func TestConnect(t *testing.T) {
 	s := f.session(t, "boss")
 	defer s.Close()
 	if got := must(t, s, "SELECT roleid::regrole::text FROM pg_auth_members WHERE admin_option"); len(got) != 1 || got[0][0] != "seller" {
-		t.Errorf("heir may grant %v", got)
+		t.Errorf("heir may grant %v, want only seller", got)
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestScratchHasNewTriggers holds that the event triggers for published tables, which the agent creates at its first
-// start, cost no new copy of the schema, and that schema changes are tried with them all the same.
-func TestScratchHasNewTriggers(t *testing.T) {
+func TestScratchGetsPublicationTriggersWithoutARebuild(t *testing.T) {
 	t.Parallel()
 	m := start(t, `CREATE TABLE orders (id int PRIMARY KEY); CREATE PUBLICATION foreshadow`)
 	unlog := func() error {
@@ -35,7 +33,7 @@ func TestScratchHasNewTriggers(t *testing.T) {
 	m.primary.Exec(t, "shop", deployed.PublicationTrigger+`; COMMENT ON PUBLICATION foreshadow IS 'read by foreshadow';
 		COMMENT ON EVENT TRIGGER foreshadow_after_drop IS 'x'`)
 	if now, err := m.Fingerprint(t.Context()); err != nil || now != before {
-		t.Errorf("the schema would be copied again, %v", err)
+		t.Errorf("fingerprint = %s, %v; want the unchanged %s", now, err, before)
 	}
 
 	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
@@ -47,8 +45,7 @@ func TestScratchHasNewTriggers(t *testing.T) {
 	}
 }
 
-// TestScratchQueue checks that a third script waits for one of the first two, and can be cancelled meanwhile.
-func TestScratchQueue(t *testing.T) {
+func TestThirdScratchWaitsAndCanBeCanceled(t *testing.T) {
 	t.Parallel()
 	m := start(t, `CREATE TABLE orders (id int PRIMARY KEY)`)
 	first, err := m.Scratch(t.Context(), "shop", nil)
@@ -74,7 +71,7 @@ func TestScratchQueue(t *testing.T) {
 	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := m.Scratch(brief, "shop", nil); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a script that gives up waiting: %v", err)
+		t.Errorf("third Scratch with a deadline = %v, want DeadlineExceeded", err)
 	}
 	first.Close()
 	if err := <-third; err != nil {
@@ -82,9 +79,7 @@ func TestScratchQueue(t *testing.T) {
 	}
 }
 
-// TestScratchReachesNothing runs on a copy of a database what must leave neither the copy nor its server, and looks
-// that the mirror has not changed.
-func TestScratchReachesNothing(t *testing.T) {
+func TestScratchIsIsolatedFromHostAndOtherCopies(t *testing.T) {
 	t.Parallel()
 	m := start(t, `CREATE TABLE orders (id int PRIMARY KEY, total int); CREATE EXTENSION dblink`)
 	s, err := m.Scratch(t.Context(), "shop", map[string]string{"search_path": "public"})
@@ -116,7 +111,7 @@ func TestScratchReachesNothing(t *testing.T) {
 		"SELECT lo_import('/etc/passwd')"} {
 		var e *sqlerr.Error
 		if err := again.Exec(t.Context(), sql); !errors.As(err, &e) || e.Code != sqlerr.InsufficientPrivilege {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want SQLSTATE 42501", sql, err)
 		}
 	}
 
@@ -139,6 +134,6 @@ func TestScratchReachesNothing(t *testing.T) {
 	short, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if err := again.Exec(short, "SELECT pg_sleep(60)"); err == nil {
-		t.Error("a script goes on after its time")
+		t.Error("a script outlasted its deadline, want an error")
 	}
 }

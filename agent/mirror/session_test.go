@@ -45,7 +45,7 @@ func transactions(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
 	state(t, s, 'I')
 	if _, tag, err := do(t, s, "BEGIN"); err != nil || tag != "BEGIN" {
-		t.Fatal(tag, err)
+		t.Fatalf("tag = %q, %v; want BEGIN", tag, err)
 	}
 	state(t, s, 'T') // before any Sync
 	must(t, s, "SET LOCAL foreshadow.as_of = 'yesterday'")
@@ -56,7 +56,7 @@ func transactions(t *testing.T, f *fixture) {
 	must(t, s, "ROLLBACK TO a")
 	state(t, s, 'T')
 	if got := must(t, s, "SELECT current_setting('foreshadow.as_of')"); got[0][0] != "yesterday" {
-		t.Errorf("as_of is %v", got)
+		t.Errorf("as_of is %v, want yesterday", got)
 	}
 
 	if err := s.Fail(deadline(t)); err != nil {
@@ -65,7 +65,7 @@ func transactions(t *testing.T, f *fixture) {
 	state(t, s, 'E')
 	fails(t, s, "25P02", "SELECT 1")
 	if _, tag, err := do(t, s, "COMMIT"); err != nil || tag != "ROLLBACK" {
-		t.Errorf("tag %q, %v", tag, err)
+		t.Errorf("tag of a failed transaction's COMMIT = %q, %v; want ROLLBACK", tag, err)
 	}
 
 	state(t, s, 'I')
@@ -74,7 +74,7 @@ func transactions(t *testing.T, f *fixture) {
 	}
 	must(t, s, "COMMIT")
 	if n := s.Notices(); len(n) != 1 || n[0].Code != "25P01" || n[0].Severity != "WARNING" {
-		t.Errorf("notices %v", n)
+		t.Errorf("notices %v, want one warning with SQLSTATE 25P01", n)
 	}
 }
 
@@ -85,12 +85,12 @@ func implicit(t *testing.T, f *fixture) {
 	}
 	fails(t, s, "42703", "SELECT nope")
 	if got := must(t, s, "SHOW work_mem"); got[0][0] != "4MB" {
-		t.Errorf("work_mem is %v", got)
+		t.Errorf("work_mem is %v, want 4MB", got)
 	}
 	must(t, s, "SET work_mem = '5MB'")
 	fails(t, s, "42703", "SELECT nope")
 	if got := must(t, s, "SHOW work_mem"); got[0][0] != "5MB" {
-		t.Errorf("work_mem is %v", got)
+		t.Errorf("work_mem is %v, want 5MB", got)
 	}
 	if err := s.Fail(deadline(t)); err != nil {
 		t.Fatal(err)
@@ -106,19 +106,19 @@ func describe(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if len(params) != 2 || params[0] != 20 || params[1] != 1184 {
-		t.Errorf("params %v", params)
+		t.Errorf("parameter types = %v, want [20 1184]", params)
 	}
 	table := f.primary.Query(t, "shop", "SELECT 'orders'::regclass::oid")[0][0]
 	got := must(t, s, "SELECT 'orders'::regclass::oid")[0][0]
 	if got != table || fields[0].Name != "total" || fields[0].TypeOID != 1700 || fields[0].TypMod != 12<<16|2+4 ||
 		fields[0].AttNum != 3 {
-		t.Errorf("field %+v, orders is %s and %s", fields[0], got, table)
+		t.Errorf("field = %+v of table %s, want total numeric(12,2) of table %s", fields[0], got, table)
 	}
 	if fields[1].Name != "?column?" || fields[1].TableOID != 0 || fields[1].TypeSize != 8 {
-		t.Errorf("field %+v", fields[1])
+		t.Errorf("field %+v, want an unnamed bigint without a table", fields[1])
 	}
 	if _, _, fields, err := s.Prepare(deadline(t), "SET work_mem = '4MB'", nil); err != nil || fields != nil {
-		t.Errorf("fields %v, %v", fields, err)
+		t.Errorf("fields of SET = %v, %v; want none", fields, err)
 	}
 }
 
@@ -126,14 +126,14 @@ func wholeErrors(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
 	e := fails(t, s, "42703", "SELECT totl FROM orders")
 	if e.Position != 8 || !strings.Contains(e.Hint, "orders.total") || e.Severity != "ERROR" {
-		t.Errorf("%+v", e)
+		t.Errorf("error = %+v, want position 8 and a hint at orders.total", e)
 	}
 	e = fails(t, s, "23514", "SELECT 'x'::email")
 	if e.Constraint != "email_check" || e.DataType != "email" || e.Schema != "public" {
-		t.Errorf("%+v", e)
+		t.Errorf("error = %+v, want the domain's schema, name and constraint", e)
 	}
 	if _, err := s.Execute(deadline(t), "never", nil, nil, nil); sqlerr.Code(err) != "26000" {
-		t.Error(err)
+		t.Errorf("Execute: %v, want SQLSTATE 26000", err)
 	}
 	fails(t, s, "22P02", "SELECT $1::int", "x")
 	must(t, s, "SELECT $1::int", "7")
@@ -144,12 +144,12 @@ func streams(t *testing.T, f *fixture) {
 	rows, tag, err := do(t, s, "SELECT g, NULL, '' FROM generate_series(1, 30000) g")
 	if err != nil || tag != "SELECT 30000" || len(rows) != 30000 || rows[29999][0] != "30000" || rows[5][1] != "NULL" ||
 		rows[5][2] != "" {
-		t.Errorf("%d rows, tag %q, %v", len(rows), tag, err)
+		t.Errorf("%d rows, tag %q, %v; want 30000 rows with their NULL and empty values", len(rows), tag, err)
 	}
 
 	wide := must(t, s, "SELECT repeat('x', 300000) FROM generate_series(1, 20)")
 	if len(wide) != 20 || len(wide[19][0]) != 300000 {
-		t.Errorf("%d wide rows", len(wide))
+		t.Errorf("%d wide rows, want 20 of 300000 bytes", len(wide))
 	}
 	ctx := deadline(t)
 	name, _, _, err := s.Prepare(ctx, "SELECT $1::int8", nil)
@@ -162,7 +162,7 @@ func streams(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if got, err := readAll(ctx, r); err != nil || got[0][0] != "\x00\x00\x00\x00\x00\x00\x01\x01" {
-		t.Errorf("binary: %q %v", got, err)
+		t.Errorf("binary result = %q, %v; want the parameter", got, err)
 	}
 }
 
@@ -196,14 +196,14 @@ func interleaved(t *testing.T, f *fixture) {
 
 	b, err := readAll(ctx, second)
 	if err != nil || len(b) != 9000 || b[8999][0] != "9000" {
-		t.Errorf("second: %d, %v", len(b), err)
+		t.Errorf("second result has %d rows, %v; want 9000", len(b), err)
 	}
 	a, err := readAll(ctx, first)
 	if err != nil || len(a) != 10000 || a[9999][0] != "10000" || first.Tag() != "SELECT 10000" {
-		t.Errorf("first: %d, %v", len(a), err)
+		t.Errorf("first result has %d rows, %v; want 10000", len(a), err)
 	}
 	if _, err := third.Next(ctx); !errors.Is(err, io.EOF) {
-		t.Errorf("closed: %v", err)
+		t.Errorf("Next after Close = %v, want EOF", err)
 	}
 }
 
@@ -229,7 +229,7 @@ func portals(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if _, err := r.readTo(ctx); sqlerr.Code(err) != "34000" {
-		t.Errorf("a portal outlived the Sync: %v", err)
+		t.Errorf("a portal outlived the Sync: %v, want SQLSTATE 34000", err)
 	}
 
 	must(t, s, "BEGIN")
@@ -238,7 +238,7 @@ func portals(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if n, err := r.readTo(ctx); err != nil || n != 20000 {
-		t.Errorf("in a transaction: %d %v", n, err)
+		t.Errorf("rows after Sync in a transaction = %d, %v; want 20000", n, err)
 	}
 	must(t, s, "ROLLBACK")
 }
@@ -263,10 +263,10 @@ func heldTooMuch(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if got, _, err := do(t, s, "SELECT 1"); err != nil || got[0][0] != "1" {
-		t.Errorf("the other statement: %v %v", got, err)
+		t.Errorf("the other statement: %v %v, want 1", got, err)
 	}
 	if _, err := readAll(ctx, r); sqlerr.Code(err) != sqlerr.OutOfMemory {
-		t.Errorf("got %v", err)
+		t.Errorf("reading a result too large to buffer: %v, want SQLSTATE 53200", err)
 	}
 	must(t, s, "SELECT 1")
 }
@@ -308,7 +308,7 @@ func cancels(t *testing.T, f *fixture) {
 		time.AfterFunc(at, cancel)
 		began := time.Now()
 		if _, err := s.Execute(ctx, name, nil, nil, nil); sqlerr.Code(err) != "57014" || time.Since(began) > 20*time.Second {
-			t.Errorf("cancelled after %v: %v, after %v", at, err, time.Since(began))
+			t.Errorf("canceled after %v: got %v after %v, want SQLSTATE 57014 promptly", at, err, time.Since(began))
 		}
 		cancel()
 		state(t, s, 'E')
@@ -347,12 +347,12 @@ func questions(t *testing.T, f *fixture) {
 	for range 3 {
 		rows, err := s.Query(ctx, "SELECT to_regclass($1)::text, current_setting('search_path'), NULL", "orders")
 		if err != nil || *rows[0][0] != "orders" || *rows[0][1] != "pg_temp, public" || rows[0][2] != nil {
-			t.Fatal(rows, err)
+			t.Fatalf("Query = %v, %v; want orders, the session's search_path and NULL", rows, err)
 		}
 	}
 
 	if rows, err := s.Query(ctx, "SELECT 1 WHERE false"); err != nil || rows != nil {
-		t.Error(rows, err)
+		t.Errorf("Query = %v, %v; want no rows", rows, err)
 	}
 	if err := s.Sync(ctx); err != nil {
 		t.Error(err)
@@ -366,7 +366,7 @@ func questions(t *testing.T, f *fixture) {
 	must(t, s, "BEGIN")
 	fails(t, s, "22012", "SELECT 1/0")
 	if _, err := s.Query(ctx, "SELECT 1"); sqlerr.Code(err) != "25P02" {
-		t.Error(err)
+		t.Errorf("Query: %v, want SQLSTATE 25P02", err)
 	}
 	state(t, s, 'E')
 }
@@ -375,7 +375,7 @@ func copies(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
 	rows, tag, err := do(t, s, "COPY (SELECT g, NULL FROM generate_series(1, 3000) g) TO STDOUT")
 	if err != nil || tag != "COPY 3000" || len(rows) != 3000 || rows[2999][0] != "3000\t\\N\n" {
-		t.Errorf("%d rows, %q, %v", len(rows), tag, err)
+		t.Errorf("COPY returned %d rows, tag %q, %v; want 3000 rows", len(rows), tag, err)
 	}
 	if err := s.Sync(deadline(t)); err != nil {
 		t.Fatal(err)
@@ -400,7 +400,7 @@ func discards(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if got, err := readAll(ctx, r); err != nil || got[0][0] != "42" {
-		t.Error(got, err)
+		t.Errorf("result after DEALLOCATE ALL = %v, %v; want 42", got, err)
 	}
 }
 
@@ -424,7 +424,7 @@ func afterFailures(t *testing.T, f *fixture) {
 	fails(t, s, "22012", "SELECT 1/0")
 	for _, name := range names {
 		if _, err := s.Execute(ctx, name, nil, nil, nil); sqlerr.Code(err) != "25P02" {
-			t.Errorf("in the failed transaction: %v", err)
+			t.Errorf("in the failed transaction: %v, want SQLSTATE 25P02", err)
 		}
 	}
 
@@ -435,7 +435,7 @@ func afterFailures(t *testing.T, f *fixture) {
 			t.Fatal(err)
 		}
 		if got, err := readAll(ctx, r); err != nil || got[0][0] != strconv.Itoa(i+1) {
-			t.Error(got, err)
+			t.Errorf("result after ROLLBACK = %v, %v; want %d", got, err, i+1)
 		}
 	}
 }
@@ -448,10 +448,10 @@ func privileges(t *testing.T, f *fixture) {
 	fails(t, spy, "42501", "EXPLAIN SELECT * FROM orders")
 	must(t, f.session(t, "boss"), "EXPLAIN SELECT * FROM secret")
 	if got := must(t, clerk, "SELECT row_security_active('rls')"); got[0][0] != "t" {
-		t.Error("row security is not seen")
+		t.Error("row security is inactive for clerk, want it active")
 	}
 	if got := must(t, f.session(t, "boss"), "SELECT row_security_active('rls')"); got[0][0] != "f" {
-		t.Error("a superuser of the primary bypasses row security")
+		t.Error("row security is active for a superuser of the primary, want it bypassed")
 	}
 }
 
@@ -475,7 +475,7 @@ func lockdown(t *testing.T, f *fixture) {
 		must(t, s, "ROLLBACK")
 	}
 	if _, err := f.Session(deadline(t), "foreshadow_mirror", nil); sqlerr.Code(err) != "28000" {
-		t.Errorf("the superuser got in: %v", err)
+		t.Errorf("session of the private server's superuser: %v, want SQLSTATE 28000", err)
 	}
 }
 
@@ -485,7 +485,7 @@ func startup(t *testing.T, f *fixture) {
 		"3D000": {"database": "nope"}, "22023": {"TimeZone": "Moon"}, "42704": {"no_such_setting": "1"},
 	} {
 		if _, err := f.Session(ctx, "clerk", params); sqlerr.Code(err) != want || sqlerr.From(err).Severity != "FATAL" {
-			t.Errorf("%v: %v", params, err)
+			t.Errorf("%v: %v, want FATAL with SQLSTATE %s", params, err, want)
 		}
 	}
 	if _, err := f.Session(ctx, "nobody", nil); sqlerr.Code(err) != "28000" || f.hasRole(t, "nobody") || !f.hasRole(t, "clerk") {
@@ -504,12 +504,12 @@ func statuses(t *testing.T, f *fixture) {
 	for name, want := range map[string]string{"TimeZone": "Asia/Tokyo", "IntervalStyle": "postgres",
 		"is_superuser": "off", "session_authorization": "clerk", "server_encoding": "UTF8"} {
 		if st[name] != want {
-			t.Errorf("%s is %q", name, st[name])
+			t.Errorf("%s is %q, want %q", name, st[name], want)
 		}
 	}
 	must(t, s, "SET IntervalStyle = 'iso_8601'")
 	if s.Status()["IntervalStyle"] != "iso_8601" {
-		t.Error("a change was not reported")
+		t.Errorf("IntervalStyle after SET = %q, want iso_8601", s.Status()["IntervalStyle"])
 	}
 }
 
@@ -526,10 +526,10 @@ func closes(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	if err := <-ended; err == nil {
-		t.Error("it ran on")
+		t.Error("the statement succeeded after Close, want an error")
 	}
 	if _, _, err := do(t, s, "SELECT 1"); sqlerr.Code(err) != "08006" {
-		t.Error(err)
+		t.Errorf("statement: %v, want SQLSTATE 08006", err)
 	}
 }
 

@@ -5,9 +5,7 @@ import (
 	"testing"
 )
 
-// TestSizes holds that pg_class and the size functions return what the primary's VACUUM and ANALYZE have noted, also
-// by a view and after a refresh, and that they follow it.
-func TestSizes(t *testing.T) {
+func TestSizesFollowThePrimarysStatistics(t *testing.T) {
 	t.Parallel()
 	f := start(t, shop+`
 CREATE TABLE big_one (id int PRIMARY KEY, doc text); ALTER TABLE big_one ALTER doc SET STORAGE EXTERNAL;

@@ -49,6 +49,6 @@ func TestSpare(t *testing.T) {
 	}
 	<-time.After(100 * time.Millisecond) // the change is noted after it was stored
 	if path := must(t, f.session(t, "clerk"), "SHOW search_path")[0][0]; path != "elsewhere" {
-		t.Errorf("a session after the change has the search path %s", path)
+		t.Errorf("a session after the change has the search path %s, want elsewhere", path)
 	}
 }

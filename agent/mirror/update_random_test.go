@@ -44,8 +44,7 @@ var wholeChanges = []string{
 	`CREATE EXTENSION IF NOT EXISTS citext`,
 }
 
-// TestAnyChangesGiveTheSameAsAWholeCopy makes random changes and compares what they lead to with a new copy.
-func TestAnyChangesGiveTheSameAsAWholeCopy(t *testing.T) {
+func TestRandomUpdatesEqualAFullCopy(t *testing.T) {
 	t.Parallel()
 	f := startStill(t, strings.ReplaceAll(shop, "CREATE EXTENSION pg_stat_statements;", ""), nil)
 	rounds := 6

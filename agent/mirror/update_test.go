@@ -15,9 +15,7 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// TestSmallChangesAreCopiedAlone holds that everyday schema changes do not copy the whole schema, and give the same
-// result as if they did.
-func TestSmallChangesAreCopiedAlone(t *testing.T) {
+func TestCommonChangesAreCopiedIncrementally(t *testing.T) {
 	t.Parallel()
 	for name, size := range map[string]func(mirror.Options) mirror.Options{"large": mirror.Options.Large, "small": nil} {
 		t.Run(name, func(t *testing.T) { smallChanges(t, size) })
@@ -57,7 +55,7 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 			f.isNews(t, "customers", noted)
 		}
 		if !f.Updated() {
-			t.Errorf("copied as a whole: %s", sql)
+			t.Errorf("the whole schema was copied for %s, want an incremental update", sql)
 		}
 	}
 
@@ -66,7 +64,7 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 	noted := must(t, f.session(t, "postgres"), "SELECT pg_catalog.txid_current()::text")[0][0]
 	f.primary.Exec(t, "shop", "CREATE TYPE size AS ENUM ('s', 'l')")
 	if err := f.Refresh(deadline(t)); err != nil || f.Updated() {
-		t.Fatalf("not copied as a whole: %v", err)
+		t.Fatalf("after CREATE TYPE: incremental = %t, %v; want a full copy", f.Updated(), err)
 	}
 	f.isNews(t, "customers", noted)
 }
@@ -137,8 +135,6 @@ func described(t *testing.T, m *mirror.Mirror) (all []string) {
 	return all
 }
 
-// TestNewlyReadableTablesAreCopied holds that a table appears with the agent's right to read it, though only roles have
-// changed.
 func TestNewlyReadableTablesAreCopied(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)

@@ -116,8 +116,7 @@ func wantAdvice(t *testing.T, text string, patterns ...string) {
 	}
 }
 
-// TestAdvice checks the advice on each kind of instance, and that the instances are unchanged, also after a cancel.
-func TestAdvice(t *testing.T) {
+func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, adviceSQL)
 	p.growth = map[string]float64{"public.users": 500, "public.order": 20000, "public.events_1": 10569, "public.events_2": 9431}
@@ -168,7 +167,7 @@ func TestAdvice(t *testing.T) {
 			canceled := a
 			canceled.Instances = cancelingTracker{o, c.phase, cancel}
 			if _, _, err := canceled.Advise(ctx, c.name, nil); sqlerr.Code(err) != sqlerr.QueryCanceled {
-				t.Errorf("%s: a cancel gives %v", c.name, err)
+				t.Errorf("%s: a cancel gives %v, want SQLSTATE %q", c.name, err, sqlerr.QueryCanceled)
 			}
 		}
 		until(t, func() bool { return state(c.name) == before }) // the server rolls back when it notices the cancel
@@ -179,7 +178,7 @@ func TestAdvice(t *testing.T) {
 
 	for _, params := range []map[string]string{{"max_size": "large"}, {"goal": "p95 < 1 ms"}, {"statements": "DROP TABLE users"}} {
 		if _, _, err := a.Advise(within(t), "plan", params); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-			t.Errorf("%v gives %v", params, err)
+			t.Errorf("%v gives %v, want SQLSTATE %q", params, err, sqlerr.InvalidParameterValue)
 		}
 	}
 }
@@ -189,7 +188,7 @@ func checkAdviceOnFull(t *testing.T, a advise.Advisor, o *orchestrator.Orchestra
 		1/s: SELECT * FROM "order" WHERE shipped IS NULL ORDER BY id LIMIT 50
 		1/s: SELECT * FROM "order" WHERE "user" = 7`})
 	if len(small) != 1 {
-		t.Errorf("only the partial index fits in max_size: %s", text)
+		t.Errorf("advice = %s, want only the partial index, which fits in max_size", text)
 	}
 	// The planner expects few rows in the range, but it contains all of them.
 	text, _ = advice(t, a, "full", map[string]string{"only_statements": "on", "statements": `1/s: SELECT * FROM "order"

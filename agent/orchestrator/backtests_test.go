@@ -60,7 +60,7 @@ func (s *steady) VolumesFrom(_ context.Context, _, _ time.Time, _ bool, rows map
 	return out, nil
 }
 
-func TestBacktest(t *testing.T) {
+func TestBacktestComparesPredictionAndPlainCopyWithToday(t *testing.T) {
 	t.Parallel()
 	s := &steady{primary: newPrimary(t, steadySQL)}
 	const all, recent = "SELECT * FROM items", "SELECT id FROM orders WHERE created_at > $1"
@@ -83,16 +83,16 @@ func TestBacktest(t *testing.T) {
 	}
 	s.growth["public.orders"] = 2700
 	if c, err := plan(90*day, nil); err != nil || !strings.HasPrefix(c.BacktestVerdict, "No backtest") {
-		t.Errorf("before the first backtest a plan says %q: %v", c.BacktestVerdict, err)
+		t.Errorf("before the first backtest a plan says %q: %v, want \"No backtest\"", c.BacktestVerdict, err)
 	}
 	for code, params := range map[string]map[string]string{sqlerr.InvalidParameterValue: {"backtest": "maybe"},
 		sqlerr.FeatureNotSupported: {"backtest": "on", "fidelity": "plan"}} {
 		if _, err := plan(90*day, params); sqlerr.Code(err) != code {
-			t.Errorf("%v gives %v", params, err)
+			t.Errorf("%v gives %v, want SQLSTATE %q", params, err, code)
 		}
 	}
 	if _, err := plan(0, map[string]string{"backtest": "on"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-		t.Errorf("a backtest without a horizon gives %v", err)
+		t.Errorf("a backtest without a horizon gives %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
 	}
 
 	for _, basis := range []string{"history", "creation_times"} {
@@ -129,7 +129,7 @@ func TestBacktest(t *testing.T) {
 		}
 
 		if got := query(t, enter(t, o, basis, "postgres"), "SELECT count(*) FROM items"); got[0] != "5400" {
-			t.Errorf("%s: the instance has %s items after the comparison", basis, got[0])
+			t.Errorf("%s: the instance has %s items after the comparison, want 5400", basis, got[0])
 		}
 		if err := o.Drop(within(t), basis); err != nil {
 			t.Fatal(err)
@@ -142,6 +142,6 @@ func TestBacktest(t *testing.T) {
 	o = open()
 	if c, err := plan(90*day, nil); err != nil || !strings.Contains(c.BacktestVerdict, "of 2026-08-24 for 2026-11-22") ||
 		!strings.Contains(c.BacktestVerdict, "closer to today") {
-		t.Errorf("after a drop and a restart a plan says %q: %v", c.BacktestVerdict, err)
+		t.Errorf("after a drop and a restart a plan says %q: %v, want the stored verdict", c.BacktestVerdict, err)
 	}
 }

@@ -49,7 +49,7 @@ func enter(t testing.TB, o *orchestrator.Orchestrator, name, role string) *pgcon
 	}
 	if start := string(c.Start); !strings.Contains(start, "server_version") ||
 		!strings.HasSuffix(start, "Z\x00\x00\x00\x05I") {
-		t.Fatalf("start bytes are %q", start)
+		t.Fatalf("start bytes are %q, want server_version and ReadyForQuery", start)
 	}
 
 	cfg, err := pgconn.ParseConfig("host=/nowhere user=x sslmode=disable")
@@ -111,8 +111,7 @@ func expireAll(p *primary) {
 	}
 }
 
-// TestShopGrows is the main walk: every kind of table reaches its projected count with all constraints valid.
-func TestShopGrows(t *testing.T) {
+func TestTablesReachProjectedRowsWithValidConstraints(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, shopSQL(t))
 	p.growth = map[string]float64{"public.customers": 800, "public.products": 61, "public.orders": 4321,
@@ -127,7 +126,7 @@ func TestShopGrows(t *testing.T) {
 	for name, rows := range p.growth {
 		got := query(t, conn, "SELECT count(*) = "+strconv.Itoa(int(rows))+", count(*) FROM "+name)
 		if !strings.HasPrefix(got[0], "t|") {
-			t.Errorf("%s has %s rows, projected %v", name, got[0][2:], rows)
+			t.Errorf("%s has %s rows, want %v", name, got[0][2:], rows)
 		}
 	}
 
@@ -174,7 +173,7 @@ func TestShopGrows(t *testing.T) {
 		"the oldest messages have gone, new ones have come":  "SELECT min(sent_at) > '2026-07-25' AND max(sent_at) > '2027-02-19' AND count(*) FILTER (WHERE id <= 1200) = 660 FROM messages",
 	} {
 		if got := query(t, conn, sql); got[0] != "t" {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 
@@ -182,11 +181,11 @@ func TestShopGrows(t *testing.T) {
 	query(t, analyst, "SELECT count(*) FROM orders")
 	if _, err := analyst.Exec(within(t), "SELECT count(*) FROM customers").ReadAll(); err == nil ||
 		!strings.Contains(err.Error(), "42501") {
-		t.Errorf("the analyst reads customers: %v", err)
+		t.Errorf("reading customers as analyst: %v, want SQLSTATE 42501", err)
 	}
 	if _, err := conn.Exec(within(t), "COPY orders TO PROGRAM 'cat'").ReadAll(); err == nil ||
 		!strings.Contains(err.Error(), "42501") {
-		t.Errorf("a program ran: %v", err)
+		t.Errorf("COPY TO PROGRAM: %v, want SQLSTATE 42501", err)
 	}
 }
 
@@ -207,8 +206,7 @@ func sourceRowsKept(t testing.TB, p *primary, conn *pgconn.PgConn) {
 	}
 }
 
-// TestRenamedMeanwhile holds that the report names a column that the rows have lost since the schema was read.
-func TestRenamedMeanwhile(t *testing.T) {
+func TestReportNamesColumnRenamedDuringBuild(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "CREATE TABLE notes (id int PRIMARY KEY, body text, twice int GENERATED ALWAYS AS (2 * id) STORED); INSERT INTO notes VALUES (1, 'a')")
 	p.growth = map[string]float64{"public.notes": 1}
@@ -222,6 +220,6 @@ func TestRenamedMeanwhile(t *testing.T) {
 		}
 	}
 	if want := "public.notes: column body has its default: the captured rows have no such column"; strings.Join(notes, "\n") != want {
-		t.Errorf("the report says %q", notes)
+		t.Errorf("the report says %q, want %q", notes, want)
 	}
 }

@@ -49,7 +49,7 @@ func TestClockShowsHorizon(t *testing.T) {
 		// The timeout has to interrupt a wait.
 		_, err = conn.PgConn().Exec(within(t), "SET statement_timeout = 50; SELECT pg_sleep(30)").ReadAll()
 		if err == nil || !strings.Contains(err.Error(), sqlerr.QueryCanceled) {
-			t.Errorf("%s: statement_timeout gives %v", where, err)
+			t.Errorf("%s: statement_timeout gives %v, want SQLSTATE 57014", where, err)
 		}
 	}
 	copied, err := o.Copy(within(t), "ahead")
@@ -101,7 +101,7 @@ func startMessages(t *testing.T, o *orchestrator.Orchestrator, name string) stri
 	return string(c.Start)
 }
 
-func TestClockInPlan(t *testing.T) {
+func TestPlanShiftsTheClockOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	library := "datefudge.so"
@@ -115,7 +115,8 @@ func TestClockInPlan(t *testing.T) {
 		c, err := o.Plan(within(t), r)
 		if code != "" && sqlerr.Code(err) != code || code == "" && (err != nil || c.Clock != want ||
 			!strings.Contains(c.ClockReason, reason) || (reason == "") != (c.ClockReason == "")) {
-			t.Errorf("clock = %q: got %q (%s), %v", clock, c.Clock, c.ClockReason, err)
+			t.Errorf("clock = %q: got %q (%s), %v; want %q (%s), SQLSTATE %q",
+				clock, c.Clock, c.ClockReason, err, want, reason, code)
 		}
 		return c
 	}
@@ -139,7 +140,8 @@ func TestClockInPlan(t *testing.T) {
 	plan(day, "", "real", "embargo", "")
 	plan(day, "horizon", "", "", sqlerr.FeatureNotSupported)
 	if err := o.Create(within(t), shifted, "hash", 1); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("a build with a policy that is newer than its plan gives %v", err)
+		t.Errorf("a build with a policy that is newer than its plan gives %v, want SQLSTATE %q",
+			err, sqlerr.ObjectNotInState)
 	}
 
 	plan(day, "application", "", "", sqlerr.FeatureNotSupported)

@@ -52,14 +52,14 @@ func TestReportedSchemas(t *testing.T) {
 		}
 		for what, sql := range reported {
 			if got := query(t, conn, sql); got[0] != "t" {
-				t.Errorf("%s, %s: %v", fidelity, what, got)
+				t.Errorf("%s, %s: %v; want t", fidelity, what, got)
 			}
 		}
 	}
 
 	for _, r := range o.Reports() {
 		if r.CheckName == "note" || r.CheckName == "rows" && !strings.HasPrefix(r.Result, "exact") {
-			t.Errorf("%s %s: %s", r.Name, r.Relation, r.Result)
+			t.Errorf("%s %s: %s, want exact rows and no note", r.Name, r.Relation, r.Result)
 		}
 	}
 }

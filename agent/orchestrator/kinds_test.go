@@ -66,8 +66,7 @@ var kinds = map[string]string{
 	"aggregates and operators":       "SELECT total(a) = 3 AND bool_and(a === a) FROM (VALUES (1), (2)) v(a)",
 }
 
-// TestKindsOfSchemas holds that tables of every kind grow, and that their new rows look like the application's.
-func TestKindsOfSchemas(t *testing.T) {
+func TestEveryKindOfTableGrowsRealistically(t *testing.T) {
 	t.Parallel()
 	sql, err := os.ReadFile("testdata/kinds.sql")
 	if err != nil {
@@ -92,14 +91,14 @@ func TestKindsOfSchemas(t *testing.T) {
 	conn := enter(t, o, "kinds", "postgres")
 	for what, sql := range kinds {
 		if got := query(t, conn, "SET search_path = public, ext; "+sql); got[0] != "t" {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 
 	approver := enter(t, o, "kinds", "foreshadow_approver")
 	if got := query(t, approver,
 		"REFRESH MATERIALIZED VIEW mv1; ALTER TABLE soft ADD COLUMN rehearsed int; SELECT n > 0 FROM mv1"); got[0] != "t" {
-		t.Errorf("an approver's rehearsal: %v", got)
+		t.Errorf("an approver's rehearsal: %v, want t", got)
 	}
 
 	notes := ""

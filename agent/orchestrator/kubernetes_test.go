@@ -95,9 +95,7 @@ func inKubernetes(t testing.TB, p *primary, admin, agent string, pods kubernetes
 	}
 }
 
-// TestKubernetesSQLOnlyPod builds, uses, reopens and drops a pod without the agent's program, like those of earlier
-// versions.
-func TestKubernetesSQLOnlyPod(t *testing.T) {
+func TestKubernetesSQLOnlyPodIsBuiltReopenedAndDropped(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newCluster(t)
@@ -105,15 +103,15 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 	o := newOrchestrator(t, p, options)
 	c := build(t, o, "next_quarter", map[string]string{"max_size": "1GB"})
 	if c.Kubernetes == nil || c.Kubernetes.Namespace != newClient(t, agent).Namespace() || c.Kubernetes.Volume != 5<<28 {
-		t.Errorf("people approve %+v", c.Kubernetes)
+		t.Errorf("placement = %+v, want the agent's namespace and a volume of 1.25 GB", c.Kubernetes)
 	}
 
 	conn := enter(t, o, "next_quarter", "postgres")
 	if got := query(t, conn, "SELECT count(*), current_setting('fsync'), (SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()) FROM children"); got[0] != "1700|on|t" {
-		t.Errorf("it has %v", got)
+		t.Errorf("rows, fsync and TLS = %v, want 1700|on|t", got)
 	}
 	if _, err := o.Copy(within(t), "next_quarter"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-		t.Errorf("a copy: %v", err)
+		t.Errorf("a copy: %v, want SQLSTATE %q", err, sqlerr.FeatureNotSupported)
 	}
 
 	request := orchestrator.Request{Name: "planned", Source: "shop", Params: map[string]string{"fidelity": "plan"}}
@@ -126,7 +124,7 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 
 	o = newOrchestrator(t, p, options)
 	if got := query(t, enter(t, o, "next_quarter", "foreshadow_approver"), "SELECT count(*) FROM children"); got[0] != "1700" {
-		t.Errorf("the next agent finds %v", got)
+		t.Errorf("rows after a restart of the agent = %v, want 1700", got)
 	}
 	if err := o.Drop(within(t), "next_quarter"); err != nil {
 		t.Fatal(err)
@@ -136,9 +134,7 @@ func TestKubernetesSQLOnlyPod(t *testing.T) {
 	}
 }
 
-// TestKubernetesCloudNativePG does the same where that operator runs the pods. Its role "postgres" stays a superuser, and the
-// primary's is none.
-func TestKubernetesCloudNativePG(t *testing.T) {
+func TestKubernetesCloudNativePGKeepsItsOwnSuperuser(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newMemoryCluster(t)
@@ -168,7 +164,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 	o := newOrchestrator(t, p, options)
 	c := build(t, o, "next_quarter", map[string]string{"max_size": "1GB"})
 	if c.Kubernetes == nil || c.Kubernetes.Operator != "cloudnativepg" || !strings.Contains(c.Kubernetes.Reaches, "API server") {
-		t.Errorf("people approve %+v", c.Kubernetes)
+		t.Errorf("placement = %+v, want CloudNativePG with access to the API server", c.Kubernetes)
 	}
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
@@ -178,7 +174,8 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 	const sql = `SELECT count(*), current_user, current_setting('autovacuum'), current_setting('foreshadow.start'),
 		(SELECT string_agg(rolname, ',' ORDER BY rolname) FROM pg_roles WHERE rolsuper) FROM children`
 	if got := query(t, enter(t, o, "next_quarter", "postgres"), sql)[0]; got != "1700|foreshadow_postgres|on|ready|foreshadow_instance_owner,postgres" {
-		t.Errorf("the next agent finds %v", got)
+		t.Errorf("state after a restart of the agent = %v, want all rows, the renamed role and the final settings",
+			got)
 	}
 	if err := o.Drop(within(t), "next_quarter"); err != nil {
 		t.Fatal(err)
@@ -188,8 +185,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 	}
 }
 
-// TestKubernetesAfterKill holds that the next agent removes what a killed one was building.
-func TestKubernetesAfterKill(t *testing.T) {
+func TestKubernetesObjectsOfAKilledBuildAreRemoved(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	admin, agent, left := newCluster(t)
@@ -214,6 +210,6 @@ func TestKubernetesAfterKill(t *testing.T) {
 	go func() { _ = next.Run(running) }()
 	until(t, func() bool { return len(left()) == 0 })
 	if got := next.List(); len(got) != 1 || got[0].State != orchestrator.Failed {
-		t.Errorf("the next agent lists %+v", got)
+		t.Errorf("the next agent lists %+v, want one failed instance", got)
 	}
 }

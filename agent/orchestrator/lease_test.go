@@ -9,9 +9,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestCopy holds that a copy has the instance's rows, also after a crash, leaves the instance as it is, and leaves
-// nothing behind.
-func TestCopy(t *testing.T) {
+func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")

@@ -51,7 +51,7 @@ func TestPlanIsCanonical(t *testing.T) {
 		texts = append(texts, string(raw))
 		back, err := orchestrator.ParseConfig(string(raw))
 		if again, _ := json.Marshal(back); err != nil || string(again) != string(raw) {
-			t.Errorf("does not read back: %v", err)
+			t.Errorf("parsed plan = %s, %v; want %s", again, err, raw)
 		}
 	}
 
@@ -69,7 +69,7 @@ func TestPlanIsCanonical(t *testing.T) {
 	}
 
 	if old, err := orchestrator.ParseConfig(`{"name":"n","network_configuration":{"listen":"unix socket","approvers_read":true}}`); err != nil || old.NetworkConfiguration.ApproversOwn {
-		t.Errorf("a plan that lets approvers read only: %+v, %v", old.NetworkConfiguration, err)
+		t.Errorf("older plan = %+v, %v; want ApproversOwn unset", old.NetworkConfiguration, err)
 	}
 	if _, err := orchestrator.ParseConfig(`{"title": "x"}`); err == nil {
 		t.Error("an unknown field was accepted")
@@ -114,7 +114,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 			Params: c.params})
 		e := sqlerr.From(err)
 		if err == nil || e.Code != c.code {
-			t.Errorf("%+v: %v", c, err)
+			t.Errorf("Plan(%+v) = %v, want SQLSTATE %s", c, err, c.code)
 		} else if e.Hint == "" && !strings.Contains(e.Message, "limit of") {
 			t.Errorf("%+v: no hint with %v", c, err)
 		}
@@ -122,27 +122,27 @@ func TestBadRequestsAreRefused(t *testing.T) {
 
 	if _, err := o.Plan(within(t),
 		orchestrator.Request{Name: "a", Horizon: day, AsOf: history.AsOf{Time: now}}); sqlerr.Code(err) != "42601" {
-		t.Errorf("horizon and past: %v", err)
+		t.Errorf("horizon and past: %v, want SQLSTATE 42601", err)
 	}
 	if _, err := o.Plan(within(t),
 		orchestrator.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("past without history: %v", err)
+		t.Errorf("past without history: %v, want SQLSTATE %q", err, sqlerr.SnapshotTooOld)
 	}
 
 	for _, name := range []string{"none", "x"} {
 		if _, err := o.Dial(within(t), name, "postgres", nil); sqlerr.Code(err) != "42704" {
-			t.Errorf("dial %s: %v", name, err)
+			t.Errorf("dial %s: %v, want SQLSTATE 42704", name, err)
 		}
 		if err := o.Drop(within(t), name); sqlerr.Code(err) != "42704" {
-			t.Errorf("drop %s: %v", name, err)
+			t.Errorf("drop %s: %v, want SQLSTATE 42704", name, err)
 		}
 		if err := alter(within(t), o, name, map[string]string{"ttl": "1 day"}); sqlerr.Code(err) != "42704" {
-			t.Errorf("alter %s: %v", name, err)
+			t.Errorf("alter %s: %v, want SQLSTATE 42704", name, err)
 		}
 	}
 }
 
-func TestLifeOfAnInstance(t *testing.T) {
+func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
@@ -156,20 +156,20 @@ func TestLifeOfAnInstance(t *testing.T) {
 	c := build(t, o, "one", nil)
 	ctx := within(t)
 	if err := o.Create(ctx, c, "hash of one", 1); err != nil {
-		t.Errorf("the same again: %v", err)
+		t.Errorf("repeated Create = %v, want success", err)
 	}
 	if err := o.Create(ctx, c, "another hash", 2); sqlerr.Code(err) != "42710" {
-		t.Errorf("name taken: %v", err)
+		t.Errorf("name taken: %v, want SQLSTATE 42710", err)
 	}
 	if _, err := o.Plan(ctx, orchestrator.Request{Name: "one", Horizon: day}); sqlerr.Code(err) != "42710" {
-		t.Errorf("plan of a taken name: %v", err)
+		t.Errorf("plan of a taken name: %v, want SQLSTATE 42710", err)
 	}
 	first, second := enter(t, o, "one", "postgres"), enter(t, o, "one", "postgres")
 	if _, err := o.Dial(ctx, "one", "postgres", nil); sqlerr.Code(err) != "53300" {
-		t.Errorf("third connection: %v", err)
+		t.Errorf("third connection: %v, want SQLSTATE 53300", err)
 	}
 	if _, err := o.Dial(ctx, "one", "foreshadow_instance_owner", nil); err == nil {
-		t.Error("a client is the owner")
+		t.Error("a client connected as the owner, want a refusal")
 	}
 	query(t, first, "CREATE TEMP TABLE x (a int)")
 	_ = first.Close(ctx)
@@ -177,7 +177,7 @@ func TestLifeOfAnInstance(t *testing.T) {
 	query(t, enter(t, o, "one", "postgres"), "DELETE FROM children WHERE id = 1")
 	withoutApprover(t, dir, "one")
 	if got := query(t, enter(t, o, "one", "foreshadow_approver"), "SELECT count(*) > 0 FROM children"); got[0] != "t" {
-		t.Errorf("an approver reads %v", got)
+		t.Errorf("an approver reads %v, want t", got)
 	}
 
 	// a restart of the agent
@@ -189,10 +189,10 @@ func TestLifeOfAnInstance(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- o.Run(running) }()
 	if got := query(t, enter(t, o, "one", "postgres"), "SELECT count(*) FROM children"); got[0] != "1699" {
-		t.Errorf("after a restart %v children", got)
+		t.Errorf("after a restart %v children, want 1699", got)
 	}
 	if err := o.Create(ctx, c, "hash of one", 1); err != nil {
-		t.Errorf("the same after a restart: %v", err)
+		t.Errorf("repeated Create after a restart = %v, want success", err)
 	}
 	if len(o.Reports()) == 0 {
 		t.Error("the report is lost")
@@ -210,7 +210,7 @@ func TestLifeOfAnInstance(t *testing.T) {
 
 	// limits
 	if err := alter(ctx, o, "one", map[string]string{"fidelity": "full"}); sqlerr.Code(err) != "22023" {
-		t.Errorf("alter fidelity: %v", err)
+		t.Errorf("alter fidelity: %v, want SQLSTATE 22023", err)
 	}
 	writer := enter(t, o, "one", "postgres")
 	query(t, writer, "BEGIN; DELETE FROM children")
@@ -218,23 +218,23 @@ func TestLifeOfAnInstance(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := writer.Exec(ctx, "COMMIT").ReadAll(); err == nil {
-		t.Error("a session writes on above max_size")
+		t.Error("an open transaction committed above max_size, want an error")
 	}
 	<-writer.CleanupDone()
 	conn := enter(t, o, "one", "postgres")
 	if _, err := conn.Exec(ctx, "DELETE FROM children").ReadAll(); err == nil || !strings.Contains(err.Error(), "25006") {
-		t.Errorf("a write above max_size: %v", err)
+		t.Errorf("a write above max_size: %v, want SQLSTATE 25006", err)
 	}
 	if got := o.List()[0]; !got.ExpiresAt.Equal(now.Add(24*time.Hour)) || got.MaxSize != 2<<20 ||
 		!strings.Contains(got.Message, "max_size") {
-		t.Errorf("listed as %+v", got)
+		t.Errorf("listed as %+v, want the new ttl and max_size, and a message about the size", got)
 	}
 	clock.Lock()
 	at = now.Add(25 * time.Hour)
 	clock.Unlock()
 	until(t, func() bool { return len(o.List()) == 0 })
 	if rest := leftovers(t, dir); len(rest) > 0 {
-		t.Errorf("left: %v", rest)
+		t.Errorf("remaining files = %v, want none", rest)
 	}
 	cancel()
 	if err := <-ended; err != nil {
@@ -268,8 +268,7 @@ func crash(t testing.TB, dir string) {
 	}
 }
 
-// TestBrokenBuildsLeaveNothing breaks a build off in every way there is.
-func TestBrokenBuildsLeaveNothing(t *testing.T) {
+func TestInterruptedBuildsLeaveNothing(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
@@ -311,25 +310,25 @@ func TestBrokenBuildsLeaveNothing(t *testing.T) {
 		go func() { outcome <- o.Create(building, plan, "hash", 1) }()
 		<-reached
 		if st := o.List()[0].State; st != orchestrator.Building {
-			t.Errorf("state is %s", st)
+			t.Errorf("state is %s, want building", st)
 		}
 
 		if _, err := o.Dial(within(t), "broken", "postgres", nil); sqlerr.Code(err) != "57P03" {
-			t.Errorf("dial while building: %v", err)
+			t.Errorf("dial while building: %v, want SQLSTATE 57P03", err)
 		}
 		c.stop()
 		err = <-outcome
 		if err == nil || (c.code != "" && sqlerr.Code(err) != c.code) {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: %v, want an error with SQLSTATE %q", c.name, err, c.code)
 		}
 		if rest := leftovers(t, dir); len(rest) > 0 {
-			t.Errorf("%s left %v", c.name, rest)
+			t.Errorf("%s left %v, want no files", c.name, rest)
 		}
 	}
 
 	for _, op := range o.Operations() {
 		if !op.Finished {
-			t.Errorf("unfinished: %+v", op)
+			t.Errorf("operation = %+v, want it finished", op)
 		}
 	}
 }
@@ -346,22 +345,22 @@ func TestLimitsWhileBuilding(t *testing.T) {
 
 	plan.StorageCapacity.Estimate, plan.StorageCapacity.Max = 1<<20, 2<<20
 	if err := o.Create(within(t), plan, "h", 1); sqlerr.Code(err) != "53400" {
-		t.Errorf("above max_size: %v", err)
+		t.Errorf("above max_size: %v, want SQLSTATE 53400", err)
 	}
 	if rest := leftovers(t, dir); len(rest) > 0 {
-		t.Errorf("left: %v", rest)
+		t.Errorf("remaining files = %v, want none", rest)
 	}
 	if got := o.List(); len(got) != 1 || got[0].State != orchestrator.Failed ||
 		!strings.Contains(got[0].Message, "max_size") {
-		t.Errorf("listed: %+v", got)
+		t.Errorf("instances = %+v, want one that failed because of max_size", got)
 	}
 
 	if _, err := o.Dial(within(t), "big", "postgres", nil); sqlerr.Code(err) != "55000" {
-		t.Errorf("dial a failed one: %v", err)
+		t.Errorf("dial a failed one: %v, want SQLSTATE 55000", err)
 	}
 	build(t, o, "big", nil) // the name is free again
 	if err := o.Drop(within(t), "big"); err != nil || len(o.List()) != 0 {
-		t.Errorf("drop: %v, left %v", err, o.List())
+		t.Errorf("drop: %v, left %v; want no instance", err, o.List())
 	}
 	if rest := leftovers(t, dir); len(rest) > 0 {
 		t.Errorf("left after a drop: %v", rest)
@@ -390,16 +389,14 @@ func TestHalfBuiltIsSweptAtStart(t *testing.T) {
 
 	o = newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir = dir })
 	if rest := leftovers(t, dir); len(rest) > 0 || len(o.List()) > 0 {
-		t.Errorf("left: %v, listed %v", rest, o.List())
+		t.Errorf("files = %v, instances = %v; want none", rest, o.List())
 	}
 	if err := o.Create(within(t), c, "hash of half", 1); err != nil {
-		t.Errorf("built again: %v", err)
+		t.Errorf("Create after the cleanup = %v, want success", err)
 	}
 }
 
-// TestKeysRunOut grows a table beyond its key's type: gaps are used, and where there are none the error names the
-// column.
-func TestKeysRunOut(t *testing.T) {
+func TestExhaustedKeyUsesGapsOrNamesTheColumn(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	p.Exec(t, p.db, "UPDATE children SET id = id + 31700")
@@ -407,7 +404,7 @@ func TestKeysRunOut(t *testing.T) {
 	build(t, o, "gaps", nil)
 	if got := query(t, enter(t, o, "gaps", "postgres"),
 		"SELECT count(*), min(id), max(id) FROM children"); got[0] != "1700|1|32700" {
-		t.Errorf("children: %v", got)
+		t.Errorf("count and range of the keys = %v, want 1700|1|32700", got)
 	}
 
 	found := false
@@ -426,12 +423,11 @@ func TestKeysRunOut(t *testing.T) {
 	err = o.Create(within(t), plan, "h", 1)
 	if e := sqlerr.From(err); e.Code != "22003" || !strings.Contains(e.Message, "public.children.id") ||
 		!strings.Contains(e.Hint, "limits_forecast") {
-		t.Errorf("keys run out: %v", err)
+		t.Errorf("keys run out: %v, want SQLSTATE 22003 with the column and a hint", err)
 	}
 }
 
-// TestCancelWhileIndexing cancels a build whose index would take an hour.
-func TestCancelWhileIndexing(t *testing.T) {
+func TestCancelInterruptsAnIndexBuild(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, smallSQL+`CREATE FUNCTION slow(v integer) RETURNS integer IMMUTABLE LANGUAGE plpgsql AS
 		$$BEGIN IF current_database() = 'halfway' THEN PERFORM pg_catalog.pg_sleep(3600); END IF; RETURN v; END$$;
@@ -461,11 +457,11 @@ func TestCancelWhileIndexing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-outcome; sqlerr.Code(err) != "57014" {
-		t.Errorf("canceled: %v", err)
+		t.Errorf("canceled: %v, want SQLSTATE 57014", err)
 	}
 	t.Logf("canceled in %s", time.Since(since))
 	if rest := leftovers(t, dir); len(rest) > 0 {
-		t.Errorf("left: %v", rest)
+		t.Errorf("remaining files = %v, want none", rest)
 	}
 }
 
@@ -474,7 +470,7 @@ func withoutApprover(t *testing.T, dir, name string) {
 	t.Helper()
 	sockets, err := filepath.Glob(filepath.Join(dir, "run", "*"))
 	if err != nil || len(sockets) != 1 {
-		t.Fatalf("sockets %v, %v", sockets, err)
+		t.Fatalf("sockets %v, %v; want one", sockets, err)
 	}
 	owner, err := pgx.Connect(within(t), "host="+sockets[0]+" user=foreshadow_instance_owner dbname="+name)
 	if err != nil {

@@ -36,8 +36,7 @@ func maskedBy(t *testing.T, rule string) masking.Plan {
 	return p
 }
 
-// TestMasker holds that a build begins only when the columns would still be masked as was approved.
-func TestMasker(t *testing.T) {
+func TestBuildRequiresTheApprovedMasking(t *testing.T) {
 	t.Parallel()
 	const rule = "MASK COLUMN people.email"
 	for _, c := range []struct{ name, approved, now, code string }{
@@ -66,25 +65,24 @@ func TestMasker(t *testing.T) {
 		m, err := o.masker(t.Context(), config)
 		switch {
 		case c.code != "" && (sqlerr.Code(err) != c.code || !strings.Contains(err.Error(), "public.people.email")):
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: %v, want SQLSTATE %s with the column", c.name, err, c.code)
 		case c.code == "" && (err != nil || (m != nil) != (c.approved != "")):
-			t.Errorf("%s: %v %v", c.name, m, err)
+			t.Errorf("%s: masker = %v, %v; want one exactly if a rule was approved", c.name, m, err)
 		}
 	}
 }
 
-// TestOldPlan holds that a plan of an earlier version keeps its text, and with it its hash, and is not built past a rule.
-func TestOldPlan(t *testing.T) {
+func TestPlanWithoutMaskingKeepsItsHashButCannotBypassARule(t *testing.T) {
 	t.Parallel()
 	text, err := json.Marshal(InstanceConfig{})
 	if err != nil || strings.Contains(string(text), "masking") {
-		t.Errorf("a plan without masking: %s %v", text, err)
+		t.Errorf("a plan without masking: %s %v, want no such field", text, err)
 	}
 	o := Masking(func(context.Context, string, masking.Options) (masking.Plan, error) {
 		return maskedBy(t, "MASK COLUMN people.email"), nil
 	})
 	if _, err := o.masker(t.Context(), InstanceConfig{}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("an old plan beside a rule: %v", err)
+		t.Errorf("an old plan beside a rule: %v, want SQLSTATE %q", err, sqlerr.ObjectNotInState)
 	}
 }
 
@@ -99,8 +97,7 @@ func (s *sampled) Subset(_ context.Context, _ uint32, _ history.LSN, p history.S
 	return nil, io.EOF
 }
 
-// TestMaskedSample holds that the source is asked for the originals of masked keys, which it does not have.
-func TestMaskedSample(t *testing.T) {
+func TestSampleLooksUpTheOriginalsOfMaskedKeys(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ method, keys string }{{"", `[["ann@example.org","7"]]`}, {" USING hash", ""}} {
 		m, err := masking.New(maskedBy(t, "MASK COLUMN people.email"+c.method), masking.NewKey())
@@ -112,7 +109,7 @@ func TestMaskedSample(t *testing.T) {
 		masked := m.Mask("public.people", "email", "ann@example.org")
 		_, err = sampler.Subset(t.Context(), 1, 0, history.Subset{Columns: []string{"email", "id"}, Keys: `[["` + masked + `","7"]]`})
 		if source.keys != c.keys || c.keys == "" && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-			t.Errorf("a key masked%s: the source is asked for %q: %v", c.method, source.keys, err)
+			t.Errorf("a key masked%s: the source is asked for %q: %v, want %q", c.method, source.keys, err, c.keys)
 		}
 	}
 }

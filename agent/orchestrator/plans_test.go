@@ -21,9 +21,7 @@ CREATE TABLE events_1 PARTITION OF events FOR VALUES FROM ('2026-01-01') TO ('20
 INSERT INTO events SELECT i, date '2026-02-01' + i % 90 FROM generate_series(1, 1000) i;
 CREATE ROLE clerk LOGIN; GRANT ALL ON orders, customers, events TO clerk; ANALYZE`
 
-// TestPlans holds that an instance of plans shows those of its horizon with what was asked for, and says which statements
-// get another.
-func TestPlans(t *testing.T) {
+func TestPlanInstanceShowsFuturePlansAndTheirChanges(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, plansSQL)
 	p.growth = map[string]float64{"public.customers": 1e6, "public.orders": 2e8, "public.events_1": 4e6}
@@ -38,7 +36,7 @@ func TestPlans(t *testing.T) {
 	o := newOrchestrator(t, p, nil)
 	c := build(t, o, "plans", map[string]string{"fidelity": "plan", "volume": `"orders" = +50%, events=x2,public.customers=3000000`, "load": "+30%"})
 	if c.Load != 1.3 || c.StorageCapacity.Estimate > 100<<20 {
-		t.Errorf("planned %+v", c)
+		t.Errorf("planned %+v, want a load of 1.3 and at most 100 MB", c)
 	}
 
 	conn := enter(t, o, "plans", "clerk")
@@ -46,11 +44,11 @@ func TestPlans(t *testing.T) {
 		return query(t, conn, "SELECT current_setting('fsync') || current_setting('autovacuum') || current_setting('transaction_read_only')")[0] == "onoffon"
 	})
 	if got := query(t, conn, "SELECT current_setting('app.tenant') || current_setting('statement_timeout')"); got[0] != "x30s" {
-		t.Errorf("the database's settings and the guard's: %v", got)
+		t.Errorf("app.tenant and statement_timeout = %v, want x30s", got)
 	}
 	for sql, rows := range map[string]string{"SELECT * FROM orders": "rows=300000000 ", "SELECT * FROM events": "rows=8000000 ", "SELECT * FROM customers": "rows=3000000 "} {
 		if got := query(t, conn, "EXPLAIN "+sql); !strings.Contains(got[0], rows) {
-			t.Errorf("%s: %v", sql, got)
+			t.Errorf("%s: %v, want %s", sql, got, rows)
 		}
 	}
 
@@ -63,15 +61,14 @@ func TestPlans(t *testing.T) {
 	}
 
 	if got := planonly.Coverage(changes); got != "planned 2 of 3 statements, which take 40 % of the primary's time; 1 could not be planned" {
-		t.Error(got)
+		t.Errorf("Coverage = %q, want 2 of 3 statements and 40 %% of the time", got)
 	}
 	if len(changes) != 4 || changes[1].What == "" || changes[0].Statement != "SELECT count(*) FROM orders" || changes[0].CostThen < 1000*changes[0].CostNow {
-		t.Errorf("changes: %+v", changes)
+		t.Errorf("changes: %+v, want 4, led by the count with 1000 times its cost", changes)
 	}
 }
 
-// TestWhatIf holds how a volume is read, and that plans without one have the hash that they had.
-func TestWhatIf(t *testing.T) {
+func TestVolumeParameterChangesOnlyTheNamedTables(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "CREATE TABLE a (id int)")
 	p.growth = map[string]float64{"public.a": 1000, "s.a": 1000, "s.b": 1000, "u.b": 500, "public.My, Table": 10}
@@ -94,19 +91,19 @@ func TestWhatIf(t *testing.T) {
 	}
 
 	if rows["public.a"] != 3000 || rows["s.a"] != 1000 || rows["s.b"] != 750 || rows["u.b"] != 500 || rows["public.My, Table"] != 7 {
-		t.Errorf("rows: %v", rows)
+		t.Errorf("rows: %v, want public.a tripled, s.b at 750, \"My, Table\" at 7, and no other change", rows)
 	}
 	for _, volume := range []string{"none=x2", "a", "a=", "a=2x", "a=x-3", "a=-200%", "a=x2, public.a=x3", "b=x2", "a=9999999999999999", "a=x2 b=x3", "a=x2;", "=x2"} {
 		_, err := plan(map[string]string{"volume": volume}, true)
 		if e := sqlerr.From(err); err == nil || e.Code != "22023" || e.Hint == "" || !strings.Contains(e.Message, volume) {
-			t.Errorf("%s: %v", volume, err)
+			t.Errorf("%s: %v, want SQLSTATE 22023 with the value and a hint", volume, err)
 		} else {
 			t.Log(e.Message, "/", e.Hint)
 		}
 	}
 
 	if _, err := plan(map[string]string{"volume": "a=x2"}, false); sqlerr.Code(err) != "22023" {
-		t.Errorf("without a horizon: %v", err)
+		t.Errorf("without a horizon: %v, want SQLSTATE 22023", err)
 	}
 	c, err = plan(nil, true)
 	text, _ := json.Marshal(c)

@@ -141,10 +141,10 @@ func (t *randomTable) write(r *rand.Rand, sql *strings.Builder, singles []*rando
 		strings.Join(append(values[from:], insert), ", "), t.n)
 }
 
-// TestRandomSchemas holds for any schema: the build succeeds, so that every constraint is proven, and each table has
+// TestRandomSchemasGrowToTheirTargets holds for any schema: the build succeeds, so that every constraint is proven, and each table has
 // exactly its projected rows, unless its key consists of references and cannot take more, or rows that should go are
 // still referred to.
-func TestRandomSchemas(t *testing.T) {
+func TestRandomSchemasGrowToTheirTargets(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "")
 	count := uint64(5)

@@ -57,8 +57,7 @@ func newTracker(t *testing.T) *primary {
 	return p
 }
 
-// TestReplay checks that an instance continues the application's recent past, although its tables grow at different rates.
-func TestReplay(t *testing.T) {
+func TestInstanceContinuesTheRecentPast(t *testing.T) {
 	t.Parallel()
 	p := newTracker(t)
 	p.growth = map[string]float64{"public.users": 470, "public.issues": 5170, "public.wiki_pages": 930,
@@ -72,24 +71,25 @@ func TestReplay(t *testing.T) {
 	conn := enter(t, o, "first", "postgres")
 	for what, sql := range consistent {
 		if today, later := p.Query(t, p.db, sql)[0][0], query(t, conn, sql)[0]; today != "t" || later != "t" {
-			t.Errorf("%s: %s on the primary, %s on the instance", what, today, later)
+			t.Errorf("%s: %s on the primary, %s on the instance; want t", what, today, later)
 		}
 	}
 	for what, sql := range replayed {
 		if got := query(t, conn, sql); got[0] != "t" {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 	for _, relation := range []string{"tokens", "tokens_pkey", "tokens_digest"} {
 		sql := "SELECT pg_relation_size('" + relation + "')::float8 / (SELECT count(*) FROM tokens)"
 		want, _ := strconv.ParseFloat(p.Query(t, p.db, sql)[0][0], 64)
 		if got, _ := strconv.ParseFloat(query(t, conn, sql)[0], 64); !(math.Abs(got/want-1) <= 0.1) {
-			t.Errorf("%s has %.1f bytes for each row, and %.1f on the primary", relation, got, want)
+			t.Errorf("%s has %.1f bytes for each row, and %.1f on the primary; want them within 10 %%",
+				relation, got, want)
 		}
 	}
 	for _, r := range o.Reports() {
 		if r.CheckName == seed.CheckNote || r.CheckName == seed.CheckRows && r.Result != "exact" {
-			t.Errorf("%s: %s", r.Relation, r.Result)
+			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}
 	}
 
@@ -127,8 +127,8 @@ func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (repor
 	return report
 }
 
-// TestTenants checks that growing and rewinding neither join tenants, nor invent values, nor grant access.
-func TestTenants(t *testing.T) {
+// Growing and rewinding neither join tenants, nor invent values, nor grant access.
+func TestGrowingAndRewindingKeepTenantsApart(t *testing.T) {
 	t.Parallel()
 	sql, err := os.ReadFile("testdata/tenants.sql")
 	if err != nil {
@@ -150,7 +150,7 @@ func TestTenants(t *testing.T) {
 		{"earlier", "SELECT count(*) = 3 FROM tasks WHERE id NOT IN (TABLE visible_tasks)"},
 	} {
 		if got := p.Query(t, c[0], c[1])[0]; got[0] != "t" {
-			t.Errorf("%s: %v from %s", c[0], got, c[1])
+			t.Errorf("%s: %v from %s, want t", c[0], got, c[1])
 		}
 	}
 }
@@ -182,8 +182,7 @@ func TestRewindKeepsParentsOfOlderRows(t *testing.T) {
 	}
 }
 
-// TestRewind checks that rewinding leaves a consistent database without any later event.
-func TestRewind(t *testing.T) {
+func TestRewindLeavesAConsistentEarlierState(t *testing.T) {
 	t.Parallel()
 	p := newTracker(t)
 	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
@@ -196,14 +195,13 @@ func TestRewind(t *testing.T) {
 	for _, checks := range []map[string]string{consistent, rewound} {
 		for what, sql := range checks {
 			if got := p.Query(t, "earlier", sql)[0][0]; got != "t" {
-				t.Errorf("%s: %s", what, got)
+				t.Errorf("%s: %s, want t", what, got)
 			}
 		}
 	}
 }
 
-// TestOnlyUnusedSequences checks that a sequence continues after the source's value when no column uses any sequence.
-func TestOnlyUnusedSequences(t *testing.T) {
+func TestSequenceContinuesWhenNoColumnUsesOne(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "CREATE SEQUENCE tickets; CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
 	buildSeed(t, p, "later", seed.Options{From: now, To: now, Counters: map[string]int64{"public.tickets": 4711}})

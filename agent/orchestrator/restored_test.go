@@ -13,9 +13,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestSparesDisk holds that nothing goes on writing when the disk is nearly full: neither what works on a copy, which
-// leaves nothing, nor a session of an instance, which starts again once there is space.
-func TestSparesDisk(t *testing.T) {
+func TestLowDiskSpaceStopsAllWritersUntilFreed(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	var full atomic.Bool
@@ -49,7 +47,7 @@ func TestSparesDisk(t *testing.T) {
 	})
 
 	if sqlerr.Code(err) != sqlerr.DiskFull {
-		t.Errorf("a full disk: %v", err)
+		t.Errorf("a full disk: %v, want SQLSTATE %q", err, sqlerr.DiskFull)
 	}
 	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) > 2 {
 		t.Errorf("%d folders, want at most the instance and its baseline: %v", len(left), err)
@@ -61,10 +59,10 @@ func TestSparesDisk(t *testing.T) {
 
 	if _, err := o.Dial(within(t), "original", "postgres", nil); err == nil ||
 		!strings.Contains(sqlerr.From(err).Detail, "disk space") {
-		t.Errorf("it was started again: %v", err)
+		t.Errorf("Dial with a full disk = %v, want an error about disk space", err)
 	}
 	if err := alter(within(t), o, "original", map[string]string{"ttl": "1 day"}); err != nil {
-		t.Errorf("its time to live: %v", err)
+		t.Errorf("changing ttl with a full disk: %v, want success", err)
 	}
 	full.Store(false)
 	query(t, enter(t, o, "original", "postgres"), "DELETE FROM children")

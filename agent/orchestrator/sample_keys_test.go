@@ -28,8 +28,7 @@ var keyTypes = [][3]string{
 	{"pg_lsn", "pg_lsn '1/0' + i", "pg_lsn"}, {"int4[]", "ARRAY[i, 7]", "int4[]"},
 }
 
-// TestSampleOfShadow takes samples from a real shadow, which holds and writes keys in other ways than PostgreSQL.
-func TestSampleOfShadow(t *testing.T) {
+func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 	t.Parallel()
 	var sql strings.Builder
 	for n, k := range keyTypes {
@@ -56,7 +55,7 @@ func TestSampleOfShadow(t *testing.T) {
 	}
 	for _, r := range report.Rows {
 		if r.Check == seed.CheckNote {
-			t.Errorf("%s: %s", r.Relation, r.Result)
+			t.Errorf("%s: %s, want no note", r.Relation, r.Result)
 		}
 	}
 
@@ -64,7 +63,7 @@ func TestSampleOfShadow(t *testing.T) {
 		got := p.Query(t, "part", fmt.Sprintf("SELECT (SELECT count(*) FROM p%d), count(*) FROM c%[1]d", n))[0]
 		parents, children := len(got[0]), len(got[1])
 		if parents != 3 || children != 3 { // about 150 of each
-			t.Errorf("%s: %s parents with %s children", k[0], got[0], got[1])
+			t.Errorf("%s: %s parents with %s children, want about 150 of each", k[0], got[0], got[1])
 		}
 	}
 }

@@ -35,7 +35,7 @@ func changeLongTable(t *testing.T, conn *pgconn.PgConn) {
 	kept := query(t, conn, "SELECT count(*) FROM clicks WHERE url = 'new'")
 	query(t, conn, "CREATE INDEX ON users (created_at)")
 	if got := query(t, conn, "SELECT reltuples > 11000 FROM pg_class WHERE relname = 'users'"); got[0] != "t" && pgtest.Major(t) >= 18 {
-		t.Error("a new index shows the planner how few rows there are")
+		t.Error("CREATE INDEX reset reltuples to the sample's size, want the projected size")
 	}
 	query(t, conn, "VACUUM")
 	query(t, conn, "ANALYZE")
@@ -45,8 +45,7 @@ func changeLongTable(t *testing.T, conn *pgconn.PgConn) {
 	}
 }
 
-// TestSample holds that a sample has all constraints, its share of the rows and of the growth, and whole families.
-func TestSample(t *testing.T) {
+func TestSampleKeepsConstraintsSharesAndRelatedRows(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, sampleSQL)
 	p.growth = map[string]float64{"public.regions": 60, "public.users": 12000, "public.orders": 36000,
@@ -77,7 +76,7 @@ func TestSample(t *testing.T) {
 		"the planner's sizes": "SELECT bool_and(pg_relation_size(oid) = 8192 * relpages) AND sum(reltuples) FILTER (WHERE relname = 'orders') BETWEEN 35900 AND 36100 AND sum(relpages) FILTER (WHERE relname = 'orders') BETWEEN 180 AND 300 FROM pg_class WHERE relkind IN ('r', 'i') AND relnamespace = 'public'::regnamespace",
 	} {
 		if got := query(t, conn, sql); !strings.HasPrefix(got[0], "t") {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 
@@ -86,7 +85,7 @@ func TestSample(t *testing.T) {
 		if r.CheckName == "rows" || r.CheckName == "note" {
 			t.Log(r.Relation, r.SourceRows, r.ProjectedRows, r.ActualRows, r.Result)
 			if r.CheckName == "rows" && !strings.HasPrefix(r.Result, "exact") {
-				t.Errorf("%s: %s", r.Relation, r.Result)
+				t.Errorf("%s: %s, want exact rows", r.Relation, r.Result)
 			}
 		}
 	}

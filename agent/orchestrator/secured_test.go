@@ -77,9 +77,7 @@ func TestExtensionsNeitherRevealNorDuplicateRows(t *testing.T) {
 	}
 }
 
-// TestRowSecurity holds that an instance shows nobody rows that the primary hides from him: new rows connect nobody with
-// what he has no part in, and a restrictive policy that cannot be restored hides all. Its planner reckons as the primary's.
-func TestRowSecurity(t *testing.T) {
+func TestInstanceRevealsNoRowsHiddenByRowSecurity(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, securedSQL)
 	p.growth = map[string]float64{"public.memberships": 400, "public.seats": 400}
@@ -97,12 +95,12 @@ func TestRowSecurity(t *testing.T) {
 		"statistics": "SELECT max(cardinality(histogram_bounds::text::text[])) = 8 FROM pg_stats WHERE tablename = 'documents'",
 	} {
 		if got := query(t, conn, sql); got[0] != "t" {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 
 	if got := query(t, enter(t, o, "secured", "ann"), "SELECT count(*) FROM documents"); got[0] != "0" {
-		t.Errorf("ann sees %s documents", got[0])
+		t.Errorf("ann sees %s documents, want 0", got[0])
 	}
 	if got, want := o.List()[0].Message, "incomplete: lacks all or part of documents hidden;"; !strings.HasPrefix(got, want) {
 		t.Errorf("message = %q, want %q", got, want)
@@ -144,9 +142,7 @@ var secured = []struct {
 	{"USING (id = current_setting('app.tenant')::int - 123455)", 1},
 }
 
-// TestMaskedRowSecurity holds that masked values show nobody rows that the primary hides from him, and that policies which
-// mean the same of masked rows are kept.
-func TestMaskedRowSecurity(t *testing.T) {
+func TestMaskingKeepsSafePoliciesAndDeniesTheOthers(t *testing.T) {
 	t.Parallel()
 	sql := "CREATE ROLE ann LOGIN;"
 	for i, c := range secured {
@@ -177,7 +173,7 @@ func TestMaskedRowSecurity(t *testing.T) {
 		FROM pg_database WHERE datname = current_database()`)[0]
 	if !regexp.MustCompile(`^\w{3} \w{5}\|\w{5}=\w\d\w{4}\|\w{5}\|on\|5MB\|use_column$`).MatchString(said) ||
 		regexp.MustCompile(`(?i)quill|s3cret`).MatchString(said) {
-		t.Errorf("the comment and the settings are %s", said)
+		t.Errorf("the comment and the settings are %s, want only their free text masked", said)
 	}
 
 	closed := 0

@@ -7,9 +7,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// TestExpectShares holds that the plan of a sample foretells how large each part will be. The figures wanted are those of
-// samples of random orders, each with two lines.
-func TestExpectShares(t *testing.T) {
+func TestExpectedSharesMatchRealSamples(t *testing.T) {
 	t.Parallel()
 	want := map[string]float64{}
 	var growth []TableGrowth

@@ -23,8 +23,7 @@ var trees = map[string]string{
 	"invoices come after their account": "SELECT count(*) FILTER (WHERE i.created_at < a.created_at) = 0 FROM invoices i JOIN accounts a ON a.id = i.account_id",
 }
 
-// TestTrees holds that trees of all usual kinds stay trees.
-func TestTrees(t *testing.T) {
+func TestGrownTreesStayConsistent(t *testing.T) {
 	t.Parallel()
 	sql, err := os.ReadFile("testdata/trees.sql")
 	if err != nil {
@@ -56,13 +55,13 @@ func TestTrees(t *testing.T) {
 	}
 	for what, sql := range trees {
 		if got := p.Query(t, "grown", sql); got[0][0] != "t" {
-			t.Errorf("%s: %v", what, got)
+			t.Errorf("%s: %v, want t", what, got)
 		}
 	}
 
 	for _, r := range report.Rows {
 		if r.Check == seed.CheckRows && r.Result != "exact" || r.Check == seed.CheckNote {
-			t.Errorf("%s: %s", r.Relation, r.Result)
+			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}
 	}
 }

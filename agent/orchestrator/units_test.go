@@ -10,12 +10,12 @@ import (
 	"foreshadow/sql/history"
 )
 
-func TestQuantiles(t *testing.T) {
+func TestQuantilesAreInterpolatedAndRounded(t *testing.T) {
 	t.Parallel()
 	p := forecast.Quantiles{P10: 80, P50: 100, P90: 150}
 	for q, want := range map[float64]float64{0.1: 80, 0.5: 100, 0.9: 150} {
 		if got := p.At(q); math.Abs(got-want) > 1e-9 {
-			t.Errorf("at %v: %v", q, got)
+			t.Errorf("quantile %v = %v, want %v", q, got, want)
 		}
 	}
 	if p.At(0.95) <= 150 || p.At(0.3) <= 80 || p.At(0.3) >= 100 || roundCount(-3) != 0 || roundCount(math.NaN()) != 0 ||
@@ -34,15 +34,14 @@ func (s tables) Relations(context.Context, history.LSN) ([]change.Relation, erro
 	return make([]change.Relation, s.n), nil
 }
 
-// TestLocks holds that a query can lock thousands of partitions, and that plans of small databases stay as they are.
-func TestLocks(t *testing.T) {
+func TestLockTableGrowsOnlyForManyTables(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int]string{200: "", 3000: "800"} {
 		c := InstanceConfig{InstanceSize: InstanceSize{Settings: map[string]string{}},
 			NetworkConfiguration: NetworkConfiguration{MaxConnections: 20}}
 		err := sizeLockTable(t.Context(), Source{Store: tables{n: n}}, &c)
 		if got := c.InstanceSize.Settings["max_locks_per_transaction"]; err != nil || got != want {
-			t.Errorf("%d tables: %q, %v", n, got, err)
+			t.Errorf("max_locks_per_transaction for %d tables = %q, %v; want %q", n, got, err, want)
 		}
 	}
 }

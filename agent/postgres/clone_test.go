@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestCopyKeepsHoles holds that a copy has the same bytes as its original and occupies no more.
-func TestCopyKeepsHoles(t *testing.T) {
+func TestCopyKeepsContentAndHoles(t *testing.T) {
 	t.Parallel()
 	const page = 1 << 16
 	for name, places := range map[string][]int64{"empty": nil, "whole": {0, 1, 2, 3, 4, 5, 6, 7}, "begins": {0},
@@ -39,11 +38,11 @@ func TestCopyKeepsHoles(t *testing.T) {
 		want, _ := os.ReadFile(from)
 		got, err := os.ReadFile(to)
 		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s: %d bytes became %d others, %v", name, len(want), len(got), err)
+			t.Errorf("%s: %d bytes became %d others, %v; want the same content", name, len(want), len(got), err)
 		}
 		var was, is syscall.Stat_t
 		if syscall.Stat(from, &was) != nil || syscall.Stat(to, &is) != nil || is.Blocks > was.Blocks+8 {
-			t.Errorf("%s: %d blocks became %d", name, was.Blocks, is.Blocks)
+			t.Errorf("%s: %d blocks became %d, want the holes kept", name, was.Blocks, is.Blocks)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestUpgradedBinariesAreAskedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := Major(dir); err != nil || got != want {
-			t.Errorf("got %d, %v instead of %d", got, err, want)
+			t.Errorf("Major = %d, %v; want %d", got, err, want)
 		}
 	}
 }

@@ -12,8 +12,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestNice checks that the backends of a server give way, and that this process, which started it, does not.
-func TestNice(t *testing.T) {
+func TestNiceLowersOnlyTheServersPriority(t *testing.T) {
 	t.Parallel()
 	own := weight(t, os.Getpid())
 	s := pgtest.StartWith(t, postgres.Options{Nice: 10})
@@ -28,7 +27,7 @@ func TestNice(t *testing.T) {
 		}
 	}
 	if now := weight(t, os.Getpid()); now != own {
-		t.Errorf("our own priority was %q and is %q", own, now)
+		t.Errorf("priority of the test process = %q, want the unchanged %q", now, own)
 	}
 }
 

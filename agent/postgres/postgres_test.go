@@ -27,10 +27,10 @@ func TestSettingsReachTheServer(t *testing.T) {
 	rows := s.Query(t, "postgres", "SELECT current_setting('work_mem'), current_setting('application_name'), "+
 		"current_setting('server_encoding'), current_setting('lc_collate'), current_setting('wal_level')")
 	if got := strings.Join(rows[0], ","); got != `7MB,it's a \ name,UTF8,C.UTF-8,logical` {
-		t.Errorf("settings are %s", got)
+		t.Errorf("settings are %s, want those given to Start", got)
 	}
 	if got := s.Query(t, "postgres", "SELECT $1::int + 1, NULL", 41); got[0][0] != "42" || got[0][1] != pgtest.Null {
-		t.Errorf("got %v", got)
+		t.Errorf("Query = %v, want 42 and NULL", got)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestKilledServerStartsAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s.Running() {
-			t.Error("killed, yet it runs")
+			t.Error("the server runs after Kill")
 		}
 		if err := s.Start(ctx); err != nil {
 			t.Fatal(err)
@@ -65,7 +65,6 @@ func TestKilledServerStartsAgain(t *testing.T) {
 	s.Query(t, "postgres", "SELECT a FROM kept")
 }
 
-// TestQuitFreesSharedMemory holds that the system keeps none of a server that ended at once, as it does after a kill.
 func TestQuitFreesSharedMemory(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
@@ -93,7 +92,7 @@ func TestQuitFreesSharedMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if kept() {
-		t.Error("its shared memory is left")
+		t.Error("shared memory remains after Quit")
 	}
 }
 
@@ -112,7 +111,7 @@ func TestServerInheritsNoFiles(t *testing.T) {
 	s := pgtest.Start(t)
 	open, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
 	if err != nil || len(open) < 3 {
-		t.Fatalf("the server's files: %v, %v", open, err)
+		t.Fatalf("the server's files: %v, %v; want at least 3", open, err)
 	}
 	for _, f := range open {
 		if to, err := os.Readlink(f); err == nil && to == path {
@@ -139,7 +138,7 @@ func TestStrayServerIsStopped(t *testing.T) {
 	}
 }
 
-func TestFailedStartTellsWhy(t *testing.T) {
+func TestFailedStartReportsTheReason(t *testing.T) {
 	t.Parallel()
 	ctx := timeout(t)
 	s, err := postgres.Create(ctx, postgres.Options{Dir: filepath.Join(pgtest.Dir(t), "data"),
@@ -148,7 +147,7 @@ func TestFailedStartTellsWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.Start(ctx); err == nil || !strings.Contains(err.Error(), "nonsense") {
-		t.Errorf("error is %v", err)
+		t.Errorf("error is %v, want the invalid value in it", err)
 	}
 	if err := s.Destroy(ctx); err != nil {
 		t.Fatal(err)
@@ -158,8 +157,7 @@ func TestFailedStartTellsWhy(t *testing.T) {
 	}
 }
 
-// TestFailedStartHidesRows holds that why a server did not start tells nothing of its rows, which stand in its log.
-func TestFailedStartHidesRows(t *testing.T) {
+func TestFailedStartHidesLoggedRowValues(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	s.Exec(t, "postgres", "DO $$ BEGIN RAISE WARNING 'a secret'; END $$")
@@ -167,18 +165,17 @@ func TestFailedStartHidesRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(s.LogTail(100), "a secret") {
-		t.Fatal("the log has no row")
+		t.Fatal("the log lacks the planted value")
 	}
 	if err := os.Remove(filepath.Join(s.Dir(), "global", "pg_control")); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Start(timeout(t)); err == nil || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "control") {
-		t.Errorf("error is %v", err)
+		t.Errorf("error is %v, want the control file in it, but no row value", err)
 	}
 }
 
-// TestSocketDir holds that a server's socket lies beside its data, and is short enough wherever that is.
-func TestSocketDir(t *testing.T) {
+func TestSocketIsBesideTheDataUnlessThePathIsTooLong(t *testing.T) {
 	t.Parallel()
 	dir := pgtest.Dir(t)
 	for name, beside := range map[string]bool{"short": true, strings.Repeat("long", 20): false} {
@@ -188,7 +185,7 @@ func TestSocketDir(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := s.SocketDir(); (got == data+".socket") != beside || len(got) > postgres.LongestSocketDir {
-			t.Errorf("the socket of %s is in %s", data, got)
+			t.Errorf("the socket of %s is in %s, want a short path, beside the data = %t", data, got, beside)
 		}
 	}
 }
@@ -199,7 +196,7 @@ func TestBadOptionsAreRefused(t *testing.T) {
 	dir := pgtest.Dir(t)
 	if _, err := postgres.Create(ctx, postgres.Options{Dir: dir + "/a",
 		SocketDir: "/" + strings.Repeat("long", 30)}); err == nil || !strings.Contains(err.Error(), "100") {
-		t.Errorf("long socket path: %v", err)
+		t.Errorf("long socket path: %v, want an error with the limit", err)
 	}
 	if _, err := postgres.Open(postgres.Options{Dir: dir}); err == nil {
 		t.Error("an empty directory was opened")
@@ -211,7 +208,7 @@ func TestBadOptionsAreRefused(t *testing.T) {
 		}
 		if _, err := postgres.Create(ctx, postgres.Options{Dir: closed + "/data"}); err == nil ||
 			!strings.Contains(err.Error(), "cannot enter") {
-			t.Errorf("closed parent: %v", err)
+			t.Errorf("closed parent: %v, want \"cannot enter\"", err)
 		}
 	}
 }
@@ -221,10 +218,10 @@ func TestToolsFindTheServer(t *testing.T) {
 	s := pgtest.Start(t)
 	out, err := s.Command(timeout(t), "psql", "-XAtc", "SELECT current_user || current_database()").CombinedOutput()
 	if err != nil || strings.TrimSpace(string(out)) != "postgrespostgres" {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("psql = %v, %q; want postgrespostgres", err, out)
 	}
 	if s.Version() < 12 {
-		t.Errorf("version %d", s.Version())
+		t.Errorf("version %d, want at least 12", s.Version())
 	}
 }
 
@@ -233,24 +230,23 @@ func TestDSNQuotesNames(t *testing.T) {
 	s := pgtest.Start(t)
 	s.CreateDatabase(t, `a 'b\c`)
 	if got := s.Query(t, `a 'b\c`, "SELECT current_database()"); got[0][0] != `a 'b\c` {
-		t.Errorf("connected to %v", got)
+		t.Errorf("connected to %v, want the database with special characters", got)
 	}
 }
 
 func TestNotFoundHasAHint(t *testing.T) {
 	t.Setenv(postgres.EnvBin, "/nowhere")
 	if _, err := postgres.FindBinDir(); err == nil || !strings.Contains(err.Error(), postgres.EnvBin) {
-		t.Errorf("error is %v", err)
+		t.Errorf("error is %v, want %s in it", err, postgres.EnvBin)
 	}
 }
 
-// TestLogLanguage holds that a server writes its log in English, which drills read, whatever the host speaks.
-func TestLogLanguage(t *testing.T) {
+func TestLogIsEnglishInAnyLocale(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
 	t.Setenv("LANGUAGE", "de")
 	s := pgtest.Start(t)
 	text, err := os.ReadFile(filepath.Join(s.Dir(), "server.log"))
 	if err != nil || !strings.Contains(string(text), "database system is ready") {
-		t.Errorf("%v: %s", err, text)
+		t.Errorf("log = %s, %v; want English", text, err)
 	}
 }

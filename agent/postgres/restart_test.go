@@ -9,9 +9,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestStartsWithItsSettings holds that a server whose settings are outside its data directory, as Debian has them, is started
-// again with them.
-func TestStartsWithItsSettings(t *testing.T) {
+func TestRestartKeepsAnExternalConfigurationFile(t *testing.T) {
 	t.Parallel()
 	ctx := timeout(t)
 	d := pgtest.StartDetached(t, 5432)
@@ -45,9 +43,9 @@ func TestStartsWithItsSettings(t *testing.T) {
 	}
 
 	if got := d.Value(t, "postgres", "SHOW work_mem"); got != "7MB" {
-		t.Errorf("work_mem is %s", got)
+		t.Errorf("work_mem is %s, want 7MB", got)
 	}
 	if opts, err := d.ReadFile("postmaster.opts"); err != nil || strings.Count(string(opts), "config_file") != 1 {
-		t.Errorf("started with %s, %v", opts, err)
+		t.Errorf("started with %s, %v; want config_file once", opts, err)
 	}
 }

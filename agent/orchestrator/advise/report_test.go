@@ -27,6 +27,6 @@ func TestLongStatementsShowConditions(t *testing.T) {
 func TestErrorsDoNotRepeatTheSeverity(t *testing.T) {
 	err := fmt.Errorf("build: %w", &pgconn.PgError{Severity: "ERROR", Code: sqlerr.OutOfMemory, Message: "out of memory"})
 	if e := sqlerr.From(userError(err)); e.Code != sqlerr.OutOfMemory || e.Message != "could not compute index advice: out of memory" {
-		t.Errorf("got %v", e)
+		t.Errorf("error = %v, want SQLSTATE 53200 without the severity in its message", e)
 	}
 }

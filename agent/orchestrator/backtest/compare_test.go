@@ -72,7 +72,7 @@ func TestCompareExcludesWhatCannotBeReconstructed(t *testing.T) {
 	}
 }
 
-func TestBusiest(t *testing.T) {
+func TestBusiestRanksApplicationQueriesWithoutConstants(t *testing.T) {
 	var load []forecast.QueryLoad
 	for i, text := range []string{"SELECT * FROM orders WHERE note = 'secret'", "DELETE FROM carts WHERE id = $1", "COMMIT",
 		"INSERT INTO orders VALUES ($1)", "SELECT * FROM pg_class", "SELECT $1", series.OwnStatement} {
@@ -81,6 +81,6 @@ func TestBusiest(t *testing.T) {
 	}
 	got := Busiest(load)
 	if len(got) != 2 || got[0].Query != "DELETE FROM carts WHERE id = $1" || got[1].Query != "SELECT * FROM orders WHERE note = $1" {
-		t.Errorf("got %+v", got)
+		t.Errorf("Busiest = %+v, want the DELETE, then the SELECT without its constant", got)
 	}
 }

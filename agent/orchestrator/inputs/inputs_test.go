@@ -33,8 +33,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestBehind holds that the change log tells what a restored state lacks, and the rows of that time.
-func TestBehind(t *testing.T) {
+func TestHistoryListsTransactionsAfterARestorePoint(t *testing.T) {
 	t.Parallel()
 	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
@@ -68,23 +67,21 @@ func TestBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	if b.Count != 2 || b.LastLSN != 50 || b.Last.Sub(b.Restored) != 2*time.Minute || len(b.Transactions) != 1 {
-		t.Errorf("%+v", b)
+		t.Errorf("Behind = %+v, want 2 transactions in 2 minutes up to LSN 50, one of them listed", b)
 	}
 
 	if x := b.Transactions[0]; x.LSN != 40 || x.XID != 2 || !x.At.Equal(begun.Add(2*time.Minute)) || x.Changes != "1 insert public.items" {
-		t.Errorf("%+v", x)
+		t.Errorf("first lost transaction = %+v, want the insert at LSN 40", x)
 	}
 	if b, err = (shadowHistory{db}).Behind(t.Context(), 50, 1); err != nil || b.Count != 0 {
-		t.Errorf("nothing is missing: %+v %v", b, err)
+		t.Errorf("Behind at the last LSN = %+v, %v; want nothing", b, err)
 	}
 	if n, err := (shadowHistory{db}).Counts(t.Context(), 30); err != nil || n[10] != 2 {
-		t.Errorf("%v rows: %v", n, err)
+		t.Errorf("Counts = %v, %v; want 2 rows", n, err)
 	}
 }
 
-// TestInstanceOfQuietPrimary holds that an instance can be built as of a time at which nothing but the first copy was
-// known, and not as of one before it.
-func TestInstanceOfQuietPrimary(t *testing.T) {
+func TestHistoryOfAQuietPrimaryBeginsAtItsFirstCopy(t *testing.T) {
 	t.Parallel()
 	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
@@ -105,16 +102,14 @@ func TestInstanceOfQuietPrimary(t *testing.T) {
 
 	store := seedStore{db, nil}
 	if lsn, err := store.LSNAt(t.Context(), copied.Add(time.Minute)); lsn != 10 || err != nil {
-		t.Errorf("after the copy: position %s, %v", lsn, err)
+		t.Errorf("after the copy: position %s, %v; want 0/A", lsn, err)
 	}
 	if lsn, err := store.LSNAt(t.Context(), copied.Add(-time.Minute)); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
-		t.Errorf("before the copy: position %s, %v", lsn, err)
+		t.Errorf("before the copy: position %s, %v; want SQLSTATE %q", lsn, err, sqlerr.SnapshotTooOld)
 	}
 }
 
-// TestStatistics holds that the planner's statistics are known while the primary is away, and that no file has the values
-// of rows that they contain.
-func TestStatistics(t *testing.T) {
+func TestStatisticsAreCachedOnlyInMemory(t *testing.T) {
 	t.Parallel()
 	pg, dir := pgtest.Start(t), pgtest.Dir(t)
 	pg.CreateDatabase(t, "shop")
@@ -138,16 +133,16 @@ func TestStatistics(t *testing.T) {
 	f := New(Options{Settings: s, Databases: set, Log: log})
 	read, err := f.statistics(t.Context(), "shop")
 	if err != nil || len(read.Tables) != 1 || len(read.Tables[0].Columns[0].Common) != 3 {
-		t.Fatalf("%+v: %v", read, err)
+		t.Fatalf("statistics = %+v, %v; want one table with 3 common values", read, err)
 	}
 	if found, err := exec.CommandContext(t.Context(), "grep", "-rl", "quillfeather", dir).Output(); len(found) > 0 {
-		t.Errorf("values are in %s%v", found, err)
+		t.Errorf("files with row values = %s (%v), want none", found, err)
 	}
 	if err := pg.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	if last, err := f.statistics(t.Context(), "shop"); err != nil || !gocmp.Equal(last, read) {
-		t.Errorf("while the primary is away: %s%v", gocmp.Diff(read, last), err)
+		t.Errorf("statistics without the primary (-want +got):\n%s%v", gocmp.Diff(read, last), err)
 	}
 }
 
@@ -180,9 +175,7 @@ func (noForecast) PredictedState(context.Context, time.Time) (s forecast.Predict
 	return s, errors.New("no forecast is available yet")
 }
 
-// TestRestoreFromHistory holds that a drill brings a database back from the agent's own history, judges it, and leaves
-// nothing behind, also when it is cancelled.
-func TestRestoreFromHistory(t *testing.T) {
+func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
 	primary.CreateDatabase(t, "shop")
@@ -262,9 +255,9 @@ func TestRestoreFromHistory(t *testing.T) {
 			cancel()
 		}
 	}); err == nil {
-		t.Error("a restore went on after it was cancelled")
+		t.Error("a canceled rebuild succeeded, want an error")
 	}
 	if left := o.List(); len(left) != 1 {
-		t.Errorf("left behind: %+v", left)
+		t.Errorf("instances = %+v, want only the original", left)
 	}
 }

@@ -13,8 +13,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// TestWrites checks that updates are counted by the columns that they change, although the primary sends no old rows.
-func TestWrites(t *testing.T) {
+func TestUpdatesAreCountedByChangedColumns(t *testing.T) {
 	t.Parallel()
 	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
@@ -57,7 +56,7 @@ func TestWrites(t *testing.T) {
 	} {
 		got, err := shadowHistory{db}.writes(t.Context(), "public.items", []string{"id", "State"}, begun.Add(after))
 		if diff := gocmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("after %v: %v\n%s", after, err, diff)
+			t.Errorf("writes after %v (-want +got): %v\n%s", after, err, diff)
 		}
 	}
 }

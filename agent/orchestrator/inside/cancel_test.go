@@ -13,8 +13,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestCancel checks that a cancel request reaches the server after the connection has been handed to a client.
-func TestCancel(t *testing.T) {
+func TestCancelReachesAProxiedSession(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	s := &inside.Server{Config: func(role, database string) (*pgx.ConnConfig, error) {

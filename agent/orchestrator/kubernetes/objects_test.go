@@ -21,8 +21,7 @@ const agentManifest = `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": 
     "containers": [{"name": "primary", "image": "postgres:17", "ports": [{"containerPort": 5432}]}],
     "initContainers": [{"name": "foreshadow", "image": "foreshadow:2", "ports": [{"containerPort": 6543}]}]}}`
 
-// TestObjects shows what is made for an instance of an agent in the cluster.
-func TestObjects(t *testing.T) {
+func TestObjectsMatchTheGoldenFile(t *testing.T) {
 	t.Parallel()
 	cluster := kubetest.InMemory(t)
 	client, err := api.New(cluster.Kubeconfig)
@@ -79,6 +78,6 @@ func TestObjects(t *testing.T) {
 	}
 	want, err := os.ReadFile(golden)
 	if err != nil || string(want) != out.String() {
-		t.Errorf("%v; with -rewrite the file has what is made now:\n%s", err, out.String())
+		t.Errorf("the objects differ from the golden file (%v); -rewrite would store:\n%s", err, out.String())
 	}
 }

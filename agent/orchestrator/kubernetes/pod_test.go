@@ -9,8 +9,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestTrouble holds that users learn what a pod waits for in the words of Kubernetes.
-func TestTrouble(t *testing.T) {
+func TestWaitReasonQuotesKubernetes(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[string]string{
 		`{}`: "the pod is starting",
@@ -25,13 +24,12 @@ func TestTrouble(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := p.waitReason(); got != want || p.runs("") {
-			t.Errorf("%s: %q, runs: %v", status, got, p.runs(""))
+			t.Errorf("%s: %q, runs: %v; want %q and false", status, got, p.runs(""), want)
 		}
 	}
 }
 
-// TestRuns holds that no pod counts that ends, or that has other settings.
-func TestRuns(t *testing.T) {
+func TestTerminatingOrOutdatedPodIsNotRunning(t *testing.T) {
 	t.Parallel()
 	const ready = `"status": {"conditions": [{"type": "Ready", "status": "True"}]}`
 	for text, want := range map[string]bool{
@@ -42,31 +40,30 @@ func TestRuns(t *testing.T) {
 	} {
 		var p pod
 		if err := json.Unmarshal([]byte(text), &p); err != nil || p.runs("ready") != want {
-			t.Errorf("%s: %v %v", text, p.runs("ready"), err)
+			t.Errorf("%s: runs = %v, %v; want %v", text, p.runs("ready"), err, want)
 		}
 	}
 }
 
-// TestPoll holds that an API server that is away for a while ends nothing, while one that refuses does.
-func TestPoll(t *testing.T) {
+func TestPollRetriesOnlyTransientErrors(t *testing.T) {
 	t.Parallel()
 	answers := []error{errors.New("connection refused"), &api.Error{Code: 503, Reason: "ServiceUnavailable"},
 		&api.Error{Code: 409, Reason: "Conflict"}, nil}
 	asked := 0
 	if err := poll(t.Context(), func() (bool, error) { asked++; return answers[asked-1] == nil, answers[asked-1] }); err != nil || asked != len(answers) {
-		t.Errorf("%v after %d questions", err, asked)
+		t.Errorf("poll = %v after %d calls, want success after %d", err, asked, len(answers))
 	}
 	forbidden := &api.Error{Code: 403, Reason: "Forbidden"}
 	if err := poll(t.Context(), func() (bool, error) { return false, forbidden }); !api.Is(err, "Forbidden") {
-		t.Errorf("refused, yet %v", err)
+		t.Errorf("poll = %v, want Forbidden", err)
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestRejectionHasDetailAndHint(t *testing.T) {
 	t.Parallel()
 	err := sqlerr.From(rejectionError(api.Resource{Plural: "persistentvolumeclaims", Namespace: "n"},
 		&api.Error{Code: 403, Reason: "Forbidden", Message: "exceeded quota: small"}))
 	if err.Code != sqlerr.ObjectNotInState || err.Detail != "exceeded quota: small" || err.Hint == "" {
-		t.Errorf("%+v", err)
+		t.Errorf("error = %+v, want SQLSTATE 55000 with the API's message and a hint", err)
 	}
 }

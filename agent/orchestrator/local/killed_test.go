@@ -10,8 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/host/hosttest"
 )
 
-// TestDestroyKilled holds that the system does not keep the shared memory of a server that was killed, then destroyed.
-func TestDestroyKilled(t *testing.T) {
+func TestRemoveFreesSharedMemoryOfAKilledServer(t *testing.T) {
 	t.Parallel()
 	s := hosttest.New(t, "postgres", host.Spec{Settings: map[string]string{"shared_buffers": "1MB"}})
 	_, postmaster := s.Socket()
@@ -25,12 +24,12 @@ func TestDestroyKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(file); !found || err != nil {
-		t.Fatalf("its shared memory is not known: %q, %v", file, err)
+		t.Fatalf("could not find the server's shared memory: %q, %v", file, err)
 	}
 	if err := s.Remove(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(file); err == nil {
-		t.Errorf("%s is left", file)
+		t.Errorf("shared memory %s remains after Remove", file)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestSyncTree holds that flushing reaches every file, and takes links and files that vanish for none.
-func TestSyncTree(t *testing.T) {
+func TestSyncTreeIgnoresLinksAndVanishedFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	if err := errors.Join(os.MkdirAll(filepath.Join(dir, "base", "1"), 0o700),
@@ -22,6 +21,6 @@ func TestSyncTree(t *testing.T) {
 	}
 	if err := syncTree(filepath.Join(dir, "base", "1", "1259", "no folder")); err == nil || errors.Is(err,
 		fs.ErrNotExist) {
-		t.Errorf("flushing what cannot be read gives %v", err)
+		t.Errorf("syncTree below a file = %v, want an error other than ErrNotExist", err)
 	}
 }

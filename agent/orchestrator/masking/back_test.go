@@ -2,8 +2,7 @@ package masking
 
 import "testing"
 
-// TestUnmask holds that keys lead back to their originals.
-func TestUnmask(t *testing.T) {
+func TestUnmaskRestoresAllButHashes(t *testing.T) {
 	t.Parallel()
 	values := map[string][]string{
 		"text": {"ann", "ann@example.org", "Ann.Smith+shop@mail.example.co.uk", "DE89 3704 0044 0532 0130 00",
@@ -28,7 +27,8 @@ func TestUnmask(t *testing.T) {
 			for _, v := range texts {
 				masked := m.Mask("public.t", "c", v)
 				if got, ok := m.Unmask("public.t", "c", masked); !ok || got != v {
-					t.Errorf("%s using %s: %q became %q, and back %q (%v)", kind, using, v, masked, got, ok)
+					t.Errorf("%s using %s: %q became %q, and back %q (%v); want the original",
+						kind, using, v, masked, got, ok)
 				}
 			}
 		}
@@ -37,6 +37,6 @@ func TestUnmask(t *testing.T) {
 	m, _ := New(Plan{Tables: []Table{{Relation: "public.t", Columns: []Column{{Name: "c", Type: "text", Using: "hash"}}}}},
 		key)
 	if _, ok := m.Unmask("public.t", "c", m.Mask("public.t", "c", "ann")); ok {
-		t.Error("a digest leads back")
+		t.Error("Unmask of a hash succeeded, want a refusal")
 	}
 }

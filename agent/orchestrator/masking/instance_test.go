@@ -213,9 +213,7 @@ func (s store) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.R
 	return s.masked.Rows(ctx, oid, asOf)
 }
 
-// TestInstance builds a masked instance that grows. Keys and joins hold there, it answers like its source, and none of
-// its files has an original value.
-func TestInstance(t *testing.T) {
+func TestMaskedInstanceKeepsJoinsAndStoresNoOriginal(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
@@ -257,9 +255,7 @@ func TestInstance(t *testing.T) {
 	}
 }
 
-// TestStatistics holds that what the planner knows of masked columns has no original value: nor in statistics on what
-// is computed from them, or on parts of their values.
-func TestStatistics(t *testing.T) {
+func TestMaskedStatisticsContainNoOriginal(t *testing.T) {
 	t.Parallel()
 	s := &source{Server: pgtest.Start(t), t: t}
 	s.CreateDatabase(t, "shop")
@@ -291,7 +287,7 @@ func TestStatistics(t *testing.T) {
 		for _, word := range []string{"Quillfeather", "quillfeather", "plantedmail", "5550199", "SecretStreet",
 			"planted-in-array"} {
 			if found := bytes.Contains(text, []byte(word)); found == masked {
-				t.Errorf("masked %v: %s is in the statistics: %v", masked, word, found)
+				t.Errorf("masked %v: %s is in the statistics: %v, want %v", masked, word, found, !masked)
 			}
 		}
 	}
@@ -327,13 +323,14 @@ func compare(ctx context.Context, t *testing.T, s *source, o *orchestrator.Orche
 		is := conn.ExecParams(ctx, strings.ReplaceAll(sql, "orders o", "(SELECT * FROM orders WHERE id <= 900) o"), nil, nil,
 			nil, nil).Read()
 		if was.Err != nil || is.Err != nil || show(was.Rows) != show(is.Rows) {
-			t.Errorf("%s:\n%s%v, and masked\n%s%v", sql, show(was.Rows), was.Err, show(is.Rows), is.Err)
+			t.Errorf("%s: the source returns\n%s%v, but the masked instance\n%s%v",
+				sql, show(was.Rows), was.Err, show(is.Rows), is.Err)
 		}
 	}
 
 	grown := conn.ExecParams(ctx, "SELECT count(*) FROM orders JOIN customers USING (login)", nil, nil, nil, nil).Read()
 	if grown.Err != nil || show(grown.Rows) != "1200\n" {
-		t.Errorf("after growth: %s %v", show(grown.Rows), grown.Err)
+		t.Errorf("joined orders after growth = %s, %v; want 1200", show(grown.Rows), grown.Err)
 	}
 }
 

@@ -109,8 +109,7 @@ var allowed = []struct{ table, rule string }{
 	{"(a bytea UNIQUE CHECK (octet_length(a) = 20))", "t.a"},
 }
 
-// TestRefusals holds that a plan is refused at once for everything that would break later, and for nothing else.
-func TestRefusals(t *testing.T) {
+func TestPlanRefusesOnlyRulesThatWouldBreakTheSchema(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	ddl := `CREATE EXTENSION citext; CREATE EXTENSION btree_gist;
@@ -154,13 +153,14 @@ func TestRefusals(t *testing.T) {
 		}
 		if e := sqlerr.From(err); e.Code != c.code || e.Column != c.column || !strings.Contains(e.Detail, c.reason) ||
 			e.Hint == "" && !strings.HasPrefix(e.Code, "42") {
-			t.Errorf("%s, %s: %s %q %s: %s; %s", c.table, c.rule, e.Code, e.Column, e.Message, e.Detail, e.Hint)
+			t.Errorf("%s, %s: %s %q %s: %s; %s; want %s %q with %q and a hint",
+				c.table, c.rule, e.Code, e.Column, e.Message, e.Detail, e.Hint, c.code, c.column, c.reason)
 		}
 	}
 
 	for i, c := range allowed {
 		if err := plan(fmt.Sprint("yes", i), c.rule); err != nil {
-			t.Errorf("%s, %s: %v: %s", c.table, c.rule, err, sqlerr.From(err).Detail)
+			t.Errorf("%s, %s: %v: %s; want it allowed", c.table, c.rule, err, sqlerr.From(err).Detail)
 		}
 	}
 }
@@ -179,8 +179,7 @@ CREATE TABLE logs_de PARTITION OF logs FOR VALUES IN ('de');
 CREATE TABLE logs_fr PARTITION OF logs FOR VALUES IN ('fr');
 `
 
-// TestStrict holds what strict masking does with each column, and that both sides of a key and all partitions agree.
-func TestStrict(t *testing.T) {
+func TestStrictPlanAgreesAcrossKeysAndPartitions(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	s.Exec(t, "postgres", shopSQL)
@@ -242,9 +241,7 @@ func TestStrict(t *testing.T) {
 	}
 }
 
-// TestPolicies holds that labels of all masking policies count, those of anon first, and that all columns with text are
-// masked where the extension masks what has no label.
-func TestPolicies(t *testing.T) {
+func TestLabelsOfAllPoliciesApplyWithAnonFirst(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	s.Exec(t, "postgres", `CREATE TABLE t (a text, b text, c text, d text); SET allow_system_table_mods = on;
@@ -288,16 +285,15 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// TestModes holds that masking is never off without a reason.
-func TestModes(t *testing.T) {
+func TestDisablingMaskingNeedsAReason(t *testing.T) {
 	t.Parallel()
 	for _, o := range []Options{{Mode: Off}, {Mode: Off, Reason: " "}, {Mode: "some"}} {
 		if _, err := Make(Schema{}, nil, o); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-			t.Errorf("%+v: %v", o, err)
+			t.Errorf("%+v: %v, want SQLSTATE %q", o, err, sqlerr.InvalidParameterValue)
 		}
 	}
 	plan, err := Make(Schema{}, nil, Options{Mode: Off, Reason: "test data"})
 	if err != nil || plan.Reason != "test data" {
-		t.Errorf("%+v, %v", plan, err)
+		t.Errorf("plan = %+v, %v; want the given reason", plan, err)
 	}
 }

@@ -65,8 +65,7 @@ var kinds = []struct {
 		[]string{"30313233-3435-3637-3839-616263646566", "30303030-3030-3030-3030-303030303030"}},
 }
 
-// TestKinds holds that a value in a batch becomes what its text becomes, so that rows agree with statistics and loads.
-func TestKinds(t *testing.T) {
+func TestBatchValuesAreMaskedLikeTheirText(t *testing.T) {
 	t.Parallel()
 	for _, k := range kinds {
 		for _, using := range []string{"default", "null", "noise 0.1", "noise '3 days'", "hash", "constant"} {
@@ -108,7 +107,8 @@ func TestKinds(t *testing.T) {
 				for i, text := range k.texts {
 					want := m.Mask("public.t", "c", text)
 					if b.Columns[0].Null(i) != (using == "null") {
-						t.Errorf("%s %s: %s is NULL or not", k.typ, using, text)
+						t.Errorf("%s %s: masked %s is NULL = %t, want the opposite",
+							k.typ, using, text, b.Columns[0].Null(i))
 					} else if using == "null" {
 						continue
 					} else if got := textOf(t, &b.Columns[0], i); got != want {
@@ -121,8 +121,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// TestNoise holds that a number near the end of its type stays in it.
-func TestNoise(t *testing.T) {
+func TestNoiseStaysWithinTheType(t *testing.T) {
 	t.Parallel()
 	for typ, size := range map[string]int{"int2": 16, "int4": 32} {
 		plan := Plan{Tables: []Table{{Relation: "public.t", Columns: []Column{{Name: "c", Type: typ, Using: "noise 0.3"}}}}}
@@ -133,7 +132,7 @@ func TestNoise(t *testing.T) {
 		for i := range 100 {
 			v := strconv.Itoa(1<<(size-1) - 1 - i)
 			if masked := m.Mask("public.t", "c", v); masked == v {
-				t.Errorf("%s stays as it is", v)
+				t.Errorf("%s is unchanged, want noise", v)
 			} else if _, err := strconv.ParseInt(masked, 10, size); err != nil {
 				t.Errorf("%s %s: %v", typ, v, err)
 			}
@@ -152,8 +151,7 @@ func textOf(t *testing.T, c *result.Column, i int) string {
 	return string(v)
 }
 
-// TestUnknownColumns holds that what is not in the plan is not loaded.
-func TestUnknownColumns(t *testing.T) {
+func TestColumnsOutsideThePlanAreRefused(t *testing.T) {
 	t.Parallel()
 	m, err := New(Plan{Tables: []Table{{Relation: "public.t", Open: []string{"a"}}}}, key)
 	if err != nil {
@@ -163,16 +161,16 @@ func TestUnknownColumns(t *testing.T) {
 		[]change.Relation{{OID: 1, Schema: "public", Name: "t"}})
 	if _, err := store.Rows(t.Context(), 1, 0); sqlerr.From(err).Column != "b" ||
 		sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("an unknown column: %v", err)
+		t.Errorf("an unknown column: %v, want SQLSTATE 55000 for column b", err)
 	}
 	strict, _ := New(Plan{Mode: Strict, Tables: []Table{{Relation: "public.t", Open: []string{"a"}}}}, key)
 	store = strict.Store(memoryStore{fields: []result.Field{{Name: "a", TypeOID: types.Text}}},
 		[]change.Relation{{OID: 1, Schema: "public", Name: "t"}})
 	if _, err := store.Rows(t.Context(), 1, 0); sqlerr.From(err).Column != "a" {
-		t.Errorf("a number that was a text: %v", err)
+		t.Errorf("a number that was a text: %v, want an error for column a", err)
 	}
 	if _, err := store.Rows(t.Context(), 2, 0); sqlerr.Code(err) != sqlerr.UndefinedTable {
-		t.Errorf("an unknown table: %v", err)
+		t.Errorf("an unknown table: %v, want SQLSTATE %q", err, sqlerr.UndefinedTable)
 	}
 }
 

@@ -7,8 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestRules holds that a rule has one canonical text, which is read as the same rule.
-func TestRules(t *testing.T) {
+func TestRulesHaveACanonicalText(t *testing.T) {
 	t.Parallel()
 	for statement, want := range map[string]string{
 		"mask column customers.email":                             "MASK COLUMN public.customers.email",
@@ -49,8 +48,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestLabels holds what the labels of PostgreSQL Anonymizer become.
-func TestLabels(t *testing.T) {
+func TestAnonymizerLabelsBecomeRules(t *testing.T) {
 	t.Parallel()
 	for label, want := range map[string]string{
 		"MASKED WITH VALUE NULL":                                                      "null",
@@ -115,39 +113,36 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-// TestMerge holds that a rule of our own replaces a label, also one that could not be followed, and one of another
-// primary's only a label that masks nothing.
-func TestMerge(t *testing.T) {
+func TestOwnRulesOverrideLabelsButForeignRulesDoNot(t *testing.T) {
 	t.Parallel()
 	own, _ := ParseRule("MASK COLUMN t.a USING keep")
 	labels := []Label{{"public", "t", "a", "MASKED"},
 		{"public", "t", "b", "MASKED WITH VALUE NULL"}}
 	rules, err := Merge([]Rule{own}, labels)
 	if err != nil || len(rules) != 2 || rules[0].Method != Keep || rules[1].Method != Null {
-		t.Errorf("%v, %v", rules, err)
+		t.Errorf("Merge = %v, %v; want keep and null", rules, err)
 	}
 	foreign := Rule{Schema: "public", Table: "t", Column: "b", Elsewhere: true}
 	if rules, err = Merge([]Rule{own, foreign}, labels); err != nil || len(rules) != 2 || rules[1].Method != Null {
-		t.Errorf("a rule of elsewhere beside a label: %v, %v", rules, err)
+		t.Errorf("another primary's rule and a label = %v, %v; want the label", rules, err)
 	}
 	labels[1].Text = "NOT MASKED"
 	if rules, err = Merge([]Rule{foreign}, labels[1:]); err != nil || len(rules) != 1 || rules[0].Method != Default {
-		t.Errorf("a rule of elsewhere beside a label that masks nothing: %v, %v", rules, err)
+		t.Errorf("another primary's rule and NOT MASKED = %v, %v; want the rule", rules, err)
 	}
 	if _, err := Merge(nil, labels); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-		t.Errorf("a label without a counterpart: %v", err)
+		t.Errorf("a label without a counterpart: %v, want SQLSTATE %q", err, sqlerr.FeatureNotSupported)
 	}
 }
 
-// TestElsewhere holds that a rule of another primary's database refuses nothing where its table is missing.
-func TestElsewhere(t *testing.T) {
+func TestForeignRuleMayNameAMissingTable(t *testing.T) {
 	t.Parallel()
 	rule := Rule{Schema: "public", Table: "t", Column: "a"}
 	if _, err := Make(Schema{}, []Rule{rule}, Options{}); sqlerr.Code(err) != sqlerr.UndefinedTable {
-		t.Errorf("a rule for a table that is missing: %v", err)
+		t.Errorf("a rule for a table that is missing: %v, want SQLSTATE %q", err, sqlerr.UndefinedTable)
 	}
 	rule.Elsewhere = true
 	if _, err := Make(Schema{}, []Rule{rule}, Options{}); err != nil {
-		t.Errorf("a rule of elsewhere: %v", err)
+		t.Errorf("another primary's rule for a missing table: %v, want no error", err)
 	}
 }

@@ -95,8 +95,7 @@ func original(c [2]string) string {
 
 var marked = regexp.MustCompile(`«[^»]*»`)
 
-// TestStatements holds that constants become what their columns have in the rows, and that what defines a schema stays.
-func TestStatements(t *testing.T) {
+func TestConstantsAreMaskedLikeTheirColumns(t *testing.T) {
 	t.Parallel()
 	m, err := New(Plan{Tables: []Table{{Relation: "public.people", Open: []string{"id", "state", "at"}, Columns: []Column{
 		{Name: "email", Type: "text", Using: "email", Domains: []string{"public.mail"}}, {Name: "phone", Type: "int8", Using: "default"}, {Name: "data",

@@ -25,8 +25,7 @@ func schemaOf(t *testing.T, s *pgtest.Server, ddl string) Schema {
 	return schema
 }
 
-// TestStrictKinds holds which columns strict masking changes, and that PostgreSQL accepts the masked values.
-func TestStrictKinds(t *testing.T) {
+func TestStrictMaskingGivesValidValuesOfEveryType(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	schema := schemaOf(t, s, `CREATE TYPE geo AS (at point, label text); CREATE TYPE span AS (low int, high int);
@@ -90,8 +89,7 @@ func TestStrictKinds(t *testing.T) {
 	}
 }
 
-// TestExcept holds that listed values stay, and that all others are masked to different values that are not listed.
-func TestExcept(t *testing.T) {
+func TestExceptKeepsOnlyTheListedValues(t *testing.T) {
 	t.Parallel()
 	c := Column{Type: "text", Using: "except 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'admin'"}
 	if err := c.compile(); err != nil {
@@ -101,7 +99,7 @@ func TestExcept(t *testing.T) {
 	for _, v := range append(strings.Split("abcdefghijklmnopqrstuvwxyz", ""), "admin", "annsmith") {
 		masked := string(c.mask(p, nil, []byte(v)))
 		if seen[masked] || slices.Contains(c.arguments, v) && masked != v || masked == "annsmith" {
-			t.Errorf("%s becomes %s", v, masked)
+			t.Errorf("%s becomes %s, want a distinct value that is unchanged if listed", v, masked)
 		}
 		seen[masked] = true
 	}
@@ -127,9 +125,7 @@ func (s tableStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (res
 	return store.Rows(ctx, oid, asOf)
 }
 
-// TestPropose holds that the proposed rules keep an application's codes, never keep what looks personal, and together
-// give a strict plan.
-func TestPropose(t *testing.T) {
+func TestProposalKeepsCodesAndMasksPersonalData(t *testing.T) {
 	t.Parallel()
 	schema := schemaOf(t, pgtest.Start(t), `CREATE TABLE users (type text, timezone text, status text, start text DEFAULT 'unread',
 		mail_notification text, mail text, role text, token varchar(8) UNIQUE, hotline bigint, bytes bigint, home point,

@@ -9,8 +9,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// TestSuggest holds which columns are taken for personal, and that the evidence counts values and shows none.
-func TestSuggest(t *testing.T) {
+func TestSuggestFindsPersonalColumnsWithoutShowingValues(t *testing.T) {
 	t.Parallel()
 	columns := map[string]struct {
 		values []string

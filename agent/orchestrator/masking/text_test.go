@@ -34,8 +34,7 @@ func all(pattern string) []string {
 	return out
 }
 
-// TestPermutes holds on whole sets of values that masking is a permutation of each: nothing is lost, added or joined.
-func TestPermutes(t *testing.T) {
+func TestMaskingIsAPermutation(t *testing.T) {
 	t.Parallel()
 	p := newPermuter(key)
 	for _, pattern := range []string{"0", "a", "00", "aa", "0000", "a-0a", "(00) 0-0", "a@a.org", "00:00",
@@ -69,9 +68,7 @@ var samples = []string{"alice", "Alice Smith", "alice.smith+tag@mail.example.co.
 	"𠮷野家", "ＡＢＣ１２３", "नमस्ते", strings.Repeat("a long text about nobody. ", 40), "\xff\xfe broken",
 	`{"login": "alice", "n": [1.5e3, -20, true], "at": "2024-01-01", "note": "a\nb \"c\""}`}
 
-// TestTextKeepsForm holds for texts of all forms, and random ones, that length, classes and form stay, that case makes
-// no difference, and that another key gives something else.
-func TestTextKeepsForm(t *testing.T) {
+func TestTextKeepsLengthFormAndCase(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	values := samples
@@ -87,23 +84,23 @@ func TestTextKeepsForm(t *testing.T) {
 	for _, v := range values {
 		masked := string(p.text(nil, []byte(v)))
 		if len(masked) != len(v) || utf8.RuneCountInString(masked) != utf8.RuneCountInString(v) {
-			t.Errorf("%q became %q, of another length", v, masked)
+			t.Errorf("%q became %q, want the same length", v, masked)
 		}
 		if formOf([]byte(masked)) != formOf([]byte(v)) {
-			t.Errorf("%q became %q, of another form", v, masked)
+			t.Errorf("%q became %q, want the same form", v, masked)
 		}
 		if classesOf(masked) != classesOf(v) {
-			t.Errorf("%q became %q, of other classes", v, masked)
+			t.Errorf("%q became %q, want the same character classes", v, masked)
 		}
 
 		if again := string(newPermuter(key).text(nil, []byte(v))); again != masked {
-			t.Errorf("%q became %q and %q", v, masked, again)
+			t.Errorf("%q became %q and %q, want one result", v, masked, again)
 		}
 		if lower := string(p.text(nil, []byte(strings.ToLower(v)))); utf8.ValidString(v) && lower != strings.ToLower(masked) {
 			t.Errorf("%q became %q, but in lower case %q", v, masked, lower)
 		}
 		if count([]byte(v)).letters+count([]byte(v)).digits > 9 && (masked == v || masked == string(q.text(nil, []byte(v)))) {
-			t.Errorf("%q became %q, with another key too", v, masked)
+			t.Errorf("%q became %q, want a new value that depends on the key", v, masked)
 		}
 	}
 }
@@ -127,9 +124,7 @@ func classesOf(v string) string {
 	}, v)
 }
 
-// TestEqualInAllPlaces holds that a value is masked the same as part of another one, so that they can still be
-// compared.
-func TestEqualInAllPlaces(t *testing.T) {
+func TestEmbeddedValuesAreMaskedConsistently(t *testing.T) {
 	t.Parallel()
 	p := newPermuter(key)
 	text := func(v string) string { return string(p.text(nil, []byte(v))) }
@@ -165,13 +160,12 @@ func TestEqualInAllPlaces(t *testing.T) {
 			`"k"=>"` + text("alice") + `", "n"=>NULL`},
 	} {
 		if pair[0] != pair[1] {
-			t.Errorf("%s: %s is not %s", what, pair[0], pair[1])
+			t.Errorf("%s = %s, want %s", what, pair[0], pair[1])
 		}
 	}
 }
 
-// TestNumbers holds that numbers keep their sign, their digits and their type's limits, and never become one.
-func TestNumbers(t *testing.T) {
+func TestNumbersStayDistinctAndKeepTheirRange(t *testing.T) {
 	t.Parallel()
 	p := newPermuter(key)
 	seen := map[int64]bool{}
@@ -179,7 +173,7 @@ func TestNumbers(t *testing.T) {
 		masked := p.integer(v)
 		small := v >= -32768 && v <= 32767
 		if seen[masked] || len(fmt.Sprint(masked)) != len(fmt.Sprint(v)) || small != (masked >= -32768 && masked <= 32767) {
-			t.Fatalf("%d became %d", v, masked)
+			t.Fatalf("%d became %d, want a distinct number of the same length and type", v, masked)
 		}
 		seen[masked] = true
 	}
@@ -187,7 +181,7 @@ func TestNumbers(t *testing.T) {
 	for _, v := range []int64{2147483647, -2147483648, 9223372036854775807, -9223372036854775808} {
 		if masked := p.integer(v); len(fmt.Sprint(masked)) != len(fmt.Sprint(v)) || masked>>31>>1 != v>>31>>1 &&
 			v>>32 == v>>63 {
-			t.Errorf("%d became %d", v, masked)
+			t.Errorf("%d became %d, want the same length and type", v, masked)
 		}
 	}
 
@@ -196,7 +190,7 @@ func TestNumbers(t *testing.T) {
 		text := fmt.Sprintf("%d.%02d", v/100, v%100)
 		masked := string(p.numeric(nil, []byte(text)))
 		if decimals[masked] || len(masked) != len(text) || strings.HasSuffix(masked, "0") != strings.HasSuffix(text, "0") {
-			t.Fatalf("%s became %s", text, masked)
+			t.Fatalf("%s became %s, want a distinct number of the same length and scale", text, masked)
 		}
 		decimals[masked] = true
 	}
@@ -205,7 +199,7 @@ func TestNumbers(t *testing.T) {
 	for v := int64(-400); v < 800; v++ {
 		masked := p.date(v)
 		if days[masked] || epoch.AddDate(0, 0, int(v)).Year() != epoch.AddDate(0, 0, int(masked)).Year() {
-			t.Fatalf("day %d became %d", v, masked)
+			t.Fatalf("day %d became %d, want a distinct day of the same year", v, masked)
 		}
 		days[masked] = true
 	}
@@ -238,7 +232,7 @@ func FuzzText(f *testing.F) {
 	f.Fuzz(func(t *testing.T, v string) {
 		masked := p.maskUncached(nil, []byte(v))
 		if len(masked) != len(v) || formOf(masked) != formOf([]byte(v)) {
-			t.Errorf("%q became %q", v, masked)
+			t.Errorf("%q became %q, want the same length and form", v, masked)
 		}
 		maskArray(nil, []byte(v), p.text)
 		p.document(nil, []byte(v), nil)

@@ -9,9 +9,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestChanges holds that each statement is compared, and that the day on which its plan changes is right: on the day
-// before, it has not.
-func TestChanges(t *testing.T) {
+func TestChangesFindTheDayOnWhichAPlanFlips(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	load(t, pg, "now", "shop", 50, 50, 90)
@@ -50,10 +48,11 @@ func TestChanges(t *testing.T) {
 			t.Errorf("a function of the schema could become superuser: %s", c.Skipped)
 		}
 		if i > 0 && changes[i-1].Skipped != "" && c.Skipped == "" {
-			t.Errorf("a statement without a plan stands before %s", c.Statement)
+			t.Errorf("a statement without a plan precedes %s, want it last", c.Statement)
 		}
 		if (c.FlipsAt.IsZero()) != (c.PlanNow == c.PlanThen) {
-			t.Errorf("%s: plans\n%s\n%s\nflip at %v", c.Statement, c.PlanNow, c.PlanThen, c.FlipsAt)
+			t.Errorf("%s: plans\n%s\n%s\nflip at %v, want a date exactly if they differ",
+				c.Statement, c.PlanNow, c.PlanThen, c.FlipsAt)
 		}
 		if c.FlipsAt.IsZero() {
 			continue
@@ -68,7 +67,7 @@ func TestChanges(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := at[0].PlanNow != at[0].PlanThen; got != changed {
-				t.Errorf("%s: changed is %v %d days after the change", c.Statement, got, days)
+				t.Errorf("%s: changed is %v %d days after the change, want %v", c.Statement, got, days, changed)
 			}
 		}
 	}
@@ -90,13 +89,13 @@ func TestChangesShiftClock(t *testing.T) {
 	from := read(t, pg, "postgres", nil)
 	bound := time.Date(2001, 2, 1, 0, 0, 0, 0, time.UTC)
 	if old := from.Tables[2]; old.TimeKey != "at" || old.Until != float64(bound.Unix()) || from.Tables[1].Until != 0 {
-		t.Errorf("bounds: %+v", from.Tables)
+		t.Errorf("bounds: %+v, want only the old partition to end, at %v", from.Tables, bound)
 	}
 	from.At = bound.AddDate(0, 0, -3)
 	changes, err := s.Changes(within(t), planonly.Outlook{From: from, Until: bound.AddDate(0, 0, 3),
 		Rows:       func(time.Time) map[string]float64 { return nil },
 		Statements: []planonly.Statement{{Text: "SELECT * FROM log WHERE at > current_date"}}})
 	if err != nil || !strings.Contains(changes[0].PlanNow, "on old") || strings.Contains(changes[0].PlanThen, "on old") {
-		t.Errorf("%+v, %v", changes, err)
+		t.Errorf("Changes = %+v, %v; want the old partition in today's plan only", changes, err)
 	}
 }

@@ -18,9 +18,7 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// TestInstance holds that it works on the server of a predictive instance, for a client without any privilege but those
-// of the primary.
-func TestInstance(t *testing.T) {
+func TestOrdinaryRoleCanExplainButNotWrite(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	pg.CreateDatabase(t, "shop")
@@ -87,15 +85,15 @@ func TestInstance(t *testing.T) {
 			t.Fatal(err)
 		}
 		if sql[0] == 'S' && !strings.Contains(plan, "rows=1000000000 ") {
-			t.Errorf("the plan is %s", plan)
+			t.Errorf("the plan is %s, want 1000000000 rows", plan)
 		}
 	}
 
 	_, err = client.Exec(within(t), "UPDATE orders SET note = ''")
 	if e := new(pgconn.PgError); !errors.As(err, &e) || e.Code != "25006" {
-		t.Errorf("an UPDATE gives %v", err)
+		t.Errorf("an UPDATE gives %v, want SQLSTATE 25006", err)
 	}
 	if size, err := server.Size(within(t), "."); err != nil || size > 100e6 {
-		t.Errorf("the instance occupies %d bytes, %v", size, err)
+		t.Errorf("the instance occupies %d bytes, %v; want at most 100 MB", size, err)
 	}
 }

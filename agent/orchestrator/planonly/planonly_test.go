@@ -50,8 +50,7 @@ func read(t testing.TB, pg *pgtest.Server, db string, mask planonly.Mask) planon
 	return s
 }
 
-// TestCopiedStatistics holds that a server without rows plans as the one that the statistics are from, for all types.
-func TestCopiedStatistics(t *testing.T) {
+func TestCopiedStatisticsGiveTheSamePlans(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	pg.CreateDatabase(t, "now")
@@ -125,9 +124,7 @@ func TestCopiedStatistics(t *testing.T) {
 	}
 }
 
-// TestReadAsRole holds that a role that may read all tables gets all but extended statistics, which PostgreSQL shows to
-// the tables' owners.
-func TestReadAsRole(t *testing.T) {
+func TestNonOwnerReadsAllButExtendedStatistics(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off", "geqo_effort=3", "random_page_cost=1.25")
 	pg.CreateDatabase(t, "now")
@@ -136,7 +133,7 @@ func TestReadAsRole(t *testing.T) {
 		  CREATE ROLE reader IN ROLE pg_read_all_data`)
 	want := read(t, pg, "now", nil)
 	if s := want.Settings; s["geqo_effort"] != "3" || s["random_page_cost"] != "1.25" || s["autovacuum"] != "" {
-		t.Errorf("settings that decide about plans: %v", s)
+		t.Errorf("planner settings = %v, want geqo_effort and random_page_cost, but not autovacuum", s)
 	}
 
 	conn := pg.Conn(t, "now")
@@ -155,7 +152,7 @@ func TestReadAsRole(t *testing.T) {
 	}
 	pg.Exec(t, "now", "UPDATE pg_class SET reltuples = 'Infinity' WHERE relname = 't'")
 	if rows := read(t, pg, "now", nil).Tables[0].Size.Rows; rows != 0 {
-		t.Errorf("%v rows where the primary has no number", rows)
+		t.Errorf("rows for infinite reltuples = %v, want 0", rows)
 	}
 }
 
@@ -168,7 +165,7 @@ func TestExplainReleasesSavepoints(t *testing.T) {
 	err := s.Try(ctx, nil, func(trial *planonly.Trial) error {
 		for _, sql := range []string{"SELECT 1", "SELECT missing", "SELECT 2"} {
 			if _, err := trial.Explain(ctx, sql); (err != nil) != (sql == "SELECT missing") {
-				t.Errorf("%s: %v", sql, err)
+				t.Errorf("Explain(%s) = %v, want an error only for the missing column", sql, err)
 			}
 		}
 		if _, err := trial.Tx.Exec(ctx, "CREATE TABLE public.written ()"); err != nil {
@@ -182,8 +179,7 @@ func TestExplainReleasesSavepoints(t *testing.T) {
 	}
 }
 
-// TestMask holds that no value of the primary is kept when all are masked, and that what is left can be applied.
-func TestMask(t *testing.T) {
+func TestMaskedStatisticsAreValidAndContainNoOriginal(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	pg.CreateDatabase(t, "now")
@@ -194,7 +190,7 @@ func TestMask(t *testing.T) {
 		CREATE INDEX ON people (upper(name)); ANALYZE people`)
 	s := read(t, pg, "now", func(relation, column, value string) string {
 		if relation != "public.people" {
-			t.Errorf("asked for a value of %s", relation)
+			t.Errorf("asked for a value of %s, want public.people", relation)
 		}
 		switch column {
 		case "upper":
@@ -230,8 +226,7 @@ func TestMask(t *testing.T) {
 	}
 }
 
-// TestMaskedElements holds that the planner finds masked elements of arrays and words, for which it needs their order.
-func TestMaskedElements(t *testing.T) {
+func TestMaskedElementsKeepTheirSelectivity(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	pg.CreateDatabase(t, "now")

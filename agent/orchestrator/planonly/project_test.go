@@ -26,12 +26,12 @@ func column(t *testing.T, c planonly.Column) planonly.Column {
 	then := s.Project(planonly.Projection{At: at.AddDate(0, 0, 90), Rows: map[string]float64{"public.orders": 10000,
 		"public.customers": 400}})
 	if size := then.Tables[1].Size; size.Rows != 10000 || size.AllVisible != size.Pages/2 {
-		t.Errorf("size is %+v", size)
+		t.Errorf("size is %+v, want 10000 rows and half of the pages visible", size)
 	}
 	return then.Tables[1].Columns[0]
 }
 
-func TestProjectColumns(t *testing.T) {
+func TestProjectionExtendsKeysAndTimesButNotCategories(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
 		name     string
@@ -81,7 +81,7 @@ func TestProjectColumns(t *testing.T) {
 	}
 }
 
-func TestProjectTimePartitions(t *testing.T) {
+func TestProjectionRespectsPartitionBounds(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 4, 11, 0, 0, 0, 0, time.UTC)
 	parent := &planonly.Reference{Schema: "public", Table: "log"}
@@ -94,9 +94,9 @@ func TestProjectTimePartitions(t *testing.T) {
 	then := s.Project(planonly.Projection{At: at.AddDate(0, 0, 90),
 		Rows: map[string]float64{"public.april": 3000, "public.may": 100_000}})
 	if h := then.Tables[0].Columns[0].Histogram; h[0] != "2026-04-01 00:00:00+00" || h[len(h)-1][:13] != "2026-04-30 23" {
-		t.Errorf("the histogram runs from %s to %s", h[0], h[len(h)-1])
+		t.Errorf("the histogram runs from %s to %s, want all of April", h[0], h[len(h)-1])
 	}
 	if size := then.Tables[1].Indexes[0].Size; size.Rows != 100_000 || size.Pages < 250 || size.Pages > 300 {
-		t.Errorf("the index of the future partition has %+v", size)
+		t.Errorf("the index of the future partition has %+v, want 100000 rows in 250 to 300 pages", size)
 	}
 }

@@ -142,8 +142,8 @@ func BenchmarkPlans(b *testing.B) {
 	}
 }
 
-// TestFuturePlans is a small version of BenchmarkPlans.
-func TestFuturePlans(t *testing.T) {
+// TestProjectedPlansMatchThoseOfRealGrowth is a small version of BenchmarkPlans.
+func TestProjectedPlansMatchThoseOfRealGrowth(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "autovacuum=off")
 	var r truth
@@ -151,6 +151,7 @@ func TestFuturePlans(t *testing.T) {
 	r.add(compare(t, pg, "events", 10, 200))
 	r.add(compare(t, pg, "tenants", 25, 500))
 	if r.shapes*10 < r.queries*8 || r.costs*10 < r.queries*8 {
-		t.Errorf("of %d queries, %d have the same plan and %d a cost within 20 %%", r.queries, r.shapes, r.costs)
+		t.Errorf("of %d queries, %d have the same plan and %d a cost within 20 %%; want 80 %% each",
+			r.queries, r.shapes, r.costs)
 	}
 }

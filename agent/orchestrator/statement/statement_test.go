@@ -17,9 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestParse reads testdata: a text of pg_stat_statements in; what is known of it out. PostgreSQL must accept what is to
-// be run; that it infers the types that the constants had shows in the golden files.
-func TestParse(t *testing.T) {
+func TestParsedStatementsPrepareWithTheGoldenTypes(t *testing.T) {
 	t.Parallel()
 	schema, err := os.ReadFile("testdata/schema.sql")
 	if err != nil {
@@ -94,8 +92,7 @@ func shown(t *testing.T, server *pgtest.Server, s Statement, types []uint32) str
 	return out.String()
 }
 
-// TestText holds that what reports show has no constants.
-func TestText(t *testing.T) {
+func TestTextContainsNoConstants(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
 		"SELECT  *\n FROM t /* by alice */ WHERE email = 'a@example.org' -- x\n AND id IN (1,2);": "SELECT * FROM t WHERE email = $1 AND id IN ($2,$3)",
@@ -104,14 +101,14 @@ func TestText(t *testing.T) {
 	} {
 		s, err := Parse(in)
 		if err != nil || s.Text != want {
-			t.Errorf("%s: got %q, %v", in, s.Text, err)
+			t.Errorf("%s: got %q, %v; want %q", in, s.Text, err, want)
 		}
 	}
 	if _, err := Parse("SELECT 'secret' 'secret2'"); err == nil || strings.Contains(err.Error(), "secret") {
-		t.Errorf("got %v", err)
+		t.Errorf("syntax error = %v, want one without the constants", err)
 	}
 	if _, err := Parse("DELETE FROM t" + strings.Repeat(" ", 1010)); !errors.Is(err, ErrTruncated) {
-		t.Errorf("a text as long as track_activity_query_size permits: %v", err)
+		t.Errorf("a text as long as track_activity_query_size permits: %v, want ErrTruncated", err)
 	}
 }
 
@@ -141,8 +138,7 @@ func TestClients(t *testing.T) {
 	runnable(t, schema, texts)
 }
 
-// TestConstants reads what applications send.
-func TestConstants(t *testing.T) {
+func TestNormalizedApplicationQueriesCanBePrepared(t *testing.T) {
 	t.Parallel()
 	schema, err := os.ReadFile("testdata/schema.sql")
 	if err != nil {

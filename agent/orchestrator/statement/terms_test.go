@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTerms(t *testing.T) {
+func TestTermsListIndexableConditionsAndSortKeys(t *testing.T) {
 	t.Parallel()
 	p := Plan{HashCond: `(o."user" = "U x".id)`, SortKey: []string{"o.at DESC NULLS LAST", "(lower(o.code))", "(o.a + 1)", "o.id"},
 		Filter: `(((o.state)::text = 'o.x = 1'::text) AND (NOT o.done) AND (o.gone IS NULL) AND (o.a <> 1) AND ` +
@@ -22,9 +22,9 @@ func TestTerms(t *testing.T) {
 	}
 }
 
-func TestBind(t *testing.T) {
+func TestBindReplacesOnlyTheGivenParameters(t *testing.T) {
 	t.Parallel()
 	if got := Bind("SELECT '$1', $1, $10, $2, 1", map[int]string{1: "'$2'", 10: "7"}); got != "SELECT '$1', ('$2'), (7), $2, 1" {
-		t.Error(got)
+		t.Errorf("Bind = %s, want only the parameters $1 and $10 replaced", got)
 	}
 }

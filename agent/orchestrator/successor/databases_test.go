@@ -10,8 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestPassesOverDatabases holds that a database which refuses the agent does not keep it from the others.
-func TestPassesOverDatabases(t *testing.T) {
+func TestSkipsDatabasesThatRefuseTheAgent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for _, name := range []string{"closed", "full", "last"} {
@@ -25,12 +24,11 @@ func TestPassesOverDatabases(t *testing.T) {
 		visited = append(visited, name)
 		return nil
 	}); err != nil || !slices.Equal(visited, []string{"last", "postgres", "shop"}) {
-		t.Errorf("visited %v: %v", visited, err)
+		t.Errorf("visited %v: %v, want last, postgres and shop", visited, err)
 	}
 }
 
-// TestPausesGrow holds that a successor which cannot be built anew copies the primary less and less often.
-func TestPausesGrow(t *testing.T) {
+func TestFailedRebuildsBackOff(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	begun := time.Now()
@@ -48,8 +46,7 @@ func TestPausesGrow(t *testing.T) {
 	}
 }
 
-// TestPassesOverLocks holds that a table which somebody has locked does not keep the agent from the others.
-func TestPassesOverLocks(t *testing.T) {
+func TestPrewarmingSkipsLockedTables(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	k, _ := s.open(t)

@@ -70,12 +70,11 @@ func TestBoundsLog(t *testing.T) {
 		return slices.ContainsFunc(l, func(i Status) bool { return i.Item == "streaming" && i.OK })
 	})
 	if now := k.registry.successors["next"].control.PID(); now == pid || now == 0 {
-		t.Errorf("server %d became %d", pid, now)
+		t.Errorf("server %d became %d, want a new process", pid, now)
 	}
 }
 
-// TestBoundsPause holds that a standby is given up before the log that it receives, and does not replay, fills its disk.
-func TestBoundsPause(t *testing.T) {
+func TestStandbyThatStopsReplayingIsBrokenAboveTheWALLimit(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.StartDetached(t, 5432)
 	standby := primary.Follow(t, 5433, "next")
@@ -95,15 +94,14 @@ func TestBoundsPause(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := check(16 << 20); err != nil {
-		t.Errorf("it is given up at once: %v", err)
+		t.Errorf("check below the limit = %v, want no error", err)
 	}
 	if err := check(100 << 10); !errors.As(err, new(brokenStandbyError)) {
-		t.Errorf("it is not given up: %v", err)
+		t.Errorf("check above the limit = %v, want brokenStandbyError", err)
 	}
 }
 
-// TestCancel holds that neither a cancelled build nor one that was dropped leaves anything.
-func TestCancel(t *testing.T) {
+func TestCanceledOrDroppedBuildLeavesNothing(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.o.Rate = 64 << 10 // it would take minutes
@@ -124,7 +122,7 @@ func TestCancel(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 		if err := <-built; sqlerr.Code(err) != sqlerr.QueryCanceled {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v, want SQLSTATE %q", what, err, sqlerr.QueryCanceled)
 		}
 		cancel()
 		s.nothingLeft(t)
@@ -177,7 +175,7 @@ func TestKill(t *testing.T) {
 	}
 	until(t, k, "readiness", ready)
 	if got := s.pg.Query(t, "postgres", "SELECT slot_name, active FROM pg_replication_slots"); len(got) != 1 || got[0][1] != "t" {
-		t.Errorf("slots: %v", got)
+		t.Errorf("slots: %v, want one active slot", got)
 	}
 	if err := k.Drop(t.Context(), "next"); err != nil {
 		t.Error(err)
@@ -199,5 +197,5 @@ func TestAgentToKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Fatal(k.Create(t.Context(), c, "hash", 7))
+	t.Fatalf("Create = %v, want this process killed before it returns", k.Create(t.Context(), c, "hash", 7))
 }

@@ -12,9 +12,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestLeavesTablespaces holds that a successor never writes to the primary's tablespaces, whose folders the log names. It
-// stops where one is created, and says why.
-func TestLeavesTablespaces(t *testing.T) {
+func TestLeavesThePrimarysTablespacesUntouched(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -26,7 +24,7 @@ func TestLeavesTablespaces(t *testing.T) {
 	}
 	until(t, k, "readiness", ready)
 	if got := s.ask(t, k, "SELECT current_setting('recovery_min_apply_delay') || current_setting('hot_standby_feedback')"); got != "0off" {
-		t.Errorf("it is late, or keeps the primary from vacuuming: %s", got)
+		t.Errorf("recovery_min_apply_delay and hot_standby_feedback = %s, want 0off", got)
 	}
 
 	server := k.registry.successors["next"].control
@@ -48,9 +46,7 @@ func TestLeavesTablespaces(t *testing.T) {
 	}
 }
 
-// TestLeavesDisk holds that a successor makes room before its disk is full, as it may be the primary's: it would go on to
-// receive log even where it cannot replay it.
-func TestLeavesDisk(t *testing.T) {
+func TestLeavesReservedDiskSpaceByRemovingTheSuccessor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -77,12 +73,11 @@ func TestLeavesDisk(t *testing.T) {
 		return errors.Is(err, fs.ErrNotExist) && len(s.pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots")) == 0
 	})
 	if text, _ := why.Load().(string); !strings.Contains(text, "free on the successor's disk") {
-		t.Errorf("people were told %q", text)
+		t.Errorf("notice = %q, want one about the successor's disk", text)
 	}
 }
 
-// TestLeavesSlots holds that an agent which had the same idea as another one does not take the other's slot away.
-func TestLeavesSlots(t *testing.T) {
+func TestLeavesAnotherAgentsSlotInPlace(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -92,10 +87,10 @@ func TestLeavesSlots(t *testing.T) {
 	c := s.plan(t, k)
 	s.pg.Exec(t, "postgres", "SELECT pg_create_physical_replication_slot('successor_next', true)")
 	if err := s.create(t, k, c); err == nil || !strings.Contains(err.Error(), "already exists") {
-		t.Errorf("built with the slot of another agent: %v", err)
+		t.Errorf("Create with another agent's slot = %v, want a refusal", err)
 	}
 	if got := s.pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots"); len(got) != 1 {
-		t.Errorf("slots: %v", got)
+		t.Errorf("slots: %v, want the other agent's", got)
 	}
 	s.pg.Exec(t, "postgres", "SELECT pg_drop_replication_slot('successor_next')")
 	s.nothingLeft(t)

@@ -14,8 +14,7 @@ import (
 	"context"
 )
 
-// TestRefuses holds that a plan says what a successor would lack, and what to do, before anything is copied.
-func TestRefuses(t *testing.T) {
+func TestPlanRefusesMissingPrerequisitesWithAHint(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	k, _ := s.open(t)
@@ -31,7 +30,7 @@ func TestRefuses(t *testing.T) {
 		_, err := k.Plan(t.Context(), r)
 		e := sqlerr.From(err)
 		if e == nil || e.Code != code || !strings.Contains(e.Message, says) || !strings.Contains(e.Hint, hint) {
-			t.Errorf("%s: %+v", why, e)
+			t.Errorf("%s: %+v, want SQLSTATE %s with %q and the hint %q", why, e, code, says, hint)
 		}
 	}
 	refused("a name", request("Next One"), sqlerr.InvalidName, "invalid name", "lower-case")
@@ -72,7 +71,7 @@ func TestRefuses(t *testing.T) {
 	pl := planner{opts: k.opts}
 	if e := sqlerr.From(pl.checkHugePages(t.Context(), primary{major: pgtest.Major(t), hugePages: "on"}, "8000GB")); e == nil ||
 		e.Code != sqlerr.OutOfMemory || !strings.Contains(e.Hint, "vm.nr_hugepages") {
-		t.Errorf("huge pages: %+v", e)
+		t.Errorf("huge pages: %+v, want SQLSTATE 53200 and a hint at vm.nr_hugepages", e)
 	}
 	l, err := net.Listen("tcp", s.o.Listen)
 	if err != nil {
@@ -83,8 +82,7 @@ func TestRefuses(t *testing.T) {
 	s.nothingLeft(t)
 }
 
-// TestRefusesServers holds the same for what the whole server is.
-func TestRefusesServers(t *testing.T) {
+func TestUnsuitablePrimaryOrSoftwareIsRefused(t *testing.T) {
 	t.Parallel()
 	fit := primary{replicates: true, reads: true, walLevel: "replica", senders: 5, slots: 5}
 	if err := fit.validate("foreshadow", "s"); err != nil {
@@ -102,7 +100,7 @@ func TestRefusesServers(t *testing.T) {
 		p := fit
 		change(&p)
 		if e := sqlerr.From(p.validate("foreshadow", "s")); e == nil || !strings.Contains(e.Message, says) || e.Hint == "" {
-			t.Errorf("%s: %+v", says, e)
+			t.Errorf("error = %+v, want %q and a hint", e, says)
 		}
 	}
 
@@ -114,13 +112,12 @@ func TestRefusesServers(t *testing.T) {
 		"version 2.": {{"locale", "de_DE.utf8"}: "2.31"},
 	} {
 		if err := has.require(used); (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
-			t.Errorf("%q: %v", says, err)
+			t.Errorf("error = %v, want %q", err, says)
 		}
 	}
 }
 
-// TestRefusesConnection holds that a primary whose pg_hba.conf has no line for replication is told which one.
-func TestRefusesConnection(t *testing.T) {
+func TestMissingReplicationAccessHintsAtTheHBALine(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.StartWith(t, postgres.Options{HBA: "local all all trust"})
 	s := &site{pg: pg, o: Options{Dir: pgtest.Dir(t), Listen: "127.0.0.1:1", DSN: pg.DSN("postgres", "postgres")}}
@@ -129,6 +126,6 @@ func TestRefusesConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err = k.source.identify(t.Context()); !strings.Contains(sqlerr.From(err).Hint, "host replication postgres") {
-		t.Errorf("%+v", sqlerr.From(err))
+		t.Errorf("error = %+v, want a hint with the line for pg_hba.conf", sqlerr.From(err))
 	}
 }

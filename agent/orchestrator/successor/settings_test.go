@@ -13,9 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestFollowsSettings holds that a successor takes over what the primary is set to later, with a restart where it needs
-// one, before that could stop its replay.
-func TestFollowsSettings(t *testing.T) {
+func TestFollowsSettingsOfThePrimaryAndRestartsForThem(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -29,11 +27,11 @@ func TestFollowsSettings(t *testing.T) {
 
 	until(t, k, "readiness", ready)
 	if got := s.ask(t, k, "SHOW pg_prewarm.autoprewarm_interval"); got != "1s" {
-		t.Errorf("the cache is written down every %s", got)
+		t.Errorf("autoprewarm_interval = %s, want 1s", got)
 	}
 	if text, err := k.registry.successors["next"].control.ReadFile("postgresql.conf"); err != nil ||
 		!strings.Contains(string(text), "\nwork_mem = '5MB'\n") {
-		t.Errorf("settings: %s %v", text, err)
+		t.Errorf("settings: %s %v, want the server's work_mem of 5MB", text, err)
 	}
 	s.pg.Exec(t, "postgres", "ALTER SYSTEM SET max_connections = 90")
 	s.pg.Restart(t)
@@ -42,8 +40,7 @@ func TestFollowsSettings(t *testing.T) {
 	})
 }
 
-// TestReadsSettings holds that a successor gets the settings of the server, and not those of the agent's own sessions.
-func TestReadsSettings(t *testing.T) {
+func TestReadsServerSettingsWithoutSessionOverrides(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "work_mem=5MB", "timezone=Europe/Berlin", "app.tenant=acme", "plpgsql.variable_conflict=use_column")
 	s.pg.Exec(t, "postgres", "ALTER ROLE foreshadow SET work_mem = '9MB'")
@@ -63,8 +60,7 @@ func TestReadsSettings(t *testing.T) {
 	}
 }
 
-// TestLeavesOutSettings holds that a successor starts without a setting that only the primary's newer release has.
-func TestLeavesOutSettings(t *testing.T) {
+func TestLeavesOutSettingsUnknownToItsRelease(t *testing.T) {
 	t.Parallel()
 	control, err := postgres.NewControl("", pgtest.Dir(t), "")
 	if err != nil {
@@ -72,7 +68,7 @@ func TestLeavesOutSettings(t *testing.T) {
 	}
 	settings := map[string]string{"work_mem": "5MB", "from_the_next_release": "on", "pg_prewarm.autoprewarm": "on"}
 	if got, err := (&configurer{}).unknownSettings(t.Context(), control, settings); !slices.Equal(got, []string{"from_the_next_release"}) {
-		t.Errorf("unknown are %q, %v", got, err)
+		t.Errorf("unknown settings = %q, %v; want from_the_next_release", got, err)
 	}
 }
 
@@ -91,9 +87,7 @@ func (s *site) ask(t testing.TB, k *Keeper, sql string) string {
 	return got
 }
 
-// TestTakesFilesAlong holds that logins and certificates come along from where Debian has them, and that nobody gets in
-// who would not on the primary.
-func TestTakesFilesAlong(t *testing.T) {
+func TestCopiesAuthenticationFilesFromOutsideTheDataDirectory(t *testing.T) {
 	t.Parallel()
 	etc := pgtest.Dir(t)
 	files := map[string]string{
@@ -130,7 +124,7 @@ func TestTakesFilesAlong(t *testing.T) {
 	} {
 		conn, err := pgx.Connect(t.Context(), "host="+host+" port="+port+" dbname=shop "+dsn)
 		if (err == nil) != enters {
-			t.Errorf("%s: %v", dsn, err)
+			t.Errorf("%s: %v, want success = %t", dsn, err, enters)
 		}
 		if err == nil {
 			_ = conn.Close(t.Context())
@@ -144,14 +138,12 @@ func TestTakesFilesAlong(t *testing.T) {
 		if _, err := k.config.authFiles(t.Context(), s.pg.Conn(t, "shop"), primary{local: true, dataDir: dataDir,
 			hbaFile: filepath.Join(etc, "pg_hba.conf"), identFile: filepath.Join(etc, "pg_ident.conf")}, control); err == nil ||
 			!strings.Contains(err.Error(), "includes other files") {
-			t.Errorf("a file that includes others, with data in %s: %v", dataDir, err)
+			t.Errorf("a file that includes others, with data in %s: %v; want a refusal", dataDir, err)
 		}
 	}
 }
 
-// TestRenewsCertificates holds that a successor has the certificates and revocations that the primary has now, also those in
-// its data directory, of which the backup has older ones.
-func TestRenewsCertificates(t *testing.T) {
+func TestCopiesThePrimarysCurrentCertificates(t *testing.T) {
 	t.Parallel()
 	p := primary{local: true, dataDir: filepath.Join(pgtest.Dir(t), "data")}
 	control, err := postgres.NewControl("", pgtest.Dir(t), "")
@@ -179,18 +171,18 @@ func TestRenewsCertificates(t *testing.T) {
 	for name, want := range map[string]string{"server.crt": "new server.crt", "server.key": "new server.key",
 		"foreshadow_ssl_ca_file": "new tls/ca.crt"} {
 		if string(files[name]) != want {
-			t.Errorf("%s has %q", name, files[name])
+			t.Errorf("%s has %q, want %q", name, files[name], want)
 		}
 	}
 
 	if len(files) != 3 || settings["ssl_ca_file"] != "foreshadow_ssl_ca_file" || settings["ssl_crl_file"] != "gone" {
-		t.Errorf("%d files, %v", len(files), settings)
+		t.Errorf("got %d files and settings %v, want 3 and only ssl_ca_file changed", len(files), settings)
 	}
 	secret := filepath.Join(pgtest.Dir(t), "secret")
 	if err := os.WriteFile(secret, []byte("of root"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := p.readFile(t.Context(), secret); err == nil && os.Geteuid() == 0 {
-		t.Errorf("the primary's OS user may not read what was read for it: %s", text)
+		t.Errorf("read %q, which the primary's OS user may not read; want an error", text)
 	}
 }

@@ -143,7 +143,7 @@ func (s *site) nothingLeft(t *testing.T) {
 	}
 }
 
-func TestBecomesReady(t *testing.T) {
+func TestSuccessorBecomesReadyAndOutlivesTheAgent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	k, stop := s.open(t)
@@ -164,18 +164,18 @@ func TestBecomesReady(t *testing.T) {
 		t.Fatal("the successor ended with the agent")
 	}
 	if k, _ = s.open(t); !k.Exists("next") {
-		t.Fatal("the successor is forgotten")
+		t.Fatal("the successor does not exist after a restart of the agent")
 	}
 
 	until(t, k, "readiness after a restart of the agent", ready)
 	if server.PID() != before {
-		t.Error("another server runs")
+		t.Errorf("server PID = %d, want the unchanged %d", server.PID(), before)
 	}
 	if err := k.Drop(t.Context(), "next"); err != nil {
 		t.Fatal(err)
 	}
 	if server.Running() {
-		t.Error("the server runs on")
+		t.Error("the server still runs after Drop")
 	}
 	s.nothingLeft(t)
 }

@@ -16,9 +16,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestTakesOver holds that a successor which has taken over is kept as the primary, and that the old primary is listed as
-// its successor. The connection string names both.
-func TestTakesOver(t *testing.T) {
+func TestTakesOverAndAdoptsTheOldPrimary(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -38,13 +36,13 @@ func TestTakesOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if h, p := next.Address(); h != host || fmt.Sprint(p) != port || next.Slot() != "successor_next" {
-		t.Errorf("%s:%d through %s", h, p, next.Slot())
+		t.Errorf("address = %s:%d, slot = %s; want %s and successor_next", h, p, next.Slot(), s.o.Listen)
 	}
 	if err := next.Begin(); err != nil {
 		t.Fatal(err)
 	}
 	if err := k.Drop(t.Context(), "next"); sqlerr.Code(err) != sqlerr.ObjectInUse {
-		t.Errorf("dropped while it takes over: %v", err)
+		t.Errorf("Drop during a switchover = %v, want SQLSTATE 55006", err)
 	}
 	if err := s.pg.Stop(t.Context(), true); err != nil {
 		t.Fatal(err)
@@ -56,7 +54,7 @@ func TestTakesOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := k.Drop(t.Context(), "next"); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("the primary was dropped: %v", err)
+		t.Errorf("Drop of the primary = %v, want SQLSTATE 55000", err)
 	}
 	killed := func() {
 		t.Helper()
@@ -98,7 +96,7 @@ func TestTakesOver(t *testing.T) {
 func (s *site) follow(t *testing.T, k *Keeper, next *Server) {
 	t.Helper()
 	if got := s.ask(t, k, "SELECT slot_name::text FROM pg_create_physical_replication_slot('old', true)"); got != "old" {
-		t.Fatal(got)
+		t.Fatalf("new slot = %s, want old", got)
 	}
 	control, err := postgres.NewControl("", s.pg.Dir(), "")
 	if err != nil {
@@ -164,9 +162,7 @@ func TestPartsFromPrimary(t *testing.T) {
 	})
 }
 
-// TestStaysDown holds that a primary which was stopped on purpose is left alone, whoever had started it, and that it comes back
-// with its host, unless another server has become the primary.
-func TestStaysDown(t *testing.T) {
+func TestStoppedPrimaryRestartsOnlyAfterRebootIfNotReplaced(t *testing.T) {
 	t.Parallel()
 	server := pgtest.StartDetached(t, 5432)
 	o := Options{Dir: pgtest.Dir(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
@@ -185,7 +181,7 @@ func TestStaysDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	if k.reconcile(t.Context(), nil, s, nil); server.Running() {
-		t.Error("it was started again")
+		t.Error("the stopped primary was restarted, want it left down")
 	}
 
 	restart := func() {
@@ -197,7 +193,7 @@ func TestStaysDown(t *testing.T) {
 	}
 
 	if restart(); !server.Running() {
-		t.Error("it is down after the host's start")
+		t.Error("the primary is down after a reboot, want it running")
 	}
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -215,12 +211,11 @@ func TestStaysDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	if restart(); !server.Running() {
-		t.Error("it is down after the host's start, though it was the primary again")
+		t.Error("the reinstated primary is down after a reboot, want it running")
 	}
 }
 
-// TestRenewsPassword holds that an old primary goes on to follow when the password of the agent's role changes.
-func TestRenewsPassword(t *testing.T) {
+func TestFormerPrimaryGetsTheAgentsNewPassword(t *testing.T) {
 	t.Parallel()
 	dir := pgtest.Dir(t)
 	file := filepath.Join(dir, "pgpass")
@@ -233,6 +228,6 @@ func TestRenewsPassword(t *testing.T) {
 		err = k.keepFollowing(t.Context(), s)
 	}
 	if text, _ := os.ReadFile(file); err != nil || string(text) != "*:*:*:*:ne\\:w\n" {
-		t.Errorf("it has %q, %v", text, err)
+		t.Errorf("password file = %q, %v; want the new password", text, err)
 	}
 }

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestLimitUnattended checks that only the named slots are dropped, and only above the limit.
-func TestLimitUnattended(t *testing.T) {
+func TestLimitUnattendedDropsOnlyNamedSlotsAboveTheLimit(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	var subjects []string
@@ -24,10 +23,10 @@ func TestLimitUnattended(t *testing.T) {
 		}
 		stop()
 		if left := fmt.Sprint(s.pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots ORDER BY 1")); left != c.left {
-			t.Errorf("limit %d: the slots are %s", c.limit, left)
+			t.Errorf("limit %d: the slots are %s, want %s", c.limit, left, c.left)
 		}
 	}
 	if len(subjects) != 2 {
-		t.Errorf("notices: %q", subjects)
+		t.Errorf("notices: %q, want 2", subjects)
 	}
 }

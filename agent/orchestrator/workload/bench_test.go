@@ -18,7 +18,7 @@ func BenchmarkSend(b *testing.B) {
 		args = append(args, "-h", server.SocketDir(), "-p", strconv.Itoa(server.Port()), "-U", "postgres", "postgres")
 		out, err := server.Command(context.Background(), "pgbench", args...).CombinedOutput()
 		if err != nil {
-			b.Fatalf("%v: %s", err, out)
+			b.Fatalf("pgbench: %v: %s", err, out)
 		}
 		return string(out)
 	}

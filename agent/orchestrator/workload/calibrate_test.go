@@ -24,9 +24,7 @@ const tickets = `CREATE TABLE tickets (id int PRIMARY KEY, status int NOT NULL, 
 	CREATE INDEX ON tickets USING gin (to_tsvector('german', body));
 	ANALYZE`
 
-// TestRowsPerCall runs statements with their constants, and holds that they return as many rows, within a factor of
-// two, when the load chooses values in place of the constants.
-func TestRowsPerCall(t *testing.T) {
+func TestCalibratedValuesMatchRowsPerCall(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", tickets)
@@ -64,10 +62,10 @@ func TestRowsPerCall(t *testing.T) {
 	defer l.close()
 
 	if len(l.skipped) > 0 {
-		t.Fatalf("%+v", l.skipped)
+		t.Fatalf("skipped = %+v, want none", l.skipped)
 	}
 	if got := server.Query(t, "postgres", "SELECT count(*) FROM tickets WHERE closed")[0][0]; got != "100" {
-		t.Errorf("the trial calls have left %s tickets closed", got)
+		t.Errorf("the trial calls have left %s tickets closed, want 100", got)
 	}
 
 	for i, s := range o.Statements {
@@ -78,7 +76,7 @@ func TestRowsPerCall(t *testing.T) {
 		if r := l.recipes[i]; strings.Contains(s.Text, "@@") && string(r.values(1)[0]) != "german" {
 			t.Errorf("the index is not used with %q", r.values(1))
 		} else if s.Rows <= 1 && !strings.Contains(s.Text, "doc") && r.pool.fixed() > 10 {
-			t.Errorf("%s: %d keys are fixed", s.Text, r.pool.fixed())
+			t.Errorf("%s: %d keys are fixed, want at most 10", s.Text, r.pool.fixed())
 		}
 	}
 }
@@ -105,8 +103,7 @@ func rowsPerCall(t *testing.T, l *load, i, calls int) (float64, error) {
 	return float64(sum) / float64(calls), nil
 }
 
-// TestCalibrationIsShared holds that a second run sends the calls of the first one, also if they find other rows now.
-func TestCalibrationIsShared(t *testing.T) {
+func TestSecondRunReusesTheCalibration(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", tickets)
@@ -125,12 +122,11 @@ func TestCalibrationIsShared(t *testing.T) {
 		server.Exec(t, "postgres", "UPDATE tickets SET owner = owner + 1000")
 	}
 	if !reflect.DeepEqual(calls[0], calls[1]) {
-		t.Errorf("first %q, then %q", calls[0], calls[1])
+		t.Errorf("calls of the second run = %q, want %q", calls[1], calls[0])
 	}
 }
 
-// TestUnreadableRelations holds that statements that cannot run on an instance neither end a load nor miss its goal.
-func TestUnreadableRelations(t *testing.T) {
+func TestUnreadableRelationsDoNotFailTheLoad(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", `CREATE TABLE t AS SELECT 1 AS id; CREATE MATERIALIZED VIEW m AS TABLE t WITH NO DATA;
@@ -146,6 +142,6 @@ func TestUnreadableRelations(t *testing.T) {
 	o.Duration, o.Goal = 500*time.Millisecond, &Goal{Below: time.Minute}
 	r, err := Run(t.Context(), o)
 	if err != nil || len(r.Skipped) != 3 || r.Errors == 0 || r.Breach != nil {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("report = %+v, %v; want 3 skipped statements, some errors and no breach", r, err)
 	}
 }

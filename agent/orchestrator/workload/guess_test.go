@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// TestGuesses holds that a parameter of any type gets a value that the type takes, where no column tells one.
-func TestGuesses(t *testing.T) {
+func TestGuessedValuesAreValidForEveryType(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", `CREATE TYPE mood AS ENUM ('sad', 'happy'); CREATE TYPE pair AS (a int, b int);
@@ -25,7 +24,7 @@ func TestGuesses(t *testing.T) {
 	}
 	for _, s := range r.Statements {
 		if len(s.Errors) > 0 {
-			t.Errorf("%s: %v", s.Text, s.Errors)
+			t.Errorf("%s: %v, want no errors", s.Text, s.Errors)
 		}
 	}
 	if len(r.Skipped) > 0 || len(r.Statements) != len(o.Statements) {

@@ -79,8 +79,7 @@ var texts = []string{
 	`SELECT settings->>$1 FROM customers WHERE id = $2`,
 }
 
-// TestTypeNames holds that a cast to a type of a parameter leaves values whole, and that columns have the same name for it.
-func TestTypeNames(t *testing.T) {
+func TestCastToAParameterTypeDoesNotTruncate(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	conn, err := o.Connect(t.Context())
@@ -95,13 +94,12 @@ func TestTypeNames(t *testing.T) {
 		}
 		name := typ.name
 		if got := server.Query(t, "postgres", "SELECT ('101'::"+column+"::"+name+")::text")[0][0]; got != "101" || unsized(column) != name {
-			t.Errorf("%s: 101 becomes %s as %s", column, got, name)
+			t.Errorf("%s: 101 becomes %s as %s, want 101 as %s", column, got, name, unsized(column))
 		}
 	}
 }
 
-// TestCommit holds that the last call of a transaction waits for its end.
-func TestCommit(t *testing.T) {
+func TestLastCallOfATransactionIncludesTheCommit(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", `CREATE TABLE a (id int); CREATE TABLE b (id int);
@@ -116,14 +114,12 @@ func TestCommit(t *testing.T) {
 	}
 	for _, s := range r.Statements {
 		if slow := s.P50 >= 190*time.Millisecond; s.Index == 1 && !slow || s.Calls == 0 {
-			t.Errorf("%s: %d calls, p50 %v", s.Text, s.Calls, s.P50)
+			t.Errorf("%s: %d calls, p50 %v; want the commit's 200 ms in the last statement", s.Text, s.Calls, s.P50)
 		}
 	}
 }
 
-// TestRun holds that a shop's load runs as it is due, without an error: values meet rows, and new rows meet
-// constraints.
-func TestRun(t *testing.T) {
+func TestLoadFindsRowsAndSatisfiesConstraints(t *testing.T) {
 	t.Parallel()
 	server, o := shop(t)
 	for _, text := range texts {
@@ -146,22 +142,23 @@ func TestRun(t *testing.T) {
 	}
 
 	if want := float64(len(texts)) * 40 * 0.6; float64(r.Intended) < want*0.8 || float64(r.Intended) > want*1.2 {
-		t.Errorf("%d calls were due, not about %v", r.Intended, want)
+		t.Errorf("%d calls were due, want about %v", r.Intended, want)
 	}
 	if r.Calls != r.Intended || r.Dropped+r.Unfinished+r.Errors > 0 {
-		t.Errorf("%d of %d calls, %d dropped, %d unfinished, %d errors", r.Calls, r.Intended, r.Dropped, r.Unfinished,
-			r.Errors)
+		t.Errorf("%d of %d calls, %d dropped, %d unfinished, %d errors; want all to succeed",
+			r.Calls, r.Intended, r.Dropped, r.Unfinished, r.Errors)
 	}
 
 	for _, s := range r.Statements {
 		t.Logf("%3d calls %5d rows p95 %v %v %v %s\n%s", s.Calls, s.Rows, s.P95, s.Errors, s.Guessed, s.Text, s.Plan)
 		if s.Rows == 0 || s.Rows > 600*s.Calls || s.Plan == "" || s.P95 < s.P50 || s.P50 == 0 {
-			t.Errorf("%+v", s)
+			t.Errorf("result = %+v, want 1 to 600 rows per call, a plan and latencies", s)
 		}
 	}
 
 	if len(r.Skipped) != 6 || r.Server.WAL == 0 || r.Server.Hits == 0 || r.Server.CPU <= 0 || told.Elapsed == 0 {
-		t.Errorf("%+v %+v %+v", r.Skipped, r.Server, told)
+		t.Errorf("skipped = %+v, server = %+v, progress = %+v; want 6 statements and nonzero figures",
+			r.Skipped, r.Server, told)
 	}
 	t.Logf("%+v", r.Server)
 	if left := server.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE "+
@@ -170,9 +167,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestGuard holds that nothing runs against a server that could be the primary, or that is not reached by an instance's
-// socket.
-func TestGuard(t *testing.T) {
+func TestGuardRefusesServersThatCouldBeThePrimary(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", "CREATE TABLE sessions AS SELECT 1 AS id")
@@ -187,20 +182,20 @@ func TestGuard(t *testing.T) {
 	} {
 		o.Guard = g
 		if _, err := Run(context.Background(), o); !errors.Is(err, ErrNotAnInstance) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("Run with %s: %v, want ErrNotAnInstance", name, err)
 		}
 		if _, err := FindHeadroom(context.Background(), o, Search{}); !errors.Is(err, ErrNotAnInstance) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("FindHeadroom with %s: %v, want ErrNotAnInstance", name, err)
 		}
 	}
 
 	o.Guard = Guard{SocketDir: server.SocketDir(), Primary: "1"}
 	o.Connect = func(ctx context.Context) (*pgx.Conn, error) { return overTCP(ctx, t, server) }
 	if _, err := Run(context.Background(), o); !errors.Is(err, ErrNotAnInstance) {
-		t.Errorf("TCP: %v", err)
+		t.Errorf("TCP: %v, want ErrNotAnInstance", err)
 	}
 	if rows := server.Query(t, "postgres", "SELECT count(*) FROM sessions")[0][0]; rows != "1" {
-		t.Errorf("%s sessions are left", rows)
+		t.Errorf("rows after the refused loads = %s, want 1", rows)
 	}
 
 	// The primary may have been made of the same template.
@@ -244,8 +239,7 @@ func overTCP(ctx context.Context, t *testing.T, server *pgtest.Server) (*pgx.Con
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
-// TestCancel holds that a run ends at once, also while statements wait, and leaves no session.
-func TestCancel(t *testing.T) {
+func TestCancelEndsWaitingStatementsAndSessions(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	o.Statements, o.Duration = []Statement{{Text: "SELECT pg_sleep(3600)", Rate: 100}}, time.Hour
@@ -259,7 +253,7 @@ func TestCancel(t *testing.T) {
 	}
 	r, err := Run(ctx, o)
 	if !errors.Is(err, context.Canceled) || r == nil || r.Calls != 0 || r.Unfinished == 0 {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("Run = %+v, %v; want only unfinished calls and Canceled", r, err)
 	}
 	t.Logf("ended after %v", time.Since(cancelled))
 	if left := server.Query(t, "postgres", "SELECT count(*) FROM pg_stat_activity WHERE query LIKE "+
@@ -268,9 +262,7 @@ func TestCancel(t *testing.T) {
 	}
 }
 
-// TestRelease holds that a load goes on while the schema changes below it: each session is refused once, as prepared
-// statements of an application are. It runs as an ordinary role.
-func TestRelease(t *testing.T) {
+func TestSchemaChangeFailsAPreparedStatementOncePerSession(t *testing.T) {
 	t.Parallel()
 	server, o := plain(t)
 	server.Exec(t, "postgres", "CREATE TABLE notes AS SELECT 1 AS id; CREATE ROLE app LOGIN; GRANT SELECT ON notes TO app")
@@ -288,13 +280,13 @@ func TestRelease(t *testing.T) {
 	}
 	if s := r.Statements[0]; r.Errors > int64(o.Connections) || r.Errors != s.Errors["0A000"] ||
 		s.Rows != s.Calls-r.Errors {
-		t.Errorf("%+v", s)
+		t.Errorf("result = %+v, want SQLSTATE 0A000 at least once, at most once per session, and rows otherwise", s)
 	}
 }
 
-// TestHeadroom holds that the search finds the factor at which a lock is the limit: it is held for 20 ms in each call,
+// The search finds the factor at which a lock is the limit: it is held for 20 ms in each call,
 // so 50 calls a second is the most.
-func TestHeadroom(t *testing.T) {
+func TestHeadroomFindsTheLimitOfALock(t *testing.T) {
 	t.Parallel()
 	_, o := plain(t)
 	o.Statements = []Statement{{Text: "SELECT count(*) FROM pg_class", Rate: 5},
@@ -308,10 +300,10 @@ func TestHeadroom(t *testing.T) {
 		t.Logf("%.2f: %+v %+v", s.Factor, s.Breach, s.Report.Server)
 	}
 	if h.Factor < 0.5 || h.Factor > 8 || h.Broke == nil || h.Broke.Index != 1 {
-		t.Errorf("%v, %+v", h.Factor, h.Broke)
+		t.Errorf("headroom = %v, breach = %+v; want 0.5 to 8, limited by the locking statement", h.Factor, h.Broke)
 	}
 	last := h.Steps[len(h.Steps)-1].Report
 	if len(last.Server.Locks) == 0 || last.Server.Locks[0].Kind != "advisory" {
-		t.Errorf("%+v", last.Server.Locks)
+		t.Errorf("awaited locks = %+v, want the advisory lock first", last.Server.Locks)
 	}
 }

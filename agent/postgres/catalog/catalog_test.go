@@ -21,14 +21,14 @@ CREATE TABLE b1 PARTITION OF b FOR VALUES FROM (1) TO (9);
 CREATE POLICY p ON "A" USING (twice > 0);
 CREATE VIEW v AS SELECT id FROM "A"`
 
-func TestTables(t *testing.T) {
+func TestTablesDescribeColumnsIndexesAndConstraints(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", schema)
 	conn := server.Conn(t, "postgres")
 	got, err := catalog.Tables(t.Context(), catalog.On(conn))
 	if err != nil || len(got) != 3 {
-		t.Fatalf("got %d tables, error %v", len(got), err)
+		t.Fatalf("got %d tables, error %v; want 3", len(got), err)
 	}
 	integer := func(name string, number int16) catalog.Column {
 		return catalog.Column{Name: name, Number: number, Type: "integer", Category: "N", BaseSchema: "pg_catalog",
@@ -60,10 +60,10 @@ func TestTables(t *testing.T) {
 	}, {OID: got[2].OID, Root: b, Schema: "public", Name: "b1", Kind: "r", Parents: []string{"public.b"},
 		Bound: "FOR VALUES FROM (1) TO (9)", Columns: []catalog.Column{integer("a", 1)}}}
 	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(catalog.Column{}, "TypeOID", "BaseOID")); diff != "" {
-		t.Error(diff)
+		t.Errorf("tables (-want +got):\n%s", diff)
 	}
 	if !got[0].Indexed([]string{"id"}) || got[0].Indexed([]string{"name"}) {
-		t.Error("only id begins an index")
+		t.Errorf("Indexed is wrong for %+v, want true for id and false for name", got[0].Indexes)
 	}
 
 	var view uint32
@@ -72,7 +72,7 @@ func TestTables(t *testing.T) {
 	}
 	got, err = catalog.Relations(t.Context(), catalog.On(conn), []uint32{view, 7})
 	if err != nil || len(got) != 1 || got[0].Kind != "v" || len(got[0].Columns) != 1 {
-		t.Errorf("the view is %+v, error %v", got, err)
+		t.Errorf("the view is %+v, error %v; want one view with one column", got, err)
 	}
 }
 
@@ -94,10 +94,10 @@ func TestSequenceUsesAndComposites(t *testing.T) {
 
 	byColumn := cmpopts.SortSlices(func(a, b catalog.SequenceUse) bool { return a.Column < b.Column })
 	if diff := cmp.Diff(want, got, byColumn); err != nil || diff != "" {
-		t.Errorf("error %v, difference %s", err, diff)
+		t.Errorf("error %v, sequences (-want +got):\n%s", err, diff)
 	}
 	all, err := catalog.TablesAndTypes(t.Context(), query)
 	if err != nil || len(all) != 2 || all[0].Column("pairs").Composite != "pair" || all[1].Kind != "c" {
-		t.Errorf("got %+v, error %v", all, err)
+		t.Errorf("got %+v, error %v; want the table and its composite type", all, err)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestWordsOfLibpq holds that libpq's parameters do not reach the server as settings, and that errors name the wrong one.
-func TestWordsOfLibpq(t *testing.T) {
+func TestLibpqParametersAreCheckedAndNotSentAsSettings(t *testing.T) {
 	t.Parallel()
 	for _, words := range []string{
 		"keepalives=1 keepalives_idle=30 keepalives_interval=10 keepalives_count=3", "keepalives=0",
@@ -44,11 +43,11 @@ func TestWordsOfLibpq(t *testing.T) {
 		}
 	}
 	if _, err := Parse("host=h password=my secret"); err == nil || strings.Contains(err.Error(), "secret") {
-		t.Errorf("a password is told: %v", err)
+		t.Errorf("error = %v, want one without the password", err)
 	}
 }
 
-func TestHostsAndAddresses(t *testing.T) {
+func TestEachHostGetsItsAddressAndTLSSettings(t *testing.T) {
 	t.Parallel()
 	c, err := Parse("host=db1,db2 port=1,2 hostaddr=10.0.0.1,::1 dbname=d sslmode=verify-full ssl_min_protocol_version=TLSv1.3")
 	if err != nil {
@@ -56,29 +55,29 @@ func TestHostsAndAddresses(t *testing.T) {
 	}
 	for host, want := range map[string]string{"db1": "10.0.0.1", "db2": "::1"} {
 		if got, err := c.LookupFunc(t.Context(), host); err != nil || len(got) != 1 || got[0] != want {
-			t.Errorf("%s is at %v, %v", host, got, err)
+			t.Errorf("%s is at %v, %v; want %s", host, got, err, want)
 		}
 	}
 
 	if c.TLSConfig.ServerName != "db1" || c.TLSConfig.MinVersion != tls.VersionTLS13 ||
 		c.Fallbacks[0].TLSConfig.MinVersion != tls.VersionTLS13 {
-		t.Errorf("TLS: %+v", c.TLSConfig)
+		t.Errorf("TLS: %+v, want server db1 and at least TLS 1.3 for both hosts", c.TLSConfig)
 	}
 	if c, err = Parse("hostaddr=10.0.0.1 user=u dbname=d"); err != nil || c.Host != "10.0.0.1" {
-		t.Errorf("an address without a host: %v", err)
+		t.Errorf("an address without a host: %v, want it used as the host", err)
 	}
 
 	if c, err = Parse("host=h fallback_application_name=ours"); err != nil ||
 		c.RuntimeParams["application_name"] != "ours" {
-		t.Errorf("fallback_application_name: %v", err)
+		t.Errorf("fallback_application_name: %v, want it used as application_name", err)
 	}
 	if c, err = Parse("host=a,b,c load_balance_hosts=random sslmode=prefer"); err != nil || len(c.Fallbacks) != 5 ||
 		c.Fallbacks[0].Host != c.Host {
-		t.Errorf("load_balance_hosts: %v", err)
+		t.Errorf("load_balance_hosts: %v, want 5 fallbacks, grouped by host", err)
 	}
 }
 
-func TestServiceAndEnvironment(t *testing.T) {
+func TestParseReadsServiceFileAndEnvironment(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "services")
 	if err := os.WriteFile(file, []byte("[shop]\nhost=db1\nkeepalives_idle=30\ndbname=shop\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -88,23 +87,23 @@ func TestServiceAndEnvironment(t *testing.T) {
 	t.Setenv("PGHOSTADDR", "10.0.0.9")
 	c, err := Parse("service=shop user=u")
 	if err != nil || c.Host != "db1" || c.Database != "shop" || len(c.RuntimeParams) > 0 {
-		t.Fatalf("%v", err)
+		t.Fatalf("Parse = %+v, %v; want the service's host and database", c, err)
 	}
 	if got, _ := c.LookupFunc(t.Context(), "db1"); len(got) != 1 || got[0] != "10.0.0.9" {
-		t.Errorf("PGHOSTADDR: %v", got)
+		t.Errorf("PGHOSTADDR: %v, want 10.0.0.9", got)
 	}
 }
 
-func TestPasswords(t *testing.T) {
+func TestPasswordsAreQuotedAndRemoved(t *testing.T) {
 	t.Parallel()
 	for _, dsn := range []string{"host=h user=u dbname=d", "postgres://u@h:1/d?sslmode=disable",
 		"postgres://u@a:1,b:2/d"} {
 		with := With(dsn, "password", `it's \ 'x'&+%`)
 		if c, err := Parse(with); err != nil || c.Password != `it's \ 'x'&+%` {
-			t.Errorf("%s: %v", with, err)
+			t.Errorf("%s: %v, want the password unchanged", with, err)
 		}
 		if got := WithoutPassword(with); got != dsn || HasPassword(got) || !HasPassword(with) {
-			t.Errorf("%s without its password is %s", with, got)
+			t.Errorf("%s without its password is %s, want %s", with, got, dsn)
 		}
 	}
 
@@ -115,19 +114,19 @@ func TestPasswords(t *testing.T) {
 		"password=secret": "",
 	} {
 		if got := WithoutPassword(dsn); got != want {
-			t.Errorf("%s: %q", dsn, got)
+			t.Errorf("WithoutPassword(%s) = %q, want %q", dsn, got, want)
 		}
 	}
 
 	if got := Where("postgres://u:secret@h:1/d"); got != "host=h port=1 user=u dbname=d" {
-		t.Error(got)
+		t.Errorf("Where = %q, want host, port, user and dbname only", got)
 	}
 	if got := Where("host=a,b,b port=1,1,2 user=u dbname=d sslmode=prefer"); got != "host=a,b,b port=1,1,2 user=u dbname=d" {
-		t.Error(got)
+		t.Errorf("Where = %q, want each host and port once", got)
 	}
 }
 
-func TestAs(t *testing.T) {
+func TestAsReplacesTheUserAndKeepsTheDatabase(t *testing.T) {
 	t.Setenv("PGPORT", "6000")
 	for dsn, want := range map[string]string{
 		"host=h user='the admin' password=x dbname=d sslmode=require": "host=h dbname=d sslmode=require user=agent port=6000",
@@ -140,7 +139,7 @@ func TestAs(t *testing.T) {
 		"postgres://admin@h:1":                                  "postgres://agent@h:1?dbname=admin",
 	} {
 		if got, err := As(dsn, "agent"); err != nil || got != want {
-			t.Errorf("%s: %q, %v", dsn, got, err)
+			t.Errorf("As(%s) = %q, %v; want %q", dsn, got, err, want)
 		}
 	}
 
@@ -157,8 +156,7 @@ func TestAs(t *testing.T) {
 	}
 }
 
-// TestPasswordFile holds that a password counts from the next connection on, and that libpq never sees the parameter.
-func TestPasswordFile(t *testing.T) {
+func TestPasswordFileIsRereadAndHiddenFromLibpq(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "pass word")
 	for _, dsn := range []string{"host=h dbname=d", "postgres://u@h/d"} {
@@ -168,14 +166,14 @@ func TestPasswordFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c, err := Parse(with); err != nil || c.Password != password || len(c.RuntimeParams) > 0 {
-				t.Errorf("%s: %v", with, err)
+				t.Errorf("%s: %v, want the password %q and no runtime parameter", with, err, password)
 			}
 		}
 		if got := WithoutPassword(with); got != dsn {
-			t.Errorf("%s for libpq is %s", with, got)
+			t.Errorf("%s for libpq is %s, want %s", with, got, dsn)
 		}
 		if _, err := Parse(With(dsn, PasswordFile, file+".lost")); err == nil {
-			t.Error("a missing file is no error")
+			t.Error("a missing password file was accepted, want an error")
 		}
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestSession holds that neither the primary nor the connection string ends a session of ours or changes its settings,
-// be it for statements or for replication, and that the primary notices when the agent's host is gone.
-func TestSession(t *testing.T) {
+func TestSessionOverridesTimeoutsAndSetsKeepalives(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.StartWith(t, postgres.Options{Port: pgtest.FreePort(t),
 		HBA: "local all all trust\nhost all all 127.0.0.1/32 trust"})

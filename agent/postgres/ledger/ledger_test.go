@@ -7,9 +7,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// TestApplied reads each tool's ledger from PostgreSQL, and holds which files count as applied. A file is given as
-// path or path@id.
-func TestApplied(t *testing.T) {
+func TestEachToolsLedgerIdentifiesAppliedFiles(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t)
 	tested := map[string]bool{}
@@ -39,7 +37,7 @@ func TestApplied(t *testing.T) {
 		for want, files := range map[bool]string{true: c.applied, false: c.pending} {
 			for _, file := range strings.Fields(files) {
 				if path, id, _ := strings.Cut(file, "@"); entries.Has(path, id) != want {
-					t.Errorf("%s %v: %s is applied: %t", c.table, entries, file, !want)
+					t.Errorf("%s %v: %s is applied: %t, want %t", c.table, entries, file, !want, want)
 				}
 			}
 		}

@@ -17,8 +17,7 @@ func entry(name, kind, sql string) string {
 	return "--\n-- Name: " + name + "; Type: " + kind + "; Schema: public; Owner: x\n--\n\n" + sql + ";\n\n"
 }
 
-// TestRun holds that what cannot be restored costs nothing else, and that missing types and collations are replaced.
-func TestRun(t *testing.T) {
+func TestRunSkipsFailuresAndReplacesMissingTypes(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -55,21 +54,19 @@ func TestRun(t *testing.T) {
 	}
 	if len(left) != 2 || left[0].Name != "post" && left[1].Name != "post" ||
 		!strings.Contains(strings.Join(names, "\n"), `broken: relation "public.nothing" does not exist`) {
-		t.Errorf("left over: %q", names)
+		t.Errorf("failures = %q, want the extension and the view", names)
 	}
 
 	if len(said) != 2 {
-		t.Errorf("replaced: %q", said)
+		t.Errorf("replaced: %q, want the type and the collation", said)
 	}
 	if got := p.Query(t, "shop", "SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class WHERE relkind = 'r' "+
 		"AND relnamespace = 'public'::regnamespace")[0][0]; got != "computed fine places" {
-		t.Errorf("tables: %s", got)
+		t.Errorf("tables: %s, want computed, fine and places", got)
 	}
 }
 
-// TestUsersTextStaysText holds that nothing which users write becomes a statement of its own, though it looks like a part
-// of a dump, and that all of it arrives.
-func TestUsersTextStaysText(t *testing.T) {
+func TestTextThatResemblesADumpIsRestoredVerbatim(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	const header = "\n--\n-- Name: x; Type: TABLE; Schema: public; Owner: x\n--\n\n"
@@ -101,15 +98,14 @@ func TestUsersTextStaysText(t *testing.T) {
 	entries := dumped("shop")
 	r := restore.Run{Conn: p.Conn(t, "restored").PgConn()}
 	if left, err := r.Do(t.Context(), entries); err != nil || len(left) > 0 {
-		t.Errorf("left over: %v, %v", left, err)
+		t.Errorf("failures = %v, %v; want none", left, err)
 	}
 	if got := dumped("restored"); !slices.Equal(got, entries) {
 		t.Errorf("restored as\n%s\nwant\n%s", restore.Text(got), restore.Text(entries))
 	}
 }
 
-// TestNamesStayNames holds that a replaced type's name and modifier are no SQL, whatever they are.
-func TestNamesStayNames(t *testing.T) {
+func TestNamesOfReplacedTypesAreNotExecuted(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	dump := entry("a", "TABLE", `CREATE TABLE public.a (v public."x; CREATE TABLE made_by_a_name (); --"[])`) +
@@ -117,16 +113,15 @@ func TestNamesStayNames(t *testing.T) {
 			u text DEFAULT ')); CREATE TABLE made_by_a_default (); --')`)
 	r := restore.Run{Conn: p.Conn(t, "postgres").PgConn()}
 	if left, err := r.Do(t.Context(), restore.Entries(dump)); err != nil || len(left) > 0 {
-		t.Errorf("left over: %v, %v", left, err)
+		t.Errorf("failures = %v, %v; want none", left, err)
 	}
 	if got := p.Query(t, "postgres", "SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class "+
 		"WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace")[0][0]; got != "a b" {
-		t.Errorf("tables: %s", got)
+		t.Errorf("tables: %s, want a and b", got)
 	}
 }
 
-// TestFunctionsOfFiles holds that grants on functions that read or write files do not come along.
-func TestFunctionsOfFiles(t *testing.T) {
+func TestGrantsOnFileFunctionsAreRemoved(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
@@ -143,7 +138,7 @@ func TestFunctionsOfFiles(t *testing.T) {
 	p.Exec(t, "restored", restore.Guard)
 	r := restore.Run{Conn: p.Conn(t, "restored").PgConn()}
 	if left, err := r.Do(t.Context(), restore.Entries(string(dump))); err != nil || len(left) > 0 {
-		t.Errorf("left over: %v, %v", left, err)
+		t.Errorf("failures = %v, %v; want none", left, err)
 	}
 
 	const allowed = `SELECT string_agg(DISTINCT proname, ' ') FROM pg_proc WHERE has_function_privilege($1, oid, 'EXECUTE')
@@ -156,8 +151,7 @@ func TestFunctionsOfFiles(t *testing.T) {
 	}
 }
 
-// TestReasons holds that what everybody may read of a failure has no value of a row.
-func TestReasons(t *testing.T) {
+func TestFailureReasonsContainNoRowValues(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.Exec(t, "postgres", "CREATE TABLE people (mail text); INSERT INTO people VALUES ('ann@example.org'), ('ann@example.org')")
@@ -169,7 +163,7 @@ func TestReasons(t *testing.T) {
 		{Name: "words", SQL: "DO $$ BEGIN RAISE EXCEPTION '% is odd', (SELECT min(mail) FROM people); END $$"},
 	})
 	if err != nil || len(left) != 4 {
-		t.Fatal(left, err)
+		t.Fatalf("failures = %v, %v; want 4", left, err)
 	}
 	for _, f := range left {
 		if text := f.Reason() + restore.Explain(fmt.Errorf("build: %w", f.Err)).Error(); strings.Contains(text, "ann") {
@@ -178,8 +172,7 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// TestSettings holds that settings arrive as the primary stores them, but for those that name things of its host.
-func TestSettings(t *testing.T) {
+func TestSettingsAreRestoredUnlessSpecificToTheHost(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")

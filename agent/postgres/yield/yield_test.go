@@ -14,9 +14,7 @@ import (
 	"foreshadow/agent/postgres/yield"
 )
 
-// TestGuard holds when readings end: when somebody waited for them for long enough, and at once when they wait themselves; also where our role may not see what
-// others do. Those that nobody waits for go on.
-func TestGuard(t *testing.T) {
+func TestGuardEndsOnlyReadsThatBlockOthers(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "deadlock_timeout=1min") // we must be first
 	pg.Exec(t, "postgres", "CREATE ROLE agent LOGIN; CREATE ROLE duty; GRANT pg_read_all_data TO duty; GRANT duty TO agent; ALTER ROLE agent SET role = duty; CREATE TABLE a (); CREATE TABLE b (); CREATE TABLE c (i int)")
@@ -54,7 +52,7 @@ func TestGuard(t *testing.T) {
 	ended := func(what string, within context.Context) {
 		t.Helper()
 		if <-within.Done(); !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
-			t.Errorf("%s: %v", what, context.Cause(within))
+			t.Errorf("%s: %v, want ErrWaitedFor", what, context.Cause(within))
 		}
 	}
 
@@ -80,13 +78,13 @@ func TestGuard(t *testing.T) {
 	theirs := run("postgres", "app", "ALTER TABLE a ADD j int")
 	ended("both wait", deadlocked)
 	if err := ours(); err == nil {
-		t.Error("the session still waits")
+		t.Error("the agent's session got its lock, want it terminated")
 	}
 	if err := theirs(); err != nil {
 		t.Error(err)
 	}
 	if calm.Err() != nil {
-		t.Errorf("nobody waits: %v", context.Cause(calm))
+		t.Errorf("a read that blocks nobody ended with %v, want it to continue", context.Cause(calm))
 	}
 }
 
@@ -103,8 +101,7 @@ func (s session) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// TestGuardCutOff holds that a kept session whose server is gone does not leave readings unguarded.
-func TestGuardCutOff(t *testing.T) {
+func TestGuardReplacesItsDeadConnection(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE a ()")
@@ -133,7 +130,7 @@ func TestGuardCutOff(t *testing.T) {
 		}
 		pg.Exec(t, "postgres", "ALTER TABLE a ADD i int; ALTER TABLE a DROP i")
 		if <-within.Done(); !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
-			t.Error(context.Cause(within))
+			t.Errorf("cause = %v, want ErrWaitedFor", context.Cause(within))
 		}
 		release()
 		_ = c.Close(t.Context())
@@ -142,8 +139,7 @@ func TestGuardCutOff(t *testing.T) {
 	}
 }
 
-// TestGuardRefused holds that readings end when the guard gets no session, and that it does not ask for one all the time.
-func TestGuardRefused(t *testing.T) {
+func TestGuardWithoutAConnectionEndsReadsAndBacksOff(t *testing.T) {
 	t.Parallel()
 	refused, asked := errors.New("too many clients"), make(chan time.Time, 100)
 	guard := yield.New(func(context.Context) (*pgx.Conn, error) {
@@ -153,9 +149,9 @@ func TestGuardRefused(t *testing.T) {
 	within, _, release := guard.Hold(t.Context(), "copy", time.Hour)
 	defer release()
 	if <-within.Done(); !errors.Is(context.Cause(within), refused) {
-		t.Error(context.Cause(within))
+		t.Errorf("cause = %v, want %v", context.Cause(within), refused)
 	}
 	if first, second := <-asked, <-asked; second.Sub(first) < time.Second {
-		t.Errorf("asked again after %s", second.Sub(first))
+		t.Errorf("reconnected after %s, want at least 1s", second.Sub(first))
 	}
 }

@@ -61,7 +61,7 @@ func write(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-func TestKubeconfig(t *testing.T) {
+func TestKubeconfigSuppliesEachKindOfCredential(t *testing.T) {
 	t.Parallel()
 	s, ca := server(t)
 	dir := t.TempDir()
@@ -81,7 +81,7 @@ func TestKubeconfig(t *testing.T) {
 			t.Fatalf("%s: %v", user, err)
 		}
 		if got := shown(t, c); got != want || c.Namespace() != "theirs" {
-			t.Errorf("%s: shown %q from %q", user, got, c.Namespace())
+			t.Errorf("%s: credentials = %q, namespace = %q; want %q and theirs", user, got, c.Namespace(), want)
 		}
 	}
 
@@ -89,12 +89,12 @@ func TestKubeconfig(t *testing.T) {
 		clusters: [{name: k, cluster: {server: "http://127.0.0.1"}}]}`} {
 		write(t, dir, map[string]string{"config": text})
 		if _, err := New(filepath.Join(dir, "config")); err == nil {
-			t.Errorf("%q is accepted", text)
+			t.Errorf("kubeconfig %q was accepted, want an error", text)
 		}
 	}
 }
 
-func TestErrors(t *testing.T) {
+func TestResponsesBecomeTypedErrors(t *testing.T) {
 	t.Parallel()
 	s, ca := server(t)
 	dir := t.TempDir()
@@ -110,18 +110,18 @@ func TestErrors(t *testing.T) {
 	} {
 		err := c.Get(t.Context(), Resource{Version: "apps/v1", Plural: "statefulsets", Namespace: "n"}, name, nil)
 		if e := (*Error)(nil); !errors.As(err, &e) || *e != want || !Is(err, want.Reason) || IsTransient(err) != (want.Code == 502) {
-			t.Errorf("%s: %#v", name, err)
+			t.Errorf("%s: %#v, want %#v", name, err, want)
 		}
 	}
 }
 
-func TestLastEvent(t *testing.T) {
+func TestLastEventReturnsTheNewestWithAReason(t *testing.T) {
 	t.Parallel()
 	s, _ := server(t)
 	c := &Client{server: s.URL, http: s.Client()}
 	for reason, want := range map[string]string{"FailedCreate": "exceeded quota", "Other": ""} {
 		if got, err := c.LastEvent(t.Context(), Resource{"apps/v1", "statefulsets", "n"}, "set", reason); got != want || err != nil {
-			t.Errorf("%s: %q, %v", reason, got, err)
+			t.Errorf("LastEvent(%s) = %q, %v; want %q", reason, got, err, want)
 		}
 	}
 }

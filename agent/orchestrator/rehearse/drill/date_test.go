@@ -12,9 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestOutgrown holds that the date on which a recovery outgrows its goal comes from two drills that stand on both sides
-// of it, and from nothing else.
-func TestOutgrown(t *testing.T) {
+func TestGoalDateIsInterpolatedOnlyBetweenTwoDrills(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -60,9 +58,7 @@ func (g growing) PredictedState(_ context.Context, at time.Time) (s forecast.Pre
 	return s, nil
 }
 
-// TestOutgrownEarlyAndLate holds that the early and the late date of a drill come from the growth of the load, or of
-// the volume where flushing it takes longer: its p90 reaches first what its median reaches on the date of the drills.
-func TestOutgrownEarlyAndLate(t *testing.T) {
+func TestGoalDateRangeFollowsTheDominantGrowth(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -122,7 +118,8 @@ func TestOutgrownEarlyAndLate(t *testing.T) {
 		}
 		if p := d.report; !p.P50.Equal(now.Add(50*day)) || !near(p.P10, c.early) || !near(p.P90, c.late) ||
 			strings.Contains(p.Reason, "grows fast") == p.P10.IsZero() {
-			t.Errorf("%s: %v, %v, %v: %s", name, p.P10, p.P50, p.P90, p.Reason)
+			t.Errorf("%s: dates = %v, %v, %v (%s), want them after %v, 50 days and %v",
+				name, p.P10, p.P50, p.P90, p.Reason, c.early, c.late)
 		}
 	}
 }

@@ -82,12 +82,11 @@ func stepOf(t *testing.T, p *rehearse.Report, phase string) rehearse.Step {
 const drilledLoad = "100/s: INSERT INTO orders (customer, total) VALUES ($1, $2)\n50/s: SELECT * FROM orders WHERE " +
 	"customer = $1"
 
-// TestCrash holds that a real crash loses no acknowledged write, although what was not flushed of the log is removed.
-func TestCrash(t *testing.T) {
+func TestCrashLosesNoSynchronousCommit(t *testing.T) {
 	t.Parallel()
 	p := newDrilled(t).run(map[string]string{"damage": "wal", "statements": drilledLoad})
 	if p.Verdict != rehearse.Pass {
-		t.Errorf("%s: %s", p.Verdict, p.Reason)
+		t.Errorf("verdict = %s (%s), want pass", p.Verdict, p.Reason)
 	}
 	total := 0.0
 	for _, phase := range []string{"detect", "start", "flush files", "redo", "checkpoint", "first connection",
@@ -95,12 +94,11 @@ func TestCrash(t *testing.T) {
 		total += stepOf(t, p, phase).Duration
 	}
 	if s := stepOf(t, p, "recovery time"); s.Duration <= 0 || math.Abs(total-s.Duration) > 100 {
-		t.Errorf("the recovery took %g ms, its phases %g ms", s.Duration, total)
+		t.Errorf("the recovery took %g ms, its phases %g ms; want them equal", s.Duration, total)
 	}
 }
 
-// TestLostWrites holds that a drill finds the writes that an asynchronous commit loses, and that it lists them.
-func TestLostWrites(t *testing.T) {
+func TestCrashReportsLostAsynchronousCommits(t *testing.T) {
 	t.Parallel()
 	f := newDrilled(t)
 	// With a delay equal to loadBeforeCrash, the WAL writer would flush just before the crash.
@@ -112,12 +110,11 @@ func TestLostWrites(t *testing.T) {
 	s := stepOf(t, p, "lost writes")
 	listed := regexp.MustCompile(`synchronous_commit = off: \d+(-\d+)?$`) // one row, if WAL was flushed just before the crash
 	if p.Verdict != rehearse.Fail || s.Duration <= 0 || !listed.MatchString(s.Detail) {
-		t.Errorf("%s: %s; %s", p.Verdict, p.Reason, s.Detail)
+		t.Errorf("verdict = %s (%s; %s), want fail with the lost rows", p.Verdict, p.Reason, s.Detail)
 	}
 }
 
-// TestCancelDrill holds that a drill ends within a second and leaves no server, whatever it is at.
-func TestCancelDrill(t *testing.T) {
+func TestCanceledDrillEndsPromptlyAndLeavesNoServer(t *testing.T) {
 	t.Parallel()
 	f := newDrilled(t)
 	r := f.runner()
@@ -132,7 +129,7 @@ func TestCancelDrill(t *testing.T) {
 		}
 		_, err := Run(ctx, r, Request{Instance: "shop"})
 		if took := time.Since(cancelled); sqlerr.From(err).Code != sqlerr.QueryCanceled || took > time.Second {
-			t.Errorf("%s: %v after %s", at, err, took)
+			t.Errorf("cancel in phase %s: got %v after %s, want SQLSTATE 57014 promptly", at, err, took)
 		}
 	}
 
@@ -144,8 +141,7 @@ func TestCancelDrill(t *testing.T) {
 	}
 }
 
-// TestDrillParameters holds that bad parameters are refused before anything starts.
-func TestDrillParameters(t *testing.T) {
+func TestInvalidParametersAreRefused(t *testing.T) {
 	t.Parallel()
 	for name, value := range map[string]string{"kind": "fire", "source": "shadow", "damage": "disk", "goal": "soon",
 		"max_loss":           "-1 s",
@@ -154,13 +150,12 @@ func TestDrillParameters(t *testing.T) {
 		r := &rehearse.Runner{Options: rehearse.Options{Now: time.Now}}
 		_, err := Run(t.Context(), r, Request{Params: map[string]string{name: value}})
 		if e := sqlerr.From(err); e.Code != sqlerr.InvalidParameterValue || e.Hint == "" {
-			t.Errorf("%s = %s: %v", name, value, err)
+			t.Errorf("%s = %s: %v, want SQLSTATE 22023 and a hint", name, value, err)
 		}
 	}
 }
 
-// TestCanary holds that only what fails in the crash counts as its beginning.
-func TestCanary(t *testing.T) {
+func TestCanaryIgnoresFailuresBeforeTheCrash(t *testing.T) {
 	t.Parallel()
 	c := newCanary(nil)
 	c.acknowledge(1, time.Now())
@@ -168,7 +163,7 @@ func TestCanary(t *testing.T) {
 	c.acknowledge(3, time.Now())
 	c.expect()
 	if len(c.failed)+len(c.back) > 0 {
-		t.Error("a connection that was lost before the crash is the crash")
+		t.Error("a failure before the crash was recorded as the outage")
 	}
 	c.fail()
 	if c.acknowledge(5, time.Now()); (<-c.back).acks != 2 {

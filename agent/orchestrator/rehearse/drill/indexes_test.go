@@ -8,8 +8,7 @@ import (
 	"foreshadow/agent/orchestrator/rehearse"
 )
 
-// TestIndexes holds that indexes of every kind are judged: they are sound, until they lack a row.
-func TestIndexes(t *testing.T) {
+func TestMissingRowIsFoundInEveryKindOfIndex(t *testing.T) {
 	t.Parallel()
 	f := newDrilled(t)
 	f.Run("shop", `CREATE SCHEMA foreshadow_drill; CREATE EXTENSION pg_trgm SCHEMA public; SET ROLE clerk;
@@ -36,7 +35,7 @@ func TestIndexes(t *testing.T) {
 
 	s := checkIndexes(t.Context(), lease, conn)
 	if s.Verdict != rehearse.Pass || !strings.Contains(s.Detail, "13 that are not B-trees") { // with two of the shop
-		t.Errorf("%s: %s", s.Verdict, s.Detail)
+		t.Errorf("verdict = %s (%s), want pass with 13 searched indexes", s.Verdict, s.Detail)
 	}
 
 	const those = ` WHERE indrelid = 'public."All kinds"'::regclass`
@@ -47,7 +46,7 @@ func TestIndexes(t *testing.T) {
 	s = checkIndexes(t.Context(), lease, conn)
 	for name := range kinds {
 		if !strings.Contains(s.Detail, "public."+name+" does not find 1 of the last rows") {
-			t.Errorf("%s is not found out: %s: %s", name, s.Verdict, s.Detail)
+			t.Errorf("damaged index %s was not reported: %s: %s", name, s.Verdict, s.Detail)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func newBackedUp(t *testing.T) *backedUp {
 	}
 	backup := b.Command(t.Context(), "pg_basebackup", "-U", postgres.Superuser, "-D", to, "-R", "-c", "fast")
 	if out, err := backup.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("pg_basebackup: %v: %s", err, out)
 	}
 	return b
 }
@@ -102,9 +102,7 @@ func (b *backedUp) drill(command, loss string) (*rehearse.Report, error) {
 	return p, err
 }
 
-// TestRestore holds that a restore command is run and judged: a backup that has everything, an old one, whose missing
-// transactions are listed, and commands that fail.
-func TestRestore(t *testing.T) {
+func TestRestoreJudgesCurrentOldAndBrokenBackups(t *testing.T) {
 	t.Parallel()
 	b := newBackedUp(t)
 	command := "cp -a " + filepath.Join(b.Instance.Dir, "backup") + "/. %d"
@@ -113,7 +111,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p.Verdict != rehearse.Pass {
-		t.Errorf("%s: %s", p.Verdict, p.Reason)
+		t.Errorf("verdict = %s (%s), want pass", p.Verdict, p.Reason)
 	}
 
 	for range maxLostTransactions + 10 {
@@ -124,7 +122,7 @@ func TestRestore(t *testing.T) {
 	}
 	if s := stepOf(t, p, "lost writes"); p.Verdict != rehearse.Fail || s.Duration <= 0 ||
 		!strings.HasPrefix(s.Detail, "60 transactions") {
-		t.Errorf("%s: %s; %s", p.Verdict, p.Reason, s.Detail)
+		t.Errorf("verdict = %s (%s; %s), want fail with 60 lost transactions", p.Verdict, p.Reason, s.Detail)
 	}
 
 	n := 0
@@ -142,7 +140,7 @@ func TestRestore(t *testing.T) {
 		_, err := b.drill(command, "1 ms")
 		if !errors.Is(err, postgres.ErrRestore) || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s: %v, want ErrRestore with %q and without the output", command, err, want)
 		}
 	}
 
@@ -152,13 +150,11 @@ func TestRestore(t *testing.T) {
 	r := b.runner()
 	_, err = Run(t.Context(), r, Request{Params: map[string]string{"kind": "restore"}})
 	if e := sqlerr.From(err); e.Code != sqlerr.ObjectNotInState || e.Hint == "" {
-		t.Errorf("without a command: %v", err)
+		t.Errorf("without a command: %v, want SQLSTATE 55000 and a hint", err)
 	}
 }
 
-// TestLoss holds that a loss is as old as the oldest commit that is missing when the server is lost: neither as the
-// last one that was restored, nor as those that follow while the restore goes on.
-func TestLoss(t *testing.T) {
+func TestLossIsTheAgeOfTheOldestMissingCommit(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	for _, c := range []struct {
@@ -179,7 +175,7 @@ func TestLoss(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s := d.report.Steps[0]; s.Verdict != c.verdict || d.lost != c.lost {
-			t.Errorf("%v: %s, lost %v: %s", c.ages, s.Verdict, d.lost, s.Detail)
+			t.Errorf("%v: %s, lost %v: %s; want %s and %v", c.ages, s.Verdict, d.lost, s.Detail, c.verdict, c.lost)
 		}
 	}
 }

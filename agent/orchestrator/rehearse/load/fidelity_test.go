@@ -12,9 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestFidelity holds that no load test passes when a heavy statement finds nothing, and that each says how
-// faithful the replay was.
-func TestFidelity(t *testing.T) {
+func TestHeavyStatementWithoutRowsPreventsAPass(t *testing.T) {
 	t.Parallel()
 	load := &Projection{UnknownTime: 5, Statements: []workload.Statement{
 		{Rate: 10, Time: 60, Rows: 1, Measured: true}, {Rate: 1, Time: 25, Rows: 100, Measured: true},
@@ -37,11 +35,11 @@ func TestFidelity(t *testing.T) {
 		headroom.judgeHeadroom(&workload.Headroom{Factor: 1, Steps: []workload.Step{{Factor: 1, Report: run}}})
 		for _, p := range []*rehearse.Report{plain.report, headroom.report} {
 			if p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) {
-				t.Errorf("%d rows: %s: %s", c.rows, p.Verdict, p.Reason)
+				t.Errorf("%d rows: %s: %s, want %s: %s", c.rows, p.Verdict, p.Reason, c.verdict, c.reason)
 			}
 		}
 		if note := plain.report.Statements[2].Note; (c.rows < 1000) != strings.Contains(note, "100 on the primary") {
-			t.Errorf("%d rows: note %q", c.rows, note)
+			t.Errorf("%d rows: note %q, want the primary's rows only if they differ", c.rows, note)
 		}
 	}
 }
@@ -65,7 +63,7 @@ func TestSaturatedHostIsNotBlamedOnAQuery(t *testing.T) {
 	}
 }
 
-func TestRoles(t *testing.T) {
+func TestRolesRestrictTheLoadToTheirShare(t *testing.T) {
 	t.Parallel()
 	ten := forecast.Quantiles{P50: 10}
 	load := []forecast.QueryLoad{{Fingerprint: "1", CallsPerSec: ten, MsPerSec: ten, RowsPerCall: 26},
@@ -76,7 +74,7 @@ func TestRoles(t *testing.T) {
 			{Role: "shop", Fingerprint: "3", Calls: 1}, {Role: "bi", Fingerprint: "4", Calls: 1}}
 	}}
 	if err := restrict(load, s, []string{"shop", "nobody"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-		t.Errorf("an unknown role: %v", err)
+		t.Errorf("an unknown role: %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
 	}
 	o, err := ReadOptions(map[string]string{"roles": " shop "})
 	if err == nil {
@@ -84,6 +82,6 @@ func TestRoles(t *testing.T) {
 	}
 	if q := load[0]; err != nil || q.CallsPerSec.P50 != 7.5 || q.MsPerSec.P50 != 1 || q.RowsPerCall != 2 ||
 		load[1].CallsPerSec.P50 != 0 || load[2].CallsPerSec.P50 != 5 {
-		t.Errorf("%+v, %v", load, err)
+		t.Errorf("restricted load = %+v, %v; want only the share of role shop", load, err)
 	}
 }

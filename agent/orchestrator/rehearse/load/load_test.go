@@ -93,8 +93,7 @@ func (l *loaded) runner() *rehearse.Runner {
 	return r
 }
 
-// TestLoad holds that the forecast load runs at its rates, and that the report names what did not run.
-func TestLoad(t *testing.T) {
+func TestLoadRunsAtForecastRatesAndReportsSkippedStatements(t *testing.T) {
 	t.Parallel()
 	l := newLoaded(t)
 	r := l.runner()
@@ -113,15 +112,15 @@ func TestLoad(t *testing.T) {
 	all, read := by[""], by["SELECT * FROM orders WHERE id = $1"]
 	if p.Verdict != rehearse.Pass || !strings.Contains(p.Reason,
 		"11:00") || all.Calls < 120 || all.Calls > 250 || all.Errors > 0 {
-		t.Errorf("%d calls, not about 180: %s %s", all.Calls, p.Verdict, p.Reason)
+		t.Errorf("got %d calls and %s (%s), want about 180 at 11:00 and pass", all.Calls, p.Verdict, p.Reason)
 	}
 	if read.Calls < 50 || read.Rows != read.Calls || read.Plan == "" || by["SELECT * FROM missing"].Note == "" ||
 		len(by) != 7 {
-		t.Errorf("%d statements", len(by))
+		t.Errorf("statements = %+v, want 7, with rows and a plan for the read and a note for the missing table", by)
 	}
 	if f := p.Fidelity; f.Unplanned != 1 || f.Covered < 0.9 || f.Covered > 0.95 || f.Matched != f.Covered ||
 		read.Primary.RowsPerCall != 1 || !strings.HasSuffix(p.Reason, "1 statement could not be planned") {
-		t.Errorf("%+v: %s", f, p.Reason)
+		t.Errorf("fidelity = %+v (%s), want 90 to 95 %% matched and one unplanned statement", f, p.Reason)
 	}
 
 	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
@@ -129,17 +128,16 @@ func TestLoad(t *testing.T) {
 		t.Errorf("%s sessions are left", got)
 	}
 	if all := r.Reports(); len(all) != 1 || all[0].ID != p.ID {
-		t.Errorf("%d reports are kept", len(all))
+		t.Errorf("%d reports are kept, want one", len(all))
 	}
 	p, err = Run(t.Context(), r, Request{Instance: "next", Duration: time.Second, Params: map[string]string{
 		"goal": "p95 < 30 s", "only_statements": "on", "statements": "30/s: SELECT 1 / (id - id) FROM orders WHERE id = $1"}})
 	if err != nil || p.Verdict != rehearse.Unknown || !strings.HasPrefix(p.Reason, "100 % of the load failed") {
-		t.Errorf("a load that only fails: %+v, %v", p, err)
+		t.Errorf("a load that only fails: %+v, %v; want unknown", p, err)
 	}
 }
 
-// TestConstants holds that constants of the primary reach neither an instance nor a report.
-func TestConstants(t *testing.T) {
+func TestConstantsReachNeitherInstanceNorReport(t *testing.T) {
 	t.Parallel()
 	p := &Projection{}
 	for text, want := range map[string]string{
@@ -147,19 +145,18 @@ func TestConstants(t *testing.T) {
 		"SELECT * FROM people WHERE id = $1 ORDER BY 1":                  "SELECT * FROM people WHERE id = $1 ORDER BY 1",
 	} {
 		if got := withoutConstants(text); got != want {
-			t.Errorf("%s became %s", text, got)
+			t.Errorf("%s became %s, want %s", text, got, want)
 		}
 	}
 	for i, text := range []string{"SELECT * FROM people WHERE email = 'ann@example.org' AND", "<insufficient privilege>"} {
 		p.Statements = append(p.Statements, workload.Statement{Text: text})
 		if got := p.text(workload.Skipped{Index: i}); strings.Contains(got, "ann@") || len(got) != len(text) {
-			t.Errorf("the report has %s", got)
+			t.Errorf("the report has %s, want its constants hidden", got)
 		}
 	}
 }
 
-// TestLoadHeadroom holds that the dates are those at which the forecast reaches the factor.
-func TestLoadHeadroom(t *testing.T) {
+func TestHeadroomIsDatedByTheForecast(t *testing.T) {
 	t.Parallel()
 	l := newLoaded(t)
 	r := l.runner()
@@ -169,7 +166,7 @@ func TestLoadHeadroom(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p.Verdict != rehearse.Pass || p.Headroom != 64 || !p.P50.IsZero() || p.Statements[0].Phase != "50 x" {
-		t.Errorf("%+v", p)
+		t.Errorf("report = %+v, want pass with a headroom of 64 and no date", p)
 	}
 
 	s, _ := r.Source("shop")
@@ -187,13 +184,11 @@ func TestLoadHeadroom(t *testing.T) {
 	// 30 days ahead the load is 1.3 times that of now, and 2.6 times after 160 days.
 	if days := time.Until(one.report.P50).Hours() / 24; math.Abs(days-160) > 3 || !one.report.P10.Before(one.report.P50) ||
 		!one.report.P90.After(one.report.P50) || !strings.Contains(one.report.Reason, "at 4 times p95 is 2s") {
-		t.Errorf("reached in %.0f days: %+v", days, one.report)
+		t.Errorf("reached in %.0f days: %+v, want about 160, between the early and the late date", days, one.report)
 	}
 }
 
-// TestLoadEnds holds that a load has its instance to itself. Cancelled, it ends within a second, and leaves neither
-// sessions nor a report.
-func TestLoadEnds(t *testing.T) {
+func TestLoadIsExclusiveAndLeavesNothingWhenCanceled(t *testing.T) {
 	t.Parallel()
 	l := newLoaded(t)
 	r := l.runner()
@@ -210,13 +205,13 @@ func TestLoadEnds(t *testing.T) {
 	_, err := Run(ctx, r, Request{Instance: "next", Duration: time.Hour, Params: map[string]string{
 		"statements": "100/s: SELECT pg_sleep(100)"}})
 	if sqlerr.Code(err) != sqlerr.QueryCanceled || sqlerr.Code(l.Ended) != sqlerr.QueryCanceled {
-		t.Errorf("%v, %v", err, l.Ended)
+		t.Errorf("errors of Run and of its operation = %v, %v; want SQLSTATE 57014", err, l.Ended)
 	}
 	if took := time.Since(cancelled); took > 3*time.Second {
-		t.Errorf("it took %v to end", took)
+		t.Errorf("the cancel took %v, want it not to wait for the statements", took)
 	}
 	if err := beside; sqlerr.Code(err) != sqlerr.ObjectInUse {
-		t.Errorf("another load at the same time: %v", err)
+		t.Errorf("another load at the same time: %v, want SQLSTATE %q", err, sqlerr.ObjectInUse)
 	}
 
 	if got := l.Run("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
@@ -226,11 +221,11 @@ func TestLoadEnds(t *testing.T) {
 	l.Empty = true
 	if _, err := Run(t.Context(), r, Request{Instance: "next",
 		Duration: time.Hour}); sqlerr.Code(err) != sqlerr.ObjectNotInState {
-		t.Errorf("an instance without rows: %v", err)
+		t.Errorf("an instance without rows: %v, want SQLSTATE %q", err, sqlerr.ObjectNotInState)
 	}
 }
 
-func TestLoadParameters(t *testing.T) {
+func TestInvalidParametersAreRefusedWithAHint(t *testing.T) {
 	t.Parallel()
 	r := (&loaded{t: t}).runner()
 	for _, c := range []struct{ name, value, hint string }{
@@ -245,16 +240,16 @@ func TestLoadParameters(t *testing.T) {
 		e := sqlerr.From(err)
 		if e == nil || e.Code != sqlerr.InvalidParameterValue || !strings.Contains(e.Message, c.name) ||
 			!strings.Contains(e.Hint, c.hint) {
-			t.Errorf("%s = %s: %+v", c.name, c.value, e)
+			t.Errorf("%s = %s: %+v, want SQLSTATE 22023 and a hint with %q", c.name, c.value, e, c.hint)
 		}
 	}
 	o, err := ReadOptions(map[string]string{"hour": "2027-03-01 10:30+02"})
 	if want := time.Date(2027, 3, 1, 8, 0, 0, 0, time.UTC); err != nil || !o.hour.Equal(want) {
-		t.Errorf("%v: %v", o.hour, err)
+		t.Errorf("hour = %v, %v; want %v", o.hour, err, want)
 	}
 }
 
-func TestTransactionsOfALoad(t *testing.T) {
+func TestWritesAreGroupedLikeThePrimarysTransactions(t *testing.T) {
 	t.Parallel()
 	statements := []workload.Statement{{Text: "INSERT INTO orders VALUES ($1)", Rate: 10},
 		{Text: "INSERT INTO orders SELECT $1", Rate: 1},
@@ -265,6 +260,6 @@ func TestTransactionsOfALoad(t *testing.T) {
 			{Writes: []string{"insert public.orders"}, Count: 60}, {Writes: []string{"delete public.stock",
 				"insert public.orders"}, Count: 10}})
 	if len(got) != 1 || !slices.Equal(got[0].Statements, []int{0, 2}) || math.Abs(got[0].Rate-3) > 1e-9 {
-		t.Errorf("%+v", got)
+		t.Errorf("groups = %+v, want statements 0 and 2 at a rate of 3", got)
 	}
 }

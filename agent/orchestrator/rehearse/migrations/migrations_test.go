@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestMigrations holds that folders of the usual tools are read in the order in which these run them, without the way back.
-func TestMigrations(t *testing.T) {
+func TestReadOrdersFilesAndSkipsDownMigrations(t *testing.T) {
 	t.Parallel()
 	for tool, want := range map[string][]string{
 		"golang-migrate": {"1_init.up.sql", "2_a.up.sql", "10_b.up.sql"},
@@ -47,14 +46,13 @@ func TestMigrations(t *testing.T) {
 	}
 }
 
-// TestJoinMigrations holds that each of several files keeps its own way with transactions, and that errors have a line.
-func TestJoinMigrations(t *testing.T) {
+func TestJoinKeepsEachFilesTransactionModeAndLineNumbers(t *testing.T) {
 	t.Parallel()
 	files := []File{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
 		{Path: "2.sql", Text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
 	script, err := Join(files, "")
 	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; err != nil || script != want {
-		t.Errorf("%q, %v", script, err)
+		t.Errorf("Join = %q, %v; want %q", script, err, want)
 	}
 	_, err = Join([]File{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
 	if err == nil || !strings.HasPrefix(err.Error(), `3.sql:2: syntax error at or near "ALTR"`) {

@@ -11,8 +11,7 @@ import (
 // texts are those of files, by path.
 type texts map[string]string
 
-// TestMigrationTools holds that a folder is run as its tool would run it, or refused with what is wrong.
-func TestMigrationTools(t *testing.T) {
+func TestDirectoryIsReadAsItsToolWouldOrRefused(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		files texts
@@ -79,9 +78,7 @@ func TestMigrationTools(t *testing.T) {
 	}
 }
 
-// TestWithoutTransaction holds that migrations run outside a transaction where they ask for that, each in the way of its
-// tool.
-func TestWithoutTransaction(t *testing.T) {
+func TestEachToolsDirectiveDisablesTheTransaction(t *testing.T) {
 	t.Parallel()
 	flyway := filepath.Join(t.TempDir(), "V2__fill.sql")
 	if err := os.WriteFile(flyway+".conf", []byte("executeInTransaction=false\n"), 0o600); err != nil {
@@ -107,7 +104,7 @@ func TestWithoutTransaction(t *testing.T) {
 		f.Text = WithoutTransaction(f)
 		script, err := Join([]File{f, {Path: "3.sql", Text: "DROP TABLE old"}}, "")
 		if err != nil || strings.Count(script, "BEGIN") != map[bool]int{true: 1, false: 2}[c.apart] {
-			t.Errorf("%s %q: %v\n%s", c.path, c.before, err, script)
+			t.Errorf("%s %q: got %v\n%s\nwant no transaction = %t", c.path, c.before, err, script, c.apart)
 		}
 	}
 }

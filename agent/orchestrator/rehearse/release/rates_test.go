@@ -11,9 +11,7 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// TestReleaseCorrectsRates holds that the durations that are foretold come nearer to what the test of a release has
-// measured, that they stay so after a restart, and that the report has what the release needs.
-func TestReleaseCorrectsRates(t *testing.T) {
+func TestMeasuredTimesCorrectEstimatesDurably(t *testing.T) {
 	t.Parallel()
 	data, instance := pgtest.Dir(t), newTestInstance(t)
 	instance.Run("next", "INSERT INTO public.orders SELECT i, 'new', i FROM generate_series(20001, 400000) i; ANALYZE")
@@ -55,10 +53,10 @@ func TestReleaseCorrectsRates(t *testing.T) {
 	after := foretold(inUse)
 	t.Logf("foretold %.3f s, took %.3f s, now foretold %.3f s; %s", before, took, after, p.Reason)
 	if after < 1.2*before || after > took {
-		t.Errorf("foretold %v s before and %v s after it took %v s", before, after, took)
+		t.Errorf("estimate went from %v s to %v s, want it to approach the measured %v s", before, after, took)
 	}
 	if n := p.Needs; n.DiskPeak < p.Steps[1].Rewritten || n.DiskGrowth >= n.DiskPeak || n.ReplicaLag != -1 {
-		t.Errorf("%+v", n)
+		t.Errorf("needs = %+v, want a peak that covers the rewrite, less growth, and an unknown lag", n)
 	}
 	if _, err := rehearse.New(options); err != nil { // which reads the folder
 		t.Fatal(err)
@@ -66,12 +64,11 @@ func TestReleaseCorrectsRates(t *testing.T) {
 
 	restarted, err := rates.Read(data)
 	if err != nil || foretold(restarted) != after {
-		t.Errorf("after a restart %v s are foretold, not %v: %v", foretold(restarted), after, err)
+		t.Errorf("estimate after a restart = %v s, want %v s: %v", foretold(restarted), after, err)
 	}
 }
 
-// TestReplicaLag holds that the lag of replicas follows from the last drill that has replayed enough.
-func TestReplicaLag(t *testing.T) {
+func TestReplicaLagUsesTheLastUsableDrill(t *testing.T) {
 	t.Parallel()
 	r := newTestRunner(t, fullDisk{})
 	drilled := func(bytes int64, took time.Duration, restored bool) {
@@ -88,7 +85,7 @@ func TestReplicaLag(t *testing.T) {
 
 	steps := []rehearse.Step{{WAL: 30e6}, {WAL: 10e6}}
 	if n := (&diskWatch{}).needs(steps, r.ReplayRate()); n.ReplicaLag != -1 {
-		t.Errorf("without a drill: %v ms", n.ReplicaLag)
+		t.Errorf("replica lag without a drill = %v ms, want -1", n.ReplicaLag)
 	}
 	drilled(50e6, time.Second, false)
 	drilled(20e6, time.Second, false)

@@ -39,8 +39,7 @@ func (noLoad) PredictedState(context.Context, time.Time) (s forecast.PredictedSt
 	return s, nil
 }
 
-// TestRelease runs migrations whose effect does not depend on how fast the machine is.
-func TestRelease(t *testing.T) {
+func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
 	t.Parallel()
 	r, err := rehearse.New(rehearse.Options{Dir: filepath.Join(pgtest.Dir(t), "reports"), Instances: newTestInstance(t),
 		Source: func(string) (rehearse.Source, error) { return rehearse.Source{SystemID: "1", Predictor: noLoad{}}, nil }})
@@ -81,7 +80,7 @@ func TestRelease(t *testing.T) {
 			}
 			if s := p.Steps[0]; p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) || s.Lock != c.lock ||
 				s.Rewritten < c.rewritten || s.Held <= 0 || s.WAL == 0 {
-				t.Errorf("%s: %s", p.Verdict, p.Reason)
+				t.Errorf("got %s (%s) with step %+v, want %+v", p.Verdict, p.Reason, s, c)
 			}
 
 			for _, s := range p.Steps {

@@ -11,8 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestScripts holds that a release may change rows only, also by a function, and that a test needs something to run.
-func TestScripts(t *testing.T) {
+func TestCheckAcceptsRowChangesButNotEmptyScripts(t *testing.T) {
 	t.Parallel()
 	for script, code := range map[string]string{
 		"UPDATE orders SET total = 0":                                  "",
@@ -24,29 +23,27 @@ func TestScripts(t *testing.T) {
 		"\\i orders.sql\n":                                             sqlerr.FeatureNotSupported,
 	} {
 		if err := Check(Request{Script: script}); sqlerr.Code(err) != code {
-			t.Errorf("%s: %v", script, err)
+			t.Errorf("%s: %v, want SQLSTATE %q", script, err, code)
 		}
 	}
 }
 
-// TestComments holds that a report names a statement by its own text, not by the comments that a tool writes before it.
-func TestComments(t *testing.T) {
+func TestStatementTextOmitsLeadingComments(t *testing.T) {
 	t.Parallel()
 	script, err := risk.Parse("--\n-- Add a note; é\n--\n/* by hand */ ALTER TABLE orders ADD note text; -- done\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if parts := script.Parts(); len(parts) != 1 || parts[0].Text != "ALTER TABLE orders ADD note text" {
-		t.Errorf("%+v", parts)
+		t.Errorf("parts = %+v, want the statement without comments", parts)
 	}
 	_, err = risk.Parse("-- é\nALTR TABLE orders")
 	if e := sqlerr.From(err); e == nil || e.Position != 6 {
-		t.Errorf("the place of an error behind a comment: %+v", e)
+		t.Errorf("error after a comment = %+v, want position 6", e)
 	}
 }
 
-// TestLocksOfGrowth holds that a table that grows is not said to be locked: for a moment, its file is.
-func TestLocksOfGrowth(t *testing.T) {
+func TestRelationExtensionIsNotReportedAsATableLock(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", "CREATE TABLE orders (id int)")
@@ -61,11 +58,11 @@ func TestLocksOfGrowth(t *testing.T) {
 	refused, err := m.run(t.Context())
 	stop()
 	if refused != nil || err != nil {
-		t.Fatal(refused, err)
+		t.Fatalf("migration = %v, %v; want success", refused, err)
 	}
 	m.locks.fill(m.steps, 0)
 	if got := m.steps[0].Lock; got != "ROW EXCLUSIVE on orders" {
-		t.Errorf("an INSERT took %s", got)
+		t.Errorf("an INSERT took %s, want ROW EXCLUSIVE on orders", got)
 	}
 }
 
@@ -80,8 +77,7 @@ func (fullDisk) WithHostDiskGuard(context.Context, string, func(context.Context)
 	return sqlerr.New(sqlerr.DiskFull, "disk space is low")
 }
 
-// TestSparesDisk holds that all work on copies ends with the room on the disk.
-func TestSparesDisk(t *testing.T) {
+func TestLowDiskSpaceEndsReleaseTestsAndDrills(t *testing.T) {
 	t.Parallel()
 	r, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: fullDisk{},
 		Source: func(string) (rehearse.Source, error) { return rehearse.Source{}, nil }})
@@ -91,6 +87,6 @@ func TestSparesDisk(t *testing.T) {
 	_, release := Run(t.Context(), r, Request{Instance: "next", Script: "CREATE TABLE a (b int)"})
 	_, drilled := drill.Run(t.Context(), r, drill.Request{Instance: "next"})
 	if sqlerr.Code(release) != sqlerr.DiskFull || sqlerr.Code(drilled) != sqlerr.DiskFull {
-		t.Errorf("release: %v; drill: %v", release, drilled)
+		t.Errorf("release: %v; drill: %v, want SQLSTATE 53100", release, drilled)
 	}
 }

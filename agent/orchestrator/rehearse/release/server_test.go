@@ -52,20 +52,20 @@ func TestUnsafeSettingsAreRefused(t *testing.T) {
 		lo_compat_privileges allow_system_table_mods temp_file_limit unix_socket_directories timezone_abbreviations`) {
 		err := Check(Request{Settings: map[string]string{"work_mem": "8MB", name: "x"}})
 		if sqlerr.Code(err) != sqlerr.InsufficientPrivilege {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want SQLSTATE %q", name, err, sqlerr.InsufficientPrivilege)
 		}
 	}
 	err := CheckUpgrade(r, 99)
 	if e := sqlerr.From(err); e.Code != sqlerr.ObjectNotInState || !strings.Contains(e.Hint, "postgresql-99") {
-		t.Errorf("upgrade to a missing version: %v", err)
+		t.Errorf("upgrade to a missing version: %v, want SQLSTATE 55000 and the package's name", err)
 	}
 	err = Check(Request{Settings: map[string]string{"jit": "on"}, Params: map[string]string{"mode": "link"}})
 	if sqlerr.Code(err) != sqlerr.InvalidParameterValue {
-		t.Errorf("a parameter of another kind of test: %v", err)
+		t.Errorf("a parameter of another kind of test: %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
 	}
 }
 
-func TestSettings(t *testing.T) {
+func TestSettingsAreValidatedAppliedAndJudged(t *testing.T) {
 	t.Parallel()
 	i := newTestInstance(t)
 	i.Run("next", "ALTER DATABASE next SET enable_indexscan = on")
@@ -89,16 +89,16 @@ func TestSettings(t *testing.T) {
 		`"max_wal_size": "1h"`:               {"max_wal_size": "1h"},
 	} {
 		if _, err := test(s, ""); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: %v", s, err)
+			t.Errorf("%v: %v, want %q", s, err, want)
 		}
 	}
 	major := pgtest.Major(t)
 	same := &release{Request: Request{Instance: "next", Upgrade: major}, runner: r}
 	if err := same.run(t.Context()); err == nil || !strings.Contains(err.Error(), "already runs PostgreSQL") {
-		t.Errorf("an upgrade to version %d: %v", major, err)
+		t.Errorf("an upgrade to version %d: %v, want a refusal", major, err)
 	}
 	if n := i.Copies.Load(); n != 0 {
-		t.Errorf("the refused tests made %d copies", n)
+		t.Errorf("the refused tests made %d copies, want 0", n)
 	}
 	valid := &release{runner: r, Request: Request{Settings: settings{"work_mem": "65536B", "fsync": "Off",
 		"wal_buffers": "-1", "checkpoint_timeout": "1.5 min", "huge_pages": "false", "random_page_cost": "1.1",
@@ -119,17 +119,18 @@ func TestSettings(t *testing.T) {
 		"SELECT int8send(id) FROM") ||
 		!strings.Contains(p.Reason, "changed plan: 2; with compared results: 3 of 4") ||
 		!hasStep(p, "setting|shared_buffers = '32MB'||was 16MB; needs a restart") || !hasStep(p, "ALTER DATABASE SET") {
-		t.Errorf("%s: %s\n%+v", p.Verdict, p.Reason, p.Steps)
+		t.Errorf("got %s: %s\n%+v\nwant fail for the changed result, with notes on the settings",
+			p.Verdict, p.Reason, p.Steps)
 	}
 
 	if p, err = test(settings{"jit": "off"}, "1/s: SELECT * FROM missing"); err != nil || p.Verdict != rehearse.Unknown ||
 		!hasStep(p, "restart|") {
-		t.Errorf("a load that cannot run: %+v, %v", p, err)
+		t.Errorf("a load that cannot run: %+v, %v; want unknown after a restart", p, err)
 	}
 
 	if p, err = test(settings{"wal_level": "minimal"}, ""); err != nil || p.Verdict != rehearse.Fail ||
 		!strings.Contains(p.Reason, "max_wal_senders") {
-		t.Errorf("a setting that prevents the start: %+v, %v", p, err)
+		t.Errorf("a setting that prevents the start: %+v, %v; want fail with the server's reason", p, err)
 	}
 }
 
@@ -148,7 +149,7 @@ func (c canceling) Track(string, string) (func(string, int64, int64, string), fu
 	}, func(error) {}
 }
 
-func TestUpgrade(t *testing.T) {
+func TestUpgradeReportsStepsAndObstacles(t *testing.T) {
 	t.Parallel()
 	const target = 18
 	if from := pgtest.Major(t); from >= target || postgres.FindUpgrade(target, os.Getenv(upgradeBinEnv)) == "" {
@@ -210,7 +211,7 @@ func TestUpgrade(t *testing.T) {
 	changed := func(s rehearse.Statement) bool { return strings.Contains(s.Note, "result changed") }
 	for _, s := range p.Statements {
 		if s.Phase == "after" && changed(s) != strings.Contains(s.Text, "version()") {
-			t.Errorf("%s: %s", s.Text, s.Note)
+			t.Errorf("note of %s = %q, want a changed result only for version()", s.Text, s.Note)
 		}
 	}
 	if p.Kind != rehearse.Upgrade || !strings.Contains(p.Reason, "pg_upgrade --link --jobs=1 took ") ||
@@ -218,7 +219,7 @@ func TestUpgrade(t *testing.T) {
 		!hasStep(p, "analyze|") || !hasStep(p, "ALTER EXTENSION citext UPDATE") ||
 		pgtest.Major(t) < 17 && (!hasStep(p, "old_snapshot_threshold") || !hasStep(p, "extension|adminpack|fail|")) ||
 		pgtest.Major(t) < 17 && !hasStep(p, "setting|trace_recovery_messages|fail|") {
-		t.Error("the report of an upgrade is incomplete")
+		t.Errorf("report = %+v, want the upgrade's steps, compared results and findings", p)
 	}
 	if hasStep(p, "minor release|") || !hasStep(p, "initdb|||--data-checksums") {
 		t.Errorf("steps = %+v, want the primary's initdb options and no objection to the minor release", p.Steps)
@@ -228,14 +229,14 @@ func TestUpgrade(t *testing.T) {
 	defer cancel()
 	_, err = Run(ctx, newTestRunner(t, canceling{i, "pg_upgrade", cancel}), Request{Instance: "next", Upgrade: target})
 	if sqlerr.Code(err) != sqlerr.QueryCanceled {
-		t.Errorf("canceled upgrade: %v", err)
+		t.Errorf("canceled upgrade: %v, want SQLSTATE %q", err, sqlerr.QueryCanceled)
 	}
 
 	i.Run("next", "CREATE TABLE public.handlers (f regproc)")
 	primary.InternalOptions = []string{"pg_of_next_year"}
 	if p = upgrade(""); p.Verdict != rehearse.Fail || !hasStep(p, "tables_using_reg.txt:") || !hasStep(p,
 		"public.handlers.f") {
-		t.Error("the refusal does not name the column")
+		t.Errorf("report = %+v, want a refusal that names the column", p)
 	}
 	if want := "install the newest minor release of PostgreSQL 18"; !strings.Contains(p.Reason, want) {
 		t.Errorf("reason = %q, want %q in it", p.Reason, want)
@@ -244,7 +245,7 @@ func TestUpgrade(t *testing.T) {
 	_, err = Run(t.Context(), r, Request{Instance: "next", Upgrade: target})
 	if sqlerr.Code(err) != sqlerr.FeatureNotSupported || !strings.Contains(err.Error(),
 		"public.reader calls pg_read_file") {
-		t.Errorf("a domain that reads files: %v", err)
+		t.Errorf("a domain that reads files: %v, want SQLSTATE 0A000 with its name", err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(i.Dir, "*copy*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)

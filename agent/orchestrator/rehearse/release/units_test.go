@@ -12,9 +12,7 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// TestRefusals holds that the reason of a refusal has no value of a row, and that a missing extension says nothing of
-// the migration.
-func TestRefusals(t *testing.T) {
+func TestRefusalsHideRowValuesAndExcuseMissingExtensions(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	for _, c := range []struct {
@@ -34,17 +32,16 @@ func TestRefusals(t *testing.T) {
 		}
 		var e *pgconn.PgError
 		if !errors.As(err, &e) {
-			t.Fatalf("%s: %v", c.sql, err)
+			t.Fatalf("%s: %v, want an error of PostgreSQL", c.sql, err)
 		}
 		if got := refusal(e); c.want != "" && got != c.want || (environmentCause(e, "ci") != "") != c.unjudged {
-			t.Errorf("%s: %s, %v; %+v", c.sql, got, environmentCause(e, "ci"), e)
+			t.Errorf("%s: %s, %v; %+v; want %q, unjudged = %t",
+				c.sql, got, environmentCause(e, "ci"), e, c.want, c.unjudged)
 		}
 	}
 }
 
-// TestMigrationWaits holds that the script's lock_timeout holds, that its transaction is tried again from the
-// beginning, and that waits are measured.
-func TestMigrationWaits(t *testing.T) {
+func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", "CREATE TABLE orders (id int)")
@@ -81,7 +78,7 @@ func TestMigrationWaits(t *testing.T) {
 	if code != "55P03" || len(steps) != 4 || steps[3].Phase != "migration, try 2" || steps[3].Waited <= 0 ||
 		steps[3].Held != 0 ||
 		steps[3].Lock != "ACCESS EXCLUSIVE on orders" {
-		t.Errorf("%s: %+v", code, steps)
+		t.Errorf("got SQLSTATE %q and %+v, want 55P03 after a second try that only waited", code, steps)
 	}
 
 	if _, err := reader.Exec(t.Context(), "COMMIT"); err != nil {
@@ -91,16 +88,16 @@ func TestMigrationWaits(t *testing.T) {
 		"ON orders (a)",
 		releaseOptions{transaction: "auto"})
 	if code != "" || len(steps) != 3 || steps[0].Held < steps[1].Duration {
-		t.Errorf("%s: %+v", code, steps)
+		t.Errorf("got SQLSTATE %q and %+v, want 3 steps, the first holding its lock during the second", code, steps)
 	}
 
 	if _, code = run("ALTER TABLE orders ADD b int; CREATE INDEX CONCURRENTLY ON orders (b)",
 		releaseOptions{transaction: "on"}); code != "25001" {
-		t.Errorf("an index is created concurrently in a transaction: %q", code)
+		t.Errorf("CREATE INDEX CONCURRENTLY in a transaction: SQLSTATE %q, want 25001", code)
 	}
 	if n := server.Query(t, "postgres", "SELECT count(*) FROM pg_attribute WHERE attrelid = 'orders'::regclass AND "+
 		"attname = 'b'"); n[0][0] != "0" {
-		t.Error("what failed was not rolled back")
+		t.Error("the failed migration was not rolled back")
 	}
 }
 

@@ -50,8 +50,7 @@ func (o *operator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// TestCloudNativePG checks that the operator is asked to switch, only to a streaming replica of an unchanged cluster.
-func TestCloudNativePG(t *testing.T) {
+func TestCloudNativePGSwitchesOnlyToAHealthyReplica(t *testing.T) {
 	t.Parallel()
 	o := &operator{current: "shop-1", target: "shop-1", changes: true}
 	server := httptest.NewTLSServer(o)
@@ -69,7 +68,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 		DSN: p.primary.DSN("postgres"), CloudNativePG: "prod/shop", Kubeconfig: kubeconfig, Limit: time.Minute}}
 	for name, want := range map[string]string{"next": "not a member of CloudNativePG's", "shop-1": "leader already", "shop-3": "not healthy"} {
 		if _, err := s.Plan(t.Context(), name, nil); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %q", name, err, want)
 		}
 	}
 
@@ -81,7 +80,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 	})
 	if _, err := s.executeManaged(t.Context(), 1, plan); !errors.Is(err, ErrUndecided) ||
 		!strings.Contains(err.Error(), "has been modified") {
-		t.Errorf("a cluster that changed meanwhile: %v", err)
+		t.Errorf("a cluster that changed meanwhile: %v, want ErrUndecided with the conflict", err)
 	}
 
 	o.mu.Lock()
@@ -89,7 +88,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 	o.mu.Unlock()
 	for range 2 { // the second time after a crash of the agent
 		if receipt, err := s.executeManaged(t.Context(), 1, plan); err != nil || receipt != "CloudNativePG made shop-2 the primary" {
-			t.Errorf("%q, %v", receipt, err)
+			t.Errorf("receipt = %q, %v; want shop-2 as the primary", receipt, err)
 		}
 	}
 }

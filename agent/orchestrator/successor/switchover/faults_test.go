@@ -22,7 +22,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-var switches = flag.Int("switches", 3, "how many switches TestFaults makes, two of five with a fault")
+var switches = flag.Int("switches", 3, "how many switches TestFaultsLeaveOnePrimaryWithAllWrites makes, two of five with a fault")
 
 // agentVariable has what a process of its own needs to switch, so that it can be killed.
 const agentVariable = "FORESHADOW_TEST_SWITCH"
@@ -185,7 +185,7 @@ var faults = []fault{
 		p.switcher.o.Clients = "echo no such host >&2; exit 1"
 		receipt, err := p.switcher.Execute(p.t.Context(), r)
 		if !strings.Contains(receipt, "no such host") {
-			p.t.Errorf("the receipt does not tell the command's error: %s", receipt)
+			p.t.Errorf("receipt = %s, want the command's error in it", receipt)
 		}
 		return receipt, err
 	}},
@@ -198,9 +198,7 @@ var faults = []fault{
 	{"the agent is killed before clients write again", true, killed("open")},
 }
 
-// TestFaults switches back and forth while an application writes, and causes faults in the middle. There is always one
-// primary in the end, and it has every acknowledged write.
-func TestFaults(t *testing.T) {
+func TestFaultsLeaveOnePrimaryWithAllWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -229,7 +227,7 @@ func TestFaults(t *testing.T) {
 		t.Logf("switch %d, %s: clients waited %s of %s: %s %v", i+1, what, pause.Round(time.Millisecond),
 			took.Round(time.Millisecond), receipt, err)
 		if takes != (err == nil) || takes != (p.primary != from) {
-			t.Fatalf("switch %d, %s: it took over: %t", i+1, what, p.primary != from)
+			t.Fatalf("switchover %d, %s: promoted = %t (%v), want %t", i+1, what, p.primary != from, err, takes)
 		}
 		p.kept(w)
 		if what == "no fault" {

@@ -6,8 +6,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// TestFollowedHost checks where a former primary finds a successor that has taken its address.
-func TestFollowedHost(t *testing.T) {
+func TestFormerPrimaryFindsTheSuccessorAtItsOldAddress(t *testing.T) {
 	p := oldPrimary{j: &journal{}}
 	p.j.Old.Listen, p.j.Old.Port = "db2", 5432
 	for dsn, want := range map[string]string{

@@ -29,9 +29,7 @@ func (p *pair) set(server interface{ DSN(string) string }, assignment string) {
 	}
 }
 
-// TestStaysStandby holds that the old primary follows a larger successor, and never promotes itself where an earlier
-// restore to a point in time has left its settings.
-func TestStaysStandby(t *testing.T) {
+func TestOldPrimaryFollowsDespiteItsRecoveryTarget(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -58,7 +56,7 @@ func TestStaysStandby(t *testing.T) {
 	}
 
 	if _, err := p.execute(); err != nil || string(password) != "*:*:*:*:right\n" {
-		t.Fatalf("%v, it follows by %q", err, password)
+		t.Fatalf("switchover = %v, password file = %q; want success and the agent's password", err, password)
 	}
 	p.run("CREATE TABLE later AS SELECT 1 n")
 	p.until("the old primary replays", func() bool {
@@ -66,9 +64,7 @@ func TestStaysStandby(t *testing.T) {
 	})
 }
 
-// TestOldJournal holds that a journal which a restored backup brought back touches no server, and neither does an agent
-// while another one switches.
-func TestOldJournal(t *testing.T) {
+func TestStaleOrForeignJournalTouchesNoServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -118,8 +114,7 @@ func TestOldJournal(t *testing.T) {
 	}
 }
 
-// TestAnotherAgent holds that a primary which another agent may be stopping is left alone.
-func TestAnotherAgent(t *testing.T) {
+func TestPrimaryClaimedByAnotherAgentIsLeftAlone(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -132,10 +127,11 @@ func TestAnotherAgent(t *testing.T) {
 
 	pid := p.primary.PID()
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil || !strings.Contains(err.Error(), "another agent") {
-		t.Errorf("it switched: %v", err)
+		t.Errorf("switchover = %v, want a refusal that names another agent", err)
 	}
 	if text, err := p.primary.ReadFile(claimFile); err != nil || string(text) != "other" || p.primary.PID() != pid {
-		t.Errorf("the other agent's mark is %q (%v), the server %d was %d", text, err, p.primary.PID(), pid)
+		t.Errorf("claim = %q (%v), server PID = %d; want the other agent's claim and PID %d",
+			text, err, p.primary.PID(), pid)
 	}
 	if err := os.Remove(filepath.Join(p.primary.Dir(), claimFile)); err != nil {
 		t.Fatal(err)
@@ -145,9 +141,7 @@ func TestAnotherAgent(t *testing.T) {
 	}
 }
 
-// TestSupervised holds that there is one primary in the end when a supervisor, or the start of the host, brings the old
-// one back in the middle of a switch whose agent was killed.
-func TestSupervised(t *testing.T) {
+func TestRestartOfTheOldPrimaryAfterAKillLeavesOnePrimary(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	for i, c := range []struct {
@@ -163,7 +157,7 @@ func TestSupervised(t *testing.T) {
 		receipt, err := p.killAgent(p.request(nil), c.step)
 		t.Logf("%s: %s %v", c.step, receipt, err)
 		if (err == nil) != c.takes || (p.primary != from) != c.takes {
-			t.Fatalf("killed at %s: it took over: %t, %v", c.step, p.primary != from, err)
+			t.Fatalf("killed at %s: promoted = %t (%v), want %t", c.step, p.primary != from, err, c.takes)
 		}
 		p.oneOf()
 		w.stop()
@@ -171,9 +165,7 @@ func TestSupervised(t *testing.T) {
 	}
 }
 
-// TestRestartsAlways holds that there is one primary, with every acknowledged write, whatever becomes of a switch while a
-// supervisor starts the old one again as soon as it ends.
-func TestRestartsAlways(t *testing.T) {
+func TestEagerSupervisorLeavesOnePrimaryWithAllWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -202,7 +194,7 @@ func TestRestartsAlways(t *testing.T) {
 		}
 		t.Logf("%s: %s %v", take, receipt, err)
 		if err != nil && !strings.Contains(err.Error(), "successor.stop") {
-			t.Errorf("nothing says what to do: %v", err)
+			t.Errorf("error = %v, want a hint at successor.stop", err)
 		}
 		cancel()
 		<-ended
@@ -212,8 +204,7 @@ func TestRestartsAlways(t *testing.T) {
 	}
 }
 
-// TestCrowded holds that clients which take all connections of the new primary at once do not keep it from taking over.
-func TestCrowded(t *testing.T) {
+func TestExhaustedConnectionsDoNotPreventPromotion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -231,12 +222,11 @@ func TestCrowded(t *testing.T) {
 	})
 	began := time.Now()
 	if _, err := p.execute(); err != nil || time.Since(began) > retryTimeout {
-		t.Errorf("after %s: %v", time.Since(began), err)
+		t.Errorf("the switchover ended after %s with %v, want success within %s", time.Since(began), err, retryTimeout)
 	}
 }
 
-// TestLostSuccessor holds that the old primary goes on if the host starts without the successor's disk.
-func TestLostSuccessor(t *testing.T) {
+func TestOldPrimaryResumesIfTheSuccessorsDiskIsLost(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -251,8 +241,7 @@ func TestLostSuccessor(t *testing.T) {
 	p.run("CREATE TABLE later AS SELECT 1 n")
 }
 
-// TestUnknownSuccessor holds that the old primary does not go on while nobody can tell whether the successor has taken over.
-func TestUnknownSuccessor(t *testing.T) {
+func TestUnreadableSuccessorLeavesTheOutcomeUndecided(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -265,7 +254,7 @@ func TestUnknownSuccessor(t *testing.T) {
 		}
 		p.again()
 		if err := p.switcher.Recover(t.Context()); !errors.Is(err, ErrUndecided) {
-			t.Errorf("it was decided: %v", err)
+			t.Errorf("Recover = %v, want ErrUndecided", err)
 		}
 		if err := os.Rename(file+".lost", file); err != nil {
 			t.Fatal(err)
@@ -278,8 +267,7 @@ func TestUnknownSuccessor(t *testing.T) {
 	p.run("CREATE TABLE later AS SELECT 1 n")
 }
 
-// TestKeepsArchive holds that there is no switch that would leave a hole in the archive of the log.
-func TestKeepsArchive(t *testing.T) {
+func TestUnarchivedWALPreventsASwitchover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -292,7 +280,7 @@ func TestKeepsArchive(t *testing.T) {
 		p.until("nothing is archived", func() bool { return p.primary.Value(t, "postgres", "SHOW archive_command") == "false" })
 	})
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil || !strings.Contains(err.Error(), "archived") {
-		t.Errorf("it switched: %v", err)
+		t.Errorf("switchover = %v, want a refusal because of the archive", err)
 	}
 	p.run("SELECT pg_create_restore_point('more')")
 	p.run("SELECT pg_switch_wal()")
@@ -302,8 +290,7 @@ func TestKeepsArchive(t *testing.T) {
 	})
 }
 
-// TestReadOnlyRole holds that a switch ends also where sessions of the agent's role are set to read only.
-func TestReadOnlyRole(t *testing.T) {
+func TestSwitchoverCompletesWithReadOnlySessions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}

@@ -16,8 +16,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// TestKeeper switches to a successor that its keeper has built, with the rights that the agent's role has, and back.
-func TestKeeper(t *testing.T) {
+func TestUnprivilegedAgentSwitchesToARealSuccessorAndBack(t *testing.T) {
 	t.Parallel()
 	p := &pair{t: t, primary: pgtest.StartDetached(t, 5432)}
 	p.run("CREATE ROLE foreshadow LOGIN REPLICATION; GRANT pg_monitor TO foreshadow; CREATE TABLE acknowledged (n int8 PRIMARY KEY)")
@@ -100,7 +99,7 @@ func TestKeeper(t *testing.T) {
 			t.Fatal(err)
 		}
 		if text := strings.Join(plan.Notes, "\n"); strings.Contains(text, "pg_hba.conf") || strings.Contains(text, "_mem") {
-			t.Errorf("%s differs: %s", name, text)
+			t.Errorf("notes for %s = %s, want no differences in logins or memory", name, text)
 		}
 
 		receipt, err := s.Execute(t.Context(), state.Request{ID: uint64(i + 1), Plan: plan.Text()})
@@ -110,7 +109,7 @@ func TestKeeper(t *testing.T) {
 		t.Logf("%s; clients waited %s", receipt, w.stop())
 		p.kept(w)
 		if now := stateOf(k, name); now != successor.Primary {
-			t.Errorf("%s is %s", name, now)
+			t.Errorf("%s is %s, want %s", name, now, successor.Primary)
 		}
 
 		if i == 1 { // as the host's end would, after which nobody else starts it
@@ -128,7 +127,7 @@ func TestKeeper(t *testing.T) {
 		t.Error(err)
 	}
 	if left := p.primary.Value(t, "postgres", "SELECT count(*)::text FROM pg_replication_slots"); left != "0" {
-		t.Errorf("the primary keeps log for %s successors that were dropped", left)
+		t.Errorf("slots after Drop = %s, want 0", left)
 	}
 }
 

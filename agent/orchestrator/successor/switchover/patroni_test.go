@@ -85,8 +85,7 @@ func (p *patroni) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// TestPatroni holds that Patroni is asked to switch to its own replica, and that its answers reach the user.
-func TestPatroni(t *testing.T) {
+func TestPatroniSwitchesAndItsAnswersReachTheUser(t *testing.T) {
 	t.Parallel()
 	p := &patroni{leader: "pg1", refuses: "pg3", line: 3}
 	server := httptest.NewServer(p)
@@ -99,11 +98,11 @@ func TestPatroni(t *testing.T) {
 	}
 	for name, want := range map[string]string{"next": `"next" is not a member of Patroni's cluster`, "pg1": `"pg1" is the leader already`} {
 		if _, err := s.Plan(t.Context(), name, nil); sqlerr.From(err).Message != want {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %q", name, err, want)
 		}
 	}
 	if plan, err := s.Plan(t.Context(), "pg2", map[string]string{"limit": "5 minutes"}); err != nil || plan.Limit != "5m0s" {
-		t.Errorf("the parameter limit: %q, %v", plan.Limit, err)
+		t.Errorf("the parameter limit: %q, %v; want 5m0s", plan.Limit, err)
 	}
 
 	request := func(name string) state.Request {
@@ -114,36 +113,35 @@ func TestPatroni(t *testing.T) {
 		return state.Request{ID: 1, Plan: plan.Text()}
 	}
 	if _, err := s.Execute(t.Context(), request("pg3")); err == nil || !strings.Contains(err.Error(), "no good candidates") {
-		t.Errorf("a replica that Patroni refuses: %v", err)
+		t.Errorf("a replica that Patroni refuses: %v, want Patroni's reason", err)
 	}
 
 	r := request("pg2")
 	for range 2 { // the second time after a crash of the agent
 		receipt, err := s.Execute(t.Context(), r)
 		if err != nil || receipt != "Patroni made pg2 the primary" {
-			t.Errorf("%q, %v", receipt, err)
+			t.Errorf("receipt = %q, %v; want pg2 as the primary", receipt, err)
 		}
 	}
 
 	back := request("pg1")
 	p.drop = true
 	if receipt, err := s.Execute(t.Context(), back); err != nil {
-		t.Errorf("%q, %v", receipt, err)
+		t.Errorf("receipt after a lost connection = %q, %v; want success", receipt, err)
 	}
 	p.drop = false
 	again := request("pg2")
 	p.slow = 3 // longer than Patroni itself waits
 	if receipt, err := s.Execute(t.Context(), again); err != nil || receipt != "Patroni made pg2 the primary" {
-		t.Errorf("a slow switch: %q, %v", receipt, err)
+		t.Errorf("a slow switch: %q, %v; want pg2 as the primary", receipt, err)
 	}
 	back.ID++
 	if _, err := s.Execute(t.Context(), back); err == nil || !strings.Contains(err.Error(), "not the one for which") {
-		t.Errorf("a switch that was approved for an earlier primary: %v", err)
+		t.Errorf("a switch that was approved for an earlier primary: %v, want a refusal", err)
 	}
 }
 
-// TestPatroniTLS checks the authority and the client certificate, and that a replica which only runs is not ready.
-func TestPatroniTLS(t *testing.T) {
+func TestPatroniNeedsCertificatesAndAStreamingReplica(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewUnstartedServer(&patroni{leader: "pg1", state: "running"})
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
@@ -164,17 +162,17 @@ func TestPatroniTLS(t *testing.T) {
 	s := &Switcher{o: Options{DSN: "host=" + t.TempDir(), Patroni: server.URL, Limit: stepTimeout}}
 	for _, s.o.PatroniTLS = range []TLSFiles{{}, {CA: ca}, {Cert: cert, Key: key}, {CA: key}} {
 		if _, err := s.Plan(t.Context(), "pg2", nil); err == nil {
-			t.Errorf("connected with %+v", s.o.PatroniTLS)
+			t.Errorf("connected with %+v, want an error", s.o.PatroniTLS)
 		}
 	}
 
 	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
 	plan, err := s.Plan(t.Context(), "pg2", nil)
 	if sqlerr.Code(err) != sqlerr.ObjectNotInState || len(plan.Checked) == 0 || plan.Checked[0].OK {
-		t.Fatalf("plan for a replica that does not stream: %+v, %v", plan, err)
+		t.Fatalf("plan for a replica that does not stream: %+v, %v; want SQLSTATE 55000 and a failed check", plan, err)
 	}
 	if _, err := s.executeManaged(t.Context(), 1, plan); err == nil || !strings.Contains(err.Error(), "is not ready") {
-		t.Errorf("switch to a replica that does not stream: %v", err)
+		t.Errorf("switch to a replica that does not stream: %v, want a refusal", err)
 	}
 }
 

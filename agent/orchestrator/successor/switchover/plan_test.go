@@ -14,8 +14,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestPlan holds that approvers read what a switch would end or lose, and that nothing switches while that is so.
-func TestPlan(t *testing.T) {
+func TestPlanListsLossesAndRefusesAnUnreadySuccessor(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	conn, err := pgx.Connect(t.Context(), p.primary.DSN("postgres")+" application_name=shop")
@@ -57,19 +56,19 @@ func TestPlan(t *testing.T) {
 
 	again, err := ParsePlan(plan.Text())
 	if err != nil || again.Text() != plan.Text() || plan.Limit != "2m0s" || plan.From != plan.To {
-		t.Errorf("%v: %s", err, plan.Text())
+		t.Errorf("ParsePlan = %v for %s, want the same plan, with a limit of 2m0s and one address", err, plan.Text())
 	}
 	for _, want := range []string{"1 session of shop will be disconnected", "logical slot elsewhere of database postgres is lost",
 		"standby of slot reports is not connected", "database shop will be empty: public.sessions",
 		"subscription prices of database postgres would write", "lacks: host all removed ::1/128 ldap ...",
 		"settings differ on the new primary: archive_command, max_wal_size, work_mem", "see that your backups follow it"} {
 		if !slices.ContainsFunc(plan.Notes, func(note string) bool { return strings.Contains(note, want) }) {
-			t.Errorf("nothing says %q: %q", want, plan.Notes)
+			t.Errorf("notes = %q, want %q", plan.Notes, want)
 		}
 	}
 
 	if i := slices.IndexFunc(plan.Checked, func(i Item) bool { return !i.OK }); i >= 0 {
-		t.Errorf("not ready: %+v", plan.Checked[i])
+		t.Errorf("check = %+v, want it to pass", plan.Checked[i])
 	}
 	p.run("ALTER SYSTEM SET archive_command = 'false'")
 	p.run("SELECT pg_reload_conf()")
@@ -90,13 +89,12 @@ func TestPlan(t *testing.T) {
 	_, executed := p.switcher.Execute(t.Context(), r)
 	for _, err := range []error{planned, executed} {
 		if err == nil || !strings.Contains(err.Error(), "is not ready: caches: 20 %") {
-			t.Errorf("a successor that is not ready: %v", err)
+			t.Errorf("a successor that is not ready: %v, want a refusal with the failed check", err)
 		}
 	}
 }
 
-// TestRefusals holds that a primary which something else manages is left to it, and that wrong parameters are named.
-func TestRefusals(t *testing.T) {
+func TestManagedPrimaryAndInvalidParametersAreRefused(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	refused := func(params map[string]string, want string) {
@@ -146,14 +144,14 @@ func TestRefusals(t *testing.T) {
 	refused(nil, "CloudNativePG decides")
 }
 
-func TestSettings(t *testing.T) {
+func TestSettingsAndSocketDirectoriesAreMerged(t *testing.T) {
 	t.Parallel()
 	got, err := withSettings("# Do not edit\nport = 5432\nwork_mem = '1MB'", map[string]string{"port": "5433", "cluster_name": "it's"})
 	if want := "# Do not edit\nwork_mem = '1MB'\ncluster_name = 'it''s'\nport = '5433'\n"; err != nil || got != want {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("withSettings = %q, %v; want %q", got, err, want)
 	}
 	if got := mergeDirs("/a, /b", "/b,/c", ""); got != "/a, /b, /c" {
-		t.Error(got)
+		t.Errorf("mergeDirs = %q, want /a, /b, /c", got)
 	}
 }
 

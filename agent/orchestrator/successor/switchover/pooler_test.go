@@ -77,8 +77,7 @@ func (c *console) serve(conn net.Conn) {
 	}
 }
 
-// TestPooler holds that clients are held back for a switch, and released after it, also when there was none.
-func TestPooler(t *testing.T) {
+func TestPoolerResumesAfterSwitchoverAndRollback(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
 	}
@@ -95,9 +94,9 @@ func TestPooler(t *testing.T) {
 	r := p.request(nil)
 	p.at("stop", func() { loseConnections(p) })
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil {
-		t.Error("it switched without a connection to the primary")
+		t.Error("the switchover succeeded without a connection to the primary, want an error")
 	}
 	if !slices.Equal(c.heard, strings.Fields("PAUSE RESUME PAUSE RESUME")) || c.paused {
-		t.Errorf("PgBouncer heard %q", c.heard)
+		t.Errorf("PgBouncer received %q, want PAUSE and RESUME twice", c.heard)
 	}
 }

@@ -72,8 +72,7 @@ func (a *agents) restart(otherDir string) {
 	a.other.Join(a)
 }
 
-// TestDecision interrupts switchovers between two agents. No server may become the primary without the committed decision.
-func TestDecision(t *testing.T) {
+func TestNoServerIsPromotedWithoutACommittedDecision(t *testing.T) {
 	t.Parallel()
 	a, otherDir := &agents{}, pgtest.Dir(t)
 	a.pair = start(t, func(o *Options) {
@@ -100,7 +99,7 @@ func TestDecision(t *testing.T) {
 		a.restart(otherDir)
 		for _, err := range []error{err, a.switcher.Recover(t.Context()), a.other.Recover(t.Context())} {
 			if !errors.Is(err, ErrUndecided) {
-				t.Fatalf("%s: without a decision: %v", c.name, err)
+				t.Fatalf("%s: without a decision: %v, want ErrUndecided", c.name, err)
 			}
 		}
 
@@ -108,7 +107,7 @@ func TestDecision(t *testing.T) {
 			t.Fatalf("%s: there is a primary without a decision", c.name)
 		}
 		if !slices.ContainsFunc(a.notices, func(n string) bool { return strings.Contains(n, "Restore a majority") }) {
-			t.Errorf("%s: notices: %q", c.name, a.notices)
+			t.Errorf("%s: notices: %q, want the advice to restore a majority", c.name, a.notices)
 		}
 		if _, err := a.other.Step(t.Context(), "c", StepCall{Request: a.request.ID, Step: "fence"}); err == nil {
 			t.Errorf("%s: an agent without the claim ran a step", c.name)
@@ -122,7 +121,7 @@ func TestDecision(t *testing.T) {
 		}
 		a.noQuorum, a.noAnswer = false, false
 		if err := errors.Join(a.switcher.Recover(t.Context()), a.other.Recover(t.Context())); err != nil || c.promoted != (a.primary == next) {
-			t.Fatalf("%s: promoted: %t, %v", c.name, a.primary == next, err)
+			t.Fatalf("%s: promoted: %t, %v; want %t", c.name, a.primary == next, err, c.promoted)
 		}
 		a.oneOf()
 		w.stop()
@@ -165,9 +164,9 @@ func TestDecision(t *testing.T) {
 	}
 }
 
-// TestFailedRollback checks that a notice reports an old primary that cannot be restarted. The request may be FAILED by
+// A notice reports an old primary that cannot be restarted. The request may be FAILED by
 // then, so nothing else would.
-func TestFailedRollback(t *testing.T) {
+func TestFailedRollbackSendsOneNotice(t *testing.T) {
 	t.Parallel()
 	var subjects []string
 	s := &Switcher{cluster: &agents{}, o: Options{Log: slog.New(slog.DiscardHandler),
@@ -187,6 +186,6 @@ func TestFailedRollback(t *testing.T) {
 		}
 	}
 	if !slices.Equal(subjects, []string{"Rollback failed: the switchover of request 3 needs attention"}) {
-		t.Errorf("notices: %q", subjects)
+		t.Errorf("notices: %q, want one about the failed rollback", subjects)
 	}
 }

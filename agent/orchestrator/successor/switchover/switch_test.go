@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestSwitch holds that a switch and the way back lose no acknowledged write, and that each old primary follows.
-func TestSwitch(t *testing.T) {
+func TestSwitchingBackAndForthLosesNoWrite(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	for i := range 2 {
@@ -18,17 +17,16 @@ func TestSwitch(t *testing.T) {
 		pause := w.stop()
 		t.Logf("%s; clients waited %s", receipt, pause)
 		if pause > 5*time.Second {
-			t.Errorf("clients waited %s", pause)
+			t.Errorf("clients waited %s, want at most 5s", pause)
 		}
 		p.kept(w)
 		if got := p.primary.Value(t, "postgres", "SELECT string_agg(slot_name || ' ' || active, ',') FROM pg_replication_slots"); got != "foreshadow_previous true" {
-			t.Errorf("slots of the new primary: %s", got)
+			t.Errorf("slots of the new primary: %s, want an active foreshadow_previous", got)
 		}
 	}
 }
 
-// TestTakesAddress holds that clients which know one address need nothing when the successor takes it, there and back.
-func TestTakesAddress(t *testing.T) {
+func TestSuccessorTakesThePrimarysAddress(t *testing.T) {
 	t.Parallel()
 	p := start(t, func(o *Options) { o.Clients = "" })
 	p.either = p.primary.DSN("postgres")
@@ -43,10 +41,10 @@ func TestTakesAddress(t *testing.T) {
 		t.Logf("%s; clients waited %s", receipt, w.stop())
 		p.kept(w)
 		if p.primary.DSN("postgres") != p.either {
-			t.Errorf("the primary is at %s", p.primary.DSN("postgres"))
+			t.Errorf("the primary is at %s, want %s", p.primary.DSN("postgres"), p.either)
 		}
 		if got := p.primary.Value(t, "postgres", "SHOW unix_socket_permissions"); got != "0750" {
-			t.Errorf("its socket lets in %s", got)
+			t.Errorf("unix_socket_permissions = %s, want 0750", got)
 		}
 	}
 
@@ -58,7 +56,7 @@ func TestTakesAddress(t *testing.T) {
 	t.Log(receipt)
 	p.oneOf()
 	if _, err := p.killAgent(p.request(nil), "fence"); err == nil {
-		t.Error("it took over after a kill before the promotion")
+		t.Error("the successor took over after a kill before the promotion, want a rollback")
 	}
 	p.oneOf()
 	w.stop()

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestUnit holds that the primary's service is found, and that nobody goes behind systemd's back.
-func TestUnit(t *testing.T) {
+func TestSystemdServiceIsControlledThroughSystemd(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"0::/system.slice/system-postgresql.slice/postgresql@16-main.service\n":           "postgresql@16-main.service",
@@ -18,36 +17,34 @@ func TestUnit(t *testing.T) {
 		"0::/system.slice/docker-0123.scope\n":                                            "", "0::/\n": "", "": "",
 	} {
 		if got := parseUnit(text); got != want {
-			t.Errorf("%q is of %q", text, got)
+			t.Errorf("parseUnit(%q) = %q, want %q", text, got, want)
 		}
 	}
 
 	for mode, want := range map[string]int{"": 1, "process": 1, "control-group": 2, "mixed": 2} {
 		if got := unitNotes("foreshadow.service", mode); len(got) != want {
-			t.Errorf("KillMode %q: %q", mode, got)
+			t.Errorf("KillMode %q: %q, want %d notes", mode, got, want)
 		}
 	}
 
 	s, p := &Switcher{}, &primary{Unit: "postgresql@16-main.service"}
 	if got := s.stopCommand(p); got != "systemctl stop 'postgresql@16-main.service'" {
-		t.Error(got)
+		t.Errorf("stop command = %q, want systemctl stop with the unit", got)
 	}
 	if err := s.refuseUnit(p, 0); err != nil {
 		t.Error(err)
 	}
 
 	if err := s.refuseUnit(p, 1000); err == nil || !strings.Contains(err.Error(), "systemd") {
-		t.Errorf("an agent that may not ask systemd: %v", err)
+		t.Errorf("an agent that may not ask systemd: %v, want a refusal", err)
 	}
 	s.o.Stop, s.o.Start = "my stop", "my start"
 	if err := s.refuseUnit(p, 1000); err != nil || s.startCommand(p) != "my start" {
-		t.Errorf("%v, %s", err, s.startCommand(p))
+		t.Errorf("got %v and the start command %q, want no refusal and the configured command", err, s.startCommand(p))
 	}
 }
 
-// TestCommandLine holds that a primary is found whose data directory is named by a link, and that one whose command line
-// has its address keeps it. The plan says that clients of other hosts would not reach the new one.
-func TestCommandLine(t *testing.T) {
+func TestAddressOnTheCommandLineCannotBeTaken(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	link := filepath.Join(t.TempDir(), "link")
@@ -68,17 +65,17 @@ func TestCommandLine(t *testing.T) {
 	c := p.primary.Command(context.Background(), "pg_ctl", "--pgdata="+link, "--silent", "--wait", "--log=/dev/null",
 		"--options=-c port=5432 -c listen_addresses=127.77.769", "start") // of this host, but only the C library knows that
 	if out, err := c.CombinedOutput(); err != nil {
-		t.Fatalf("%v %s", err, out)
+		t.Fatalf("pg_ctl: %v: %s", err, out)
 	}
 	if got := p.primary.Value(t, "postgres", "SHOW data_directory"); got != link {
-		t.Fatal(got)
+		t.Fatalf("data_directory = %s, want %s", got, link)
 	}
 	if r := p.request(nil); !strings.Contains(r.Plan, "listens on this host only") {
-		t.Errorf("nothing says who does not reach the new primary: %s", r.Plan)
+		t.Errorf("plan = %s, want a note that the new primary listens on this host only", r.Plan)
 	}
 
 	_, err := p.switcher.Plan(t.Context(), name(p.successor), map[string]string{"address": "take"})
 	if err == nil || !strings.Contains(err.Error(), "command line") {
-		t.Errorf("its address can be taken: %v", err)
+		t.Errorf("plan with address = take: %v, want a refusal because of the command line", err)
 	}
 }
