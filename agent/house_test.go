@@ -248,7 +248,8 @@ func TestHouseSize(t *testing.T) {
 func TestSQLFileNames(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
-	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/seed", "predict/sampler"} {
+	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/seed", "predict/sampler",
+		"orchestrator/rehearse/drill", "orchestrator/rehearse/release"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")
 		for _, path := range sources {

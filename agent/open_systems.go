@@ -277,7 +277,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		Track: func(kind, object string) (func(string, int64, int64, string), func(error)) {
 			return a.instances.Track(kind, object)
 		},
-		Tell: func(name, subject, text string) {
+		Notify: func(name, subject, text string) {
 			a.notices.Send(notice.Notice{Topic: "successor", Object: name, Subject: subject, Text: text,
 				Statement: "SELECT item, found, needed FROM foreshadow.successors WHERE NOT ok"})
 		}, Log: a.log}

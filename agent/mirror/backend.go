@@ -22,7 +22,7 @@ const (
 	cancelInterval = 100 * time.Millisecond
 )
 
-// backend is a connection to the catalog server. It uses the wire protocol directly, because a client library would
+// backend is a connection to the private server. It uses the wire protocol directly, because a client library would
 // send extra Sync messages and the backend must see only the client's.
 type backend struct {
 	server *generation
@@ -74,5 +74,5 @@ func fatal(e *sqlerr.Error) *sqlerr.Error {
 }
 
 func unavailable(err error) *sqlerr.Error {
-	return fatal(sqlerr.New(sqlerr.CannotConnectNow, "the catalog server is not available: %v", err))
+	return fatal(sqlerr.New(sqlerr.CannotConnectNow, "the private PostgreSQL server is not available: %v", err))
 }

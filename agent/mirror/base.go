@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,13 +67,13 @@ func (g *generation) copyAhead(o Options) {
 }
 
 // onBase runs do while the server of a base is running.
-func onBase(ctx context.Context, so postgres.Options, do func(catalogServer) error) error {
+func onBase(ctx context.Context, so postgres.Options, do func(privateServer) error) error {
 	base, err := startServer(ctx, so)
 	if err != nil {
 		return err
 	}
-	err = do(catalogServer{base})
-	return cmp.Or(err, base.Stop(ctx, true))
+	err = do(privateServer{base})
+	return errors.Join(err, base.Stop(ctx, true))
 }
 
 func startServer(ctx context.Context, so postgres.Options) (*postgres.Server, error) {
@@ -99,7 +98,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	}
 
 	o.BinDir = g.server.BinDir() // the next generation may have another version
-	return onBase(ctx, g.dir.baseOptions(o), func(base catalogServer) error {
+	return onBase(ctx, g.dir.baseOptions(o), func(base privateServer) error {
 		from := o
 		from.SourceDSN = base.DSN(adminRole, g.info.Databases[i])
 		db := database{Name: g.info.Databases[i]}
@@ -145,7 +144,7 @@ func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...string)
 }
 
 // query runs a query in a new superuser session and returns the first column of its result.
-func (s catalogServer) query(ctx context.Context, database, sql string, args ...string) (all []string, err error) {
+func (s privateServer) query(ctx context.Context, database, sql string, args ...string) (all []string, err error) {
 	err = s.administer(ctx, database, func(conn *pgconn.PgConn) error {
 		all, err = query(ctx, conn, sql, args...)
 		return err

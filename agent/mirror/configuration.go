@@ -20,7 +20,7 @@ import (
 )
 
 // Extension functions read their configuration tables; for example, PostGIS reads spatial_ref_sys. These are therefore
-// the only tables with rows on the catalog server. They are loaded into the base, and replaced in place when they
+// the only tables with rows on the private server. They are loaded into the base, and replaced in place when they
 // change.
 
 // maxConfiguration is the size in bytes above which a configuration table stays empty. spatial_ref_sys has 7 MB.
@@ -58,7 +58,8 @@ func readRows(ctx context.Context, o Options, database, sql string, params [][]b
 			for i := range row {
 				row[i], size = slices.Clone(row[i]), size+len(row[i])
 			}
-			if rows = append(rows, row); size > maxRead {
+			rows = append(rows, row)
+			if size > maxRead {
 				return sqlerr.New(sqlerr.ProgramLimitExceeded, "the statement would read more than %d MB from the primary", maxRead>>20).
 					WithHint("Select fewer rows, or run it on the primary.")
 			}
@@ -164,7 +165,7 @@ func (g *generation) configureBase(ctx context.Context, o Options, conn *pgconn.
 	return setForDatabase(ctx, conn, database, "configuration_tables", strings.Join(slices.Sorted(maps.Keys(have)), " "))
 }
 
-// setForDatabase stores a setting that describes the catalog server to the SQL engine.
+// setForDatabase stores a setting that describes the private server to the SQL engine.
 func setForDatabase(ctx context.Context, conn *pgconn.PgConn, database, name, value string) error {
 	return restore.Exec(ctx, conn, fmt.Sprintf("ALTER DATABASE %s SET foreshadow.%s = %s", quote.Ident(database),
 		name, quote.Literal(value)))

@@ -95,7 +95,8 @@ func TestClientsCatalogQueries(t *testing.T) {
 			differ = append(differ, fmt.Sprintf("%s: %d rows, not %d; %v\n%s\n%s", name, rows, wantRows, err, cols, wantCols))
 			continue
 		}
-		if slices.Sort(wantText); different[name] == "" && len(wantText) == len(gotText) &&
+		slices.Sort(wantText)
+		if different[name] == "" && len(wantText) == len(gotText) &&
 			!slices.Equal(wantText, slices.Sorted(slices.Values(gotText))) {
 			differ = append(differ, fmt.Sprintf("%s: other values\n%.1000s\n%.1000s", name, wantText, gotText))
 			continue

@@ -69,7 +69,8 @@ func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error)
 		o.Found(f)
 	}
 	w.found = &f
-	if o.Databases = w.databases; len(w.databases) == 0 {
+	o.Databases = w.databases
+	if len(w.databases) == 0 {
 		return o, errNoDatabase
 	}
 	return o, nil

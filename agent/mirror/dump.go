@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -223,7 +222,10 @@ func tool(ctx context.Context, o Options, name string, args ...string) *exec.Cmd
 		name = path
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir, cmd.Err = "/", cmp.Or(err, cmd.Err)
+	cmd.Dir = "/"
+	if err != nil {
+		cmd.Err = err
+	}
 	return cmd
 }
 

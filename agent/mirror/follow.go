@@ -46,7 +46,7 @@ func (m *Mirror) follow(ctx context.Context) error {
 			return nil
 		case <-died:
 			if err := m.restartServer(ctx, g); err != nil && ctx.Err() == nil {
-				return fmt.Errorf("restart the catalog server: %w", err)
+				return fmt.Errorf("restart the private PostgreSQL server: %w", err)
 			}
 			continue
 		case <-m.hint:
@@ -231,7 +231,7 @@ func (m *Mirror) restartServer(ctx context.Context, g *generation) error {
 	if m.generation() != g || ctx.Err() != nil {
 		return nil
 	}
-	m.opts.Log.Warn("the catalog server died; restarting it", "log", g.server.LogTail(5))
+	m.opts.Log.Warn("the private PostgreSQL server died; restarting it", "log", g.server.LogTail(5))
 	start, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	return g.server.Start(start)

@@ -23,7 +23,7 @@ import (
 	"foreshadow/cluster/durable"
 )
 
-// adminRole is the catalog server's superuser. No client can connect as this role.
+// adminRole is the private server's superuser. No client can connect as this role.
 const adminRole = "foreshadow_mirror"
 
 // firstOID is the first OID of the agent's own relations. It is far above the OIDs preserved from the primary.
@@ -32,10 +32,10 @@ const firstOID = 2_000_000_000
 // foreignOID is the first OID assigned to the primary's objects when their OIDs cannot be preserved.
 const foreignOID = 1_000_000_000
 
-// generation is one catalog server with one copy of the primary's schema.
+// generation is one private server with one copy of the primary's schema.
 type generation struct {
 	dir    directory
-	server catalogServer
+	server privateServer
 	info   info
 
 	connecting int // sessions being opened; guarded by Mirror.mu
@@ -75,7 +75,7 @@ type info struct {
 	Configured map[string]configured `json:",omitempty"`
 }
 
-// settings keeps the catalog server small and read-only. The server can be rebuilt at any time, so fsync is off.
+// settings keeps the private server small and read-only. The server can be rebuilt at any time, so fsync is off.
 func settings(o Options, build bool) map[string]string {
 	all := map[string]string{
 		"shared_buffers": "16MB", "max_connections": strconv.Itoa(o.MaxSessions + maxSpares + 10), "superuser_reserved_connections": "5",
@@ -332,7 +332,7 @@ func catalogHash(o Options) string {
 func removeGeneration(ctx context.Context, o Options, dir string) {
 	if s, err := postgres.Open(serverOptions(o, dir, false)); err == nil {
 		if err := s.StopOrphan(ctx); err != nil {
-			o.Log.Warn("could not stop the catalog server of an earlier run", "error", err)
+			o.Log.Warn("could not stop the private PostgreSQL server of an earlier run", "error", err)
 		}
 	}
 	if err := os.RemoveAll(dir); err != nil {

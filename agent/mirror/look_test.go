@@ -1,7 +1,7 @@
 package mirror_test
 
 import (
-	"cmp"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -62,7 +62,7 @@ func TestIncrementalFingerprintEqualsFullFingerprint(t *testing.T) {
 	}
 
 	for _, sql := range removals {
-		if err := cmp.Or(run(conn, sql), look()); err != nil {
+		if err := errors.Join(run(conn, sql), look()); err != nil {
 			t.Fatalf("%s: %v", sql, err)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package mirror maintains the catalog server: a private PostgreSQL server with the primary's schema, roles and grants,
+// Package mirror maintains the private PostgreSQL server, which has the primary's schema, roles and grants,
 // schema foreshadow, and no rows. It handles the work that must behave exactly as in PostgreSQL: catalog queries,
 // statement analysis, transaction states and privileges. The SQL engine opens one Session per client.
 //
@@ -59,7 +59,7 @@ type Options struct {
 	superuser *atomic.Bool // whether the agent's role was a superuser at the last connection; may be nil
 }
 
-// Mirror is the catalog server with its sessions. A schema change builds a new server beside the old one, and idle
+// Mirror is the private server with its sessions. A schema change builds a new server beside the old one, and idle
 // sessions move to it.
 type Mirror struct {
 	opts     Options
@@ -104,7 +104,7 @@ func New(o Options) (*Mirror, error) {
 // even while the primary is down.
 func (m *Mirror) Run(ctx context.Context) error {
 	if err := os.MkdirAll(m.opts.Dir, 0o755); err != nil {
-		return fmt.Errorf("create directory of the catalog server: %w", err)
+		return fmt.Errorf("create directory of the private PostgreSQL server: %w", err)
 	}
 	if err := m.reopen(ctx); err != nil {
 		m.opts.Log.Warn("could not reuse the last run's schema copy; building a new one", "error", err)

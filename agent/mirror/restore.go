@@ -14,12 +14,12 @@ import (
 	"foreshadow/sql/quote"
 )
 
-// catalogServer is the PostgreSQL server of a generation or of its base.
-type catalogServer struct{ *postgres.Server }
+// privateServer is the PostgreSQL server of a generation or of its base.
+type privateServer struct{ *postgres.Server }
 
-// connectAdmin opens a superuser connection to the catalog server. The session is read-write, has only pg_catalog in
+// connectAdmin opens a superuser connection to the private server. The session is read-write, has only pg_catalog in
 // its search_path, and commits synchronously so that its changes survive a kill of the server.
-func (s catalogServer) connectAdmin(ctx context.Context, role, db string) (*pgconn.PgConn, error) {
+func (s privateServer) connectAdmin(ctx context.Context, role, db string) (*pgconn.PgConn, error) {
 	cfg, err := pgconn.ParseConfig(s.DSN(role, db))
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (s catalogServer) connectAdmin(ctx context.Context, role, db string) (*pgco
 }
 
 // administer calls do with a superuser connection to the database.
-func (s catalogServer) administer(ctx context.Context, database string, do func(*pgconn.PgConn) error) error {
+func (s privateServer) administer(ctx context.Context, database string, do func(*pgconn.PgConn) error) error {
 	conn, err := s.connectAdmin(ctx, adminRole, database)
 	if err != nil {
 		return err
@@ -228,6 +228,6 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 }
 
 // exec runs statements in a new superuser session, each in its own transaction.
-func (s catalogServer) exec(ctx context.Context, database string, statements ...string) error {
+func (s privateServer) exec(ctx context.Context, database string, statements ...string) error {
 	return s.administer(ctx, database, func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, statements...) })
 }

@@ -18,7 +18,7 @@ func TestDatabaseIsCreatedWithoutItsMissingCollation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer admin.Close(t.Context())
-	g := &generation{server: catalogServer{p.Server}}
+	g := &generation{server: privateServer{p.Server}}
 	if err := g.createDatabase(t.Context(), admin, database{Name: "shop", Encoding: "UTF8", Collate: "xx_XX.UTF-8",
 		Ctype: "xx_XX.UTF-8", Provider: "c"}); err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestRoleAndTableNamesAreNotExecuted(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	const name = "a;\nCREATE TABLE made_by_a_role ();\n$$\\--"
-	g := &generation{server: catalogServer{p.Server}}
+	g := &generation{server: privateServer{p.Server}}
 	g.restoreRoles(t.Context(), p.Conn(t, "postgres").PgConn(), &source{roles: []role{{Name: name, OID: "20000"}}})
 	if len(g.info.Warnings) > 0 {
 		t.Errorf("warnings: %q, want none", g.info.Warnings)

@@ -39,7 +39,8 @@ func membershipsSQL(src *source) string {
 	var b strings.Builder
 	itself := map[string]bool{}
 	for _, r := range src.roles {
-		if itself[r.Name] = r.Super; r.Super {
+		itself[r.Name] = r.Super
+		if r.Super {
 			fmt.Fprintf(&b, "GRANT pg_read_all_data, pg_read_all_settings, pg_read_all_stats TO %s;\n", quote.Ident(r.Name))
 		}
 	}

@@ -21,7 +21,7 @@ const scratchRole = "foreshadow_scratch"
 
 // Scratch is a disposable copy of a database that a script may change freely. Close drops it, even if it is in use.
 type Scratch struct {
-	server      catalogServer
+	server      privateServer
 	admin, name string
 	settings    map[string]string
 	conn        *pgconn.PgConn // runs the script; nil before its first statement
@@ -34,7 +34,7 @@ type Scratch struct {
 // server's superuser. triggers is true if the primary has the event triggers that allow schema changes of published
 // tables.
 func PrepareScratch(ctx context.Context, server *postgres.Server, admin, database string, triggers bool) error {
-	conn, err := catalogServer{server}.connectAdmin(ctx, admin, database)
+	conn, err := privateServer{server}.connectAdmin(ctx, admin, database)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func Publish(ctx context.Context, conn *pgconn.PgConn, triggers bool) error {
 func OpenScratch(
 	ctx context.Context, server *postgres.Server, admin, template, name string, settings map[string]string,
 ) (*Scratch, error) {
-	s := &Scratch{server: catalogServer{server}, admin: admin, name: name, settings: settings, release: func() {}}
+	s := &Scratch{server: privateServer{server}, admin: admin, name: name, settings: settings, release: func() {}}
 	create := "CREATE DATABASE " + quote.Ident(name) + " TEMPLATE " + quote.Ident(template) + " OWNER " + scratchRole
 	if err := s.asAdmin(ctx, create, s.replicationRole("SET", " = replica")); err != nil {
 		s.Close()

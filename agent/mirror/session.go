@@ -16,7 +16,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Session is one client's connection to the catalog server. It keeps the client's statements and settings when a newer
+// Session is one client's connection to the private server. It keeps the client's statements and settings when a newer
 // server replaces the old one.
 //
 // Prepare and Execute send no Sync, so the implicit transaction ends exactly where the client's does. After an error, a

@@ -334,7 +334,8 @@ func cancels(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	if rows.Close(); time.Since(began) > 20*time.Second {
+	rows.Close()
+	if time.Since(began) > 20*time.Second {
 		t.Errorf("closing a result that is not read took %v", time.Since(began))
 	}
 	must(t, s, "SELECT 1")

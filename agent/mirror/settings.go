@@ -70,7 +70,8 @@ func (d *defaults) hidden() []string {
 	names := slices.Collect(maps.Keys(d.Server))
 	for _, s := range d.Stored {
 		for _, v := range s.Values {
-			if name, _, _ := strings.Cut(v, "="); s.Role == "" {
+			name, _, _ := strings.Cut(v, "=")
+			if s.Role == "" {
 				names = append(names, name)
 			}
 		}
@@ -79,7 +80,7 @@ func (d *defaults) hidden() []string {
 	return slices.DeleteFunc(slices.Clone(sessionSettings), func(s string) bool { return slices.Contains(visible, s) })
 }
 
-// applyDefaults stores d in a database of the catalog server, and its server settings for all databases.
+// applyDefaults stores d in a database of the private server, and its server settings for all databases.
 func applyDefaults(ctx context.Context, conn *pgconn.PgConn, d *defaults) error {
 	names := "'{" + strings.Join(sessionSettings, ",") + "}'"
 	stored := strings.NewReplacer(":settings", restore.JSON(d.Stored), ":names", names).Replace(sqlFile("defaults"))
@@ -130,7 +131,7 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 	return nil
 }
 
-// Tables on the catalog server are empty, so their files and statistics do not reflect the primary's sizes. The sizes
+// Tables on the private server are empty, so their files and statistics do not reflect the primary's sizes. The sizes
 // in the primary's pg_class, as of each relation's last VACUUM or ANALYZE, are copied instead, and the size functions
 // use them. Unlike measuring the files, reading pg_class locks no table on the primary.
 

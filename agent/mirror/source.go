@@ -208,8 +208,4 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) *e
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of sql/NAME.sql.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
-	return string(text)
-}
+var sqlFile = catalog.SQLFileReader(sqlFiles)

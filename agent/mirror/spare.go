@@ -98,7 +98,8 @@ func (m *Mirror) discard(s *spare) {
 	m.spares = slices.DeleteFunc(m.spares, func(other *spare) bool { return other == s })
 	s.expiry.Stop()
 	m.retired.Go(func() {
-		if <-s.begun; s.session != nil {
+		<-s.begun
+		if s.session != nil {
 			_ = s.session.Close()
 		}
 	})

@@ -18,7 +18,7 @@ const xidMargin = 1000
 const maxStartXID = 150_000_000
 
 // nextXID returns a transaction ID that the server has not assigned and will not assign soon.
-func (s catalogServer) nextXID(ctx context.Context) (int, error) {
+func (s privateServer) nextXID(ctx context.Context) (int, error) {
 	rows, err := s.query(ctx, "template1", "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
 	if err != nil {
 		return 0, err

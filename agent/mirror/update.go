@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,9 +122,9 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		err = g.describeUpdate(ctx, o, old, src, u, changed)
 	}
 	if err == nil {
-		err = catalogServer{base}.apply(ctx, u)
+		err = privateServer{base}.apply(ctx, u)
 	}
-	if err := cmp.Or(err, base.Stop(ctx, true)); err != nil {
+	if err := errors.Join(err, base.Stop(ctx, true)); err != nil {
 		return nil, err
 	}
 
@@ -176,7 +175,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 }
 
 // apply makes the changes on a base, which runs in binary-upgrade mode.
-func (s catalogServer) apply(ctx context.Context, u *update) error {
+func (s privateServer) apply(ctx context.Context, u *update) error {
 	alter := func(sql string) error {
 		if sql == "" {
 			return nil
@@ -274,7 +273,7 @@ func (g *generation) takeBase(ctx context.Context, o Options, old *generation, u
 	}
 	so := g.dir.baseOptions(o)
 	so.Dir, so.Args = g.dir.file("base.new"), binaryUpgrade
-	if err := onBase(ctx, so, func(base catalogServer) error { return base.apply(ctx, u) }); err != nil {
+	if err := onBase(ctx, so, func(base privateServer) error { return base.apply(ctx, u) }); err != nil {
 		return err
 	}
 	return os.Rename(so.Dir, g.dir.file("base"))

@@ -15,7 +15,7 @@ import (
 )
 
 // readUpdate finds all affected objects on the server of the last generation, and dumps them from the primary.
-func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
+func (s privateServer) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
 	after, err := s.nextXID(ctx)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]in
 }
 
 // readSizes copies the relation sizes of the last generation into src. The next copySizes refreshes them.
-func (s catalogServer) readSizes(ctx context.Context, src *source) error {
+func (s privateServer) readSizes(ctx context.Context, src *source) error {
 	for i := range src.databases {
 		d := &src.databases[i]
 		d.Locked = nil // the base already has their last definitions
@@ -72,7 +72,7 @@ func (g *generation) readRolesUpdate(ctx context.Context, src *source, u *update
 	return err
 }
 
-func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *pgx.Conn, name string, changed []int64) (
+func (s privateServer) readDatabaseUpdate(ctx context.Context, o Options, conn *pgx.Conn, name string, changed []int64) (
 	u databaseUpdate, err error) {
 	u.name = name
 	var functions []int64
@@ -165,7 +165,7 @@ func (f function) owns(e restore.Entry) bool {
 }
 
 // readFunctions records dropped functions in u, and dumps new and changed ones.
-func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, changed []int64,
+func (s privateServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, changed []int64,
 	u *databaseUpdate) error {
 	var all []function
 	if err := withQualifiedNames(ctx, conn, func(tx pgx.Tx) (err error) {

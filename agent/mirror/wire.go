@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// wire exchanges a session's protocol messages with the catalog server and tracks the backend's state. Parameter
+// wire exchanges a session's protocol messages with the private server and tracks the backend's state. Parameter
 // status, notices and notifications are kept when the session moves to another backend.
 type wire struct {
 	mu            sync.Mutex // held while sending or receiving
@@ -128,7 +128,8 @@ func (w *wire) watch(ctx context.Context) func() {
 	})
 
 	return func() {
-		if unguard(); stop() {
+		unguard()
+		if stop() {
 			return
 		}
 		close(over)
@@ -188,7 +189,7 @@ func (w *wire) flush() error {
 	for {
 		msg, ended := w.be.fe.Receive()
 		if ended != nil {
-			return w.lost(err)
+			return w.endAfterDisconnect(err)
 		}
 		if m, ok := msg.(*pgproto3.ErrorResponse); ok {
 			if e := fromWire(m); e.Severity == "FATAL" {
@@ -203,7 +204,7 @@ func (w *wire) receive() (pgproto3.BackendMessage, error) {
 	for {
 		msg, err := w.be.fe.Receive()
 		if err != nil {
-			return nil, w.lost(err)
+			return nil, w.endAfterDisconnect(err)
 		}
 		if w.keepAsync(msg) {
 			continue
@@ -282,7 +283,7 @@ func (w *wire) sync() error {
 	for {
 		msg, err := w.be.fe.Receive()
 		if err != nil {
-			return w.lost(err)
+			return w.endAfterDisconnect(err)
 		}
 		if w.keepAsync(msg) {
 			continue
@@ -294,7 +295,8 @@ func (w *wire) sync() error {
 			if w.lateCancel(e) {
 				continue
 			}
-			if failed = e; e.Severity == "FATAL" {
+			failed = e
+			if e.Severity == "FATAL" {
 				return w.failed(e)
 			}
 		case *pgproto3.ReadyForQuery:
@@ -311,12 +313,12 @@ func (w *wire) sync() error {
 	}
 }
 
-// lost ends the session. Reconnecting would silently lose the client's settings, such as foreshadow.as_of.
-func (w *wire) lost(err error) error {
+// endAfterDisconnect ends the session. Reconnecting would silently lose the client's settings, such as foreshadow.as_of.
+func (w *wire) endAfterDisconnect(err error) error {
 	if w.dead != nil {
 		return w.dead
 	}
-	return w.terminate(fatal(sqlerr.New(sqlerr.AdminShutdown, "lost connection to the catalog server: %v", err).
+	return w.terminate(fatal(sqlerr.New(sqlerr.AdminShutdown, "lost connection to the private PostgreSQL server: %v", err).
 		WithHint("Connect again.")))
 }
 
@@ -329,7 +331,7 @@ func (w *wire) terminate(e *sqlerr.Error) error {
 }
 
 func (w *wire) unexpected(msg pgproto3.BackendMessage) error {
-	return w.lost(fmt.Errorf("unexpected message %T", msg))
+	return w.endAfterDisconnect(fmt.Errorf("unexpected message %T", msg))
 }
 
 // drainActive buffers the in-flight rows of the active result, unless that result is keep.

@@ -31,7 +31,7 @@ func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err
 		rows, failed := rowsOverTime(ctx, source, c, state, s.Now)
 		s.Rows = func(at time.Time) (map[string]float64, error) { all := rows(at); return all, *failed }
 	}
-	if c.DataSeed.Fidelity == fidelityPlan {
+	if c.planOnly() {
 		s.Lease, err = o.Use(ctx, name)
 	} else {
 		s.Lease, err = o.Copy(ctx, name)

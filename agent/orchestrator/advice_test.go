@@ -158,7 +158,8 @@ func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 		build(t, o, c.name, c.params)
 		before := state(c.name)
 		text, ddl := advice(t, a, c.name, nil)
-		if wantAdvice(t, text, c.want...); len(ddl) != c.statements {
+		wantAdvice(t, text, c.want...)
+		if len(ddl) != c.statements {
 			t.Errorf("%s: got %d statements, want %d", c.name, len(ddl), c.statements)
 		}
 

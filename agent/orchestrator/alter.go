@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
 // Alter carries out an approved plan. It is idempotent by hash. After a failure, the instance is unchanged.
@@ -29,7 +28,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, has
 		err = o.restoreBaseline(ctx, old, r)
 	case Rebuild:
 		r.Config, r.ClockOffset = *a.Build, clockOffset(*a.Build)
-		r.Server, r.BaselineBytes, r.CreatedAt = "", 0, o.opts.Now().UTC().Truncate(time.Second)
+		r.Server, r.BaselineBytes, r.CreatedAt = "", 0, o.opts.timestamp()
 		err = o.replace(ctx, old, r, nil, o.construct)
 	default:
 		err = fmt.Errorf("alter predictive instance %q: unknown method %q", name, a.Method)
@@ -39,7 +38,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, has
 	}
 
 	if current, err := o.lookup(name); err == nil {
-		if err := o.checkOne(ctx, name, current); err != nil { // the change is stored, and the next check retries
+		if err := o.checkOne(ctx, current); err != nil { // the change is stored, and the next check retries
 			o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
 		}
 	}

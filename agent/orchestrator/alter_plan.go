@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,11 +47,10 @@ type Alteration struct {
 	Build  *InstanceConfig   `json:"build,omitempty"` // only for Rebuild
 }
 
-var lostBy = map[Method]string{
-	InPlace: "nothing",
-	Restart: "open sessions, but no data",
-	Restore: "open sessions, and all changes made in the instance",
-	Rebuild: "open sessions, running tests, all copies, and all changes made in the instance",
+var lostBy = map[Method][]string{
+	Restart: {"open sessions, but no data"},
+	Restore: {"open sessions, and all changes made in the instance"},
+	Rebuild: {"open sessions, running tests, all copies, and all changes made in the instance"},
 }
 
 // PlanAlter returns the plan for a change of an instance, or an error if the change cannot work.
@@ -76,7 +76,6 @@ func (p *planner) PlanAlter(ctx context.Context, q AlterRequest) (Alteration, er
 
 	q.Refresh = q.Refresh || q.Horizon != 0 || w.quantile != was.quantile || w.volume != was.volume || w.clock != was.clock
 	a.Method = chooseMethod(q, old, was, w)
-	a.Lost = lostBy[a.Method]
 	switch a.Method {
 	case Rebuild:
 		err = p.planRebuild(ctx, q, old, next, w, &a)
@@ -93,12 +92,15 @@ func (p *planner) PlanAlter(ctx context.Context, q AlterRequest) (Alteration, er
 		a.Notes = append(a.Notes, "holders of the test privilege can create, reset and drop copies without approval; "+
 			"each lasts at most "+units.Seconds(float64(next.Config.CopyTTLSeconds)))
 	}
+
+	losses := slices.Clone(lostBy[a.Method])
 	if a.Build == nil && w.copies == 0 && was.copies > 0 {
-		a.Lost = strings.TrimPrefix(a.Lost+"; all copies", "nothing; ")
+		losses = append(losses, "all copies")
 	}
 	if size := p.registry.sizeWithCopies(q.Name); a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
-		a.Lost = strings.TrimPrefix(a.Lost+"; write access, because "+units.Size(size)+" is already in use", "nothing; ")
+		losses = append(losses, "write access, because "+units.Size(size)+" is already in use")
 	}
+	a.Lost = cmp.Or(strings.Join(losses, "; "), "nothing")
 	return a, err
 }
 
@@ -142,7 +144,7 @@ func (p *planner) applyParameters(r record, set map[string]string) (record, requ
 		return r, w, err
 	}
 	if w.ttlSet {
-		r.ExpiresAt = w.ttl.Add(p.opts.Now().UTC().Truncate(time.Second))
+		r.ExpiresAt = w.ttl.Add(p.opts.timestamp())
 	}
 
 	c := &r.Config
@@ -223,7 +225,7 @@ func (p *planner) planRebuild(ctx context.Context, q AlterRequest, old, r record
 
 // replanOriginal checks that c can be built once more, and updates its masking and placement.
 func (p *planner) replanOriginal(ctx context.Context, c *InstanceConfig, w requestParams) (err error) {
-	if c.DataSeed.Fidelity != fidelityPlan {
+	if !c.planOnly() {
 		if err := p.opts.checkRowsAvailable(ctx, *c); err != nil {
 			return sqlerr.From(err).WithHint("REFRESH rebuilds the instance from the current data.")
 		}

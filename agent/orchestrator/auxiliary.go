@@ -19,9 +19,8 @@ import (
 // under WithHostDiskGuard. The same applies to Restore and Rebuild.
 func (o *Orchestrator) Copy(ctx context.Context, name string) (*host.Lease, error) {
 	return o.auxiliaryServer(ctx, name, "copy", func(original, made *host.Lease) error {
-		if original.Empty { // tests and measurements without rows would be misleading
-			return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", name).
-				WithHint("Create one with fidelity = sample or full.")
+		if err := original.RequireRows(); err != nil {
+			return err
 		}
 		if err := requireRoomForCopy(ctx, original.Server, name); err != nil {
 			return err

@@ -37,11 +37,14 @@ type backend interface {
 // hosted reports whether the instance's host offers more than SQL; see kubernetes.ErrSQLOnly.
 func (c *InstanceConfig) hosted() bool { return c.Kubernetes == nil || c.Kubernetes.Hosted() }
 
+// planOnly reports whether the instance has statistics but no rows.
+func (c *InstanceConfig) planOnly() bool { return c.DataSeed.Fidelity == fidelityPlan }
+
 // serverOn returns a handle for a record's server.
 func (o *Options) serverOn(h host.Host, r *record) *host.Server {
 	c := &r.Config
 	return host.NewServer(h, r.serverID(), host.Spec{Settings: c.InstanceSize.Settings,
-		ClockOffset: time.Duration(r.ClockOffset) * time.Second, Empty: c.DataSeed.Fidelity == fidelityPlan}, o.Log)
+		ClockOffset: time.Duration(r.ClockOffset) * time.Second, Empty: c.planOnly()}, o.Log)
 }
 
 // createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.

@@ -38,7 +38,7 @@ func (s *servers) chooseBaseline(ctx context.Context, i *instance, built *host.S
 func (r *record) getsBaseline(disk host.Disk) bool {
 	c := &r.Config
 	temporary := c.Apply != nil && c.Apply.Drop
-	if temporary || !c.hosted() || c.DataSeed.Fidelity == fidelityPlan {
+	if temporary || !c.hosted() || c.planOnly() {
 		return false
 	}
 	// A release test needs room for three more copies.

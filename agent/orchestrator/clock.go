@@ -36,22 +36,24 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 		c.Clock = clockReal
 		return nil
 	case requested == clockApplication:
-		return o.planApplicationClock(ctx, c)
+		gates, err := o.readTimeGates(ctx, c.Source)
+		if err != nil {
+			return err
+		}
+		c.Clock = clockApplication
+		return c.checkBackdating(gates)
 	case !c.hosted():
 		c.ClockReason = "the instance's pod offers only SQL"
 	case c.Backend == onHost && o.ClockLibrary() == "": // the agent's image has it
 		c.ClockReason = noClockLibrary
 	default:
-		_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
-		var gates timeGates
-		if err == nil {
-			gates, err = findTimeGates(pre, post)
-		}
-		if c.ClockReason = gates.policy; requested != clockHorizon { // few views hide rows, so a request may overrule them
-			c.ClockReason = cmp.Or(gates.policy, gates.view)
-		}
+		gates, err := o.readTimeGates(ctx, c.Source)
 		if err != nil {
-			return fmt.Errorf("read row security policies: %w", err)
+			return err
+		}
+		c.ClockReason = gates.policy
+		if requested != clockHorizon { // few views hide rows, so a request may overrule them
+			c.ClockReason = cmp.Or(gates.policy, gates.view)
 		}
 	}
 
@@ -67,17 +69,12 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 	return nil
 }
 
-func (o *Options) planApplicationClock(ctx context.Context, c *InstanceConfig) error {
-	_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
+func (o *Options) readTimeGates(ctx context.Context, source string) (timeGates, error) {
+	_, pre, post, err := o.Schema.SchemaDump(ctx, source)
 	if err != nil {
-		return fmt.Errorf("dump schema: %w", err)
+		return timeGates{}, fmt.Errorf("read row security policies: %w", err)
 	}
-	gates, err := findTimeGates(pre, post)
-	if err != nil {
-		return fmt.Errorf("read row security policies: %w", err)
-	}
-	c.Clock = clockApplication
-	return c.checkBackdating(gates)
+	return findTimeGates(pre, post)
 }
 
 // checkBackdating returns an error if the instance's rows must not be moved in time. Any policy may compare them with a
@@ -85,7 +82,7 @@ func (o *Options) planApplicationClock(ctx context.Context, c *InstanceConfig) e
 func (c *InstanceConfig) checkBackdating(gates timeGates) error {
 	var reason string
 	switch {
-	case c.Backtest != nil || c.DataSeed.Fidelity == fidelityPlan:
+	case c.Backtest != nil || c.planOnly():
 		reason = "for backtests and instances without rows"
 	case (c.Horizon.Sub(c.PlannedAt) - c.backdating()).Abs() > time.Hour: // allow for daylight saving time
 		reason = "unless the horizon is a whole number of days"

@@ -54,7 +54,7 @@ func (c *InstanceConfig) allowCopies(w requestParams) {
 func checkCopiesFit(c InstanceConfig, size int64) error {
 	switch need := int64(c.Copies+1) * size; {
 	case c.Copies == 0:
-	case !c.hosted() || c.DataSeed.Fidelity == fidelityPlan:
+	case !c.hosted() || c.planOnly():
 		return sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q cannot have copies", c.Name).
 			WithDetail("Copies need an instance with rows, on the agent's host or in a pod that runs the agent's program.")
 	case need > c.StorageCapacity.Max:
@@ -186,7 +186,7 @@ func (o *Orchestrator) makeCopy(ctx context.Context, old *instance, c NamedCopy,
 
 	r := o.recordOf(parent)
 	r.Copy, r.Server, r.BaselineBytes, r.Report = &c, config.newServerID(), 0, nil
-	r.CreatedAt = o.opts.Now().UTC().Truncate(time.Second)
+	r.CreatedAt = o.opts.timestamp()
 	r.ExpiresAt = r.CreatedAt.Add(cmp.Or(ttl, longest))
 	// All copies together get as much memory as their instance.
 	r.Config.resize(config.InstanceSize.CPU, max(config.InstanceSize.Memory/int64(config.Copies), 16<<20),
@@ -260,7 +260,7 @@ func (o *Orchestrator) endCopy(ctx context.Context, i *instance) error {
 // removeCopy succeeds even if the pod is unreachable or gone. In a pod that returns, the server is an orphan.
 func (o *Orchestrator) removeCopy(ctx context.Context, i *instance) error {
 	o.removeUnused(ctx, i, false)
-	return o.forget(i.record.key(), i)
+	return o.forget(i)
 }
 
 // auditEnd does not fail, because a copy must end even if the cluster has no leader.

@@ -28,7 +28,7 @@ func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string
 	building, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	now := o.opts.Now().UTC().Truncate(time.Second)
+	now := o.opts.timestamp()
 	i := &instance{cancel: cancel, done: make(chan struct{}),
 		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
 			ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max}}
@@ -158,13 +158,14 @@ func (s *servers) buildServer(ctx context.Context, i *instance, b *build, r *rec
 // run creates and loads the server that place returns.
 func (b *build) run(ctx context.Context, place func(context.Context) (*host.Server, error)) (report seed.Report, err error) {
 	c := b.config
-	if c.DataSeed.Fidelity != fidelityPlan {
+	if !c.planOnly() {
 		stop := b.startMeasurements(ctx)
 		defer stop()
 	}
 	if b.masker, err = b.opts.Masking.masker(ctx, c); err != nil {
 		return report, err
 	}
+
 	defer os.RemoveAll(b.opts.schemaDir(c.Name))
 	roles, pre, err := b.schema(ctx)
 	if err != nil {
@@ -173,6 +174,7 @@ func (b *build) run(ctx context.Context, place func(context.Context) (*host.Serv
 	if err := b.checkClock(pre); err != nil {
 		return report, err
 	}
+
 	b.op.enter("server")
 	if b.server, err = place(ctx); err != nil {
 		return report, err
@@ -180,6 +182,7 @@ func (b *build) run(ctx context.Context, place func(context.Context) (*host.Serv
 	if err := b.opts.createServer(ctx, b.server, &c); err != nil {
 		return report, err
 	}
+
 	b.op.enter("schema")
 	properties := b.maskProperties(b.opts.Schema.Properties(c.Source))
 	b.searchPath = properties.SearchPath()
@@ -187,13 +190,15 @@ func (b *build) run(ctx context.Context, place func(context.Context) (*host.Serv
 	if err != nil {
 		return report, err
 	}
+
 	fill := b.fill
-	if c.DataSeed.Fidelity == fidelityPlan {
+	if c.planOnly() {
 		fill = b.plan
 	}
 	if report, err = fill(ctx); err != nil {
 		return report, err
 	}
+
 	for _, n := range notes {
 		report.Omit(n.Object, n.Text)
 	}

@@ -47,7 +47,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 		return nil, err
 	}
 
-	if i.record.Config.DataSeed.Fidelity == fidelityPlan {
+	if i.record.Config.planOnly() {
 		client.Start = append(inside.Notice(planonly.Notice), client.Start...)
 	}
 	if notice := clockNotice(ctx, &i.record.Config, server); notice != "" {
@@ -83,7 +83,10 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*host.Lease, error
 		if o.recordOf(i).State == superseded {
 			return o.Use(ctx, name)
 		}
-		return nil, cmp.Or(err, errUnknownInstance(name))
+		if err != nil {
+			return nil, err
+		}
+		return nil, errUnknownInstance(name)
 	}
 	l := lease(&i.record.Config, running)
 	l.Release = release
@@ -93,7 +96,7 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*host.Lease, error
 // lease returns a Lease for a running server. The caller sets Release.
 func lease(c *InstanceConfig, running *host.Server) *host.Lease {
 	return &host.Lease{Server: running, Details: host.Details{Name: c.Name, Source: c.Source, Horizon: c.Horizon,
-		Load: cmp.Or(c.Load, 1), Empty: c.DataSeed.Fidelity == fidelityPlan, Sample: c.DataSeed.Fidelity == fidelitySample,
+		Load: cmp.Or(c.Load, 1), Empty: c.planOnly(), Sample: c.DataSeed.Fidelity == fidelitySample,
 		Memory: c.InstanceSize.Memory, Backdated: c.backdating()}}
 }
 

@@ -9,8 +9,8 @@ import (
 // Check runs the periodic checks once.
 func (o *Orchestrator) Check(ctx context.Context) {
 	_ = o.cluster.sweep(ctx, &o.registry)
-	for name, i := range o.all() {
-		_ = o.checkOne(ctx, name, i)
+	for _, i := range o.all() {
+		_ = o.checkOne(ctx, i)
 	}
 }
 

@@ -62,7 +62,7 @@ func (o *Orchestrator) drop(ctx context.Context, i *instance) (err error) {
 	if err := o.removeHost(ctx, i); err != nil {
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
-	return o.forget(name, i)
+	return o.forget(i)
 }
 
 // removeHost removes all servers of an instance that is no longer ready, including its copies.
@@ -88,7 +88,7 @@ func (o *Orchestrator) checkInstances(ctx context.Context) {
 			}
 			checks.Go(func() {
 				defer busy.Delete(i)
-				if err := o.checkOne(ctx, name, i); err != nil && ctx.Err() == nil {
+				if err := o.checkOne(ctx, i); err != nil && ctx.Err() == nil {
 					o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
 					o.change(i, func(r *record) { r.Message = sqlerr.From(err).Message })
 				}
@@ -98,15 +98,16 @@ func (o *Orchestrator) checkInstances(ctx context.Context) {
 }
 
 // checkOne drops an expired instance, restarts a stopped one and enforces the size limit.
-func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) error {
+func (o *Orchestrator) checkOne(ctx context.Context, i *instance) error {
 	r, now := o.recordOf(i), o.opts.Now()
+	name := r.Config.Name
 	switch {
 	case i.staged:
 		return nil
 	case r.Copy != nil && (r.State == Dropping || !now.Before(r.ExpiresAt) || o.parentOf(r) == nil):
 		return o.endCopy(ctx, i)
 	case r.State == Failed && now.Sub(r.CreatedAt) > failedRetention:
-		return o.forget(name, i)
+		return o.forget(i)
 	case r.State == Dropping && !now.Before(r.ExpiresAt): // an earlier attempt failed
 		return o.drop(ctx, i)
 	case r.State != Ready:

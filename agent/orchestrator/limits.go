@@ -94,9 +94,9 @@ func (o *Orchestrator) WithHostDiskGuard(ctx context.Context, name string, do fu
 	err = pace.Watch(ctx, watchEvery, func() error { return requireDiskSpace(ctx, instance.Host, 0) }, do)
 
 	// Statements that failed because the pod ended must not become a verdict.
-	after, lost := instance.Host.StartedAt(ctx)
-	if lost != nil {
-		return lost
+	after, hostErr := instance.Host.StartedAt(ctx)
+	if hostErr != nil {
+		return hostErr
 	}
 	if !after.Equal(before) {
 		return host.ErrUnreachable.WithDetail("Its pod was restarted.")
@@ -156,7 +156,7 @@ func (s *servers) enforceMaxSize(ctx context.Context, i *instance) error {
 	if i.server == nil || s.registry.recordOf(i).State != Ready {
 		return nil
 	}
-	if over || i.record.Config.DataSeed.Fidelity != fidelityPlan { // plan-only instances are always read-only
+	if over || !i.record.Config.planOnly() { // plan-only instances are always read-only
 		if err := i.server.ReadOnly(ctx, i.record.Config.Name, over); err != nil {
 			return err
 		}

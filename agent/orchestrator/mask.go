@@ -104,11 +104,15 @@ func newMasker(c InstanceConfig) (*masking.Masker, error) {
 
 // checkMaskingUnchanged returns an error if the current masking plan differs from the approved one.
 func checkMaskingUnchanged(approved, now masking.Plan) error {
-	before, beforeErr := approved.JSON()
-	after, afterErr := now.JSON()
-	if err := cmp.Or(beforeErr, afterErr); err != nil || bytes.Equal(before, after) {
+	before, err := approved.JSON()
+	if err != nil {
 		return err
 	}
+	after, err := now.JSON()
+	if err != nil || bytes.Equal(before, after) {
+		return err
+	}
+
 	was, is := decisions(approved), decisions(now)
 	either := maps.Clone(was)
 	maps.Copy(either, is)
@@ -166,7 +170,7 @@ func (b *build) maskDump(dump []byte) []byte {
 	}
 	for i, e := range entries {
 		closed, ok := e.Closed()
-		if ok && b.config.DataSeed.Fidelity != fidelityPlan && !b.masker.PreservesPolicy(e.SQL, b.code) {
+		if ok && !b.config.planOnly() && !b.masker.PreservesPolicy(e.SQL, b.code) {
 			e = closed
 			b.deniedPolicies = append(b.deniedPolicies, e.Title())
 		}

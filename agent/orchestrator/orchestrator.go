@@ -132,6 +132,9 @@ func defaults(o *Options) error {
 	return err
 }
 
+// timestamp returns the current time in the form that records store.
+func (o *Options) timestamp() time.Time { return o.Now().UTC().Truncate(time.Second) }
+
 // schemaDir holds the dump during a build. It is next to the data directories so that the same cleanup covers it.
 func (o *Options) schemaDir(name string) string { return o.local.DataDir(name) + ".schema" }
 

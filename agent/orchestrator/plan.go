@@ -68,7 +68,8 @@ func (p *planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 	}
 	c.DataSeed = DataSeed{Source: r.Source, Fidelity: w.fidelity, Share: w.share, Quantile: w.quantile, RandomSeed: w.seed,
 		Growth: []TableGrowth{}}
-	if c.Apply = r.Apply; w.apply != "" {
+	c.Apply = r.Apply
+	if w.apply != "" {
 		c.Apply = &Apply{Script: w.apply}
 	}
 
@@ -122,7 +123,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 	if past && r.Horizon != 0 {
 		return sqlerr.New(sqlerr.SyntaxError, "AT HORIZON and AS OF cannot be combined")
 	}
-	if !past && !r.Trial && c.DataSeed.Fidelity != fidelityPlan {
+	if !past && !r.Trial && !c.planOnly() {
 		if err := source.Store.Complete(ctx); err != nil {
 			return err
 		}
@@ -155,7 +156,7 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 		return sqlerr.New(sqlerr.ObjectNotInState, "no volume forecast is available yet").
 			WithHint("The database has no captured tables. See foreshadow.capture_status.")
 	}
-	if store, ok := source.Store.(recounter); ok && r.Horizon != 0 && c.DataSeed.Fidelity != fidelityPlan {
+	if store, ok := source.Store.(recounter); ok && r.Horizon != 0 && !c.planOnly() {
 		store.Recount(ctx, lsn, c.DataSeed.Growth)
 	}
 	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
@@ -231,12 +232,12 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 		estimate += int64(part * float64(g.Bytes))
 	}
 
-	if c.DataSeed.Fidelity == fidelityPlan && full > maxPlanOnlySize {
+	if c.planOnly() && full > maxPlanOnlySize {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name,
 			units.Size(maxPlanOnlySize)).
 			WithDetail("Its tables would have %s.", units.Size(full)).WithHint("Choose a nearer horizon or a smaller volume.")
 	}
-	if c.DataSeed.Fidelity == fidelityPlan {
+	if c.planOnly() {
 		rows, estimate = 0, emptyServer
 	}
 	if c.Backtest != nil { // three servers are built in sequence

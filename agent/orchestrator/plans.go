@@ -1,7 +1,6 @@
 package orchestrator
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,7 +115,7 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 	if c.Source != of {
 		return nil, errUnknownInstance(name)
 	}
-	if c.DataSeed.Fidelity != fidelityPlan || !c.Horizon.After(o.opts.Now()) {
+	if !c.planOnly() || !c.Horizon.After(o.opts.Now()) {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no query plans for a future time", name).
 			WithHint("Create one AT HORIZON with fidelity = plan.")
 	}
@@ -152,7 +151,10 @@ func examinePlans[T any](ctx context.Context, o *Orchestrator, of, name string,
 	server := planonly.Server{Conn: conn, Files: lease, SearchPath: o.opts.Schema.Properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := examine(&server, ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
-	if err := cmp.Or(err, *failed); err != nil {
+	if err == nil {
+		err = *failed
+	}
+	if err != nil {
 		return nil, fmt.Errorf("compare plans of predictive instance %q: %w", name, err)
 	}
 	return all, nil

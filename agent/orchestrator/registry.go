@@ -190,7 +190,8 @@ func (g *registry) acquireSlot(name string) (i *instance, release func(), err er
 	}), nil
 }
 
-func (g *registry) forget(name string, i *instance) error {
+func (g *registry) forget(i *instance) error {
+	name := i.record.key()
 	g.files.mu.Lock()
 	defer g.files.mu.Unlock()
 	g.mu.Lock()

@@ -70,7 +70,8 @@ func (o *Orchestrator) replace(ctx context.Context, old *instance, r record, adm
 		close(staged.done)
 	}()
 
-	if err = prepare(ctx, staged); ctx.Err() != nil {
+	err = prepare(ctx, staged)
+	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	if err == nil {

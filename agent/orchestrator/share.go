@@ -50,7 +50,8 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 
 	for i, g := range growth {
 		name := root(g.Relation)
-		if growth[i].Share = math.Round(1000*expected[name]) / 1000; rows[name] <= seed.SmallTable {
+		growth[i].Share = math.Round(1000*expected[name]) / 1000
+		if rows[name] <= seed.SmallTable {
 			growth[i].Share = 1
 		}
 	}

@@ -12,13 +12,14 @@ import (
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 
 const (
 	volumeHint = "Write it like 'orders=+50%, events=x3, public.items=2000000'."
-	maxFactor  = 1000.0 // maximum factor
+	maxFactor  = 1000.0
 	maxRows    = 1e12
 )
 
@@ -26,7 +27,6 @@ const (
 var (
 	volumePart = regexp.MustCompile(`^\s*((?:(?:"(?:[^"]|"")+"|[\pL_][\pL\d_$]*)\.)?(?:"(?:[^"]|"")+"|[\pL_][\pL\d_$]*))\s*=\s*([^,\s]+)\s*(?:,|$)`)
 	factorForm = regexp.MustCompile(`^(?:([+-]\d+(?:\.\d+)?)\s*%|x\s*(\d+(?:\.\d+)?))$`)
-	namePart   = regexp.MustCompile(`"(?:[^"]|"")+"|[^".]+`)
 )
 
 // factor parses the forms +50% and x3.
@@ -53,7 +53,7 @@ func readLoad(w *requestParams, v string) error {
 
 // whatIf applies the volume parameter to the planned growth, and rejects options that the fidelity does not support.
 func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) error {
-	if c.DataSeed.Fidelity == fidelityPlan {
+	if c.planOnly() {
 		if r.AsOf != (history.AsOf{}) {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "AS OF is not supported with fidelity = plan").
 				WithDetail("Historical planner statistics are not available.").WithHint("Use fidelity = full.")
@@ -127,12 +127,12 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 // resolveTable returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema
 // public. If the name cannot be resolved, hint explains why.
 func resolveTable(name string, growth []TableGrowth, partitions []forecast.Reference) (tables []int, hint string) {
-	parts := namePart.FindAllString(name, -1)
-	for i, p := range parts {
-		if strings.HasPrefix(p, `"`) {
-			parts[i] = strings.ReplaceAll(p[1:len(p)-1], `""`, `"`)
-		} else {
-			parts[i] = strings.ToLower(p)
+	var parts []string
+	for token := range lexer.Tokens(name) {
+		if token.Kind == lexer.QuotedName {
+			parts = append(parts, token.Value)
+		} else if token.Name() {
+			parts = append(parts, strings.ToLower(token.Value))
 		}
 	}
 

@@ -1,4 +1,4 @@
-// Package postgres runs a local PostgreSQL server: the catalog server, local predictive instances, temporary primaries
+// Package postgres runs a local PostgreSQL server: the private server, local predictive instances, temporary primaries
 // and test servers. It manages processes, directories and settings, and runs no SQL.
 package postgres
 

@@ -124,7 +124,8 @@ func cacheDir() (string, error) {
 			continue
 		}
 		probe, err := os.MkdirTemp(dir, "probe")
-		if last = err; err == nil {
+		last = err
+		if err == nil {
 			os.Remove(probe)
 			return dir, nil
 		}

@@ -126,7 +126,8 @@ func (s *Server) runUpgrade(ctx context.Context, u Upgrade, old Options) error {
 			output += lines.Text() + "\n"
 		}
 	}
-	if <-p.done; p.err == nil || ctx.Err() != nil {
+	<-p.done
+	if p.err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return s.refusal(output)

@@ -3,7 +3,7 @@ SELECT d.oid::text, r.rolname, datcollate, datctype, coalesce(j ->> 'datlocprovi
   pg_catalog.pg_encoding_to_char(encoding), datacl IS NOT NULL,
   ARRAY(SELECT coalesce(g.rolname, '') || ':' || a.privilege_type
         FROM pg_catalog.aclexplode(datacl) a LEFT JOIN pg_catalog.pg_roles g ON g.oid = a.grantee
-        UNION ALL -- superusers, which are ordinary roles on the catalog server
+        UNION ALL -- superusers, which are ordinary roles on the private server
         SELECT s.rolname || ':CONNECT' FROM pg_catalog.pg_roles s WHERE s.rolsuper AND datacl IS NOT NULL AND NOT EXISTS (
           SELECT FROM pg_catalog.aclexplode(datacl) a WHERE a.grantee IN (0, s.oid) AND a.privilege_type = 'CONNECT')),
   ARRAY(SELECT pg_catalog.quote_ident(n.nspname) || '.' || pg_catalog.quote_ident(c.relname)

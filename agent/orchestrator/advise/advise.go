@@ -114,7 +114,8 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 	if ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
-	if end(err); err != nil {
+	end(err)
+	if err != nil {
 		return nil, "", err
 	}
 	return r.rows(), r.summary(), nil

@@ -131,7 +131,8 @@ func (r *run) combine(q *query, plan statement.Plan, generic bool) (out []*index
 	sorts := slices.ContainsFunc(plan.Nodes(), func(n statement.Plan) bool { return n.SortKey != nil })
 	for _, n := range plan.Nodes() {
 		if t := r.tables[[2]string{n.Schema, n.Relation}]; t != nil {
-			if aliases[n.Alias] = t; t.Kind == "p" { // the scans of the partitions of o are called o_1, o_2
+			aliases[n.Alias] = t
+			if t.Kind == "p" { // the scans of the partitions of o are called o_1, o_2
 				aliases[n.Alias[:max(0, strings.LastIndex(n.Alias, "_"))]] = t
 			}
 			if !slices.Contains(q.tables, t) {
@@ -159,7 +160,8 @@ func (r *run) combine(q *query, plan statement.Plan, generic bool) (out []*index
 			if generic && c.Predicate != "" && t.share(c) < 0.5 && !slices.Contains(wheres, c) {
 				wheres = append(wheres, c)
 			}
-			if c.Predicate = ""; c.Place == statement.Equal && !slices.Contains(equal, c) {
+			c.Predicate = ""
+			if c.Place == statement.Equal && !slices.Contains(equal, c) {
 				equal = append(equal, c)
 			}
 			tails = append(tails, []statement.Term{c})

@@ -187,7 +187,8 @@ func (r *run) prune(ctx context.Context, t *planonly.Trial, chosen []*index, ini
 		covered := slices.ContainsFunc(chosen, func(y *index) bool { return y != x && x.within(y) })
 		without, err := toggled(ctx, t, x, false, map[*query]float64{})
 		x.effects = x.compare(func(q *query) (float64, float64) { return without[q], q.cost })
-		if x.gain = saved(x.effects) / initial; err == nil && (covered || r.net(ctx, x) == 0) {
+		x.gain = saved(x.effects) / initial
+		if err == nil && (covered || r.net(ctx, x) == 0) {
 			chosen, err = slices.DeleteFunc(chosen, func(y *index) bool { return y == x }), enable(ctx, t.Tx.Conn(), x, false)
 			for _, e := range x.effects {
 				e.q.cost = e.before
@@ -244,7 +245,8 @@ func (r *run) countWrites(ctx context.Context, t *table) {
 	}
 	for _, leaf := range t.leaves {
 		writes, err := r.Writes(ctx, r.Source, leaf.Label(), columns)
-		if t.writes = append(t.writes, writes...); err != nil {
+		t.writes = append(t.writes, writes...)
+		if err != nil {
 			t.unknown = err
 		}
 	}
@@ -300,7 +302,8 @@ func (r *run) dates(ctx context.Context, t *planonly.Trial) error {
 	}
 
 	for i, x := range r.advised {
-		if r.step("dates", int64(i), int64(len(r.advised)), "indexes"); !matters(x, 1) { // forecasts begin after now
+		r.step("dates", int64(i), int64(len(r.advised)), "indexes")
+		if !matters(x, 1) { // forecasts begin after now
 			days := int(r.Horizon.Sub(now).Hours() / 24)
 			x.from = now.AddDate(0, 0, sort.Search(days, func(day int) bool { return day > 1 && matters(x, day) }))
 		}

@@ -142,7 +142,8 @@ func describePlans(lines []Line) string {
 		if l.Measure != StatementPlan {
 			continue
 		}
-		if all++; l.Excluded == "" {
+		all++
+		if l.Excluded == "" {
 			compared, predicted, plain = compared+1, predicted+l.Predicted, plain+l.Plain
 		}
 	}

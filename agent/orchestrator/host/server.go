@@ -8,6 +8,7 @@ import (
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/sqlerr"
 )
 
 // Server is a server on a host: its SQL, and the control of its files and processes.
@@ -75,4 +76,13 @@ type Details struct {
 	Sample       bool          // has part of the rows, and statistics of all
 	Memory       int64         // in bytes
 	Release      func()
+}
+
+// RequireRows refuses a plan-only instance, on which tests and measurements would be misleading.
+func (d Details) RequireRows() error {
+	if d.Empty {
+		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", d.Name).
+			WithHint("Create one with fidelity = sample or full.")
+	}
+	return nil
 }

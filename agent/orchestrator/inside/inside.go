@@ -42,15 +42,15 @@ func (s *Server) ConnectAs(ctx context.Context, role, database string) (*pgx.Con
 
 // Connect opens a connection as the owner.
 func (s *Server) Connect(ctx context.Context, database string) (*pgx.Conn, error) {
-	return s.connectAs(ctx, Owner, database)
+	return s.connectWithSafeSettings(ctx, Owner, database)
 }
 
 // ConnectToFill opens a connection as the role that loads the tables. LockDown drops that role.
 func (s *Server) ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error) {
-	return s.connectAs(ctx, filler, database)
+	return s.connectWithSafeSettings(ctx, filler, database)
 }
 
-func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Conn, error) {
+func (s *Server) connectWithSafeSettings(ctx context.Context, role, database string) (*pgx.Conn, error) {
 	cfg, err := s.Config(role, database)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Con
 
 // Exec runs scripts on a new connection, each as a separate query.
 func (s *Server) Exec(ctx context.Context, role, database string, scripts ...string) error {
-	c, err := s.connectAs(ctx, role, database)
+	c, err := s.connectWithSafeSettings(ctx, role, database)
 	if err != nil {
 		return err
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
-	"foreshadow/sql/lexer"
 	"maps"
 	"os"
 
-	"foreshadow/agent/postgres/restore"
-
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/lexer"
 )
 
 var (
@@ -167,9 +167,11 @@ func (s *Server) loadRoles(ctx context.Context, path string) error {
 	}
 	defer c.Close(context.WithoutCancel(ctx))
 	for _, sql := range lexer.Statements(string(script)) {
-		if err := restore.Exec(ctx, c.PgConn(), sql); c.IsClosed() {
+		err := restore.Exec(ctx, c.PgConn(), sql)
+		if c.IsClosed() {
 			return err
-		} else if err != nil {
+		}
+		if err != nil {
 			s.Log.Debug("could not create a role or membership", "error", err)
 		}
 	}

@@ -77,6 +77,9 @@ type Place struct {
 // Hosted reports whether the pod offers all of host.Host.
 func (p Place) Hosted() bool { return p.AgentImage != "" }
 
+// Operated reports whether CloudNativePG manages the instance.
+func (p Place) Operated() bool { return p.Operator == CloudNativePG }
+
 // PrimaryImage is the Options.Image that selects the image of the PostgreSQL container in the agent's pod.
 const PrimaryImage = "primary"
 
@@ -93,8 +96,8 @@ const (
 // Place returns the placement for an instance with a volume of the given size.
 func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	p := Place{Namespace: c.opts.Namespace, Image: c.opts.Image, User: postgresUser, StorageClass: c.opts.StorageClass,
-		PriorityClass: c.opts.PriorityClass, Scheduling: c.opts.Scheduling, Volume: volume}
-	if p.Operator = c.opts.Operator; p.Operator == CloudNativePG {
+		PriorityClass: c.opts.PriorityClass, Scheduling: c.opts.Scheduling, Volume: volume, Operator: c.opts.Operator}
+	if p.Operated() {
 		if p.Image == PrimaryImage {
 			return p, errNoPrimaryImage
 		}

@@ -61,9 +61,6 @@ type objects struct {
 	DeadlineSeconds    int64  // of the timer
 }
 
-// Operated reports whether CloudNativePG manages the instance.
-func (o *objects) Operated() bool { return o.Operator == CloudNativePG }
-
 // InstallsHost reports whether the agent's program has to be copied into another image.
 func (o *objects) InstallsHost() bool { return o.Hosted() && o.Image != o.AgentImage }
 

@@ -120,7 +120,8 @@ func (s *Server) ready(ctx context.Context, start string) error {
 	err := poll(waiting, func() (bool, error) {
 		var p pod
 		if err := c.opts.Client.Get(waiting, c.pods(), s.pod, &p); err != nil {
-			if trouble = err.Error(); api.Is(err, "NotFound") {
+			trouble = err.Error()
+			if api.Is(err, "NotFound") {
 				trouble, err = s.noPod(waiting, start == loadingStart && time.Since(began) > refusalTimeout)
 			}
 			s.onWait(trouble)

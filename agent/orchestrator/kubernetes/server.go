@@ -169,7 +169,7 @@ func (c *Cluster) server(instance string, p Place, k keys) (*Server, error) {
 		return nil, err
 	}
 
-	name, operated := c.object(instance), p.Operator == CloudNativePG
+	name, operated := c.object(instance), p.Operated()
 	s := &Server{cluster: c, name: name, pod: podName(name, operated), operated: operated, hosted: p.Hosted(),
 		identity: identity, onWait: func(string) {}}
 	if s.hosted {

@@ -67,7 +67,8 @@ func tokenLength(v []byte) int {
 	}
 	n := 1
 	for open := v[0] == '"'; open; n++ {
-		if open = v[n] != '"'; v[n] == '\\' {
+		open = v[n] != '"'
+		if v[n] == '\\' {
 			n++
 		}
 	}

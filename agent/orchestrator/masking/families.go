@@ -80,7 +80,8 @@ func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 		return p.special(dst, v)
 	case addresses:
 		address, mask, ok := bytes.Cut(v, []byte("/"))
-		if dst = p.text(dst, address); ok {
+		dst = p.text(dst, address)
+		if ok {
 			dst = append(append(dst, '/'), mask...)
 		}
 		return dst

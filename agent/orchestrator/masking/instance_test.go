@@ -197,7 +197,8 @@ func (r *textRows) Tag() string            { return "" }
 func (r *textRows) Close() error           { return nil }
 func (r *textRows) Next(context.Context) (*result.Batch, error) {
 	b := r.batch
-	if r.batch = nil; b == nil {
+	r.batch = nil
+	if b == nil {
 		return nil, io.EOF
 	}
 	return b, nil

@@ -130,7 +130,8 @@ func (r *Rule) function(tokens []lexer.Token) {
 	if len(found) != 1 {
 		return
 	}
-	if r.Method = method; method == Noise {
+	r.Method = method
+	if method == Noise {
 		r.noise(tokens)
 	}
 }

@@ -67,12 +67,18 @@ type Column struct {
 func (c *Column) compile() error {
 	c.family, c.array = familyOf(c.Type)
 	r, err := ParseRule("MASK COLUMN t.c" + strings.TrimSuffix(" USING "+c.Using, " USING default"))
+	if err != nil {
+		return err
+	}
+
 	c.method, c.arguments = r.Method, r.Arguments
 	c.Fields = slices.Clone(c.Fields) // maskers share a plan
 	for i := range c.Fields {
-		err = cmp.Or(err, c.Fields[i].compile())
+		if err := c.Fields[i].compile(); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // keepsForm reports whether the method is format-preserving and one-to-one.

@@ -1,7 +1,6 @@
 package masking
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,9 +69,12 @@ func (r Rule) usingClause() string {
 // whether the column exists and supports the method.
 func ParseRule(statement string) (Rule, error) {
 	st, err := sqlparse.Statement(statement)
+	if err != nil {
+		return Rule{}, err
+	}
 	m, _ := st.(ast.MaskColumn)
 	if len(m.Rules) != 1 || m.Rules[0].Remove {
-		return Rule{}, cmp.Or(err, error(sqlerr.New(sqlerr.SyntaxError, "expected one MASK COLUMN rule")))
+		return Rule{}, sqlerr.New(sqlerr.SyntaxError, "expected one MASK COLUMN rule")
 	}
 	names := m.Rules[0].Column
 	if len(names) == 2 {

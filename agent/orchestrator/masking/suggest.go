@@ -143,7 +143,8 @@ func (s *tableSample) read(ctx context.Context, store Store, oid uint32, asOf hi
 			for i, c := range targets {
 				s.bytes += c.add(&batch.Columns[i], row)
 			}
-			if s.rows++; s.full() {
+			s.rows++
+			if s.full() {
 				return nil
 			}
 		}

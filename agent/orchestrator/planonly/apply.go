@@ -1,7 +1,6 @@
 package planonly
 
 import (
-	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"encoding/json"
@@ -78,9 +77,11 @@ func (s *Server) Prepare(ctx context.Context) error {
 	var block, segment string
 	err := s.Conn.QueryRow(ctx, "SELECT current_setting('block_size'), current_setting('segment_size')").
 		Scan(&block, &segment)
-	if err != nil || block != "8192" || segment != "1GB" {
-		return cmp.Or(err, fmt.Errorf("the server has block size %s and segment size %s, but 8192 and 1GB are required",
-			block, segment))
+	if err != nil {
+		return err
+	}
+	if block != "8192" || segment != "1GB" {
+		return fmt.Errorf("the server has block size %s and segment size %s, but 8192 and 1GB are required", block, segment)
 	}
 	return restore.Exec(ctx, s.Conn.PgConn(), "ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()", "CHECKPOINT")
 }

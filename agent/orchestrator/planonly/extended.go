@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -176,6 +177,9 @@ func (x Extended) serialized(ctx context.Context, tx pgx.Tx, t Table) (Extended,
 		return x, err
 	}
 	attributes, err := catalog.Attributes(ctx, tx, relation)
+	if err != nil {
+		return x, err
+	}
 	numbers := map[int]int{}
 	for _, a := range attributes {
 		if i := slices.Index(x.Columns, a.Name); i >= 0 && i < len(x.Numbers) {
@@ -186,5 +190,5 @@ func (x Extended) serialized(ctx context.Context, tx pgx.Tx, t Table) (Extended,
 	dependencies, dependenciesErr := combinations(x.Dependencies)
 	x.Distinct = hex.EncodeToString(serialize(distinctMagic, distinct, numbers))
 	x.Dependencies = hex.EncodeToString(serialize(dependencyMagic, dependencies, numbers))
-	return x, cmp.Or(err, distinctErr, dependenciesErr)
+	return x, errors.Join(distinctErr, dependenciesErr)
 }

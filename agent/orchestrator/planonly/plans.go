@@ -1,7 +1,6 @@
 package planonly
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,8 +11,11 @@ import (
 
 func parsePlan(answer []byte) (statement.Plan, error) {
 	plans, err := statement.ParsePlans(answer)
+	if err != nil {
+		return statement.Plan{}, err
+	}
 	if len(plans) != 1 {
-		return statement.Plan{}, cmp.Or(err, fmt.Errorf("read a plan: EXPLAIN returned %d plans instead of one", len(plans)))
+		return statement.Plan{}, fmt.Errorf("read a plan: EXPLAIN returned %d plans instead of one", len(plans))
 	}
 	return plans[0], nil
 }

@@ -45,7 +45,7 @@ func (f *Fidelity) InconclusiveReason() string {
 	return ""
 }
 
-// InconclusiveLoadReason is like inconclusiveReason for a load test, which calls only the statements that are due.
+// InconclusiveLoadReason is like InconclusiveReason for a load test, which calls only the statements that are due.
 func (f *Fidelity) InconclusiveLoadReason() string {
 	reason := f.InconclusiveReason()
 	if reason == "" && f.Covered >= 0 && f.Covered < 0.5 {

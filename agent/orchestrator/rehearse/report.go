@@ -25,6 +25,14 @@ const (
 	Drill    = "drill"
 )
 
+// Phases of a drill that later estimates read from its stored report.
+const (
+	PhaseRestore  = "restore"
+	PhaseFlush    = "flush files"
+	PhaseRedo     = "redo"
+	PhaseRecovery = "recovery time"
+)
+
 // Verdicts. Unknown means inconclusive and never counts as a pass.
 const (
 	Pass    = "pass"
@@ -32,7 +40,7 @@ const (
 	Unknown = "unknown"
 )
 
-// Tester is a read-only login that was granted the right to test. Its load runs under its own role. Under Approver, its
+// Tester is a reader login that was granted the right to test. Its load runs under its own role. Under Approver, its
 // statements or a trigger created by its migration could read data that the primary hides from it. The zero value
 // represents a member of the approving accounts.
 type Tester struct {
@@ -189,7 +197,7 @@ func (r *Runner) SaveTimings(timed ...risk.Measured) {
 func ReplayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
 	_, crashed := RecoverySampleOf(p)
-	redo := p.FindStep("redo")
+	redo := p.FindStep(PhaseRedo)
 	took = time.Duration(redo.Duration * float64(time.Millisecond))
 	return redo.WAL, took, crashed && redo.WAL > 0 && took >= exact
 }
@@ -215,7 +223,7 @@ func RecoverySampleOf(p Report) (s RecoverySample, ok bool) {
 	if s.At = p.Horizon; s.At.IsZero() {
 		s.At = p.StartedAt
 	}
-	recovery := p.FindStep("recovery time")
+	recovery := p.FindStep(PhaseRecovery)
 	s.Took = time.Duration(recovery.Duration * float64(time.Millisecond))
-	return s, p.Kind == Drill && recovery.Phase != "" && p.FindStep("restore").Phase == ""
+	return s, p.Kind == Drill && recovery.Phase != "" && p.FindStep(PhaseRestore).Phase == ""
 }

@@ -1,7 +1,6 @@
 package successor
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -157,10 +156,10 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 	case state == s.notifiedState:
 	case state == Ready:
 		s.notifiedState = state
-		k.opts.Tell(name, "Successor "+name+" is ready", "All checks pass. SWITCH OVER TO "+name+" makes it the primary.")
+		k.opts.Notify(name, "Successor "+name+" is ready", "All checks pass. SWITCH OVER TO "+name+" makes it the primary.")
 	case s.notifiedState == Ready && l.at.Sub(s.changed) >= notReadyDelay:
 		s.notifiedState = state
-		k.opts.Tell(name, "Successor "+name+" is no longer ready", strings.Join(lacks, "\n"))
+		k.opts.Notify(name, "Successor "+name+" is no longer ready", strings.Join(lacks, "\n"))
 	}
 	return nil
 }
@@ -239,11 +238,15 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 
 // compareSettings checks the settings that a hot standby must not set lower than the primary.
 func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *checklist) error {
-	theirs, theirErr := postgres.ReadStandbyMinimums(ctx, conn)
-	ours, ourErr := postgres.ReadStandbyMinimums(ctx, own)
-	if err := cmp.Or(theirErr, ourErr); err != nil {
+	theirs, err := postgres.ReadStandbyMinimums(ctx, conn)
+	if err != nil {
 		return err
 	}
+	ours, err := postgres.ReadStandbyMinimums(ctx, own)
+	if err != nil {
+		return err
+	}
+
 	var low, want []string
 	for _, name := range postgres.StandbyMinimums {
 		if larger(ours[name], theirs[name]) != ours[name] {

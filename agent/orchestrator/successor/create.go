@@ -130,12 +130,21 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	if id, err := k.source.identify(ctx); err != nil || id != c.Of.SystemID {
-		return cmp.Or(err, error(sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one in the plan")))
+	id, err := k.source.identify(ctx)
+	if err != nil {
+		return err
 	}
-	if p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot); err != nil || p.tablespaces != "" {
-		return cmp.Or(err, p.refuseTablespaces())
+	if id != c.Of.SystemID {
+		return sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one in the plan")
 	}
+	p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot)
+	if err != nil {
+		return err
+	}
+	if p.tablespaces != "" {
+		return p.refuseTablespaces()
+	}
+
 	if err := k.makeSlot(ctx, conn, s); err != nil {
 		return err
 	}

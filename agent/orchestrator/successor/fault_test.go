@@ -29,7 +29,7 @@ func TestBoundsLog(t *testing.T) {
 	s := newSite(t)
 	s.o.WALKeep = 48 << 20
 	var told atomic.Int32
-	s.o.Tell = func(_, subject, _ string) {
+	s.o.Notify = func(_, subject, _ string) {
 		if subject == "Successor next is being rebuilt" {
 			told.Add(1)
 		}

@@ -108,7 +108,8 @@ func (src source) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, contr
 	files := map[string][]byte{}
 	for _, name := range certificates {
 		file := cmp.Or(strings.TrimPrefix(settings[name], p.dataDir+"/"), defaultTLSFiles[name])
-		if delete(settings, name); file == "" {
+		delete(settings, name)
+		if file == "" {
 			continue
 		}
 		settings[name] = file

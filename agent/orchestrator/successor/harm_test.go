@@ -53,7 +53,7 @@ func TestLeavesReservedDiskSpaceByRemovingTheSuccessor(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	var why atomic.Value
-	s.o.Tell = func(_, subject, text string) {
+	s.o.Notify = func(_, subject, text string) {
 		if subject == "Successor next is being rebuilt" {
 			why.Store(text)
 		}

@@ -54,7 +54,11 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 		m.Settings["max_worker_processes"] = larger(strconv.Itoa(m.CPU), m.Settings["max_worker_processes"])
 		m.Settings["max_parallel_workers"] = strconv.Itoa(m.CPU)
 	}
-	return cmp.Or(pl.note(ctx, conn, c), pl.checkHugePages(ctx, p, m.Settings["shared_buffers"]))
+
+	if err := pl.note(ctx, conn, c); err != nil {
+		return err
+	}
+	return pl.checkHugePages(ctx, p, m.Settings["shared_buffers"])
 }
 
 //go:embed notes.sql
@@ -65,7 +69,8 @@ func (pl planner) note(ctx context.Context, conn *pgx.Conn, c *Config) error {
 		c.Notes = append(c.Notes, "It accepts remote connections: every role that may log in to the primary can read it.")
 	}
 	notes, err := catalog.Values[string](ctx, conn, notesSQL)
-	if c.Notes = append(c.Notes, notes...); !c.Machine.Prewarm {
+	c.Notes = append(c.Notes, notes...)
+	if !c.Machine.Prewarm {
 		c.Notes = append(c.Notes, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 	}
 	return err

@@ -23,7 +23,8 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 		return err
 	}
 	if err := k.Cancel(name); err == nil {
-		if _ = k.registry.await(ctx, s); ctx.Err() != nil {
+		_ = k.registry.await(ctx, s)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if !k.Exists(name) { // the canceled build removed it
@@ -46,7 +47,8 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 func (k *Keeper) Remove(ctx context.Context) error {
 	var errs []error
 	for _, s := range k.registry.all() {
-		if r := k.registry.recordOf(s); s.owned() {
+		r := k.registry.recordOf(s)
+		if s.owned() {
 			_ = k.Cancel(r.Config.Name)
 			_ = k.registry.await(ctx, s)
 			s.work.Lock()

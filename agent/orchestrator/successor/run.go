@@ -102,7 +102,8 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 	if err != nil && ctx.Err() == nil && err.Error() != s.lastError {
 		log.Warn("could not maintain a successor; will retry", "error", err)
 	}
-	if s.lastError = ""; err != nil {
+	s.lastError = ""
+	if err != nil {
 		s.lastError = err.Error()
 	}
 }
@@ -248,7 +249,7 @@ func (k *Keeper) LimitUnattended(ctx context.Context, names []string) error {
 	defer conn.Close(context.WithoutCancel(ctx))
 	dropped, err := catalog.Values[string](ctx, conn, unattendedSQL, FollowerSlot, slotName(""), names, k.opts.WALKeep)
 	for _, slot := range dropped {
-		k.opts.Tell(slot, "Slot "+slot+" was dropped", "It was inactive and retained more WAL than successor.wal-keep.")
+		k.opts.Notify(slot, "Slot "+slot+" was dropped", "It was inactive and retained more WAL than successor.wal-keep.")
 	}
 	return err
 }
@@ -262,7 +263,7 @@ func (k *Keeper) giveUp(ctx context.Context, s *successor, why string) error {
 	}
 	k.opts.Log.Warn("rebuilding a successor", "successor", c.Name, "reason", why)
 	err := k.registry.update(s, func(r *record) { r.State, r.Slot = Building, false }) // first, so that the status matches
-	k.opts.Tell(c.Name, fmt.Sprintf("Successor %s is being rebuilt", c.Name), why)
+	k.opts.Notify(c.Name, fmt.Sprintf("Successor %s is being rebuilt", c.Name), why)
 	return err
 }
 

@@ -48,7 +48,8 @@ func (src source) readSettings(ctx context.Context) (map[string]string, error) {
 	all := map[string]string{}
 	var hidden, ask []string
 	for _, r := range rows {
-		if all[r.Name] = r.Value; r.Overridden {
+		all[r.Name] = r.Value
+		if r.Overridden {
 			hidden, ask = append(hidden, r.Name), append(ask, "SHOW "+r.Name)
 		}
 	}
@@ -222,7 +223,8 @@ func (cf *configurer) configure(ctx context.Context, conn *pgx.Conn, s *successo
 	files[s.passwordFile()] = cf.source.password()
 	for name, content := range files {
 		other, err := writeIfChanged(s.control, name, content)
-		if changed = changed || other; err != nil {
+		changed = changed || other
+		if err != nil {
 			return true, err
 		}
 	}

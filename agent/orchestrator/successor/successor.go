@@ -39,8 +39,8 @@ type Options struct {
 
 	// Track shows an operation in foreshadow.operations. It may be nil.
 	Track func(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
-	// Tell sends a notice when a successor becomes ready, stops being ready, or is rebuilt.
-	Tell func(name, subject, text string)
+	// Notify sends a notice when a successor becomes ready, stops being ready, or is rebuilt.
+	Notify func(name, subject, text string)
 
 	CheckEvery time.Duration // default 5 s
 	Now        func() time.Time
@@ -120,8 +120,8 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if o.Rehearsed == nil {
 		o.Rehearsed = func() time.Time { return time.Time{} }
 	}
-	if o.Tell == nil {
-		o.Tell = func(string, string, string) {}
+	if o.Notify == nil {
+		o.Notify = func(string, string, string) {}
 	}
 
 	if o.Track == nil {

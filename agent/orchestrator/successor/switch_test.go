@@ -180,7 +180,8 @@ func TestStoppedPrimaryRestartsOnlyAfterRebootIfNotReplaced(t *testing.T) {
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if k.reconcile(t.Context(), nil, s, nil); server.Running() {
+	k.reconcile(t.Context(), nil, s, nil)
+	if server.Running() {
 		t.Error("the stopped primary was restarted, want it left down")
 	}
 
@@ -192,14 +193,16 @@ func TestStoppedPrimaryRestartsOnlyAfterRebootIfNotReplaced(t *testing.T) {
 		k.reconcile(t.Context(), nil, s, nil)
 	}
 
-	if restart(); !server.Running() {
+	restart()
+	if !server.Running() {
 		t.Error("the primary is down after a reboot, want it running")
 	}
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	k.reconcile(t.Context(), pgtest.Start(t).Conn(t, "postgres"), s, nil)
-	if restart(); server.Running() {
+	restart()
+	if server.Running() {
 		t.Error("there are two primaries after the host's start")
 	}
 
@@ -210,7 +213,8 @@ func TestStoppedPrimaryRestartsOnlyAfterRebootIfNotReplaced(t *testing.T) {
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if restart(); !server.Running() {
+	restart()
+	if !server.Running() {
 		t.Error("the reinstated primary is down after a reboot, want it running")
 	}
 }

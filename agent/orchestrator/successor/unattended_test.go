@@ -9,7 +9,7 @@ func TestLimitUnattendedDropsOnlyNamedSlotsAboveTheLimit(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	var subjects []string
-	s.o.Tell = func(_, subject, _ string) { subjects = append(subjects, subject) }
+	s.o.Notify = func(_, subject, _ string) { subjects = append(subjects, subject) }
 	s.pg.Exec(t, "postgres", `SELECT pg_create_physical_replication_slot(name, true)
 		FROM unnest('{successor_next,successor_other,foreshadow_previous}'::text[]) name`)
 	for _, c := range []struct {

@@ -129,7 +129,8 @@ func (s *search) run(ctx context.Context) pool {
 	going := func() bool { return s.trials < maxTrials && time.Now().Before(s.deadline) && ctx.Err() == nil }
 	likely := make([]int, len(s.choices))
 	for s.trials < firstTrials && going() {
-		if s.try(ctx, likely, draw(s.random.Uint64())); s.trials >= firstTrials/2 && s.fits() {
+		s.try(ctx, likely, draw(s.random.Uint64()))
+		if s.trials >= firstTrials/2 && s.fits() {
 			return nil
 		}
 	}
@@ -193,7 +194,8 @@ func (s *search) try(ctx context.Context, picks []int, d draw) {
 		for result.NextRow() {
 			zero = s.Aggregate && strings.Trim(string(result.Values()[0]), "0.") == ""
 		}
-		if tag, _ := result.Close(); !zero { // results.Close returns the error
+		tag, _ := result.Close() // results.Close returns the error
+if !zero {
 			c.rows += float64(tag.RowsAffected())
 		}
 	}

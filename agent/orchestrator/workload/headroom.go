@@ -158,7 +158,8 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 			at := time.Now()
 			rows, err := s.execute(i, draw(l.o.Seed).next(n))
 			t.add(time.Since(at), rows, code(err))
-			if calls++; err != nil && code(err) != timedOut && !permanent(code(err)) {
+			calls++
+			if err != nil && code(err) != timedOut && !permanent(code(err)) {
 				failed++
 			}
 		}

@@ -129,7 +129,10 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		if reason, rejected := l.check(ctx, conn.PgConn(), i, s); reason != "" {
 			l.skipped = append(l.skipped, Skipped{Text: s.Text, Index: i, Reason: reason, Rejected: rejected})
 		} else if l.recipes[i], err = l.newRecipe(ctx, l.watch.PgConn(), s, l.o.Statements[i], l.types[i]); err != nil {
-			return cmp.Or(ctx.Err(), err)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return err
 		}
 	}
 
@@ -137,8 +140,11 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 	if l.o.Calibration != nil {
 		l.calibrate(ctx, conn.PgConn())
 	}
-	if ctx.Err() != nil || conn.IsClosed() || l.watch.IsClosed() {
-		return cmp.Or(ctx.Err(), errors.New("the connection to the instance was lost while the load was prepared"))
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if conn.IsClosed() || l.watch.IsClosed() {
+		return errors.New("the connection to the instance was lost while the load was prepared")
 	}
 	return l.finish(ctx, conn)
 }

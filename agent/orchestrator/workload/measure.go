@@ -115,7 +115,8 @@ func shifted(ctx context.Context, conn *pgconn.PgConn, shared map[int][][]byte, 
 	shift time.Duration) (map[int][][]byte, error) {
 	out := map[int][][]byte{}
 	for n, values := range shared {
-		if out[n] = slices.Clone(values); shift == 0 || timeTypes[types[n]] == "" || types[n] == pgtype.IntervalOID {
+		out[n] = slices.Clone(values)
+		if shift == 0 || timeTypes[types[n]] == "" || types[n] == pgtype.IntervalOID {
 			continue
 		}
 		sql := fmt.Sprintf("SELECT ($1 + interval '%.0f s')::%s", shift.Seconds(), timeTypes[types[n]])
@@ -246,7 +247,8 @@ func Calls(ctx context.Context, o Options, n int) (calls []Call, err error) {
 		for seed := range n {
 			sql, values, literals := l.recipes[i].SQL, l.recipes[i].values(draw(seed)), map[int]string{}
 			for k, v := range values {
-				if literals[k+1] = "NULL"; v != nil {
+				literals[k+1] = "NULL"
+				if v != nil {
 					literals[k+1] = quote.Literal(string(v))
 				}
 				literals[k+1] += "::" + l.known[l.types[i][k]].name

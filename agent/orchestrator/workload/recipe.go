@@ -234,7 +234,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	donor := func(d draw) []byte { return d.row(s, nil, uint64(m.table.oid), m.ordinal, element).at(i) }
 	value := source(donor)
 	if renewed[c] {
-		value = fresh(c, donor, moment)
+		value = unusedValues(c, donor, moment)
 	}
 	if p.List {
 		return asArray(value)

@@ -179,9 +179,9 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 	}
 }
 
-// fresh returns a source of values that no row has. Texts begin with the run's start time, so that they differ between
+// unusedValues returns a source of values that no row has. Texts begin with the run's start time, so that they differ between
 // runs.
-func fresh(c *column, donor source, moment int64) source {
+func unusedValues(c *column, donor source, moment int64) source {
 	prefix := strconv.FormatInt(moment, 36)
 	switch {
 	case c.category == "N":

@@ -167,8 +167,12 @@ func (t *Table) Indexed(columns []string) bool {
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of sql/NAME.sql.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
-	return string(text)
+var sqlFile = SQLFileReader(sqlFiles)
+
+// SQLFileReader returns a function that reads sql/NAME.sql. TestSQLFileNames in package agent checks the names.
+func SQLFileReader(files embed.FS) func(name string) string {
+	return func(name string) string {
+		text, _ := files.ReadFile("sql/" + name + ".sql")
+		return string(text)
+	}
 }

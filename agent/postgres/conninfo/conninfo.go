@@ -49,7 +49,8 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 	given := map[string]string{}
 	for name, variable := range libpqParameters {
 		value, there := cfg.RuntimeParams[name]
-		if delete(cfg.RuntimeParams, name); !there && variable != "" {
+		delete(cfg.RuntimeParams, name)
+		if !there && variable != "" {
 			value = os.Getenv(variable)
 		}
 		if value != "" {

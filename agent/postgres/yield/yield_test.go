@@ -51,7 +51,8 @@ func TestGuardEndsOnlyReadsThatBlockOthers(t *testing.T) {
 	}
 	ended := func(what string, within context.Context) {
 		t.Helper()
-		if <-within.Done(); !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
+		<-within.Done()
+		if !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
 			t.Errorf("%s: %v, want ErrWaitedFor", what, context.Cause(within))
 		}
 	}
@@ -129,7 +130,8 @@ func TestGuardReplacesItsDeadConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		pg.Exec(t, "postgres", "ALTER TABLE a ADD i int; ALTER TABLE a DROP i")
-		if <-within.Done(); !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
+		<-within.Done()
+		if !errors.Is(context.Cause(within), yield.ErrWaitedFor) {
 			t.Errorf("cause = %v, want ErrWaitedFor", context.Cause(within))
 		}
 		release()
@@ -148,7 +150,8 @@ func TestGuardWithoutAConnectionEndsReadsAndBacksOff(t *testing.T) {
 	})
 	within, _, release := guard.Hold(t.Context(), "copy", time.Hour)
 	defer release()
-	if <-within.Done(); !errors.Is(context.Cause(within), refused) {
+	<-within.Done()
+	if !errors.Is(context.Cause(within), refused) {
 		t.Errorf("cause = %v, want %v", context.Cause(within), refused)
 	}
 	if first, second := <-asked, <-asked; second.Sub(first) < time.Second {

@@ -20,7 +20,7 @@ type inventory struct {
 	commit string   // the setting synchronous_commit
 }
 
-// table is a row of sql/drill_tables.sql.
+// table is a row of sql/tables.sql.
 type table struct {
 	OID      uint32
 	Name     string
@@ -31,7 +31,7 @@ type table struct {
 	written bool // modified during the drill
 }
 
-func (d *drill) inventory(ctx context.Context, server *host.Lease) (*inventory, error) {
+func (d *drill) takeInventory(ctx context.Context, server *host.Lease) (*inventory, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return nil, err
@@ -77,8 +77,8 @@ func laggingSequences(ctx context.Context, conn *pgx.Conn) (out []string, err er
 	return out, nil
 }
 
-// written marks the tables that the load modifies, whose row counts may change until the crash.
-func (d *drill) written(ctx context.Context, server *host.Lease, before *inventory) error {
+// markWrittenTables marks the tables that the load modifies, whose row counts may change until the crash.
+func (d *drill) markWrittenTables(ctx context.Context, server *host.Lease, before *inventory) error {
 	now, err := rehearse.OwnerRows[table](ctx, server, sqlFile("tables"))
 	for _, t := range now {
 		if i := slices.IndexFunc(before.tables, func(b table) bool { return b.Name == t.Name }); i >= 0 {
@@ -90,7 +90,7 @@ func (d *drill) written(ctx context.Context, server *host.Lease, before *invento
 
 // compare checks the database against the earlier inventory, and checks its integrity.
 func (d *drill) compare(ctx context.Context, server *host.Lease, before *inventory) error {
-	after, err := d.inventory(ctx, server)
+	after, err := d.takeInventory(ctx, server)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

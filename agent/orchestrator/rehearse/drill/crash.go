@@ -25,7 +25,7 @@ const (
 
 func (d *drill) crash(ctx context.Context) error {
 	d.step("copy")
-	server, err := d.server(ctx, func(ctx context.Context) (*host.Lease, error) {
+	server, err := d.obtainServer(ctx, func(ctx context.Context) (*host.Lease, error) {
 		return d.Instances.Copy(ctx, d.report.Instance)
 	})
 	if err != nil {
@@ -35,7 +35,7 @@ func (d *drill) crash(ctx context.Context) error {
 
 	d.report.Source, d.report.Horizon = server.Source, server.Horizon
 	d.step("check before the crash")
-	before, err := d.inventory(ctx, server)
+	before, err := d.takeInventory(ctx, server)
 	if err != nil {
 		return err
 	}
@@ -72,15 +72,15 @@ func (d *drill) crash(ctx context.Context) error {
 		return sqlerr.New(sqlerr.ObjectNotInState, "the instance accepts too few writes for a drill").
 			WithDetail("Fewer than 20 rows could be written in %s.", loadBeforeCrash)
 	}
-	if err := d.written(ctx, server, before); err != nil {
+	if err := d.markWrittenTables(ctx, server, before); err != nil {
 		return err
 	}
 
-	back, crashed, err := d.recover(ctx, server, c)
+	back, crashed, err := d.crashAndRecover(ctx, server, c)
 	if err != nil {
 		return err
 	}
-	if err := d.warm(ctx, c, back, normal); err != nil {
+	if err := d.waitUntilWarm(ctx, c, back, normal); err != nil {
 		return err
 	}
 
@@ -106,8 +106,8 @@ func (d *drill) connectCanary(ctx context.Context, server *host.Lease) (*pgx.Con
 	return conn, nil
 }
 
-// recover crashes the server, restarts it and waits for the first write. The measured phases add up to the RTO.
-func (d *drill) recover(ctx context.Context, server *host.Lease,
+// crashAndRecover crashes the server, restarts it and waits for the first write. The measured phases add up to the RTO.
+func (d *drill) crashAndRecover(ctx context.Context, server *host.Lease,
 	c *canary) (back outage, crashed time.Time, err error) {
 	d.step("crash")
 	var power *powerCut
@@ -160,7 +160,7 @@ func (d *drill) recover(ctx context.Context, server *host.Lease,
 		return back, crashed, err
 	}
 	d.add(rehearse.NewStep("detect", detected))
-	d.phases(log, ready.Sub(starting))
+	d.recordStartupPhases(log, ready.Sub(starting))
 	d.add(rehearse.NewStep("first connection", back.connected.Sub(ready)),
 		rehearse.NewStep("first write", back.wrote.Sub(back.connected)))
 	d.rto = detected + back.wrote.Sub(starting)
@@ -168,16 +168,16 @@ func (d *drill) recover(ctx context.Context, server *host.Lease,
 	return back, crashed, nil
 }
 
-// phases splits the startup time into phases according to the server log.
-func (d *drill) phases(log recoveryLog, took time.Duration) {
-	redo := rehearse.NewStep("redo", log.redo)
+// recordStartupPhases splits the startup time into phases according to the server log.
+func (d *drill) recordStartupPhases(log recoveryLog, took time.Duration) {
+	redo := rehearse.NewStep(rehearse.PhaseRedo, log.redo)
 	redo.WAL = int64(log.last - log.from)
 	start := rehearse.NewStep("start", max(0, took-log.flush-log.redo-log.checkpoint))
-	d.add(start, rehearse.NewStep("flush files", log.flush), redo, rehearse.NewStep("checkpoint", log.checkpoint))
+	d.add(start, rehearse.NewStep(rehearse.PhaseFlush, log.flush), redo, rehearse.NewStep("checkpoint", log.checkpoint))
 }
 
 func (d *drill) recoveryTime() rehearse.Step {
-	s := rehearse.NewStep("recovery time", d.rto)
+	s := rehearse.NewStep(rehearse.PhaseRecovery, d.rto)
 	if d.goal > 0 {
 		s.Verdict, s.Detail = rehearse.Pass, fmt.Sprintf("%s of at most %s", d.rto.Round(10*time.Millisecond), d.goal)
 		if d.rto > d.goal {
@@ -187,8 +187,8 @@ func (d *drill) recoveryTime() rehearse.Step {
 	return s
 }
 
-// warm waits until writes are at most twice as slow as before the crash.
-func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Duration) error {
+// waitUntilWarm waits until writes are at most twice as slow as before the crash.
+func (d *drill) waitUntilWarm(ctx context.Context, c *canary, back outage, normal time.Duration) error {
 	d.step("warm up")
 	for from := back.wrote; from.Before(back.wrote.Add(warmUpTimeout)); from = from.Add(200 * time.Millisecond) {
 		to := from.Add(time.Second)

@@ -41,7 +41,7 @@ func (d *drill) dateRange(ctx context.Context, s rehearse.Source, median time.Ti
 		return early, late, nil
 	}
 	growth, until := load.GrowthCurve, median.Add(median.Sub(now))
-	if d.report.FindStep("flush files").Duration > d.report.FindStep("redo").Duration {
+	if d.report.FindStep(rehearse.PhaseFlush).Duration > d.report.FindStep(rehearse.PhaseRedo).Duration {
 		growth = volumeCurve
 	}
 	curve, err := growth(ctx, s, now, until)

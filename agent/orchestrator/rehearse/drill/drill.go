@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/load"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
@@ -113,9 +114,9 @@ func (d *drill) judge() {
 	}
 }
 
-// server obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
+// obtainServer obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
 // returns immediately. Cleanup then continues in the background.
-func (d *drill) server(ctx context.Context, get func(context.Context) (*host.Lease, error)) (*host.Lease, error) {
+func (d *drill) obtainServer(ctx context.Context, get func(context.Context) (*host.Lease, error)) (*host.Lease, error) {
 	var lease *host.Lease
 	var err error
 	ready := make(chan struct{}) // closed when lease and err are set
@@ -128,7 +129,8 @@ func (d *drill) server(ctx context.Context, get func(context.Context) (*host.Lea
 	case <-ready:
 	case <-ctx.Done():
 		d.Go(func() {
-			if <-ready; err == nil {
+			<-ready
+			if err == nil {
 				lease.Release()
 			}
 		})
@@ -181,8 +183,4 @@ var drillList = parameter.List[drillParameters]{
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of a file in the directory sql. TestSQLFiles checks the names.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql")
-	return string(text)
-}
+var sqlFile = catalog.SQLFileReader(sqlFiles)

@@ -166,7 +166,8 @@ func TestCanaryIgnoresFailuresBeforeTheCrash(t *testing.T) {
 		t.Error("a failure before the crash was recorded as the outage")
 	}
 	c.fail()
-	if c.acknowledge(5, time.Now()); (<-c.back).acks != 2 {
+	c.acknowledge(5, time.Now())
+	if (<-c.back).acks != 2 {
 		t.Error("not all rows count that were acknowledged before the crash")
 	}
 }

@@ -26,7 +26,8 @@ func readRecoveryLog(ctx context.Context, server *host.Lease) (r recoveryLog, er
 		at, _ := time.Parse("2006-01-02 15:04:05.000", m[1]) // the pattern has checked the format
 		lsn, _ := history.ParseLSN(m[3])
 		took := at.Sub(before)
-		switch before = at; m[2] {
+		before = at
+		switch m[2] {
 		case "redo starts":
 			r.flush, r.from = took, lsn
 		case "redo done":

@@ -29,7 +29,7 @@ func (d *drill) restore(ctx context.Context) error {
 	}
 	d.step("restore")
 	began := time.Now()
-	server, err := d.server(ctx, func(ctx context.Context) (*host.Lease, error) {
+	server, err := d.obtainServer(ctx, func(ctx context.Context) (*host.Lease, error) {
 		return d.Restore(ctx, d.report.Instance)
 	})
 	if err != nil {
@@ -37,7 +37,7 @@ func (d *drill) restore(ctx context.Context) error {
 	}
 	defer server.Release()
 
-	d.restored(ctx, server, time.Since(began))
+	d.recordRestore(ctx, server, time.Since(began))
 	last, err := server.Checkpoint(ctx)
 	if err != nil {
 		return fmt.Errorf("read the restored control file: %w", err)
@@ -53,7 +53,7 @@ func (d *drill) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.phases(log, started)
+	d.recordStartupPhases(log, started)
 	d.rto += started
 	if err := server.Adopt(ctx); err != nil { // not timed, because a real restore does not need it
 		return fmt.Errorf("open the restored server: %w", err)
@@ -61,10 +61,10 @@ func (d *drill) restore(ctx context.Context) error {
 	return d.judgeRestored(ctx, server, max(last, log.last))
 }
 
-// restored records the end of the restore.
-func (d *drill) restored(ctx context.Context, server *host.Lease, took time.Duration) {
+// recordRestore records the end of the restore.
+func (d *drill) recordRestore(ctx context.Context, server *host.Lease, took time.Duration) {
 	d.report.Source, d.rto = server.Source, took
-	s := rehearse.NewStep("restore", took)
+	s := rehearse.NewStep(rehearse.PhaseRestore, took)
 	if size, err := server.Size(ctx, "."); err == nil {
 		s.Rewritten = size
 	}
@@ -95,7 +95,7 @@ func (d *drill) judgeRestored(ctx context.Context, server *host.Lease, last hist
 	if err := conn.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&identifier); err != nil {
 		return err
 	}
-	after, err := d.inventory(ctx, server)
+	after, err := d.takeInventory(ctx, server)
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,8 @@ func compareCounts(tables []table, counts map[uint32]int64) rehearse.Step {
 			differ = append(differ, fmt.Sprintf("the table with OID %d is missing", oid))
 		}
 	}
-	if slices.Sort(differ); differ == nil && same == 0 {
+	slices.Sort(differ)
+	if differ == nil && same == 0 {
 		return rehearse.NewCheck("rows", rehearse.Unknown, "the history has no tables at that LSN")
 	}
 	return judged("rows", differ, nil, fmt.Sprintf("%d tables have as many rows as the primary had at that time", same))
@@ -223,9 +224,10 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	}
 	times, began := &phaseTimer{}, time.Now()
 	var last history.LSN
-	server, err := d.server(ctx, func(ctx context.Context) (l *host.Lease, err error) {
+	server, err := d.obtainServer(ctx, func(ctx context.Context) (l *host.Lease, err error) {
 		l, last, err = d.Rebuild(ctx, d.report.Instance, func(phase string) {
-			if times.enter(phase); ctx.Err() == nil {
+			times.enter(phase)
+			if ctx.Err() == nil {
 				d.step(phase)
 			}
 		})
@@ -237,7 +239,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	defer server.Release()
 	times.enter("")
 	d.add(times.all...)
-	d.restored(ctx, server, time.Since(began))
+	d.recordRestore(ctx, server, time.Since(began))
 	return d.judgeRestored(ctx, server, last)
 }
 

@@ -38,7 +38,8 @@ func (p *Projection) Fidelity(runs ...*workload.Report) *rehearse.Fidelity {
 	}
 
 	for _, s := range runs[0].Skipped {
-		if failed[s.Index] = !s.Utility; !s.Utility {
+		failed[s.Index] = !s.Utility
+		if !s.Utility {
 			f.Unplanned++
 		}
 	}

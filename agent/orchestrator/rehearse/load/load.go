@@ -67,9 +67,8 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 				"To run your own statements alongside the projected load, use WITH (statements = ...).")
 	}
 	defer unreserve()
-	if lease.Empty {
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", q.Instance).
-			WithHint("Create one with fidelity = sample or full.")
+	if err := lease.RequireRows(); err != nil {
+		return nil, err
 	}
 
 	t := &Trial{Runner: r, Options: o, Lease: lease, Tester: q.Tester,
@@ -81,7 +80,8 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 
 	step, ended := r.Instances.Track("load", q.Instance)
 	t.step = step
-	if err = t.run(ctx, q.Duration); ctx.Err() != nil {
+	err = t.run(ctx, q.Duration)
+	if ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err()) // a partial report would be misleading
 	}
 	ended(err)

@@ -103,7 +103,8 @@ func projectHour(ctx context.Context, r *rehearse.Runner, s rehearse.Source, hor
 				"Or use the statements parameter with only_statements = on.")
 	}
 
-	if p.high = 1; median > 0 {
+	p.high = 1
+	if median > 0 {
 		p.high = total / median
 	}
 	if s.Written != nil {
@@ -135,7 +136,8 @@ func restrict(load []forecast.QueryLoad, s rehearse.Source, roles []string) erro
 		if _, own := all[u.Fingerprint]; !own {
 			u.Fingerprint = series.Others
 		}
-		if add(all, u); slices.Contains(roles, u.Role) {
+		add(all, u)
+		if slices.Contains(roles, u.Role) {
 			add(theirs, u)
 		}
 	}

@@ -119,7 +119,8 @@ func listMigrations(path string) (files []File, programs []string, err error) {
 		if err != nil || d.IsDir() || downMigration.MatchString(filepath.ToSlash(name)) {
 			return err
 		}
-		if base := filepath.Base(name); name != path && !strings.EqualFold(filepath.Ext(name), ".sql") {
+		base := filepath.Base(name)
+		if name != path && !strings.EqualFold(filepath.Ext(name), ".sql") {
 			if program.MatchString(base) && !strings.HasSuffix(base, "_test.go") {
 				programs = append(programs, name)
 			}

@@ -132,11 +132,12 @@ func (t *release) recordBlock(step int, verdict, problem string) {
 }
 
 // adviseOnBlock returns a safer way to write a step that blocks calls.
-func (t *release) adviseOnBlock(ctx context.Context, s rehearse.Step) (advice, sql string) {
+func (t *release) adviseOnBlock(ctx context.Context, step int) (advice, sql string) {
+	s, lock := t.report.Steps[step], t.strongest[step]
 	switch {
 	case s.Waited > s.Held:
 		return "Set lock_timeout, and retry the migration if it expires.", ""
-	case strings.HasPrefix(s.Lock, risk.RowExclusive.String()):
+	case lock != nil && risk.ParseLock(lock.mode) == risk.RowExclusive:
 		return "Change the rows in small batches, and commit after each batch.", ""
 	case s.Held > 2*s.Duration && s.Duration < rehearse.Milliseconds(t.options.maxBlock):
 		return "The lock is held until the transaction ends. Commit after this statement, and do the remaining work, " +

@@ -236,7 +236,7 @@ func (t *release) addAdvice(ctx context.Context, covered coverage) {
 	switch i := t.decisiveStep(rehearse.Fail); {
 	case t.script == nil || t.refused != nil:
 	case t.blocks[i] != "":
-		advice.Detail, advice.Text = t.adviseOnBlock(ctx, t.report.Steps[i])
+		advice.Detail, advice.Text = t.adviseOnBlock(ctx, i)
 	case len(covered.failed) > 0:
 		advice.Detail = covered.failed[0].advice
 	}

@@ -180,7 +180,7 @@ func (w *lockWatch) recordRows(pid uint32, sql string, tag pgconn.CommandTag) {
 	}
 }
 
-// lockRow is a row of sql/release_locks.sql.
+// lockRow is a row of sql/locks.sql.
 type lockRow struct {
 	At             time.Time
 	WAL            int64

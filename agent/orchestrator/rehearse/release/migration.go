@@ -60,6 +60,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	}
 
 	locks.fill(t.report.Steps, t.rate())
+	t.strongest = locks.strongest
 	t.holds = slices.SortedFunc(maps.Values(locks.holds), func(a, b lockHold) int { return cmp.Compare(a.oid, b.oid) })
 	t.report.Needs = disk.needs(t.report.Steps, t.runner.ReplayRate())
 	t.timed = script.timed(t.report.Steps, t.runner.Now().UTC())

@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/load"
 	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
@@ -58,12 +59,13 @@ type release struct {
 	refused             *pgconn.PgError             // the error that aborted the migration
 	refusedStep         int                         // the step that raised it
 	holds               []lockHold
-	stopped             bool             // the change failed, so that no load can follow
-	binDir              string           // programs of the version to upgrade to
-	lap                 time.Time        // end of the last recorded step
-	summary             rehearse.Notes   // durations of the change, for the verdict
-	projection          *load.Projection // the load
-	timed               []risk.Measured  // this host's measured speeds
+	strongest           map[int]*lockTimes // by step
+	stopped             bool               // the change failed, so that no load can follow
+	binDir              string             // programs of the version to upgrade to
+	lap                 time.Time          // end of the last recorded step
+	summary             rehearse.Notes     // durations of the change, for the verdict
+	projection          *load.Projection   // the load
+	timed               []risk.Measured    // this host's measured speeds
 	report              *rehearse.Report
 	runner              *rehearse.Runner
 	step                func(phase string, done, total int64, unit string)
@@ -99,9 +101,13 @@ func newRelease(r *rehearse.Runner, q Request) (t *release, err error) {
 	default:
 		t.script, err = risk.Parse(q.Script)
 	}
-	var invalid error
-	t.options, invalid = readReleaseOptions(t.report.Kind, q.Params)
-	return t, cmp.Or(invalid, err)
+
+	options, optionsErr := readReleaseOptions(t.report.Kind, q.Params)
+	if optionsErr != nil {
+		return nil, optionsErr
+	}
+	t.options = options
+	return t, err
 }
 
 // Run applies a change to a copy of an instance and measures its effect on the load. It stores and returns the
@@ -114,7 +120,8 @@ func Run(ctx context.Context, r *rehearse.Runner, q Request) (*rehearse.Report, 
 	t.report.StartedAt = r.Now().UTC()
 	step, end := r.Instances.Track(t.report.Kind, q.Instance)
 	t.step = step
-	if err = r.Instances.WithHostDiskGuard(ctx, q.Instance, t.run); ctx.Err() != nil {
+	err = r.Instances.WithHostDiskGuard(ctx, q.Instance, t.run)
+	if ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
 	end(err)
@@ -181,7 +188,7 @@ func (t *release) testMigration(ctx context.Context) (err error) {
 	if t.before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
 		return err
 	}
-	if err := t.during(ctx); err != nil || t.refused != nil || t.stopped {
+	if err := t.migrateUnderLoad(ctx); err != nil || t.refused != nil || t.stopped {
 		return err
 	}
 	return t.probeAfter(ctx)
@@ -214,7 +221,7 @@ func (t *release) measure(ctx context.Context, phase string, c *host.Lease) erro
 	return nil
 }
 
-func (t *release) during(ctx context.Context) error {
+func (t *release) migrateUnderLoad(ctx context.Context) error {
 	o, err := t.workload(ctx, t.candidate)
 	if err != nil {
 		return err
@@ -234,7 +241,8 @@ func (t *release) during(ctx context.Context) error {
 		pace.Sleep(ctx, drainTime)
 	}
 	stop()
-	if <-l.Done; err != nil || ctx.Err() != nil {
+	<-l.Done
+	if err != nil || ctx.Err() != nil {
 		return errors.Join(err, ctx.Err())
 	}
 	if l.Report == nil {
@@ -258,8 +266,4 @@ func (t *release) sessions() int { return int(min(20, max(8, t.rate()/10))) }
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of a file in the directory sql. TestSQLFiles checks the names.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql")
-	return string(text)
-}
+var sqlFile = catalog.SQLFileReader(sqlFiles)

@@ -169,7 +169,8 @@ func (t *release) testServer(ctx context.Context) (err error) {
 }
 
 func (t *release) changeServer(ctx context.Context) error {
-	if t.lap = time.Now(); t.Upgrade != 0 {
+	t.lap = time.Now()
+	if t.Upgrade != 0 {
 		return t.upgrade(ctx)
 	}
 	return t.applySettings(ctx)

@@ -41,7 +41,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{Keeper: keeper, log: o.Switcher.Log}
 	o.Switcher.Standby, o.Switcher.Ready, o.Switcher.Follow = s.standby, s.items, s.Adopt
 	o.Switcher.Locate = func(ctx context.Context, name string) string { return s.Find(ctx, name).Agent }
-	o.Switcher.Tell = o.Keeper.Tell
+	o.Switcher.Notify = o.Keeper.Notify
 	if s.Switcher, err = switchover.New(o.Switcher); err != nil {
 		return nil, errors.Join(err, keeper.Close())
 	}

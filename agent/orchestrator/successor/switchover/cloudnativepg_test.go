@@ -34,7 +34,8 @@ func (o *operator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"metadata": {"resourceVersion": "%d"}, "status": {"currentPrimary": %q, "targetPrimary": %q, "timelineID": 1,
 			"instanceNames": ["shop-1", "shop-2", "shop-3"], "instancesStatus": {"healthy": ["shop-1", "shop-2"], "failed": ["shop-3"]}}}`,
 			o.version, o.current, o.target)
-		if o.current = o.target; o.changes {
+		o.current = o.target
+		if o.changes {
 			o.version++
 		}
 	case "PATCH " + path + "/status application/merge-patch+json":

@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -39,7 +38,8 @@ func (s *Switcher) Describe(ctx context.Context, name string) (d Description, er
 		return d, err
 	}
 	d = Description{Slot: standby.Slot(), Ready: s.o.Ready(name), Slots: s.o.Slots()}
-	if d.Host, d.Port = standby.Address(); f.Standby() {
+	d.Host, d.Port = standby.Address()
+	if f.Standby() {
 		d.SystemID = f.SystemID
 	}
 	if unit := unitOf(standby.Control().PID()); unit != "" {
@@ -52,11 +52,13 @@ func (s *Switcher) Describe(ctx context.Context, name string) (d Description, er
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	listenErr := conn.QueryRow(ctx, "SHOW listen_addresses").Scan(&d.Listen)
-	d.Settings, err = catalog.Map[string, string](ctx, conn, comparedSQL)
-	if err = cmp.Or(listenErr, err); err == nil {
-		d.Logins, err = hbaLines(ctx, conn, standby.Control())
+	if err := conn.QueryRow(ctx, "SHOW listen_addresses").Scan(&d.Listen); err != nil {
+		return d, err
 	}
+	if d.Settings, err = catalog.Map[string, string](ctx, conn, comparedSQL); err != nil {
+		return d, err
+	}
+	d.Logins, err = hbaLines(ctx, conn, standby.Control())
 	return d, err
 }
 

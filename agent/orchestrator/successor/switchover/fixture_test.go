@@ -98,7 +98,8 @@ func (p *pair) follow(f Follower) error {
 	}
 	host, port := p.primary.Host, p.primary.Port
 	p.primary, p.successor = p.successor, p.primary
-	if p.successor.Slot = f.Slot; f.Port != port { // they have exchanged their addresses
+	p.successor.Slot = f.Slot
+	if f.Port != port { // they have exchanged their addresses
 		p.primary.Host, p.primary.Port = host, port
 		p.successor.Host, p.successor.Port = f.Host, f.Port
 	}

@@ -25,7 +25,8 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it does not stream after a minute"))
 	defer cancel()
 	f := Follower{Of: w.j.Plan.Name, Dir: w.j.Old.Dir, BinDir: w.j.Old.BinDir, OSUser: w.j.Old.OSUser, Slot: successor.FollowerSlot}
-	if f.Host, f.Port = w.j.Old.address(); w.j.Plan.TakeAddress {
+	f.Host, f.Port = w.j.Old.address()
+	if w.j.Plan.TakeAddress {
 		f.Host, f.Port = w.newAddress()
 	}
 	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.old.host(cfg), "/") {
@@ -34,7 +35,8 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 
 	err := w.convert(ctx, &f)
 	if err == nil {
-		if err = w.old.start(ctx); w.old.Running() { // a service manager may have been faster
+		err = w.old.start(ctx)
+		if w.old.Running() { // a service manager may have been faster
 			err = nil
 		}
 	}

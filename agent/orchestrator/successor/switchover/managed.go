@@ -217,7 +217,8 @@ func (s *Switcher) askManager(ctx context.Context, p Plan, marker string) error 
 		return otherPrimary(p.Name)
 	}
 	for _, item := range s.checkCandidate(ctx, c, c.named(p.Name)) {
-		if _, command := s.manager().names(); !item.OK {
+		if !item.OK {
+			_, command := s.manager().names()
 			return sqlerr.New(sqlerr.ObjectNotInState, "replica %q is not ready: %s: %s", p.Name, item.Name,
 				cmp.Or(item.Found, "no longer a member")).WithHint("Look at %s.", command)
 		}

@@ -126,11 +126,15 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 				"or use WITH (address = keep).")
 	}
 
-	if err := cmp.Or(p.identify(ctx, &old, &d), refuseUnready(name, d.Ready)); err != nil {
+	if err := p.identify(ctx, &old, &d); err != nil {
+		return p, err
+	}
+	if err := refuseUnready(name, d.Ready); err != nil {
 		return p, err
 	}
 	p.TakeAddress, p.Limit, p.From = r.take, r.limit.String(), formatAddress(old.address())
-	if p.To = formatAddress(d.Host, d.Port); r.take {
+	p.To = formatAddress(d.Host, d.Port)
+	if r.take {
 		p.To = p.From
 	}
 	p.Clients = s.describeClientRouting(r.take)

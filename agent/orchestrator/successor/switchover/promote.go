@@ -72,7 +72,8 @@ func (w *attempt) takeOver(ctx context.Context) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, w.rollBackPromotion(ctx, err)
 	}
-	if w.s.enter("slots"); !w.j.Handed {
+	w.s.enter("slots")
+	if !w.j.Handed {
 		w.handOver(trying, conn)
 	}
 	w.s.enter("open")

@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +91,8 @@ func (s *Switcher) Step(ctx context.Context, from string, c StepCall) (StepResul
 		return StepResult{}, fmt.Errorf("agent %q has no record of the switchover of request %d", plan.Agent, r.ID)
 	}
 	if c.Step == finishStep {
-		if _, err = s.finish(context.WithoutCancel(ctx)); j.Ended {
+		_, err = s.finish(context.WithoutCancel(ctx))
+		if j.Ended {
 			err = nil
 		}
 		return StepResult{j.newSide, j.Failed}, err
@@ -227,10 +227,12 @@ func isPrimary(ctx context.Context, dsn string) (is bool) {
 // wait returns ErrUndecided, and reports each problem once. The problem is part of the subject, because a notice that
 // repeats the previous subject is suppressed.
 func (w *attempt) wait(problem, advice string, cause error) error {
-	cause = cmp.Or(cause, errors.New("no decision is known"))
+	if cause == nil {
+		cause = errors.New("no decision is known")
+	}
 	if w.s.advised != problem && w.s.cluster != nil { // notices cannot be sent before Join
 		w.s.advised = problem
-		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("%s: the switchover of request %d needs attention", problem, w.j.Request), advice+
+		w.s.o.Notify(w.j.Plan.Name, fmt.Sprintf("%s: the switchover of request %d needs attention", problem, w.j.Request), advice+
 			" Do not start or promote a server manually before you have read \"If the agents cannot finish\" in the manual."+
 			"\nCause: "+oneLine(cause.Error()))
 	}

@@ -77,7 +77,7 @@ func TestNoServerIsPromotedWithoutACommittedDecision(t *testing.T) {
 	a, otherDir := &agents{}, pgtest.Dir(t)
 	a.pair = start(t, func(o *Options) {
 		o.Locate = func(context.Context, string) string { return "b" }
-		o.Tell = func(_, subject, text string) { a.notices = append(a.notices, subject+": "+text) }
+		o.Notify = func(_, subject, text string) { a.notices = append(a.notices, subject+": "+text) }
 	})
 	for i, c := range []struct {
 		name, step string
@@ -170,7 +170,7 @@ func TestFailedRollbackSendsOneNotice(t *testing.T) {
 	t.Parallel()
 	var subjects []string
 	s := &Switcher{cluster: &agents{}, o: Options{Log: slog.New(slog.DiscardHandler),
-		Tell: func(_, subject, _ string) { subjects = append(subjects, subject) }}}
+		Notify: func(_, subject, _ string) { subjects = append(subjects, subject) }}}
 	control, err := postgres.NewControl("/", t.TempDir(), "") // has no postgresql.auto.conf
 	if err != nil {
 		t.Fatal(err)

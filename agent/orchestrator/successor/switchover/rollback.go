@@ -130,7 +130,7 @@ func (w *attempt) giveUp(why string) error {
 func (w *attempt) end(outcome, text string) {
 	w.old.release()
 	if w.j.coordinates() || w.s.advised != "" {
-		w.s.o.Tell(w.j.Plan.Name, fmt.Sprintf("The switchover of request %d %s", w.j.Request, outcome), text)
+		w.s.o.Notify(w.j.Plan.Name, fmt.Sprintf("The switchover of request %d %s", w.j.Request, outcome), text)
 	}
 	w.s.advised = ""
 }

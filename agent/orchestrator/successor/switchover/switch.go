@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,11 +60,12 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 	defer cancel()
 	err = w.replace(limited, conn)
 	_ = conn.Close(context.WithoutCancel(ctx))
-	if err != nil {
-		err = cmp.Or(context.Cause(limited), err)
+	if err != nil && limited.Err() != nil {
+		err = context.Cause(limited)
 	}
 
-	switch ctx := context.WithoutCancel(ctx); { // a shutdown of the agent must not interrupt the rest
+	ctx = context.WithoutCancel(ctx) // a shutdown of the agent must not interrupt the rest
+	switch {
 	case w.armed: // before that, no decision can promote the successor
 		return w.decide(ctx, err)
 	case err != nil:
@@ -246,7 +246,8 @@ func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) (err error) {
 		{"begin", w.old.begin}, {"checkpoint", w.s.checkpoint}, {"clients", w.s.holdClients}, {"stop", w.old.stop},
 		{"confirm", w.old.confirm}, {"address", nil}, {"fence", w.old.fence},
 	} {
-		if w.s.enter(step.name); step.do != nil {
+		w.s.enter(step.name)
+		if step.do != nil {
 			err = step.do(ctx, conn)
 		}
 		switch do := successorSteps[step.name]; {

@@ -53,7 +53,7 @@ type Options struct {
 	Ready   func(name string) []Item                              // returns the keeper's checklist
 	Follow  func(Follower) error                                  // registers the old primary; must be idempotent; may be nil
 	Locate  func(ctx context.Context, name string) (agent string) // returns "" for a successor on this host; may be nil
-	Tell    func(name, subject, text string)                      // sends a notice about a switchover between two agents
+	Notify  func(name, subject, text string)                      // sends a notice about a switchover between two agents
 	Stop    string                                                // command that stops the primary cleanly; default pg_ctl or systemctl
 	Start   string                                                // command that starts it again; default pg_ctl or systemctl
 	Clients string                                                // command that redirects clients to HOST and PORT
