@@ -49,7 +49,7 @@ func TestClientsCatalogQueries(t *testing.T) {
 	t.Parallel()
 	schema, err := os.ReadFile(filepath.Join(corpus, "schema.sql"))
 	if err != nil {
-		t.Skipf("NOT TESTED: the clients' catalog queries are not on this machine: %v", err)
+		t.Skipf("SKIPPED: the clients' catalog queries are not on this machine: %v", err)
 	}
 
 	p := pgtest.Start(t, "shared_preload_libraries=")

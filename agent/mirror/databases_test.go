@@ -9,12 +9,12 @@ import (
 
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/sqlerr"
 )
 
-// New databases are found, and that a dropped one keeps its last schema until another gets its
-// name. No session of ours keeps the application from dropping a database.
+// A dropped database keeps its last schema until another gets its name. The agent's sessions must not block the drop.
 func TestFollowsCreatedAndDroppedDatabases(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
@@ -39,32 +39,21 @@ func TestFollowsCreatedAndDroppedDatabases(t *testing.T) {
 			}
 		}
 	}
+	const listTables = "SELECT relname, oid FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'"
 	tables := func(database, want string) {
 		t.Helper()
-		ctx := deadline(t)
-		for {
-			var got string
-			if s, err := f.Session(ctx, "postgres", map[string]string{"database": database}); err != nil {
-				got = err.Error()
-			} else {
-				rows, _, err := do(t, s, "SELECT relname || ' ' || oid::text FROM pg_class "+
-					"WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'")
-				got = fmt.Sprint(rows, err)
-				_ = s.Close()
+		pacetest.Eventually(t, "the tables of "+database+" are "+want, func() bool {
+			s, err := f.Session(t.Context(), "postgres", map[string]string{"database": database})
+			if err != nil {
+				return false
 			}
-			if got == want {
-				return
-			}
-			select {
-			case <-time.After(50 * time.Millisecond):
-			case <-ctx.Done():
-				t.Fatalf("%s has %s; wanted is %s", database, got, want)
-			}
-		}
+			defer s.Close()
+			rows, _, err := do(t, s, listTables)
+			return fmt.Sprint(rows, err) == want
+		})
 	}
 	has := func(database string) string {
-		return fmt.Sprint(p.Query(t, database, "SELECT relname || ' ' || oid::text FROM pg_class "+
-			"WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'"), nil)
+		return fmt.Sprint(p.Query(t, database, listTables), nil)
 	}
 	present("shop")
 	p.CreateDatabase(t, "late")

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // A session starts with the settings of a new connection to the primary, also after a change there
@@ -62,7 +64,7 @@ func TestSessionsStartWithThePrimarysSettings(t *testing.T) {
 				}
 			})
 
-			eventually(t, func() bool {
+			pacetest.Eventually(t, "a new session has the primary's settings", func() bool {
 				s := f.session(t, role)
 				defer s.Close()
 				got = nil
@@ -88,7 +90,7 @@ func TestSessionsStartWithThePrimarysSettings(t *testing.T) {
 	ALTER ROLE clerk IN DATABASE shop SET app.tenant = 'it''s \ $$ 7';
 		ALTER ROLE ALL SET bytea_output = escape; ALTER ROLE postgres SET work_mem = '1MB'`)
 	same()
-	eventually(t, func() bool { // what a predictive instance begins with
+	pacetest.Eventually(t, "the properties have the new settings", func() bool { // what a predictive instance begins with
 		p := f.Properties("shop")
 		return strings.Contains(fmt.Sprint(p.StoredSettings), "Asia/Tokyo") && p.ServerSettings["TimeZone"] == "Europe/Berlin" &&
 			p.ServerSettings["random_page_cost"] == "1.25" && fmt.Sprint(p.Absent) == "[publication all_changes]"

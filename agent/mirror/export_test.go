@@ -41,8 +41,8 @@ func (w *watcher) readAll(ctx context.Context) (all []fingerprint, err error) {
 	return all, nil
 }
 
-// Looks returns a function that looks at the primary again and again, and fails when it does not see all that has changed.
-func (m *Mirror) Looks(ctx context.Context) func() error {
+// FingerprintChecker returns a function that updates the fingerprint incrementally, and compares it with a full one.
+func (m *Mirror) FingerprintChecker(ctx context.Context) func() error {
 	var w watcher
 	return func() error {
 		_, err := w.connect(ctx, m.opts)

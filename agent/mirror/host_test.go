@@ -11,7 +11,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
-	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/catalog"
 )
 
@@ -51,11 +51,9 @@ func TestMirrorCompilesLocalesAndNoticesARepairedHost(t *testing.T) {
 	s, ctx := f.session(t, "postgres"), deadline(t)
 	before := s.Schema(ctx)
 	installed.Store(true)
-	for s.Schema(ctx) == before {
-		if !pace.Sleep(ctx, f.opts.Poll) {
-			t.Fatal("the copy is unchanged, want a new one")
-		}
-	}
+	pacetest.Eventually(t, "the schema is copied again", func() bool {
+		return s.Schema(ctx) != before
+	})
 	f.stop()
 
 	libraries := p.Query(t, "shop", "SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'")[0][0]

@@ -53,7 +53,7 @@ func TestIncrementalFingerprintEqualsFullFingerprint(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	look := m.Looks(t.Context())
+	look := m.FingerprintChecker(t.Context())
 	conn, slow := p.Conn(t, "shop"), p.Conn(t, "shop")
 	random, list, number := rand.New(rand.NewPCG(2, 0)), slices.Concat(changes, wholeChanges, traceless, traceless), 0
 	run := func(conn *pgx.Conn, sql string) error {

@@ -3,6 +3,8 @@ package mirror_test
 import (
 	"strings"
 	"testing"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // A migration which keeps tables locked does not wait for the mirror, and that other changes
@@ -31,7 +33,7 @@ func TestChangesArriveWhileAMigrationHoldsLocks(t *testing.T) {
 				t.Logf("got %s, want %s", got, want)
 			}
 		})
-		eventually(t, func() bool {
+		pacetest.Eventually(t, "the schema is "+want, func() bool {
 			s := f.session(t, "postgres")
 			defer s.Close()
 			got = strings.Join(must(t, s, state)[0], "|")

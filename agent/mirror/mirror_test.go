@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,17 +61,9 @@ func start(t testing.TB, schema string) *fixture {
 	p.Exec(t, "shop", schema)
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
 		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond,
-		Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	return f
-}
-
-// testWriter writes logs into the test's output.
-type testWriter struct{ t testing.TB }
-
-func (w testWriter) Write(b []byte) (int, error) {
-	w.t.Log(strings.TrimSpace(string(b)))
-	return len(b), nil
 }
 
 // run starts the mirror and waits until it serves.
@@ -245,7 +237,7 @@ func TestTextSortsAsOnThePrimary(t *testing.T) {
 		"CREATE DATABASE shop TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-u-kn-true' LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
 		CatalogSQL: catalog.SQL, Poll: 50 * time.Millisecond,
-		Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	const sql = "SELECT string_agg(v, ' ' ORDER BY v) FROM unnest('{a10,Ä1,a9,b,B}'::text[]) v"
 	if got, want := must(t, f.session(t, "postgres"), sql), p.Query(t, "shop", sql); !equal(got, want) {
@@ -254,14 +246,4 @@ func TestTextSortsAsOnThePrimary(t *testing.T) {
 }
 
 // equal compares rows.
-func equal(a, b [][]string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if strings.Join(a[i], "\x00") != strings.Join(b[i], "\x00") {
-			return false
-		}
-	}
-	return true
-}
+func equal(a, b [][]string) bool { return slices.EqualFunc(a, b, slices.Equal) }

@@ -39,7 +39,7 @@ func TestSchemaLargerThanTheLockTableIsDumpedInParts(t *testing.T) {
 		ALTER TABLE later ATTACH PARTITION older DEFAULT; CREATE TABLE identity (id int GENERATED ALWAYS AS IDENTITY)`)
 	restart("10")
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
-		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	if n, err := f.Parts(deadline(t), "shop"); n != 3 || err != nil {
 		t.Errorf("Parts = %d, %v; want 3", n, err)

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/sqlerr"
 )
@@ -47,11 +48,7 @@ func TestRefreshAfterSchemaChange(t *testing.T) {
 	f.primary.Exec(t, "shop", "CREATE TABLE added (a int); ALTER TABLE orders ADD COLUMN note text; CREATE ROLE fresh; "+
 		"GRANT SELECT ON secret TO reader; DROP OWNED BY spy; DROP ROLE spy; REVOKE tenant FROM clerk")
 	changed := time.Now()
-	eventually(t, func() bool {
-		s := f.session(t, "clerk")
-		defer s.Close()
-		return must(t, s, "SELECT to_regclass('added')")[0][0] == "added"
-	})
+	f.waitForTable(t, "added")
 	t.Logf("the schema change was seen after %v", time.Since(changed))
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -142,7 +139,7 @@ func TestServesWithoutThePrimary(t *testing.T) {
 	fails(t, s, "57P01", "SELECT 1")
 	files, _ := filepath.Glob(f.opts.Dir + "/generation-*/*.*")
 	for _, file := range files { // an earlier version let every account read them
-		closed(t, file)
+		wantPrivateFile(t, file)
 		if err := os.Chmod(file, 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -152,7 +149,7 @@ func TestServesWithoutThePrimary(t *testing.T) {
 	f.run(t) // the agent, of a newer version, restarts while the primary is down
 	must(t, f.session(t, "clerk"), "SELECT newer FROM foreshadow.change_log")
 	for _, file := range files {
-		closed(t, file)
+		wantPrivateFile(t, file)
 	}
 
 	must(t, f.session(t, "clerk"), "EXPLAIN SELECT * FROM orders")
@@ -160,18 +157,14 @@ func TestServesWithoutThePrimary(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.primary.Exec(t, "shop", "CREATE TABLE added (a int)")
-	eventually(t, func() bool {
-		s := f.session(t, "clerk")
-		defer s.Close()
-		return must(t, s, "SELECT to_regclass('added')")[0][0] == "added"
-	})
+	f.waitForTable(t, "added")
 	if left, _ := filepath.Glob(f.opts.Dir + "/generation-*"); len(left) > 2 {
 		t.Errorf("generations = %v, want at most 2", left)
 	}
 }
 
-// closed holds that no other account reads a file of the schema, which can have secrets in functions and settings.
-func closed(t *testing.T, file string) {
+// wantPrivateFile checks the mode of a schema file, whose functions and settings can contain secrets.
+func wantPrivateFile(t *testing.T, file string) {
 	t.Helper()
 	info, err := os.Stat(file)
 	if err != nil {
@@ -240,7 +233,7 @@ func TestServerThatDiesIsStartedAgain(t *testing.T) {
 	}
 	fails(t, s, "57P01", "SELECT 1")
 	fails(t, s, "57P01", "SELECT 1")
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the server accepts sessions again", func() bool {
 		s, err := f.Session(deadline(t), "clerk", nil)
 		if err == nil {
 			_ = s.Close()
@@ -292,7 +285,7 @@ func TestObjectsOtherThanTablesAreCopied(t *testing.T) {
 		}
 
 		const placed = "SELECT c.relname, s.oid FROM pg_class c JOIN pg_tablespace s ON s.oid = c.reltablespace WHERE spcname = 'elsewhere' ORDER BY 1"
-		eventually(t, func() bool { return equal(must(t, s, placed), f.primary.Query(t, "shop", placed)) })
+		pacetest.Eventually(t, "the tablespaces are copied", func() bool { return equal(must(t, s, placed), f.primary.Query(t, "shop", placed)) })
 		scratch, err := f.Scratch(deadline(t), "shop", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -317,7 +310,7 @@ func TestObjectsOtherThanTablesAreCopied(t *testing.T) {
 				"WHERE cfgname = 'ours' AND maptokentype = 4)"},
 	} {
 		f.primary.Exec(t, "shop", c.change)
-		eventually(t, func() bool { return len(must(t, s, c.question)) == 1 })
+		pacetest.Eventually(t, "the copy reflects "+c.change, func() bool { return len(must(t, s, c.question)) == 1 })
 	}
 }
 
@@ -348,7 +341,7 @@ func TestMissingTypeBecomesText(t *testing.T) {
 
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
 		CatalogSQL: catalog.SQL,
-		Log:        slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		Log:        slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	if w := strings.Join(f.Warnings("shop"), "\n"); !strings.Contains(w, "type public.pairs is replaced by text") {
 		t.Errorf("warnings: %s, want one about the replaced type", w)
@@ -371,7 +364,7 @@ func TestUnreadableTablesAreOmittedWithAWarning(t *testing.T) {
 	p.Exec(t, "shop", shop+"; CREATE ROLE agent LOGIN; GRANT SELECT ON orders, customers TO agent")
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("agent", "shop"),
 		CatalogSQL: catalog.SQL,
-		Log:        slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		Log:        slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	if w := strings.Join(f.Warnings("shop"), "\n"); !strings.Contains(w, "public.secret is left out") {
 		t.Errorf("warnings: %s, want one about the omitted table", w)
@@ -504,7 +497,16 @@ func TestFunctionOfGeneratedColumnChanges(t *testing.T) {
 		"ALTER FUNCTION scaled RENAME TO tripled",
 	} {
 		f.primary.Exec(t, "shop", change)
-		eventually(t, func() bool { return equal(must(t, s, function), f.primary.Query(t, "shop", function)) })
+		pacetest.Eventually(t, "the copy reflects "+change, func() bool { return equal(must(t, s, function), f.primary.Query(t, "shop", function)) })
 		must(t, s, "SELECT g FROM numbers")
 	}
+}
+
+func (f *fixture) waitForTable(t *testing.T, name string) {
+	t.Helper()
+	s := f.session(t, "clerk")
+	defer s.Close()
+	pacetest.Eventually(t, "table "+name+" is visible", func() bool {
+		return must(t, s, "SELECT to_regclass($1)", name)[0][0] == name
+	})
 }

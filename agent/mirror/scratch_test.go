@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace/pacetest"
 	deployed "foreshadow/deploy/sql"
 	"foreshadow/sql/sqlerr"
 )
@@ -36,13 +37,9 @@ func TestScratchGetsPublicationTriggersWithoutARebuild(t *testing.T) {
 		t.Errorf("fingerprint = %s, %v; want the unchanged %s", now, err, before)
 	}
 
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if err := unlog(); err == nil {
-			return
-		} else if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+	pacetest.Eventually(t, "a scratch database has the triggers", func() bool {
+		return unlog() == nil
+	})
 }
 
 func TestThirdScratchWaitsAndCanBeCanceled(t *testing.T) {
@@ -105,10 +102,10 @@ func TestScratchIsIsolatedFromHostAndOtherCopies(t *testing.T) {
 	}
 	defer again.Close()
 
-	for _, sql := range []string{"COPY orders TO PROGRAM 'cat'", "COPY orders FROM '/etc/passwd'",
-		"SELECT pg_read_file('/etc/passwd')", "SELECT dblink_connect('host=127.0.0.1 port=1')",
+	for _, sql := range []string{"COPY orders TO PROGRAM 'cat'", "COPY orders FROM 'PG_VERSION'",
+		"SELECT pg_read_file('PG_VERSION')", "SELECT dblink_connect('host=" + t.TempDir() + "')",
 		"CREATE ROLE r SUPERUSER", "SET SESSION AUTHORIZATION foreshadow_mirror", "SET ROLE foreshadow_mirror",
-		"SELECT lo_import('/etc/passwd')"} {
+		"SELECT lo_import('PG_VERSION')"} {
 		var e *sqlerr.Error
 		if err := again.Exec(t.Context(), sql); !errors.As(err, &e) || e.Code != sqlerr.InsufficientPrivilege {
 			t.Errorf("%s: %v, want SQLSTATE 42501", sql, err)

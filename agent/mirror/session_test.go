@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
+	"foreshadow/cluster/pace/pacetest"
+	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -210,9 +212,7 @@ func interleaved(t *testing.T, f *fixture) {
 func portals(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
 	ctx := deadline(t)
-	open := func() interface {
-		readTo(context.Context) (int, error)
-	} {
+	open := func() result.Rows {
 		name, _, _, err := s.Prepare(ctx, "SELECT g FROM generate_series(1, 20000) g", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -221,14 +221,14 @@ func portals(t *testing.T, f *fixture) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return counted{t, func(ctx context.Context) (int, error) { rows, err := readAll(ctx, r); return len(rows), err }}
+		return r
 	}
 
 	r := open()
 	if err := s.Sync(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.readTo(ctx); sqlerr.Code(err) != "34000" {
+	if _, err := readAll(ctx, r); sqlerr.Code(err) != "34000" {
 		t.Errorf("a portal outlived the Sync: %v, want SQLSTATE 34000", err)
 	}
 
@@ -237,19 +237,11 @@ func portals(t *testing.T, f *fixture) {
 	if err := s.Sync(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := r.readTo(ctx); err != nil || n != 20000 {
-		t.Errorf("rows after Sync in a transaction = %d, %v; want 20000", n, err)
+	if rows, err := readAll(ctx, r); err != nil || len(rows) != 20000 {
+		t.Errorf("rows after Sync in a transaction = %d, %v; want 20000", len(rows), err)
 	}
 	must(t, s, "ROLLBACK")
 }
-
-// counted counts the rows of a result.
-type counted struct {
-	t  *testing.T
-	fn func(context.Context) (int, error)
-}
-
-func (c counted) readTo(ctx context.Context) (int, error) { return c.fn(ctx) }
 
 func heldTooMuch(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
@@ -273,23 +265,12 @@ func heldTooMuch(t *testing.T, f *fixture) {
 
 // waitBusy polls until a backend runs this statement.
 func waitBusy(t *testing.T, watcher *mirror.Session, sql string) {
-	eventually(t, func() bool {
+	pacetest.Eventually(t, "the statement runs", func() bool {
 		return len(must(t, watcher, "SELECT 1 FROM pg_stat_activity WHERE query = $1 AND state = 'active'", sql)) == 1
 	})
 }
 
-// eventually polls a condition.
-func eventually(t testing.TB, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(5 * time.Minute); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("waited in vain")
-		}
-	}
-}
-
-// cancels holds that the end of a context ends a statement whenever it comes, before the statement begins too, and that
-// the session keeps what it has.
+// cancels checks that a context cancels a statement at any moment, and that the session keeps its settings.
 func cancels(t *testing.T, f *fixture) {
 	s := f.session(t, "clerk")
 	must(t, s, "SET search_path = pg_temp, public")
@@ -460,8 +441,8 @@ func lockdown(t *testing.T, f *fixture) {
 	for _, role := range []string{"boss", "spy", "maker", "postgres"} {
 		s := f.session(t, role)
 		for _, sql := range []string{
-			"SELECT pg_read_file('/etc/passwd')", "SELECT pg_ls_dir('/')", "COPY (SELECT 1) TO PROGRAM 'true'",
-			"COPY (SELECT 1) TO '/tmp/x'",
+			"SELECT pg_read_file('PG_VERSION')", "SELECT pg_ls_dir('.')", "COPY (SELECT 1) TO PROGRAM 'true'",
+			"COPY (SELECT 1) TO '" + t.TempDir() + "/x'",
 			"SET SESSION AUTHORIZATION foreshadow_mirror", "SET ROLE foreshadow_mirror", "SET ROLE pg_execute_server_program",
 			"SET temp_file_limit = -1",
 		} {
@@ -534,12 +515,12 @@ func closes(t *testing.T, f *fixture) {
 	}
 }
 
-// timesOut holds that a session that has ended while nobody used it says why.
+// timesOut checks that a session reports why it ended while idle.
 func timesOut(t *testing.T, f *fixture) {
 	s, watcher := f.session(t, "clerk"), f.session(t, "boss")
 	pid := must(t, s, "SELECT pg_backend_pid()")[0][0]
 	must(t, s, "SET idle_session_timeout = 1")
-	eventually(t, func() bool { return len(must(t, watcher, "SELECT FROM pg_stat_activity WHERE pid = "+pid)) == 0 })
+	pacetest.Eventually(t, "the backend has ended", func() bool { return len(must(t, watcher, "SELECT FROM pg_stat_activity WHERE pid = "+pid)) == 0 })
 	fails(t, s, "57P05", "SELECT 1")
 	fails(t, s, "57P05", "SELECT 1")
 }

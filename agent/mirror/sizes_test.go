@@ -3,6 +3,8 @@ package mirror_test
 import (
 	"fmt"
 	"testing"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func TestSizesFollowThePrimarysStatistics(t *testing.T) {
@@ -35,7 +37,7 @@ GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
 		f.primary.Exec(t, "shop", "VACUUM (ANALYZE) big_one, pieces")
 		want = append(f.primary.Query(t, "shop", asked), f.primary.Query(t, "shop", parts)[0], []string{"true"})
 		s := f.session(t, "clerk")
-		eventually(t, func() bool {
+		pacetest.Eventually(t, "the sizes equal the primary's", func() bool {
 			got = append(must(t, s, asked), must(t, s, "SELECT pg_table_size('big_one')")[0],
 				must(t, s, "SELECT (bytes = pg_table_size('big_one') + pg_indexes_size('big_one'))::text FROM sizes")[0])
 			return fmt.Sprint(got) == fmt.Sprint(want)

@@ -46,7 +46,7 @@ var wholeChanges = []string{
 
 func TestRandomUpdatesEqualAFullCopy(t *testing.T) {
 	t.Parallel()
-	f := startStill(t, strings.ReplaceAll(shop, "CREATE EXTENSION pg_stat_statements;", ""), nil)
+	f := startWithoutPolling(t, strings.ReplaceAll(shop, "CREATE EXTENSION pg_stat_statements;", ""), nil)
 	rounds := 6
 	if !testing.Short() {
 		rounds = 60

@@ -25,7 +25,7 @@ func TestCommonChangesAreCopiedIncrementally(t *testing.T) {
 func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 	t.Parallel()
 	const failed = `CREATE INDEX "Left behind" ON customers (id); UPDATE pg_index SET indisvalid = false WHERE indexrelid = '"Left behind"'::regclass`
-	f := startStill(t, shop+";"+failed, size)
+	f := startWithoutPolling(t, shop+";"+failed, size)
 	leftBehind := func() {
 		t.Helper()
 		const sql = `SELECT i.indexrelid::text, indisvalid::text, indisready::text FROM pg_index i WHERE indrelid = 'customers'::regclass AND NOT indisvalid`
@@ -52,7 +52,7 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 			t.Fatal(err)
 		}
 		if strings.Contains(sql, "TABLE customers") {
-			f.isNews(t, "customers", noted)
+			f.wantChangedSince(t, "customers", noted)
 		}
 		if !f.Updated() {
 			t.Errorf("the whole schema was copied for %s, want an incremental update", sql)
@@ -66,11 +66,11 @@ func smallChanges(t *testing.T, size func(mirror.Options) mirror.Options) {
 	if err := f.Refresh(deadline(t)); err != nil || f.Updated() {
 		t.Fatalf("after CREATE TYPE: incremental = %t, %v; want a full copy", f.Updated(), err)
 	}
-	f.isNews(t, "customers", noted)
+	f.wantChangedSince(t, "customers", noted)
 }
 
-// isNews holds that a table is among those that clients find when they ask for what has changed since a transaction.
-func (f *fixture) isNews(t *testing.T, table, noted string) {
+// wantChangedSince checks the xmin of a table's catalog row, by which clients detect schema changes.
+func (f *fixture) wantChangedSince(t *testing.T, table, noted string) {
 	t.Helper()
 	const sql = "SELECT (age(xmin) <= age('%s'::xid))::text FROM pg_class WHERE oid = '%s'::regclass"
 	if got := must(t, f.session(t, "postgres"), fmt.Sprintf(sql, noted, table)); got[0][0] != "true" {
@@ -78,14 +78,14 @@ func (f *fixture) isNews(t *testing.T, table, noted string) {
 	}
 }
 
-// startStill is start for a test that says when the mirror looks at the primary.
-func startStill(t *testing.T, schema string, options func(mirror.Options) mirror.Options) *fixture {
+// startWithoutPolling is like start, but only Refresh updates the mirror.
+func startWithoutPolling(t *testing.T, schema string, options func(mirror.Options) mirror.Options) *fixture {
 	p := pgtest.Start(t)
 	p.CreateDatabase(t, "shop")
 	p.Exec(t, "shop", schema)
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("postgres", "shop"),
 		CatalogSQL: catalog.SQL, Poll: time.Hour,
-		Log: slog.New(slog.NewTextHandler(testWriter{t}, &slog.HandlerOptions{Level: slog.LevelDebug}))}}
+		Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))}}
 	if options != nil {
 		f.opts = options(f.opts)
 	}
@@ -140,7 +140,7 @@ func TestNewlyReadableTablesAreCopied(t *testing.T) {
 	p := pgtest.Start(t)
 	p.Exec(t, "postgres", "CREATE TABLE open (a int); CREATE TABLE secret (a int); CREATE ROLE agent LOGIN; GRANT SELECT ON open TO agent")
 	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("agent", "postgres"),
-		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(testWriter{t}, nil))}}
+		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
 	f.run(t)
 	p.Exec(t, "postgres", "GRANT pg_read_all_data TO agent")
 	if err := f.Refresh(deadline(t)); err != nil {

@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/advise"
 	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
 )
@@ -171,7 +172,7 @@ func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 				t.Errorf("%s: a cancel gives %v, want SQLSTATE %q", c.name, err, sqlerr.QueryCanceled)
 			}
 		}
-		until(t, func() bool { return state(c.name) == before }) // the server rolls back when it notices the cancel
+		pacetest.Eventually(t, "the instance is unchanged", func() bool { return state(c.name) == before }) // the server rolls back when it notices the cancel
 		if c.name == "full" {
 			checkAdviceOnFull(t, a, o, ddl)
 		}

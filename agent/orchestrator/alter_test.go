@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/kernel"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
@@ -202,7 +203,7 @@ func (f *alterFixture) checkRebuilds() {
 	f.primary.before = func(ctx context.Context) { loading.Store(true); <-ctx.Done() }
 	plan, ended := f.plan(alterRequest{Refresh: true}, orchestrator.Rebuild), make(chan error, 1)
 	go func() { ended <- f.Alter(ctx, "one", plan, "failing") }()
-	until(f.t, loading.Load)
+	pacetest.Eventually(f.t, "the rebuild loads rows", loading.Load)
 	f.Check(ctx)
 	f.expect(countChildren, "1699")
 	fail(errors.New("stopped"))

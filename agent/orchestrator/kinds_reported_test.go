@@ -23,8 +23,7 @@ var reported = map[string]string{
 	"references to two tables":        `SELECT bool_and(m."Id" IS NOT NULL) FROM both_of b LEFT JOIN "More" m ON m."Id" = b.id`,
 }
 
-// TestReportedSchemas holds that schemas on which other tools fail can be grown and sampled.
-func TestReportedSchemas(t *testing.T) {
+func TestUnusualSchemasCanBeGrownAndSampled(t *testing.T) {
 	t.Parallel()
 	sql, err := os.ReadFile("testdata/reported.sql")
 	if err != nil {

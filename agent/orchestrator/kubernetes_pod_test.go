@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -70,7 +71,7 @@ func TestKubernetesPodSurvivesRestartsAndExpires(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.CannotConnectNow {
 		t.Errorf("rehearsal in a deleted pod: error = %v, want SQLSTATE 57P03", err)
 	}
-	until(t, func() bool {
+	pacetest.Eventually(t, "the next pod accepts connections", func() bool {
 		conn, err := o.Dial(within(t), "next", "postgres", nil)
 		return err == nil && conn.Conn.Close() == nil
 	})
@@ -93,7 +94,7 @@ func TestKubernetesPodSurvivesRestartsAndExpires(t *testing.T) {
 		if err := admin.Patch(within(t), jobs, jobName, object{"spec": object{"activeDeadlineSeconds": 1}}); err != nil {
 			t.Fatal(err)
 		}
-		until(t, func() bool { return len(left()) == 0 })
+		pacetest.Eventually(t, "the expired objects are deleted", func() bool { return len(left()) == 0 })
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/agent/orchestrator/kubernetes/kubetest"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -208,7 +209,7 @@ func TestKubernetesObjectsOfAKilledBuildAreRemoved(t *testing.T) {
 	defer stop()
 
 	go func() { _ = next.Run(running) }()
-	until(t, func() bool { return len(left()) == 0 })
+	pacetest.Eventually(t, "the orphaned objects are deleted", func() bool { return len(left()) == 0 })
 	if got := next.List(); len(got) != 1 || got[0].State != orchestrator.Failed {
 		t.Errorf("the next agent lists %+v, want one failed instance", got)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -200,7 +201,7 @@ func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 
 	// a crash of the instance
 	crash(t, filepath.Join(dir, "data", "one"))
-	until(t, func() bool {
+	pacetest.Eventually(t, "the crashed instance accepts connections", func() bool {
 		conn, err := o.Dial(ctx, "one", "postgres", nil)
 		if err == nil {
 			_ = conn.Conn.Close()
@@ -232,23 +233,13 @@ func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 	clock.Lock()
 	at = now.Add(25 * time.Hour)
 	clock.Unlock()
-	until(t, func() bool { return len(o.List()) == 0 })
+	pacetest.Eventually(t, "the instance has expired", func() bool { return len(o.List()) == 0 })
 	if rest := leftovers(t, dir); len(rest) > 0 {
 		t.Errorf("remaining files = %v, want none", rest)
 	}
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
-	}
-}
-
-// until polls with a deadline.
-func until(t testing.TB, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it did not happen in time")
-		}
 	}
 }
 
@@ -333,7 +324,7 @@ func TestInterruptedBuildsLeaveNothing(t *testing.T) {
 	}
 }
 
-func TestLimitsWhileBuilding(t *testing.T) {
+func TestBuildAboveMaxSizeFailsAndFreesItsName(t *testing.T) {
 	t.Parallel()
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
@@ -443,7 +434,7 @@ func TestCancelInterruptsAnIndexBuild(t *testing.T) {
 	outcome := make(chan error, 1)
 	go func() { outcome <- o.Create(within(t), plan, "hash", 1) }()
 	var op orchestrator.Operation
-	until(t, func() bool {
+	pacetest.Eventually(t, "the slow index is being built", func() bool {
 		for _, op = range o.Operations() {
 		}
 		return op.Message == "slow_idx" || op.Finished

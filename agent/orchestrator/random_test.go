@@ -141,9 +141,8 @@ func (t *randomTable) write(r *rand.Rand, sql *strings.Builder, singles []*rando
 		strings.Join(append(values[from:], insert), ", "), t.n)
 }
 
-// TestRandomSchemasGrowToTheirTargets holds for any schema: the build succeeds, so that every constraint is proven, and each table has
-// exactly its projected rows, unless its key consists of references and cannot take more, or rows that should go are
-// still referred to.
+// A table may miss its target only if its key consists of references and is exhausted, or if surplus rows are still
+// referenced.
 func TestRandomSchemasGrowToTheirTargets(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "")

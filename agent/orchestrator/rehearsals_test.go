@@ -24,6 +24,7 @@ import (
 	"foreshadow/agent/orchestrator/rehearse/load"
 	"foreshadow/agent/orchestrator/rehearse/release"
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -150,7 +151,7 @@ func (s rehearsals) checkCancel(t *testing.T) {
 	defer conn.Close(t.Context())
 
 	sleeping := conn.PgConn().Exec(within(t), "SELECT pg_sleep(600)")
-	until(t, func() bool {
+	pacetest.Eventually(t, "the statement sleeps", func() bool {
 		const sql = "SELECT 1 / count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 		return instance.Exec(within(t), inside.Owner, "next", sql) == nil
 	})

@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -52,7 +53,7 @@ func TestLowDiskSpaceStopsAllWritersUntilFreed(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) > 2 {
 		t.Errorf("%d folders, want at most the instance and its baseline: %v", len(left), err)
 	}
-	until(t, func() bool {
+	pacetest.Eventually(t, "the session can no longer write", func() bool {
 		_, err := session.Exec(within(t), "DELETE FROM parents").ReadAll()
 		return err != nil
 	})

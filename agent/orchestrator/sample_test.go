@@ -29,7 +29,7 @@ INSERT INTO events SELECT i, timestamptz '2026-01-01' + i * interval '1 hour' FR
 CREATE TABLE clicks (url text); INSERT INTO clicks SELECT 'url ' || i FROM generate_series(1, 5000) i;
 CREATE INDEX ON orders ("user id"); GRANT CREATE ON SCHEMA public TO PUBLIC;`
 
-// changeLongTable holds that a table whose file is longer than its rows need bears changes, and VACUUM, which shortens it.
+// changeLongTable checks that a table with an extended file supports writes, and that VACUUM truncates it.
 func changeLongTable(t *testing.T, conn *pgconn.PgConn) {
 	query(t, conn, "INSERT INTO clicks SELECT 'new' FROM generate_series(1, 50000); DELETE FROM clicks WHERE url = 'new' AND ctid < '(50,0)'")
 	kept := query(t, conn, "SELECT count(*) FROM clicks WHERE url = 'new'")

@@ -2,9 +2,7 @@ package orchestrator_test
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
-	"time"
 
 	"foreshadow/agent/orchestrator/seed"
 )
@@ -31,28 +29,10 @@ func TestGrownTreesStayConsistent(t *testing.T) {
 	}
 
 	p := newPrimary(t, string(sql))
-	_, pre, post, err := p.SchemaDump(within(t), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	relations, err := p.Relations(within(t), 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	targets := map[string]int64{"public.files": 1000, "public.categories": 1300, "public.menus": 1200,
 		"public.staff": 900, "public.posts": 800, "public.accounts": 1200, "public.invoices": 2200,
 		"public.nodes": 400}
-	p.CreateDatabase(t, "grown")
-	if err := (bare{p}).Load(within(t), "grown", filepath.Clean(pre), true); err != nil {
-		t.Fatal(err)
-	}
-
-	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "grown", Post: post, Relations: relations,
-		Store: p, Targets: targets, From: now, To: now.Add(90 * 24 * time.Hour), RandomSeed: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	report := buildSeed(t, p, "grown", seed.Options{Targets: targets, From: now, To: now.Add(90 * day), RandomSeed: 1})
 	for what, sql := range trees {
 		if got := p.Query(t, "grown", sql); got[0][0] != "t" {
 			t.Errorf("%s: %v, want t", what, got)

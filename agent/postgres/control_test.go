@@ -9,8 +9,7 @@ import (
 	"foreshadow/cluster/durable"
 )
 
-// TestWriteFile holds that a link in a server's folder, which its OS user can make, leads no write of ours elsewhere.
-func TestWriteFile(t *testing.T) {
+func TestFileAccessDoesNotFollowLinks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	other, link := filepath.Join(dir, "other"), durable.TemporaryName(filepath.Join(dir, "settings"))
@@ -29,22 +28,21 @@ func TestWriteFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(other); err != nil || string(text) != "precious" {
-		t.Errorf("the other file has %q, %v", text, err)
+		t.Errorf("the link's target = %q, %v; want it unchanged", text, err)
 	}
 
 	if text, err := c.ReadFile("settings"); err != nil || string(text) != "ours" {
-		t.Errorf("the file has %q, %v", text, err)
+		t.Errorf("written file = %q, %v; want ours", text, err)
 	}
 	if err := os.Symlink(other, filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := c.ReadFile("link"); err == nil {
-		t.Errorf("a link leads to %q", text)
+		t.Errorf("ReadFile of a link = %q, want an error", text)
 	}
 }
 
-// TestInstalled holds that a data directory gets the programs of its own version on a host that has several.
-func TestInstalled(t *testing.T) {
+func TestInstalledPrefersTheRequestedMajor(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for _, name := range []string{"debian/9.6", "debian/15", "debian/17", "pgsql-16", "pgsql-18"} {
@@ -65,7 +63,7 @@ func TestInstalled(t *testing.T) {
 	for major, want := range map[int]string{0: "debian/17", 15: "debian/15", 16: "pgsql-16", 18: "debian/17"} {
 		got := installed(major, root+"/debian/*/bin", root+"/pgsql-*/bin")
 		if strings.TrimPrefix(got, root+"/") != want+"/bin" {
-			t.Errorf("%d: %s", major, got)
+			t.Errorf("installed(%d) = %s, want %s", major, got, want)
 		}
 	}
 }

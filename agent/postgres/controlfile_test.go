@@ -6,7 +6,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-func TestControlFile(t *testing.T) {
+func TestControlFileIsParsedOrRefused(t *testing.T) {
 	t.Parallel()
 	f, err := parseControlFile(`Database system identifier:           7300000000000000001
 Database cluster state:               shut down
@@ -17,9 +17,9 @@ Latest checkpoint's NextXID:          2:745
 	want := ControlFile{State: "shut down", SystemID: "7300000000000000001", Timeline: 3, Checkpoint: history.LSN(0x1A030CD780),
 		NextXID: 2<<32 | 745}
 	if err != nil || f != want {
-		t.Errorf("%+v, %v", f, err)
+		t.Errorf("parseControlFile = %+v, %v; want %+v", f, err, want)
 	}
 	if _, err := parseControlFile("pg_controldata: error: could not open file"); err == nil {
-		t.Error("no error of text that is none")
+		t.Error("an error message was parsed as a control file")
 	}
 }

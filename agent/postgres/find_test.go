@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestUpgradedBinariesAreAskedAgain holds that a binary that was replaced does not count as the one before.
-func TestUpgradedBinariesAreAskedAgain(t *testing.T) {
+func TestMajorNoticesAReplacedBinary(t *testing.T) {
 	dir := t.TempDir()
 	for _, want := range []int{9, 15, 15, 16} {
 		script := fmt.Sprintf("#!/bin/sh\necho 'postgres (PostgreSQL) %d.1'\n# %[1]*[1]d\n", want)

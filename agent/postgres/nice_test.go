@@ -6,10 +6,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func TestNiceLowersOnlyTheServersPriority(t *testing.T) {
@@ -17,15 +17,10 @@ func TestNiceLowersOnlyTheServersPriority(t *testing.T) {
 	own := weight(t, os.Getpid())
 	s := pgtest.StartWith(t, postgres.Options{Nice: 10})
 	pid := int(s.Conn(t, "postgres").PgConn().PID())
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	pacetest.Eventually(t, "the backend has nice value 10", func() bool {
 		got := weight(t, pid)
-		if strings.HasPrefix(got, "10") && (strings.HasSuffix(got, "nice 10") || !strings.Contains(got, "nice")) {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("a backend has priority %q", got)
-		}
-	}
+		return strings.HasPrefix(got, "10") && (strings.HasSuffix(got, "nice 10") || !strings.Contains(got, "nice"))
+	})
 	if now := weight(t, os.Getpid()); now != own {
 		t.Errorf("priority of the test process = %q, want the unchanged %q", now, own)
 	}

@@ -2,14 +2,13 @@ package inside_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres/pgtest"
-	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -30,11 +29,9 @@ func TestCancelReachesAProxiedSession(t *testing.T) {
 	if err := wire.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	for range pace.Every(t.Context(), 10*time.Millisecond) {
-		if len(pg.Query(t, "postgres", "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")) > 0 {
-			break
-		}
-	}
+	pacetest.Eventually(t, "the statement sleeps", func() bool {
+		return len(pg.Query(t, "postgres", "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")) > 0
+	})
 
 	client.Cancel()
 	for {

@@ -124,7 +124,7 @@ func TestConstantsAreMaskedLikeTheirColumns(t *testing.T) {
 	}
 }
 
-// FuzzStatement holds that no text breaks the rewriter, since a statement may be cut off anywhere.
+// FuzzStatement checks that no text breaks the rewriter, since a statement may be cut off anywhere.
 func FuzzStatement(f *testing.F) {
 	for _, c := range slices.Concat(statements, definitions) {
 		f.Add(original(c))

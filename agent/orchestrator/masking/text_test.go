@@ -223,7 +223,7 @@ func BenchmarkText(b *testing.B) {
 	})
 }
 
-// FuzzText holds that any text keeps its length and its form.
+// FuzzText checks that any text keeps its length and its form.
 func FuzzText(f *testing.F) {
 	for _, v := range samples {
 		f.Add(v)

@@ -112,11 +112,10 @@ func TestTextContainsNoConstants(t *testing.T) {
 	}
 }
 
-// lost are parts of statements whose functions or joins differ by a type that only the constant had.
-var lost = []string{"pg_get_viewdef(", "AS attnum UNION ALL"}
+// ambiguous are parts of statements whose functions or joins differ by a type that only the constant had.
+var ambiguous = []string{"pg_get_viewdef(", "AS attnum UNION ALL"}
 
-// TestClients reads what real clients send to read the catalog.
-func TestClients(t *testing.T) {
+func TestNormalizedClientQueriesCanBePrepared(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../../../../shared/bi-queries/*.sql")
 	if err != nil || len(files) == 0 {
@@ -175,7 +174,7 @@ func runnable(t *testing.T, schema string, texts []string) {
 			t.Errorf("%v: %s", err, text)
 		} else if s.Kind == Read || s.Kind == Write {
 			_, err := conn.Prepare(context.Background(), "", s.SQL, nil)
-			if err != nil && !slices.ContainsFunc(lost, func(part string) bool { return strings.Contains(text, part) }) {
+			if err != nil && !slices.ContainsFunc(ambiguous, func(part string) bool { return strings.Contains(text, part) }) {
 				t.Errorf("%v: %s", err, s.SQL)
 			}
 		}
@@ -188,7 +187,7 @@ func code(err error) string {
 	return e.Code
 }
 
-// FuzzParse holds that no text makes the reader panic.
+// FuzzParse checks that no text makes the reader panic.
 func FuzzParse(f *testing.F) {
 	for _, s := range []string{"select $1", "select $1\n", "insert into t values ($1), ($2)", "select * from a where (x, y) in (($1, $2))",
 		"prepare p as select extract($1 from x)", "select array[$1]::int[], interval $2 day, x not in ($3)", "merge into a using b on a.x = b.x when matched then delete"} {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func TestSkipsDatabasesThatRefuseTheAgent(t *testing.T) {
@@ -65,13 +67,11 @@ func TestPrewarmingSkipsLockedTables(t *testing.T) {
 	within, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
-	for { // statistics arrive a moment later
+	pacetest.Eventually(t, "the statistics list the unlocked table", func() bool {
 		hot, err := k.source.hot(within, c)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.ContainsFunc(hot, func(p pages) bool { return fmt.Sprint(p.file) == file }) {
-			return
-		}
-	}
+		return slices.ContainsFunc(hot, func(p pages) bool { return fmt.Sprint(p.file) == file })
+	})
 }

@@ -13,14 +13,13 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
-// TestBoundsLog holds that the agent itself drops the slot of a successor that hangs, where the primary's own limit is
-// off, and builds it anew.
+// If the primary has no WAL limit, the agent itself drops the slot of a hanging successor and rebuilds it.
 func TestBoundsLog(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
@@ -28,10 +27,10 @@ func TestBoundsLog(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.o.WALKeep = 48 << 20
-	var told atomic.Int32
+	var notices atomic.Int32
 	s.o.Notify = func(_, subject, _ string) {
 		if subject == "Successor next is being rebuilt" {
-			told.Add(1)
+			notices.Add(1)
 		}
 	}
 
@@ -39,7 +38,7 @@ func TestBoundsLog(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	pid := k.registry.successors["next"].control.PID()
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
 	if err != nil {
@@ -56,17 +55,15 @@ func TestBoundsLog(t *testing.T) {
 	if _, err := conn.Exec(t.Context(), "CREATE TABLE filler (v text)"); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); told.Load() == 0; {
+	pacetest.Eventually(t, "the slot is dropped", func() bool {
 		if _, err := conn.Exec(t.Context(), "INSERT INTO filler SELECT repeat('x', 1000) FROM generate_series(1, 4000)"); err != nil {
 			t.Fatal(err)
 		}
-		if time.Now().After(end) {
-			t.Fatal("the slot is never given up")
-		}
-	}
+		return notices.Load() > 0
+	})
 	defer s.checkpoint(t)()
 
-	until(t, k, "a new one that streams", func(l []Status) bool {
+	waitForChecklist(t, k, "a new one that streams", func(l []Status) bool {
 		return slices.ContainsFunc(l, func(i Status) bool { return i.Item == "streaming" && i.OK })
 	})
 	if now := k.registry.successors["next"].control.PID(); now == pid || now == 0 {
@@ -132,15 +129,13 @@ func TestCanceledOrDroppedBuildLeavesNothing(t *testing.T) {
 // copying waits until a base backup sends data.
 func (s *site) copying(t *testing.T) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); s.pg.Query(t, "postgres",
-		"SELECT count(*) FROM pg_stat_progress_basebackup WHERE backup_streamed > 0")[0][0] == "0"; {
-		if time.Now().After(end) {
-			t.Fatal("no backup begins")
-		}
-	}
+	pacetest.Eventually(t, "a base backup sends data", func() bool {
+		return s.pg.Query(t, "postgres",
+			"SELECT count(*) FROM pg_stat_progress_basebackup WHERE backup_streamed > 0")[0][0] != "0"
+	})
 }
 
-// TestKill holds that a build which was killed with its agent begins anew, and leaves no second slot, process or folder.
+// A build that was killed with its agent starts again, and leaves no second slot, process or directory.
 func TestKill(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
@@ -173,7 +168,7 @@ func TestKill(t *testing.T) {
 	if err := s.create(t, k, c); err != nil {
 		t.Fatal(err)
 	}
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	if got := s.pg.Query(t, "postgres", "SELECT slot_name, active FROM pg_replication_slots"); len(got) != 1 || got[0][1] != "t" {
 		t.Errorf("slots: %v, want one active slot", got)
 	}
@@ -187,7 +182,7 @@ func TestKill(t *testing.T) {
 func TestAgentToKill(t *testing.T) {
 	plan := os.Getenv("SUCCESSOR_PLAN")
 	if plan == "" {
-		t.Skip("it is run by TestKill")
+		t.Skip("SKIPPED: it is run by TestKill")
 	}
 	c, err := ParseConfig(plan)
 	if err != nil {

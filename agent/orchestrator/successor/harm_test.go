@@ -22,7 +22,7 @@ func TestLeavesThePrimarysTablespacesUntouched(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	if got := s.ask(t, k, "SELECT current_setting('recovery_min_apply_delay') || current_setting('hot_standby_feedback')"); got != "0off" {
 		t.Errorf("recovery_min_apply_delay and hot_standby_feedback = %s, want 0off", got)
 	}
@@ -39,8 +39,8 @@ func TestLeavesThePrimarysTablespacesUntouched(t *testing.T) {
 	k.registry.successors["next"].configured = k.registry.successors["next"].configured.Add(-configureEvery)
 	k.registry.successors["next"].work.Unlock()
 
-	until(t, k, "reason", lacks("checks", "tablespaces"))
-	until(t, k, "end of the server that found it", func([]Status) bool { return server.PID() != before })
+	waitForChecklist(t, k, "reason", lacks("checks", "tablespaces"))
+	waitForChecklist(t, k, "end of the server that found it", func([]Status) bool { return server.PID() != before })
 	if links, err := os.ReadDir(filepath.Join(server.Dir(), "pg_tblspc")); err != nil || len(links) > 0 {
 		t.Errorf("the successor has links to tablespaces: %v %v", links, err)
 	}
@@ -68,7 +68,7 @@ func TestLeavesReservedDiskSpaceByRemovingTheSuccessor(t *testing.T) {
 	stop()
 	s.reserve = 1 << 60
 	k, _ = s.open(t)
-	until(t, k, "end of the successor", func([]Status) bool {
+	waitForChecklist(t, k, "end of the successor", func([]Status) bool {
 		_, err := os.Stat(server.Dir())
 		return errors.Is(err, fs.ErrNotExist) && len(s.pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots")) == 0
 	})

@@ -12,6 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 
 	"context"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 func TestPlanRefusesMissingPrerequisitesWithAHint(t *testing.T) {
@@ -52,15 +53,15 @@ func TestPlanRefusesMissingPrerequisitesWithAHint(t *testing.T) {
 	s.pg.Exec(t, "postgres", "DROP ROLE rds_superuser")
 	s.pg.Exec(t, "postgres", "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (a, *)'")
 	s.pg.Exec(t, "postgres", "SELECT pg_reload_conf()")
-	// the new setting arrives a moment later
-	for end := time.Now().Add(time.Minute); s.pg.Query(t, "postgres", "SHOW synchronous_standby_names")[0][0] == ""; {
-		if time.Now().After(end) {
-			t.Fatal("the setting does not arrive")
-		}
-	}
+	pacetest.Eventually(t, "the setting applies", func() bool {
+		return s.pg.Query(t, "postgres", "SHOW synchronous_standby_names")[0][0] != ""
+	})
 	refused("every standby is synchronous", request("next"), sqlerr.ObjectNotInState, "synchronous_standby_names", "Name your other")
 	s.pg.Exec(t, "postgres", "ALTER SYSTEM RESET synchronous_standby_names")
 	s.pg.Exec(t, "postgres", "SELECT pg_reload_conf()")
+	pacetest.Eventually(t, "the setting is reset", func() bool {
+		return s.pg.Query(t, "postgres", "SHOW synchronous_standby_names")[0][0] == ""
+	})
 
 	k.opts.Predicted = func(_ context.Context, at time.Time) ([]forecast.PredictedState, error) {
 		size := float64(1<<50) * time.Until(at).Hours()

@@ -25,7 +25,7 @@ func TestFollowsSettingsOfThePrimaryAndRestartsForThem(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	if got := s.ask(t, k, "SHOW pg_prewarm.autoprewarm_interval"); got != "1s" {
 		t.Errorf("autoprewarm_interval = %s, want 1s", got)
 	}
@@ -35,7 +35,7 @@ func TestFollowsSettingsOfThePrimaryAndRestartsForThem(t *testing.T) {
 	}
 	s.pg.Exec(t, "postgres", "ALTER SYSTEM SET max_connections = 90")
 	s.pg.Restart(t)
-	until(t, k, "readiness with more connections", func(l []Status) bool {
+	waitForChecklist(t, k, "readiness with more connections", func(l []Status) bool {
 		return ready(l) && s.ask(t, k, "SHOW max_connections") == "90"
 	})
 }
@@ -116,7 +116,7 @@ func TestCopiesAuthenticationFilesFromOutsideTheDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	host, port, _ := strings.Cut(s.o.Listen, ":")
 	for dsn, enters := range map[string]bool{
 		"user=app password=right sslmode=require": true, "user=app password=wrong sslmode=require": false,

@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // site is a primary with a role for the agent, and a keeper beside it.
@@ -96,21 +97,15 @@ func (s *site) create(t testing.TB, k *Keeper, c Config) error {
 	return k.Create(t.Context(), c, "hash", 7)
 }
 
-// until waits for a state of the successor's list.
-func until(t *testing.T, k *Keeper, what string, met func([]Status) bool) {
+// waitForChecklist waits for a state of the successor's list.
+func waitForChecklist(t *testing.T, k *Keeper, what string, met func([]Status) bool) {
 	t.Helper()
-	for end := time.Now().Add(5 * time.Minute); ; {
-		if met(k.List()) {
-			return
+	defer func() {
+		if t.Failed() {
+			t.Logf("checklist: %+v", k.List())
 		}
-		if time.Now().After(end) {
-			for _, i := range k.List() {
-				t.Logf("%+v", i)
-			}
-			t.Fatalf("no %s", what)
-		}
-		pace.Sleep(t.Context(), 50*time.Millisecond)
-	}
+	}()
+	pacetest.Within(t, 5*time.Minute, "the checklist shows: "+what, func() bool { return met(k.List()) })
 }
 
 func ready(l []Status) bool { return len(l) > 0 && l[0].State == Ready }
@@ -135,12 +130,9 @@ func (s *site) nothingLeft(t *testing.T) {
 	if left, _ := os.ReadDir(s.o.Dir); len(left) > 0 {
 		t.Errorf("files are left: %v", left)
 	}
-	// the primary notices a little later that nobody takes the backup any more
-	for end := time.Now().Add(time.Minute); s.pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_progress_basebackup")[0][0] != "0"; {
-		if time.Now().After(end) {
-			t.Fatal("a backup is left")
-		}
-	}
+	pacetest.Eventually(t, "the primary has ended the backup", func() bool {
+		return s.pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_progress_basebackup")[0][0] == "0"
+	})
 }
 
 func TestSuccessorBecomesReadyAndOutlivesTheAgent(t *testing.T) {
@@ -152,7 +144,7 @@ func TestSuccessorBecomesReadyAndOutlivesTheAgent(t *testing.T) {
 	if err := s.create(t, k, c); err != nil {
 		t.Fatal(err)
 	}
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	for _, i := range k.List() {
 		t.Logf("%+v", i)
 	}
@@ -167,7 +159,7 @@ func TestSuccessorBecomesReadyAndOutlivesTheAgent(t *testing.T) {
 		t.Fatal("the successor does not exist after a restart of the agent")
 	}
 
-	until(t, k, "readiness after a restart of the agent", ready)
+	waitForChecklist(t, k, "readiness after a restart of the agent", ready)
 	if server.PID() != before {
 		t.Errorf("server PID = %d, want the unchanged %d", server.PID(), before)
 	}

@@ -30,7 +30,7 @@ func TestTakesOverAndAdoptsTheOldPrimary(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	next, err := k.Server("next")
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestTakesOverAndAdoptsTheOldPrimary(t *testing.T) {
 		if err := syscall.Kill(before, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		until(t, k, "primary after it was killed", func(l []Status) bool {
+		waitForChecklist(t, k, "primary after it was killed", func(l []Status) bool {
 			pid := next.Control().PID()
 			return pid != 0 && pid != before && s.ask(t, k, "SELECT 'up'") == "up" && l[0].State == Primary
 		})
@@ -81,7 +81,7 @@ func TestTakesOverAndAdoptsTheOldPrimary(t *testing.T) {
 	killed()
 
 	s.follow(t, k, next)
-	until(t, k, "readiness of the old primary", func(l []Status) bool {
+	waitForChecklist(t, k, "readiness of the old primary", func(l []Status) bool {
 		return len(l) > 1 && l[1].Name == "next_previous" && l[1].State == Ready
 	})
 	if err := k.Drop(t.Context(), "next_previous"); err != nil {
@@ -122,7 +122,7 @@ func (s *site) follow(t *testing.T, k *Keeper, next *Server) {
 	}
 }
 
-// TestPartsFromPrimary holds that a standby which was promoted for a moment is built anew when the switch is abandoned.
+// A standby that was briefly promoted is rebuilt when the switchover is abandoned.
 func TestPartsFromPrimary(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: make long runs it")
@@ -134,7 +134,7 @@ func TestPartsFromPrimary(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	until(t, k, "readiness", ready)
+	waitForChecklist(t, k, "readiness", ready)
 	next, err := k.Server("next")
 	if err == nil {
 		err = next.Begin()
@@ -157,7 +157,7 @@ func TestPartsFromPrimary(t *testing.T) {
 	defer s.checkpoint(t)()
 
 	since := time.Now()
-	until(t, k, "readiness of a new one", func(l []Status) bool {
+	waitForChecklist(t, k, "readiness of a new one", func(l []Status) bool {
 		return ready(l) && l[0].CheckedAt.After(since) && s.ask(t, k, "SELECT timeline_id::text FROM pg_control_checkpoint()") == "1"
 	})
 }

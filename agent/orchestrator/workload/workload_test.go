@@ -8,7 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
@@ -269,16 +269,25 @@ func TestSchemaChangeFailsAPreparedStatementOncePerSession(t *testing.T) {
 	o.Connect = func(ctx context.Context) (*pgx.Conn, error) {
 		return pgx.Connect(ctx, server.DSN("app", "postgres"))
 	}
-	o.Statements, o.Duration = []Statement{{Text: "SELECT * FROM notes WHERE id = $1", Rate: 300}}, time.Second
-	var once sync.Once
+	o.Statements, o.Duration = []Statement{{Text: "SELECT * FROM notes WHERE id = $1", Rate: 300}}, time.Minute
+
+	// A change has no effect before the first session has prepared the statement, so it is repeated if necessary.
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	changes := 0
 	o.Progress = func(Progress) {
-		once.Do(func() { server.Exec(t, "postgres", "ALTER TABLE notes ADD COLUMN text text") })
+		if strings.Contains(server.LogTail(100), "cached plan must not change result type") {
+			cancel()
+			return
+		}
+		changes++
+		server.Exec(t, "postgres", fmt.Sprintf("ALTER TABLE notes ADD COLUMN added%d text", changes))
 	}
-	r, err := Run(context.Background(), o)
-	if err != nil {
+	r, err := Run(ctx, o)
+	if err != nil && !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if s := r.Statements[0]; r.Errors > int64(o.Connections) || r.Errors != s.Errors["0A000"] ||
+	if s := r.Statements[0]; r.Errors == 0 || r.Errors > int64(changes*o.Connections) || r.Errors != s.Errors["0A000"] ||
 		s.Rows != s.Calls-r.Errors {
 		t.Errorf("result = %+v, want SQLSTATE 0A000 at least once, at most once per session, and rows otherwise", s)
 	}

@@ -145,7 +145,7 @@ func play(t *testing.T, server *pgtest.Server, steps string, legacy bool, mode m
 	return strings.Join(masked, " ")
 }
 
-// TestRulesFollowColumns holds that no migration leaves the values of a masked column in clear, also with rules that an
+// TestRulesFollowColumns checks that no migration leaves the values of a masked column in clear, also with rules that an
 // earlier version stored.
 func TestRulesFollowColumns(t *testing.T) {
 	t.Parallel()

@@ -12,9 +12,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+const day = 24 * time.Hour
+
 func TestGoalDateIsInterpolatedOnlyBetweenTwoDrills(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	drilled := func(horizon time.Duration, took time.Duration) rehearse.Report {
 		p := rehearse.Report{Kind: rehearse.Drill, Source: "shop", StartedAt: now,
@@ -60,7 +61,6 @@ func (g growing) PredictedState(_ context.Context, at time.Time) (s forecast.Pre
 
 func TestGoalDateRangeFollowsTheDominantGrowth(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	type growth = func(context.Context, time.Time) (time.Time, []forecast.Quantiles, error)
 	grown := func(low, high float64) growth {

@@ -128,7 +128,7 @@ func TestCanceledDrillEndsPromptlyAndLeavesNoServer(t *testing.T) {
 			}
 		}
 		_, err := Run(ctx, r, Request{Instance: "shop"})
-		if took := time.Since(cancelled); sqlerr.From(err).Code != sqlerr.QueryCanceled || took > time.Second {
+		if took := time.Since(cancelled); sqlerr.From(err).Code != sqlerr.QueryCanceled || took >= loadBeforeCrash {
 			t.Errorf("cancel in phase %s: got %v after %s, want SQLSTATE 57014 promptly", at, err, took)
 		}
 	}

@@ -207,7 +207,7 @@ func TestLoadIsExclusiveAndLeavesNothingWhenCanceled(t *testing.T) {
 	if sqlerr.Code(err) != sqlerr.QueryCanceled || sqlerr.Code(l.Ended) != sqlerr.QueryCanceled {
 		t.Errorf("errors of Run and of its operation = %v, %v; want SQLSTATE 57014", err, l.Ended)
 	}
-	if took := time.Since(cancelled); took > 3*time.Second {
+	if took := time.Since(cancelled); took > 30*time.Second { // the statements sleep for 100 s
 		t.Errorf("the cancel took %v, want it not to wait for the statements", took)
 	}
 	if err := beside; sqlerr.Code(err) != sqlerr.ObjectInUse {

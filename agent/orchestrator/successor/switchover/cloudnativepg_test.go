@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // operator imitates the Kubernetes API with one Cluster. Its fields follow CloudNativePG's api/v1/cluster_types.go.
@@ -74,7 +75,7 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], us
 	}
 
 	var plan Plan
-	p.until("the replica streams", func() bool {
+	pacetest.Eventually(t, "the replica streams", func() bool {
 		var err error
 		plan, err = s.Plan(t.Context(), "shop-2", nil)
 		return err == nil

@@ -103,7 +103,7 @@ func (p *pair) killAgent(r state.Request, step string) (string, error) {
 		p.between()
 	}
 
-	p.again()
+	p.reopen()
 	stopping, stop := context.WithCancel(p.t.Context())
 	stop()
 	if err := p.switcher.Recover(stopping); err != nil {
@@ -222,14 +222,14 @@ func TestFaultsLeaveOnePrimaryWithAllWrites(t *testing.T) {
 		}
 
 		took := time.Since(began)
-		p.oneOf()
+		p.waitForReplication()
 		pause := w.stop()
 		t.Logf("switch %d, %s: clients waited %s of %s: %s %v", i+1, what, pause.Round(time.Millisecond),
 			took.Round(time.Millisecond), receipt, err)
 		if takes != (err == nil) || takes != (p.primary != from) {
 			t.Fatalf("switchover %d, %s: promoted = %t (%v), want %t", i+1, what, p.primary != from, err, takes)
 		}
-		p.kept(w)
+		p.wantNoLostWrites(w)
 		if what == "no fault" {
 			pauses = append(pauses, pause)
 		}

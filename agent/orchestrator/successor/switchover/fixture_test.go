@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -63,12 +64,12 @@ func start(t testing.TB, change ...func(*Options)) *pair {
 	for _, c := range change {
 		c(&p.options)
 	}
-	p.again()
+	p.reopen()
 	return p
 }
 
-// again opens what the agent has after a start.
-func (p *pair) again() {
+// reopen creates the Switcher, as a start of the agent does.
+func (p *pair) reopen() {
 	p.t.Helper()
 	var err error
 	if p.switcher, err = New(p.options); err != nil {
@@ -187,8 +188,7 @@ func (p *pair) write(from int64) *writer {
 	return w
 }
 
-// kept holds that the primary has everything that it has acknowledged.
-func (p *pair) kept(w *writer) {
+func (p *pair) wantNoLostWrites(w *writer) {
 	p.t.Helper()
 	var text strings.Builder
 	for _, n := range w.acknowledged {
@@ -201,28 +201,19 @@ func (p *pair) kept(w *writer) {
 	}
 }
 
-// oneOf waits until the application writes again and the other server follows, which a switch that was given up may
+// waitForReplication waits until the application writes again and the other server follows, which a switch that was given up may
 // leave to the standby's keeper.
-func (p *pair) oneOf() {
+func (p *pair) waitForReplication() {
 	p.t.Helper()
 	if err := p.successor.Start(p.t.Context()); err != nil {
 		p.t.Fatal(err)
 	}
 	before := p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
-	p.until("clients write again", func() bool {
+	pacetest.Eventually(p.t, "clients write again", func() bool {
 		return before != p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
 	})
-	p.until("the other server follows", func() bool {
+	pacetest.Eventually(p.t, "the other server follows", func() bool {
 		return p.successor.Value(p.t, "postgres", "SELECT pg_is_in_recovery()::text") == "true" &&
 			p.primary.Value(p.t, "postgres", "SELECT (count(*) = 1)::text FROM pg_stat_replication WHERE state = 'streaming'") == "true"
 	})
-}
-
-func (p *pair) until(what string, is func() bool) {
-	p.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !is(); pace.Sleep(p.t.Context(), 20*time.Millisecond) {
-		if time.Now().After(end) {
-			p.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -45,7 +46,7 @@ func TestOldPrimaryFollowsDespiteItsRecoveryTarget(t *testing.T) {
 	if err := p.successor.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	p.until("the successor streams", func() bool {
+	pacetest.Eventually(t, "the successor streams", func() bool {
 		return p.primary.Value(t, "postgres", "SELECT count(*)::text FROM pg_stat_replication WHERE state = 'streaming'") == "1"
 	})
 	var password []byte
@@ -59,7 +60,7 @@ func TestOldPrimaryFollowsDespiteItsRecoveryTarget(t *testing.T) {
 		t.Fatalf("switchover = %v, password file = %q; want success and the agent's password", err, password)
 	}
 	p.run("CREATE TABLE later AS SELECT 1 n")
-	p.until("the old primary replays", func() bool {
+	pacetest.Eventually(t, "the old primary replays", func() bool {
 		return p.successor.Value(t, "postgres", "SELECT (pg_is_in_recovery() AND to_regclass('later') IS NOT NULL)::text") == "true"
 	})
 }
@@ -102,7 +103,7 @@ func TestStaleOrForeignJournalTouchesNoServer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p.again()
+	p.reopen()
 	if err := p.switcher.Recover(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -159,9 +160,9 @@ func TestRestartOfTheOldPrimaryAfterAKillLeavesOnePrimary(t *testing.T) {
 		if (err == nil) != c.takes || (p.primary != from) != c.takes {
 			t.Fatalf("killed at %s: promoted = %t (%v), want %t", c.step, p.primary != from, err, c.takes)
 		}
-		p.oneOf()
+		p.waitForReplication()
 		w.stop()
-		p.kept(w)
+		p.wantNoLostWrites(w)
 	}
 }
 
@@ -198,9 +199,9 @@ func TestEagerSupervisorLeavesOnePrimaryWithAllWrites(t *testing.T) {
 		}
 		cancel()
 		<-ended
-		p.oneOf()
+		p.waitForReplication()
 		w.stop()
-		p.kept(w)
+		p.wantNoLostWrites(w)
 	}
 }
 
@@ -252,7 +253,7 @@ func TestUnreadableSuccessorLeavesTheOutcomeUndecided(t *testing.T) {
 		if err := errors.Join(from.Start(t.Context()), p.successor.Kill(), os.Rename(file, file+".lost")); err != nil {
 			t.Fatal(err)
 		}
-		p.again()
+		p.reopen()
 		if err := p.switcher.Recover(t.Context()); !errors.Is(err, ErrUndecided) {
 			t.Errorf("Recover = %v, want ErrUndecided", err)
 		}
@@ -277,14 +278,14 @@ func TestUnarchivedWALPreventsASwitchover(t *testing.T) {
 	p.at("stop", func() {
 		p.set(p.primary, "archive_command = 'false'")
 		p.run("SELECT pg_reload_conf()")
-		p.until("nothing is archived", func() bool { return p.primary.Value(t, "postgres", "SHOW archive_command") == "false" })
+		pacetest.Eventually(t, "nothing is archived", func() bool { return p.primary.Value(t, "postgres", "SHOW archive_command") == "false" })
 	})
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil || !strings.Contains(err.Error(), "archived") {
 		t.Errorf("switchover = %v, want a refusal because of the archive", err)
 	}
 	p.run("SELECT pg_create_restore_point('more')")
 	p.run("SELECT pg_switch_wal()")
-	p.until("the failure counts", func() bool {
+	pacetest.Eventually(t, "the failure counts", func() bool {
 		plan, err := p.switcher.Plan(t.Context(), name(p.successor), nil)
 		return err != nil || slices.ContainsFunc(plan.Checked, func(i Item) bool { return i.Name == "archive" && !i.OK })
 	})

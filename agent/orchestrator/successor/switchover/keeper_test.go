@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 )
 
@@ -52,13 +54,15 @@ func TestUnprivilegedAgentSwitchesToARealSuccessorAndBack(t *testing.T) {
 	c, err := k.Plan(t.Context(), successor.Request{Name: "next", Source: "shop", Params: map[string]string{"role": "successor"}})
 	if err == nil {
 		building, built := context.WithCancel(ctx)
-		go func() {
+		var checkpoints sync.WaitGroup
+		checkpoints.Go(func() {
 			for pace.Sleep(building, 200*time.Millisecond) {
 				p.run("CHECKPOINT") // a backup begins with one, which is spread over minutes otherwise
 			}
-		}()
+		})
 		err = k.Create(t.Context(), c, "hash", 1)
 		built()
+		checkpoints.Wait()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +92,7 @@ func TestUnprivilegedAgentSwitchesToARealSuccessorAndBack(t *testing.T) {
 	s.unready = time.Minute // the test machine may be overloaded
 	for i, name := range []string{"next", "next_previous", "next", "next_previous"} {
 		t.Log(s.o.Ready(name))
-		p.until("the successor is ready", func() bool {
+		pacetest.Eventually(t, "the successor is ready", func() bool {
 			items := s.o.Ready(name)
 			return len(items) > 1 && !slices.ContainsFunc(items, func(i Item) bool { return !i.OK })
 		})
@@ -107,7 +111,7 @@ func TestUnprivilegedAgentSwitchesToARealSuccessorAndBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Logf("%s; clients waited %s", receipt, w.stop())
-		p.kept(w)
+		p.wantNoLostWrites(w)
 		if now := stateOf(k, name); now != successor.Primary {
 			t.Errorf("%s is %s, want %s", name, now, successor.Primary)
 		}

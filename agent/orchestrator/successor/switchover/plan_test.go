@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -48,7 +49,7 @@ func TestPlanListsLossesAndRefusesAnUnreadySuccessor(t *testing.T) {
 
 	p.set(p.primary, "work_mem = '5MB'")
 	p.run("SELECT pg_reload_conf()")
-	p.until("the setting counts", func() bool { return p.primary.Value(t, "postgres", "SHOW work_mem") == "5MB" })
+	pacetest.Eventually(t, "the setting applies", func() bool { return p.primary.Value(t, "postgres", "SHOW work_mem") == "5MB" })
 	plan, err := p.switcher.Plan(t.Context(), name(p.successor), map[string]string{"address": "take", "limit": "2 minutes"})
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +73,7 @@ func TestPlanListsLossesAndRefusesAnUnreadySuccessor(t *testing.T) {
 	}
 	p.run("ALTER SYSTEM SET archive_command = 'false'")
 	p.run("SELECT pg_reload_conf()")
-	p.until("the archive holds up a switch", func() bool {
+	pacetest.Eventually(t, "the archive holds up a switch", func() bool {
 		p.run("SELECT pg_create_restore_point('more')")
 		p.run("SELECT pg_switch_wal()")
 		plan, err = p.switcher.Plan(t.Context(), name(p.successor), nil)
@@ -138,7 +139,7 @@ func TestManagedPrimaryAndInvalidParametersAreRefused(t *testing.T) {
 	p.run("SELECT pg_drop_replication_slot('repmgr_slot_2')")
 	p.run("ALTER SYSTEM SET archive_command = '/controller/manager wal-archive %p'")
 	p.run("SELECT pg_reload_conf()")
-	p.until("the setting counts", func() bool {
+	pacetest.Eventually(t, "the setting applies", func() bool {
 		return strings.HasPrefix(p.primary.Value(t, "postgres", "SHOW archive_command"), "/controller")
 	})
 	refused(nil, "CloudNativePG decides")

@@ -88,9 +88,9 @@ func TestPoolerResumesAfterSwitchoverAndRollback(t *testing.T) {
 	if _, err := p.execute(); err != nil {
 		t.Fatal(err)
 	}
-	p.oneOf()
+	p.waitForReplication()
 	w.stop()
-	p.kept(w)
+	p.wantNoLostWrites(w)
 	r := p.request(nil)
 	p.at("stop", func() { loseConnections(p) })
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil {

@@ -61,7 +61,7 @@ func (a *agents) Call(ctx context.Context, _, method string, in, out any) (err e
 
 // restart reopens both agents from their journals.
 func (a *agents) restart(otherDir string) {
-	a.again()
+	a.reopen()
 	o := a.options
 	o.Dir, o.Locate = otherDir, nil
 	var err error
@@ -123,9 +123,9 @@ func TestNoServerIsPromotedWithoutACommittedDecision(t *testing.T) {
 		if err := errors.Join(a.switcher.Recover(t.Context()), a.other.Recover(t.Context())); err != nil || c.promoted != (a.primary == next) {
 			t.Fatalf("%s: promoted: %t, %v; want %t", c.name, a.primary == next, err, c.promoted)
 		}
-		a.oneOf()
+		a.waitForReplication()
 		w.stop()
-		a.kept(w)
+		a.wantNoLostWrites(w)
 	}
 
 	// Before the fence, the old primary restarts without a majority.
