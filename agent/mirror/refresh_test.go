@@ -285,7 +285,9 @@ func TestObjectsOtherThanTablesAreCopied(t *testing.T) {
 		}
 
 		const placed = "SELECT c.relname, s.oid FROM pg_class c JOIN pg_tablespace s ON s.oid = c.reltablespace WHERE spcname = 'elsewhere' ORDER BY 1"
-		pacetest.Eventually(t, "the tablespaces are copied", func() bool { return equal(must(t, s, placed), f.primary.Query(t, "shop", placed)) })
+		pacetest.Eventually(t, "the tablespaces are copied", func() bool {
+			return equal(must(t, s, placed), f.primary.Query(t, "shop", placed))
+		})
 		scratch, err := f.Scratch(deadline(t), "shop", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -310,6 +312,7 @@ func TestObjectsOtherThanTablesAreCopied(t *testing.T) {
 				"WHERE cfgname = 'ours' AND maptokentype = 4)"},
 	} {
 		f.primary.Exec(t, "shop", c.change)
+		f.Changed()
 		pacetest.Eventually(t, "the copy reflects "+c.change, func() bool { return len(must(t, s, c.question)) == 1 })
 	}
 }
@@ -497,7 +500,10 @@ func TestFunctionOfGeneratedColumnChanges(t *testing.T) {
 		"ALTER FUNCTION scaled RENAME TO tripled",
 	} {
 		f.primary.Exec(t, "shop", change)
-		pacetest.Eventually(t, "the copy reflects "+change, func() bool { return equal(must(t, s, function), f.primary.Query(t, "shop", function)) })
+		f.Changed()
+		pacetest.Eventually(t, "the copy reflects "+change, func() bool {
+			return equal(must(t, s, function), f.primary.Query(t, "shop", function))
+		})
 		must(t, s, "SELECT g FROM numbers")
 	}
 }

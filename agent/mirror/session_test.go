@@ -520,7 +520,9 @@ func timesOut(t *testing.T, f *fixture) {
 	s, watcher := f.session(t, "clerk"), f.session(t, "boss")
 	pid := must(t, s, "SELECT pg_backend_pid()")[0][0]
 	must(t, s, "SET idle_session_timeout = 1")
-	pacetest.Eventually(t, "the backend has ended", func() bool { return len(must(t, watcher, "SELECT FROM pg_stat_activity WHERE pid = "+pid)) == 0 })
+	pacetest.Eventually(t, "the backend has ended", func() bool {
+		return len(must(t, watcher, "SELECT FROM pg_stat_activity WHERE pid = "+pid)) == 0
+	})
 	fails(t, s, "57P05", "SELECT 1")
 	fails(t, s, "57P05", "SELECT 1")
 }

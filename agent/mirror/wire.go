@@ -313,7 +313,7 @@ func (w *wire) sync() error {
 	}
 }
 
-// endAfterDisconnect ends the session. Reconnecting would silently lose the client's settings, such as foreshadow.as_of.
+// endAfterDisconnect ends the session. Reconnecting would silently lose settings such as foreshadow.as_of.
 func (w *wire) endAfterDisconnect(err error) error {
 	if w.dead != nil {
 		return w.dead

@@ -172,7 +172,9 @@ func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 				t.Errorf("%s: a cancel gives %v, want SQLSTATE %q", c.name, err, sqlerr.QueryCanceled)
 			}
 		}
-		pacetest.Eventually(t, "the instance is unchanged", func() bool { return state(c.name) == before }) // the server rolls back when it notices the cancel
+		pacetest.Eventually(t, "the instance is unchanged", func() bool {
+			return state(c.name) == before // the server rolls back when it notices the cancel
+		})
 		if c.name == "full" {
 			checkAdviceOnFull(t, a, o, ddl)
 		}

@@ -41,7 +41,7 @@ func TestPlanInstanceShowsFuturePlansAndTheirChanges(t *testing.T) {
 	}
 
 	conn := enter(t, o, "plans", "clerk")
-	pacetest.Eventually(t, "the final settings apply", func() bool { // the server reads its final settings without a restart
+	pacetest.Eventually(t, "the final settings apply", func() bool { // without a restart
 		return query(t, conn, "SELECT current_setting('fsync') || current_setting('autovacuum') || current_setting('transaction_read_only')")[0] == "onoffon"
 	})
 	if got := query(t, conn, "SELECT current_setting('app.tenant') || current_setting('statement_timeout')"); got[0] != "x30s" {

@@ -179,8 +179,8 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 	}
 }
 
-// unusedValues returns a source of values that no row has. Texts begin with the run's start time, so that they differ between
-// runs.
+// unusedValues returns a source of values that no row has. Texts begin with the run's start time, so that they differ
+// between runs.
 func unusedValues(c *column, donor source, moment int64) source {
 	prefix := strconv.FormatInt(moment, 36)
 	switch {

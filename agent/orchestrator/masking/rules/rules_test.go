@@ -145,8 +145,7 @@ func play(t *testing.T, server *pgtest.Server, steps string, legacy bool, mode m
 	return strings.Join(masked, " ")
 }
 
-// TestRulesFollowColumns checks that no migration leaves the values of a masked column in clear, also with rules that an
-// earlier version stored.
+// No migration may expose a masked column, even if its rule was stored without the identity of the column.
 func TestRulesFollowColumns(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)

@@ -22,7 +22,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-var switches = flag.Int("switches", 3, "how many switches TestFaultsLeaveOnePrimaryWithAllWrites makes, two of five with a fault")
+var switches = flag.Int("switches", 3, "number of switchovers in the fault test, two of five with a fault")
 
 // agentVariable has what a process of its own needs to switch, so that it can be killed.
 const agentVariable = "FORESHADOW_TEST_SWITCH"

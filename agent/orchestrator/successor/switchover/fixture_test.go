@@ -201,8 +201,8 @@ func (p *pair) wantNoLostWrites(w *writer) {
 	}
 }
 
-// waitForReplication waits until the application writes again and the other server follows, which a switch that was given up may
-// leave to the standby's keeper.
+// waitForReplication waits until the application writes and the standby streams. It starts the standby, which a
+// rollback may leave to the Keeper.
 func (p *pair) waitForReplication() {
 	p.t.Helper()
 	if err := p.successor.Start(p.t.Context()); err != nil {

@@ -278,7 +278,9 @@ func TestUnarchivedWALPreventsASwitchover(t *testing.T) {
 	p.at("stop", func() {
 		p.set(p.primary, "archive_command = 'false'")
 		p.run("SELECT pg_reload_conf()")
-		pacetest.Eventually(t, "nothing is archived", func() bool { return p.primary.Value(t, "postgres", "SHOW archive_command") == "false" })
+		pacetest.Eventually(t, "nothing is archived", func() bool {
+			return p.primary.Value(t, "postgres", "SHOW archive_command") == "false"
+		})
 	})
 	if _, err := p.switcher.Execute(t.Context(), r); err == nil || !strings.Contains(err.Error(), "archived") {
 		t.Errorf("switchover = %v, want a refusal because of the archive", err)

@@ -91,7 +91,8 @@ func TestPatroniSwitchesAndItsAnswersReachTheUser(t *testing.T) {
 	server := httptest.NewServer(p)
 	defer server.Close()
 
-	s, err := New(Options{Dir: t.TempDir(), DSN: "host=" + t.TempDir(), Slots: func() []Slot { return nil }, Ready: func(string) []Item { return nil },
+	s, err := New(Options{Dir: t.TempDir(), DSN: "host=" + t.TempDir(), Slots: func() []Slot { return nil },
+		Ready:   func(string) []Item { return nil },
 		Standby: func(string) (Standby, error) { return nil, nil }, Patroni: server.URL + "/"})
 	if err != nil {
 		t.Fatal(err)

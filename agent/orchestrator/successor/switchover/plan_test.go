@@ -49,7 +49,9 @@ func TestPlanListsLossesAndRefusesAnUnreadySuccessor(t *testing.T) {
 
 	p.set(p.primary, "work_mem = '5MB'")
 	p.run("SELECT pg_reload_conf()")
-	pacetest.Eventually(t, "the setting applies", func() bool { return p.primary.Value(t, "postgres", "SHOW work_mem") == "5MB" })
+	pacetest.Eventually(t, "the setting applies", func() bool {
+		return p.primary.Value(t, "postgres", "SHOW work_mem") == "5MB"
+	})
 	plan, err := p.switcher.Plan(t.Context(), name(p.successor), map[string]string{"address": "take", "limit": "2 minutes"})
 	if err != nil {
 		t.Fatal(err)

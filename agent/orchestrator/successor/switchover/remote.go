@@ -232,7 +232,8 @@ func (w *attempt) wait(problem, advice string, cause error) error {
 	}
 	if w.s.advised != problem && w.s.cluster != nil { // notices cannot be sent before Join
 		w.s.advised = problem
-		w.s.o.Notify(w.j.Plan.Name, fmt.Sprintf("%s: the switchover of request %d needs attention", problem, w.j.Request), advice+
+		subject := fmt.Sprintf("%s: the switchover of request %d needs attention", problem, w.j.Request)
+		w.s.o.Notify(w.j.Plan.Name, subject, advice+
 			" Do not start or promote a server manually before you have read \"If the agents cannot finish\" in the manual."+
 			"\nCause: "+oneLine(cause.Error()))
 	}
