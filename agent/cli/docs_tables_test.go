@@ -38,10 +38,9 @@ func model(t *testing.T) (all, settings *kong.Application) {
 func TestDocsTables(t *testing.T) {
 	all, settings := model(t)
 	var text strings.Builder
-	text.WriteString("| setting | default | meaning |\n|---|---|---|\n")
 	for _, f := range settings.Flags {
 		if f.Name != "config" && f.Name != "help" {
-			fmt.Fprintf(&text, "| `%s` | %s | %s |\n", config.Key(f.Name), code(f.Default), f.Help)
+			text.WriteString(describeFlag(code(config.Key(f.Name)), f))
 		}
 	}
 	block(t, "../../docs/settings.md", "settings", text.String())
@@ -94,19 +93,23 @@ func describeArguments(command *kong.Node) (items []string) {
 		if f.Short != 0 {
 			name = fmt.Sprintf("`-%c`, %s", f.Short, name)
 		}
-		switch {
-		case f.Required:
-			name += " (required)"
-		case f.Default != "":
-			name += " (" + code(f.Default) + ")"
-		}
-		items = append(items, listItem(name+": "+f.Help))
+		items = append(items, describeFlag(name, f))
 	}
 
 	for _, group := range slices.Sorted(maps.Keys(exclusive)) {
 		items = append(items, listItem("Give only one of "+strings.Join(exclusive[group], ", ")+"."))
 	}
 	return items
+}
+
+func describeFlag(name string, f *kong.Flag) string {
+	switch {
+	case f.Required:
+		name += " (required)"
+	case f.Default != "":
+		name += " (" + code(f.Default) + ")"
+	}
+	return listItem(name + ": " + f.Help)
 }
 
 func listItem(text string) string {
@@ -198,9 +201,6 @@ func wrap(text, separator string) string {
 }
 
 func code(text string) string {
-	if text == "" {
-		return ""
-	}
 	return "`" + text + "`"
 }
 
