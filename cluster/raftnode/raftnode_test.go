@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -40,7 +41,10 @@ func (f *listFSM) Apply(index uint64, entry []byte) (any, error) {
 	if string(entry) == "poison" {
 		return nil, errors.New("poisoned")
 	}
-	f.lines = append(f.lines, string(entry))
+	line, retried := strings.CutPrefix(string(entry), retryPrefix)
+	if !retried || !slices.Contains(f.lines, line) {
+		f.lines = append(f.lines, line)
+	}
 	f.index = index
 	return len(f.lines), nil
 }
@@ -147,15 +151,21 @@ func (g *group) start(ids ...string) {
 	}
 }
 
-// apply commits an entry on whoever leads.
+// retryPrefix marks an entry that listFSM skips if an earlier attempt was committed despite its error.
+const retryPrefix = "retry:"
+
+// apply commits an entry exactly once, on the current leader.
 func (g *group) apply(entry string) {
 	g.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	pacetest.Eventually(g.t, "a leader is known", func() bool {
+
+	attempt := entry
+	pacetest.Eventually(g.t, "the entry is committed", func() bool {
 		for _, n := range g.nodes {
 			if n.IsLeader() {
-				_, _, err := n.Apply(ctx, []byte(entry))
+				_, _, err := n.Apply(ctx, []byte(attempt))
+				attempt = retryPrefix + entry
 				return err == nil
 			}
 		}
