@@ -18,8 +18,15 @@ func plans(t *testing.T, d *dev) {
 				t.Fatal(err)
 			}
 		}
+
+		// This call also renews the load forecast, which is otherwise due only after a minute.
+		out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.plan_changes('shop')")
+		if err == nil || !strings.Contains(out, "does not exist") {
+			t.Fatalf(`plan changes of an unknown instance = %s, want "does not exist"`, out)
+		}
+
 		var id string
-		err := primary.QueryRow(t.Context(),
+		err = primary.QueryRow(t.Context(),
 			"SELECT queryid::text FROM pg_stat_statements WHERE query = 'SELECT count(*) FROM orders'").Scan(&id)
 		if err != nil {
 			t.Fatal(err)
@@ -42,9 +49,6 @@ func plans(t *testing.T, d *dev) {
 		if got != want {
 			t.Errorf("%s sees that %q changes, want %q", login, got, want)
 		}
-	}
-	if out, err := d.psql(t, "analyst", "shop", "-c", "SELECT * FROM foreshadow.plan_changes('shop')"); err == nil || !strings.Contains(out, "does not exist") {
-		t.Errorf("plan changes of an unknown instance = %s, want \"does not exist\"", out)
 	}
 
 	const cliff = `SELECT count(*) FROM foreshadow.findings WHERE kind = 'growing_statement' AND severity = 'info'
