@@ -149,8 +149,8 @@ func forbidden(all map[string]place, name, imported string) string {
 
 func within(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
 
-// TestHouse checks that every package belongs to a system, has a package comment and obeys the import rules.
-func TestHouse(t *testing.T) {
+// Every package belongs to a system, has a package comment and obeys the import rules.
+func TestHousePackagesObeyImportRules(t *testing.T) {
 	t.Parallel()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Imports,Doc", "foreshadow/...").Output()
 	if err != nil {
@@ -194,8 +194,7 @@ func TestHouse(t *testing.T) {
 	}
 }
 
-// TestHouseRules checks that the rules reject imports in the wrong direction.
-func TestHouseRules(t *testing.T) {
+func TestHouseRulesRejectUpwardImports(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][2]string{
 		{"sql/ast", "sql/sqlerr"},
@@ -209,13 +208,13 @@ func TestHouseRules(t *testing.T) {
 		{"agent/cli", "agent/postgres/pgtest"},
 	} {
 		if forbidden(places(), c[0], c[1]) == "" {
-			t.Errorf("%s may import %s", c[0], c[1])
+			t.Errorf("%s may import %s, want the import forbidden", c[0], c[1])
 		}
 	}
 }
 
-// TestHouseSize checks that the root package remains wiring, and that new packages go into existing directories.
-func TestHouseSize(t *testing.T) {
+// The root package remains wiring, and that new packages go into existing directories.
+func TestHouseRootStaysSmall(t *testing.T) {
 	t.Parallel()
 	const maxLines, maxMethods, maxDirs = 2000, 40, 14
 	entries, err := os.ReadDir(".")
@@ -243,9 +242,9 @@ func TestHouseSize(t *testing.T) {
 	}
 }
 
-// TestSQLFileNames checks that every call of sqlFile names a file in its package's directory sql, and that every such
+// Every call of sqlFile names a file in its package's directory sql, and that every such
 // file is used.
-func TestSQLFileNames(t *testing.T) {
+func TestSQLFilesMatchTheirUses(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
 	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/seed", "predict/sampler",
