@@ -45,7 +45,7 @@ race: setup ## run the tests of the concurrent packages with the race detector
 
 long: setup ## run the slow tests that make test skips; SWITCHES=50 also runs that many switchovers, 20 of them with a fault; REMOTE_SWITCHES=30 between two hosts
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs|TestUndoAccidents'
-	$(GO) test -vet=off $(GOLD) -timeout 0 ./agent/shadow -run TestKilledWhileStoring
+	$(GO) test -vet=off $(GOLD) -timeout 0 ./agent/shadow ./agent/shadow/ingest -run 'TestKilledWhileStoring|TestKillWhileSealing|TestDeltasShow|TestCrashes|TestFullDisk'
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor/switchover -switches $(or $(SWITCHES),3)
 	$(GO) test -vet=off $(GOLD) -timeout 0 ./agent/e2e -v -run TestRemoteFaults -remote-switches $(or $(REMOTE_SWITCHES),4)
 

@@ -24,7 +24,11 @@ import (
 // in parts.
 func TestDeltasShowSameHistoryAsChangesInPlace(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
+	seeds := uint64(6)
+	if testing.Short() {
+		seeds = 3
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			dbs := [2]*DB{openWithoutBackground(t, Options{Dir: t.TempDir(), Direct: 1 << 40}), openWithoutBackground(t, Options{Dir: t.TempDir()})}

@@ -17,7 +17,7 @@ func (d *DB) planted() {
 	j := d.journal
 	j.pos.N++
 	d.tables.all[0] = nil
-	d.tables.invalidateRelations()
+	clear(d.tables.known)
 	d.file.computing.Add(1)
 	d.partsLost = true
 	d.options.small = true

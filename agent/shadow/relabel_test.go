@@ -145,9 +145,7 @@ func TestRelabelWhileRead(t *testing.T) {
 	shows(t, d, history.Ref{OID: 1}, "1|happy")
 }
 
-// TestRelabelAfterCopy changes texts between a table's copy and the first look that the stream passes, with a restart in
-// between.
-func TestRelabelAfterCopy(t *testing.T) {
+func TestLabelsChangedBetweenCopyAndFirstPollAreUpdated(t *testing.T) {
 	t.Parallel()
 	const mood, pair, regclass = 20_000, 20_001, 2205
 	texts := func(typ uint32, written uint32, all ...string) change.Labels {

@@ -232,7 +232,11 @@ func TestKillWhileSealingLosesNothingSealed(t *testing.T) {
 	dir := t.TempDir()
 	confirmed := uint64(0)
 	steps := []string{"written:1", "exported:0", "sealed:1", "merged:0", "checkpoint:0", "checkpointed:0"}
-	for _, i := range append(r.Perm(len(steps)), r.Perm(len(steps))...) {
+	order := r.Perm(len(steps))
+	if !testing.Short() {
+		order = append(order, r.Perm(len(steps))...)
+	}
+	for _, i := range order {
 		confirmed = max(confirmed, killed(t, dir, steps[i]))
 		if r.IntN(2) == 0 {
 			for _, name := range []string{fileName, fileName + ".wal"} {

@@ -46,7 +46,7 @@ func TestCopyInParts(t *testing.T) {
 		load.Go(func() { disturb(ctx, t, pg, rand.New(rand.NewPCG(uint64(i), 1)), "large", "wide") })
 	}
 
-	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Copies: 3, Part: smallParts})
+	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir(), Threads: 2}, Options{Copies: 3, Part: smallParts})
 	a.ready()
 	cancel()
 	load.Wait()
@@ -228,6 +228,7 @@ func TestInterruptedCopyResumesOrExplainsRestart(t *testing.T) {
 			t.Parallel()
 			pg := pgtest.Start(t)
 			pg.Exec(t, "postgres", "CREATE TABLE large (id bigint PRIMARY KEY, v int, t text); INSERT INTO large SELECT g, g % 100, repeat(md5(g::text), 12) FROM generate_series(1, 20000) g;"+c.before)
+			pg.Exec(t, "postgres", "CREATE TABLE beat (n bigint PRIMARY KEY)") // saves catchUp a second copy
 			dir := t.TempDir()
 			if !interrupt(t, pg, dir, 5) {
 				t.Fatal("the copy was at its end before the agent was killed")
@@ -240,7 +241,7 @@ func TestInterruptedCopyResumesOrExplainsRestart(t *testing.T) {
 				}
 			}
 
-			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: smallParts})
+			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Part: 8 * smallParts})
 			a.ready()
 			if o := a.operation("public.large"); !strings.HasPrefix(o.Message, c.message) || o.Phase != PhaseDone {
 				t.Errorf("operation = %+v, want it done with the message %q", o, c.message)

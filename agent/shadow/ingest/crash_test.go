@@ -156,9 +156,6 @@ func transaction(ctx context.Context, c *pgx.Conn, client int, r *rand.Rand) err
 	return err
 }
 
-// crashes is how often something is killed.
-const crashes = 22
-
 func TestCrashesNeitherLoseNorRepeatTransactions(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
@@ -180,6 +177,10 @@ func TestCrashesNeitherLoseNorRepeatTransactions(t *testing.T) {
 		load.Go(func() { work(ctx, pg.DSN("postgres", "postgres"), i, rand.New(rand.NewPCG(seed, uint64(i+2))), slot) })
 	}
 
+	crashes := 22
+	if testing.Short() {
+		crashes = 9
+	}
 	for round := range crashes {
 		kill := spawn(t, pg, dir)
 		if round > 2 && round%3 != 0 { // most are killed while they stream, some while they start or copy

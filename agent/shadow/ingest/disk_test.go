@@ -87,10 +87,14 @@ func TestFullDiskLosesNoChange(t *testing.T) {
 	d := mount(t, 250)
 	pg := pgtest.Start(t, "logical_decoding_work_mem=64kB")
 	pg.Exec(t, "postgres", crashSchema+"; CREATE TABLE fill (id int PRIMARY KEY, v text)")
-	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Seal: 100 * time.Millisecond, Checkpoint: 1 << 20}, Options{})
+	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Threads: 2, Seal: 100 * time.Millisecond, Checkpoint: 1 << 20}, Options{})
 	a.catchUp()
 	stop := loaded(t, pg, seed, 500)
-	for round := range 3 {
+	rounds := 3
+	if testing.Short() {
+		rounds = 2
+	}
+	for round := range rounds {
 		d.leave(2 + int(seed>>(8*round)%8))
 		pacetest.Eventually(t, "the disk is full", func() bool {
 			free, err := a.store.Free()
@@ -123,7 +127,7 @@ func TestCapturePausesBeforeDiskIsFull(t *testing.T) {
 	d := mount(t, 250)
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", crashSchema+"; CREATE TABLE fill (id int PRIMARY KEY, v text)")
-	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Seal: 100 * time.Millisecond}, Options{MinFree: 150 << 20})
+	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: d.dir, Threads: 2, Seal: 100 * time.Millisecond}, Options{MinFree: 150 << 20})
 	a.catchUp()
 	d.leave(150 + 8)
 	stop := loaded(t, pg, seed, 50)

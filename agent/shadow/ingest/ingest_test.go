@@ -32,6 +32,8 @@ import (
 // patience bounds every wait for something new to happen; a loaded machine is slow.
 var patience = 5 * time.Minute
 
+const frequentSeals = 200 * time.Millisecond
+
 // agent is a running capture of a server's database postgres.
 type agent struct {
 	t     testing.TB
@@ -93,11 +95,18 @@ func launchAs(t testing.TB, pg *pgtest.Server, dsn string, so shadow.Options, o 
 // launchFrom starts an agent whose slot has a name of its own too.
 func launchFrom(t testing.TB, pg *pgtest.Server, co capture.Options, so shadow.Options, o Options) *agent {
 	t.Helper()
-	so.MemoryLimit, so.Threads = cmp.Or(so.MemoryLimit, "1GB"), 2
-	if _, bench := t.(*testing.B); !bench {
-		so.Seal, so.Direct = cmp.Or(so.Seal, 200*time.Millisecond), -1 // small tables go the way of large ones
-		so.Large = 500                                                 // and small values too
+	so.MemoryLimit = cmp.Or(so.MemoryLimit, "1GB")
+	if _, bench := t.(*testing.B); bench {
+		so.Threads = 2
+	} else {
+		so.Threads = cmp.Or(so.Threads, 1) // for tiny tables, handing work to another thread costs more than the work
+		so.Direct, so.Large = -1, 500      // small tables and values are stored like large ones
+		if o.Budget > 0 {                  // only a seal releases WAL
+			so.Seal = frequentSeals
+		}
+		so.Seal = cmp.Or(so.Seal, time.Second)
 	}
+
 	so.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	o.Log = cmp.Or(o.Log, so.Log)
 	store, err := shadow.Open(t.Context(), so)

@@ -113,7 +113,8 @@ func runProgram(t *testing.T, seed uint64, steps int) {
 
 // launch starts an agent that reads tables again whose updates are not in the stream.
 func (p *program) launch(dir string) *agent {
-	return launchAs(p.t, p.pg, p.pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Renew: 200 * time.Millisecond})
+	return launchAs(p.t, p.pg, p.pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Threads: 2, Seal: frequentSeals},
+		Options{Renew: 200 * time.Millisecond})
 }
 
 // killed runs an agent of its own that is killed while the program goes on.

@@ -20,7 +20,7 @@ import (
 // gaps, series and forecast runs.
 func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]string {
 	t.Helper()
-	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func rebuild(t testing.TB, dir string, moments ...history.LSN) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := shadow.Rebuild(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2}, nil); err != nil {
+	if _, err := shadow.Rebuild(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 1}, nil); err != nil {
 		t.Fatal(err)
 	}
 	after := portrait(t, dir, moments...)
@@ -144,7 +144,7 @@ var eventful = []string{
 	"INSERT INTO whole SELECT * FROM whole; DELETE FROM whole WHERE ctid IN (SELECT ctid FROM whole LIMIT 3)", "UPDATE short SET v = 'NaN' WHERE id = 3",
 	"ALTER TABLE docs ADD COLUMN note text DEFAULT 'it''s', ADD COLUMN num numeric(6,2) DEFAULT 1.5; UPDATE docs SET note = 'new' WHERE id > 1010",
 	"ALTER TABLE docs RENAME COLUMN n TO amount", "UPDATE parts SET k = 3 - k WHERE id < 20", "TRUNCATE parts2", "ALTER TABLE parts DETACH PARTITION parts2",
-	"INSERT INTO short SELECT g, 1 FROM generate_series(100, 25000) g; DELETE FROM short WHERE id % 5 = 0", "TRUNCATE whole; INSERT INTO whole VALUES (2, 'b', 'c')",
+	"INSERT INTO short SELECT g, 1 FROM generate_series(100, 12000) g; DELETE FROM short WHERE id % 5 = 0", "TRUNCATE whole; INSERT INTO whole VALUES (2, 'b', 'c')",
 	"ALTER TABLE docs ALTER COLUMN amount TYPE text USING 'v' || amount; UPDATE docs SET num = 2 WHERE id = 7", // copied again
 	"CREATE TABLE late (id int PRIMARY KEY, v interval); INSERT INTO late SELECT g, g * interval '1 month 3 days 0.000001 seconds' FROM generate_series(1, 100) g",
 	"BEGIN; UPDATE late SET v = v * 2 WHERE id < 5; CREATE TABLE midst (id int PRIMARY KEY); INSERT INTO midst VALUES (1); UPDATE late SET v = v * 2 WHERE id > 95; COMMIT",
@@ -161,7 +161,11 @@ func TestCaptureContinuesAfterRebuild(t *testing.T) {
 			pg.Exec(t, "postgres", valuesSQL)
 			pg.Exec(t, "postgres", eventfulSchema)
 			dir := t.TempDir()
-			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Seal: 50 * time.Millisecond}, Options{})
+			options := shadow.Options{Dir: dir}
+			if checkpoint < 0 {
+				options.Seal = 50 * time.Millisecond // yields enough segments to be merged
+			}
+			a := launchAs(t, pg, pg.DSN("postgres", "postgres"), options, Options{})
 			moments := []history.LSN{a.catchUp()}
 			for i, sql := range eventful {
 				pg.Exec(t, "postgres", sql)
@@ -182,13 +186,13 @@ func TestCaptureContinuesAfterRebuild(t *testing.T) {
 			a.stop()
 			pg.Exec(t, "postgres", "SELECT pg_drop_replication_slot('foreshadow')")
 			pg.Exec(t, "postgres", "UPDATE late SET v = '1 day' WHERE id = 1")
-			a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Seal: 50 * time.Millisecond}, Options{})
+			a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{})
 			moments = append(moments, a.catchUp())
 			a.stop()
 			rebuild(t, dir, moments...)
 			some := []history.LSN{moments[0], moments[len(moments)/2], moments[len(moments)-1]}
 			pg.Exec(t, "postgres", "UPDATE docs SET note = 'after'; INSERT INTO late VALUES (1000, '1 year')")
-			a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Seal: 50 * time.Millisecond}, Options{})
+			a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{})
 			a.catchUp()
 			for _, table := range []string{"docs", "whole", "parts1", "parts2", "late", "kinds"} {
 				a.awaitEqual(table)

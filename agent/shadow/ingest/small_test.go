@@ -27,7 +27,7 @@ func TestSmallTablesCopiedTogetherSurviveKill(t *testing.T) {
 	load.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			pg.Exec(t, "postgres", fmt.Sprintf("UPDATE t%d SET v = v + 1; INSERT INTO t%[1]d VALUES (%d, 0)", 7+i%(n-6), 1000+i))
-			<-time.After(2 * time.Millisecond)
+			<-time.After(20 * time.Millisecond)
 		}
 	})
 
