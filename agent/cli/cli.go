@@ -36,6 +36,7 @@ type commands struct {
 	VerifyExport verifyExportCommand `cmd:"" help:"Verify a directory written by EXPORT SNAPSHOT or EXPORT AUDIT."`
 	EraseExport  eraseExportCommand  `cmd:"" help:"Remove rows from an export, such as those about a person."`
 
+	Approve   approveCommand   `cmd:"" help:"Review and approve a request, or propose a statement and approve it."`
 	Test      testCommand      `cmd:"" help:"Test migrations on a predictive instance under its projected load, for CI."`
 	Copy      copyCommand      `cmd:"" help:"Create, reset or drop a copy of a predictive instance, and print its URL."`
 	Forecast  forecastCommand  `cmd:"" help:"Forecast the series of a CSV file."`
@@ -56,7 +57,7 @@ var helpFiles embed.FS
 
 // help returns the long description of a command.
 func help(command string) string {
-	text, _ := helpFiles.ReadFile("help/" + command + ".txt") // TestHelpFiles checks the names
+	text, _ := helpFiles.ReadFile("help/" + command + ".txt") // TestHelpShowsEveryHelpFile checks the names
 	return strings.TrimSpace(string(text))
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -27,6 +29,37 @@ type clientFlags struct {
 	Dbname   string `help:"Name of the source database." short:"d" placeholder:"NAME"`
 
 	defaults [][2]string // used if neither the connection string nor a flag sets them
+	password string      // entered at the prompt
+}
+
+// The address of an agent with default settings.
+const defaultHost, defaultPort = "127.0.0.1", "6543"
+
+// setDefaultAddress sets the address to use if neither the user nor the environment gives one.
+func (c *clientFlags) setDefaultAddress(host, port string) {
+	c.defaults = append(c.defaults, [2]string{"host", cmp.Or(os.Getenv("PGHOST"), host)},
+		[2]string{"port", cmp.Or(os.Getenv("PGPORT"), port)})
+}
+
+// completePassword asks for the login's password if it is missing.
+func (c *clientFlags) completePassword(ctx context.Context, t terminal) (err error) {
+	if config, invalid := c.config(); invalid == nil { // connecting reports invalid flags
+		c.password, err = askMissingPassword(ctx, t, config.ConnString())
+	}
+	return err
+}
+
+// askMissingPassword prompts on a terminal, unless the connection has a password or a client certificate.
+func askMissingPassword(ctx context.Context, t terminal, dsn string) (string, error) {
+	config, err := conninfo.Parse(dsn)
+	if err != nil || config.Password != "" || config.TLSConfig != nil && len(config.TLSConfig.Certificates) > 0 {
+		return "", err
+	}
+	ask, err := newPrompter(t, !isTerminal(t.in))
+	if err != nil {
+		return "", err
+	}
+	return ask.password(ctx, "Password of "+config.User)
 }
 
 // config parses the connection string. Flags override it.
@@ -49,6 +82,7 @@ func (c clientFlags) config() (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read connection string: %w", err)
 	}
+	config.Password = cmp.Or(c.password, config.Password)
 	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
 	return config, nil
 }
@@ -60,11 +94,26 @@ func (c clientFlags) connect(ctx context.Context, instance string, onNotice pgco
 		return nil, err
 	}
 	config.Database, config.OnNotice = cmp.Or(instance, config.Database), onNotice
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, err := connectWhenStarted(ctx, config)
 	if err != nil {
 		return nil, fmt.Errorf("connect to the agent: %w", err)
 	}
 	return conn, nil
+}
+
+// startupWait is how long a client waits for an agent that cannot accept sessions yet. It is within statusTimeout.
+const startupWait = 7 * time.Second
+
+// connectWhenStarted retries while the agent is starting, as when it copies the primary's schema for the first time.
+func connectWhenStarted(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
+	deadline := time.Now().Add(startupWait)
+	for {
+		conn, err := pgx.ConnectConfig(ctx, config)
+		isStarting := sqlerr.Code(serverError(err)) == sqlerr.CannotConnectNow
+		if !isStarting || time.Now().After(deadline) || !pace.Sleep(ctx, time.Second) {
+			return conn, err
+		}
+	}
 }
 
 // serverError returns the SQLSTATE, message and hint of an error that a server sent, without the driver's additions.

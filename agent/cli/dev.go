@@ -113,18 +113,24 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 // serveDev writes the password file, prints the connection details, runs the agent and shows its progress.
 func serveDev(ctx context.Context, t terminal, a *agent.Agent, passwords map[string]string, pgpass string, log *slog.Logger) error {
 	host, port, err := net.SplitHostPort(a.Addr())
+	if err != nil {
+		return errors.Join(err, a.Close())
+	}
+
 	var text []byte
 	for _, login := range []string{"alice", "bob", "analyst"} {
 		text = fmt.Appendf(text, "*:%s:*:%s:%s\n", port, login, passwords[login])
 	}
-	if err = cmp.Or(err, os.WriteFile(pgpass, text, 0o600)); err != nil {
+	if err := os.WriteFile(pgpass, text, 0o600); err != nil {
 		return errors.Join(err, a.Close())
 	}
+
 	fmt.Fprintf(t.out, "passwords in %s\n", pgpass)
 	for _, login := range []string{"analyst", "alice", "bob"} {
 		fmt.Fprintf(t.out, "connect  %s\n", psqlCommand(host, port, a.Database(), login))
 	}
 	fmt.Fprintf(t.out, "console  %s\n", a.Console())
+
 	var showing sync.WaitGroup
 	running, stop := context.WithCancel(ctx)
 	showing.Go(func() { showProgress(running, a, t.out) })

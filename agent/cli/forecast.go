@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +97,10 @@ func (f seriesFlags) forecast(ctx context.Context, in io.Reader, out io.Writer) 
 		return err
 	}
 	w := bufio.NewWriter(out)
-	return cmp.Or(csvfile.Write(w, results), w.Flush())
+	if err := csvfile.Write(w, results); err != nil {
+		return err
+	}
+	return w.Flush()
 }
 
 type backtestCommand struct {

@@ -30,7 +30,7 @@ func daily() string {
 	return b.String() + "\n"
 }
 
-func TestForecastCommand(t *testing.T) {
+func TestForecastWritesEveryStepReproducibly(t *testing.T) {
 	t.Parallel()
 	var out, again bytes.Buffer
 	opt := seriesFlags{Horizon: 5, Level: 80, Season: []int{24}}
@@ -39,14 +39,14 @@ func TestForecastCommand(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) != 11 || lines[0] != "id,h,mean,lo,hi" || !strings.HasPrefix(lines[1], "s0,1,") || !strings.HasPrefix(lines[10], "s1,5,") {
-		t.Errorf("wrote\n%s", out.String())
+		t.Errorf("output = %q, want a header and five steps for each series", out.String())
 	}
 	if err := opt.forecast(t.Context(), strings.NewReader(daily()), &again); err != nil || again.String() != out.String() {
-		t.Errorf("a second run differs: %v\n%s", err, again.String())
+		t.Errorf("second forecast = %q, %v; want %q", &again, err, &out)
 	}
 }
 
-func TestBacktestCommand(t *testing.T) {
+func TestBacktestScoresEachSeriesAndTheTotal(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	if err := (seriesFlags{Horizon: 12}).backtest(t.Context(), strings.NewReader(daily()), &out); err != nil {
@@ -59,7 +59,7 @@ func TestBacktestCommand(t *testing.T) {
 	}
 }
 
-func TestForecastCommandErrors(t *testing.T) {
+func TestForecastRejectsBadInputWithoutOutput(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		opt  seriesFlags
@@ -76,13 +76,12 @@ func TestForecastCommandErrors(t *testing.T) {
 		var out bytes.Buffer
 		err := c.opt.forecast(t.Context(), strings.NewReader(c.in), &out)
 		if err == nil || !strings.Contains(err.Error(), c.want) || out.Len() > 0 {
-			t.Errorf("%s: %v, wrote %q", name, err, out.String())
+			t.Errorf("%s: error = %v, output = %q; want %q and no output", name, err, &out, c.want)
 		}
 	}
 }
 
-// TestModelFlag holds that --model volume continues a running total, and that its absence gives a hint.
-func TestModelFlag(t *testing.T) {
+func TestVolumeModelContinuesRunningTotalsAndIsSuggested(t *testing.T) {
 	t.Parallel()
 	total := "id" + strings.Repeat(",V", 100) + "\nrows"
 	for day := range 100 {
@@ -99,10 +98,10 @@ func TestModelFlag(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.Contains(hints.String(), "--model volume") != c.hint {
-			t.Errorf("model %q: the hint is %q", c.model, hints.String())
+			t.Errorf("model %q: hint = %q, want a hint: %t", c.model, &hints, c.hint)
 		}
 		if c.model == "volume" && !strings.Contains(out.String(), "rows,10,1090,") {
-			t.Errorf("the volume model wrote\n%s", out.String())
+			t.Errorf("volume forecast = %q, want 1090 at step 10", out.String())
 		}
 	}
 
@@ -110,7 +109,7 @@ func TestModelFlag(t *testing.T) {
 		var out bytes.Buffer
 		err := (seriesFlags{Model: "volume", Horizon: horizon}).backtest(t.Context(), strings.NewReader(total), &out)
 		if row := strings.Split(out.String(), "\n")[1]; err != nil || strings.HasSuffix(row, "unknown") != unknown {
-			t.Errorf("horizon %d: %v, %q", horizon, err, row)
+			t.Errorf("horizon %d: row = %q, %v; want unknown: %t", horizon, row, err, unknown)
 		}
 	}
 }

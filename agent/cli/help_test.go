@@ -6,11 +6,10 @@ import (
 	"testing"
 )
 
-// TestHelpFiles checks that --help shows each file in the directory help.
-func TestHelpFiles(t *testing.T) {
+func TestHelpShowsEveryHelpFile(t *testing.T) {
 	files, err := helpFiles.ReadDir("help")
 	if err != nil || len(files) == 0 {
-		t.Fatal(files, err)
+		t.Fatalf("help files = %v, %v; want some", files, err)
 	}
 	for _, f := range files {
 		command := strings.TrimSuffix(f.Name(), ".txt")
@@ -18,7 +17,7 @@ func TestHelpFiles(t *testing.T) {
 		Main([]string{command, "--help"}, nil, &out, &out)
 		words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 		if text := help(command); text == "" || !strings.Contains(words(out.String()), words(text)) {
-			t.Errorf("%s --help prints:\n%s", command, &out)
+			t.Errorf("%s --help = %q, want it to contain %q", command, &out, text)
 		}
 	}
 }

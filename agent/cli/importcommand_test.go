@@ -10,12 +10,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 )
 
-func TestImportDDL(t *testing.T) {
+func TestImportDDLLeavesAFileForTheAgent(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	history, settings := filepath.Join(dir, "ddl.csv"), filepath.Join(dir, "foreshadow.yaml")
@@ -35,30 +34,29 @@ func TestImportDDL(t *testing.T) {
 	}
 
 	if code, out := run("--csv", history, "--data-dir", dir); code != 1 || !strings.Contains(out, "no agent has used the data directory") {
-		t.Errorf("without an agent: %d %s", code, out)
+		t.Errorf("import without an agent = %d, %q; want 1 and an unused data directory", code, out)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "import"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if code, out := run("--csv", history, "--config", settings); code != 0 || !strings.Contains(out, "2 changes of tables from 2024-09-24 to 2024-10-24") {
-		t.Errorf("%d %s", code, out)
+		t.Errorf("import = %d, %q; want 0 and 2 changes", code, out)
 	}
 
 	left, err := filepath.Glob(filepath.Join(dir, "import", "*.ddl.csv"))
 	if err != nil || len(left) != 1 {
-		t.Fatalf("left for the agent: %v %v", left, err)
+		t.Fatalf("files for the agent = %v, %v; want one", left, err)
 	}
 	if text, err := os.ReadFile(left[0]); err != nil || string(text) != "timestamp,table,kind,object\n2024-09-24T11:35:30Z,users,create_table,\n2024-10-24T11:35:30Z,users,add_column,a\n" {
-		t.Errorf("%v %s", err, text)
+		t.Errorf("imported file = %q, %v; want both changes of users", text, err)
 	}
 	if code, out := run("--csv", history, "--data-dir", dir, "--project", "other"); code != 1 || !strings.Contains(out, `project "other" does not exist`) || !strings.Contains(out, "hint: Its projects are shop") {
-		t.Errorf("%d %s", code, out)
+		t.Errorf("import of an unknown project = %d, %q; want 1 and the known projects", code, out)
 	}
 }
 
-func TestImportPrometheus(t *testing.T) {
+func TestImportPrometheusAuthenticatesAndNamesMissingSeries(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
 		if user != "me" || password != "secret" {
@@ -66,7 +64,7 @@ func TestImportPrometheus(t *testing.T) {
 			return
 		}
 		result := "[]"
-		if asked.Add(1); strings.HasPrefix(r.FormValue("query"), "sum(rate(pg_stat_database_xact_commit") {
+		if strings.HasPrefix(r.FormValue("query"), "sum(rate(pg_stat_database_xact_commit") {
 			start, _ := time.Parse(time.RFC3339, r.FormValue("start"))
 			result = fmt.Sprintf(`[{"metric":{},"values":[[%d,"12.5"]]}]`, start.Unix())
 		}
@@ -86,24 +84,24 @@ func TestImportPrometheus(t *testing.T) {
 	}
 
 	if code, out := run(); code != 1 || !strings.Contains(out, "rejected the credentials") || !strings.Contains(out, "--token-file") {
-		t.Errorf("without a login: %d %s", code, out)
+		t.Errorf("import without a login = %d, %q; want 1 and rejected credentials", code, out)
 	}
 	if code, out := run("--user", "me"); code != 1 || !strings.Contains(out, "--password-file") {
-		t.Errorf("without a password: %d %s", code, out)
+		t.Errorf("import without a password = %d, %q; want 1 and a hint", code, out)
 	}
 	if left, _ := os.ReadDir(filepath.Join(dir, "import")); len(left) != 0 {
-		t.Errorf("failed imports left %v", left)
+		t.Errorf("failed imports left %v, want no file", left)
 	}
 
 	code, out := run("--user", "me", "--password-file", password)
 	if code != 0 || !strings.Contains(out, "1 values since") || !strings.Contains(out, "no history of db.rollbacks") || !strings.Contains(out, "db.commits") {
-		t.Errorf("%d %s", code, out)
+		t.Errorf("import = %d, %q; want 0, one value of db.commits and none of db.rollbacks", code, out)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, "import", "*.series.csv"))
 	if err != nil || len(left) != 1 {
-		t.Fatalf("left for the agent: %v %v", left, err)
+		t.Fatalf("files for the agent = %v, %v; want one", left, err)
 	}
 	if text, err := os.ReadFile(left[0]); err != nil || !regexp.MustCompile(`^db\.commits,\d{4}-\d\d-\d\dT\d\d:00:00Z,12\.5\n$`).Match(text) {
-		t.Errorf("%v %s", err, text)
+		t.Errorf("imported file = %q, %v; want one hour of db.commits at 12.5", text, err)
 	}
 }

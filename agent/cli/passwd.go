@@ -21,7 +21,7 @@ import (
 type passwdCommand struct {
 	Login   string  `arg:"" help:"Login name of the person or tool."`
 	File    string  `help:"Users file." default:"users" placeholder:"FILE"`
-	Account *string `help:"Account for which this login approves. Omit it for read-only logins."`
+	Account *string `help:"Account for which this login approves. Omit it for reader logins."`
 	Person  *string `help:"Person who uses the login. Defaults to the login name."`
 	Role    *string `help:"Role on the primary whose privileges the login has. Defaults to the login name."`
 

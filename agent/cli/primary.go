@@ -34,9 +34,9 @@ func startPrimary(ctx context.Context, dir, database string, files []string, out
 		"log_min_messages": "fatal",
 	}}
 	_, err := os.Stat(filepath.Join(options.Dir, "PG_VERSION"))
-	fresh := err != nil
+	isNew := err != nil
 	var server *postgres.Server
-	if fresh {
+	if isNew {
 		server, err = postgres.Create(ctx, options)
 	} else {
 		server, err = postgres.Open(options)
@@ -50,7 +50,7 @@ func startPrimary(ctx context.Context, dir, database string, files []string, out
 
 	p := &primary{server: server, database: database}
 	fmt.Fprintf(out, "primary host=%s port=%d user=postgres dbname=%s\n", server.SocketDir(), server.Port(), database)
-	if fresh {
+	if isNew {
 		err = p.fill(ctx, files, out)
 	}
 	if err != nil {

@@ -72,6 +72,16 @@ func (a *prompter) confirm(ctx context.Context, question string) error {
 	return err
 }
 
+// askExplicitYes asks a question whose default is no. The answer may come from a pipe, and is then echoed.
+func askExplicitYes(ctx context.Context, t terminal, question string) bool {
+	ask := &prompter{in: bufio.NewReader(t.in), out: t.err, reset: func() {}}
+	answer, err := ask.line(ctx, question, "no")
+	if !isTerminal(t.in) {
+		fmt.Fprintln(t.err, answer)
+	}
+	return err == nil && strings.HasPrefix("yes", strings.ToLower(answer))
+}
+
 // password prompts without echo. The answer may be empty.
 func (a *prompter) password(ctx context.Context, question string) (string, error) {
 	if a.silent {

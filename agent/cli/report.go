@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/predict/report"
 	"foreshadow/forecast"
 	"foreshadow/sql/online"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
 
@@ -41,7 +42,7 @@ func (c reportCommand) Run(ctx context.Context, t terminal) error {
 	var r *report.Report
 	o, within, err := c.options()
 	if err == nil {
-		r, err = report.Read(ctx, o)
+		r, err = readReport(ctx, t, o)
 	}
 	if err == nil {
 		err = c.print(r, t)
@@ -58,6 +59,21 @@ func (c reportCommand) Run(ctx context.Context, t terminal) error {
 	return nil
 }
 
+// readReport prompts on a terminal if the server asks for a password that was not given.
+func readReport(ctx context.Context, t terminal, o report.Options) (*report.Report, error) {
+	r, err := report.Read(ctx, o)
+	if sqlerr.Code(serverError(err)) != sqlerr.InvalidPassword {
+		return r, err
+	}
+
+	password, canceled := askMissingPassword(ctx, t, o.DSN)
+	if canceled != nil || password == "" {
+		return nil, err
+	}
+	o.DSN = conninfo.With(o.DSN, "password", password)
+	return report.Read(ctx, o)
+}
+
 func (c reportCommand) options() (o report.Options, within time.Duration, err error) {
 	o = report.Options{Options: findings.Defaults, DSN: c.Source, ReplicaDSNs: c.Replica}
 	if c.Cleanup && c.Fix == "" {
@@ -72,13 +88,15 @@ func (c reportCommand) options() (o report.Options, within time.Duration, err er
 		into       *time.Duration
 	}{{"fail-within", c.FailWithin, &within}, {"min-statistics", c.MinStatistics, &o.MinStatistics}} {
 		span, err := units.ParseInterval(flag.text)
-		if *flag.into = span.Nominal(); flag.text != "" && (err != nil || *flag.into < 0) {
+		*flag.into = span.Nominal()
+		if flag.text != "" && (err != nil || *flag.into < 0) {
 			return o, 0, fmt.Errorf("--%s: %q is not a time such as 30d or '6 months'", flag.name, flag.text)
 		}
 	}
 
 	size, err := units.ParseSize(c.DiskSize)
-	if o.DiskSize = float64(size); c.DiskSize != "" && (err != nil || size == 0) {
+	o.DiskSize = float64(size)
+	if c.DiskSize != "" && (err != nil || size == 0) {
 		return o, 0, fmt.Errorf("--disk-size: %q is not a size such as 500GB", c.DiskSize)
 	}
 	if o.Acknowledgments, err = forecast.ParseAcknowledgments(c.Acknowledge); err != nil {

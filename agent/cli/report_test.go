@@ -9,7 +9,7 @@ import (
 	"foreshadow/agent/predict/report"
 )
 
-func TestReportStatus(t *testing.T) {
+func TestReportExitStatusFollowsFindingsAndFlags(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE ROLE nobody LOGIN; CREATE TABLE t (day date) PARTITION BY RANGE (day); "+

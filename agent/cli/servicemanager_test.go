@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// TestServiceManager holds that systemd hears from the agent, and that the agent's child processes cannot speak for it.
-func TestServiceManager(t *testing.T) {
+func TestOnlyTheAgentCanNotifySystemd(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "notify")
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
 	if err != nil {
@@ -17,16 +16,16 @@ func TestServiceManager(t *testing.T) {
 	}
 	defer socket.Close()
 	t.Setenv("NOTIFY_SOCKET", name)
-	tell := serviceManager()
+	notify := serviceManager()
 	if left, ok := os.LookupEnv("NOTIFY_SOCKET"); ok {
 		t.Errorf("child processes inherit NOTIFY_SOCKET=%s", left)
 	}
-	tell("READY=1")
+	notify("READY=1")
 	_ = socket.SetReadDeadline(time.Now().Add(time.Minute))
 	got := make([]byte, 100)
 	n, err := socket.Read(got)
 	if err != nil || string(got[:n]) != "READY=1" {
-		t.Errorf("systemd was told %q, %v", got[:n], err)
+		t.Errorf("notification = %q, %v; want READY=1", got[:n], err)
 	}
 	serviceManager()("READY=1") // without a socket it does nothing
 }

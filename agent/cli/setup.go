@@ -23,8 +23,8 @@ type setupCommand struct {
 	ShadowBudget string `help:"Disk space for the history; 0 means no limit. For a new agent, defaults to a third of the free space." placeholder:"SIZE"`
 
 	Approvers  []string `help:"Logins of the two approvers, if there is no users file." placeholder:"LOGIN,LOGIN"`
-	Reader     string   `help:"Read-only login, if there is no users file." placeholder:"LOGIN"`
-	ReaderRole string   `help:"Role on the primary for the read-only login. Defaults to the role of the same name, or else the agent's role." placeholder:"ROLE"`
+	Reader     string   `help:"Reader login, if there is no users file." placeholder:"LOGIN"`
+	ReaderRole string   `help:"Role on the primary for the reader login. Defaults to the role of the same name, or else the agent's role." placeholder:"ROLE"`
 
 	Owners      bool `help:"Make the agent's role a member of the tables' owners, so that it can publish new tables automatically." default:"true" negatable:""`
 	NewPassword bool `help:"Reset the password of role foreshadow if the role exists."`
@@ -45,7 +45,7 @@ type setup struct {
 	primary adminSession
 	service service
 	account string // OS user of the agent
-	reader  string // a new read-only login
+	reader  string // a new reader login
 }
 
 // Run performs the steps that remain between a connection string and a running agent.
@@ -92,7 +92,7 @@ func (s *setup) run(ctx context.Context) (err error) {
 	if err := s.files.write(s.out); err != nil {
 		return err
 	}
-	if err := s.primary.prepare(ctx, s.err); err != nil {
+	if err := s.preparePrimary(ctx); err != nil {
 		return err
 	}
 	if err := s.check(ctx); err != nil {
@@ -102,11 +102,41 @@ func (s *setup) run(ctx context.Context) (err error) {
 	return s.start(ctx)
 }
 
+// preparePrimary runs the planned steps. If they need a restart, an interactive run waits for it, and then offers the
+// steps that the restart has made possible.
+func (s *setup) preparePrimary(ctx context.Context) error {
+	for {
+		needsRestart, err := s.primary.prepare(ctx, s.err)
+		if err != nil || !needsRestart {
+			return err
+		}
+
+		fmt.Fprint(s.err, "The new settings take effect when you restart the primary. ")
+		if s.ask.silent {
+			fmt.Fprintln(s.err, "Restart it once, then run foreshadow setup again.")
+			return failure{1}
+		}
+		if err := s.primary.waitForRestart(ctx, s.err); err != nil {
+			return err
+		}
+
+		s.NewPassword = false // it has been reset already
+		if _, err := s.planPrimary(ctx); err != nil || len(s.primary.steps) == 0 {
+			return err
+		}
+		s.showPrimarySteps()
+		if err := s.ask.confirm(ctx, "Do this"); err != nil {
+			return errSetupInterrupted
+		}
+	}
+}
+
+var errSetupInterrupted = errors.New("cancelled; run foreshadow setup again to continue")
+
 //go:embed setup_afterward.sql
 var afterwardSQL string
 
-// show prints the planned changes, and the restart and the replication slot that follow them.
-func (s *setup) show(ctx context.Context) error {
+func (s *setup) showPrimarySteps() {
 	if len(s.primary.steps) > 0 {
 		fmt.Fprintf(s.err, "\nOn the primary (%s):\n", conninfo.Where(s.primary.dsn))
 	}
@@ -118,7 +148,11 @@ func (s *setup) show(ctx context.Context) error {
 		}
 		fmt.Fprintf(s.err, "  %s\n", step.Shown)
 	}
+}
 
+// show prints the planned changes, and the restart and the replication slot that follow them.
+func (s *setup) show(ctx context.Context) error {
+	s.showPrimarySteps()
 	if len(s.files.changes) > 0 {
 		fmt.Fprintln(s.err, "\nOn this host:")
 	}

@@ -16,7 +16,7 @@ SELECT concat_ws(E'\n  ', E'\nAfterward:',
   CASE WHEN settings <> '' AND NOT EXISTS (SELECT FROM pg_settings WHERE name = 'pg_stat_statements.max')
     THEN 'The same restart should load pg_stat_statements (shared_preload_libraries), which load forecasts need.' END,
   CASE WHEN settings <> ''
-    THEN 'Before the restart, change those of these settings that are not listed above. Then run setup again.' END,
+    THEN 'Before the restart, change those of these settings that are not listed above.' END,
   CASE WHEN present THEN format('The agent uses the existing replication slot "%s".', $1)
     ELSE format('The agent creates the replication slot "%s", which retains WAL while the agent is stopped.', $1) END)
 FROM slot, needed

@@ -128,7 +128,7 @@ func missing(name string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-// planUsers prompts for two approvers and a read-only login, unless a users file exists.
+// planUsers prompts for two approvers and a reader login, unless a users file exists.
 func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	text, err := os.ReadFile(file)
 	if err == nil && strings.TrimSpace(string(text)) != "" {
@@ -233,7 +233,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 		Verifier: verifier(password)}}, err
 }
 
-// readingRole returns the role on the primary for a read-only login: the one of that name, or else the agent's.
+// readingRole returns the role on the primary for a reader login: the one of that name, or else the agent's.
 func (s *setup) readingRole(ctx context.Context, login string) (role string, err error) {
 	agentRole := capture.Role
 	if s.primary.isAgentRole {

@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/kernel"
+	"foreshadow/cluster/pace"
 )
 
 // adminSession is setup's session on the primary.
@@ -91,24 +92,49 @@ func dialAs(uid int) pgconn.DialFunc {
 
 // prepare runs the steps. Most failures are only printed, because the check that follows determines whether the agent
 // can run.
-func (p *adminSession) prepare(ctx context.Context, out io.Writer) error {
-	restart := false
+func (p *adminSession) prepare(ctx context.Context, out io.Writer) (needsRestart bool, err error) {
 	for _, step := range p.steps {
 		_, err := p.conn.PgConn().Exec(ctx, step.SQL).ReadAll()
 		if ctx.Err() != nil {
-			return fmt.Errorf("cancelled; run foreshadow setup again to continue: %w", ctx.Err())
+			return false, errSetupInterrupted
 		}
 		if err != nil {
 			fmt.Fprintf(out, "refused: %s\n    %v\n", step.Shown, err)
 		}
 		if err != nil && strings.HasPrefix(step.SQL, "CREATE ROLE") {
-			return errors.New("the agent's role could not be created")
+			return false, errors.New("the agent's role could not be created")
 		}
-		restart = restart || err == nil && strings.HasPrefix(step.SQL, "ALTER SYSTEM")
+		needsRestart = needsRestart || err == nil && strings.HasPrefix(step.SQL, "ALTER SYSTEM")
 	}
-	if restart {
-		fmt.Fprintln(out, "The new settings take effect when you restart the primary. Restart it once, then run foreshadow setup again.")
-		return failure{1}
+	return needsRestart, nil
+}
+
+// waitForRestart reconnects until the primary has a new start time. It keeps no session open, because that would block
+// a smart shutdown.
+func (p *adminSession) waitForRestart(ctx context.Context, out io.Writer) error {
+	const startTimeSQL = "SELECT pg_postmaster_start_time()"
+	var before, now time.Time
+	if err := p.conn.QueryRow(ctx, startTimeSQL).Scan(&before); err != nil {
+		return fmt.Errorf("read the primary's start time: %w", err)
 	}
-	return nil
+	p.close()
+	fmt.Fprintln(out, "Waiting for that restart.\nTo restart it later, press Ctrl-C, and run foreshadow setup again then.")
+
+	lastError := ""
+	for range pace.Ticks(ctx, time.Second) {
+		err := p.connect(ctx)
+		if err == nil {
+			err = p.conn.QueryRow(ctx, startTimeSQL).Scan(&now)
+		}
+		if err == nil && !now.Equal(before) {
+			return nil
+		}
+
+		p.close()
+		if err != nil && err.Error() != lastError {
+			lastError = err.Error()
+			fmt.Fprintln(out, "Still waiting:", sanitize(lastError, 300))
+		}
+	}
+	return errSetupInterrupted
 }

@@ -29,7 +29,8 @@ func (s *setup) check(ctx context.Context) error {
 	cmd.Stdout, cmd.Stderr = s.out, s.err
 	cmd.Env = append(os.Environ(), "HOME=/") // the account cannot read root's home directory
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.files.account}
-	if err = cmd.Run(); cmd.ProcessState != nil && !cmd.ProcessState.Success() {
+	err = cmd.Run()
+	if cmd.ProcessState != nil && !cmd.ProcessState.Success() {
 		return failure{1}
 	}
 	return err

@@ -16,9 +16,10 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 )
 
-// supervisor stands for systemd.
+// supervisor is a fake systemd.
 type supervisor struct{ starts []bool }
 
 func (*supervisor) installed(context.Context) bool { return true }
@@ -28,15 +29,14 @@ func (s *supervisor) start(_ context.Context, again bool) error {
 	return nil
 }
 
-// TestSetup holds that one run prepares the primary and the host, that a refused one leaves no trace, and that a second
-// one changes only what a flag asks for.
-func TestSetup(t *testing.T) {
+func TestSetupChangesOnlyWhatIsConfirmedAndMissing(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "max_slot_wal_keep_size=1GB")
 	pg.Exec(t, "postgres", "CREATE ROLE shop; CREATE TABLE orders (id int PRIMARY KEY); ALTER TABLE orders OWNER TO shop")
 	asked := 0
 	health := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if asked++; asked == 1 {
+		asked++
+		if asked == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		_, _ = w.Write([]byte("the initial copy is not done"))
@@ -62,40 +62,40 @@ func TestSetup(t *testing.T) {
 	}
 
 	if _, err := run(setupCommand{}, "ann\nben\nann\nno\n"); err == nil {
-		t.Error("a login stands twice")
+		t.Error("setup accepted a duplicate login, want an error")
 	}
 	if _, err := run(setupCommand{}, "ann\nben\ncat\nno\n"); !errors.Is(err, errCancelled) {
-		t.Errorf("after a no: %v", err)
+		t.Errorf("error after answering no = %v, want %v", err, errCancelled)
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 1 || len(pg.Query(t, "postgres", "SELECT FROM pg_roles WHERE rolname = 'foreshadow'")) > 0 {
-		t.Errorf("a refused run left something: %v", left)
+		t.Errorf("files after a refused run = %v, want only the settings, and no role", left)
 	}
 
 	data := filepath.Join(dir, "data")
 	text, err := run(setupCommand{DataDir: data, Approvers: []string{"ann", "ben"}}, "")
 	if err != nil || !strings.Contains(text, "The agent is ready") || !strings.Contains(text, "user=analyst") {
-		t.Fatalf("%v", err)
+		t.Fatalf("setup = %q, %v; want a ready agent and a psql command", text, err)
 	}
 	if written, _ := os.ReadFile(file); !strings.HasPrefix(string(written), own) || !strings.Contains(string(written), "user=foreshadow") {
-		t.Errorf("settings:\n%s", written)
+		t.Errorf("settings = %q, want %q followed by the source", written, own)
 	}
 	if st, err := os.Stat(filepath.Join(dir, "primary-password")); err != nil || st.Mode().Perm() != 0o600 {
-		t.Errorf("password file: %v, %v", st, err)
+		t.Errorf("password file = %v, %v; want mode 0600", st, err)
 	}
 
 	before, _ := os.ReadFile(file)
 	if text, err := run(setupCommand{}, ""); err != nil || strings.Contains(text, "On th") {
-		t.Errorf("a second run: %v", err)
+		t.Errorf("second setup = %q, %v; want no changes", text, err)
 	}
 	if _, err := run(setupCommand{Listen: "127.0.0.1:7654"}, "yes\n"); err != nil {
 		t.Error(err)
 	}
 	after, _ := os.ReadFile(file)
 	if string(after) != string(before)+"listen: 127.0.0.1:7654\n" {
-		t.Errorf("the new address changed the settings to:\n%s", after)
+		t.Errorf("settings = %q, want %q and the new address", after, before)
 	}
 	if !slices.Equal(service.starts, []bool{true, false, true}) {
-		t.Errorf("restarts: %v", service.starts)
+		t.Errorf("restarts = %v, want [true false true]", service.starts)
 	}
 
 	pg.Exec(t, "postgres", "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
@@ -104,8 +104,7 @@ func TestSetup(t *testing.T) {
 	}
 }
 
-// TestSetupRestart checks that --dry-run names the restart and the slot, and that one restart is enough.
-func TestSetupRestart(t *testing.T) {
+func TestSetupAnnouncesAndNeedsOneRestart(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t, "wal_level=replica", "shared_preload_libraries=", "max_replication_slots=0", "max_wal_senders=0")
 	pg.Exec(t, "postgres", "ALTER SYSTEM SET shared_preload_libraries = '$libdir/auto_explain', 'plpgsql'") // not in effect yet
@@ -138,8 +137,38 @@ func TestSetupRestart(t *testing.T) {
 	}
 }
 
-// TestSetupFolder holds that PostgreSQL's account can reach a data folder beside the settings, but read none of them.
-func TestSetupFolder(t *testing.T) {
+func TestInteractiveSetupContinuesAfterTheRestart(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "wal_level=replica", "shared_preload_libraries=")
+	dir := t.TempDir()
+	out, err := os.Create(filepath.Join(dir, "output"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+
+	s := setup{terminal: terminal{nil, out, out}, service: noService{},
+		setupCommand: setupCommand{Source: pg.DSN("postgres", "postgres"), Config: filepath.Join(dir, "foreshadow.yaml"),
+			DataDir: filepath.Join(dir, "data")},
+		ask: &prompter{in: bufio.NewReader(strings.NewReader("ann\nben\ncat\nyes\nyes\n")), out: out,
+			secret: func() ([]byte, error) { return nil, nil }}}
+	done := make(chan error, 1)
+	go func() { done <- s.run(t.Context()) }()
+	pacetest.Eventually(t, "setup waits", func() bool { return strings.Contains(read(t, out.Name()), "Waiting for") })
+	pg.Restart(t)
+
+	if err := <-done; err != nil {
+		t.Fatalf("setup = %v, want success:\n%s", err, read(t, out.Name()))
+	}
+	pg.Exec(t, "postgres", "TABLE pg_stat_statements") // the extension is created after the restart
+}
+
+// noService is a host without systemd.
+type noService struct{ service }
+
+func (noService) installed(context.Context) bool { return false }
+
+func TestSetupDirectoryIsTraversableButPrivate(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new")
 	f := files{changes: []fileChange{{name: filepath.Join(dir, "users"), text: "x"}, {name: filepath.Join(dir, "data")}}}
@@ -148,13 +177,12 @@ func TestSetupFolder(t *testing.T) {
 	}
 	for name, want := range map[string]os.FileMode{"": 0o711, "users": 0o600, "data": 0o711} {
 		if st, err := os.Stat(filepath.Join(dir, name)); err != nil || st.Mode().Perm() != want {
-			t.Errorf("%q: %v, %v", name, st, err)
+			t.Errorf("file %q = %v, %v; want mode %v", name, st, err, want)
 		}
 	}
 }
 
-// TestPsqlCommand holds that a shell and libpq read back every name.
-func TestPsqlCommand(t *testing.T) {
+func TestPsqlCommandQuotesNamesForShellAndLibpq(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"shop", `My $HOME "5%" it's`, "a`b\\c", "ü"} {
 		command := psqlCommand("127.0.0.1", "6543", name, "analyst")
@@ -163,7 +191,7 @@ func TestPsqlCommand(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c, err := conninfo.Parse(string(dsn)); err != nil || c.Database != name || c.User != "analyst" {
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s passes %q, %v; want database %q and user analyst", command, dsn, err, name)
 		}
 	}
 }

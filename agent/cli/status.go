@@ -49,6 +49,10 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
+	if err := c.completePassword(ctx, t); err != nil {
+		return failure{2}
+	}
+
 	code := c.show(ctx, t, settings)
 	for c.Watch > 0 && pace.Sleep(ctx, c.Watch) {
 		c.show(ctx, t, settings)
@@ -61,7 +65,7 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 
 // resolveAddress derives default connection parameters from the settings file and the environment.
 func (c *statusCommand) resolveAddress() (s *config.Settings, err error) {
-	host, port := "127.0.0.1", "6543"
+	host, port := defaultHost, defaultPort
 	if c.Config != "" {
 		if s, err = readSettings(c.Config); err != nil {
 			return nil, err
@@ -78,7 +82,7 @@ func (c *statusCommand) resolveAddress() (s *config.Settings, err error) {
 	if c.DSN == "" && c.Port == 0 && port == "0" { // the agent picks a new port at each start
 		return nil, errors.New("the agent's port is not known; give --port")
 	}
-	c.defaults = append(c.defaults, [2]string{"host", cmp.Or(os.Getenv("PGHOST"), host)}, [2]string{"port", port})
+	c.setDefaultAddress(host, port)
 	return s, nil
 }
 
@@ -112,8 +116,8 @@ type statusReport interface {
 
 func (r *agentStatus) exitStatus() int { return min(1, len(r.Attention)) }
 
-func isTerminal(out io.Writer) bool {
-	f, ok := out.(*os.File)
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
@@ -125,7 +129,7 @@ func (c statusCommand) ask(ctx context.Context) (statusReport, error) {
 	r := &agentStatus{Agent: net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { r.Unchecked = append(r.Unchecked, n.Message) }
 	config.RuntimeParams[pgwire.RelaySetting] = "off" // an observer reports its own status
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, err := connectWhenStarted(ctx, config)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestStatus holds the screen to the one in the manual; -rewrite writes that.
-func TestStatus(t *testing.T) {
+// The flag -rewrite updates the manual.
+func TestStatusScreenMatchesTheManual(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC)
 	in := func(d time.Duration) *time.Time { at := now.Add(d); return &at }
@@ -57,8 +57,7 @@ func TestStatus(t *testing.T) {
 	block(t, "../../docs/monitoring.md", "status", "```\n"+out.String()+"```\n")
 }
 
-// TestAllIsWell checks that status says so only when everything was checked and nothing was found.
-func TestAllIsWell(t *testing.T) {
+func TestAllIsWellRequiresCompleteChecksWithoutFindings(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC)
 	ago := func(d time.Duration) float64 { return float64(now.Add(-d).Unix()) }
@@ -96,10 +95,9 @@ func TestAllIsWell(t *testing.T) {
 	}
 }
 
-// TestPlain holds that texts of others do not steer the terminal.
-func TestPlain(t *testing.T) {
+func TestSanitizeRemovesControlCharacters(t *testing.T) {
 	t.Parallel()
 	if got := sanitize("a\x1b[2J\n\u202eb  c", 8); got != "a [2J b…" {
-		t.Errorf("%q", got)
+		t.Errorf("sanitized text = %q, want %q", got, "a [2J b…")
 	}
 }

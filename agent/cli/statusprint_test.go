@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// TestStatusLongLists checks the parts of the screen that the manual's example lacks.
-func TestStatusLongLists(t *testing.T) {
+func TestStatusShortensLongLists(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC)
 	r := &agentStatus{At: now, Databases: []databaseStatus{{Name: "shop", State: "streaming", Reached: new(now.Add(-time.Minute))}},
@@ -18,8 +17,8 @@ func TestStatusLongLists(t *testing.T) {
 	var out strings.Builder
 	r.print(&out, true)
 	for text, times := range map[string]int{
-		"\x1b[1mDatabases\x1b[0m\n  shop  streaming  1m0s behind  log kept 0 bytes  0 bytes here\n": 1,
-		"  info  disk  host  early -  median -\n":                                                   5, "\n  and 2 more\n\n": 1, " more": 1,
+		"\x1b[1mDatabases\x1b[0m\n  shop  streaming  1m0s behind  WAL retained 0 bytes  history 0 bytes\n": 1,
+		"  info  disk  host  early -  median -\n":                                                          5, "\n  and 2 more\n\n": 1, " more": 1,
 		"  3  FREEZE  since 2026-12-01  waits for its agent\n":       5,
 		"\n  clients until 2026-12-01, authority until 2026-12-01\n": 1,
 	} {
@@ -29,7 +28,7 @@ func TestStatusLongLists(t *testing.T) {
 	}
 }
 
-func TestStatusFleetScreen(t *testing.T) {
+func TestFleetStatusMarksProblemsAndMissingReports(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC)
 	var out strings.Builder
@@ -44,6 +43,6 @@ func TestStatusFleetScreen(t *testing.T) {
    c      -         -          -              -     -       -     -        -        -        0s ago
 `
 	if out.String() != want {
-		t.Errorf("got:\n%s", &out)
+		t.Errorf("screen:\n%s\nwant:\n%s", &out, want)
 	}
 }

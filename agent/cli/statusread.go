@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -143,33 +142,58 @@ func (f metricSet) time(name string, labels ...string) *time.Time {
 // read queries the agent's views.
 func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	var all []measurement
-	if err := cmp.Or(
-		readRows(ctx, conn, &all, "SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"),
-		readRows(ctx, conn, &r.Databases, "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"),
-		readRows(ctx, conn, &r.Requests, "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests "+
-			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"),
-		readRows(ctx, conn, &r.Instances, "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"),
-		readRows(ctx, conn, &r.Agents, "SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"),
-	); err != nil {
+	if err := readRows(ctx, conn, &all,
+		"SELECT metric, labels::text, value FROM foreshadow.metrics WHERE metric LIKE 'foreshadow%'"); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Databases,
+		"SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"); err != nil {
+		return err
+	}
+
+	if err := readRows(ctx, conn, &r.Requests,
+		"SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests "+
+			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Instances,
+		"SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Agents,
+		"SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"); err != nil {
 		return err
 	}
 
 	if metricSet(all).bytes("foreshadow_group_observing_bool") > 0 {
 		r.Unchecked = append(r.Unchecked, "this agent is an observer; the owner's status has capture and the findings")
-	} else if err := cmp.Or(
-		readRows(ctx, conn, &r.Findings, "SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings "+
-			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"),
-		readRows(ctx, conn, &r.Limits, "SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits "+
-			"WHERE p10 IS NOT NULL ORDER BY p10, object LIMIT 5"),
-		readRows(ctx, conn, &r.coverage, "SELECT current_database()::text, count(*) FROM foreshadow.latest_limits "+
-			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"),
-		readRows(ctx, conn, &r.gaps, "SELECT source, reason FROM foreshadow.capture_gaps "+
-			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"),
-	); err != nil {
+	} else if err := r.readFindings(ctx, conn); err != nil {
 		return err
 	}
 	r.measure(all, time.Now().UTC())
 	return nil
+}
+
+// readFindings queries the views that need the history, which an observer lacks.
+func (r *agentStatus) readFindings(ctx context.Context, conn *pgx.Conn) error {
+	if err := readRows(ctx, conn, &r.Findings,
+		"SELECT severity, kind, object, p10, p50, finding FROM foreshadow.findings "+
+			"ORDER BY severity <> 'critical', severity <> 'warning', p10, object"); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Limits,
+		"SELECT limit_kind, object, p10, p50 FROM foreshadow.latest_limits "+
+			"WHERE p10 IS NOT NULL ORDER BY p10, object LIMIT 5"); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.coverage,
+		"SELECT current_database()::text, count(*) FROM foreshadow.latest_limits "+
+			"WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')"); err != nil {
+		return err
+	}
+	return readRows(ctx, conn, &r.gaps,
+		"SELECT source, reason FROM foreshadow.capture_gaps "+
+			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3")
 }
 
 // measure adds the values that come from metrics, and the attention list.
@@ -222,7 +246,7 @@ const (
 // attention lists the problems that need an operator.
 func (r *agentStatus) attention(all metricSet) []string {
 	found := []string{}
-	say := func(is bool, format string, args ...any) {
+	reportIf := func(is bool, format string, args ...any) {
 		if is {
 			found = append(found, fmt.Sprintf(format, args...))
 		}
@@ -233,40 +257,40 @@ func (r *agentStatus) attention(all metricSet) []string {
 			continue
 		}
 		streams := d.State == "streaming"
-		say(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
-		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > maxLag, "%s: the agent is behind the primary", d.Name)
+		reportIf(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
+		reportIf(streams && d.Reached != nil && r.At.Sub(*d.Reached) > maxLag, "%s: the agent is behind the primary", d.Name)
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
-		say(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
-		say(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
+		reportIf(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
+		reportIf(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
 		lost := all.time("foreshadow_capture_last_loss_timestamp_seconds", "database", d.Name)
-		say(lost != nil && r.At.Sub(*lost) < lossWindow, "%s: the primary lost captured commits in a failover or restore", d.Name)
-		say(all.bytes("foreshadow_offsite_failing_bool", "database", d.Name) > 0,
+		reportIf(lost != nil && r.At.Sub(*lost) < lossWindow, "%s: the primary lost captured commits in a failover or restore", d.Name)
+		reportIf(all.bytes("foreshadow_offsite_failing_bool", "database", d.Name) > 0,
 			"%s: the history cannot be copied to the object storage", d.Name)
 		run := all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name)
-		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > maxForecastAge,
+		reportIf(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > maxForecastAge,
 			"%s: the forecasts are not being renewed", d.Name)
 		found = append(found, r.unlistedLimits(all, d.Name)...)
 	}
 
 	for _, g := range r.gaps {
-		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
+		reportIf(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
 	for _, f := range r.Findings {
-		say(f.Severity == findings.Critical, "%s", f.Finding)
+		reportIf(f.Severity == findings.Critical, "%s", f.Finding)
 	}
 
-	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided; "+
+	reportIf(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided; "+
 		"if most voting agents are permanently lost, use foreshadow recover")
 	observer := all.bytes("foreshadow_group_observing_bool") > 0
-	say(all.bytes("foreshadow_group_owner_missing_bool") > 0, "no agent of the group is known to capture the primary")
-	say(r.Role == group.Unreachable, "the server beside the agent cannot be read")
-	say(!observer && r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
-	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
+	reportIf(all.bytes("foreshadow_group_owner_missing_bool") > 0, "no agent of the group is known to capture the primary")
+	reportIf(r.Role == group.Unreachable, "the server beside the agent cannot be read")
+	reportIf(!observer && r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
+	reportIf(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
-	say(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
-	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
-	say(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit trail is behind")
-	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")
+	reportIf(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
+	reportIf(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
+	reportIf(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit log is behind")
+	reportIf(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")
 	return found
 }
 

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"encoding/json"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -112,6 +112,9 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 	if c.endsWithDSN() {
 		c.DSN, c.program = c.program[0], nil
 	}
+	if err := c.completePassword(ctx, t); err != nil {
+		return failure{2}
+	}
 
 	r, err := c.testWhenReady(ctx, t)
 	if err == nil {
@@ -119,8 +122,9 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 	}
 	if err != nil {
 		err = serverError(err)
-		if status(err, t.err); c.Format == "junit" { // CI systems expect a report in any case
-			_ = (&releaseReport{Instance: c.Instance, Verdict: "unknown", Reason: err.Error()}).print(t.out, c.Format)
+		status(err, t.err)
+		if c.Format == "junit" { // CI systems expect a report in any case
+			_ = (&releaseReport{Instance: c.Instance, Verdict: rehearse.Unknown, Reason: err.Error()}).print(t.out, c.Format)
 		}
 		if sqlerr.Code(err) == sqlerr.SyntaxError {
 			return failure{1} // invalid SQL counts as a failed test
@@ -128,9 +132,9 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		return failure{2}
 	}
 	switch r.Verdict {
-	case "pass":
+	case rehearse.Pass:
 		return nil
-	case "fail":
+	case rehearse.Fail:
 		return failure{1}
 	}
 	return failure{2}
@@ -161,16 +165,29 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*releaseReport, error) {
 	rows, _ := conn.Query(ctx, statement) // CollectRows returns the error
 	steps, err := pgx.CollectRows(rows, pgx.RowToMap)
-	if err != nil || len(steps) == 0 {
-		return nil, cmp.Or(err, errors.New("the test has no steps"))
+	if err != nil {
+		return nil, err
 	}
+	if len(steps) == 0 {
+		return nil, errors.New("the test has no steps")
+	}
+
 	id, _ := steps[0]["rehearsal"].(int64)
 	r := &releaseReport{Rehearsal: id}
-	if err := cmp.Or(conn.QueryRow(ctx, reportSQL, id).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason),
-		readRows(ctx, conn, &r.Steps, stepsSQL, id), readRows(ctx, conn, &r.Statements, statementsSQL, id)); err != nil {
+	if err := r.read(ctx, conn); err != nil {
 		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
 	}
 	return r, nil
+}
+
+func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
+	if err := conn.QueryRow(ctx, reportSQL, r.Rehearsal).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Steps, stepsSQL, r.Rehearsal); err != nil {
+		return err
+	}
+	return readRows(ctx, conn, &r.Statements, statementsSQL, r.Rehearsal)
 }
 
 // change builds the statement that tests the change.
@@ -210,7 +227,8 @@ func (c testCommand) statement(files []migrations.File) (string, error) {
 		with["transaction"] = "off"
 	}
 	for i, f := range files {
-		if files[i].Text = migrations.WithoutTransaction(f); c.SingleTransaction && files[i].Text != f.Text {
+		files[i].Text = migrations.WithoutTransaction(f)
+		if c.SingleTransaction && files[i].Text != f.Text {
 			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.Path).
 				WithHint("Test it without --single-transaction.")
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/report"
@@ -64,14 +65,14 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 	verdict, reason := judgeFix(c.Fix, before, after)
 	reason += caveat
 	finish := "FINISH TEST RELEASE EXIT 0"
-	if verdict == "fail" {
+	if verdict == rehearse.Fail {
 		finish = "FINISH TEST RELEASE EXIT 1"
 	}
 	r, err := readTestReport(ctx, conn, finish)
 	if err != nil {
 		return nil, err
 	}
-	if r.Verdict == "pass" {
+	if r.Verdict == rehearse.Pass {
 		r.Verdict = verdict
 	}
 	r.Reason = reason + "; " + r.Reason
@@ -82,17 +83,17 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 // judgeFix decides whether the findings of an object are gone.
 func judgeFix(object string, before, after *report.Report) (verdict, reason string) {
 	if remaining, err := findingsOf(after.Findings, object); err == nil {
-		return "fail", "the finding remains: " + remaining[0].Summary
+		return rehearse.Fail, "the finding remains: " + remaining[0].Summary
 	}
 	if _, err := findingsOf(before.Findings, object); err != nil {
-		return "unknown", "the instance does not show the finding, so the test cannot confirm that it is gone"
+		return rehearse.Unknown, "the instance does not show the finding, so the test cannot confirm that it is gone"
 	}
 	for _, failure := range after.Failed {
 		if !slices.Contains(before.Failed, failure) {
-			return "unknown", "the finding could not be checked again: " + failure
+			return rehearse.Unknown, "the finding could not be checked again: " + failure
 		}
 	}
-	return "pass", "the finding is gone"
+	return rehearse.Pass, "the finding is gone"
 }
 
 func fixStatements(found []findings.Finding) ([]string, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
@@ -26,7 +27,7 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseRep
 		}
 		r, err := c.test(ctx, t)
 		if errors.Is(err, migrations.ErrAllApplied) {
-			return &releaseReport{Instance: c.Instance, Verdict: "pass", Reason: err.Error(),
+			return &releaseReport{Instance: c.Instance, Verdict: rehearse.Pass, Reason: err.Error(),
 				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
 		}
 		if err == nil || request == 0 || time.Now().After(deadline) {

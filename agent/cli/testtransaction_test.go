@@ -12,13 +12,13 @@ import (
 	"foreshadow/cluster/kernel"
 )
 
-func TestSingleTransaction(t *testing.T) {
+func TestSingleTransactionJoinsFilesAndRejectsConflicts(t *testing.T) {
 	t.Parallel()
 	c := testCommand{Instance: "next", SingleTransaction: true}
 	got, err := c.statement([]migrations.File{{Text: "ALTER TABLE a ADD b int"}, {Text: "UPDATE a SET b = 1"}})
 	want := "TEST RELEASE 'ALTER TABLE a ADD b int\n;\nUPDATE a SET b = 1\n;\n' ON \"next\" WITH (\"transaction\" = 'on')"
 	if err != nil || got != want {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("statement = %q, %v; want %q", got, err, want)
 	}
 	if _, err := c.statement([]migrations.File{{Text: "-- no-transaction\nVACUUM a"}}); err == nil {
 		t.Error("a file that asks for no transaction is put into one")
@@ -46,7 +46,7 @@ func TestMarkdownKeepsNamesPlain(t *testing.T) {
 	}
 }
 
-func TestServerChangeStatements(t *testing.T) {
+func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
 	t.Parallel()
 	for want, c := range map[string]testCommand{
 		`TEST UPGRADE TO 18 ON "next" WITH ("mode" = 'copy')`:          {Upgrade: 18, With: map[string]string{"mode": "copy"}},
@@ -59,7 +59,7 @@ func TestServerChangeStatements(t *testing.T) {
 	}
 }
 
-func TestJUnit(t *testing.T) {
+func TestJUnitReportCountsVerdictsAndEscapesText(t *testing.T) {
 	t.Parallel()
 	const awkward = "<a> & \"b\"\n]]>"
 	for verdict, want := range map[string][2]int{"pass": {1, 0}, "fail": {2, 0}, "unknown": {1, 1}} {
@@ -82,14 +82,14 @@ func TestJUnit(t *testing.T) {
 			} `xml:"testsuite"`
 		}
 		if err := errors.Join(r.print(&out, "junit"), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
-			t.Fatalf("%v in\n%s", err, &out)
+			t.Fatalf("parse the JUnit report: %v\n%s", err, &out)
 		}
 
 		s := got.Suite
 		if s.Tests != 3 || len(s.Cases) != 3 || [2]int{s.Failures, s.Errors} != want || s.Cases[1].Name != "stop" ||
 			s.Cases[1].Time != 1.5 || s.Cases[2].Failure != awkward || (s.Cases[0].Failure != "") != (verdict == "fail") ||
 			(s.Cases[0].Error != "") != (verdict == "unknown") {
-			t.Errorf("%s:\n%s", verdict, &out)
+			t.Errorf("%s: suite = %+v, want three cases with their texts, and failures and errors %v", verdict, s, want)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
 	}
 }
 
-func TestCopyCost(t *testing.T) {
+func TestCopyCostProbesTheNearestDirectoryAndLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	got, want := copyCost(filepath.Join(dir, "not", "yet"), "20GB"), "each copy takes 20 GB of disk"
@@ -116,11 +116,11 @@ func TestCopyCost(t *testing.T) {
 		want = "ok: "
 	}
 	if left, _ := os.ReadDir(dir); !strings.Contains(got, want) || !strings.Contains(got, dir+" ") || len(left) > 0 {
-		t.Errorf("%s; left behind: %v", got, left)
+		t.Errorf("cost = %q, files left = %v; want %q about %s, and no files", got, left, want, dir)
 	}
 }
 
-func TestTextReport(t *testing.T) {
+func TestTextReportBeginsWithVerdictAndAdvice(t *testing.T) {
 	t.Parallel()
 	r := releaseReport{Verdict: "fail", Reason: "why", Steps: []releaseStep{{Phase: "stop", Duration: new(5.0), Detail: new("d")},
 		{Statement: new("DROP\n a"), Lock: new("SHARE"), Held: new(2000.0), Blocked: new(int64(3)), LongestBlock: new(7.0),
@@ -132,6 +132,6 @@ func TestTextReport(t *testing.T) {
 		"stop\n  took 5 ms\n  note: d\nDROP a\n  took 0 ms; held SHARE for 2 s; blocked 3 calls, the longest for 7 ms\n" +
 		"  fail: e\n\nSELECT 1\n  unknown: was not run\n"
 	if err := r.print(&out, "text"); err != nil || out.String() != want {
-		t.Errorf("%v\n%s", err, &out)
+		t.Errorf("report = %q, %v; want %q", &out, err, want)
 	}
 }

@@ -23,7 +23,7 @@ var summaryTemplate = template.Must(template.New("").Funcs(template.FuncMap{"sho
 
 var (
 	unprintable = regexp.MustCompile(`[\pC\p{Zl}\p{Zp}]`)
-	summaryLine = regexp.MustCompile(`.{1,116}(?: |$)|.{116}`)
+	summaryLine = regexp.MustCompile(`.{1,112}(?: |$)|.{112}`) // fits 120 columns with the indent and psql's margins
 )
 
 // maxSummaryItem limits the characters of one item of a summary.

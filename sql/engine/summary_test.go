@@ -58,7 +58,7 @@ func TestSummaryText(t *testing.T) {
 				`"masking":{"mode":T,"reason":T,"tables":[{"relation":T,"columns":[{"name":T,"using":T}]}]}}`} {
 			got := summaryOf(strings.ReplaceAll(plan, "T", string(quoted)))
 			for line := range strings.SplitSeq(got, "\n") {
-				if strings.HasPrefix(line, "forged") || unprintable.MatchString(line) || len(line) > 125 {
+				if strings.HasPrefix(line, "forged") || unprintable.MatchString(line) || len(line) > 118 {
 					t.Errorf("%s has the line %q", plan, line)
 				}
 			}

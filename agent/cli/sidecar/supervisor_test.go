@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
-	"foreshadow/cluster/pace"
+	"foreshadow/cluster/pace/pacetest"
 )
 
 // shellAgent returns the options for a script that gets the path of its settings file as $0.
@@ -53,21 +53,18 @@ func TestSignalsAndCrashLoopAreSurvivedAndSlowShutdownIsKilled(t *testing.T) {
 	t.Parallel()
 	o := shellAgent(t, `kill -HUP $PPID; kill -QUIT $PPID
 		trap '' TERM; echo $$ >>"$0.pids"; [ $(wc -l <"$0.pids") = 3 ] && exec sleep 600`, 0)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	readPIDs := func() []string {
 		text, _ := os.ReadFile(o.SettingsFile + ".pids")
 		return strings.Fields(string(text))
 	}
-	go func() {
-		for range pace.Ticks(ctx, checkInterval) {
-			if len(readPIDs()) == 3 {
-				cancel()
-			}
-		}
-	}()
 
-	Supervise(ctx, o)
+	var supervisor sync.WaitGroup
+	supervisor.Go(func() { Supervise(ctx, o) })
+	pacetest.Eventually(t, "the third agent has started", func() bool { return len(readPIDs()) == 3 })
+	cancel()
+	supervisor.Wait()
 
 	pids := readPIDs()
 	if len(pids) != 3 {
