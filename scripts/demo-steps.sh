@@ -1,4 +1,4 @@
-# The steps of the demo and their checks. Sourced by scripts/demo.
+# The demo's shared functions, and the steps of `make demo-check`. Sourced by scripts/demo.
 # shellcheck shell=bash disable=SC2154
 
 headline() { printf '\n\033[1m%s\033[0m\n' "$*"; }
@@ -47,17 +47,24 @@ until_true() {
   done
 }
 
+agent_port() { sed -n 's/^connect .*port=\([0-9]*\).*/\1/p' "$dir/out" | head -1; }
+
+# start_everything SCALE starts the servers and the load. SCALE multiplies the customers and orders.
 start_everything() {
-  headline "Starting: a throw-away primary with a generated shop of more than a year, then an agent beside it"
+  headline "Starting a temporary primary with a shop under load, and an agent beside it"
   scripts/shop/history 4 >"$dir/history.csv"
-  explain "The shop is generated: its rows, its running load, and $(($(wc -l <"$dir/history.csv") - 1)) hourly points of load history that are imported from a file. The servers and the measurements are real. Generated data is easy to predict, so the demo says nothing about accuracy; docs/benchmarks.md has figures for real histories."
-  bin/foreshadow dev --data-dir "$dir" --listen 127.0.0.1:0 --database shop --init scripts/shop/schema.sql,scripts/shop/data.sql,scripts/shop/constraints.sql,scripts/shop/foreshadow.sql \
+  explain "The servers and measurements are real. The shop and its history are generated, so they say nothing about accuracy."
+  { echo "SET shop.scale = $1;"; cat scripts/shop/data.sql; } >"$dir/data.sql"
+  bin/foreshadow dev --data-dir "$dir" --listen 127.0.0.1:0 --database shop --init scripts/shop/schema.sql,"$dir/data.sql",scripts/shop/constraints.sql,scripts/shop/foreshadow.sql \
     --history "$dir/history.csv" >"$dir/out" 2>"$dir/agent.log" &
   agent=$!
   until_true 180 "the primary starts and is filled" grep -q '^ran .*/foreshadow.sql' "$dir/out"
   primary=$(sed -n 's/^primary //p' "$dir/out")
   on_primary "GRANT pg_read_all_stats TO analyst" >/dev/null # to see statement texts
-  explain "$(on_primary "SELECT 'the primary holds ' || string_agg(format('%s %s', n, t), ', ') FROM (SELECT 'orders' t, count(*) n FROM orders UNION ALL SELECT 'order_items', count(*) FROM order_items UNION ALL SELECT 'events', count(*) FROM events UNION ALL SELECT 'customers', count(*) FROM customers UNION ALL SELECT 'products', count(*) FROM products) x")"
+  explain "$(on_primary "SELECT 'The primary holds ' || string_agg(format('%s %s', n, t), ', ') FROM (SELECT 'orders' t, count(*) n FROM orders UNION ALL SELECT 'order_items', count(*) FROM order_items UNION ALL SELECT 'events', count(*) FROM events UNION ALL SELECT 'customers', count(*) FROM customers UNION ALL SELECT 'products', count(*) FROM products) x")"
+  local -x CUSTOMERS ORDERS
+  CUSTOMERS=$(on_primary "SELECT max(id) FROM customers") ORDERS=$(on_primary "SELECT max(id) FROM orders")
+  on_primary "SELECT pg_stat_statements_reset()" >/dev/null # generating the shop is not part of its load
   PGHOST=$(sed 's/.*host=\([^ ]*\).*/\1/' <<<"$primary") PGPORT=$(sed 's/.*port=\([^ ]*\).*/\1/' <<<"$primary") PGBENCH="$bin/pgbench" scripts/shop/load shop >"$dir/load.log" 2>&1 &
   load=$!
 }
@@ -74,7 +81,7 @@ step_capture() {
     sleep 0.2
   done
   measure "initial copy of the shop" "$(seconds "$copy_start") s"
-  port=$(sed -n 's/^connect .*port=\([0-9]*\).*/\1/p' "$dir/out" | head -1)
+  port=$(agent_port)
   show analyst shop "SELECT source, state, slot, received_lsn, confirmed_lsn, round(lag_ms::numeric, 1) AS lag_ms, changes, transactions FROM foreshadow.capture_status"
   check "capture streams" "$(value analyst shop "SELECT state FROM foreshadow.capture_status")" = streaming
   explain "A row changed on the primary is looked for through the agent:"
@@ -222,7 +229,7 @@ step_rehearse() {
   explain "What it has prepared has no rows, but the sizes and statistics of next year, here with 50 times the orders:"
   show analyst shop "SELECT left(statement, 44) AS statement, round(cost_now) AS cost_now, round(cost_then) AS cost_then, flips_at::date AS flips_at, left(what, 60) AS what FROM foreshadow.plan_changes('next_year') LIMIT 5"
   check "some plans or costs change" "$(value alice shop "SELECT count(*) FROM foreshadow.plan_changes('next_year')")" -gt 0
-  explain "The projected load runs on next quarter's data, and grows until it hurts:"
+  explain "The projected load runs on next quarter's data, and rises until the latency goal is missed:"
   show alice shop "RUN LOAD ON next_quarter FOR '2 seconds' WITH (headroom = on, goal = 'p95 < 50 ms')" >"$dir/answer"
   show alice shop "SELECT verdict, round(headroom::numeric, 1) AS headroom, p50::date AS reached, left(reason, 70) AS reason FROM foreshadow.rehearsals WHERE kind = 'load'"
   check "the headroom is known" -n "$(value alice shop "SELECT headroom FROM foreshadow.rehearsals WHERE kind = 'load' AND headroom > 0")"
@@ -237,7 +244,7 @@ step_rehearse() {
 policy_has_acted() { [ "$(value alice shop "SELECT outcome FROM foreshadow.policy_runs WHERE policy = 'keys'")" = "done" ]; }
 
 step_audit() {
-  headline "8. The audit trail, and the end of the instance"
+  headline "8. The audit log, and the end of the instance"
   show alice shop "SELECT seq, actor, action, request_id, left(hash, 12) AS hash FROM foreshadow.audit_log ORDER BY seq DESC LIMIT 8"
   show bob shop "VERIFY AUDIT"
   governed bob "DROP PREDICTIVE INSTANCE next_quarter"

@@ -31,8 +31,9 @@ SELECT at,
 CREATE TEMP TABLE dealt AS
 SELECT at, c_to, c_to - coalesce(lag(c_to) OVER o, 0) AS c, p_to, p_to - coalesce(lag(p_to) OVER o, 0) AS p,
        o_to - coalesce(lag(o_to) OVER o, 0) AS o, e_to - coalesce(lag(e_to) OVER o, 0) AS e
-  FROM (SELECT at, round(40000 * customers)::int AS c_to, round(2000 * products)::int AS p_to,
-               coalesce(round(150000 * orders), 0)::int AS o_to, coalesce(round(450000 * orders), 0)::int AS e_to FROM hours) h
+  FROM (SELECT at, round(40000 * scale * customers)::int AS c_to, round(2000 * products)::int AS p_to,
+               coalesce(round(150000 * scale * orders), 0)::int AS o_to, coalesce(round(450000 * orders), 0)::int AS e_to
+          FROM hours, coalesce(nullif(current_setting('shop.scale', true), '')::float8, 1) AS scale) h
 WINDOW o AS (ORDER BY at);
 UPDATE dealt SET c_to = greatest(c_to, 1), p_to = greatest(p_to, 1);
 ANALYZE dealt;
