@@ -91,7 +91,7 @@ var systems = []system{
 
 // testOnly lists the packages that only tests may import. They may import any package.
 var testOnly = strings.Fields(`agent/e2e agent/orchestrator/host/hosttest
-	agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest cluster/pace/pacetest
+	agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest cluster/kernel/kerneltest cluster/pace/pacetest
 	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
 
 // owners maps third-party modules to the packages that may import them, with their subpackages, so that each module

@@ -13,6 +13,8 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
+	"foreshadow/cluster/kernel/kerneltest"
 )
 
 // network is a switch with agents on it, each in a network namespace of its own. Nothing of it touches the host's
@@ -81,7 +83,7 @@ func (a *netAgent) launch(t *testing.T) {
 	d := &dev{dir: a.dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = exec.Command("ip", "netns", "exec", a.net.name+a.id,
 		"foreshadow", "run", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	log, err := d.cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -171,14 +173,7 @@ func smallDisk(t *testing.T, dir string) (filler string) {
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"); err != nil {
-		t.Skipf("SKIPPED: a small disk cannot be mounted here: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
+	kerneltest.MountDisk(t, dir, 4)
 	filler = filepath.Join(dir, "filler")
 	write(t, filler, strings.Repeat("x", 4<<20-100<<10))
 	return filler

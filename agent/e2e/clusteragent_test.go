@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 )
 
 // clusterAgent is one `foreshadow run` of several; dev has what psql and the end of a process need.
@@ -55,7 +56,7 @@ func (a *clusterAgent) launch(t testing.TB) {
 	t.Helper()
 	d := &dev{dir: a.dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = exec.Command(cmp.Or(a.program, "foreshadow"), "run", "--config", filepath.Join(a.dir, "foreshadow.yaml"))
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	log, err := d.cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

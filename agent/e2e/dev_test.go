@@ -24,6 +24,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 	"foreshadow/cluster/pace/pacetest"
 )
@@ -51,7 +52,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 
 	d := &dev{dir: dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = exec.Command("foreshadow", append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, args...)...)
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

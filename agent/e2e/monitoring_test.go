@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 )
 
 var prometheus = flag.String("prometheus", "", "folder of prometheus and promtool, for TestMonitoringRulesAndPanelsWorkInPrometheus")
@@ -101,7 +102,7 @@ scrape_configs: [{job_name: foreshadow, static_configs: [{targets: [%q]}]}]
 	var log strings.Builder
 	cmd := exec.Command(filepath.Join(*prometheus, "prometheus"), "--config.file="+filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+addr)
-	cmd.Stderr, cmd.SysProcAttr = &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stderr, cmd.SysProcAttr = &log, kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

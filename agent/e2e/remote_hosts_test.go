@@ -20,6 +20,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
 
@@ -57,7 +58,7 @@ func (h *dbHost) launch(t *testing.T) {
 	t.Helper()
 	d := &dev{dir: h.dir, ready: make(chan struct{}), ended: make(chan struct{})}
 	d.cmd = h.inside(exec.Command("foreshadow", "run", "--config", filepath.Join(h.dir, "foreshadow.yaml")))
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	log, err := d.cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

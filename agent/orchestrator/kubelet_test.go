@@ -22,6 +22,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/kernel"
 )
 
 type object = api.Object
@@ -203,7 +204,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 
 	running := &container{ip: ip, cmd: cmd, ended: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &running.output, &running.output
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
+	kernel.WithParentDeathSignal(cmd.SysProcAttr, syscall.SIGTERM)
 	started := make(chan error)
 	go func() { // Pdeathsig fires when the forking thread exits, so keep the thread
 		runtime.LockOSThread()

@@ -4,13 +4,13 @@ import (
 	"flag"
 	"math"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/sampler"
+	"foreshadow/cluster/kernel/kerneltest"
 )
 
 var allOutages = flag.Bool("outages", false, "fill a small file system")
@@ -23,10 +23,7 @@ func TestOutagesOfADisk(t *testing.T) {
 		t.Skip("SKIPPED: runs with make outages")
 	}
 	dir := pgtest.Dir(t)
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"); err != nil {
-		t.Skipf("SKIPPED: cannot mount a small file system: %v", err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	kerneltest.MountDisk(t, dir, 16)
 	pg, disk := pgtest.Start(t), dir+"/space"
 	pg.Exec(t, "postgres", "COPY (SELECT WHERE false) TO PROGRAM 'mkdir "+disk+"'") // as the server's user
 	pg.Exec(t, "postgres", "CREATE TABLESPACE small LOCATION '"+disk+"'")

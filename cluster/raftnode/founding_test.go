@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
+	"foreshadow/cluster/kernel/kerneltest"
 	"foreshadow/cluster/pace/pacetest"
 )
 
@@ -108,14 +108,7 @@ func TestInterruptedBootstrapRestarts(t *testing.T) {
 func TestFounderWithFullDiskCatchesUpLater(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("SKIPPED: a small disk needs the right to mount one: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, 0); err != nil {
-			t.Error(err)
-		}
-	})
+	kerneltest.MountDisk(t, dir, 1)
 
 	g := newGroup(t)
 	g.dirs["a"] = filepath.Join(dir, "a")

@@ -2,18 +2,17 @@ package report
 
 import (
 	"flag"
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/cluster/kernel/kerneltest"
 	"foreshadow/cluster/pace/pacetest"
 )
 
@@ -113,11 +112,7 @@ func (o outage) provoke(t *testing.T) (*database, *Report, findings.Finding) {
 func (o outage) start(t *testing.T) *database {
 	d, dir := &database{name: "postgres"}, pgtest.Dir(t)
 	if o.diskMB > 0 {
-		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", o.diskMB)); err != nil {
-			t.Skipf("SKIPPED: cannot mount a small file system: %v", err)
-		}
-		mountPoint := dir
-		t.Cleanup(func() { _ = syscall.Unmount(mountPoint, syscall.MNT_DETACH) })
+		kerneltest.MountDisk(t, dir, o.diskMB)
 	}
 	dir = filepath.Join(dir, "data")
 	if _, err := postgres.Create(t.Context(), postgres.Options{Dir: dir}); err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/kernel"
 	"foreshadow/sql/history"
 )
 
@@ -155,7 +156,7 @@ func agentProcess(t testing.TB, pg *pgtest.Server, dir string, env ...string) *e
 	}
 	cmd := exec.Command(self)
 	cmd.Env = append(append(os.Environ(), crashDir+"="+dir, crashDSN+"="+pg.DSN("postgres", "postgres")), env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	return cmd
 }
 
