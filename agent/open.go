@@ -234,7 +234,7 @@ func (a *Agent) openConsole(d login.Authenticator, secure *tls.Config) error {
 	if addr == "" {
 		return nil
 	}
-	c, err := console.New(console.Options{Addr: addr, TLS: secure, Door: consoleAuth{a.wire, d},
+	c, err := console.New(console.Options{Addr: addr, TLS: secure, Authenticator: consoleAuth{a.wire, d},
 		Databases: a.databases.Names, Log: a.log})
 	if err != nil {
 		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)

@@ -30,11 +30,11 @@ type Authenticator interface {
 // Options configures New. TLS is used on all addresses except loopback. Databases lists the readable databases, the
 // main one first.
 type Options struct {
-	Addr      string
-	TLS       *tls.Config
-	Door      Authenticator
-	Databases func() []string
-	Log       *slog.Logger
+	Addr          string
+	TLS           *tls.Config
+	Authenticator Authenticator
+	Databases     func() []string
+	Log           *slog.Logger
 }
 
 // MaxPages limits how many pages render concurrently, each in its own session.

@@ -21,7 +21,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// browser keeps a cookie, and sends it with what it asks for.
+// browser keeps a cookie, and sends it with its requests.
 type browser struct {
 	t      *testing.T
 	server *Server
@@ -31,7 +31,7 @@ type browser struct {
 func start(t *testing.T) (*fake, *browser) {
 	t.Helper()
 	f := newFake(t)
-	s, err := New(Options{Addr: "127.0.0.1:0", Door: f, Databases: func() []string { return []string{"shop", "a/b ü"} },
+	s, err := New(Options{Addr: "127.0.0.1:0", Authenticator: f, Databases: func() []string { return []string{"shop", "a/b ü"} },
 		Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -87,8 +87,7 @@ func text(t *testing.T, r *http.Response) string {
 // inline is what the content security policy forbids, and what text of users must never become.
 var inline = regexp.MustCompile(`<script|<style|<iframe|<[^>]* (on[a-z]+|style)=|javascript:`)
 
-// TestPages asks for every page, with answers that are as many and as hostile as they can be.
-func TestPages(t *testing.T) {
+func TestPagesEscapeTextAndStaySmallAndReadOnly(t *testing.T) {
 	t.Parallel()
 	f, b := start(t)
 	f.many = 60
@@ -110,23 +109,23 @@ func TestPages(t *testing.T) {
 		r := b.ask(path, form)
 		page := text(t, r)
 		if r.StatusCode != http.StatusOK || strings.Contains(page, `class="failure"`) {
-			t.Errorf("%s: status %d\n%s", pattern, r.StatusCode, page)
+			t.Errorf("%s: status = %d, want 200 and no failure:\n%s", pattern, r.StatusCode, page)
 		}
 		if found := inline.FindString(page); found != "" {
-			t.Errorf("%s has %q", pattern, found)
+			t.Errorf("%s contains %q, want no inline script or style", pattern, found)
 		}
 		if len(page) > 100_000 {
-			t.Errorf("%s has %d bytes", pattern, len(page))
+			t.Errorf("%s has %d bytes, want at most 100,000", pattern, len(page))
 		}
 
 		for name, want := range map[string]string{"Cache-Control": "no-store", "Referrer-Policy": "no-referrer",
 			"X-Content-Type-Options": "nosniff", "X-Frame-Options": "DENY"} {
 			if got := r.Header.Get(name); got != want {
-				t.Errorf("%s: %s is %q", pattern, name, got)
+				t.Errorf("%s: %s = %q, want %q", pattern, name, got, want)
 			}
 		}
 		if csp := r.Header.Get("Content-Security-Policy"); !strings.HasPrefix(csp, "default-src 'none';") || strings.Contains(csp, "unsafe") {
-			t.Errorf("%s: %s", pattern, csp)
+			t.Errorf("%s: policy = %q, want default-src 'none' and nothing unsafe", pattern, csp)
 		}
 	}
 
@@ -140,13 +139,12 @@ func TestPages(t *testing.T) {
 
 	for _, s := range f.opened {
 		if s.User != "analyst" || s.Database != "shop" || s.Params["default_transaction_read_only"] != "on" {
-			t.Errorf("a session of %+v", s)
+			t.Errorf("session = %+v, want a read-only one of analyst in shop", s)
 		}
 	}
 }
 
-// TestContents checks what each page shows, and in which order.
-func TestContents(t *testing.T) {
+func TestPagesShowTheirContentsInOrder(t *testing.T) {
 	t.Parallel()
 	f, b := start(t)
 	b.signIn("secret")
@@ -162,7 +160,8 @@ func TestContents(t *testing.T) {
 		}
 	}
 
-	expect("", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
+	expect("?find=x", "Limits by days left")
+	expect("", "Needs attention", "Not examined", "Latest verdicts", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
 		"SELECT fix FROM", "Limits by days left")
 	expect("fleet", "on agent a", "Critical", "Primary", "20 s behind", "on agent b", "unknown", "not reporting",
 		"Standby", "captured by agent a")
@@ -173,13 +172,14 @@ func TestContents(t *testing.T) {
 	f.answers["verdict"][1][2] = "2"
 	expect("instances/x", "differs from the projection", "2 of 5")
 	f.answers["findings"] = f.answers["findings"][:1]
-	expect("", "Nothing needs attention")
+	expect("", "No findings")
 	f.notices = []*sqlerr.Error{sqlerr.Notice("findings are omitted")}
 	expect("", "findings are omitted", "the list is incomplete")
+	f.setAnswer("limits", "object")
+	expect("?find=absent", "Nothing has “absent” in its name")
 }
 
-// TestIncomplete checks that a page shows the notices of its queries, and then does not claim that no limit is in sight.
-func TestIncomplete(t *testing.T) {
+func TestIncompleteLimitsAreNotCalledOutOfSight(t *testing.T) {
 	t.Parallel()
 	f, b := start(t)
 	b.signIn("secret")
@@ -187,58 +187,56 @@ func TestIncomplete(t *testing.T) {
 		{"disk", "host", "", "", "", "2", "bytes", ""}}
 	const well = "No limit is in sight"
 	if page := text(t, b.ask("/db/shop/", nil)); !strings.Contains(page, well) {
-		t.Errorf("a complete answer without dates:\n%s", page)
+		t.Errorf("complete answer without dates: want %q, got:\n%s", well, page)
 	}
 	f.notices = []*sqlerr.Error{sqlerr.Notice("limits are omitted %s", hostile)}
 	if page := text(t, b.ask("/db/shop/", nil)); strings.Contains(page, well) || strings.Count(page, "limits are omitted") != 1 ||
 		inline.MatchString(page) {
-		t.Errorf("an answer with a notice:\n%s", page)
+		t.Errorf("want the escaped notice once instead of %q, got:\n%s", well, page)
 	}
 	f.notices, f.answers["limits"][1][3] = nil, "1"
 	if page := text(t, b.ask("/db/shop/", nil)); strings.Contains(page, well) || !strings.Contains(page, "too little history") {
-		t.Errorf("a limit without enough history:\n%s", page)
+		t.Errorf("want a note on the short history instead of %q, got:\n%s", well, page)
 	}
 }
 
-// TestSignIn follows somebody from the form to the end of the visit.
-func TestSignIn(t *testing.T) {
+func TestVisitLastsFromSignInToSignOutOrPasswordChange(t *testing.T) {
 	t.Parallel()
 	f, b := start(t)
 	r := b.ask("/db/shop/tables?find=a", nil)
 	if to := r.Header.Get("Location"); r.StatusCode != http.StatusSeeOther || to != "/sign-in?then=%2Fdb%2Fshop%2Ftables%3Ffind%3Da" {
-		t.Errorf("a stranger gets %d %s", r.StatusCode, to)
+		t.Errorf("without a cookie: got %d to %q, want 303 to the sign-in form", r.StatusCode, to)
 	}
 	if r = b.signIn("wrong"); r.StatusCode != http.StatusForbidden || b.cookie != "" {
-		t.Errorf("a wrong password gets %d %s", r.StatusCode, b.cookie)
+		t.Errorf("wrong password: got %d and cookie %q, want 403 and none", r.StatusCode, b.cookie)
 	}
 
 	r = b.signIn("secret")
 	cookie := r.Header.Get("Set-Cookie")
 	if r.Header.Get("Location") != "/db/shop/tables" || !strings.Contains(cookie, "HttpOnly; SameSite=Strict") {
-		t.Errorf("the password gets %d %v", r.StatusCode, r.Header)
+		t.Errorf("right password: got %d %v, want a redirect and a strict cookie", r.StatusCode, r.Header)
 	}
 	if r = b.ask("/db/shop/tables", nil); r.StatusCode != http.StatusOK {
-		t.Errorf("who has signed in gets %d", r.StatusCode)
+		t.Errorf("status after signing in = %d, want 200", r.StatusCode)
 	}
 	if r = b.ask("/db/nothing/", nil); r.StatusCode != http.StatusNotFound {
-		t.Errorf("an unknown database gets %d", r.StatusCode)
+		t.Errorf("status of an unknown database = %d, want 404", r.StatusCode)
 	}
 
 	f.passwords["analyst"] = "another"
 	if r = b.ask("/db/shop/tables", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("after a change of the password: %d", r.StatusCode)
+		t.Errorf("status after a password change = %d, want 303", r.StatusCode)
 	}
 	b.signIn("another")
 	before := b.cookie
 	b.ask("/sign-out", url.Values{})
 	b.cookie = before
 	if r = b.ask("/db/shop/tables", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("after signing out: %d", r.StatusCode)
+		t.Errorf("status after signing out = %d, want 303", r.StatusCode)
 	}
 }
 
-// TestGuard sends what other sites' pages could have a browser send.
-func TestGuard(t *testing.T) {
+func TestCrossSiteAndMalformedRequestsAreRefused(t *testing.T) {
 	t.Parallel()
 	f, b := start(t)
 	b.signIn("secret")
@@ -263,29 +261,29 @@ func TestGuard(t *testing.T) {
 		f.ran = nil
 		r := b.ask(c.path, c.form, c.header...)
 		if r.StatusCode != c.status || c.status != http.StatusOK && len(f.ran) > 0 {
-			t.Errorf("%s %v: status %d, queries %v", c.path, c.header, r.StatusCode, f.ran)
+			t.Errorf("%s %v: got status %d and queries %v, want %d and no query if refused",
+				c.path, c.header, r.StatusCode, f.ran, c.status)
 		}
 	}
 
 	for address, want := range map[string]string{"/db/a?b=c": "/db/a?b=c", "//evil.example": "/", "https://evil.example": "/",
 		`/\evil.example`: "/", "": "/", "/\t/evil.example": "/"} {
 		if got := localRedirect(address); got != want {
-			t.Errorf("%q leads to %q", address, got)
+			t.Errorf("localRedirect(%q) = %q, want %q", address, got, want)
 		}
 	}
 }
 
-// TestNoDatabase holds that a browser is told to wait while the agent still looks for databases.
-func TestNoDatabase(t *testing.T) {
+func TestConsoleIsUnavailableUntilDatabaseIsFound(t *testing.T) {
 	t.Parallel()
 	_, b := start(t)
 	b.server.o.Databases = func() []string { return nil }
 	if r := b.ask("/", nil); r.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("status %d", r.StatusCode)
+		t.Errorf("status = %d, want 503", r.StatusCode)
 	}
 }
 
-func TestVisits(t *testing.T) {
+func TestVisitsExpireAndAreLimitedPerLogin(t *testing.T) {
 	t.Parallel()
 	var v visits
 	now := time.Now()
@@ -295,30 +293,29 @@ func TestVisits(t *testing.T) {
 		v.begin("analyst", "", now.Add(time.Duration(i+1)*time.Second))
 	}
 	if _, ok := v.find(first, now); ok || len(v.all) != maxVisits+1 {
-		t.Errorf("the oldest of %d visits goes on", len(v.all))
+		t.Errorf("oldest visit kept = %v among %d, want false among %d", ok, len(v.all), maxVisits+1)
 	}
 	if who, ok := v.find(other, now.Add(idleTime)); !ok || who.user != "bob" {
-		t.Error("a visit ended by those of another login")
+		t.Errorf("visit of another login = %q, %v, want bob, true", who.user, ok)
 	}
 	if _, ok := v.find(other, now.Add(2*idleTime+time.Second)); ok {
-		t.Error("an idle visit goes on")
+		t.Error("an idle visit is valid, want it expired")
 	}
 }
 
-func TestFilledIn(t *testing.T) {
+func TestInlineParamsQuotesStrings(t *testing.T) {
 	t.Parallel()
 	got := inlineParams("SELECT $1, $2 LIMIT $3", []any{`it's`, `a\b`, 50})
 	if want := `SELECT 'it''s', E'a\\b' LIMIT 50`; got != want {
-		t.Error(got)
+		t.Errorf("inlineParams = %q, want %q", got, want)
 	}
 }
 
-// TestTLS serves an address of the network, which takes a certificate, and stops.
-func TestTLS(t *testing.T) {
+func TestNetworkAddressRequiresTLS(t *testing.T) {
 	t.Parallel()
-	o := Options{Addr: "0.0.0.0:0", Door: newFake(t), Databases: func() []string { return []string{"shop"} }, Log: slog.New(slog.DiscardHandler)}
+	o := Options{Addr: "0.0.0.0:0", Authenticator: newFake(t), Databases: func() []string { return []string{"shop"} }, Log: slog.New(slog.DiscardHandler)}
 	if _, err := New(o); err == nil {
-		t.Fatal("the network is served without TLS")
+		t.Fatal("New accepted a network address without TLS, want an error")
 	}
 	cert, key, err := auth.SelfSigned([]string{"db.example"}, time.Now(), time.Now().Add(time.Hour))
 	if err != nil {
@@ -350,11 +347,11 @@ func TestTLS(t *testing.T) {
 
 	_ = r.Body.Close()
 	if cookie := r.Header.Get("Set-Cookie"); !strings.HasPrefix(cookie, "__Host-foreshadow-") || !strings.Contains(cookie, "; Secure;") {
-		t.Errorf("the cookie is %q", cookie)
+		t.Errorf("cookie = %q, want the prefix __Host- and Secure", cookie)
 	}
 	transport.CloseIdleConnections()
 	stop()
 	if err := <-stopped; err != nil {
-		t.Errorf("the end: %v", err)
+		t.Errorf("Run = %v, want nil", err)
 	}
 }

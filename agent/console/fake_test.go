@@ -13,7 +13,7 @@ import (
 )
 
 // fake is an engine that answers the console's queries from testdata/answers.txt, in which HOSTILE stands for a text
-// that would like to be more than text. Queries are known by their files; any other statement fails.
+// with HTML and SQL syntax. Queries are known by their files; any other statement fails.
 type fake struct {
 	answers   map[string][][]string // by query: the columns' names, then the rows
 	passwords map[string]string
@@ -34,11 +34,16 @@ func newFake(t *testing.T) *fake {
 	f := &fake{answers: map[string][][]string{}, passwords: map[string]string{"analyst": "secret", "bob": "secret"}}
 	for part := range strings.SplitSeq(string(text), "-- ") {
 		name, lines, _ := strings.Cut(strings.TrimSuffix(part, "\n"), "\n")
-		for line := range strings.SplitSeq(lines, "\n") {
-			f.answers[name] = append(f.answers[name], strings.Split(line, "|"))
-		}
+		f.setAnswer(name, lines)
 	}
 	return f
+}
+
+func (f *fake) setAnswer(query, lines string) {
+	f.answers[query] = nil
+	for line := range strings.SplitSeq(lines, "\n") {
+		f.answers[query] = append(f.answers[query], strings.Split(line, "|"))
+	}
 }
 
 func (f *fake) SignIn(_ context.Context, user, password, _ string) (string, error) {
@@ -68,6 +73,7 @@ type fakeSession struct {
 
 func (fakeSession) Status() map[string]string  { return settings }
 func (fakeSession) Sync(context.Context) error { return nil }
+func (fakeSession) Fail(context.Context) error { return nil }
 func (fakeSession) Close() error               { return nil }
 func (s fakeSession) Notices() []*sqlerr.Error { return s.fake.notices }
 

@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"embed"
 	"html/template"
@@ -122,7 +121,7 @@ func (s *Server) show(p page) http.HandlerFunc {
 			return
 		}
 
-		conn, err := s.o.Door.Connect(ctx, session.Startup{User: who.user, Database: database, Params: settings,
+		conn, err := s.o.Authenticator.Connect(ctx, session.Startup{User: who.user, Database: database, Params: settings,
 			Remote: r.RemoteAddr, TLS: r.TLS != nil})
 		if err != nil {
 			s.fail(w, around, err)
@@ -164,7 +163,8 @@ var pageFiles embed.FS
 var templates = parsePages()
 
 func parsePages() map[string]*template.Template {
-	shared := template.Must(template.New("").Funcs(templateFuncs).ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
+	shared := template.Must(template.New("").Option("missingkey=zero").Funcs(templateFuncs).
+		ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
 	all := map[string]*template.Template{}
 	files, _ := fs.Glob(pageFiles, "pages/*.html") // the pattern is valid
 	for _, file := range files {
@@ -184,18 +184,27 @@ type frame struct {
 
 // render writes a page. Output is buffered, so that a template error can still be reported.
 func (s *Server) render(w http.ResponseWriter, status int, name string, f frame) {
-	f.Page = name
-	var main, text bytes.Buffer
-	err := templates[name].ExecuteTemplate(&main, "main", f.Data)
-	f.Main = template.HTML(main.String())
-	if err := cmp.Or(err, templates[name].ExecuteTemplate(&text, "frame", f)); err != nil {
+	text, err := executePage(name, f)
+	if err != nil {
 		s.o.Log.Error("cannot write a page", "page", name, "error", err)
 		http.Error(w, "internal error", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(text.Bytes())
+	_, _ = w.Write(text)
+}
+
+// executePage runs the page's template before the frame's, which shows the notices of the page's queries.
+func executePage(name string, f frame) ([]byte, error) {
+	var main, text bytes.Buffer
+	if err := templates[name].ExecuteTemplate(&main, "main", f.Data); err != nil {
+		return nil, err
+	}
+
+	f.Page, f.Main = name, template.HTML(main.String())
+	err := templates[name].ExecuteTemplate(&text, "frame", f)
+	return text.Bytes(), err
 }
 
 func (s *Server) fail(w http.ResponseWriter, around frame, err error) {

@@ -11,8 +11,8 @@ import (
 	"foreshadow/forecast/chart"
 )
 
-// TestPlots draws lines of "KIND DATE VALUE", on 20 December 2026.
-func TestPlots(t *testing.T) {
+// TestPlotsMatchGoldenSVG draws lines of "KIND DATE VALUE", on 20 December 2026.
+func TestPlotsMatchGoldenSVG(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/plots", func(t *testing.T, in *datadriven.TestData) string {
 		d := chart.Lines{Capacity: math.NaN(), Now: time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)}

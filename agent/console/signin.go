@@ -39,7 +39,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 		who, ok = s.visits.find(cookie.Value, time.Now())
 	}
 	if ok {
-		verifier, err := s.o.Door.PasswordVerifier(r.Context(), who.user)
+		verifier, err := s.o.Authenticator.PasswordVerifier(r.Context(), who.user)
 		if err != nil {
 			s.fail(w, frame{}, err)
 			return who, false
@@ -69,7 +69,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	var verifier string
 	var err error = sqlerr.New(sqlerr.InvalidPassword, "a login and its password are needed")
 	if user != "" && len(user) <= maxPassword && password != "" && len(password) <= maxPassword {
-		verifier, err = s.o.Door.SignIn(r.Context(), user, password, r.RemoteAddr)
+		verifier, err = s.o.Authenticator.SignIn(r.Context(), user, password, r.RemoteAddr)
 	}
 	if err != nil {
 		e := sqlerr.From(err)

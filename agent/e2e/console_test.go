@@ -39,7 +39,8 @@ func browse(t *testing.T, d *dev) {
 		}
 
 		in := ask("sign-in", url.Values{"user": {login}, "password": {d.password(t, login)}})
-		if !strings.Contains(in, "Limits by days left") || !strings.Contains(in, "public.events.id") {
+		if !strings.Contains(in, "Limits by days left") || !strings.Contains(in, "public.events.id") ||
+			strings.Contains(in, "A query failed") {
 			t.Errorf("%s signs in and sees\n%s", login, in)
 		}
 		for path, want := range map[string]string{
