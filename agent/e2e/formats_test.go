@@ -4,6 +4,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,12 +74,13 @@ var mergedTwice = []question{
 
 type question struct{ login, query, want string }
 
-// TestFormats goes on from such folders. Then the database file is lost, and the segments alone tell the same.
+// storedMajor is the version of the stored primaries, which no other major can start.
+const storedMajor = 15
+
+// TestFormats opens each directory, and again after the loss of its database file. On storedMajor, capture continues
+// from the stored primary. On other majors, an empty primary replaces it, so that rows can come only from the history.
 func TestFormats(t *testing.T) {
 	t.Parallel()
-	if major := pgtest.Major(t); major != 15 {
-		t.Skipf("SKIPPED: the stored primaries are a PostgreSQL 15, this is %d", major)
-	}
 	for name := range formats {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -85,15 +88,24 @@ func TestFormats(t *testing.T) {
 			if out, err := exec.CommandContext(t.Context(), "tar", "-xJf", "testdata/"+name+".tar.xz", "-C", dir).CombinedOutput(); err != nil {
 				t.Fatalf("unpack: %v: %s", err, out)
 			}
-			d := startDev(t, dir)
-			checkFormat(t, d, name)
+			check, replaced := checkFormat, pgtest.Major(t) != storedMajor
+			if replaced {
+				check = checkFormatHistory
+				if err := os.RemoveAll(filepath.Join(dir, "primary")); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			d := startDev(t, dir, "--init", "testdata/empty_primary.sql") // only a new primary runs it
+			check(t, d, name)
 			d.stop(t)
+
 			if err := os.Remove(filepath.Join(dir, "agent/shadow/shadow.duckdb")); err != nil {
 				t.Fatal(err)
 			}
 			d = startDev(t, dir)
-			checkFormat(t, d, name)
-			if name == "format-3" {
+			check(t, d, name)
+			if name == "format-3" && !replaced {
 				changeLarge(t, d)
 			}
 		})
@@ -122,6 +134,40 @@ func checkFormat(t *testing.T, d *dev, name string) {
 	for _, c := range formats[name] {
 		if got := d.value(t, c.login, "shop", c.query); got != c.want {
 			t.Errorf("%s:\n%s\nwant:\n%s", c.query, got, c.want)
+		}
+	}
+}
+
+// replacedAnswers maps answers to those beside a new primary. The killed agent had not confirmed the definition of orders
+// after the last insert, and the new analyst also sees two entries of the change log that belong to no table.
+var replacedAnswers = map[string]map[string]string{
+	"format-2": {"112|10|673": "111|10|673", "128": "127", "37|37": "39|39"},
+}
+
+// checkFormatHistory runs the queries of checkFormat as of the last position of the replaced primary.
+func checkFormatHistory(t *testing.T, d *dev, name string) {
+	t.Helper()
+	end := d.value(t, "analyst", "shop", "SELECT quote_literal(from_lsn) FROM foreshadow.capture_gaps WHERE relation IS NULL")
+	withoutReplacement := strings.NewReplacer("capture_gaps", "capture_gaps WHERE to_lsn <= "+end,
+		"schema_changes", "schema_changes WHERE kind <> 'drop_table' OR relation = 'public.gone'")
+
+	for _, c := range formats[name] {
+		query := withoutReplacement.Replace(c.query)
+		queryAt := func(lsn string) (string, error) {
+			return d.psql(t, c.login, "shop", "-qAt", "-c", "SET client_min_messages = warning",
+				"-c", "SET foreshadow.as_of = "+lsn, "-c", strings.ReplaceAll(query, "MAXVALUE", lsn))
+		}
+
+		got, err := queryAt(end)
+		// The history of a vanished table ends where the agent last confirmed its definition, which can be earlier.
+		if m := regexp.MustCompile(`Changes between positions (\S+)`).FindStringSubmatch(got); m != nil {
+			got, err = queryAt("'" + m[1] + "'")
+		}
+		if want, differs := replacedAnswers[name][c.want]; differs {
+			c.want = want
+		}
+		if err != nil || got != c.want {
+			t.Errorf("%s: got (error %v):\n%s\nwant:\n%s", query, err, got, c.want)
 		}
 	}
 }
