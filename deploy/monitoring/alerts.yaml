@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The agent {{ $labels.instance }} does not answer
-          description: Nobody can query it. The primary keeps its log for the agent until source.wal-budget is used up.
+          description: Nobody can query it. The primary retains WAL for it, limited only by max_slot_wal_keep_size.
           runbook_url: docs/alerts.md#foreshadowdown
 
       - alert: ForeshadowCaptureStopped
@@ -18,7 +18,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The agent {{ $labels.instance }} receives no changes ({{ $labels.state }})
-          description: Answers get older, and the primary keeps its log for the agent.
+          description: Answers get older, and the primary retains WAL for the agent.
           runbook_url: docs/alerts.md#foreshadowcapturestopped
 
       - alert: ForeshadowNoOwner
@@ -44,7 +44,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The primary keeps much log for the agent {{ $labels.instance }}
+          summary: The primary retains a lot of WAL for the agent {{ $labels.instance }}
           description: More than half of what it may keep is used. At the bound the agent gives up its slot and copies every table again.
           runbook_url: docs/alerts.md#foreshadowlogkept
 
@@ -135,7 +135,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A receiver does not take what the agent {{ $labels.instance }} sends
-          description: Notices of policies and successors, or the audit trail, do not arrive.
+          description: Notices of policies and successors, or the audit log, do not arrive.
           runbook_url: docs/alerts.md#foreshadownobodytold
 
       - alert: ForeshadowNearlyNoConnections

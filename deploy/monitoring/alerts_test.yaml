@@ -38,7 +38,7 @@ tests:
           - exp_labels: {severity: warning, job: foreshadow, instance: a, database: shop, state: retrying}
             exp_annotations:
               summary: The agent a receives no changes (retrying)
-              description: Answers get older, and the primary keeps its log for the agent.
+              description: Answers get older, and the primary retains WAL for the agent.
               runbook_url: docs/alerts.md#foreshadowcapturestopped
       - {eval_time: 1h, alertname: ForeshadowBehind, exp_alerts: []}
       - eval_time: 1h
