@@ -5,7 +5,7 @@ BIN := bin/foreshadow
 # A dozen test binaries contain DuckDB, which gold links in less than half of ld's CPU time.
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
-.PHONY: help setup build install dist dist-check test quick race long clients console matrix kubernetes storage monitoring soak queries \
+.PHONY: help setup build install dist dist-check test quick race long clients console picture matrix kubernetes storage monitoring soak queries \
 	accuracy limits fixes outages patroni releases regress schedules mutants demo demo-check bench lint fmt golden ci
 
 # setup and build both call apt-get, which cannot run twice at once.
@@ -55,10 +55,14 @@ clients: setup ## compare each real client's output on a primary and through the
 
 monitoring: setup ## test the alerts and the dashboard with a real Prometheus that scrapes an agent
 	@scripts/monitoring
+
 console: setup build ## test the web console in Chromium: by keyboard, light and dark, narrow and wide, with an accessibility checker
 	@scripts/console/run
 
-matrix: setup ## run the core tests on several PostgreSQL major versions; MAJORS="14 18" selects them (default 14 to 18)
+picture: setup build ## regenerate docs/report.png, the README's picture of the report on the demo's shop
+	@scripts/console/run --picture
+
+matrix: setup ## run the core tests, including TestFormats, on several PostgreSQL major versions; MAJORS="14 18" selects them (default 14 to 18)
 	@scripts/majors $(MAJORS)
 
 kubernetes: setup build ## test the image and the chart on a temporary cluster with a real kubelet; needs root and cgroup v1
@@ -100,7 +104,7 @@ schedules: ## run random decisions while agents fail: N (default 100) on real ag
 mutants: ## mutate the governance rules, one fault at a time; the tests must catch each
 	$(GO) test ./cluster/state -run TestMutants -count=1 -timeout 0 -mutants
 
-demo: setup build ## start a temporary primary under load and an agent, build a predictive instance, and keep running
+demo: setup build ## find a limit, build an instance and test two migrations on a temporary primary
 	@scripts/demo
 
 demo-check: setup build ## run the demo unattended, check each step and print measurements
