@@ -10,17 +10,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 )
 
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of sql/NAME.sql.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
-	return string(text)
-}
+var sqlFile = catalog.SQLFileReader(sqlFiles)
 
 type session struct {
 	*pgx.Conn           // unprivileged; loads tables

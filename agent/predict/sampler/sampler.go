@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/exclusion"
 	"foreshadow/cluster/pace"
@@ -26,11 +27,7 @@ import (
 //go:embed sql
 var sqlFiles embed.FS
 
-// sqlFile returns the text of sql/NAME.sql.
-func sqlFile(name string) string {
-	text, _ := sqlFiles.ReadFile("sql/" + name + ".sql") // TestSQLFileNames in package agent checks the names
-	return string(text)
-}
+var sqlFile = catalog.SQLFileReader(sqlFiles)
 
 // Store stores samples.
 type Store interface {
