@@ -62,7 +62,10 @@ func vacuumOutages() []outage {
 			d.psql(t, "VACUUM FULL t")
 		},
 	}, {
-		name: "subtransactions", healthy: run("CREATE TABLE t (i int); CREATE INDEX ON t (i);" + savepoints(150_000) + lookups),
+		name: "subtransactions",
+		// The rate is an average since the last reset, and the server's template can be days old.
+		healthy: run("SELECT pg_stat_reset_slru(NULL); CREATE TABLE t (i int); CREATE INDEX ON t (i);" +
+			savepoints(150_000) + lookups),
 		broken: func(t *testing.T, d *database) {
 			d.session(t, "BEGIN;"+savepoints(65))
 			d.psql(t, savepoints(150_000)+lookups)
