@@ -66,7 +66,8 @@ func TestRowsAge(t *testing.T) {
 			"loans WHERE (id IN (TABLE film_loans)) = (id IN (TABLE book_loans))":                                       0,
 			"orders WHERE status IN ('ordered', 'asked')":                                                               50,
 			"orders WHERE id <= 550 AND (status = 'refused') <> (id % 4 = 0)":                                           0,
-			"schema_migrations": 3,
+			"schema_migrations":         3,
+			"loans WHERE city <> state": 0,
 		} {
 			if got := number(database, "SELECT count(*) FROM "+rows); got < 0.9*want || got > 1.1*want {
 				t.Errorf("after %d days: %v rows in %s, want about %v", days, got, rows, want)
@@ -103,6 +104,12 @@ func TestRowsAge(t *testing.T) {
 		}
 		if got := number("secured", "SELECT count(DISTINCT loan_id) FROM receipts WHERE loan_id <= 3000"); got != 2360 {
 			t.Errorf("%v of today's loans have receipts, want the same 2360", got)
+		}
+
+		cut := now.Add(-90 * day)
+		report = buildSeed(t, p, "rewound", seed.Options{From: cut, To: cut, Rewind: true, LoadedAt: now})
+		if got, want := fmt.Sprint(report.Overwritten["public.loans"]), "[status returned_at]"; got != want {
+			t.Errorf("columns without a known past = %s, want %s", got, want)
 		}
 	})
 }

@@ -35,6 +35,9 @@ type Losses struct {
 	Overwritten map[string][]string // columns
 }
 
+// failsOnInstance is the one reason for an exclusion that counts against the instance.
+const failsOnInstance = "it fails or times out only on the predicted instance"
+
 // maxDeleted is the share of deleted rows up to which today's rows can stand for a table's past.
 const maxDeleted = 0.1
 
@@ -96,7 +99,10 @@ func Compare(today, predicted, plain *Snapshot, losses Losses) []Line {
 
 	for i, t := range today.Statements {
 		p, c := predicted.Statements[i], plain.Statements[i]
-		excluded := cmp.Or(t.Failure, p.Failure, c.Failure, losses.excludeStatement(t.Text, today, plain))
+		excluded := cmp.Or(t.Failure, c.Failure, losses.excludeStatement(t.Text, today, plain))
+		if excluded == "" && p.Failure != "" {
+			excluded = failsOnInstance
+		}
 		if excluded == "" && t.Rows+p.Rows+c.Rows == 0 {
 			excluded = "no parameters were found with which it returns rows"
 		}

@@ -37,6 +37,18 @@ func TestVerdictNeedsConsistentEvidence(t *testing.T) {
 	}
 }
 
+func TestStatementThatFailsOnlyOnInstancePreventsFavorableVerdict(t *testing.T) {
+	works := &Snapshot{Statements: []Statement{{Text: "TABLE orders", Rows: 1}}}
+	fails := &Snapshot{Statements: []Statement{{Text: "TABLE orders", Failure: "timeout"}}}
+
+	for want, plain := range map[string]*Snapshot{"fails only on the instance": works, "was closer to today": fails} {
+		lines := append(measured(8, "", 100, 100), Compare(works, fails, plain, Losses{})...)
+		if got := Verdict("Then", lines); !strings.Contains(got, want) {
+			t.Errorf("verdict = %q, want it to contain %q", got, want)
+		}
+	}
+}
+
 func TestWorstStatementStaysOutOfVerdictText(t *testing.T) {
 	excluded := Line{StatementRows, "", "excluded", 100, 1, 1, "it fails"}
 	lines := slices.Concat(measured(5, "good", 90, 90), measured(1, "private", 25, 90), []Line{excluded})

@@ -65,6 +65,9 @@ func judgeStatements(lines []Line) (gain float64, doubt string) {
 	if math.Abs(gain) <= max(tie, 2*standardError) {
 		return 0, "the differences are too small or too uneven"
 	}
+	if gain > 0 && slices.ContainsFunc(lines, func(l Line) bool { return l.Excluded == failsOnInstance }) {
+		return 0, "a statement fails only on the instance"
+	}
 	return gain, ""
 }
 

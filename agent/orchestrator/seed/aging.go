@@ -76,9 +76,9 @@ func (p *planner) readLife(ctx context.Context, t *table) (l life, err error) {
 		return l, nil
 	}
 
-	for _, c := range filter(free, namesState) {
+	for _, c := range filter(free, t.namesState) {
 		var states, transient []string
-		if err := p.db.row(ctx, sqlFile("states"), c.ident(), t.time.at("t"), p.opts.sample(t)).
+		if err := p.db.row(ctx, sqlFile("states"), c.ident(), t.time.at("t"), p.opts.sample(t), maxTallied+1).
 			Scan(&states, &transient); err != nil {
 			return l, err
 		}
@@ -166,7 +166,11 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 	return nil
 }
 
-func namesState(c *column) bool {
+// namesState reports whether a column is probably a status. Beside billing_city, billing_state is part of an address.
+func (t *table) namesState(c *column) bool {
+	if prefix, _, found := strings.Cut(c.name, "state"); found && t.column(prefix+"city") != nil {
+		return false
+	}
 	return containsAny(c.name, "status", "state", "stage") && (textual(c) || c.enum || c.measure())
 }
 
@@ -175,7 +179,7 @@ func (t *table) holdsState(c *column) bool {
 	f := t.reference(c.name)
 	listed := f != nil && len(f.columns) == 1 && f.parent.n <= maxTallied && !c.generated && !c.inPolicy &&
 		!t.inKey(c.name) && !strings.Contains(t.partitionKey, c.name)
-	return namesState(c) && (t.updatable(c) || listed) && !t.inPredicate(c)
+	return t.namesState(c) && (t.updatable(c) || listed) && !t.inPredicate(c)
 }
 
 // inPredicate reports whether a partial key depends on a column.

@@ -103,7 +103,7 @@ func (p *planner) inspect(ctx context.Context) error {
 		if err := p.inspector.tolerate(t, p.inspector.inferReferences(ctx, t, names)); err != nil {
 			return err
 		}
-		return p.inspector.tolerate(t, p.inspector.readTimes(ctx, t))
+		return p.inspector.tolerate(t, runSteps(ctx, t, p.inspector.readTimes, p.inspector.readKindColumns))
 	})
 	if err != nil {
 		return err

@@ -96,7 +96,7 @@ type description struct {
 }
 
 func (d *description) addOwnColumns(t *table, l life, since time.Time) {
-	for _, c := range filter(t.columns, namesKind) {
+	for _, c := range filter(t.columns, holdsKind) {
 		d.phase = append(d.phase, "t."+c.ident())
 	}
 	for _, c := range l.events {

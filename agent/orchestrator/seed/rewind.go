@@ -184,10 +184,11 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	}
 	values := map[*column]string{}
 	for _, c := range t.columns {
-		if c.lastModified || t.holdsState(c) {
+		keepsValues := c.past && c != t.time && g.controlsVisibility(c)
+		if c.lastModified || t.namesState(c) || keepsValues {
 			g.report.Overwritten[t.label()] = append(g.report.Overwritten[t.label()], c.name)
 		}
-		if c.past && c != t.time && g.controlsVisibility(c) {
+		if keepsValues {
 			g.report.note(t, CheckNote, "%s keeps today's values, because it may decide who sees rows", c.name)
 		}
 		if !c.past || !t.updatable(c) || g.controlsVisibility(c) {

@@ -68,6 +68,7 @@ type column struct {
 	notNull          bool
 	generated        bool
 	inPolicy, inView bool  // the column may control row visibility
+	isKind           bool  // the column tells what kind of thing or event a row is
 	past             bool  // a time that is never in the future
 	lastModified     bool  // a past time that is updated repeatedly, such as updated_at
 	ahead            bool  // a non-NULL time that can be in the future, such as expires_at

@@ -77,6 +77,22 @@ func namesKind(c *column) bool {
 		containsAny(c.name, "kind", "type") && integer(c)
 }
 
+// readKindColumns finds the columns that divide a table's rows into kinds. The name is not enough: transaction_id would
+// make each row a kind of its own, for which there is no model.
+func (p inspector) readKindColumns(ctx context.Context, t *table) error {
+	for _, c := range filter(t.columns, namesKind) {
+		err := p.db.scan(ctx, &c.isKind, `SELECT count(*) <= %d OR avg(n) >= %d
+			FROM (SELECT count(*) AS n FROM %s WHERE t.%s::text <> '' GROUP BY t.%[4]s) kinds`,
+			maxTallied, minAgedRows, p.opts.sample(t), c.ident())
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func holdsKind(c *column) bool { return c.isKind }
+
 func (p *planner) readSubjects(ctx context.Context, growing []*table) error {
 	err := p.eachInAnyOrder(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
 		return p.inspector.tolerate(t, p.readSubject(ctx, t))
@@ -122,7 +138,7 @@ func (p *planner) readKinds(ctx context.Context, t *table, s *subject) error {
 		}
 	}
 
-	c := cmp.Or(find(t.columns, namesKind), find(t.columns, t.holdsState))
+	c := cmp.Or(find(t.columns, holdsKind), find(t.columns, t.holdsState))
 	if c == nil {
 		return nil
 	}

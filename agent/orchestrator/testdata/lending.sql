@@ -31,4 +31,9 @@ INSERT INTO orders SELECT i, (ARRAY['delivered', 'refused', 'ordered', 'asked'])
 INSERT INTO past_orders SELECT id, CASE WHEN id <= 459 THEN status WHEN id % 4 = 0 THEN 'asked' ELSE 'ordered' END
   FROM orders WHERE id <= 509;
 
+-- These columns have misleading names. One region is new, and is no status that rows leave.
+ALTER TABLE loans ADD transaction_id text, ADD city text, ADD state text;
+UPDATE loans SET transaction_id = md5(id::text), city = id > 2800, state = id > 2800;
+ALTER TABLE reminders ADD n int;
+
 CREATE TABLE schema_migrations AS SELECT generate_series(1, 3)::text AS version;
