@@ -22,10 +22,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x # go-version-file would select 1.26.0, without the later fixes
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       # scripts/majors installs the newest PostgreSQL with micromamba.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Cached results would not notice a new PostgreSQL release.
