@@ -37,7 +37,7 @@ type commands struct {
 	EraseExport  eraseExportCommand  `cmd:"" help:"Remove rows from an export, such as those about a person."`
 
 	Approve   approveCommand   `cmd:"" help:"Review and approve a request, or propose a statement and approve it."`
-	Test      testCommand      `cmd:"" help:"Test migrations on a predictive instance under its projected load, for CI."`
+	Test      testCommand      `cmd:"" help:"Test migrations on a predictive instance under its forecast load, for CI."`
 	Copy      copyCommand      `cmd:"" help:"Create, reset or drop a copy of a predictive instance, and print its URL."`
 	Forecast  forecastCommand  `cmd:"" help:"Forecast the series of a CSV file."`
 	Backtest  backtestCommand  `cmd:"" help:"Measure forecast accuracy on the history of a CSV file's series."`

@@ -58,7 +58,7 @@ type importDDLCommand struct {
 	csvfile.Format `embed:""`
 
 	CSV      string `name:"csv" help:"File with the columns timestamp, table and kind, and optionally project, migration and object." required:"" placeholder:"FILE"`
-	Database string `help:"Database to import into, if the agent follows several." placeholder:"NAME"`
+	Database string `help:"Database to import into, if the agent captures several." placeholder:"NAME"`
 	Project  string `help:"The project whose rows are imported, when the file holds several." placeholder:"NAME"`
 }
 

@@ -43,7 +43,7 @@ type Source struct {
 	Group           string `help:"Name shared by the agents beside the servers of one highly available cluster. Only one of them captures the primary." placeholder:"NAME"`
 	Local           string `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
 	// Use Names and All to read Databases.
-	Databases   []string `help:"Databases to follow, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
+	Databases   []string `help:"Databases to capture, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
 	Exclude     []string `help:"Schemas, tables and columns whose values are never stored, as schema.*, schema.table or schema.table.column." placeholder:"NAME"`
 	Slot        string   `help:"Replication slot. Additional databases append their names to it." default:"foreshadow"`
 	Publication string   `help:"Publication, created when missing." default:"foreshadow"`
