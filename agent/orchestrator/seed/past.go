@@ -45,5 +45,7 @@ func (p *planner) addPastStates(ctx context.Context, t *table, state *column, d 
 	d.joins += fmt.Sprintf(" LEFT JOIN %s past ON past.%s = t.%[2]s", name, k.ident())
 	d.phase = append(d.phase, fmt.Sprintf("CASE WHEN v.is_model THEN past.%s ELSE t.%[1]s END", state.ident()))
 	t.knowsPast = true
+	p.report.note(t, CheckNote, "%s ages as in the change history since %s; once that expires, the same seed gives other rows",
+		state.name, at.Add(p.opts.Backdate).UTC().Format(time.DateOnly))
 	return nil
 }
