@@ -246,7 +246,7 @@ func (a *Agent) condition() (bool, string) {
 		}
 		return true, "ready as an observer; the owner is agent " + owner.ID
 	}
-	if slices.ContainsFunc(a.databases.List(), func(d *database.Database) bool { return d.Status().State == "retrying" }) {
+	if slices.ContainsFunc(a.databases.List(), func(d *database.Database) bool { return d.Status().State == ingest.Retrying }) {
 		return true, "ready, but capture is retrying"
 	}
 	return true, "ready"

@@ -171,10 +171,10 @@ func copyCost(dir, maxSize string) string {
 		err = errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
 	}
 	size, invalid := config.ParseSize(maxSize)
-	if err = cmp.Or(err, invalid); err != nil {
+	if err = errors.Join(err, invalid); err != nil {
 		return "note: could not measure the cost of copying an instance: " + err.Error()
 	}
-	return fmt.Sprintf("note: %s does not support reflinks, so a drill copies all files of an instance, and a test does so "+
-		"twice.\n  At instances.max-size, each copy takes %s of disk and roughly %s. To avoid this, use XFS or Btrfs.",
+	return fmt.Sprintf("note: %s does not support reflinks, so each drill or test copies all files of an instance.\n"+
+		"  At instances.max-size, each copy takes %s of disk and roughly %s. To avoid this, use XFS or Btrfs.",
 		dir, units.Size(size), units.Seconds(time.Since(began).Seconds()*float64(size)/sample))
 }

@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/database/group"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/forecast"
 )
 
@@ -256,8 +257,8 @@ func (r *agentStatus) attention(all metricSet) []string {
 		if _, followed := all.find("foreshadow_capture_state", "database", d.Name); !followed {
 			continue
 		}
-		streams := d.State == "streaming"
-		reportIf(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
+		streams := d.State == ingest.Streaming
+		reportIf(!streams && d.State != ingest.Copying, "%s: no changes arrive, capture is %s", d.Name, d.State)
 		reportIf(streams && d.Reached != nil && r.At.Sub(*d.Reached) > maxLag, "%s: the agent is behind the primary", d.Name)
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
 		reportIf(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
@@ -340,11 +341,11 @@ func (r *agentStatus) postponed(all metricSet) []string {
 func (r *agentStatus) unchecked(all metricSet) []string {
 	found := append(r.postponed(all), r.Unchecked...)
 	for _, d := range r.Databases {
-		if d.Message != nil && d.State == "streaming" {
+		if d.Message != nil && d.State == ingest.Streaming {
 			found = append(found, d.Name+": "+*d.Message)
 		}
 		_, followed := all.find("foreshadow_capture_state", "database", d.Name)
-		if d.State == "copying" {
+		if d.State == ingest.Copying {
 			found = append(found, d.Name+": tables are still being copied")
 		} else if followed && all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name) == nil {
 			found = append(found, d.Name+": limits have not been forecast since the agent started")

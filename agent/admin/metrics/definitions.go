@@ -29,7 +29,7 @@ func captured(value func(ingest.Status) float64) func(*database.Database, emitFu
 func (o Options) captureMetrics() []metric {
 	return []metric{
 		databaseMetric("foreshadow_capture_streaming_bool", "1 while changes are received.",
-			captured(func(s ingest.Status) float64 { return boolValue(s.State == "streaming") })),
+			captured(func(s ingest.Status) float64 { return boolValue(s.State == ingest.Streaming) })),
 		databaseMetric("foreshadow_capture_state", "1 for the current capture state, 0 for the others.",
 			func(d *database.Database, to emitFunc) { to.state(d.Ingest.Status().State, captureStates) }, "state"),
 		databaseMetric("foreshadow_capture_lag_seconds", "Time from the commit of the last change on the primary until "+
