@@ -39,3 +39,31 @@ func TestGeneratedPagesAreConsistentAndEndNow(t *testing.T) {
 		t.Errorf("the report begins with %s, want %q", got, want)
 	}
 }
+
+func TestMovedRowsKeepDatePartsPlaceholdersAndJournals(t *testing.T) {
+	t.Parallel()
+	sql, err := os.ReadFile("testdata/journals.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPrimary(t, string(sql))
+	report := buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(91 * day), Backdate: 91 * day,
+		Targets: map[string]int64{"public.issues": 882, "public.journals": 842, "public.time_entries": 882}})
+
+	for _, rows := range []string{
+		"issues i WHERE (closed_on IS NOT NULL)::int = (SELECT count(*) FROM journals WHERE journalized_id = i.id)",
+		"time_entries WHERE make_date(tyear, tmonth, 1) = date_trunc('month', spent_on) AND term_months = 12",
+	} {
+		if got := p.Query(t, "later", "SELECT count(*) FROM "+rows)[0][0]; got != "882" {
+			t.Errorf("%s rows in %s, want 882", got, rows)
+		}
+	}
+
+	got := p.Query(t, "later", "SELECT string_agg(DISTINCT concat(locked_at AT TIME ZONE 'UTC', ' ', valid), ', ') FROM issues")
+	if want := "1900-01-01 00:00:00 [2025-10-02,9999-12-31)"; got[0][0] != want {
+		t.Errorf("placeholders = %s, want %s", got[0][0], want)
+	}
+	if got, want := report.RulesFirst()[0].Result, "billing_period may no longer"; !strings.Contains(got, want) {
+		t.Errorf("the report begins with %s, want %q", got, want)
+	}
+}

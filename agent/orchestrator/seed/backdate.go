@@ -19,7 +19,6 @@ func (g *grower) backdate(ctx context.Context) error {
 	}
 	for _, t := range filter(g.shape.parentsFirst(), func(t *table) bool { return t.source > 0 }) {
 		g.progress.step("load", t.label())
-		t.n = t.source
 		err := runSteps(ctx, t, g.backdateTable, g.reportEmbeddedTimes)
 		if causedByRow(err) {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "cannot move the times of %s for clock = application: %s",
@@ -68,15 +67,21 @@ func (g *grower) backdateTable(ctx context.Context, t *table) error {
 // backdatedValue returns SQL for a time of row t, or "" for other columns. Values that stand for "never" are kept.
 func (g *grower) backdatedValue(c *column) string {
 	own, by := "t."+c.ident(), g.opts.Backdate
+	move := func(v string) string {
+		return fmt.Sprintf("CASE WHEN %s THEN %s - %s ELSE %[2]s END", c.isRealTime(v), v, interval(by))
+	}
+	boundType := map[string]string{"daterange": "date", "tsrange": "timestamp", "tstzrange": "timestamptz"}[c.baseName]
+
 	switch {
+	case c.part != nil:
+		return c.partOf("t", g.backdatedValue(c.part.source))
 	case c.ticks > 0:
-		return fmt.Sprintf("CASE WHEN %s > 0 AND %[1]s <> 2147483647 THEN %[1]s - %d ELSE %[1]s END", own,
-			int64(by.Seconds())*c.ticks)
+		return fmt.Sprintf("CASE WHEN %s THEN %s - %d ELSE %[2]s END", c.isRealTime(own), own, int64(by.Seconds())*c.ticks)
 	case timed(c):
-		return fmt.Sprintf("CASE WHEN %s BETWEEN '1901-01-01' AND '2999-01-01' AND (%t OR %[1]s <> 'epoch') "+
-			"THEN %[1]s - %[3]s ELSE %[1]s END", own, c.is(types.Date), interval(by))
-	case slices.Contains([]string{"daterange", "tsrange", "tstzrange"}, c.baseName):
-		return fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN foreshadow_seed.shift(%[1]s, %d) END", own, -by/day)
+		return move(own)
+	case boundType != "":
+		return fmt.Sprintf("CASE WHEN NOT isempty(%s) THEN %s(%s::%s, %s::%[4]s, foreshadow_seed.bounds(%[1]s)) ELSE %[1]s END",
+			own, c.baseName, move("lower("+own+")"), boundType, move("upper("+own+")"))
 	}
 	return ""
 }

@@ -133,7 +133,7 @@ func (d *description) addChildren(child *table, alias string, since, end time.Ti
 		}
 	}
 	d.joins += fmt.Sprintf(" LEFT JOIN (SELECT %s, %s FROM %s t GROUP BY 1) %s ON %s", columnList("t", s.columns), aggregates,
-		child.from(), alias, s.on("t", alias))
+		child.from(), alias, s.untagged().on("t", alias))
 }
 
 // tenantColumns returns the columns in which an heir must equal its model in order to get copies of its children.

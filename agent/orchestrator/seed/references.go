@@ -45,6 +45,7 @@ func (p inspector) inferReferences(ctx context.Context, t *table, names tableNam
 			guesses = []*foreignKey{{parent: parent}}
 		}
 		for _, f := range guesses {
+			f.onlyTag = len(guesses) == 1
 			if err := p.confirm(ctx, t, c, f); err != nil {
 				return err
 			}

@@ -74,6 +74,8 @@ type column struct {
 	ahead            bool  // a non-NULL time that can be in the future, such as expires_at
 	pinned           bool  // a time that must not change, because row security may compare it with the clock
 	ticks            int64 // for a Unix timestamp: units per second
+
+	part *datePart // may be nil
 }
 
 // key is a unique index. Predicate is set for a partial one.
@@ -101,6 +103,7 @@ type foreignKey struct {
 
 	// A polymorphic reference applies only to rows in which the column tag equals tagValue.
 	tag, tagValue string
+	onlyTag       bool // no other value was found
 
 	shared []string // columns shared with another reference
 	frozen bool     // new rows keep the donor's parent

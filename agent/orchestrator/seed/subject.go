@@ -54,7 +54,7 @@ func (t *table) subjectReference() (largest *foreignKey) {
 		return f
 	}
 	for _, f := range t.fks {
-		if f.tag != "" { // the subjects are in several tables
+		if f.tag != "" && (!f.onlyTag || f.asText) { // the subjects are in several tables, or have keys of another type
 			return nil
 		}
 		if f.parent != t && f.parent.n >= minAgedRows && (largest == nil || f.parent.n > largest.parent.n) {
@@ -189,7 +189,7 @@ func (s *subject) isOnce() string {
 // joinHeir returns a join with one heir of the subject of a row, in the period with the given shift.
 func (s *subject) joinHeir(row, shift, number string) string {
 	return fmt.Sprintf(" LEFT JOIN %s heir ON heir.model = %s.%s AND heir.shift = %s AND heir.number = %s AND heir.related",
-		s.parent.heirsName, row, quote.Ident(s.columns[0]), shift, number)
+		s.parent.heirsName, row, quote.Ident(s.columns[0]), shift, number) + s.tagged(row)
 }
 
 // fitCount adjusts the number of new rows to what their subjects allow. Forecasts are made for each table alone, and

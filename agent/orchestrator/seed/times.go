@@ -128,6 +128,15 @@ func (c *column) timestamp(v string) string {
 	return fmt.Sprintf("to_timestamp(CASE WHEN %s > 0 THEN %[1]s::float8 / %d END)", v, c.ticks)
 }
 
+// isRealTime returns the SQL condition that a value of the column is not a placeholder, such as Go's zero time. The
+// date 1970-01-01 may be a birthday.
+func (c *column) isRealTime(v string) string {
+	if c.ticks > 0 {
+		return fmt.Sprintf("%s > 0 AND %[1]s <> 2147483647", v)
+	}
+	return fmt.Sprintf("%s BETWEEN '1901-01-01' AND '2999-01-01' AND (%t OR %[1]s <> 'epoch')", v, c.is(types.Date))
+}
+
 func containsAny(name string, words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(name), w) })
 }

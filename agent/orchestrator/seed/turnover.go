@@ -236,14 +236,18 @@ func (p *planner) shiftedValue(t *table, c *column) string {
 		moved = fmt.Sprintf("%s + %d", own, t.step)
 	case c.pinned:
 		return own
-	case c.ticks > 0: // values up to 0 mean never
-		moved = fmt.Sprintf("CASE WHEN %s > 0 THEN %[1]s + %d ELSE %[1]s END", own, int64(ahead.Seconds())*c.ticks)
+	case c.part != nil:
+		moved = c.partOf("d", p.shiftedValue(t, c.part.source))
+	case c.ticks > 0:
+		moved = fmt.Sprintf("CASE WHEN %s THEN %s + %d ELSE %[2]s END", c.isRealTime(own), own,
+			int64(ahead.Seconds())*c.ticks)
 	case c.base == types.Date: // do not shift distant dates, such as birthdays
 		moved = fmt.Sprintf("CASE WHEN NOT isfinite(%[1]s) THEN %[1]s WHEN abs(%[1]s - date %[2]s) < 400 "+
 			"THEN %[1]s + %[3]d ELSE %[1]s END", own,
 			quote.Literal(p.opts.From.UTC().Format(time.DateOnly)), days)
 	case timed(c):
-		moved = fmt.Sprintf("%s + interval %s", own, quote.Literal(fmt.Sprintf("%d seconds", int64(ahead.Seconds()))))
+		moved = fmt.Sprintf("CASE WHEN %s THEN %s + %s ELSE %[2]s END", c.isRealTime(own), own,
+			interval(ahead.Truncate(time.Second)))
 	case slices.Contains([]string{"daterange", "tsrange", "tstzrange"}, c.baseName):
 		moved = fmt.Sprintf("foreshadow_seed.shift(%s, %d)", own, days)
 	default:

@@ -35,6 +35,8 @@ func (r copies) value(c *column) string {
 		return r.movedPath(c)
 	case len(t.members[c.name]) > 0:
 		return r.movedMembers(c)
+	case c.part != nil:
+		return c.partOf("d", r.value(c.part.source))
 	case r.dated && !c.pinned && (t.time != nil || t.dated) && (timed(c) || c.ticks > 0):
 		return r.newTime(c)
 	}
@@ -91,6 +93,10 @@ func (r copies) newTime(c *column) string {
 		moves = fmt.Sprintf(`%s BETWEEN d."fs$at" - %s - interval '400 days' AND d."fs$at" - %[2]s + interval '400 days'`,
 			own, distance)
 	}
+	if c != t.time { // the creation time may have to be unique
+		moves += " AND " + c.isRealTime(own)
+	}
+
 	if limit := c.fromTimestamp(timestamp(r.horizon)); r.censored && c != t.time && c.lastModified {
 		moved = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE %[1]s END", moved, limit, c.fromTimestamp(`d."fs$at"`))
 	} else if r.censored && c != t.time && c.past {
