@@ -121,6 +121,10 @@ var ErrHidden = errors.New("the statement's text is hidden (the role that reads 
 // glued matches a parameter directly after a keyword. Normalization turns ELSE'x' into ELSE$1.
 var glued = regexp.MustCompile(`(?i)\b(select|when|then|else|and|or|not|in|like|ilike|between|by|limit|offset|returning)(\$\d)`)
 
+// maskedCreate matches a CREATE statement whose constants the sampler has masked. The grammar rejects the mask where it
+// requires a number, as in varchar('...').
+var maskedCreate = regexp.MustCompile(`(?i)^create .*'\.\.\.'`)
+
 // Parse parses one statement. For PREPARE and DECLARE CURSOR it returns the inner statement. Errors contain no part of
 // the text.
 func Parse(text string) (Statement, error) { return ParseAhead(text, 0) }
@@ -137,6 +141,8 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	}
 
 	switch {
+	case err != nil && maskedCreate.MatchString(text):
+		return Statement{Kind: Utility, Command: "CREATE", Text: "CREATE", SQL: text}, nil
 	case truncated(text, err):
 		return Statement{}, ErrTruncated
 	case err != nil:

@@ -154,6 +154,9 @@ func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statemen
 	var err error
 	if l.types[i], err = l.infer(ctx, conn, s); err != nil {
 		rejected, _ := errors.AsType[*pgconn.PgError](err)
+		if code(err) == sqlerr.UndefinedTable { // pg_stat_statements keeps the statements of dropped tables
+			return "the instance lacks one of its tables (SQLSTATE 42P01)", rejected
+		}
 		return "the server refuses it: " + code(err), rejected
 	}
 	for _, r := range s.Relations {
