@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/kernel"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
 
@@ -33,6 +34,9 @@ type checkCommand struct {
 }
 
 const checkTimeout = 30 * time.Second
+
+const authorizationHint = "The role must be able to log in, and the primary's pg_hba.conf needs a line such as " +
+	"\"host DATABASE ROLE ADDRESS/32 scram-sha-256\" for this host. Reload the primary after adding it."
 
 // Validate is called by kong after parsing.
 func (c checkCommand) Validate() error {
@@ -75,6 +79,8 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 		}
 		if err := preflight(ctx, o, t.out); errors.Is(err, failure{1}) {
 			unsafe = err
+		} else if sqlerr.Code(serverError(err)) == sqlerr.InvalidAuthorization {
+			return sqlerr.New(sqlerr.InvalidAuthorization, "%v", err).WithHint(authorizationHint)
 		} else if err != nil {
 			return err
 		}

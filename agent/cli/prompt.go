@@ -94,6 +94,22 @@ func (a *prompter) password(ctx context.Context, question string) (string, error
 	})
 }
 
+// choosePassword prompts until the same password is typed twice, or the first answer is empty.
+func (a *prompter) choosePassword(ctx context.Context, question string) (string, error) {
+	for {
+		first, err := a.password(ctx, question)
+		if err != nil || first == "" {
+			return "", err
+		}
+
+		second, err := a.password(ctx, "Enter it again")
+		if err != nil || first == second {
+			return second, err
+		}
+		fmt.Fprintln(a.out, "The two passwords differ.")
+	}
+}
+
 // answer waits for input or for ctx to be canceled.
 func (a *prompter) answer(ctx context.Context, question string, read func() (string, error)) (string, error) {
 	fmt.Fprint(a.out, question)

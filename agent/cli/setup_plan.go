@@ -144,6 +144,9 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	if len(s.Approvers) != 0 && len(s.Approvers) != 2 {
 		return errors.New("--approvers takes two logins, of two people")
 	}
+	if err := s.checkReaderRole(ctx); err != nil {
+		return err
+	}
 
 	approvers := append(s.Approvers, "", "")
 	var users []config.User
@@ -173,6 +176,20 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	s.files.put(file, written, "logins in "+file+": "+strings.Join(shown, ", "))
 	s.reviewBypass(users, false)
 	return config.CheckPeople(users)
+}
+
+// checkReaderRole refuses an unknown role, because a second run of setup would not correct the users file.
+func (s *setup) checkReaderRole(ctx context.Context) error {
+	if s.ReaderRole == "" || s.ReaderRole == capture.Role { // setup creates the agent's role
+		return nil
+	}
+
+	var role string
+	err := s.primary.conn.QueryRow(ctx, readingRoleSQL, s.ReaderRole, "").Scan(&role)
+	if err == nil && role == "" {
+		return fmt.Errorf("--reader-role: role %q does not exist on the primary", s.ReaderRole)
+	}
+	return err
 }
 
 // reviewBypass warns of the logins that would share a planned BYPASSRLS. If they exist already, it cancels that step.
@@ -210,7 +227,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 	if !plainWord.MatchString(n.login) {
 		return u, fmt.Errorf("login %q may hold only letters, digits and _ . @ -", n.login)
 	}
-	password, err := s.ask.password(ctx, "Password of "+n.login+" (empty: generate one)")
+	password, err := s.ask.choosePassword(ctx, "Password of "+n.login+" (empty: generate one)")
 	if err != nil {
 		return u, err
 	}

@@ -61,10 +61,20 @@ func TestSetupChangesOnlyWhatIsConfirmedAndMissing(t *testing.T) {
 		return out.String(), err
 	}
 
+	if _, err := run(setupCommand{ReaderRole: "shpo"}, ""); err == nil || !strings.Contains(err.Error(), "shpo") {
+		t.Errorf("error = %v, want one that names the unknown role", err)
+	}
+	var refusal bytes.Buffer
+	status(checkCommand{Source: pg.DSN("shop", "postgres"), Slot: "s", Publication: "p"}.
+		Run(t.Context(), terminal{nil, &refusal, &refusal}), &refusal)
+	if !strings.Contains(refusal.String(), authorizationHint) {
+		t.Errorf("check of a role that cannot log in = %q, want %q", &refusal, authorizationHint)
+	}
+
 	if _, err := run(setupCommand{}, "ann\nben\nann\nno\n"); err == nil {
 		t.Error("setup accepted a duplicate login, want an error")
 	}
-	if _, err := run(setupCommand{}, "ann\nben\ncat\nno\n"); !errors.Is(err, errCancelled) {
+	if _, err := run(setupCommand{ReaderRole: "shop"}, "ann\nben\ncat\nno\n"); !errors.Is(err, errCancelled) {
 		t.Errorf("error after answering no = %v, want %v", err, errCancelled)
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 1 || len(pg.Query(t, "postgres", "SELECT FROM pg_roles WHERE rolname = 'foreshadow'")) > 0 {
@@ -101,6 +111,15 @@ func TestSetupChangesOnlyWhatIsConfirmedAndMissing(t *testing.T) {
 	pg.Exec(t, "postgres", "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
 	if text, err := run(setupCommand{}, ""); err == nil || !strings.Contains(text, "analyst can also read") {
 		t.Errorf("error = %v, want a warning about the login, and a failed check for lack of BYPASSRLS", err)
+	}
+}
+
+func TestMistypedNewPasswordIsAskedAgain(t *testing.T) {
+	t.Parallel()
+	typed := bytes.NewBufferString("abccdd")
+	ask := prompter{out: &bytes.Buffer{}, secret: func() ([]byte, error) { return typed.Next(1), nil }}
+	if got, err := ask.choosePassword(t.Context(), "Password"); got != "c" || err != nil {
+		t.Errorf("password = %q, %v; want c, the first that is typed twice", got, err)
 	}
 }
 

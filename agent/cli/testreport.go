@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/rehearse/release"
@@ -12,6 +13,12 @@ import (
 
 // longestSteps is the number of steps that a report shows in addition to those with a finding.
 const longestSteps = 8
+
+// maxInlineLines limits the advice that precedes the steps. A longer script would hide them.
+const maxInlineLines = 20
+
+// IsLong reports whether the step's script belongs at the end of the report.
+func (s releaseStep) IsLong() bool { return strings.Count(value(s.Statement), "\n") >= maxInlineLines }
 
 // Name returns the step's shortened statement, or else its phase.
 func (s releaseStep) Name() string { return cmp.Or(statement.Fold(value(s.Statement), 160), s.Phase) }

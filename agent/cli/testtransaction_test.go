@@ -135,3 +135,17 @@ func TestTextReportBeginsWithVerdictAndAdvice(t *testing.T) {
 		t.Errorf("report = %q, %v; want %q", &out, err, want)
 	}
 }
+
+func TestLongAdviceFollowsTheSteps(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{Steps: []releaseStep{{Statement: new("DROP a")},
+		{Phase: "advice", Detail: new("Use:"), Statement: new(strings.Repeat("CALL b;\n", 30))}}}
+	for _, format := range []string{"text", "markdown"} {
+		var out strings.Builder
+		err := r.print(&out, format)
+		before, after, _ := strings.Cut(out.String(), "DROP a")
+		if err != nil || strings.Contains(before, "CALL") || strings.Count(after, "CALL") != 30 {
+			t.Errorf("%s report = %q, %v; want the whole script after the step", format, &out, err)
+		}
+	}
+}
