@@ -195,7 +195,7 @@ func (s *search) try(ctx context.Context, picks []int, d draw) {
 			zero = s.Aggregate && strings.Trim(string(result.Values()[0]), "0.") == ""
 		}
 		tag, _ := result.Close() // results.Close returns the error
-if !zero {
+		if !zero {
 			c.rows += float64(tag.RowsAffected())
 		}
 	}
