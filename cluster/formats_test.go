@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/state"
+	"foreshadow/pgwire/auth"
 )
 
 // openFormat runs a single agent on a copy of a stored cluster directory.
@@ -92,6 +93,29 @@ func TestStoredRulesAndGrantsKeepTheirMeaning(t *testing.T) {
 		for _, want := range []string{"UNMASK COLUMN public.t.email", "MASK COLUMN public.t.phone", "nightly TO analyst"} {
 			if !strings.Contains(log, want) || strings.Contains(log, "PREDICTIVE MODEL") {
 				t.Errorf("format %d is displayed as\n%swant %q and no model", version, log, want)
+			}
+		}
+	}
+}
+
+// Release 7bbae4bf wrote formats 4 and 5. In both, signed approvals gave the new member carol her password. Format 5 also
+// has a withdrawn switchover through Patroni.
+func TestStoredSignedApprovalsAndSwitchoversAreKept(t *testing.T) {
+	t.Parallel()
+	for version, password := range map[int]string{4: "kj7i22kbdbno-fcxvi7gfusd2", 5: "chiyopopokmu-6xc7urp5gfmy"} {
+		n, ctx := openFormat(t, version, "agent-1"), t.Context()
+		report, err := n.VerifyAudit(ctx)
+		if got := readState(n.fsm, (*state.State).Version); err != nil || !report.OK || got != version {
+			t.Fatalf("got version %d with %+v, %v; want version %d with an intact audit log", got, report, err, version)
+		}
+		if verifier, err := n.Verifier(ctx, "carol"); err != nil || !auth.Matches(verifier, password) {
+			t.Errorf("format %d: carol's verifier = %q, %v, want that of her password", version, verifier, err)
+		}
+
+		if version == 5 {
+			r, err := n.Show(ctx, 4)
+			if err != nil || r.Phase != state.Withdrawn || r.Args[state.ArgManager] != "Patroni" {
+				t.Errorf("request 4 = %+v, %v, want a withdrawn switchover through Patroni", r, err)
 			}
 		}
 	}
