@@ -228,20 +228,20 @@ func TestShopLoadRunsAndStopsOnInterrupt(t *testing.T) {
 	load := run(t, pg, "load", "shop", "4")
 	var said strings.Builder
 	load.Stderr = &said
+	load.Cancel = func() error { return load.Process.Signal(os.Interrupt) } // a kill would leave pgbench running
 	if err := load.Start(); err != nil {
 		t.Fatal(err)
 	}
 
 	t.Cleanup(func() {
 		if t.Failed() {
-			_ = load.Process.Signal(os.Interrupt)
 			_ = load.Wait()
 			t.Logf("output of the load: %s", &said)
 		}
 	})
 
 	count := `SELECT count(*) >= 6 FROM pg_stat_statements WHERE calls > 0 AND userid = 'shop_app'::regrole
-		AND (query LIKE 'INSERT INTO order%' OR query LIKE 'INSERT INTO events%' OR query LIKE 'UPDATE orders%'
+		AND (query LIKE '%INSERT INTO orders%' OR query LIKE 'INSERT INTO events%' OR query LIKE 'UPDATE orders%'
 			OR query LIKE 'SELECT%LIMIT $%' OR query LIKE 'SELECT o.id%')`
 	pacetest.Eventually(t, "all statements of the load have run", func() bool {
 		return pg.Query(t, "shop", count)[0][0] == "t"
