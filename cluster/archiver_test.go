@@ -120,9 +120,9 @@ func TestVerifyAuditNamesUnreachableAgent(t *testing.T) {
 	}
 }
 
-// What a reader login proposes beyond its allowance reaches no log.
+// What a reader login proposes beyond its allowance reaches no log. This test is not parallel: under the race detector,
+// its large entries can exceed attemptTimeout if other tests take the CPUs.
 func TestReaderFillsNoDisk(t *testing.T) {
-	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
 	pacetest.Eventually(t, "maintenance is done", func() bool {
