@@ -21,11 +21,17 @@ func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 
 	buildTag := regexp.MustCompile(`^//go:build (.*)`)
 	directive := regexp.MustCompile(`(?m)^// ?suite:(.*)\n(.*)`)
+	testName := regexp.MustCompile(`(?m)^func (Test\w+)`)
+	filesByTest := map[string][]string{}
+	var coreTests []string
 	err := fs.WalkDir(os.DirFS(".."), ".", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, "_test.go") {
 			return err
 		}
 		text := readProjectFile(t, file)
+		for _, m := range testName.FindAllStringSubmatch(text, -1) {
+			filesByTest[m[1]] = append(filesByTest[m[1]], file)
+		}
 
 		// Generators write source files, so a maintainer runs them by hand.
 		hasTests := strings.Contains(text, "\nfunc Test")
@@ -39,15 +45,26 @@ func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 		for _, m := range directive.FindAllStringSubmatch(text, -1) {
 			if !strings.HasPrefix(m[0], "//suite:") || !strings.HasPrefix(m[2], "func Test") {
 				t.Errorf("%s: got %q, want //suite:NAME directly above a test", file, m[0])
+				continue
 			}
 			for name := range strings.FieldsSeq(m[1]) {
 				wantSuite(file, name)
+				if name == "core" {
+					coreTests = append(coreTests, testName.FindStringSubmatch(m[2])[1])
+				}
 			}
 		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+
+	// The suite extended omits these names in all of its packages.
+	for _, name := range coreTests {
+		if files := filesByTest[name]; len(files) > 1 {
+			t.Errorf("%s is in %v, want a unique name for a member of the suite core", name, files)
+		}
 	}
 }
 

@@ -323,7 +323,7 @@ func TestDevLeavesNoSlot(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the agent has a slot of its own", func() bool {
+	eventually(t, "the agent has its own slot", func() bool {
 		return strings.HasPrefix(pg.Query(t, "postgres", slots)[0][0], "foreshadow foreshadow_dev_")
 	})
 	if err := errors.Join(cmd.Process.Signal(syscall.SIGINT), cmd.Wait()); err != nil {

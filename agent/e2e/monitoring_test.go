@@ -51,7 +51,7 @@ func TestMonitoringRulesAndPanelsWorkInPrometheus(t *testing.T) {
 		}
 	}
 
-	eventually(t, "a look at the alerts", func() bool { return !strings.Contains(ask("rules", ""), `"health":"unknown"`) })
+	eventually(t, "the alerts are evaluated", func() bool { return !strings.Contains(ask("rules", ""), `"health":"unknown"`) })
 	if rules := ask("rules", ""); strings.Contains(rules, `"health":"err"`) || !strings.Contains(rules, "ForeshadowDown") {
 		t.Errorf("the alerts: %s, want ForeshadowDown and no failing rule", rules)
 	}

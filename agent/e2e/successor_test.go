@@ -60,7 +60,7 @@ func TestSuccessorSwitchoverLosesNoWrite(t *testing.T) {
 		t.Errorf("of %d acknowledged rows, %d are on the new primary, which is on timeline %d", n, there, timeline)
 	}
 
-	eventually(t, "the history goes on", func() bool {
+	eventually(t, "the history continues", func() bool {
 		return d.value(t, "analyst", "shop", "SELECT count(*) FROM written") == d.primaryCount(t)
 	})
 	if got := d.value(t, "analyst", "shop", "SELECT reason FROM foreshadow.capture_gaps"); got != "" {

@@ -69,7 +69,7 @@ func TestWalk(t *testing.T) {
 	if _, err := primary.Exec(t.Context(), "ALTER ROLE analyst RENAME TO former"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "nobody enters the instance by a role that the primary has no more", func() bool {
+	eventually(t, "the instance refuses a role that the primary has dropped", func() bool {
 		out, err := d.psql(t, "analyst", "next_quarter", "-c", "SELECT 1")
 		return err != nil && strings.Contains(out, `role "analyst" does not exist`)
 	})

@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/quote"
 )
 
-// TestChanges reads the file with the changes after a commit, and the numbers that its columns have for Iceberg.
-func TestChanges(t *testing.T) {
+// The file has the changes after a commit, and the column numbers that Iceberg needs.
+func TestChangesAreWrittenToParquet(t *testing.T) {
 	t.Parallel()
 	d, rel := start(t, t.TempDir()), items()
 	defer d.Close()

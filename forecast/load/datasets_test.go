@@ -12,11 +12,11 @@ import (
 )
 
 // data reads the training and test files of a data set.
-func data(t testing.TB, folder, trainFile, testFile string) dataset {
+func data(t testing.TB, directory, trainFile, testFile string) dataset {
 	t.Helper()
 	var d dataset
-	d.ids, d.train = wide(t, forecasttest.Path(t, "data", folder, trainFile))
-	_, d.test = wide(t, forecasttest.Path(t, "data", folder, testFile))
+	d.ids, d.train = wide(t, forecasttest.Path(t, "data", directory, trainFile))
+	_, d.test = wide(t, forecasttest.Path(t, "data", directory, testFile))
 	return d
 }
 

@@ -41,7 +41,7 @@ func Poll(t testing.TB, backoff pace.Backoff, timeout time.Duration, description
 }
 
 // Returns runs call in another goroutine, and fails the test if it hangs. To test a cancel or a timeout, give call work
-// that could never end by itself.
+// that would otherwise never end.
 func Returns(t testing.TB, name string, call func()) {
 	t.Helper()
 	done := make(chan struct{})
