@@ -29,13 +29,13 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/advise"
-	"foreshadow/agent/orchestrator/masking/rules"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/pace"
 	"foreshadow/pgwire"
@@ -65,7 +65,7 @@ type Agent struct {
 	databases  *database.Set
 	mirror     *mirror.Mirror
 	instances  *orchestrator.Orchestrator
-	rehearser  *rehearse.Runner
+	rehearser  *rehearsal.Runner
 	advisor    advise.Advisor
 	successors *coordinator.Service
 	masker     rules.Masker

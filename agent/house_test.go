@@ -30,7 +30,7 @@ var systems = []system{
 		`sql/references sql/types`,
 		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,
 		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery`,
-		`sql/online sql/parse`,
+		`sql/online sql/parse sql/statement`,
 	}},
 	{"models", "", []string{
 		`forecast/chart forecast/csvfile forecast/hazard forecast/limits forecast/ols forecast/risk forecast/volume`,
@@ -40,7 +40,7 @@ var systems = []system{
 	{"sql", "forecast/risk", []string{`pgwire sql/rewrite`, `sql/engine`}},
 	{"postgres", "", []string{
 		`agent/postgres/catalog agent/postgres/conninfo agent/postgres/ledger agent/postgres/machine
-		agent/postgres/restore agent/postgres/yield agent/orchestrator/statement`,
+		agent/postgres/restore agent/postgres/yield`,
 		`agent/postgres agent/postgres/exclusion`,
 	}},
 	{"config", "postgres", []string{`agent/config`}},
@@ -59,23 +59,36 @@ var systems = []system{
 		`agent/predict/report`,
 	}},
 	{"database", "config mirror postgres prediction shadow", []string{`agent/database/group`, `agent/database`}},
-	// A switchover hands over the replication slots, so it needs capture.
-	{"orchestrator", "agent/shadow/capture forecast/risk postgres", []string{
-		`agent/orchestrator/inside agent/orchestrator/kubernetes/api`,
+	{"hosts", "postgres", []string{
+		`agent/orchestrator/host/inside agent/orchestrator/host/kubernetes/api`,
 		`agent/orchestrator/host`,
-		`agent/orchestrator/local agent/orchestrator/remote`,
-		`agent/orchestrator/backtest agent/orchestrator/kubernetes agent/orchestrator/masking
-		agent/orchestrator/planonly agent/orchestrator/rehearse/migrations agent/orchestrator/seed
-		agent/orchestrator/successor agent/orchestrator/workload`,
-		`agent/orchestrator agent/orchestrator/rehearse agent/orchestrator/successor/switchover`,
-		`agent/orchestrator/rehearse/load`,
-		`agent/orchestrator/advise agent/orchestrator/rehearse/drill agent/orchestrator/rehearse/release
-		agent/orchestrator/successor/coordinator`,
+		`agent/orchestrator/host/local agent/orchestrator/host/remote`,
+		`agent/orchestrator/host/kubernetes`,
 	}},
-	{"orchestrator-inputs", "config database mirror orchestrator postgres prediction shadow sql/engine", []string{
-		`agent/orchestrator/inputs agent/orchestrator/masking/rules`,
+	// A switchover hands over the replication slots, so it needs capture.
+	{"successor", "agent/orchestrator/host/kubernetes/api agent/shadow/capture postgres", []string{
+		`agent/successor`, `agent/successor/switchover`, `agent/successor/coordinator`,
 	}},
-	{"governance", "cluster config database mirror orchestrator orchestrator-inputs prediction shadow sql", []string{
+	{"contents", "hosts postgres", []string{
+		`agent/orchestrator/build/masking agent/orchestrator/build/planonly agent/orchestrator/build/seed`,
+	}},
+	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
+	{"rehearsal", "contents forecast/risk hosts postgres", []string{
+		`agent/rehearsal agent/rehearsal/migrations agent/rehearsal/workload`,
+		`agent/rehearsal/load`,
+		`agent/rehearsal/advise agent/rehearsal/drill agent/rehearsal/release`,
+	}},
+	// A backtest measures the application's statements, so it needs workload.
+	{"orchestrator", "agent/rehearsal/workload contents hosts postgres", []string{
+		`agent/orchestrator/backtest`,
+		`agent/orchestrator`,
+	}},
+	{"orchestrator-inputs", `config contents database mirror orchestrator postgres prediction rehearsal shadow
+		sql/engine`, []string{
+		`agent/orchestrator/inputs agent/orchestrator/build/masking/rules`,
+	}},
+	{"governance", `cluster config database mirror orchestrator orchestrator-inputs prediction rehearsal shadow sql
+		successor`, []string{
 		`agent/governance/evidence agent/governance/notice/post agent/governance/policy/condition
 		agent/governance/policy/cron`,
 		`agent/governance/audit agent/governance/notice`,
@@ -84,14 +97,18 @@ var systems = []system{
 		`agent/governance`,
 	}},
 	{"interfaces", `cluster config database forecast/chart governance mirror orchestrator orchestrator-inputs postgres
-		prediction shadow sql`, []string{`agent/admin agent/admin/metrics agent/console agent/frontend`}},
+		contents prediction rehearsal shadow sql successor`, []string{
+		`agent/admin agent/admin/metrics agent/console agent/frontend`,
+	}},
 	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres
-		prediction shadow sql`, []string{`agent agent/cli/migrator agent/cli/sidecar`, `agent/cli`, `agent/cmd/foreshadow`}},
+		contents hosts prediction rehearsal shadow sql successor`, []string{
+		`agent agent/cli/migrator agent/cli/sidecar`, `agent/cli`, `agent/cmd/foreshadow`,
+	}},
 }
 
 // testOnly lists the packages that only tests may import. They may import any package.
 var testOnly = strings.Fields(`agent/e2e agent/orchestrator/host/hosttest
-	agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest cluster/kernel/kerneltest cluster/pace/pacetest
+	agent/orchestrator/host/kubernetes/kubetest agent/postgres/pgtest cluster/kernel/kerneltest cluster/pace/pacetest
 	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
 
 // owners maps third-party modules to the packages that may import them, with their subpackages, so that each module
@@ -101,13 +118,13 @@ var owners = map[string][]string{
 	"github.com/minio/minio-go/":        {"agent/shadow/objectstore"},
 	"github.com/twmb/avro":              {"agent/shadow/iceberg"},
 	"github.com/jackc/pglogrepl":        {"agent/shadow/capture"},
-	"github.com/pganalyze/pg_query_go/": {"sql/pgquery", "sql/parse", "sql/rewrite", "forecast/risk", "agent/orchestrator/statement"},
-	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/shadow/capture", "agent/mirror", "agent/orchestrator/inside"},
+	"github.com/pganalyze/pg_query_go/": {"sql/pgquery", "sql/parse", "sql/rewrite", "forecast/risk", "sql/statement"},
+	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/shadow/capture", "agent/mirror", "agent/orchestrator/host/inside"},
 	"github.com/hashicorp/raft":         {"cluster/raftnode"},
 	"github.com/sajari/regression":      {"forecast"},
 	"github.com/xdg-go/scram":           {"pgwire"},
 	"github.com/alecthomas/kong":        {"agent/config", "agent/cli"},
-	"k8s.io/":                           {"agent/orchestrator/kubernetes"},
+	"k8s.io/":                           {"agent/orchestrator/host/kubernetes"},
 	"golang.org/x/crypto/":              {"cluster/signature"},
 	"golang.org/x/mod/sumdb":            {"agent/governance/evidence"},
 }
@@ -216,7 +233,7 @@ func TestHouseRulesRejectUpwardImports(t *testing.T) {
 // The root package remains wiring, and that new packages go into existing directories.
 func TestHouseRootStaysSmall(t *testing.T) {
 	t.Parallel()
-	const maxLines, maxMethods, maxDirs = 2000, 40, 14
+	const maxLines, maxMethods, maxDirs = 2000, 40, 16
 	entries, err := os.ReadDir(".")
 	if err != nil {
 		t.Fatal(err)
@@ -247,8 +264,8 @@ func TestHouseRootStaysSmall(t *testing.T) {
 func TestSQLFilesMatchTheirUses(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
-	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/seed", "predict/sampler",
-		"orchestrator/rehearse/drill", "orchestrator/rehearse/release"} {
+	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/build/seed", "predict/sampler",
+		"rehearsal/drill", "rehearsal/release"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")
 		for _, path := range sources {

@@ -23,18 +23,18 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/advise"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/masking/rules"
 	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes/api"
 	"foreshadow/agent/orchestrator/inputs"
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/kubernetes/api"
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/masking/rules"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/coordinator"
-	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
+	"foreshadow/agent/successor"
+	"foreshadow/agent/successor/coordinator"
+	"foreshadow/agent/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
@@ -188,14 +188,14 @@ func (a *Agent) openInstances() (err error) {
 		}
 	}
 
-	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
+	o := rehearsal.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
 		Rebuild: a.instances.Rebuild, UpgradeBin: s.Instances.UpgradeBin, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
 		o.Restore = func(ctx context.Context, instance string) (*host.Lease, error) {
 			return a.instances.Restore(ctx, instance, command)
 		}
 	}
-	a.rehearser, err = rehearse.New(o)
+	a.rehearser, err = rehearsal.New(o)
 	a.advisor = advise.Advisor{Instances: a.instances, Loads: a.rehearser, Writes: in.Writes}
 	if err == nil {
 		a.closers = append(a.closers, a.rehearser.Close)

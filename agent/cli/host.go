@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 )
 
 type hostCommand struct {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/migrations"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -127,7 +127,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		err = serverError(err)
 		status(err, t.err)
 		if c.Format == "junit" { // CI systems expect a report in any case
-			_ = (&releaseReport{Instance: c.Instance, Verdict: rehearse.Unknown, Reason: err.Error()}).print(t.out, c.Format)
+			_ = (&releaseReport{Instance: c.Instance, Verdict: rehearsal.Unknown, Reason: err.Error()}).print(t.out, c.Format)
 		}
 		if sqlerr.Code(err) == sqlerr.SyntaxError {
 			return failure{1} // invalid SQL counts as a failed test
@@ -135,9 +135,9 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		return failure{2}
 	}
 	switch r.Verdict {
-	case rehearse.Pass:
+	case rehearsal.Pass:
 		return nil
-	case rehearse.Fail:
+	case rehearsal.Fail:
 		return failure{1}
 	}
 	return failure{2}

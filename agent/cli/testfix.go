@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/report"
+	"foreshadow/agent/rehearsal"
 	"foreshadow/sql/lexer"
 )
 
@@ -64,14 +64,14 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 	verdict, reason := judgeFix(c.Fix, before, after)
 	reason += caveat
 	finish := "FINISH TEST RELEASE EXIT 0"
-	if verdict == rehearse.Fail {
+	if verdict == rehearsal.Fail {
 		finish = "FINISH TEST RELEASE EXIT 1"
 	}
 	r, err := readTestReport(ctx, conn, finish)
 	if err != nil {
 		return nil, err
 	}
-	if r.Verdict == rehearse.Pass {
+	if r.Verdict == rehearsal.Pass {
 		r.Verdict = verdict
 	}
 	r.Reason = reason + "; " + r.Reason
@@ -82,17 +82,17 @@ func (c testCommand) testFix(ctx context.Context, t terminal, conn *pgx.Conn, st
 // judgeFix decides whether the findings of an object are gone.
 func judgeFix(object string, before, after *report.Report) (verdict, reason string) {
 	if remaining, err := findingsOf(after.Findings, object); err == nil {
-		return rehearse.Fail, "the finding remains: " + remaining[0].Summary
+		return rehearsal.Fail, "the finding remains: " + remaining[0].Summary
 	}
 	if _, err := findingsOf(before.Findings, object); err != nil {
-		return rehearse.Unknown, "the instance does not show the finding, so the test cannot confirm that it is gone"
+		return rehearsal.Unknown, "the instance does not show the finding, so the test cannot confirm that it is gone"
 	}
 	for _, failure := range after.Failed {
 		if !slices.Contains(before.Failed, failure) {
-			return rehearse.Unknown, "the finding could not be checked again: " + failure
+			return rehearsal.Unknown, "the finding could not be checked again: " + failure
 		}
 	}
-	return rehearse.Pass, "the finding is gone"
+	return rehearsal.Pass, "the finding is gone"
 }
 
 func fixStatements(found []findings.Finding) ([]string, error) {

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -33,7 +33,7 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseRep
 		}
 		r, err := c.test(ctx, t)
 		if errors.Is(err, migrations.ErrAllApplied) {
-			return &releaseReport{Instance: c.Instance, Verdict: rehearse.Pass, Reason: err.Error(),
+			return &releaseReport{Instance: c.Instance, Verdict: rehearsal.Pass, Reason: err.Error(),
 				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
 		}
 		if err == nil || request == 0 || time.Now().After(deadline) {

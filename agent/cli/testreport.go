@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release"
+	"foreshadow/sql/statement"
 )
 
 // longestSteps is the number of steps that a report shows in addition to those with a finding.
@@ -43,7 +43,7 @@ func (r *releaseReport) MainSteps() []releaseStep {
 	})[:min(len(steps), longestSteps)]
 
 	return slices.DeleteFunc(steps, func(s releaseStep) bool {
-		hasFinding := s.Verdict != nil || s.Detail != nil && r.Kind != rehearse.Release
+		hasFinding := s.Verdict != nil || s.Detail != nil && r.Kind != rehearsal.Release
 		return !hasFinding && !slices.Contains(longest, s)
 	})
 }
@@ -67,7 +67,7 @@ type junitCase struct {
 // Suite returns the report as a JUnit test suite.
 func (r *releaseReport) Suite() junitSuite {
 	suite, taken := junitSuite{Tests: 1}, map[string]bool{"verdict": true}
-	if r.Verdict == rehearse.Fail {
+	if r.Verdict == rehearsal.Fail {
 		suite.Failures++
 	}
 
@@ -81,7 +81,7 @@ func (r *releaseReport) Suite() junitSuite {
 		}
 		taken[name] = true
 		suite.Tests, suite.Cases = suite.Tests+1, append(suite.Cases, junitCase{s, name})
-		if value(s.Verdict) == rehearse.Fail {
+		if value(s.Verdict) == rehearsal.Fail {
 			suite.Failures++
 		}
 	}

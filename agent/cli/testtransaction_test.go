@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/rehearse/migrations"
+	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/cluster/kernel"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/forecast/chart"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/statement"
 	"foreshadow/sql/units"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/cluster/pace/pacetest"
 )
 

@@ -3,7 +3,7 @@ package frontend
 import (
 	"context"
 
-	"foreshadow/agent/orchestrator/rehearse/release"
+	"foreshadow/agent/rehearsal/release"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
 )

@@ -13,17 +13,17 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/advise"
-	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/drill"
-	"foreshadow/agent/orchestrator/rehearse/load"
-	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
+	"foreshadow/agent/rehearsal/drill"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/release"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/agent/shadow/undo"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
@@ -268,27 +268,27 @@ func (i Instances) mayTest(login engine.Login, name string) error {
 
 // Rehearser lets the SQL engine rehearse on predictive instances.
 type Rehearser struct {
-	runner    *rehearse.Runner
+	runner    *rehearsal.Runner
 	advisor   advise.Advisor
 	instances Instances
 }
 
 // NewRehearser returns a Rehearser that checks access through instances.
-func NewRehearser(runner *rehearse.Runner, advisor advise.Advisor, instances Instances) Rehearser {
+func NewRehearser(runner *rehearsal.Runner, advisor advise.Advisor, instances Instances) Rehearser {
 	return Rehearser{runner, advisor, instances}
 }
 
 // tester checks that a login may run tests and loads on an instance. It returns the zero value for a member of the
 // accounts.
-func (r Rehearser) tester(ctx context.Context, login engine.Login, instance string) (rehearse.Tester, error) {
+func (r Rehearser) tester(ctx context.Context, login engine.Login, instance string) (rehearsal.Tester, error) {
 	if login.Account != "" {
-		return rehearse.Tester{}, nil
+		return rehearsal.Tester{}, nil
 	}
 	if err := r.instances.mayTest(login, instance); err != nil {
-		return rehearse.Tester{}, err
+		return rehearsal.Tester{}, err
 	}
 	role, err := r.instances.role(ctx, login.User, instance)
-	return rehearse.Tester{Login: login.Name, Role: role}, err
+	return rehearsal.Tester{Login: login.Name, Role: role}, err
 }
 
 // Rehearse runs a load, drill or release test. It is restricted to account members and logins with a test grant,
@@ -296,7 +296,7 @@ func (r Rehearser) tester(ctx context.Context, login engine.Login, instance stri
 func (r Rehearser) Rehearse(
 	ctx context.Context, login engine.Login, st ast.Statement, d time.Duration,
 ) ([][]any, string, error) {
-	var p *rehearse.Report
+	var p *rehearsal.Report
 	var err error
 	switch st := st.(type) {
 	case ast.RunLoad:
@@ -329,21 +329,21 @@ func (r Rehearser) Rehearse(
 	if err != nil {
 		return nil, "", err
 	}
-	if p.Kind == rehearse.Load {
+	if p.Kind == rehearsal.Load {
 		return rehearsalStatements(*p), verdict(p), nil
 	}
 	return rehearsalSteps(*p), verdict(p), nil
 }
 
 // verdict returns the notice of a test, in lines that fit 160 columns together with psql's prefix.
-func verdict(p *rehearse.Report) string {
+func verdict(p *rehearsal.Report) string {
 	return online.Wrap(150, " ", fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason))[1:]
 }
 
 // redactReport removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may
 // read every row of an instance, see everything. So does the login that ran the test with its own role.
-func redactReport(login engine.Login, p rehearse.Report) rehearse.Report {
-	if login.Account != "" || p.Tester != (rehearse.Tester{}) && p.Tester == (rehearse.Tester{Login: login.Name, Role: login.Role}) {
+func redactReport(login engine.Login, p rehearsal.Report) rehearsal.Report {
+	if login.Account != "" || p.Tester != (rehearsal.Tester{}) && p.Tester == (rehearsal.Tester{Login: login.Name, Role: login.Role}) {
 		return p
 	}
 	p.Reason, p.Steps = "", slices.Clone(p.Steps)
@@ -353,7 +353,7 @@ func redactReport(login engine.Login, p rehearse.Report) rehearse.Report {
 	return p
 }
 
-func rehearsalLine(p rehearse.Report) [][]any {
+func rehearsalLine(p rehearsal.Report) [][]any {
 	var peak, growth, lag any
 	if n := p.Needs; n != nil {
 		peak, growth, lag = n.DiskPeak, n.DiskGrowth, nullIfNegative(n.ReplicaLag)
@@ -367,7 +367,7 @@ func rehearsalLine(p rehearse.Report) [][]any {
 		covered, matched, unplanned}}
 }
 
-func rehearsalStatements(p rehearse.Report) (rows [][]any) {
+func rehearsalStatements(p rehearsal.Report) (rows [][]any) {
 	for _, s := range p.Statements {
 		if s.Calls == 0 {
 			s.P50, s.P95, s.P99 = -1, -1, -1
@@ -385,7 +385,7 @@ func rehearsalStatements(p rehearse.Report) (rows [][]any) {
 	return rows
 }
 
-func rehearsalSteps(p rehearse.Report) (rows [][]any) {
+func rehearsalSteps(p rehearsal.Report) (rows [][]any) {
 	for i, s := range p.Steps {
 		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, nullIfZero(s.Text), nullIfZero(s.Lock), nullIfNegative(s.Duration),
 			nullIfNegative(s.Waited), nullIfNegative(s.Held), nullIfNegative(s.Blocked), nullIfNegative(s.LongestBlock), nullIfNegative(s.Rewritten),
@@ -395,7 +395,7 @@ func rehearsalSteps(p rehearse.Report) (rows [][]any) {
 }
 
 // reports shows only the rehearsals of the current database, since they name its tables.
-func (v Views) reports(d *database.Database, lines func(rehearse.Report) [][]any) engine.View {
+func (v Views) reports(d *database.Database, lines func(rehearsal.Report) [][]any) engine.View {
 	return func(_ context.Context, login engine.Login) (rows [][]any, err error) {
 		for _, p := range v.o.Rehearsals.Reports() {
 			if p.Source == d.Name {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 )
@@ -49,7 +49,7 @@ func (v Views) Rehearsed() time.Time {
 
 func (v Views) rehearsedHere() (last time.Time) {
 	for _, p := range v.o.Rehearsals.Reports() {
-		if p.Verdict == rehearse.Pass && p.EndedAt.After(last) {
+		if p.Verdict == rehearsal.Pass && p.EndedAt.After(last) {
 			last = p.EndedAt
 		}
 	}

@@ -18,9 +18,9 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/masking/rules"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
@@ -36,7 +36,7 @@ type ViewsOptions struct {
 	Mirror     *mirror.Mirror
 	Cluster    *cluster.Node
 	Instances  *orchestrator.Orchestrator
-	Rehearsals *rehearse.Runner
+	Rehearsals *rehearsal.Runner
 	Masker     rules.Masker
 	Policies   *policy.Runner
 	Notices    *notice.Sender

@@ -8,7 +8,7 @@ import (
 
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
-	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/rehearsal"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 )
@@ -56,7 +56,7 @@ func TestViewsHideColumnsOfInaccessibleDatabase(t *testing.T) {
 
 func TestOnlyMembersSeeRowValuesInRehearsals(t *testing.T) {
 	t.Parallel()
-	p := rehearse.Report{Reason: "secret 1", Steps: []rehearse.Step{{Text: "secret 2", Detail: "secret 3"}}}
+	p := rehearsal.Report{Reason: "secret 1", Steps: []rehearsal.Step{{Text: "secret 2", Detail: "secret 3"}}}
 	for account, want := range map[string]int{"": 0, "data_owner": 3} {
 		shown := redactReport(engine.Login{Account: account}, p)
 		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown))

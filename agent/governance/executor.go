@@ -9,11 +9,11 @@ import (
 	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/coordinator"
-	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release"
+	"foreshadow/agent/successor"
+	"foreshadow/agent/successor/coordinator"
+	"foreshadow/agent/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -23,7 +23,7 @@ type ExecutorOptions struct {
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
 	Successors *coordinator.Service
-	Rehearsals *rehearse.Runner
+	Rehearsals *rehearsal.Runner
 	Snapshots  *snapshots.Keeper
 	Erasures   *erasure.Service
 }
@@ -99,13 +99,13 @@ func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r s
 }
 
 // test runs the release test that an instance was built for. The report outlives the instance.
-func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearse.Report, error) {
+func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearsal.Report, error) {
 	return release.Run(ctx, e.o.Rehearsals, release.Request{Instance: c.Name, Script: c.Apply.Script,
 		Upgrade: c.Apply.Upgrade, Settings: c.Apply.Settings, Params: c.Apply.With})
 }
 
 // receipt omits the verdict's reason, because every login can read a request's message.
-func receipt(p *rehearse.Report) string { return fmt.Sprintf("rehearsal %d: %s", p.ID, p.Verdict) }
+func receipt(p *rehearsal.Report) string { return fmt.Sprintf("rehearsal %d: %s", p.ID, p.Verdict) }
 
 // switchOver is called again after an interruption.
 func (e *Executor) switchOver(ctx context.Context, r state.Request) (string, error) {
@@ -159,7 +159,7 @@ func (e *Executor) testRelease(ctx context.Context, r state.Request) (string, er
 
 	// The name is never reused, so a report with this name comes from an attempt before a crash.
 	for _, report := range e.o.Rehearsals.Reports() {
-		if report.Kind != rehearse.Load && report.Kind != rehearse.Drill && report.Instance == p.Name {
+		if report.Kind != rehearsal.Load && report.Kind != rehearsal.Drill && report.Instance == p.Name {
 			return receipt(&report), e.drop(ctx, p.Name)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/successor"
 	"foreshadow/cluster/state"
 )
 

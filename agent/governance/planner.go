@@ -16,11 +16,11 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/masking/rules"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/release"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/orchestrator/build/masking/rules"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
@@ -33,7 +33,7 @@ type PlannerOptions struct {
 	Databases  *database.Set
 	Instances  *orchestrator.Orchestrator
 	Successors *coordinator.Service
-	Rehearsals *rehearse.Runner
+	Rehearsals *rehearsal.Runner
 	Snapshots  *snapshots.Keeper
 	Erasures   *erasure.Service
 	Masker     rules.Masker

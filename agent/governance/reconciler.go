@@ -13,9 +13,9 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/coordinator"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/successor"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/coordinator"
-	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/successor"
+	"foreshadow/agent/successor/coordinator"
+	"foreshadow/agent/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )

@@ -6,9 +6,9 @@ import (
 	"net"
 	"slices"
 
-	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/orchestrator/successor/coordinator"
-	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/successor"
+	"foreshadow/agent/successor/coordinator"
+	"foreshadow/agent/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"

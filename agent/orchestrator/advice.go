@@ -7,16 +7,8 @@ import (
 	"foreshadow/agent/orchestrator/host"
 )
 
-// Scratch is a server on which indexes can be tried: a copy of an instance with rows, or a plan-only instance itself.
-type Scratch struct {
-	*host.Lease
-	Now time.Time
-	// Rows returns the expected row count of each table at a time up to the horizon. It is nil if that has passed.
-	Rows func(at time.Time) (map[string]float64, error)
-}
-
 // Scratch returns a server for index advice on an instance. Run it and all work on the server under WithHostDiskGuard.
-func (o *Orchestrator) Scratch(ctx context.Context, name string) (s Scratch, err error) {
+func (o *Orchestrator) Scratch(ctx context.Context, name string) (s host.Scratch, err error) {
 	i, err := o.lookup(name)
 	if err != nil {
 		return s, err

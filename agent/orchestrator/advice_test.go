@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/advise"
-	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
@@ -71,8 +71,8 @@ func newAdvisor(t *testing.T, p *primary, o *orchestrator.Orchestrator) advise.A
 			CallsPerSec: forecast.Quantiles{P50: 1}, MsPerSec: forecast.Quantiles{P50: 1}})
 	}
 	slices.SortFunc(p.load, func(a, b forecast.QueryLoad) int { return strings.Compare(a.Query, b.Query) })
-	runner, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Now: func() time.Time { return now },
-		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Predictor: p, SystemID: "1"}, nil }})
+	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o, Now: func() time.Time { return now },
+		Source: func(string) (rehearsal.Source, error) { return rehearsal.Source{Predictor: p, SystemID: "1"}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/sql/history"
 	"foreshadow/sql/parameter"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace/pacetest"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 )
 
 func TestGeneratedPagesAreConsistentAndEndNow(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/postgres"
 	"foreshadow/sql/sqlerr"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )

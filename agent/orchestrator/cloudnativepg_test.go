@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/host/kubernetes/api"
 )
 
 // clusterDefinition is a CustomResourceDefinition for CloudNativePG clusters, with only the fields that Foreshadow uses.

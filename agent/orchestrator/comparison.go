@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"

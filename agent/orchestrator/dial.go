@@ -6,9 +6,9 @@ import (
 	"errors"
 	"net"
 
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )

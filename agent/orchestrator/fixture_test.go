@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/restore"

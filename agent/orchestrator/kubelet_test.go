@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes/api"
 	"foreshadow/agent/postgres"
 	"foreshadow/cluster/kernel"
 )

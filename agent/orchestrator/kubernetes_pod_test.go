@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/kubernetes/api"
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes/api"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )

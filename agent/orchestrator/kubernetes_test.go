@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/kubernetes/api"
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes/api"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"

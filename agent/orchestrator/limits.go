@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"

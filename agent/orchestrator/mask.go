@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"

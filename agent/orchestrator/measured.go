@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )

@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/local"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/sql/sqlerr"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/sql/quote"
 )
 

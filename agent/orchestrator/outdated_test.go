@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/build/masking"
 )
 
 func TestMaskWarningNamesOnlyRulesThatAnInstanceLacks(t *testing.T) {

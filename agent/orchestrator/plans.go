@@ -10,14 +10,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/statement"
 )
 
 // plannerStatistics returns the primary's planner statistics, masked if m is not nil. Masking casts values to column

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres"
 
 	"github.com/jackc/pgx/v5"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/cluster/durable"
 )
 

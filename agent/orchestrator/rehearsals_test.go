@@ -16,14 +16,14 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/agent/orchestrator/rehearse/drill"
-	"foreshadow/agent/orchestrator/rehearse/load"
-	"foreshadow/agent/orchestrator/rehearse/release"
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/drill"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/release"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
 )
@@ -53,7 +53,7 @@ type rehearsals struct {
 	*orchestrator.Orchestrator
 	primary *primary
 	plan    orchestrator.InstanceConfig
-	runner  *rehearse.Runner
+	runner  *rehearsal.Runner
 }
 
 func runRehearsals(t *testing.T, p *primary, backend func(*orchestrator.Options)) {
@@ -64,9 +64,9 @@ func runRehearsals(t *testing.T, p *primary, backend func(*orchestrator.Options)
 
 	restoreCommand := "PATH=" + p.BinDir() + `; initdb -N -D %d && echo CREATE DATABASE shop | postgres --single -F -D %d postgres`
 	var err error
-	s.runner, err = rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: s, Rebuild: s.Rebuild,
+	s.runner, err = rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: s, Rebuild: s.Rebuild,
 		UpgradeBin: os.Getenv("FORESHADOW_INSTANCES_UPGRADE_BIN"),
-		Source:     func(string) (rehearse.Source, error) { return rehearse.Source{Predictor: p, SystemID: "1"}, nil },
+		Source:     func(string) (rehearsal.Source, error) { return rehearsal.Source{Predictor: p, SystemID: "1"}, nil },
 		Restore: func(ctx context.Context, name string) (*host.Lease, error) {
 			return s.Restore(ctx, name, restoreCommand)
 		}})
@@ -104,7 +104,7 @@ func visitsLoad(more ...string) map[string]string {
 }
 
 // wantReport matches patterns against a report as JSON.
-func wantReport(t *testing.T, report *rehearse.Report, err error, patterns ...string) {
+func wantReport(t *testing.T, report *rehearsal.Report, err error, patterns ...string) {
 	t.Helper()
 	if err != nil {
 		t.Fatalf("%v: %s", err, sqlerr.From(err).Detail)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/forecast/series"
 )
 

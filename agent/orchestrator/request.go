@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/forecast"
 )
 

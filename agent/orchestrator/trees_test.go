@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/orchestrator/build/seed"
 )
 
 // trees are statements that must answer t in an instance of testdata/trees.sql in which each table has grown.

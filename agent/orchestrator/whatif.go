@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/lexer"

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/cluster/pace/pacetest"
 )
 

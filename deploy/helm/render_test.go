@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/agent/postgres/pgtest"
 )
 

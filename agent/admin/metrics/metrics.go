@@ -19,7 +19,7 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/successor/coordinator"
+	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
 	"foreshadow/pgwire"
 	"foreshadow/sql/sqlerr"

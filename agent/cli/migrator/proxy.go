@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/pgwire"
 	"foreshadow/pgwire/auth"

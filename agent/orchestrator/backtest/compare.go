@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/statement"
 )
 
 // The measures of a comparison.

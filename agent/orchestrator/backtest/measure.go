@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/statement"
 
 	"github.com/jackc/pgx/v5"
 )

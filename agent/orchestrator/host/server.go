@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
@@ -85,4 +85,12 @@ func (d Details) RequireRows() error {
 			WithHint("Create one with fidelity = sample or full.")
 	}
 	return nil
+}
+
+// Scratch is a server on which indexes can be tried: a copy of an instance with rows, or a plan-only instance itself.
+type Scratch struct {
+	*Lease
+	Now time.Time
+	// Rows returns the expected row count of each table at a time up to the horizon. It is nil if that has passed.
+	Rows func(at time.Time) (map[string]float64, error)
 }

@@ -18,11 +18,11 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
@@ -71,13 +71,13 @@ func (f capturedForecasts) PredictedState(ctx context.Context, horizon time.Time
 }
 
 // Rehearsal returns the inputs for rehearsals on a database's instances.
-func (p *Provider) Rehearsal(name string) (rehearse.Source, error) {
+func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 	d, err := p.o.Databases.Lookup(name)
 	if err != nil {
-		return rehearse.Source{}, err
+		return rehearsal.Source{}, err
 	}
 	state, err := d.Shadow.State(context.Background())
-	return rehearse.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
+	return rehearsal.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
 		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
 		Cluster: func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err
@@ -217,7 +217,7 @@ var behindSQL string
 type shadowHistory struct{ *shadow.DB }
 
 // Behind returns the transactions committed after an LSN.
-func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.LostTransactions, err error) {
+func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearsal.LostTransactions, err error) {
 	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
 		return b, err
@@ -242,7 +242,7 @@ func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b 
 				return ""
 			}
 			number := func(column int) int64 { n, _ := strconv.ParseInt(text(column), 10, 64); return n }
-			b.Transactions = append(b.Transactions, rehearse.Transaction{LSN: history.LSN(number(0)), XID: number(1),
+			b.Transactions = append(b.Transactions, rehearsal.Transaction{LSN: history.LSN(number(0)), XID: number(1),
 				At: time.UnixMicro(number(2)).UTC(), Changes: text(3)})
 			b.Count, b.LastLSN, b.Last = number(4), history.LSN(number(5)), time.UnixMicro(number(6)).UTC()
 			if text(7) != "" {

@@ -20,9 +20,9 @@ import (
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/advise"
-	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
@@ -223,8 +223,8 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	runner, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
-		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: shadowHistory{db}}, nil }})
+	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
+		Source: func(string) (rehearsal.Source, error) { return rehearsal.Source{Past: shadowHistory{db}}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/advise"
+	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"

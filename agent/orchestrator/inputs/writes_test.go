@@ -6,7 +6,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"foreshadow/agent/orchestrator/advise"
+	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/statement"
 )
 
 // Plans is the result of planning the primary's statements on an approved instance.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/sql/statement"
 )
 
 //suite:outages

@@ -3,8 +3,8 @@ package findings
 import (
 	"context"
 
-	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/statement"
 )
 
 // scannedTable is a table that a busy statement may read from end to end.

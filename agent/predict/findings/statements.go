@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/statement"
 )
 
 // busyStatement is an entry of pg_stat_statements. Findings name it by QueryID, because not all of their readers may

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/successor/switchover"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/cluster/state"
 

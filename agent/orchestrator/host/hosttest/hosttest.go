@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator/host"
-	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/host/local"
 	"foreshadow/agent/postgres/pgtest"
 )
 

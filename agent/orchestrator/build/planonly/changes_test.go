@@ -1,0 +1,101 @@
+package planonly_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/postgres/pgtest"
+)
+
+func TestChangesFindTheDayOnWhichAPlanFlips(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	load(t, pg, "now", "shop", 50, 50, 90)
+	pg.Exec(t, "now", `CREATE FUNCTION bad() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+		PERFORM set_config('role', 'none', false); RETURN 1; END $$`)
+	s := emptyCopy(t, pg, "now", "plan")
+	from := read(t, pg, "now", nil)
+	from.At = start.AddDate(0, 0, 90)
+	o := planonly.Outlook{From: from, Until: from.At.AddDate(0, 0, 90),
+		Rows: func(at time.Time) map[string]float64 {
+			days := at.Sub(from.At).Hours() / 24
+			return map[string]float64{"public.customers": 50 + 1000*days, "public.orders": 250 + 5000*days}
+		},
+		Statements: []planonly.Statement{
+			{Text: "SELECT * FROM customers WHERE email = $1", Rate: 100},
+			{Text: "SELECT * FROM orders o JOIN customers c ON c.id = o.customer_id WHERE o.created_at > $1", Rate: 1},
+			{Text: "SELECT count(*) FROM orders", Rate: 2},
+			{Text: "SELECT * FROM products WHERE id = $1", Rate: 1000},
+			{Text: "UPDATE orders SET status = $1 WHERE id = $2", Rate: 10},
+			{Text: "SELECT * FROM gone WHERE id = $1", Rate: 10},
+			{Text: "SELECT * FROM orders WHERE created_at > now() - interval $1", Rate: 10},
+			{Text: "VACUUM orders", Rate: 10},
+			{Text: "SELECT * FROM customers WHERE id = bad()", Rate: 10},
+		}}
+
+	begin := time.Now()
+	changes, err := s.Changes(within(t), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("took %v", time.Since(begin))
+	for i, c := range changes {
+		t.Logf("%-60s %s %.0f -> %.0f %s %s", c.Statement, c.FlipsAt.Format(time.DateOnly), c.CostNow,
+			c.CostThen, c.What, c.Skipped)
+		if strings.Contains(c.Statement, "bad()") && !strings.Contains(c.Skipped, `cannot set parameter "role"`) {
+			t.Errorf("a function of the schema could become superuser: %s", c.Skipped)
+		}
+		if i > 0 && changes[i-1].Skipped != "" && c.Skipped == "" {
+			t.Errorf("a statement without a plan precedes %s, want it last", c.Statement)
+		}
+		if (c.FlipsAt.IsZero()) != (c.PlanNow == c.PlanThen) {
+			t.Errorf("%s: plans\n%s\n%s\nflip at %v, want a date exactly if they differ",
+				c.Statement, c.PlanNow, c.PlanThen, c.FlipsAt)
+		}
+		if c.FlipsAt.IsZero() {
+			continue
+		}
+
+		for days, changed := range map[int]bool{-1: false, 0: true} {
+			o := o
+			o.Until = c.FlipsAt.AddDate(0, 0, days)
+			o.Statements = []planonly.Statement{{Text: c.Statement}}
+			at, err := s.Changes(within(t), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := at[0].PlanNow != at[0].PlanThen; got != changed {
+				t.Errorf("%s: changed is %v %d days after the change, want %v", c.Statement, got, days, changed)
+			}
+		}
+	}
+
+	if got := pg.Query(t, "plan", "EXPLAIN SELECT * FROM orders")[0][0]; !strings.Contains(got, "Seq Scan on orders") ||
+		pg.Query(t, "plan", "SELECT pg_relation_size('orders')")[0][0] != "0" {
+		t.Errorf("the server was changed: %s", got)
+	}
+}
+
+// Each date is planned with its own now(), whatever the server's clock shows.
+func TestChangesShiftClock(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", `CREATE TABLE log (at date) PARTITION BY RANGE (at);
+		CREATE TABLE old PARTITION OF log FOR VALUES FROM (MINVALUE) TO ('2001-02-01');
+		CREATE TABLE new PARTITION OF log FOR VALUES FROM ('2001-02-01') TO (MAXVALUE)`)
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+	bound := time.Date(2001, 2, 1, 0, 0, 0, 0, time.UTC)
+	if old := from.Tables[2]; old.TimeKey != "at" || old.Until != float64(bound.Unix()) || from.Tables[1].Until != 0 {
+		t.Errorf("bounds: %+v, want only the old partition to end, at %v", from.Tables, bound)
+	}
+	from.At = bound.AddDate(0, 0, -3)
+	changes, err := s.Changes(within(t), planonly.Outlook{From: from, Until: bound.AddDate(0, 0, 3),
+		Rows:       func(time.Time) map[string]float64 { return nil },
+		Statements: []planonly.Statement{{Text: "SELECT * FROM log WHERE at > current_date"}}})
+	if err != nil || !strings.Contains(changes[0].PlanNow, "on old") || strings.Contains(changes[0].PlanThen, "on old") {
+		t.Errorf("Changes = %+v, %v; want the old partition in today's plan only", changes, err)
+	}
+}

@@ -1,0 +1,80 @@
+package load
+
+import (
+	"slices"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+)
+
+// baseline returns nil for a statement that is not in the forecast. Without a forecast of execution time, the share is
+// based on calls.
+func (p *Projection) baseline(index int) *rehearsal.Baseline {
+	if index >= len(p.Statements) || !p.Statements[index].Measured {
+		return nil
+	}
+	ms, calls := p.UnknownTime, p.unknown
+	for _, s := range p.Statements {
+		if s.Measured {
+			ms, calls = ms+s.Time, calls+s.Rate
+		}
+	}
+	s := p.Statements[index]
+	if ms == 0 {
+		return &rehearsal.Baseline{RowsPerCall: s.Rows, TimeShare: s.Rate / calls}
+	}
+	return &rehearsal.Baseline{RowsPerCall: s.Rows, TimeShare: s.Time / ms}
+}
+
+func (p *Projection) Fidelity(runs ...*workload.Report) *rehearsal.Fidelity {
+	f := &rehearsal.Fidelity{}
+	rows, succeeded, failed := map[int]int64{}, map[int]int64{}, map[int]bool{}
+	for _, r := range runs {
+		for _, s := range r.Statements {
+			rows[s.Index] += s.Rows
+			succeeded[s.Index] += s.Calls - s.Failed()
+			failed[s.Index] = failed[s.Index] || s.Failed() > 0
+		}
+	}
+
+	for _, s := range runs[0].Skipped {
+		failed[s.Index] = !s.Utility
+		if !s.Utility {
+			f.Unplanned++
+		}
+	}
+	if !slices.ContainsFunc(p.Statements, func(s workload.Statement) bool { return s.Measured }) {
+		f.Covered, f.Matched = -1, -1
+	}
+
+	for i := range p.Statements {
+		switch b := p.baseline(i); {
+		case b == nil:
+		case succeeded[i] > 0:
+			f.Covered += b.TimeShare
+			if matched, empty := b.Compare(rows[i], succeeded[i]); matched {
+				f.Matched += b.TimeShare
+			} else if empty {
+				f.Empty += b.TimeShare
+			}
+		case failed[i]:
+			f.Broken += b.TimeShare
+		}
+	}
+	return f
+}
+
+func (p *Projection) Line(phase string, s workload.Result, n rehearsal.Notes) rehearsal.Statement {
+	b, calls := p.baseline(s.Index), s.Calls-s.Failed()
+	if b != nil && calls > 0 {
+		matched, _ := b.Compare(s.Rows, calls)
+		n.AddIf(!matched, "%.3g rows per call, %.3g on the primary", float64(s.Rows)/float64(calls), b.RowsPerCall)
+	}
+	return rehearsal.Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: s.Failed(), Rows: s.Rows,
+		P50: rehearsal.Milliseconds(s.P50),
+		P95: rehearsal.Milliseconds(s.P95), P99: rehearsal.Milliseconds(s.P99), Plan: s.Plan, Note: n.String(), Primary: b}
+}
+
+func (p *Projection) Skipped(phase string, s workload.Skipped) rehearsal.Statement {
+	return rehearsal.Statement{Phase: phase, Text: p.text(s), Note: "not run: " + s.Reason, Primary: p.baseline(s.Index)}
+}

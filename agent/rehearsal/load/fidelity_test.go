@@ -1,0 +1,87 @@
+package load
+
+import (
+	"strings"
+	"testing"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast"
+	"foreshadow/forecast/series"
+	"foreshadow/sql/sqlerr"
+)
+
+func TestHeavyStatementWithoutRowsPreventsAPass(t *testing.T) {
+	t.Parallel()
+	load := &Projection{UnknownTime: 5, Statements: []workload.Statement{
+		{Rate: 10, Time: 60, Rows: 1, Measured: true}, {Rate: 1, Time: 25, Rows: 100, Measured: true},
+		{Rate: 1, Time: 5, Rows: 0, Measured: true}, {Rate: 1, Time: 5, Rows: 1, Measured: true}, {Rate: 1}}}
+	for _, c := range []struct {
+		rows            int64
+		verdict, reason string
+	}{
+		{1500, rehearsal.Pass, "covered 90 % of the primary's time, 90 % with rows per call within 2x of the primary's; " +
+			"1 statement could not be planned"},
+		{600, rehearsal.Pass, "covered 90 % of the primary's time, 65 % with"},
+		{0, rehearsal.Unknown, "statements that take 25 % of the primary's time found hardly any of their rows"},
+	} {
+		run := &workload.Report{Factor: 1, Calls: 80, Skipped: []workload.Skipped{{Index: 3, Text: "TABLE f"}},
+			Statements: []workload.Result{{Index: 0, Calls: 20, Rows: 20}, {Index: 1, Calls: 20, Rows: c.rows},
+				{Index: 2, Calls: 20}, {Index: 4, Calls: 20}}}
+		plain := &Trial{Projection: load, report: &rehearsal.Report{}}
+		plain.judge(run)
+		headroom := &Trial{Projection: load, report: &rehearsal.Report{}, Options: Options{Factor: 1}, Lease: &host.Lease{}}
+		headroom.judgeHeadroom(&workload.Headroom{Factor: 1, Steps: []workload.Step{{Factor: 1, Report: run}}})
+		for _, p := range []*rehearsal.Report{plain.report, headroom.report} {
+			if p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) {
+				t.Errorf("%d rows: %s: %s, want %s: %s", c.rows, p.Verdict, p.Reason, c.verdict, c.reason)
+			}
+		}
+		if note := plain.report.Statements[2].Note; (c.rows < 1000) != strings.Contains(note, "100 on the primary") {
+			t.Errorf("%d rows: note %q, want the primary's rows only if they differ", c.rows, note)
+		}
+	}
+}
+
+func TestLoadThatMissesTheHeavyStatementsIsUnknown(t *testing.T) {
+	t.Parallel()
+	test := &Trial{report: &rehearsal.Report{}, Projection: &Projection{Statements: []workload.Statement{
+		{Rate: 10, Time: 1, Measured: true}, {Rate: 0.01, Time: 99, Measured: true}}}}
+	test.judge(&workload.Report{Calls: 20, Statements: []workload.Result{{Calls: 20}}})
+	if p := test.report; p.Verdict != rehearsal.Unknown {
+		t.Errorf("got %s: %s, want unknown", p.Verdict, p.Reason)
+	}
+}
+
+func TestSaturatedHostIsNotBlamedOnAQuery(t *testing.T) {
+	t.Parallel()
+	test := &Trial{Projection: &Projection{}, report: &rehearsal.Report{}}
+	test.judge(&workload.Report{Breach: &workload.Breach{Statement: "SELECT 1", Doubtful: true}})
+	if p := test.report; p.Verdict != rehearsal.Unknown || strings.Contains(p.Reason, "SELECT") {
+		t.Errorf("got %s: %s, want unknown without a statement", p.Verdict, p.Reason)
+	}
+}
+
+func TestRolesRestrictTheLoadToTheirShare(t *testing.T) {
+	t.Parallel()
+	ten := forecast.Quantiles{P50: 10}
+	load := []forecast.QueryLoad{{Fingerprint: "1", CallsPerSec: ten, MsPerSec: ten, RowsPerCall: 26},
+		{Fingerprint: "2", CallsPerSec: ten, MsPerSec: ten}, {Fingerprint: series.Others, CallsPerSec: ten}}
+	s := rehearsal.Source{Usage: func() []forecast.RoleUsage {
+		return []forecast.RoleUsage{{Role: "shop", Fingerprint: "1", Calls: 3, Ms: 1, Rows: 6},
+			{Role: "bi", Fingerprint: "1", Calls: 1, Ms: 9, Rows: 98}, {Role: "bi", Fingerprint: "2", Calls: 5, Ms: 5},
+			{Role: "shop", Fingerprint: "3", Calls: 1}, {Role: "bi", Fingerprint: "4", Calls: 1}}
+	}}
+	if err := restrict(load, s, []string{"shop", "nobody"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+		t.Errorf("an unknown role: %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
+	}
+	o, err := ReadOptions(map[string]string{"roles": " shop "})
+	if err == nil {
+		err = restrict(load, s, o.Roles)
+	}
+	if q := load[0]; err != nil || q.CallsPerSec.P50 != 7.5 || q.MsPerSec.P50 != 1 || q.RowsPerCall != 2 ||
+		load[1].CallsPerSec.P50 != 0 || load[2].CallsPerSec.P50 != 5 {
+		t.Errorf("restricted load = %+v, %v; want only the share of role shop", load, err)
+	}
+}

@@ -1,0 +1,280 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast"
+	"foreshadow/forecast/series"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/statement"
+)
+
+// Projection is the forecast load of one hour.
+type Projection struct {
+	hour        time.Time // zero if the forecast is not used
+	Statements  []workload.Statement
+	groups      []workload.Group
+	unknown     float64 // calls per second of statements without a text
+	UnknownTime float64 // their execution time in ms per second
+	high        float64 // ratio of the requested quantile to the median
+
+	forecast      map[string]bool // fingerprints that have a forecast rate and a text
+	Textless      int             // number of statements without a text; set by addRare
+	TextlessShare float64         // their share of the time in pg_stat_statements
+}
+
+// Project returns the forecast load and the user's statements. If optional is set, a missing forecast is not an error.
+func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time, o Options,
+	optional bool) (*Projection, error) {
+	load := &Projection{high: 1}
+	if o.Projected && (s.Predictor != nil || !optional) {
+		p, err := projectHour(ctx, r, s, horizon, o)
+		if err == nil {
+			load = p
+		} else if !optional || sqlerr.Code(err) != sqlerr.ObjectNotInState {
+			return nil, err
+		}
+	}
+	load.Statements = append(load.Statements, o.own...)
+	return load, nil
+}
+
+// projectHour returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
+// If the horizon has passed, it uses the next 24 hours.
+func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time,
+	o Options) (*Projection, error) {
+	now := r.Now()
+	switch {
+	case !o.hour.IsZero():
+		if horizon = o.hour.Add(time.Hour); !horizon.After(now) {
+			return nil, parameter.Invalid("hour", o.hour.Format("2006-01-02 15:04"), "Give the current hour or a future one.")
+		}
+	case !horizon.After(now):
+		horizon = now.Add(24 * time.Hour)
+	}
+
+	state, err := s.Predictor.PredictedState(ctx, horizon)
+	if err != nil {
+		return nil, err
+	}
+	load := slices.DeleteFunc(slices.Clone(state.AnticipatedQueryLoad), func(q forecast.QueryLoad) bool {
+		return q.Query == series.OwnStatement || !o.hour.IsZero() && !q.At.Equal(o.hour)
+	})
+	if len(o.Roles) > 0 {
+		if err := restrict(load, s, o.Roles); err != nil {
+			return nil, err
+		}
+	}
+
+	p := &Projection{hour: busiest(load), forecast: map[string]bool{}}
+	median, total := 0.0, 0.0
+	for _, q := range load {
+		rate := math.Max(0, q.CallsPerSec.At(o.Quantile))
+		ms := math.Max(0, q.MsPerSec.P50)
+		switch {
+		case !q.At.Equal(p.hour) || rate == 0:
+			continue
+		case isTransactionControl(q.Query) || ForeignKeyCheck.MatchString(q.Query) || o.Omitted[q.Fingerprint]:
+			p.forecast[q.Fingerprint] = true
+			continue
+		case q.Query == "" || q.Fingerprint == series.Others:
+			p.unknown, p.UnknownTime = p.unknown+rate, p.UnknownTime+ms
+		default:
+			p.forecast[q.Fingerprint] = true
+			p.Statements = append(p.Statements, workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
+				Rows: q.RowsPerCall, Measured: true, Time: ms})
+		}
+		median, total = median+q.CallsPerSec.P50, total+rate
+	}
+
+	if len(p.Statements) == 0 {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "no load is forecast for this database").
+			WithDetail("Load is measured with the extension pg_stat_statements of the primary.").
+			WithHint("Run the application, and see whether foreshadow status reports a postponed reading. " +
+				"Or use the statements parameter with only_statements = on.")
+	}
+
+	p.high = 1
+	if median > 0 {
+		p.high = total / median
+	}
+	if s.Written != nil {
+		written, err := s.Written(ctx, now.Add(-24*time.Hour))
+		if err != nil {
+			return nil, err
+		}
+		p.groups = transactionGroups(p.Statements, written)
+	}
+	return p, nil
+}
+
+// restrict scales the load of each statement to the given roles' share in pg_stat_statements.
+func restrict(load []forecast.QueryLoad, s rehearsal.Source, roles []string) error {
+	var usage []forecast.RoleUsage
+	if s.Usage != nil {
+		usage = s.Usage()
+	}
+	all, theirs := map[string]forecast.RoleUsage{}, map[string]forecast.RoleUsage{}
+	for _, q := range load {
+		all[q.Fingerprint] = forecast.RoleUsage{}
+	}
+
+	add := func(to map[string]forecast.RoleUsage, u forecast.RoleUsage) {
+		sum := to[u.Fingerprint]
+		to[u.Fingerprint] = forecast.RoleUsage{Calls: sum.Calls + u.Calls, Ms: sum.Ms + u.Ms, Rows: sum.Rows + u.Rows}
+	}
+	for _, u := range usage {
+		if _, own := all[u.Fingerprint]; !own {
+			u.Fingerprint = series.Others
+		}
+		add(all, u)
+		if slices.Contains(roles, u.Role) {
+			add(theirs, u)
+		}
+	}
+
+	for _, role := range roles {
+		if !slices.ContainsFunc(usage, func(u forecast.RoleUsage) bool { return u.Role == role }) {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "no statements of role %q are known", role).
+				WithHint("Give roles that pg_stat_statements on the primary shows for this database, other than the agent's.")
+		}
+	}
+
+	scaled := func(q forecast.Quantiles, part, whole float64) forecast.Quantiles {
+		by := part / math.Max(whole, 1e-9)
+		return forecast.Quantiles{P10: q.P10 * by, P50: q.P50 * by, P90: q.P90 * by}
+	}
+
+	for i := range load {
+		q := &load[i]
+		part, whole := theirs[q.Fingerprint], all[q.Fingerprint]
+		q.CallsPerSec, q.MsPerSec = scaled(q.CallsPerSec, part.Calls, whole.Calls), scaled(q.MsPerSec, part.Ms, whole.Ms)
+		if part.Calls > 0 && part.Calls < whole.Calls {
+			q.RowsPerCall = part.Rows / part.Calls
+		}
+	}
+	return nil
+}
+
+// withoutConstants replaces the constants of a statement with parameters. pg_stat_statements does not normalize a
+// statement that was prepared before its entry was evicted, and such a text would leak values into a masked instance.
+func withoutConstants(text string) string {
+	s, err := statement.Parse(text)
+	if err != nil || s.Kind != statement.Read && s.Kind != statement.Write || s.Text == s.Command {
+		return text // such statements are never run
+	}
+	return s.Text
+}
+
+// text returns the report text for a statement that did not run. An unparsable statement is masked.
+func (p *Projection) text(s workload.Skipped) string {
+	if s.Text != "" || s.Index >= len(p.Statements) {
+		return cmp.Or(s.Text, "?")
+	}
+	m, err := masking.New(masking.Plan{Mode: masking.Strict}, masking.NewKey())
+	if err != nil {
+		return "?"
+	}
+	return m.Statement(p.Statements[s.Index].Text)
+}
+
+func busiest(load []forecast.QueryLoad) (hour time.Time) {
+	calls := map[int64]float64{}
+	for _, q := range load {
+		calls[q.At.Unix()] += q.CallsPerSec.P50
+	}
+	for _, q := range load {
+		if n := calls[q.At.Unix()]; hour.IsZero() || n > calls[hour.Unix()] {
+			hour = q.At
+		}
+	}
+	return hour
+}
+
+// isTransactionControl reports whether a statement is a transaction control statement. Groups replace those.
+func isTransactionControl(text string) bool {
+	s, err := statement.Parse(text)
+	return err == nil && s.Kind == statement.Transaction
+}
+
+const maxGroups = 20
+
+// transactionGroups groups the statements whose writes were observed in one transaction. If several statements make the
+// same kind of write, the most frequent is used. A group's rate is the lowest of its statements' rates, each scaled by
+// the transaction's share of such writes.
+func transactionGroups(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
+	writers := writers(statements)
+	all := map[string]int64{}
+	for _, t := range written {
+		for _, w := range t.Writes {
+			all[w] += t.Count
+		}
+	}
+
+	for _, t := range written {
+		g := workload.Group{Rate: math.Inf(1)}
+		for _, w := range t.Writes {
+			i, known := writers[withoutSchema(w)]
+			if !known {
+				continue // written by a trigger or a statement outside the load
+			}
+			if !slices.Contains(g.Statements, i) {
+				g.Statements = append(g.Statements, i)
+			}
+			g.Rate = math.Min(g.Rate, statements[i].Rate*float64(t.Count)/float64(all[w]))
+		}
+		if len(g.Statements) > 1 {
+			out = append(out, g)
+		}
+		if len(out) == maxGroups {
+			break
+		}
+	}
+	return out
+}
+
+// withoutSchema removes the schema from a change such as "insert public.orders", because most statements do not name it.
+func withoutSchema(write string) string {
+	change, table, _ := strings.Cut(write, " ")
+	_, name, _ := strings.Cut(table, ".")
+	return change + " " + name
+}
+
+// writers returns the most frequent statement for each kind of change to a table, such as "insert orders".
+func writers(statements []workload.Statement) map[string]int {
+	kinds := map[string][]string{"INSERT": {"insert"}, "UPDATE": {"update"}, "DELETE": {"delete"},
+		"MERGE": {"insert", "update", "delete"}}
+	out := map[string]int{}
+	for i, s := range statements {
+		parsed, err := statement.Parse(s.Text)
+		if err != nil || parsed.Kind != statement.Write {
+			continue
+		}
+		changes := kinds[parsed.Command]
+		if parsed.Upsert {
+			changes = []string{"insert", "update"}
+		}
+
+		for _, r := range parsed.Relations {
+			if !r.Written {
+				continue
+			}
+			for _, change := range changes {
+				key := change + " " + r.Name
+				if known, ok := out[key]; !ok || statements[known].Rate < s.Rate {
+					out[key] = i
+				}
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,117 @@
+// Package rehearsal holds what the tests on predictive instances share: their inputs, and their reports, which outlive
+// the instance. Its subpackages load, release and drill run the tests. They never connect to the primary and do not
+// decide on approvals.
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/forecast"
+	"foreshadow/sql/history"
+)
+
+// Instances gives access to the agent's predictive instances.
+type Instances interface {
+	// Use leases a ready instance.
+	Use(ctx context.Context, name string) (*host.Lease, error)
+	// Copy copies an instance to a separate server, which Release removes.
+	Copy(ctx context.Context, name string) (*host.Lease, error)
+	// WithHostDiskGuard runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
+	WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error
+	// Track shows work in foreshadow.operations.
+	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
+}
+
+// Source is the source database of an instance. Past, Growth, Written, Usage and Cluster may be nil.
+type Source struct {
+	Predictor Predictor
+	Sample    func(context.Context) // brings Usage up to date; may be nil
+	SystemID  string                // of the primary, on which nothing may run
+	Past      History               // nil without captured history
+	// Raised is the offset of History's LSNs from the primary's. It is nonzero if the primary's LSN has moved backward.
+	Raised history.LSN
+	// Growth returns the expected load at the end of each day after from, at least until to, as a multiple of the
+	// coming week's load. days is empty if the growth is unknown.
+	Growth func(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error)
+	// Written returns the transactions since a time, grouped by what they wrote, most frequent first.
+	Written func(ctx context.Context, since time.Time) ([]forecast.Transactions, error)
+	// Usage returns the roles that send each statement.
+	Usage func() []forecast.RoleUsage
+	// Cluster reads the properties of the primary that matter for an upgrade.
+	Cluster func(ctx context.Context) (catalog.Cluster, error)
+}
+
+// Predictor forecasts the primary's load.
+type Predictor interface {
+	PredictedState(ctx context.Context, horizon time.Time) (forecast.PredictedState, error)
+}
+
+// Options configures a Runner. Dir, Instances and Source are required.
+type Options struct {
+	Dir       string // directory of the reports
+	Instances Instances
+	Source    func(name string) (Source, error)
+	// Restore runs the configured restore command and returns a stopped server. It is nil if no command is set.
+	Restore func(ctx context.Context, instance string) (*host.Lease, error)
+	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its
+	// data. It calls entered at the start of each phase. Rebuild may be nil.
+	Rebuild    func(ctx context.Context, instance string, entered func(phase string)) (*host.Lease, history.LSN, error)
+	UpgradeBin string // directories of other PostgreSQL versions; see postgres.FindUpgrade
+	Now        func() time.Time
+	Log        *slog.Logger
+}
+
+// Runner gives rehearsals their instances and stores their reports. It is safe for concurrent use.
+type Runner struct {
+	Options
+	loaded   sync.Map       // names of the instances on which a load runs
+	removing sync.WaitGroup // background cleanup of canceled drills
+
+	mu      sync.Mutex
+	reports []Report // oldest first
+}
+
+// New returns a Runner and loads the stored reports.
+func New(o Options) (*Runner, error) {
+	if o.Dir == "" || o.Instances == nil || o.Source == nil {
+		return nil, errors.New("rehearse: Dir, Instances and Source are required")
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	r := &Runner{Options: o}
+	return r, r.load()
+}
+
+// OwnerRows runs a query as the owner of a server, on a new connection.
+func OwnerRows[T any](ctx context.Context, server *host.Lease, sql string, args ...any) ([]T, error) {
+	conn, err := server.Connect(ctx, server.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	return catalog.Rows[T](ctx, conn, sql, args...)
+}
+
+// Reserve reserves an instance for one load, because concurrent loads would distort each other's latencies.
+func (r *Runner) Reserve(instance string) (unreserve func(), free bool) {
+	_, busy := r.loaded.LoadOrStore(instance, true)
+	return func() { r.loaded.Delete(instance) }, !busy
+}
+
+// Go runs work that may outlast a canceled rehearsal.
+func (r *Runner) Go(work func()) { r.removing.Go(work) }
+
+// Close waits until the servers of canceled drills are removed.
+func (r *Runner) Close() error {
+	r.removing.Wait()
+	return nil
+}

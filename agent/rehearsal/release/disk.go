@@ -1,0 +1,93 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/cluster/pace"
+)
+
+// diskWatch measures the disk space of tables, indexes and temporary files during a migration.
+type diskWatch struct {
+	files              host.Files
+	before, peak, last int64
+}
+
+// start measures periodically until stop is called. stop returns the first error.
+func (w *diskWatch) start(ctx context.Context) (stop func() error, err error) {
+	if err := w.measure(ctx); err != nil {
+		return nil, err
+	}
+	w.before, w.peak = w.last, w.last
+	running, cancel := context.WithCancel(ctx)
+	var watcher errgroup.Group
+	watcher.Go(func() (err error) { // spends at most a tenth of the time measuring, regardless of the number of files
+		const often = 50 * time.Millisecond
+		for rest := often; err == nil && pace.Sleep(running, rest); {
+			began := time.Now()
+			err = w.measure(ctx)
+			rest = max(often, 9*time.Since(began))
+		}
+		return err
+	})
+	return func() error {
+		cancel()
+		return errors.Join(watcher.Wait(), w.measure(ctx))
+	}, nil
+}
+
+func (w *diskWatch) measure(ctx context.Context) (err error) {
+	w.last, err = w.files.Size(ctx, "base")
+	w.peak = max(w.peak, w.last)
+	return err
+}
+
+// tableFile is a row of sql/files.sql.
+type tableFile struct {
+	OID, Node uint32
+	Table     string
+	Size      int64
+}
+
+// recordRewrites attributes each file that has been replaced since the last call to the step that locked its table, or
+// else to the last step.
+func (w *lockWatch) recordRewrites(ctx context.Context, writers map[string]*lockTimes, last int) {
+	w.querying.Lock()
+	defer w.querying.Unlock()
+	nodes := map[uint32]uint32{}
+	known := slices.Collect(maps.Values(w.nodes))
+	for _, file := range watchRows[tableFile](ctx, w, sqlFile("files"), known) {
+		nodes[file.OID] = file.Node
+		if old, existed := w.nodes[file.OID]; !existed || old == file.Node {
+			continue
+		}
+
+		step := last
+		if l := writers[file.Table]; l != nil {
+			step = l.step
+		}
+		w.rewritten[step] += file.Size
+	}
+	w.nodes = nodes
+}
+
+// needs summarizes a migration's resource use. During a table rewrite, both the old and the new files exist.
+func (w *diskWatch) needs(steps []rehearsal.Step, replayRate float64) *rehearsal.Needs {
+	n := &rehearsal.Needs{DiskPeak: w.peak - w.before, DiskGrowth: w.last - w.before, ReplicaLag: -1}
+	var wal int64
+	for _, s := range steps {
+		n.DiskPeak = max(n.DiskPeak, s.Rewritten)
+		wal += max(0, s.WAL)
+	}
+	if replayRate > 0 {
+		n.ReplicaLag = 1000 * float64(wal) / replayRate
+	}
+	return n
+}

@@ -1,0 +1,131 @@
+package release
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast"
+)
+
+const forumSQL = `SET search_path = public; CREATE ROLE web; SET ROLE foreshadow_approver;
+CREATE TABLE authors AS SELECT i id, 'a' || i AS name, 0 karma FROM generate_series(1, 5000) i;
+ALTER TABLE authors ADD PRIMARY KEY (id);
+CREATE TABLE posts AS SELECT i id, 1 + i % 5000 author, 's' || i slug FROM generate_series(1, 20000) i;
+ALTER TABLE posts ADD PRIMARY KEY (id), ADD FOREIGN KEY (author) REFERENCES authors ON DELETE CASCADE;
+CREATE INDEX by_author ON posts (author);
+CREATE INDEX by_slug ON posts (slug);
+CREATE VIEW open_orders AS SELECT id FROM orders;
+GRANT SELECT ON posts, open_orders TO web;
+ANALYZE authors, posts`
+
+// forumUsage returns statements that the primary knows, but that have no forecast rate.
+func forumUsage() (usage []forecast.RoleUsage) {
+	for i, text := range []string{
+		"SELECT id FROM posts WHERE slug = $1",
+		"SELECT * FROM authors WHERE id = $1",
+		"INSERT INTO authors (id, name) VALUES ($1, $2)",
+		"DELETE FROM authors WHERE id = $1",
+		"SELECT id FROM open_orders WHERE id = $1",
+		`SELECT $2 FROM ONLY "public"."authors" x WHERE "id" OPERATOR(pg_catalog.=) $1 FOR KEY SHARE OF x`,
+		"VACUUM posts",
+	} {
+		usage = append(usage, forecast.RoleUsage{Fingerprint: fmt.Sprint(i), Text: text, Calls: 1, Rows: 1, Ms: 20,
+			Role: "web", LastCall: time.Now()})
+	}
+	return append(usage, forecast.RoleUsage{Fingerprint: "old", Text: "CALL archive()", Calls: 1, Ms: 25,
+		LastCall: time.Now().Add(-30 * time.Hour)})
+}
+
+func TestReleaseJudgesRareStatements(t *testing.T) {
+	t.Parallel()
+	instance := newTestInstance(t)
+	instance.Run("next", forumSQL)
+	instance.Run("next", "VACUUM public.posts")
+	r := newTestRunner(t, instance)
+	r.Source = func(string) (rehearsal.Source, error) { return rehearsal.Source{SystemID: "1", Usage: forumUsage}, nil }
+
+	for _, c := range []struct {
+		name, script, parameter, value, verdict string
+		want                                    []string // in the reason or in a step
+	}{
+		{"harmless", `CREATE UNIQUE INDEX ON authors (name); ALTER TABLE authors ADD bio text, ALTER karma TYPE bigint;
+			CREATE INDEX ON posts (slug, id); DROP INDEX by_slug; UPDATE posts SET slug = slug`,
+			"retries", "0", rehearsal.Pass, []string{"judged 5 of 5 statements, 100 % of the primary's time", "set lock_timeout",
+				"prepare their statements again"}},
+		{"lost rows", "TRUNCATE posts", "retries", "0", rehearsal.Unknown, []string{"slug = $1 finds no rows"}},
+		{"no commit", "BEGIN; DROP INDEX by_slug", "retries", "0", rehearsal.Unknown, []string{"without committing"}},
+		{"rollback", "BEGIN; DROP INDEX by_slug; ROLLBACK", "retries", "0", rehearsal.Unknown, []string{"without committing"}},
+		{"lost privileges", `REVOKE ALL ON posts FROM web; DROP VIEW open_orders;
+			CREATE VIEW open_orders AS SELECT id FROM orders`, "retries", "0", rehearsal.Unknown,
+			[]string{`role "web" loses SELECT on public.open_orders`, "2 privileges are lost"}},
+		{"backfill in a procedure", `CREATE PROCEDURE p() LANGUAGE plpgsql AS 'BEGIN UPDATE authors SET karma = 1; END';
+			CALL p()`, "max_block", "1ms", rehearsal.Unknown, []string{"unknown number of rows of public.authors"}},
+		{"backfill in code", "DO $$BEGIN UPDATE authors SET karma = 1; END$$", "max_block", "1ms", rehearsal.Unknown,
+			[]string{"unknown number of rows of public.authors"}},
+		{"dead rows", "UPDATE posts SET slug = id WHERE id % 9 = 0", "statements",
+			"1/h: SELECT count(*) FROM posts WHERE author < 600", rehearsal.Pass, []string{"judged 6 of 6"}},
+		{"deferred key", `ALTER TABLE authors ADD c int REFERENCES customers INITIALLY DEFERRED;
+			ALTER TABLE authors ALTER c SET DEFAULT 0`, "retries", "0", rehearsal.Fail, []string{"authors_c_fkey"}},
+		{"guessed values", "ALTER TABLE orders ADD CHECK (total >= id)", "statements",
+			"1/h: UPDATE orders SET total = $1 WHERE id = $2", rehearsal.Unknown, []string{"copied from other rows"}},
+		{"too little judged", "SELECT", "called_within", "2 days", rehearsal.Unknown,
+			[]string{"judged 5 of 6 statements, 80 %", "statement|CALL archive()|unknown"}},
+		{"broken and slower", `DROP INDEX by_slug, by_author; ALTER TABLE authors DROP karma, ADD n int NOT NULL DEFAULT 0;
+			ALTER TABLE authors ALTER n DROP DEFAULT`, "statements_after", "1/h: SELECT bio FROM authors", rehearsal.Fail,
+			[]string{"slug = $1 is slower", "DELETE FROM authors WHERE id = $1|fail|is slower", "without index by_author",
+				`no longer returns column "karma"`, `null value in column "n"`, "bio FROM authors|fail|", adviceIndex}},
+		{"locks without calls", "LOCK orders, customers; UPDATE authors SET karma = 1; SELECT pg_sleep(1)",
+			"max_block", "1ms", rehearsal.Fail, []string{"blocks reads and writes, holding ACCESS EXCLUSIVE on public.orders",
+				"blocks changes of 5000 rows"}},
+		{"safer index", "CREATE INDEX ON posts (md5(repeat(slug, 500)))", "max_block", "5ms", rehearsal.Fail,
+			[]string{"blocks writes", "advice|CREATE INDEX CONCURRENTLY"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			params := map[string]string{"duration": "1ms", "max_block": "1 min", "called_within": "1 day", c.parameter: c.value}
+			p, err := Run(t.Context(), r, Request{Instance: "next", Script: c.script, Params: params})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range c.want {
+				if p.Verdict != c.verdict || !strings.Contains(p.Reason, want) && !hasStep(p, want) {
+					t.Fatalf("got %s: %s\n%+v\nwant %s with %q", p.Verdict, p.Reason, p.Steps, c.verdict, want)
+				}
+			}
+		})
+	}
+}
+
+func TestWaitsForCPUDoNotFailALock(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		held, running, waiting time.Duration
+		want                   string
+	}{
+		{3000 * ms, 500 * ms, 2400 * ms, rehearsal.Pass},
+		{9000 * ms, 1500 * ms, 7400 * ms, rehearsal.Fail},
+		{3000 * ms, 5 * ms, 40 * ms, rehearsal.Fail}, // idle in a transaction
+		{1600 * ms, 100 * ms, 400 * ms, rehearsal.Unknown},
+	} {
+		h := lockHold{held: c.held, used: host.CPUTimes{Running: c.running, Waiting: c.waiting}}
+		if got := h.verdict(time.Second); got != c.want {
+			t.Errorf("verdict of %+v = %s, want %s", h, got, c.want)
+		}
+	}
+}
+
+func TestSaturatedHostMakesLatencyUnknown(t *testing.T) {
+	t.Parallel()
+	c := &comparison{before: &workload.Probe{Calls: []workload.Outcome{{Time: time.Millisecond}}},
+		after: &workload.Probe{Calls: []workload.Outcome{{Time: time.Second}}}}
+	for saturated, want := range map[bool]string{false: rehearsal.Fail, true: rehearsal.Unknown} {
+		if got := (&release{saturated: saturated}).judgeStatement(c).verdict; got != want {
+			t.Errorf("saturated = %v: verdict = %s, want %s", saturated, got, want)
+		}
+	}
+}

@@ -1,0 +1,405 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/lexer"
+)
+
+// lockPollInterval is the polling interval for locks, and so the precision of lock times. Locks are also polled after
+// each statement, so that short statements are not missed.
+const lockPollInterval = 10 * time.Millisecond
+
+// lockName identifies a lock by relation and pg_locks mode. The names of indexes and sequences have their kind as a
+// prefix.
+type lockName struct{ relation, mode string }
+
+// onTable reports whether the lock is on a table. The prefixes are unambiguous because table names with a space are
+// quoted.
+func (n lockName) onTable() bool {
+	return !strings.HasPrefix(n.relation, "index ") && !strings.HasPrefix(n.relation, "sequence ")
+}
+
+// stronger compares locks by mode, then prefers locks on tables, then locks held longer.
+func (l *lockTimes) stronger(than *lockTimes) int {
+	table := func(l *lockTimes) int { return map[bool]int{true: 1}[l.onTable()] }
+	return cmp.Or(cmp.Compare(risk.ParseLock(l.mode), risk.ParseLock(than.mode)), table(l)-table(than),
+		cmp.Compare(l.held(), than.held()), cmp.Compare(than.relation, l.relation))
+}
+
+type lockTimes struct {
+	lockName
+	step          int
+	since, until  time.Time
+	waited        time.Duration
+	waits, gained bool
+	oid           uint32
+	cpu           host.CPUTimes // of the session, at since
+}
+
+// lockHold is the longest time for which a step held a lock that can block others.
+type lockHold struct {
+	step     int
+	oid      uint32
+	relation string
+	mode     risk.Lock
+	held     time.Duration
+	used     host.CPUTimes // by the session meanwhile
+	rows     int64         // of the table, updated or deleted by the transaction
+}
+
+type holdKey struct {
+	step int
+	lockName
+}
+
+type blockedCall struct {
+	step int
+	took time.Duration
+}
+
+// watchedSession is a session of the migration.
+type watchedSession struct {
+	step    int
+	repeats bool                    // the step runs again, without a poll before and after it
+	active  bool                    // in a transaction
+	polled  bool                    // the transaction has a step that is not a repetition
+	ended   time.Time               // of the last transaction, by the agent's clock
+	locks   map[lockName]*lockTimes // currently held or awaited
+	writers map[string]*lockTimes   // the transaction's strongest lock on each relation that it can have rewritten
+	rows    map[string]int64        // updated or deleted by the transaction, by unqualified table name
+	longest []holdKey               // the holds that the transaction has set
+	cpu     host.CPUTimes           // at the last poll
+}
+
+// lockWatch polls the locks of a migration's sessions and the calls that they block. It attributes these, the WAL and
+// the rewritten files to the migration's steps.
+type lockWatch struct {
+	full int     // number of load sessions; if all wait, the load stalls
+	idle float64 // WAL bytes per second from the load alone
+
+	readCPU func(pid uint32) host.CPUTimes
+
+	querying  sync.Mutex // guards the next four fields; taken before mu, so that repetitions need not wait for a poll
+	conn      *pgx.Conn
+	nodes     map[uint32]uint32 // the file node of each relation after the last transaction
+	rewritten map[int]int64     // bytes by step
+	err       error             // the first error
+
+	mu        sync.Mutex
+	sessions  map[uint32]*watchedSession // by process ID
+	at        time.Time                  // time of the last poll, by the server's clock
+	asked     time.Time                  // start of that poll, by the agent's clock
+	position  int64                      // in the WAL, at that poll
+	takenBy   map[lockName]int           // the step that last took each lock
+	strongest map[int]*lockTimes         // by step, among the released locks
+	holds     map[holdKey]lockHold
+	blocks    map[string]*blockedCall // by session and start of the wait
+	stalled   map[int]time.Duration
+	wal       map[int]int64
+}
+
+func newLockWatch(conn *pgx.Conn, full int, idle float64, readCPU func(pid uint32) host.CPUTimes) *lockWatch {
+	return &lockWatch{full: full, idle: idle, readCPU: readCPU, conn: conn, sessions: map[uint32]*watchedSession{},
+		takenBy: map[lockName]int{}, strongest: map[int]*lockTimes{}, blocks: map[string]*blockedCall{},
+		stalled: map[int]time.Duration{}, wal: map[int]int64{}, rewritten: map[int]int64{},
+		holds: map[holdKey]lockHold{}}
+}
+
+func (w *lockWatch) start(ctx context.Context) (stop func()) {
+	_, w.err = w.conn.Exec(ctx, "SET jit = off") // compiling a catalog query would take seconds
+	w.recordRewrites(ctx, nil, 0)
+
+	running, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for range pace.Ticks(running, lockPollInterval) {
+			w.poll(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+		w.poll(ctx)
+	}
+}
+
+// begin is called before a session runs a step. The caller polls after the step.
+func (w *lockWatch) begin(ctx context.Context, pid uint32, step int) {
+	w.mu.Lock()
+	s := w.sessions[pid]
+	isCurrent := s != nil && s.active && !s.repeats
+	w.mu.Unlock()
+
+	if !isCurrent { // a second poll between two steps would only prolong the transaction's locks
+		w.poll(ctx)
+	}
+	w.setStep(pid, step, false)
+}
+
+// repeat is like begin for a step whose locks are known. It does not wait for the server.
+func (w *lockWatch) repeat(pid uint32, step int) { w.setStep(pid, step, true) }
+
+func (w *lockWatch) setStep(pid uint32, step int, repeats bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.sessions[pid]
+	if s == nil {
+		s = &watchedSession{locks: map[lockName]*lockTimes{}, writers: map[string]*lockTimes{},
+			rows: map[string]int64{}, cpu: w.readCPU(pid)}
+		w.sessions[pid] = s
+	}
+	s.step, s.repeats, s.active, s.polled = step, repeats, true, s.polled || !repeats
+}
+
+// recordRows counts the rows that a statement of the session's current step has locked.
+func (w *lockWatch) recordRows(pid uint32, sql string, tag pgconn.CommandTag) {
+	if tag.Select() || tag.Insert() || tag.RowsAffected() == 0 {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for table := range changedTables(sql) {
+		w.sessions[pid].rows[table] += tag.RowsAffected()
+	}
+}
+
+// lockRow is a row of sql/locks.sql.
+type lockRow struct {
+	At             time.Time
+	WAL            int64
+	PID            uint32 // 0 in the only row if there are no locks
+	Relation, Mode string
+	Granted        bool
+	Since          *time.Time
+	Behind         []uint32
+	Load           bool
+	OID            uint32
+}
+
+// queryTimeout bounds the watcher's queries, which wait if the migration locks a system catalog.
+const queryTimeout = time.Minute
+
+// watchRows runs a query of the watcher, which must hold w.querying. Canceling it would close the connection, so it
+// outlasts ctx. After an error it returns no rows.
+func watchRows[T any](ctx context.Context, w *lockWatch, sql string, ids []uint32) []T {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), queryTimeout)
+	defer cancel()
+	rows, err := catalog.Rows[T](ctx, w.conn, sql, pgx.QueryExecModeCacheStatement, ids)
+	if err != nil && w.err == nil {
+		w.err = fmt.Errorf("observe the migration: %w", err)
+	}
+	return rows
+}
+
+// poll polls the locks once.
+func (w *lockWatch) poll(ctx context.Context) {
+	w.querying.Lock()
+	defer w.querying.Unlock()
+	w.mu.Lock()
+	asked, pids := time.Now(), slices.Collect(maps.Keys(w.sessions))
+	w.mu.Unlock()
+
+	all := watchRows[lockRow](ctx, w, sqlFile("locks"), pids)
+	if len(all) == 0 {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	at, working := all[0].At, -1
+	for pid, s := range w.sessions {
+		if s.active && s.ended.Before(asked) { // otherwise the rows may be those of an earlier transaction
+			w.recordLocks(at, pid, all)
+		}
+		if s.active || s.ended.After(w.asked) {
+			working, s.cpu = max(working, s.step), w.readCPU(pid)
+		}
+	}
+	if working >= 0 {
+		w.wal[working] += all[0].WAL - w.position - int64(w.idle*at.Sub(w.at).Seconds())
+	}
+	w.recordBlocked(at, all)
+	w.at, w.asked, w.position = at, asked, all[0].WAL
+}
+
+// recordLocks records a session's locks. A new lock counts as taken at the previous poll.
+func (w *lockWatch) recordLocks(at time.Time, pid uint32, all []lockRow) {
+	s, seen := w.sessions[pid], map[lockName]bool{}
+	for _, row := range all {
+		if row.PID != pid || row.Relation == "" {
+			continue
+		}
+
+		name := lockName{row.Relation, row.Mode}
+		seen[name] = true
+		l := s.locks[name]
+		if l == nil {
+			if _, known := w.takenBy[name]; !known || !s.repeats {
+				w.takenBy[name] = s.step
+			}
+			l = &lockTimes{lockName: name, step: w.takenBy[name], oid: row.OID}
+			s.locks[name] = l
+		}
+
+		switch {
+		case !row.Granted:
+			l.waits = true
+			if row.Since != nil {
+				l.waited = at.Sub(*row.Since)
+			}
+		case !l.gained:
+			l.gained, l.since, l.cpu = true, w.at, s.cpu
+			if l.since.IsZero() || l.waits {
+				l.since = at
+			}
+		}
+		l.until = at
+	}
+
+	for name, l := range s.locks {
+		if !seen[name] {
+			w.recordRelease(s, l)
+		}
+	}
+}
+
+func (w *lockWatch) recordRelease(s *watchedSession, l *lockTimes) {
+	delete(s.locks, l.lockName)
+	if old := w.strongest[l.step]; old == nil || l.stronger(old) > 0 {
+		w.strongest[l.step] = l
+	}
+
+	mode, key := risk.ParseLock(l.mode), holdKey{l.step, l.lockName}
+	if mode >= risk.RowExclusive && l.held() > w.holds[key].held {
+		w.holds[key] = lockHold{step: l.step, oid: l.oid, relation: l.relation, mode: mode, held: l.held(),
+			used: s.cpu.Since(l.cpu)}
+		s.longest = append(s.longest, key)
+	}
+
+	canRewrite := l.gained && mode > risk.RowExclusive
+	if old := s.writers[l.relation]; canRewrite && (old == nil || l.stronger(old) > 0) {
+		s.writers[l.relation] = l
+	}
+}
+
+// recordBlocked records the load's calls that wait for the migration, directly or behind other waiters.
+func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
+	blocker := maps.Clone(w.sessions)
+	for grown := true; grown; {
+		grown = false
+		for _, row := range all {
+			for _, pid := range row.Behind {
+				if blocker[row.PID] == nil && blocker[pid] != nil {
+					blocker[row.PID], grown = blocker[pid], true
+				}
+			}
+		}
+	}
+
+	waiting, culprit := 0, 0
+	for _, row := range all {
+		if blocker[row.PID] == nil || !row.Load || row.Granted || row.Since == nil {
+			continue
+		}
+		waiting++
+		key := fmt.Sprint(row.PID, row.Since.UnixMicro())
+		if w.blocks[key] == nil {
+			w.blocks[key] = &blockedCall{step: blocker[row.PID].culprit(row.Relation)}
+		}
+		w.blocks[key].took = at.Sub(*row.Since)
+		culprit = w.blocks[key].step
+	}
+	if waiting >= w.full && !w.at.IsZero() {
+		w.stalled[culprit] += at.Sub(w.at)
+	}
+}
+
+// culprit returns the step that took the strongest lock on a table, or else the current step.
+func (s *watchedSession) culprit(relation string) int {
+	step, strongest := s.step, risk.NoLock
+	for name, l := range s.locks {
+		if name.relation == relation && risk.ParseLock(name.mode) > strongest {
+			step, strongest = l.step, risk.ParseLock(name.mode)
+		}
+	}
+	return step
+}
+
+// endTransaction records the released locks and the rewritten files of a session's transaction.
+func (w *lockWatch) endTransaction(ctx context.Context, pid uint32) {
+	w.mu.Lock()
+	s := w.sessions[pid]
+	if s == nil || !s.active {
+		w.mu.Unlock()
+		return
+	}
+
+	s.ended = time.Now()
+	if len(s.locks) > 0 {
+		s.cpu = w.readCPU(pid)
+	}
+	for _, l := range s.locks {
+		l.until = w.at.Add(s.ended.Sub(w.asked)) // the server's clock may be shifted to the horizon
+		w.recordRelease(s, l)
+	}
+	for _, key := range s.longest { // an implicit transaction releases its locks before it reports its rows
+		hold, name := w.holds[key], lexer.Scan(key.relation)
+		hold.rows = s.rows[name[len(name)-1].Value]
+		w.holds[key] = hold
+	}
+
+	finished := *s
+	clear(s.rows)
+	s.active, s.polled, s.longest, s.writers = false, false, nil, map[string]*lockTimes{}
+	w.mu.Unlock()
+
+	if finished.polled || len(finished.writers) > 0 {
+		w.recordRewrites(ctx, finished.writers, finished.step)
+	}
+}
+
+// fill adds the observations to the steps, after the watch has stopped. rate is the number of calls per second that
+// cannot start while all load sessions wait.
+func (w *lockWatch) fill(steps []rehearsal.Step, rate float64) {
+	for i, l := range w.strongest {
+		steps[i].Lock = risk.ParseLock(l.mode).String() + " on " + l.relation
+		steps[i].Waited, steps[i].Held = rehearsal.Milliseconds(l.waited), rehearsal.Milliseconds(l.held())
+	}
+	for i, bytes := range w.wal {
+		steps[i].WAL = max(0, bytes)
+	}
+	for i, bytes := range w.rewritten {
+		steps[i].Rewritten = bytes
+	}
+	for _, b := range w.blocks {
+		steps[b.step].Blocked++
+		steps[b.step].LongestBlock = max(steps[b.step].LongestBlock, rehearsal.Milliseconds(b.took))
+	}
+	for step, d := range w.stalled {
+		steps[step].Blocked += int64(rate * d.Seconds())
+	}
+}
+
+func (l *lockTimes) held() time.Duration {
+	if !l.gained {
+		return 0
+	}
+	return max(0, l.until.Sub(l.since))
+}

@@ -1,0 +1,100 @@
+package release
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/parameter"
+)
+
+// releaseOptions holds the parameters of TEST RELEASE, including those of the load.
+type releaseOptions struct {
+	load        load.Options
+	duration    time.Duration // of each run of the load
+	maxBlock    time.Duration
+	transaction string // on, off or auto
+	retries     int
+	mode        string // how pg_upgrade transfers files
+	jobs        int
+	after       []workload.Statement // additional statements of the new version
+
+	calledWithin time.Duration // statements that were last called earlier are left out; 0 means none is
+}
+
+// changeParameters holds the parameters that only one kind of test has.
+var changeParameters = map[string]parameter.List[releaseOptions]{rehearsal.Release: {
+	{Name: "max_block", Read: func(o *releaseOptions, v string) error {
+		return readDuration(v, "max_block", &o.maxBlock)
+	}},
+	{Name: "transaction", Read: readTransaction},
+	{Name: "retries", Read: func(o *releaseOptions, v string) error {
+		return parameter.Int(v, "retries", 0, 100, &o.retries)
+	}},
+}, rehearsal.Upgrade: {
+	rehearsal.Choice("mode", func(o *releaseOptions) *string { return &o.mode }, "link", "copy", "clone",
+		"copy-file-range", "swap"),
+	{Name: "jobs", Read: func(o *releaseOptions, v string) error { return parameter.Int(v, "jobs", 1, 64, &o.jobs) }},
+}}
+
+var releaseParameters = parameter.List[releaseOptions]{
+	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readDuration(v, "duration", &o.duration) }},
+	{Name: "called_within", Read: func(o *releaseOptions, v string) error {
+		return rehearsal.ReadInterval(v, "called_within", &o.calledWithin)
+	}},
+	{Name: "statements_after", Read: readStatementsAfter},
+}
+
+func readReleaseOptions(kind string, params map[string]string) (o releaseOptions, err error) {
+	o = releaseOptions{duration: 2 * time.Second, maxBlock: time.Second, transaction: "auto", mode: "link", jobs: 1}
+	list, loadParams := slices.Concat(changeParameters[kind], releaseParameters), map[string]string{}
+	for _, name := range strings.Fields("statements only_statements roles hour load quantile connections") {
+		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {
+			loadParams[name] = v
+			return nil
+		}})
+	}
+	if err = list.Read(&o, kind+" test", params); err == nil {
+		o.load, err = load.ReadOptions(loadParams)
+	}
+	return o, err
+}
+
+func readDuration(v, name string, to *time.Duration) error {
+	if rehearsal.ReadInterval(v, name, to) != nil || *to < time.Millisecond || *to > 24*time.Hour {
+		return parameter.Invalid(name, v, "Give an interval of at most a day, such as '10 s' or '500 ms'.")
+	}
+	return nil
+}
+
+func readTransaction(o *releaseOptions, v string) error {
+	if o.transaction = strings.ToLower(v); o.transaction == "auto" {
+		return nil
+	}
+	var on bool
+	if parameter.Bool(v, "transaction", &on) != nil {
+		return parameter.Invalid("transaction", v, "Give on, off or auto.")
+	}
+	o.transaction = map[bool]string{true: "on", false: "off"}[on]
+	return nil
+}
+
+func readStatementsAfter(o *releaseOptions, v string) (err error) {
+	if o.after, err = workload.ParseStatements(v); err != nil {
+		return parameter.Invalid("statements_after", v, "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1.")
+	}
+	return nil
+}
+
+// singleTransaction reports whether the script runs in one transaction. By default it does, unless it contains
+// transaction control or statements that cannot run in a transaction block.
+func (o releaseOptions) singleTransaction(script []risk.Part) bool {
+	if o.transaction != "auto" {
+		return o.transaction == "on"
+	}
+	return !slices.ContainsFunc(script, func(p risk.Part) bool { return p.Control || p.Alone })
+}

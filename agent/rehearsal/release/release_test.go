@@ -1,0 +1,96 @@
+package release
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast"
+)
+
+// shopSQL makes the instance that releases are tested on.
+const shopSQL = `CREATE ROLE foreshadow_approver LOGIN;
+CREATE TABLE orders (id bigint PRIMARY KEY, state text NOT NULL, total int NOT NULL);
+INSERT INTO orders SELECT i, 'new', i FROM generate_series(1, 20000) i;
+CREATE TABLE customers (id int PRIMARY KEY);
+ALTER TABLE orders OWNER TO foreshadow_approver;
+ALTER TABLE customers OWNER TO foreshadow_approver;
+GRANT CREATE ON SCHEMA public TO foreshadow_approver;
+ANALYZE`
+
+func newTestInstance(t testing.TB) *hosttest.Instance {
+	i := hosttest.New(t, "next", host.Spec{ClockOffset: 90 * 24 * time.Hour,
+		Settings: map[string]string{"fsync": "off", "max_connections": "40", "shared_buffers": "16MB", "autovacuum": "off"}})
+	i.Run("postgres", "CREATE DATABASE next")
+	i.Run("next", "SET search_path = public; "+shopSQL)
+	return i
+}
+
+// noLoad forecasts none.
+type noLoad struct{}
+
+func (noLoad) PredictedState(context.Context, time.Time) (s forecast.PredictedState, _ error) {
+	return s, nil
+}
+
+func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
+	t.Parallel()
+	r, err := rehearsal.New(rehearsal.Options{Dir: filepath.Join(pgtest.Dir(t), "reports"), Instances: newTestInstance(t),
+		Source: func(string) (rehearsal.Source, error) {
+			return rehearsal.Source{SystemID: "1", Predictor: noLoad{}}, nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const load = "60/s: SELECT total FROM orders WHERE id = $1"
+	for _, c := range []struct {
+		name, load, script, verdict, reason, lock string
+		rewritten                                 int64 // at least
+	}{
+		{"blocks", load, "ALTER TABLE orders ALTER total TYPE bigint; SELECT pg_sleep(1.5)", rehearsal.Fail,
+			"ALTER TABLE orders ALTER total TYPE bigint blocked ", "ACCESS EXCLUSIVE on public.orders", 1 << 20},
+		{"passes", load, "ANALYZE orders; CREATE INDEX CONCURRENTLY ON orders (state)", rehearsal.Pass, "",
+			"SHARE UPDATE EXCLUSIVE on public.orders", 0},
+		{"fails", "", "ALTER TABLE customers ADD x int; ALTER TABLE customers ADD x int", rehearsal.Fail,
+			`ALTER TABLE customers ADD x int: column "x" of relation "customers" already exists (SQLSTATE 42701)`,
+			"ACCESS EXCLUSIVE on public.customers", 0},
+		{"no load", "", "CREATE INDEX ON orders (state)", rehearsal.Unknown, "there was no load", "SHARE on public.orders", 0},
+		{"locks an index", "", "REINDEX INDEX orders_pkey", rehearsal.Unknown, "there was no load",
+			"ACCESS EXCLUSIVE on index public.orders_pkey", 0},
+		{"breaks calls", "1/h: UPDATE orders SET total = id WHERE id = $1",
+			"ALTER TABLE orders ADD CHECK (total % 2 = 0) NOT VALID", rehearsal.Fail, "fails after the migration, in ",
+			"ACCESS EXCLUSIVE on public.orders", 0},
+		{"failed before", "60/s: SELECT 1 / (id - id) FROM orders WHERE id = $1", "ALTER TABLE customers ADD x int",
+			rehearsal.Unknown,
+			"fails before the migration too", "ACCESS EXCLUSIVE on public.customers", 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			params := map[string]string{"duration": "10ms", "max_block": "500ms"}
+			if c.load != "" {
+				params["statements"], params["only_statements"] = c.load, "on"
+			}
+			p, err := Run(t.Context(), r, Request{Instance: "next", Script: c.script, Params: params})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if s := p.Steps[0]; p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) || s.Lock != c.lock ||
+				s.Rewritten < c.rewritten || s.Held <= 0 || s.WAL == 0 {
+				t.Errorf("got %s (%s) with step %+v, want %+v", p.Verdict, p.Reason, s, c)
+			}
+
+			for _, s := range p.Steps {
+				t.Logf("%+v", s)
+			}
+			for _, s := range p.Statements {
+				t.Logf("%+v", s)
+			}
+		})
+	}
+}

@@ -1,0 +1,104 @@
+package release
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast/risk"
+)
+
+func TestRefusalsHideRowValuesAndExcuseMissingExtensions(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	for _, c := range []struct {
+		sql, want string
+		unjudged  bool
+	}{
+		{"SELECT phone::int FROM t", `value "..." is out of range for type integer (SQLSTATE 22003)`, false},
+		{"SELECT ('x' || phone)::int FROM t", `invalid input syntax for type integer: "..." (SQLSTATE 22P02)`, false},
+		{"SELECT to_date('x' || phone, 'YYYY') FROM t", `invalid value "..." (SQLSTATE 22007)`, false},
+		{"SELECT now() AT TIME ZONE ('x' || phone) FROM t", `time zone "..." not recognized (SQLSTATE 22023)`, false},
+		{"SELECT missing FROM t", `column "missing" does not exist (SQLSTATE 42703)`, false},
+		{"CREATE EXTENSION nowhere", "", true},
+	} {
+		_, err := server.Conn(t, "postgres").Exec(t.Context(), "WITH t AS (SELECT '4915551234567' AS phone) "+c.sql)
+		if c.unjudged {
+			_, err = server.Conn(t, "postgres").Exec(t.Context(), c.sql)
+		}
+		var e *pgconn.PgError
+		if !errors.As(err, &e) {
+			t.Fatalf("%s: %v, want an error of PostgreSQL", c.sql, err)
+		}
+		if got := refusal(e); c.want != "" && got != c.want || (environmentCause(e, "ci") != "") != c.unjudged {
+			t.Errorf("%s: %s, %v; %+v; want %q, unjudged = %t",
+				c.sql, got, environmentCause(e, "ci"), e, c.want, c.unjudged)
+		}
+	}
+}
+
+func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", "CREATE TABLE orders (id int)")
+	run := func(script string, options releaseOptions) ([]rehearsal.Step, string) {
+		t.Helper()
+		s, err := risk.Parse(script)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		conn := server.Conn(t, "postgres")
+		m := &migration{parts: s.Parts(), singleTransaction: options.singleTransaction(s.Parts()), retries: options.retries,
+			conn:  conn,
+			locks: newLockWatch(server.Conn(t, "postgres"), 1, 0, noCPUTimes)}
+		stop := m.locks.start(t.Context())
+		refused, err := m.run(t.Context())
+		stop()
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.locks.fill(m.steps, 0)
+		if refused != nil {
+			return m.steps, refused.Code
+		}
+		return m.steps, ""
+	}
+
+	reader := server.Conn(t, "postgres")
+	if _, err := reader.Exec(t.Context(), "BEGIN; SELECT * FROM orders"); err != nil {
+		t.Fatal(err)
+	}
+	steps, code := run("SET lock_timeout = '300ms'; ALTER TABLE orders ADD a int",
+		releaseOptions{transaction: "on", retries: 1})
+	if code != "55P03" || len(steps) != 4 || steps[3].Phase != "migration, try 2" || steps[3].Waited <= 0 ||
+		steps[3].Held != 0 ||
+		steps[3].Lock != "ACCESS EXCLUSIVE on orders" {
+		t.Errorf("got SQLSTATE %q and %+v, want 55P03 after a second try that only waited", code, steps)
+	}
+
+	if _, err := reader.Exec(t.Context(), "COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	steps, code = run("BEGIN; ALTER TABLE orders ADD a int; UPDATE orders SET a = 1; COMMIT; CREATE INDEX CONCURRENTLY "+
+		"ON orders (a)",
+		releaseOptions{transaction: "auto"})
+	if code != "" || len(steps) != 3 || steps[0].Held < steps[1].Duration {
+		t.Errorf("got SQLSTATE %q and %+v, want 3 steps, the first holding its lock during the second", code, steps)
+	}
+
+	if _, code = run("ALTER TABLE orders ADD b int; CREATE INDEX CONCURRENTLY ON orders (b)",
+		releaseOptions{transaction: "on"}); code != "25001" {
+		t.Errorf("CREATE INDEX CONCURRENTLY in a transaction: SQLSTATE %q, want 25001", code)
+	}
+	if n := server.Query(t, "postgres", "SELECT count(*) FROM pg_attribute WHERE attrelid = 'orders'::regclass AND "+
+		"attname = 'b'"); n[0][0] != "0" {
+		t.Error("the failed migration was not rolled back")
+	}
+}
+
+func noCPUTimes(uint32) host.CPUTimes { return host.CPUTimes{} }
