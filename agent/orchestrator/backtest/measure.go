@@ -71,7 +71,7 @@ type figure struct {
 
 // fanOutSQL measures the children per parent of a foreign key.
 const fanOutSQL = `SELECT coalesce(avg(n), 0)::float8, coalesce(percentile_disc(0.99) WITHIN GROUP (ORDER BY n), 0)::float8
-FROM (SELECT count(*) AS n FROM %s WHERE (%s) IS NOT NULL GROUP BY %[2]s) s`
+FROM (SELECT count(*) AS n FROM {table} WHERE ({key}) IS NOT NULL GROUP BY {key}) s`
 
 // Count measures the tables and foreign keys of a server. It changes the settings of the session.
 func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
@@ -101,7 +101,7 @@ func Count(ctx context.Context, conn *pgx.Conn) (*Snapshot, error) {
 
 		for _, k := range t.ForeignKeys {
 			var mean, p99 float64
-			sql := fmt.Sprintf(fanOutSQL, from, quote.List(k.Columns, quote.Ident))
+			sql := quote.Fill(fanOutSQL, quote.Fields{"table": from, "key": quote.List(k.Columns, quote.Ident)})
 			if err := conn.QueryRow(ctx, sql).Scan(&mean, &p99); err != nil {
 				return nil, fmt.Errorf("measure %s of %s: %w", FanOut, t.Label(), err)
 			}

@@ -1,7 +1,7 @@
 -- At most $2 transactions after LSN $1, oldest first. Each row also has the total count, the last commit overall, and
 -- the last commit up to $1. Times are microseconds since 1970.
 WITH logged AS (
-  SELECT lsn, xid, epoch_us(commit_time) AS committed, transaction_type || ' ' || relation AS change FROM (/*log*/)
+  SELECT lsn, xid, epoch_us(commit_time) AS committed, transaction_type || ' ' || relation AS change FROM ({log})
     WHERE relation IS NOT NULL
 ), changes AS (
   SELECT lsn, xid, max(committed) AS committed, change, count(*) AS n FROM logged WHERE lsn > $1::UBIGINT GROUP BY lsn, xid, change

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -28,6 +27,7 @@ import (
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
@@ -223,7 +223,7 @@ func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b 
 		return b, err
 	}
 	from, limit := strconv.FormatUint(uint64(at), 10), strconv.Itoa(most)
-	sql := strings.Replace(behindSQL, "/*log*/", log, 1)
+	sql := quote.Fill(behindSQL, quote.Fields{"log": log})
 	rows, err := p.Query(ctx, history.Query{SQL: sql, Params: []*string{&from, &limit}})
 	if err != nil {
 		return b, fmt.Errorf("read the change log: %w", err)

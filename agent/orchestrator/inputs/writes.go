@@ -51,7 +51,7 @@ func (p shadowHistory) writes(ctx context.Context, relation string, columns []st
 		}
 		if slices.Contains(columns, c.Name) {
 			compared = append(compared, c.Name)
-			changed += fmt.Sprintf(", (%s IS DISTINCT FROM lag(%[1]s) OVER w)::INTEGER", name)
+			changed += fmt.Sprintf(", (%s IS DISTINCT FROM lag(%s) OVER w)::INTEGER", name, name)
 		}
 	}
 	if key == nil {
@@ -69,7 +69,7 @@ func (p shadowHistory) writes(ctx context.Context, relation string, columns []st
 		return nil, err
 	}
 
-	sql := strings.NewReplacer("/*versions*/", versions, "/*changed*/", changed, "/*key*/", strings.Join(key, ", ")).Replace(writesSQL)
+	sql := quote.Fill(writesSQL, quote.Fields{"versions": versions, "changed": changed, "key": strings.Join(key, ", ")})
 	rows, err := p.Query(ctx, history.Query{SQL: sql, Params: []*string{&from, &to}})
 	if err != nil {
 		return nil, err

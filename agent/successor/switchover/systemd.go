@@ -37,7 +37,7 @@ func killMode(ctx context.Context, unit string) string {
 // unitNotes describes the consequences of running the new primary in the agent's systemd service.
 func unitNotes(unit, killMode string) []string {
 	notes := []string{fmt.Sprintf("the new primary runs in %s, whose limits apply to it: memory, CPU, and the "+
-		"directories that it and its archive_command may write to; see systemctl show %[1]s", unit)}
+		"directories that it and its archive_command may write to; see systemctl show %s", unit, unit)}
 	if killMode == "control-group" || killMode == "mixed" {
 		notes = append(notes, fmt.Sprintf("the new primary stops whenever %s is stopped or restarted: set KillMode=process there first, "+
 			"as the service file of this release does", unit))
