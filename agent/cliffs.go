@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/database"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/cluster/pace"
 )
@@ -25,7 +26,7 @@ func (w cliffWatcher) run(ctx context.Context) error {
 	created, due := map[string]time.Time{}, map[string]time.Time{} // by database
 	for range pace.Every(ctx, 5*time.Second) {
 		for _, d := range w.databases.List() {
-			instance := w.instances.PlanInstance(d.Name)
+			instance := w.instances.QueryPlans.PlanInstance(d.Name)
 			if instance.CreatedAt.Equal(created[d.Name]) && (instance.Name == "" || time.Now().Before(due[d.Name])) {
 				continue
 			}
@@ -39,7 +40,7 @@ func (w cliffWatcher) run(ctx context.Context) error {
 	return nil
 }
 
-func (w cliffWatcher) findCliffs(ctx context.Context, d *database.Database, instance orchestrator.Instance) findings.Plans {
+func (w cliffWatcher) findCliffs(ctx context.Context, d *database.Database, instance registry.Instance) findings.Plans {
 	plans := findings.Plans{Instance: instance.Name, WhatIf: instance.Volume != ""}
 	if instance.Name == "" {
 		return plans
@@ -48,7 +49,7 @@ func (w cliffWatcher) findCliffs(ctx context.Context, d *database.Database, inst
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	if plans.Err = d.Predictor.RenewLoad(ctx); plans.Err == nil {
-		plans.Cliffs, plans.Err = w.instances.Cliffs(ctx, d.Name, instance.Name)
+		plans.Cliffs, plans.Err = w.instances.QueryPlans.Cliffs(ctx, d.Name, instance.Name)
 	}
 	return plans
 }

@@ -80,7 +80,12 @@ var systems = []system{
 	}},
 	// A backtest measures the application's statements, so it needs workload.
 	{"orchestrator", "agent/rehearsal/workload contents hosts postgres", []string{
+		`agent/orchestrator/plan`,
+		`agent/orchestrator/build agent/orchestrator/host/backend`,
 		`agent/orchestrator/backtest`,
+		`agent/orchestrator/registry`,
+		`agent/orchestrator/servers`,
+		`agent/orchestrator/queryplans`,
 		`agent/orchestrator`,
 	}},
 	{"orchestrator-inputs", `config contents database mirror orchestrator postgres prediction rehearsal shadow

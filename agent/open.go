@@ -18,7 +18,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/shadow"
@@ -120,7 +120,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 		return err
 	}
 	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Group: a.group, Register: a.addSource,
-		Handover: a.successors.Handover, StalePins: orchestrator.PinPrefix, Log: a.log, Found: a.notifyFindings,
+		Handover: a.successors.Handover, StalePins: plan.PinPrefix, Log: a.log, Found: a.notifyFindings,
 		Alert: a.sendAlert,
 		Gap:   func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
 	a.closers = append(a.closers, a.databases.Close)
@@ -129,7 +129,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 
 // addSource opens a newly discovered database and makes it available to clients.
 func (a *Agent) addSource(ctx context.Context, name string) (*database.Database, error) {
-	if a.instances.Exists(name) {
+	if a.instances.Registry.Exists(name) {
 		return nil, errors.New("a predictive instance has the same name")
 	}
 	d, err := a.databases.Add(ctx, name)

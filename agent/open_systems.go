@@ -29,6 +29,7 @@ import (
 	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/orchestrator/host/kubernetes/api"
 	"foreshadow/agent/orchestrator/inputs"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
@@ -51,7 +52,7 @@ func (a *Agent) openNotices() (err error) {
 
 func (a *Agent) openSnapshots() (err error) {
 	a.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
-		Agent: a.settings.Cluster.ID, Sparing: a.instances.WithDiskGuard, Log: a.log,
+		Agent: a.settings.Cluster.ID, Sparing: a.instances.Servers.WithDiskGuard, Log: a.log,
 		Refusals: func(after uint64) []audit.Refusal { return a.audit.List(after) }, // opened later
 		Decisions: func(ctx context.Context) ([]state.Request, []state.AuditEntry, error) {
 			return a.cluster.Local.All(ctx)
@@ -94,7 +95,7 @@ func (a *Agent) openCluster() (err error) {
 	a.closers = append(a.closers, a.cluster.Close)
 	a.successors.Join(governance.Agents{Node: a.cluster}, func() []coordinator.Partner { return a.views.Partners() })
 	a.masker = rules.New(rules.Options{Settings: a.settings, Governance: a.cluster.Local, Databases: a.databases,
-		Outdated: a.instances.MaskWarnings, Log: a.log})
+		Outdated: a.instances.Registry.MaskWarnings, Log: a.log})
 	a.webhook = governance.NewWebhook(c.Webhook, a.cluster, a.log)
 	a.erasures.Guard = &erasure.Guard{Cluster: a.cluster, Databases: a.databases, SharesHistory: a.group.SharesHistory,
 		Alert: a.sendAlert, Checked: make(chan struct{}), Log: a.log}
@@ -169,7 +170,7 @@ func (a *Agent) openInstances() (err error) {
 		Reserved: func() []string {
 			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
 		},
-		CopyEnded: func(ctx context.Context, c orchestrator.NamedCopy) error {
+		CopyEnded: func(ctx context.Context, c registry.NamedCopy) error {
 			return a.cluster.RecordCopy(ctx, "", state.EndCopy, c.Instance, c.Name)
 		},
 		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
@@ -188,15 +189,15 @@ func (a *Agent) openInstances() (err error) {
 		}
 	}
 
-	o := rehearsal.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
+	o := rehearsal.Options{Dir: a.dir("rehearsals"), Instances: a.instances.Servers, Source: in.Rehearsal,
 		Rebuild: a.instances.Rebuild, UpgradeBin: s.Instances.UpgradeBin, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
 		o.Restore = func(ctx context.Context, instance string) (*host.Lease, error) {
-			return a.instances.Restore(ctx, instance, command)
+			return a.instances.Servers.Restore(ctx, instance, command)
 		}
 	}
 	a.rehearser, err = rehearsal.New(o)
-	a.advisor = advise.Advisor{Instances: a.instances, Loads: a.rehearser, Writes: in.Writes}
+	a.advisor = advise.Advisor{Instances: a.instances.QueryPlans, Loads: a.rehearser, Writes: in.Writes}
 	if err == nil {
 		a.closers = append(a.closers, a.rehearser.Close)
 	}
@@ -289,7 +290,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		},
 		Rehearsed: func() time.Time { return a.views.Rehearsed() }, RehearsedWithin: s.Successor.Rehearsed,
 		Track: func(kind, object string) (func(string, int64, int64, string), func(error)) {
-			return a.instances.Track(kind, object)
+			return a.instances.Servers.Track(kind, object)
 		},
 		Notify: func(name, subject, text string) {
 			a.notices.Send(notice.Notice{Topic: "successor", Object: name, Subject: subject, Text: text,

@@ -8,7 +8,7 @@ import (
 // relayToOwner implements pgwire.Relay. An observer serves a client itself if it has the instance that the client asks
 // for, or if the owner is unavailable, so that members can still make decisions.
 func (a *Agent) relayToOwner(ctx context.Context, database string, header []byte) net.Conn {
-	if !a.group.Observer() || a.instances.Exists(database) || a.successors.Exists(database) ||
+	if !a.group.Observer() || a.instances.Registry.Exists(database) || a.successors.Exists(database) ||
 		a.engine.IsTemporary(database) {
 		return nil
 	}

@@ -25,7 +25,7 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 		if login.Account == "" {
 			return r.instances.mayTest(login, st.Name)
 		}
-		_, err := r.instances.Orchestrator.Source(st.Name)
+		_, err := r.instances.Orchestrator.Registry.Source(st.Name)
 		return err
 	})
 	if err != nil {

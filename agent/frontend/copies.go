@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/database"
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
@@ -19,7 +19,7 @@ import (
 // also drop the copies of others.
 func (i Instances) ManageCopy(ctx context.Context, by engine.Login, st ast.ManageCopy) (
 	user, password string, err error) {
-	if st.Verb == ast.DropCopy && st.Conditional && !i.Orchestrator.Exists(st.Instance) {
+	if st.Verb == ast.DropCopy && st.Conditional && !i.Orchestrator.Registry.Exists(st.Instance) {
 		return "", "", nil
 	}
 	if err := i.mayUseCopies(by, st.Instance); err != nil {
@@ -29,11 +29,11 @@ func (i Instances) ManageCopy(ctx context.Context, by engine.Login, st ast.Manag
 		return func() error { return i.Logins.RecordCopy(ctx, by.Name, action, st.Instance, st.Name) }
 	}
 
-	named, err := i.Orchestrator.LookupCopy(st.Instance, st.Name)
+	named, err := i.Orchestrator.Registry.LookupCopy(st.Instance, st.Name)
 	exists := err == nil
 	switch {
 	case st.Verb == ast.CreateCopy && (!exists || !st.Conditional):
-		named = orchestrator.NamedCopy{Instance: st.Instance, Name: st.Name, Owner: by.User}
+		named = registry.NamedCopy{Instance: st.Instance, Name: st.Name, Owner: by.User}
 		if named.Role, err = i.role(ctx, by.User, st.Instance); err == nil {
 			named, err = i.Orchestrator.CreateCopy(ctx, named, st.Params.Map(), audit(state.CreateCopy))
 		}
@@ -50,7 +50,7 @@ func (i Instances) ManageCopy(ctx context.Context, by engine.Login, st ast.Manag
 		return "", "", i.Orchestrator.DropCopy(ctx, named, audit(state.DropCopy))
 	}
 
-	if warning := i.Orchestrator.MaskWarning(st.Instance); err == nil && warning != "" {
+	if warning := i.Orchestrator.Registry.MaskWarning(st.Instance); err == nil && warning != "" {
 		err = by.Notice(ctx, sqlerr.Notice("%s", warning))
 	}
 	return named.Login, named.Password, err
@@ -68,7 +68,7 @@ func (i Instances) mayUseCopies(login engine.Login, instance string) error {
 
 // FindCopy returns a nil target unless user is the login of a named copy.
 func (i Instances) FindCopy(user string) (password string, target engine.Dialer) {
-	for _, c := range i.Orchestrator.Copies() {
+	for _, c := range i.Orchestrator.Registry.Copies() {
 		if c.Login == user {
 			return c.Password, copyDialer{i, c.NamedCopy}
 		}
@@ -79,7 +79,7 @@ func (i Instances) FindCopy(user string) (password string, target engine.Dialer)
 // copyDialer connects to a named copy on behalf of its owner.
 type copyDialer struct {
 	instances Instances
-	named     orchestrator.NamedCopy
+	named     registry.NamedCopy
 }
 
 func (d copyDialer) checkOwner(ctx context.Context) error {
@@ -133,7 +133,7 @@ func (c watchedConn) Close() error {
 // instanceCopies lists the named copies of the current database's instances.
 func (v Views) instanceCopies(d *database.Database) (rows [][]any) {
 	own := v.ownInstances(d)
-	for _, c := range v.o.Instances.Copies() {
+	for _, c := range v.o.Instances.Registry.Copies() {
 		if own[c.Instance] {
 			c.Message = v.withMaskWarning(c.Instance, c.Message)
 			rows = append(rows, []any{c.Instance, c.Name, c.Owner, c.Role, c.SizeBytes, c.ExpiresAt, nullIfZero(c.Message)})

@@ -184,7 +184,7 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	if err := f.runner.RenewLoad(ctx); err != nil {
 		return nil, err
 	}
-	changes, err := f.instances.PlanChanges(ctx, f.database, args.Texts["instance"])
+	changes, err := f.instances.QueryPlans.PlanChanges(ctx, f.database, args.Texts["instance"])
 	for _, c := range changes {
 		switch {
 		case c.What != "":
@@ -210,7 +210,7 @@ type Instances struct {
 
 // Exists reports whether an instance or a successor has the name.
 func (i Instances) Exists(ctx context.Context, name string) (bool, error) {
-	return i.Orchestrator.Exists(name) || i.Successors.Find(ctx, name).State != "", nil
+	return i.Orchestrator.Registry.Exists(name) || i.Successors.Find(ctx, name).State != "", nil
 }
 
 // Connect connects as the login's role, so access is governed by the grants that the instance copied from the primary
@@ -218,7 +218,7 @@ func (i Instances) Exists(ctx context.Context, name string) (bool, error) {
 func (i Instances) Connect(
 	ctx context.Context, l engine.Login, name string, s session.Startup,
 ) (*session.Proxy, error) {
-	if !i.Orchestrator.Exists(name) && i.Successors.Find(ctx, name).State != "" {
+	if !i.Orchestrator.Registry.Exists(name) && i.Successors.Find(ctx, name).State != "" {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is a successor of the primary and does not accept connections through the agent", name).
 			WithHint("SELECT * FROM foreshadow.successors shows whether it is ready.")
 	}
@@ -232,7 +232,7 @@ func (i Instances) Connect(
 // role returns a user's role in an instance. The role must still exist on the primary and be allowed to connect to the
 // instance's source database.
 func (i Instances) role(ctx context.Context, user, name string) (string, error) {
-	source, err := i.Orchestrator.Source(name)
+	source, err := i.Orchestrator.Registry.Source(name)
 	if err != nil {
 		return "", err
 	}
@@ -246,7 +246,7 @@ func (i Instances) role(ctx context.Context, user, name string) (string, error) 
 // mayTest checks that a reader login may test on an instance. FREEZE suspends the grant, so that one person can stop
 // testing. The grant lapses if the users file assigns the login another role.
 func (i Instances) mayTest(login engine.Login, name string) error {
-	source, err := i.Orchestrator.Source(name)
+	source, err := i.Orchestrator.Registry.Source(name)
 	if err != nil {
 		return err
 	}

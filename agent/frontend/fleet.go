@@ -79,7 +79,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		s.Sources = append(s.Sources, one)
 	}
 
-	for _, i := range v.o.Instances.List() {
+	for _, i := range v.o.Instances.Registry.List() {
 		s.Instances = append(s.Instances, instanceSummary{i.Name, i.State, i.Source, i.Fidelity, i.Horizon, i.ExpiresAt, i.SizeBytes})
 	}
 	text, _ := json.Marshal(s) // fails only for a year after 9999; the agent is then listed as not reporting

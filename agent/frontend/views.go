@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
@@ -82,8 +83,8 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"fleet_findings":  v.fleet(fleetFindingLines),
 		"fleet_instances": v.fleet(fleetInstanceLines),
 		"cluster_members": v.clusterMembers,
-		"instances": private(v.o.Instances.List, func(i orchestrator.Instance) string { return i.Source },
-			func(i orchestrator.Instance, s visibility) []any { return v.instanceLine(d, i, s) }),
+		"instances": private(v.o.Instances.Registry.List, func(i registry.Instance) string { return i.Source },
+			func(i registry.Instance, s visibility) []any { return v.instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
 		"instance_copies":      public(func() [][]any { return v.instanceCopies(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
@@ -239,7 +240,7 @@ func (v Views) captureLine(d *database.Database, explained bool) []any {
 }
 
 // instanceLine shows which tables an instance changes only in the instance's source database.
-func (v Views) instanceLine(d *database.Database, i orchestrator.Instance, s visibility) []any {
+func (v Views) instanceLine(d *database.Database, i registry.Instance, s visibility) []any {
 	if i.Source != d.Name {
 		i.Volume = ""
 	}
@@ -255,7 +256,7 @@ func (v Views) instanceLine(d *database.Database, i orchestrator.Instance, s vis
 
 // withMaskWarning completes the message of an instance or of one of its copies.
 func (v Views) withMaskWarning(instance, message string) string {
-	return strings.Trim(message+"; "+v.o.Instances.MaskWarning(instance), "; ")
+	return strings.Trim(message+"; "+v.o.Instances.Registry.MaskWarning(instance), "; ")
 }
 
 // copiesShown is how long a finished table copy remains listed.
@@ -279,7 +280,7 @@ func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
 	}
 
 	own := v.ownInstances(d)
-	for _, o := range v.o.Instances.Operations() {
+	for _, o := range v.o.Instances.Operations.List() {
 		if !member && !own[o.Object] {
 			o.Message = ""
 		}
@@ -299,7 +300,7 @@ func percent(done, total int64) any {
 // instanceReports covers only the current database's instances, since reports name tables.
 func (v Views) instanceReports(d *database.Database) (rows [][]any) {
 	own := v.ownInstances(d)
-	for _, r := range v.o.Instances.Reports() {
+	for _, r := range v.o.Instances.Registry.Reports() {
 		if own[r.Name] {
 			rows = append(rows, []any{r.Name, nullIfZero(r.Relation), nullIfNegative(r.SourceRows), nullIfNegative(r.ProjectedRows),
 				nullIfNegative(r.ActualRows), nullIfNegative(r.SizeBytes), r.CheckName, r.Result})
@@ -310,7 +311,7 @@ func (v Views) instanceReports(d *database.Database) (rows [][]any) {
 
 // instanceBacktests lists the current database's backtests: first the verdict, then the measurements.
 func (v Views) instanceBacktests(d *database.Database) (rows [][]any) {
-	for _, b := range v.o.Instances.Backtests() {
+	for _, b := range v.o.Instances.Backtests.List() {
 		if b.Source != d.Name {
 			continue
 		}
@@ -327,7 +328,7 @@ func (v Views) instanceBacktests(d *database.Database) (rows [][]any) {
 
 func (v Views) ownInstances(d *database.Database) map[string]bool {
 	own := map[string]bool{}
-	for _, i := range v.o.Instances.List() {
+	for _, i := range v.o.Instances.Registry.List() {
 		own[i.Name] = i.Source == d.Name
 	}
 	return own

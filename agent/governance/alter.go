@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
@@ -31,35 +31,35 @@ func (p Planner) alterInstance(ctx context.Context, q *state.Propose, in engine.
 	q.Kind, q.Target.Name, q.Args = alterKind(st), st.Name, st.Params.Map()
 	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 
-	plan, err := p.o.Instances.PlanAlter(ctx, orchestrator.AlterRequest{Name: st.Name, Source: in.Source,
+	alteration, err := p.o.Instances.PlanAlter(ctx, plan.AlterRequest{Name: st.Name, Source: in.Source,
 		Params: st.Params.Map(), Horizon: in.Horizon, Refresh: st.Refresh, Reset: st.Reset})
 
 	// Clients read each parameter as a key of the plan.
-	keys := map[string]any{"method": plan.Method, "lost": plan.Lost}
-	for name, value := range plan.Set {
+	keys := map[string]any{"method": alteration.Method, "lost": alteration.Lost}
+	for name, value := range alteration.Set {
 		keys[name] = value
 	}
-	if plan.Notes != nil {
-		keys["notes"] = plan.Notes
+	if alteration.Notes != nil {
+		keys["notes"] = alteration.Notes
 	}
-	if plan.Build != nil {
-		keys["build"], q.Args[state.ArgRebuild] = plan.Build, "on"
+	if alteration.Build != nil {
+		keys["build"], q.Args[state.ArgRebuild] = alteration.Build, "on"
 	}
 	return keys, err
 }
 
 func (e *Executor) alterInstance(ctx context.Context, r state.Request) (string, error) {
 	// Plans of earlier releases name no method.
-	plan := orchestrator.Alteration{Method: orchestrator.InPlace, Set: maps.Clone(r.Args)}
-	delete(plan.Set, state.ArgRebuild)
-	if err := json.Unmarshal([]byte(r.Plan), &plan); err != nil {
+	alteration := plan.Alteration{Method: plan.InPlace, Set: maps.Clone(r.Args)}
+	delete(alteration.Set, state.ArgRebuild)
+	if err := json.Unmarshal([]byte(r.Plan), &alteration); err != nil {
 		return "", fmt.Errorf("read plan: %w", err)
 	}
 
-	if plan.Build != nil {
-		if err := e.o.Databases.WaitReady(ctx, plan.Build.Source); err != nil {
+	if alteration.Build != nil {
+		if err := e.o.Databases.WaitReady(ctx, alteration.Build.Source); err != nil {
 			return "", err
 		}
 	}
-	return "altered", e.o.Instances.Alter(ctx, r.Target.Name, plan, r.Hash)
+	return "altered", e.o.Instances.Alter(ctx, r.Target.Name, alteration, r.Hash)
 }

@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/governance/erasure"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release"
 	"foreshadow/agent/successor"
@@ -91,7 +92,7 @@ func (e *Executor) drop(ctx context.Context, name string) error {
 
 // build waits for the database first, because a request approved while this agent was down can arrive before the
 // shadow and the mirror are ready.
-func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r state.Request) error {
+func (e *Executor) build(ctx context.Context, c plan.InstanceConfig, r state.Request) error {
 	if err := e.o.Databases.WaitReady(ctx, c.Source); err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r s
 }
 
 // test runs the release test that an instance was built for. The report outlives the instance.
-func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearsal.Report, error) {
+func (e *Executor) test(ctx context.Context, c plan.InstanceConfig) (*rehearsal.Report, error) {
 	return release.Run(ctx, e.o.Rehearsals, release.Request{Instance: c.Name, Script: c.Apply.Script,
 		Upgrade: c.Apply.Upgrade, Settings: c.Apply.Settings, Params: c.Apply.With})
 }
@@ -126,7 +127,7 @@ func (e *Executor) createSnapshot(ctx context.Context, r state.Request) (string,
 
 // createInstance builds an instance that is kept. If the plan has a migration, the migration is then tested.
 func (e *Executor) createInstance(ctx context.Context, r state.Request) (string, error) {
-	p, err := orchestrator.ParseConfig(r.Plan)
+	p, err := plan.ParseConfig(r.Plan)
 	if err != nil {
 		return "", err
 	}
@@ -142,7 +143,7 @@ func (e *Executor) createInstance(ctx context.Context, r state.Request) (string,
 		}
 		return ready + "; " + receipt(report), nil
 	}
-	for _, b := range e.o.Instances.Backtests() {
+	for _, b := range e.o.Instances.Backtests.List() {
 		if p.Backtest != nil && b.Name == p.Name {
 			return ready + ". " + b.Verdict, nil
 		}
@@ -152,7 +153,7 @@ func (e *Executor) createInstance(ctx context.Context, r state.Request) (string,
 
 // testRelease builds a temporary instance, runs a test on it, and drops it.
 func (e *Executor) testRelease(ctx context.Context, r state.Request) (string, error) {
-	p, err := orchestrator.ParseConfig(r.Plan)
+	p, err := plan.ParseConfig(r.Plan)
 	if err != nil {
 		return "", err
 	}

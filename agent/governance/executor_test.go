@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/successor"
 	"foreshadow/cluster/state"
 )
@@ -45,7 +45,7 @@ func TestStoredPlansKeepTheirMeaning(t *testing.T) {
 			if want == state.CreateSuccessor {
 				return successor.ParseConfig(text)
 			}
-			return orchestrator.ParseConfig(text)
+			return plan.ParseConfig(text)
 		}
 		plan, err := parse(text)
 		if again, _ := json.Marshal(plan); err != nil || string(again) != text {

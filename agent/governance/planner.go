@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release"
@@ -153,7 +154,7 @@ func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent,
 	if strings.EqualFold(params["role"], "successor") {
 		return p.successor(ctx, q, in, params)
 	}
-	c, err := p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: params,
+	c, err := p.build(ctx, plan.Request{Name: st.Name, Source: in.Source, Params: params,
 		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
 	if err == nil && c.Apply != nil {
 		err = release.Check(release.Request{Script: c.Apply.Script})
@@ -173,9 +174,9 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 	if err := release.Check(q); err != nil {
 		return nil, err
 	}
-	c, err := p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
+	c, err := p.build(ctx, plan.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
 		Params: map[string]string{"ttl": "1 day"},
-		Apply:  &orchestrator.Apply{Script: q.Script, Upgrade: q.Upgrade, Settings: q.Settings, With: q.Params, Drop: true}})
+		Apply:  &plan.Apply{Script: q.Script, Upgrade: q.Upgrade, Settings: q.Settings, With: q.Params, Drop: true}})
 
 	// A pod's image can be examined only once it runs, unless it is the agent's.
 	if pod := c.Kubernetes; err == nil && q.Upgrade != 0 && (pod == nil || pod.Image == pod.AgentImage) {
@@ -185,12 +186,12 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 }
 
 // build plans an instance. The quantile defaults to the model's.
-func (p Planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
+func (p Planner) build(ctx context.Context, r plan.Request) (plan.InstanceConfig, error) {
 	if quantile := p.o.Cluster.Local.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
 	}
 	r.Trial = p.dryRun
-	return p.o.Instances.Plan(ctx, r)
+	return p.o.Instances.Planner.Plan(ctx, r)
 }
 
 // model plans a change of model parameters, showing the old and new values.
@@ -200,7 +201,7 @@ func (p Planner) model(q *state.Propose, params ast.Params) (map[string]any, err
 }
 
 func (p Planner) size(name string) int64 {
-	for _, i := range p.o.Instances.List() {
+	for _, i := range p.o.Instances.Registry.List() {
 		if i.Name == name {
 			return i.SizeBytes
 		}
@@ -221,7 +222,7 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 		return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a reader login of this agent", st.Login).
 			WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
 	}
-	if source, err := p.o.Instances.Source(st.Instance); err == nil && source != q.Target.Source {
+	if source, err := p.o.Instances.Registry.Source(st.Instance); err == nil && source != q.Target.Source {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q belongs to another database", st.Instance).
 			WithHint("Connect to the database that it was built from.")
 	}

@@ -66,13 +66,13 @@ func (rt PolicyRuntime) evaluator(by, source string) (*condition.Evaluator, erro
 			return out, err
 		},
 		Flips: func(ctx context.Context, instance string) (at []time.Time, until time.Time, err error) {
-			changes, err := rt.o.Instances.PlanChanges(ctx, source, instance)
+			changes, err := rt.o.Instances.QueryPlans.PlanChanges(ctx, source, instance)
 			for _, c := range changes {
 				if !c.FlipsAt.IsZero() {
 					at = append(at, c.FlipsAt)
 				}
 			}
-			for _, i := range rt.o.Instances.List() {
+			for _, i := range rt.o.Instances.Registry.List() {
 				if i.Name == instance {
 					until = i.Horizon
 				}

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/successor"
 	"foreshadow/agent/successor/coordinator"
@@ -173,9 +174,9 @@ func (d Reconciler) dropUnknown(ctx context.Context) {
 // promoted successors and former primaries.
 func (d Reconciler) built() map[string]int64 {
 	built := map[string]int64{}
-	for _, i := range d.o.Instances.List() {
+	for _, i := range d.o.Instances.Registry.List() {
 		built[i.Name] = i.RequestID
-		if i.State == orchestrator.Failed {
+		if i.State == registry.Failed {
 			built[i.Name] = 0
 		}
 	}
@@ -239,7 +240,7 @@ func (d Reconciler) followInstances(ctx context.Context, before map[string]bool)
 
 	now := map[string]bool{}
 	for _, i := range d.o.Cluster.Local.Instances() {
-		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Exists(i.Name) || busy[i.Name] {
+		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Registry.Exists(i.Name) || busy[i.Name] {
 			continue
 		}
 		if !before[i.Name] {

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/inputs"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/successor"
 	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster"
@@ -88,7 +89,7 @@ func TestUnknownObjectsAreDroppedUnlessFrozenOrLastCopy(t *testing.T) {
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	instances, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(dir, "instances"), Log: log,
-		Source: func(string) (orchestrator.Source, error) { return orchestrator.Source{}, nil },
+		Source: func(string) (plan.Source, error) { return plan.Source{}, nil },
 		Schema: inputs.Schema{Mirror: &mirror.Mirror{}}})
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +105,7 @@ func TestUnknownObjectsAreDroppedUnlessFrozenOrLastCopy(t *testing.T) {
 		Successors: &coordinator.Service{Keeper: keeper}, Log: log})
 	there := func() (out string) {
 		for _, name := range []string{"building", "lost", "failed", "last_copy"} {
-			if instances.Exists(name) || keeper.Exists(name) {
+			if instances.Registry.Exists(name) || keeper.Exists(name) {
 				out += name + " "
 			}
 		}

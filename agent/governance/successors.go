@@ -38,7 +38,7 @@ func (p Planner) successor(ctx context.Context, q *state.Propose, in engine.Inte
 func (p Planner) drop(ctx context.Context, q *state.Propose, name string) (map[string]any, error) {
 	q.Kind, q.Target.Name = state.DropInstance, name
 	plan := map[string]any{"drop": name, "size_bytes": p.size(name)}
-	if p.o.Instances.Exists(name) {
+	if p.o.Instances.Registry.Exists(name) {
 		return plan, nil
 	}
 	found := p.o.Successors.Find(ctx, name)

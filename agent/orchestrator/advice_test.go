@@ -50,13 +50,13 @@ var relationFile = regexp.MustCompile(`/base/\d+/\d+$`)
 
 // cancelingTracker calls cancel when an operation enters a phase.
 type cancelingTracker struct {
-	*orchestrator.Orchestrator
+	advise.Instances
 	phase  string
 	cancel func()
 }
 
 func (c cancelingTracker) Track(kind, object string) (func(string, int64, int64, string), func(error)) {
-	_, end := c.Orchestrator.Track(kind, object)
+	_, end := c.Instances.Track(kind, object)
 	return func(phase string, _, _ int64, _ string) {
 		if phase == c.phase {
 			c.cancel()
@@ -71,12 +71,12 @@ func newAdvisor(t *testing.T, p *primary, o *orchestrator.Orchestrator) advise.A
 			CallsPerSec: forecast.Quantiles{P50: 1}, MsPerSec: forecast.Quantiles{P50: 1}})
 	}
 	slices.SortFunc(p.load, func(a, b forecast.QueryLoad) int { return strings.Compare(a.Query, b.Query) })
-	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o, Now: func() time.Time { return now },
+	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o.Servers, Now: func() time.Time { return now },
 		Source: func(string) (rehearsal.Source, error) { return rehearsal.Source{Predictor: p, SystemID: "1"}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return advise.Advisor{Instances: o, Loads: runner,
+	return advise.Advisor{Instances: o.QueryPlans, Loads: runner,
 		Writes: func(_ context.Context, _, relation string, _ []string) ([]advise.Write, error) {
 			if relation != "public.order" {
 				return nil, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
@@ -167,7 +167,7 @@ func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 		if c.phase != "" {
 			ctx, cancel := context.WithCancel(within(t))
 			canceled := a
-			canceled.Instances = cancelingTracker{o, c.phase, cancel}
+			canceled.Instances = cancelingTracker{o.QueryPlans, c.phase, cancel}
 			if _, _, err := canceled.Advise(ctx, c.name, nil); sqlerr.Code(err) != sqlerr.QueryCanceled {
 				t.Errorf("%s: a cancel gives %v, want SQLSTATE %q", c.name, err, sqlerr.QueryCanceled)
 			}

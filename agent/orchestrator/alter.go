@@ -2,34 +2,61 @@ package orchestrator
 
 import (
 	"context"
-	"errors"
 	"fmt"
+
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/orchestrator/registry"
+	"foreshadow/sql/sqlerr"
 )
 
+// PlanAlter returns the plan for a change of a ready instance, or an error if the change cannot work.
+func (o *Orchestrator) PlanAlter(ctx context.Context, q plan.AlterRequest) (a plan.Alteration, err error) {
+	i, err := o.Registry.LookupReady(q.Name)
+	if err != nil {
+		return a, err
+	}
+	a, err = o.Planner.PlanAlter(ctx, q, i.Existing())
+	if err != nil || a.Method != plan.Restore {
+		return a, err
+	}
+	return a, o.Servers.CheckRoomForReset(ctx, i)
+}
+
 // Alter carries out an approved plan. It is idempotent by hash. After a failure, the instance is unchanged.
-func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, hash string) error {
-	old, err := o.lookupReady(name)
+func (o *Orchestrator) Alter(ctx context.Context, name string, a plan.Alteration, hash string) error {
+	old, err := o.Registry.LookupReady(name)
 	if err != nil {
 		return err
 	}
-	if o.recordOf(old).AlteredBy == hash {
+	r := old.Record()
+	if r.AlteredBy == hash {
 		return nil
 	}
-	r, _, err := o.applyParameters(o.recordOf(old), a.Set)
+
+	next, err := o.Planner.Altered(old.Existing(), a.Set)
 	if err != nil {
 		return err
 	}
+	r.Config = next.Config
+	r.ExpiresAt = next.ExpiresAt
+	r.MaxSize = next.MaxSize
 	r.AlteredBy = hash
 
 	switch a.Method {
-	case InPlace, Restart:
-		err = o.reconfigure(ctx, old, r, a.Method == Restart)
-	case Restore:
+	case plan.InPlace, plan.Restart:
+		if err := o.Planner.CheckNewLimits(old.Existing(), next); err != nil {
+			return err
+		}
+		err = o.Servers.Reconfigure(ctx, old, r, a.Method == plan.Restart)
+	case plan.Restore:
 		err = o.restoreBaseline(ctx, old, r)
-	case Rebuild:
-		r.Config, r.ClockOffset = *a.Build, clockOffset(*a.Build)
-		r.Server, r.BaselineBytes, r.CreatedAt = "", 0, o.opts.timestamp()
-		err = o.replace(ctx, old, r, nil, o.construct)
+	case plan.Rebuild:
+		r.Config = *a.Build
+		r.ClockOffset = a.Build.ClockOffset()
+		r.Server = ""
+		r.BaselineBytes = 0
+		r.CreatedAt = plan.Timestamp(o.opts.Now())
+		err = o.replace(ctx, old, r, o.buildOrDiscard)
 	default:
 		err = fmt.Errorf("alter predictive instance %q: unknown method %q", name, a.Method)
 	}
@@ -37,7 +64,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, has
 		return err
 	}
 
-	if current, err := o.lookup(name); err == nil {
+	if current, err := o.Registry.Lookup(name); err == nil {
 		if err := o.checkOne(ctx, current); err != nil { // the change is stored, and the next check retries
 			o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
 		}
@@ -45,31 +72,14 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a Alteration, has
 	return nil
 }
 
-// reconfigure gives the instance's server a new record. New sessions wait during a restart. If that fails, the next
-// session or check starts the server with its old settings.
-func (o *Orchestrator) reconfigure(ctx context.Context, old *instance, r record, restart bool) error {
-	if err := o.checkNewLimits(o.recordOf(old), r); err != nil {
-		return err
+func (o *Orchestrator) restoreBaseline(ctx context.Context, old *registry.Entry, r registry.Record) error {
+	if r.BaselineBytes == 0 {
+		return sqlerr.New(sqlerr.ObjectNotInState, "the baseline was removed to free space; propose RESET again")
 	}
-	old.mu.Lock()
-	defer old.mu.Unlock()
-	r.Message = o.recordOf(old).Message
-	if !restart {
-		return o.commit(old, &instance{record: r, server: old.server})
-	}
-
-	restarted, err := o.findServer(ctx, &r)
-	if err != nil {
-		return err
-	}
-	if err := restarted.Stop(ctx); err != nil {
-		return err
-	}
-	if err = restarted.Start(ctx); err == nil {
-		err = o.commit(old, &instance{record: r, server: restarted})
-	}
-	if err != nil {
-		return errors.Join(err, restarted.Stop(context.WithoutCancel(ctx)))
-	}
-	return nil
+	r.Server = r.Config.NewServerID()
+	r.SizeBytes = r.BaselineBytes
+	r.Message = ""
+	return o.replace(ctx, old, r, func(ctx context.Context, staged *registry.Entry) error {
+		return o.Servers.StartCopy(ctx, staged, "reset", r.Config.BaselineID())
+	})
 }

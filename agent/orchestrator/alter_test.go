@@ -11,6 +11,8 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace/pacetest"
@@ -20,16 +22,16 @@ import (
 
 type (
 	params       = map[string]string
-	alterRequest = orchestrator.AlterRequest
+	alterRequest = plan.AlterRequest
 )
 
 // alter plans and executes a SET list.
 func alter(ctx context.Context, o *orchestrator.Orchestrator, name string, set params) error {
-	plan, err := o.PlanAlter(ctx, alterRequest{Name: name, Source: "shop", Params: set})
+	alteration, err := o.PlanAlter(ctx, alterRequest{Name: name, Source: "shop", Params: set})
 	if err != nil {
 		return err
 	}
-	return o.Alter(ctx, name, plan, rand.Text())
+	return o.Alter(ctx, name, alteration, rand.Text())
 }
 
 func wantCode(t testing.TB, what any, err error, want string) {
@@ -56,21 +58,21 @@ func (f *alterFixture) restartAgent() {
 	f.Orchestrator = newOrchestrator(f.t, f.primary, func(o *orchestrator.Options) {
 		f.options(o)
 		o.Now = func() time.Time { return now.Add(time.Duration(f.elapsed.Load())) }
-		o.CopyEnded = func(context.Context, orchestrator.NamedCopy) error { f.ended.Add(1); return nil }
+		o.CopyEnded = func(context.Context, registry.NamedCopy) error { f.ended.Add(1); return nil }
 	})
 }
 
-func (f *alterFixture) plan(q alterRequest, want orchestrator.Method) orchestrator.Alteration {
+func (f *alterFixture) plan(q alterRequest, want plan.Method) plan.Alteration {
 	f.t.Helper()
 	q.Name, q.Source = "one", "shop"
-	plan, err := f.PlanAlter(within(f.t), q)
-	if err != nil || plan.Method != want {
-		f.t.Fatalf("method of %+v = %q (%v), want %q", q, plan.Method, err, want)
+	alteration, err := f.PlanAlter(within(f.t), q)
+	if err != nil || alteration.Method != want {
+		f.t.Fatalf("method of %+v = %q (%v), want %q", q, alteration.Method, err, want)
 	}
-	return plan
+	return alteration
 }
 
-func (f *alterFixture) apply(q alterRequest, want orchestrator.Method) {
+func (f *alterFixture) apply(q alterRequest, want plan.Method) {
 	f.t.Helper()
 	wantCode(f.t, q, f.Alter(within(f.t), "one", f.plan(q, want), rand.Text()), "")
 }
@@ -131,21 +133,21 @@ func (f *alterFixture) checkRefusals() {
 	}
 	_, err := f.PlanAlter(within(f.t), alterRequest{Name: "one", Source: "other", Refresh: true})
 	wantCode(f.t, "a refresh from another database", err, "55000")
-	if f.List()[0].Backend == "local" {
+	if f.Registry.List()[0].Backend == "local" {
 		wantCode(f.t, "too much memory", alter(within(f.t), f.Orchestrator, "one", params{"memory": "900TB"}), "53200")
 	}
 }
 
 func (f *alterFixture) checkRestartAndReset() {
 	session := enter(f.t, f.Orchestrator, "one", "postgres")
-	f.apply(alterRequest{Params: params{"load": "x2"}}, orchestrator.InPlace)
+	f.apply(alterRequest{Params: params{"load": "x2"}}, plan.InPlace)
 	query(f.t, session, "DELETE FROM children")
-	f.apply(alterRequest{Params: params{"connections": "30"}}, orchestrator.Restart)
+	f.apply(alterRequest{Params: params{"connections": "30"}}, plan.Restart)
 	const state = "SELECT count(*), current_setting('max_connections') FROM children"
 	f.expect(state, "0|40")
 
 	// PostgreSQL rejects the shared_buffers for this much memory.
-	unstartable := orchestrator.Alteration{Method: orchestrator.Restart, Set: params{"memory": "900TB"}}
+	unstartable := plan.Alteration{Method: plan.Restart, Set: params{"memory": "900TB"}}
 	if err := f.Alter(within(f.t), "one", unstartable, "unstartable"); err == nil {
 		f.t.Fatal("a restart with invalid settings succeeded")
 	}
@@ -153,7 +155,7 @@ func (f *alterFixture) checkRestartAndReset() {
 
 	// A change of the primary does not affect RESET, and repeating the request after a restart does nothing.
 	f.primary.Exec(f.t, "shop", "UPDATE parents SET name = 'new' WHERE id = 1")
-	reset := f.plan(alterRequest{Reset: true}, orchestrator.Restore)
+	reset := f.plan(alterRequest{Reset: true}, plan.Restore)
 	wantCode(f.t, "reset", f.Alter(within(f.t), "one", reset, "reset"), "")
 	f.expect("DELETE FROM children WHERE id = 1; SELECT name FROM parents WHERE id = 1", "p1")
 	f.restartAgent()
@@ -161,9 +163,9 @@ func (f *alterFixture) checkRestartAndReset() {
 	f.expect(state, "1699|40")
 }
 
-func (f *alterFixture) createCopy(name string, with params, code string) orchestrator.NamedCopy {
+func (f *alterFixture) createCopy(name string, with params, code string) registry.NamedCopy {
 	f.t.Helper()
-	named, err := f.CreateCopy(within(f.t), orchestrator.NamedCopy{Instance: "one", Name: name, Role: "postgres"}, with,
+	named, err := f.CreateCopy(within(f.t), registry.NamedCopy{Instance: "one", Name: name, Role: "postgres"}, with,
 		func() error { return nil })
 	wantCode(f.t, "create copy "+name, err, code)
 	return named
@@ -171,7 +173,7 @@ func (f *alterFixture) createCopy(name string, with params, code string) orchest
 
 func (f *alterFixture) checkCopies() {
 	ctx := within(f.t)
-	f.apply(alterRequest{Params: params{"copies": "2"}}, orchestrator.InPlace)
+	f.apply(alterRequest{Params: params{"copies": "2"}}, plan.InPlace)
 	first := f.createCopy("first", nil, "")
 	f.createCopy("first", nil, "42710")
 	f.createCopy("two words", nil, "42602")
@@ -187,14 +189,14 @@ func (f *alterFixture) checkCopies() {
 	f.restartAgent()
 	f.elapsed.Add(int64(time.Hour))
 	f.Check(ctx)
-	f.apply(alterRequest{Params: params{"max_size": units.Megabytes(f.List()[0].SizeBytes + 20<<20)}}, orchestrator.InPlace)
+	f.apply(alterRequest{Params: params{"max_size": units.Megabytes(f.Registry.List()[0].SizeBytes + 20<<20)}}, plan.InPlace)
 	f.Check(ctx)
-	if got := f.Copies(); len(got) != 1 || got[0].NamedCopy != first || got[0].Message != "read-only: above max_size" {
+	if got := f.Registry.Copies(); len(got) != 1 || got[0].NamedCopy != first || got[0].Message != "read-only: above max_size" {
 		f.t.Fatalf("copies = %+v, want only the first, read-only", got)
 	}
 	f.createCopy("large", nil, "53400")
 	f.expect("SHOW transaction_read_only", "off")
-	f.apply(alterRequest{Params: params{"max_size": "1GB"}}, orchestrator.InPlace)
+	f.apply(alterRequest{Params: params{"max_size": "1GB"}}, plan.InPlace)
 }
 
 func (f *alterFixture) checkRebuilds() {
@@ -202,30 +204,30 @@ func (f *alterFixture) checkRebuilds() {
 	ctx, fail := context.WithCancelCause(within(f.t))
 	var loading atomic.Bool
 	f.primary.before = func(ctx context.Context) { loading.Store(true); <-ctx.Done() }
-	plan, ended := f.plan(alterRequest{Refresh: true}, orchestrator.Rebuild), make(chan error, 1)
-	go func() { ended <- f.Alter(ctx, "one", plan, "failing") }()
+	alteration, ended := f.plan(alterRequest{Refresh: true}, plan.Rebuild), make(chan error, 1)
+	go func() { ended <- f.Alter(ctx, "one", alteration, "failing") }()
 	pacetest.Eventually(f.t, "the rebuild loads rows", loading.Load)
 	f.Check(ctx)
 	f.expect(countChildren, "1699")
 	fail(errors.New("stopped"))
-	if err := <-ended; err == nil || len(f.List()) != 1 || len(f.Copies()) != 1 {
-		f.t.Fatalf("a stopped rebuild gave %v and left %+v, want an error, the instance and its copy", err, f.List())
+	if err := <-ended; err == nil || len(f.Registry.List()) != 1 || len(f.Registry.Copies()) != 1 {
+		f.t.Fatalf("a stopped rebuild gave %v and left %+v, want an error, the instance and its copy", err, f.Registry.List())
 	}
 	f.expect(countChildren, "1699")
 	f.primary.before = nil
 
-	method := orchestrator.Rebuild // checkCopies displaced the baseline, unless it shares its blocks
+	method := plan.Rebuild // checkCopies displaced the baseline, unless it shares its blocks
 	if kernel.Reflinks(f.primary.dir) {
-		method = orchestrator.Restore
+		method = plan.Restore
 	}
 	f.apply(alterRequest{Reset: true}, method)
 	f.expect(countChildren, "1700")
 
-	f.apply(alterRequest{Params: params{"horizon": "180 days", "quantile": "0.9"}, Horizon: 180 * day}, orchestrator.Rebuild)
+	f.apply(alterRequest{Params: params{"horizon": "180 days", "quantile": "0.9"}, Horizon: 180 * day}, plan.Rebuild)
 	f.restartAgent()
 	f.Check(within(f.t))
 	f.expect(countChildren, "3400")
-	got := f.List()[0]
+	got := f.Registry.List()[0]
 	if got.Load != 2 || !got.Horizon.Equal(now.Add(time.Hour+180*day)) || !got.ExpiresAt.Equal(now.Add(7*day)) ||
 		!got.CreatedAt.Equal(now.Add(time.Hour)) {
 		f.t.Errorf("instance = %+v, want the new horizon and creation time with the old load and expiry", got)
@@ -242,11 +244,11 @@ func BenchmarkNamedCopy(b *testing.B) {
 
 	for b.Loop() {
 		began := time.Now()
-		named, err := o.CreateCopy(b.Context(), orchestrator.NamedCopy{Instance: "one", Name: "pr"}, nil, audit)
+		named, err := o.CreateCopy(b.Context(), registry.NamedCopy{Instance: "one", Name: "pr"}, nil, audit)
 		wantCode(b, "create", err, "")
 		created := time.Now()
 		wantCode(b, "reset", o.ResetCopy(b.Context(), named, audit), "")
-		b.Logf("%s: copy %v, reset %v", units.Size(o.List()[0].SizeBytes), created.Sub(began), time.Since(created))
+		b.Logf("%s: copy %v, reset %v", units.Size(o.Registry.List()[0].SizeBytes), created.Sub(began), time.Since(created))
 		wantCode(b, "drop", o.DropCopy(b.Context(), named, audit), "")
 	}
 }

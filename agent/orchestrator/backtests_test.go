@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/backtest"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
@@ -72,26 +73,26 @@ func TestBacktestComparesPredictionAndPlainCopyWithToday(t *testing.T) {
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	open := func() *orchestrator.Orchestrator {
 		return newOrchestrator(t, s.primary, func(o *orchestrator.Options) {
-			o.Dir, o.Source = dir, func(string) (orchestrator.Source, error) {
-				return orchestrator.Source{Predictor: s, Store: s, SystemID: "1"}, nil
+			o.Dir, o.Source = dir, func(string) (plan.Source, error) {
+				return plan.Source{Predictor: s, Store: s, SystemID: "1"}, nil
 			}
 		})
 	}
 	o := open()
-	plan := func(horizon time.Duration, params map[string]string) (orchestrator.InstanceConfig, error) {
-		return o.Plan(within(t), orchestrator.Request{Name: "later", Source: "shop", Horizon: horizon, Params: params})
+	propose := func(horizon time.Duration, params map[string]string) (plan.InstanceConfig, error) {
+		return o.Planner.Plan(within(t), plan.Request{Name: "later", Source: "shop", Horizon: horizon, Params: params})
 	}
 	s.growth["public.orders"] = 2700
-	if c, err := plan(90*day, nil); err != nil || !strings.HasPrefix(c.BacktestVerdict, "No backtest") {
+	if c, err := propose(90*day, nil); err != nil || !strings.HasPrefix(c.BacktestVerdict, "No backtest") {
 		t.Errorf("before the first backtest a plan says %q: %v, want \"No backtest\"", c.BacktestVerdict, err)
 	}
 	for code, params := range map[string]map[string]string{sqlerr.InvalidParameterValue: {"backtest": "maybe"},
 		sqlerr.FeatureNotSupported: {"backtest": "on", "fidelity": "plan"}} {
-		if _, err := plan(90*day, params); sqlerr.Code(err) != code {
+		if _, err := propose(90*day, params); sqlerr.Code(err) != code {
 			t.Errorf("%v gives %v, want SQLSTATE %q", params, err, code)
 		}
 	}
-	if _, err := plan(0, map[string]string{"backtest": "on"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+	if _, err := propose(0, map[string]string{"backtest": "on"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
 		t.Errorf("a backtest without a horizon gives %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
 	}
 
@@ -101,8 +102,8 @@ func TestBacktestComparesPredictionAndPlainCopyWithToday(t *testing.T) {
 			t.Errorf("the basis is %s, want %s", c.Backtest.Basis, basis)
 		}
 
-		results := o.Backtests()
-		r := results[slices.IndexFunc(results, func(r *orchestrator.BacktestResult) bool { return r.Name == basis })]
+		results := o.Backtests.List()
+		r := results[slices.IndexFunc(results, func(r *backtest.Result) bool { return r.Name == basis })]
 		expect := func(measure, subject string, today, predicted, plain float64) {
 			t.Helper()
 			i := slices.IndexFunc(r.Lines, func(l backtest.Line) bool { return l.Measure == measure && l.Object+l.Statement == subject })
@@ -140,7 +141,7 @@ func TestBacktestComparesPredictionAndPlainCopyWithToday(t *testing.T) {
 		t.Fatal(err)
 	}
 	o = open()
-	if c, err := plan(90*day, nil); err != nil || !strings.Contains(c.BacktestVerdict, "of 2026-08-24 for 2026-11-22") ||
+	if c, err := propose(90*day, nil); err != nil || !strings.Contains(c.BacktestVerdict, "of 2026-08-24 for 2026-11-22") ||
 		!strings.Contains(c.BacktestVerdict, "closer to today") {
 		t.Errorf("after a drop and a restart a plan says %q: %v, want the stored verdict", c.BacktestVerdict, err)
 	}

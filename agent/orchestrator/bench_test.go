@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
@@ -67,7 +68,7 @@ func BenchmarkBuildInstance(b *testing.B) {
 		phases := &phaseTimes{b: b, dir: filepath.Join(dir, "data", "bench")}
 		o := newOrchestrator(b, p, func(o *orchestrator.Options) {
 			o.Dir, o.Log = dir, slog.New(phases)
-			o.Source = func(string) (orchestrator.Source, error) { return source, nil }
+			o.Source = func(string) (plan.Source, error) { return source, nil }
 		})
 
 		start, reportPeaks := time.Now(), watchPeaks(b, phases.dir)

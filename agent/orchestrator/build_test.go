@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/forecast/series"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,10 +26,10 @@ func shopSQL(t testing.TB) string {
 
 // build plans and creates an instance.
 func build(t testing.TB, o *orchestrator.Orchestrator, name string,
-	params map[string]string) orchestrator.InstanceConfig {
+	params map[string]string) plan.InstanceConfig {
 	t.Helper()
 	ctx := within(t)
-	c, err := o.Plan(ctx, orchestrator.Request{Name: name, Source: "shop", Horizon: 90 * day, Params: params})
+	c, err := o.Planner.Plan(ctx, plan.Request{Name: name, Source: "shop", Horizon: 90 * day, Params: params})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +131,7 @@ func TestTablesReachProjectedRowsWithValidConstraints(t *testing.T) {
 		}
 	}
 
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		t.Logf("%s: %d -> %d, is %d, %d bytes, %s: %s", r.Relation, r.SourceRows, r.ProjectedRows, r.ActualRows,
 			r.SizeBytes, r.CheckName, r.Result)
 	}
@@ -214,7 +215,7 @@ func TestReportNamesColumnRenamedDuringBuild(t *testing.T) {
 	o := newOrchestrator(t, p, func(*orchestrator.Options) {})
 	build(t, o, "renamed", nil)
 	var notes []string
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if strings.Contains(r.Result, "has its default") {
 			notes = append(notes, r.Relation+": "+r.Result)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
@@ -52,7 +53,7 @@ func TestClockShowsHorizon(t *testing.T) {
 			t.Errorf("%s: statement_timeout gives %v, want SQLSTATE 57014", where, err)
 		}
 	}
-	copied, err := o.Copy(within(t), "ahead")
+	copied, err := o.Servers.Copy(within(t), "ahead")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +72,7 @@ func TestClockShowsHorizon(t *testing.T) {
 	}
 
 	o = open(nil)
-	lease, err := o.Use(within(t), "ahead")
+	lease, err := o.Servers.Use(within(t), "ahead")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,13 +107,13 @@ func TestPlanShiftsTheClockOnlyWhenSafe(t *testing.T) {
 	p := small(t)
 	library := "datefudge.so"
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) { o.ClockLibrary = func() string { return library } })
-	plan := func(horizon time.Duration, clock, want, reason, code string) orchestrator.InstanceConfig {
+	propose := func(horizon time.Duration, clock, want, reason, code string) plan.InstanceConfig {
 		t.Helper()
-		r := orchestrator.Request{Name: "n", Source: "shop", Horizon: horizon}
+		r := plan.Request{Name: "n", Source: "shop", Horizon: horizon}
 		if clock != "" {
 			r.Params = map[string]string{"clock": clock}
 		}
-		c, err := o.Plan(within(t), r)
+		c, err := o.Planner.Plan(within(t), r)
 		if code != "" && sqlerr.Code(err) != code || code == "" && (err != nil || c.Clock != want ||
 			!strings.Contains(c.ClockReason, reason) || (reason == "") != (c.ClockReason == "")) {
 			t.Errorf("clock = %q: got %q (%s), %v; want %q (%s), SQLSTATE %q",
@@ -120,37 +121,37 @@ func TestPlanShiftsTheClockOnlyWhenSafe(t *testing.T) {
 		}
 		return c
 	}
-	shifted := plan(day, "", "horizon", "", "")
-	plan(day, "REAL", "real", "", "")
-	plan(0, "", "", "", "")
-	plan(0, "horizon", "", "", sqlerr.InvalidParameterValue)
-	backdated := plan(day, "application", "application", "", "")
-	plan(0, "application", "", "", sqlerr.InvalidParameterValue)
-	plan(day*3/2, "application", "", "", sqlerr.FeatureNotSupported)
-	plan(day, "soon", "", "", sqlerr.InvalidParameterValue)
+	shifted := propose(day, "", "horizon", "", "")
+	propose(day, "REAL", "real", "", "")
+	propose(0, "", "", "", "")
+	propose(0, "horizon", "", "", sqlerr.InvalidParameterValue)
+	backdated := propose(day, "application", "application", "", "")
+	propose(0, "application", "", "", sqlerr.InvalidParameterValue)
+	propose(day*3/2, "application", "", "", sqlerr.FeatureNotSupported)
+	propose(day, "soon", "", "", sqlerr.InvalidParameterValue)
 
 	p.Exec(t, p.db, "CREATE VIEW due AS SELECT * FROM children WHERE created_at <= now()")
-	plan(day, "", "horizon", "", "")
+	propose(day, "", "horizon", "", "")
 	p.Exec(t, p.db, "GRANT SELECT ON due TO PUBLIC")
-	plan(day, "", "real", "due may hide rows", "")
-	plan(day, "horizon", "horizon", "", "")
+	propose(day, "", "real", "due may hide rows", "")
+	propose(day, "horizon", "horizon", "", "")
 
 	p.Exec(t, p.db, `CREATE FUNCTION released(at timestamptz) RETURNS boolean LANGUAGE sql AS 'SELECT at <= CURRENT_DATE';
 		CREATE POLICY embargo ON children USING (released(created_at))`)
-	plan(day, "", "real", "embargo", "")
-	plan(day, "horizon", "", "", sqlerr.FeatureNotSupported)
+	propose(day, "", "real", "embargo", "")
+	propose(day, "horizon", "", "", sqlerr.FeatureNotSupported)
 	if err := o.Create(within(t), shifted, "hash", 1); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Errorf("a build with a policy that is newer than its plan gives %v, want SQLSTATE %q",
 			err, sqlerr.ObjectNotInState)
 	}
 
-	plan(day, "application", "", "", sqlerr.FeatureNotSupported)
+	propose(day, "application", "", "", sqlerr.FeatureNotSupported)
 	backdated.Name = "backdated"
 	if err := o.Create(within(t), backdated, "other", 2); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		t.Errorf("backdating with a newer policy: got %v, want a refusal", err)
 	}
 
 	library = ""
-	plan(day, "", "real", "datefudge", "")
-	plan(day, "horizon", "", "", sqlerr.FeatureNotSupported)
+	propose(day, "", "real", "datefudge", "")
+	propose(day, "horizon", "", "", sqlerr.FeatureNotSupported)
 }

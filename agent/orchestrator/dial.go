@@ -1,14 +1,17 @@
 package orchestrator
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"time"
 
 	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -16,44 +19,64 @@ import (
 // Dial connects to an instance as a role and forwards the startup parameters that a client may set. It returns 57P03 if
 // the instance is not ready, 55000 if its build failed, and 53300 at the connection limit.
 func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[string]string) (*session.Proxy, error) {
-	i, release, err := o.acquireSlot(name)
+	i, release, err := o.Registry.AcquireSlot(name)
 	if err != nil {
 		return nil, err
 	}
 
 	var client *inside.Client
-	database := i.record.Config.Name
-	server, err := o.ensureRunning(ctx, i)
+	database := i.Config.Name
+	server, err := o.Servers.EnsureRunning(ctx, i)
 	switch {
 	case sqlerr.Code(err) == sqlerr.CannotConnectNow: // it has the reason
 	case err != nil:
 		err = sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not running", database).
 			WithDetail("%s", err.Error())
 	case server == nil:
-		err = errUnknownInstance(database)
+		err = registry.ErrUnknownInstance(database)
 	default:
 		client, err = server.Dial(ctx, database, role, params)
 		if role == inside.Approver && sqlerr.Code(err) == sqlerr.InvalidAuthorization {
-			if server.AddApprover(ctx, database, i.record.Config.approvers()) == nil {
+			if server.AddApprover(ctx, database, i.Config.Approvers()) == nil {
 				client, err = server.Dial(ctx, database, role, params)
 			}
 		}
 	}
 	if err != nil {
 		release()
-		if o.recordOf(i).State == superseded {
+		if i.Record().State == registry.Superseded {
 			return o.Dial(ctx, name, role, params)
 		}
 		return nil, err
 	}
 
-	if i.record.Config.planOnly() {
+	if i.Config.PlanOnly() {
 		client.Start = append(inside.Notice(planonly.Notice), client.Start...)
 	}
-	if notice := clockNotice(ctx, &i.record.Config, server); notice != "" {
+	if notice := clockNotice(ctx, i.Config, server); notice != "" {
 		client.Start = append(inside.Notice(notice), client.Start...)
 	}
 	return &session.Proxy{Conn: &countedConn{client.Conn, release}, Start: client.Start, Cancel: client.Cancel}, nil
+}
+
+// DialCopy is Dial for a copy.
+func (o *Orchestrator) DialCopy(ctx context.Context, c registry.NamedCopy, params map[string]string) (*session.Proxy, error) {
+	return o.Dial(ctx, c.Key(), c.Role, params)
+}
+
+// clockNotice returns the notice for clients of an instance that has the real clock as a fallback, or "".
+func clockNotice(ctx context.Context, c *plan.InstanceConfig, running *host.Server) string {
+	reason := c.ClockReason
+	if running.Spec.ClockOffset != 0 {
+		if status, err := running.Status(ctx); err == nil && !status.ShiftedClock {
+			reason = plan.NoClockLibrary
+		}
+	}
+	if reason == "" {
+		return ""
+	}
+	return fmt.Sprintf("now() returns the real time in this instance, not its horizon %s, because %s",
+		c.Horizon.Format(time.DateOnly), reason)
 }
 
 type countedConn struct {
@@ -69,37 +92,4 @@ func (c *countedConn) Close() error {
 		return nil
 	}
 	return err
-}
-
-// Use leases a ready instance for the agent's internal use. The lease counts as a connection.
-func (o *Orchestrator) Use(ctx context.Context, name string) (*host.Lease, error) {
-	i, release, err := o.acquireSlot(name)
-	if err != nil {
-		return nil, err
-	}
-	running, err := o.ensureRunning(ctx, i)
-	if running == nil {
-		release()
-		if o.recordOf(i).State == superseded {
-			return o.Use(ctx, name)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return nil, errUnknownInstance(name)
-	}
-	l := lease(&i.record.Config, running)
-	l.Release = release
-	return l, nil
-}
-
-// lease returns a Lease for a running server. The caller sets Release.
-func lease(c *InstanceConfig, running *host.Server) *host.Lease {
-	return &host.Lease{Server: running, Details: host.Details{Name: c.Name, Source: c.Source, Horizon: c.Horizon,
-		Load: cmp.Or(c.Load, 1), Empty: c.planOnly(), Sample: c.DataSeed.Fidelity == fidelitySample,
-		Memory: c.InstanceSize.Memory, Backdated: c.backdating()}}
-}
-
-func (c *InstanceConfig) approvers() inside.Approvers {
-	return inside.Approvers{Read: c.NetworkConfiguration.ApproversRead, Own: c.NetworkConfiguration.ApproversOwn}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/history"
 )
 
@@ -37,7 +38,7 @@ func TestPlaceholdersSatisfyConstraintsOfExcludedColumns(t *testing.T) {
 		p.growth["public."+table] = 2400
 	}
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) {
-		o.Source = func(string) (orchestrator.Source, error) { return source, nil }
+		o.Source = func(string) (plan.Source, error) { return source, nil }
 	})
 	want := slices.Concat(p.Query(t, p.db, listConstraints)...)
 
@@ -63,7 +64,7 @@ func TestPlaceholdersSatisfyConstraintsOfExcludedColumns(t *testing.T) {
 		t.Errorf("rows and views that placeholders reveal = %s, want %s", got[0], want)
 	}
 
-	for _, i := range o.List() {
+	for _, i := range o.Registry.List() {
 		if want := "impossible (source.exclude excludes public.signed.xsum)"; !strings.Contains(i.Message, want) {
 			t.Errorf("message = %q, want %q", i.Message, want)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"foreshadow/sql/sqlerr"
 	"io"
 	"log/slog"
 	"math"
@@ -18,8 +17,11 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/sql/sqlerr"
+
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/restore"
@@ -272,8 +274,8 @@ func add(c *result.Column, v string) {
 }
 
 // source is all that an instance is made from.
-func (p *primary) source() orchestrator.Source {
-	return orchestrator.Source{Predictor: p, Store: p, Partitions: p.partitions,
+func (p *primary) source() plan.Source {
+	return plan.Source{Predictor: p, Store: p, Partitions: p.partitions,
 		Statistics: func(ctx context.Context) (planonly.Statistics, error) {
 			conn, err := pgx.Connect(ctx, p.DSN(postgres.Superuser, p.db))
 			if err != nil {
@@ -288,7 +290,7 @@ func (p *primary) source() orchestrator.Source {
 func newOrchestrator(t testing.TB, p *primary, change func(*orchestrator.Options)) *orchestrator.Orchestrator {
 	t.Helper()
 	o := orchestrator.Options{Dir: filepath.Join(pgtest.Dir(t), "instances"), Schema: p,
-		Source:   func(string) (orchestrator.Source, error) { return p.source(), nil },
+		Source:   func(string) (plan.Source, error) { return p.source(), nil },
 		Now:      func() time.Time { return now },
 		Reserved: func() []string { return []string{p.db} }}
 	if slices.Contains(os.Args, "-test.v=true") { // testing.Verbose is also true with -json, which make test uses

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 )
 
 // reported are statements that must answer t in an instance of testdata/reported.sql, whole or a sample.
@@ -37,7 +37,7 @@ func TestUnusualSchemasCanBeGrownAndSampled(t *testing.T) {
 	constraints := "SELECT count(*) FROM pg_constraint WHERE connamespace = 'public'::regnamespace AND convalidated"
 	o := newOrchestrator(t, p, nil)
 	for _, fidelity := range []string{"full", "sample"} {
-		c, err := o.Plan(within(t), orchestrator.Request{Name: "reported_" + fidelity, Source: "shop", Horizon: 90 * day})
+		c, err := o.Planner.Plan(within(t), plan.Request{Name: "reported_" + fidelity, Source: "shop", Horizon: 90 * day})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +56,7 @@ func TestUnusualSchemasCanBeGrownAndSampled(t *testing.T) {
 		}
 	}
 
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if r.CheckName == "note" || r.CheckName == "rows" && !strings.HasPrefix(r.Result, "exact") {
 			t.Errorf("%s %s: %s, want exact rows and no note", r.Name, r.Relation, r.Result)
 		}

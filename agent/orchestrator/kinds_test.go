@@ -102,7 +102,7 @@ func TestEveryKindOfTableGrowsRealistically(t *testing.T) {
 	}
 
 	notes := ""
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if r.CheckName == "note" {
 			notes += r.Relation + ": " + r.Result + "\n"
 		}

@@ -48,7 +48,7 @@ func TestKubernetesPodSurvivesRestartsAndExpires(t *testing.T) {
 	build(t, o, "next", nil)
 
 	// The next agent removes a copy that was never released.
-	if _, err := o.Copy(within(t), "next"); err != nil {
+	if _, err := o.Servers.Copy(within(t), "next"); err != nil {
 		t.Fatal(err)
 	}
 	o = newOrchestrator(t, p, options)
@@ -57,8 +57,8 @@ func TestKubernetesPodSurvivesRestartsAndExpires(t *testing.T) {
 	// The loss of the pod ends a rehearsal with an error, and the next pod has the data.
 	pods := api.Resource{Version: "v1", Plural: "pods", Namespace: agent.Namespace()}
 	podName, _ := instanceObject(t, admin, pods)
-	err := o.WithHostDiskGuard(within(t), "next", func(ctx context.Context) error {
-		copied, err := o.Copy(ctx, "next")
+	err := o.Servers.WithHostDiskGuard(within(t), "next", func(ctx context.Context) error {
+		copied, err := o.Servers.Copy(ctx, "next")
 		if err != nil {
 			return err
 		}

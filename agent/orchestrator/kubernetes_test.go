@@ -14,6 +14,8 @@ import (
 	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/orchestrator/host/kubernetes/api"
 	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
@@ -112,13 +114,13 @@ func TestKubernetesSQLOnlyPodIsBuiltReopenedAndDropped(t *testing.T) {
 	if got := query(t, conn, "SELECT count(*), current_setting('fsync'), (SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()) FROM children"); got[0] != "1700|on|t" {
 		t.Errorf("rows, fsync and TLS = %v, want 1700|on|t", got)
 	}
-	if _, err := o.Copy(within(t), "next_quarter"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
+	if _, err := o.Servers.Copy(within(t), "next_quarter"); sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		t.Errorf("a copy: %v, want SQLSTATE %q", err, sqlerr.FeatureNotSupported)
 	}
 
-	request := orchestrator.Request{Name: "planned", Source: "shop", Params: map[string]string{"fidelity": "plan"}}
-	if plan, err := o.Plan(within(t), request); err != nil || plan.Backend != "local" {
-		t.Errorf("backend of a plan instance = %q, %v, want local", plan.Backend, err)
+	request := plan.Request{Name: "planned", Source: "shop", Params: map[string]string{"fidelity": "plan"}}
+	if config, err := o.Planner.Plan(within(t), request); err != nil || config.Backend != "local" {
+		t.Errorf("backend of a plan instance = %q, %v, want local", config.Backend, err)
 	}
 	if err := o.Close(); err != nil {
 		t.Fatal(err)
@@ -195,7 +197,7 @@ func TestKubernetesObjectsOfAKilledBuildAreRemoved(t *testing.T) {
 	admin, agent, left := newCluster(t)
 	options := inKubernetes(t, p, admin, agent, kubernetes.Options{})
 	first := newOrchestrator(t, p, options)
-	plan, err := first.Plan(within(t), orchestrator.Request{Name: "cut_off", Source: "shop"})
+	config, err := first.Planner.Plan(within(t), plan.Request{Name: "cut_off", Source: "shop"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +207,7 @@ func TestKubernetesObjectsOfAKilledBuildAreRemoved(t *testing.T) {
 	seen := make(chan struct{})
 	markSeen := sync.OnceFunc(func() { close(seen) })
 	p.before = func(ctx context.Context) { markSeen(); <-ctx.Done() }
-	go func() { _ = first.Create(ctx, plan, "hash", 1) }()
+	go func() { _ = first.Create(ctx, config, "hash", 1) }()
 	<-seen
 	next := newOrchestrator(t, p, options)
 	running, stop := context.WithCancel(t.Context())
@@ -213,7 +215,7 @@ func TestKubernetesObjectsOfAKilledBuildAreRemoved(t *testing.T) {
 
 	go func() { _ = next.Run(running) }()
 	pacetest.Eventually(t, "the orphaned objects are deleted", func() bool { return len(left()) == 0 })
-	if got := next.List(); len(got) != 1 || got[0].State != orchestrator.Failed {
+	if got := next.Registry.List(); len(got) != 1 || got[0].State != registry.Failed {
 		t.Errorf("the next agent lists %+v, want one failed instance", got)
 	}
 }

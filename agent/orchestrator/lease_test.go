@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 )
 
@@ -14,7 +15,7 @@ func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir = dir })
-	plan, err := o.Plan(within(t), orchestrator.Request{Name: "original", Source: "shop"})
+	plan, err := o.Planner.Plan(within(t), plan.Request{Name: "original", Source: "shop"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +23,7 @@ func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	c, err := o.Copy(within(t), "original")
+	c, err := o.Servers.Copy(within(t), "original")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +54,7 @@ func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 
 	count(101)
 	c.Release()
-	original, err := o.Use(within(t), "original")
+	original, err := o.Servers.Use(within(t), "original")
 	if err != nil {
 		t.Fatal(err)
 	}

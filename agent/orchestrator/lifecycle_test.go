@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
@@ -40,7 +42,7 @@ func TestPlanIsCanonical(t *testing.T) {
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) { o.CPU, o.Memory = 2, 1<<30 })
 	var texts []string
 	for range 5 {
-		c, err := o.Plan(within(t), orchestrator.Request{Name: "n", Source: "shop", Horizon: 32 * day,
+		c, err := o.Planner.Plan(within(t), plan.Request{Name: "n", Source: "shop", Horizon: 32 * day,
 			Params: map[string]string{"quantile": "0.9", "ttl": "2 hours", "max_size": "2GB"}})
 		if err != nil {
 			t.Fatal(err)
@@ -50,7 +52,7 @@ func TestPlanIsCanonical(t *testing.T) {
 			t.Fatal(err)
 		}
 		texts = append(texts, string(raw))
-		back, err := orchestrator.ParseConfig(string(raw))
+		back, err := plan.ParseConfig(string(raw))
 		if again, _ := json.Marshal(back); err != nil || string(again) != string(raw) {
 			t.Errorf("parsed plan = %s, %v; want %s", again, err, raw)
 		}
@@ -69,10 +71,10 @@ func TestPlanIsCanonical(t *testing.T) {
 		}
 	}
 
-	if old, err := orchestrator.ParseConfig(`{"name":"n","network_configuration":{"listen":"unix socket","approvers_read":true}}`); err != nil || old.NetworkConfiguration.ApproversOwn {
+	if old, err := plan.ParseConfig(`{"name":"n","network_configuration":{"listen":"unix socket","approvers_read":true}}`); err != nil || old.NetworkConfiguration.ApproversOwn {
 		t.Errorf("older plan = %+v, %v; want ApproversOwn unset", old.NetworkConfiguration, err)
 	}
-	if _, err := orchestrator.ParseConfig(`{"title": "x"}`); err == nil {
+	if _, err := plan.ParseConfig(`{"title": "x"}`); err == nil {
 		t.Error("an unknown field was accepted")
 	}
 }
@@ -111,7 +113,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 			"22023"}, {"a", day, map[string]string{"seed": "x"}, "22023"},
 		{"a", day, map[string]string{"max_size": "4GB"}, "53400"}, {"a", day, nil, "53100"},
 	} {
-		_, err := o.Plan(within(t), orchestrator.Request{Name: c.name, Source: "shop", Horizon: c.horizon,
+		_, err := o.Planner.Plan(within(t), plan.Request{Name: c.name, Source: "shop", Horizon: c.horizon,
 			Params: c.params})
 		e := sqlerr.From(err)
 		if err == nil || e.Code != c.code {
@@ -121,12 +123,12 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		}
 	}
 
-	if _, err := o.Plan(within(t),
-		orchestrator.Request{Name: "a", Horizon: day, AsOf: history.AsOf{Time: now}}); sqlerr.Code(err) != "42601" {
+	if _, err := o.Planner.Plan(within(t),
+		plan.Request{Name: "a", Horizon: day, AsOf: history.AsOf{Time: now}}); sqlerr.Code(err) != "42601" {
 		t.Errorf("horizon and past: %v, want SQLSTATE 42601", err)
 	}
-	if _, err := o.Plan(within(t),
-		orchestrator.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
+	if _, err := o.Planner.Plan(within(t),
+		plan.Request{Name: "a", AsOf: history.AsOf{Time: now.Add(-time.Hour)}}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
 		t.Errorf("past without history: %v, want SQLSTATE %q", err, sqlerr.SnapshotTooOld)
 	}
 
@@ -162,7 +164,7 @@ func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 	if err := o.Create(ctx, c, "another hash", 2); sqlerr.Code(err) != "42710" {
 		t.Errorf("name taken: %v, want SQLSTATE 42710", err)
 	}
-	if _, err := o.Plan(ctx, orchestrator.Request{Name: "one", Horizon: day}); sqlerr.Code(err) != "42710" {
+	if _, err := o.Planner.Plan(ctx, plan.Request{Name: "one", Horizon: day}); sqlerr.Code(err) != "42710" {
 		t.Errorf("plan of a taken name: %v, want SQLSTATE 42710", err)
 	}
 	first, second := enter(t, o, "one", "postgres"), enter(t, o, "one", "postgres")
@@ -195,7 +197,7 @@ func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 	if err := o.Create(ctx, c, "hash of one", 1); err != nil {
 		t.Errorf("repeated Create after a restart = %v, want success", err)
 	}
-	if len(o.Reports()) == 0 {
+	if len(o.Registry.Reports()) == 0 {
 		t.Error("the report is lost")
 	}
 
@@ -226,14 +228,14 @@ func TestInstanceSurvivesRestartsObeysLimitsAndExpires(t *testing.T) {
 	if _, err := conn.Exec(ctx, "DELETE FROM children").ReadAll(); err == nil || !strings.Contains(err.Error(), "25006") {
 		t.Errorf("a write above max_size: %v, want SQLSTATE 25006", err)
 	}
-	if got := o.List()[0]; !got.ExpiresAt.Equal(now.Add(24*time.Hour)) || got.MaxSize != 2<<20 ||
+	if got := o.Registry.List()[0]; !got.ExpiresAt.Equal(now.Add(24*time.Hour)) || got.MaxSize != 2<<20 ||
 		!strings.Contains(got.Message, "max_size") {
 		t.Errorf("listed as %+v, want the new ttl and max_size, and a message about the size", got)
 	}
 	clock.Lock()
 	at = now.Add(25 * time.Hour)
 	clock.Unlock()
-	pacetest.Eventually(t, "the instance has expired", func() bool { return len(o.List()) == 0 })
+	pacetest.Eventually(t, "the instance has expired", func() bool { return len(o.Registry.List()) == 0 })
 	if rest := leftovers(t, dir); len(rest) > 0 {
 		t.Errorf("remaining files = %v, want none", rest)
 	}
@@ -288,7 +290,7 @@ func TestInterruptedBuildsLeaveNothing(t *testing.T) {
 		{"canceled", cancel, "57014"},
 		{"crashed", func() { crash(t, filepath.Join(dir, "data", "broken")); close(proceed) }, ""},
 	} {
-		plan, err := o.Plan(within(t), orchestrator.Request{Name: "broken", Source: "shop", Horizon: 30 * day})
+		config, err := o.Planner.Plan(within(t), plan.Request{Name: "broken", Source: "shop", Horizon: 30 * day})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -298,9 +300,9 @@ func TestInterruptedBuildsLeaveNothing(t *testing.T) {
 		}
 
 		outcome := make(chan error, 1)
-		go func() { outcome <- o.Create(building, plan, "hash", 1) }()
+		go func() { outcome <- o.Create(building, config, "hash", 1) }()
 		<-reached
-		if st := o.List()[0].State; st != orchestrator.Building {
+		if st := o.Registry.List()[0].State; st != registry.Building {
 			t.Errorf("state is %s, want building", st)
 		}
 
@@ -317,7 +319,7 @@ func TestInterruptedBuildsLeaveNothing(t *testing.T) {
 		}
 	}
 
-	for _, op := range o.Operations() {
+	for _, op := range o.Operations.List() {
 		if !op.Finished {
 			t.Errorf("operation = %+v, want it finished", op)
 		}
@@ -329,19 +331,19 @@ func TestBuildAboveMaxSizeFailsAndFreesItsName(t *testing.T) {
 	p := small(t)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir = dir })
-	plan, err := o.Plan(within(t), orchestrator.Request{Name: "big", Source: "shop", Horizon: 30 * day})
+	config, err := o.Planner.Plan(within(t), plan.Request{Name: "big", Source: "shop", Horizon: 30 * day})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	plan.StorageCapacity.Estimate, plan.StorageCapacity.Max = 1<<20, 2<<20
-	if err := o.Create(within(t), plan, "h", 1); sqlerr.Code(err) != "53400" {
+	config.StorageCapacity.Estimate, config.StorageCapacity.Max = 1<<20, 2<<20
+	if err := o.Create(within(t), config, "h", 1); sqlerr.Code(err) != "53400" {
 		t.Errorf("above max_size: %v, want SQLSTATE 53400", err)
 	}
 	if rest := leftovers(t, dir); len(rest) > 0 {
 		t.Errorf("remaining files = %v, want none", rest)
 	}
-	if got := o.List(); len(got) != 1 || got[0].State != orchestrator.Failed ||
+	if got := o.Registry.List(); len(got) != 1 || got[0].State != registry.Failed ||
 		!strings.Contains(got[0].Message, "max_size") {
 		t.Errorf("instances = %+v, want one that failed because of max_size", got)
 	}
@@ -350,8 +352,8 @@ func TestBuildAboveMaxSizeFailsAndFreesItsName(t *testing.T) {
 		t.Errorf("dial a failed one: %v, want SQLSTATE 55000", err)
 	}
 	build(t, o, "big", nil) // the name is free again
-	if err := o.Drop(within(t), "big"); err != nil || len(o.List()) != 0 {
-		t.Errorf("drop: %v, left %v; want no instance", err, o.List())
+	if err := o.Drop(within(t), "big"); err != nil || len(o.Registry.List()) != 0 {
+		t.Errorf("drop: %v, left %v; want no instance", err, o.Registry.List())
 	}
 	if rest := leftovers(t, dir); len(rest) > 0 {
 		t.Errorf("left after a drop: %v", rest)
@@ -379,8 +381,8 @@ func TestHalfBuiltIsSweptAtStart(t *testing.T) {
 	}
 
 	o = newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir = dir })
-	if rest := leftovers(t, dir); len(rest) > 0 || len(o.List()) > 0 {
-		t.Errorf("files = %v, instances = %v; want none", rest, o.List())
+	if rest := leftovers(t, dir); len(rest) > 0 || len(o.Registry.List()) > 0 {
+		t.Errorf("files = %v, instances = %v; want none", rest, o.Registry.List())
 	}
 	if err := o.Create(within(t), c, "hash of half", 1); err != nil {
 		t.Errorf("Create after the cleanup = %v, want success", err)
@@ -399,7 +401,7 @@ func TestExhaustedKeyUsesGapsOrNamesTheColumn(t *testing.T) {
 	}
 
 	found := false
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		found = found || r.CheckName == "key space" && r.Relation == "public.children"
 	}
 	if !found {
@@ -407,11 +409,11 @@ func TestExhaustedKeyUsesGapsOrNamesTheColumn(t *testing.T) {
 	}
 
 	p.growth["public.children"] = 40000
-	plan, err := o.Plan(within(t), orchestrator.Request{Name: "over", Source: "shop", Horizon: 30 * day})
+	config, err := o.Planner.Plan(within(t), plan.Request{Name: "over", Source: "shop", Horizon: 30 * day})
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = o.Create(within(t), plan, "h", 1)
+	err = o.Create(within(t), config, "h", 1)
 	if e := sqlerr.From(err); e.Code != "22003" || !strings.Contains(e.Message, "public.children.id") ||
 		!strings.Contains(e.Hint, "limits_forecast") {
 		t.Errorf("keys run out: %v, want SQLSTATE 22003 with the column and a hint", err)
@@ -426,16 +428,16 @@ func TestCancelInterruptsAnIndexBuild(t *testing.T) {
 	p.growth = map[string]float64{"public.parents": 150, "public.children": 1700}
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o := newOrchestrator(t, p, func(o *orchestrator.Options) { o.Dir, o.Now = dir, time.Now })
-	plan, err := o.Plan(within(t), orchestrator.Request{Name: "halfway", Source: "shop", Horizon: 30 * day})
+	config, err := o.Planner.Plan(within(t), plan.Request{Name: "halfway", Source: "shop", Horizon: 30 * day})
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	outcome := make(chan error, 1)
-	go func() { outcome <- o.Create(within(t), plan, "hash", 1) }()
-	var op orchestrator.Operation
+	go func() { outcome <- o.Create(within(t), config, "hash", 1) }()
+	var op registry.Operation
 	pacetest.Eventually(t, "the slow index is being built", func() bool {
-		for _, op = range o.Operations() {
+		for _, op = range o.Operations.List() {
 		}
 		return op.Message == "slow_idx" || op.Finished
 	})

@@ -28,7 +28,7 @@ func BenchmarkPlans(b *testing.B) {
 		begin := time.Now()
 		build(b, o, "plans", map[string]string{"fidelity": "plan"})
 		b.ReportMetric(time.Since(begin).Seconds(), "s")
-		for _, i := range o.List() {
+		for _, i := range o.Registry.List() {
 			b.ReportMetric(float64(i.SizeBytes)/1e6, "MB")
 		}
 		if err := o.Drop(within(b), "plans"); err != nil {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
@@ -53,7 +53,7 @@ func TestPlanInstanceShowsFuturePlansAndTheirChanges(t *testing.T) {
 		}
 	}
 
-	changes, err := o.PlanChanges(within(t), "shop", "plans")
+	changes, err := o.QueryPlans.PlanChanges(within(t), "shop", "plans")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,15 +74,15 @@ func TestVolumeParameterChangesOnlyTheNamedTables(t *testing.T) {
 	p := newPrimary(t, "CREATE TABLE a (id int)")
 	p.growth = map[string]float64{"public.a": 1000, "s.a": 1000, "s.b": 1000, "u.b": 500, "public.My, Table": 10}
 	o := newOrchestrator(t, p, nil)
-	plan := func(params map[string]string, horizon bool) (orchestrator.InstanceConfig, error) {
-		r := orchestrator.Request{Name: "x", Source: "shop", Params: params}
+	propose := func(params map[string]string, horizon bool) (plan.InstanceConfig, error) {
+		r := plan.Request{Name: "x", Source: "shop", Params: params}
 		if horizon {
 			r.Horizon = 90 * day
 		}
-		return o.Plan(within(t), r)
+		return o.Planner.Plan(within(t), r)
 	}
 
-	c, err := plan(map[string]string{"volume": `A=x3, s.b = -25%, "My, Table"=7`}, true)
+	c, err := propose(map[string]string{"volume": `A=x3, s.b = -25%, "My, Table"=7`}, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func TestVolumeParameterChangesOnlyTheNamedTables(t *testing.T) {
 		t.Errorf("rows: %v, want public.a tripled, s.b at 750, \"My, Table\" at 7, and no other change", rows)
 	}
 	for _, volume := range []string{"none=x2", "a", "a=", "a=2x", "a=x-3", "a=-200%", "a=x2, public.a=x3", "b=x2", "a=9999999999999999", "a=x2 b=x3", "a=x2;", "=x2"} {
-		_, err := plan(map[string]string{"volume": volume}, true)
+		_, err := propose(map[string]string{"volume": volume}, true)
 		if e := sqlerr.From(err); err == nil || e.Code != "22023" || e.Hint == "" || !strings.Contains(e.Message, volume) {
 			t.Errorf("%s: %v, want SQLSTATE 22023 with the value and a hint", volume, err)
 		} else {
@@ -103,10 +103,10 @@ func TestVolumeParameterChangesOnlyTheNamedTables(t *testing.T) {
 		}
 	}
 
-	if _, err := plan(map[string]string{"volume": "a=x2"}, false); sqlerr.Code(err) != "22023" {
+	if _, err := propose(map[string]string{"volume": "a=x2"}, false); sqlerr.Code(err) != "22023" {
 		t.Errorf("without a horizon: %v, want SQLSTATE 22023", err)
 	}
-	c, err = plan(nil, true)
+	c, err = propose(nil, true)
 	text, _ := json.Marshal(c)
 	if err != nil || strings.Contains(string(text), "volume\"") || strings.Contains(string(text), `"share"`) || strings.Contains(string(text), `"load"`) {
 		t.Errorf("a plan has new fields: %s, %v", text, err)

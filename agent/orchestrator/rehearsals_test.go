@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/drill"
@@ -52,7 +53,7 @@ func TestKubernetesRehearsals(t *testing.T) {
 type rehearsals struct {
 	*orchestrator.Orchestrator
 	primary *primary
-	plan    orchestrator.InstanceConfig
+	plan    plan.InstanceConfig
 	runner  *rehearsal.Runner
 }
 
@@ -64,11 +65,11 @@ func runRehearsals(t *testing.T, p *primary, backend func(*orchestrator.Options)
 
 	restoreCommand := "PATH=" + p.BinDir() + `; initdb -N -D %d && echo CREATE DATABASE shop | postgres --single -F -D %d postgres`
 	var err error
-	s.runner, err = rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: s, Rebuild: s.Rebuild,
+	s.runner, err = rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: s.Servers, Rebuild: s.Rebuild,
 		UpgradeBin: os.Getenv("FORESHADOW_INSTANCES_UPGRADE_BIN"),
 		Source:     func(string) (rehearsal.Source, error) { return rehearsal.Source{Predictor: p, SystemID: "1"}, nil },
 		Restore: func(ctx context.Context, name string) (*host.Lease, error) {
-			return s.Restore(ctx, name, restoreCommand)
+			return s.Servers.Restore(ctx, name, restoreCommand)
 		}})
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +120,7 @@ func wantReport(t *testing.T, report *rehearsal.Report, err error, patterns ...s
 
 func wantNoAuxiliaryServer(t *testing.T, o *orchestrator.Orchestrator, name string) {
 	t.Helper()
-	instance, err := o.Use(within(t), name)
+	instance, err := o.Servers.Use(within(t), name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +141,7 @@ func (s rehearsals) checkClock(t *testing.T) {
 }
 
 func (s rehearsals) checkCancel(t *testing.T) {
-	instance, err := s.Use(within(t), "next")
+	instance, err := s.Servers.Use(within(t), "next")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +164,7 @@ func (s rehearsals) checkCancel(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := s.Restore(ctx, "next", "sleep 600"); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := s.Servers.Restore(ctx, "next", "sleep 600"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("canceled restore: error = %v, want the context's", err)
 	}
 }

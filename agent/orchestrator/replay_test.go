@@ -87,7 +87,7 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 				relation, got, want)
 		}
 	}
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if r.CheckName == seed.CheckNote || r.CheckName == seed.CheckRows && r.Result != "exact" {
 			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}

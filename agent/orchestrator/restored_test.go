@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/sqlerr"
@@ -27,7 +28,7 @@ func TestLowDiskSpaceStopsAllWritersUntilFreed(t *testing.T) {
 		}
 	})
 
-	plan, err := o.Plan(within(t), orchestrator.Request{Name: "original", Source: "shop"})
+	plan, err := o.Planner.Plan(within(t), plan.Request{Name: "original", Source: "shop"})
 	if err == nil {
 		err = o.Create(within(t), plan, "hash", 1)
 	}
@@ -42,8 +43,8 @@ func TestLowDiskSpaceStopsAllWritersUntilFreed(t *testing.T) {
 	session := enter(t, o, "original", "postgres")
 	query(t, session, "BEGIN READ WRITE; DELETE FROM children")
 	full.Store(true)
-	err = o.WithDiskGuard(within(t), func(ctx context.Context) error {
-		_, err := o.Restore(ctx, "original", "sleep 60")
+	err = o.Servers.WithDiskGuard(within(t), func(ctx context.Context) error {
+		_, err := o.Servers.Restore(ctx, "original", "sleep 60")
 		return err
 	})
 

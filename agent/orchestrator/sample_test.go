@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -51,7 +51,7 @@ func TestSampleKeepsConstraintsSharesAndRelatedRows(t *testing.T) {
 	p.growth = map[string]float64{"public.regions": 60, "public.users": 12000, "public.orders": 36000,
 		"public.items": 72000, "public.clicks": 5000, "public.events": 3500}
 	o := newOrchestrator(t, p, nil)
-	c, err := o.Plan(within(t), orchestrator.Request{Name: "sample", Source: "shop", Horizon: 90 * day,
+	c, err := o.Planner.Plan(within(t), plan.Request{Name: "sample", Source: "shop", Horizon: 90 * day,
 		Params: map[string]string{"fidelity": "sample"}})
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestSampleKeepsConstraintsSharesAndRelatedRows(t *testing.T) {
 	}
 
 	changeLongTable(t, conn)
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if r.CheckName == "rows" || r.CheckName == "note" {
 			t.Log(r.Relation, r.SourceRows, r.ProjectedRows, r.ActualRows, r.Result)
 			if r.CheckName == "rows" && !strings.HasPrefix(r.Result, "exact") {

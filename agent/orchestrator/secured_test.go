@@ -104,12 +104,12 @@ func TestInstanceRevealsNoRowsHiddenByRowSecurity(t *testing.T) {
 		t.Errorf("ann sees %s documents, want 0", got[0])
 	}
 	const want = "incomplete: lacks all or part of documents hidden, time zones;"
-	if got := o.List()[0].Message; !strings.HasPrefix(got, want) {
+	if got := o.Registry.List()[0].Message; !strings.HasPrefix(got, want) {
 		t.Errorf("message = %q, want %q", got, want)
 	}
 
 	notes := ""
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		notes += r.Relation + ": " + r.Result + "\n"
 	}
 	for _, want := range []string{"documents hidden: not restored", "lets no row through", "publication sales: left out",
@@ -189,7 +189,7 @@ func TestMaskingKeepsSafePoliciesAndDeniesTheOthers(t *testing.T) {
 		}
 	}
 
-	for _, r := range o.Reports() {
+	for _, r := range o.Registry.Reports() {
 		if strings.Contains(r.Result, "lets no row through") {
 			closed--
 		}

@@ -9,7 +9,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
-	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/raftnode"
@@ -113,8 +113,8 @@ func age(at time.Time) float64 {
 }
 
 var (
-	instanceStates = []string{orchestrator.Planned, orchestrator.Building, orchestrator.Ready, orchestrator.Failed,
-		orchestrator.Dropping}
+	instanceStates = []string{registry.Planned, registry.Building, registry.Ready, registry.Failed,
+		registry.Dropping}
 	policyStates = []string{policy.Watching, policy.Warned, policy.Fired, policy.Waiting, policy.Paused, policy.NoData,
 		policy.Failed, policy.Ended}
 	runOutcomes = []string{policy.Running, policy.Done, policy.Requested, policy.Skipped, policy.Failed}
@@ -133,7 +133,7 @@ func (o Options) forecastMetrics() []metric {
 		agentMetric("foreshadow_orchestrator_instances", "Predictive instances by state.",
 			func(to emitFunc) { to.counts(o.instanceStates(), instanceStates) }, "state"),
 		agentMetric("foreshadow_orchestrator_ready_instances", "Predictive instances that accept connections.",
-			func(to emitFunc) { to(float64(o.instanceStates()[orchestrator.Ready])) }),
+			func(to emitFunc) { to(float64(o.instanceStates()[registry.Ready])) }),
 		agentMetric("foreshadow_policy_policies", "Policies of this agent by state.",
 			func(to emitFunc) { to.counts(o.policyStates(), policyStates) }, "state"),
 		agentMetric("foreshadow_policy_unjudged_policies", "Policies that cannot be evaluated because of missing data or an error.",
@@ -180,7 +180,7 @@ func firstLimits(limits []forecast.Limit, to emitFunc) {
 }
 
 func (o Options) instanceStates() map[string]int {
-	return countBy(o.Instances.List(), func(i orchestrator.Instance) string { return i.State })
+	return countBy(o.Instances.Registry.List(), func(i registry.Instance) string { return i.State })
 }
 
 func (o Options) policyStates() map[string]int {

@@ -87,7 +87,7 @@ func (s *Service) Execute(ctx context.Context, r state.Request) (receipt string,
 	if err != nil || o.Receipt != "" {
 		return o.Receipt, err
 	}
-	step, end := s.Instances.Track("erase", r.Target.Source)
+	step, end := s.Instances.Servers.Track("erase", r.Target.Source)
 	defer func() { end(err) }()
 	if err := s.Databases.WaitReady(ctx, r.Target.Source); err != nil {
 		return "", err

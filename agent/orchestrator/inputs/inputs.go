@@ -16,8 +16,8 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict"
@@ -49,13 +49,13 @@ type Provider struct {
 func New(o Options) *Provider { return &Provider{o: o} }
 
 // Instance returns the inputs for building a database's instances.
-func (p *Provider) Instance(name string) (orchestrator.Source, error) {
+func (p *Provider) Instance(name string) (plan.Source, error) {
 	d, err := p.o.Databases.Lookup(name)
 	if err != nil {
-		return orchestrator.Source{}, err
+		return plan.Source{}, err
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
-	return orchestrator.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
+	return plan.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
 		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(), RenewLoad: d.Predictor.RenewLoad,
 		Partitions: d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
 }
@@ -168,7 +168,7 @@ func (s seedStore) Complete(ctx context.Context) error {
 // Recount adds the forecast growth of small tables to their exact row counts. Otherwise the rows that a migration has
 // added since the forecast would displace the oldest ones, such as the first entry of the migration history. A table
 // that cannot be counted in time keeps its forecast.
-func (s seedStore) Recount(ctx context.Context, at history.LSN, growth []orchestrator.TableGrowth) {
+func (s seedStore) Recount(ctx context.Context, at history.LSN, growth []plan.TableGrowth) {
 	const smallTable = 100_000
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

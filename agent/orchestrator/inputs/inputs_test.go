@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"foreshadow/agent/postgres/restore"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/postgres/restore"
+
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"foreshadow/agent/config"
@@ -20,6 +21,7 @@ import (
 	"foreshadow/agent/frontend"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
@@ -169,7 +171,7 @@ func (d dumped) SchemaDump(context.Context, string) (roles, pre, post string, er
 }
 
 // noForecast is a predictor that has not run yet.
-type noForecast struct{ orchestrator.Predictor }
+type noForecast struct{ plan.Predictor }
 
 func (noForecast) PredictedState(context.Context, time.Time) (s forecast.PredictedState, err error) {
 	return s, errors.New("no forecast is available yet")
@@ -207,15 +209,15 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 	}
 
 	o, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(pgtest.Dir(t), "instances"),
-		Schema: dump(t, primary, "shop"), Source: func(string) (orchestrator.Source, error) {
-			return orchestrator.Source{Predictor: noForecast{}, Store: seedStore{db, nil}}, nil
+		Schema: dump(t, primary, "shop"), Source: func(string) (plan.Source, error) {
+			return plan.Source{Predictor: noForecast{}, Store: seedStore{db, nil}}, nil
 		}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer o.Close()
 
-	plan, err := o.Plan(t.Context(), orchestrator.Request{Name: "original", Source: "shop"})
+	plan, err := o.Planner.Plan(t.Context(), plan.Request{Name: "original", Source: "shop"})
 	if err == nil {
 		err = o.Create(t.Context(), plan, "hash", 1)
 	}
@@ -223,7 +225,7 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
+	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o.Servers, Rebuild: o.Rebuild,
 		Source: func(string) (rehearsal.Source, error) { return rehearsal.Source{Past: shadowHistory{db}}, nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -257,7 +259,7 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 	}); err == nil {
 		t.Error("a canceled rebuild succeeded, want an error")
 	}
-	if left := o.List(); len(left) != 1 {
+	if left := o.Registry.List(); len(left) != 1 {
 		t.Errorf("instances = %+v, want only the original", left)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
@@ -92,8 +93,8 @@ var equal = []string{
 
 // source stands in for the shadow and the mirror: it reads a real server.
 type source struct {
-	orchestrator.Predictor // the methods that a full instance does not need are nil
-	orchestrator.Store
+	plan.Predictor // the methods that a full instance does not need are nil
+	plan.Store
 	*pgtest.Server
 	t      *testing.T
 	dir    string
@@ -230,15 +231,15 @@ func TestMaskedInstanceKeepsJoinsAndStoresNoOriginal(t *testing.T) {
 	relations, _ := s.Relations(ctx, 0)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o, err := orchestrator.New(orchestrator.Options{Dir: dir, Schema: s, Reserved: func() []string { return nil },
-		Source: func(string) (orchestrator.Source, error) {
-			return orchestrator.Source{Predictor: s, Store: store{s, s.masker.Store(s, relations)}}, nil
+		Source: func(string) (plan.Source, error) {
+			return plan.Source{Predictor: s, Store: store{s, s.masker.Store(s, relations)}}, nil
 		}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = o.Close() })
 
-	c, err := o.Plan(ctx, orchestrator.Request{Name: "masked", Source: "shop", Horizon: 30 * 24 * time.Hour,
+	c, err := o.Planner.Plan(ctx, plan.Request{Name: "masked", Source: "shop", Horizon: 30 * 24 * time.Hour,
 		Now: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)})
 	if err != nil {
 		t.Fatal(err)

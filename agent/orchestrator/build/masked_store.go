@@ -1,0 +1,79 @@
+package build
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
+)
+
+func maskStore(m *masking.Masker, store plan.Store, relations []change.Relation) seed.Store {
+	if m == nil {
+		return store
+	}
+	return maskedSampler{m.Store(store, relations), store, m, relations}
+}
+
+type maskedSampler struct {
+	masking.Store
+	source    seed.Sampler
+	masker    *masking.Masker
+	relations []change.Relation
+}
+
+func (s maskedSampler) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error) {
+	return s.source.Count(ctx, oid, asOf)
+}
+
+// Subset receives masked keys from the instance and unmasks them before it queries the source.
+func (s maskedSampler) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
+	i := slices.IndexFunc(s.relations, func(r change.Relation) bool { return r.OID == oid })
+	if p.Keys != "" && i >= 0 {
+		var err error
+		if p.Keys, err = s.originals(s.relations[i].Schema+"."+s.relations[i].Name, p); err != nil {
+			return nil, err
+		}
+	}
+	return s.masker.Store(subset{s.source, p}, s.relations).Rows(ctx, oid, asOf)
+}
+
+func (s maskedSampler) originals(relation string, p history.Subset) (string, error) {
+	if !slices.ContainsFunc(p.Columns, func(column string) bool { return s.masker.Masked(relation, column) }) {
+		return p.Keys, nil
+	}
+	var keys [][]string
+	if err := json.Unmarshal([]byte(p.Keys), &keys); err != nil {
+		return "", fmt.Errorf("read keys of a sample: %w", err)
+	}
+	for _, key := range keys {
+		for i, column := range p.Columns {
+			original, ok := s.masker.Unmask(relation, column, key[i])
+			if !ok {
+				return "", sqlerr.New(sqlerr.FeatureNotSupported,
+					"cannot take a sample by column \"%s\" of relation \"%s\"", column, relation).
+					WithDetail("Other tables reference the column, and its masking method is not reversible.").
+					WithHint("Use fidelity = full, or another method for the column.")
+			}
+			key[i] = original
+		}
+	}
+	text, err := json.Marshal(keys)
+	return string(text), err
+}
+
+type subset struct {
+	source seed.Sampler
+	part   history.Subset
+}
+
+func (s subset) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
+	return s.source.Subset(ctx, oid, asOf, s.part)
+}

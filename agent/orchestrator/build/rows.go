@@ -1,0 +1,81 @@
+package build
+
+import (
+	"context"
+	"fmt"
+
+	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/sql/history"
+)
+
+// loadRows loads the existing rows, generates new rows and creates the indexes.
+func (b *build) loadRows(ctx context.Context) (report seed.Report, err error) {
+	c := b.Config
+	lsn, err := history.ParseLSN(c.DataSeed.LSN)
+	if err != nil {
+		return report, err
+	}
+	source, err := b.Sources(c.Source)
+	if err != nil {
+		return report, err
+	}
+
+	pin := plan.PinPrefix + c.Name
+	if err := source.Store.Pin(ctx, pin, lsn); err != nil {
+		return report, err
+	}
+	defer func() {
+		if err := source.Store.Unpin(context.WithoutCancel(ctx), pin); err != nil {
+			b.Log.Warn("could not remove a history pin; it will be removed at the next start", "pin", pin, "error", err)
+		}
+	}()
+
+	relations, err := source.Store.Relations(ctx, lsn)
+	if err != nil {
+		return report, fmt.Errorf("list captured tables: %w", err)
+	}
+	var targets map[string]int64
+	expected := map[string]int64{}
+	for _, g := range c.DataSeed.Growth {
+		expected[g.Relation] = g.Rows
+	}
+	if !c.Horizon.IsZero() && len(expected) > 0 {
+		targets = expected
+	}
+
+	from := c.PlannedAt
+	if c.Backtest != nil {
+		from = c.Backtest.Cut
+	}
+	measured, err := b.measurements()
+	if err != nil {
+		return report, err
+	}
+
+	report, err = seed.Build(ctx, seed.Options{
+		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
+		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
+		Targets: targets, Expected: expected, Deleted: measured.deleted, From: from, To: c.Horizon,
+		Rewind: c.Backtest != nil && c.Backtest.Basis == plan.FromCreationTimes, LoadedAt: c.PlannedAt,
+		LastWeek: plan.LastWeekRows(c.DataSeed.Growth), Storage: measured.storage, RandomSeed: c.DataSeed.RandomSeed,
+		TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, ExactTargets: c.Volume != "",
+		Excluded: source.Excluded, Backdate: c.Backdating(),
+		Progress: func(phase, object string, done, total int64) { b.Progress.Step(phase, done, total, "rows", object) },
+	})
+	if err != nil {
+		return report, err
+	}
+
+	if measured.storage == nil && source.Statistics != nil && c.Backtest == nil {
+		report.Note("", "tables lack the primary's free space and dead rows, because its statistics could not be read")
+	}
+	altered, dropped := source.Store.ChangedSince(lsn)
+	for _, table := range altered {
+		report.Note(table, "altered or copied again since: the rows lack values written by migrations, such as those of a new column")
+	}
+	for _, table := range dropped {
+		report.Note(table, "not built: the table was dropped since")
+	}
+	return report, nil
+}

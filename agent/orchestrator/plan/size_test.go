@@ -1,0 +1,57 @@
+package plan
+
+import (
+	"context"
+	"math"
+	"testing"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/forecast"
+	"foreshadow/sql/history"
+)
+
+func TestQuantilesAreInterpolatedAndRounded(t *testing.T) {
+	t.Parallel()
+	p := forecast.Quantiles{P10: 80, P50: 100, P90: 150}
+	for q, want := range map[float64]float64{0.1: 80, 0.5: 100, 0.9: 150} {
+		if got := p.At(q); math.Abs(got-want) > 1e-9 {
+			t.Errorf("quantile %v = %v, want %v", q, got, want)
+		}
+	}
+	if p.At(0.95) <= 150 || p.At(0.3) <= 80 || p.At(0.3) >= 100 || roundCount(-3) != 0 || roundCount(math.NaN()) != 0 ||
+		roundCount(2.5) != 3 {
+		t.Error("quantiles in between are wrong")
+	}
+}
+
+// tables is a store that knows how many tables there are.
+type tables struct {
+	Store
+	n int
+}
+
+func (s tables) Relations(context.Context, history.LSN) ([]change.Relation, error) {
+	return make([]change.Relation, s.n), nil
+}
+
+func TestLockTableGrowsOnlyForManyTables(t *testing.T) {
+	t.Parallel()
+	for n, want := range map[int]string{200: "", 3000: "800"} {
+		c := InstanceConfig{InstanceSize: InstanceSize{Settings: map[string]string{}},
+			NetworkConfiguration: NetworkConfiguration{MaxConnections: 20}}
+		err := sizeLockTable(t.Context(), Source{Store: tables{n: n}}, &c)
+		if got := c.InstanceSize.Settings["max_locks_per_transaction"]; err != nil || got != want {
+			t.Errorf("max_locks_per_transaction for %d tables = %q, %v; want %q", n, got, err, want)
+		}
+	}
+}
+
+func TestLockTableNeverShrinks(t *testing.T) {
+	t.Parallel()
+	c := InstanceConfig{InstanceSize: InstanceSize{Settings: settings(1, 1<<30, 100)}}
+	c.Resize(1, 1<<30, 5)
+	c.Resize(2, 1<<30, 5)
+	if got := c.InstanceSize.Settings["max_connections"]; got != "110" {
+		t.Errorf("max_connections = %s, want 110", got)
+	}
+}

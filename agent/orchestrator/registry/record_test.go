@@ -1,0 +1,28 @@
+package registry
+
+import (
+	"os"
+	"testing"
+)
+
+func TestRecordsOfEachVersionNameTheirServers(t *testing.T) {
+	t.Parallel()
+	files := recordsIn(t.TempDir())
+	if err := os.CopyFS(files.Dir, os.DirFS("testdata/records")); err != nil {
+		t.Fatal(err)
+	}
+	all, err := files.load()
+	for name, server := range map[string]string{"version1": "version1", "version2": "version2-1.baseline",
+		"version3": "version3-1"} {
+		if r := all[name]; err != nil || r.State != Ready || !r.OwnsServer(server) {
+			t.Errorf("record %s = %+v (%v), want a ready one with server %s", name, r, err, server)
+		}
+	}
+
+	if err := os.WriteFile(files.Path("future"), []byte(`{"format": 4}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := files.load(); err == nil {
+		t.Error("a record of an unknown version was accepted")
+	}
+}

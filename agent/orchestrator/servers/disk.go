@@ -1,0 +1,96 @@
+package servers
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/backend"
+	"foreshadow/agent/orchestrator/registry"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
+)
+
+const watchEvery = 250 * time.Millisecond
+
+func requireRoomForCopy(ctx context.Context, original *host.Server, name string) error {
+	disk, err := original.Host.Disk(ctx)
+	if err != nil || disk.Reflinks { // only changed blocks need space, and the disk guard watches those
+		return err
+	}
+	size, err := original.Size(ctx, ".")
+	if err != nil {
+		return err
+	}
+	return RequireRoom(disk, size, name)
+}
+
+// RequireRoom returns an error unless a disk has room for a copy of an instance.
+func RequireRoom(disk host.Disk, size int64, name string) error {
+	if need := size + size/4; need > disk.Available() {
+		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q", name).
+			WithDetail("The copy needs about %s, and %s is available.", units.Size(need), units.Size(disk.Available()))
+	}
+	return nil
+}
+
+// WithDiskGuard runs do and cancels its context when disk space runs low.
+func (s *Servers) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
+	return pace.Watch(ctx, watchEvery, func() error { return backend.RequireDiskSpace(ctx, s.AgentHost, 0) }, do)
+}
+
+// WithHostDiskGuard is like WithDiskGuard for the disk of an instance's host.
+func (s *Servers) WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error {
+	instance, err := s.Use(ctx, name)
+	if err != nil {
+		return err
+	}
+	instance.Release()
+
+	before, err := instance.Host.StartedAt(ctx)
+	if err != nil {
+		return err
+	}
+	err = pace.Watch(ctx, watchEvery, func() error { return backend.RequireDiskSpace(ctx, instance.Host, 0) }, do)
+
+	// Statements that failed because the pod ended must not become a verdict.
+	after, hostErr := instance.Host.StartedAt(ctx)
+	if hostErr != nil {
+		return hostErr
+	}
+	if !after.Equal(before) {
+		return host.ErrUnreachable.WithDetail("Its pod was restarted.")
+	}
+	return err
+}
+
+// GuardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is
+// available. All other writers are guarded by pace.Watch.
+func (s *Servers) GuardDisk(ctx context.Context) {
+	for range pace.Ticks(ctx, watchEvery) {
+		if sqlerr.Code(backend.RequireDiskSpace(ctx, s.AgentHost, 0)) != sqlerr.DiskFull {
+			continue
+		}
+		var stopping sync.WaitGroup
+		for _, i := range s.Registry.Entries() {
+			if s.backend(i.Config).Traits().SharesDisk {
+				stopping.Go(func() { s.stopForDiskSpace(ctx, i) })
+			}
+		}
+		stopping.Wait()
+	}
+}
+
+func (s *Servers) stopForDiskSpace(ctx context.Context, i *registry.Entry) {
+	i.ServerMu.Lock()
+	defer i.ServerMu.Unlock()
+	if i.Record().State != registry.Ready || i.Server == nil || !i.Server.Running(ctx) {
+		return
+	}
+	within, cancel := context.WithTimeout(ctx, 5*time.Second) // then the server is killed
+	defer cancel()
+	err := i.Server.Stop(within)
+	s.Log.Warn("disk space is low; an instance was stopped", "instance", i.Config.Name, "error", err)
+}

@@ -1,0 +1,90 @@
+package servers
+
+import (
+	"context"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/registry"
+)
+
+// Use leases a ready instance for the agent's internal use. The lease counts as a connection.
+func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
+	i, release, err := s.Registry.AcquireSlot(name)
+	if err != nil {
+		return nil, err
+	}
+	running, err := s.EnsureRunning(ctx, i)
+	if running == nil {
+		release()
+		if i.Record().State == registry.Superseded {
+			return s.Use(ctx, name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return nil, registry.ErrUnknownInstance(name)
+	}
+	l := i.Config.Lease(running)
+	l.Release = release
+	return l, nil
+}
+
+// Copy copies a ready instance to a separate server on its host, which Release removes. Run Copy and all work on the copy
+// under WithHostDiskGuard. The same applies to Restore and LeaseAuxiliary.
+func (s *Servers) Copy(ctx context.Context, name string) (*host.Lease, error) {
+	return s.LeaseAuxiliary(ctx, name, "copy", func(original, made *host.Lease) error {
+		if err := original.RequireRows(); err != nil {
+			return err
+		}
+		if err := requireRoomForCopy(ctx, original.Server, name); err != nil {
+			return err
+		}
+		made.Spec = original.Spec
+		made.Details = original.Details
+		return made.StartCopyOf(ctx, original.Server)
+	})
+}
+
+// Restore runs a shell command that restores a backup, and returns a stopped server with the host and settings of the
+// named instance. Release removes the server.
+func (s *Servers) Restore(ctx context.Context, name, command string) (*host.Lease, error) {
+	return s.LeaseAuxiliary(ctx, name, "restored", func(_, made *host.Lease) error { return made.Restore(ctx, command) })
+}
+
+// LeaseAuxiliary leases a server beside an instance, which create creates. It has the instance's settings, the real
+// clock and the name of the source, unless create changes them.
+func (s *Servers) LeaseAuxiliary(ctx context.Context, name, kind string,
+	create func(original, made *host.Lease) error) (*host.Lease, error) {
+	original, err := s.Use(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer original.Release()
+
+	server := original.Sibling(s.Auxiliary.NewID(name, kind))
+	server.Spec = host.Spec{Settings: original.Spec.Settings}
+	made := &host.Lease{Server: server, Details: host.Details{Name: original.Source, Source: original.Source}}
+	err = create(original, made)
+
+	made.Release = func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+		defer cancel()
+		if err := s.Auxiliary.Remove(ctx, server); err != nil {
+			s.Log.Warn("could not remove an auxiliary server; it will be removed at the next start", "instance", name,
+				"kind", kind, "error", err)
+		}
+	}
+	if err != nil {
+		made.Release()
+		return nil, err
+	}
+	return made, nil
+}
+
+// Track registers an operation on an instance. Call step to report progress and end to finish it.
+func (s *Servers) Track(kind, object string) (step func(phase string, done, total int64, unit string),
+	end func(error)) {
+	op := s.Operations.Begin(kind, object)
+	return func(phase string, done, total int64, unit string) { op.Step(phase, done, total, unit, "") }, op.End
+}
