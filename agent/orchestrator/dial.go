@@ -60,7 +60,8 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 }
 
 // DialCopy is Dial for a copy.
-func (o *Orchestrator) DialCopy(ctx context.Context, c registry.NamedCopy, params map[string]string) (*session.Proxy, error) {
+func (o *Orchestrator) DialCopy(ctx context.Context, c registry.NamedCopy,
+	params map[string]string) (*session.Proxy, error) {
 	return o.Dial(ctx, c.Key(), c.Role, params)
 }
 

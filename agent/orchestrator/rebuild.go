@@ -23,8 +23,10 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	l, err = o.Servers.LeaseAuxiliary(ctx, name, "rebuilt", func(original, made *host.Lease) error {
 		entered("plan")
 		made.Name = fmt.Sprintf("rebuilt_%d", rebuiltCount.Add(1))
+
+		// Later skips the check of the agent's disk. The room on the instance's host is checked below.
 		c, err := o.Planner.Plan(ctx, plan.Request{Name: made.Name, Source: made.Source,
-			Params: map[string]string{"backend": plan.BackendLocal}, Later: true}) // the room is checked below, on the instance's host
+			Params: map[string]string{"backend": plan.BackendLocal}, Later: true})
 		if err != nil {
 			return err
 		}

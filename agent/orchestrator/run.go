@@ -16,11 +16,11 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 	defer stop()
 	defer context.AfterFunc(o.open, stop)()
 
-	var guard sync.WaitGroup
-	guard.Go(func() { o.Servers.GuardDisk(ticking) })
-	guard.Go(func() { o.sweepHosts(ticking) })
+	var background sync.WaitGroup
+	background.Go(func() { o.Servers.GuardDisk(ticking) })
+	background.Go(func() { o.sweepHosts(ticking) })
 	o.checkInstances(ticking)
-	guard.Wait()
+	background.Wait()
 	return nil
 }
 

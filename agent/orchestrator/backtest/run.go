@@ -121,7 +121,8 @@ func (run *Run) measure(ctx context.Context, c plan.InstanceConfig, server *host
 }
 
 // Finish measures the instance, and adds the verdict to its report.
-func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.Server, report *seed.Report) (*Result, error) {
+func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.Server,
+	report *seed.Report) (*Result, error) {
 	predicted, err := run.measure(ctx, c, server)
 	if err != nil {
 		return nil, err

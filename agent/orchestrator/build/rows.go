@@ -72,7 +72,8 @@ func (b *build) loadRows(ctx context.Context) (report seed.Report, err error) {
 	}
 	altered, dropped := source.Store.ChangedSince(lsn)
 	for _, table := range altered {
-		report.Note(table, "altered or copied again since: the rows lack values written by migrations, such as those of a new column")
+		report.Note(table,
+			"altered or copied again since: the rows lack values written by migrations, such as those of a new column")
 	}
 	for _, table := range dropped {
 		report.Note(table, "not built: the table was dropped since")

@@ -94,7 +94,8 @@ func (p *Planner) PlanAlter(ctx context.Context, q AlterRequest, old Existing) (
 	if a.Build == nil && w.copies == 0 && was.copies > 0 {
 		losses = append(losses, "all copies")
 	}
-	if size := old.SizeWithCopies; a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
+	size := old.SizeWithCopies
+	if a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
 		losses = append(losses, "write access, because "+units.Size(size)+" is already in use")
 	}
 	a.Lost = cmp.Or(strings.Join(losses, "; "), "nothing")
@@ -207,7 +208,8 @@ func (p *Planner) planRebuild(ctx context.Context, q AlterRequest, old, r Existi
 	c.Generation = r.Config.Generation + 1
 	c.Apply = nil
 	c.TTLSeconds = int64(r.ExpiresAt.Sub(p.Now()).Round(time.Second) / time.Second)
-	if min(c.TTLSeconds, int64(old.ExpiresAt.Sub(p.Now()).Seconds())) < c.Cost.BuildSeconds {
+	oldTTLSeconds := int64(old.ExpiresAt.Sub(p.Now()).Seconds())
+	if min(c.TTLSeconds, oldTTLSeconds) < c.Cost.BuildSeconds {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q expires before it can be rebuilt", c.Name).
 			WithHint("Increase its ttl first.")
 	}

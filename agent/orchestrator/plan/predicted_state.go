@@ -90,7 +90,8 @@ func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (
 func horizonEnd(horizon time.Duration, now time.Time) (time.Time, error) {
 	horizon = horizon.Truncate(time.Second)
 	if horizon <= 0 {
-		return now, sqlerr.New(sqlerr.InvalidParameterValue, "horizon \"%.0f seconds\" is not in the future", horizon.Seconds()).
+		return now, sqlerr.New(sqlerr.InvalidParameterValue, "horizon \"%.0f seconds\" is not in the future",
+			horizon.Seconds()).
 			WithHint("Use AS OF for the past.")
 	}
 	if horizon > maxHorizon {
@@ -125,7 +126,8 @@ func roundCount(v float64) int64 {
 }
 
 // addLastWeek sets the part of each table's growth that the median forecast expects in the week before the horizon.
-func addLastWeek(ctx context.Context, p Predictor, state forecast.PredictedState, now time.Time, growth []TableGrowth) error {
+func addLastWeek(ctx context.Context, p Predictor, state forecast.PredictedState, now time.Time,
+	growth []TableGrowth) error {
 	const week = 7 * 24 * time.Hour
 	if state.Horizon.Sub(now) < 2*week {
 		return nil

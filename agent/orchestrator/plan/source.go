@@ -42,7 +42,8 @@ func (source Source) ReadStatistics(ctx context.Context) (planonly.Statistics, e
 type Predictor interface {
 	PredictedState(ctx context.Context, horizon time.Time) (forecast.PredictedState, error)
 	// VolumesFrom forecasts from an earlier time; see predict.Runner.VolumesFrom.
-	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool, rows map[string]int64) ([]forecast.TableVolume, error)
+	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool,
+		rows map[string]int64) ([]forecast.TableVolume, error)
 }
 
 // Store returns the rows of the source at an LSN.

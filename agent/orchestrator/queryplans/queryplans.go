@@ -103,7 +103,8 @@ func examinePlans[T any](ctx context.Context, e *Examiner, of, name string,
 
 	server := planonly.Server{Conn: conn, Files: lease, SearchPath: e.Schema.Properties(c.Source).SearchPath()}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
-	all, err := examine(&server, ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
+	all, err := examine(&server, ctx,
+		planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
 	if err := cmp.Or(err, *failed); err != nil {
 		return nil, fmt.Errorf("compare plans of predictive instance %q: %w", name, err)
 	}

@@ -40,7 +40,8 @@ func (s *Servers) serverOn(h host.Host, r registry.Record) *host.Server {
 
 // CreateHost creates the host of a record, and returns a handle for its server. The entry gets the handle too, so that
 // the size of the build is monitored.
-func (s *Servers) CreateHost(ctx context.Context, i *registry.Entry, r registry.Record, onWait func(string)) (*host.Server, error) {
+func (s *Servers) CreateHost(ctx context.Context, i *registry.Entry, r registry.Record,
+	onWait func(string)) (*host.Server, error) {
 	h, err := s.backend(&r.Config).Create(ctx, &r.Config, onWait)
 	if err != nil {
 		return nil, err

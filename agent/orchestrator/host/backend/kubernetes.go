@@ -188,7 +188,8 @@ func (s Set) Sweep(ctx context.Context, plans []plan.InstanceConfig, inUse func(
 }
 
 // sweepNamespace sweeps the namespace of the instance like.
-func (k *Kubernetes) sweepNamespace(ctx context.Context, like *plan.InstanceConfig, inUse func(hostName string) bool) error {
+func (k *Kubernetes) sweepNamespace(ctx context.Context, like *plan.InstanceConfig,
+	inUse func(hostName string) bool) error {
 	in, err := k.client(like)
 	if err != nil {
 		return err
