@@ -15,7 +15,8 @@ import (
 // Host runs named PostgreSQL servers, such as an instance and its copies. It is safe for concurrent use.
 //
 // A pod keeps its program when the agent is upgraded. Therefore the methods of Host and Control may be added to, and
-// their structs may get fields, but a method's parameters must not change.
+// their structs may get fields, but a method's parameters must not change. The fields' names are sent as JSON, so a
+// renamed field needs a tag with its old name. The tests of package remote check this.
 type Host interface {
 	// Control returns the control of a server, which need not exist. The name must be a file name.
 	Control(name string) Control

@@ -1,5 +1,6 @@
 // Package remote serves a host.Host over mutual TLS, and is the client of that service. A method call is an HTTP request
-// with its arguments as a JSON array, and a SQL connection is a tunnel to the server's socket.
+// with its arguments as a JSON array, and a SQL connection is a tunnel to the server's socket. routes.go lists the
+// routes, and testdata/messages.txt has the messages of each.
 package remote
 
 import (

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"reflect"
 	"strings"
 	"sync"
 	"time"
@@ -28,7 +27,7 @@ const tunnelOpened = "HTTP/1.1 101 Switching Protocols\r\n\r\n"
 func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, h host.Host) error {
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET /socket", func(w http.ResponseWriter, r *http.Request) { serveTunnel(h, w, r) })
-	routes.HandleFunc("POST /{method}", func(w http.ResponseWriter, r *http.Request) {
+	routes.HandleFunc("POST /{route}", func(w http.ResponseWriter, r *http.Request) {
 		result, err := invoke(h, r, func(name, output string) {
 			_ = json.NewEncoder(w).Encode(reply{Step: &[2]string{name, output}}) // a lost client cancels the call
 			_ = http.NewResponseController(w).Flush()
@@ -54,58 +53,37 @@ func findControl(h host.Host, r *http.Request) (host.Control, error) {
 	return h.Control(name), nil
 }
 
-// findMethod returns the requested method of the interfaces host.Host and host.Control. Only those that take a context
-// can be called.
-func findMethod(h host.Host, r *http.Request) (reflect.Value, error) {
-	name := r.PathValue("method")
-	method := reflect.ValueOf(&h).Elem().MethodByName(name)
+// invoke calls the requested route and encodes its result, if it has one.
+func invoke(h host.Host, r *http.Request, step host.StepFunc) (json.RawMessage, error) {
+	routes := hostRoutes(h)
 	if r.URL.Query().Get("server") != "" {
 		control, err := findControl(h, r)
 		if err != nil {
-			return method, err
+			return nil, err
 		}
-		method = reflect.ValueOf(&control).Elem().MethodByName(name)
+		routes = serverRoutes(control, step)
 	}
-
-	if !method.IsValid() || method.Type().NumIn() == 0 || method.Type().In(0) != reflect.TypeFor[context.Context]() {
-		return method, sqlerr.New(sqlerr.FeatureNotSupported, "the instance's host does not support %q", name).
+	name := r.PathValue("route")
+	requested, ok := routes[name]
+	if !ok {
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "the instance's host does not support %q", name).
 			WithHint("Create the instance again, so that it has the agent's version.")
 	}
-	return method, nil
-}
 
-// invoke calls the requested method and encodes its result, if it has one.
-func invoke(h host.Host, r *http.Request, step host.StepFunc) (json.RawMessage, error) {
-	method, err := findMethod(h, r)
-	if err != nil {
-		return nil, err
-	}
 	body, err := io.ReadAll(r.Body) // net/http notices a lost client only after the end of the body
 	if err != nil {
 		return nil, err
 	}
-
-	args := []reflect.Value{reflect.ValueOf(r.Context())}
-	var targets []any
-	for i := 1; i < method.Type().NumIn(); i++ {
-		arg := reflect.New(method.Type().In(i))
-		if callback, ok := arg.Interface().(*host.StepFunc); ok {
-			*callback = step
-		} else {
-			targets = append(targets, arg.Interface())
-		}
-		args = append(args, arg.Elem())
-	}
-	wanted := len(targets)
-	if json.Unmarshal(body, &targets) != nil || len(targets) != wanted {
-		return nil, fmt.Errorf("invalid arguments for %q", r.PathValue("method"))
+	args := requested.args // decoding fills the pointers, and gives the slice the length of the array
+	if json.Unmarshal(body, &args) != nil || len(args) != len(requested.args) {
+		return nil, fmt.Errorf("invalid arguments for %q", name)
 	}
 
-	results := method.Call(args)
-	if err, _ := results[len(results)-1].Interface().(error); err != nil || len(results) == 1 {
+	result, err := requested.call(r.Context())
+	if err != nil || result == nil {
 		return nil, err
 	}
-	return json.Marshal(results[0].Interface())
+	return json.Marshal(result)
 }
 
 func dialServer(h host.Host, r *http.Request) (net.Conn, error) {
