@@ -46,7 +46,7 @@ func (c *Cluster) agent(ctx context.Context) (*agentPod, error) {
 		return nil, err
 	}
 	var p agentPod
-	in := api.Resource{Version: "v1", Plural: "pods", Namespace: c.opts.Client.Namespace()}
+	in := c.InNamespace(c.opts.Client.Namespace()).pods()
 	if err := c.opts.Client.Get(ctx, in, host, &p); api.Is(err, "NotFound") {
 		return nil, nil
 	} else if err != nil { // for example, a missing RBAC permission

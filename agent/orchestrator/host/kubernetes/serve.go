@@ -46,7 +46,7 @@ func ServeHost(ctx context.Context, o HostOptions) error {
 		return err
 	}
 
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(o.IP, strconv.Itoa(port)))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", podAddress(o.IP))
 	if err != nil {
 		return err
 	}

@@ -189,12 +189,14 @@ func (s *Server) config(role, database string) (*pgx.ConnConfig, error) {
 	return config, err
 }
 
+func podAddress(ip string) string { return net.JoinHostPort(ip, strconv.Itoa(port)) }
+
 // dialHost connects to ServeHost. It tries the last address before it asks the API server, because drills reconnect many
 // times a second. Another pod at that address fails the handshake.
 func (s *Server) dialHost(ctx context.Context) (net.Conn, error) {
 	if ip := s.address.Load(); ip != nil && *ip != "" {
 		quick := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Second}, Config: s.identity}
-		if conn, err := quick.DialContext(ctx, "tcp", net.JoinHostPort(*ip, strconv.Itoa(port))); err == nil {
+		if conn, err := quick.DialContext(ctx, "tcp", podAddress(*ip)); err == nil {
 			return conn, nil
 		}
 	}
@@ -240,7 +242,7 @@ func (s *Server) dial(ctx context.Context) (net.Conn, error) {
 	}
 
 	unready := err == nil && !p.runs("")
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(*ip, strconv.Itoa(port)))
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", podAddress(*ip))
 	if err != nil && unready {
 		return nil, s.errNotRunning(p.waitReason())
 	}

@@ -30,6 +30,7 @@ type client struct {
 	dial      Dialer
 	transport *http.Transport
 	server    string
+	step      host.StepFunc // set only in the copy that makes a call with steps
 }
 
 // quickTimeout limits the calls that do no work, so that a lost host is noticed.
@@ -53,7 +54,7 @@ func (c client) url(method string) string {
 }
 
 // exchange calls a method, and returns the last line of the response.
-func (c client) exchange(ctx context.Context, method string, step host.StepFunc, args []any) (reply, error) {
+func (c client) exchange(ctx context.Context, method string, args []any) (reply, error) {
 	body, err := json.Marshal(args)
 	if err != nil {
 		return reply{}, err
@@ -73,15 +74,15 @@ func (c client) exchange(ctx context.Context, method string, step host.StepFunc,
 		if err := lines.Decode(&line); err != nil || line.Step == nil {
 			return line, err
 		}
-		if step != nil {
-			step(line.Step[0], line.Step[1])
+		if c.step != nil {
+			c.step(line.Step[0], line.Step[1])
 		}
 	}
 }
 
-func callWithSteps[T any](ctx context.Context, c client, method string, step host.StepFunc, args ...any) (T, error) {
+func call[T any](ctx context.Context, c client, method string, args ...any) (T, error) {
 	var result T
-	last, err := c.exchange(ctx, method, step, args)
+	last, err := c.exchange(ctx, method, args)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = context.Cause(ctx)
@@ -96,10 +97,6 @@ func callWithSteps[T any](ctx context.Context, c client, method string, step hos
 		err = json.Unmarshal(last.Result, &result)
 	}
 	return result, err
-}
-
-func call[T any](ctx context.Context, c client, method string, args ...any) (T, error) {
-	return callWithSteps[T](ctx, c, method, nil, args...)
 }
 
 func callQuickly[T any](ctx context.Context, c client, method string, args ...any) (T, error) {

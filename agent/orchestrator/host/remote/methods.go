@@ -60,7 +60,8 @@ func (c client) Restore(ctx context.Context, command string) error {
 func (c client) Adopt(ctx context.Context) error { return c.run(ctx, "Adopt") }
 
 func (c client) Upgrade(ctx context.Context, u host.Upgrade, step host.StepFunc) (string, error) {
-	return callWithSteps[string](ctx, c, "Upgrade", step, u)
+	c.step = step
+	return call[string](ctx, c, "Upgrade", u)
 }
 
 func (c client) Remove(ctx context.Context) error { return c.run(ctx, "Remove") }
