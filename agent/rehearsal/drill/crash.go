@@ -25,9 +25,7 @@ const (
 
 func (d *drill) crash(ctx context.Context) error {
 	d.step("copy")
-	server, err := d.obtainServer(ctx, func(ctx context.Context) (*host.Lease, error) {
-		return d.Instances.Copy(ctx, d.report.Instance)
-	})
+	server, err := d.obtainServer(ctx, d.Instances.Copy)
 	if err != nil {
 		return err
 	}

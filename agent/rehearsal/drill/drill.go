@@ -116,13 +116,14 @@ func (d *drill) judge() {
 
 // obtainServer obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
 // returns immediately. Cleanup then continues in the background.
-func (d *drill) obtainServer(ctx context.Context, get func(context.Context) (*host.Lease, error)) (*host.Lease, error) {
+func (d *drill) obtainServer(ctx context.Context,
+	get func(context.Context, string) (*host.Lease, error)) (*host.Lease, error) {
 	var lease *host.Lease
 	var err error
 	ready := make(chan struct{}) // closed when lease and err are set
 	d.Go(func() {
 		defer close(ready)
-		lease, err = get(ctx)
+		lease, err = get(ctx, d.report.Instance)
 	})
 
 	select {

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -162,17 +163,18 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 
 	value := x.Key
 	if x.Words {
-		value = strings.ReplaceAll(sqlFile("words"), "/*key*/", x.Key)
+		value = quote.Fill(sqlFile("words"), quote.Fields{"key": x.Key})
 	}
-	fill := strings.NewReplacer("/*table*/", x.Table, "/*predicate*/", x.Predicate, "/*key*/", x.Key,
-		"/*operator*/", x.Operator, "/*value*/", value)
 	if _, err := owner.Exec(ctx, "SET search_path = pg_catalog, pg_temp; SET statement_timeout = '1min'; "+
 		"SET enable_indexscan = off; SET enable_indexonlyscan = off; SET enable_bitmapscan = off"); err != nil {
 		return 0, err
 	}
 
+	// Both queries complete this condition with a value.
+	matches := fmt.Sprintf("(%s) AND %s %s", x.Predicate, x.Key, x.Operator)
+	findLatest := quote.Fill(sqlFile("latest"), quote.Fields{"table": x.Table, "matches": matches, "value": value})
 	var latest []string
-	if err := owner.QueryRow(ctx, fill.Replace(sqlFile("latest"))).Scan(&latest); err != nil || len(latest) == 0 {
+	if err := owner.QueryRow(ctx, findLatest).Scan(&latest); err != nil || len(latest) == 0 {
 		return 0, err
 	}
 	if _, err := owner.Exec(ctx,
@@ -180,7 +182,7 @@ func (x index) search(ctx context.Context, server *host.Lease, conn *pgx.Conn) (
 		return 0, err
 	}
 
-	search := fill.Replace(sqlFile("search"))
+	search := quote.Fill(sqlFile("search"), quote.Fields{"table": x.Table, "matches": matches, "value": value})
 	plan, err := catalog.Values[string](ctx, owner, "EXPLAIN "+search, latest)
 	if err != nil {
 		return 0, err

@@ -43,7 +43,7 @@ func (d *drill) startLoad(ctx context.Context, server *host.Lease) (*drillLoad, 
 
 func (l *drillLoad) wait() rehearsal.Step {
 	<-l.Done
-	s := rehearsal.NewStep("load", -1)
+	s := rehearsal.NewCheck("load", "", "")
 	switch {
 	case l.Err != nil && l.Report == nil:
 		s.Verdict, s.Detail = rehearsal.Unknown, "the load could not run: "+sqlerr.From(l.Err).Message

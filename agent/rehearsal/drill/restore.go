@@ -29,9 +29,7 @@ func (d *drill) restore(ctx context.Context) error {
 	}
 	d.step("restore")
 	began := time.Now()
-	server, err := d.obtainServer(ctx, func(ctx context.Context) (*host.Lease, error) {
-		return d.Restore(ctx, d.report.Instance)
-	})
+	server, err := d.obtainServer(ctx, d.Restore)
 	if err != nil {
 		return err
 	}
@@ -224,8 +222,8 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	}
 	times, began := &phaseTimer{}, time.Now()
 	var last history.LSN
-	server, err := d.obtainServer(ctx, func(ctx context.Context) (l *host.Lease, err error) {
-		l, last, err = d.Rebuild(ctx, d.report.Instance, func(phase string) {
+	server, err := d.obtainServer(ctx, func(ctx context.Context, instance string) (l *host.Lease, err error) {
+		l, last, err = d.Rebuild(ctx, instance, func(phase string) {
 			times.enter(phase)
 			if ctx.Err() == nil {
 				d.step(phase)

@@ -1,2 +1,2 @@
 (SELECT string_agg('''' || replace(replace(word, '\', '\\'), '''', '''''') || '''', ' & ')::tsquery
-  FROM unnest((tsvector_to_array(/*key*/))[1:3]) word)
+  FROM unnest((tsvector_to_array({key}))[1:3]) word)
