@@ -23,10 +23,18 @@ type Instances interface {
 	Use(ctx context.Context, name string) (*host.Lease, error)
 	// Copy copies an instance to a separate server, which Release removes.
 	Copy(ctx context.Context, name string) (*host.Lease, error)
+	Supervisor
+}
+
+// Progress reports how much of a phase is done.
+type Progress = func(phase string, done, total int64, unit string)
+
+// Supervisor limits and shows the work on an instance.
+type Supervisor interface {
 	// WithHostDiskGuard runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
 	WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error
 	// Track shows work in foreshadow.operations.
-	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
+	Track(kind, object string) (step Progress, end func(error))
 }
 
 // Source is the source database of an instance. Past, Growth, Written, Usage and Cluster may be nil.

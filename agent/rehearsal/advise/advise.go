@@ -32,8 +32,7 @@ import (
 // Instances gives access to the agent's predictive instances.
 type Instances interface {
 	Scratch(ctx context.Context, name string) (host.Scratch, error)
-	WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error
-	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
+	rehearsal.Supervisor
 }
 
 // Write is the rate of a table's inserts, or of its updates that change the same columns.
@@ -71,7 +70,7 @@ type query struct {
 type run struct {
 	Advisor
 	host.Scratch
-	step       func(phase string, done, total int64, unit string)
+	step       rehearsal.Progress
 	room       int64 // bytes left for indexes
 	server     planonly.Server
 	session    *pgx.Conn // runs the load, without superuser rights

@@ -39,7 +39,7 @@ type Trial struct {
 	Lease      *host.Lease
 	Source     rehearsal.Source
 	Projection *Projection
-	step       func(phase string, done, total int64, unit string)
+	step       rehearsal.Progress
 	report     *rehearsal.Report
 }
 
