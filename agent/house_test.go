@@ -76,6 +76,7 @@ var systems = []system{
 	{"rehearsal", "contents forecast/risk hosts postgres", []string{
 		`agent/rehearsal agent/rehearsal/migrations agent/rehearsal/workload`,
 		`agent/rehearsal/load`,
+		`agent/rehearsal/release/judge`,
 		`agent/rehearsal/advise agent/rehearsal/drill agent/rehearsal/release`,
 	}},
 	// A backtest measures the application's statements, so it needs workload.

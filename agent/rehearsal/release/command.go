@@ -81,7 +81,7 @@ func (c *CommandTest) Close() {
 }
 
 // serve relays the command's sessions until it exits, and returns its exit status.
-func (c *CommandTest) serve(ctx context.Context, t *release, log *commandLog) (status int, err error) {
+func (c *CommandTest) serve(ctx context.Context, t *measurement, log *commandLog) (status int, err error) {
 	ctx, disconnect := context.WithCancel(ctx)
 	var relays sync.WaitGroup
 	defer func() {
@@ -93,7 +93,7 @@ func (c *CommandTest) serve(ctx context.Context, t *release, log *commandLog) (s
 	}()
 
 	c.dial = func(params map[string]string) (*session.Proxy, error) {
-		client, err := t.candidate.Dial(ctx, t.candidate.Name, t.Role, params)
+		client, err := t.candidate.Dial(ctx, t.candidate.Name, t.MigrationRole, params)
 		if err != nil {
 			return nil, err
 		}

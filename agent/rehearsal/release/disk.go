@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/cluster/pace"
 )
 
@@ -25,7 +26,7 @@ func (w *diskWatch) start(ctx context.Context) (stop func() error, err error) {
 	if err := w.measure(ctx); err != nil {
 		return nil, err
 	}
-	w.before, w.peak = w.last, w.last
+	w.before = w.last
 	running, cancel := context.WithCancel(ctx)
 	var watcher errgroup.Group
 	watcher.Go(func() (err error) { // spends at most a tenth of the time measuring, regardless of the number of files
@@ -79,12 +80,12 @@ func (w *lockWatch) recordRewrites(ctx context.Context, writers map[string]*lock
 }
 
 // needs summarizes a migration's resource use. During a table rewrite, both the old and the new files exist.
-func (w *diskWatch) needs(steps []rehearsal.Step, replayRate float64) *rehearsal.Needs {
+func (w *diskWatch) needs(steps []judge.Step, replayRate float64) *rehearsal.Needs {
 	n := &rehearsal.Needs{DiskPeak: w.peak - w.before, DiskGrowth: w.last - w.before, ReplicaLag: -1}
 	var wal int64
 	for _, s := range steps {
 		n.DiskPeak = max(n.DiskPeak, s.Rewritten)
-		wal += max(0, s.WAL)
+		wal += s.WAL
 	}
 	if replayRate > 0 {
 		n.ReplicaLag = 1000 * float64(wal) / replayRate

@@ -6,9 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
-	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 )
 
@@ -78,7 +76,8 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 		{"broken and slower", `DROP INDEX by_slug, by_author; ALTER TABLE authors DROP karma, ADD n int NOT NULL DEFAULT 0;
 			ALTER TABLE authors ALTER n DROP DEFAULT`, "statements_after", "1/h: SELECT bio FROM authors", rehearsal.Fail,
 			[]string{"slug = $1 is slower", "DELETE FROM authors WHERE id = $1|fail|is slower", "without index by_author",
-				`no longer returns column "karma"`, `null value in column "n"`, "bio FROM authors|fail|", adviceIndex}},
+				`no longer returns column "karma"`, `null value in column "n"`, "bio FROM authors|fail|",
+				"Keep the index, or first build a replacement with CREATE INDEX CONCURRENTLY."}},
 		{"locks without calls", "LOCK orders, customers; UPDATE authors SET karma = 1; SELECT pg_sleep(1)",
 			"max_block", "1ms", rehearsal.Fail, []string{"blocks reads and writes, holding ACCESS EXCLUSIVE on public.orders",
 				"blocks changes of 5000 rows"}},
@@ -97,35 +96,5 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestWaitsForCPUDoNotFailALock(t *testing.T) {
-	t.Parallel()
-	const ms = time.Millisecond
-	for _, c := range []struct {
-		held, running, waiting time.Duration
-		want                   string
-	}{
-		{3000 * ms, 500 * ms, 2400 * ms, rehearsal.Pass},
-		{9000 * ms, 1500 * ms, 7400 * ms, rehearsal.Fail},
-		{3000 * ms, 5 * ms, 40 * ms, rehearsal.Fail}, // idle in a transaction
-		{1600 * ms, 100 * ms, 400 * ms, rehearsal.Unknown},
-	} {
-		h := lockHold{held: c.held, used: host.CPUTimes{Running: c.running, Waiting: c.waiting}}
-		if got := h.verdict(time.Second); got != c.want {
-			t.Errorf("verdict of %+v = %s, want %s", h, got, c.want)
-		}
-	}
-}
-
-func TestSaturatedHostMakesLatencyUnknown(t *testing.T) {
-	t.Parallel()
-	c := &comparison{before: &workload.Probe{Calls: []workload.Outcome{{Time: time.Millisecond}}},
-		after: &workload.Probe{Calls: []workload.Outcome{{Time: time.Second}}}}
-	for saturated, want := range map[bool]string{false: rehearsal.Fail, true: rehearsal.Unknown} {
-		if got := (&release{saturated: saturated}).judgeStatement(c).verdict; got != want {
-			t.Errorf("saturated = %v: verdict = %s, want %s", saturated, got, want)
-		}
 	}
 }

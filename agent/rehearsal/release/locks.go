@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/lexer"
@@ -25,9 +26,12 @@ import (
 // each statement, so that short statements are not missed.
 const lockPollInterval = 10 * time.Millisecond
 
-// lockName identifies a lock by relation and pg_locks mode. The names of indexes and sequences have their kind as a
+// lockName identifies a lock by relation and mode. The names of indexes and sequences have their kind as a
 // prefix.
-type lockName struct{ relation, mode string }
+type lockName struct {
+	relation string
+	mode     risk.Lock
+}
 
 // onTable reports whether the lock is on a table. The prefixes are unambiguous because table names with a space are
 // quoted.
@@ -38,7 +42,7 @@ func (n lockName) onTable() bool {
 // stronger compares locks by mode, then prefers locks on tables, then locks held longer.
 func (l *lockTimes) stronger(than *lockTimes) int {
 	table := func(l *lockTimes) int { return map[bool]int{true: 1}[l.onTable()] }
-	return cmp.Or(cmp.Compare(risk.ParseLock(l.mode), risk.ParseLock(than.mode)), table(l)-table(than),
+	return cmp.Or(cmp.Compare(l.mode, than.mode), table(l)-table(than),
 		cmp.Compare(l.held(), than.held()), cmp.Compare(than.relation, l.relation))
 }
 
@@ -50,17 +54,6 @@ type lockTimes struct {
 	waits, gained bool
 	oid           uint32
 	cpu           host.CPUTimes // of the session, at since
-}
-
-// lockHold is the longest time for which a step held a lock that can block others.
-type lockHold struct {
-	step     int
-	oid      uint32
-	relation string
-	mode     risk.Lock
-	held     time.Duration
-	used     host.CPUTimes // by the session meanwhile
-	rows     int64         // of the table, updated or deleted by the transaction
 }
 
 type holdKey struct {
@@ -108,7 +101,7 @@ type lockWatch struct {
 	position  int64                      // in the WAL, at that poll
 	takenBy   map[lockName]int           // the step that last took each lock
 	strongest map[int]*lockTimes         // by step, among the released locks
-	holds     map[holdKey]lockHold
+	holds     map[holdKey]judge.LockHold
 	blocks    map[string]*blockedCall // by session and start of the wait
 	stalled   map[int]time.Duration
 	wal       map[int]int64
@@ -118,7 +111,7 @@ func newLockWatch(conn *pgx.Conn, full int, idle float64, readCPU func(pid uint3
 	return &lockWatch{full: full, idle: idle, readCPU: readCPU, conn: conn, sessions: map[uint32]*watchedSession{},
 		takenBy: map[lockName]int{}, strongest: map[int]*lockTimes{}, blocks: map[string]*blockedCall{},
 		stalled: map[int]time.Duration{}, wal: map[int]int64{}, rewritten: map[int]int64{},
-		holds: map[holdKey]lockHold{}}
+		holds: map[holdKey]judge.LockHold{}}
 }
 
 func (w *lockWatch) start(ctx context.Context) (stop func()) {
@@ -247,7 +240,7 @@ func (w *lockWatch) recordLocks(at time.Time, pid uint32, all []lockRow) {
 			continue
 		}
 
-		name := lockName{row.Relation, row.Mode}
+		name := lockName{row.Relation, risk.ParseLock(row.Mode)}
 		seen[name] = true
 		l := s.locks[name]
 		if l == nil {
@@ -286,14 +279,14 @@ func (w *lockWatch) recordRelease(s *watchedSession, l *lockTimes) {
 		w.strongest[l.step] = l
 	}
 
-	mode, key := risk.ParseLock(l.mode), holdKey{l.step, l.lockName}
-	if mode >= risk.RowExclusive && l.held() > w.holds[key].held {
-		w.holds[key] = lockHold{step: l.step, oid: l.oid, relation: l.relation, mode: mode, held: l.held(),
-			used: s.cpu.Since(l.cpu)}
+	key := holdKey{l.step, l.lockName}
+	if l.mode >= risk.RowExclusive && l.held() > w.holds[key].Held {
+		w.holds[key] = judge.LockHold{Step: l.step, OID: l.oid, Relation: l.relation, Mode: l.mode, Held: l.held(),
+			Used: s.cpu.Since(l.cpu)}
 		s.longest = append(s.longest, key)
 	}
 
-	canRewrite := l.gained && mode > risk.RowExclusive
+	canRewrite := l.gained && l.mode > risk.RowExclusive
 	if old := s.writers[l.relation]; canRewrite && (old == nil || l.stronger(old) > 0) {
 		s.writers[l.relation] = l
 	}
@@ -335,8 +328,9 @@ func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 func (s *watchedSession) culprit(relation string) int {
 	step, strongest := s.step, risk.NoLock
 	for name, l := range s.locks {
-		if name.relation == relation && risk.ParseLock(name.mode) > strongest {
-			step, strongest = l.step, risk.ParseLock(name.mode)
+		if name.relation == relation && name.mode > strongest {
+			step = l.step
+			strongest = name.mode
 		}
 	}
 	return step
@@ -361,7 +355,7 @@ func (w *lockWatch) endTransaction(ctx context.Context, pid uint32) {
 	}
 	for _, key := range s.longest { // an implicit transaction releases its locks before it reports its rows
 		hold, name := w.holds[key], lexer.Scan(key.relation)
-		hold.rows = s.rows[name[len(name)-1].Value]
+		hold.Rows = s.rows[name[len(name)-1].Value]
 		w.holds[key] = hold
 	}
 
@@ -377,10 +371,13 @@ func (w *lockWatch) endTransaction(ctx context.Context, pid uint32) {
 
 // fill adds the observations to the steps, after the watch has stopped. rate is the number of calls per second that
 // cannot start while all load sessions wait.
-func (w *lockWatch) fill(steps []rehearsal.Step, rate float64) {
+func (w *lockWatch) fill(steps []judge.Step, rate float64) {
 	for i, l := range w.strongest {
-		steps[i].Lock = risk.ParseLock(l.mode).String() + " on " + l.relation
-		steps[i].Waited, steps[i].Held = rehearsal.Milliseconds(l.waited), rehearsal.Milliseconds(l.held())
+		s := &steps[i]
+		s.Mode = l.mode
+		s.Lock = s.Mode.String() + " on " + l.relation
+		s.Waited = rehearsal.Milliseconds(l.waited)
+		s.Held = rehearsal.Milliseconds(l.held())
 	}
 	for i, bytes := range w.wal {
 		steps[i].WAL = max(0, bytes)

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,17 +14,16 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
-	"foreshadow/sql/sqlerr"
 )
 
-// migrate runs the script or the client's command on the candidate, and reports its steps. idle is the WAL rate of the
+// migrate runs the script or the client's command on the candidate, and records its steps. idle is the WAL rate of the
 // load alone, in bytes per second.
-func (t *release) migrate(ctx context.Context, idle float64) error {
-	t.step("migration", 0, int64(len(t.script.Parts())), "statements")
+func (t *measurement) migrate(ctx context.Context, idle float64) error {
+	t.step("migration", 0, int64(len(t.Parsed.Parts())), "statements")
 	owner, err := t.candidate.Connect(ctx, t.candidate.Name)
 	if err != nil {
 		return err
@@ -49,7 +47,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	stopLocks := locks.start(ctx)
 
 	script := &migration{locks: locks, retries: t.options.retries, pause: time.Second}
-	if t.command != nil {
+	if t.Kind == judge.Command {
 		err = t.runCommand(ctx, locks)
 	} else {
 		err = t.runScript(ctx, script)
@@ -59,41 +57,34 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 		return fmt.Errorf("run the migration: %w", err)
 	}
 
-	locks.fill(t.report.Steps, t.rate())
-	t.strongest = locks.strongest
-	t.holds = slices.SortedFunc(maps.Values(locks.holds), func(a, b lockHold) int { return cmp.Compare(a.oid, b.oid) })
-	t.report.Needs = disk.needs(t.report.Steps, t.runner.ReplayRate())
-	t.timed = script.timed(t.report.Steps, t.runner.Now().UTC())
-	return t.checkPrivileges(ctx, owner, privileges)
+	locks.fill(t.Steps, t.rate())
+	t.Holds = slices.Collect(maps.Values(locks.holds))
+	t.Needs = disk.needs(t.Steps, t.runner.ReplayRate())
+	t.timed = script.timed(t.Steps, t.runner.Now().UTC())
+	return t.recordLostPrivileges(ctx, owner, privileges)
 }
 
-// runScript runs the script with m and adds its steps to the report.
-func (t *release) runScript(ctx context.Context, m *migration) (err error) {
-	if m.conn, err = t.candidate.ConnectAs(ctx, t.Role, t.candidate.Name); err != nil {
+// runScript runs the script with m and adds its steps to the record.
+func (t *measurement) runScript(ctx context.Context, m *migration) (err error) {
+	if m.conn, err = t.candidate.ConnectAs(ctx, t.MigrationRole, t.candidate.Name); err != nil {
 		return err
 	}
 	defer m.conn.Close(context.WithoutCancel(ctx))
 
-	if m.planned, err = estimateWork(ctx, t.script, m.conn); err != nil && ctx.Err() == nil {
+	if m.planned, err = estimateWork(ctx, t.Parsed, m.conn); err != nil && ctx.Err() == nil {
 		t.runner.Log.Warn("could not estimate the work of a migration; its timings will not be used for calibration",
 			"error", err)
 	}
-	m.parts = t.script.Parts()
+	m.parts = t.Parsed.Parts()
 	m.singleTransaction = t.options.singleTransaction(m.parts)
-	t.refused, err = m.run(ctx)
-	t.report.Steps, t.refusedStep = m.steps, len(m.steps)-1
+	t.Err, err = m.run(ctx)
 
-	if t.refused != nil && t.script.OmissionExplains(t.refused.Code) {
-		t.refused, t.stopped = nil, true
-		m.steps[t.refusedStep].Verdict = ""
+	t.Steps = m.steps
+	t.ErrStep = len(m.steps) - 1
+	t.Uncommitted = m.uncommitted
+	t.stopped = t.Err != nil
+	if t.FailedByOmission() {
 		m.planned = nil // the failed statement did only a part of its work
-	}
-	if t.refused == nil && t.script.OmitsStep() {
-		t.report.Steps = append(t.report.Steps, rehearsal.NewCheck("omitted step", rehearsal.Unknown, risk.OmittedReason))
-	}
-	if m.uncommitted {
-		t.report.Steps = append(t.report.Steps,
-			rehearsal.NewCheck("commit", rehearsal.Unknown, "the script ends a transaction without committing it"))
 	}
 	return err
 }
@@ -107,8 +98,9 @@ type migration struct {
 	pause             time.Duration // delay before a retry
 
 	conn   *pgx.Conn // runs the script
+	pid    uint32    // of conn
 	locks  *lockWatch
-	steps  []rehearsal.Step
+	steps  []judge.Step
 	partOf []int // for each step, an index in parts
 
 	uncommitted bool // the script rolled back, or ended inside a transaction
@@ -120,7 +112,8 @@ var retryableCodes = []string{"55P03", "40P01", "40001"}
 // run runs the script. It returns a statement's error as refused, and errors unrelated to the migration as err. A
 // transaction that fails with a retryable error is restarted from its beginning.
 func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error) {
-	tries, first := 0, 0
+	m.pid = m.conn.PgConn().PID()
+	var tries, first int
 	for i := 0; i < len(m.parts); i++ {
 		if m.idleSession() {
 			first = i
@@ -152,7 +145,8 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 		if !pace.Sleep(ctx, m.pause) {
 			return nil, ctx.Err()
 		}
-		tries, i, refused = tries+1, first-1, nil
+		tries++
+		i = first - 1
 	}
 	m.uncommitted = m.uncommitted || !m.idleSession()
 	return nil, m.abandon(ctx)
@@ -163,7 +157,7 @@ func (m *migration) idleSession() bool { return m.conn.PgConn().TxStatus() == 'I
 // abandon rolls back any open transaction, as the end of a tool's session would.
 func (m *migration) abandon(ctx context.Context) error {
 	if m.conn.IsClosed() || m.idleSession() {
-		m.locks.endTransaction(ctx, m.conn.PgConn().PID())
+		m.locks.endTransaction(ctx, m.pid)
 		return nil
 	}
 	return m.control(ctx, "ROLLBACK")
@@ -182,7 +176,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	if tries > 0 {
 		step.Phase = fmt.Sprintf("migration, try %d", tries+1)
 	}
-	m.steps = append(m.steps, step)
+	m.steps = append(m.steps, judge.Step{Step: step})
 	m.partOf = append(m.partOf, part)
 	own := m.idleSession() && !p.Alone && !p.Code
 	if own {
@@ -191,7 +185,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 		}
 	}
 
-	m.locks.begin(ctx, m.conn.PgConn().PID(), len(m.steps)-1)
+	m.locks.begin(ctx, m.pid, len(m.steps)-1)
 	begun := time.Now()
 	err := m.send(ctx, p)
 	m.steps[len(m.steps)-1].Duration = rehearsal.Milliseconds(time.Since(begun))
@@ -202,7 +196,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	case own:
 		return m.control(ctx, "COMMIT")
 	case m.idleSession():
-		m.locks.endTransaction(ctx, m.conn.PgConn().PID())
+		m.locks.endTransaction(ctx, m.pid)
 	}
 	return nil
 }
@@ -213,7 +207,7 @@ func (m *migration) control(ctx context.Context, sql string) error {
 		return err
 	}
 	if m.idleSession() {
-		m.locks.endTransaction(ctx, m.conn.PgConn().PID())
+		m.locks.endTransaction(ctx, m.pid)
 	}
 	return nil
 }
@@ -225,7 +219,7 @@ func (m *migration) send(ctx context.Context, p risk.Part) error {
 	}
 	results, err := m.conn.PgConn().Exec(ctx, p.Text).ReadAll()
 	for _, result := range results {
-		m.locks.recordRows(m.conn.PgConn().PID(), p.Text, result.CommandTag)
+		m.locks.recordRows(m.pid, p.Text, result.CommandTag)
 	}
 	return err
 }
@@ -233,34 +227,11 @@ func (m *migration) send(ctx context.Context, p risk.Part) error {
 // blame attributes an error to the last step. That includes errors raised at COMMIT.
 func (m *migration) blame(e *pgconn.PgError) {
 	if len(m.steps) == 0 {
-		m.steps = append(m.steps, rehearsal.Step{Phase: "migration", Text: m.parts[0].Text})
+		m.steps = append(m.steps, judge.Step{Step: rehearsal.Step{Phase: "migration", Text: m.parts[0].Text}})
 	}
 	s := &m.steps[len(m.steps)-1]
-	s.Verdict, s.Detail = rehearsal.Fail, refusal(e)
-}
-
-// refusal formats an error without row values.
-func refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
-
-// superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an
-// instance.
-var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigger AlterSystemSetConfigFile CreateRole
-	AlterRole CreatePublication CreateSubscription CreateForeignDataWrapper CreateTableSpace CreateProceduralLanguage
-	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
-	set_config_with_handle`)
-
-// environmentCause explains an error that is caused by the instance or the test's role rather than by the migration. It
-// returns "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
-func environmentCause(e *pgconn.PgError, role string) string {
-	switch {
-	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):
-		return "the instance's host lacks an extension or a file"
-	case e.Code != sqlerr.InsufficientPrivilege || e.Routine == "exec_stmt_raise":
-		return ""
-	case slices.Contains(superuserChecks, e.Routine):
-		return "instances have no superuser role for clients"
-	}
-	return fmt.Sprintf("the migration ran as role %q, which lacks this privilege on the instance", role)
+	s.Err = e
+	s.Detail = judge.Refusal(e)
 }
 
 // estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because
@@ -287,9 +258,9 @@ func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]r
 }
 
 // timed returns the statements whose work is known, with their durations excluding lock waits.
-func (m *migration) timed(steps []rehearsal.Step, now time.Time) (out []risk.Measured) {
+func (m *migration) timed(steps []judge.Step, now time.Time) (out []risk.Measured) {
 	for i, part := range m.partOf {
-		if s := steps[i]; part < len(m.planned) && m.planned[part] != (risk.Work{}) && s.Verdict == "" {
+		if s := steps[i]; part < len(m.planned) && m.planned[part] != (risk.Work{}) && s.Err == nil {
 			out = append(out, risk.Measured{At: now, Seconds: (s.Duration - s.Waited) / 1000, Work: m.planned[part]})
 		}
 	}
@@ -306,4 +277,33 @@ func readCatalog(ctx context.Context, script *risk.Script, conn *pgx.Conn) (*ris
 		column, err := catalog.Values[*string](ctx, conn, sql, values...)
 		return slices.Collect(slices.Chunk(column, 1)), err
 	})
+}
+
+// saferStatements returns what EXPLAIN RISK suggests for a statement on the unchanged instance.
+func (t *measurement) saferStatements(ctx context.Context, text string) ([]string, error) {
+	script, err := risk.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	instance, err := t.runner.Instances.Use(ctx, t.Instance)
+	if err != nil {
+		return nil, err
+	}
+	defer instance.Release()
+	conn, err := instance.ConnectAs(ctx, t.MigrationRole, instance.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+
+	_, _ = conn.Exec(ctx, "SET jit = off") // compiling the catalog query would take seconds
+	c, err := readCatalog(ctx, script, conn)
+	if err != nil {
+		return nil, err
+	}
+	steps, err := script.Classify(c)
+	if err != nil || len(steps) != 1 {
+		return nil, err
+	}
+	return steps[0].Safer, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/parameter"
@@ -14,10 +15,10 @@ import (
 
 // releaseOptions holds the parameters of TEST RELEASE, including those of the load.
 type releaseOptions struct {
+	judge.Limits
 	load        load.Options
 	duration    time.Duration // of each run of the load
-	maxBlock    time.Duration
-	transaction string // on, off or auto
+	transaction string        // on, off or auto
 	retries     int
 	mode        string // how pg_upgrade transfers files
 	jobs        int
@@ -29,7 +30,7 @@ type releaseOptions struct {
 // changeParameters holds the parameters that only one kind of test has.
 var changeParameters = map[string]parameter.List[releaseOptions]{rehearsal.Release: {
 	{Name: "max_block", Read: func(o *releaseOptions, v string) error {
-		return readDuration(v, "max_block", &o.maxBlock)
+		return readDuration(v, "max_block", &o.MaxBlock)
 	}},
 	{Name: "transaction", Read: readTransaction},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {
@@ -50,7 +51,8 @@ var releaseParameters = parameter.List[releaseOptions]{
 }
 
 func readReleaseOptions(kind string, params map[string]string) (o releaseOptions, err error) {
-	o = releaseOptions{duration: 2 * time.Second, maxBlock: time.Second, transaction: "auto", mode: "link", jobs: 1}
+	o = releaseOptions{duration: 2 * time.Second, transaction: "auto", mode: "link", jobs: 1}
+	o.MaxBlock = time.Second
 	list, loadParams := slices.Concat(changeParameters[kind], releaseParameters), map[string]string{}
 	for _, name := range strings.Fields("statements only_statements roles hour load quantile connections") {
 		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {

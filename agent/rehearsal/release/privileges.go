@@ -3,12 +3,10 @@ package release
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/rehearsal"
 )
 
 // privilege is one kind of access that a role could have to a relation.
@@ -16,7 +14,7 @@ type privilege struct{ Role, Access, Relation string }
 
 // readPrivileges returns the access that the roles with statements on the primary have to the relations of the copy.
 // The load runs under one role, so its calls do not show what the others lose.
-func (t *release) readPrivileges(ctx context.Context, conn *pgx.Conn) (map[privilege]bool, error) {
+func (t *measurement) readPrivileges(ctx context.Context, conn *pgx.Conn) (map[privilege]bool, error) {
 	var roles []string
 	if t.source.Usage != nil {
 		for _, u := range t.source.Usage() {
@@ -39,9 +37,9 @@ func (t *release) readPrivileges(ctx context.Context, conn *pgx.Conn) (map[privi
 	return held, nil
 }
 
-// checkPrivileges prevents a pass if a role has lost access to a relation that still exists, or was created again.
-func (t *release) checkPrivileges(ctx context.Context, conn *pgx.Conn, before map[privilege]bool) error {
-	if t.refused != nil || t.stopped {
+// recordLostPrivileges finds the access that roles have lost to relations that still exist, or were created again.
+func (t *measurement) recordLostPrivileges(ctx context.Context, conn *pgx.Conn, before map[privilege]bool) error {
+	if t.stopped {
 		return nil
 	}
 	after, err := t.readPrivileges(ctx, conn)
@@ -49,16 +47,10 @@ func (t *release) checkPrivileges(ctx context.Context, conn *pgx.Conn, before ma
 		return err
 	}
 
-	var lost []string
 	for p, held := range after {
 		if before[p] && !held {
-			lost = append(lost, fmt.Sprintf("role %q loses %s on %s", p.Role, p.Access, p.Relation))
+			t.LostPrivileges = append(t.LostPrivileges, fmt.Sprintf("role %q loses %s on %s", p.Role, p.Access, p.Relation))
 		}
-	}
-	if len(lost) > 0 {
-		reason := rehearsal.Notes{slices.Min(lost) + ", which its statements may need"}
-		reason.AddIf(len(lost) > 1, "%d privileges are lost", len(lost))
-		t.report.Steps = append(t.report.Steps, rehearsal.NewCheck("privileges", rehearsal.Unknown, reason.String()))
 	}
 	return nil
 }

@@ -10,17 +10,18 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/sqlerr"
 )
 
 // probeAll calls every statement on a copy.
-func (t *release) probeAll(ctx context.Context, phase string, c *host.Lease) (map[int]*workload.Probe, error) {
+func (t *measurement) probeAll(ctx context.Context, phase string, c *host.Lease) (map[int]*workload.Probe, error) {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	done, total := int64(0), int64(len(o.Statements)-len(t.replay.Skipped()))
+	done, total := int64(0), int64(len(o.Statements)-len(t.Skipped))
 	return t.replay.Probe(ctx, o, func(int) bool {
 		t.step(phase, done, total, "statements")
 		done++
@@ -28,18 +29,18 @@ func (t *release) probeAll(ctx context.Context, phase string, c *host.Lease) (ma
 	})
 }
 
-// probeAfter repeats the calls on the changed copy, and fills in t.compared.
-func (t *release) probeAfter(ctx context.Context) error {
+// probeAfter repeats the calls on the changed copy, and fills in t.Compared.
+func (t *measurement) probeAfter(ctx context.Context) error {
 	after, err := t.probeAll(ctx, "after", t.candidate)
 	if err != nil {
 		return err
 	}
 	for i, p := range after {
-		t.compared[i] = &comparison{before: t.before[i], after: p}
+		t.Compared[i] = &judge.Comparison{Before: t.Before[i], After: p}
 	}
-	for _, s := range t.replay.Skipped() {
-		if needsJudging(s) || !t.projection.Statements[s.Index].Measured {
-			t.compared[s.Index] = &comparison{skipped: &s}
+	for _, s := range t.Skipped {
+		if needsJudging(s) || !t.Projection.Statements[s.Index].Measured {
+			t.Compared[s.Index] = &judge.Comparison{Kind: judge.NotRun, Skipped: s}
 		}
 	}
 
@@ -54,18 +55,18 @@ func (t *release) probeAfter(ctx context.Context) error {
 
 // discountDeadRows repeats the statements that read more for no evident reason, after a VACUUM of their tables. A
 // backfill slows down index-only scans until autovacuum has run.
-func (t *release) discountDeadRows(ctx context.Context) error {
+func (t *measurement) discountDeadRows(ctx context.Context) error {
 	suspects := map[int]bool{}
 	var relations []uint32
-	for i, c := range t.compared {
-		if c.skipped == nil && c.worksMore() && len(c.lostIndexes()) == 0 {
+	for i, c := range t.Compared {
+		if c.ReadsMoreWithSameIndexes() {
 			suspects[i] = true
-			for _, l := range c.after.Locks {
+			for _, l := range c.After.Locks {
 				relations = append(relations, l.OID)
 			}
 		}
 	}
-	if len(relations) == 0 || t.candidate.Sample { // VACUUM would discard the projected sizes of a sample
+	if len(relations) == 0 || t.Sample { // VACUUM would discard the projected sizes of a sample
 		return nil
 	}
 
@@ -84,8 +85,8 @@ func (t *release) discountDeadRows(ctx context.Context) error {
 }
 
 // probeAgain replaces the calls after the change for some statements.
-func (t *release) probeAgain(ctx context.Context, include func(index int) bool) error {
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(t.compared)), include) {
+func (t *measurement) probeAgain(ctx context.Context, include func(index int) bool) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(t.Compared)), include) {
 		return nil
 	}
 	o, err := t.workload(ctx, t.candidate)
@@ -94,64 +95,65 @@ func (t *release) probeAgain(ctx context.Context, include func(index int) bool) 
 	}
 	again, err := t.replay.Probe(ctx, o, include)
 	for i, p := range again {
-		t.compared[i].after = p
+		t.Compared[i].After = p
 	}
 	return err
 }
 
 // confirmSlowCalls repeats the statements that seem slower by the clock alone. Cold caches and interference pass,
 // whereas a real slowdown persists.
-func (t *release) confirmSlowCalls(ctx context.Context) error {
+func (t *measurement) confirmSlowCalls(ctx context.Context) error {
 	const confirmations = 3
 	before, err := t.candidate.Usage(ctx)
 	if err != nil {
 		return err
 	}
 	for range confirmations {
-		if err := t.probeAgain(ctx, func(i int) bool { return t.judgeStatement(t.compared[i]).timed }); err != nil {
+		if err := t.probeAgain(ctx, func(i int) bool { return t.SeemsSlower(t.Compared[i]) }); err != nil {
 			return err
 		}
 	}
 	after, err := t.candidate.Usage(ctx)
-	t.saturated = after.Since(before).Saturated()
+	t.Saturated = after.Since(before).Saturated()
 	return err
 }
 
 // redrawKeys chooses new parameters for the statements that violate a key only after the change. Written values are
 // copied from other rows unless a key forbids that, so the old values would violate any new unique index.
-func (t *release) redrawKeys(ctx context.Context) error {
-	for i, c := range t.compared {
-		if c.skipped != nil || c.newError("").verdict != rehearsal.Fail || !slices.ContainsFunc(c.after.Calls, violatesKey) {
+func (t *measurement) redrawKeys(ctx context.Context) error {
+	for i, c := range t.Compared {
+		if !c.FailsOnKey() {
 			continue
 		}
-		p, err := t.probeAnew(ctx, t.projection.Statements[i])
+		p, err := t.probeAnew(ctx, t.Projection.Statements[i])
 		if err != nil {
 			return err
 		}
-		if r := p.Result(); r.Failed() < r.Calls && (!p.Deferred || c.before.Deferred) {
-			p.Index, p.Calls = i, slices.DeleteFunc(p.Calls, violatesKey)
-			c.after = p
+		if r := p.Result(); r.Failed() < r.Calls && (!p.Deferred || c.Before.Deferred) {
+			p.Index = i
+			p.Calls = slices.DeleteFunc(p.Calls, judge.ViolatesKey)
+			c.After = p
 		}
 	}
 	return nil
 }
 
 // probeNewVersion calls the statements of the application's new version.
-func (t *release) probeNewVersion(ctx context.Context) error {
+func (t *measurement) probeNewVersion(ctx context.Context) error {
 	for i, s := range t.options.after {
 		t.step("new statements", int64(i), int64(len(t.options.after)), "statements")
 		p, err := t.probeAnew(ctx, s)
 		if err != nil {
 			return err
 		}
-		p.Index = len(t.projection.Statements) + i
-		t.compared[p.Index] = &comparison{after: p}
+		p.Index = len(t.Projection.Statements) + i
+		t.Compared[p.Index] = &judge.Comparison{Kind: judge.NewVersion, After: p}
 	}
 	return nil
 }
 
 // probeAnew calls a statement with parameters that are chosen on the changed copy.
-func (t *release) probeAnew(ctx context.Context, s workload.Statement) (*workload.Probe, error) {
+func (t *measurement) probeAnew(ctx context.Context, s workload.Statement) (*workload.Probe, error) {
 	o, err := t.workload(ctx, t.candidate)
 	if err != nil {
 		return nil, err

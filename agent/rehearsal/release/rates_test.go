@@ -8,6 +8,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/predict/rates"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/forecast/risk"
 )
 
@@ -85,7 +86,7 @@ func TestReplicaLagUsesTheLastUsableDrill(t *testing.T) {
 		}
 	}
 
-	steps := []rehearsal.Step{{WAL: 30e6}, {WAL: 10e6}}
+	steps := []judge.Step{{Step: rehearsal.Step{WAL: 30e6}}, {Step: rehearsal.Step{WAL: 10e6}}}
 	if n := (&diskWatch{}).needs(steps, r.ReplayRate()); n.ReplicaLag != -1 {
 		t.Errorf("replica lag without a drill = %v ms, want -1", n.ReplicaLag)
 	}

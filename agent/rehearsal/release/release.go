@@ -1,5 +1,5 @@
 // Package release implements TEST RELEASE, TEST UPGRADE and TEST SETTINGS. It changes a copy of an instance, and
-// judges the effect on the projected load.
+// measures the effect on the projected load. Package judge derives the verdict from these measurements.
 package release
 
 import (
@@ -11,12 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
@@ -36,6 +35,12 @@ type Request struct {
 	command *CommandTest // runs the migration, instead of Script
 }
 
+// Phases of the steps that explain a verdict, for the readers of a report.
+const (
+	PhaseAdvice    = judge.PhaseAdvice
+	PhaseStatement = judge.PhaseStatement
+)
+
 // drainTime is how long the load continues after the migration, so that blocked calls can complete.
 const drainTime = 300 * time.Millisecond
 
@@ -46,63 +51,59 @@ const (
 	calibrationSets = 16
 )
 
-// release holds the state of a release test. Every statement is called before and after the change on a copy of the
-// instance, the candidate. A change of the server also needs an unchanged copy, the baseline.
-type release struct {
+// measurement runs a test and fills in its record. Every statement is called before and after the change on a copy of
+// the instance, the candidate.
+type measurement struct {
 	Request
-	subject             string // names the change in the verdict
-	options             releaseOptions
-	script              *risk.Script // nil unless the change is a migration
-	source              rehearsal.Source
-	baseline, candidate *host.Lease
-	runs                map[string]*workload.Report // of the load at its forecast rates, by phase
-	refused             *pgconn.PgError             // the error that aborted the migration
-	refusedStep         int                         // the step that raised it
-	holds               []lockHold
-	strongest           map[int]*lockTimes // by step
-	stopped             bool               // the change failed, so that no load can follow
-	binDir              string             // programs of the version to upgrade to
-	lap                 time.Time          // end of the last recorded step
-	summary             rehearsal.Notes    // durations of the change, for the verdict
-	projection          *load.Projection   // the load
-	timed               []risk.Measured    // this host's measured speeds
-	report              *rehearsal.Report
-	runner              *rehearsal.Runner
-	step                func(phase string, done, total int64, unit string)
+	judge.Record
+	reportKind string // the same for scripts and commands
+	options    releaseOptions
+	runner     *rehearsal.Runner
+	step       rehearsal.Progress
 
-	replay    *workload.Replay        // nil without a load
-	before    map[int]*workload.Probe // by statement
-	compared  map[int]*comparison     // by statement; empty if the change failed
-	saturated bool                    // the host was saturated while slow calls were repeated
-	blocks    map[int]string          // by step, how it blocks the load
+	source    rehearsal.Source
+	candidate *host.Lease
+	replay    *workload.Replay
+	stopped   bool            // the change failed, so that no load can follow
+	timed     []risk.Measured // this host's measured speeds
+	binDir    string          // programs of the version to upgrade to
+	lap       time.Time       // end of the last server step
 }
 
 // Check validates a request without running it.
 func Check(q Request) error {
-	_, err := newRelease(nil, q)
+	_, err := newMeasurement(nil, q)
 	return err
 }
 
-func newRelease(r *rehearsal.Runner, q Request) (t *release, err error) {
-	t = &release{Request: q, runner: r, subject: "the migration",
-		runs: map[string]*workload.Report{}, compared: map[int]*comparison{}, blocks: map[int]string{},
-		report: &rehearsal.Report{Kind: rehearsal.Release, Instance: q.Instance, Tester: q.Tester}}
-	t.Role, t.Settings = load.Unprivileged(q.Role), map[string]string{}
+func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) {
+	t = &measurement{Request: q, runner: r, reportKind: rehearsal.Release}
+	t.MigrationRole = load.Unprivileged(q.Role)
+	t.ByTester = q.Tester != rehearsal.Tester{}
+	t.Runs = map[string]*workload.Report{}
+	t.Compared = map[int]*judge.Comparison{}
+	t.Settings = map[string]string{}
 	for name, value := range q.Settings {
 		t.Settings[strings.ToLower(name)] = value
 	}
+
 	switch {
 	case q.Upgrade != 0:
-		t.report.Kind, t.subject = rehearsal.Upgrade, "the upgrade"
+		t.Kind = judge.Upgrade
+		t.reportKind = rehearsal.Upgrade
 	case len(q.Settings) > 0:
-		t.report.Kind, t.subject, err = rehearsal.Settings, "the change", t.checkSettings()
+		t.Kind = judge.Settings
+		t.reportKind = rehearsal.Settings
+		err = t.checkSettings()
 	case q.command != nil:
-		t.script = &risk.Script{} // known after the command has run
+		t.Kind = judge.Command
+		t.Parsed = &risk.Script{} // its statements are not known in advance
 	default:
-		t.script, err = risk.Parse(q.Script)
+		t.Kind = judge.Script
+		t.Parsed, err = risk.Parse(q.Script)
 	}
 
-	options, optionsErr := readReleaseOptions(t.report.Kind, q.Params)
+	options, optionsErr := readReleaseOptions(t.reportKind, q.Params)
 	if optionsErr != nil {
 		return nil, optionsErr
 	}
@@ -110,15 +111,16 @@ func newRelease(r *rehearsal.Runner, q Request) (t *release, err error) {
 	return t, err
 }
 
-// Run applies a change to a copy of an instance and measures its effect on the load. It stores and returns the
-// report.
+// Run applies a change to a copy of an instance, measures its effect on the load, and judges it. It stores and returns
+// the report.
 func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report, error) {
-	t, err := newRelease(r, q)
+	t, err := newMeasurement(r, q)
 	if err != nil {
 		return nil, err
 	}
-	t.report.StartedAt = r.Now().UTC()
-	step, end := r.Instances.Track(t.report.Kind, q.Instance)
+
+	startedAt := r.Now().UTC()
+	step, end := r.Instances.Track(t.reportKind, q.Instance)
 	t.step = step
 	err = r.Instances.WithHostDiskGuard(ctx, q.Instance, t.run)
 	if ctx.Err() != nil {
@@ -128,67 +130,83 @@ func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report
 	if err != nil {
 		return nil, err
 	}
-	t.judge(ctx)
+
+	// Safer statements depend on the instance's catalog, so they are looked up only for the step that needs them. After
+	// an error, the advice remains general.
+	result := judge.Decide(t.Record, t.options.Limits)
+	if result.UnsafeStatement != "" {
+		t.Safer, _ = t.saferStatements(ctx, result.UnsafeStatement)
+		result = judge.Decide(t.Record, t.options.Limits)
+	}
+
+	report := &result.Report
+	report.Kind = t.reportKind
+	report.Instance = q.Instance
+	report.Tester = q.Tester
+	report.Source = t.candidate.Source
+	report.Horizon = t.candidate.Horizon
+	report.StartedAt = startedAt
 	r.SaveTimings(t.timed...)
-	return t.report, r.Save(t.report)
+	return report, r.Save(report)
 }
 
-func (t *release) run(ctx context.Context) (err error) {
-	instances := t.runner.Instances
-	if t.script == nil {
+func (t *measurement) run(ctx context.Context) (err error) {
+	testChange := t.testMigration
+	if t.Kind.ChangesServer() {
+		testChange = t.testServer
 		if err := t.checkInstance(ctx); err != nil {
 			return err
 		}
 	}
+
 	t.step("copy", 0, 1, "copies")
-	if t.candidate, err = instances.Copy(ctx, t.report.Instance); err != nil {
+	if t.candidate, err = t.runner.Instances.Copy(ctx, t.Instance); err != nil {
 		return err
 	}
 	defer t.candidate.Release()
-	t.report.Source, t.report.Horizon = t.candidate.Source, t.candidate.Horizon
-	if t.source, err = t.runner.Source(t.report.Source); err != nil {
+	t.Sample = t.candidate.Sample
+
+	if t.source, err = t.runner.Source(t.candidate.Source); err != nil {
 		return err
 	}
 	if err := t.selectLoad(ctx); err != nil {
 		return err
 	}
 
-	if t.script == nil {
-		err = t.testServer(ctx)
-	} else {
-		err = t.testMigration(ctx)
-	}
-	if err != nil || t.refused != nil || t.stopped {
+	if err := testChange(ctx); err != nil || t.stopped {
 		return err
 	}
 	return t.probeNewVersion(ctx)
 }
 
 // prepareReplay chooses the parameters of every statement.
-func (t *release) prepareReplay(ctx context.Context) error {
+func (t *measurement) prepareReplay(ctx context.Context) error {
 	t.step("parameters", 0, 0, "")
 	o, err := t.workload(ctx, t.candidate)
 	if err != nil {
 		return err
 	}
-	t.replay, err = workload.NewReplay(ctx, o)
-	return err
+	if t.replay, err = workload.NewReplay(ctx, o); err != nil {
+		return err
+	}
+	t.Skipped = t.replay.Skipped()
+	return nil
 }
 
-func (t *release) testMigration(ctx context.Context) (err error) {
-	if len(t.projection.Statements) == 0 {
+func (t *measurement) testMigration(ctx context.Context) (err error) {
+	if len(t.Projection.Statements) == 0 {
 		return t.migrate(ctx, 0)
 	}
 	if err := t.prepareReplay(ctx); err != nil {
 		return err
 	}
-	if err := t.measure(ctx, "baseline", t.candidate); err != nil {
+	if err := t.measure(ctx, judge.BaselineRun, t.candidate); err != nil {
 		return err
 	}
-	if t.before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
+	if t.Before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
 		return err
 	}
-	if err := t.migrateUnderLoad(ctx); err != nil || t.refused != nil || t.stopped {
+	if err := t.migrateUnderLoad(ctx); err != nil || t.stopped {
 		return err
 	}
 	return t.probeAfter(ctx)
@@ -196,18 +214,21 @@ func (t *release) testMigration(ctx context.Context) (err error) {
 
 // workload returns the options of the load on a copy. The load of a migration is rolled back, so that only the
 // migration changes the rows between the compared calls.
-func (t *release) workload(ctx context.Context, c *host.Lease) (workload.Options, error) {
-	l := load.Trial{Runner: t.runner, Options: t.options.load, Lease: c, Source: t.source, Projection: t.projection,
+func (t *measurement) workload(ctx context.Context, c *host.Lease) (workload.Options, error) {
+	l := load.Trial{Runner: t.runner, Options: t.options.load, Lease: c, Source: t.source, Projection: t.Projection,
 		Tester: t.Tester}
 	o, err := l.Workload(ctx)
-	o.Duration, o.Connections, o.Progress = t.options.duration, min(o.Connections, t.sessions()), nil
-	o.Calibration.Limit, o.Calibration.Sets = calibrationTime, calibrationSets
-	o.RollBack = t.script != nil
+	o.Duration = t.options.duration
+	o.Connections = min(o.Connections, t.sessions())
+	o.Progress = nil
+	o.Calibration.Limit = calibrationTime
+	o.Calibration.Sets = calibrationSets
+	o.RollBack = !t.Kind.ChangesServer()
 	return o, err
 }
 
 // measure runs the load on a copy at its forecast rates.
-func (t *release) measure(ctx context.Context, phase string, c *host.Lease) error {
+func (t *measurement) measure(ctx context.Context, phase string, c *host.Lease) error {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return err
@@ -215,13 +236,13 @@ func (t *release) measure(ctx context.Context, phase string, c *host.Lease) erro
 	o.Progress = func(p workload.Progress) {
 		t.step(phase, int64(p.Elapsed.Seconds()), int64((p.Elapsed + p.Rest).Seconds()), "s")
 	}
-	if t.runs[phase], err = t.replay.Run(ctx, o); err != nil {
+	if t.Runs[phase], err = t.replay.Run(ctx, o); err != nil {
 		return fmt.Errorf("run the load: %w", err)
 	}
 	return nil
 }
 
-func (t *release) migrateUnderLoad(ctx context.Context) error {
+func (t *measurement) migrateUnderLoad(ctx context.Context) error {
 	o, err := t.workload(ctx, t.candidate)
 	if err != nil {
 		return err
@@ -236,7 +257,7 @@ func (t *release) migrateUnderLoad(ctx context.Context) error {
 	case <-l.Begun:
 	}
 
-	before := t.runs["baseline"]
+	before := t.Runs[judge.BaselineRun]
 	if err = t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds()); err == nil {
 		pace.Sleep(ctx, drainTime)
 	}
@@ -248,12 +269,12 @@ func (t *release) migrateUnderLoad(ctx context.Context) error {
 	if l.Report == nil {
 		return l.Err
 	}
-	t.runs["during"] = l.Report
+	t.Runs[judge.MigrationRun] = l.Report
 	return nil
 }
 
-func (t *release) rate() (sum float64) {
-	for _, s := range t.projection.Statements {
+func (t *measurement) rate() (sum float64) {
+	for _, s := range t.Projection.Statements {
 		sum += s.Rate
 	}
 	return sum * cmp.Or(t.options.load.Factor, t.candidate.Load, 1)
@@ -261,7 +282,7 @@ func (t *release) rate() (sum float64) {
 
 // sessions returns the number of sessions for the load. It allows 100 ms per call, within limits, because each session
 // is a process.
-func (t *release) sessions() int { return int(min(20, max(8, t.rate()/10))) }
+func (t *measurement) sessions() int { return int(min(20, max(8, t.rate()/10))) }
 
 //go:embed sql
 var sqlFiles embed.FS

@@ -4,7 +4,6 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -30,7 +30,7 @@ import (
 //go:embed safe_settings.txt
 var safeSettings string
 
-func (t *release) checkSettings() error {
+func (t *measurement) checkSettings() error {
 	for name := range t.Settings {
 		if !slices.ContainsFunc(strings.Fields(safeSettings), func(pattern string) bool {
 			ok, _ := path.Match(pattern, name)
@@ -59,13 +59,13 @@ func errNotInstalled(major int) error {
 }
 
 // checkInstance rejects a version or a setting that does not suit the instance, before anything is copied.
-func (t *release) checkInstance(ctx context.Context) error {
+func (t *measurement) checkInstance(ctx context.Context) error {
 	l, err := t.runner.Instances.Use(ctx, t.Instance)
 	if err != nil {
 		return err
 	}
 	defer l.Release()
-	if t.Upgrade != 0 {
+	if t.Kind == judge.Upgrade {
 		if t.binDir, err = l.Host.FindUpgrade(ctx, t.Upgrade, t.runner.UpgradeBin); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (t *release) checkInstance(ctx context.Context) error {
 	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int / 10000").Scan(&major); err != nil {
 		return err
 	}
-	if t.Upgrade != 0 && t.Upgrade <= major {
+	if t.Kind == judge.Upgrade && t.Upgrade <= major {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q already runs PostgreSQL %d", l.Name, major).
 			WithHint("Name a later version. New instances run the primary's version if it is installed, unless pg-bin is set.")
 	}
@@ -99,9 +99,10 @@ func (t *release) checkInstance(ctx context.Context) error {
 }
 
 // checkCandidate makes the checks that need the copy, before any load runs.
-func (t *release) checkCandidate(ctx context.Context) (err error) {
+func (t *measurement) checkCandidate(ctx context.Context) (err error) {
 	c := t.candidate
-	if c.Sample && (t.Upgrade != 0 && t.Upgrade < 18 || t.Settings["default_statistics_target"] != "") {
+	losesStatistics := t.Kind == judge.Upgrade && t.Upgrade < 18
+	if c.Sample && (losesStatistics || t.Settings["default_statistics_target"] != "") {
 		return sqlerr.New(sqlerr.ObjectNotInState, "this test needs ANALYZE, which would discard the statistics of a sample").
 			WithHint("Create an instance with fidelity = full.")
 	}
@@ -121,29 +122,31 @@ func userError(err error) error {
 	return err
 }
 
-// testServer compares the statements before and after an upgrade or a change of settings.
-func (t *release) testServer(ctx context.Context) (err error) {
+// testServer compares the statements before and after an upgrade or a change of settings. It also needs an unchanged
+// copy, the baseline.
+func (t *measurement) testServer(ctx context.Context) error {
 	if err := t.checkCandidate(ctx); err != nil {
 		return err
 	}
-	if len(t.projection.Statements) == 0 {
+	if len(t.Projection.Statements) == 0 {
 		return t.changeServer(ctx)
 	}
 	t.step("baseline copy", 0, 1, "copies")
-	if t.baseline, err = t.runner.Instances.Copy(ctx, t.Instance); err != nil {
+	baseline, err := t.runner.Instances.Copy(ctx, t.Instance)
+	if err != nil {
 		return err
 	}
-	defer t.baseline.Release()
+	defer baseline.Release()
 	if err := t.prepareReplay(ctx); err != nil {
 		return err
 	}
 
 	// The calls on the baseline enclose those on the candidate, so they see every result that changes with time.
-	early, err := t.probeAll(ctx, "baseline", t.baseline)
+	early, err := t.probeAll(ctx, "baseline", baseline)
 	if err != nil {
 		return err
 	}
-	if t.before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
+	if t.Before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
 		return err
 	}
 	if err := t.changeServer(ctx); err != nil || t.stopped {
@@ -152,64 +155,48 @@ func (t *release) testServer(ctx context.Context) (err error) {
 	if err := t.probeAfter(ctx); err != nil {
 		return err
 	}
-	late, err := t.probeAll(ctx, "results", t.baseline)
+	late, err := t.probeAll(ctx, "results", baseline)
 	if err != nil {
 		return err
 	}
 
 	failed := false
 	for i := range late {
-		t.compared[i].compareResults(early[i], late[i])
-		failed = failed || t.judgeStatement(t.compared[i]).verdict == rehearsal.Fail
+		t.Compared[i].CompareResults(early[i], late[i])
+		failed = failed || t.Fails(t.Compared[i])
 	}
 	if failed {
 		return nil
 	}
-	return t.checkCapacity(ctx)
+
+	// Single calls do not show whether the changed server sustains the load.
+	if err := t.measure(ctx, judge.BaselineRun, baseline); err != nil {
+		return err
+	}
+	return t.measure(ctx, judge.ChangedRun, t.candidate)
 }
 
-func (t *release) changeServer(ctx context.Context) error {
+func (t *measurement) changeServer(ctx context.Context) error {
 	t.lap = time.Now()
-	if t.Upgrade != 0 {
+	if t.Kind == judge.Upgrade {
 		return t.upgrade(ctx)
 	}
 	return t.applySettings(ctx)
 }
 
-// checkCapacity runs the load on both copies, and checks that the changed server completes as many calls.
-func (t *release) checkCapacity(ctx context.Context) error {
-	if err := t.measure(ctx, "baseline", t.baseline); err != nil {
-		return err
-	}
-	if err := t.measure(ctx, "load", t.candidate); err != nil {
-		return err
-	}
-
-	before, after := t.runs["baseline"], t.runs["load"]
-	if lost := before.Calls - before.Errors - (after.Calls - after.Errors); lost > max(5, before.Calls/20) {
-		step := rehearsal.NewCheck("load", rehearsal.Fail,
-			fmt.Sprintf("%d more of %d calls failed or were not answered", lost, after.Intended))
-		if after.Server.Saturated {
-			step.Verdict, step.Detail = rehearsal.Unknown, step.Detail+", but the host was saturated"
-		}
-		t.report.Steps = append(t.report.Steps, step)
-	}
-	return nil
+// addStep records a step that ends now and began when the previous one ended.
+func (t *measurement) addStep(kind judge.ServerStepKind, phase, text, detail string) {
+	t.ServerSteps = append(t.ServerSteps,
+		judge.ServerStep{Kind: kind, Phase: phase, Text: text, Detail: detail, Duration: time.Since(t.lap)})
+	t.lap = time.Now()
+	t.step(phase, int64(len(t.ServerSteps)), 0, "steps")
 }
 
-// record adds a step that ends now and began when the previous one ended.
-func (t *release) record(name, text, verdict, detail string) {
-	s := rehearsal.NewStep(name, time.Since(t.lap))
-	s.Text, s.Verdict, s.Detail = text, verdict, detail
-	t.report.Steps, t.lap = append(t.report.Steps, s), time.Now()
-	t.step(name, int64(len(t.report.Steps)), 0, "steps")
-}
-
-func (t *release) applySettings(ctx context.Context) error {
+func (t *measurement) applySettings(ctx context.Context) error {
 	overrides, err := rehearsal.OwnerRows[struct{ Name, Note string }](ctx, t.candidate, sqlFile("settings_overrides"),
 		slices.Collect(maps.Keys(t.Settings)))
 	for _, n := range overrides {
-		t.record("setting", n.Name+" = "+quote.Literal(t.Settings[n.Name]), "", n.Note)
+		t.addStep(judge.Routine, "setting", n.Name+" = "+quote.Literal(t.Settings[n.Name]), n.Note)
 	}
 	if err = errors.Join(err, t.candidate.Stop(ctx)); err != nil {
 		return err
@@ -218,14 +205,14 @@ func (t *release) applySettings(ctx context.Context) error {
 		return err
 	} else if err != nil {
 		t.stopped = true
-		t.record("restart", "", rehearsal.Fail, err.Error())
+		t.addStep(judge.Obstacle, "restart", "", err.Error())
 		return ctx.Err()
 	}
-	t.record("restart", "", "", "")
+	t.addStep(judge.Routine, "restart", "", "")
 	return t.analyze(ctx)
 }
 
-func (t *release) upgrade(ctx context.Context) error {
+func (t *measurement) upgrade(ctx context.Context) error {
 	c := t.candidate
 	initArgs, primaryInitArgs, err := t.checkUpgradeTarget(ctx)
 	if err != nil {
@@ -243,57 +230,61 @@ func (t *release) upgrade(ctx context.Context) error {
 	if err = errors.Join(err, c.Stop(ctx)); err != nil {
 		return err
 	}
-	t.record("stop", "", "", "")
+	t.addStep(judge.Routine, "stop", "", "")
 	var began time.Time
 	args := []string{"--" + t.options.mode, "--jobs=" + strconv.Itoa(t.options.jobs)}
 	rejection, err := c.Upgrade(ctx, host.Upgrade{BinDir: t.binDir, InitArgs: initArgs, Args: args},
 		func(name, output string) {
 			if began.IsZero() {
-				t.record(name, "", "", primaryInitArgs)
+				t.addStep(judge.Routine, name, "", primaryInitArgs)
 				began = t.lap
 			} else {
-				t.record("pg_upgrade", name, "", strings.TrimPrefix(output, "ok"))
+				t.addStep(judge.Routine, "pg_upgrade", name, strings.TrimPrefix(output, "ok"))
 			}
 		})
 	if rejection != "" {
 		t.stopped = true
-		t.record("pg_upgrade", "", rehearsal.Fail, rejection)
+		t.addStep(judge.Obstacle, "pg_upgrade", "", rejection)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	command := "pg_upgrade " + strings.Join(args, " ")
-	t.lap, t.summary = began, rehearsal.Notes{command + " took " + units.Duration(time.Since(began))}
-	t.record("total", command, "", "")
+	t.lap = began
+	t.Durations = rehearsal.Notes{command + " took " + units.Duration(time.Since(began))}
+	t.addStep(judge.Routine, "total", command, "")
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
-	t.record("start", "", "", "")
+	t.addStep(judge.Routine, "start", "", "")
 	if err := errors.Join(c.ExecEverywhere(ctx, sqlFile("upgrade_unguard")),
 		c.Exec(ctx, inside.Owner, c.Name, old[0].Settings.SQL())); err != nil {
 		return err
 	}
-	findings, err := rehearsal.OwnerRows[struct{ Phase, Object, Verdict, Detail string }](ctx, c,
-		sqlFile("upgrade_findings"),
-		old[0].Settings, old[0].Known)
+	findings, err := rehearsal.OwnerRows[struct {
+		Phase, Object string
+		Kind          judge.ServerStepKind
+		Detail        string
+	}](ctx, c, sqlFile("upgrade_findings"), old[0].Settings, old[0].Known)
 	for _, f := range findings {
-		t.record(f.Phase, f.Object, f.Verdict, f.Detail)
+		t.addStep(f.Kind, f.Phase, f.Object, f.Detail)
 	}
 	return errors.Join(err, t.analyze(ctx))
 }
 
 // analyze collects new statistics if the change needs them. A sample keeps those that pg_upgrade has transferred.
-func (t *release) analyze(ctx context.Context) error {
-	if t.Upgrade == 0 && t.Settings["default_statistics_target"] == "" || t.candidate.Sample {
+func (t *measurement) analyze(ctx context.Context) error {
+	needed := t.Kind == judge.Upgrade || t.Settings["default_statistics_target"] != ""
+	if !needed || t.Sample {
 		return nil
 	}
 	err := t.candidate.Exec(ctx, inside.Owner, t.candidate.Name, "ANALYZE")
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok { // for example, version 17 restricts an index function's search_path
-		t.record("analyze", "ANALYZE", rehearsal.Fail, refusal(e))
+		t.addStep(judge.Obstacle, "analyze", "ANALYZE", judge.Refusal(e))
 		return nil
 	}
-	t.summary = append(t.summary, "ANALYZE took "+units.Duration(time.Since(t.lap)))
-	t.record("analyze", "ANALYZE", "", "")
+	t.Durations = append(t.Durations, "ANALYZE took "+units.Duration(time.Since(t.lap)))
+	t.addStep(judge.Routine, "analyze", "ANALYZE", "")
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -95,14 +96,15 @@ func TestSettingsAreValidatedAppliedAndJudged(t *testing.T) {
 		}
 	}
 	major := pgtest.Major(t)
-	same := &release{Request: Request{Instance: "next", Upgrade: major}, runner: r}
+	same := &measurement{Request: Request{Instance: "next", Upgrade: major}, runner: r}
+	same.Kind = judge.Upgrade
 	if err := same.run(t.Context()); err == nil || !strings.Contains(err.Error(), "already runs PostgreSQL") {
 		t.Errorf("an upgrade to version %d: %v, want a refusal", major, err)
 	}
 	if n := i.Copies.Load(); n != 0 {
 		t.Errorf("the refused tests made %d copies, want 0", n)
 	}
-	valid := &release{runner: r, Request: Request{Settings: settings{"work_mem": "65536B", "fsync": "Off",
+	valid := &measurement{runner: r, Request: Request{Settings: settings{"work_mem": "65536B", "fsync": "Off",
 		"wal_buffers": "-1", "checkpoint_timeout": "1.5 min", "huge_pages": "false", "random_page_cost": "1.1",
 		"timezone": "Asia/Tokyo", "default_transaction_isolation": "repeatable read", "statement_timeout": "1"}}}
 	if err := valid.checkInstance(t.Context()); err != nil {

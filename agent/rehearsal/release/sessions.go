@@ -12,7 +12,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/rehearsal"
-	"foreshadow/forecast/risk"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -21,16 +21,12 @@ const maxCommandSteps = 5000
 
 // statementGroup is one step of a command: all calls of statements that have the same shape.
 type statementGroup struct {
-	step        int
-	kind        statementKind
-	phase, text string
-	duration    time.Duration
-	calls, rows int64
-	failures    int64
-	lastError   *pgconn.PgError
-
-	transactions int
-	committed    bool // in at least one of them
+	judge.Step
+	index          int // in the steps
+	kind           statementKind
+	duration       time.Duration
+	rows, failures int64
+	transactions   int
 }
 
 // commandLog records what the sessions of a command do.
@@ -38,12 +34,12 @@ type commandLog struct {
 	locks *lockWatch
 	calls atomic.Int64
 
-	mu                     sync.Mutex // also guards the groups' counters
-	groups                 []*statementGroup
-	byShape                map[string]*statementGroup
-	sessions, transactions int
-	failed                 *statementGroup // has the latest error, and has not succeeded since
-	abandoned              *statementGroup // its session ended before its change was committed
+	mu           sync.Mutex // also guards the groups' counters
+	groups       []*statementGroup
+	byShape      map[string]*statementGroup
+	transactions int
+	failed       *statementGroup // has the latest error, and has not succeeded since
+	judge.CommandRun
 }
 
 // commandSession implements inside.Observer.
@@ -66,8 +62,8 @@ type commandSession struct {
 func (l *commandLog) openSession(pid uint32) *commandSession {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sessions++
-	return &commandSession{log: l, pid: pid, number: l.sessions, succeeded: map[*statementGroup]bool{}}
+	l.Sessions++
+	return &commandSession{log: l, pid: pid, number: l.Sessions, succeeded: map[*statementGroup]bool{}}
 }
 
 func (s *commandSession) Begin(ctx context.Context, sql string) {
@@ -79,11 +75,11 @@ func (s *commandSession) Begin(ctx context.Context, sql string) {
 	s.enterGroup(kind, shape, sql)
 	switch {
 	case s.precise:
-		s.log.locks.begin(ctx, s.pid, s.last.step)
+		s.log.locks.begin(ctx, s.pid, s.last.index)
 	case kind == reading && s.lastChange != nil: // row locks and WAL belong to the change
-		s.log.locks.repeat(s.pid, s.lastChange.step)
+		s.log.locks.repeat(s.pid, s.lastChange.index)
 	default:
-		s.log.locks.repeat(s.pid, s.last.step)
+		s.log.locks.repeat(s.pid, s.last.index)
 	}
 	s.begun, s.ran = time.Now(), false
 }
@@ -103,13 +99,15 @@ func (s *commandSession) enterGroup(kind statementKind, shape, sql string) {
 	}
 	group := l.byShape[shape]
 	if group == nil {
-		group = &statementGroup{step: len(l.groups), kind: kind, text: reportedText(sql),
-			phase: fmt.Sprintf("migration, session %d, transaction %d", s.number, s.transaction)}
-		l.groups, l.byShape[shape] = append(l.groups, group), group
+		group = &statementGroup{index: len(l.groups), kind: kind}
+		group.Phase = fmt.Sprintf("migration, session %d, transaction %d", s.number, s.transaction)
+		group.Text = reportedText(sql)
+		l.groups = append(l.groups, group)
+		l.byShape[shape] = group
 	}
 
 	// Polling around each call of a backfill would make it hold its locks many times longer.
-	s.last, s.precise = group, group.calls == 0 || kind == schemaChange
+	s.last, s.precise = group, group.Calls == 0 || kind == schemaChange
 	if kind >= rowChange {
 		s.lastChange = group
 	}
@@ -122,7 +120,7 @@ func (s *commandSession) Complete(tag pgconn.CommandTag) {
 		return
 	}
 
-	s.log.locks.recordRows(s.pid, s.last.text, tag)
+	s.log.locks.recordRows(s.pid, s.last.Text, tag)
 
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
@@ -145,7 +143,7 @@ func (s *commandSession) Fail(err *pgconn.PgError) {
 
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.ran, s.log.failed, group.lastError = true, group, err
+	s.ran, s.log.failed, group.Err = true, group, err
 	group.failures++
 }
 
@@ -157,7 +155,7 @@ func (s *commandSession) End(ctx context.Context) {
 	s.log.mu.Lock()
 	s.last.duration += time.Since(s.begun)
 	if s.ran {
-		s.last.calls++
+		s.last.Calls++
 		s.log.calls.Add(1)
 	}
 	s.log.mu.Unlock()
@@ -175,7 +173,7 @@ func (s *commandSession) Idle(ctx context.Context) {
 	defer s.log.mu.Unlock()
 	for group := range s.succeeded {
 		group.transactions++
-		group.committed = group.committed || !s.aborted
+		group.Committed = group.Committed || !s.aborted
 	}
 	clear(s.succeeded)
 	s.transaction, s.lastChange = 0, nil
@@ -184,9 +182,9 @@ func (s *commandSession) Idle(ctx context.Context) {
 func (s *commandSession) close(ctx context.Context) {
 	s.log.mu.Lock()
 	if s.lastChange != nil {
-		s.log.abandoned = s.lastChange
+		s.log.Abandoned = &s.lastChange.Step
 	} else if !s.begun.IsZero() {
-		s.log.abandoned = s.last
+		s.log.Abandoned = &s.last.Step
 	}
 	s.log.mu.Unlock()
 
@@ -195,82 +193,38 @@ func (s *commandSession) close(ctx context.Context) {
 	s.Idle(ctx)
 }
 
-func (g *statementGroup) report() rehearsal.Step {
+func (g *statementGroup) finish() judge.Step {
 	var detail rehearsal.Notes
-	detail.AddIf(g.calls > 1 && g.transactions == 1, "%d calls in one transaction", g.calls)
-	detail.AddIf(g.calls > 1 && g.transactions > 1, "%d calls in %d transactions", g.calls, g.transactions)
+	detail.AddIf(g.Calls > 1 && g.transactions == 1, "%d calls in one transaction", g.Calls)
+	detail.AddIf(g.Calls > 1 && g.transactions > 1, "%d calls in %d transactions", g.Calls, g.transactions)
 	detail.AddIf(g.kind == rowChange && g.rows > 1, "%d rows", g.rows)
-	if g.lastError != nil {
-		detail.AddIf(g.calls > 1, "%d failed", g.failures)
-		detail = append(detail, refusal(g.lastError))
+	if g.Err != nil {
+		detail.AddIf(g.Calls > 1, "%d failed", g.failures)
+		detail = append(detail, judge.Refusal(g.Err))
 	}
-	return rehearsal.Step{Phase: g.phase, Text: g.text, Duration: rehearsal.Milliseconds(g.duration),
-		Detail: detail.String()}
+
+	g.Detail = detail.String()
+	g.Duration = rehearsal.Milliseconds(g.duration)
+	g.IsQuery = g.kind == reading
+	g.IsChange = g.kind >= rowChange
+	return g.Step
 }
 
-// runCommand observes the client's command and adds its steps to the report.
-func (t *release) runCommand(ctx context.Context, locks *lockWatch) error {
+// runCommand observes the client's command and adds its steps to the record.
+func (t *measurement) runCommand(ctx context.Context, locks *lockWatch) (err error) {
 	log := &commandLog{locks: locks, byShape: map[string]*statementGroup{}}
-	status, err := t.command.serve(ctx, t, log)
-	if err != nil {
+	if log.ExitStatus, err = t.command.serve(ctx, t, log); err != nil {
 		return err
 	}
 
-	var changes []string
+	t.Command = log.CommandRun
 	for _, group := range log.groups {
-		t.report.Steps = append(t.report.Steps, group.report())
-		if group.kind >= rowChange {
-			changes = append(changes, group.text)
-		}
+		t.Steps = append(t.Steps, group.finish())
 	}
-	if script, err := risk.Parse(strings.Join(changes, "\n;")); err == nil {
-		t.script = script
+	if log.failed != nil {
+		t.Err = log.failed.Err
+		t.ErrStep = log.failed.index
 	}
-
-	if status != 0 && !wasKilled(status) && log.failed != nil {
-		t.refused, t.refusedStep = log.failed.lastError, log.failed.step
-		t.report.Steps[t.refusedStep].Verdict = rehearsal.Fail
-	} else if verdict, reason := log.judgeExit(status); verdict != rehearsal.Pass {
-		t.report.Steps, t.stopped = append(t.report.Steps, rehearsal.NewCheck("command", verdict, reason)), true
-	} else {
-		t.summary.AddIf(len(changes) == 0, "the command sent only queries, so it may have had no migration to apply")
-	}
+	t.stopped = !t.CommandSucceeded()
 	return nil
-}
-
-// signalStatus is what a shell adds to the number of the signal that ended a command.
-const signalStatus = 128
-
-func wasKilled(status int) bool { return status > signalStatus && status <= signalStatus+64 }
-
-// judgeExit decides whether the command has applied its migration to the copy.
-func (l *commandLog) judgeExit(status int) (verdict, reason string) {
-	switch {
-	case l.sessions == 0:
-		return rehearsal.Unknown, fmt.Sprintf("the command never connected to the copy (exit status %d); "+
-			"it must take its database from DATABASE_URL or the PG* variables", status)
-	case wasKilled(status):
-		return rehearsal.Unknown, fmt.Sprintf("the command was killed by signal %d", status-signalStatus)
-	case status != 0:
-		return rehearsal.Fail, fmt.Sprintf("the command exited with status %d; see its output", status)
-	case len(l.groups) == 0:
-		return rehearsal.Unknown, "the command connected to the copy, but sent no statement"
-	case l.abandoned != nil:
-		return rehearsal.Unknown, "the command disconnected without committing " + rehearsal.OneLine(l.abandoned.text)
-	}
-
-	// Some tools, such as psql, exit with 0 after an error. Others probe for their history table with a query.
-	for _, group := range l.groups {
-		isProbe := group.kind == reading && group.lastError != nil && group.lastError.Code == sqlerr.UndefinedTable
-		if group.lastError != nil && !group.committed && !isProbe {
-			return rehearsal.Unknown,
-				"the command ignored an error of " + rehearsal.OneLine(group.text) + ": " + refusal(group.lastError)
-		}
-	}
-	for _, group := range l.groups {
-		if group.kind >= rowChange && group.calls > 0 && !group.committed {
-			return rehearsal.Unknown, "the command rolled back " + rehearsal.OneLine(group.text)
-		}
-	}
-	return rehearsal.Pass, ""
 }

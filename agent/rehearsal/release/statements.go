@@ -3,7 +3,6 @@ package release
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,11 +13,8 @@ import (
 	"foreshadow/sql/statement"
 )
 
-// aboutServer matches queries about the server itself, as drivers send them. Their results are expected to change.
-var aboutServer = regexp.MustCompile(`(?i)\b(pg_|information_schema\b|version\(|current_setting\()`)
-
 // selectLoad sets the forecast load, and adds the other statements that the primary knows.
-func (t *release) selectLoad(ctx context.Context) (err error) {
+func (t *measurement) selectLoad(ctx context.Context) (err error) {
 	o := t.options.load
 	if o.Projected && t.source.Sample != nil {
 		t.source.Sample(ctx)
@@ -33,10 +29,10 @@ func (t *release) selectLoad(ctx context.Context) (err error) {
 		retired := t.options.calledWithin > 0 && t.runner.Now().Sub(u.LastCall) > t.options.calledWithin
 		o.Omitted[u.Fingerprint] = retired || u.Text == series.OwnStatement || load.ForeignKeyCheck.MatchString(u.Text)
 	}
-	if t.projection, err = load.Project(ctx, t.runner, t.source, t.report.Horizon, o, true); err != nil {
+	if t.Projection, err = load.Project(ctx, t.runner, t.source, t.candidate.Horizon, o, true); err != nil {
 		return err
 	}
-	t.projection.AddRare(usage, o.Omitted)
+	t.Projection.AddRare(usage, o.Omitted)
 	return nil
 }
 

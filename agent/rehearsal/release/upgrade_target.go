@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 )
 
 // firstReleases holds, for each internal option of columns and each major version, the first release that knows it.
@@ -16,7 +16,7 @@ var firstReleases = map[string]map[int]string{
 
 // checkUpgradeTarget compares the installed target release with the primary, which may have another minor release and
 // other initdb options than the copy. It returns the arguments of initdb for the copy, and the text to report for them.
-func (t *release) checkUpgradeTarget(ctx context.Context) (initArgs []string, reported string, err error) {
+func (t *measurement) checkUpgradeTarget(ctx context.Context) (initArgs []string, reported string, err error) {
 	conn, err := t.candidate.Connect(ctx, t.candidate.Name)
 	if err != nil {
 		return nil, "", err
@@ -39,7 +39,7 @@ func (t *release) checkUpgradeTarget(ctx context.Context) (initArgs []string, re
 		return nil, "", err
 	}
 	for _, option := range rejected {
-		t.record("minor release", "", rehearsal.Fail, minorReleaseAdvice(t.Upgrade, option))
+		t.addStep(judge.Obstacle, "minor release", "", minorReleaseAdvice(t.Upgrade, option))
 	}
 
 	// The copy is upgraded in any case, so that one test shows all obstacles.

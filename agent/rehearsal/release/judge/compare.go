@@ -1,7 +1,8 @@
-package release
+package judge
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -31,13 +32,8 @@ const (
 		"which discards its statistics, or if it changes many rows."
 )
 
-// comparison holds the same calls of one statement before and after the change.
-type comparison struct {
-	before, after *workload.Probe // before is nil for a statement of the new version
-	skipped       *workload.Skipped
-	resultKnown   bool // the result is repeatable, and was compared
-	resultChanged bool
-}
+// aboutServer matches queries about the server itself, as drivers send them. Their results are expected to change.
+var aboutServer = regexp.MustCompile(`(?i)\b(pg_|information_schema\b|version\(|current_setting\()`)
 
 // finding is the verdict on one statement.
 type finding struct {
@@ -51,16 +47,32 @@ type finding struct {
 
 func (f finding) String() string { return strings.TrimSuffix(f.problem+": "+f.detail, ": ") }
 
+// Fails reports whether a statement fails the test, which makes further measurements unnecessary.
+func (r *Record) Fails(c *Comparison) bool { return r.judgeStatement(c).verdict == rehearsal.Fail }
+
+// SeemsSlower reports whether the verdict on a statement rests on the clock, so that its calls should be repeated.
+func (r *Record) SeemsSlower(c *Comparison) bool { return r.judgeStatement(c).timed }
+
+// ReadsMoreWithSameIndexes reports whether dead rows may explain why a statement reads more.
+func (c *Comparison) ReadsMoreWithSameIndexes() bool {
+	return c.Kind == Replayed && c.worksMore() && len(c.lostIndexes()) == 0
+}
+
+// FailsOnKey reports whether a statement has a new error that other key values may avoid.
+func (c *Comparison) FailsOnKey() bool {
+	return c.Kind == Replayed && c.newError("").verdict == rehearsal.Fail && slices.ContainsFunc(c.After.Calls, ViolatesKey)
+}
+
 // judgeStatement compares errors, result columns, results, work and time, in this order.
-func (t *release) judgeStatement(c *comparison) finding {
-	after := " after " + t.subject
-	if c.skipped != nil {
-		return finding{verdict: rehearsal.Unknown, problem: "was not run: " + c.skipped.Reason}
+func (r *Record) judgeStatement(c *Comparison) finding {
+	after := " after " + subjects[r.Kind]
+	if c.Kind == NotRun {
+		return finding{verdict: rehearsal.Unknown, problem: "was not run: " + c.Skipped.Reason}
 	}
 	if f := c.newError(after); f.verdict != "" {
 		return f
 	}
-	if c.before == nil {
+	if c.Kind == NewVersion {
 		return finding{verdict: rehearsal.Pass}
 	}
 	if change := c.changedColumn(); change != "" {
@@ -68,20 +80,21 @@ func (t *release) judgeStatement(c *comparison) finding {
 			advice: adviceCompatible}
 	}
 
-	old, now := c.before.Result(), c.after.Result()
-	catalogQuery := len(c.before.Locks) == 0 && aboutServer.MatchString(old.Text)
+	old := c.Before.Result()
+	now := c.After.Result()
+	catalogQuery := len(c.Before.Locks) == 0 && aboutServer.MatchString(old.Text)
 	moreCPU := c.takesLonger(cpuTime, cpuMargin)
 	lostIndex := strings.Count(now.Plan, "Seq Scan") > strings.Count(old.Plan, "Seq Scan")
 	switch {
-	case c.resultChanged && !aboutServer.MatchString(old.Text):
+	case c.ResultChanged && !aboutServer.MatchString(old.Text):
 		return finding{verdict: rehearsal.Fail, problem: "returns a different result" + after}
-	case c.worksMore(), lostIndex && t.candidate.Sample: // a sample has the full plans, but few rows
+	case c.worksMore(), lostIndex && r.Sample: // a sample has the full plans, but few rows
 		return c.describeWork(after)
 	case old.Failed() == old.Calls:
 		return finding{verdict: rehearsal.Unknown,
-			problem: "fails before " + t.subject + " too (SQLSTATE " + errorCodes(old) + ")"}
+			problem: "fails before " + subjects[r.Kind] + " too (SQLSTATE " + errorCodes(old) + ")"}
 	case !catalogQuery && (moreCPU || c.takesLonger(elapsedTime, timeMargin)):
-		if t.saturated && !moreCPU {
+		if r.Saturated && !moreCPU {
 			return finding{verdict: rehearsal.Unknown, problem: "has an unknown latency, because the host was saturated",
 				timed: true, suspect: true}
 		}
@@ -97,31 +110,40 @@ func (t *release) judgeStatement(c *comparison) finding {
 
 // newError returns a failure if a call has an error that the change has caused. Parameter values are guesses, so most
 // calls of a new statement must fail.
-func (c *comparison) newError(after string) finding {
-	cause, failed := c.after.Rejected, 0
-	for i, call := range c.after.Calls {
-		if call.Err != nil && (c.before == nil || i < len(c.before.Calls) && isNewError(c.before.Calls[i], call)) {
-			cause, failed = call.Err, failed+1
+func (c *Comparison) newError(after string) finding {
+	cause := c.After.Rejected
+	var failed int
+	for i, call := range c.After.Calls {
+		if call.Err == nil {
+			continue
+		}
+		if c.Kind == NewVersion || (i < len(c.Before.Calls) && isNewError(c.Before.Calls[i], call)) {
+			cause = call.Err
+			failed++
 		}
 	}
-	if cause == nil || c.before == nil && failed > 0 && 2*failed <= len(c.after.Calls) {
+
+	mayBeBadGuess := c.Kind == NewVersion && failed > 0 && 2*failed <= len(c.After.Calls)
+	if cause == nil || mayBeBadGuess {
 		return finding{}
 	}
 
-	f := finding{verdict: rehearsal.Fail, problem: "fails" + after, detail: refusal(cause)}
+	f := finding{verdict: rehearsal.Fail, problem: "fails" + after, detail: Refusal(cause)}
 	if failed > 0 {
-		f.problem += fmt.Sprintf(", in %d of %d calls", failed, len(c.after.Calls))
+		f.problem += fmt.Sprintf(", in %d of %d calls", failed, len(c.After.Calls))
 	}
 	switch {
-	case cause.Code == foreignKeyViolation && strings.HasPrefix(strings.ToUpper(c.after.Text), "DELETE"):
-		f.verdict, f.suspect = rehearsal.Unknown, true
+	case cause.Code == foreignKeyViolation && strings.HasPrefix(strings.ToUpper(c.After.Text), "DELETE"):
+		f.verdict = rehearsal.Unknown
+		f.suspect = true
 		f.problem += ", unless the application first deletes the referencing rows"
-	case cause.Code == checkViolation && failed < len(c.after.Calls) && setsGuessedValues(c.after.Text):
-		f.verdict, f.suspect = rehearsal.Unknown, true
+	case cause.Code == checkViolation && failed < len(c.After.Calls) && setsGuessedValues(c.After.Text):
+		f.verdict = rehearsal.Unknown
+		f.suspect = true
 		f.problem += ", with values copied from other rows"
 	case cause.Code == notNullViolation:
 		f.advice = adviceDefault
-	case c.before != nil:
+	case c.Kind == Replayed:
 		f.advice = adviceCompatible
 	}
 	return f
@@ -145,19 +167,19 @@ func isNewError(before, after workload.Outcome) bool {
 	if before.Err == nil {
 		return !before.TimedOut
 	}
-	return after.Err.Code != before.Err.Code && violatesKey(before) && !violatesKey(after)
+	return after.Err.Code != before.Err.Code && ViolatesKey(before) && !ViolatesKey(after)
 }
 
-// violatesKey reports whether a call violates a unique or foreign key constraint.
-func violatesKey(call workload.Outcome) bool {
+// ViolatesKey reports whether a call violates a unique or foreign key constraint.
+func ViolatesKey(call workload.Outcome) bool {
 	return call.Err != nil && (call.Err.Code == uniqueViolation || call.Err.Code == foreignKeyViolation)
 }
 
 // changedColumn describes a result column that is gone, or that drivers decode to another kind of value.
-func (c *comparison) changedColumn() string {
+func (c *Comparison) changedColumn() string {
 	kind := strings.NewReplacer("E", "S").Replace // enums arrive as strings
-	rest := slices.Clone(c.after.Columns)
-	for _, old := range c.before.Columns {
+	rest := slices.Clone(c.After.Columns)
+	for _, old := range c.Before.Columns {
 		i := slices.IndexFunc(rest, func(now workload.Column) bool { return now.Name == old.Name })
 		if i < 0 {
 			return fmt.Sprintf("it no longer returns column %q", old.Name)
@@ -175,9 +197,11 @@ func (c *comparison) changedColumn() string {
 }
 
 // pairs returns the calls that were made both before and after the change, and ended the same way or timed out after.
-func (c *comparison) pairs() (pairs [][2]workload.Outcome) {
-	for i := range min(len(c.before.Calls), len(c.after.Calls)) {
-		if old, now := c.before.Calls[i], c.after.Calls[i]; !old.TimedOut && (old.Err == nil) == (now.Err == nil) {
+func (c *Comparison) pairs() (pairs [][2]workload.Outcome) {
+	for i := range min(len(c.Before.Calls), len(c.After.Calls)) {
+		old := c.Before.Calls[i]
+		now := c.After.Calls[i]
+		if !old.TimedOut && (old.Err == nil) == (now.Err == nil) {
 			pairs = append(pairs, [2]workload.Outcome{old, now})
 		}
 	}
@@ -185,9 +209,11 @@ func (c *comparison) pairs() (pairs [][2]workload.Outcome) {
 }
 
 // worksMore reports whether the calls read much more, either in total or in most of the calls.
-func (c *comparison) worksMore() bool {
+func (c *Comparison) worksMore() bool {
 	work := func(o workload.Outcome) int64 { return o.Buffers + o.RowsRead/rowsPerBuffer }
-	pairs, total, exceeding := c.pairs(), int64(0), 0
+	pairs := c.pairs()
+	var total int64
+	var exceeding int
 	for _, p := range pairs {
 		excess := work(p[1]) - slowerBy*work(p[0]) - workMargin
 		total += excess
@@ -198,12 +224,13 @@ func (c *comparison) worksMore() bool {
 	return total > 0 || 2*exceeding > len(pairs)
 }
 
-func (c *comparison) describeWork(after string) finding {
+func (c *Comparison) describeWork(after string) finding {
 	var buffers, rows [2]int64
 	pairs := c.pairs()
 	for _, p := range pairs {
 		for i, call := range p {
-			buffers[i], rows[i] = buffers[i]+call.Buffers, rows[i]+call.RowsRead
+			buffers[i] += call.Buffers
+			rows[i] += call.RowsRead
 		}
 	}
 
@@ -211,7 +238,8 @@ func (c *comparison) describeWork(after string) finding {
 	f := finding{verdict: rehearsal.Fail, problem: "is slower" + after, detail: fmt.Sprintf(
 		"a call reads %d rows in %d buffers instead of %d in %d", rows[1]/n, buffers[1]/n, rows[0]/n, buffers[0]/n)}
 	if lost := c.lostIndexes(); len(lost) > 0 {
-		f.detail, f.advice = f.detail+", without index "+strings.Join(lost, ", "), adviceIndex
+		f.detail += ", without index " + strings.Join(lost, ", ")
+		f.advice = adviceIndex
 	} else if c.replanned() {
 		f.advice = adviceAnalyze
 	}
@@ -219,10 +247,10 @@ func (c *comparison) describeWork(after string) finding {
 }
 
 // lostIndexes returns the dropped indexes of the statement's tables. Planning locks every index of a table.
-func (c *comparison) lostIndexes() []string {
+func (c *Comparison) lostIndexes() []string {
 	var lost []string
-	for _, l := range c.before.Locks {
-		kept := slices.ContainsFunc(c.after.Locks, func(now workload.RelationLock) bool { return now.Index == l.Index })
+	for _, l := range c.Before.Locks {
+		kept := slices.ContainsFunc(c.After.Locks, func(now workload.RelationLock) bool { return now.Index == l.Index })
 		if l.Index != "" && !kept && !slices.Contains(lost, l.Index) {
 			lost = append(lost, l.Index)
 		}
@@ -235,8 +263,9 @@ func elapsedTime(o workload.Outcome) time.Duration { return o.Time }
 func cpuTime(o workload.Outcome) time.Duration     { return o.CPU }
 
 // takesLonger reports whether most calls are much slower. This finds what buffers do not show, such as a slow function.
-func (c *comparison) takesLonger(clock func(workload.Outcome) time.Duration, margin time.Duration) bool {
-	pairs, slower := c.pairs(), 0
+func (c *Comparison) takesLonger(clock func(workload.Outcome) time.Duration, margin time.Duration) bool {
+	pairs := c.pairs()
+	var slower int
 	for _, p := range pairs {
 		if clock(p[1]) > slowerBy*clock(p[0])+margin {
 			slower++
@@ -245,24 +274,29 @@ func (c *comparison) takesLonger(clock func(workload.Outcome) time.Duration, mar
 	return 2*slower > len(pairs)
 }
 
-func (c *comparison) replanned() bool {
-	return c.before != nil && c.before.Plan != "" && c.after.Plan != "" && c.before.Plan != c.after.Plan
+func (c *Comparison) replanned() bool {
+	return c.Kind == Replayed && c.Before.Plan != "" && c.After.Plan != "" && c.Before.Plan != c.After.Plan
 }
 
-func (c *comparison) reshaped() bool {
-	return c.before != nil && !slices.Equal(c.before.Columns, c.after.Columns)
+func (c *Comparison) reshaped() bool {
+	return c.Kind == Replayed && !slices.Equal(c.Before.Columns, c.After.Columns)
 }
 
-// compareResults compares the checksums of the calls. early and late are probes of an unchanged copy, which reveal
+// CompareResults compares the checksums of the calls. early and late are probes of an unchanged copy, which reveal
 // results that vary anyway, as with now().
-func (c *comparison) compareResults(early, late *workload.Probe) {
-	for i := range min(len(c.before.Calls), len(c.after.Calls), len(early.Calls), len(late.Calls)) {
+func (c *Comparison) CompareResults(early, late *workload.Probe) {
+	for i := range min(len(c.Before.Calls), len(c.After.Calls), len(early.Calls), len(late.Calls)) {
 		if early.Calls[i].Checksum != late.Calls[i].Checksum {
-			c.resultKnown, c.resultChanged = false, false
+			c.ResultKnown = false
+			c.ResultChanged = false
 			return
 		}
-		if old, now := c.before.Calls[i].Checksum, c.after.Calls[i].Checksum; old != 0 && now != 0 {
-			c.resultKnown, c.resultChanged = true, c.resultChanged || old != now
+
+		old := c.Before.Calls[i].Checksum
+		now := c.After.Calls[i].Checksum
+		if old != 0 && now != 0 {
+			c.ResultKnown = true
+			c.ResultChanged = c.ResultChanged || old != now
 		}
 	}
 }

@@ -1,0 +1,154 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/statement"
+	"foreshadow/sql/units"
+)
+
+// lockedShare is the fraction of a table's rows whose locks count as a lock on the table for UPDATE and DELETE.
+const lockedShare = 0.1
+
+// judgeLocks sets the verdicts of the migration's steps. A lock is judged by how long it was held against a known
+// statement, whether or not a call of that statement happened to be due.
+func (j *judgment) judgeLocks() {
+	// The strongest lock of a step explains it best, and a table's better than its index's.
+	holds := slices.Clone(j.Holds)
+	slices.SortStableFunc(holds, func(a, b LockHold) int {
+		return cmp.Or(cmp.Compare(b.Mode, a.Mode), strings.Count(a.Relation, " ")-strings.Count(b.Relation, " "),
+			cmp.Compare(a.OID, b.OID))
+	})
+
+	delays := map[int]time.Duration{}
+	for _, h := range holds {
+		delays[h.Step] = max(delays[h.Step], h.Used.Waiting)
+		verdict := h.verdict(j.MaxBlock)
+		if verdict == rehearsal.Pass {
+			continue
+		}
+		if what := j.blockedBy(h); what != "" {
+			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s", what, h.Mode, h.Relation,
+				units.Duration(h.Held)))
+		} else if s := &j.report.Steps[h.Step]; s.Verdict == "" && j.mayHideRowLocks(h) {
+			s.Verdict = rehearsal.Unknown
+			j.blocks[h.Step] = fmt.Sprintf("locks an unknown number of rows of %s for %s", h.Relation, units.Duration(h.Held))
+		}
+	}
+
+	// Calls also wait for single rows, and behind a step that is still waiting for its lock.
+	for i, s := range j.Steps {
+		limit := rehearsal.Milliseconds(j.MaxBlock + delays[i])
+		if s.LongestBlock <= limit {
+			continue
+		}
+		verdict := rehearsal.Fail
+		if j.Runs[MigrationRun].Server.Saturated && s.LongestBlock < slowerBy*limit {
+			verdict = rehearsal.Unknown
+		}
+		j.recordBlock(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s", units.Milliseconds(s.Waited),
+			cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held)))
+	}
+}
+
+// verdict compares the time for which a lock would be held on an idle host with a limit. The server's waits for a CPU
+// are known. Those of the migration tool and of the agent are assumed to be no longer.
+func (h LockHold) verdict(limit time.Duration) string {
+	switch {
+	case max(h.Used.Running, h.Held-3*h.Used.Waiting) > limit:
+		return rehearsal.Fail
+	case h.Held-h.Used.Waiting > limit:
+		return rehearsal.Unknown
+	}
+	return rehearsal.Pass
+}
+
+// blockedBy describes the calls that a lock blocks, or returns "" if no known statement conflicts with it.
+func (j *judgment) blockedBy(h LockHold) string {
+	for _, p := range j.Before {
+		for _, l := range p.Locks {
+			switch mode := risk.ParseLock(l.Mode); {
+			case l.OID != h.OID:
+			case h.Mode.BlocksReads():
+				return "reads and writes"
+			case h.Mode.BlocksWrites() && mode >= risk.RowExclusive, h.Mode == risk.Exclusive && mode == risk.RowShare:
+				return "writes"
+			case h.Mode == risk.RowExclusive && mode == risk.RowExclusive && l.Index == "" &&
+				float64(h.Rows) > lockedShare*max(0, l.Rows) && changesRows(p.Text):
+				return fmt.Sprintf("changes of %d rows", h.Rows)
+			}
+		}
+	}
+	return ""
+}
+
+// Code reports no row counts. If it commits, it is assumed to work in batches.
+var (
+	runsCode    = regexp.MustCompile(`(?i)^\s*(DO|CALL|SELECT|WITH)\b`)
+	codeCommits = regexp.MustCompile(`(?i)\bCOMMIT\s*;`)
+)
+
+// mayHideRowLocks reports whether a step has written through code to a table whose rows the load changes.
+func (j *judgment) mayHideRowLocks(h LockHold) bool {
+	if text := j.Steps[h.Step].Text; h.Rows > 0 || !runsCode.MatchString(text) || codeCommits.MatchString(text) {
+		return false
+	}
+	h.Rows = math.MaxInt64
+	return j.blockedBy(h) != ""
+}
+
+// needsLockTimeout reports whether a long transaction on the primary would make calls queue behind the migration.
+func (j *judgment) needsLockTimeout() bool {
+	blocks := func(h LockHold) bool { return h.Mode.BlocksWrites() && j.blockedBy(h) != "" }
+	setsTimeout := func(s Step) bool { return strings.Contains(strings.ToLower(s.Text), "lock_timeout") }
+	return slices.ContainsFunc(j.Holds, blocks) && !slices.ContainsFunc(j.Steps, setsTimeout)
+}
+
+// changesRows reports whether a statement may lock existing rows.
+func changesRows(text string) bool {
+	s, _ := statement.Parse(text)
+	return s.Command != "INSERT" || s.Upsert
+}
+
+func (j *judgment) recordBlock(step int, verdict, problem string) {
+	s := &j.report.Steps[step]
+	if s.Verdict == rehearsal.Fail || s.Verdict == verdict {
+		return
+	}
+	if s.Blocked > 0 {
+		problem = fmt.Sprintf("blocked calls (%d), the longest for %s: it %s", s.Blocked,
+			units.Milliseconds(s.LongestBlock), problem)
+	}
+	if verdict == rehearsal.Unknown {
+		problem += ", but the host was saturated"
+	}
+	s.Verdict = verdict
+	j.blocks[step] = problem
+}
+
+// adviseOnBlock returns a safer way to write a step that blocks calls.
+func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
+	switch {
+	case s.Waited > s.Held:
+		return "Set lock_timeout, and retry the migration if it expires.", ""
+	case s.Mode == risk.RowExclusive:
+		return "Change the rows in small batches, and commit after each batch.", ""
+	case s.Held > 2*s.Duration && s.Duration < rehearsal.Milliseconds(j.MaxBlock):
+		return "The lock is held until the transaction ends. Commit after this statement, and do the remaining work, " +
+			"such as a backfill, in separate short transactions.", ""
+	}
+
+	j.report.UnsafeStatement = s.Text
+	if len(j.Safer) == 0 { // for example, the table was created by an earlier step
+		return "Run this statement in a maintenance window, or fill a new column or table in batches and switch to it.", ""
+	}
+	return "Use these statements instead, outside a transaction block:", strings.Join(j.Safer, "\n")
+}

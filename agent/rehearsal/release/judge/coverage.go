@@ -1,0 +1,163 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/statement"
+)
+
+// judgedStatement is a statement of the load with its finding.
+type judgedStatement struct {
+	finding
+	text    string
+	primary *rehearsal.Baseline // nil if the user supplied the statement
+}
+
+func (s judgedStatement) String() string { return rehearsal.OneLine(s.text) + " " + s.finding.String() }
+
+// coverage summarizes the findings on all statements. Its lists begin with those that take the most time.
+type coverage struct {
+	failed, unjudged   []judgedStatement
+	judged, total      int
+	share              float64 // of the primary's time that was judged; NaN if its load was not used
+	replanned, results int
+	reshaped           int // statements with other result columns
+}
+
+func (c coverage) String() string {
+	text := fmt.Sprintf("judged %d of %d statements", c.judged, c.total)
+	if math.IsNaN(c.share) {
+		return text + "; the primary's load was not replayed"
+	}
+	return fmt.Sprintf("%s, %.0f %% of the primary's time", text, math.Floor(100*c.share+1e-9))
+}
+
+// reportRuns adds the calls before the change, and the runs of the load, to the report.
+func (j *judgment) reportRuns() {
+	if len(j.Projection.Statements) == 0 {
+		return
+	}
+	before := &workload.Report{Skipped: j.Skipped}
+	for _, i := range slices.Sorted(maps.Keys(j.Before)) {
+		before.Statements = append(before.Statements, j.Before[i].Result())
+	}
+	j.report.Fidelity = j.Projection.Fidelity(before)
+
+	runs := map[string]*workload.Report{"before": before}
+	maps.Copy(runs, j.Runs)
+	for _, phase := range []string{"before", BaselineRun, MigrationRun, ChangedRun} {
+		for _, q := range cmp.Or(runs[phase], &workload.Report{}).Statements {
+			if q.Calls+q.Unfinished > 0 {
+				j.report.Statements = append(j.report.Statements, j.Projection.Line(phase, q, load.Remarks(q)))
+			}
+		}
+	}
+}
+
+// judgeStatements judges every statement, and adds its line to the report.
+func (j *judgment) judgeStatements() {
+	timeOf := func(i int) float64 {
+		if i >= len(j.Projection.Statements) || !j.Projection.Statements[i].Measured {
+			return 0
+		}
+		return max(j.Projection.Statements[i].Time, 1e-12) // if no time is forecast, all count equally
+	}
+	order := slices.SortedFunc(maps.Keys(j.Compared), func(a, b int) int {
+		return cmp.Or(cmp.Compare(timeOf(b), timeOf(a)), a-b)
+	})
+
+	sum := coverage{total: len(order) + j.Projection.Textless}
+	var judgedTime float64
+	allTime := j.Projection.UnknownTime
+	for _, i := range order {
+		c := j.Compared[i]
+		f := j.judgeStatement(c)
+		line := j.lineAfter(c, f)
+		j.report.Statements = append(j.report.Statements, line)
+
+		s := judgedStatement{f, line.Text, line.Primary}
+		allTime += timeOf(i)
+		if f.verdict == rehearsal.Unknown {
+			sum.unjudged = append(sum.unjudged, s)
+			continue
+		}
+
+		sum.judged++
+		judgedTime += timeOf(i)
+		if f.verdict == rehearsal.Fail {
+			sum.failed = append(sum.failed, s)
+		}
+		if c.replanned() {
+			sum.replanned++
+		}
+		if c.reshaped() {
+			sum.reshaped++
+		}
+		if c.ResultKnown {
+			sum.results++
+		}
+	}
+	sum.share = min(judgedTime/allTime, 1-j.Projection.TextlessShare) // the forecast may predate those statements
+	j.covered = sum
+}
+
+func (j *judgment) lineAfter(c *Comparison, f finding) rehearsal.Statement {
+	if c.Kind == NotRun {
+		return j.Projection.Skipped("after", c.Skipped)
+	}
+	n := rehearsal.Notes{f.problem}
+	n.AddIf(f.verdict == rehearsal.Unknown, "not judged")
+	n.AddIf(c.After.Result().Failed() > 0, "SQLSTATE %s", errorCodes(c.After.Result()))
+	n.AddIf(c.replanned(), "plan changed")
+	n.AddIf(c.ResultChanged, "result changed")
+	n.AddIf(f.verdict == rehearsal.Pass && c.reshaped(), "columns changed")
+	return j.Projection.Line("after", c.After.Result(), n)
+}
+
+// describeGap returns why too little was judged for a pass, or "".
+func (j *judgment) describeGap() string {
+	covered := j.covered
+	for _, s := range covered.unjudged {
+		if s.primary == nil || s.suspect {
+			return s.String()
+		}
+	}
+	switch {
+	case covered.total == 0 || len(j.Projection.Statements) == 0:
+		return "there was no load to judge it by"
+	case covered.share < minJudgedShare || covered.judged == 0:
+		return fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
+	}
+	return j.report.Fidelity.InconclusiveReason()
+}
+
+// listStatements adds statements as steps. A tester may not be allowed to read the primary's statements, and sees only
+// their commands and tables.
+func (j *judgment) listStatements(all []judgedStatement) {
+	for _, s := range all[:min(len(all), listedStatements)] {
+		text := rehearsal.OneLine(s.text)
+		if j.ByTester && s.primary != nil {
+			parsed, _ := statement.Parse(s.text)
+			text = cmp.Or(parsed.Command, "a statement")
+			if len(parsed.Relations) > 0 {
+				text += " on " + parsed.Relations[0].Name
+			}
+		}
+		j.addCheck(PhaseStatement, text, s.verdict, s.finding.String())
+	}
+	if more := len(all) - listedStatements; more > 0 {
+		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), all[0].verdict, "see foreshadow.rehearsal_statements")
+	}
+}
+
+func errorCodes(q workload.Result) string {
+	return strings.Join(slices.Sorted(maps.Keys(q.Errors)), ", ")
+}

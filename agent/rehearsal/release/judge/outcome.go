@@ -1,0 +1,159 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
+)
+
+// judgeScript decides whether the script has applied its migration to the copy.
+func (j *judgment) judgeScript() {
+	for i, s := range j.Steps {
+		if s.Err != nil {
+			j.report.Steps[i].Verdict = rehearsal.Fail
+		}
+	}
+
+	if j.FailedByOmission() {
+		j.report.Steps[j.ErrStep].Verdict = ""
+	} else {
+		j.refused = j.Err != nil
+	}
+	if !j.refused && j.Parsed.OmitsStep() {
+		j.addCheck("omitted step", "", rehearsal.Unknown, risk.OmittedReason)
+	}
+	if j.Uncommitted {
+		j.addCheck("commit", "", rehearsal.Unknown, "the script ends a transaction without committing it")
+	}
+}
+
+// FailedByOmission reports whether a script's error may be due to a step that its tool could not write as SQL.
+func (r *Record) FailedByOmission() bool {
+	return r.Err != nil && r.Parsed.OmissionExplains(r.Err.Code)
+}
+
+// judgeCommand attributes a command's failure to its latest error, if it has one.
+func (j *judgment) judgeCommand() {
+	status := j.Command.ExitStatus
+	j.refused = status != 0 && !wasKilled(status) && j.Err != nil
+	if j.refused {
+		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
+	} else if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
+		j.addCheck("command", "", verdict, reason)
+	}
+}
+
+// CommandSucceeded reports whether the copy has the command's whole migration, so that calls can be compared.
+func (r *Record) CommandSucceeded() bool {
+	verdict, _ := r.judgeExit()
+	return verdict == rehearsal.Pass
+}
+
+// signalStatus is what a shell adds to the number of the signal that ended a command.
+const signalStatus = 128
+
+func wasKilled(status int) bool { return status > signalStatus && status <= signalStatus+64 }
+
+// judgeExit decides whether the command has applied its migration to the copy.
+func (r *Record) judgeExit() (verdict, reason string) {
+	status := r.Command.ExitStatus
+	switch {
+	case r.Command.Sessions == 0:
+		return rehearsal.Unknown, fmt.Sprintf("the command never connected to the copy (exit status %d); "+
+			"it must take its database from DATABASE_URL or the PG* variables", status)
+	case wasKilled(status):
+		return rehearsal.Unknown, fmt.Sprintf("the command was killed by signal %d", status-signalStatus)
+	case status != 0:
+		return rehearsal.Fail, fmt.Sprintf("the command exited with status %d; see its output", status)
+	case len(r.Steps) == 0:
+		return rehearsal.Unknown, "the command connected to the copy, but sent no statement"
+	case r.Command.Abandoned != nil:
+		return rehearsal.Unknown, "the command disconnected without committing " + rehearsal.OneLine(r.Command.Abandoned.Text)
+	}
+
+	// Some tools, such as psql, exit with 0 after an error. Others probe for their history table with a query.
+	for _, s := range r.Steps {
+		isProbe := s.IsQuery && s.Err != nil && s.Err.Code == sqlerr.UndefinedTable
+		if s.Err != nil && !s.Committed && !isProbe {
+			return rehearsal.Unknown,
+				"the command ignored an error of " + rehearsal.OneLine(s.Text) + ": " + Refusal(s.Err)
+		}
+	}
+	for _, s := range r.Steps {
+		if s.IsChange && s.Calls > 0 && !s.Committed {
+			return rehearsal.Unknown, "the command rolled back " + rehearsal.OneLine(s.Text)
+		}
+	}
+	return rehearsal.Pass, ""
+}
+
+// judgePrivileges prevents a pass if a role has lost access to a relation.
+func (j *judgment) judgePrivileges() {
+	if lost := len(j.LostPrivileges); lost > 0 {
+		reason := rehearsal.Notes{slices.Min(j.LostPrivileges) + ", which its statements may need"}
+		reason.AddIf(lost > 1, "%d privileges are lost", lost)
+		j.addCheck("privileges", "", rehearsal.Unknown, reason.String())
+	}
+}
+
+// judgeServer fails every obstacle, and checks that the changed server completes as many calls as the baseline.
+func (j *judgment) judgeServer() {
+	for _, s := range j.ServerSteps {
+		line := rehearsal.NewStep(s.Phase, s.Duration)
+		line.Text = s.Text
+		line.Detail = s.Detail
+		if s.Kind == Obstacle {
+			line.Verdict = rehearsal.Fail
+		}
+		j.checks = append(j.checks, line)
+	}
+
+	after, measured := j.Runs[ChangedRun]
+	if !measured {
+		return
+	}
+	before := j.Runs[BaselineRun]
+	lost := before.Calls - before.Errors - (after.Calls - after.Errors)
+	if lost <= max(5, before.Calls/20) {
+		return
+	}
+
+	verdict := rehearsal.Fail
+	detail := fmt.Sprintf("%d more of %d calls failed or were not answered", lost, after.Intended)
+	if after.Server.Saturated {
+		verdict = rehearsal.Unknown
+		detail += ", but the host was saturated"
+	}
+	j.addCheck("load", "", verdict, detail)
+}
+
+// Refusal formats an error without row values.
+func Refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
+
+// superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an
+// instance.
+var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigger AlterSystemSetConfigFile CreateRole
+	AlterRole CreatePublication CreateSubscription CreateForeignDataWrapper CreateTableSpace CreateProceduralLanguage
+	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
+	set_config_with_handle`)
+
+// environmentCause explains an error that is caused by the instance or the test's role rather than by the migration. It
+// returns "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
+func environmentCause(e *pgconn.PgError, role string) string {
+	switch {
+	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):
+		return "the instance's host lacks an extension or a file"
+	case e.Code != sqlerr.InsufficientPrivilege || e.Routine == "exec_stmt_raise":
+		return ""
+	case slices.Contains(superuserChecks, e.Routine):
+		return "instances have no superuser role for clients"
+	}
+	return fmt.Sprintf("the migration ran as role %q, which lacks this privilege on the instance", role)
+}

@@ -1,0 +1,137 @@
+package judge
+
+import (
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast/risk"
+)
+
+// Kind is the kind of change that a test applies.
+type Kind int
+
+// Kinds of tests.
+const (
+	Script  Kind = iota // a migration that the agent runs
+	Command             // a migration that a tool runs on the client's host
+	Settings
+	Upgrade
+)
+
+// ChangesServer reports whether the change is not a migration.
+func (k Kind) ChangesServer() bool { return k == Settings || k == Upgrade }
+
+// subjects names the change in a verdict.
+var subjects = []string{Script: "the migration", Command: "the migration", Settings: "the change", Upgrade: "the upgrade"}
+
+// Phases in which the load runs at its forecast rates.
+const (
+	BaselineRun  = "baseline" // without the change
+	MigrationRun = "during"
+	ChangedRun   = "load" // after a change of the server
+)
+
+// Record holds what a test has measured. It contains no verdict. Its errors may contain row values, so it is not stored.
+type Record struct {
+	Kind     Kind
+	Sample   bool // the instance has only a sample of the rows
+	ByTester bool // the test's login may not be allowed to read the primary's statements
+
+	// The load. Statements are identified by their index in Projection.
+	Projection *load.Projection
+	Skipped    []workload.Skipped
+	Before     map[int]*workload.Probe
+	Compared   map[int]*Comparison         // empty if the change failed
+	Saturated  bool                        // the host was saturated while slow calls were repeated
+	Runs       map[string]*workload.Report // by phase
+
+	// Kinds Script and Command.
+	MigrationRole  string
+	Steps          []Step
+	Holds          []LockHold
+	Err            *pgconn.PgError // ended the script, or is the command's latest error without a successful retry
+	ErrStep        int             // the step that raised Err
+	LostPrivileges []string
+	Needs          *rehearsal.Needs
+	Safer          []string // replacements for Result.UnsafeStatement
+
+	// Kind Script.
+	Parsed      *risk.Script
+	Uncommitted bool // the script rolled back, or ended inside a transaction
+
+	// Kind Command.
+	Command CommandRun
+
+	// Kinds Settings and Upgrade.
+	ServerSteps []ServerStep
+	Durations   rehearsal.Notes // of the longest steps, for the reason of the verdict
+}
+
+// Step is a statement of a migration. For a command, it covers all calls of statements that have the same shape.
+type Step struct {
+	rehearsal.Step                 // without a verdict
+	Mode           risk.Lock       // of the strongest lock
+	Err            *pgconn.PgError // the latest error
+
+	// Only the steps of a command have these.
+	Calls             int64
+	IsQuery, IsChange bool
+	Committed         bool // in at least one transaction
+}
+
+// LockHold is the longest time for which a step held a lock that can block others.
+type LockHold struct {
+	Step     int
+	OID      uint32
+	Relation string
+	Mode     risk.Lock
+	Held     time.Duration
+	Used     host.CPUTimes // by the session meanwhile
+	Rows     int64         // of the table, updated or deleted by the transaction
+}
+
+// CommandRun describes how a command and its sessions ended.
+type CommandRun struct {
+	ExitStatus, Sessions int
+	Abandoned            *Step // its session ended before its change was committed
+}
+
+// ServerStep is a step of an upgrade or of a change of settings.
+type ServerStep struct {
+	Kind                ServerStepKind
+	Phase, Text, Detail string
+	Duration            time.Duration
+}
+
+// ServerStepKind classifies a ServerStep. The query upgrade_findings.sql returns these values.
+type ServerStepKind string
+
+// Kinds of server steps.
+const (
+	Routine  ServerStepKind = "routine"  // completed work, or a remark
+	Obstacle ServerStepKind = "obstacle" // an error, or an object that the changed server does not support
+)
+
+// Comparison holds the same calls of one statement before and after the change.
+type Comparison struct {
+	Kind          ComparisonKind
+	Before, After *workload.Probe
+	Skipped       workload.Skipped
+	ResultKnown   bool // the result is repeatable, and was compared
+	ResultChanged bool
+}
+
+// ComparisonKind tells which calls a Comparison has.
+type ComparisonKind int
+
+// Kinds of comparisons.
+const (
+	Replayed   ComparisonKind = iota // has Before and After
+	NewVersion                       // a statement of the application's new version; has only After
+	NotRun                           // has only Skipped
+)
