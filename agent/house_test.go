@@ -29,7 +29,7 @@ var systems = []system{
 		forecast pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
 		`sql/references sql/types`,
 		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,
-		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery`,
+		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery sql/summary`,
 		`sql/online sql/parse sql/statement`,
 	}},
 	{"models", "", []string{

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/database"
+	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
@@ -21,7 +22,7 @@ func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 	for _, r := range told {
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
 			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.o.Cluster.Local.Missing(r.ID)),
-			nullIfZero(int64(r.Fence)), nullIfZero(r.Message), nullIfZero(engine.Summary(r))})
+			nullIfZero(int64(r.Fence)), nullIfZero(r.Message), nullIfZero(governance.Summary(r).String())})
 	}
 	return rows, err
 }

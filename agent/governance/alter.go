@@ -27,25 +27,18 @@ func alterKind(st ast.AlterInstance) state.Kind {
 }
 
 func (p Planner) alterInstance(ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterInstance) (
-	map[string]any, error) {
-	q.Kind, q.Target.Name, q.Args = alterKind(st), st.Name, st.Params.Map()
+	plan.Alteration, error) {
+	q.Kind = alterKind(st)
+	q.Target.Name = st.Name
+	q.Args = st.Params.Map()
 	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 
 	alteration, err := p.o.Instances.PlanAlter(ctx, plan.AlterRequest{Name: st.Name, Source: in.Source,
 		Params: st.Params.Map(), Horizon: in.Horizon, Refresh: st.Refresh, Reset: st.Reset})
-
-	// Clients read each parameter as a key of the plan.
-	keys := map[string]any{"method": alteration.Method, "lost": alteration.Lost}
-	for name, value := range alteration.Set {
-		keys[name] = value
-	}
-	if alteration.Notes != nil {
-		keys["notes"] = alteration.Notes
-	}
 	if alteration.Build != nil {
-		keys["build"], q.Args[state.ArgRebuild] = alteration.Build, "on"
+		q.Args[state.ArgRebuild] = "on"
 	}
-	return keys, err
+	return alteration, err
 }
 
 func (e *Executor) alterInstance(ctx context.Context, r state.Request) (string, error) {

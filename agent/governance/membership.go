@@ -3,7 +3,6 @@ package governance
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net"
 	"strconv"
 	"strings"
@@ -17,7 +16,7 @@ import (
 )
 
 // membership plans a change to an account's members. The plan shows approvers the login, person and role.
-func (p Planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[string]string, err error) {
+func (p Planner) membership(q *state.Propose, st ast.AlterAccount) (*memberPlan, error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member}
 	m, known := p.o.Cluster.Local.Member(st.Member)
@@ -31,23 +30,24 @@ func (p Planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[str
 				WithHint("Name the person to issue a new password: ALTER ACCOUNT %s ADD MEMBER %s PERSON 'first and last name'.",
 					st.Account, st.Member)
 		}
+
+		plan := &memberPlan{Account: st.Account, Login: st.Member, Role: cmp.Or(st.Role, st.Member)}
 		if unnamed { // as in release 1, the operator sets the first password
-			q.Kind, st.Person = state.AddMember, st.Member
+			q.Kind = state.AddMember
+			st.Person = st.Member
+			plan.FirstPassword = "set by the operator of any agent, who could sign in with it"
 		}
-		q.Args[state.ArgPerson], q.Args[state.ArgRole] = st.Person, cmp.Or(st.Role, st.Member)
-		plan = maps.Clone(q.Args)
-		if unnamed {
-			plan["first_password"] = "set by the operator of any agent, who could sign in with it"
-		}
+		plan.Person = st.Person
+		q.Args[state.ArgPerson] = plan.Person
+		q.Args[state.ArgRole] = plan.Role
 		return plan, p.checkNew(st)
 	case st.Reset:
 		q.Kind = state.ResetPassword
 		q.Args[state.ArgPerson] = m.Person
-		return q.Args, nil
+		return &memberPlan{Account: st.Account, Login: st.Member, Person: m.Person}, nil
 	default:
 		q.Kind = state.DropMember
-		plan = map[string]string{"drop": st.Member, state.ArgAccount: st.Account, state.ArgPerson: m.Person}
-		return plan, p.checkRemaining(m, st.Account)
+		return &memberPlan{Account: st.Account, Drop: st.Member, Person: m.Person}, p.checkRemaining(m, st.Account)
 	}
 }
 
@@ -87,9 +87,7 @@ func (p Planner) checkNew(st ast.AlterAccount) error {
 }
 
 // resolution plans the manual resolution of a request whose agent is not coming back.
-func (p Planner) resolution(
-	ctx context.Context, q *state.Propose, st ast.ResolveRequest,
-) (plan map[string]any, err error) {
+func (p Planner) resolution(ctx context.Context, q *state.Propose, st ast.ResolveRequest) (*resolutionPlan, error) {
 	r, err := p.o.Cluster.Local.Request(st.ID)
 	if err != nil {
 		return nil, err
@@ -98,59 +96,66 @@ func (p Planner) resolution(
 	if st.Executed {
 		outcome = "executed"
 	}
-	q.Kind, q.Target.Source, q.Target.SystemID = state.ResolveRequest, r.Target.Source, r.Target.SystemID
+	q.Kind = state.ResolveRequest
+	q.Target.Source = r.Target.Source
+	q.Target.SystemID = r.Target.SystemID
 	q.Args = map[string]string{state.ArgRequest: strconv.FormatUint(st.ID, 10), state.ArgOutcome: outcome}
-	plan = map[string]any{"resolve": st.ID, "as": outcome, "statement": r.Statement, "target": r.Target.String(),
-		"hash": r.Hash}
+
+	plan := &resolutionPlan{Request: st.ID, Outcome: outcome, Statement: r.Statement, Target: r.Target.String(),
+		Hash: r.Hash}
 	agents, err := p.o.Cluster.ClusterMembers(ctx)
 	for _, a := range agents {
 		if a.ID == r.Target.Agent && a.Reached {
-			plan["note"] = "agent " + a.ID + " is reachable: it is still executing the request and will record the result"
+			plan.Note = "agent " + a.ID + " is reachable: it is still executing the request and will record the result"
 		}
 	}
 	return plan, err
 }
 
 // key plans ALTER ACCOUNT ... KEY. The state machine rejects invalid keys.
-func (p Planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
-	q.Kind, q.Target.Source = state.DropKey, ""
+func (p Planner) key(q *state.Propose, st ast.AlterKey) keyPlan {
+	q.Target.Source = ""
+	q.Kind = state.DropKey
 	if st.Add {
 		q.Kind = state.AddKey
 	}
-	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member, state.ArgKey: st.Key}
-	plan := map[string]string{"fingerprint": st.Key}
+
+	plan := keyPlan{Account: st.Account, Login: st.Member, Key: st.Key, Fingerprint: st.Key}
 	if key, err := signature.ParseKey(st.Key); err == nil { // strip the key's comment
-		q.Args[state.ArgKey], plan["fingerprint"] = key.String(), key.Fingerprint()
+		plan.Key = key.String()
+		plan.Fingerprint = key.Fingerprint()
 	}
-	maps.Copy(plan, q.Args)
+	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member, state.ArgKey: plan.Key}
 	return plan
 }
 
 // signatures plans ALTER CLUSTER REQUIRE SIGNATURES. The request includes the list of keys, so both accounts approve
 // that too.
-func (p Planner) signatures(q *state.Propose, st ast.RequireSignatures) map[string]any {
-	q.Kind, q.Target.Source = state.WaiveSignatures, ""
+func (p Planner) signatures(q *state.Propose, st ast.RequireSignatures) signaturesPlan {
+	q.Target.Source = ""
 	if !st.Required {
-		return map[string]any{"signatures": "no longer required"}
+		q.Kind = state.WaiveSignatures
+		return signaturesPlan{Signatures: "no longer required"}
 	}
-	q.Kind, q.Args = state.RequireSignatures, map[string]string{state.ArgKeys: p.o.Cluster.Local.KeyList()}
-	return map[string]any{"signatures": "required", "keys": strings.Split(q.Args[state.ArgKeys], ", ")}
+
+	keys := p.o.Cluster.Local.KeyList()
+	q.Kind = state.RequireSignatures
+	q.Args = map[string]string{state.ArgKeys: keys}
+	return signaturesPlan{Signatures: "required", Keys: strings.Split(keys, ", ")}
 }
 
 // cluster plans a change to the cluster's agents or to its clock.
-func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterCluster) (map[string]any, error) {
+func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterCluster) (any, error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAgent: st.Agent}
-	plan := map[string]any{"agent": st.Agent}
 	switch st.Change {
-	case ast.AddAgent, ast.MoveAgent:
+	case ast.AddAgent:
 		q.Kind = state.AddAgent
-		if st.Change == ast.MoveAgent {
-			q.Kind = state.MoveAgent
-		}
-		return placeAgents(q, append([]ast.AgentAddress{{Agent: st.Agent, Address: st.Address}}, st.More...))
+	case ast.MoveAgent:
+		q.Kind = state.MoveAgent
 	case ast.DropAgent:
-		q.Kind, plan = state.DropAgent, p.dropAgent(st.Agent)
+		q.Kind = state.DropAgent
+		return p.dropAgent(st.Agent), nil
 	case ast.ResetTime:
 		ahead := p.o.Cluster.Ahead(ctx)
 		if ahead == 0 {
@@ -158,14 +163,13 @@ func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterClus
 		}
 		q.Kind = state.ResetTime
 		q.Args = map[string]string{state.ArgBack: strconv.FormatInt(ahead.Milliseconds(), 10)}
-		plan = map[string]any{"back_by": ahead.Round(time.Second).String(),
-			"note": "every other open request becomes stale"}
+		return resetTimePlan{BackBy: ahead.Round(time.Second).String(), Note: "every other open request becomes stale"}, nil
 	}
-	return plan, nil
+	return placeAgents(q, append([]ast.AgentAddress{{Agent: st.Agent, Address: st.Address}}, st.More...))
 }
 
 // placeAgents sets the arguments of a request that adds or moves agents, and returns its plan.
-func placeAgents(q *state.Propose, agents []ast.AgentAddress) (map[string]any, error) {
+func placeAgents(q *state.Propose, agents []ast.AgentAddress) (*placementPlan, error) {
 	var names, addresses []string
 	byName := map[string]string{}
 	for _, a := range agents {
@@ -176,12 +180,15 @@ func placeAgents(q *state.Propose, agents []ast.AgentAddress) (map[string]any, e
 		case strings.Contains(a.Agent, state.ListSeparator):
 			return nil, sqlerr.New(sqlerr.InvalidName, "%q is not the name of an agent", a.Agent)
 		}
-		names, addresses, byName[a.Agent] = append(names, a.Agent), append(addresses, a.Address), a.Address
+		names = append(names, a.Agent)
+		addresses = append(addresses, a.Address)
+		byName[a.Agent] = a.Address
 	}
+
 	q.Args[state.ArgAgent] = strings.Join(names, state.ListSeparator)
 	q.Args[state.ArgAddress] = strings.Join(addresses, state.ListSeparator)
 	if len(agents) == 1 {
-		return map[string]any{"agent": names[0], "address": addresses[0]}, nil
+		return &placementPlan{Agent: names[0], Address: addresses[0]}, nil
 	}
-	return map[string]any{"agents": byName}, nil
+	return &placementPlan{Agents: byName}, nil
 }

@@ -47,7 +47,7 @@ func TestAccountsChangeMembersAndResolveLostRequests(t *testing.T) {
 	for person, want := range map[string]string{"...": "names no person", "ALICE.smith": `is "Alice Smith"`, "Carol": ""} {
 		var q state.Propose
 		plan, err := p.membership(&q, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol", Person: person})
-		if want == "" && (err != nil || plan["person"] != "Carol" || plan["role"] != "carol") ||
+		if want == "" && (err != nil || plan.Person != "Carol" || plan.Role != "carol") ||
 			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("person %q: plan = %v, error = %v, want error %q", person, plan, err, want)
 		}
@@ -55,7 +55,7 @@ func TestAccountsChangeMembersAndResolveLostRequests(t *testing.T) {
 
 	var unnamed state.Propose
 	plan, err := p.membership(&unnamed, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol"})
-	if err != nil || unnamed.Kind != state.AddMember || plan["person"] != "carol" || plan["first_password"] == "" {
+	if err != nil || unnamed.Kind != state.AddMember || plan.Person != "carol" || plan.FirstPassword == "" {
 		t.Errorf("without a person: %v, %v, want AddMember for carol with a first password", plan, err)
 	}
 	drop := func(login string) error {
@@ -132,7 +132,7 @@ func TestAccountsChangeMembersAndResolveLostRequests(t *testing.T) {
 	}
 
 	var q state.Propose
-	if plan, err := p.resolution(ctx, &q, ast.ResolveRequest{ID: lost}); err != nil || plan["note"] == nil {
+	if plan, err := p.resolution(ctx, &q, ast.ResolveRequest{ID: lost}); err != nil || plan.Note == "" {
 		t.Fatalf("people are not told that the agent is there: %v, %v", plan, err)
 	}
 	if r := decide(q); r.Phase != state.Executed {
@@ -182,7 +182,7 @@ func TestAgentListKeepsOrderAndRejectsAmbiguity(t *testing.T) {
 	q := state.Propose{Args: map[string]string{}}
 	a, b := ast.AgentAddress{Agent: "a", Address: "a:1"}, ast.AgentAddress{Agent: "b", Address: "[::1]:2"}
 	plan, err := placeAgents(&q, []ast.AgentAddress{b, a})
-	if listed, _ := plan["agents"].(map[string]string); err != nil || len(listed) != 2 || listed["a"] != "a:1" ||
+	if err != nil || len(plan.Agents) != 2 || plan.Agents["a"] != "a:1" ||
 		q.Args[state.ArgAgent] != "b,a" || q.Args[state.ArgAddress] != "[::1]:2,a:1" {
 		t.Errorf("plan %v, arguments %v, error %v, want agents b and a with their addresses", plan, q.Args, err)
 	}

@@ -88,7 +88,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		plan, err = p.o.Masker.PlanRules(ctx, &q, st)
 	case ast.ActivateInstances:
 		q.Kind = state.ActivateInstances
-		plan = map[string]any{"activate": in.Source}
+		plan = activationPlan{Source: in.Source}
 	case ast.CreateSnapshot:
 		plan, err = p.planSnapshot(ctx, &q, in, st.Name)
 	case ast.Erase:
@@ -108,7 +108,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.Unfreeze:
 		q.Kind, q.Target.Source = state.Unfreeze, ""
 		reason, _ := p.o.Cluster.Local.Frozen()
-		plan = map[string]any{"unfreeze": reason}
+		plan = unfreezePlan{Reason: reason}
 	case ast.AlterAccount:
 		plan, err = p.membership(&q, st)
 	case ast.AlterCluster:
@@ -195,9 +195,9 @@ func (p Planner) build(ctx context.Context, r plan.Request) (plan.InstanceConfig
 }
 
 // model plans a change of model parameters, showing the old and new values.
-func (p Planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
+func (p Planner) model(q *state.Propose, params ast.Params) (modelPlan, error) {
 	q.Args = params.Map()
-	return map[string]any{"before": p.o.Cluster.Local.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)
+	return modelPlan{Before: p.o.Cluster.Local.Model(q.Target.Source).Params, Set: q.Args}, predict.ValidateParams(q.Args)
 }
 
 func (p Planner) size(name string) int64 {
@@ -210,9 +210,11 @@ func (p Planner) size(name string) int64 {
 }
 
 // grantTest plans GRANT TEST and REVOKE TEST. The instance need not exist, because a policy may build it later.
-func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (map[string]string, error) {
-	q.Kind, q.Target.Name, q.Args = state.RevokeTest, st.Instance, map[string]string{state.ArgLogin: st.Login}
-	plan := map[string]string{"login": st.Login, "instance": st.Instance, "database": q.Target.Source, "may": "nothing more"}
+func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (*grantPlan, error) {
+	q.Kind = state.RevokeTest
+	q.Target.Name = st.Instance
+	q.Args = map[string]string{state.ArgLogin: st.Login}
+	plan := &grantPlan{Login: st.Login, Instance: st.Instance, Database: q.Target.Source, May: "nothing more"}
 	if st.Revoke {
 		return plan, nil
 	}
@@ -227,8 +229,10 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 			WithHint("Connect to the database that it was built from.")
 	}
 
-	q.Kind, q.Args[state.ArgTestRole], plan["role"] = state.GrantTest, login.Role, login.Role
-	plan["may"] = "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, " +
+	q.Kind = state.GrantTest
+	q.Args[state.ArgTestRole] = login.Role
+	plan.Role = &login.Role
+	plan.May = "TEST RELEASE, TEST UPGRADE, TEST SETTINGS and RUN LOAD with the privileges of its role, " +
 		"also after a rebuild; create copies, if the instance allows them"
 	return plan, nil
 }

@@ -3,6 +3,8 @@ package governance
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,13 +15,12 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/policy"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/parse"
 )
-
-func summaryOf(r state.Request) string { return engine.Summary(r) }
 
 // startCluster returns a cluster of one agent with the policies "running" and "paused".
 func startCluster(t *testing.T) *cluster.Node {
@@ -77,7 +78,7 @@ func TestStatementsKeepTheirPlans(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := state.Request{Kind: q.Kind, Target: q.Target, Args: q.Args, Plan: q.Plan}
-		return hash.ReplaceAllString(q.Plan+"\n"+summaryOf(r), "HASH")
+		return hash.ReplaceAllString(q.Plan+"\n"+Summary(r).String(), "HASH")
 	})
 }
 
@@ -91,7 +92,50 @@ func TestStoredPlansKeepTheirSummaries(t *testing.T) {
 		if err := json.Unmarshal([]byte(lines[1]), &r.Args); err != nil {
 			t.Fatal(err)
 		}
-		//CURRENT
-		return summaryOf(r)
+		if d.Cmd == "current" {
+			checkEncoding(t, r)
+		}
+		return Summary(r).String()
 	})
+}
+
+func checkEncoding(t *testing.T, r state.Request) {
+	t.Helper()
+	decoded, _, err := decodePlan(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if alteration, ok := decoded.(*plan.Alteration); ok {
+		alteration.Set = maps.Clone(r.Args)
+		delete(alteration.Set, state.ArgRebuild)
+	}
+	if got, err := json.Marshal(decoded); err != nil || string(got) != r.Plan {
+		t.Errorf("%T is encoded as\n%s, %v; want\n%s", decoded, got, err, r.Plan)
+	}
+}
+
+func TestEveryKindHasAPlanTypeAndAnExample(t *testing.T) {
+	t.Parallel()
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	examples := read("testdata/statements.test") + read("testdata/stored.test")
+	kinds := regexp.MustCompile(`Kind += "(.+?)"`).FindAllStringSubmatch(read("../../cluster/state/kinds.go"), -1)
+	if len(kinds) < 40 {
+		t.Fatalf("found %d kinds, want at least 40", len(kinds))
+	}
+
+	for _, match := range kinds {
+		kind := match[1]
+		if emptyPlan(state.Kind(kind)) == nil {
+			t.Errorf("%s has no plan type", kind)
+		}
+		if !strings.Contains(examples, "\n"+kind) {
+			t.Errorf("%s has no example in testdata", kind)
+		}
+	}
 }

@@ -256,12 +256,15 @@ func (p Planner) planAction(
 }
 
 // changePolicy plans DROP POLICY and RESUME POLICY.
-func (p Planner) changePolicy(q *state.Propose, kind state.Kind, name string) map[string]any {
-	q.Kind, q.Target.Name = kind, name
+func (p Planner) changePolicy(q *state.Propose, kind state.Kind, name string) policyChangePlan {
+	q.Kind = kind
+	q.Target.Name = name
+
 	known, _ := p.o.Cluster.Local.Policy(name)
-	plan := map[string]any{"policy": name, "request": known.Request.ID, "as_approved": json.RawMessage(known.Request.Plan)}
+	plan := policyChangePlan{Policy: name, Request: known.Request.ID, AsApproved: json.RawMessage(known.Request.Plan)}
 	if known.Paused {
-		plan["paused_by"], plan["reason"] = known.PausedBy, known.Reason
+		plan.PausedBy = &known.PausedBy
+		plan.Reason = &known.Reason
 	}
 	return plan
 }

@@ -35,9 +35,10 @@ func (p Planner) successor(ctx context.Context, q *state.Propose, in engine.Inte
 }
 
 // drop plans DROP PREDICTIVE INSTANCE, for the agent that has the instance.
-func (p Planner) drop(ctx context.Context, q *state.Propose, name string) (map[string]any, error) {
-	q.Kind, q.Target.Name = state.DropInstance, name
-	plan := map[string]any{"drop": name, "size_bytes": p.size(name)}
+func (p Planner) drop(ctx context.Context, q *state.Propose, name string) (*dropPlan, error) {
+	q.Kind = state.DropInstance
+	q.Target.Name = name
+	plan := &dropPlan{Name: name, Size: p.size(name)}
 	if p.o.Instances.Registry.Exists(name) {
 		return plan, nil
 	}
@@ -51,7 +52,7 @@ func (p Planner) drop(ctx context.Context, q *state.Propose, name string) (map[s
 	})
 	if !recorded && found.State != "" && found.State != successor.Building {
 		q.Kind = state.DropFormerPrimary
-		plan["data"] = "removed only if an agent built this server"
+		plan.Data = "removed only if an agent built this server"
 	}
 	return plan, nil
 }

@@ -6,42 +6,41 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )
 
 // dropAgent plans ALTER CLUSTER DROP AGENT. It lists what is lost, and what a new owner inherits.
-func (p Planner) dropAgent(agent string) map[string]any {
+func (p Planner) dropAgent(agent string) dropAgentPlan {
 	local := p.o.Cluster.Local
-	held, group := local.Holdings(agent), local.GroupOf(agent)
+	held := local.Holdings(agent)
+	group := local.GroupOf(agent)
 	owner := local.Ownership(group).Owner
-	hasHeir := false
-	for _, other := range p.o.Cluster.Fleet() {
-		hasHeir = hasHeir || owner == agent && other.ID != agent && local.GroupOf(other.ID) == group
-	}
+	hasHeir := owner == agent && slices.ContainsFunc(p.o.Cluster.Fleet(), func(other cluster.Report) bool {
+		return other.ID != agent && local.GroupOf(other.ID) == group
+	})
 
-	lost, transferred := held.Local, held.Decisions
 	history := append([]string{"the captured history"}, held.Snapshots...)
-	plan := map[string]any{"agent": agent}
+	plan := dropAgentPlan{Agent: agent, Transferred: held.Decisions}
+	lost := held.Local
 	switch {
 	case owner != "" && owner != agent: // an observer
-		transferred = nil
+		plan.Transferred = nil
 	case !hasHeir:
-		lost, transferred = slices.Concat(history, held.Decisions, lost), nil
+		plan.Transferred = nil
+		lost = slices.Concat(history, held.Decisions, lost)
 	case local.GroupOf(local.ID()) != group: // this agent's settings do not apply
-		plan["lost_without_object_storage"] = history
+		plan.LostWithoutObjectStorage = history
 	case p.o.ObjectStorage:
-		transferred = append(history, transferred...)
+		plan.Transferred = append(history, held.Decisions...)
 		lost = append(lost, "history that has not reached object storage")
 	default:
 		lost = append(history, lost...)
 	}
 
-	plan["lost"] = append(lost, "the agent's reports, exports and undelivered notices")
-	if len(transferred) > 0 {
-		plan["transferred_to_the_next_owner"] = transferred
-	}
+	plan.Lost = append(lost, "the agent's reports, exports and undelivered notices")
 	if hasHeir {
-		plan["exclusions"] = describeInheritance(local.Exclusions(group))
+		plan.Exclusions = describeInheritance(local.Exclusions(group))
 	}
 	return plan
 }

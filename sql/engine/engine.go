@@ -20,6 +20,7 @@ import (
 	"foreshadow/sql/history"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/summary"
 )
 
 // Source is one database of the primary. Predictor and Comparer may be nil, which disables the features that need them.
@@ -65,6 +66,8 @@ type Options struct {
 	MaxTemporary int  // bytes of temporary tables per session; default 256 MB
 	MaxQueries   int  // concurrently computing shadow queries; default two per core
 	OmitSummary  bool // proposals return five columns
+	// Summary describes a request for its approvers. Governance requires it.
+	Summary func(state.Request) summary.Items
 	// Locate returns a hint with the connection strings of the other agents that have a source or instance, or "".
 	// connecting is set if the client wants a session on it, rather than a statement about it. Locate may be nil.
 	Locate func(name string, connecting bool) string

@@ -23,6 +23,7 @@ import (
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/summary"
 )
 
 // fakeMirror has tables orders and guarded, and does nothing with statements but remember them.
@@ -323,10 +324,18 @@ func (w *fakeWorld) Verify(_ context.Context, tables []uint32, each func(history
 	return each(history.Comparison{Relation: "public.other", State: "different", LSN: 256, Rows: 3, Chunks: 3, Differing: 1, Detail: "(id)=(1): only on the primary", Hint: "copy it again"})
 }
 
+func listPlan(r state.Request) (s summary.Items) {
+	if stored, err := summary.Parse(r.Plan); err == nil {
+		s.Add("%s %s", r.Title(), r.Target)
+		s.List(stored)
+	}
+	return s
+}
+
 func newTestEngine(t *testing.T) (*Engine, *fakeMirror, *fakeWorld) {
 	t.Helper()
 	m, w := &fakeMirror{tx: 'I'}, &fakeWorld{missing: "data_owner"}
-	e, err := New(Options{Logins: w, Governance: w, Planner: w, Instances: w,
+	e, err := New(Options{Logins: w, Governance: w, Planner: w, Instances: w, Summary: listPlan,
 		Sources: []Source{{Name: "shop", Mirror: m, Shadow: fakeShadow{}, Comparer: w}, {Name: "stock", Mirror: m, Shadow: fakeShadow{}}}})
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"foreshadow/sql/ast"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/summary"
 )
 
 // showErasedKeys sends an approver the keys of an open erasure.
@@ -19,7 +20,7 @@ func showErasedKeys(s *querySession, r state.Request) {
 		return
 	}
 	if keys := s.e.o.ErasedKeys(r); keys != "" {
-		s.mirror.notice(sqlerr.Notice("request %d has the keys %s", r.ID, describeValue("", keys)))
+		s.mirror.notice(sqlerr.Notice("request %d has the keys %s", r.ID, summary.Escape(keys)))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/summary"
 	"foreshadow/sql/types"
 )
 
@@ -60,7 +61,7 @@ func governed(tag string, st ast.Statement, source string,
 				return outcome{}, err
 			}
 			// Scripts read this row as one line of psql's output, so the summary has no line breaks and is not a notice.
-			row := append(requestRow(s.e.o.Governance, r), strings.Join(summaryItems(r), " / "))
+			row := append(requestRow(s.e.o.Governance, r), strings.Join(s.e.o.Summary(r), " / "))
 			return outcome{tag: tag, rows: [][]any{row}}, nil
 		}}
 }
@@ -352,8 +353,9 @@ func showRequest(st ast.ShowRequest) handler {
 			if st.Plan || st.Summary {
 				lines := visible[0].Plan
 				if st.Summary {
-					lines = fmt.Sprintf("%s\nstate: %s, proposed by %s\nhash: %s", cmp.Or(Summary(visible[0]), "The plan is hidden."),
-						r.Phase, describeValue("", r.Proposer), r.Hash)
+					lines = fmt.Sprintf("%s\nstate: %s, proposed by %s\nhash: %s",
+						cmp.Or(s.e.o.Summary(visible[0]).String(), "The plan is hidden."),
+						r.Phase, summary.Escape(r.Proposer), r.Hash)
 				}
 				return outcome{tag: "SHOW", rows: planLines(lines)}, s.login.mayKnow(ctx, databaseOf(&r))
 			}
@@ -368,7 +370,8 @@ func showRequest(st ast.ShowRequest) handler {
 			row := append(requestRow(s.e.o.Governance, r), r.Title(), r.Target.String(), orNull(r.Statement), r.Proposer,
 				text(expires), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
 			if r.Plan != "" {
-				err = s.mirror.noticeOnce(ctx, sqlerr.Notice("request %d: %s", r.ID, strings.ReplaceAll(Summary(r), "\n", "\n  ")))
+				indented := strings.ReplaceAll(s.e.o.Summary(r).String(), "\n", "\n  ")
+				err = s.mirror.noticeOnce(ctx, sqlerr.Notice("request %d: %s", r.ID, indented))
 			}
 			return outcome{tag: "SHOW", rows: [][]any{row}}, err
 		}}

@@ -153,12 +153,13 @@ func (m Masker) read(ctx context.Context, name string) (s masking.Schema, labels
 	return s, labels, err
 }
 
-// rulePlan is shown to the approvers of MASK COLUMN and UNMASK COLUMN.
-type rulePlan struct {
-	Column string   `json:"column"`
+// Plan is shown to the approvers of MASK COLUMN and UNMASK COLUMN. It describes one rule, or lists several in Rules.
+type Plan struct {
+	Column string   `json:"column,omitempty"`
 	Before string   `json:"before,omitempty"` // the rule's statement
 	After  string   `json:"after,omitempty"`
 	Masked []string `json:"masked,omitempty"` // the columns that the rule affects
+	Rules  []Plan   `json:"rules,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
 }
 
@@ -184,15 +185,12 @@ func (m Masker) PlanRules(ctx context.Context, q *state.Propose, st ast.MaskColu
 		plans[0].Notes = notes
 		return plans[0], nil
 	}
-	return struct {
-		Rules []rulePlan `json:"rules"`
-		Notes []string   `json:"notes,omitempty"`
-	}{plans, notes}, nil
+	return Plan{Rules: plans, Notes: notes}, nil
 }
 
 // change validates new rules. replace is false if a rule stored under one of their names now also applies to another
 // column, and therefore must not be overwritten.
-func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []state.MaskingRule, replace bool, err error) {
+func (s maskingState) change(list []ast.MaskRule) (plans []Plan, stored []state.MaskingRule, replace bool, err error) {
 	ids, before, moved, seen := s.schema.IDs(), map[string]masking.Decision{}, map[string]bool{}, map[string]bool{}
 	for _, d := range s.inForce() {
 		before[d.QualifiedColumn()], moved[d.Origin] = d, true
@@ -204,7 +202,7 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 			Method: masking.Method(r.Method), Arguments: r.Arguments}
 		name := rule.QualifiedColumn()
 		d := masking.Decision{Removed: r.Remove, Name: name, ID: ids[name], Request: math.MaxUint64}
-		plan := rulePlan{Column: name}
+		plan := Plan{Column: name}
 		old, ruled := before[name]
 		if ruled {
 			plan.Before, d.ID = old.String(), cmp.Or(d.ID, old.ID)
@@ -235,8 +233,8 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 }
 
 // try builds a plan with the new rules and records the columns that each affects. Removing rules always succeeds.
-func (s maskingState) try(plans []rulePlan) error {
-	if !slices.ContainsFunc(plans, func(p rulePlan) bool { return p.After != "" }) {
+func (s maskingState) try(plans []Plan) error {
+	if !slices.ContainsFunc(plans, func(p Plan) bool { return p.After != "" }) {
 		return nil
 	}
 	plan, err := s.plan(masking.Options{})

@@ -1,0 +1,96 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/sql/summary"
+	"foreshadow/sql/units"
+)
+
+// Summarize describes the instance to its approvers. Stored fields without a description of their own are listed last.
+func (c InstanceConfig) Summarize(s *summary.Items, stored summary.Fields) {
+	seed := c.DataSeed
+	var projection, share string
+	if !c.Horizon.IsZero() {
+		projection = ", projected to " + c.Horizon.Format(time.RFC3339Nano) + " at quantile " + asStored(seed.Quantile)
+	}
+	if seed.Share != 0 {
+		share = ", share " + asStored(seed.Share)
+	}
+	s.Add("contents: database %s at LSN %s%s", c.Source, seed.LSN, projection)
+	s.Add("rows: about %d, fidelity %s%s", c.Cost.Rows, seed.Fidelity, share)
+
+	summarizeMasking(s, c.Masking)
+	if len(c.Excluded) > 0 {
+		s.Add("exclusions: source.exclude withholds %s", strings.Join(c.Excluded, "; "))
+		s.Add("note: excluded tables are empty, and excluded columns have their default, NULL or placeholders")
+	}
+
+	switch {
+	case c.NetworkConfiguration.ApproversOwn: // an owner can read a table even without ApproversRead
+		s.Add("access: the primary's grants apply; approvers can read every row and have the owners' privileges")
+	case c.NetworkConfiguration.ApproversRead:
+		s.Add("access: the primary's grants apply; approvers can read every row")
+	default:
+		s.Add("access: the primary's grants apply")
+	}
+
+	s.Add("disk: about %s, at most %s", units.Size(c.StorageCapacity.Estimate), units.Size(c.StorageCapacity.Max))
+	s.Add("server: %d CPUs, %s of memory, backend %s", c.InstanceSize.CPU, units.Size(c.InstanceSize.Memory), c.Backend)
+	s.Add("time: built in about %s, dropped after %s", summary.Seconds(float64(c.Cost.BuildSeconds)),
+		summary.Seconds(float64(c.TTLSeconds)))
+	s.List(stored, "name", "source", "backend", "planned_at", "horizon", "ttl_seconds", "forecast_run", "instance_size",
+		"storage_capacity", "network_configuration", "data_seed", "masking", "excluded", "cost")
+}
+
+// asStored formats a number with the digits that it has in the stored plan.
+func asStored(n float64) string {
+	text, _ := json.Marshal(n) // cannot fail for a number that was read from JSON
+	return string(text)
+}
+
+func summarizeMasking(s *summary.Items, p *masking.Plan) {
+	if p == nil {
+		s.Add("masking: no column is masked")
+		return
+	}
+
+	var columns []string
+	for _, t := range p.Tables {
+		for _, c := range t.Columns {
+			columns = append(columns, t.Relation+"."+c.Name+" using "+c.Using)
+		}
+	}
+	s.Add("masking: mode %s; %s", p.Mode, cmp.Or(strings.Join(columns, "; "), "no column is masked"))
+	if p.Reason != "" {
+		s.Add("masking reason: %s", p.Reason)
+	}
+}
+
+// Summarize describes the alteration to its approvers, beginning with the new instance of a rebuild.
+func (a Alteration) Summarize(s *summary.Items, stored summary.Fields) {
+	if a.Build != nil {
+		build, _ := stored["build"].(summary.Fields)
+		a.Build.Summarize(s, build)
+	}
+	s.List(stored, "build")
+}
+
+// MarshalJSON writes each parameter as a key of the plan, where clients read it. All keys are sorted together.
+func (a Alteration) MarshalJSON() ([]byte, error) {
+	keys := summary.Fields{"method": a.Method, "lost": a.Lost}
+	for name, value := range a.Set {
+		keys[name] = value
+	}
+	if a.Notes != nil {
+		keys["notes"] = a.Notes
+	}
+	if a.Build != nil {
+		keys["build"] = a.Build
+	}
+	return json.Marshal(keys)
+}
