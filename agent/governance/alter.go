@@ -28,10 +28,8 @@ func alterKind(st ast.AlterInstance) state.Kind {
 
 func (p Planner) alterInstance(ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterInstance) (
 	plan.Alteration, error) {
-	q.Kind = alterKind(st)
-	q.Target.Name = st.Name
+	p.setTarget(q, alterKind(st), st.Name)
 	q.Args = st.Params.Map()
-	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 
 	alteration, err := p.o.Instances.PlanAlter(ctx, plan.AlterRequest{Name: st.Name, Source: in.Source,
 		Params: st.Params.Map(), Horizon: in.Horizon, Refresh: st.Refresh, Reset: st.Reset})

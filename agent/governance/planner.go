@@ -65,12 +65,10 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
-		q.Kind, q.Target.Name = state.CreateInstance, st.Name
-		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
+		p.setTarget(&q, state.CreateInstance, st.Name)
 		plan, err = p.create(ctx, &q, in, st)
 	case ast.TestRelease:
-		q.Kind, q.Target.Name = state.KindOfTest(st.Upgrade, st.Settings.Map()), releaseName()
-		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+		p.setTarget(&q, state.KindOfTest(st.Upgrade, st.Settings.Map()), releaseName())
 		plan, err = p.release(ctx, in, st, q.Target.Name)
 	case ast.AlterInstance:
 		plan, err = p.alterInstance(ctx, &q, in, st)
@@ -132,6 +130,14 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	text, err := json.Marshal(plan)
 	q.Plan = string(text)
 	return q, err
+}
+
+// setTarget sets a request's kind and object, and records the versions that the request depends on. It must precede the
+// reads for the plan, so that a concurrent change makes the request stale.
+func (p Planner) setTarget(q *state.Propose, kind state.Kind, name string) {
+	q.Kind = kind
+	q.Target.Name = name
+	q.Base = p.o.Cluster.Local.Versions(kind, q.Target)
 }
 
 // elsewhere rejects a statement about a source that another agent captures, unless it needs no history.

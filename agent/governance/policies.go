@@ -163,8 +163,7 @@ func asOfClause(st ast.Statement) string {
 func (p Planner) createPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
-	q.Kind, q.Target.Name = state.CreatePolicy, st.Name
-	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+	p.setTarget(q, state.CreatePolicy, st.Name)
 	d, err = p.definePolicy(ctx, q, in, st)
 	if err == nil && d.When != nil {
 		err = d.When.CheckShare()
@@ -176,8 +175,7 @@ func (p Planner) createPolicy(
 func (p Planner) alterPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterPolicy,
 ) (d policy.Definition, err error) {
-	q.Kind, q.Target.Name = state.AlterPolicy, st.Name
-	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+	p.setTarget(q, state.AlterPolicy, st.Name)
 	known, _ := p.o.Cluster.Local.Policy(st.Name)
 	old, err := policy.Parse(known.Request.Plan)
 	if err != nil {

@@ -111,16 +111,23 @@ func (d Reconciler) firstPasswords(ctx context.Context, users []config.User) err
 
 // Run applies approved model parameters, records expired instances and drops unknown ones.
 func (d Reconciler) Run(ctx context.Context) error {
-	events := d.o.Cluster.Local.Watch(ctx)
-	tick := time.NewTicker(reconcileInterval)
-	defer tick.Stop()
 	gone := map[string]bool{}
-	for ctx.Err() == nil {
+	return d.repeat(ctx, func() {
 		for _, source := range d.o.Databases.List() {
 			d.followModel(source)
 		}
 		gone = d.followInstances(ctx, gone)
 		d.dropUnknown(ctx)
+	})
+}
+
+// repeat calls reconcile at once, after each change of a request, and at every reconcileInterval, until ctx ends.
+func (d Reconciler) repeat(ctx context.Context, reconcile func()) error {
+	events := d.o.Cluster.Local.Watch(ctx)
+	tick := time.NewTicker(reconcileInterval)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		reconcile()
 		select {
 		case <-events: // closed when ctx ends
 		case <-tick.C:

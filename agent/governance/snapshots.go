@@ -116,14 +116,12 @@ func (p Planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.I
 	if in.AsOf == (history.AsOf{}) && !p.dryRun { // a zero AsOf would mean the ever-moving present
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
 	}
-	q.Kind, q.Target.Name = state.CreateSnapshot, name
-	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+	p.setTarget(q, state.CreateSnapshot, name)
 	return p.o.Snapshots.Plan(ctx, in.Source, in.AsOf, in.Tables)
 }
 
 func (p Planner) planDrop(q *state.Propose, name string) (any, error) {
-	q.Kind, q.Target.Name = state.DropSnapshot, name
-	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+	p.setTarget(q, state.DropSnapshot, name)
 	r, err := snapshotNamed(p.o.Cluster, name)
 	q.Target.Source = r.Target.Source
 	return snapshots.DropPlan{Drop: name, Database: r.Target.Source, Request: r.ID}, err

@@ -1,7 +1,6 @@
 package governance
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 
@@ -54,9 +53,7 @@ func decodePlan(r state.Request) (any, summary.Fields, error) {
 		text, _ = json.Marshal(fields) // cannot fail for values that were read from JSON
 	}
 
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(decoded); err != nil {
+	if err := state.DecodePlan(string(text), decoded); err != nil {
 		return nil, stored, err
 	}
 	return decoded, stored, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -59,12 +58,9 @@ func describeInheritance(recorded *state.Exclusions) string {
 
 // ReplicateSnapshots keeps the records of the group's snapshots on this agent.
 func (d Reconciler) ReplicateSnapshots(ctx context.Context) error {
-	events := d.o.Cluster.Local.Watch(ctx)
-	tick := time.NewTicker(reconcileInterval)
-	defer tick.Stop()
 	done := map[uint64]bool{}      // by request; false after a logged failure
 	amendedBy := map[uint64]bool{} // the erasures that have ended
-	for ctx.Err() == nil {
+	return d.repeat(ctx, func() {
 		if group := d.o.Cluster.Local.GroupOf(d.o.Cluster.Local.ID()); group != "" {
 			for _, r := range d.o.Cluster.Local.Recent() {
 				if r.Kind == state.Erase && r.Phase.Final() && !amendedBy[r.ID] {
@@ -74,12 +70,7 @@ func (d Reconciler) ReplicateSnapshots(ctx context.Context) error {
 			}
 			d.replicateRecords(ctx, group, done)
 		}
-		select {
-		case <-events: // closed when ctx ends
-		case <-tick.C:
-		}
-	}
-	return nil
+	})
 }
 
 func (d Reconciler) replicateRecords(ctx context.Context, group string, done map[uint64]bool) {

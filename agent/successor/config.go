@@ -1,10 +1,10 @@
 package successor
 
 import (
-	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
+
+	"foreshadow/cluster/state"
 )
 
 // Request asks for a plan.
@@ -68,9 +68,7 @@ type PrimaryLimits struct {
 // ParseConfig parses a canonical plan. Unknown fields are errors, because they would not be built.
 func ParseConfig(plan string) (Config, error) {
 	var c Config
-	d := json.NewDecoder(strings.NewReader(plan))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
+	if err := state.DecodePlan(plan, &c); err != nil {
 		return c, fmt.Errorf("read plan of a successor: %w", err)
 	}
 	return c, nil

@@ -50,9 +50,7 @@ type Definition struct {
 // Parse parses the plan of a policy's request. Unknown fields are errors, because they would not be enforced.
 func Parse(plan string) (Definition, error) {
 	var d Definition
-	r := json.NewDecoder(strings.NewReader(plan))
-	r.DisallowUnknownFields()
-	if err := r.Decode(&d); err != nil {
+	if err := state.DecodePlan(plan, &d); err != nil {
 		return d, fmt.Errorf("read policy: %w", err)
 	}
 	return d, nil

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/host/kubernetes"
+	"foreshadow/cluster/state"
 )
 
 // InstanceConfig is the plan of an instance, which is approved and then built. It is hashed, so its JSON is canonical:
@@ -120,9 +120,7 @@ type Cost struct {
 // ParseConfig parses a canonical plan. Unknown fields are errors, because they would not be built.
 func ParseConfig(plan string) (InstanceConfig, error) {
 	var c InstanceConfig
-	d := json.NewDecoder(strings.NewReader(plan))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
+	if err := state.DecodePlan(plan, &c); err != nil {
 		return c, fmt.Errorf("read instance plan: %w", err)
 	}
 	return c, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
-	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -18,6 +17,7 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/state"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -42,9 +42,7 @@ type Plan struct {
 
 // ParsePlan parses an approved plan.
 func ParsePlan(text string) (p Plan, err error) {
-	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields()
-	if err = d.Decode(&p); err != nil {
+	if err := state.DecodePlan(text, &p); err != nil {
 		return p, fmt.Errorf("read the plan of a switch: %w", err)
 	}
 	return p, nil
