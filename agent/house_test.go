@@ -70,6 +70,10 @@ var systems = []system{
 		`agent/successor`, `agent/successor/switchover`, `agent/successor/coordinator`,
 	}},
 	{"contents", "hosts postgres", []string{
+		`agent/orchestrator/build/fidelity`,
+		`agent/orchestrator/build/dataset`,
+		`agent/orchestrator/build/inspect agent/orchestrator/build/placeholder`,
+		`agent/orchestrator/build/generate`,
 		`agent/orchestrator/build/masking agent/orchestrator/build/planonly agent/orchestrator/build/seed`,
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
@@ -271,6 +275,7 @@ func TestSQLFilesMatchTheirUses(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
 	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/build/seed", "predict/sampler",
+		"orchestrator/build/inspect", "orchestrator/build/generate", "orchestrator/build/placeholder",
 		"rehearsal/drill", "rehearsal/release"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
@@ -52,7 +53,7 @@ func TestRowsAge(t *testing.T) {
 	for _, days := range []int64{91, 728} { // the second is longer than the history
 		database := fmt.Sprint("after_", days)
 		report := buildSeed(t, p, database, lendingOptions(days))
-		if first := report.RulesFirst()[0]; first.Check == seed.CheckRule {
+		if first := report.RulesFirst()[0]; first.Check == fidelity.CheckRule {
 			t.Errorf("after %d days: %s: %s; want no broken rule", days, first.Relation, first.Result)
 		}
 

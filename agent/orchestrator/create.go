@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
@@ -102,7 +102,7 @@ func (o *Orchestrator) build(ctx context.Context, i *registry.Entry, op *registr
 
 	job := o.newJob(i, i.Record(), op)
 	job.BeforeFinish = func(loaded *host.Server) error { return o.Servers.ChooseBaseline(ctx, i, loaded) }
-	var report seed.Report
+	var report fidelity.Report
 	if job.Config.Backtest != nil {
 		report, err = o.runBacktest(ctx, i, &job)
 	} else {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres"
 
@@ -196,10 +197,10 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 
 	actual := map[string]int{}
 	for _, row := range report.Rows {
-		if row.Check == seed.CheckRows {
+		if row.Check == fidelity.CheckRows {
 			actual[row.Relation] = int(row.ActualRows)
 		}
-		if (row.Check == seed.CheckUnique || row.Check == seed.CheckFK) && !strings.HasSuffix(row.Result, " 0 not") {
+		if (row.Check == fidelity.CheckUnique || row.Check == fidelity.CheckFK) && !strings.HasSuffix(row.Result, " 0 not") {
 			return fmt.Errorf("%s: %s", row.Relation, row.Result)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/forecast/series"
 )
@@ -88,7 +89,7 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 		}
 	}
 	for _, r := range o.Registry.Reports() {
-		if r.CheckName == seed.CheckNote || r.CheckName == seed.CheckRows && r.Result != "exact" {
+		if r.CheckName == fidelity.CheckNote || r.CheckName == fidelity.CheckRows && r.Result != "exact" {
 			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}
 	}
@@ -104,7 +105,7 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 }
 
 // buildSeed builds a database from a primary, without an instance around it.
-func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (report seed.Report) {
+func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (report fidelity.Report) {
 	t.Helper()
 	_, pre, post, err := p.SchemaDump(within(t), "")
 	if err == nil {

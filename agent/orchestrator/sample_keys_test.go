@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
@@ -54,7 +55,7 @@ func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range report.Rows {
-		if r.Check == seed.CheckNote {
+		if r.Check == fidelity.CheckNote {
 			t.Errorf("%s: %s, want no note", r.Relation, r.Result)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 )
 
@@ -40,7 +41,7 @@ func TestGrownTreesStayConsistent(t *testing.T) {
 	}
 
 	for _, r := range report.Rows {
-		if r.Check == seed.CheckRows && r.Result != "exact" || r.Check == seed.CheckNote {
+		if r.Check == fidelity.CheckRows && r.Result != "exact" || r.Check == fidelity.CheckNote {
 			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}
 	}

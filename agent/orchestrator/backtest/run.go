@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
@@ -122,7 +122,7 @@ func (run *Run) measure(ctx context.Context, c plan.InstanceConfig, server *host
 
 // Finish measures the instance, and adds the verdict to its report.
 func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.Server,
-	report *seed.Report) (*Result, error) {
+	report *fidelity.Report) (*Result, error) {
 	predicted, err := run.measure(ctx, c, server)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.
 		subject += fmt.Sprintf(" at quantile %g", c.DataSeed.Quantile)
 	}
 	r.Verdict = Verdict(subject, r.Lines)
-	report.Rows = append(report.Rows, seed.Row{SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
+	report.Rows = append(report.Rows, fidelity.Row{SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
 		Check: "backtest", Result: r.Verdict})
 	return r, nil
 }

@@ -9,8 +9,8 @@ import (
 	"os"
 	"slices"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
-	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
@@ -61,7 +61,7 @@ type build struct {
 }
 
 // Run creates and loads the server of a job.
-func (builder Builder) Run(ctx context.Context, job Job) (report seed.Report, err error) {
+func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report, err error) {
 	b := &build{Builder: builder, Job: job}
 	c := b.Config
 	if !c.PlanOnly() {

@@ -3,8 +3,8 @@ package build
 import (
 	"fmt"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
-	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/units"
 )
@@ -22,7 +22,7 @@ type ReportRow struct {
 }
 
 // ReportRows compares a finished instance of the given size with its plan.
-func ReportRows(c plan.InstanceConfig, r seed.Report, size int64) []ReportRow {
+func ReportRows(c plan.InstanceConfig, r fidelity.Report, size int64) []ReportRow {
 	planned := map[string]int64{}
 	for _, g := range c.DataSeed.Growth {
 		planned[g.Relation] = g.Bytes
@@ -32,7 +32,7 @@ func ReportRows(c plan.InstanceConfig, r seed.Report, size int64) []ReportRow {
 		row := ReportRow{Name: c.Name, Relation: s.Relation, SourceRows: s.SourceRows, ProjectedRows: s.ProjectedRows,
 			ActualRows: s.ActualRows, SizeBytes: s.Bytes, CheckName: s.Check, Result: s.Result}
 		// Below 1 MB, page granularity and empty indexes dominate the size.
-		if bytes := planned[s.Relation]; s.Check == seed.CheckSize && bytes >= 1<<20 {
+		if bytes := planned[s.Relation]; s.Check == fidelity.CheckSize && bytes >= 1<<20 {
 			row.Result = fmt.Sprintf("%+.0f %% compared with the forecast of %s",
 				100*(float64(s.Bytes)/float64(bytes)-1), units.Size(bytes))
 		}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/history"
 )
 
 // loadRows loads the existing rows, generates new rows and creates the indexes.
-func (b *build) loadRows(ctx context.Context) (report seed.Report, err error) {
+func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error) {
 	c := b.Config
 	lsn, err := history.ParseLSN(c.DataSeed.LSN)
 	if err != nil {

@@ -5,9 +5,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/build/planonly"
-	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/plan"
 )
 
@@ -28,7 +28,7 @@ func PlannerStatistics(ctx context.Context, source plan.Source, connect func(con
 }
 
 // installStatistics gives a plan-only instance the relation sizes and planner statistics projected to its horizon.
-func (b *build) installStatistics(ctx context.Context) (report seed.Report, err error) {
+func (b *build) installStatistics(ctx context.Context) (report fidelity.Report, err error) {
 	c := b.Config
 	source, err := b.Sources(c.Source)
 	if err != nil {
@@ -60,8 +60,8 @@ func (b *build) installStatistics(ctx context.Context) (report seed.Report, err 
 		rows := map[string]float64{}
 		for _, g := range c.DataSeed.Growth {
 			rows[g.Relation] = float64(g.Rows)
-			report.Rows = append(report.Rows, seed.Row{Relation: g.Relation, SourceRows: g.RowsNow, ProjectedRows: g.Rows,
-				ActualRows: 0, Bytes: -1, Check: seed.CheckRows, Result: "none; the planner expects the projected ones"})
+			report.Rows = append(report.Rows, fidelity.Row{Relation: g.Relation, SourceRows: g.RowsNow, ProjectedRows: g.Rows,
+				ActualRows: 0, Bytes: -1, Check: fidelity.CheckRows, Result: "none; the planner expects the projected ones"})
 		}
 		to = to.Project(planonly.Projection{At: c.Horizon, Rows: rows})
 	}

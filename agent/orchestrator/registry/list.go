@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/plan"
 )
 
@@ -50,7 +50,7 @@ func (g *Registry) List() []Instance {
 // fullMessage returns the message, followed by what the instance lacks.
 func (r *Record) fullMessage() string {
 	for _, row := range r.Report {
-		if row.CheckName == seed.CheckComplete {
+		if row.CheckName == fidelity.CheckComplete {
 			return strings.TrimPrefix(r.Message+"; "+row.Result, "; ")
 		}
 	}

@@ -1,17 +1,93 @@
 package seed
 
 import (
+	"context"
 	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
 
+// encoder reads captured rows as the data of a COPY.
+type encoder struct {
+	ctx      context.Context
+	rows     result.Rows
+	fields   []result.Field
+	take     []int // indexes of the fields that the table has
+	binary   bool
+	progress func(rows int)
+	buf      []byte
+	sent     int   // bytes of buf that were read
+	err      error // returned once buf is read; io.EOF after the last row
+}
+
+// newEncoder matches fields and columns by name. Generated and excluded columns are left out.
+func newEncoder(ctx context.Context, rows result.Rows, place dataset.Relation) (*encoder, []string) {
+	e := &encoder{ctx: ctx, rows: rows, fields: rows.Fields(), binary: true}
+	var columns []string
+	for i, f := range e.fields {
+		if c, ok := place.Columns[f.Name]; ok && !c.Generated && !c.Excluded {
+			e.take = append(e.take, i)
+			columns = append(columns, c.Ident())
+			e.binary = e.binary && binaryOK(f, c)
+		}
+	}
+	return e, columns
+}
+
+// start chooses the format and encodes the first batch. Only a batch shows whether a column arrives as text.
+func (e *encoder) start() {
+	batch, err := e.rows.Next(e.ctx)
+	for _, i := range e.take {
+		if f := e.fields[i]; err == nil && batch.Columns[i].Kind != types.Of(f.TypeOID, f.TypMod).Kind {
+			e.binary = false
+		}
+	}
+	if e.binary {
+		e.buf = []byte("PGCOPY\n\xff\r\n\x00\x00\x00\x00\x00\x00\x00\x00\x00")
+	}
+	e.encode(batch, err)
+}
+
+func (e *encoder) Read(p []byte) (int, error) {
+	for e.sent == len(e.buf) {
+		if e.err != nil {
+			return 0, e.err
+		}
+		e.buf = e.buf[:0]
+		e.sent = 0
+		e.encode(e.rows.Next(e.ctx))
+	}
+	n := copy(p, e.buf[e.sent:])
+	e.sent += n
+	return n, nil
+}
+
+// encode appends a result of Rows.Next to the buffer.
+func (e *encoder) encode(batch *result.Batch, err error) {
+	switch {
+	case errors.Is(err, io.EOF):
+		e.err = io.EOF
+		if e.binary {
+			e.buf = append(e.buf, 0xff, 0xff)
+		}
+	case err != nil:
+		e.err = fmt.Errorf("read captured rows: %w", err)
+	default:
+		e.buf, e.err = appendCopy(e.buf, batch, e.take, e.fields, e.binary)
+		e.progress(batch.Len)
+	}
+}
+
 // binaryOK reports whether a field can be sent in COPY's binary format. If one field cannot, because its type differs
 // from the column's, the whole table is sent as text.
-func binaryOK(f result.Field, c *column) bool {
-	if f.TypeOID != c.base {
+func binaryOK(f result.Field, c *dataset.Column) bool {
+	if f.TypeOID != c.Base {
 		return false
 	}
 	switch f.TypeOID {
@@ -77,7 +153,8 @@ func appendText(buf []byte, b *result.Batch, take []int, values []encode.ValueFu
 			}
 			for _, ch := range text {
 				if escape := copyEscapes[ch]; escape != 0 {
-					buf, ch = append(buf, '\\'), escape
+					buf = append(buf, '\\')
+					ch = escape
 				}
 				buf = append(buf, ch)
 			}

@@ -62,7 +62,8 @@ func TestBinaryNumeric(t *testing.T) {
 		{"-99.5", "000200004000000100631388", 1},
 	} {
 		unscaled, _ := strconv.ParseInt(strings.ReplaceAll(c.text, ".", ""), 10, 64)
-		got, err := copyValue(result.Column{Kind: result.Decimal, Scale: c.scale, Ints: []int64{unscaled}}, types.Numeric, true)
+		got, err := copyValue(result.Column{Kind: result.Decimal, Scale: c.scale, Ints: []int64{unscaled}}, types.Numeric,
+			true)
 		if want := fmt.Sprintf("0001%08x%s", len(c.want)/2, c.want); err != nil || hex.EncodeToString(got) != want {
 			t.Errorf("%s is %x, %v; want %s", c.text, got, err, want)
 		}
@@ -71,5 +72,6 @@ func TestBinaryNumeric(t *testing.T) {
 
 // copyValue returns the COPY row that holds the first value of a column.
 func copyValue(c result.Column, oid uint32, binary bool) ([]byte, error) {
-	return appendCopy(nil, &result.Batch{Len: 1, Columns: []result.Column{c}}, []int{0}, []result.Field{{TypeOID: oid}}, binary)
+	return appendCopy(nil, &result.Batch{Len: 1, Columns: []result.Column{c}}, []int{0}, []result.Field{{TypeOID: oid}},
+		binary)
 }

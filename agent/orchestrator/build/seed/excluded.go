@@ -7,72 +7,68 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/orchestrator/build/dataset"
+	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/build/placeholder"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 )
 
-// excludedObject is a row of excluded.sql.
-type excludedObject struct {
-	OID           uint32 // in the instance
-	Number        int32
-	Table, Column string
-	Empty         bool
-	Inherited     bool // it is excluded only in some partitions or children
-	Identity      bool
-}
-
-func (e excludedObject) String() string { return strings.TrimSuffix(e.Table+"."+e.Column, ".") }
-
 // omitExcluded reports what source.exclude keeps out of the instance, and skips the tables that must stay empty.
-func omitExcluded(ctx context.Context, o *Options, report *Report) error {
+func omitExcluded(ctx context.Context, o *Options, report *fidelity.Report) ([]dataset.ExcludedObject, error) {
 	if len(o.Excluded) == 0 {
-		return nil
+		return nil, nil
 	}
+
 	conn, err := o.Server.Connect(ctx, o.Database)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	if _, err := conn.Exec(ctx, "SET search_path = pg_catalog, pg_temp"); err != nil {
-		return err
+		return nil, err
 	}
 
 	argument, err := json.Marshal(o.Excluded)
 	if err != nil {
-		return err
-	}
-	if report.excluded, err = catalog.Rows[excludedObject](ctx, conn, sqlFile("excluded"), string(argument)); err != nil {
-		return fmt.Errorf("find the excluded objects: %w", err)
+		return nil, err
 	}
 
-	for _, e := range report.excluded {
+	excluded, err := catalog.Rows[dataset.ExcludedObject](ctx, conn, sqlFile("excluded"), string(argument))
+	if err != nil {
+		return nil, fmt.Errorf("find the excluded objects: %w", err)
+	}
+
+	for _, e := range excluded {
 		note := "source.exclude excludes column " + e.Column
 		if e.Column == "" {
 			note = "source.exclude excludes rows"
 		}
 		if e.Empty {
 			note = "empty: " + note
-			o.Relations = filter(o.Relations, func(r change.Relation) bool { return r.Schema+"."+r.Name != e.Table })
+			o.Relations = dataset.Filter(o.Relations, func(r change.Relation) bool { return r.Schema+"."+r.Name != e.Table })
 		} else if e.Column != "" {
 			note += ", which has its default, NULL or placeholders here"
 		}
 		report.Omit(e.Table, note)
 	}
-	return nil
+	return excluded, nil
 }
 
 // deferExcluded drops the constraints that need the values of excluded columns. They are recreated before the indexes.
 func (p *validator) deferExcluded(ctx context.Context) error {
-	if len(p.report.excluded) == 0 {
+	if len(p.schema.Excluded) == 0 {
 		return nil
 	}
+
 	var tables []uint32
 	var columns []int32
-	for _, e := range p.report.excluded {
+	for _, e := range p.schema.Excluded {
 		tables = append(tables, e.OID)
 		columns = append(columns, e.Number)
 	}
+
 	constraints, err := catalog.Rows[struct {
 		Position        int64
 		Name, Drop, Add string
@@ -82,44 +78,75 @@ func (p *validator) deferExcluded(ctx context.Context) error {
 	}
 
 	var entries []restore.Entry
-	p.deferred = map[restore.Entry]excludedObject{}
+	p.deferred = map[restore.Entry]dataset.ExcludedObject{}
 	for _, c := range constraints {
-		cause := p.report.excluded[c.Position-1]
-		if err := p.db.exec(ctx, c.Drop); err != nil {
+		cause := p.schema.Excluded[c.Position-1]
+		if err := p.db.Run(ctx, c.Drop); err != nil {
 			return fmt.Errorf("defer constraint %s of excluded column %s: %w", c.Name, cause, err)
 		}
 		entry := restore.Entry{Name: c.Name, Kind: "CONSTRAINT", SQL: c.Add + ";\n"}
 		entries = append(entries, entry)
 		p.deferred[entry] = cause
 	}
-	p.shape.post = append(entries, p.shape.post...)
+	p.schema.Post = append(entries, p.schema.Post...)
 	return nil
 }
 
 // exclusionOf returns an excluded table or column that an index or constraint depends on.
-func (p *validator) exclusionOf(entry restore.Entry) (excludedObject, bool) {
+func (p *validator) exclusionOf(entry restore.Entry) (dataset.ExcludedObject, bool) {
 	if cause, ok := p.deferred[entry]; ok {
 		return cause, true
 	}
 	for _, side := range slices.Backward(strings.Split(entry.SQL, ") REFERENCES ")) {
-		names := namesIn(side)
+		names := placeholder.NamesIn(side)
 		path := "." + strings.Join(names, ".") + "."
-		for _, e := range p.report.excluded {
+		for _, e := range p.schema.Excluded {
 			if strings.Contains(path, "."+e.Table+".") && (e.Empty || slices.Contains(names, e.Column)) {
 				return e, true
 			}
 		}
 	}
-	return excludedObject{}, false
+	return dataset.ExcludedObject{}, false
 }
 
 // reportExcluded reports the outcome of a failure if an exclusion explains it, and returns whether it did.
 func (p *validator) reportExcluded(f restore.Failure, outcome string) bool {
 	cause, ok := p.exclusionOf(f.Entry)
 	if ok {
-		p.report.Note(cause.Table, fmt.Sprintf("%s is %s, because source.exclude excludes %s and no placeholder satisfies it: %s",
-			f.Title(), outcome, cause, f.Reason()))
-		p.report.omitted = slices.Insert(p.report.omitted, 0, fmt.Sprintf("%s (source.exclude excludes %s)", f.Title(), cause))
+		p.db.Report.Note(cause.Table, fmt.Sprintf("%s is %s, because source.exclude excludes %s and no placeholder satisfies it: %s", f.Title(), outcome, cause, f.Reason()))
+		p.db.Report.OmitFirst(fmt.Sprintf("%s (source.exclude excludes %s)", f.Title(), cause))
 	}
 	return ok
+}
+
+// restrictSubstitutes keeps a missing type or value from revealing rows; see restrict_substitutes.sql.
+func (f *finisher) restrictSubstitutes(ctx context.Context) error {
+	var tables []uint32
+	var columns []int32
+	for _, e := range f.schema.Excluded {
+		if e.Empty {
+			e.Number = 0
+		}
+		tables = append(tables, e.OID)
+		columns = append(columns, e.Number)
+	}
+
+	cause := "a type that this host lacks"
+	if len(tables) > 0 {
+		cause = "excluded values, or on " + cause
+	}
+
+	all, err := catalog.Rows[struct{ Object, Effect, SQL string }](ctx, f.db.Admin, sqlFile("restrict_substitutes"),
+		tables, columns)
+	if err != nil {
+		return err
+	}
+
+	for _, restriction := range all {
+		if _, err := f.db.Admin.Exec(ctx, restriction.SQL); err != nil {
+			return err
+		}
+		f.db.Report.Omit(restriction.Object, restriction.Effect+", because it depends on "+cause)
+	}
+	return nil
 }

@@ -8,7 +8,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/quote"
@@ -20,20 +22,19 @@ import (
 // relation is a captured table or partition, with its target in the instance.
 type relation struct {
 	change.Relation
-	place target
+	place dataset.Relation
 }
 
 type loader struct {
-	db       *session
-	opts     Options
-	shape    *shape
-	report   *Report
-	progress *progress
-	begun    map[string]bool // relations that already have rows, by schema.name
+	db      *dataset.Session
+	opts    Options
+	schema  *dataset.Schema
+	samples map[*dataset.Table]*tableSample // empty unless a sample is loaded
+	begun   map[string]bool                 // relations that already have rows, by schema.name
 }
 
 func (l *loader) load(ctx context.Context) error {
-	l.progress.estimate(l.expected)
+	l.db.Progress.Estimate(l.expected)
 	var err error
 	if l.sampling() {
 		err = l.loadSample(ctx)
@@ -51,8 +52,8 @@ func (l *loader) load(ctx context.Context) error {
 // instead loaded in parallel.
 const bulkRows = 10_000
 
-func (l *loader) isSmall(t *table) bool {
-	_, known := l.opts.Expected[t.label()]
+func (l *loader) isSmall(t *dataset.Table) bool {
+	_, known := l.opts.Expected[t.Label()]
 	return known && l.expected(t) < bulkRows
 }
 
@@ -60,7 +61,7 @@ func (l *loader) isSmall(t *table) bool {
 func (l *loader) loadAll(ctx context.Context) error {
 	var small []relation
 	err := l.eachRelation(ctx, func(r relation) error {
-		if l.isSmall(r.place.root) && !r.place.root.partitioned {
+		if l.isSmall(r.place.Root) && !r.place.Root.Partitioned {
 			small = append(small, r)
 			return nil
 		}
@@ -70,10 +71,11 @@ func (l *loader) loadAll(ctx context.Context) error {
 		return err
 	}
 
-	return l.db.runParallel(ctx, l.report, len(small), func(ctx context.Context, db *session, report *Report, i int) error {
+	return l.db.RunParallel(ctx, len(small), func(ctx context.Context, db *dataset.Session, i int) error {
 		own := *l
-		own.db, own.report, own.begun = db, report, map[string]bool{}
-		return loadError(small[i].place.root.label(), own.loadOne(ctx, small[i]))
+		own.db = db
+		own.begun = map[string]bool{}
+		return loadError(small[i].place.Root.Label(), own.loadOne(ctx, small[i]))
 	})
 }
 
@@ -93,35 +95,35 @@ func loadError(table string, err error) error {
 }
 
 func (l *loader) noteEmpty() {
-	had, whole := map[string]bool{}, map[*table]bool{}
+	had := map[string]bool{}
+	whole := map[*dataset.Table]bool{}
 	for _, r := range l.opts.Relations {
 		name := r.Schema + "." + r.Name
 		had[name] = true
-		if place := l.shape.loads[name]; place.whole && !l.partitionsCaptured(place.root) {
-			whole[place.root] = true
+		if place := l.schema.Relations[name]; place.Whole && !l.partitionsCaptured(place.Root) {
+			whole[place.Root] = true
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.shape.loads)) {
-		if place := l.shape.loads[name]; !had[name] && !place.whole && !whole[place.root] {
-			l.report.Note(name, "empty: the table is newer than the instance's rows, or was not captured")
+	for _, name := range slices.Sorted(maps.Keys(l.schema.Relations)) {
+		if place := l.schema.Relations[name]; !had[name] && !place.Whole && !whole[place.Root] {
+			l.db.Report.Note(name, "empty: the table is newer than the instance's rows, or was not captured")
 		}
 	}
 }
 
 // noteLargeObjects reports the columns that may refer to large objects, which are not captured.
 func (l *loader) noteLargeObjects(ctx context.Context) error {
-	for _, t := range l.shape.tables {
-		for _, c := range t.columns {
-			if c.base != types.OID {
+	for _, t := range l.schema.Tables {
+		for _, c := range t.Columns {
+			if c.Base != types.OID {
 				continue
 			}
 			var filled bool
-			if err := l.db.scan(ctx, &filled, "SELECT EXISTS (SELECT FROM %s WHERE %s <> 0)", t.from(),
-				c.ident()); err != nil {
+			if err := l.db.Scanf(ctx, &filled, "SELECT EXISTS (SELECT FROM %s WHERE %s <> 0)", t, c); err != nil {
 				return err
 			}
 			if filled {
-				l.report.note(t, CheckNote, "large objects are missing: those that %s refers to, if any", c.name)
+				l.db.Notef(t, "large objects are missing: those that %s refers to, if any", c.Name)
 			}
 		}
 	}
@@ -130,10 +132,10 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 
 func (l *loader) sampling() bool { return l.opts.Share > 0 && l.opts.Share < 1 }
 
-func (l *loader) expected(t *table) int64 {
-	rows, ok := l.opts.Targets[t.label()]
+func (l *loader) expected(t *dataset.Table) int64 {
+	rows, ok := l.opts.Targets[t.Label()]
 	if !ok {
-		rows = l.opts.Expected[t.label()]
+		rows = l.opts.Expected[t.Label()]
 	}
 	if l.sampling() && rows > SmallTable {
 		rows = int64(float64(rows) * l.opts.Share)
@@ -144,21 +146,21 @@ func (l *loader) expected(t *table) int64 {
 // eachRelation visits the relations that store rows. Tables that are no longer in the schema are skipped with a note.
 func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) error {
 	for _, r := range l.opts.Relations {
-		place, ok := l.shape.loads[r.Schema+"."+r.Name]
+		place, ok := l.schema.Relations[r.Schema+"."+r.Name]
 		if !ok {
 			view := false // materialized views are refreshed later
-			if err := l.db.scan(ctx, &view,
-				"SELECT EXISTS (SELECT FROM pg_matviews WHERE schemaname = %s AND matviewname = %s)",
-				quote.Literal(r.Schema), quote.Literal(r.Name)); err != nil {
+			if err := l.db.Scanf(ctx, &view,
+				"SELECT EXISTS (SELECT FROM pg_matviews WHERE schemaname = %s AND matviewname = %s)", quote.Literal(r.Schema),
+				quote.Literal(r.Name)); err != nil {
 				return err
 			}
 			if !view {
-				l.report.omitTable(r.Schema + "." + r.Name)
+				l.db.Report.OmitTable(r.Schema + "." + r.Name)
 			}
 			continue
 		}
 
-		if place.whole && l.partitionsCaptured(place.root) {
+		if place.Whole && l.partitionsCaptured(place.Root) {
 			continue
 		}
 		if err := visit(relation{r, place}); err != nil {
@@ -169,10 +171,10 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 }
 
 // partitionsCaptured reports whether a partitioned table is loaded partition by partition.
-func (l *loader) partitionsCaptured(root *table) bool {
+func (l *loader) partitionsCaptured(root *dataset.Table) bool {
 	return slices.ContainsFunc(l.opts.Relations, func(r change.Relation) bool {
-		p := l.shape.loads[r.Schema+"."+r.Name]
-		return p.root == root && !p.whole
+		p := l.schema.Relations[r.Schema+"."+r.Name]
+		return p.Root == root && !p.Whole
 	})
 }
 
@@ -182,6 +184,42 @@ func (l *loader) loadOne(ctx context.Context, r relation) error {
 		return err
 	}
 	return l.copyRows(ctx, r, rows)
+}
+
+// loadPast implements generate.Options.LoadPast.
+func (l *loader) loadPast(ctx context.Context, db *dataset.Session, t *dataset.Table, c *dataset.Column, name string,
+	at time.Time) (bool, error) {
+	i := slices.IndexFunc(l.opts.Relations, func(r change.Relation) bool {
+		return r.Schema == t.Schema && r.Name == t.Name
+	})
+	if l.opts.LSNAt == nil || i < 0 || t.Partitioned || t.Sampled {
+		return false, nil
+	}
+
+	lsn, err := l.opts.LSNAt(ctx, at)
+	if err != nil { // the history does not reach back so far
+		return false, ctx.Err()
+	}
+
+	k := t.PrimaryKey()
+	if err := db.Runf(ctx, "CREATE UNLOGGED TABLE %s (%s %s, %s %s)", name, k, k.TypeName, c, c.TypeName); err != nil {
+		return false, err
+	}
+
+	// These rows are not part of the instance, so they count neither as progress nor as rows of t.
+	silent := *db
+	silent.Progress = &dataset.Progress{Report: func(string, string, int64, int64) {}}
+	place := dataset.Relation{Root: &dataset.Table{}, Name: strings.Split(name, "."),
+		Columns: map[string]*dataset.Column{k.Name: k, c.Name: c}}
+	past := loader{db: &silent, opts: l.opts, begun: map[string]bool{t.Label(): true}}
+	past.opts.LSN = lsn
+	if err := past.loadOne(ctx, relation{l.opts.Relations[i], place}); err != nil { // the table's own history is shorter
+		return false, db.Run(ctx, "ROLLBACK")
+	}
+
+	var filled bool // the column may be newer
+	err = db.Scanf(ctx, &filled, "SELECT count(%s) > 0 FROM %s", c, name)
+	return filled, err
 }
 
 // copyRows loads rows into a relation. The first COPY of a large table follows a TRUNCATE in the same transaction, which
@@ -199,24 +237,27 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	}
 
 	enc.progress = func(n int) {
-		l.progress.done.Add(int64(n))
-		l.progress.step("load", label)
+		l.db.Progress.Done.Add(int64(n))
+		l.db.Progress.Step("load", label)
 	}
+
 	enc.start()
-	ident, options := place.name.Sanitize(), "FORMAT text"
+	ident := place.Name.Sanitize()
+	options := "FORMAT text"
 	if enc.binary {
 		options = "FORMAT binary"
 	}
 
 	begin := "BEGIN"
 	switch {
-	case place.whole || l.begun[label]:
-	case l.isSmall(place.root): // CREATE EXTENSION may have filled it
+	case place.Whole || l.begun[label]:
+	case l.isSmall(place.Root): // CREATE EXTENSION may have filled it
 		begin = "BEGIN; DELETE FROM ONLY " + ident
 	default:
-		begin, options = "BEGIN; TRUNCATE ONLY "+ident, options+", FREEZE"
+		begin = "BEGIN; TRUNCATE ONLY " + ident
+		options = options + ", FREEZE"
 	}
-	if err := l.db.exec(ctx, begin); err != nil {
+	if err := l.db.Run(ctx, begin); err != nil {
 		return err
 	}
 
@@ -228,85 +269,17 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	if err != nil {
 		return restore.Explain(err)
 	}
-	place.root.source += tag.RowsAffected()
+	place.Root.SourceRows += tag.RowsAffected()
 	l.begun[label] = true
-	return l.db.exec(ctx, "COMMIT")
+	return l.db.Run(ctx, "COMMIT")
 }
 
 // noteDefaults reports the columns that the captured rows lack, for example because they were added or renamed during
 // the build.
-func (l *loader) noteDefaults(label string, place target, loaded []string) {
-	for _, name := range slices.Sorted(maps.Keys(place.columns)) {
-		if c := place.columns[name]; !c.generated && !c.excluded && !slices.Contains(loaded, quote.Ident(name)) {
-			l.report.Note(label, "column "+name+" has its default: the captured rows have no such column")
+func (l *loader) noteDefaults(label string, place dataset.Relation, loaded []string) {
+	for _, name := range slices.Sorted(maps.Keys(place.Columns)) {
+		if c := place.Columns[name]; !c.Generated && !c.Excluded && !slices.Contains(loaded, quote.Ident(name)) {
+			l.db.Report.Note(label, "column "+name+" has its default: the captured rows have no such column")
 		}
-	}
-}
-
-// encoder reads captured rows as the data of a COPY.
-type encoder struct {
-	ctx      context.Context
-	rows     result.Rows
-	fields   []result.Field
-	take     []int // indexes of the fields that the table has
-	binary   bool
-	progress func(rows int)
-	buf      []byte
-	sent     int   // bytes of buf that were read
-	err      error // returned once buf is read; io.EOF after the last row
-}
-
-// newEncoder matches fields and columns by name. Generated and excluded columns are left out.
-func newEncoder(ctx context.Context, rows result.Rows, place target) (*encoder, []string) {
-	e := &encoder{ctx: ctx, rows: rows, fields: rows.Fields(), binary: true}
-	var columns []string
-	for i, f := range e.fields {
-		if c, ok := place.columns[f.Name]; ok && !c.generated && !c.excluded {
-			e.take, columns = append(e.take, i), append(columns, c.ident())
-			e.binary = e.binary && binaryOK(f, c)
-		}
-	}
-	return e, columns
-}
-
-// start chooses the format and encodes the first batch. Only a batch shows whether a column arrives as text.
-func (e *encoder) start() {
-	batch, err := e.rows.Next(e.ctx)
-	for _, i := range e.take {
-		if f := e.fields[i]; err == nil && batch.Columns[i].Kind != types.Of(f.TypeOID, f.TypMod).Kind {
-			e.binary = false
-		}
-	}
-	if e.binary {
-		e.buf = []byte("PGCOPY\n\xff\r\n\x00\x00\x00\x00\x00\x00\x00\x00\x00")
-	}
-	e.encode(batch, err)
-}
-
-func (e *encoder) Read(p []byte) (int, error) {
-	for e.sent == len(e.buf) {
-		if e.err != nil {
-			return 0, e.err
-		}
-		e.buf, e.sent = e.buf[:0], 0
-		e.encode(e.rows.Next(e.ctx))
-	}
-	n := copy(p, e.buf[e.sent:])
-	e.sent += n
-	return n, nil
-}
-
-// encode appends a result of Rows.Next to the buffer.
-func (e *encoder) encode(batch *result.Batch, err error) {
-	switch {
-	case errors.Is(err, io.EOF):
-		if e.err = io.EOF; e.binary {
-			e.buf = append(e.buf, 0xff, 0xff)
-		}
-	case err != nil:
-		e.err = fmt.Errorf("read captured rows: %w", err)
-	default:
-		e.buf, e.err = appendCopy(e.buf, batch, e.take, e.fields, e.binary)
-		e.progress(batch.Len)
 	}
 }

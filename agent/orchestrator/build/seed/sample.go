@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
@@ -35,11 +36,11 @@ func (l *loader) loadSample(ctx context.Context) error {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "samples are not supported for this source")
 	}
 
-	relations := map[*table][]relation{}
+	relations := map[*dataset.Table][]relation{}
 	if err := l.eachRelation(ctx, func(r relation) error {
 		n, err := store.Count(ctx, r.OID, l.opts.LSN)
-		r.place.root.total += n
-		relations[r.place.root] = append(relations[r.place.root], r)
+		r.place.Root.TotalRows += n
+		relations[r.place.Root] = append(relations[r.place.Root], r)
 		return loadError(r.Schema+"."+r.Name, err)
 	}); err != nil {
 		return err
@@ -53,22 +54,23 @@ func (l *loader) loadSample(ctx context.Context) error {
 	if _, err := keys.Exec(ctx, textSettings); err != nil {
 		return err
 	}
+
 	s := sample{l, keys, store, relations}
-	for _, t := range l.shape.tables {
-		t.sampled = t.total > SmallTable && !t.configuration && !l.shape.hasCitextReference(t)
+	for _, t := range l.schema.Tables {
+		t.Sampled = t.TotalRows > SmallTable && !t.Configuration && !s.hasCitextReference(t)
 	}
 
-	for _, t := range l.shape.parentsFirst() {
+	for _, t := range l.schema.ParentsFirst() {
 		if err := s.loadTable(ctx, t); err != nil {
-			return loadError(t.label(), err)
+			return loadError(t.Label(), err)
 		}
-		if t.chosenXID, err = s.db.nextXID(ctx); err != nil {
+		if s.samples[t].chosenXID, err = s.db.NextXID(ctx); err != nil {
 			return err
 		}
 		if err := s.addAncestors(ctx, t); err != nil {
-			return fmt.Errorf("load ancestors in %s: %w", t.label(), err)
+			return fmt.Errorf("load ancestors in %s: %w", t.Label(), err)
 		}
-		t.chosen = t.source
+		s.samples[t].chosen = t.SourceRows
 	}
 
 	if err := s.complete(ctx); err != nil {
@@ -79,10 +81,10 @@ func (l *loader) loadSample(ctx context.Context) error {
 
 // hasCitextReference reports whether a foreign key refers to a citext column of t. The store compares keys
 // case-sensitively and would miss such parents.
-func (sh *shape) hasCitextReference(t *table) bool {
-	for _, f := range sh.referencesTo(t) {
-		if slices.ContainsFunc(t.columns, func(c *column) bool {
-			return c.baseName == "citext" && slices.Contains(f.refColumns, c.name)
+func (s sample) hasCitextReference(t *dataset.Table) bool {
+	for _, f := range s.schema.ReferencesTo(t) {
+		if slices.ContainsFunc(t.Columns, func(c *dataset.Column) bool {
+			return c.BaseName == "citext" && slices.Contains(f.RefColumns, c.Name)
 		}) {
 			return true
 		}
@@ -94,18 +96,30 @@ func (sh *shape) hasCitextReference(t *table) bool {
 const textSettings = `SET TimeZone = 'UTC'; SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; 
 	SET bytea_output = 'hex'; SET extra_float_digits = 1; SET enable_nestloop = off`
 
+// tableSample records how a table was sampled.
+type tableSample struct {
+	chosen    int64               // sampled rows, excluding parents added for foreign keys
+	chosenXID int64               // earlier transactions loaded the chosen rows
+	chosenBy  *dataset.ForeignKey // the sample has all children of the sampled parents; nil for a random sample
+	parents   []parents           // per foreign key
+
+	// Set at the end of the build, for scaleStatistics.
+	oid       uint32
+	finalRows int64
+}
+
 type sample struct {
 	*loader
 	keys      *pgx.Conn // reads keys while rows are copied on another connection
 	store     Sampler
-	relations map[*table][]relation
+	relations map[*dataset.Table][]relation
 }
 
-func (s sample) loadTable(ctx context.Context, t *table) error {
-	owner := t.owner()
-	t.loaded, t.chosenBy = true, owner
+func (s sample) loadTable(ctx context.Context, t *dataset.Table) error {
+	owner := s.owner(t)
+	s.samples[t] = &tableSample{chosenBy: owner}
 	for _, r := range s.relations[t] {
-		if !t.sampled {
+		if !t.Sampled {
 			if err := s.loadOne(ctx, r); err != nil {
 				return err
 			}
@@ -113,11 +127,11 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 		}
 
 		part := history.Subset{Share: s.opts.Share, Seed: s.opts.RandomSeed}
-		if len(t.keys) > 0 {
-			part.Columns = t.keys[0].columns
+		if len(t.Keys) > 0 {
+			part.Columns = t.Keys[0].Columns
 		}
 		if owner != nil {
-			part.Null = filter(owner.columns, func(name string) bool { return !t.column(name).notNull })
+			part.Null = dataset.Filter(owner.Columns, func(name string) bool { return !t.Column(name).NotNull })
 			if len(part.Null) == 0 {
 				continue
 			}
@@ -130,40 +144,48 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 	if owner == nil {
 		return nil
 	}
-	return s.loadKeys(ctx, t, owner.columns, fmt.Sprintf(
-		"SELECT key FROM (SELECT %s AS key FROM %s p WHERE p.xmin::text::bigint < %d) k "+
-			"WHERE array_position(key, NULL) IS NULL",
-		texts("p", owner.refColumns), owner.parent.from(), owner.parent.chosenXID))
+	query := quote.Fill("SELECT key FROM (SELECT {key} AS key FROM {parent} p WHERE p.xmin::text::bigint < {xid}) k "+
+		"WHERE array_position(key, NULL) IS NULL", quote.Fields{
+		"key":    texts("p", owner.RefColumns),
+		"parent": owner.Parent,
+		"xid":    s.samples[owner.Parent].chosenXID,
+	})
+	return s.loadKeys(ctx, t, owner.Columns, query)
 }
 
 // owner returns the reference through which a table is sampled: the one to its largest parent that is already sampled.
-func (t *table) owner() *foreignKey {
-	var best *foreignKey
-	for _, f := range t.fks {
-		if f.parent != t && f.parent.sampled && f.parent.loaded && (best == nil || f.parent.total > best.parent.total) {
+func (s sample) owner(t *dataset.Table) *dataset.ForeignKey {
+	var best *dataset.ForeignKey
+	for _, f := range t.ForeignKeys {
+		isSampled := f.Parent.Sampled && s.samples[f.Parent] != nil
+		if f.Parent != t && isSampled && (best == nil || f.Parent.TotalRows > best.Parent.TotalRows) {
 			best = f
 		}
 	}
 	return best
 }
 
-func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query string) error {
+func (s sample) loadKeys(ctx context.Context, t *dataset.Table, columns []string, query string) error {
 	var keys [][]string
 	flush := func() error {
 		list, err := json.Marshal(keys)
+		if err != nil || len(keys) == 0 {
+			return err
+		}
 		for _, r := range s.relations[t] {
-			if err == nil && len(keys) > 0 {
-				err = s.loadPart(ctx, r, history.Subset{Columns: columns, Keys: string(list)})
+			if err := s.loadPart(ctx, r, history.Subset{Columns: columns, Keys: string(list)}); err != nil {
+				return err
 			}
 		}
 		keys = keys[:0]
-		return err
+		return nil
 	}
 
 	var key []string
 	rows, _ := s.keys.Query(ctx, query) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error {
-		if keys = append(keys, slices.Clone(key)); len(keys) < keyBatchSize {
+		keys = append(keys, slices.Clone(key))
+		if len(keys) < keyBatchSize {
 			return nil
 		}
 		return flush()
@@ -185,53 +207,67 @@ func (s sample) loadPart(ctx context.Context, r relation, p history.Subset) erro
 func (s sample) complete(ctx context.Context) error {
 	for again := true; again; {
 		again = false
-		for _, t := range s.shape.tables {
-			before := t.source
-			for child, f := range s.shape.referencesTo(t) {
-				if !t.sampled {
+		for _, t := range s.schema.Tables {
+			before := t.SourceRows
+			for child, f := range s.schema.ReferencesTo(t) {
+				if !t.Sampled {
 					break
 				}
 				if err := s.addParents(ctx, child, f); err != nil {
 					return err
 				}
 			}
-			again = again || t.source > before
+			again = again || t.SourceRows > before
 		}
 	}
 	return nil
 }
 
-func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) error {
-	t := f.parent
+func (s sample) addParents(ctx context.Context, child *dataset.Table, f *dataset.ForeignKey) error {
+	t := f.Parent
 	for _, r := range s.relations[t] { // prevent TRUNCATE while the keys are being read
 		s.begun[r.Schema+"."+r.Name] = true
 	}
+
 	for again := true; again; {
-		before := t.source
-		err := s.loadKeys(ctx, t, f.refColumns,
-			fmt.Sprintf(sqlFile("missing"), texts("c", f.columns), child.from(), f.orphan()))
+		before := t.SourceRows
+		query := quote.Fill(sqlFile("missing"), quote.Fields{
+			"key":       texts("c", f.Columns),
+			"child":     child,
+			"is_orphan": f.Orphan(),
+		})
+		err := s.loadKeys(ctx, t, f.RefColumns, query)
 		if err != nil {
-			return fmt.Errorf("load parents for %s of %s: %w", f.name, child.label(), err)
+			return fmt.Errorf("load parents for %s of %s: %w", f.Name, child.Label(), err)
 		}
-		again = child == t && t.source > before // the parents may have parents too
+		again = child == t && t.SourceRows > before // the parents may have parents too
 	}
 	return nil
 }
 
 // addAncestors completes the trees in a table before its children are sampled. It then drops enough sampled rows that
 // the remainder and their ancestors fit the table's share.
-func (s sample) addAncestors(ctx context.Context, t *table) error {
-	up := filter(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
-	if !t.sampled || len(up) != 1 {
+func (s sample) addAncestors(ctx context.Context, t *dataset.Table) error {
+	up := dataset.Filter(t.ForeignKeys, func(f *dataset.ForeignKey) bool { return f.Parent == t && len(f.Columns) == 1 })
+	if !t.Sampled || len(up) != 1 {
 		return nil
 	}
-	picked := t.source
-	if err := s.addParents(ctx, t, up[0]); err != nil || t.source == picked {
+
+	picked := t.SourceRows
+	if err := s.addParents(ctx, t, up[0]); err != nil || t.SourceRows == picked {
 		return err
 	}
-	tag, err := s.db.Exec(ctx, fmt.Sprintf(sqlFile("thin_tree"), quote.Ident(up[0].refColumns[0]),
-		quote.Ident(up[0].columns[0]), t.from(), s.opts.RandomSeed, picked, t.chosenXID))
-	t.source -= tag.RowsAffected()
+
+	statement := quote.Fill(sqlFile("thin_tree"), quote.Fields{
+		"key":       up[0].KeyIdent(),
+		"reference": up[0].ColumnIdent(),
+		"table":     t,
+		"seed":      s.opts.RandomSeed,
+		"rows":      picked,
+		"xid":       s.samples[t].chosenXID,
+	})
+	tag, err := s.db.Exec(ctx, statement)
+	t.SourceRows -= tag.RowsAffected()
 	return err
 }
 
@@ -239,6 +275,7 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 // inet.
 func texts(row string, columns []string) string {
 	return "ARRAY[" + quote.List(columns, func(name string) string {
-		return fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN format('%%s', %[1]s) END", row+"."+quote.Ident(name))
+		return quote.Fill("CASE WHEN {value} IS NOT NULL THEN format('%s', {value}) END",
+			quote.Fields{"value": row + "." + quote.Ident(name)})
 	}) + "]"
 }

@@ -1,28 +1,32 @@
-// Package seed populates an instance's database. It loads the source's rows at one LSN, generates rows up to the
-// projected counts, and creates the indexes and constraints, which validates the result. It never connects to the
+// Package seed populates an instance's database. It loads the source's rows at one LSN, has them inspected and grown to
+// the projected counts, and creates the indexes and constraints, which validates the result. It never connects to the
 // primary. The same input and random seed produce the same rows.
 package seed
 
 import (
 	"context"
+	"embed"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"foreshadow/agent/orchestrator/build/dataset"
+	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/build/generate"
+	"foreshadow/agent/orchestrator/build/inspect"
+	"foreshadow/agent/orchestrator/build/placeholder"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )
 
-// Server connects to the instance as the superuser or as the unprivileged role that loads tables.
-type Server interface {
-	Connect(ctx context.Context, database string) (*pgx.Conn, error)
-	ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error)
-}
+//go:embed sql
+var sqlFiles embed.FS
+
+var sqlFile = catalog.SQLFileReader(sqlFiles)
 
 // Store returns a table's rows at an LSN. It is called concurrently.
 type Store interface {
@@ -31,7 +35,7 @@ type Store interface {
 
 // Options specifies a build. Targets holds the projected row counts by "schema.table"; other tables keep their rows.
 type Options struct {
-	Server     Server
+	Server     dataset.Server
 	Database   string
 	SearchPath string // the database's search_path, for user-defined functions; empty for the default
 	Post       string // path of the post-data dump: indexes, constraints, triggers
@@ -40,7 +44,7 @@ type Options struct {
 	Store      Store
 	LSN        history.LSN
 	LSNAt      func(context.Context, time.Time) (history.LSN, error) // fails outside the history; may be nil
-	Share      float64                                               // sample fraction, which requires a Sampler; 0 or 1 for all rows
+	Share      float64                                               // of rows to load through a Sampler; 0 or 1 for all
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
 	// Backdate is a whole number of days that is subtracted from all times, including From and To.
@@ -64,127 +68,112 @@ type Options struct {
 	Progress      func(phase, object string, done, total int64)
 }
 
-// Names of the checks in a report.
-const (
-	CheckRows     = "rows"
-	CheckSize     = "size"
-	CheckUnique   = "unique keys"
-	CheckFK       = "foreign keys"
-	CheckKey      = "key space"
-	CheckFanOut   = "fan-out"
-	CheckDerived  = "derived column"
-	CheckInferred = "inferred reference"
-	CheckRule     = "rule not kept"
-	CheckNote     = "note"
-)
-
-// Row is a line of the fidelity report. Numbers that do not apply are -1.
-type Row struct {
-	Relation                              string
-	SourceRows, ProjectedRows, ActualRows int64
-	Bytes                                 int64
-	Check, Result                         string
-}
-
-// Report compares the instance with the projection.
-type Report struct {
-	Rows     []Row
-	omitted  []string // see Omit
-	excluded []excludedObject
-
-	// Overwritten lists, by table, the columns whose earlier values Options.Rewind could only guess.
-	Overwritten map[string][]string `json:"-"`
-}
-
-// Note adds a remark about an object.
-func (r *Report) Note(object, text string) {
-	r.Rows = append(r.Rows, Row{Relation: object, SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
-		Check: CheckNote, Result: text})
-}
-
-func (r *Report) note(t *table, check, format string, args ...any) {
-	r.Note(t.label(), fmt.Sprintf(format, args...))
-	r.Rows[len(r.Rows)-1].Check = check
-}
-
 // Build loads, grows, indexes and checks the database. After an error the database must be removed.
-func Build(ctx context.Context, o Options) (Report, error) {
+func Build(ctx context.Context, o Options) (fidelity.Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, string, int64, int64) {}
 	}
-	o.From, o.To = o.From.Add(-o.Backdate), o.To.Add(-o.Backdate)
+
+	o.From = o.From.Add(-o.Backdate)
+	o.To = o.To.Add(-o.Backdate)
 	o.Progress("shape", "", 0, 0)
-	report := &Report{}
-	if err := omitExcluded(ctx, &o, report); err != nil {
-		return Report{}, err
-	}
-	sh, err := readShape(ctx, o, report)
+	report := &fidelity.Report{}
+	excluded, err := omitExcluded(ctx, &o, report)
 	if err != nil {
-		return Report{}, err
+		return fidelity.Report{}, err
 	}
+
+	sh, err := readSchema(ctx, o, report)
+	if err != nil {
+		return fidelity.Report{}, err
+	}
+	sh.Excluded = excluded
+
 	var dropping errgroup.Group
 	dropping.Go(func() error { return dropShapeDatabase(ctx, o.Server) })
 	defer func() { _ = dropping.Wait() }()
 
-	db, err := connect(ctx, o.Server, o.Database)
+	db, err := dataset.Connect(ctx, o.Server, o.Database)
 	if err != nil {
-		return Report{}, err
+		return fidelity.Report{}, err
 	}
-	defer db.close(ctx)
-	if db.partner, err = connect(ctx, o.Server, o.Database); err != nil {
-		return Report{}, err
+	defer db.Close(ctx)
+	if db.Partner, err = dataset.Connect(ctx, o.Server, o.Database); err != nil {
+		return fidelity.Report{}, err
 	}
-	defer db.partner.close(ctx)
-	if err := db.prepare(ctx, o.SearchPath); err != nil {
-		return Report{}, err
+	defer db.Partner.Close(ctx)
+	if err := prepare(ctx, db, o.SearchPath); err != nil {
+		return fidelity.Report{}, err
 	}
 
-	work := &progress{report: o.Progress, tables: sh.tables}
-	space := newStorage(db, o, sh, report)
-	indexes := newIndexer(o, sh, work)
-	defer indexes.stop()
-	load := &loader{db: db, opts: o, shape: sh, report: report, progress: work, begun: map[string]bool{}}
-	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work, inspector: inspector{db, o, report}}
-	grow := &grower{db, o, sh, report, work, indexes}
-	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
-	end := &finisher{db, o, sh.tables, report, work, space}
-	for _, step := range []func(context.Context) error{prove.deferExcluded, prove.deferChecks, load.load,
-		plan.readCalendars, grow.backdate, plan.inspect, grow.rewind, plan.count, grow.sort, space.spread, plan.turnOver,
-		grow.shrink, plan.plan, end.fanOutsBefore, prove.start, grow.grow, grow.fillExcluded, space.spreadFilled,
-		prove.validate, prove.linkRevisions, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
-		if err := step(ctx); err != nil {
-			return Report{}, err
-		}
+	db.Report = report
+	db.Progress = &dataset.Progress{Report: o.Progress, Tables: sh.Tables}
+	db.Partner.Progress = db.Progress
+	if err := populate(ctx, db, sh, o); err != nil {
+		return fidelity.Report{}, err
 	}
 	return *report, dropping.Wait()
 }
 
-// progress measures a build in units of work. Each row counts once when it is loaded or generated, once per index and
-// foreign key, and once for statistics, so the remaining time can be estimated in every phase. Users see the same
-// fraction of the instance's rows.
-type progress struct {
-	report            func(phase, object string, done, total int64)
-	tables            []*table
-	done, total, rows atomic.Int64
-	reporting         sync.Mutex // keeps the reports of parallel jobs in order
+// populate runs the steps that work on rows. DESIGN.md explains their order.
+func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Options) error {
+	// Each of these changes the schema that the next one reads.
+	placeholders := placeholder.NewWriter(db, sh)
+	space := newStorage(db, o.Storage, sh)
+	indexes := newIndexer(o.SearchPath, sh)
+	defer indexes.stop()
+
+	load := &loader{db: db, opts: o, schema: sh, begun: map[string]bool{}, samples: map[*dataset.Table]*tableSample{}}
+	constraints := &validator{db: db, searchPath: o.SearchPath, schema: sh, indexer: indexes}
+	backdater := &generate.Backdater{DB: db, Schema: sh, By: o.Backdate}
+	facts := inspect.Inspector{DB: db, Schema: sh, Options: inspect.Options{
+		From: o.From, To: o.To, Backdate: o.Backdate, Rewind: o.Rewind, LoadedAt: o.LoadedAt,
+		Targets: o.Targets, Deleted: o.Deleted, TimedPolicies: o.TimedPolicies,
+	}}
+	err := runInOrder(ctx,
+		constraints.deferExcluded, constraints.deferChecks, load.load,
+		facts.ReadCalendars, backdater.Backdate, facts.Inspect)
+	if err != nil {
+		return err
+	}
+
+	rows := generate.New(db, sh, generate.Options{
+		From: o.From, To: o.To, Backdate: o.Backdate, Rewind: o.Rewind, LoadedAt: o.LoadedAt,
+		Targets: o.Targets, ExactTargets: o.ExactTargets, LastWeek: o.LastWeek,
+		LoadPast: load.loadPast, Completed: indexes.add,
+	})
+	end := &finisher{db: db, schema: sh, counters: o.Counters, samples: load.samples, storage: space, generator: rows}
+	return runInOrder(ctx,
+		// Prepare the existing rows.
+		rows.Rewind, rows.SetTargets, space.sort, space.spread, rows.TurnOver, rows.Shrink,
+		// Add the new rows.
+		rows.Plan, rows.MeasureFanOuts, constraints.start, rows.Grow, placeholders.Fill, space.spreadFilled,
+		// Validation may delete new rows, so the values that depend on them are written afterward.
+		constraints.validate, rows.LinkRevisions, rows.NumberNested, rows.CountChildren,
+		constraints.refresh, end.finish)
 }
 
-func (p *progress) step(phase, object string) {
-	p.reporting.Lock()
-	defer p.reporting.Unlock()
-	done, total, rows := p.done.Load(), p.total.Load(), p.rows.Load()
-	if total > 0 {
-		done = int64(float64(rows) * min(1, float64(done)/float64(total)))
+func runInOrder(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
-	p.report(phase, object, done, rows)
+	return nil
 }
 
-func (p *progress) estimate(rows func(*table) int64) {
-	var work, allRows int64
-	for _, t := range p.tables {
-		allRows += rows(t)
-		work += rows(t) * int64(2+len(t.indexes)+len(t.fks))
+// prepare creates the support schema, and configures the session and its partner.
+func prepare(ctx context.Context, s *dataset.Session, searchPath string) error {
+	if err := s.Run(ctx, sqlFile("support")); err != nil {
+		return fmt.Errorf("create support schema: %w", err)
 	}
-	p.total.Store(work)
-	p.rows.Store(allRows)
+	for _, db := range []*dataset.Session{s, s.Partner} {
+		if err := db.Run(ctx, sqlFile("session")); err != nil {
+			return fmt.Errorf("configure session: %w", err)
+		}
+		if err := restore.SetSearchPath(ctx, db.PgConn(), searchPath); err != nil {
+			return err
+		}
+	}
+	return nil
 }

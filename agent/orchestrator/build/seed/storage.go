@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
@@ -26,33 +27,35 @@ type Storage struct {
 
 // storage reproduces the primary's bloat by lowering the fillfactors of tables and indexes during the build.
 type storage struct {
-	db     *session
-	opts   Options
-	shape  *shape
-	report *Report
-	resets []string // statements that restore the fillfactors
+	db      *dataset.Session
+	primary map[string]Storage // see Options.Storage
+	schema  *dataset.Schema
+	resets  []string // statements that restore the fillfactors
 }
 
 // newStorage adds fillfactors to the entries of the dump that create B-tree indexes.
-func newStorage(db *session, o Options, sh *shape, report *Report) *storage {
-	s := &storage{db: db, opts: o, shape: sh, report: report}
+func newStorage(db *dataset.Session, primary map[string]Storage, sh *dataset.Schema) *storage {
+	s := &storage{db: db, primary: primary, schema: sh}
 	entries := map[string]int{}
-	for i, e := range sh.post {
+	for i, e := range sh.Post {
 		entries[e.Head()] = i
 	}
-	for _, name := range slices.Sorted(maps.Keys(o.Storage)) {
-		place := sh.loads[name]
-		for _, x := range place.indexes {
-			if slices.ContainsFunc(x.Columns, place.isExcluded) { // without statistics, its bloat is unknown
+
+	for _, name := range slices.Sorted(maps.Keys(primary)) {
+		place := sh.Relations[name]
+		for _, x := range place.Indexes {
+			if slices.ContainsFunc(x.Columns, place.IsExcluded) { // without statistics, its bloat is unknown
 				continue
 			}
-			i, found := entries[place.head(x)]
-			bloat := o.Storage[name].IndexBloat[x.Name]
-			if !found || place.whole || x.Method != "btree" || len(x.Options) > 0 || bloat <= 0 || math.Abs(bloat-1) < 0.03 {
+			i, found := entries[place.Head(x)]
+			bloat := primary[name].IndexBloat[x.Name]
+			isPlainBTree := x.Method == "btree" && len(x.Options) == 0
+			needsNoChange := bloat <= 0 || math.Abs(bloat-1) < 0.03
+			if !found || place.Whole || !isPlainBTree || needsNoChange {
 				continue
 			}
-			sh.post[i].SQL = withFillfactor(sh.post[i].SQL, x, fillfactor(defaultIndexFill/bloat))
-			s.resets = append(s.resets, "ALTER INDEX IF EXISTS "+quote.Qualified(place.name[0], x.Name))
+			sh.Post[i].SQL = withFillfactor(sh.Post[i].SQL, x, fillfactor(defaultIndexFill/bloat))
+			s.resets = append(s.resets, "ALTER INDEX IF EXISTS "+quote.Qualified(place.Name[0], x.Name))
 		}
 	}
 	return s
@@ -68,49 +71,57 @@ func withFillfactor(entry string, x catalog.Index, percent int) string {
 	for _, statement := range lexer.Statements(entry) {
 		end := len(strings.TrimRight(statement, "; \n"))
 		if x.Predicate != "" {
-			if end = strings.Index(statement, " WHERE "); strings.Count(statement, " WHERE ") != 1 {
+			end = strings.Index(statement, " WHERE ")
+			if strings.Count(statement, " WHERE ") != 1 {
 				return entry
 			}
 		} else if strings.Contains(statement, " DEFERRABLE") {
 			return entry
 		}
-		return strings.Replace(entry, statement, fmt.Sprintf("%s WITH (fillfactor = %d)%s", statement[:end], percent,
-			statement[end:]), 1)
+		return strings.Replace(entry, statement,
+			fmt.Sprintf("%s WITH (fillfactor = %d)%s", statement[:end], percent, statement[end:]), 1)
 	}
 	return entry
 }
 
 // sort restores the primary's physical row order, which the shadow does not keep. Planner costs and the pages read by a
 // range scan depend on it. Without statistics, rows are sorted by an integer primary key.
-func (g *grower) sort(ctx context.Context) error {
-	orders := map[*table]Storage{}
-	for _, name := range slices.Sorted(maps.Keys(g.opts.Storage)) {
-		if s, t := g.opts.Storage[name], g.shape.loads[name].root; t != nil && s.Correlation > orders[t].Correlation {
-			orders[t] = s
+func (s *storage) sort(ctx context.Context) error {
+	orders := map[*dataset.Table]Storage{}
+	for _, name := range slices.Sorted(maps.Keys(s.primary)) {
+		t := s.schema.Relations[name].Root
+		if stored := s.primary[name]; t != nil && stored.Correlation > orders[t].Correlation {
+			orders[t] = stored
 		}
 	}
 
-	for _, t := range g.shape.tables {
-		c, wanted := t.column(orders[t].Order), orders[t].Correlation
-		if k := t.primaryKey(); g.opts.Storage == nil && k != nil && integer(k) {
-			c, wanted = k, 1
+	for _, t := range s.schema.Tables {
+		c := t.Column(orders[t].Order)
+		wanted := orders[t].Correlation
+		if k := t.PrimaryKey(); s.primary == nil && k != nil && k.IsInteger() {
+			c = k
+			wanted = 1
 		}
-		if c == nil || t.n < SmallTable {
+		if c == nil || t.Rows < SmallTable {
 			continue
 		}
 
+		query := quote.Fill(sqlFile("correlation"), quote.Fields{
+			"table":   t,
+			"column":  c,
+			"percent": fmt.Sprintf("%f", min(100, 100*5000/float64(t.Rows))),
+		})
 		var found float64
-		if err := g.db.scan(ctx, &found, sqlFile("correlation"), t.from(), c.ident(),
-			min(100, 100*5000/float64(t.n))); err != nil {
-			return fmt.Errorf("read the order of %s: %w", t.label(), err)
+		if err := s.db.Scan(ctx, &found, query); err != nil {
+			return fmt.Errorf("read the order of %s: %w", t.Label(), err)
 		}
 		if found >= wanted-0.01 {
 			continue
 		}
-		g.progress.step("load", t.label())
-		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+c.ident()+", "+t.keyOrder(""),
+		s.db.Progress.Step("load", t.Label())
+		if _, err := s.db.Rewrite(ctx, t, nil, " ORDER BY t."+c.Ident()+", "+t.KeyOrder(""),
 			"its rows are not sorted"); err != nil {
-			return fmt.Errorf("sort %s: %w", t.label(), err)
+			return fmt.Errorf("sort %s: %w", t.Label(), err)
 		}
 	}
 	return nil
@@ -118,27 +129,31 @@ func (g *grower) sort(ctx context.Context) error {
 
 // spread leaves as much free space in each table's pages as on the primary. The same fillfactor applies to new rows.
 func (s *storage) spread(ctx context.Context) error {
-	return s.spreadTables(ctx, func(t *table) bool { return t.placeholders == nil })
+	return s.spreadTables(ctx, func(t *dataset.Table) bool { return !t.HasExcluded })
 }
 
-// spreadFilled is spread for the tables whose rows have their width only after fillExcluded.
+// spreadFilled is spread for the tables whose rows have their width only with their placeholders.
 func (s *storage) spreadFilled(ctx context.Context) error {
-	return s.spreadTables(ctx, func(t *table) bool { return t.placeholders != nil })
+	return s.spreadTables(ctx, func(t *dataset.Table) bool { return t.HasExcluded })
 }
 
-func (s *storage) spreadTables(ctx context.Context, chosen func(*table) bool) error {
-	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
-		place, wanted := s.shape.loads[name], s.opts.Storage[name].RowsPerPage
-		if place.root == nil || !chosen(place.root) || place.whole || wanted <= 0 ||
-			slices.ContainsFunc(place.options, func(o string) bool { return strings.HasPrefix(o, "fillfactor=") }) {
+func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) bool) error {
+	for _, name := range slices.Sorted(maps.Keys(s.primary)) {
+		place := s.schema.Relations[name]
+		wanted := s.primary[name].RowsPerPage
+		hasFillfactor := slices.ContainsFunc(place.Options, func(o string) bool {
+			return strings.HasPrefix(o, "fillfactor=")
+		})
+		if place.Root == nil || !chosen(place.Root) || place.Whole || wanted <= 0 || hasFillfactor {
 			continue
 		}
 
 		var density float64 // 0 for small tables, where the last page would skew it
-		ident := place.name.Sanitize()
-		if err := s.db.scan(ctx, &density, `SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY %s) / (pages - 0.5)
-			ELSE 0 END FROM (SELECT pg_relation_size(%s) / current_setting('block_size')::float8 AS pages) s`,
-			ident, quote.Literal(ident)); err != nil {
+		ident := place.Name.Sanitize()
+		query := quote.Fill(`SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY {table}) / (pages - 0.5)
+			ELSE 0 END FROM (SELECT pg_relation_size({name}) / current_setting('block_size')::float8 AS pages) s`,
+			quote.Fields{"table": ident, "name": quote.Literal(ident)})
+		if err := s.db.Scan(ctx, &density, query); err != nil {
 			return fmt.Errorf("read the density of %s: %w", name, err)
 		}
 		if density < 1.1*wanted {
@@ -147,8 +162,9 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*table) bool) er
 
 		// Pages hold whole rows, so on average they stay half a row below the fillfactor.
 		percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
-		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent), "VACUUM FULL " + ident} {
-			if _, err := s.db.admin.Exec(ctx, sql); err != nil {
+		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent),
+			"VACUUM FULL " + ident} {
+			if _, err := s.db.Admin.Exec(ctx, sql); err != nil {
 				return fmt.Errorf("spread the rows of %s: %w", name, err)
 			}
 		}
@@ -161,31 +177,35 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*table) bool) er
 // VACUUM.
 func (s *storage) finish(ctx context.Context) error {
 	for _, sql := range s.resets {
-		if _, err := s.db.admin.Exec(ctx, sql+" RESET (fillfactor)"); err != nil {
+		if _, err := s.db.Admin.Exec(ctx, sql+" RESET (fillfactor)"); err != nil {
 			return fmt.Errorf("reset fillfactor: %w", err)
 		}
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
-		place, share := s.shape.loads[name], s.opts.Storage[name].DeadShare
-		if place.root == nil || place.whole || share < 0.01 {
+	for _, name := range slices.Sorted(maps.Keys(s.primary)) {
+		place := s.schema.Relations[name]
+		share := s.primary[name].DeadShare
+		if place.Root == nil || place.Whole || share < 0.01 {
 			continue
 		}
-		c := find(place.root.columns, place.root.updatable)
+		c := dataset.Find(place.Root.Columns, place.Root.Updatable)
 		if c == nil {
 			continue
 		}
 
-		err := s.db.execf(ctx, "BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
-			place.name.Sanitize(), c.ident(), 1024*share)
-		if e := serverError(err); e != nil {
-			s.report.Note(name, "has no dead rows: "+restore.Reason(e))
-			err = s.db.exec(ctx, "ROLLBACK")
+		err := s.db.Runf(ctx, "BEGIN; UPDATE ONLY %s SET %s = %s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
+			place.Name.Sanitize(), c, c, 1024*share)
+		if e := dataset.ServerError(err); e != nil {
+			s.db.Report.Note(name, "has no dead rows: "+restore.Reason(e))
+			err = s.db.Run(ctx, "ROLLBACK")
 		}
-		if err == nil { // the planner would count the added pages as further live rows
-			_, err = s.db.admin.Exec(ctx, `UPDATE pg_class SET relpages = pg_relation_size(oid) / current_setting('block_size')::int
-				WHERE oid = `+quote.Literal(place.name.Sanitize())+"::regclass")
+		if err != nil {
+			return fmt.Errorf("add dead rows to %s: %w", name, err)
 		}
+
+		// The planner would count the added pages as further live rows.
+		_, err = s.db.Admin.Exec(ctx, `UPDATE pg_class SET relpages = pg_relation_size(oid) / current_setting('block_size')::int
+			WHERE oid = `+quote.Literal(place.Name.Sanitize())+"::regclass")
 		if err != nil {
 			return fmt.Errorf("add dead rows to %s: %w", name, err)
 		}

@@ -2,6 +2,6 @@
 SELECT coalesce(min(correlation), 1) FROM (
   SELECT corr(place, rank) AS correlation FROM (
     SELECT tableoid AS rel, row_number() OVER (PARTITION BY tableoid ORDER BY ctid) AS place,
-      row_number() OVER (PARTITION BY tableoid ORDER BY %[2]s, ctid) AS rank
-    FROM %[1]s TABLESAMPLE BERNOULLI (%[3]f) REPEATABLE (0)) ranked
+      row_number() OVER (PARTITION BY tableoid ORDER BY {column}, ctid) AS rank
+    FROM {table} TABLESAMPLE BERNOULLI ({percent}) REPEATABLE (0)) ranked
   GROUP BY rel) partitions

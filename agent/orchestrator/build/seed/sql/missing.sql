@@ -1,2 +1,2 @@
 -- The keys of missing parents, in a fixed order.
-SELECT DISTINCT %[1]s AS key FROM %[2]s c WHERE %[3]s ORDER BY key
+SELECT DISTINCT {key} AS key FROM {child} c WHERE {is_orphan} ORDER BY key

@@ -1,11 +1,11 @@
--- Deletes rows of a sampled tree until it has %[5]d. The sampled rows, loaded before transaction %[6]d, are kept in
--- random order, each with its ancestors, until the limit is reached.
+-- Deletes rows of a sampled tree until it has the given number. The sampled rows, loaded before a transaction, are kept
+-- in random order, each with its ancestors, until the limit is reached.
 WITH RECURSIVE c AS (
-  SELECT row_number() OVER (ORDER BY hashtextextended(c.%[1]s::text, %[4]d), c.%[1]s) AS place,
-    c.%[1]s AS key, c.%[2]s AS up
-  FROM %[3]s c WHERE c.xmin::text::bigint < %[6]d
+  SELECT row_number() OVER (ORDER BY hashtextextended(c.{key}::text, {seed}), c.{key}) AS place,
+    c.{key} AS key, c.{reference} AS up
+  FROM {table} c WHERE c.xmin::text::bigint < {xid}
   UNION
-  SELECT c.place, p.%[1]s, p.%[2]s FROM c JOIN %[3]s p ON p.%[1]s = c.up
+  SELECT c.place, p.{key}, p.{reference} FROM c JOIN {table} p ON p.{key} = c.up
 )
-DELETE FROM %[3]s t USING (SELECT key, count(*) OVER (ORDER BY min(place)) AS n FROM c GROUP BY key) s
-WHERE s.n > %[5]d AND t.%[1]s = s.key
+DELETE FROM {table} t USING (SELECT key, count(*) OVER (ORDER BY min(place)) AS n FROM c GROUP BY key) s
+WHERE s.n > {rows} AND t.{key} = s.key

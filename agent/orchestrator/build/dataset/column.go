@@ -1,0 +1,105 @@
+package dataset
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/quote"
+	"foreshadow/sql/types"
+)
+
+type Column struct {
+	Name, TypeName   string
+	Base             uint32
+	BaseName         string
+	TypMod           int32
+	Enum             bool
+	NotNull          bool
+	Generated        bool
+	Excluded         bool  // by source.exclude
+	Numbered         bool  // an excluded identity column, which its sequence fills
+	InPolicy, InView bool  // the column may control row visibility
+	IsKind           bool  // the column tells what kind of thing or event a row is
+	Past             bool  // a time that is never in the future
+	LastModified     bool  // a past time that is updated repeatedly, such as updated_at
+	Ahead            bool  // a non-NULL time that can be in the future, such as expires_at
+	Pinned           bool  // a time that must not change, because row security may compare it with the clock
+	Ticks            int64 // for a Unix timestamp: units per second
+
+	Part *DatePart // may be nil
+}
+
+// Column returns the named column, or nil.
+func (t *Table) Column(name string) *Column {
+	return Find(t.Columns, func(c *Column) bool { return c.Name == name })
+}
+
+// DatePart describes an integer column that repeats a field of a time in its row, such as the month.
+type DatePart struct {
+	Field  string
+	Source *Column
+}
+
+// Derived is a column that aggregates child rows: a count, a sum or the latest time.
+type Derived struct {
+	Column *Column
+	Child  *Table
+	Ref    *ForeignKey
+	Summary
+	Bound   bool // the summary is only a lower bound, because other events also set the column
+	Partial bool // rows without children have independent values
+}
+
+// Summary is an aggregate over the rows c of a child table.
+type Summary struct {
+	SQL, Text string
+	Via       *ForeignKey // set if the child's time comes from its parent v
+}
+
+// From returns the FROM item over which the summary is computed.
+func (s Summary) From(child *Table) string {
+	if s.Via == nil {
+		return child.From() + " c"
+	}
+	return fmt.Sprintf("(%s c LEFT JOIN %s v ON %s)", child, s.Via.Parent, s.Via.On("v", "c"))
+}
+
+// Ident returns the quoted name.
+func (c *Column) Ident() string { return quote.Ident(c.Name) }
+
+// String returns Ident, so that a column can be a field of an SQL template.
+func (c *Column) String() string { return c.Ident() }
+
+// Is reports whether a column has one of the given base types.
+func (c *Column) Is(oids ...uint32) bool { return slices.Contains(oids, c.Base) }
+
+// IsInteger reports whether the base type is smallint, integer or bigint.
+func (c *Column) IsInteger() bool { return c.Is(types.Int2, types.Int4, types.Int8) }
+
+// IsText reports whether the base type holds strings.
+func (c *Column) IsText() bool {
+	return c.Is(types.Text, types.Varchar, types.BPChar) ||
+		slices.Contains([]string{"citext", "ltree", "name"}, c.BaseName)
+}
+
+// IsTime reports whether the base type is a date or timestamp.
+func (c *Column) IsTime() bool { return c.Is(types.Timestamp, types.TimestampTZ, types.Date) }
+
+// HoldsTime reports whether a column holds dates, timestamps or Unix times.
+func (c *Column) HoldsTime() bool { return c.IsTime() || c.Ticks > 0 }
+
+// IsQuantity reports whether a column holds quantities.
+func (c *Column) IsQuantity() bool {
+	return c.Ticks == 0 && (c.IsInteger() || c.Is(types.Numeric, types.Float4, types.Float8))
+}
+
+// NameContains reports whether the name contains any of the words, ignoring case.
+func (c *Column) NameContains(words ...string) bool {
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(c.Name), w) })
+}
+
+// ColumnList returns the named columns of a row, separated by commas.
+func ColumnList(row string, names []string) string {
+	return quote.List(names, func(name string) string { return row + "." + quote.Ident(name) })
+}

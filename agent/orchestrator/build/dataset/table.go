@@ -1,0 +1,194 @@
+package dataset
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/quote"
+)
+
+// Table is a table with all its partitions. It holds only what several steps of a build need.
+type Table struct {
+	Schema, Name string
+	Partitioned  bool
+	PartitionKey string
+	bounds       []string // partition bounds, as PostgreSQL prints them
+	Columns      []*Column
+	Keys         []*Key
+	ForeignKeys  []*ForeignKey
+	Exclusions   []*Key
+	Lookups      []string // columns with a single-column index and no check constraint
+	Indexes      []string // dump entry heads of the indexes without dependencies
+
+	Configuration bool // an extension's configuration table, which is never sampled
+	HasExcluded   bool // some columns are hidden until their placeholders are written
+	RandomSeed    int64
+
+	// Set by loading.
+	SourceRows int64 // rows that were loaded
+	Sampled    bool  // only a sample is loaded
+	TotalRows  int64 // for a sample: source rows at the seed LSN
+
+	// Set by package inspect.
+	Time         *Column    // the row's creation time, or else that of its last change; may be nil
+	Derived      []*Derived // columns that aggregate other tables
+	DeletedShare float64    // the share of inserted rows that are eventually deleted
+
+	// Maintained by package generate.
+	Rows         int64  // existing rows
+	NewRows      int64  // planned new rows
+	Target       int64  // projected rows; -1 keeps the row count
+	FullRows     int64  // for a sample: rows that a full instance would have
+	CountFollows *Table // the parent to whose new rows the number of new rows was fitted
+	FirstXID     int64  // rows from this transaction onward are new
+	Shrunk       bool   // rows were deleted
+	Moved        bool   // all rows were shifted in time, because few of today's would remain
+	Grown        bool   // new rows were inserted
+}
+
+// Key is a unique index. Predicate is set for a partial one.
+type Key struct {
+	Name                string
+	primary, Expression bool
+	Predicate           string
+	Columns             []string
+	NullsEqual          bool     // NULLS NOT DISTINCT
+	Terms               []string // indexed columns and expressions
+}
+
+// Label returns "schema.table", as reports and options name the table.
+func (t *Table) Label() string { return t.Schema + "." + t.Name }
+
+// Ident returns the quoted name.
+func (t *Table) Ident() string { return quote.Qualified(t.Schema, t.Name) }
+
+// From returns the table's FROM item, which excludes inheritance children.
+func (t *Table) From() string {
+	if t.Partitioned {
+		return t.Ident()
+	}
+	return "ONLY " + t.Ident()
+}
+
+// String returns From, so that a table can be a field of an SQL template.
+func (t *Table) String() string { return t.From() }
+
+// Stored returns the columns that are not generated.
+func (t *Table) Stored() []*Column {
+	return Filter(t.Columns, func(c *Column) bool { return !c.Generated })
+}
+
+// StoredList returns the quoted names of the stored columns, separated by commas.
+func (t *Table) StoredList() string { return quote.List(t.Stored(), (*Column).Ident) }
+
+// InKey reports whether a unique key or an exclusion constraint includes a column.
+func (t *Table) InKey(name string) bool {
+	return slices.ContainsFunc(slices.Concat(t.Keys, t.Exclusions), func(k *Key) bool {
+		return slices.Contains(k.Columns, name)
+	})
+}
+
+// PrimaryKey returns the column of a single-column primary key, or nil.
+func (t *Table) PrimaryKey() *Column {
+	if len(t.Keys) == 0 || !t.Keys[0].primary || len(t.Keys[0].Columns) != 1 {
+		return nil
+	}
+	return t.Column(t.Keys[0].Columns[0])
+}
+
+// upperBound matches the bounds of a single-column range partition.
+var upperBound = regexp.MustCompile(`^FOR VALUES FROM \('([^']+)'\) TO \('([^']+)'\)$`)
+
+// LastRange returns the bounds of the last range partition. ok is false if there is no upper limit or the table is not
+// range-partitioned.
+func (t *Table) LastRange() (from, to string, ok bool) {
+	for _, b := range t.bounds {
+		if b == "DEFAULT" || strings.Contains(b, "MAXVALUE") {
+			return "", "", false
+		}
+		if m := upperBound.FindStringSubmatch(b); m != nil && m[2] > to {
+			from = m[1]
+			to = m[2]
+		}
+	}
+	return from, to, to != ""
+}
+
+// PartitionColumn returns the column of a single-column range partition key, or "".
+func (t *Table) PartitionColumn() string {
+	name, ok := strings.CutPrefix(t.PartitionKey, "RANGE (")
+	if !ok || strings.ContainsAny(name, ",(") {
+		return ""
+	}
+	return strings.Trim(strings.TrimSuffix(name, ")"), `"`)
+}
+
+// Reference returns the first foreign key that includes a column, or nil.
+func (t *Table) Reference(column string) *ForeignKey {
+	return Find(t.ForeignKeys, func(f *ForeignKey) bool { return slices.Contains(f.Columns, column) })
+}
+
+// Inheritance returns the reference that is also the table's primary key, or nil.
+func (t *Table) Inheritance() *ForeignKey {
+	if k := t.PrimaryKey(); k != nil {
+		return Find(t.ForeignKeys, func(f *ForeignKey) bool {
+			return f.Parent != t && f.Tag == "" && slices.Equal(f.Columns, []string{k.Name})
+		})
+	}
+	return nil
+}
+
+// InPredicate reports whether a partial key depends on a column.
+func (t *Table) InPredicate(c *Column) bool {
+	return slices.ContainsFunc(slices.Concat(t.Keys, t.Exclusions), func(k *Key) bool {
+		return strings.Contains(k.Predicate, c.Name)
+	})
+}
+
+// Updatable reports whether a column can change without affecting a key, a foreign key, the row's partition or row
+// security.
+func (t *Table) Updatable(c *Column) bool {
+	return !c.Generated && !c.InPolicy && !t.InKey(c.Name) && t.Reference(c.Name) == nil &&
+		!strings.Contains(t.PartitionKey, c.Name)
+}
+
+// HasCreationTime reports whether a table's time is that of its rows' creation.
+func (t *Table) HasCreationTime() bool { return t.Time != nil && !t.Time.LastModified }
+
+// Expires reports whether the primary eventually deletes most rows of a table.
+func (t *Table) Expires() bool { return t.DeletedShare >= 0.5 }
+
+// IsAggregate reports whether a column exactly equals an aggregate of other rows.
+func (t *Table) IsAggregate(c *Column) bool {
+	return slices.ContainsFunc(t.Derived, func(d *Derived) bool { return d.Column == c && !d.Bound })
+}
+
+// IsNew returns the SQL condition that a row was generated.
+func (t *Table) IsNew(row string) string {
+	return fmt.Sprintf("%s.xmin::text::bigint >= %d", row, t.FirstXID)
+}
+
+// KeyOrder returns an ORDER BY list for the rows t: the first key, and then the physical position.
+func (t *Table) KeyOrder(direction string) string {
+	var by []string
+	if len(t.Keys) > 0 {
+		for _, name := range t.Keys[0].Columns {
+			by = append(by, "t."+quote.Ident(name)+direction)
+		}
+	}
+	return strings.Join(append(by, "t.tableoid"+direction, "t.ctid"+direction), ", ")
+}
+
+// SampleRows is the approximate number of rows that Table.Sample reads from a large table.
+const SampleRows = 100_000
+
+// Sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
+func (t *Table) Sample() string {
+	if t.Rows <= 2*SampleRows {
+		return t.From() + " t"
+	}
+	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%.3f) REPEATABLE (%d)", t, 100*float64(SampleRows)/float64(t.Rows),
+		t.RandomSeed)
+}

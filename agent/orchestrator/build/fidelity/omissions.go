@@ -1,0 +1,45 @@
+package fidelity
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// CheckComplete names the row that summarizes what the instance lacks. A complete instance has no such row.
+const CheckComplete = "completeness"
+
+// Omit adds a note about an object that is missing in whole or in part.
+func (r *Report) Omit(object, text string) {
+	r.Note(object, text)
+	if object == "" {
+		object = "the database's collation"
+	}
+	if !slices.Contains(r.omitted, object) {
+		r.omitted = append(r.omitted, object)
+	}
+}
+
+// OmitTable adds a note about a captured table that is missing. The summary names such tables first.
+func (r *Report) OmitTable(name string) {
+	if !slices.Contains(r.omitted, name) {
+		r.OmitFirst(name)
+		r.Note(name, "not built: the table could not be restored, or the source no longer has it")
+	}
+}
+
+// OmitFirst names a missing object at the start of the summary, without a note.
+func (r *Report) OmitFirst(name string) { r.omitted = slices.Insert(r.omitted, 0, name) }
+
+// SummarizeOmissions adds the row CheckComplete if anything was omitted.
+func (r *Report) SummarizeOmissions() {
+	if len(r.omitted) == 0 {
+		return
+	}
+	const maxNames = 5
+	names := strings.Join(r.omitted[:min(maxNames, len(r.omitted))], ", ")
+	if more := len(r.omitted) - maxNames; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	r.Add("", CheckComplete, "incomplete: lacks all or part of "+names+"; see foreshadow.instance_reports")
+}

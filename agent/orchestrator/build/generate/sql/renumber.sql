@@ -1,0 +1,10 @@
+-- Renumbers colliding rows after the highest number among the rows with the same other key columns.
+UPDATE {stage} n SET {number} = s.top + s.nth::integer
+FROM (
+  SELECT "fs$j" AS j, max({number}) OVER (PARTITION BY {other_columns}) AS top,
+    count("fs$j") OVER (PARTITION BY {other_columns} ORDER BY "fs$j") AS nth
+  FROM (
+    SELECT c.j AS "fs$j", n.* FROM (SELECT "fs$j" AS "fs$new", {number}, {other_columns} FROM {stage}) n
+    LEFT JOIN foreshadow_seed.collisions c ON c.j = n."fs$new"
+    UNION ALL SELECT NULL, NULL, {number}, {other_columns} FROM {table}) u) s
+WHERE n."fs$j" = s.j
