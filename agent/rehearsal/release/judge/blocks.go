@@ -120,9 +120,12 @@ func changesRows(text string) bool {
 
 func (j *judgment) recordBlock(step int, verdict, problem string) {
 	s := &j.report.Steps[step]
-	if s.Verdict == rehearsal.Fail || s.Verdict == verdict {
+	// A step whose error was retried is marked as failed too, but its block still counts.
+	isJudged := j.blocks[step] != "" || j.refused
+	if isJudged && (s.Verdict == rehearsal.Fail || s.Verdict == verdict) {
 		return
 	}
+
 	if s.Blocked > 0 {
 		problem = fmt.Sprintf("blocked calls (%d), the longest for %s: it %s", s.Blocked,
 			units.Milliseconds(s.LongestBlock), problem)

@@ -153,6 +153,8 @@ func TestScriptMustApplyItsWholeMigration(t *testing.T) {
 		{"healthy", all(), pass, "no lock blocks the load"},
 		{"error", aborted("55P03", ""), fail, "55P03"},
 		{"retried error", stepError("55P03"), pass, ""},
+		{"retried after a long block", all(stepError("55P03"), func(r *Record) { r.Steps[0].LongestBlock = 5000 }),
+			fail, "waited"},
 		{"missing file", aborted("58P01", ""), unknown, "lacks an extension"},
 		{"missing extension", aborted("0A000", "parse_extension_control_file"), unknown, "lacks an extension"},
 		{"unsupported feature", aborted("0A000", ""), fail, "0A000"},
