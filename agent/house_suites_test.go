@@ -11,8 +11,9 @@ import (
 // A test with a misspelled build tag or suite would silently never run.
 func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 	t.Parallel()
-	script := readProjectFile(t, "scripts/suite")
-	linter := readProjectFile(t, ".golangci.yaml")
+	tree := os.DirFS("..")
+	script := readText(t, tree, "scripts/suite")
+	linter := readText(t, tree, ".golangci.yaml")
 	wantSuite := func(file, name string) {
 		if !regexp.MustCompile(`(members|run_long) ` + regexp.QuoteMeta(name) + `\b`).MatchString(script) {
 			t.Errorf("%s: scripts/suite does not run the tests of %q", file, name)
@@ -24,11 +25,11 @@ func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 	testName := regexp.MustCompile(`(?m)^func (Test\w+)`)
 	filesByTest := map[string][]string{}
 	var coreTests []string
-	err := fs.WalkDir(os.DirFS(".."), ".", func(file string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(tree, ".", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, "_test.go") {
 			return err
 		}
-		text := readProjectFile(t, file)
+		text := readText(t, tree, file)
 		for _, m := range testName.FindAllStringSubmatch(text, -1) {
 			filesByTest[m[1]] = append(filesByTest[m[1]], file)
 		}
@@ -66,13 +67,4 @@ func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 			t.Errorf("%s is in %v, want a unique name for a member of the suite core", name, files)
 		}
 	}
-}
-
-func readProjectFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile("../" + path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }

@@ -71,7 +71,7 @@ func listFiles(t *testing.T, tree fs.FS) []string {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && slices.Contains([]string{".git", "bin", "dist"}, name):
+		case entry.IsDir() && slices.Contains([]string{".git", ".demo", "bin", "dist"}, name):
 			return fs.SkipDir
 		case entry.Type().IsRegular():
 			names = append(names, name)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/rehearsal"
-	"foreshadow/agent/rehearsal/release"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/sql/statement"
 )
 
@@ -24,10 +24,10 @@ func (s releaseStep) IsLong() bool { return strings.Count(value(s.Statement), "\
 func (s releaseStep) Name() string { return cmp.Or(statement.Fold(value(s.Statement), 160), s.Phase) }
 
 // Advice returns the safer way to write the migration, if there is one.
-func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(release.PhaseAdvice) }
+func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(judge.PhaseAdvice) }
 
 // Findings returns the application's statements that failed or were not judged.
-func (r *releaseReport) Findings() []releaseStep { return r.stepsOf(release.PhaseStatement) }
+func (r *releaseReport) Findings() []releaseStep { return r.stepsOf(judge.PhaseStatement) }
 
 func (r *releaseReport) stepsOf(phase string) []releaseStep {
 	return slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool { return s.Phase != phase })
@@ -36,7 +36,7 @@ func (r *releaseReport) stepsOf(phase string) []releaseStep {
 // MainSteps returns the steps of the change that have a finding, and the longest ones, preferring those with a lock.
 func (r *releaseReport) MainSteps() []releaseStep {
 	steps := slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool {
-		return s.Phase == release.PhaseAdvice || s.Phase == release.PhaseStatement
+		return s.Phase == judge.PhaseAdvice || s.Phase == judge.PhaseStatement
 	})
 	longest := slices.SortedStableFunc(slices.Values(steps), func(a, b releaseStep) int {
 		return cmp.Or(cmp.Compare(value(b.Held), value(a.Held)), cmp.Compare(value(b.Duration), value(a.Duration)))
@@ -72,7 +72,7 @@ func (r *releaseReport) Suite() junitSuite {
 	}
 
 	for _, s := range r.Steps {
-		if s.Phase == release.PhaseAdvice {
+		if s.Phase == judge.PhaseAdvice {
 			continue
 		}
 		name := s.Name()

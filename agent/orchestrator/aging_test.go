@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/sql/history"
@@ -33,9 +34,10 @@ func (p pastOrders) Rows(ctx context.Context, oid uint32, asOf history.LSN) (res
 
 // lendingOptions projects testdata/lending.sql. The forecasts of receipts and film loans are too high.
 func lendingOptions(days int64) seed.Options {
-	return seed.Options{From: now, To: now.Add(time.Duration(days) * day), Deleted: map[string]float64{"public.reminders": 0.8},
-		Targets: map[string]int64{"public.loans": 3000 + 5*days, "public.receipts": 2360 + 5*days,
-			"public.film_loans": 1000 + 3*days, "public.orders": 600 + days, "public.schema_migrations": 1}}
+	return seed.Options{Deleted: map[string]float64{"public.reminders": 0.8},
+		Projection: dataset.Projection{From: now, To: now.Add(time.Duration(days) * day),
+			Targets: map[string]int64{"public.loans": 3000 + 5*days, "public.receipts": 2360 + 5*days,
+				"public.film_loans": 1000 + 3*days, "public.orders": 600 + days, "public.schema_migrations": 1}}}
 }
 
 func TestRowsAge(t *testing.T) {
@@ -53,7 +55,7 @@ func TestRowsAge(t *testing.T) {
 	for _, days := range []int64{91, 728} { // the second is longer than the history
 		database := fmt.Sprint("after_", days)
 		report := buildSeed(t, p, database, lendingOptions(days))
-		if first := report.RulesFirst()[0]; first.Check == fidelity.CheckRule {
+		if first := report.RulesFirst()[0]; first.CheckName == fidelity.CheckRule {
 			t.Errorf("after %d days: %s: %s; want no broken rule", days, first.Relation, first.Result)
 		}
 
@@ -108,7 +110,8 @@ func TestRowsAge(t *testing.T) {
 		}
 
 		cut := now.Add(-90 * day)
-		report = buildSeed(t, p, "rewound", seed.Options{From: cut, To: cut, Rewind: true, LoadedAt: now})
+		report = buildSeed(t, p, "rewound", seed.Options{
+			Projection: dataset.Projection{From: cut, To: cut, Rewind: true, LoadedAt: now}})
 		if got, want := fmt.Sprint(report.Overwritten["public.loans"]), "[status returned_at]"; got != want {
 			t.Errorf("columns without a known past = %s, want %s", got, want)
 		}

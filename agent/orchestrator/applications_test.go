@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/seed"
 )
 
@@ -16,8 +17,9 @@ func TestGeneratedPagesAreConsistentAndEndNow(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := newPrimary(t, string(sql))
-	report := buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(91 * day), Backdate: 91 * day,
-		Targets: map[string]int64{"public.cms_page": 391, "public.revisions": 1100, "public.visits": 3910}})
+	report := buildSeed(t, p, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.Add(91 * day), Backdate: 91 * day,
+			Targets: map[string]int64{"public.cms_page": 391, "public.revisions": 1100, "public.visits": 3910}}})
 
 	for rows, want := range map[string]string{
 		"(SELECT DISTINCT url_path FROM cms_page WHERE url_path LIKE '/_/' || slug || '/') s": "391",
@@ -47,8 +49,9 @@ func TestMovedRowsKeepDatePartsPlaceholdersAndJournals(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := newPrimary(t, string(sql))
-	report := buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(91 * day), Backdate: 91 * day,
-		Targets: map[string]int64{"public.issues": 882, "public.journals": 842, "public.time_entries": 882}})
+	report := buildSeed(t, p, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.Add(91 * day), Backdate: 91 * day,
+			Targets: map[string]int64{"public.issues": 882, "public.journals": 842, "public.time_entries": 882}}})
 
 	for _, rows := range []string{
 		"issues i WHERE (closed_on IS NOT NULL)::int = (SELECT count(*) FROM journals WHERE journalized_id = i.id)",

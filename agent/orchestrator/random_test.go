@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres"
@@ -189,18 +190,19 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	}
 
 	report, err := seed.Build(ctx, seed.Options{Server: bare{p}, Database: database, Post: post, Relations: relations,
-		Store: source, Targets: targets,
-		From: now, To: now.Add(90 * 24 * time.Hour), RandomSeed: 1})
+		Store: source, RandomSeed: 1,
+		Projection: dataset.Projection{Targets: targets,
+			From: now, To: now.Add(90 * 24 * time.Hour)}})
 	if err != nil {
 		return err
 	}
 
 	actual := map[string]int{}
 	for _, row := range report.Rows {
-		if row.Check == fidelity.CheckRows {
+		if row.CheckName == fidelity.CheckRows {
 			actual[row.Relation] = int(row.ActualRows)
 		}
-		if (row.Check == fidelity.CheckUnique || row.Check == fidelity.CheckFK) && !strings.HasSuffix(row.Result, " 0 not") {
+		if (row.CheckName == fidelity.CheckUnique || row.CheckName == fidelity.CheckFK) && !strings.HasSuffix(row.Result, " 0 not") {
 			return fmt.Errorf("%s: %s", row.Relation, row.Result)
 		}
 	}

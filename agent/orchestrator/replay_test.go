@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/forecast/series"
@@ -137,10 +138,12 @@ func TestGrowingAndRewindingKeepTenantsApart(t *testing.T) {
 	}
 
 	p := newPrimary(t, string(sql))
-	buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(90 * day), TimedPolicies: true,
-		Targets: map[string]int64{"public.accounts": 245, "public.users": 900, "public.tasks": 2200, "public.notes": 4400,
-			"public.refunds": 230, "public.shares": 260}})
-	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
+	buildSeed(t, p, "later", seed.Options{TimedPolicies: true,
+		Projection: dataset.Projection{From: now, To: now.Add(90 * day),
+			Targets: map[string]int64{"public.accounts": 245, "public.users": 900, "public.tasks": 2200, "public.notes": 4400,
+				"public.refunds": 230, "public.shares": 260}}})
+	buildSeed(t, p, "earlier", seed.Options{
+		Projection: dataset.Projection{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now}})
 	older := p.Query(t, p.db, "SELECT count(*) FROM tasks WHERE created_at <= ago(90)")[0][0]
 	for _, c := range [][2]string{
 		{"later", "SELECT bool_and(t.account_id = u.account_id) AND max(t.account_id) = 245 FROM tasks t JOIN users u ON u.id = assignee_id"},
@@ -162,7 +165,8 @@ func TestRootsAreNotTheirOwnSum(t *testing.T) {
 	p := newPrimary(t, `CREATE TABLE issues (id serial PRIMARY KEY, root_id int, status int, created_at timestamptz);
 		INSERT INTO issues SELECT g, g - (g % 100 = 0)::int, 1 + g % 5, '`+now.Format(time.RFC3339)+`'::timestamptz
 			- (1000 - g) * interval '6 hours' FROM generate_series(1, 1000) g`)
-	buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(90 * day), Targets: map[string]int64{"public.issues": 1360}})
+	buildSeed(t, p, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.Add(90 * day), Targets: map[string]int64{"public.issues": 1360}}})
 	if got := p.Query(t, "later", "SELECT count(*) || ' ' || max(status) FROM issues")[0][0]; got != "1360 5" {
 		t.Errorf("rows and highest status: %s, want 1360 5", got)
 	}
@@ -176,7 +180,8 @@ func TestRewindKeepsParentsOfOlderRows(t *testing.T) {
 		CREATE TABLE entries (id int PRIMARY KEY, feed_id int NOT NULL REFERENCES feeds, created_at timestamptz);
 		INSERT INTO feeds SELECT generate_series(0, 9), `+at+`;
 		INSERT INTO entries SELECT g, g % 10, `+at+` - g * interval '24 hours' FROM generate_series(1, 200) g`)
-	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
+	buildSeed(t, p, "earlier", seed.Options{
+		Projection: dataset.Projection{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now}})
 	got := p.Query(t, "earlier", "SELECT count(*) FROM entries JOIN feeds f ON f.id = feed_id WHERE checked_at < "+at)[0][0]
 	if got != "111" {
 		t.Errorf("%s entries remain, want 111", got)
@@ -186,7 +191,8 @@ func TestRewindKeepsParentsOfOlderRows(t *testing.T) {
 func TestRewindLeavesAConsistentEarlierState(t *testing.T) {
 	t.Parallel()
 	p := newTracker(t)
-	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
+	buildSeed(t, p, "earlier", seed.Options{
+		Projection: dataset.Projection{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now}})
 	rewound := map[string]string{
 		"issues":     "SELECT count(*) = 3100 AND max(greatest(created_at, updated_at, closed_at)) <= ago(90) FROM issues",
 		"states":     "SELECT count(*) = 50 AND min(id) = 3051 FROM issues WHERE status = 'open'",
@@ -205,7 +211,8 @@ func TestRewindLeavesAConsistentEarlierState(t *testing.T) {
 func TestSequenceContinuesWhenNoColumnUsesOne(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, "CREATE SEQUENCE tickets; CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
-	buildSeed(t, p, "later", seed.Options{From: now, To: now, Counters: map[string]int64{"public.tickets": 4711}})
+	buildSeed(t, p, "later", seed.Options{Counters: map[string]int64{"public.tickets": 4711},
+		Projection: dataset.Projection{From: now, To: now}})
 	if got := p.Query(t, "later", "SELECT nextval('tickets')")[0][0]; got != "4712" {
 		t.Errorf("the next value is %s, want 4712", got)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/postgres/pgtest"
@@ -50,12 +51,13 @@ func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 	}
 
 	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "part", Post: post,
-		Relations: store.Readable(), Store: store, Share: 0.1, From: now, To: now.Add(90 * day), RandomSeed: 1})
+		Relations: store.Readable(), Store: store, Share: 0.1, RandomSeed: 1,
+		Projection: dataset.Projection{From: now, To: now.Add(90 * day)}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range report.Rows {
-		if r.Check == fidelity.CheckNote {
+		if r.CheckName == fidelity.CheckNote {
 			t.Errorf("%s: %s, want no note", r.Relation, r.Result)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 )
@@ -33,7 +34,8 @@ func TestGrownTreesStayConsistent(t *testing.T) {
 	targets := map[string]int64{"public.files": 1000, "public.categories": 1300, "public.menus": 1200,
 		"public.staff": 900, "public.posts": 800, "public.accounts": 1200, "public.invoices": 2200,
 		"public.nodes": 400}
-	report := buildSeed(t, p, "grown", seed.Options{Targets: targets, From: now, To: now.Add(90 * day), RandomSeed: 1})
+	report := buildSeed(t, p, "grown", seed.Options{RandomSeed: 1,
+		Projection: dataset.Projection{Targets: targets, From: now, To: now.Add(90 * day)}})
 	for what, sql := range trees {
 		if got := p.Query(t, "grown", sql); got[0][0] != "t" {
 			t.Errorf("%s: %v, want t", what, got)
@@ -41,7 +43,7 @@ func TestGrownTreesStayConsistent(t *testing.T) {
 	}
 
 	for _, r := range report.Rows {
-		if r.Check == fidelity.CheckRows && r.Result != "exact" || r.Check == fidelity.CheckNote {
+		if r.CheckName == fidelity.CheckRows && r.Result != "exact" || r.CheckName == fidelity.CheckNote {
 			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
 		}
 	}

@@ -143,7 +143,6 @@ func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.
 		subject += fmt.Sprintf(" at quantile %g", c.DataSeed.Quantile)
 	}
 	r.Verdict = Verdict(subject, r.Lines)
-	report.Rows = append(report.Rows, fidelity.Row{SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
-		Check: "backtest", Result: r.Verdict})
+	report.Add("", "backtest", r.Verdict)
 	return r, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
 	"foreshadow/agent/orchestrator/plan"
@@ -36,19 +37,21 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 	if err != nil {
 		return report, fmt.Errorf("list captured tables: %w", err)
 	}
-	var targets map[string]int64
+
+	projection := dataset.Projection{From: c.PlannedAt, To: c.Horizon, LoadedAt: c.PlannedAt, Backdate: c.Backdating(),
+		ExactTargets: c.Volume != "", LastWeek: plan.LastWeekRows(c.DataSeed.Growth)}
 	expected := map[string]int64{}
 	for _, g := range c.DataSeed.Growth {
 		expected[g.Relation] = g.Rows
 	}
-	if !c.Horizon.IsZero() && len(expected) > 0 {
-		targets = expected
+	if !c.Horizon.IsZero() {
+		projection.Targets = expected
+	}
+	if c.Backtest != nil {
+		projection.From = c.Backtest.Cut
+		projection.Rewind = c.Backtest.Basis == plan.FromCreationTimes
 	}
 
-	from := c.PlannedAt
-	if c.Backtest != nil {
-		from = c.Backtest.Cut
-	}
 	measured, err := b.measurements()
 	if err != nil {
 		return report, err
@@ -57,11 +60,8 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 	report, err = seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
-		Targets: targets, Expected: expected, Deleted: measured.deleted, From: from, To: c.Horizon,
-		Rewind: c.Backtest != nil && c.Backtest.Basis == plan.FromCreationTimes, LoadedAt: c.PlannedAt,
-		LastWeek: plan.LastWeekRows(c.DataSeed.Growth), Storage: measured.storage, RandomSeed: c.DataSeed.RandomSeed,
-		TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, ExactTargets: c.Volume != "",
-		Excluded: source.Excluded, Backdate: c.Backdating(),
+		Projection: projection, Expected: expected, Deleted: measured.deleted, Storage: measured.storage,
+		RandomSeed: c.DataSeed.RandomSeed, TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, Excluded: source.Excluded,
 		Progress: func(phase, object string, done, total int64) { b.Progress.Step(phase, done, total, "rows", object) },
 	})
 	if err != nil {

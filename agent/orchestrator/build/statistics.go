@@ -61,7 +61,7 @@ func (b *build) installStatistics(ctx context.Context) (report fidelity.Report, 
 		for _, g := range c.DataSeed.Growth {
 			rows[g.Relation] = float64(g.Rows)
 			report.Rows = append(report.Rows, fidelity.Row{Relation: g.Relation, SourceRows: g.RowsNow, ProjectedRows: g.Rows,
-				ActualRows: 0, Bytes: -1, Check: fidelity.CheckRows, Result: "none; the planner expects the projected ones"})
+				ActualRows: 0, SizeBytes: -1, CheckName: fidelity.CheckRows, Result: "none; the planner expects the projected ones"})
 		}
 		to = to.Project(planonly.Projection{At: c.Horizon, Rows: rows})
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/plan"
 )
@@ -58,13 +57,13 @@ func (r *Record) fullMessage() string {
 }
 
 // Reports returns the fidelity reports of all instances, sorted by name.
-func (g *Registry) Reports() []build.ReportRow {
-	var out []build.ReportRow
+func (g *Registry) Reports() []fidelity.Row {
+	var out []fidelity.Row
 	for _, i := range g.Entries() {
 		if i.isListed() {
 			out = append(out, i.Record().Report...)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b build.ReportRow) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(out, func(a, b fidelity.Row) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }

@@ -3,8 +3,8 @@ package registry
 import (
 	"fmt"
 	"slices"
-	"strings"
 
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/sql/quote"
 )
@@ -63,16 +63,11 @@ func (r *Record) maskWarning(all []masking.Decision) string {
 		return ""
 	}
 
-	const maxNames = 5
-	names := strings.Join(columns[:min(maxNames, len(columns))], ", ")
-	if more := len(columns) - maxNames; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
 	name := quote.IdentIfNeeded(r.Config.Name)
 	remedy := "rebuild it with ALTER PREDICTIVE INSTANCE " + name + " REFRESH"
 	if approved.Mode == masking.Off || r.Config.Backtest != nil {
 		remedy = "remove it with DROP PREDICTIVE INSTANCE " + name
 	}
 	return fmt.Sprintf("instance %s predates the mask of %s, so it and its copies keep the earlier values; %s",
-		name, names, remedy)
+		name, fidelity.FirstNames(columns), remedy)
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/durable"
 )
@@ -41,7 +41,7 @@ type Record struct {
 	MaxSize   int64               `json:"max_size"`
 	SizeBytes int64               `json:"size_bytes"`
 	Message   string              `json:"message"`
-	Report    []build.ReportRow   `json:"report,omitempty"`
+	Report    []fidelity.Row      `json:"report,omitempty"`
 	// ClockOffset is the number of seconds by which the instance's clock is ahead of the host's. It is fixed when the
 	// build begins.
 	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`

@@ -169,7 +169,7 @@ var sqlFiles embed.FS
 
 var sqlFile = SQLFileReader(sqlFiles)
 
-// SQLFileReader returns a function that reads sql/NAME.sql. TestSQLFileNames in package agent checks the names.
+// SQLFileReader returns a function that reads sql/NAME.sql. TestSQLFilesMatchTheirUses checks the names.
 func SQLFileReader(files embed.FS) func(name string) string {
 	return func(name string) string {
 		text, _ := files.ReadFile("sql/" + name + ".sql")

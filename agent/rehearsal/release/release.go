@@ -35,12 +35,6 @@ type Request struct {
 	command *CommandTest // runs the migration, instead of Script
 }
 
-// Phases of the steps that explain a verdict, for the readers of a report.
-const (
-	PhaseAdvice    = judge.PhaseAdvice
-	PhaseStatement = judge.PhaseStatement
-)
-
 // drainTime is how long the load continues after the migration, so that blocked calls can complete.
 const drainTime = 300 * time.Millisecond
 

@@ -17,7 +17,7 @@ func ValueOf(values map[*Column]string, c *Column) string { return cmp.Or(values
 
 // Rewrite recreates a table's rows t with new values in some columns. clauses holds the joins and the order. An UPDATE
 // would reorder the rows and leave dead rows, whose number must match the primary's instead. If a new value violates a
-// constraint, rewrite changes nothing, reports the consequence and returns false.
+// constraint, Rewrite changes nothing, reports the consequence and returns false.
 func (s *Session) Rewrite(ctx context.Context, t *Table, values map[*Column]string, clauses,
 	consequence string) (bool, error) {
 	err := s.StageRewrite(ctx, t, values, clauses)

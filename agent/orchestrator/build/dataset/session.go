@@ -53,19 +53,14 @@ func (s *Session) Run(ctx context.Context, sql string) error {
 	return restore.Exec(ctx, s.PgConn(), sql)
 }
 
-// Row runs a query for one row.
-func (s *Session) Row(ctx context.Context, sql string) pgx.Row {
-	return s.QueryRow(ctx, sql, pgx.QueryExecModeExec) // one round trip
+// Scan runs a query for one row.
+func (s *Session) Scan(ctx context.Context, sql string, into ...any) error {
+	return s.QueryRow(ctx, sql, pgx.QueryExecModeExec).Scan(into...) // one round trip
 }
 
-// Scan runs a query for one value.
-func (s *Session) Scan(ctx context.Context, to any, sql string) error {
-	return s.Row(ctx, sql).Scan(to)
-}
-
-// Scanf is like Scan, and formats args into a short query.
+// Scanf is like Scan for one value, and formats args into a short query.
 func (s *Session) Scanf(ctx context.Context, to any, sql string, args ...any) error {
-	return s.Scan(ctx, to, fmt.Sprintf(sql, args...))
+	return s.Scan(ctx, fmt.Sprintf(sql, args...), to)
 }
 
 // Runf is like Run, and formats args into a short statement.
@@ -75,7 +70,7 @@ func (s *Session) Runf(ctx context.Context, sql string, args ...any) error {
 
 // NextXID returns a transaction ID that is above the xmin of all existing rows and below that of all later ones.
 func (s *Session) NextXID(ctx context.Context) (xid int64, err error) {
-	err = s.Scan(ctx, &xid, "SELECT pg_current_xact_id()::text::bigint")
+	err = s.Scan(ctx, "SELECT pg_current_xact_id()::text::bigint", &xid)
 	return xid, err
 }
 

@@ -36,10 +36,14 @@ func (r *Report) SummarizeOmissions() {
 	if len(r.omitted) == 0 {
 		return
 	}
+	r.Add("", CheckComplete, "incomplete: lacks all or part of "+FirstNames(r.omitted)+"; see foreshadow.instance_reports")
+}
+
+// FirstNames lists a few names for a message, and counts the others.
+func FirstNames(names []string) string {
 	const maxNames = 5
-	names := strings.Join(r.omitted[:min(maxNames, len(r.omitted))], ", ")
-	if more := len(r.omitted) - maxNames; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
+	if more := len(names) - maxNames; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), more)
 	}
-	r.Add("", CheckComplete, "incomplete: lacks all or part of "+names+"; see foreshadow.instance_reports")
+	return strings.Join(names, ", ")
 }

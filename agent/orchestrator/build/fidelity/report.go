@@ -15,12 +15,16 @@ const (
 	CheckNote     = "note"
 )
 
-// Row is a line of the fidelity report. Numbers that do not apply are -1.
+// Row is a row of foreshadow.instance_reports. Counts are -1 if they do not apply.
 type Row struct {
-	Relation                              string
-	SourceRows, ProjectedRows, ActualRows int64
-	Bytes                                 int64
-	Check, Result                         string
+	Name          string `json:"name"` // of the instance; set when the build ends
+	Relation      string `json:"relation"`
+	SourceRows    int64  `json:"source_rows"`
+	ProjectedRows int64  `json:"projected_rows"`
+	ActualRows    int64  `json:"actual_rows"`
+	SizeBytes     int64  `json:"size_bytes"`
+	CheckName     string `json:"check_name"`
+	Result        string `json:"result"`
 }
 
 // Report compares the instance with the projection.
@@ -37,15 +41,15 @@ func (r *Report) Note(object, text string) { r.Add(object, CheckNote, text) }
 
 // Add adds the result of a check that has no numbers.
 func (r *Report) Add(object, check, text string) {
-	r.Rows = append(r.Rows, Row{Relation: object, SourceRows: -1, ProjectedRows: -1, ActualRows: -1, Bytes: -1,
-		Check: check, Result: text})
+	r.Rows = append(r.Rows, Row{Relation: object, SourceRows: -1, ProjectedRows: -1, ActualRows: -1, SizeBytes: -1,
+		CheckName: check, Result: text})
 }
 
 // RulesFirst returns the report's rows, beginning with the rules that could not be kept.
 func (r *Report) RulesFirst() []Row {
 	var rules, others []Row
 	for _, row := range r.Rows {
-		if row.Check == CheckRule {
+		if row.CheckName == CheckRule {
 			rules = append(rules, row)
 		} else {
 			others = append(others, row)

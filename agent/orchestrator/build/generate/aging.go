@@ -86,7 +86,7 @@ func (p *planner) readLife(ctx context.Context, t *table) (l life, err error) {
 			"limit":   inspect.MaxKinds + 1,
 		})
 		var states, transient []string
-		if err := p.db.Row(ctx, query).Scan(&states, &transient); err != nil {
+		if err := p.db.Scan(ctx, query, &states, &transient); err != nil {
 			return l, err
 		}
 		switch {

@@ -65,7 +65,7 @@ func (b *Backdater) backdateTable(ctx context.Context, t *dataset.Table) error {
 			"time_columns": quote.List(names, quote.Literal),
 		})
 		var statements string
-		if err := b.DB.Scan(ctx, &statements, query); err != nil {
+		if err := b.DB.Scan(ctx, query, &statements); err != nil {
 			return err
 		}
 		if err := b.DB.Run(ctx, statements); err != nil {

@@ -183,7 +183,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 	}
 
 	var n int64
-	err := r.db.Scan(ctx, &n, "SELECT count(*) FROM foreshadow_seed.collisions")
+	err := r.db.Scan(ctx, "SELECT count(*) FROM foreshadow_seed.collisions", &n)
 	return n, err
 }
 

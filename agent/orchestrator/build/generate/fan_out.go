@@ -42,8 +42,7 @@ func measureFanOut(ctx context.Context, db *dataset.Session, t *table, ref *fore
 		"is_older":    older,
 		"single_kind": kind,
 	})
-	row := db.Row(ctx, query)
-	if err := row.Scan(&m.parents, &m.families, &m.children, &m.older, &m.single, &m.repeats); err != nil {
+	if err := db.Scan(ctx, query, &m.parents, &m.families, &m.children, &m.older, &m.single, &m.repeats); err != nil {
 		return m, fmt.Errorf("measure fan-out of %s: %w", ref.Name, err)
 	}
 	return m, nil

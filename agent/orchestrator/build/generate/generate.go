@@ -17,15 +17,9 @@ var sqlFiles embed.FS
 
 var sqlFile = catalog.SQLFileReader(sqlFiles)
 
-// Options specifies the rows to generate. The fields without a comment are those of seed.Options.
+// Options specifies the rows to generate.
 type Options struct {
-	From, To     time.Time // Backdate is already subtracted
-	Backdate     time.Duration
-	Rewind       bool
-	LoadedAt     time.Time
-	Targets      map[string]int64
-	ExactTargets bool
-	LastWeek     map[string]int64
+	dataset.Projection
 
 	// LoadPast creates the support table name, with t's primary key and column c as of a time. It returns false if the
 	// change history does not have them.

@@ -91,7 +91,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 				"parent":        f.parent,
 				"refers":        f.On("p", "t"),
 			})
-			if err := p.db.Scan(ctx, &own.parent.tenant, query); err != nil {
+			if err := p.db.Scan(ctx, query, &own.parent.tenant); err != nil {
 				return err
 			}
 		}

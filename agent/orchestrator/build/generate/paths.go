@@ -43,8 +43,7 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 			"key_pattern": quote.Literal(keyPattern(k)),
 		})
 		var filled, own, top, below int64
-		err := p.db.Row(ctx, query).Scan(&filled, &own, &top, &below)
-		if err != nil {
+		if err := p.db.Scan(ctx, query, &filled, &own, &top, &below); err != nil {
 			return fmt.Errorf("read path %s: %w", c.Name, err)
 		}
 		found := path{own: filled > 1 && float64(own) >= inspect.MatchThreshold*float64(filled), exact: own == filled}
@@ -86,7 +85,7 @@ func pathLike(c *dataset.Column) bool {
 		slices.Contains([]string{"ltree", "citext", "_int4", "_int8", "_text", "_varchar", "_uuid"}, c.BaseName)
 }
 
-// PartOf returns a pattern that matches a key in a text: digits, or a UUID with optional separators.
+// keyPattern returns a pattern that matches a key in a text: digits, or a UUID with optional separators.
 func keyPattern(k *dataset.Column) string {
 	if k.Base == types.UUID {
 		return "[0-9a-f]{8}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{12}"
@@ -180,8 +179,7 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 				"threshold": inspect.MatchThreshold,
 			})
 			var found, rooted bool
-			err := p.db.Row(ctx, query).Scan(&found, &l.separator, &rooted)
-			if err != nil {
+			if err := p.db.Scan(ctx, query, &found, &l.separator, &rooted); err != nil {
 				return fmt.Errorf("read lineage %s: %w", path.Name, err)
 			}
 			if rooted {

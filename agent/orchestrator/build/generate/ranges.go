@@ -84,7 +84,7 @@ func (p *planner) readSpans(ctx context.Context, t *table) error {
 			"plan":     t.planName,
 			"is_donor": isDonor("p"),
 		})
-		if err := p.db.Scan(ctx, &s.length, query); err != nil {
+		if err := p.db.Scan(ctx, query, &s.length); err != nil {
 			return err
 		}
 	}

@@ -69,7 +69,7 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 			"greatest(1, count(*) FILTER (WHERE period = {period})) FROM {plan}",
 			quote.Fields{"period": t.periods, "plan": t.planName})
 		var planned int64
-		if err := p.db.Row(ctx, query).Scan(&planned, &t.donors); err != nil {
+		if err := p.db.Scan(ctx, query, &planned, &t.donors); err != nil {
 			return err
 		}
 

@@ -82,7 +82,7 @@ func (g *Generator) verifyCreationTime(ctx context.Context, t *table) error {
 			"refers":        f.On("p", "c"),
 			"child_created": child.Time.At("c"),
 		})
-		if err := g.db.Scan(ctx, &t.Time.LastModified, query); err != nil {
+		if err := g.db.Scan(ctx, query, &t.Time.LastModified); err != nil {
 			return err
 		}
 	}

@@ -37,7 +37,7 @@ func (p *planner) readSlugs(ctx context.Context, t *table) error {
 				"threshold": inspect.MatchThreshold,
 			})
 			var found bool
-			if err := p.db.Scan(ctx, &found, query); err != nil {
+			if err := p.db.Scan(ctx, query, &found); err != nil {
 				return fmt.Errorf("find the slug in %s: %w", url.Name, err)
 			}
 			if !found {

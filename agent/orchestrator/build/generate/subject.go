@@ -105,14 +105,14 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 // readKinds finds the common kinds of children. All are of one kind, unless parents have several.
 func (p *planner) readKinds(ctx context.Context, t *table, s *subject) error {
 	read := func() error {
-		return p.db.Row(ctx, quote.Fill(sqlFile("kinds"), quote.Fields{
+		return p.db.Scan(ctx, quote.Fill(sqlFile("kinds"), quote.Fields{
 			"kind":      s.kind,
 			"reference": s.ColumnIdent(),
 			"child":     t,
 			"one_in":    1 + t.Rows/dataset.SampleRows,
 			"parents":   s.parent.Rows,
 			"threshold": inspect.MatchThreshold,
-		})).Scan(&s.common, &s.once)
+		}), &s.common, &s.once)
 	}
 	if t.Rows <= 2*s.parent.Rows {
 		if err := read(); err != nil || len(s.once) > 0 {
@@ -152,7 +152,7 @@ func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error 
 		"refers":         s.On("p", "t"),
 		"in_window":      t.inWindow(),
 	})
-	err := p.db.Scan(ctx, &s.late, query)
+	err := p.db.Scan(ctx, query, &s.late)
 	if s.late && (p.schema.Secured || t.Column(s.Columns[0]).InView) {
 		s.late = false
 		p.db.Reportf(t, fidelity.CheckRule,
@@ -180,7 +180,8 @@ func (s *subject) isOnce() string {
 
 // joinHeir returns a join with one heir of the subject of a row, in the period with the given shift.
 func (s *subject) joinHeir(row, shift, number string) string {
-	return fmt.Sprintf(" LEFT JOIN %s heir ON heir.model = %s.%s AND heir.shift = %s AND heir.number = %s AND heir.related", s.parent.heirsName, row, s.ColumnIdent(), shift, number) + s.Tagged(row)
+	return fmt.Sprintf(" LEFT JOIN %s heir ON heir.model = %s.%s AND heir.shift = %s AND heir.number = %s AND heir.related",
+		s.parent.heirsName, row, s.ColumnIdent(), shift, number) + s.Tagged(row)
 }
 
 // fitCount adjusts the number of new rows to what their subjects allow. Forecasts are made for each table alone, and
@@ -195,7 +196,7 @@ func (p *planner) fitCount(ctx context.Context, t *table) error {
 		coalesce(sum(coalesce(owned, 1)) FILTER (WHERE NOT needed), 0)::bigint FROM ({candidates}) c WHERE week >= 0`,
 		quote.Fields{"candidates": candidates})
 	var fixed, free int64
-	if err := p.db.Row(ctx, query).Scan(&fixed, &free); err != nil {
+	if err := p.db.Scan(ctx, query, &fixed, &free); err != nil {
 		return err
 	}
 

@@ -27,8 +27,7 @@ func (p keyPlanner) readSteps(ctx context.Context, t *table, f *uniqueValues) er
 	query := quote.Fill(sqlFile("steps"), quote.Fields{"path": f.column, "table": t})
 	var step int
 	var last int64
-	err := p.db.Row(ctx, query).Scan(&step, &last)
-	if err != nil {
+	if err := p.db.Scan(ctx, query, &step, &last); err != nil {
 		return fmt.Errorf("read steps of %s: %w", f.column.Name, err)
 	}
 	if step > 0 && float64(last+t.NewRows) < math.Pow(36, float64(step)) {
@@ -81,7 +80,7 @@ func (g *Generator) NumberNested(ctx context.Context) error {
 				"is_new":    t.IsNew("c"),
 			})
 			var nested bool
-			if err := g.db.Scan(ctx, &nested, query); err != nil {
+			if err := g.db.Scan(ctx, query, &nested); err != nil {
 				return fmt.Errorf("read nested sets of %s: %w", t.Label(), err)
 			}
 			if !nested {

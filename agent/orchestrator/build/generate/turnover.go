@@ -114,7 +114,7 @@ func (p *turnoverPlanner) readRounds(ctx context.Context, t *table) error {
 		"now":    p.opts.now(t),
 	})
 	var kept *float64
-	if err := p.db.Scan(ctx, &kept, query); err != nil {
+	if err := p.db.Scan(ctx, query, &kept); err != nil {
 		return err
 	}
 	if kept != nil {
@@ -180,7 +180,7 @@ func (p *turnoverPlanner) planStep(ctx context.Context, t *table) error {
 
 	var low, high int64
 	query := fmt.Sprintf("SELECT min(%s), max(%s) FROM %s", k, k, t)
-	if err := p.db.Row(ctx, query).Scan(&low, &high); err != nil || low < 0 {
+	if err := p.db.Scan(ctx, query, &low, &high); err != nil || low < 0 {
 		return err
 	}
 
@@ -296,7 +296,7 @@ func (p *turnoverPlanner) shiftRows(ctx context.Context, t *table) error {
 		"FROM pg_partition_tree({table}))) / current_setting('block_size')::bigint + 1",
 		quote.Fields{"table": quote.Literal(t.Ident())})
 	var pages int64
-	if err := p.db.Scan(ctx, &pages, query); err != nil {
+	if err := p.db.Scan(ctx, query, &pages); err != nil {
 		return err
 	}
 

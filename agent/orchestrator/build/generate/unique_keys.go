@@ -153,7 +153,7 @@ func (f *foreignKey) renews(k *key) bool {
 func (p keyPlanner) planText(ctx context.Context, t *table, c *dataset.Column, refs []*foreignKey, k *key) error {
 	var rows, distinct int64
 	query := fmt.Sprintf("SELECT count(%s), count(DISTINCT %s) FROM %s", c, c, t.Sample())
-	if err := p.db.Row(ctx, query).Scan(&rows, &distinct); err != nil {
+	if err := p.db.Scan(ctx, query, &rows, &distinct); err != nil {
 		return err
 	}
 

@@ -52,7 +52,7 @@ func (p keyPlanner) readTextForm(ctx context.Context, t *table, f *uniqueValues)
 	}
 
 	query := quote.Fill(sqlFile("tokens"), quote.Fields{"column": c, "sample": t.Sample()})
-	if err := p.db.Scan(ctx, &f.random, query); err != nil {
+	if err := p.db.Scan(ctx, query, &f.random); err != nil {
 		return err
 	}
 	if f.last, err = p.last(ctx, t, c); err != nil {
@@ -97,7 +97,7 @@ func maxValue(c *dataset.Column) int64 {
 	return math.MaxInt64
 }
 
-// numberBase finds m consecutive unused numbers, above all existing ones or, if the type is too small, in the first
+// numberBase finds NewRows consecutive unused numbers, above all existing ones or, if the type is too small, in the first
 // sufficient gap. If there is none it fails with 22003, because the primary's column will run out too.
 func (p keyPlanner) numberBase(ctx context.Context, t *table, c *dataset.Column) (int64, error) {
 	var top int64
@@ -116,8 +116,7 @@ func (p keyPlanner) numberBase(ctx context.Context, t *table, c *dataset.Column)
 		FROM (SELECT DISTINCT {column}::bigint AS k FROM {table} WHERE {column} > 0 UNION SELECT 0) s) g
 		WHERE room >= {new_rows}`, quote.Fields{"column": c, "table": t, "limit": limit, "new_rows": t.NewRows})
 	var gap *int64
-	err := p.db.Scan(ctx, &gap, query)
-	if err != nil {
+	if err := p.db.Scan(ctx, query, &gap); err != nil {
 		return 0, err
 	}
 

@@ -39,7 +39,7 @@ func (p *planner) readAges(ctx context.Context, t *table) error {
 		FROM (SELECT {created} AS at FROM {sample}) s WHERE isfinite(at) AND at <= {now}`,
 		quote.Fields{"created": t.Time.At("t"), "sample": t.Sample(), "now": p.opts.now(t)})
 	var low, high *time.Time
-	err := p.db.Row(ctx, query).Scan(&low, &high)
+	err := p.db.Scan(ctx, query, &low, &high)
 	if err != nil || low == nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	var bounds [2]time.Time
 	query := fmt.Sprintf("SELECT %s::timestamptz, %s::timestamptz - interval '1 second'", quote.Literal(low),
 		quote.Literal(high))
-	err := p.db.Row(ctx, query).Scan(&bounds[0], &bounds[1])
+	err := p.db.Scan(ctx, query, &bounds[0], &bounds[1])
 	if err != nil || !bounds[1].Before(p.opts.To) {
 		return err
 	}

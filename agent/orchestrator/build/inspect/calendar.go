@@ -57,7 +57,7 @@ func (in Inspector) findDatePart(ctx context.Context, t *dataset.Table,
 				quote.Fields{"column": c, "field": field, "time": source, "sample": t.Sample()})
 			var share float64
 			var varies bool
-			if err := in.DB.Row(ctx, query).Scan(&share, &varies); err != nil {
+			if err := in.DB.Scan(ctx, query, &share, &varies); err != nil {
 				return nil, err
 			}
 			if share > bestShare && (varies || field == "year") {
@@ -77,7 +77,7 @@ func (in Inspector) reportMonthStarts(ctx context.Context, t *dataset.Table) err
 			ELSE (SELECT max({column}) > min({column}) + interval '1 day' FROM {sample}) IS TRUE END`,
 			quote.Fields{"sample": t.Sample(), "column": c})
 		var monthly bool // a local midnight is up to 14 hours before that of UTC
-		if err := in.DB.Scan(ctx, &monthly, query); err != nil {
+		if err := in.DB.Scan(ctx, query, &monthly); err != nil {
 			return err
 		}
 		if monthly {

@@ -106,7 +106,7 @@ func (in Inspector) readTallies(ctx context.Context, t *dataset.Table, s *summar
 		query := quote.Fill(`SELECT ARRAY(SELECT DISTINCT left({value}, 100)
 			FROM (SELECT {column} FROM {sample} LIMIT 10000) c WHERE {value} IS NOT NULL ORDER BY 1 LIMIT {limit})`,
 			quote.Fields{"value": found.value, "column": c, "sample": t.Sample(), "limit": MaxKinds + 1})
-		if err := in.DB.Scan(ctx, &found.values, query); err != nil {
+		if err := in.DB.Scan(ctx, query, &found.values); err != nil {
 			return err
 		}
 		if n := len(found.values); n > 1 && n <= MaxKinds {
@@ -189,7 +189,7 @@ func (in Inspector) addDerived(ctx context.Context, d *dataset.Derived) error {
 		"child":     d.Child,
 		"refers":    d.Ref.On("t", "c"),
 	})
-	if err := in.DB.Scan(ctx, &d.Partial, query); err != nil {
+	if err := in.DB.Scan(ctx, query, &d.Partial); err != nil {
 		return err
 	}
 	if d.Partial && d.Column.IsQuantity() && !d.Child.Sampled {

@@ -59,7 +59,7 @@ func agrees(stored, computed []float64) bool {
 		}
 		equal += same
 		if zero(v) != common {
-			others += 1
+			others++
 			othersEqual += same
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"embed"
 	"fmt"
 	"math"
-	"time"
 
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/postgres/catalog"
@@ -27,11 +26,7 @@ const (
 
 // Options tells which tables and times the build will change. The fields are those of seed.Options.
 type Options struct {
-	From, To      time.Time // Backdate is already subtracted
-	Backdate      time.Duration
-	Rewind        bool
-	LoadedAt      time.Time
-	Targets       map[string]int64
+	dataset.Projection
 	Deleted       map[string]float64
 	TimedPolicies bool
 }

@@ -134,7 +134,7 @@ func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Co
 		"refers":     f.Untagged().On("p", "s"),
 	})
 	var found float64 // applications use 0 or '' for no parent
-	if err := in.DB.Scan(ctx, &found, query); err != nil {
+	if err := in.DB.Scan(ctx, query, &found); err != nil {
 		return err
 	}
 

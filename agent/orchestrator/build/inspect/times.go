@@ -36,8 +36,7 @@ func (in Inspector) readTimes(ctx context.Context, t *dataset.Table) error {
 			"now":    dataset.Timestamp(loaded.Add(skew(c))),
 			"sample": t.Sample(),
 		})
-		err := in.DB.Row(ctx, query).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
-		if err != nil {
+		if err := in.DB.Scan(ctx, query, &f.Rows, &f.Nulls, &f.Future, &f.Days); err != nil {
 			return err
 		}
 		c.Past = f.Future*1000 <= f.Rows-f.Nulls // tolerate a few wrong values
@@ -90,8 +89,7 @@ func (in Inspector) readTimeOrders(ctx context.Context, t *dataset.Table, column
 			"key":    key,
 			"sample": t.Sample(),
 		})
-		row := in.DB.Row(ctx, query)
-		if err := row.Scan(&c.KeyOrder, &c.RowOrder); err != nil {
+		if err := in.DB.Scan(ctx, query, &c.KeyOrder, &c.RowOrder); err != nil {
 			return err
 		}
 	}
@@ -107,7 +105,7 @@ func ReadTicks(ctx context.Context, db *dataset.Session, t *dataset.Table, c *da
 	var low, high float64
 	query := fmt.Sprintf("SELECT coalesce(min(%s), 0)::float8, coalesce(max(%s), 0)::float8 FROM %s WHERE %s > 0", c, c,
 		t.Sample(), c)
-	if err := db.Row(ctx, query).Scan(&low, &high); err != nil {
+	if err := db.Scan(ctx, query, &low, &high); err != nil {
 		return err
 	}
 	c.Ticks = forecast.Ticks(low, high)

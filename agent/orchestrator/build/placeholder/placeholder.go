@@ -171,8 +171,7 @@ func (f *filler) numberRows(ctx context.Context) error {
 		"columns":      quote.List(needed, (*dataset.Column).Ident),
 		"table":        f.table,
 	})
-	err := f.db.Run(ctx, statement)
-	if err != nil {
+	if err := f.db.Run(ctx, statement); err != nil {
 		return err
 	}
 	return f.db.Scanf(ctx, &f.rows, "SELECT count(*) FROM %s", placeholderTable)
@@ -199,7 +198,7 @@ func (f *filler) prepareColumn(ctx context.Context, p *placeholder) error {
 			"rows":      f.rows,
 		})
 		var distinct bool
-		err := f.db.Scan(ctx, &distinct, query)
+		err := f.db.Scan(ctx, query, &distinct)
 		switch {
 		case isRejection(err):
 		case err != nil:

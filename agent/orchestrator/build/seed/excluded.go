@@ -113,7 +113,9 @@ func (p *validator) exclusionOf(entry restore.Entry) (dataset.ExcludedObject, bo
 func (p *validator) reportExcluded(f restore.Failure, outcome string) bool {
 	cause, ok := p.exclusionOf(f.Entry)
 	if ok {
-		p.db.Report.Note(cause.Table, fmt.Sprintf("%s is %s, because source.exclude excludes %s and no placeholder satisfies it: %s", f.Title(), outcome, cause, f.Reason()))
+		p.db.Report.Note(cause.Table, fmt.Sprintf(
+			"%s is %s, because source.exclude excludes %s and no placeholder satisfies it: %s",
+			f.Title(), outcome, cause, f.Reason()))
 		p.db.Report.OmitFirst(fmt.Sprintf("%s (source.exclude excludes %s)", f.Title(), cause))
 	}
 	return ok

@@ -125,8 +125,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 			"table":       l.Table,
 			"and_further": other,
 		})
-		tag, err := f.db.Exec(ctx,
-			query)
+		tag, err := f.db.Exec(ctx, query)
 		if err != nil && !dataset.HasState(err, "42") { // the column is not numeric
 			return err
 		}
@@ -166,7 +165,7 @@ func (f *finisher) check(ctx context.Context) error {
 		query := fmt.Sprintf("SELECT %s::regclass::oid, count(*) FROM %s", quote.Literal(t.Ident()), t)
 		var oid uint32
 		var rows int64
-		if err := db.Row(ctx, query).Scan(&oid, &rows); err != nil {
+		if err := db.Scan(ctx, query, &oid, &rows); err != nil {
 			return err
 		}
 		if s := f.samples[t]; s != nil {
@@ -200,7 +199,7 @@ func (f *finisher) reportTable(r *fidelity.Report, t *dataset.Table, rows, size 
 
 	line := func(check, result string, bytes int64) {
 		r.Rows = append(r.Rows, fidelity.Row{Relation: t.Label(), SourceRows: t.SourceRows, ProjectedRows: projected,
-			ActualRows: rows, Bytes: bytes, Check: check, Result: result})
+			ActualRows: rows, SizeBytes: bytes, CheckName: check, Result: result})
 	}
 
 	line(fidelity.CheckRows, verdict, size)

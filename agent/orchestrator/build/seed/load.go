@@ -255,7 +255,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 		begin = "BEGIN; DELETE FROM ONLY " + ident
 	default:
 		begin = "BEGIN; TRUNCATE ONLY " + ident
-		options = options + ", FREEZE"
+		options += ", FREEZE"
 	}
 	if err := l.db.Run(ctx, begin); err != nil {
 		return err

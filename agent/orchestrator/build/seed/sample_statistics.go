@@ -48,7 +48,7 @@ func (s sample) parentsOf(ctx context.Context, t *dataset.Table, f *dataset.Fore
 		WHERE key IS NOT NULL GROUP BY key) s`,
 		quote.Fields{"reference": quote.Ident(p.Name), "unit": s.choice(t), "tables": s.choiceFrom(t)})
 	var found, once float64
-	if err := s.db.Row(ctx, query).Scan(&found, &once, &p.Rows); err != nil || found == 0 {
+	if err := s.db.Scan(ctx, query, &found, &once, &p.Rows); err != nil || found == 0 {
 		return p, err
 	}
 	if !p.Whole {

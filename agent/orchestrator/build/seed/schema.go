@@ -84,7 +84,7 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *fide
 		post = slices.DeleteFunc(post, func(e restore.Entry) bool { return e == f.Entry })
 		if closed, ok := f.Closed(); ok {
 			post = append(post, closed)
-			n.Text = n.Text + "; it lets no row through"
+			n.Text += "; it lets no row through"
 		}
 		report.Omit(n.Object, n.Text)
 	}

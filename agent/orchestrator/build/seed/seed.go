@@ -33,8 +33,10 @@ type Store interface {
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }
 
-// Options specifies a build. Targets holds the projected row counts by "schema.table"; other tables keep their rows.
+// Options specifies a build.
 type Options struct {
+	dataset.Projection
+
 	Server     dataset.Server
 	Database   string
 	SearchPath string // the database's search_path, for user-defined functions; empty for the default
@@ -45,19 +47,6 @@ type Options struct {
 	LSN        history.LSN
 	LSNAt      func(context.Context, time.Time) (history.LSN, error) // fails outside the history; may be nil
 	Share      float64                                               // of rows to load through a Sampler; 0 or 1 for all
-	Targets    map[string]int64
-	From, To   time.Time // new rows are dated after From, up to To
-	// Backdate is a whole number of days that is subtracted from all times, including From and To.
-	Backdate time.Duration
-	// ExactTargets means that a user chose the row counts, so that they are not adjusted to each other.
-	ExactTargets bool
-	// LastWeek holds the new rows that the forecast expects in the week before To. Unlisted tables grow at a constant
-	// rate.
-	LastWeek map[string]int64
-	// Rewind means that the loaded rows are as of LoadedAt, which is after From. Rows created since From are deleted,
-	// and times and derived columns are reverted.
-	Rewind   bool
-	LoadedAt time.Time
 	// TimedPolicies means that row security depends on the current time, so a later timestamp could grant access.
 	TimedPolicies bool
 	Storage       map[string]Storage // by "schema.table"; if unset, tables and indexes have no bloat
@@ -69,7 +58,7 @@ type Options struct {
 }
 
 // Build loads, grows, indexes and checks the database. After an error the database must be removed.
-func Build(ctx context.Context, o Options) (fidelity.Report, error) {
+func Build(ctx context.Context, o Options) (report fidelity.Report, err error) {
 	if o.Progress == nil {
 		o.Progress = func(string, string, int64, int64) {}
 	}
@@ -77,15 +66,14 @@ func Build(ctx context.Context, o Options) (fidelity.Report, error) {
 	o.From = o.From.Add(-o.Backdate)
 	o.To = o.To.Add(-o.Backdate)
 	o.Progress("shape", "", 0, 0)
-	report := &fidelity.Report{}
-	excluded, err := omitExcluded(ctx, &o, report)
+	excluded, err := omitExcluded(ctx, &o, &report)
 	if err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
 
-	sh, err := readSchema(ctx, o, report)
+	sh, err := readSchema(ctx, o, &report)
 	if err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
 	sh.Excluded = excluded
 
@@ -95,24 +83,24 @@ func Build(ctx context.Context, o Options) (fidelity.Report, error) {
 
 	db, err := dataset.Connect(ctx, o.Server, o.Database)
 	if err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
 	defer db.Close(ctx)
 	if db.Partner, err = dataset.Connect(ctx, o.Server, o.Database); err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
 	defer db.Partner.Close(ctx)
 	if err := prepare(ctx, db, o.SearchPath); err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
 
-	db.Report = report
+	db.Report = &report
 	db.Progress = &dataset.Progress{Report: o.Progress, Tables: sh.Tables}
 	db.Partner.Progress = db.Progress
 	if err := populate(ctx, db, sh, o); err != nil {
-		return fidelity.Report{}, err
+		return report, err
 	}
-	return *report, dropping.Wait()
+	return report, dropping.Wait()
 }
 
 // populate runs the steps that work on rows. DESIGN.md explains their order.
@@ -127,8 +115,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 	constraints := &validator{db: db, searchPath: o.SearchPath, schema: sh, indexer: indexes}
 	backdater := &generate.Backdater{DB: db, Schema: sh, By: o.Backdate}
 	facts := inspect.Inspector{DB: db, Schema: sh, Options: inspect.Options{
-		From: o.From, To: o.To, Backdate: o.Backdate, Rewind: o.Rewind, LoadedAt: o.LoadedAt,
-		Targets: o.Targets, Deleted: o.Deleted, TimedPolicies: o.TimedPolicies,
+		Projection: o.Projection, Deleted: o.Deleted, TimedPolicies: o.TimedPolicies,
 	}}
 	err := runInOrder(ctx,
 		constraints.deferExcluded, constraints.deferChecks, load.load,
@@ -137,11 +124,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		return err
 	}
 
-	rows := generate.New(db, sh, generate.Options{
-		From: o.From, To: o.To, Backdate: o.Backdate, Rewind: o.Rewind, LoadedAt: o.LoadedAt,
-		Targets: o.Targets, ExactTargets: o.ExactTargets, LastWeek: o.LastWeek,
-		LoadPast: load.loadPast, Completed: indexes.add,
-	})
+	rows := generate.New(db, sh, generate.Options{Projection: o.Projection, LoadPast: load.loadPast, Completed: indexes.add})
 	end := &finisher{db: db, schema: sh, counters: o.Counters, samples: load.samples, storage: space, generator: rows}
 	return runInOrder(ctx,
 		// Prepare the existing rows.

@@ -112,7 +112,7 @@ func (s *storage) sort(ctx context.Context) error {
 			"percent": fmt.Sprintf("%f", min(100, 100*5000/float64(t.Rows))),
 		})
 		var found float64
-		if err := s.db.Scan(ctx, &found, query); err != nil {
+		if err := s.db.Scan(ctx, query, &found); err != nil {
 			return fmt.Errorf("read the order of %s: %w", t.Label(), err)
 		}
 		if found >= wanted-0.01 {
@@ -153,7 +153,7 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) 
 		query := quote.Fill(`SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY {table}) / (pages - 0.5)
 			ELSE 0 END FROM (SELECT pg_relation_size({name}) / current_setting('block_size')::float8 AS pages) s`,
 			quote.Fields{"table": ident, "name": quote.Literal(ident)})
-		if err := s.db.Scan(ctx, &density, query); err != nil {
+		if err := s.db.Scan(ctx, query, &density); err != nil {
 			return fmt.Errorf("read the density of %s: %w", name, err)
 		}
 		if density < 1.1*wanted {

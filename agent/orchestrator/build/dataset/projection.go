@@ -1,0 +1,20 @@
+package dataset
+
+import "time"
+
+// Projection says which time and which row counts the loaded rows should reach.
+type Projection struct {
+	Targets  map[string]int64 // row counts by "schema.table"; other tables keep their rows
+	From, To time.Time        // new rows are dated after From, up to To
+	// Backdate is a whole number of days that is subtracted from all times. seed.Build subtracts it from From and To.
+	Backdate time.Duration
+	// ExactTargets means that a user chose the row counts, so that they are not adjusted to each other.
+	ExactTargets bool
+	// LastWeek holds the new rows that the forecast expects in the week before To. Unlisted tables grow at a constant
+	// rate.
+	LastWeek map[string]int64
+	// Rewind means that the loaded rows are as of LoadedAt, which is after From. Rows created since From are deleted,
+	// and times and derived columns are reverted.
+	Rewind   bool
+	LoadedAt time.Time
+}
