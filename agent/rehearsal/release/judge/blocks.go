@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/rehearsal"
 	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/statement"
 	"foreshadow/sql/units"
 )
@@ -38,8 +39,8 @@ func (j *judgment) judgeLocks() {
 		if what := j.blockedBy(h); what != "" {
 			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s", what, h.Mode, h.Relation,
 				units.Duration(h.Held)))
-		} else if s := &j.report.Steps[h.Step]; s.Verdict == "" && j.mayHideRowLocks(h) {
-			s.Verdict = rehearsal.Unknown
+		} else if j.stepVerdict(h.Step) == "" && j.mayHideRowLocks(h) {
+			j.report.Steps[h.Step].Verdict = rehearsal.Unknown
 			j.blocks[h.Step] = fmt.Sprintf("locks an unknown number of rows of %s for %s", h.Relation, units.Duration(h.Held))
 		}
 	}
@@ -118,11 +119,17 @@ func changesRows(text string) bool {
 	return s.Command != "INSERT" || s.Upsert
 }
 
+// stepVerdict returns the verdict on a step so far. An error that was retried does not count, so it hides no block.
+func (j *judgment) stepVerdict(step int) string {
+	if j.blocks[step] == "" && !j.refused {
+		return ""
+	}
+	return j.report.Steps[step].Verdict
+}
+
 func (j *judgment) recordBlock(step int, verdict, problem string) {
 	s := &j.report.Steps[step]
-	// A step whose error was retried is marked as failed too, but its block still counts.
-	isJudged := j.blocks[step] != "" || j.refused
-	if isJudged && (s.Verdict == rehearsal.Fail || s.Verdict == verdict) {
+	if known := j.stepVerdict(step); known == rehearsal.Fail || known == verdict {
 		return
 	}
 
@@ -140,6 +147,8 @@ func (j *judgment) recordBlock(step int, verdict, problem string) {
 // adviseOnBlock returns a safer way to write a step that blocks calls.
 func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
 	switch {
+	case s.Err != nil && s.Err.Code == sqlerr.LockNotAvailable:
+		return "Set lock_timeout below max_block.", ""
 	case s.Waited > s.Held:
 		return "Set lock_timeout, and retry the migration if it expires.", ""
 	case s.Mode == risk.RowExclusive:

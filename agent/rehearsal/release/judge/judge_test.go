@@ -154,7 +154,7 @@ func TestScriptMustApplyItsWholeMigration(t *testing.T) {
 		{"error", aborted("55P03", ""), fail, "55P03"},
 		{"retried error", stepError("55P03"), pass, ""},
 		{"retried after a long block", all(stepError("55P03"), func(r *Record) { r.Steps[0].LongestBlock = 5000 }),
-			fail, "waited"},
+			fail, "below max_block"},
 		{"missing file", aborted("58P01", ""), unknown, "lacks an extension"},
 		{"missing extension", aborted("0A000", "parse_extension_control_file"), unknown, "lacks an extension"},
 		{"unsupported feature", aborted("0A000", ""), fail, "0A000"},
@@ -224,6 +224,7 @@ func TestLocksFailOnlyIfTheyBlockTheLoad(t *testing.T) {
 		{"few rows", backfill(updateSQL, 100), pass, ""},
 		{"load only inserts", all(backfill(updateSQL, 101), statementText("INSERT INTO orders VALUES ($1)")), pass, ""},
 		{"code", backfill("DO $$ $$", 0), unknown, "unknown number of rows"},
+		{"retried code", all(backfill("DO $$ $$", 0), stepError("40P01")), unknown, "unknown number of rows"},
 		{"code that commits", backfill("DO $$ COMMIT; $$", 0), pass, ""},
 
 		{"waits for a CPU", cpu(3000*ms, 500*ms, 2400*ms), pass, ""},
