@@ -185,7 +185,7 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 		Apply:  &plan.Apply{Script: q.Script, Upgrade: q.Upgrade, Settings: q.Settings, With: q.Params, Drop: true}})
 
 	// A pod's image can be examined only once it runs, unless it is the agent's.
-	if pod := c.Kubernetes; err == nil && q.Upgrade != 0 && (pod == nil || pod.Image == pod.AgentImage) {
+	if err == nil && q.Upgrade != 0 && c.UsesAgentPrograms() {
 		err = release.CheckUpgrade(p.o.Rehearsals, q.Upgrade)
 	}
 	return c, err

@@ -2,6 +2,7 @@ package governance
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 
 	"foreshadow/agent/orchestrator/plan"
@@ -43,6 +44,10 @@ func decodePlan(r state.Request) (any, summary.Fields, error) {
 	}
 
 	decoded := emptyPlan(r.Interpreted().Kind)
+	if decoded == nil {
+		return nil, stored, errors.New("unknown request kind")
+	}
+
 	text := []byte(r.Plan)
 	if _, ok := decoded.(*plan.Alteration); ok {
 		// An alteration also stores the request's arguments as keys, which are not fields of its struct.

@@ -48,7 +48,7 @@ type Options struct {
 	Disk           func() (free, all int64, err error)             // defaults to the file system of Dir
 	CheckEvery     time.Duration                                   // interval of TTL, size and health checks; default 15 s
 	ClockLibrary   func() string                                   // default postgres.FindClockLibrary
-	CopyEnded      func(context.Context, registry.NamedCopy) error // audits the end of a copy that nobody dropped; may be nil
+	CopyEnded      func(context.Context, registry.NamedCopy) error // audits the end of a copy that no user dropped; may be nil
 	Now            func() time.Time
 	Log            *slog.Logger
 }

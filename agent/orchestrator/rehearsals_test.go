@@ -65,7 +65,7 @@ func runRehearsals(t *testing.T, p *primary, backend func(*orchestrator.Options)
 
 	restoreCommand := "PATH=" + p.BinDir() + `; initdb -N -D %d && echo CREATE DATABASE shop | postgres --single -F -D %d postgres`
 	var err error
-	s.runner, err = rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: s.Servers, Rebuild: s.Rebuild,
+	s.runner, err = rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: s.Servers, Rebuild: s.LeaseRebuilt,
 		UpgradeBin: os.Getenv("FORESHADOW_INSTANCES_UPGRADE_BIN"),
 		Source:     func(string) (rehearsal.Source, error) { return rehearsal.Source{Predictor: p, SystemID: "1"}, nil },
 		Restore: func(ctx context.Context, name string) (*host.Lease, error) {

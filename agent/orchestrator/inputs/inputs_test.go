@@ -225,7 +225,7 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o.Servers, Rebuild: o.Rebuild,
+	runner, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: o.Servers, Rebuild: o.LeaseRebuilt,
 		Source: func(string) (rehearsal.Source, error) { return rehearsal.Source{Past: shadowHistory{db}}, nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -252,7 +252,7 @@ func TestDrillRestoresFromHistoryAndCleansUp(t *testing.T) {
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
-	if _, _, err := o.Rebuild(ctx, "original", func(phase string) {
+	if _, _, err := o.LeaseRebuilt(ctx, "original", func(phase string) {
 		if phase != "plan" {
 			cancel()
 		}

@@ -132,6 +132,11 @@ func Timestamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 // Hosted reports whether the instance's host offers more than SQL; see kubernetes.ErrSQLOnly.
 func (c *InstanceConfig) Hosted() bool { return c.Kubernetes == nil || c.Kubernetes.Hosted() }
 
+// UsesAgentPrograms reports whether the instance's host has the same PostgreSQL programs as the agent.
+func (c *InstanceConfig) UsesAgentPrograms() bool {
+	return c.Kubernetes == nil || c.Kubernetes.Image == c.Kubernetes.AgentImage
+}
+
 // PlanOnly reports whether the instance has statistics but no rows.
 func (c *InstanceConfig) PlanOnly() bool { return c.DataSeed.Fidelity == FidelityPlan }
 

@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/units"
 )
 
-// Summarize describes the instance to its approvers. Stored fields without a description of their own are listed last.
+// Summarize describes the instance to its approvers. Stored fields without their own description are listed last.
 func (c InstanceConfig) Summarize(s *summary.Items, stored summary.Fields) {
 	seed := c.DataSeed
 	var projection, share string

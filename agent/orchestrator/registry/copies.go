@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// NamedCopy is a short-lived copy of an instance, on the same host. It has a record of its own, under its login.
+// NamedCopy is a short-lived copy of an instance, on the same host. It has its own record, under its login.
 type NamedCopy struct {
 	Instance string `json:"instance"`
 	Name     string `json:"name"`

@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-func TestFailedBuildsAndCopiesUseNoResourcesOfTheirOwn(t *testing.T) {
+func TestFailedBuildsAndCopiesUseNoSeparateResources(t *testing.T) {
 	t.Parallel()
 	g := New(t.TempDir(), nil)
 	for name, r := range map[string]Record{

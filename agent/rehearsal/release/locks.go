@@ -157,7 +157,10 @@ func (w *lockWatch) setStep(pid uint32, step int, repeats bool) {
 			rows: map[string]int64{}, cpu: w.readCPU(pid)}
 		w.sessions[pid] = s
 	}
-	s.step, s.repeats, s.active, s.polled = step, repeats, true, s.polled || !repeats
+	s.step = step
+	s.repeats = repeats
+	s.active = true
+	s.polled = s.polled || !repeats
 }
 
 // recordRows counts the rows that a statement of the session's current step has locked.
@@ -206,7 +209,8 @@ func (w *lockWatch) poll(ctx context.Context) {
 	w.querying.Lock()
 	defer w.querying.Unlock()
 	w.mu.Lock()
-	asked, pids := time.Now(), slices.Collect(maps.Keys(w.sessions))
+	asked := time.Now()
+	pids := slices.Collect(maps.Keys(w.sessions))
 	w.mu.Unlock()
 
 	all := watchRows[lockRow](ctx, w, sqlFile("locks"), pids)
@@ -216,25 +220,30 @@ func (w *lockWatch) poll(ctx context.Context) {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at, working := all[0].At, -1
+	at := all[0].At
+	working := -1
 	for pid, s := range w.sessions {
 		if s.active && s.ended.Before(asked) { // otherwise the rows may be those of an earlier transaction
 			w.recordLocks(at, pid, all)
 		}
 		if s.active || s.ended.After(w.asked) {
-			working, s.cpu = max(working, s.step), w.readCPU(pid)
+			working = max(working, s.step)
+			s.cpu = w.readCPU(pid)
 		}
 	}
 	if working >= 0 {
 		w.wal[working] += all[0].WAL - w.position - int64(w.idle*at.Sub(w.at).Seconds())
 	}
 	w.recordBlocked(at, all)
-	w.at, w.asked, w.position = at, asked, all[0].WAL
+	w.at = at
+	w.asked = asked
+	w.position = all[0].WAL
 }
 
 // recordLocks records a session's locks. A new lock counts as taken at the previous poll.
 func (w *lockWatch) recordLocks(at time.Time, pid uint32, all []lockRow) {
-	s, seen := w.sessions[pid], map[lockName]bool{}
+	s := w.sessions[pid]
+	seen := map[lockName]bool{}
 	for _, row := range all {
 		if row.PID != pid || row.Relation == "" {
 			continue
@@ -258,7 +267,9 @@ func (w *lockWatch) recordLocks(at time.Time, pid uint32, all []lockRow) {
 				l.waited = at.Sub(*row.Since)
 			}
 		case !l.gained:
-			l.gained, l.since, l.cpu = true, w.at, s.cpu
+			l.gained = true
+			l.since = w.at
+			l.cpu = s.cpu
 			if l.since.IsZero() || l.waits {
 				l.since = at
 			}
@@ -300,13 +311,15 @@ func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 		for _, row := range all {
 			for _, pid := range row.Behind {
 				if blocker[row.PID] == nil && blocker[pid] != nil {
-					blocker[row.PID], grown = blocker[pid], true
+					blocker[row.PID] = blocker[pid]
+					grown = true
 				}
 			}
 		}
 	}
 
-	waiting, culprit := 0, 0
+	waiting := 0
+	culprit := 0
 	for _, row := range all {
 		if blocker[row.PID] == nil || !row.Load || row.Granted || row.Since == nil {
 			continue
@@ -326,7 +339,8 @@ func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 
 // culprit returns the step that took the strongest lock on a table, or else the current step.
 func (s *watchedSession) culprit(relation string) int {
-	step, strongest := s.step, risk.NoLock
+	step := s.step
+	strongest := risk.NoLock
 	for name, l := range s.locks {
 		if name.relation == relation && name.mode > strongest {
 			step = l.step
@@ -354,14 +368,18 @@ func (w *lockWatch) endTransaction(ctx context.Context, pid uint32) {
 		w.recordRelease(s, l)
 	}
 	for _, key := range s.longest { // an implicit transaction releases its locks before it reports its rows
-		hold, name := w.holds[key], lexer.Scan(key.relation)
+		hold := w.holds[key]
+		name := lexer.Scan(key.relation)
 		hold.Rows = s.rows[name[len(name)-1].Value]
 		w.holds[key] = hold
 	}
 
 	finished := *s
 	clear(s.rows)
-	s.active, s.polled, s.longest, s.writers = false, false, nil, map[string]*lockTimes{}
+	s.active = false
+	s.polled = false
+	s.longest = nil
+	s.writers = map[string]*lockTimes{}
 	w.mu.Unlock()
 
 	if finished.polled || len(finished.writers) > 0 {

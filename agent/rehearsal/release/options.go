@@ -53,7 +53,8 @@ var releaseParameters = parameter.List[releaseOptions]{
 func readReleaseOptions(kind string, params map[string]string) (o releaseOptions, err error) {
 	o = releaseOptions{duration: 2 * time.Second, transaction: "auto", mode: "link", jobs: 1}
 	o.MaxBlock = time.Second
-	list, loadParams := slices.Concat(changeParameters[kind], releaseParameters), map[string]string{}
+	list := slices.Concat(changeParameters[kind], releaseParameters)
+	loadParams := map[string]string{}
 	for _, name := range strings.Fields("statements only_statements roles hour load quantile connections") {
 		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {
 			loadParams[name] = v

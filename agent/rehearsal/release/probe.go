@@ -21,7 +21,8 @@ func (t *measurement) probeAll(ctx context.Context, phase string, c *host.Lease)
 	if err != nil {
 		return nil, err
 	}
-	done, total := int64(0), int64(len(o.Statements)-len(t.Skipped))
+	done := int64(0)
+	total := int64(len(o.Statements) - len(t.Skipped))
 	return t.replay.Probe(ctx, o, func(int) bool {
 		t.step(phase, done, total, "statements")
 		done++
@@ -158,7 +159,8 @@ func (t *measurement) probeAnew(ctx context.Context, s workload.Statement) (*wor
 	if err != nil {
 		return nil, err
 	}
-	o.Statements, o.Groups = []workload.Statement{s}, nil
+	o.Statements = []workload.Statement{s}
+	o.Groups = nil
 	replay, err := workload.NewReplay(ctx, o)
 	if err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func TestMeasuredTimesCorrectEstimatesDurably(t *testing.T) {
 	if n := p.Needs; n.DiskPeak < p.Steps[1].Rewritten || n.DiskGrowth >= n.DiskPeak || n.ReplicaLag != -1 {
 		t.Errorf("needs = %+v, want a peak that covers the rewrite, less growth, and an unknown lag", n)
 	}
-	if _, err := rehearsal.New(options); err != nil { // which reads the folder
+	if _, err := rehearsal.New(options); err != nil { // which reads the directory
 		t.Fatal(err)
 	}
 

@@ -81,7 +81,8 @@ func (s *commandSession) Begin(ctx context.Context, sql string) {
 	default:
 		s.log.locks.repeat(s.pid, s.last.index)
 	}
-	s.begun, s.ran = time.Now(), false
+	s.begun = time.Now()
+	s.ran = false
 }
 
 // enterGroup makes a statement's group the session's last one, and creates it if necessary.
@@ -95,7 +96,8 @@ func (s *commandSession) enterGroup(kind statementKind, shape, sql string) {
 	}
 
 	if l.byShape[shape] == nil && len(l.groups) >= maxCommandSteps {
-		shape, sql = fmt.Sprint(kind), "/* further statements */"
+		shape = fmt.Sprint(kind)
+		sql = "/* further statements */"
 	}
 	group := l.byShape[shape]
 	if group == nil {
@@ -107,7 +109,8 @@ func (s *commandSession) enterGroup(kind statementKind, shape, sql string) {
 	}
 
 	// Polling around each call of a backfill would make it hold its locks many times longer.
-	s.last, s.precise = group, group.Calls == 0 || kind == schemaChange
+	s.last = group
+	s.precise = group.Calls == 0 || kind == schemaChange
 	if kind >= rowChange {
 		s.lastChange = group
 	}
@@ -124,7 +127,8 @@ func (s *commandSession) Complete(tag pgconn.CommandTag) {
 
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.ran, s.succeeded[s.last] = true, true
+	s.ran = true
+	s.succeeded[s.last] = true
 	s.last.rows += tag.RowsAffected()
 	if s.log.failed == s.last {
 		s.log.failed = nil
@@ -143,7 +147,9 @@ func (s *commandSession) Fail(err *pgconn.PgError) {
 
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.ran, s.log.failed, group.Err = true, group, err
+	s.ran = true
+	s.log.failed = group
+	group.Err = err
 	group.failures++
 }
 
@@ -176,7 +182,8 @@ func (s *commandSession) Idle(ctx context.Context) {
 		group.Committed = group.Committed || !s.aborted
 	}
 	clear(s.succeeded)
-	s.transaction, s.lastChange = 0, nil
+	s.transaction = 0
+	s.lastChange = nil
 }
 
 func (s *commandSession) close(ctx context.Context) {

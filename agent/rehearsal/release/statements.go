@@ -43,9 +43,12 @@ func sumByStatement(usage []forecast.RoleUsage, roles []string) (sums []*forecas
 		switch sum := seen[u.Fingerprint]; {
 		case len(roles) > 0 && !slices.Contains(roles, u.Role):
 		case sum == nil:
-			seen[u.Fingerprint], sums = &u, append(sums, &u)
+			seen[u.Fingerprint] = &u
+			sums = append(sums, &u)
 		default:
-			sum.Calls, sum.Ms, sum.Rows = sum.Calls+u.Calls, sum.Ms+u.Ms, sum.Rows+u.Rows
+			sum.Calls = sum.Calls + u.Calls
+			sum.Ms = sum.Ms + u.Ms
+			sum.Rows = sum.Rows + u.Rows
 			if u.LastCall.After(sum.LastCall) {
 				sum.LastCall = u.LastCall
 			}

@@ -27,10 +27,12 @@ func (t *measurement) checkUpgradeTarget(ctx context.Context) (initArgs []string
 		return nil, "", err
 	}
 
-	primary, origin := copied, " (for the instance; the primary could not be examined)"
+	primary := copied
+	origin := " (for the instance; the primary could not be examined)"
 	if t.source.Cluster != nil {
 		if found, err := t.source.Cluster(ctx); err == nil {
-			primary, origin = found, ""
+			primary = found
+			origin = ""
 		}
 	}
 

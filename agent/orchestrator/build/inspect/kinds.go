@@ -16,7 +16,7 @@ func namesKind(c *dataset.Column) bool {
 }
 
 // readKindColumns finds the columns that divide a table's rows into kinds. The name is not enough: transaction_id would
-// make each row a kind of its own, for which there is no model.
+// make each row a separate kind, for which there is no model.
 func (in Inspector) readKindColumns(ctx context.Context, t *dataset.Table) error {
 	for _, c := range dataset.Filter(t.Columns, namesKind) {
 		query := quote.Fill(`SELECT count(*) <= {max_kinds} OR avg(n) >= {min_rows}

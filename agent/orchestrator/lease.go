@@ -12,13 +12,13 @@ import (
 	"foreshadow/sql/history"
 )
 
-// rebuiltCount numbers the servers of Rebuild.
+// rebuiltCount numbers the servers of LeaseRebuilt.
 var rebuiltCount atomic.Int64
 
-// Rebuild builds a private server from the agent's history of the instance's source, with the host and settings of the
-// instance, and returns the LSN of its data. Clients cannot connect to the server. entered is called at the start of each
-// phase. Release removes the server.
-func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(phase string)) (
+// LeaseRebuilt builds a private server for a drill, from the agent's history of the instance's source, with the host and
+// settings of the instance. It returns the LSN of its data. Clients cannot connect to the server. entered is called at
+// the start of each phase. Release removes the server.
+func (o *Orchestrator) LeaseRebuilt(ctx context.Context, name string, entered func(phase string)) (
 	l *host.Lease, at history.LSN, err error) {
 	l, err = o.Servers.LeaseAuxiliary(ctx, name, "rebuilt", func(original, made *host.Lease) error {
 		entered("plan")
