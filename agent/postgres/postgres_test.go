@@ -25,7 +25,8 @@ func TestSettingsReachTheServer(t *testing.T) {
 	t.Parallel()
 	s := pgtest.Start(t, "work_mem=7MB", `application_name=it's a \ name`)
 	rows := s.Query(t, "postgres", "SELECT current_setting('work_mem'), current_setting('application_name'), "+
-		"current_setting('server_encoding'), current_setting('lc_collate'), current_setting('wal_level')")
+		"current_setting('server_encoding'), datcollate, current_setting('wal_level') "+
+		"FROM pg_database WHERE datname = current_database()")
 	if got := strings.Join(rows[0], ","); got != `7MB,it's a \ name,UTF8,C.UTF-8,logical` {
 		t.Errorf("settings are %s, want those given to Start", got)
 	}

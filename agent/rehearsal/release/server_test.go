@@ -96,6 +96,7 @@ func TestSettingsAreValidatedAppliedAndJudged(t *testing.T) {
 		}
 	}
 	major := pgtest.Major(t)
+	r.UpgradeBin = os.Getenv("FORESHADOW_PG_BIN") // the server may be outside the usual directories
 	same := &measurement{Request: Request{Instance: "next", Upgrade: major}, runner: r}
 	same.Kind = judge.Upgrade
 	if err := same.run(t.Context()); err == nil || !strings.Contains(err.Error(), "already runs PostgreSQL") {
