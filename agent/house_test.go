@@ -60,7 +60,7 @@ var systems = []system{
 	}},
 	{"database", "config mirror postgres prediction shadow", []string{`agent/database/group`, `agent/database`}},
 	{"hosts", "postgres", []string{
-		`agent/orchestrator/host/inside agent/orchestrator/host/kubernetes/api`,
+		`agent/orchestrator/difference agent/orchestrator/host/inside agent/orchestrator/host/kubernetes/api`,
 		`agent/orchestrator/host`,
 		`agent/orchestrator/host/local agent/orchestrator/host/remote`,
 		`agent/orchestrator/host/kubernetes`,

@@ -9,6 +9,17 @@ import (
 	"foreshadow/sql/statement"
 )
 
+// PhaseDetail is the phase of the remarks that follow a verdict without affecting it.
+const PhaseDetail = "detail"
+
+// Details returns the remarks that follow the verdict.
+func (p *Report) Details() (details Notes) {
+	for _, s := range p.Steps {
+		details.AddIf(s.Phase == PhaseDetail, "%s", s.Detail)
+	}
+	return details
+}
+
 // NewStep returns a report line that has only a duration. A negative duration means none.
 func NewStep(name string, took time.Duration) Step {
 	s := Step{Phase: name, Duration: -1, Waited: -1, Held: -1, Blocked: -1, LongestBlock: -1, Rewritten: -1, WAL: -1}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
@@ -76,6 +77,17 @@ type Details struct {
 	Sample       bool          // has part of the rows, and statistics of all
 	Memory       int64         // in bytes
 	Release      func()
+
+	// Compare implements Differences. It is nil if the server is not an instance or a copy of one.
+	Compare func(context.Context) (difference.Record, error)
+}
+
+// Differences returns how the server differs from the primary now.
+func (d Details) Differences(ctx context.Context) (difference.Record, error) {
+	if d.Compare == nil {
+		return nil, nil
+	}
+	return d.Compare(ctx)
 }
 
 // RequireRows refuses a plan-only instance, on which tests and measurements would be misleading.

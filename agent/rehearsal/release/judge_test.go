@@ -91,7 +91,7 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, want := range c.want {
-				if p.Verdict != c.verdict || !strings.Contains(p.Reason, want) && !hasStep(p, want) {
+				if p.Verdict != c.verdict || !strings.Contains(p.Reason+p.Details().String(), want) && !hasStep(p, want) {
 					t.Fatalf("got %s: %s\n%+v\nwant %s with %q", p.Verdict, p.Reason, p.Steps, c.verdict, want)
 				}
 			}

@@ -159,6 +159,9 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	}
 	defer t.candidate.Release()
 	t.Sample = t.candidate.Sample
+	if t.Differences, err = t.candidate.Differences(ctx); err != nil {
+		return err
+	}
 
 	if t.source, err = t.runner.Source(t.candidate.Source); err != nil {
 		return err

@@ -122,21 +122,31 @@ func (j *judgment) lineAfter(c *Comparison, f finding) rehearsal.Statement {
 	return j.Projection.Line("after", c.After.Result(), n)
 }
 
-// describeGap returns why too little was judged for a pass, or "".
-func (j *judgment) describeGap() string {
+// judgeCoverage objects if too little was judged for a pass.
+func (j *judgment) judgeCoverage() {
 	covered := j.covered
-	for _, s := range covered.unjudged {
-		if s.primary == nil || s.suspect {
-			return s.String()
-		}
-	}
+	o := objection{verdict: rehearsal.Unknown, summary: subjects[j.Kind] + " ran, but could not be judged",
+		action: "Check the listed statements by hand, or give runnable ones in the parameter statements."}
+	decisive := slices.IndexFunc(covered.unjudged, func(s judgedStatement) bool { return s.primary == nil || s.suspect })
+
 	switch {
+	case decisive >= 0:
+		o.cause = covered.unjudged[decisive].String()
+		o.action = cmp.Or(covered.unjudged[decisive].advice, o.action)
 	case covered.total == 0 || len(j.Projection.Statements) == 0:
-		return "there was no load to judge it by"
+		o.cause = "there was no load to judge it by"
+		o.action = "Run the application with pg_stat_statements enabled, or set the parameter statements."
 	case covered.share < minJudgedShare || covered.judged == 0:
-		return fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
+		o.cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
+		if len(covered.unjudged) > 0 {
+			o.cause += ", but " + covered.unjudged[0].String()
+		}
+	default:
+		o.cause = j.report.Fidelity.InconclusiveReason()
 	}
-	return j.report.Fidelity.InconclusiveReason()
+	if o.cause != "" {
+		j.objections = append(j.objections, o)
+	}
 }
 
 // listStatements adds statements as steps. A tester may not be allowed to read the primary's statements, and sees only

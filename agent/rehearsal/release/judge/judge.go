@@ -5,17 +5,15 @@ package judge
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/rehearsal"
-	"foreshadow/sql/units"
 )
 
 const (
 	minJudgedShare   = 0.95    // of the primary's time, for a pass
 	listedStatements = 10      // failed statements, and unjudged ones, that are also listed as steps
-	notableDisk      = 1 << 20 // the reason leaves out a need of fewer bytes
+	notableDisk      = 1 << 20 // the details leave out a need of fewer bytes
 )
 
 // Phases of the steps that explain a verdict. They follow the steps of the change.
@@ -46,6 +44,9 @@ type judgment struct {
 	blocks  map[int]string   // by step, how it blocks the load
 	checks  []rehearsal.Step // the lines of the report that follow the migration's steps
 	covered coverage
+
+	objections []objection // other than blocking steps and failed statements
+	details    []string
 }
 
 // Decide judges a record, which it does not modify.
@@ -69,20 +70,22 @@ func Decide(record Record, limits Limits) Result {
 	j.judgeLocks()
 	j.reportRuns()
 	j.judgeStatements()
+	j.judgeCoverage()
 
-	p.Verdict, p.Reason = j.verdict()
-	j.extendReason()
+	decisive := j.decisiveObjection()
+	p.Verdict = decisive.verdict
+	p.Reason = decisive.String()
 
 	for i, problem := range j.blocks {
 		p.Steps[i].Detail = rehearsal.Notes{p.Steps[i].Detail, problem}.String()
 	}
-	j.addAdvice()
 	j.listStatements(j.covered.failed)
 	j.listStatements(j.covered.unjudged)
 	if more := j.Projection.Textless; more > 0 {
 		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), rehearsal.Unknown,
 			"the agent has not read their texts; see foreshadow status")
 	}
+	j.reportDetails()
 	p.Steps = append(p.Steps, j.checks...)
 	return *p
 }
@@ -93,73 +96,11 @@ func (j *judgment) addCheck(phase, text, verdict, detail string) {
 	j.checks = append(j.checks, check)
 }
 
-// verdict combines the findings. An aborted migration decides alone. Otherwise, a failure takes precedence over a doubt.
-func (j *judgment) verdict() (verdict, reason string) {
-	if j.refused {
-		s := j.Steps[j.ErrStep]
-		reason = rehearsal.OneLine(s.Text) + ": " + s.Detail
-		if cause := environmentCause(j.Err, j.MigrationRole); cause != "" {
-			return rehearsal.Unknown, reason + "; " + cause
-		}
-		return rehearsal.Fail, reason
-	}
-
-	if reason := j.describeFirst(rehearsal.Fail); reason != "" {
-		return rehearsal.Fail, reason
-	}
-	if n := len(j.covered.failed); n > 0 {
-		reason := rehearsal.Notes{j.covered.failed[0].String()}
-		reason.AddIf(n > 1, "%d statements are affected", n)
-		return rehearsal.Fail, reason.String()
-	}
-
-	if reason := j.describeFirst(rehearsal.Unknown); reason != "" {
-		return rehearsal.Unknown, reason
-	}
-	if gap := j.describeGap(); gap != "" {
-		return rehearsal.Unknown, subjects[j.Kind] + " ran, but " + gap
-	}
-
-	if j.Kind.ChangesServer() {
-		return rehearsal.Pass, "no query got slower, failed or returned other rows"
-	}
-	return rehearsal.Pass, "no lock blocks the load for more than " + units.Duration(j.MaxBlock) +
-		", and no query got slower or failed"
-}
-
-// blockingStep returns the first blocking step with a verdict, or -1. Errors that were retried do not count.
-func (j *judgment) blockingStep(verdict string) int {
-	for i, s := range j.report.Steps {
-		if s.Verdict == verdict && j.blocks[i] != "" {
-			return i
-		}
-	}
-	return -1
-}
-
-// describeFirst describes the first blocking step or check with a verdict, or returns "".
-func (j *judgment) describeFirst(verdict string) string {
-	if i := j.blockingStep(verdict); i >= 0 {
-		return rehearsal.OneLine(j.Steps[i].Text) + " " + j.blocks[i]
-	}
-
-	for _, s := range j.checks {
-		if s.Verdict != verdict {
-			continue
-		}
-		if !j.Kind.ChangesServer() {
-			return s.Detail
-		}
-		return strings.Join(strings.Fields(fmt.Sprintf("%s: %.600s", strings.TrimSpace(s.Phase+" "+s.Text), s.Detail)), " ")
-	}
-	return ""
-}
-
-// extendReason adds the remarks that do not affect the verdict.
-func (j *judgment) extendReason() {
+// reportDetails adds the remarks that do not affect the verdict.
+func (j *judgment) reportDetails() {
 	covered := j.covered
 	compared := len(j.Compared) > 0
-	n := rehearsal.Notes{j.report.Reason}
+	var n rehearsal.Notes
 	n.AddIf(compared, "%s", covered)
 	n = append(n, j.Durations...)
 
@@ -173,22 +114,8 @@ func (j *judgment) extendReason() {
 	n.AddIf(j.Kind.ChangesServer() && compared, "statements with a changed plan: %d; with compared results: %d of %d",
 		covered.replanned, covered.results, covered.total)
 	n.AddIf(j.Needs != nil && (j.Needs.DiskPeak >= notableDisk || j.Needs.ReplicaLag >= 1), "%s", j.Needs)
-	j.report.Reason = n.String()
-}
 
-// addAdvice adds the safer way to write a migration that has failed the test.
-func (j *judgment) addAdvice() {
-	if j.Kind.ChangesServer() || j.refused {
-		return
-	}
-
-	var advice, sql string
-	if i := j.blockingStep(rehearsal.Fail); i >= 0 {
-		advice, sql = j.adviseOnBlock(j.Steps[i])
-	} else if len(j.covered.failed) > 0 {
-		advice = j.covered.failed[0].advice
-	}
-	if advice != "" {
-		j.addCheck(PhaseAdvice, sql, "", advice)
+	for _, detail := range append(n, j.details...) {
+		j.addCheck(rehearsal.PhaseDetail, "", "", detail)
 	}
 }

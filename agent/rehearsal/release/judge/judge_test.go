@@ -72,7 +72,7 @@ type verdictCase struct {
 	name    string
 	edit    edit
 	verdict string
-	want    string // in the reason or in the advice
+	want    string // in the reason, the advice or the details
 }
 
 func checkVerdicts(t *testing.T, kind Kind, cases []verdictCase) {
@@ -83,7 +83,7 @@ func checkVerdicts(t *testing.T, kind Kind, cases []verdictCase) {
 			c.edit(&record)
 			got := Decide(record, limits)
 			advice := got.FindStep(PhaseAdvice)
-			text := fmt.Sprintln(got.Reason, advice.Detail, advice.Text)
+			text := fmt.Sprintln(got.Reason, advice.Detail, advice.Text, got.Details())
 			if got.Verdict != c.verdict || !strings.Contains(text, c.want) {
 				t.Errorf("got %s: %swant %s with %q", got.Verdict, text, c.verdict, c.want)
 			}
@@ -327,7 +327,7 @@ func TestPassRequiresMostOfTheLoad(t *testing.T) {
 	noLoad := func(r *Record) { *r = Record{Parsed: r.Parsed, Projection: &load.Projection{}} }
 
 	checkVerdicts(t, Script, []verdictCase{
-		{"no load", noLoad, unknown, "the migration ran, but there was no load"},
+		{"no load", noLoad, unknown, "could not be judged. Cause: there was no load"},
 		{"only the user's load", func(r *Record) { r.Projection.Statements[0].Measured = false }, pass, "not replayed"},
 		{"much is skipped", skips(workload.Statement{Measured: true, Time: 6}), unknown, "requires judging 95 %"},
 		{"little is skipped", skips(workload.Statement{Measured: true, Time: 5}), pass, "judged 1 of 2 statements, 95 %"},
@@ -355,7 +355,7 @@ func TestServerChangeMustKeepResultsAndCapacity(t *testing.T) {
 		checkVerdicts(t, kind, []verdictCase{
 			{"obstacle", step(Obstacle), fail, "extension x: a b"},
 			{"remark", step(Routine), pass, "no query got slower, failed or returned other rows"},
-			{"many lost calls", loses(11), fail, "load: 11 more of 200 calls"},
+			{"many lost calls", loses(11), fail, "Cause: 11 more of 200 calls"},
 			{"few lost calls", loses(10), pass, ""},
 			{"lost calls on a saturated host", all(loses(11), saturated), unknown, "saturated"},
 			{"other result", all(otherRows, repeatable), fail, "different result after " + subject},
@@ -375,7 +375,7 @@ func TestReportMarksAbsentValuesAndHidesStatementsFromTesters(t *testing.T) {
 	const absent = `"waited":-1,"held":-1,"blocked":-1,"longest_block":-1,"rewritten":-1,"wal":-1`
 	const want = `[{"phase":"restart","duration":1,` + absent + `},{"phase":"statement","text":"UPDATE on orders",` +
 		`"duration":-1,` + absent + `,"verdict":"unknown","detail":"was not run: no types"}]`
-	got, err := json.Marshal(Decide(record, limits).Steps)
+	got, err := json.Marshal(Decide(record, limits).Steps[:2])
 	if err != nil || string(got) != want {
 		t.Errorf("steps = %s, %v; want %s", got, err, want)
 	}

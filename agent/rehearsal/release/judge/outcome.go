@@ -13,6 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+const notApplied = "the migration was not applied completely"
+
 // judgeScript decides whether the script has applied its migration to the copy.
 func (j *judgment) judgeScript() {
 	for i, s := range j.Steps {
@@ -27,10 +29,11 @@ func (j *judgment) judgeScript() {
 		j.refused = j.Err != nil
 	}
 	if !j.refused && j.Parsed.OmitsStep() {
-		j.addCheck("omitted step", "", rehearsal.Unknown, risk.OmittedReason)
+		j.object("omitted step", objection{rehearsal.Unknown, notApplied, risk.OmittedReason, ""})
 	}
 	if j.Uncommitted {
-		j.addCheck("commit", "", rehearsal.Unknown, "the script ends a transaction without committing it")
+		j.object("commit", objection{rehearsal.Unknown, notApplied, "the script ends a transaction without committing it",
+			"End the script with COMMIT."})
 	}
 }
 
@@ -46,7 +49,7 @@ func (j *judgment) judgeCommand() {
 	if j.refused {
 		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
 	} else if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
-		j.addCheck("command", "", verdict, reason)
+		j.object("command", objection{verdict, notApplied, reason, "Read the command's output, and correct the command."})
 	}
 }
 
@@ -71,7 +74,7 @@ func (r *Record) judgeExit() (verdict, reason string) {
 	case wasKilled(status):
 		return rehearsal.Unknown, fmt.Sprintf("the command was killed by signal %d", status-signalStatus)
 	case status != 0:
-		return rehearsal.Fail, fmt.Sprintf("the command exited with status %d; see its output", status)
+		return rehearsal.Fail, fmt.Sprintf("the command exited with status %d", status)
 	case len(r.Steps) == 0:
 		return rehearsal.Unknown, "the command connected to the copy, but sent no statement"
 	case r.Command.Abandoned != nil:
@@ -99,7 +102,8 @@ func (j *judgment) judgePrivileges() {
 	if lost := len(j.LostPrivileges); lost > 0 {
 		reason := rehearsal.Notes{slices.Min(j.LostPrivileges) + ", which its statements may need"}
 		reason.AddIf(lost > 1, "%d privileges are lost", lost)
-		j.addCheck("privileges", "", rehearsal.Unknown, reason.String())
+		j.object("privileges", objection{rehearsal.Unknown, "the migration removes a privilege", reason.String(),
+			"Grant the privilege again in the migration."})
 	}
 }
 
@@ -111,6 +115,9 @@ func (j *judgment) judgeServer() {
 		line.Detail = s.Detail
 		if s.Kind == Obstacle {
 			line.Verdict = rehearsal.Fail
+			cause := fmt.Sprintf("%s: %.600s", strings.TrimSpace(s.Phase+" "+s.Text), s.Detail)
+			j.objections = append(j.objections, objection{rehearsal.Fail, subjects[j.Kind] + " cannot be applied",
+				strings.Join(strings.Fields(cause), " "), "Remove this obstacle, and test again."})
 		}
 		j.checks = append(j.checks, line)
 	}
@@ -125,13 +132,26 @@ func (j *judgment) judgeServer() {
 		return
 	}
 
-	verdict := rehearsal.Fail
-	detail := fmt.Sprintf("%d more of %d calls failed or were not answered", lost, after.Intended)
+	o := objection{rehearsal.Fail, "the server completes fewer calls after " + subjects[j.Kind],
+		fmt.Sprintf("%d more of %d calls failed or were not answered", lost, after.Intended),
+		"Compare the phases baseline and load in foreshadow.rehearsal_statements."}
 	if after.Server.Saturated {
-		verdict = rehearsal.Unknown
-		detail += ", but the host was saturated"
+		o.verdict = rehearsal.Unknown
+		o.cause += ", but the host was saturated"
+		o.action = actionIdleHost
 	}
-	j.addCheck("load", "", verdict, detail)
+	j.object("load", o)
+}
+
+// judgeRefusal decides whether the error that has aborted the migration is the migration's fault.
+func (j *judgment) judgeRefusal() objection {
+	s := j.Steps[j.ErrStep]
+	cause := rehearsal.OneLine(s.Text) + ": " + s.Detail
+	if obstacle := environmentCause(j.Err, j.MigrationRole); obstacle != "" {
+		return objection{rehearsal.Unknown, "the migration cannot run on the instance", cause + "; " + obstacle,
+			"Provide what is missing, or apply this step separately."}
+	}
+	return objection{rehearsal.Fail, "the migration ends with an error", cause, "Correct this step."}
 }
 
 // Refusal formats an error without row values.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
@@ -42,6 +43,8 @@ type Record struct {
 	Sample   bool // the instance has only a sample of the rows
 	ByTester bool // the test's login may not be allowed to read the primary's statements
 
+	Differences difference.Record // between the instance and the primary
+
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
 	Skipped    []workload.Skipped
@@ -69,7 +72,7 @@ type Record struct {
 
 	// Kinds Settings and Upgrade.
 	ServerSteps []ServerStep
-	Durations   rehearsal.Notes // of the longest steps, for the reason of the verdict
+	Durations   rehearsal.Notes // of the longest steps, for the details
 }
 
 // Step is a statement of a migration. For a command, it covers all calls of statements that have the same shape.

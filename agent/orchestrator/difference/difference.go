@@ -1,0 +1,82 @@
+// Package difference describes how a predictive instance differs from the primary. Builds and the registry produce the
+// record; views and verdicts consult it. It contains names and counts, never values.
+package difference
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// Kind is the cause of a difference. The values are stored, and shown in foreshadow.instance_differences.
+type Kind string
+
+// Kinds of differences.
+const (
+	OutdatedSchema Kind = "outdated schema" // the primary has added, changed or dropped the object since the build
+	Sample         Kind = "sample"          // the table has only some of its rows, or none
+	Excluded       Kind = "excluded"        // source.exclude keeps the column's values or the table's rows out
+	Masked         Kind = "masked"
+	Generated      Kind = "generated rows"
+	Omitted        Kind = "omitted"   // the object is missing in whole or in part
+	NotGrown       Kind = "not grown" // the table has fewer rows than it will have at the horizon
+)
+
+// Difference is one way in which an instance differs from the primary.
+type Difference struct {
+	Kind   Kind   `json:"kind"`
+	Table  string `json:"table,omitempty"`  // schema.name without quotes; empty if the object belongs to no table
+	Column string `json:"column,omitempty"` // empty if the difference is not limited to a column
+	Object string `json:"object,omitempty"` // such as "index public.by_email"; empty for the table or column itself
+	Detail string `json:"detail"`           // continues a sentence about the subject, such as "was dropped"
+
+	// Rows is the table's row count in the instance, and FullRows the count that it stands for. Only the kinds Sample and
+	// NotGrown have them. FullRows is 0 if it is unknown.
+	Rows     int64 `json:"rows,omitempty"`
+	FullRows int64 `json:"full_rows,omitempty"`
+}
+
+// Subject names what differs.
+func (d Difference) Subject() string {
+	if d.Column != "" {
+		return fmt.Sprintf("column %s.%s", d.Table, d.Column)
+	}
+	return cmp.Or(d.Object, d.Table, "the instance")
+}
+
+func (d Difference) String() string { return d.Subject() + " " + d.Detail }
+
+// Record lists all differences of an instance.
+type Record []Difference
+
+// Filter returns the differences that satisfy a condition.
+func (r Record) Filter(keep func(Difference) bool) Record {
+	var kept Record
+	for _, d := range r {
+		if keep(d) {
+			kept = append(kept, d)
+		}
+	}
+	return kept
+}
+
+// Of returns the differences of some kinds.
+func (r Record) Of(kinds ...Kind) Record {
+	return r.Filter(func(d Difference) bool { return slices.Contains(kinds, d.Kind) })
+}
+
+// On returns the differences of a table and its columns, indexes and constraints.
+func (r Record) On(table string) Record {
+	return r.Filter(func(d Difference) bool { return d.Table == table })
+}
+
+// String describes the first difference, and counts the others.
+func (r Record) String() string {
+	switch len(r) {
+	case 0:
+		return ""
+	case 1:
+		return r[0].String()
+	}
+	return fmt.Sprintf("%s (and %d more; see foreshadow.instance_differences)", r[0], len(r)-1)
+}
