@@ -31,6 +31,9 @@ type Statement struct {
 	Rows     float64
 	Measured bool
 	Time     float64 // execution time on the primary in ms per second; 0 if unknown
+
+	// Roles send the statement on the primary, the most frequent caller first. It is empty if they are unknown.
+	Roles []string
 }
 
 // Group is a write transaction of the application. Its statements run in order between BEGIN and COMMIT.

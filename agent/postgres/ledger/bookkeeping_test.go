@@ -1,0 +1,18 @@
+package ledger
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestIsToolTable(t *testing.T) {
+	for table, want := range map[string]bool{
+		"alembic_version": true, "knex_migrations_lock": true, "__EFMigrationsHistory": true, "goose_db_version": true,
+		"migrations id batch": true, "migrations id species": false, "orders": false, "#": false,
+	} {
+		names := strings.Fields(table)
+		if got := IsToolTable(names[0], names[1:]...); got != want {
+			t.Errorf("IsToolTable(%s) = %v, want %v", table, got, want)
+		}
+	}
+}
