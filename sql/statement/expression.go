@@ -52,6 +52,8 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.negated = outer
 	case *pg.Node_SqlvalueFunction:
 		r.sql.clock(node, int(n.SqlvalueFunction.Location))
+	case *pg.Node_ColumnRef:
+		r.reference(n.ColumnRef, sc)
 	case *pg.Node_ParamRef:
 		r.parameter(n.ParamRef, u)
 	case *pg.Node_TypeCast:

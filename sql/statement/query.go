@@ -117,6 +117,10 @@ func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
 	var uses []use
 	for _, c := range s.Cols {
 		uses = append(uses, use{Place: Insert, Column: c.GetResTarget().Name, Relations: []int{target}})
+		r.assigned(c.GetResTarget().Name, target, c.GetResTarget().Location)
+	}
+	if len(s.Cols) == 0 && s.SelectStmt != nil {
+		r.assigned("", target, 0)
 	}
 	for i := 1; len(s.Cols) == 0 && i <= most; i++ {
 		uses = append(uses, use{Place: Insert, Ordinal: i, Relations: []int{target}})
@@ -127,6 +131,11 @@ func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
 	}
 	if c := s.OnConflictClause; c != nil {
 		r.out.Upsert = true
+		for _, key := range c.GetInfer().GetIndexElems() {
+			if name := key.GetIndexElem().Name; name != "" {
+				r.assigned(name, target, c.Infer.Location)
+			}
+		}
 		sc.sources = append(sc.sources, source{name: "excluded", relation: target})
 		r.assignments(c.TargetList, sc, target)
 		r.each([]*pg.Node{c.GetInfer().GetWhereClause(), c.WhereClause}, sc)
@@ -154,6 +163,7 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 func (r *reader) assignments(targets []*pg.Node, sc *scope, relation int) {
 	for _, n := range targets {
 		t := n.GetResTarget()
+		r.assigned(t.Name, relation, t.Location)
 		u := use{Place: Set, Column: t.GetName(), Relations: []int{relation}}
 		if multi := t.GetVal().GetMultiAssignRef(); multi == nil {
 			r.expr(t.GetVal(), sc, u)
@@ -229,6 +239,12 @@ func (r *reader) join(a, b column) {
 
 // using records JOIN ... USING as a join between the last two relations.
 func (r *reader) using(j *pg.JoinExpr, sc *scope) {
+	for _, name := range j.UsingClause {
+		for _, src := range sc.sources {
+			r.reference(&pg.ColumnRef{Fields: []*pg.Node{pg.MakeStrNode(src.name), name}}, sc)
+		}
+	}
+
 	if n := len(sc.sources); n >= 2 && sc.sources[n-1].derived == nil && sc.sources[n-2].derived == nil {
 		for _, c := range j.UsingClause {
 			name := c.GetString_().GetSval()

@@ -102,6 +102,7 @@ type Statement struct {
 	Kind       Kind
 	Command    string // such as SELECT, INSERT or SET; after WITH, the main statement's
 	Relations  []Relation
+	References []Reference
 	Joins      []Join
 	Parameters []Parameter // sorted by number
 	Upsert     bool        // INSERT ... ON CONFLICT

@@ -23,7 +23,8 @@ type load struct {
 	o       Options
 	watch   *pgx.Conn
 	tables  map[string]*table
-	recipes []*recipe // by statement; nil if skipped
+	parsed  []statement.Statement // SQL is empty if it is not a query or cannot be parsed
+	recipes []*recipe             // by statement; nil if skipped
 	types   [][]uint32
 	units   []unit
 	busiest []int // runnable statements, by descending call rate
@@ -107,6 +108,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		switch {
 		case err != nil:
 			l.skipped = append(l.skipped, Skipped{Index: i, Reason: err.Error()})
+			parsed[i] = statement.Scan(s.Text)
 		case parsed[i].Kind != statement.Read && parsed[i].Kind != statement.Write:
 			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
 				Reason: "it is not a query but a " + parsed[i].Kind.String() + " statement"})
@@ -114,10 +116,11 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		case parsed[i].SessionLock: // the matching unlock would run in another session
 			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
 				Reason: "it takes or releases a session-level advisory lock"})
-			parsed[i] = statement.Statement{}
+			parsed[i].SQL = ""
 		}
 	}
 
+	l.parsed = parsed
 	var err error
 	if l.tables, err = tables(ctx, l.watch, parsed); err != nil {
 		return err

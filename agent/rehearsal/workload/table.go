@@ -29,6 +29,7 @@ type table struct {
 	rows       float64
 	width      float64 // bytes per row
 	columns    []*column
+	underlying []Use    // what a view reads
 	unreadable string   // SQLSTATE if reading fails, as for a foreign table
 	languages  []string // text search configurations of its indexes and generated columns
 
@@ -94,6 +95,12 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 	for _, d := range definitions {
 		t := byOID[d.OID]
 		t.define(d)
+		if t.kind == "v" || t.kind == "m" {
+			if t.underlying, err = catalog.Rows[Use](ctx, conn, viewColumnsSQL, t.oid); err != nil {
+				return nil, fmt.Errorf("read the columns of a view: %w", err)
+			}
+		}
+
 		failure := conn.PgConn().Exec(ctx, "SET LOCAL statement_timeout = '2s'; SELECT FROM "+t.name+" LIMIT 1").Close()
 		if code(failure) != timedOut {
 			t.unreadable = code(failure)

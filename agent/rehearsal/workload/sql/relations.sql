@@ -1,5 +1,6 @@
 -- Resolves the relation names in $1 and returns their row counts and row widths.
-SELECT r.name, r.oid::oid, r.oid::text, size.rows, size.bytes / greatest(size.rows, 1)
+SELECT r.name, r.oid::oid, (pg_identify_object('pg_class'::regclass, r.oid, 0)).identity,
+       size.rows, size.bytes / greatest(size.rows, 1)
   FROM (SELECT name, to_regclass(name) AS oid FROM unnest($1::text[]) name) r
   CROSS JOIN LATERAL (SELECT coalesce(sum(greatest(CASE WHEN p.reltuples < 1e13 THEN p.reltuples END,
                                pg_relation_size(p.oid) / 200)), 0)::float8 AS rows,

@@ -1,0 +1,59 @@
+package workload
+
+import (
+	_ "embed" // for go:embed
+	"slices"
+
+	"foreshadow/sql/statement"
+)
+
+//go:embed sql/view_columns.sql
+var viewColumnsSQL string
+
+// Use is a relation or a column that a statement depends on.
+type Use struct {
+	OID      uint32
+	Relation string // schema.table, quoted where necessary
+	Column   string // empty for the relation itself
+	Read     bool   // false if the column is only assigned
+}
+
+// Uses returns what a statement used before the change, even if it cannot run. This includes the columns behind * and
+// behind views, but not those in function bodies. A column that is both read and assigned appears twice.
+func (r *Replay) Uses(index int) (uses []Use) {
+	s := r.l.parsed[index]
+	for _, relation := range s.Relations {
+		if t := r.l.tables[relationName(relation)]; t != nil {
+			uses = append(uses, Use{t.oid, t.name, "", true})
+			uses = append(uses, t.underlying...)
+		}
+	}
+
+	r.l.eachColumn(s, func(ref statement.Reference, relation string, c *column) {
+		t := r.l.tables[relation]
+		if use := (Use{t.oid, t.name, c.name, !ref.Assigned}); !slices.Contains(uses, use) {
+			uses = append(uses, use)
+		}
+	})
+	return uses
+}
+
+// eachColumn resolves the references of a statement. relation is a key of l.tables.
+func (l *load) eachColumn(s statement.Statement, visit func(ref statement.Reference, relation string, c *column)) {
+	for _, ref := range s.References {
+		for _, i := range ref.Relations {
+			relation := relationName(s.Relations[i])
+			t := l.tables[relation]
+			if c := t.column(ref.Column, 0); c != nil {
+				visit(ref, relation, c)
+				break
+			}
+
+			if t != nil && ref.Column == "" {
+				for _, c := range t.columns {
+					visit(ref, relation, c)
+				}
+			}
+		}
+	}
+}
