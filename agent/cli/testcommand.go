@@ -157,9 +157,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 		return c.testFix(ctx, t, conn, statement)
 	}
 	if len(c.program) > 0 {
-		if statement, err = c.runProgram(ctx, t, conn, statement); err != nil {
-			return nil, err
-		}
+		return c.runProgram(ctx, t, conn, statement)
 	}
 	return readTestReport(ctx, conn, statement)
 }

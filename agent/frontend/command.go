@@ -36,8 +36,8 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 
 type openTest struct{ *release.CommandTest }
 
-func (t openTest) Finish(ctx context.Context, status int) ([][]any, string, error) {
-	report, err := t.CommandTest.Finish(ctx, status)
+func (t openTest) Finish(ctx context.Context, st ast.FinishTest) ([][]any, string, error) {
+	report, err := t.CommandTest.Finish(ctx, st.Status, st.Waits...)
 	if err != nil {
 		return nil, "", err
 	}

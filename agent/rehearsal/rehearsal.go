@@ -50,6 +50,8 @@ type Source struct {
 	Growth func(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error)
 	// Written returns the transactions since a time, grouped by what they wrote, most frequent first.
 	Written func(ctx context.Context, since time.Time) ([]forecast.Transactions, error)
+	// Readings returns the sampler's readings of some series since a time, by ID. It may be nil.
+	Readings func(ctx context.Context, ids []string, since time.Time) (map[string][]forecast.Reading, error)
 	// Usage returns the roles that send each statement.
 	Usage func() []forecast.RoleUsage
 	// Cluster reads the properties of the primary that matter for an upgrade.

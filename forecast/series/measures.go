@@ -76,6 +76,7 @@ var (
 		"share of requested blocks found in shared buffers")
 
 	LockReaders  = load("lock.readers", "readers", "s", "age of the oldest transaction that holds a table")
+	LockSchema   = load("lock.schema", "schema", "s", "age of the oldest transaction that locks a table as schema changes do")
 	LockWriters  = load("lock.writers", "writers", "s", "age of the oldest transaction that writes to a table")
 	LockSnapshot = load("lock.snapshot", "snapshot", "s", "age of the oldest snapshot of the database")
 

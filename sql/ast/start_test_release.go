@@ -1,5 +1,7 @@
 package ast
 
+import "time"
+
 // StartTest is START TEST RELEASE ON instance [WITH (...)]. It begins a release test whose migration is run by a
 // command of the client.
 type StartTest struct {
@@ -7,8 +9,15 @@ type StartTest struct {
 	Params Params
 }
 
-// FinishTest is FINISH TEST RELEASE EXIT status, where status is the command's exit status as a shell reports it.
-type FinishTest struct{ Status int }
+// FinishTest is FINISH TEST RELEASE EXIT status [WAITED (ago length, ...)].
+type FinishTest struct {
+	Status int // the command's exit status, as a shell reports it
+	Waits  []CPUWait
+}
+
+// CPUWait is a period in which the command waited for a CPU. Its end is relative to the statement, because the clocks of
+// client and agent may differ.
+type CPUWait struct{ Ago, Length time.Duration }
 
 func (StartTest) statement()  {}
 func (FinishTest) statement() {}

@@ -220,6 +220,6 @@ type Rehearser interface {
 type OpenTest interface {
 	Dialer
 	// Finish takes the command's exit status, and returns the same as Rehearse.
-	Finish(ctx context.Context, status int) (rows [][]any, verdict string, err error)
+	Finish(ctx context.Context, st ast.FinishTest) (rows [][]any, verdict string, err error)
 	Close()
 }

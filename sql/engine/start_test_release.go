@@ -37,7 +37,7 @@ func finishTest(st ast.FinishTest) handler {
 			}
 
 			defer s.test.close(&s.e.temporary)
-			return s.test.open.Finish(ctx, st.Status)
+			return s.test.open.Finish(ctx, st)
 		})
 }
 

@@ -1,6 +1,10 @@
 package parse
 
-import "foreshadow/sql/ast"
+import (
+	"time"
+
+	"foreshadow/sql/ast"
+)
 
 func testRelease(p *reader) ast.Statement { return testClauses(p, ast.TestRelease{Script: p.text()}) }
 
@@ -27,4 +31,16 @@ func testClauses(p *reader, s ast.TestRelease) ast.Statement {
 
 func startTest(p *reader) ast.Statement { return ast.StartTest{Name: p.name(), Params: p.with()} }
 
-func finishTest(p *reader) ast.Statement { return ast.FinishTest{Status: int(p.id())} }
+func finishTest(p *reader) ast.Statement {
+	s := ast.FinishTest{Status: int(p.id())}
+	if !p.accept("waited", "(") {
+		return s
+	}
+
+	milliseconds := func() time.Duration { return time.Duration(p.id()) * time.Millisecond }
+	for more := true; more; more = p.accept(",") {
+		s.Waits = append(s.Waits, ast.CPUWait{Ago: milliseconds(), Length: milliseconds()})
+	}
+	p.expect(")")
+	return s
+}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"foreshadow/sql/sqlerr"
 )
@@ -39,6 +40,9 @@ type Command struct {
 	Isolate   bool // run it in a network namespace that contains only the proxy
 	Input     io.Reader
 	Output    io.Writer // for both output streams and for messages
+
+	// Waited, if set, is called while the command runs, each time that it has waited for a CPU.
+	Waited func(time.Duration)
 }
 
 // Check returns the reason why the command cannot be run, without running it.
@@ -117,7 +121,7 @@ func (c Command) runDirectly(ctx context.Context, target Address) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return runToExit(cmd)
+	return c.runToExit(cmd)
 }
 
 func (c Command) runWithProxy(ctx context.Context, p *proxy) (int, error) {
@@ -142,7 +146,7 @@ func (c Command) runWithProxy(ctx context.Context, p *proxy) (int, error) {
 		cmd.Stderr = cmd.Stdout
 	}
 
-	status, err := runToExit(cmd)
+	status, err := c.runToExit(cmd)
 	if err != nil || ctx.Err() != nil || p.sawLogin.Load() {
 		return status, err
 	}

@@ -54,7 +54,7 @@ func (c Command) runIsolated(ctx context.Context, p *proxy) (int, error) {
 		return 0, err
 	}
 	defer stop()
-	return waitForExit(cmd)
+	return c.waitForExit(cmd)
 }
 
 // startIsolated starts a command in a new network namespace, and returns a listener on its loopback interface.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -49,15 +50,23 @@ func (c Command) process(ctx context.Context, target Address, variables []string
 	return cmd, nil
 }
 
-func runToExit(cmd *exec.Cmd) (int, error) {
+func (c Command) runToExit(cmd *exec.Cmd) (int, error) {
 	if err := cmd.Start(); err != nil {
 		return 0, fmt.Errorf("run the command: %w", err)
 	}
-	return waitForExit(cmd)
+	return c.waitForExit(cmd)
 }
 
 // waitForExit returns a process's exit status as a shell would, and kills the processes that it leaves.
-func waitForExit(cmd *exec.Cmd) (int, error) {
+func (c Command) waitForExit(cmd *exec.Cmd) (int, error) {
+	if c.Waited != nil {
+		running, stop := context.WithCancel(context.Background())
+		var watcher sync.WaitGroup
+		watcher.Go(func() { watchCPUWaits(running, cmd.Process.Pid, c.Waited) })
+		defer watcher.Wait()
+		defer stop()
+	}
+
 	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return 0, fmt.Errorf("wait for the command: %w", err)
 	}

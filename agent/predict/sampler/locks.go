@@ -42,6 +42,7 @@ func (s *Sampler) readLocks(ctx context.Context, b *batch) error {
 		return fmt.Errorf("read locks: %w", err)
 	}
 	b.add(series.LockSnapshot, "", held[""].Readers)
+	b.add(series.LockSchema, "", held[""].Writers)
 	delete(held, "")
 	s.mu.Lock()
 	s.locks.now = held

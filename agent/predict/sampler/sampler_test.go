@@ -174,7 +174,7 @@ func locksAreSampled(t *testing.T, pg *pgtest.Server, s *Sampler, store *memory,
 	round(t, s, clock, 10*time.Second)
 	for id, held := range map[string]bool{"lock.readers:public.parent": true, "lock.writers:public.parent": false,
 		"lock.readers:public.natural_key": true,
-		"lock.writers:public.natural_key": true, "lock.snapshot": true} {
+		"lock.writers:public.natural_key": true, "lock.snapshot": true, "lock.schema": false} {
 		if got := store.find(id, ""); got == nil || got.Value > 0 != held {
 			t.Errorf("%s = %+v, want held = %v", id, got, held)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/sql/ast"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -20,6 +21,7 @@ type CommandTest struct {
 	done      chan struct{} // closed when report and err are set and the copies are removed
 	report    *rehearsal.Report
 	err       error
+	cpuWaits  []delay // of the command; set before exited receives
 
 	mu   sync.Mutex
 	dial func(params map[string]string) (*session.Proxy, error) // nil unless the command may connect
@@ -67,8 +69,12 @@ func (c *CommandTest) Dial(_ context.Context, params map[string]string) (*sessio
 }
 
 // Finish closes the command's sessions and judges the test. It may be called once.
-func (c *CommandTest) Finish(ctx context.Context, status int) (*rehearsal.Report, error) {
+func (c *CommandTest) Finish(ctx context.Context, status int, waits ...ast.CPUWait) (*rehearsal.Report, error) {
 	defer context.AfterFunc(ctx, c.cancel)()
+	for _, wait := range waits {
+		c.cpuWaits = append(c.cpuWaits, delay{time.Now().Add(-wait.Ago), wait.Length})
+	}
+
 	c.exited <- status
 	<-c.done
 	return c.report, c.err
@@ -111,6 +117,7 @@ func (c *CommandTest) serve(ctx context.Context, t *measurement, log *commandLog
 	for {
 		select {
 		case status := <-c.exited:
+			log.locks.addDelays(c.cpuWaits...)
 			return status, nil
 		case <-ctx.Done():
 			return 0, ctx.Err()

@@ -105,6 +105,7 @@ type lockWatch struct {
 	blocks    map[string]*blockedCall // by session and start of the wait
 	stalled   map[int]time.Duration
 	wal       map[int]int64
+	delays    []delay
 }
 
 func newLockWatch(conn *pgx.Conn, full int, idle float64, readCPU func(pid uint32) host.CPUTimes) *lockWatch {
@@ -293,7 +294,7 @@ func (w *lockWatch) recordRelease(s *watchedSession, l *lockTimes) {
 	key := holdKey{l.step, l.lockName}
 	if l.mode >= risk.RowExclusive && l.held() > w.holds[key].Held {
 		w.holds[key] = judge.LockHold{Step: l.step, OID: l.oid, Relation: l.relation, Mode: l.mode, Held: l.held(),
-			Used: s.cpu.Since(l.cpu)}
+			Released: w.asked.Add(l.until.Sub(w.at)), Used: s.cpu.Since(l.cpu)}
 		s.longest = append(s.longest, key)
 	}
 

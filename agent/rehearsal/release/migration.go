@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +34,10 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 		return err
 	}
 
+	if _, err := owner.Exec(ctx, sqlFile("lock_requests_start")); err != nil {
+		return fmt.Errorf("log lock requests: %w", err)
+	}
+
 	disk := &diskWatch{files: t.candidate}
 	stopDisk, err := disk.start(ctx)
 	if err != nil {
@@ -58,7 +61,10 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	}
 
 	locks.fill(t.Steps, t.rate())
-	t.Holds = slices.Collect(maps.Values(locks.holds))
+	t.Holds = locks.finishedHolds()
+	if t.Contention, err = readContention(ctx, owner, t.source, t.Holds, t.runner.Now()); err != nil {
+		return fmt.Errorf("compare the locks with the primary's transactions: %w", err)
+	}
 	t.Needs = disk.needs(t.Steps, t.runner.ReplayRate())
 	t.timed = script.timed(t.Steps, t.runner.Now().UTC())
 	return t.recordLostPrivileges(ctx, owner, privileges)
@@ -189,7 +195,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	begun := time.Now()
 	err := m.send(ctx, p)
 	m.steps[len(m.steps)-1].Duration = rehearsal.Milliseconds(time.Since(begun))
-	m.locks.poll(ctx)
+	m.locks.pollAfterStep(ctx)
 	switch {
 	case err != nil:
 		return err

@@ -168,7 +168,7 @@ func (s *commandSession) End(ctx context.Context) {
 
 	s.begun = time.Time{}
 	if s.precise {
-		s.log.locks.poll(ctx)
+		s.log.locks.pollAfterStep(ctx)
 	}
 }
 

@@ -1,9 +1,10 @@
 -- The age of the transactions that lock each table: all of them, and those with a write lock or stronger. The agent and
 -- autovacuum (except against wraparound) cancel themselves when they block others. A prepared transaction has no
 -- process and must be ended explicitly. The unnamed row covers all of the database's snapshots, which CONCURRENTLY
--- commands wait for.
+-- commands wait for, and then the clients that hold a permanent table as schema changes do.
 WITH held AS (
-  SELECT l.relation, l.mode, extract(epoch FROM clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8 AS age
+  SELECT l.relation, l.mode, a.backend_type,
+         extract(epoch FROM clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8 AS age
     FROM pg_locks l
     LEFT JOIN pg_stat_activity a ON a.pid = l.pid AND a.pid <> pg_backend_pid()
       AND coalesce(a.application_name, '') !~ '^foreshadow\M'
@@ -22,7 +23,10 @@ SELECT n.nspname || '.' || c.relname, max(h.age), coalesce(max(h.age) FILTER (WH
  WHERE h.age IS NOT NULL
  GROUP BY 1
 UNION ALL
-SELECT '', coalesce(max(extract(epoch FROM clock_timestamp() - a.xact_start)), 0)::float8, 0
+SELECT '', coalesce(max(extract(epoch FROM clock_timestamp() - a.xact_start)), 0)::float8,
+       (SELECT coalesce(max(age), 0) FROM held JOIN pg_class c ON c.oid = relation
+         WHERE backend_type = 'client backend' AND mode ~ '^(Share|AccessExclusive)'
+           AND relkind IN ('r', 'p') AND relpersistence = 'p')
   FROM pg_stat_activity a
  WHERE a.datname = current_database() AND a.backend_xmin IS NOT NULL AND coalesce(a.application_name,
    '') !~ '^foreshadow\M' AND a.pid <> pg_backend_pid() AND a.backend_type <> 'autovacuum worker'

@@ -30,8 +30,10 @@ func (j *judgment) judgeLocks() {
 	})
 
 	delays := map[int]time.Duration{}
+	possibleDelays := map[int]time.Duration{}
 	for _, h := range holds {
-		delays[h.Step] = max(delays[h.Step], h.Used.Waiting)
+		delays[h.Step] = max(delays[h.Step], h.knownDelay())
+		possibleDelays[h.Step] = max(possibleDelays[h.Step], h.possibleDelay())
 		verdict := h.verdict(j.MaxBlock)
 		if verdict == rehearsal.Pass {
 			continue
@@ -52,21 +54,31 @@ func (j *judgment) judgeLocks() {
 			continue
 		}
 		verdict := rehearsal.Fail
-		if j.Runs[MigrationRun].Server.Saturated && s.LongestBlock < slowerBy*limit {
+		mayBeStarved := s.LongestBlock <= rehearsal.Milliseconds(j.MaxBlock+possibleDelays[i])
+		if mayBeStarved || j.Runs[MigrationRun].Server.Saturated && s.LongestBlock < slowerBy*limit {
 			verdict = rehearsal.Unknown
 		}
 		j.recordBlock(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s", units.Milliseconds(s.Waited),
 			cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held)))
 	}
+
+	judgeQueues(j)
+	judgeDeadlocks(j)
 }
 
-// verdict compares the time for which a lock would be held on an idle host with a limit. The server's waits for a CPU
-// are known. Those of the migration tool and of the agent are assumed to be no longer.
+// knownDelay is the measured time by which the test has prolonged the hold.
+func (h LockHold) knownDelay() time.Duration { return h.Used.Waiting + h.Delayed }
+
+// possibleDelay adds the waits for a CPU that are not measured. Those of the agent and of the client are each assumed to be
+// no longer than the server's, and sampling can miss a tenth of the tool's.
+func (h LockHold) possibleDelay() time.Duration { return 3*h.Used.Waiting + h.Delayed*11/10 }
+
+// verdict compares the time for which a lock would be held on an idle host with a limit.
 func (h LockHold) verdict(limit time.Duration) string {
 	switch {
-	case max(h.Used.Running, h.Held-3*h.Used.Waiting) > limit:
+	case max(h.Used.Running, h.Held-h.possibleDelay()) > limit:
 		return rehearsal.Fail
-	case h.Held-h.Used.Waiting > limit:
+	case h.Held-h.knownDelay() > limit:
 		return rehearsal.Unknown
 	}
 	return rehearsal.Pass
@@ -108,9 +120,10 @@ func (j *judgment) mayHideRowLocks(h LockHold) bool {
 
 // needsLockTimeout reports whether a long transaction on the primary would make calls queue behind the migration.
 func (j *judgment) needsLockTimeout() bool {
-	blocks := func(h LockHold) bool { return h.Mode.BlocksWrites() && j.blockedBy(h) != "" }
-	setsTimeout := func(s Step) bool { return strings.Contains(strings.ToLower(s.Text), "lock_timeout") }
-	return slices.ContainsFunc(j.Holds, blocks) && !slices.ContainsFunc(j.Steps, setsTimeout)
+	return slices.ContainsFunc(j.Holds, func(h LockHold) bool {
+		givesUp := func(r LockRequest) bool { return r.OID == h.OID && r.Timeout > 0 }
+		return h.Mode.BlocksWrites() && j.blockedBy(h) != "" && !slices.ContainsFunc(j.Contention.Requests, givesUp)
+	})
 }
 
 // changesRows reports whether a statement may lock existing rows.
@@ -149,6 +162,8 @@ func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
 	switch {
 	case s.Err != nil && s.Err.Code == sqlerr.LockNotAvailable:
 		return "Set lock_timeout below max_block.", ""
+	case hasDeadlock(j.Runs[MigrationRun]):
+		return "Calls failed with a deadlock. " + actionDeadlock, ""
 	case s.Waited > s.Held:
 		return "Set lock_timeout, and retry the migration if it expires.", ""
 	case s.Mode == risk.RowExclusive:

@@ -108,7 +108,7 @@ func (j *judgment) reportDetails() {
 	n.AddIf(j.Kind == Command && j.CommandSucceeded() && !sentChanges,
 		"the command sent only queries, so it may have had no migration to apply")
 	if j.report.Verdict == rehearsal.Pass {
-		n.AddIf(j.needsLockTimeout(), "long transactions were not tested, so set lock_timeout")
+		n.AddIf(j.needsLockTimeout(), "an unusually long transaction would make calls queue, so set lock_timeout")
 		n.AddIf(covered.reshaped > 0, "result columns changed, so clients must prepare their statements again")
 	}
 	n.AddIf(j.Kind.ChangesServer() && compared, "statements with a changed plan: %d; with compared results: %d of %d",

@@ -57,6 +57,7 @@ type Record struct {
 	MigrationRole  string
 	Steps          []Step
 	Holds          []LockHold
+	Contention     Contention
 	Err            *pgconn.PgError // ended the script, or is the command's latest error without a successful retry
 	ErrStep        int             // the step that raised Err
 	LostPrivileges []string
@@ -94,6 +95,8 @@ type LockHold struct {
 	Relation string
 	Mode     risk.Lock
 	Held     time.Duration
+	Released time.Time     // by the agent's clock
+	Delayed  time.Duration // the part of Held in which the tool waited for a CPU, or for the agent's polls
 	Used     host.CPUTimes // by the session meanwhile
 	Rows     int64         // of the table, updated or deleted by the transaction
 }

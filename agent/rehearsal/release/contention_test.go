@@ -1,0 +1,61 @@
+package release
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
+)
+
+func TestLockRequestsHaveTheEffectiveTimeout(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", `CREATE ROLE ci; GRANT ALL ON SCHEMA public TO ci; SET ROLE ci;
+		CREATE TABLE a (id int); CREATE TABLE b (id int); RESET ROLE`)
+	server.Exec(t, "postgres", sqlFile("lock_requests_start"))
+	server.Exec(t, "postgres", "ALTER DATABASE postgres SET lock_timeout = '1min'")
+	owner := server.Conn(t, "postgres")
+
+	const alter = "ALTER TABLE a ALTER id DROP DEFAULT;"
+	for _, c := range []struct{ sql, want string }{
+		{alter, "[public.a 1m0s]"},
+		{"SET lock_timeout = 0;" + alter + "SET lock_timeout = 9000", "[public.a 0s]"},
+		{"BEGIN; SET LOCAL lock_timeout = 9500;" + alter + "COMMIT;" + alter, "[public.a 9.5s public.a 1m0s]"},
+		{"DO $$BEGIN PERFORM set_config('lock_timeout', '9s', true);" + alter + "END$$", "[public.a 9s]"},
+		{"SET statement_timeout = '50s';" + alter, "[public.a 50s]"},
+		{"CREATE TABLE c (); ALTER TABLE b RENAME TO d;" + alter + "DROP TABLE d", "[public.b 1m0s public.a 1m0s]"},
+		{"CREATE INDEX CONCURRENTLY i ON a (id)", "[]"},
+		{"REINDEX INDEX CONCURRENTLY i", "[]"},
+		{"DROP INDEX CONCURRENTLY i", "[]"},
+	} {
+		conn := server.Conn(t, "postgres")
+		for _, sql := range []string{"DELETE FROM information_schema.foreshadow_locks; SET ROLE ci", c.sql} {
+			if _, err := conn.Exec(t.Context(), sql); err != nil {
+				t.Fatalf("%s: %v", sql, err)
+			}
+		}
+
+		contention, err := readContention(t.Context(), owner, rehearsal.Source{}, nil, time.Now())
+		var got []any
+		for _, r := range contention.Requests {
+			got = append(got, r.Table, r.Timeout)
+		}
+		if err != nil || fmt.Sprint(got) != c.want {
+			t.Errorf("%s: got %v, %v; want %s", c.sql, got, err, c.want)
+		}
+	}
+}
+
+func TestOnlyDelaysWithinAHoldAreDeducted(t *testing.T) {
+	t.Parallel()
+	w := lockWatch{holds: map[holdKey]judge.LockHold{{}: {Held: 10 * time.Second, Released: time.Unix(20, 0)}}}
+	for _, end := range []int64{5, 11, 15, 21, 30} {
+		w.addDelays(delay{time.Unix(end, 0), 2 * time.Second})
+	}
+	if got := w.finishedHolds()[0].Delayed; got != 4*time.Second {
+		t.Errorf("delayed = %v, want 4s", got)
+	}
+}

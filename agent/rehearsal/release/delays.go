@@ -1,0 +1,40 @@
+package release
+
+import (
+	"context"
+	"time"
+
+	"foreshadow/agent/rehearsal/release/judge"
+)
+
+// delay is a period in which the migration stood still only because of the test: its tool waited for a CPU, or the agent
+// polled the locks between two statements.
+type delay struct {
+	end    time.Time
+	length time.Duration
+}
+
+// pollAfterStep polls the locks while the migration waits.
+func (w *lockWatch) pollAfterStep(ctx context.Context) {
+	begun := time.Now()
+	w.poll(ctx)
+	w.addDelays(delay{time.Now(), time.Since(begun)})
+}
+
+func (w *lockWatch) addDelays(delays ...delay) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.delays = append(w.delays, delays...)
+}
+
+// finishedHolds returns the holds with the delays that fell within them, after the watch has stopped.
+func (w *lockWatch) finishedHolds() (holds []judge.LockHold) {
+	for _, h := range w.holds {
+		for _, d := range w.delays {
+			beforeRelease := h.Released.Sub(d.end)
+			h.Delayed += max(0, min(h.Held, beforeRelease+d.length)-max(0, beforeRelease))
+		}
+		holds = append(holds, h)
+	}
+	return holds
+}

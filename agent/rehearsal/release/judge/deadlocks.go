@@ -1,0 +1,109 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/units"
+)
+
+const (
+	maxVictims      = 0.25        // expected per deployment; a probability of 22%
+	deadlockTimeout = time.Second // PostgreSQL's default
+
+	actionDeadlock = "Change each table in a separate transaction, or begin with LOCK TABLE in the application's order."
+)
+
+// inversion describes the application's transactions that write to tables in another order than one transaction of the
+// migration locks them.
+type inversion struct {
+	first, later LockRequest // as met by the most frequent of them
+	victims      float64     // the expected number that start between the two requests
+}
+
+// judgeDeadlocks objects to deadlocks in the test, and to those that the order of the primary's writes makes likely.
+func judgeDeadlocks(j *judgment) {
+	blockedCalls := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Blocked > 0 })
+	if blockedCalls && hasDeadlock(j.Runs[MigrationRun]) && !hasDeadlock(j.Runs[BaselineRun]) {
+		// On a starved host, the migration holds its locks for longer, and so meets more transactions.
+		verdict := rehearsal.Fail
+		if slices.ContainsFunc(j.Holds, func(h LockHold) bool { return h.Delayed > max(h.Held/2, j.MaxBlock) }) {
+			verdict = rehearsal.Unknown
+		}
+		j.object("deadlock", objection{verdict, "the migration deadlocks with the application",
+			"calls failed with SQLSTATE 40P01 while it held its locks", actionDeadlock})
+	}
+
+	worst := j.Contention.worstInversion()
+	if worst.victims == 0 {
+		return
+	}
+	window := time.Duration((worst.later.At - worst.first.At) * float64(time.Second))
+	cause := fmt.Sprintf("one transaction locks %s and, %s later, %s, which the application writes in the opposite order",
+		worst.first.Table, units.Duration(window), worst.later.Table)
+
+	// The test is assumed to have prolonged the window by the same factor as the first lock.
+	h := cmp.Or(strongestHold(j.Holds, worst.first.OID), LockHold{Held: window})
+	verdict := h.verdict(time.Duration(float64(h.Held) * min(1, maxVictims/worst.victims)))
+	switch {
+	case worst.victims < maxVictims || verdict == rehearsal.Pass:
+		j.addDetail("%s; at the current traffic, a deadlock is possible but unlikely", cause)
+	case worst.later.givesUpWithin(deadlockTimeout - window):
+		j.addDetail("%s; the migration is likely to time out there, which prevents a deadlock", cause)
+	default:
+		j.object("deadlock", objection{verdict, "the migration is likely to deadlock with the application",
+			fmt.Sprintf("%s, %.1f times in such a period", cause, worst.victims), actionDeadlock})
+	}
+}
+
+func hasDeadlock(run *workload.Report) bool {
+	return run != nil && slices.ContainsFunc(run.Statements, func(r workload.Result) bool { return r.Errors["40P01"] > 0 })
+}
+
+// worstInversion returns the inversion with the most victims, among all transactions of the migration and all periods.
+func (c Contention) worstInversion() (worst inversion) {
+	transactions := map[string]map[string]LockRequest{} // the first request for each table
+	for _, r := range slices.Backward(c.Requests) {
+		if transactions[r.Transaction] == nil {
+			transactions[r.Transaction] = map[string]LockRequest{}
+		}
+		transactions[r.Transaction][r.Table] = r
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(transactions)) {
+		for _, period := range slices.Sorted(maps.Keys(c.Written)) {
+			var total inversion
+			for _, t := range slices.Backward(c.Written[period]) {
+				if first, later := findInversion(transactions[id], t.Writes); first.At < later.At {
+					total = inversion{first, later, total.victims + (later.At-first.At)*float64(t.Count)/period.Seconds()}
+				}
+			}
+			if total.victims > worst.victims {
+				worst = total
+			}
+		}
+	}
+	return worst
+}
+
+// findInversion returns the earliest request for any written table, and the request for the table that is written first.
+// A transaction that starts between them holds the latter table while it waits for the migration. One that starts
+// afterward waits without holding a table that the migration needs.
+func findInversion(requests map[string]LockRequest, writes []string) (first, later LockRequest) {
+	for _, write := range slices.Backward(writes) {
+		_, table, _ := strings.Cut(write, " ")
+		if r, locked := requests[table]; locked {
+			later = r
+			if first.Table == "" || r.At < first.At {
+				first = r
+			}
+		}
+	}
+	return first, later
+}

@@ -1,0 +1,136 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast"
+	"foreshadow/forecast/risk"
+	"foreshadow/forecast/series"
+	"foreshadow/sql/units"
+)
+
+// Contention holds a migration's lock requests, and what is known of the primary's transactions on the same tables.
+type Contention struct {
+	Requests []LockRequest                             // in order of time
+	Ages     map[string][]forecast.Reading             // the sampler's lock series of the last day, by ID
+	Written  map[time.Duration][]forecast.Transactions // by the length of a period that ends now
+}
+
+// LockRequest is a transaction's first request for a lock that blocks writes. Only OID and Table are set if the table was
+// locked only by commands without event triggers, such as TRUNCATE.
+type LockRequest struct {
+	Transaction string
+	OID         uint32
+	Table       string        // schema.name, before the migration
+	Mode        string        // as in pg_locks
+	At          float64       // the start of the statement, in seconds
+	Timeout     time.Duration // the lower of lock_timeout and statement_timeout; 0 without either
+	Text        string
+}
+
+// givesUpWithin reports whether the request cannot wait for longer than limit.
+func (r LockRequest) givesUpWithin(limit time.Duration) bool {
+	return r.Timeout > 0 && r.Timeout <= limit
+}
+
+const (
+	queueShare     = 0.05 // of the time; long transactions that hold a table less often are only mentioned
+	recurringCount = 3    // fewer long transactions are an incident
+	stuckSeconds   = 60   // the age from which one transaction counts, while it is open
+)
+
+// judgeQueues objects if a lock request would wait for the primary's long transactions, because all later calls on the
+// table would wait behind it.
+func judgeQueues(j *judgment) {
+	var remark string
+	for _, r := range j.Contention.Requests {
+		h := LockHold{OID: r.OID, Mode: risk.ParseLock(r.Mode)}
+		verdict := rehearsal.Fail
+		if r.Mode == "" { // the timeout is unknown
+			h = strongestHold(j.Holds, r.OID)
+			r.Text = j.Steps[h.Step].Text
+			verdict = rehearsal.Unknown
+		}
+		share, longest := j.Contention.longTransactions(r.Table, h.Mode, j.MaxBlock)
+		if longest == 0 || j.blockedBy(h) == "" {
+			continue
+		}
+
+		cause := fmt.Sprintf("%s needs %s on %s, which transactions on the primary have held for up to %s",
+			rehearsal.OneLine(r.Text), h.Mode, r.Table, units.Seconds(longest))
+		mayGiveUp := r.givesUpWithin(j.MaxBlock) || r.Mode == "" && slices.ContainsFunc(j.Steps, namesLockTimeout)
+		if share < queueShare || mayGiveUp {
+			remark = cause
+			continue
+		}
+
+		j.object("lock queue", objection{verdict, "the application would queue behind the migration",
+			fmt.Sprintf("%s; %.0f %% of the time, it would wait for more than %s", cause, 100*share, units.Duration(j.MaxBlock)),
+			"Set lock_timeout below max_block before this statement, and retry the migration if it expires."})
+		return
+	}
+
+	if remark != "" {
+		j.addDetail("%s, so deploy it with a short lock_timeout and retries", remark)
+	}
+}
+
+func namesLockTimeout(s Step) bool { return strings.Contains(strings.ToLower(s.Text), "lock_timeout") }
+
+// strongestHold returns the strongest lock on a table that polling has seen, if any.
+func strongestHold(holds []LockHold, oid uint32) (strongest LockHold) {
+	for _, h := range holds {
+		if h.OID == oid && (h.Mode > strongest.Mode || h.Mode == strongest.Mode && h.Held > strongest.Held) {
+			strongest = h
+		}
+	}
+	return strongest
+}
+
+// longTransactions returns the probability that a lock request waits for longer than limit, and the highest age in seconds
+// of the transactions that cause this. At a random moment, a transaction's remaining time is distributed like its age, so
+// the probability is the share of samples with an age above limit. It is the highest share of several periods, and 0 if
+// such transactions do not recur. Samples that were taken during a deployment are ignored.
+func (c Contention) longTransactions(table string, mode risk.Lock, limit time.Duration) (share, longest float64) {
+	holders := series.LockWriters
+	if mode.BlocksReads() {
+		holders = series.LockReaders
+	}
+	ages := map[time.Time]float64{}
+	for _, r := range c.Ages[holders.Of(table)] {
+		ages[r.At] = r.Value
+	}
+
+	rounds := c.Ages[series.LockSchema.Name] // unlike a table's series, it has every round
+	for _, period := range []time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour} {
+		var samples, long, age float64
+		var seen []time.Duration // how long ago each long transaction was first sampled
+		for _, round := range rounds {
+			ago := rounds[len(rounds)-1].At.Sub(round.At)
+			if ago > period || round.Value > 0 {
+				continue
+			}
+			samples++
+			if age = ages[round.At]; age <= limit.Seconds() {
+				continue
+			}
+
+			long++
+			longest = max(longest, age)
+			if len(seen) == 0 || age < (seen[len(seen)-1]-ago).Seconds() {
+				seen = append(seen, ago)
+			}
+		}
+
+		// A job has finished if it has been absent for twice as long as it was present.
+		recurs := len(seen) >= recurringCount && 3*seen[len(seen)-1] < 2*seen[0]
+		if recurs || age > stuckSeconds {
+			share = max(share, long/samples)
+		}
+	}
+	return share, longest
+}
