@@ -32,6 +32,7 @@ type agentStatus struct {
 	Limits       []limitStatus        `json:"limits"`
 	Requests     []requestStatus      `json:"requests"`
 	Instances    []instanceStatus     `json:"instances"`
+	Differences  []differenceStatus   `json:"instance_differences"` // in the connected database
 	Agents       []memberStatus       `json:"agents"`
 	Certificates map[string]time.Time `json:"certificates"`
 
@@ -79,6 +80,14 @@ type requestStatus struct {
 	Statement string    `json:"statement"`
 	Since     time.Time `json:"since"`
 	Missing   *string   `json:"missing"`
+}
+
+// differenceStatus summarizes an instance's differences of one kind.
+type differenceStatus struct {
+	Instance string `json:"instance"`
+	Kind     string `json:"kind"`
+	Count    int64  `json:"count"`
+	Example  string `json:"example"`
 }
 
 type instanceStatus struct {
@@ -162,6 +171,9 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 		"SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"); err != nil {
 		return err
 	}
+	// An older agent lacks this view, and one that is starting cannot compare schemas yet. The status is still needed then.
+	_ = readRows(ctx, conn, &r.Differences, `SELECT name, kind, count(*), min(object)
+		FROM foreshadow.instance_differences GROUP BY name, kind ORDER BY name, kind`)
 	if err := readRows(ctx, conn, &r.Agents,
 		"SELECT agent, address, standing, leader FROM foreshadow.cluster_members ORDER BY agent"); err != nil {
 		return err

@@ -14,6 +14,9 @@ import (
 // longestSteps is the number of steps that a report shows in addition to those with a finding.
 const longestSteps = 8
 
+// notableMilliseconds is the duration from which a query without a lock is worth showing.
+const notableMilliseconds = 100
+
 // maxInlineLines limits the advice that precedes the steps. A longer script would hide them.
 const maxInlineLines = 20
 
@@ -29,6 +32,14 @@ func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(judge.PhaseAdv
 // Findings returns the application's statements that failed or were not judged.
 func (r *releaseReport) Findings() []releaseStep { return r.stepsOf(judge.PhaseStatement) }
 
+// Details returns the remarks that do not affect the verdict.
+func (r *releaseReport) Details() []releaseStep { return r.stepsOf(rehearsal.PhaseDetail) }
+
+// Safer returns the advice that the verdict does not already give.
+func (r *releaseReport) Safer() []releaseStep {
+	return slices.DeleteFunc(r.Advice(), func(s releaseStep) bool { return strings.Contains(r.Reason, value(s.Detail)) })
+}
+
 func (r *releaseReport) stepsOf(phase string) []releaseStep {
 	return slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool { return s.Phase != phase })
 }
@@ -36,8 +47,14 @@ func (r *releaseReport) stepsOf(phase string) []releaseStep {
 // MainSteps returns the steps of the change that have a finding, and the longest ones, preferring those with a lock.
 func (r *releaseReport) MainSteps() []releaseStep {
 	steps := slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool {
-		return s.Phase == judge.PhaseAdvice || s.Phase == judge.PhaseStatement
+		return s.Phase == judge.PhaseAdvice || s.Phase == judge.PhaseStatement || s.Phase == rehearsal.PhaseDetail
 	})
+	if slices.ContainsFunc(steps, func(s releaseStep) bool { return s.Lock != nil }) { // omits a tool's catalog queries
+		steps = slices.DeleteFunc(steps, func(s releaseStep) bool {
+			isQuery := strings.HasPrefix(strings.ToUpper(s.Name()), "SELECT") || strings.HasPrefix(strings.ToUpper(s.Name()), "SHOW")
+			return isQuery && s.Lock == nil && s.Verdict == nil && value(s.Duration) < notableMilliseconds
+		})
+	}
 	longest := slices.SortedStableFunc(slices.Values(steps), func(a, b releaseStep) int {
 		return cmp.Or(cmp.Compare(value(b.Held), value(a.Held)), cmp.Compare(value(b.Duration), value(a.Duration)))
 	})[:min(len(steps), longestSteps)]
@@ -50,7 +67,7 @@ func (r *releaseReport) MainSteps() []releaseStep {
 
 // OmittedSteps returns the number of steps that MainSteps leaves out.
 func (r *releaseReport) OmittedSteps() int {
-	return len(r.Steps) - len(r.Advice()) - len(r.Findings()) - len(r.MainSteps())
+	return len(r.Steps) - len(r.Advice()) - len(r.Findings()) - len(r.Details()) - len(r.MainSteps())
 }
 
 // junitSuite holds the test cases of the steps. The counts include the verdict.
@@ -72,7 +89,7 @@ func (r *releaseReport) Suite() junitSuite {
 	}
 
 	for _, s := range r.Steps {
-		if s.Phase == judge.PhaseAdvice {
+		if s.Phase == judge.PhaseAdvice || s.Phase == rehearsal.PhaseDetail {
 			continue
 		}
 		name := s.Name()

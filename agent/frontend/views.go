@@ -86,6 +86,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"instances": private(v.o.Instances.Registry.List, func(i registry.Instance) string { return i.Source },
 			func(i registry.Instance, s visibility) []any { return v.instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
+		"instance_differences": v.instanceDifferences(d),
 		"instance_copies":      public(func() [][]any { return v.instanceCopies(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
 		"metrics":              v.metricRows,
@@ -307,6 +308,26 @@ func (v Views) instanceReports(d *database.Database) (rows [][]any) {
 		}
 	}
 	return rows
+}
+
+// instanceDifferences compares the current database's ready instances with the primary.
+func (v Views) instanceDifferences(d *database.Database) engine.View {
+	return func(ctx context.Context, _ engine.Login) (rows [][]any, _ error) {
+		for _, i := range v.o.Instances.Registry.List() {
+			entry, err := v.o.Instances.Registry.LookupReady(i.Name)
+			if err != nil || i.Source != d.Name {
+				continue
+			}
+			all, err := v.o.Instances.Servers.Differences(ctx, entry.Record(), false)
+			if err != nil {
+				return nil, err
+			}
+			for _, x := range all {
+				rows = append(rows, []any{i.Name, string(x.Kind), nullIfZero(x.Table), x.Subject(), x.Detail, x.Remedy()})
+			}
+		}
+		return rows, nil
+	}
 }
 
 // instanceBacktests lists the current database's backtests: first the verdict, then the measurements.

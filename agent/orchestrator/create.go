@@ -118,6 +118,7 @@ func (o *Orchestrator) build(ctx context.Context, i *registry.Entry, op *registr
 	return i.Update(func(r *registry.Record) {
 		r.State = registry.Ready
 		r.Message = ""
+		r.Differences = report.Differences
 		r.Report = build.ReportRows(job.Config, report, r.SizeBytes)
 	})
 }

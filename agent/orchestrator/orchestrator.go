@@ -111,7 +111,7 @@ func (o *Orchestrator) openParts(opts Options) (err error) {
 			CPU: opts.CPU, Memory: opts.Memory, Log: opts.Log},
 	}
 	o.Servers = &servers.Servers{Registry: o.Registry, Operations: o.Operations, Backends: backends,
-		Auxiliary: auxiliary, AgentHost: o.agentHost, Nice: opts.Nice, Log: opts.Log}
+		Builder: &o.builder, Auxiliary: auxiliary, AgentHost: o.agentHost, Nice: opts.Nice, Log: opts.Log}
 	o.QueryPlans = &queryplans.Examiner{Servers: o.Servers, Sources: opts.Source, Schema: opts.Schema, Now: opts.Now}
 
 	o.Planner = &plan.Planner{Sources: opts.Source, Schema: opts.Schema, Masking: opts.Masking,

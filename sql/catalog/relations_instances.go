@@ -57,6 +57,18 @@ var instanceRelations = []Relation{
 		},
 	},
 	{
+		Name:    "instance_differences",
+		Comment: "How each ready instance differs from the primary now",
+		Columns: []Column{
+			text("name"),
+			text("kind"),
+			text("relation"),
+			text("object"),
+			text("detail"),
+			text("remedy"),
+		},
+	},
+	{
 		Name: "instance_backtests",
 		Comment: "Accuracy of predicting today's state from an earlier cutoff, compared with a plain copy taken at " +
 			"the cutoff. Results are kept for 400 days, even after the instance is dropped",

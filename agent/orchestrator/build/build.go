@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
@@ -114,6 +115,7 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 	}
 	for _, object := range properties.Absent {
 		report.Note(object, "left out: statements that it rejects on the primary succeed here")
+		report.Differ(difference.Difference{Kind: difference.Omitted, Object: object, Detail: "exists only on the primary"})
 	}
 	if b.server.Evicted(ctx) { // between two sessions, so no statement failed
 		return report, host.ErrEvicted

@@ -19,7 +19,7 @@ const (
 	Masked         Kind = "masked"
 	Generated      Kind = "generated rows"
 	Omitted        Kind = "omitted"   // the object is missing in whole or in part
-	NotGrown       Kind = "not grown" // the table has fewer rows than it will have at the horizon
+	NotGrown       Kind = "not grown" // the table has fewer rows than it has now, or will have at the horizon
 )
 
 // Difference is one way in which an instance differs from the primary.
@@ -30,10 +30,40 @@ type Difference struct {
 	Object string `json:"object,omitempty"` // such as "index public.by_email"; empty for the table or column itself
 	Detail string `json:"detail"`           // continues a sentence about the subject, such as "was dropped"
 
+	// Related has the unqualified names of other tables that the object refers to.
+	Related []string `json:"related,omitempty"`
+
 	// Rows is the table's row count in the instance, and FullRows the count that it stands for. Only the kinds Sample and
 	// NotGrown have them. FullRows is 0 if it is unknown.
 	Rows     int64 `json:"rows,omitempty"`
 	FullRows int64 `json:"full_rows,omitempty"`
+}
+
+// Partial describes a table that has only some of the rows that it stands for.
+func Partial(kind Kind, table string, rows, fullRows int64) Difference {
+	return Difference{Kind: kind, Table: table, Rows: rows, FullRows: fullRows,
+		Detail: fmt.Sprintf("has only %d of %d rows (%s)", rows, fullRows, kind)}
+}
+
+// LacksAllRows reports whether nothing is known about the rows of a table, or of one of its partitions.
+func (d Difference) LacksAllRows() bool {
+	return (d.Kind == Excluded || d.Kind == Omitted) && d.Table != "" && d.Column == "" && d.Object == ""
+}
+
+// LacksRows reports whether a table is known to be too small.
+func (d Difference) LacksRows() bool { return d.LacksAllRows() || d.Rows < d.FullRows }
+
+// Remedy says how to get a verdict that does not depend on the difference.
+func (d Difference) Remedy() string { return remedies[d.Kind] }
+
+var remedies = map[Kind]string{
+	OutdatedSchema: "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set follow = on and test with --wait.",
+	Sample:         "Use an instance with fidelity = full.",
+	Excluded:       "Check this on a restored backup, or mask the data instead of excluding it.",
+	Masked:         "Check the real values with a query, or use an instance without this mask.",
+	Generated:      "Use an instance without a horizon.",
+	Omitted:        "See foreshadow.instance_reports for the reason, and refresh the instance after removing it.",
+	NotGrown:       "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set the table's size with the parameter volume.",
 }
 
 // Subject names what differs.

@@ -42,11 +42,14 @@ type Options struct {
 // Provider returns the inputs of a database by its name.
 type Provider struct {
 	o              Options
+	counter        rowCounter
 	lastStatistics sync.Map // planner statistics as JSON, by database name
 }
 
 // New returns a Provider.
-func New(o Options) *Provider { return &Provider{o: o} }
+func New(o Options) *Provider {
+	return &Provider{o: o, counter: rowCounter{last: map[string]map[uint32]rowCount{}}}
+}
 
 // Instance returns the inputs for building a database's instances.
 func (p *Provider) Instance(name string) (plan.Source, error) {
@@ -57,6 +60,7 @@ func (p *Provider) Instance(name string) (plan.Source, error) {
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
 	return plan.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
 		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(), RenewLoad: d.Predictor.RenewLoad,
+		RowCounts:  func(ctx context.Context) (map[string]int64, error) { return p.counter.count(ctx, d) },
 		Partitions: d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/orchestrator/backtest"
 	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/durable"
 )
@@ -52,6 +53,8 @@ type Record struct {
 	BaselineBytes int64      `json:"baseline_bytes,omitempty"` // 0 if there is no baseline
 	AlteredBy     string     `json:"altered_by,omitempty"`     // hash of the last executed alteration
 	Copy          *NamedCopy `json:"copy,omitempty"`           // if set, Config and Hash are derived from its instance
+
+	Differences difference.Record `json:"differences,omitempty"` // see BuiltDifferences
 
 	MaskRequests []uint64 `json:"mask_requests,omitempty"` // the masking decisions that preceded the build
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/registry"
 )
@@ -27,6 +28,7 @@ func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
 	}
 	l := i.Config.Lease(running)
 	l.Release = release
+	l.Compare = func(ctx context.Context) (difference.Record, error) { return s.Differences(ctx, i.Record(), true) }
 	return l, nil
 }
 

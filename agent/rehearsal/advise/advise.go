@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
@@ -81,6 +82,8 @@ type run struct {
 	advised    []*index
 	buffers    float64 // used per second without new indexes, by the statements that did not time out
 	notes      []string
+
+	doubts difference.Record // the differences from the primary that can make the advice wrong
 }
 
 // Advise returns the advice for an instance as rows of number, item and detail, and a summary.
@@ -140,6 +143,9 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 	if err != nil {
 		return err
 	}
+	if r.doubts, err = findDoubts(ctx, r.Lease, replay); err != nil {
+		return err
+	}
 	if r.session, err = replay.Connect(ctx); err != nil {
 		return err
 	}
@@ -176,6 +182,19 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 		}
 	}
 	return r.try(ctx, r.advised, func(t *planonly.Trial) error { return r.dates(ctx, t) })
+}
+
+// findDoubts returns the differences of the load's tables that change plans. A sample has the plans of the full tables.
+func findDoubts(ctx context.Context, instance *host.Lease, replay workload.Options) (difference.Record, error) {
+	names := difference.Names{}
+	for _, s := range replay.Statements {
+		maps.Copy(names, difference.NamesIn(s.Text))
+	}
+	all, err := instance.Differences(ctx)
+	incomplete := all.NamedIn(names).Filter(func(d difference.Difference) bool {
+		return d.Kind == difference.Omitted || (d.LacksRows() && d.Kind != difference.Sample)
+	})
+	return append(all.OutdatedFor(names), incomplete...), err
 }
 
 // read reads the instance's tables and statistics, and gives the statements their parameter values.

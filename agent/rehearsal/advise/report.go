@@ -48,6 +48,9 @@ func (r *run) rows() (rows [][]any) {
 		if len(x.table.stats.Columns) == 0 {
 			add("warning", "the table has no statistics, so the estimates are unreliable; run ANALYZE on the primary")
 		}
+		if doubts := r.doubts.On(x.table.Schema + "." + x.table.Name); len(doubts) > 0 {
+			add("warning", shorten("the gain in production is unknown: "+doubts.String()))
+		}
 		add("size", units.Size(x.bytes)+size)
 		add("writes", x.writes())
 	}
@@ -139,6 +142,9 @@ func (r *run) summary() string {
 		text += "; measured on a copy of the sample, so the buffers are those of the sample"
 	default:
 		text += "; measured on a copy of the instance"
+	}
+	if len(r.doubts) > 0 {
+		text += fmt.Sprintf("\nthe advice may be wrong or incomplete: %s\n%s", r.doubts, r.doubts[0].Remedy())
 	}
 	return strings.Join(append([]string{text}, r.notes...), "\n")
 }

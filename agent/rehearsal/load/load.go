@@ -78,6 +78,11 @@ func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report
 		return nil, err
 	}
 
+	differences, err := lease.Differences(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	step, ended := r.Instances.Track("load", q.Instance)
 	t.step = step
 	err = t.run(ctx, q.Duration)
@@ -88,6 +93,7 @@ func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report
 	if err != nil {
 		return nil, err
 	}
+	questionVerdict(t.report, differences)
 	return t.report, r.Save(t.report)
 }
 

@@ -287,6 +287,15 @@ func readCatalog(ctx context.Context, script *risk.Script, conn *pgx.Conn) (*ris
 
 // saferStatements returns what EXPLAIN RISK suggests for a statement on the unchanged instance.
 func (t *measurement) saferStatements(ctx context.Context, text string) ([]string, error) {
+	steps, err := t.classify(ctx, text)
+	if err != nil || len(steps) != 1 {
+		return nil, err
+	}
+	return steps[0].Safer, nil
+}
+
+// classify returns the effects that a script has on the unchanged instance.
+func (t *measurement) classify(ctx context.Context, text string) ([]risk.Step, error) {
 	script, err := risk.Parse(text)
 	if err != nil {
 		return nil, err
@@ -307,9 +316,5 @@ func (t *measurement) saferStatements(ctx context.Context, text string) ([]strin
 	if err != nil {
 		return nil, err
 	}
-	steps, err := script.Classify(c)
-	if err != nil || len(steps) != 1 {
-		return nil, err
-	}
-	return steps[0].Safer, nil
+	return script.Classify(c)
 }

@@ -159,7 +159,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	}
 	defer t.candidate.Release()
 	t.Sample = t.candidate.Sample
-	if t.Differences, err = t.candidate.Differences(ctx); err != nil {
+	if err := readDifferences(ctx, t); err != nil {
 		return err
 	}
 
@@ -173,6 +173,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	if err := testChange(ctx); err != nil || t.stopped {
 		return err
 	}
+	markCatalogSteps(ctx, t)
 	return t.probeNewVersion(ctx)
 }
 

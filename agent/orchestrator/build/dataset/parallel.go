@@ -34,6 +34,7 @@ func (s *Session) RunParallel(ctx context.Context, n int, do Job) error {
 
 	for _, r := range remarks {
 		s.Report.Rows = append(s.Report.Rows, r.Rows...)
+		s.Report.Differences = append(s.Report.Differences, r.Differences...)
 	}
 	return err
 }

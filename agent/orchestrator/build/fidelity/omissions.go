@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"foreshadow/agent/orchestrator/difference"
 )
 
 // CheckComplete names the row that summarizes what the instance lacks. A complete instance has no such row.
@@ -11,6 +13,15 @@ const CheckComplete = "completeness"
 
 // Omit adds a note about an object that is missing in whole or in part.
 func (r *Report) Omit(object, text string) {
+	r.OmitAs(difference.Difference{Kind: difference.Omitted, Object: object, Detail: "is incomplete: " + text}, object, text)
+}
+
+// Differ records a difference from the primary.
+func (r *Report) Differ(d difference.Difference) { r.Differences = append(r.Differences, d) }
+
+// OmitAs is like Omit for a more specific difference.
+func (r *Report) OmitAs(d difference.Difference, object, text string) {
+	r.Differ(d)
 	r.Note(object, text)
 	if object == "" {
 		object = "the database's collation"
@@ -24,6 +35,7 @@ func (r *Report) Omit(object, text string) {
 func (r *Report) OmitTable(name string) {
 	if !slices.Contains(r.omitted, name) {
 		r.OmitFirst(name)
+		r.Differ(difference.Difference{Kind: difference.Omitted, Table: name, Detail: "was not built"})
 		r.Note(name, "not built: the table could not be restored, or the source no longer has it")
 	}
 }

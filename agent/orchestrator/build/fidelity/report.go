@@ -1,6 +1,8 @@
 // Package fidelity holds the report that compares an instance with its source and its projection.
 package fidelity
 
+import "foreshadow/agent/orchestrator/difference"
+
 // Names of the checks in a report.
 const (
 	CheckRows     = "rows"
@@ -29,8 +31,9 @@ type Row struct {
 
 // Report compares the instance with the projection.
 type Report struct {
-	Rows    []Row
-	omitted []string // see Omit
+	Rows        []Row
+	Differences difference.Record
+	omitted     []string // see Omit
 
 	// Overwritten lists, by table, the columns whose earlier values a rewind could only guess.
 	Overwritten map[string][]string `json:"-"`

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/placeholder"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
@@ -51,7 +52,12 @@ func omitExcluded(ctx context.Context, o *Options, report *fidelity.Report) ([]d
 		} else if e.Column != "" {
 			note += ", which has its default, NULL or placeholders here"
 		}
-		report.Omit(e.Table, note)
+
+		d := difference.Difference{Kind: difference.Excluded, Table: e.Table, Detail: "is excluded by source.exclude"}
+		if !e.Empty {
+			d.Column = e.Column
+		}
+		report.OmitAs(d, e.Table, note)
 	}
 	return excluded, nil
 }

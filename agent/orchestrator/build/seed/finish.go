@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/generate"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/quote"
@@ -174,6 +175,7 @@ func (f *finisher) check(ctx context.Context) error {
 		}
 
 		f.reportTable(db.Report, t, rows, sizes[oid], proven[oid])
+		reportDifferences(db.Report, t, rows)
 		return f.generator.ReportFanOuts(ctx, db, t)
 	})
 }
@@ -206,4 +208,29 @@ func (f *finisher) reportTable(r *fidelity.Report, t *dataset.Table, rows, size 
 	line(fidelity.CheckSize, "", size)
 	line(fidelity.CheckUnique, fmt.Sprintf("%d valid, %d not", p.keys-p.badKeys, p.badKeys), -1)
 	line(fidelity.CheckFK, fmt.Sprintf("%d valid, %d not", p.fks-p.badFKs, p.badFKs), -1)
+}
+
+// lookupRows is the size up to which a table without growth is taken for a list of constants.
+const lookupRows = 1000
+
+// reportDifferences records how the final rows of a table differ from the primary's.
+func reportDifferences(r *fidelity.Report, t *dataset.Table, rows int64) {
+	if t.Sampled && rows < t.FullRows {
+		r.Differ(difference.Partial(difference.Sample, t.Label(), rows, t.FullRows))
+	}
+	if t.Target < 0 {
+		return
+	}
+
+	if t.Grown || t.Moved || t.Time != nil {
+		r.Differ(difference.Difference{Kind: difference.Generated, Table: t.Label(),
+			Detail: "has rows that were generated or aged for the horizon"})
+	}
+	switch {
+	case t.CountFollows == nil && float64(rows) < 0.9*float64(t.Target):
+		r.Differ(difference.Partial(difference.NotGrown, t.Label(), rows, t.Target))
+	case !t.Grown && rows == t.SourceRows && rows > lookupRows:
+		r.Differ(difference.Difference{Kind: difference.NotGrown, Table: t.Label(), Rows: rows,
+			Detail: "has no new rows, because the forecast found no growth in its history"})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/build/dataset"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/restore"
 )
 
@@ -194,6 +195,12 @@ func (p *validator) accept(ctx context.Context, failed []restore.Failure) error 
 
 	failed, err := p.restore(ctx, "indexes and constraints", rest)
 	for _, f := range failed {
+		missing := difference.Difference{Kind: difference.Omitted, Object: f.Title(), Detail: "could not be created"}
+		if t := p.owner(f.Entry); t != nil {
+			missing.Table = t.Label()
+		}
+		p.db.Report.Differ(missing)
+
 		if p.reportExcluded(f, "missing") {
 			continue
 		}

@@ -70,9 +70,10 @@ func Decide(record Record, limits Limits) Result {
 	j.judgeLocks()
 	j.reportRuns()
 	j.judgeStatements()
+	judgeDifferences(&j)
 	j.judgeCoverage()
 
-	decisive := j.decisiveObjection()
+	decisive := questionResult(&j, j.decisiveObjection())
 	p.Verdict = decisive.verdict
 	p.Reason = decisive.String()
 

@@ -43,7 +43,8 @@ type Record struct {
 	Sample   bool // the instance has only a sample of the rows
 	ByTester bool // the test's login may not be allowed to read the primary's statements
 
-	Differences difference.Record // between the instance and the primary
+	Differences difference.Record   // between the instance and the primary
+	Owners      map[string][]string // the tables of each index and partition, by unqualified names
 
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
@@ -81,6 +82,8 @@ type Step struct {
 	rehearsal.Step                 // without a verdict
 	Mode           risk.Lock       // of the strongest lock
 	Err            *pgconn.PgError // the latest error
+	IgnoresRows    bool            // its outcome and duration do not depend on the rows; see TouchesIncompleteRows
+	Verified       bool            // the captured rows satisfy all constraints that it validates
 
 	// Only the steps of a command have these.
 	Calls             int64

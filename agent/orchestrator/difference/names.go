@@ -1,0 +1,54 @@
+package difference
+
+import (
+	"slices"
+	"strings"
+
+	"foreshadow/sql/lexer"
+)
+
+// Names is a set of unqualified names. Ignoring schemas and scopes can raise a needless doubt, but cannot hide one.
+type Names map[string]bool
+
+// NamesIn returns the names and keywords of SQL texts, including those in dollar-quoted code.
+func NamesIn(texts ...string) Names {
+	names := Names{}
+	for _, text := range texts {
+		names.add(text, 0)
+	}
+	return names
+}
+
+func (n Names) add(text string, depth int) {
+	const maxDepth = 2 // code, and the statements that it passes to EXECUTE
+	for token := range lexer.Tokens(text) {
+		isCode := token.Kind == lexer.Literal && (depth > 0 || text[token.From] == '$')
+		if token.Name() {
+			n[token.Value] = true
+		} else if isCode && depth < maxDepth {
+			n.add(token.Value, depth+1)
+		}
+	}
+}
+
+// HasAny reports whether the set contains one of the names.
+func (n Names) HasAny(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return n[name] })
+}
+
+// NamedIn returns the differences whose table or object is among the names, or that depend on such a table.
+func (r Record) NamedIn(names Names) Record {
+	return r.Filter(func(d Difference) bool {
+		_, table, _ := strings.Cut(d.Table, ".")
+		object, _, _ := strings.Cut(d.Object, "(")
+		object = strings.Trim(object[strings.LastIndexAny(object, ". ")+1:], `"`)
+		return names.HasAny(table, object) || names.HasAny(d.Related...)
+	})
+}
+
+// OutdatedFor returns the outdated objects among the names, and any doubt about the schema as a whole.
+func (r Record) OutdatedFor(names Names) Record {
+	outdated := r.Of(OutdatedSchema)
+	general := outdated.Filter(func(d Difference) bool { return d.Table == "" && d.Object == "" })
+	return append(outdated.NamedIn(names), general...)
+}

@@ -1,0 +1,89 @@
+package registry
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/orchestrator/plan"
+	"foreshadow/agent/postgres/ledger"
+)
+
+// BuiltDifferences returns the differences that the instance has had since its build.
+func (r *Record) BuiltDifferences() difference.Record {
+	all := slices.Clone(r.Differences)
+	if r.Config.PlanOnly() {
+		all = append(all, difference.Difference{Kind: difference.Sample, Detail: "has statistics, but no rows"})
+	} else if all == nil {
+		all = r.reportedDifferences()
+	}
+
+	for _, t := range r.Config.ApprovedMasking().Tables {
+		for _, c := range t.Columns {
+			if c.Using != string(masking.Keep) {
+				all = append(all, difference.Difference{Kind: difference.Masked, Table: t.Relation, Column: c.Name,
+					Detail: "is masked"})
+			}
+		}
+	}
+	return all
+}
+
+// reportedDifferences reads the report of an instance that was built before records had differences.
+func (r *Record) reportedDifferences() (all difference.Record) {
+	for _, row := range r.Report {
+		switch {
+		case strings.Contains(row.Result, "source.exclude excludes"):
+			all = append(all, difference.Difference{Kind: difference.Excluded, Table: row.Relation,
+				Detail: "lacks excluded rows or values"})
+		case row.CheckName != fidelity.CheckRows:
+		case r.Config.DataSeed.Fidelity == plan.FidelitySample && strings.Contains(row.Result, "a sample of"):
+			full := float64(row.ActualRows) / r.Config.DataSeed.Share
+			all = append(all, difference.Partial(difference.Sample, row.Relation, row.ActualRows, int64(full)))
+		case row.ActualRows > row.SourceRows:
+			all = append(all, difference.Difference{Kind: difference.Generated, Table: row.Relation,
+				Detail: "has generated rows"})
+		}
+	}
+	return all
+}
+
+// negligibleRows is the number of additional rows that affects neither durations nor plans.
+const negligibleRows = 1000
+
+// Outgrown returns the tables that have received their first rows on the primary since the build, or that have more than
+// twice as many rows there as the instance stands for.
+func (r *Record) Outgrown(primary map[string]int64) (outgrown difference.Record) {
+	actual := map[string]int64{}
+	expected := map[string]int64{}
+	for _, row := range r.Report {
+		if row.CheckName == fidelity.CheckRows {
+			actual[row.Relation] = row.ActualRows
+			expected[row.Relation] = max(row.SourceRows, row.ActualRows)
+		}
+	}
+	for _, d := range r.BuiltDifferences() {
+		switch {
+		case d.Kind == difference.Sample:
+			expected[d.Table] = max(expected[d.Table], d.FullRows)
+		case d.LacksAllRows():
+			expected[d.Table] = primary[d.Table] // a rebuild would not add them
+		}
+	}
+
+	for _, table := range slices.Sorted(maps.Keys(primary)) {
+		rows := primary[table]
+		_, name, _ := strings.Cut(table, ".")
+		hasFirstRows := expected[table] == 0 && rows > 0 && !ledger.IsToolTable(name)
+		if hasFirstRows || rows > 2*expected[table]+negligibleRows {
+			d := difference.Partial(difference.NotGrown, table, actual[table], rows)
+			d.Detail = fmt.Sprintf("has %d rows, but has grown to %d on the primary", d.Rows, rows)
+			outgrown = append(outgrown, d)
+		}
+	}
+	return outgrown
+}

@@ -1,0 +1,41 @@
+package registry
+
+import (
+	"slices"
+	"testing"
+
+	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/difference"
+)
+
+func TestOutgrownListsOnlyTablesThatARebuildWouldFill(t *testing.T) {
+	t.Parallel()
+	r := Record{Differences: difference.Record{difference.Partial(difference.Sample, "s.sampled", 1000, 50_000),
+		{Kind: difference.Excluded, Table: "s.excluded"}}}
+	for _, table := range []string{"s.steady", "s.tripled", "s.sampled"} {
+		r.Report = append(r.Report, fidelity.Row{Relation: table, CheckName: fidelity.CheckRows, SourceRows: 1000, ActualRows: 1000})
+	}
+
+	var got []string
+	for _, d := range r.Outgrown(map[string]int64{"s.steady": 3000, "s.tripled": 3001, "s.sampled": 60_000,
+		"s.excluded": 9000, "s.new": 1, "s.empty": 0, "s.knex_migrations_lock": 1}) {
+		got = append(got, d.Table)
+	}
+	if want := []string{"s.new", "s.tripled"}; !slices.Equal(got, want) {
+		t.Errorf("outgrown tables = %v, want %v", got, want)
+	}
+}
+
+func TestRecordOfAnEarlierReleaseHasTheDifferencesOfItsReport(t *testing.T) {
+	t.Parallel()
+	r := Record{Report: []fidelity.Row{
+		{Relation: "s.cards", CheckName: fidelity.CheckNote, Result: "empty: source.exclude excludes rows"},
+		{Relation: "s.orders", CheckName: fidelity.CheckRows, ActualRows: 100, Result: "exact; a sample of 10 %"}}}
+	r.Config.DataSeed.Fidelity = "sample"
+	r.Config.DataSeed.Share = 0.1
+
+	got := r.BuiltDifferences()
+	if len(got) != 2 || !got[0].LacksAllRows() || got[1].FullRows != 1000 {
+		t.Errorf("differences = %#v, want an excluded table and a sample of 1000 rows", got)
+	}
+}

@@ -1,0 +1,61 @@
+package release
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/forecast/risk"
+)
+
+// readDifferences records how the unchanged copy differs from the primary.
+func readDifferences(ctx context.Context, t *measurement) (err error) {
+	if t.Differences, err = t.candidate.Differences(ctx); err != nil {
+		return err
+	}
+
+	parts, err := rehearsal.OwnerRows[struct{ Name, Table string }](ctx, t.candidate, sqlFile("owners"))
+	t.Owners = map[string][]string{}
+	for _, part := range parts {
+		t.Owners[part.Name] = append(t.Owners[part.Name], part.Table)
+	}
+	return err
+}
+
+// markCatalogSteps finds the steps whose effect does not depend on the existing rows, if the instance's rows are in doubt.
+// A step that cannot be classified is assumed to depend on them.
+func markCatalogSteps(ctx context.Context, t *measurement) {
+	if !t.TouchesIncompleteRows() {
+		return
+	}
+
+	var definitions []*judge.Step
+	var texts []string
+	for i, s := range t.Steps {
+		kind, _ := classifyStatement(s.Text)
+		names := difference.NamesIn(s.Text)
+		runsQuery := names.HasAny("do", "call", "select") && !names.HasAny("view", "function", "procedure", "policy")
+		switch {
+		case kind == schemaChange && !runsQuery && !names["materialized"]:
+			definitions = append(definitions, &t.Steps[i])
+			texts = append(texts, s.Text)
+		case kind != schemaChange:
+			t.Steps[i].IgnoresRows = !names.HasAny("select", "update", "delete", "merge", "call")
+		}
+	}
+
+	classified, err := t.classify(ctx, strings.Join(texts, "\n;\n"))
+	if err != nil {
+		return
+	}
+	usesRows := func(e risk.Effect) bool { return e.Work() != risk.MetadataOnly }
+	for _, s := range definitions {
+		s.IgnoresRows = !slices.ContainsFunc(classified, func(c risk.Step) bool {
+			changesRows := slices.Contains([]string{"UPDATE", "DELETE", "MERGE"}, c.Command)
+			return (changesRows || slices.ContainsFunc(c.Effects, usesRows)) && strings.Contains(s.Text, strings.TrimSpace(c.Text))
+		})
+	}
+}

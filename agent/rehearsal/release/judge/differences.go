@@ -1,0 +1,197 @@
+package judge
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"time"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/sql/units"
+)
+
+const phaseDifference = "difference"
+
+// withTables adds the tables of the indexes and partitions among some names.
+func (r *Record) withTables(names difference.Names) difference.Names {
+	for name := range names {
+		for _, table := range r.Owners[name] {
+			names[table] = true
+		}
+	}
+	return names
+}
+
+// namesOfStep returns what a step names or locks.
+func (r *Record) namesOfStep(step int) difference.Names {
+	texts := []string{r.Steps[step].Text}
+	for _, h := range r.Holds {
+		if h.Step == step {
+			texts = append(texts, h.Relation)
+		}
+	}
+	return r.withTables(difference.NamesIn(texts...))
+}
+
+// touchedNames returns what the change touches. A change of the server touches all that the load uses.
+func (r *Record) touchedNames() difference.Names {
+	names := difference.Names{}
+	for i := range r.Steps {
+		maps.Copy(names, r.namesOfStep(i))
+	}
+	if r.Kind.ChangesServer() {
+		for _, s := range r.Projection.Statements {
+			maps.Copy(names, difference.NamesIn(s.Text))
+		}
+		for _, p := range r.Before { // plans name the tables behind views
+			maps.Copy(names, difference.NamesIn(p.Plan))
+		}
+	}
+	return r.withTables(names)
+}
+
+// TouchesIncompleteRows reports whether the verdict can depend on Step.IgnoresRows.
+func (r *Record) TouchesIncompleteRows() bool {
+	incomplete := r.Differences.Filter(func(d difference.Difference) bool { return d.LacksRows() || d.Column != "" })
+	return len(r.Steps) > 0 && len(incomplete.NamedIn(r.touchedNames())) > 0
+}
+
+func doubtAbout(differences difference.Record, cause string) objection {
+	return objection{rehearsal.Unknown, "the instance differs from production where it matters",
+		rehearsal.Notes{differences.String(), cause}.String(), differences[0].Remedy()}
+}
+
+// questionResult returns the objection that replaces a result if the instance's schema could have caused that result.
+func questionResult(j *judgment, result objection) objection {
+	names := j.touchedNames()
+	if result.verdict != rehearsal.Pass {
+		for _, s := range slices.Concat(j.covered.failed, j.covered.unjudged) {
+			if s.verdict == result.verdict {
+				maps.Copy(names, difference.NamesIn(s.text))
+				break
+			}
+		}
+	}
+
+	causes := j.Differences.OutdatedFor(names)
+	if j.refused {
+		causes = append(causes, j.Differences.Of(difference.Omitted).NamedIn(j.namesOfStep(j.ErrStep))...)
+	}
+	if len(causes) == 0 {
+		return result
+	}
+	if result.cause != "" {
+		j.addDetail("on this instance, %s: %s", result.summary, result.cause)
+	}
+	return doubtAbout(causes, "")
+}
+
+// judgeDifferences prevents a pass that may be due to the instance's rows.
+func judgeDifferences(j *judgment) {
+	touched := j.Differences.NamedIn(j.touchedNames())
+	for _, kind := range []difference.Kind{difference.Sample, difference.NotGrown, difference.Excluded, difference.Omitted} {
+		if some := touched.Of(kind); len(some) > 0 {
+			j.addDetail("measured on an instance in which %s", some)
+		}
+	}
+	if len(touched) == 0 || j.refused {
+		return
+	}
+
+	for i, s := range j.Steps {
+		names := j.namesOfStep(i)
+		hiding := touched.NamedIn(names).Filter(func(d difference.Difference) bool { return mayHideFault(d, s, names) })
+		if len(hiding) > 0 {
+			j.object(phaseDifference, doubtAbout(hiding, rehearsal.OneLine(s.Text)+" depends on the real rows"))
+			break
+		}
+	}
+	judgeLocksAtFullSize(j, touched)
+	judgeIndexesAtFullSize(j, touched)
+}
+
+var (
+	checksValues = regexp.MustCompile(`(?is)^\s*(ALTER|CREATE)\b.*\b(UNIQUE|PRIMARY KEY|CHECK|NOT NULL|REFERENCES|EXCLUDE|` +
+		`VALIDATE|ATTACH|TYPE\s+\S)`)
+	onlyWidens = regexp.MustCompile(`(?i)^[^,]*\bTYPE\s+(bigint|int8|text)\s*;?$`)
+)
+
+// mayHideFault reports whether a step that has succeeded could fail on the primary because of a difference.
+func mayHideFault(d difference.Difference, s Step, names difference.Names) bool {
+	mayRejectRows := !s.Verified && checksValues.MatchString(s.Text) && !onlyWidens.MatchString(s.Text)
+	switch {
+	case s.IgnoresRows || d.Kind == difference.OutdatedSchema:
+		return false
+	case d.LacksAllRows():
+		return true
+	case d.Column != "":
+		return mayRejectRows && names[d.Column]
+	}
+	return mayRejectRows && d.LacksRows()
+}
+
+// minTimedRows is the number of rows below which a step's duration is mostly overhead.
+const minTimedRows = 100
+
+// growthOfWork returns how many times longer work on a table takes at its full size. It assumes a sort.
+func growthOfWork(d difference.Difference) float64 {
+	rows := float64(max(d.Rows, minTimedRows))
+	full := max(float64(d.FullRows), rows)
+	return full * math.Log(full) / (rows * math.Log(rows))
+}
+
+// judgeLocksAtFullSize extends each lock by the additional time that the steps under it would take on complete tables.
+func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
+	smallest := make([]difference.Difference, len(j.Steps)) // by step, the table with the smallest share of its rows
+	for i, s := range j.Steps {
+		for _, d := range touched.NamedIn(j.namesOfStep(i)) {
+			if !s.IgnoresRows && growthOfWork(d) > growthOfWork(smallest[i]) {
+				smallest[i] = d
+			}
+		}
+	}
+
+	for _, h := range j.Holds {
+		var causes difference.Record
+		remaining := rehearsal.Milliseconds(h.Held)
+		rows := float64(h.Rows)
+		for i := h.Step; i < len(j.Steps) && remaining > 0; i++ {
+			work := j.Steps[i].Duration - j.Steps[i].Waited
+			if d := smallest[i]; d.LacksRows() {
+				causes = append(causes, d)
+				h.Held += time.Duration(min(work, remaining) * (growthOfWork(d) - 1) * float64(time.Millisecond))
+				h.Rows = int64(max(1, rows) * float64(d.FullRows) / float64(max(1, d.Rows)))
+			}
+			remaining -= work
+		}
+
+		if len(causes) > 0 && h.Held > j.MaxBlock && j.blockedBy(h) != "" {
+			j.object(phaseDifference, doubtAbout(causes[:1], fmt.Sprintf("at full size, %s would hold %s on %s for about %s",
+				rehearsal.OneLine(j.Steps[h.Step].Text), h.Mode, h.Relation, units.Duration(h.Held))))
+			return
+		}
+	}
+}
+
+// judgeIndexesAtFullSize objects if a statement's table loses an index, and is too small here to show the effect. A sample
+// shows it, because it has the plans of the full table.
+func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
+	tooSmall := touched.Filter(func(d difference.Difference) bool {
+		return d.LacksAllRows() || (d.Kind == difference.NotGrown && d.FullRows > workMargin*rowsPerBuffer)
+	})
+	lost := difference.Names{}
+	for _, c := range j.Compared {
+		if c.Kind != Replayed {
+			continue
+		}
+		for _, index := range c.lostIndexes() {
+			lost[index] = true
+		}
+	}
+	if causes := tooSmall.NamedIn(j.withTables(lost)); len(causes) > 0 {
+		j.object(phaseDifference, doubtAbout(causes, "the application may need the index that the migration drops"))
+	}
+}

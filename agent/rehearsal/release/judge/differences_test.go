@@ -1,0 +1,102 @@
+package judge
+
+import (
+	"testing"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast/risk"
+)
+
+func instanceHas(d difference.Difference) edit {
+	return func(r *Record) {
+		r.Differences = append(r.Differences, d)
+		r.Owners = map[string][]string{"by_id": {"orders"}, "orders_2026": {"orders"}}
+	}
+}
+
+func onlyStep(text string) edit { return func(r *Record) { r.Steps[0].Text = text } }
+
+func ignoresRows(r *Record) { r.Steps[0].IgnoresRows = true }
+
+func TestOutdatedObjectsMatterOnlyIfTheChangeTouchesThem(t *testing.T) {
+	t.Parallel()
+	outdated := func(table, object string, related ...string) edit {
+		return instanceHas(difference.Difference{Kind: difference.OutdatedSchema, Table: table, Object: object, Related: related})
+	}
+	orders := outdated("public.orders", "index public.by_state")
+	other := outdated("public.users", "")
+	function := outdated("", "function public.total(integer, text)")
+	omitted := instanceHas(difference.Difference{Kind: difference.Omitted, Object: "type public.vector"})
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"same table", orders, unknown, "REFRESH"},
+		{"other table", other, pass, ""},
+		{"through an index", all(orders, onlyStep("DROP INDEX by_id")), unknown, "by_state"},
+		{"through a partition", all(orders, onlyStep("TRUNCATE orders_2026")), unknown, "by_state"},
+		{"through code", all(orders, onlyStep("DO $$ BEGIN EXECUTE 'TRUNCATE orders'; END $$")), unknown, "by_state"},
+		{"through a lock", all(orders, onlyStep("CALL f()"), holds(risk.Share, ms)), unknown, "by_state"},
+		{"only in a string", all(orders, onlyStep("COMMENT ON TABLE users IS 'orders'")), pass, ""},
+		{"new view of the table", outdated("", "view public.totals", "orders"), unknown, "totals"},
+		{"named function", all(function, onlyStep("DROP FUNCTION total")), unknown, "total("},
+		{"other function", function, pass, ""},
+		{"unconfirmed schema", outdated("", ""), unknown, "the instance"},
+		{"explains an error", all(orders, aborted("42703", "")), unknown, "42703"},
+		{"cannot explain an error", all(other, aborted("42703", "")), fail, "42703"},
+		{"omitted type", all(omitted, onlyStep("CREATE TABLE t (v vector)"), aborted("42704", "")), unknown, "vector"},
+		{"unused omitted type", all(omitted, aborted("42704", "")), fail, "42704"},
+	})
+
+	usesOrders := func(r *Record) { r.Projection.Statements[0].Text = updateSQL }
+	checkVerdicts(t, Settings, []verdictCase{
+		{"table of the load", all(usesOrders, orders), unknown, "by_state"},
+		{"table outside the load", all(usesOrders, other), pass, ""},
+	})
+}
+
+func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
+	t.Parallel()
+	on := func(kind difference.Kind, column string) edit {
+		return instanceHas(difference.Difference{Kind: kind, Table: "public.orders", Column: column})
+	}
+	unique := onlyStep("CREATE UNIQUE INDEX CONCURRENTLY ON orders (code)")
+	sample := instanceHas(difference.Partial(difference.Sample, "public.orders", 1000, 2000))
+	verified := func(r *Record) { r.Steps[0].Verified = true }
+	dropsIndex := func(r *Record) { r.Compared[0].After.Locks = nil }
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"excluded table", all(on(difference.Excluded, ""), unique), unknown, "restored backup"},
+		{"only its catalog", all(on(difference.Excluded, ""), ignoresRows), pass, "measured on an instance in which"},
+		{"its index", all(on(difference.Excluded, ""), ignoresRows, dropsIndex), unknown, "may need the index"},
+		{"excluded column", all(on(difference.Excluded, "code"), unique), unknown, "orders.code"},
+		{"other excluded column", all(on(difference.Excluded, "pan"), unique), pass, ""},
+		{"masked column", all(on(difference.Masked, "code"), unique), unknown, "without this mask"},
+		{"verified masked column", all(on(difference.Masked, "code"), unique, verified), pass, ""},
+		{"plain index", all(on(difference.Masked, "code"), onlyStep("CREATE INDEX ON orders (code)")), pass, ""},
+		{"cast on a sample", all(sample, onlyStep("ALTER TABLE orders ALTER code TYPE int USING code::int")), unknown, "full"},
+		{"wider type on a sample", all(sample, onlyStep("ALTER TABLE orders ALTER id TYPE bigint")), pass, ""},
+		{"generated rows", all(on(difference.Generated, ""), unique), pass, ""},
+	})
+}
+
+func TestLocksAreJudgedAtFullSize(t *testing.T) {
+	t.Parallel()
+	has := func(kind difference.Kind, rows, full int64) edit {
+		return all(instanceHas(difference.Partial(kind, "public.orders", rows, full)), holds(risk.AccessExclusive, 50*ms),
+			func(r *Record) { r.Steps[0].Duration = 20 })
+	}
+	small := has(difference.Sample, 10_000, 1_000_000)
+	backfill := func(r *Record) { r.Steps = append(r.Steps, Step{Step: rehearsal.Step{Text: updateSQL, Duration: 30}}) }
+	commits := func(r *Record) { r.Holds[0].Held = 20 * ms }
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"small sample", small, unknown, "for about 3"},
+		{"large sample", has(difference.Sample, 10_000, 100_000), pass, "only 10000 of 100000 rows"},
+		{"catalog change", all(small, ignoresRows), pass, ""},
+		{"backfill under its lock", all(small, ignoresRows, backfill), unknown, "at full size"},
+		{"backfill after the commit", all(small, ignoresRows, backfill, commits), pass, ""},
+		{"too long on the sample", all(small, holds(risk.Share, 2000*ms)), fail, "blocks writes"},
+		{"filled since the build", has(difference.NotGrown, 0, 1_000_000), unknown, "REFRESH"},
+		{"few rows since the build", has(difference.NotGrown, 0, 200), pass, ""},
+	})
+}
