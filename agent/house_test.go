@@ -70,6 +70,7 @@ var systems = []system{
 		`agent/successor`, `agent/successor/switchover`, `agent/successor/coordinator`,
 	}},
 	{"contents", "hosts postgres", []string{
+		`agent/orchestrator/build/objects`,
 		`agent/orchestrator/build/fidelity`,
 		`agent/orchestrator/build/dataset`,
 		`agent/orchestrator/build/inspect agent/orchestrator/build/placeholder`,

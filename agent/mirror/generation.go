@@ -42,6 +42,7 @@ type generation struct {
 
 	defaults atomic.Pointer[[]*defaults] // per existing database; nil until first read
 	sizes    sync.Map                    // by database index, a hash of the sizes that were last applied
+	objects  sync.Map                    // by database name, the result of Mirror.Objects
 	changes  atomic.Int64                // counts changes of the default settings
 
 	configured map[string]configured // like info.Configured, but for the running server; used only by Mirror.follow

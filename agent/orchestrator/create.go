@@ -119,6 +119,7 @@ func (o *Orchestrator) build(ctx context.Context, i *registry.Entry, op *registr
 		r.State = registry.Ready
 		r.Message = ""
 		r.Differences = report.Differences
+		r.Schema = report.Schema
 		r.Report = build.ReportRows(job.Config, report, r.SizeBytes)
 	})
 }

@@ -73,6 +73,12 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 		return report, err
 	}
 
+	// The snapshot precedes the dump, so that a deployment between them is reported rather than missed.
+	snapshot, err := b.initialSnapshot(ctx, c)
+	if err != nil {
+		return report, fmt.Errorf("record schema: %w", err)
+	}
+
 	defer os.RemoveAll(b.SchemaDir(c.Name))
 	roles, pre, err := b.copySchema(ctx)
 	if err != nil {
@@ -106,6 +112,7 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 		return report, err
 	}
 
+	report.Schema = snapshot
 	for _, n := range notes {
 		report.Omit(n.Object, n.Text)
 	}

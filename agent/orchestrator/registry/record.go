@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/orchestrator/backtest"
 	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/build/objects"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/durable"
@@ -57,6 +58,8 @@ type Record struct {
 	Differences difference.Record `json:"differences,omitempty"` // see BuiltDifferences
 
 	MaskRequests []uint64 `json:"mask_requests,omitempty"` // the masking decisions that preceded the build
+
+	Schema *objects.Snapshot `json:"schema,omitempty"` // nil before version 4
 }
 
 // key is the record's name in the registry and on disk.

@@ -1,7 +1,10 @@
 // Package fidelity holds the report that compares an instance with its source and its projection.
 package fidelity
 
-import "foreshadow/agent/orchestrator/difference"
+import (
+	"foreshadow/agent/orchestrator/build/objects"
+	"foreshadow/agent/orchestrator/difference"
+)
 
 // Names of the checks in a report.
 const (
@@ -34,6 +37,8 @@ type Report struct {
 	Rows        []Row
 	Differences difference.Record
 	omitted     []string // see Omit
+
+	Schema *objects.Snapshot `json:"-"` // nil if the source has no catalog
 
 	// Overwritten lists, by table, the columns whose earlier values a rewind could only guess.
 	Overwritten map[string][]string `json:"-"`

@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 )
 
 var (
@@ -18,15 +19,28 @@ var (
 
 // LockDown restricts the roles and sets the database's properties after all rows are loaded.
 func (s *Server) LockDown(ctx context.Context, database string, d restore.Database, approvers Approvers) error {
-	if err := s.Exec(ctx, Owner, database,
-		"REASSIGN OWNED BY "+filler+" TO CURRENT_USER; DROP OWNED BY "+filler+"; DROP ROLE "+filler); err != nil {
-		return fmt.Errorf("drop the role that filled tables: %w", err)
+	if err := s.DropFiller(ctx, database); err != nil {
+		return err
 	}
 	if err := s.ExecEverywhere(ctx, lockdownSQL); err != nil {
 		return fmt.Errorf("lock down instance: %w", err)
 	}
 	if err := s.setProperties(ctx, database, d, approvers); err != nil {
 		return fmt.Errorf("set properties of the database: %w", err)
+	}
+	return nil
+}
+
+// AddFiller creates the role of ConnectToFill again in a finished server. No client may connect until DropFiller.
+func (s *Server) AddFiller(ctx context.Context, database string) error {
+	return s.Exec(ctx, Owner, database, fillerSQL, fillableSQL, "GRANT CONNECT ON DATABASE "+quote.Ident(database)+" TO "+filler)
+}
+
+// DropFiller drops the role of ConnectToFill.
+func (s *Server) DropFiller(ctx context.Context, database string) error {
+	if err := s.Exec(ctx, Owner, database,
+		"REASSIGN OWNED BY "+filler+" TO CURRENT_USER; DROP OWNED BY "+filler+"; DROP ROLE "+filler); err != nil {
+		return fmt.Errorf("drop the role that filled tables: %w", err)
 	}
 	return nil
 }

@@ -1,0 +1,136 @@
+package build
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/build/objects"
+	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
+)
+
+const (
+	maxReloadedRows = 10_000
+	// A new column counts as filled if more than maxFilledShare of about probedRows rows have their own value.
+	probedRows     = 2000
+	maxFilledShare = 0.01
+)
+
+// findChangedRows finds the tables that deployments have created or written. It fails if one cannot be loaded again.
+func (u *update) findChangedRows(ctx context.Context) error {
+	migrated, err := u.primary.store.Migrated(ctx, u.Built.LSN, slices.Collect(maps.Keys(u.Schema.Ledgers)))
+	if err != nil {
+		return err
+	}
+
+	for _, o := range u.target { // tables precede columns
+		id, _ := objects.IDOf(o.Signature)
+		old, existed := u.previous[id]
+		changed := false
+		switch {
+		case u.reloaded[o.OID]:
+		case o.Kind == "table":
+			wasWritten := slices.Contains(migrated, o.Table) || slices.Contains(migrated, old.Table)
+			changed = !existed || wasWritten || u.Schema.Ledgers[o.Table] != u.Built.Ledgers[o.Table]
+		case o.Kind == "column" && (!existed || slices.Contains(u.Built.Added, id)): // a backfill may come much later
+			if changed, err = u.isFilled(ctx, o); err != nil {
+				return err
+			}
+			u.Schema.Added = append(u.Schema.Added, id)
+		}
+
+		if changed {
+			if err := u.checkReload(ctx, o); err != nil {
+				return fmt.Errorf("the rows of %s have changed, and %w", o.Table, err)
+			}
+			u.reloaded[o.OID] = true
+		}
+	}
+	u.Schema.Added = slices.DeleteFunc(u.Schema.Added, func(id objects.ID) bool { return u.reloaded[id.OID] })
+	return nil
+}
+
+// isFilled reports whether the primary's rows have other values in a column than ADD COLUMN gave them.
+func (u *update) isFilled(ctx context.Context, column catalog.Object) (bool, error) {
+	count, err := u.primary.store.Count(ctx, column.OID, u.Schema.LSN)
+	if err != nil {
+		return false, err
+	}
+	sample := subset{u.primary.store, history.Subset{Share: probedRows / float64(max(count, probedRows))}}
+	columns, lines, err := readTable(ctx, sample, column.OID, u.Schema.LSN)
+	position := slices.Index(columns, column.Column)
+	if position < 0 {
+		return true, err
+	}
+
+	initial := `\N`
+	if column.Missing != nil {
+		initial = *column.Missing
+	}
+	filled := 0.0
+	for _, line := range lines {
+		if strings.Split(strings.TrimSuffix(line, "\n"), "\t")[position] != initial {
+			filled++
+		}
+	}
+	return filled > maxFilledShare*float64(len(lines)), err
+}
+
+// checkReload returns why the primary's rows cannot replace those of an object's table.
+func (u *update) checkReload(ctx context.Context, o catalog.Object) error {
+	if slices.ContainsFunc(u.primary.excluded, func(e history.Exclusion) bool { return e.OID == o.OID }) {
+		return errors.New("source.exclude applies to it")
+	}
+	count, err := u.primary.store.Count(ctx, o.OID, u.Schema.LSN)
+	switch {
+	case err != nil || u.Schema.Ledgers[o.Table] != "":
+		return err
+	case count > maxReloadedRows || count > seed.SmallTable && u.isSampled(o):
+		return errors.New("the table is too large to copy")
+	case count > 0 && u.Config.Backdating() != 0:
+		return errors.New("the instance's times are shifted")
+	case u.Config.Horizon.IsZero():
+		return nil
+	}
+
+	for _, old := range u.previous {
+		if old.Kind != "table" || old.OID != o.OID && old.Table != o.Table {
+			continue
+		}
+		var own int64
+		if err := u.filler.QueryRow(ctx, "SELECT count(*) FROM "+old.Name).Scan(&own); err != nil {
+			return err
+		}
+		if own > count {
+			return errors.New("the table may have generated rows")
+		}
+	}
+	return nil
+}
+
+// load copies the primary's rows into an object's table, which is empty.
+func (u *update) load(ctx context.Context, o catalog.Object) error {
+	relation := change.Relation{OID: o.OID, Schema: strings.TrimSuffix(o.Table, "."+o.RelationName), Name: o.RelationName}
+	store := maskStore(u.masker, u.primary.store, []change.Relation{relation})
+	columns, lines, err := readTable(ctx, store, o.OID, u.Schema.LSN)
+	if err != nil || len(lines) == 0 {
+		return err
+	}
+
+	// Nothing joins a migration history, so it may be masked with a new key.
+	isMasked := func(column string) bool { return u.masker != nil && u.masker.Masked(o.Table, column) }
+	if u.Schema.Ledgers[o.Table] == "" && slices.ContainsFunc(columns, isMasked) {
+		return errors.New("its masked values would not match those of other tables")
+	}
+
+	_, err = u.filler.PgConn().CopyFrom(ctx, strings.NewReader(strings.Join(lines, "")),
+		fmt.Sprintf("COPY %s (%s) FROM STDIN", o.Relation, quote.List(columns, quote.Ident)))
+	return err
+}

@@ -1,0 +1,51 @@
+package inputs
+
+import (
+	"context"
+	_ "embed" // for migrated.sql
+	"strconv"
+	"time"
+
+	"foreshadow/agent/orchestrator/build"
+	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/result"
+)
+
+var (
+	_ build.Catalog   = Schema{}
+	_ build.ChangeLog = seedStore{}
+)
+
+//go:embed migrated.sql
+var migratedSQL string
+
+// WaitCurrent implements build.ChangeLog.
+func (s seedStore) WaitCurrent(ctx context.Context) bool {
+	return s.ingest == nil || s.ingest.Reached(ctx, time.Now()) == nil
+}
+
+// Migrated implements build.ChangeLog.
+func (s seedStore) Migrated(ctx context.Context, since history.LSN, ledgers []string) ([]string, error) {
+	log, err := s.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.Query(ctx, history.Query{SQL: quote.Fill(migratedSQL, quote.Fields{"log": log,
+		"since": strconv.FormatUint(uint64(since), 10), "ledgers": quote.List(ledgers, quote.Standard)})})
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+
+	tables := s.RewrittenSince(since)
+	for batch, err := range result.Batches(ctx, rows) {
+		if err != nil {
+			return nil, err
+		}
+		for i := range batch.Len {
+			tables = append(tables, string(batch.Columns[0].Bytes[i]))
+		}
+	}
+	return tables, nil
+}
