@@ -12,6 +12,7 @@ const (
 	maxNullShare   = 0.02
 	maxFutureShare = 0.001
 	minOrder       = 0.98 // rank correlation that outweighs a name
+	minStartOrder  = 0.7  // the same for a start time; editing a share of the rows lowers it by about that share
 	minCreatedDays = 14
 	minBatchDays   = 3 // days with rows, if they span minCreatedDays
 )
@@ -28,6 +29,9 @@ func CreatedColumn(columns []TimeColumn) (name string, history bool) {
 		rows := float64(c.Rows)
 		score := createdName(c.Name)
 		isOrdered := c.KeyOrder >= minOrder || c.RowOrder >= minOrder && !NamesUpdate(c.Name) // updates move rows
+		if score == startTime {
+			isOrdered = max(c.KeyOrder, c.RowOrder) >= minStartOrder
+		}
 		if score < 0 && (score == neverCreated || !isOrdered) {
 			continue
 		}
@@ -67,7 +71,11 @@ var updateName = regexp.MustCompile(`(?i)updat|modif|last`)
 // NamesUpdate reports whether a column's name suggests that every update sets it.
 func NamesUpdate(column string) bool { return updateName.MatchString(column) }
 
-const neverCreated = -3
+// Scores of names.
+const (
+	neverCreated = -3
+	startTime    = -1
+)
 
 // createdName scores how clearly a name means the creation time. It is negative for times that change later.
 func createdName(name string) float64 {
@@ -82,7 +90,7 @@ func createdName(name string) float64 {
 		"next", "sched"):
 		return -2
 	case has("start"):
-		return -1
+		return startTime
 	case has("creat"):
 		return 4
 	case has("insert", "regist", "signup", "joined", "added", "placed", "ordered", "occurred", "logged", "received",

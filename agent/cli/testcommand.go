@@ -119,7 +119,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		return failure{2}
 	}
 
-	r, err := c.testWhenReady(ctx, t)
+	r, err := c.testUntilPrepared(ctx, t)
 	if err == nil {
 		err = r.print(t.out, c.Format)
 	}
@@ -141,6 +141,25 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		return failure{1}
 	}
 	return failure{2}
+}
+
+// testUntilPrepared repeats the test of a command that has failed on rows that only the instance has. The agent asks
+// for that only if the command got further than before.
+func (c testCommand) testUntilPrepared(ctx context.Context, t terminal) (*releaseReport, error) {
+	c.With = maps.Collect(maps.All(c.With)) // unlike maps.Clone, never nil
+	for {
+		r, err := c.testWhenReady(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(r.Steps, func(s releaseStep) bool { return s.Phase == rehearsal.PhaseRepeat })
+		if i < 0 || value(r.Steps[i].Statement) == c.With["expected_ddl"] {
+			return r, nil
+		}
+
+		c.With["expected_ddl"] = value(r.Steps[i].Statement)
+		fmt.Fprintln(t.err, "foreshadow: only rows of the instance violate a constraint; testing again without them")
+	}
 }
 
 func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, error) {

@@ -20,7 +20,7 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 		return nil, err
 	}
 
-	request := release.Request{Instance: st.Name, Role: role, Tester: tester, Params: st.Params.Map()}
+	request := release.Request{Instance: st.Name, User: login.User, Role: role, Tester: tester, Params: st.Params.Map()}
 	test, err := release.StartCommand(ctx, r.runner, request, func() error {
 		if login.Account == "" {
 			return r.instances.mayTest(login, st.Name)

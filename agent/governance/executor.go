@@ -100,8 +100,8 @@ func (e *Executor) build(ctx context.Context, c plan.InstanceConfig, r state.Req
 }
 
 // test runs the release test that an instance was built for. The report outlives the instance.
-func (e *Executor) test(ctx context.Context, c plan.InstanceConfig) (*rehearsal.Report, error) {
-	return release.Run(ctx, e.o.Rehearsals, release.Request{Instance: c.Name, Script: c.Apply.Script,
+func (e *Executor) test(ctx context.Context, c plan.InstanceConfig, proposer string) (*rehearsal.Report, error) {
+	return release.Run(ctx, e.o.Rehearsals, release.Request{Instance: c.Name, User: proposer, Script: c.Apply.Script,
 		Upgrade: c.Apply.Upgrade, Settings: c.Apply.Settings, Params: c.Apply.With})
 }
 
@@ -137,7 +137,7 @@ func (e *Executor) createInstance(ctx context.Context, r state.Request) (string,
 	}
 	ready := fmt.Sprintf("predictive instance %s is ready", p.Name)
 	if p.Apply != nil {
-		report, err := e.test(ctx, p)
+		report, err := e.test(ctx, p, r.Proposer)
 		if err != nil {
 			return fmt.Sprintf("%s; its release could not be tested: %v", ready, err), nil
 		}
@@ -167,7 +167,7 @@ func (e *Executor) testRelease(ctx context.Context, r state.Request) (string, er
 	if err := e.build(ctx, p, r); err != nil {
 		return "", err
 	}
-	report, err := e.test(ctx, p)
+	report, err := e.test(ctx, p, r.Proposer)
 	if err = errors.Join(err, e.drop(context.WithoutCancel(ctx), p.Name)); err != nil {
 		return "", err
 	}

@@ -30,6 +30,8 @@ func TestCreationColumnIsChosenAmongTimeColumns(t *testing.T) {
 		})}},
 		{"started_at", []forecast.TimeColumn{with(full("started_at"), func(c *forecast.TimeColumn) { c.RowOrder = 1 })}},
 		{"", []forecast.TimeColumn{with(full("updated_at"), func(c *forecast.TimeColumn) { c.RowOrder = 1 })}},
+		{"start_time", []forecast.TimeColumn{with(full("start_time"), func(c *forecast.TimeColumn) { c.RowOrder = 0.9 })}},
+		{"", []forecast.TimeColumn{with(full("start_time"), func(c *forecast.TimeColumn) { c.RowOrder = 0.3 })}},
 		{"", nil},
 	} {
 		if got, long := forecast.CreatedColumn(test.columns); long != (test.want != "") || long && got != test.want {

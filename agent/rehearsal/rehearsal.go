@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/forecast"
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/history"
 )
 
@@ -63,11 +64,24 @@ type Predictor interface {
 	PredictedState(ctx context.Context, horizon time.Time) (forecast.PredictedState, error)
 }
 
+// Captured gives access to the current captured rows of a database, with the privileges of a login.
+type Captured interface {
+	// ReadRows runs a query as a risk.RowReader does.
+	ReadRows(ctx context.Context, user, database, sql string, bytes int) (string, error)
+	// Assess tries a script as EXPLAIN RISK does.
+	Assess(ctx context.Context, user, database, script string, horizon time.Duration) ([]risk.Assessment, error)
+}
+
+// PhaseRepeat marks the step that asks the client to test its command again, with the step's text as the parameter
+// expected_ddl.
+const PhaseRepeat = "repeat"
+
 // Options configures a Runner. Dir, Instances and Source are required.
 type Options struct {
 	Dir       string // directory of the reports
 	Instances Instances
 	Source    func(name string) (Source, error)
+	Captured  func() Captured // required for release tests that name a user
 	// Restore runs the configured restore command and returns a stopped server. It is nil if no command is set.
 	Restore func(ctx context.Context, instance string) (*host.Lease, error)
 	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its

@@ -36,6 +36,8 @@ type Catalog struct {
 	Volatile     []string          `json:"volatile"` // volatile functions
 	Hidden       []uint32          `json:"hidden"`   // relations that the role may not read
 
+	unverified map[string]bool // statements with a RowCheck that only the trial run can decide
+
 	// writeTypeChange queries the session that the catalog came from. It is nil if there is none.
 	writeTypeChange func(change online.TypeChange, label string) (typeScript, error)
 }

@@ -62,20 +62,25 @@ func (f *filling) subcommandConditions(r *Relation, c *pg.AlterTableCmd) []strin
 			return orphans(r, f.kept(r, con))
 		}
 	case pg.AlterTableType_AT_AddConstraint:
-		con := c.Def.GetConstraint()
-		keys := pgquery.Strings(con.Keys)
-		switch con.Contype {
-		case pg.ConstrType_CONSTR_NOTNULL:
-			return null(r, keys)
-		case pg.ConstrType_CONSTR_PRIMARY:
-			return append(null(r, keys), duplicates(r, keys)...)
-		case pg.ConstrType_CONSTR_UNIQUE:
-			return duplicates(r, keys)
-		case pg.ConstrType_CONSTR_CHECK:
-			return []string{" WHERE NOT (" + expression(con.RawExpr) + ")"}
-		case pg.ConstrType_CONSTR_FOREIGN:
-			return orphans(r, f.added(con))
-		}
+		return f.constraintConditions(r, c.Def.GetConstraint())
+	}
+	return nil
+}
+
+// constraintConditions returns the conditions for a new constraint.
+func (f *filling) constraintConditions(r *Relation, con *pg.Constraint) []string {
+	keys := pgquery.Strings(con.Keys)
+	switch con.Contype {
+	case pg.ConstrType_CONSTR_NOTNULL:
+		return null(r, keys)
+	case pg.ConstrType_CONSTR_PRIMARY:
+		return append(null(r, keys), duplicates(r, keys)...)
+	case pg.ConstrType_CONSTR_UNIQUE:
+		return duplicates(r, keys)
+	case pg.ConstrType_CONSTR_CHECK:
+		return []string{" WHERE NOT (" + expression(con.RawExpr) + ")"}
+	case pg.ConstrType_CONSTR_FOREIGN:
+		return orphans(r, f.added(con))
 	}
 	return nil
 }
@@ -166,9 +171,14 @@ func orphans(r *Relation, l link) []string {
 	if !l.whole(r) {
 		return nil
 	}
-	return []string{fmt.Sprintf(" WHERE %s AND (%s) NOT IN (SELECT %s FROM %s WHERE %s)",
-		perColumn(l.columns, "%s IS NOT NULL", " AND "), perColumn(l.columns, "%s", ", "),
-		perColumn(l.keys, "%s", ", "), l.parent.quoted(), perColumn(l.keys, "%s IS NOT NULL", " AND "))}
+
+	// PostgreSQL would need quadratic time for NOT IN.
+	var matches []string
+	for i, key := range l.keys {
+		matches = append(matches, "referenced."+quote.Ident(key)+" = "+r.quoted()+"."+quote.Ident(l.columns[i]))
+	}
+	return []string{fmt.Sprintf(" WHERE %s AND NOT EXISTS (SELECT 1 FROM %s AS referenced WHERE %s)",
+		perColumn(l.columns, "%s IS NOT NULL", " AND "), l.parent.quoted(), strings.Join(matches, " AND "))}
 }
 
 // extremes returns conditions for the values least likely to fit a new type: the longest, the smallest and the largest.

@@ -29,7 +29,12 @@ func (s *Script) OmitsStep() bool { return s.omission != "" }
 
 // OmissionExplains reports whether an error depends on rows that an omitted step might have changed.
 func (s *Script) OmissionExplains(code string) bool {
-	return s.OmitsStep() && (strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23"))
+	return s.OmitsStep() && IsDataError(code)
+}
+
+// IsDataError reports whether a SQLSTATE is a data exception or a constraint violation.
+func IsDataError(code string) bool {
+	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23")
 }
 
 // markOmission marks all steps of an incomplete script, because any of them may hold its locks during the omitted step

@@ -210,7 +210,9 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 	case e == nil:
 		step.Fails = ""
 		r.addObserved(step, was)
-		step.Untried = cmp.Or(unread(st.node, step), r.partly(st.node, step))
+		step.Untried = cmp.Or(unread(st.node, step), r.unreadInput(st, step), r.partly(st.node, step))
+	case e.Code == "23503" && r.unreadInput(st, step) != "": // the referenced rows may be missing only on the copy
+		step.Untried = r.unreadInput(st, step)
 	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e),
 		r.firstUntried != "" && isCode(st.node) && e.Code == sqlerr.ObjectNotInState:
 		step.Untried, step.Fails = errorText(e), ""
@@ -236,6 +238,23 @@ func unread(n *pg.Node, step *Step) string {
 	}
 	return ""
 }
+
+// unreadInput reports a table that a statement validates, reads or changes, and whose rows could not be copied.
+func (r *rehearsal) unreadInput(st *statement, step *Step) string {
+	if !r.all.unverified[st.text] && !changesRows(st.node) && st.node.GetMergeStmt() == nil {
+		return ""
+	}
+
+	tables := collect(step.Effects, func(e Effect) *Relation { return e.Relation })
+	for _, t := range append(tables, r.all.mentioned(st.node)...) {
+		if t != nil && t.Unread != "" && t.Unread != notNamed {
+			return "the rows of " + t.Name + " cannot be looked at: " + t.Unread
+		}
+	}
+	return ""
+}
+
+const notNamed = "the script does not name the table"
 
 // guarded runs a statement in a savepoint, so that the transaction survives a failure.
 func (r *rehearsal) guarded(ctx context.Context, st *statement) error {
@@ -302,7 +321,7 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 	k := *rel
 	k.Name = r.start.relations[rel.OID].Name
 	if k.Kind == kindTable {
-		k.Unread = "the script does not name the table"
+		k.Unread = notNamed
 	}
 	if slices.Contains(r.all.Hidden, rel.OID) {
 		k.Name = hidden

@@ -65,6 +65,16 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 		return err
 	}
 
+	// A table with an excluded column cannot be copied, but the constraints on its other columns can be checked.
+	c.unverified = map[string]bool{}
+	if slices.ContainsFunc(f.tables, func(t *filled) bool { return t.Unread != "" }) {
+		for _, check := range s.RowChecks(c) {
+			if violated, known := check.Search(ctx, ask); violated || !known && !check.isCast {
+				c.unverified[check.Statement] = true
+			}
+		}
+	}
+
 	var copies [][2]string
 	var after []string
 	for _, t := range f.tables {

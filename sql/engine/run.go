@@ -63,6 +63,16 @@ func (e *Engine) Assess(
 	return found, withoutPosition(err) // positions would refer to the script
 }
 
+// ReadRows returns a SELECT's rows in COPY text format, stopping at the row that reaches the byte limit.
+func (e *Engine) ReadRows(ctx context.Context, user, database, sql string, bytes int) (string, error) {
+	s, err := e.session(ctx, session.Startup{User: user, Database: database})
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = s.Close() }()
+	return copyOut(ctx, s, sql, bytes)
+}
+
 func (e *Engine) session(ctx context.Context, as session.Startup) (*querySession, error) {
 	opened, err := e.Connect(ctx, as)
 	if err != nil {

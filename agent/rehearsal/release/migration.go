@@ -300,21 +300,31 @@ func (t *measurement) classify(ctx context.Context, text string) ([]risk.Step, e
 	if err != nil {
 		return nil, err
 	}
+
+	var c *risk.Catalog
+	var steps []risk.Step
+	err = t.withInstance(ctx, func(conn *pgx.Conn) error {
+		if c, err = readCatalog(ctx, script, conn); err == nil {
+			steps, err = script.Classify(c)
+		}
+		return err
+	})
+	return steps, err
+}
+
+// withInstance calls do with a session of the migration's role on the unchanged instance.
+func (t *measurement) withInstance(ctx context.Context, do func(*pgx.Conn) error) error {
 	instance, err := t.runner.Instances.Use(ctx, t.Instance)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer instance.Release()
 	conn, err := instance.ConnectAs(ctx, t.MigrationRole, instance.Name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
 	_, _ = conn.Exec(ctx, "SET jit = off") // compiling the catalog query would take seconds
-	c, err := readCatalog(ctx, script, conn)
-	if err != nil {
-		return nil, err
-	}
-	return script.Classify(c)
+	return do(conn)
 }

@@ -19,6 +19,7 @@ type releaseOptions struct {
 	load        load.Options
 	duration    time.Duration // of each run of the load
 	transaction string        // on, off or auto
+	expectedDDL string        // statements that a command will send
 	retries     int
 	mode        string // how pg_upgrade transfers files
 	jobs        int
@@ -31,6 +32,10 @@ type releaseOptions struct {
 var changeParameters = map[string]parameter.List[releaseOptions]{rehearsal.Release: {
 	{Name: "max_block", Read: func(o *releaseOptions, v string) error {
 		return readDuration(v, "max_block", &o.MaxBlock)
+	}},
+	{Name: "expected_ddl", Read: func(o *releaseOptions, v string) error {
+		o.expectedDDL = v
+		return nil
 	}},
 	{Name: "transaction", Read: readTransaction},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {

@@ -26,6 +26,7 @@ import (
 type Request struct {
 	Instance string
 	Role     string // runs the migration; never a superuser
+	User     string // the login whose privileges apply to the captured rows; if empty, they are not read
 	Tester   rehearsal.Tester
 	Script   string
 	Upgrade  int               // the major version to upgrade to, instead of Script
@@ -60,6 +61,7 @@ type measurement struct {
 	replay    *workload.Replay
 	stopped   bool            // the change failed, so that no load can follow
 	timed     []risk.Measured // this host's measured speeds
+	removals  []string        // have deleted rows of the candidate before the test; see constraintChecker
 	binDir    string          // programs of the version to upgrade to
 	lap       time.Time       // end of the last server step
 }
@@ -170,7 +172,14 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		return err
 	}
 
-	if err := testChange(ctx); err != nil || t.stopped {
+	constraints := constraintChecker{t}
+	if err := constraints.prepare(ctx); err != nil {
+		return err
+	}
+	if err := testChange(ctx); err != nil {
+		return err
+	}
+	if err := constraints.finish(ctx); err != nil || t.stopped {
 		return err
 	}
 	markCatalogSteps(ctx, t)

@@ -103,6 +103,7 @@ func (s *commandSession) enterGroup(kind statementKind, shape, sql string) {
 	if group == nil {
 		group = &statementGroup{index: len(l.groups), kind: kind}
 		group.Phase = fmt.Sprintf("migration, session %d, transaction %d", s.number, s.transaction)
+		group.SQL = sql
 		group.Text = reportedText(sql)
 		l.groups = append(l.groups, group)
 		l.byShape[shape] = group

@@ -17,6 +17,7 @@ type Column struct {
 	Enum             bool
 	NotNull          bool
 	Generated        bool
+	Checked          bool  // a check constraint may restrict its values
 	Excluded         bool  // by source.exclude
 	Numbered         bool  // an excluded identity column, which its sequence fills
 	InPolicy, InView bool  // the column may control row visibility

@@ -97,19 +97,19 @@ func NewSchema(all []catalog.Table, post []restore.Entry, randomSeed int64) *Sch
 func (t *Table) define(c catalog.Table, place Relation, roots map[uint32]*Table) {
 	for _, a := range c.Columns {
 		t.Columns = append(t.Columns, place.Columns[a.Name])
+		place.Columns[a.Name].Checked = slices.ContainsFunc(c.Checks, func(check catalog.Check) bool {
+			return check.DomainColumn == a.Name || strings.Contains(check.Expression, a.Name)
+		})
 	}
 
 	for _, x := range c.Indexes {
 		k := &Key{Name: x.Name, primary: x.Primary, Expression: slices.Contains(x.KeyColumns, ""),
 			Predicate: x.Predicate, Columns: x.Columns, NullsEqual: x.NullsEqual, Terms: x.Terms}
-		isChecked := func(check catalog.Check) bool {
-			return check.DomainColumn == x.Columns[0] || strings.Contains(check.Expression, x.Columns[0])
-		}
 		if x.Exclusion {
 			t.Exclusions = append(t.Exclusions, k)
 		} else if x.Unique {
 			t.Keys = append(t.Keys, k)
-		} else if len(x.Columns) == 1 && !k.Expression && !slices.ContainsFunc(c.Checks, isChecked) {
+		} else if len(x.Columns) == 1 && !k.Expression {
 			t.Lookups = append(t.Lookups, x.Columns[0])
 		}
 	}

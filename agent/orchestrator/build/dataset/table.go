@@ -19,7 +19,7 @@ type Table struct {
 	Keys         []*Key
 	ForeignKeys  []*ForeignKey
 	Exclusions   []*Key
-	Lookups      []string // columns with a single-column index and no check constraint
+	Lookups      []string // columns with a single-column index
 	Indexes      []string // dump entry heads of the indexes without dependencies
 
 	Configuration bool // an extension's configuration table, which is never sampled

@@ -102,8 +102,13 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 }
 
 // giveUp sets a nullable column of the key to NULL, or else deletes the rows. With row security it always deletes them,
-// because policies often treat NULL as visible to all.
+// because policies often treat NULL as visible to all. The duplicates of an inferred key are only reported.
 func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
+	if k.inferred {
+		r.db.Notef(r.t, "%d new rows repeat a combination of %s, which is distinct today", n, k.Name)
+		return nil
+	}
+
 	for _, name := range k.Columns {
 		mayBeNull := !r.secured && !r.t.Column(name).NotNull
 		isTerm := slices.Contains(k.Terms, name) || slices.Contains(k.Terms, quote.Ident(name))

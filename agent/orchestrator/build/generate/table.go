@@ -39,9 +39,10 @@ type table struct {
 // key is a unique key with the plan for resolving its collisions.
 type key struct {
 	*dataset.Key
-	spare  *uniqueValues   // a text that may be changed if no free parent exists
-	words  bool            // that text has few distinct values, such as names of settings
-	number *dataset.Column // a counter within each parent, such as an order's line number
+	inferred bool            // no constraint enforces it
+	spare    *uniqueValues   // a text that may be changed if no free parent exists
+	words    bool            // that text has few distinct values, such as names of settings
+	number   *dataset.Column // a counter within each parent, such as an order's line number
 }
 
 // foreignKey is a reference with the plan for its new values.

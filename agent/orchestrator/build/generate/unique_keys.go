@@ -28,29 +28,10 @@ func (p keyPlanner) planKeys(ctx context.Context, t *table) error {
 			t.repairKeys = append(t.repairKeys, k)
 		}
 	}
-	t.staged = len(t.repairKeys) > 0 || len(t.lineages) > 0
-	return p.planLookups(ctx, t)
-}
 
-// planLookups generates new values for indexed text columns that are unique without a constraint, such as tokens and
-// addresses. Otherwise a lookup would return a donor and all its copies.
-func (p keyPlanner) planLookups(ctx context.Context, t *table) error {
-	for _, name := range t.Lookups {
-		c := t.Column(name)
-		isToken := c.IsText() || c.Is(types.UUID)
-		isPath := t.paths[name] != (path{}) || t.lineages[name] != nil
-		if !isToken || isPath || !t.Updatable(c) {
-			continue
-		}
-		alone, err := p.distinct(ctx, t, c, 20)
-		if alone {
-			err = p.makeUnique(ctx, t, c)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	err := dataset.RunSteps(ctx, t, p.planDistinctColumns, p.planDistinctPairs)
+	t.staged = len(t.repairKeys) > 0 || len(t.lineages) > 0
+	return err
 }
 
 // distinct reports whether a column has no duplicates and at least the given number of values.

@@ -66,6 +66,7 @@ func Decide(record Record, limits Limits) Result {
 	case Settings, Upgrade:
 		j.judgeServer()
 	}
+	judgeConstraints(&j)
 	j.judgePrivileges()
 	j.judgeLocks()
 	j.reportRuns()

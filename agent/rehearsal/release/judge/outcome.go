@@ -151,6 +151,9 @@ func (j *judgment) judgeRefusal() objection {
 		return objection{rehearsal.Unknown, "the migration cannot run on the instance", cause + "; " + obstacle,
 			"Provide what is missing, or apply this step separately."}
 	}
+	if o, ok := judgeDataError(j, cause); ok {
+		return o
+	}
 	return objection{rehearsal.Fail, "the migration ends with an error", cause, "Correct this step."}
 }
 

@@ -65,6 +65,13 @@ type Record struct {
 	Needs          *rehearsal.Needs
 	Safer          []string // replacements for Result.UnsafeStatement
 
+	// The migration on today's captured rows.
+	Constraints     []Constraint
+	RemovedRows     int64             // of the copy, because they violate constraints that the captured rows satisfy
+	Reduced         difference.Record // the tables of these rows
+	FailsOnCaptured bool              // a trial run on them has reproduced Err
+	UnexpectedDDL   string            // a command's schema changes, if it sent more than the copy was prepared for
+
 	// Kind Script.
 	Parsed      *risk.Script
 	Uncommitted bool // the script rolled back, or ended inside a transaction
@@ -86,6 +93,7 @@ type Step struct {
 	Verified       bool            // the captured rows satisfy all constraints that it validates
 
 	// Only the steps of a command have these.
+	SQL               string // of the first call; it can contain row values
 	Calls             int64
 	IsQuery, IsChange bool
 	Committed         bool // in at least one transaction

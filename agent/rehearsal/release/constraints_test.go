@@ -1,0 +1,93 @@
+package release
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/forecast/risk"
+)
+
+// capturedServer serves the captured rows from a server, and makes no trial runs.
+type capturedServer struct{ conn *pgx.Conn }
+
+func (c capturedServer) ReadRows(ctx context.Context, _, _, sql string, _ int) (string, error) {
+	var rows strings.Builder
+	_, err := c.conn.PgConn().CopyTo(ctx, &rows, "COPY ("+sql+") TO STDOUT")
+	return rows.String(), err
+}
+
+func (capturedServer) Assess(context.Context, string, string, string, time.Duration) ([]risk.Assessment, error) {
+	return nil, nil
+}
+
+const membersSQL = `SET search_path = public;
+CREATE TABLE members (id int PRIMARY KEY, email text, age int, sponsor int, city text, note text);
+INSERT INTO members SELECT i, 'm' || i, 30, 1, 'c' || i, NULL FROM generate_series(1, 100) i;`
+
+func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.Start(t)
+	primary.Exec(t, "postgres", membersSQL+"UPDATE members SET city = 'c1' WHERE id = 2")
+	captured := capturedServer{primary.Conn(t, "postgres")}
+
+	instance := newTestInstance(t)
+	instance.Run("next", membersSQL+`ALTER TABLE members OWNER TO foreshadow_approver;
+		INSERT INTO members VALUES (101, 'M1', 30, 1), (102, NULL, 30, 1), (103, 'x', -1, 1), (104, 'y', 30, 999);
+		ALTER TABLE members ADD CONSTRAINT born CHECK (age >= 0) NOT VALID;
+		CREATE TABLE visits (member int REFERENCES members); INSERT INTO visits VALUES (101);
+		CREATE FUNCTION fill() RETURNS void LANGUAGE sql AS $$UPDATE members SET note = 'none'$$`)
+	r, err := rehearsal.New(rehearsal.Options{Dir: filepath.Join(pgtest.Dir(t), "reports"), Instances: instance,
+		Captured: func() rehearsal.Captured { return captured },
+		Source: func(string) (rehearsal.Source, error) {
+			return rehearsal.Source{SystemID: "1", Predictor: noLoad{}}, nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const applied = "no load" // the migration itself was accepted
+	const byEmail = "CREATE UNIQUE INDEX ON members (lower(email)) WHERE id > 0"
+	const byCity = "ALTER TABLE members ADD UNIQUE (city)"
+	for _, c := range []struct{ name, script, verdict, reason, detail string }{
+		{"only the instance violates", byEmail + `; ALTER TABLE members ALTER email SET NOT NULL, VALIDATE CONSTRAINT born;
+			ALTER TABLE members ADD CONSTRAINT known FOREIGN KEY (sponsor) REFERENCES members NOT VALID;
+			ALTER TABLE members VALIDATE CONSTRAINT known; SELECT fill(); ALTER TABLE members ALTER note SET NOT NULL;
+			UPDATE members SET city = city || '-' || id;` + byCity, rehearsal.Unknown, applied, "4 rows were removed"},
+		{"only the primary violates", byCity, rehearsal.Fail, "captured rows of public.members", ""},
+		{"any row violates", "ALTER TABLE members ADD rank int NOT NULL", rehearsal.Fail, "today's rows", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			got, err := Run(t.Context(), r, Request{Instance: "next", User: "ci", Script: c.script})
+			if err != nil {
+				t.Fatal(err)
+			}
+			details := fmt.Sprint(got.Details())
+			if got.Verdict != c.verdict || !strings.Contains(got.Reason, c.reason) || !strings.Contains(details, c.detail) {
+				t.Errorf("got %s: %s %s; want %s: %s [%s]", got.Verdict, got.Reason, details, c.verdict, c.reason, c.detail)
+			}
+		})
+	}
+
+	t.Run("command is repeated", func(t *testing.T) {
+		run := func(expected string, status int, reason string) *rehearsal.Report {
+			request := Request{Instance: "next", User: "ci", Params: map[string]string{"expected_ddl": expected}}
+			test, err := StartCommand(t.Context(), r, request, func() error { return nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer test.Close()
+			dialCommand(t, test).run("BEGIN", "ALTER TABLE members ADD rank int", byEmail, "COMMIT")
+			return finishCommand(t, test, status, rehearsal.Unknown, reason)
+		}
+		first := run("", 1, "today's rows satisfy")
+		run(first.FindStep(rehearsal.PhaseRepeat).Text, 0, applied)
+	})
+}

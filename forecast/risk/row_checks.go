@@ -1,0 +1,201 @@
+package risk
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
+)
+
+// RowCheck is a constraint that a statement validates on the existing rows of a table.
+type RowCheck struct {
+	Statement string
+	Table     *Relation
+
+	where  string // a WHERE clause for the violating rows, or for those whose key must be unique; "" if it is unknown
+	isCast bool   // a change of type, which may not read the rows at all
+	key    string // the expressions of a unique key
+}
+
+const allRows = " WHERE true"
+
+// RejectsAnyRow reports whether only an empty table passes the check.
+func (c RowCheck) RejectsAnyRow() bool { return c.where == allRows && c.key == "" }
+
+// Search looks for a violation in the rows from before the script, and fetches no values. known is false if these rows
+// cannot be read, or if they do not determine the result.
+func (c RowCheck) Search(ctx context.Context, read RowReader) (violated, known bool) {
+	if c.where == "" {
+		return false, false
+	}
+
+	query := "SELECT 1 FROM " + c.Table.quoted() + c.where
+	if c.key != "" {
+		query += " GROUP BY " + c.key + " HAVING count(*) > 1"
+	}
+	rows, err := read(ctx, query+" LIMIT 1", 1)
+	return rows != "", err == nil
+}
+
+// Removal returns a query that deletes the violating rows. Its result is their number and the table's previous row count.
+// Of the rows with one key, it keeps the first.
+func (c RowCheck) Removal() string {
+	fields := quote.Fields{"table": c.Table.quoted(), "where": c.where, "key": c.key}
+	if c.key != "" {
+		fields["where"] = quote.Fill(` WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM (SELECT tableoid, ctid,
+			row_number() OVER (PARTITION BY {key} ORDER BY tableoid, ctid) AS n FROM {table}{where}) s WHERE n > 1)`, fields)
+	}
+	return quote.Fill(`WITH removed AS (DELETE FROM {table}{where} RETURNING 1)
+		SELECT count(*), (SELECT count(*) FROM {table}) FROM removed`, fields)
+}
+
+// checkFinder follows a script's statements in order.
+type checkFinder struct {
+	filling
+	changed     map[*Relation][]string    // quoted columns that have new values; the table's own name stands for all
+	unvalidated map[string]*pg.Constraint // by table and name
+	checks      []RowCheck
+}
+
+// RowChecks returns the checks that the script makes on the tables in c, which is the catalog before it runs.
+func (s *Script) RowChecks(c *Catalog) []RowCheck {
+	f := checkFinder{filling: filling{catalog: c}, changed: map[*Relation][]string{},
+		unvalidated: map[string]*pg.Constraint{}}
+	for _, st := range s.statements {
+		f.recordChanges(st)
+
+		if n := st.node.GetIndexStmt(); n.GetUnique() {
+			terms := collect(n.IndexParams, func(p *pg.Node) string {
+				if e := p.GetIndexElem().Expr; e != nil {
+					return "(" + expression(e) + ")"
+				}
+				return quote.Ident(p.GetIndexElem().Name)
+			})
+			check := uniqueCheck(terms, n.NullsNotDistinct)
+			if n.WhereClause != nil {
+				check.where += " AND (" + expression(n.WhereClause) + ")"
+			}
+			f.addCheck(st, c.named(n.Relation), check)
+		}
+
+		n := st.node.GetAlterTableStmt()
+		if r := c.named(n.GetRelation()); r != nil {
+			for _, cmd := range n.Cmds {
+				f.addSubcommand(st, r, cmd.GetAlterTableCmd())
+			}
+		}
+	}
+	return f.checks
+}
+
+func uniqueCheck(terms []string, nullsAreEqual bool) RowCheck {
+	check := RowCheck{where: allRows, key: strings.Join(terms, ", ")}
+	if !nullsAreEqual {
+		check.where = " WHERE " + strings.Join(terms, " IS NOT NULL AND ") + " IS NOT NULL"
+	}
+	return check
+}
+
+func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTableCmd) {
+	con := cmd.GetDef().GetConstraint()
+	if con.GetSkipValidation() {
+		f.unvalidated[r.Name+" "+con.Conname] = con
+		return
+	}
+	if added := f.unvalidated[r.Name+" "+cmd.Name]; added != nil && cmd.Subtype == pg.AlterTableType_AT_ValidateConstraint {
+		con = added
+	}
+
+	var conditions []string
+	switch cmd.Subtype {
+	case pg.AlterTableType_AT_AddColumn:
+		def := cmd.Def.GetColumnDef()
+		kinds := collect(nodes[*pg.Constraint](def), (*pg.Constraint).GetContype)
+		if !slices.Contains(kinds, pg.ConstrType_CONSTR_NOTNULL) || slices.Contains(kinds, pg.ConstrType_CONSTR_DEFAULT) {
+			return
+		}
+		// A serial type, a domain or a further clause may supply a value.
+		if !r.has(def.Colname) && len(kinds) == 1 && f.catalog.typ(f.catalog.TypeNames[typeKey(def.TypeName)]).Kind == "b" {
+			conditions = []string{allRows}
+		}
+	case pg.AlterTableType_AT_AlterColumnType:
+		f.addCheck(st, r, RowCheck{isCast: true})
+		return
+	case pg.AlterTableType_AT_SetNotNull, pg.AlterTableType_AT_ValidateConstraint, pg.AlterTableType_AT_AddConstraint:
+		conditions = f.subcommandConditions(r, cmd)
+	default:
+		return
+	}
+
+	switch keys := pgquery.Strings(con.GetKeys()); {
+	case len(keys) > 0:
+		f.addCheck(st, r, uniqueCheck(collect(keys, quote.Ident), con.NullsNotDistinct))
+		if con.Contype == pg.ConstrType_CONSTR_UNIQUE {
+			return
+		}
+		conditions = null(r, keys)
+	case con != nil:
+		conditions = f.constraintConditions(r, con)
+	}
+	f.addCheck(st, r, RowCheck{where: cmp.Or(conditions...)})
+}
+
+// addCheck adds a check, whose result is unknown if the script has changed something that it names.
+func (f *checkFinder) addCheck(st *statement, r *Relation, check RowCheck) {
+	if r == nil {
+		return
+	}
+
+	names := words(r.quoted()+check.where+" "+check.key, 1)
+	for table, columns := range f.changed {
+		if !slices.Contains(names, table.quoted()) {
+			continue
+		}
+		if slices.ContainsFunc(columns, func(c string) bool { return slices.Contains(names, c) }) {
+			check.where = ""
+		}
+	}
+
+	// A key does not extend to inheritance children, and the parse tree omits the syntax of PostgreSQL 18.
+	if r.Kind == kindTable && len(r.Children) > 0 || st.newer.any() {
+		check.where = ""
+	}
+	check.Statement = st.text
+	check.Table = r
+	f.checks = append(f.checks, check)
+}
+
+// recordChanges records the columns and tables to which a statement may give other values.
+func (f *checkFinder) recordChanges(st *statement) {
+	mark := func(rv *pg.RangeVar, column string) {
+		if r := f.catalog.named(rv); r != nil {
+			f.changed[r] = append(f.changed[r], quote.Ident(cmp.Or(column, rv.Relname)))
+		}
+	}
+
+	pgquery.Each(st.node, func(node any) {
+		switch n := node.(type) {
+		case *pg.UpdateStmt:
+			for _, target := range n.TargetList {
+				mark(n.Relation, target.GetResTarget().Name)
+			}
+		case *pg.RenameStmt:
+			mark(n.Relation, n.Subname)
+		case *pg.AlterTableCmd:
+			if def := n.GetDef().GetColumnDef(); def != nil {
+				mark(st.node.GetAlterTableStmt().GetRelation(), cmp.Or(n.Name, def.Colname))
+			}
+		case *pg.InsertStmt, *pg.DeleteStmt, *pg.MergeStmt, *pg.CopyStmt, *pg.CreateStmt:
+			mark(n.(interface{ GetRelation() *pg.RangeVar }).GetRelation(), "")
+		case *pg.DoStmt, *pg.CallStmt, *pg.TruncateStmt:
+			for _, r := range f.catalog.Relations {
+				f.changed[r] = []string{r.quoted()}
+			}
+		}
+	})
+}
