@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/history"
@@ -55,6 +56,8 @@ type Source struct {
 	Readings func(ctx context.Context, ids []string, since time.Time) (map[string][]forecast.Reading, error)
 	// Usage returns the roles that send each statement.
 	Usage func() []forecast.RoleUsage
+	// Lineages holds the earlier names of tables and columns.
+	Lineages []change.Lineage
 	// Cluster reads the properties of the primary that matter for an upgrade.
 	Cluster func(ctx context.Context) (catalog.Cluster, error)
 }

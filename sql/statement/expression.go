@@ -54,6 +54,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.sql.clock(node, int(n.SqlvalueFunction.Location))
 	case *pg.Node_ColumnRef:
 		r.reference(n.ColumnRef, sc)
+		r.passToValues(n.ColumnRef, sc, u)
 	case *pg.Node_ParamRef:
 		r.parameter(n.ParamRef, u)
 	case *pg.Node_TypeCast:
@@ -262,14 +263,22 @@ func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
 }
 
 func (r *reader) subquery(l *pg.SubLink, sc *scope) {
-	d := r.query(l.Subselect, sc, nil)
 	if l.Testexpr == nil {
+		r.query(l.Subselect, sc, nil)
 		return
 	}
 	tested := []*pg.Node{l.Testexpr}
 	if row := l.Testexpr.GetRowExpr(); row != nil {
 		tested = row.Args
 	}
+
+	var uses []use
+	if l.Subselect.GetSelectStmt().GetValuesLists() != nil {
+		for _, n := range tested {
+			uses = append(uses, r.compared(n, sc, In, "="))
+		}
+	}
+	d := r.query(l.Subselect, sc, uses)
 	for i, n := range tested {
 		u := use{Place: Equal, Operator: "="}
 		if i < len(d.targets) {

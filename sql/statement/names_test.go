@@ -2,5 +2,5 @@ package statement
 
 func (p Place) String() string {
 	return [...]string{"other", "equal", "range", "pattern", "in", "limit", "offset", "insert", "set", "field", "part",
-		"wildcard"}[p]
+		"wildcard", "option"}[p]
 }

@@ -2,6 +2,7 @@ package statement
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -72,4 +73,38 @@ func concatenation(e *pg.A_Expr) []*pg.Node {
 func (r *reader) withinConcatenation() bool {
 	n := len(r.around)
 	return n > 1 && pgquery.Last(r.around[n-2].node.GetAExpr().GetName()) == "||"
+}
+
+// passToValues gives the use of a column of a VALUES list to the parameters in that column.
+func (r *reader) passToValues(ref *pg.ColumnRef, sc *scope, u use) {
+	names := pgquery.Strings(ref.Fields)
+	for _, src := range sc.sources {
+		if src.derived == nil || len(names) > 1 && names[0] != src.name {
+			continue
+		}
+		position := slices.Index(pgquery.Strings(src.derived.aliases), pgquery.Last(ref.Fields))
+		if position < 0 {
+			continue
+		}
+
+		for i, row := range src.derived.rows {
+			if p := pgquery.Uncast(at(row.GetList().Items, position)).GetParamRef(); p != nil {
+				u.Element = i
+				r.parameter(p, u)
+			}
+		}
+	}
+}
+
+// ParametersNear returns the numbers of the parameters in SQL, ordered by their distance from an offset.
+func (s Statement) ParametersNear(offset int) (numbers []int) {
+	tokens, _ := pgquery.Tokens(s.SQL) // it has been parsed
+	distance := func(t *pg.ScanToken) int { return max(int(t.Start)-offset, offset-int(t.Start)) }
+	slices.SortStableFunc(tokens, func(a, b *pg.ScanToken) int { return distance(a) - distance(b) })
+	for _, t := range tokens {
+		if n, _ := strconv.Atoi(s.SQL[t.Start+1 : t.End]); t.Token == pg.Token_PARAM {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
 }

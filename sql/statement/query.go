@@ -22,6 +22,7 @@ type derived struct {
 	scope   *scope
 	targets []*pg.Node
 	aliases []*pg.Node
+	rows    []*pg.Node // of VALUES
 }
 
 // query visits a statement or subquery. uses gives the use of each result column.
@@ -73,7 +74,7 @@ func (r *reader) level(with *pg.WithClause, outer *scope) *scope {
 
 func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 	sc := r.level(s.WithClause, outer)
-	out := &derived{scope: sc, targets: s.TargetList}
+	out := &derived{scope: sc, targets: s.TargetList, rows: s.ValuesLists}
 	if s.Larg != nil {
 		out = r.selects(s.Larg, sc, uses)
 		r.selects(s.Rarg, sc, uses)
@@ -211,7 +212,7 @@ func (r *reader) relation(v *pg.RangeVar, sc *scope, written bool) int {
 			return 0
 		}
 	}
-	r.out.Relations = append(r.out.Relations, Relation{Schema: v.Schemaname, Name: v.Relname, Written: written})
+	r.out.Relations = append(r.out.Relations, Relation{Schema: v.Schemaname, Name: v.Relname, Written: written, node: v})
 	sc.sources = append(sc.sources, source{name: name, relation: len(r.out.Relations) - 1})
 	return len(r.out.Relations) - 1
 }

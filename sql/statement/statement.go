@@ -51,6 +51,7 @@ const (
 	Field                 // a date/time field, such as 'month', for extract or date_trunc
 	Part                  // part of the column's value (key, element, word), or an operand next to the column
 	Wildcard              // the first or last string of a concatenated pattern
+	Option                // a function argument with few valid values, such as a time zone
 )
 
 // Relation is one reference to a table or view. A self-join has two.
@@ -58,6 +59,8 @@ type Relation struct {
 	Schema  string // empty if unqualified
 	Name    string
 	Written bool
+
+	node *pg.RangeVar
 }
 
 // Parameter describes the use of $Number. If a parameter is used twice, the more informative use applies.
@@ -84,6 +87,8 @@ type Parameter struct {
 	Negated bool
 	// Optional is set if the parameter is tested for NULL, InArray if it is an element of ARRAY[...].
 	Optional, InArray bool
+	// Example is a valid value of an Option.
+	Example string
 }
 
 // Join is an equality between columns of two relations. Left and Right are indexes in Statement.Relations.
@@ -109,6 +114,8 @@ type Statement struct {
 	Aggregate  bool        // always returns one row of aggregates
 	// SessionLock is set if the statement takes or releases a session-level advisory lock.
 	SessionLock bool
+
+	original string // the text that locations refer to
 }
 
 var sessionLock = regexp.MustCompile(`^pg_(try_)?advisory_(un)?lock(_shared|_all)?$`)
@@ -171,6 +178,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 	if r.out.Kind != Read && r.out.Kind != Write {
 		return r.out, nil
 	}
+	r.out.original = r.sql.text
 	r.query(node, nil, nil)
 	if s := node.GetSelectStmt(); len(s.GetTargetList()) > 0 && len(s.GroupClause) == 0 {
 		f := s.TargetList[0].GetResTarget().GetVal().GetFuncCall()

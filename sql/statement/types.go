@@ -26,6 +26,13 @@ var (
 	clocks = []string{"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp"}
 )
 
+// optionExamples holds a valid value for the arguments that reject most texts, by function and position. The parser
+// turns AT TIME ZONE and ESCAPE into such calls.
+var optionExamples = map[string][]string{
+	"timezone": {"UTC"}, "date_trunc": {2: "UTC"}, "like_escape": {1: `\`}, "similar_to_escape": {1: `\`},
+	"encode": {1: "hex"}, "regexp_replace": {3: "g"}, "setweight": {1: "A"},
+}
+
 func isParam(n *pg.Node) bool { return n.GetParamRef() != nil }
 
 // typeArithmetic adds casts where both operands are parameters, or where a time needs an interval.
@@ -100,8 +107,12 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	}
 
 	for i, a := range f.Args {
-		inner := use{}
+		inner := use{Example: at(optionExamples[function], i)}
 		switch {
+		case inner.Example != "":
+			inner.Place = Option
+		case function == "like_escape":
+			inner = u
 		case i == 0 && (function == "extract" || function == "date_trunc" || function == "date_part"):
 			inner.Place = Field
 		case function == "unnest":
@@ -165,12 +176,19 @@ func union(s *pg.SelectStmt) [][]*pg.Node {
 
 func (r *reader) cases(c *pg.CaseExpr, sc *scope, u use) {
 	r.expr(c.Arg, sc, use{})
-	for _, n := range c.Args {
+	for i, n := range c.Args {
 		when := use{}
 		if c.Arg != nil {
 			when = r.compared(c.Arg, sc, Equal, "=")
 		}
 		r.expr(n.GetCaseWhen().Expr, sc, when)
+		if u.Place == Set { // a bulk update has one branch for each key in its IN list
+			pgquery.Each(n.GetCaseWhen().Expr, func(ref *pg.ParamRef) {
+				if p := r.params[ref.Number]; p != nil && p.Place == Equal {
+					p.Element = i
+				}
+			})
+		}
 		r.expr(n.GetCaseWhen().Result, sc, u)
 	}
 	r.expr(c.Defresult, sc, u)

@@ -84,7 +84,8 @@ func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 	return rehearsal.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
 		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, Readings: d.Shadow.Readings,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
-		Cluster: func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err
+		Lineages: d.Shadow.Lineages(),
+		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err
 }
 
 func (p *Provider) readCluster(ctx context.Context, name string) (catalog.Cluster, error) {

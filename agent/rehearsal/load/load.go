@@ -137,7 +137,7 @@ func (t *Trial) Workload(ctx context.Context) (workload.Options, error) {
 	o := workload.Options{Guard: workload.NewGuard(t.Lease.Control, t.Source.SystemID),
 		Connect: t.connect, Statements: t.Projection.Statements, Groups: t.Projection.groups,
 		Factor: t.factor(), Seed: 1, Meter: t.Lease, Horizon: t.Lease.Horizon.Add(-t.Lease.Backdated),
-		Calibration: &workload.Calibration{},
+		Calibration: &workload.Calibration{}, Lineages: t.Source.Lineages,
 		Progress: func(p workload.Progress) {
 			done := t.Runner.Now().Sub(begun)
 			t.step(phaseOf(p.Factor), int64(done.Seconds()), int64((done + p.Rest).Seconds()), "s")

@@ -20,6 +20,7 @@ type releaseOptions struct {
 	duration    time.Duration // of each run of the load
 	transaction string        // on, off or auto
 	expectedDDL string        // statements that a command will send
+	untyped     bool          // untyped_parameters
 	retries     int
 	mode        string // how pg_upgrade transfers files
 	jobs        int
@@ -40,6 +41,9 @@ var changeParameters = map[string]parameter.List[releaseOptions]{rehearsal.Relea
 	{Name: "transaction", Read: readTransaction},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {
 		return parameter.Int(v, "retries", 0, 100, &o.retries)
+	}},
+	{Name: "untyped_parameters", Read: func(o *releaseOptions, v string) error {
+		return parameter.Bool(v, "untyped_parameters", &o.untyped)
 	}},
 }, rehearsal.Upgrade: {
 	rehearsal.Choice("mode", func(o *releaseOptions) *string { return &o.mode }, "link", "copy", "clone",

@@ -51,7 +51,10 @@ func (t *measurement) probeAfter(ctx context.Context) error {
 	if err := t.confirmSlowCalls(ctx); err != nil {
 		return err
 	}
-	return t.redrawKeys(ctx)
+	if err := t.redrawKeys(ctx); err != nil {
+		return err
+	}
+	return t.recheck(ctx)
 }
 
 // discountDeadRows repeats the statements that read more for no evident reason, after a VACUUM of their tables. A

@@ -104,6 +104,7 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 		return nil, optionsErr
 	}
 	t.options = options
+	t.UntypedParameters = options.untyped
 	return t, err
 }
 

@@ -101,37 +101,21 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		l.ahead, l.now = l.o.Horizon.Sub(l.now).Round(time.Second), l.o.Horizon
 	}
 
-	parsed := make([]statement.Statement, len(l.o.Statements))
-	for i, s := range l.o.Statements {
-		var err error
-		parsed[i], err = statement.ParseAhead(s.Text, l.ahead)
-		switch {
-		case err != nil:
-			l.skipped = append(l.skipped, Skipped{Index: i, Reason: err.Error()})
-			parsed[i] = statement.Scan(s.Text)
-		case parsed[i].Kind != statement.Read && parsed[i].Kind != statement.Write:
-			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
-				Reason: "it is not a query but a " + parsed[i].Kind.String() + " statement"})
-			parsed[i] = statement.Statement{}
-		case parsed[i].SessionLock: // the matching unlock would run in another session
-			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
-				Reason: "it takes or releases a session-level advisory lock"})
-			parsed[i].SQL = ""
-		}
-	}
-
-	l.parsed = parsed
-	var err error
-	if l.tables, err = tables(ctx, l.watch, parsed); err != nil {
+	if err := l.parse(ctx); err != nil {
 		return err
 	}
-	for i, s := range parsed {
+	var err error
+	if l.tables, err = tables(ctx, l.watch, l.parsed); err != nil {
+		return err
+	}
+	for i, s := range l.parsed {
 		if s.SQL == "" {
 			continue
 		}
-		if reason, rejected := l.check(ctx, conn.PgConn(), i, s); reason != "" {
+		if reason, rejected := l.check(ctx, conn.PgConn(), i); reason != "" {
 			l.skipped = append(l.skipped, Skipped{Text: s.Text, Index: i, Reason: reason, Rejected: rejected})
-		} else if l.recipes[i], err = l.newRecipe(ctx, l.watch.PgConn(), s, l.o.Statements[i], l.types[i]); err != nil {
+		} else if l.recipes[i], err = l.newRecipe(ctx, l.watch.PgConn(), l.parsed[i], l.o.Statements[i],
+			l.types[i]); err != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -152,10 +136,58 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 	return l.finish(ctx, conn)
 }
 
+// parse fills in l.parsed, and skips the statements that are not queries.
+func (l *load) parse(ctx context.Context) error {
+	names := newResolver(l.watch, l.o.Lineages)
+	parsed := make([]statement.Statement, len(l.o.Statements))
+	for i, s := range l.o.Statements {
+		var err error
+		parsed[i], err = statement.ParseAhead(s.Text, l.ahead)
+		switch {
+		case err != nil:
+			l.skipped = append(l.skipped, Skipped{Index: i, Reason: err.Error()})
+			parsed[i] = statement.Scan(s.Text)
+		case parsed[i].Kind != statement.Read && parsed[i].Kind != statement.Write:
+			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
+				Reason: "it is not a query but a " + parsed[i].Kind.String() + " statement"})
+			parsed[i] = statement.Statement{}
+		case parsed[i].SessionLock: // the matching unlock would run in another session
+			l.skipped = append(l.skipped, Skipped{Text: parsed[i].Text, Index: i, Utility: true,
+				Reason: "it takes or releases a session-level advisory lock"})
+			parsed[i].SQL = ""
+		case s.Measured: // the user's own statements mean what they say
+			text, err := names.currentText(ctx, parsed[i], s.Roles)
+			if err != nil {
+				return fmt.Errorf("resolve the names in a statement: %w", err)
+			}
+			parsed[i] = l.rewritten(parsed[i], text)
+		}
+	}
+
+	l.parsed = parsed
+	return nil
+}
+
+// rewritten parses another form of a statement, if it is valid. Reports keep the text that the primary shows.
+func (l *load) rewritten(s statement.Statement, text string) statement.Statement {
+	other, err := statement.ParseAhead(text, l.ahead)
+	if err != nil {
+		return s
+	}
+	other.Text = s.Text
+	return other
+}
+
 // check infers the types of a statement's parameters. It returns the reason why the statement cannot run, or "".
-func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statement.Statement) (string, *pgconn.PgError) {
+func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int) (string, *pgconn.PgError) {
+	s := l.parsed[i]
 	var err error
-	if l.types[i], err = l.infer(ctx, conn, s); err != nil {
+	if l.types[i], err = l.infer(ctx, conn, s); slices.Contains(keyErrors, code(err)) {
+		l.parsed[i] = l.rewritten(s, s.MergeKeys())
+		l.types[i], err = l.infer(ctx, conn, l.parsed[i])
+	}
+
+	if err != nil {
 		rejected, _ := errors.AsType[*pgconn.PgError](err)
 		if code(err) == sqlerr.UndefinedTable { // pg_stat_statements keeps the statements of dropped tables
 			return "the instance lacks one of its tables (SQLSTATE 42P01)", rejected
@@ -204,39 +236,6 @@ func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 		return cmp.Compare(l.o.Statements[b].Rate, l.o.Statements[a].Rate)
 	})
 	return nil
-}
-
-// infer asks the server for the parameter types. If the server cannot infer them, or assumes text for array elements,
-// infer tries the column types and then text.
-func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.Statement) ([]uint32, error) {
-	prepared, err := conn.Prepare(ctx, "", s.SQL, nil)
-	if state := code(err); (state == "42P18" || state == "42883") && len(s.Parameters) > 0 {
-		oids := make([]uint32, s.Parameters[len(s.Parameters)-1].Number)
-		for _, p := range s.Parameters {
-			for _, i := range p.Relations {
-				switch c := l.tables[relationName(s.Relations[i])].column(p.Column, p.Ordinal); {
-				case c == nil || p.List || p.Distance != "":
-				case p.InArray:
-					if t, err := l.typeOf(ctx, conn, c.typ); err == nil {
-						oids[p.Number-1] = cmp.Or(t.elementOID, c.typ)
-					}
-				case p.Place != statement.Part && state == "42P18":
-					oids[p.Number-1] = c.typ
-				}
-			}
-		}
-
-		if prepared, err = conn.Prepare(ctx, "", s.SQL, oids); code(err) == "42P18" {
-			for i, oid := range oids {
-				oids[i] = cmp.Or(oid, 25) // text
-			}
-			prepared, err = conn.Prepare(ctx, "", s.SQL, oids)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return prepared.ParamOIDs, nil
 }
 
 const connectionLost = "08006"

@@ -27,6 +27,9 @@ const (
 //go:embed sql/work.sql
 var workSQL string
 
+//go:embed sql/sequence_repair.sql
+var sequenceRepairSQL string
+
 const (
 	// Without workers, a parallel plan runs entirely in the session whose work is counted.
 	probeSettingsSQL = `SELECT set_config('max_parallel_workers', '0', false),
@@ -44,6 +47,11 @@ type Probe struct {
 	Locks      []RelationLock // including those taken through views, triggers and foreign keys
 	Calls      []Outcome
 	Deferred   bool // deferred constraints were not checked
+
+	// RejectedTypes is the error for a driver that still declares the parameter types from before the change.
+	RejectedTypes *pgconn.PgError
+	// SequenceRepair advances a sequence that gave a call a duplicate key.
+	SequenceRepair string
 }
 
 // Column is a result column. Category is its type's pg_type.typcategory.
@@ -121,6 +129,9 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
 	} else if err != nil {
 		return err
 	}
+	if err := r.checkOldTypes(ctx, conn.PgConn(), p, types); err != nil || p.Rejected != nil {
+		return err
+	}
 	p.Plan = explain(ctx, conn.PgConn(), s.SQL, r.calls[p.Index][0], types)
 
 	// Preparing outside the savepoint keeps the locks on the statement's tables even if every call fails.
@@ -143,8 +154,46 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
 	if err := p.readLocks(ctx, conn); err != nil {
 		return err
 	}
-	_, err = conn.Exec(ctx, "ROLLBACK")
-	return err
+	if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+
+	for _, c := range p.Calls {
+		if c.Err != nil && c.Err.Code == "23505" {
+			for _, row := range query(ctx, conn.PgConn(), sequenceRepairSQL, []byte(c.Err.SchemaName), []byte(c.Err.ConstraintName)) {
+				p.SequenceRepair = string(row[0])
+			}
+		}
+	}
+	return nil
+}
+
+// checkOldTypes declares the built-in types that the parameters had before the change. Drivers leave other types
+// to the server, or look them up by name.
+func (r *Replay) checkOldTypes(ctx context.Context, conn *pgconn.PgConn, p *Probe, types []uint32) error {
+	const firstUserOID = 16384
+	declared := slices.Clone(types)
+	for i, old := range r.l.types[p.Index] {
+		if old < firstUserOID {
+			declared[i] = old
+		}
+	}
+
+	sql := r.l.recipes[p.Index].SQL
+	if _, err := conn.Prepare(ctx, "", sql, declared); !errors.As(err, &p.RejectedTypes) {
+		return err
+	}
+
+	// If untyped values fail at the same place, the driver makes no difference.
+	_, err := conn.Prepare(ctx, "", sql, nil)
+	untyped, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return err
+	}
+	if untyped.Position == p.RejectedTypes.Position {
+		p.Rejected = untyped
+	}
+	return nil
 }
 
 func (l *load) describeColumns(ctx context.Context, conn *pgconn.PgConn, sql string, types []uint32) ([]Column, error) {

@@ -54,7 +54,7 @@ func (r *recipe) complete(p statement.Parameter, typ *paramType, sources []sourc
 			return typ.constants[:1]
 		}
 	case stored || slices.Contains([]statement.Place{statement.Limit, statement.Offset, statement.Field,
-		statement.Wildcard}, p.Place):
+		statement.Wildcard, statement.Option}, p.Place):
 		return sources
 	}
 	for i, s := range sources {
@@ -89,6 +89,8 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 		return []source{r.page, always("0")}
 	case statement.Field:
 		return constants("day", "hour", "month")
+	case statement.Option:
+		return constants(p.Example)
 	case statement.Wildcard:
 		return constants("%", "")
 	}

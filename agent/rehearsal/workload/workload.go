@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/shadow/change"
 )
 
 // Statement is one statement of the load.
@@ -57,6 +58,7 @@ type Options struct {
 	Connect    Connect // connects as the role that runs the statements
 	Statements []Statement
 	Groups     []Group
+	Lineages   []change.Lineage // the earlier names of the primary's tables and columns
 	Duration   time.Duration
 	Horizon    time.Time // if not zero, now() in statements is shifted to this time
 	Factor     float64   // multiplies all rates; 0 means 1

@@ -27,8 +27,11 @@ const (
 	adviceCompatible = "The running version of the application needs the old schema. Add what is new first, " +
 		"deploy a version that no longer uses what is old, and remove that in a later release."
 	adviceDefault = "Keep a default in the database, or allow NULL, until every running version supplies the column."
-	adviceIndex   = "Keep the index, or first build a replacement with CREATE INDEX CONCURRENTLY."
-	adviceAnalyze = "The plan has changed. End the migration with ANALYZE if it changes the type of a column, " +
+	adviceTypes   = "Drivers such as pgJDBC and Npgsql declare them; first deploy a version that works with both types. " +
+		"If the application sends these values without a type, as node-postgres does, set untyped_parameters = on."
+	adviceSequence = "The sequence returns values that are in use. End the migration with: "
+	adviceIndex    = "Keep the index, or first build a replacement with CREATE INDEX CONCURRENTLY."
+	adviceAnalyze  = "The plan has changed. End the migration with ANALYZE if it changes the type of a column, " +
 		"which discards its statistics, or if it changes many rows."
 )
 
@@ -66,6 +69,9 @@ func (c *Comparison) FailsOnKey() bool {
 // judgeStatement compares errors, result columns, results, work and time, in this order.
 func (r *Record) judgeStatement(c *Comparison) finding {
 	after := " after " + subjects[r.Kind]
+	if f := c.judgeRecheck(after); f.verdict != "" {
+		return f
+	}
 	if c.Kind == NotRun {
 		return finding{verdict: rehearsal.Unknown, problem: "was not run: " + c.Skipped.Reason}
 	}
@@ -90,6 +96,9 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 		return finding{verdict: rehearsal.Fail, problem: "returns a different result" + after}
 	case c.worksMore(), lostIndex && r.Sample: // a sample has the full plans, but few rows
 		return c.describeWork(after)
+	case c.After.RejectedTypes != nil && !r.UntypedParameters:
+		return finding{verdict: rehearsal.Unknown, problem: "fails" + after + " if its driver declares parameter types",
+			detail: Refusal(c.After.RejectedTypes), advice: adviceTypes, suspect: true}
 	case old.Failed() == old.Calls:
 		return finding{verdict: rehearsal.Unknown,
 			problem: "fails before " + subjects[r.Kind] + " too (SQLSTATE " + errorCodes(old) + ")"}
@@ -106,6 +115,29 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 		return finding{verdict: rehearsal.Unknown, problem: "finds no rows" + after, suspect: true}
 	}
 	return finding{verdict: rehearsal.Pass}
+}
+
+// judgeRecheck judges a statement without a successful call by the objects that it uses.
+func (c *Comparison) judgeRecheck(after string) finding {
+	if c.After != nil && c.After.Rejected != nil {
+		return finding{} // the server's own error is more precise
+	}
+
+	before := c.Skipped.Rejected
+	now := c.Recheck.Rejected
+	f := finding{verdict: rehearsal.Unknown, problem: "could not be replayed, and may fail" + after,
+		advice: adviceCompatible, suspect: true}
+	switch {
+	case c.Recheck.Missing != "":
+		f.detail = c.Recheck.Missing + " no longer exists"
+	case c.Recheck.Retyped != "":
+		f.detail = c.Recheck.Retyped
+	case now != nil && (before == nil || now.Code != before.Code || now.Position != before.Position):
+		f.detail = Refusal(now)
+	default:
+		return finding{}
+	}
+	return f
 }
 
 // newError returns a failure if a call has an error that the change has caused. Parameter values are guesses, so most
@@ -141,6 +173,8 @@ func (c *Comparison) newError(after string) finding {
 		f.verdict = rehearsal.Unknown
 		f.suspect = true
 		f.problem += ", with values copied from other rows"
+	case cause.Code == uniqueViolation && c.After.SequenceRepair != "":
+		f.advice = adviceSequence + c.After.SequenceRepair + ";"
 	case cause.Code == notNullViolation:
 		f.advice = adviceDefault
 	case c.Kind == Replayed:

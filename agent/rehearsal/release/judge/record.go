@@ -46,6 +46,8 @@ type Record struct {
 	Differences difference.Record   // between the instance and the primary
 	Owners      map[string][]string // the tables of each index and partition, by unqualified names
 
+	UntypedParameters bool // the application leaves the types of parameters to the server
+
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
 	Skipped    []workload.Skipped
@@ -139,7 +141,9 @@ type Comparison struct {
 	Kind          ComparisonKind
 	Before, After *workload.Probe
 	Skipped       workload.Skipped
-	ResultKnown   bool // the result is repeatable, and was compared
+	Uses          []workload.Use   // before the change; empty if unknown
+	Recheck       workload.Recheck // set if no call succeeded before the change
+	ResultKnown   bool             // the result is repeatable, and was compared
 	ResultChanged bool
 }
 

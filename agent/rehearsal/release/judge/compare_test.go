@@ -1,0 +1,44 @@
+package judge
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/rehearsal/workload"
+)
+
+func TestFindingsAboutTypesSequencesAndStatementsThatDoNotRun(t *testing.T) {
+	t.Parallel()
+	mismatch := &pgconn.PgError{Code: "42804"}
+	works := &workload.Probe{Calls: []workload.Outcome{{}}}
+	typed := &workload.Probe{Calls: works.Calls, RejectedTypes: mismatch}
+	duplicate := &workload.Probe{Calls: []workload.Outcome{{Err: &pgconn.PgError{Code: uniqueViolation}}},
+		SequenceRepair: "SELECT setval()"}
+	skipped := func(r workload.Recheck) Comparison {
+		return Comparison{Kind: NotRun, Skipped: workload.Skipped{Rejected: mismatch}, Recheck: r}
+	}
+	doubtful := finding{verdict: "unknown", suspect: true, advice: adviceCompatible}
+
+	for _, c := range []struct {
+		name       string
+		comparison Comparison
+		untyped    bool
+		want       finding
+	}{
+		{"same error", skipped(workload.Recheck{Rejected: mismatch}), false, finding{verdict: "unknown"}},
+		{"other error", skipped(workload.Recheck{Rejected: &pgconn.PgError{Code: "42702"}}), false, doubtful},
+		{"dropped", skipped(workload.Recheck{Rejected: mismatch, Missing: "a"}), false, doubtful},
+		{"retyped", Comparison{Before: duplicate, After: duplicate, Recheck: workload.Recheck{Retyped: "a"}}, false, doubtful},
+		{"any driver", Comparison{Before: works, After: typed}, false,
+			finding{verdict: "unknown", suspect: true, advice: adviceTypes}},
+		{"untyped driver", Comparison{Before: works, After: typed}, true, finding{verdict: "pass"}},
+		{"sequence", Comparison{Before: works, After: duplicate}, false,
+			finding{verdict: "fail", advice: adviceSequence + "SELECT setval();"}},
+	} {
+		got := (&Record{UntypedParameters: c.untyped}).judgeStatement(&c.comparison)
+		if got.verdict != c.want.verdict || got.suspect != c.want.suspect || got.advice != c.want.advice {
+			t.Errorf("%s: finding = %#v, want %#v", c.name, got, c.want)
+		}
+	}
+}
