@@ -18,7 +18,7 @@ func (r *Record) BuiltDifferences() difference.Record {
 	all := slices.Clone(r.Differences)
 	if r.Config.PlanOnly() {
 		all = append(all, difference.Difference{Kind: difference.Sample, Detail: "has statistics, but no rows"})
-	} else if all == nil {
+	} else if r.Schema == nil && all == nil {
 		all = r.reportedDifferences()
 	}
 

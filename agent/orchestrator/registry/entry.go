@@ -13,6 +13,7 @@ type Entry struct {
 	Config *plan.InstanceConfig    // of the record; immutable
 	Staged bool                    // see Registry.Stage
 	Cancel context.CancelCauseFunc // cancels the build, if it is still running
+	Cache  sync.Map                // see host.Details
 
 	registry *Registry
 	record   Record        // guarded by registry.mu

@@ -2,8 +2,10 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"foreshadow/agent/orchestrator/build"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/registry"
 )
@@ -11,8 +13,16 @@ import (
 // Differences returns how the instance of a record differs from the primary now. If exact is set, it first waits until
 // the agent has seen the primary's latest changes.
 func (s *Servers) Differences(ctx context.Context, r registry.Record, exact bool) (difference.Record, error) {
+	outdated, err := s.Builder.Compare(ctx, r.Config, r.Schema, exact)
+	if errors.Is(err, build.ErrUnconfirmed) {
+		outdated = append(outdated, difference.Difference{Kind: difference.OutdatedSchema,
+			Detail: "could not be compared with the primary's current schema; see foreshadow status"})
+	} else if err != nil {
+		return nil, err
+	}
+
 	outgrown, err := s.Outgrown(ctx, r)
-	return slices.Concat(outgrown, r.BuiltDifferences()), err
+	return slices.Concat(outdated, outgrown, r.BuiltDifferences()), err
 }
 
 // Outgrown returns the tables that have far more rows on the primary than when the instance was built.

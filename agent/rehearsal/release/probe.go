@@ -17,16 +17,22 @@ import (
 
 // probeAll calls every statement on a copy.
 func (t *measurement) probeAll(ctx context.Context, phase string, c *host.Lease) (map[int]*workload.Probe, error) {
+	return t.probeExcept(ctx, phase, c, nil)
+}
+
+// probeExcept calls the statements that have no known probe.
+func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lease,
+	known map[int]*workload.Probe) (map[int]*workload.Probe, error) {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	done := int64(0)
 	total := int64(len(o.Statements) - len(t.Skipped))
-	return t.replay.Probe(ctx, o, func(int) bool {
+	return t.replay.Probe(ctx, o, func(i int) bool {
 		t.step(phase, done, total, "statements")
 		done++
-		return true
+		return known[i] == nil
 	})
 }
 

@@ -187,13 +187,14 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	return t.probeNewVersion(ctx)
 }
 
-// prepareReplay chooses the parameters of every statement.
-func (t *measurement) prepareReplay(ctx context.Context) error {
+// prepareReplay chooses the parameters of every statement that memo lacks.
+func (t *measurement) prepareReplay(ctx context.Context, memo workload.Memo) error {
 	t.step("parameters", 0, 0, "")
 	o, err := t.workload(ctx, t.candidate)
 	if err != nil {
 		return err
 	}
+	o.Memo = memo
 	if t.replay, err = workload.NewReplay(ctx, o); err != nil {
 		return err
 	}
@@ -205,13 +206,7 @@ func (t *measurement) testMigration(ctx context.Context) (err error) {
 	if len(t.Projection.Statements) == 0 {
 		return t.migrate(ctx, 0)
 	}
-	if err := t.prepareReplay(ctx); err != nil {
-		return err
-	}
-	if err := t.measure(ctx, judge.BaselineRun, t.candidate); err != nil {
-		return err
-	}
-	if t.Before, err = t.probeAll(ctx, "before", t.candidate); err != nil {
+	if err := measureBefore(ctx, t); err != nil {
 		return err
 	}
 	if err := t.migrateUnderLoad(ctx); err != nil || t.stopped {

@@ -137,7 +137,7 @@ func (t *measurement) testServer(ctx context.Context) error {
 		return err
 	}
 	defer baseline.Release()
-	if err := t.prepareReplay(ctx); err != nil {
+	if err := t.prepareReplay(ctx, nil); err != nil {
 		return err
 	}
 

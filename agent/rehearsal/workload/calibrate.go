@@ -80,7 +80,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 
 	var order []int
 	for i, r := range l.recipes {
-		if r == nil {
+		if r == nil || l.remembered(i) != nil {
 			continue
 		}
 		var known bool

@@ -21,6 +21,7 @@ import (
 // load holds the state that several runs share: the prepared statements and the sources of their parameters.
 type load struct {
 	o       Options
+	memo    Memo
 	watch   *pgx.Conn
 	tables  map[string]*table
 	parsed  []statement.Statement // SQL is empty if it is not a query or cannot be parsed
@@ -58,8 +59,9 @@ func openAny(ctx context.Context, o Options) (*load, error) {
 	if len(o.Statements) == 0 || o.Duration <= 0 || o.Factor < 0 {
 		return nil, errors.New("a load needs statements, a duration and a positive factor")
 	}
-	l := &load{o: o, moment: time.Now().Unix(), known: map[uint32]*paramType{}, recipes: make([]*recipe, len(o.Statements)),
-		types: make([][]uint32, len(o.Statements)), resultTypes: map[uint32]Column{}}
+	l := &load{o: o, memo: o.Memo, moment: time.Now().Unix(), known: map[uint32]*paramType{},
+		recipes: make([]*recipe, len(o.Statements)), types: make([][]uint32, len(o.Statements)),
+		resultTypes: map[uint32]Column{}}
 	l.name = "foreshadow load " + strconv.FormatInt(time.Now().UnixNano(), 36)
 	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
 	if err != nil {
@@ -114,6 +116,8 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		}
 		if reason, rejected := l.check(ctx, conn.PgConn(), i); reason != "" {
 			l.skipped = append(l.skipped, Skipped{Text: s.Text, Index: i, Reason: reason, Rejected: rejected})
+		} else if known := l.remembered(i); known != nil {
+			l.recipes[i] = new(known.recipe)
 		} else if l.recipes[i], err = l.newRecipe(ctx, l.watch.PgConn(), l.parsed[i], l.o.Statements[i],
 			l.types[i]); err != nil {
 			if ctx.Err() != nil {

@@ -21,6 +21,11 @@ func NewReplay(ctx context.Context, o Options) (*Replay, error) {
 
 	r := &Replay{l: l, calls: map[int][][][]byte{}, deferred: map[int]bool{}}
 	for _, i := range l.busiest {
+		if known := l.remembered(i); known != nil {
+			r.calls[i] = known.calls
+			r.deferred[i] = known.probe.Deferred
+			continue
+		}
 		for n := range probeCalls {
 			r.calls[i] = append(r.calls[i], l.recipes[i].values(draw(o.Seed).next(n)))
 		}

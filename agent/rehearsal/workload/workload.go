@@ -67,6 +67,7 @@ type Options struct {
 	// Calibration, if not nil, enables choosing parameters by trial calls, and stores the result for later runs.
 	Calibration *Calibration
 
+	Memo     Memo // requires RollBack, because it repeats the keys of new rows; may be nil
 	RollBack bool // roll back every write, which then takes its locks but leaves the rows unchanged
 
 	Goal *Goal // checked by Run; may be nil

@@ -28,6 +28,7 @@ type coverage struct {
 	failed, unjudged   []judgedStatement
 	judged, total      int
 	share              float64 // of the primary's time that was judged; NaN if its load was not used
+	unaffectedShare    float64 // of that time, in unjudged statements that the change cannot affect
 	replanned, results int
 	reshaped           int // statements with other result columns
 }
@@ -50,6 +51,12 @@ func (j *judgment) reportRuns() {
 		before.Statements = append(before.Statements, j.Before[i].Result())
 	}
 	j.report.Fidelity = j.Projection.Fidelity(before)
+
+	affected := &workload.Report{
+		Statements: slices.DeleteFunc(slices.Clone(before.Statements), func(s workload.Result) bool { return j.unaffected[s.Index] }),
+		Skipped:    slices.DeleteFunc(slices.Clone(j.Skipped), func(s workload.Skipped) bool { return j.unaffected[s.Index] }),
+	}
+	j.replayDoubt = j.Projection.Fidelity(affected).InconclusiveReason()
 
 	runs := map[string]*workload.Report{"before": before}
 	maps.Copy(runs, j.Runs)
@@ -75,7 +82,8 @@ func (j *judgment) judgeStatements() {
 	})
 
 	sum := coverage{total: len(order) + j.Projection.Textless}
-	var judgedTime float64
+	var unaffected []judgedStatement
+	var judgedTime, unaffectedTime float64
 	allTime := j.Projection.UnknownTime
 	for _, i := range order {
 		c := j.Compared[i]
@@ -85,6 +93,11 @@ func (j *judgment) judgeStatements() {
 
 		s := judgedStatement{f, line.Text, line.Primary}
 		allTime += timeOf(i)
+		if f.verdict == rehearsal.Unknown && j.unaffected[i] {
+			unaffected = append(unaffected, s)
+			unaffectedTime += timeOf(i)
+			continue
+		}
 		if f.verdict == rehearsal.Unknown {
 			sum.unjudged = append(sum.unjudged, s)
 			continue
@@ -106,6 +119,8 @@ func (j *judgment) judgeStatements() {
 		}
 	}
 	sum.share = min(judgedTime/allTime, 1-j.Projection.TextlessShare) // the forecast may predate those statements
+	sum.unaffectedShare = unaffectedTime / allTime
+	sum.unjudged = append(sum.unjudged, unaffected...)
 	j.covered = sum
 }
 
@@ -136,13 +151,13 @@ func (j *judgment) judgeCoverage() {
 	case covered.total == 0 || len(j.Projection.Statements) == 0:
 		o.cause = "there was no load to judge it by"
 		o.action = "Run the application with pg_stat_statements enabled, or set the parameter statements."
-	case covered.share < minJudgedShare || covered.judged == 0:
+	case covered.share+covered.unaffectedShare < minJudgedShare || covered.judged == 0:
 		o.cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
 		if len(covered.unjudged) > 0 {
 			o.cause += ", but " + covered.unjudged[0].String()
 		}
 	default:
-		o.cause = j.report.Fidelity.InconclusiveReason()
+		o.cause = j.replayDoubt
 	}
 	if o.cause != "" {
 		j.objections = append(j.objections, o)

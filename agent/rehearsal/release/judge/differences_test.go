@@ -5,6 +5,7 @@ import (
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast/risk"
 )
 
@@ -98,5 +99,22 @@ func TestLocksAreJudgedAtFullSize(t *testing.T) {
 		{"too long on the sample", all(small, holds(risk.Share, 2000*ms)), fail, "blocks writes"},
 		{"filled since the build", has(difference.NotGrown, 0, 1_000_000), unknown, "REFRESH"},
 		{"few rows since the build", has(difference.NotGrown, 0, 200), pass, ""},
+	})
+}
+
+func TestPoorReplayMattersOnlyOnTheTablesOfTheMigration(t *testing.T) {
+	t.Parallel()
+	uses := func(table string) edit {
+		return func(r *Record) { r.Compared[len(r.Compared)-1].Uses = []workload.Use{{Relation: table}} }
+	}
+	skipped := skips(workload.Statement{Measured: true, Time: 200})
+	findsFewRows := func(r *Record) { r.Projection.Statements[0].Rows = 11 }
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"skipped on the same table", all(skipped, uses("public.orders")), unknown, "was not run"},
+		{"skipped on another table", all(skipped, uses("public.users")), pass, "judged 1 of 2"},
+		{"a function changes", all(skipped, uses("public.users"), onlyStep("DROP FUNCTION f")), unknown, "was not run"},
+		{"few rows of the same table", all(findsFewRows, uses("public.orders")), unknown, "hardly any"},
+		{"few rows of another table", all(findsFewRows, uses("public.users")), pass, ""},
 	})
 }

@@ -45,13 +45,16 @@ type judgment struct {
 	checks  []rehearsal.Step // the lines of the report that follow the migration's steps
 	covered coverage
 
+	unaffected  map[int]bool // see unaffectedStatements
+	replayDoubt string       // why the other statements were replayed too inaccurately
+
 	objections []objection // other than blocking steps and failed statements
 	details    []string
 }
 
 // Decide judges a record, which it does not modify.
 func Decide(record Record, limits Limits) Result {
-	j := judgment{Record: record, Limits: limits, blocks: map[int]string{}}
+	j := judgment{Record: record, Limits: limits, blocks: map[int]string{}, unaffected: record.unaffectedStatements()}
 	p := &j.report
 	p.Needs = j.Needs
 	for _, s := range j.Steps {
@@ -104,6 +107,7 @@ func (j *judgment) reportDetails() {
 	compared := len(j.Compared) > 0
 	var n rehearsal.Notes
 	n.AddIf(compared, "%s", covered)
+	n.AddIf(j.Remembered > 0, "statements whose baseline is from an earlier test: %d", j.Remembered)
 	n = append(n, j.Durations...)
 
 	sentChanges := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.IsChange })

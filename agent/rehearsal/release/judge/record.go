@@ -52,6 +52,7 @@ type Record struct {
 	Projection *load.Projection
 	Skipped    []workload.Skipped
 	Before     map[int]*workload.Probe
+	Remembered int                         // probes in Before that an earlier test has made
 	Compared   map[int]*Comparison         // empty if the change failed
 	Saturated  bool                        // the host was saturated while slow calls were repeated
 	Runs       map[string]*workload.Report // by phase

@@ -1,0 +1,41 @@
+package judge
+
+import (
+	"regexp"
+	"slices"
+
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/lexer"
+)
+
+// limitedToTables matches changes that can affect only the statements on the tables that they name or lock.
+var limitedToTables = regexp.MustCompile(
+	`(?i)^\s*(((ALTER|DROP)\s+(TABLE|INDEX))|CREATE\s+(TABLE|INDEX|UNIQUE|TYPE|SEQUENCE)|INSERT|UPDATE|DELETE|COMMENT|` +
+		`ANALYZE|SET|RESET|SHOW|SELECT|LOCK|$)`)
+
+// unaffectedStatements returns the indexes of the statements that use none of the migration's tables. A pass does not
+// depend on how well they were replayed.
+func (r *Record) unaffectedStatements() map[int]bool {
+	if r.Kind.ChangesServer() {
+		return nil
+	}
+	for _, s := range r.Steps {
+		for _, text := range lexer.Statements(s.Text) {
+			if !s.IsQuery && !limitedToTables.MatchString(text) {
+				return nil
+			}
+		}
+	}
+
+	touched := r.touchedNames()
+	isTouched := func(u workload.Use) bool {
+		tokens := lexer.Scan(u.Relation)
+		name := tokens[len(tokens)-1].Value
+		return touched[name] || touched.HasAny(r.Owners[name]...)
+	}
+	unaffected := map[int]bool{}
+	for i, c := range r.Compared {
+		unaffected[i] = len(c.Uses) > 0 && !slices.ContainsFunc(c.Uses, isTouched)
+	}
+	return unaffected
+}
