@@ -62,6 +62,11 @@ func (j *judgment) judgeLocks() {
 			cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held)))
 	}
 
+	isExcused := func(h LockHold) bool { return h.Held > j.MaxBlock && h.verdict(j.MaxBlock) == rehearsal.Pass }
+	if slices.ContainsFunc(holds, isExcused) {
+		j.addDetail("a lock exceeded max_block only because the migration waited for a CPU or for the test's measurements")
+	}
+
 	judgeQueues(j)
 	judgeDeadlocks(j)
 }

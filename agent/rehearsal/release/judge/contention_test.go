@@ -104,7 +104,7 @@ func TestStarvedToolDoesNotFail(t *testing.T) {
 	t.Parallel()
 	blocked := func(r *Record) { r.Steps[0].LongestBlock = 16000 }
 	checkVerdicts(t, Command, []verdictCase{
-		{"starved", all(blocked, delayedHold(16000*ms, 15400*ms)), pass, ""},
+		{"starved", all(blocked, delayedHold(16000*ms, 15400*ms)), pass, "waited for a CPU"},
 		{"near the limit", all(blocked, delayedHold(16000*ms, 14500*ms)), unknown, "saturated"},
 		{"computes", all(blocked, delayedHold(16000*ms, 12000*ms)), fail, "blocks reads"},
 		{"sleeps", all(blocked, delayedHold(16000*ms, 0)), fail, "blocks reads"},

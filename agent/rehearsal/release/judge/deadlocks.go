@@ -53,7 +53,7 @@ func judgeDeadlocks(j *judgment) {
 	verdict := h.verdict(time.Duration(float64(h.Held) * min(1, maxVictims/worst.victims)))
 	switch {
 	case worst.victims < maxVictims || verdict == rehearsal.Pass:
-		j.addDetail("%s; at the current traffic, a deadlock is possible but unlikely", cause)
+		j.addDetail("%s; a deadlock is possible but unlikely, unless its transactions are slow or its traffic rises", cause)
 	case worst.later.givesUpWithin(deadlockTimeout - window):
 		j.addDetail("%s; the migration is likely to time out there, which prevents a deadlock", cause)
 	default:
