@@ -139,6 +139,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"history": a.importHistory, "group": a.group.Run, "observe": a.observe, "cliffs": cliffs.run,
 		"erasures":     a.erasures.Run,
 		"exclusions":   a.group.RecordExclusions,
+		"updates":      func(ctx context.Context) error { return a.instances.Follow(ctx, a.cluster) },
 		"withhold":     a.erasures.Guard.Run,
 		"replicate":    r.ReplicateSnapshots,
 		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },

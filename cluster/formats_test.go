@@ -133,3 +133,15 @@ func TestStoredExclusionsAreKept(t *testing.T) {
 		t.Errorf("exclusions = %+v, want t.secret with its match", got)
 	}
 }
+
+// Format 8 has an instance with follow = on, and one update of it.
+func TestStoredApprovalOfUpdatesIsKept(t *testing.T) {
+	t.Parallel()
+	n := openFormat(t, 8, "a1")
+	if report, err := n.VerifyAudit(t.Context()); err != nil || !report.OK {
+		t.Fatalf("got %+v, %v; want an intact audit log", report, err)
+	}
+	if err := n.CheckUpdate("gate"); err != nil {
+		t.Errorf("CheckUpdate = %v, want no error", err)
+	}
+}

@@ -168,6 +168,18 @@ func (n *Node) RecordCopy(ctx context.Context, by, action, instance, name string
 	return err
 }
 
+// RecordUpdate authorizes and audits a stage of an update of one of this agent's instances; see state.RecordUpdate.
+func (n *Node) RecordUpdate(ctx context.Context, action, instance, method string) error {
+	_, err := n.link.submit(ctx, &state.RecordUpdate{Agent: n.id, Action: action, Instance: instance, Method: method})
+	return err
+}
+
+// CheckUpdate returns the error with which the local state would refuse to begin an update.
+func (n *Node) CheckUpdate(instance string) error {
+	t := state.Target{Agent: n.id, Name: instance}
+	return refused(readState(n.fsm, func(s *state.State) *state.Refusal { return s.CheckUpdate(t) }))
+}
+
 // Bootstrap initializes the cluster with two accounts, their members (at least one each, and different people) and the
 // reader logins. It reports whether this call did the initialization; any agent may call it at every start.
 func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {

@@ -33,7 +33,7 @@ type testCommand struct {
 	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
-	Wait              time.Duration     `help:"How long to wait for an instance that is being built or rebuilt." placeholder:"DURATION"`
+	Wait              time.Duration     `help:"How long to wait for an instance that is being built, or updated after a deployment." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
 	Keep              []string          `help:"Variable that the command gets unchanged, because it names another service; may be repeated." placeholder:"NAME"`

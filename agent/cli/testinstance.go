@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/agent/rehearsal"
@@ -58,8 +60,11 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	const readySQL = `SELECT coalesce(max(request_id), 0) FROM foreshadow.instances WHERE name = $1 AND state = 'ready'`
 	for first := true; ; first = false {
-		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request); err != nil || request != 0 || time.Now().After(deadline) {
+		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request); err != nil || time.Now().After(deadline) {
 			return request, err
+		}
+		if request != 0 {
+			return request, c.awaitUpdate(ctx, t, conn, deadline)
 		}
 		if first {
 			fmt.Fprintf(t.err, "foreshadow: waiting for predictive instance %q\n", c.Instance)
@@ -68,6 +73,30 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 			return 0, ctx.Err()
 		}
 	}
+}
+
+// awaitUpdate waits until an instance that follows deployments has the primary's schema. After the deadline the test
+// runs anyway, because its verdict takes an outdated schema into account.
+func (c testCommand) awaitUpdate(ctx context.Context, t terminal, conn *pgx.Conn, deadline time.Time) error {
+	const pendingSQL = `SELECT coalesce(message, 'the schema of the primary has changed')
+		FROM foreshadow.instance_updates WHERE name = $1 AND state <> 'current'`
+	var reason, printed string
+	for range pace.Every(ctx, time.Second) {
+		err := conn.QueryRow(ctx, pendingSQL, c.Instance).Scan(&reason)
+		isOlderAgent := sqlerr.Code(serverError(err)) == sqlerr.UndefinedTable
+		if errors.Is(err, pgx.ErrNoRows) || isOlderAgent {
+			return nil
+		}
+		if err != nil || time.Now().After(deadline) {
+			return err
+		}
+
+		if reason != printed {
+			fmt.Fprintf(t.err, "foreshadow: waiting for predictive instance %q: %s\n", c.Instance, reason)
+			printed = reason
+		}
+	}
+	return ctx.Err()
 }
 
 // applied reads the migration ledger of the instance if --pending is given.

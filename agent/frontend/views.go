@@ -87,6 +87,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 			func(i registry.Instance, s visibility) []any { return v.instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
 		"instance_differences": v.instanceDifferences(d),
+		"instance_updates":     v.instanceUpdates(d),
 		"instance_copies":      public(func() [][]any { return v.instanceCopies(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
 		"metrics":              v.metricRows,

@@ -1,16 +1,18 @@
 package governance
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/parameter"
 )
 
 // alterKind uses AlterInstance where it can, because agents of earlier releases know only that kind.
@@ -36,21 +38,28 @@ func (p Planner) alterInstance(ctx context.Context, q *state.Propose, in engine.
 	if alteration.Build != nil {
 		q.Args[state.ArgRebuild] = "on"
 	}
+	if value, given := q.Args[state.ArgFollow]; given && err == nil { // the state machine knows only one spelling
+		var follow bool
+		err = parameter.Bool(value, "follow", &follow)
+		q.Args[state.ArgFollow] = strconv.FormatBool(follow)
+	}
 	return alteration, err
 }
 
 func (e *Executor) alterInstance(ctx context.Context, r state.Request) (string, error) {
-	// Plans of earlier releases name no method.
-	alteration := plan.Alteration{Method: plan.InPlace, Set: maps.Clone(r.Args)}
-	delete(alteration.Set, state.ArgRebuild)
-	if err := json.Unmarshal([]byte(r.Plan), &alteration); err != nil {
+	decoded, _, err := decodePlan(r)
+	if err != nil {
 		return "", fmt.Errorf("read plan: %w", err)
 	}
+	alteration, _ := decoded.(*plan.Alteration)
+	alteration.Method = cmp.Or(alteration.Method, plan.InPlace) // plans of earlier releases name none
+	alteration.Set = maps.Clone(r.Args)
+	delete(alteration.Set, state.ArgRebuild)
 
 	if alteration.Build != nil {
 		if err := e.o.Databases.WaitReady(ctx, alteration.Build.Source); err != nil {
 			return "", err
 		}
 	}
-	return "altered", e.o.Instances.Alter(ctx, r.Target.Name, alteration, r.Hash)
+	return "altered", e.o.Instances.Alter(ctx, r.Target.Name, *alteration, r.Hash)
 }

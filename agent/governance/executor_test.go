@@ -56,3 +56,11 @@ func TestStoredPlansKeepTheirMeaning(t *testing.T) {
 		}
 	}
 }
+
+func TestAlterationWithUnknownKeyIsNotExecuted(t *testing.T) {
+	t.Parallel()
+	r := state.Request{Kind: state.AlterInstance, Args: map[string]string{"ttl": "1 day"}, Plan: `{"ttl":"1 day","wipe":true}`}
+	if _, err := new(Executor).alterInstance(t.Context(), r); err == nil || !strings.Contains(err.Error(), "wipe") {
+		t.Errorf("error = %v, want one that names the key", err)
+	}
+}

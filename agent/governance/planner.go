@@ -161,7 +161,15 @@ func (p Planner) create(ctx context.Context, q *state.Propose, in engine.Intent,
 		return p.successor(ctx, q, in, params)
 	}
 	c, err := p.build(ctx, plan.Request{Name: st.Name, Source: in.Source, Params: params,
-		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
+		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later, Replace: st.Replace})
+
+	q.Args = map[string]string{}
+	if c.Follow {
+		q.Args[state.ArgFollow] = "true"
+	}
+	if c.Replace {
+		q.Args[state.ArgReplaceInstance] = "true"
+	}
 	if err == nil && c.Apply != nil {
 		err = release.Check(release.Request{Script: c.Apply.Script})
 	}

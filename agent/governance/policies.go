@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"foreshadow/agent/config"
@@ -93,11 +94,18 @@ func (rt PolicyRuntime) Act(
 	}
 	if asOfClause(st) != "" {
 		err = rt.o.Databases.WaitReached(ctx, d.Source, at)
-	} else if d.Action == state.CreateInstance {
+	} else if d.Action == state.CreateInstance || d.Action == state.RefreshInstance {
 		err = rt.o.Databases.WaitCopied(ctx, d.Source)
 	}
 	if err != nil {
 		return out, err
+	}
+
+	if create, ok := st.(ast.CreateInstance); ok {
+		create.Replace = slices.ContainsFunc(rt.o.Cluster.Local.Instances(), func(in state.Instance) bool {
+			return in.Agent == p.Request.Target.Agent && in.Name == create.Name && d.Replaces(in)
+		})
+		st = create
 	}
 
 	who := rt.actor
@@ -247,7 +255,7 @@ func (p Planner) planAction(
 		action.Statement, p.later = st, true
 		made, err = p.Plan(ctx, action)
 	}
-	if err != nil || made.Kind.Family() != state.CreateInstance {
+	if err != nil {
 		return nil, err
 	}
 	return state.Masked(made.Plan), nil

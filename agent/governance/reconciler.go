@@ -213,23 +213,24 @@ func (d Reconciler) ended(s successor.Status) bool {
 
 // unknown returns the names in built that belong neither to a running request nor to a recorded instance.
 func unknown(node *cluster.Node, built map[string]int64) (names []string) {
-	known := map[string]uint64{}
+	rest := maps.Clone(built)
+	markKnown := func(name string, request uint64) {
+		if uint64(rest[name]) == request {
+			delete(rest, name)
+		}
+	}
+
 	for _, r := range node.Local.Recent() { // read before the instances, so a request that finishes now is not missed
 		if r.Kind.Family() == state.CreateInstance && r.Target.Agent == node.Local.ID() && r.Phase.Claimed() {
-			known[r.Target.Name] = r.ID
+			markKnown(r.Target.Name, r.ID)
 		}
 	}
 	for _, i := range node.Local.Instances() {
-		if i.Exists && i.Agent == node.Local.ID() && known[i.Name] == 0 {
-			known[i.Name] = i.Request
+		if i.Exists && i.Agent == node.Local.ID() {
+			markKnown(i.Name, i.Request)
 		}
 	}
-	for name, request := range built {
-		if known[name] != uint64(request) {
-			names = append(names, name)
-		}
-	}
-	return names
+	return slices.Collect(maps.Keys(rest))
 }
 
 // followInstances records the end of instances that governance knows but the orchestrator no longer has. An instance

@@ -24,6 +24,9 @@ func (o *Orchestrator) PlanAlter(ctx context.Context, q plan.AlterRequest) (a pl
 
 // Alter carries out an approved plan. It is idempotent by hash. After a failure, the instance is unchanged.
 func (o *Orchestrator) Alter(ctx context.Context, name string, a plan.Alteration, hash string) error {
+	resume := o.suspendUpdates(name)
+	defer resume()
+
 	old, err := o.Registry.LookupReady(name)
 	if err != nil {
 		return err
@@ -51,12 +54,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, a plan.Alteration
 	case plan.Restore:
 		err = o.restoreBaseline(ctx, old, r)
 	case plan.Rebuild:
-		r.Config = *a.Build
-		r.ClockOffset = a.Build.ClockOffset()
-		r.Server = ""
-		r.BaselineBytes = 0
-		r.CreatedAt = plan.Timestamp(o.opts.Now())
-		err = o.replace(ctx, old, r, o.buildOrDiscard)
+		err = o.replace(ctx, old, r.ForRebuild(*a.Build, o.opts.Now()), o.buildOrDiscard)
 	default:
 		err = fmt.Errorf("alter predictive instance %q: unknown method %q", name, a.Method)
 	}

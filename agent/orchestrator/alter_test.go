@@ -113,7 +113,7 @@ func checkAlterations(t *testing.T, p *primary, options func(*orchestrator.Optio
 	f.checkCopies()
 	f.checkRebuilds()
 
-	f.createCopy("last", nil, "")
+	f.checkFollowingKeepsCopiesAndTests()
 	wantCode(t, "drop", f.Drop(within(t), "one"), "")
 	if rest := left(); len(rest) > 0 || f.ended.Load() != 3 {
 		t.Errorf("%v is left and %d copies ended, want nothing and 3", rest, f.ended.Load())

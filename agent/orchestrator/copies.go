@@ -69,6 +69,8 @@ func (o *Orchestrator) makeCopy(ctx context.Context, old *registry.Entry, c regi
 		ttl = min(longest, replaced.ExpiresAt.Sub(replaced.CreatedAt))
 	}
 
+	release := o.Registry.Hold(parent.Record()) // an update may replace it meanwhile
+	defer release()
 	original, err := o.Servers.EnsureRunning(ctx, parent)
 	if err != nil {
 		return err
@@ -118,8 +120,9 @@ func (o *Orchestrator) endCopy(ctx context.Context, i *registry.Entry) error {
 
 // removeCopy succeeds even if the pod is unreachable or gone. In a pod that returns, the server is an orphan.
 func (o *Orchestrator) removeCopy(ctx context.Context, i *registry.Entry) error {
-	o.removeUnused(ctx, i, false)
-	return o.Registry.Forget(i)
+	err := o.Registry.Forget(i)
+	o.Servers.Retire(ctx, i)
+	return err
 }
 
 // auditEnd does not fail, because a copy must end even if the cluster has no leader.

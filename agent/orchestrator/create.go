@@ -28,7 +28,34 @@ func (o *Orchestrator) Create(ctx context.Context, c plan.InstanceConfig, hash s
 	r := registry.Record{State: registry.Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now,
 		ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max,
 		ClockOffset: c.ClockOffset()}
+	if c.Replace {
+		if err := o.replaceScheduled(ctx, r); err != nil {
+			return err
+		}
+	}
 	return o.Registry.BuildOnce(ctx, r, o.buildOrDiscard)
+}
+
+// replaceScheduled builds r while the instance of a policy's last run keeps serving. If there is no room for both, or
+// the old one expires first, it only frees the name.
+func (o *Orchestrator) replaceScheduled(ctx context.Context, r registry.Record) error {
+	resume := o.suspendUpdates(r.Config.Name)
+	defer resume()
+	old, _ := o.Registry.LookupReady(r.Config.Name)
+	if old == nil || old.Record().Hash == r.Hash {
+		return nil
+	}
+
+	r.Config.Generation = old.Config.Generation + 1
+	err := o.replace(ctx, old, r, o.buildOrDiscard)
+	code := sqlerr.Code(err)
+	if code != sqlerr.DiskFull && code != sqlerr.OutOfMemory && !errors.Is(err, errDropped) {
+		return err
+	}
+	if err := o.drop(ctx, old); !errors.Is(err, registry.ErrSuperseded) {
+		return err
+	}
+	return nil
 }
 
 func (o *Orchestrator) buildOrDiscard(ctx context.Context, i *registry.Entry) error {

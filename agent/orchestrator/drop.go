@@ -51,11 +51,13 @@ func (o *Orchestrator) drop(ctx context.Context, i *registry.Entry) (err error) 
 	if err := o.removeHost(ctx, i); err != nil {
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
+	o.followers.Delete(name)
 	return o.Registry.Forget(i)
 }
 
 // removeHost removes all servers of an instance that is no longer ready, including its copies.
 func (o *Orchestrator) removeHost(ctx context.Context, i *registry.Entry) error {
 	err := o.dropOrphanedCopies(ctx, i.Config.Name)
+	o.Servers.RemoveRetired(ctx, i.Config.Name)
 	return errors.Join(err, o.Servers.RemoveHost(ctx, i))
 }

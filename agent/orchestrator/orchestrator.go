@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"time"
 
 	"foreshadow/agent/orchestrator/build"
@@ -65,6 +66,7 @@ type Orchestrator struct {
 
 	builder   build.Builder
 	agentHost *local.Host
+	followers sync.Map // by instance name; see followerOf
 	opts      Options
 	open      context.Context // ends with Close
 	close     context.CancelFunc

@@ -2,13 +2,12 @@ package orchestrator
 
 import (
 	"context"
-	"time"
 
 	"foreshadow/agent/orchestrator/registry"
 )
 
 // replace prepares a server for r and puts it in the place of old, which is nil for a new copy. Whichever of the two
-// servers is left over is removed.
+// servers is left over is retired.
 func (o *Orchestrator) replace(ctx context.Context, old *registry.Entry, r registry.Record,
 	prepare func(context.Context, *registry.Entry) error) error {
 	ctx, staged, err := o.Registry.Stage(ctx, old, r)
@@ -25,26 +24,16 @@ func (o *Orchestrator) replace(ctx context.Context, old *registry.Entry, r regis
 		err = o.Registry.Commit(old, staged)
 	}
 
-	unused := old
 	if err != nil {
-		unused = staged
+		staged.Change(func(r *registry.Record) { r.State = registry.Failed }) // it no longer owns its server
+		o.Servers.Retire(ctx, staged)
+		return err
 	}
-	if unused != nil {
-		isRebuild := old != nil && old.Config.Generation != r.Config.Generation
-		o.removeUnused(ctx, unused, isRebuild)
+	if old != nil {
+		if err := o.dropOrphanedCopies(ctx, r.Config.Name); err != nil { // the next check retries
+			o.opts.Log.Warn("could not remove the copies of a rebuilt instance", "instance", r.Config.Name, "error", err)
+		}
+		o.Servers.Retire(ctx, old)
 	}
-	return err
-}
-
-// removeUnused removes a server, or its whole host. What remains after a failure is later removed as an orphan.
-func (o *Orchestrator) removeUnused(ctx context.Context, i *registry.Entry, wholeHost bool) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	remove := o.Servers.RemoveServer
-	if wholeHost {
-		remove = o.removeHost
-	}
-	if err := remove(ctx, i); err != nil {
-		o.opts.Log.Warn("could not remove an unused server", "instance", i.Config.Name, "error", err)
-	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/pace"
@@ -19,7 +20,12 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	background.Go(func() { o.Servers.GuardDisk(ticking) })
 	background.Go(func() { o.sweepHosts(ticking) })
-	o.checkInstances(ticking)
+	o.forEachEntry(ticking, o.opts.CheckEvery, func(name string, i *registry.Entry) {
+		if err := o.checkOne(ticking, i); err != nil && ticking.Err() == nil {
+			o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
+			i.Change(func(r *registry.Record) { r.Message = sqlerr.From(err).Message })
+		}
+	})
 	background.Wait()
 	return nil
 }
@@ -35,24 +41,21 @@ func (o *Orchestrator) sweepHosts(ctx context.Context) {
 	}
 }
 
-// checkInstances checks each instance periodically until ctx ends. The checks are independent, because one can wait
+// forEachEntry checks each entry periodically until ctx ends. The checks are independent, because one can wait
 // indefinitely, for example for the deletion of a pod on a lost node.
-func (o *Orchestrator) checkInstances(ctx context.Context) {
+func (o *Orchestrator) forEachEntry(ctx context.Context, interval time.Duration, check func(string, *registry.Entry)) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 
 	var busy sync.Map
-	for range pace.Every(ctx, o.opts.CheckEvery) {
+	for range pace.Every(ctx, interval) {
 		for name, i := range o.Registry.Entries() {
 			if _, running := busy.LoadOrStore(i, true); running || ctx.Err() != nil {
 				continue
 			}
 			checks.Go(func() {
 				defer busy.Delete(i)
-				if err := o.checkOne(ctx, i); err != nil && ctx.Err() == nil {
-					o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
-					i.Change(func(r *registry.Record) { r.Message = sqlerr.From(err).Message })
-				}
+				check(name, i)
 			})
 		}
 	}
@@ -79,9 +82,13 @@ func (o *Orchestrator) checkOne(ctx context.Context, i *registry.Entry) error {
 		o.opts.Log.Info("instance expired", "instance", r.Config.Name)
 		return o.drop(ctx, i)
 	case r.Copy != nil:
+		if parent := o.Registry.ParentOf(r); parent != nil && parent.Config.Generation != r.Config.Generation {
+			o.Servers.UpdateExpiry(ctx, i.Config, parent.ExpiresAt.Sub(now)) // the copy is on an earlier host
+		}
 		return o.Servers.EnforceMaxSize(ctx, i)
 	}
 
+	o.Servers.RemoveRetired(ctx, r.Config.Name)
 	o.Servers.UpdateExpiry(ctx, i.Config, r.ExpiresAt.Sub(now))
 	err := o.Servers.EnforceMaxSize(ctx, i)
 	if err == nil || sqlerr.Code(err) == sqlerr.DiskFull {

@@ -33,6 +33,7 @@ var commands = []Command{
 	40: &SignedVouch{},
 	41: &RecordCopy{}, 42: &JoinGroup{}, 43: &RecordOwner{},
 	44: &RecordExclusions{},
+	45: &RecordUpdate{},
 }
 
 func numberOf(c Command) uint16 {

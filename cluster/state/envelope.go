@@ -146,7 +146,15 @@ func withinInstance(e envelope, p, r *Request) *Refusal {
 		return exceedsPolicy(p, "the instance would not be masked, which its statement does not say")
 	}
 
-	if column := changedMasking(p, r.Plan); column != "" {
+	return withinMasking(p, r.Plan)
+}
+
+// withinRefresh checks only the masking. A refresh keeps the approved limits of its instance, except for those that the
+// approved statement sets.
+func withinRefresh(_ envelope, p, r *Request) *Refusal { return withinMasking(p, r.Plan) }
+
+func withinMasking(p *Request, plan string) *Refusal {
+	if column := changedMasking(p, plan); column != "" {
 		return exceedsPolicy(p, "the instance would not mask %s as it did when the policy was approved", column)
 	}
 	return nil

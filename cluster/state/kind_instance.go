@@ -4,7 +4,7 @@ func checkCreate(d *data, r *Request) *Refusal {
 	if r.Target.Name == "" {
 		return refuse(codeInvalidName, "a predictive instance needs a name")
 	}
-	if in, ok := d.Instances[instanceKey(r.Target)]; ok && in.Exists {
+	if in, ok := d.Instances[instanceKey(r.Target)]; ok && in.Exists && r.Args[ArgReplaceInstance] == "" {
 		return refuse(codeDuplicate, "predictive instance %q already exists", r.Target.Name)
 	}
 	return d.checkActive(r.Target)
@@ -48,6 +48,7 @@ func createInstance(x *step, r *Request) string {
 		Agent: r.Target.Agent, Name: r.Target.Name, Source: r.Target.Source, Exists: true, Generation: x.d.Versions[key],
 		Request: r.ID,
 	}
+	x.d.Instances[key].setFollow(r)
 	if made := x.d.find(r.Policy); made != nil {
 		x.d.Instances[key].Policy = made.Target.Name
 	}
@@ -59,6 +60,7 @@ func alterInstance(x *step, r *Request) string {
 	x.bump(key)
 	if in, ok := x.d.Instances[key]; ok {
 		in.Generation = x.d.Versions[key]
+		in.setFollow(r)
 	}
 	return ""
 }

@@ -64,6 +64,10 @@ const (
 	ArgKey     = "key"     // AddKey: the line of a .pub file; DropKey also takes a fingerprint
 	ArgKeys    = "keys"    // RequireSignatures: State.KeyList
 	ArgRebuild = "rebuild" // ReconfigureInstance: not empty if the instance is built again
+	ArgFollow  = "follow"  // CreateInstance, ReconfigureInstance, RefreshInstance: true or false
+
+	// ArgReplaceInstance is not empty in a policy, and in its CreateInstance, if a run replaces the instance of the last one.
+	ArgReplaceInstance = "replace_instance"
 )
 
 // Explicit activation states of a source.
@@ -167,8 +171,9 @@ func init() { // not a literal: the effects refer back to the table
 			describe: describeErasure},
 		ReconfigureInstance: {stoppable: true, locks: instance, base: instance, check: checkReconfigure,
 			effect: alterInstance, describe: describeWithArgs},
-		RefreshInstance: {stoppable: true, locks: instance, base: build, check: checkRebuild, effect: alterInstance},
-		ResetInstance:   {stoppable: true, locks: instance, base: instance, check: checkInstance, effect: alterInstance},
+		RefreshInstance: {stoppable: true, locks: instance, base: build, check: checkRebuild, effect: alterInstance,
+			within: withinRefresh},
+		ResetInstance: {stoppable: true, locks: instance, base: instance, check: checkInstance, effect: alterInstance},
 	})
 }
 

@@ -10,6 +10,7 @@ const ArgMasked = "masked"
 // mode it adds the entry "all".
 func Masked(plan string) map[string]string {
 	var p struct {
+		Build   json.RawMessage `json:"build"` // the instance's plan within that of a refresh
 		Masking struct {
 			Mode   string `json:"mode"`
 			Tables []struct {
@@ -23,6 +24,9 @@ func Masked(plan string) map[string]string {
 	}
 	if json.Unmarshal([]byte(plan), &p) != nil {
 		return nil
+	}
+	if p.Build != nil {
+		return Masked(string(p.Build))
 	}
 
 	out := map[string]string{}

@@ -22,6 +22,12 @@ func (d *data) policyApproves(id uint64, r *Request) *Refusal {
 	if why := d.inactiveReason(made); why != "" {
 		return exceedsPolicy(made, "%s", why)
 	}
+	if in := d.Instances[instanceKey(r.Target)]; in != nil && in.Exists && r.Args[ArgReplaceInstance] != "" {
+		if made.Args[ArgReplaceInstance] == "" || in.Policy != made.Target.Name {
+			return exceedsPolicy(made, "it may not replace instance %s", in.Name)
+		}
+		return nil // the number of instances stays the same
+	}
 	if most := envelopeOf(made).instances; r.Kind.Family() == CreateInstance && d.instancesOf(current.Target, r) >= most {
 		return exceedsPolicy(made, "it has as many instances as it may, %d", most)
 	}

@@ -59,6 +59,7 @@ type Instance struct {
 	Generation uint64 `json:"generation"`
 	Request    uint64 `json:"request,omitempty"`
 	Policy     string `json:"policy,omitempty"` // the policy that approved it, if any
+	Follow     uint64 `json:"follow,omitempty"` // the request that approved its updates, if any
 }
 
 // op stores the outcome of an operation ID, so that a retried command is not applied twice.

@@ -3,7 +3,7 @@ package state
 // Version is the version of this state machine. An agent stops at an entry of a later version, so such an entry is
 // written only when every agent reports support for it. A command or kind that the last release lacks needs a new
 // version.
-const Version = 7
+const Version = 8
 
 // The first command number of each version.
 const (
@@ -12,6 +12,7 @@ const (
 	firstOfFour  = 40
 	firstOfSix   = 41
 	firstOfSeven = 44
+	firstOfEight = 45
 )
 
 // VersionOf returns the lowest version that supports a command.
@@ -20,10 +21,15 @@ func VersionOf(c Command) int {
 		if p.Kind == SwitchOver && p.Args[ArgManager] != "" { // earlier versions would refuse it
 			return 5
 		}
+		if p.Args[ArgFollow] != "" || p.Args[ArgReplaceInstance] != "" || p.Args[ArgAction] == string(RefreshInstance) {
+			return 8
+		}
 		return kinds[p.Kind].version
 	}
 
 	switch n := numberOf(c); {
+	case n >= firstOfEight:
+		return 8
 	case n >= firstOfSeven:
 		return 7
 	case n >= firstOfSix:

@@ -9,6 +9,7 @@ type CreateInstance struct {
 	Horizon     string
 	AsOf        string
 	Params      Params
+	Replace     bool // has no syntax; set by a policy whose last run built the instance
 }
 
 func (CreateInstance) statement() {}

@@ -121,6 +121,15 @@ var instanceRelations = []Relation{
 		},
 	},
 	{
+		Name:    "instance_updates",
+		Comment: "Whether this database's instances with follow = on have the primary's schema: current, outdated or unknown",
+		Columns: []Column{
+			text("name"),
+			text("state"),
+			text("message"),
+		},
+	},
+	{
 		Name:    "instance_copies",
 		Comment: "The named copies of this database's predictive instances",
 		Columns: []Column{

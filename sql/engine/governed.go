@@ -273,7 +273,7 @@ func createInstance(st ast.CreateInstance) handler {
 		func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			if known, err := s.e.instanceExists(ctx, st.Name); err != nil {
 				return false, err
-			} else if known {
+			} else if known && !st.Replace {
 				return skipped(s.mirror, st.IfNotExists,
 					sqlerr.New(sqlerr.DuplicateObject, "predictive instance \"%s\" already exists", st.Name))
 			}

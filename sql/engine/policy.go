@@ -180,6 +180,8 @@ func (s *proposer) evaluate(ctx context.Context, in *Intent) (err error) {
 		return s.evaluateSnapshot(ctx, st, in)
 	case ast.TestRelease:
 		in.Horizon, err = horizon(ctx, s.mirror, st.Horizon)
+	case ast.AlterInstance:
+		in.Horizon, err = horizon(ctx, s.mirror, st.Params.Map()["horizon"])
 	case ast.RunLoad:
 		in.Horizon, err = horizon(ctx, s.mirror, st.Duration)
 	default:

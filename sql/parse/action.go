@@ -14,6 +14,7 @@ var actions = []row{
 	{"run load on", runLoad},
 	{"run drill on", runDrill},
 	{"create snapshot", createSnapshot},
+	{"alter predictive instance", alterInstance},
 }
 
 // Action parses the stored text of a policy's DO clause.

@@ -125,23 +125,26 @@ func (d *Definition) schedule() (cron.Schedule, error) {
 	return cron.Parse(d.Every, zone)
 }
 
-// fitTTL ensures that each scheduled instance expires before the next run reuses its name. shortGap and longGap are
-// the shortest and longest intervals between runs.
+// fitTTL lets a scheduled instance last until the next run has replaced it. A lifetime that the statement gives must end
+// before that run. shortGap and longGap are the shortest and longest intervals between runs.
 func (d *Definition) fitTTL(in Intent, shortGap, longGap time.Duration) error {
 	st, builds := in.Statement.Action.(ast.CreateInstance)
 	ttl := time.Duration(d.TTLSeconds) * time.Second
 	if isSuccessor(st) {
 		ttl = maxLifetime
 	}
-	if !builds || d.Runs == 1 || ttl < shortGap {
-		return nil
-	}
-	said := isSuccessor(st) || d.With["ttl"] != "" || st.Params.Map()["ttl"] != ""
-	if said || shortGap-expiryMargin(shortGap) < minTTL {
+	hasOwnTTL := isSuccessor(st) || d.With["ttl"] != "" || st.Params.Map()["ttl"] != ""
+	canReplace := !hasOwnTTL && shortGap-expiryMargin(shortGap) >= minTTL
+
+	switch {
+	case !builds || d.Runs == 1:
+	case canReplace:
+		d.Replace = true
+		d.TTLSeconds = int64((longGap + min(longGap, day)) / time.Second) // includes time for the next build
+	case ttl >= shortGap:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
-			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl.")
+			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl. Without ttl, each run replaces it.")
 	}
-	d.TTLSeconds = int64(min(ttl, longGap) / time.Second) // an upper bound; see starting
 	return nil
 }
 
@@ -149,10 +152,10 @@ func (d *Definition) fitTTL(in Intent, shortGap, longGap time.Duration) error {
 func expiryMargin(between time.Duration) time.Duration { return min(between/10, 5*time.Minute) }
 
 // starting returns the definition for a run that starts now, possibly late, with the TTL shortened to end before the
-// next run.
+// next run unless that replaces the instance.
 func (p plan) starting(now time.Time) Definition {
 	d := p.def
-	if d.Every != "" && d.Runs > 1 {
+	if d.Every != "" && d.Runs > 1 && !d.Replace {
 		left := p.schedule.Next(now).Sub(now)
 		d.TTLSeconds = min(d.TTLSeconds, int64(max(left-expiryMargin(left), minTTL)/time.Second))
 	}

@@ -48,7 +48,9 @@ func TestShortestStatementsGetDefaultLimits(t *testing.T) {
 			"max_size_bytes":21474836480,"ttl_seconds":604800,"pause_seconds":604800`,
 		"EVERY '@daily' DO CREATE PREDICTIVE INSTANCE tomorrow": `
 			"action":"CREATE PREDICTIVE INSTANCE","ends":"2027-03-20T17:00:00Z","runs":90,"instances":1,
-			"max_size_bytes":21474836480,"ttl_seconds":86400`, // until the next one
+			"max_size_bytes":21474836480,"ttl_seconds":172800,"replaces_instance":true`, // until the next one is built
+		"EVERY '@weekly' DO ALTER PREDICTIVE INSTANCE next REFRESH": `
+			"action":"ALTER PREDICTIVE INSTANCE REFRESH","ends":"2027-03-20T17:00:00Z","runs":12`,
 		"EVERY '0 3 1 * *' TIME ZONE 'europe/berlin' DO RUN DRILL ON next;": `
 			"ends":"2027-03-20T17:00:00Z","runs":3`,
 		"EVERY '@weekly' WITH (ends = '2027-01-31', runs = 2) DO CREATE SNAPSHOT week AS OF 'now'": `
@@ -143,9 +145,9 @@ func TestEnvelopeCoversOnlyApprovedRuns(t *testing.T) {
 	where := state.Target{Agent: "a", Source: "shop", Name: "p"}
 	approved := state.Request{Kind: state.CreatePolicy, Target: where, Args: d.Args()}
 	for plan, covered := range map[string]bool{
-		`"ttl_seconds":604800,"storage_capacity":{"max_bytes":5368709120}`: true,
-		`"ttl_seconds":604801,"storage_capacity":{"max_bytes":5368709120}`: false,
-		`"ttl_seconds":604800,"storage_capacity":{"max_bytes":5368709121}`: false,
+		`"ttl_seconds":691200,"storage_capacity":{"max_bytes":5368709120}`: true,
+		`"ttl_seconds":691201,"storage_capacity":{"max_bytes":5368709120}`: false,
+		`"ttl_seconds":691200,"storage_capacity":{"max_bytes":5368709121}`: false,
 	} {
 		r := state.Request{Kind: state.CreateInstance, Target: where, Statement: d.Do,
 			Plan: `{"masking":{"mode":"rules"},` + plan + `}`}
@@ -236,7 +238,7 @@ func TestRunCompletesApprovedStatement(t *testing.T) {
 		"CREATE PREDICTIVE INSTANCE a WITH (ttl = '1 h')": ast.CreateInstance{Name: "a",
 			Params: ast.Params{{Name: "ttl", Value: "1 hour"}, {Name: "max_size", Value: "5368709120"}}},
 		"CREATE PREDICTIVE INSTANCE a WITH (max_size = '1GB')": ast.CreateInstance{Name: "a",
-			Params: ast.Params{{Name: "ttl", Value: "7 days"}, {Name: "max_size", Value: "1073741824"}}},
+			Params: ast.Params{{Name: "ttl", Value: "8 days"}, {Name: "max_size", Value: "1073741824"}}},
 		"CREATE SNAPSHOT s AS OF 'now'":             ast.CreateSnapshot{Name: "s_20261220_1700", AsOf: "2026-12-20T17:00:00Z"},
 		"CREATE SNAPSHOT s AS OF 'Yesterday 18:00'": ast.CreateSnapshot{Name: "s_20261220_1700", AsOf: "2026-12-19 18:00"},
 		"RUN DRILL ON a":                            ast.RunDrill{Name: "a"},
@@ -252,6 +254,16 @@ func TestRunCompletesApprovedStatement(t *testing.T) {
 		}
 		if got, err := d.Statement(sunday); err != nil || !cmp.Equal(got, want) {
 			t.Errorf("%s runs %+v: %v, want %+v", do, got, err, want)
+		}
+	}
+}
+
+func TestPolicyAltersInstancesOnlyByRefresh(t *testing.T) {
+	t.Parallel()
+	for _, change := range []string{"RESET", "SET (copies = 9)"} {
+		_, err := define(t, "CREATE PREDICTIVE POLICY p EVERY '@daily' DO ALTER PREDICTIVE INSTANCE next "+change, sunday)
+		if sqlerr.Code(err) != sqlerr.FeatureNotSupported {
+			t.Errorf("%s: error = %v, want SQLSTATE 0A000", change, err)
 		}
 	}
 }

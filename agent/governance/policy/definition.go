@@ -37,6 +37,9 @@ type Definition struct {
 	PauseSeconds int64      `json:"pause_seconds,omitempty"` // cooldown after a condition's run
 	Asks         string     `json:"asks,omitempty"`          // why every run still needs approval
 
+	// Replace says that each run replaces the instance of the last one. Otherwise that instance expires before the run.
+	Replace bool `json:"replaces_instance,omitempty"`
+
 	// Masked lists the columns that each instance masks, taken by state.Masked from a trial plan.
 	Masked map[string]string `json:"masked,omitempty"`
 
@@ -66,11 +69,19 @@ func (d Definition) Args() map[string]string {
 	if d.Action == state.CreateInstance { // a successor has no limits, so it gets the smallest valid values
 		args[state.ArgInstances], args[state.ArgMaxSize] = strconv.Itoa(max(d.Instances, 1)), number(max(d.MaxSize, 1))
 		args[state.ArgLifetime] = number(max(d.TTLSeconds, 1) * 1000)
-		if masked, _ := json.Marshal(d.Masked); len(d.Masked) > 0 { // cannot fail for strings
-			args[state.ArgMasked] = string(masked)
-		}
+	}
+	if masked, _ := json.Marshal(d.Masked); len(d.Masked) > 0 { // cannot fail for strings
+		args[state.ArgMasked] = string(masked)
+	}
+	if d.Replace {
+		args[state.ArgReplaceInstance] = "true"
 	}
 	return args
+}
+
+// Replaces reports whether a run may take the place of an instance.
+func (d Definition) Replaces(in state.Instance) bool {
+	return d.Replace && in.Exists && in.Policy == d.Name
 }
 
 // Statement returns Do, filled in for a run at the given time, or nil for NOTIFY.

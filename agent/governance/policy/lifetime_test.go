@@ -95,7 +95,7 @@ func TestCatchUpInstanceExpiresJustBeforeNextRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.approve("weekly EVERY '0 1 * * mon' DO CREATE PREDICTIVE INSTANCE next")
+		s.approve("weekly EVERY '0 1 * * mon' WITH (ttl = '6 days 23:59:00') DO CREATE PREDICTIVE INSTANCE next")
 		_, stop := s.run()
 		time.Sleep(3 * day) // 3 January was a Monday
 		stop()
@@ -118,7 +118,7 @@ func TestLateApprovedInstanceOverlapsNextRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.approve("daily EVERY '@daily' DO CREATE PREDICTIVE INSTANCE next")
+		s.approve("daily EVERY '@daily' WITH (ttl = '23:59:00') DO CREATE PREDICTIVE INSTANCE next")
 		r, stop := s.run()
 		defer stop()
 		time.Sleep(day + time.Hour)
@@ -144,6 +144,21 @@ func TestIdenticalSimultaneousRunIsSkipped(t *testing.T) {
 		s.seen("acted", &s.acted, "02 00h day")
 		if runs := r.Runs(); len(runs) != 2 || runs[1].Outcome != Skipped || runs[1].Detail != "run 1, of policy day, did the same" {
 			t.Errorf("runs = %+v, want the second of two skipped as a duplicate", runs)
+		}
+	})
+}
+
+func TestScheduledInstanceLastsUntilItIsReplaced(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.approve("replacing EVERY '@daily' DO CREATE PREDICTIVE INSTANCE next")
+		_, stop := s.run()
+		defer stop()
+		time.Sleep(3*day + time.Hour)
+		s.seen("acted", &s.acted, "02 00h replacing", "03 00h replacing", "04 00h replacing")
+		if got := s.requests[1].Args[state.ArgLifetime]; got != "172800000" {
+			t.Errorf("lifetime = %s ms, want two days", got)
 		}
 	})
 }

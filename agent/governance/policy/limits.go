@@ -88,6 +88,8 @@ func kindOf(st ast.Statement) (kind state.Kind, ok bool) {
 		return state.CreateInstance, true
 	case ast.CreateInstance:
 		return state.CreateInstance, true
+	case ast.AlterInstance:
+		return state.RefreshInstance, st.Refresh
 	case ast.CreateSnapshot:
 		return state.CreateSnapshot, true
 	default:
@@ -100,7 +102,8 @@ func (d *Definition) limitAction(in Intent, l limits) error {
 	kind, ok := kindOf(in.Statement.Action)
 	if !ok {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "a predictive policy cannot run this statement").
-			WithHint("It can run CREATE PREDICTIVE INSTANCE, CREATE SNAPSHOT, TEST RELEASE, RUN LOAD and RUN DRILL, or NOTIFY.")
+			WithHint("It can run CREATE PREDICTIVE INSTANCE, ALTER PREDICTIVE INSTANCE ... REFRESH, CREATE SNAPSHOT, " +
+				"TEST RELEASE, RUN LOAD and RUN DRILL, or NOTIFY.")
 	}
 	d.Action = kind
 	successor := isSuccessor(in.Statement.Action)

@@ -150,7 +150,8 @@ func (s *site) run() (r *Runner, stop func()) {
 			defer s.mu.Unlock()
 			for _, q := range s.requests {
 				ttl, _ := time.ParseDuration(q.Args[state.ArgLifetime] + "ms") // 0 of what is no instance
-				out = append(out, state.Instance{Name: "next", Request: q.ID, Exists: time.Since(q.ProposedAt.Time()) < ttl})
+				out = append(out, state.Instance{Name: "next", Request: q.ID, Policy: "replacing",
+					Exists: time.Since(q.ProposedAt.Time()) < ttl})
 			}
 			return out
 		},

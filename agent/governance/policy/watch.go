@@ -124,7 +124,7 @@ func (r *Runner) obstacle(k activePolicy) string {
 		return why
 	}
 	for _, in := range r.o.Instances() {
-		if in.Exists && slices.ContainsFunc(r.journal.runs, func(run Run) bool {
+		if in.Exists && !k.def.Replaces(in) && slices.ContainsFunc(r.journal.runs, func(run Run) bool {
 			return run.Request == in.Request && run.Statement == k.def.Do // any policy with this statement uses the same name
 		}) {
 			return "the next run needs the name of instance " + in.Name + ", which an earlier one has made"

@@ -46,7 +46,7 @@ type Alteration struct {
 var lostBy = map[Method][]string{
 	Restart: {"open sessions, but no data"},
 	Restore: {"open sessions, and all changes made in the instance"},
-	Rebuild: {"open sessions, running tests, all copies, and all changes made in the instance"},
+	Rebuild: {"open sessions, and all changes made in the instance"},
 }
 
 // Existing is what an alteration needs to know about a ready instance.
@@ -76,7 +76,7 @@ func (p *Planner) PlanAlter(ctx context.Context, q AlterRequest, old Existing) (
 	}
 
 	changesRows := q.Horizon != 0 || w.quantile != was.quantile || w.volume != was.volume || w.clock != was.clock
-	q.Refresh = q.Refresh || changesRows
+	q.Refresh = q.Refresh || changesRows || q.Reset && w.follow // the original rows may not fit the current schema
 	a.Method = p.chooseMethod(q, old, was, w)
 	switch a.Method {
 	case Rebuild:
@@ -90,16 +90,28 @@ func (p *Planner) PlanAlter(ctx context.Context, q AlterRequest, old Existing) (
 			"each lasts at most "+units.Seconds(float64(next.Config.CopyTTLSeconds)))
 	}
 
-	losses := slices.Clone(lostBy[a.Method])
-	if a.Build == nil && w.copies == 0 && was.copies > 0 {
-		losses = append(losses, "all copies")
+	if w.follow && !was.follow {
+		a.Notes = append(a.Notes, followSummary)
 	}
+	a.Lost = a.describeLosses(old, next)
+	return a, err
+}
+
+func (a Alteration) describeLosses(old, next Existing) string {
+	losses := slices.Clone(lostBy[a.Method])
+	hadCopies := old.Config.Copies > 0
+	switch {
+	case a.Build != nil && !next.Config.Follow, hadCopies && next.Config.Copies == 0:
+		losses = append(losses, "all copies")
+	case hadCopies && old.Config.Follow && !next.Config.Follow:
+		losses = append(losses, "the copies that predate the last rebuild")
+	}
+
 	size := old.SizeWithCopies
 	if a.Build == nil && next.MaxSize < min(size, old.MaxSize) {
 		losses = append(losses, "write access, because "+units.Size(size)+" is already in use")
 	}
-	a.Lost = cmp.Or(strings.Join(losses, "; "), "nothing")
-	return a, err
+	return cmp.Or(strings.Join(losses, "; "), "nothing")
 }
 
 func (p *Planner) chooseMethod(q AlterRequest, old Existing, was, w requestParams) Method {
@@ -126,7 +138,7 @@ func paramsOf(r Existing) requestParams {
 		load: c.Load, volume: c.Volume, quantile: c.DataSeed.Quantile, maxSize: r.MaxSize, memory: c.InstanceSize.Memory,
 		cpu: c.InstanceSize.CPU, connections: c.NetworkConfiguration.MaxConnections, seed: c.DataSeed.RandomSeed,
 		masking: masking.Options{Mode: masks.Mode, Reason: masks.Reason},
-		copies:  c.Copies, copyTTL: time.Duration(c.CopyTTLSeconds) * time.Second}
+		copies:  c.Copies, copyTTL: time.Duration(c.CopyTTLSeconds) * time.Second, follow: c.Follow}
 	if c.Clock != clockHorizon && c.ClockReason == "" {
 		w.clock = c.Clock
 	}
@@ -148,6 +160,9 @@ func (p *Planner) applyParameters(r Existing, set map[string]string) (Existing, 
 	if err := w.check(max(p.MaxSize, r.MaxSize)); err != nil {
 		return r, w, err
 	}
+	if w.follow && r.Config.Backtest != nil {
+		return r, w, errCannotFollow
+	}
 	if w.ttlSet {
 		r.ExpiresAt = w.ttl.Add(Timestamp(p.Now()))
 	}
@@ -156,6 +171,7 @@ func (p *Planner) applyParameters(r Existing, set map[string]string) (Existing, 
 	r.MaxSize = w.maxSize
 	c.StorageCapacity.Max = w.maxSize
 	c.Load = w.load
+	c.Follow = w.follow
 	c.allowCopies(w)
 	c.Resize(w.cpu, w.memory>>20<<20, w.connections)
 	return r, w, nil
@@ -207,6 +223,7 @@ func (p *Planner) planRebuild(ctx context.Context, q AlterRequest, old, r Existi
 
 	c.Generation = r.Config.Generation + 1
 	c.Apply = nil
+	c.Replace = false
 	c.TTLSeconds = int64(r.ExpiresAt.Sub(p.Now()).Round(time.Second) / time.Second)
 	oldTTLSeconds := int64(old.ExpiresAt.Sub(p.Now()).Seconds())
 	if min(c.TTLSeconds, oldTTLSeconds) < c.Cost.BuildSeconds {

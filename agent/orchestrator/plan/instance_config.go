@@ -47,6 +47,9 @@ type InstanceConfig struct {
 	Generation     int   `json:"generation,omitempty"` // the number of rebuilds
 	Copies         int   `json:"copies,omitempty"`     // how many named copies may exist at once
 	CopyTTLSeconds int64 `json:"copy_ttl_seconds,omitempty"`
+
+	Follow  bool `json:"follow,omitempty"`            // the agent keeps the instance at the primary's schema
+	Replace bool `json:"replaces_instance,omitempty"` // takes the place of the instance of a policy's last run
 }
 
 // Apply is a migration that is tested on copies of the instance when it is ready. The orchestrator only plans it.

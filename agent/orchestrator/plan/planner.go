@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -38,13 +39,16 @@ func (p *Planner) Plan(ctx context.Context, r Request) (c InstanceConfig, err er
 	if err := p.CheckName(r.Name); err != nil {
 		return c, err
 	}
-	if p.Exists(r.Name) {
+	if p.Exists(r.Name) && !r.Replace {
 		return c, ErrInstanceExists(r.Name)
 	}
 
 	w, err := readParameters(r.Params, p.MaxSize)
 	if err != nil {
 		return c, err
+	}
+	if w.follow && (w.backtest != "" || r.AsOf != history.AsOf{}) {
+		return c, errCannotFollow
 	}
 	return p.planWith(ctx, r, w)
 }
@@ -81,7 +85,7 @@ func (p *Planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 		return c, err
 	}
 
-	if r.Later {
+	if r.Later || r.Replace { // the resources of the old instance may be needed
 		return c, nil
 	}
 	return c, p.CheckResources(c)
@@ -91,7 +95,8 @@ func (p *Planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 func (p *Planner) newConfig(r Request, w requestParams) InstanceConfig {
 	now := Timestamp(cmp.Or(r.Now, p.Now()))
 	c := InstanceConfig{Name: r.Name, Source: r.Source, Backend: w.backend, PlannedAt: now,
-		TTLSeconds: int64(p.TTL / time.Second), Volume: w.volume, Load: w.load, Apply: r.Apply}
+		TTLSeconds: int64(p.TTL / time.Second), Volume: w.volume, Load: w.load, Apply: r.Apply,
+		Follow: w.follow, Replace: r.Replace}
 	c.DataSeed = DataSeed{Source: r.Source, Fidelity: w.fidelity, Share: w.share, Quantile: w.quantile, RandomSeed: w.seed}
 
 	c.allowCopies(w)

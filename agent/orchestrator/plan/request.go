@@ -25,6 +25,7 @@ type Request struct {
 	Now     time.Time         // zero means the current time
 	Later   bool              // built later, so skip the disk space check
 	Trial   bool              // the plan is only checked, not built
+	Replace bool              // an instance with this name may exist
 }
 
 // Fidelity levels: planner statistics only, a sample of the rows, or all rows.
@@ -45,6 +46,7 @@ type requestParams struct {
 	maxSize, memory   int64
 	cpu, connections  int
 	seed              int64
+	follow            bool
 	copies            int
 	copyTTL           time.Duration
 	masking           masking.Options
@@ -93,6 +95,9 @@ var parameters = parameter.List[requestParams]{
 	}},
 	{Name: "copy_ttl", Alter: true, Read: func(w *requestParams, v string) error {
 		return readDuration(v, "copy_ttl", &w.copyTTL)
+	}},
+	{Name: "follow", Alter: true, Read: func(w *requestParams, v string) error {
+		return parameter.Bool(v, "follow", &w.follow)
 	}},
 }
 

@@ -43,8 +43,11 @@ func (c InstanceConfig) Summarize(s *summary.Items, stored summary.Fields) {
 	s.Add("server: %d CPUs, %s of memory, backend %s", c.InstanceSize.CPU, units.Size(c.InstanceSize.Memory), c.Backend)
 	s.Add("time: built in about %s, dropped after %s", summary.Seconds(float64(c.Cost.BuildSeconds)),
 		summary.Seconds(float64(c.TTLSeconds)))
+	if c.Follow {
+		s.Add("follow: %s", followSummary)
+	}
 	s.List(stored, "name", "source", "backend", "planned_at", "horizon", "ttl_seconds", "forecast_run", "instance_size",
-		"storage_capacity", "network_configuration", "data_seed", "masking", "excluded", "cost")
+		"storage_capacity", "network_configuration", "data_seed", "masking", "excluded", "cost", "follow")
 }
 
 // asStored formats a number with the digits that it has in the stored plan.

@@ -54,6 +54,7 @@ func (r Record) ForCopy(c NamedCopy, now time.Time, ttl time.Duration) Record {
 	r.Server = r.Config.NewServerID()
 	r.BaselineBytes = 0
 	r.Report = nil
+	r.Schema = nil
 	r.CreatedAt = now
 	r.ExpiresAt = now.Add(ttl)
 
@@ -63,13 +64,17 @@ func (r Record) ForCopy(c NamedCopy, now time.Time, ttl time.Duration) Record {
 	return r
 }
 
-// ParentOf returns the instance of a copy, or nil if that was dropped or rebuilt, or no longer allows copies.
+// ParentOf returns the instance of a copy, or nil if that was dropped or no longer allows copies. Only the copies of an
+// instance that follows deployments survive a rebuild.
 func (g *Registry) ParentOf(r Record) *Record {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	i, ok := g.instances[r.Config.Name]
-	sameBuild := ok && i.record.Hash == r.Hash && i.Config.Generation == r.Config.Generation
-	if !sameBuild || i.record.State != Ready || i.Config.Copies == 0 {
+	if !ok || i.record.State != Ready || i.Config.Copies == 0 {
+		return nil
+	}
+	sameBuild := i.record.Hash == r.Hash && i.Config.Generation == r.Config.Generation
+	if !sameBuild && !i.Config.Follow {
 		return nil
 	}
 	return new(i.record)

@@ -15,10 +15,11 @@ type Entry struct {
 	Cancel context.CancelCauseFunc // cancels the build, if it is still running
 	Cache  sync.Map                // see host.Details
 
-	registry *Registry
-	record   Record        // guarded by registry.mu
-	done     chan struct{} // closed when the build ends; nil for an entry without a build
-	err      error         // result of the build; set before done is closed
+	registry     *Registry
+	record       Record        // guarded by registry.mu
+	done         chan struct{} // closed when the build ends; nil for an entry without a build
+	err          error         // result of the build; set before done is closed
+	updateStatus string        // guarded by registry.mu
 
 	ServerMu sync.Mutex // serializes starting, stopping and destroying Server
 	Server   *host.Server
@@ -97,6 +98,20 @@ func (i *Entry) Update(do func(r *Record)) error {
 		return ErrSuperseded
 	}
 	return g.files.write(i.Change(do))
+}
+
+// SetUpdateStatus says what an outdated instance is waiting for. The status is not stored, and ends with the entry.
+func (i *Entry) SetUpdateStatus(status string) {
+	i.registry.mu.Lock()
+	defer i.registry.mu.Unlock()
+	i.updateStatus = status
+}
+
+// UpdateStatus returns the text of SetUpdateStatus.
+func (i *Entry) UpdateStatus() string {
+	i.registry.mu.Lock()
+	defer i.registry.mu.Unlock()
+	return i.updateStatus
 }
 
 // Existing describes a ready instance for the planner.

@@ -35,6 +35,7 @@ func (g *Registry) List() []Instance {
 			continue
 		}
 		r := i.record
+		r.Message = strings.Trim(r.Message+"; "+i.updateStatus, "; ")
 		out = append(out, Instance{Name: r.Config.Name, State: r.State, Source: r.Config.Source,
 			Fidelity: r.Config.DataSeed.Fidelity, Horizon: r.Config.Horizon, AsOfLSN: r.Config.DataSeed.LSN,
 			RequestID: r.RequestID, SizeBytes: r.SizeBytes, MaxSize: r.MaxSize, CreatedAt: r.CreatedAt,

@@ -21,10 +21,10 @@ func (g *Registry) MaskRequests(source string) (requests []uint64, err error) {
 	return slices.Compact(requests), err
 }
 
-// MaskWarning says which masking rules an instance and its copies predate, or returns "".
-func (g *Registry) MaskWarning(name string) string {
-	i, err := g.LookupReady(name)
-	if err != nil {
+// MaskWarning says which masking rules an instance or a copy predates, or returns "".
+func (g *Registry) MaskWarning(key string) string {
+	i, err := g.Lookup(key)
+	if err != nil || i.Record().State != Ready {
 		return ""
 	}
 	r := i.Record()
@@ -32,7 +32,12 @@ func (g *Registry) MaskWarning(name string) string {
 	if err != nil {
 		return "could not compare the instance with the masking rules: " + err.Error()
 	}
-	return r.maskWarning(all)
+
+	warning := r.maskWarning(all)
+	if warning != "" && r.Copy != nil && g.MaskWarning(r.Copy.Instance) == "" {
+		return "the copy predates a masking rule, so it keeps the earlier values; reset or drop it"
+	}
+	return warning
 }
 
 // MaskWarnings returns the warnings that a source's instances would have after proposed decisions.

@@ -28,8 +28,8 @@ const (
 const Superseded = "superseded"
 
 // recordFormat is the version of new records. Those of version 1 have no Format, and none of the fields from Server on.
-// Version 3 adds MaskRequests and Config.Excluded.
-const recordFormat = 3
+// Version 3 adds MaskRequests and Config.Excluded. Version 4 adds Schema, Differences, Config.Follow and Config.Replace.
+const recordFormat = 4
 
 // Record is what is stored about an instance or a named copy.
 type Record struct {
@@ -60,6 +60,17 @@ type Record struct {
 	MaskRequests []uint64 `json:"mask_requests,omitempty"` // the masking decisions that preceded the build
 
 	Schema *objects.Snapshot `json:"schema,omitempty"` // nil before version 4
+}
+
+// ForRebuild derives the record of a new build. An update may have taken the planned generation since the approval.
+func (r Record) ForRebuild(c plan.InstanceConfig, now time.Time) Record {
+	c.Generation = r.Config.Generation + 1
+	r.Config = c
+	r.ClockOffset = c.ClockOffset()
+	r.Server = ""
+	r.BaselineBytes = 0
+	r.CreatedAt = plan.Timestamp(now)
+	return r
 }
 
 // key is the record's name in the registry and on disk.

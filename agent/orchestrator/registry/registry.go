@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 
 	"foreshadow/agent/orchestrator/plan"
@@ -21,6 +22,7 @@ type Registry struct {
 	mu          sync.Mutex
 	instances   map[string]*Entry // by Record.key
 	connections map[string]int    // proxied, by the same key
+	holds       map[*Record]bool  // see Hold
 	closed      bool
 }
 
@@ -35,7 +37,7 @@ func ErrUnknownInstance(name string) error {
 // New returns an empty registry for the records in a directory.
 func New(dir string, decisions MaskDecisions) *Registry {
 	return &Registry{files: recordsIn(dir), maskDecisions: decisions, instances: map[string]*Entry{},
-		connections: map[string]int{}}
+		connections: map[string]int{}, holds: map[*Record]bool{}}
 }
 
 // Load reads the records of ready and failed instances, and deletes the others. The executor then rebuilds approved
@@ -116,7 +118,7 @@ func (g *Registry) claim(i *Entry) (*Entry, error) {
 	return nil, plan.ErrInstanceExists(name)
 }
 
-// AnyRecord reports whether a record matches, other than that of a failed build.
+// AnyRecord reports whether a registered or held record matches, other than that of a failed build.
 func (g *Registry) AnyRecord(matches func(*Record) bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -125,7 +127,7 @@ func (g *Registry) AnyRecord(matches func(*Record) bool) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Keys(g.holds)), matches)
 }
 
 // LookupReady returns a ready instance, and never a copy.

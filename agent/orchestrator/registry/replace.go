@@ -55,7 +55,7 @@ func (g *Registry) Commit(old, next *Entry) error {
 		return ErrSuperseded
 	}
 	if old != nil && old.Config.Generation == r.Config.Generation { // the baseline may have been removed meanwhile
-		r.BaselineBytes = old.Record().BaselineBytes
+		r.BaselineBytes = min(r.BaselineBytes, old.Record().BaselineBytes)
 	}
 	if err := g.files.write(r); err != nil {
 		return err

@@ -9,7 +9,8 @@ import (
 )
 
 // The baseline is a stopped copy of an instance as built, which RESET restores. Unless it shares its blocks, it is kept
-// only while it fits into max_size and onto the disk. Without it, RESET rebuilds the instance.
+// only while it fits into max_size and onto the disk. Without it, RESET rebuilds the instance. An instance that
+// follows deployments has none, because it would have an old schema.
 
 // maxCopiedBaseline limits the build time and disk space that a baseline costs without reflinks.
 const maxCopiedBaseline = 128 << 20
@@ -38,7 +39,7 @@ func (s *Servers) ChooseBaseline(ctx context.Context, i *registry.Entry, built *
 func getsBaseline(r *registry.Record, disk host.Disk) bool {
 	c := &r.Config
 	temporary := c.Apply != nil && c.Apply.Drop
-	if temporary || !c.Hosted() || c.PlanOnly() {
+	if temporary || c.Follow || !c.Hosted() || c.PlanOnly() {
 		return false
 	}
 	// A release test needs room for three more copies.
@@ -74,7 +75,7 @@ func (s *Servers) FreeSpace(ctx context.Context, i *registry.Entry) error {
 		return err
 	}
 	fits := disk.Reflinks || s.Registry.SizeWithCopies(r.Config.Name)+r.BaselineBytes <= r.MaxSize
-	if fits && disk.Available() > backend.RestartDiskSpace {
+	if fits && !r.Config.Follow && disk.Available() > backend.RestartDiskSpace {
 		return nil
 	}
 

@@ -41,13 +41,26 @@ func (s *Servers) WithDiskGuard(ctx context.Context, do func(context.Context) er
 	return pace.Watch(ctx, watchEvery, func() error { return backend.RequireDiskSpace(ctx, s.AgentHost, 0) }, do)
 }
 
-// WithHostDiskGuard is like WithDiskGuard for the disk of an instance's host.
+// WithHostDiskGuard is like WithDiskGuard for the disk of an instance's host. If the instance is replaced meanwhile, do
+// keeps the old server.
 func (s *Servers) WithHostDiskGuard(ctx context.Context, name string, do func(context.Context) error) error {
+	i, err := s.Registry.Lookup(name)
+	if err != nil {
+		return err
+	}
+	r := i.Record()
+	release := s.Registry.Hold(r) // unlike a lease, this takes no connection slot
+	defer release()
+
 	instance, err := s.Use(ctx, name)
 	if err != nil {
 		return err
 	}
 	instance.Release()
+	if instance.ID != r.ServerID() && ctx.Value(pinKey(name)) == nil { // it was replaced just now
+		return s.WithHostDiskGuard(ctx, name, do)
+	}
+	ctx = context.WithValue(ctx, pinKey(name), *instance)
 
 	before, err := instance.Host.StartedAt(ctx)
 	if err != nil {

@@ -9,11 +9,26 @@ import (
 	"foreshadow/agent/orchestrator/registry"
 )
 
-// Use leases a ready instance for the agent's internal use. The lease counts as a connection.
+// pinKey is the context key of the lease with which a test on the named instance began.
+type pinKey string
+
+// Use leases a ready instance for the agent's internal use. The lease counts as a connection, and its server stays until
+// Release even if the instance is updated. Under WithHostDiskGuard, all leases have the same server.
 func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
-	i, release, err := s.Registry.AcquireSlot(name)
+	i, releaseSlot, err := s.Registry.AcquireSlot(name)
 	if err != nil {
 		return nil, err
+	}
+	r := i.Record()
+	if pinned, ok := ctx.Value(pinKey(name)).(host.Lease); ok && pinned.ID != r.ServerID() {
+		pinned.Release = releaseSlot
+		return &pinned, nil
+	}
+
+	releaseServer := s.Registry.Hold(r)
+	release := func() {
+		releaseServer()
+		releaseSlot()
 	}
 	running, err := s.EnsureRunning(ctx, i)
 	if running == nil {

@@ -49,7 +49,5 @@ func (s *Servers) Sweep(ctx context.Context) error {
 	for _, i := range s.Registry.Entries() {
 		plans = append(plans, *i.Config)
 	}
-	return s.Backends.Sweep(ctx, plans, func(hostName string) bool {
-		return s.Registry.AnyRecord(func(r *registry.Record) bool { return r.Config.HostName() == hostName })
-	})
+	return s.Backends.Sweep(ctx, plans, s.hostInUse)
 }

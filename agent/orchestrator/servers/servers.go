@@ -29,6 +29,7 @@ type Servers struct {
 	Log        *slog.Logger
 
 	copying sync.Mutex // keeps copies on a shared disk from counting on the same free space
+	retired sync.Map   // the keys are the entries that Retire has not removed yet
 }
 
 func (s *Servers) backend(c *plan.InstanceConfig) backend.Backend { return s.Backends.Named(c.Backend) }

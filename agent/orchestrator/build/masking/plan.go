@@ -97,6 +97,9 @@ func (c *Column) same(other *Column) bool {
 		slices.Equal(c.arguments, other.arguments)
 }
 
+// IDs returns the identity of every column when Make returned the plan, by schema.table.column.
+func (p Plan) IDs() map[string]ColumnID { return p.ids }
+
 // JSON returns the canonical form of the plan.
 func (p Plan) JSON() (json.RawMessage, error) { return json.Marshal(p) }
 
