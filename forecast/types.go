@@ -130,12 +130,21 @@ type QueryLoad struct {
 	RowsPerCall float64 // mean rows returned or changed; 0 if unknown
 }
 
-// RoleUsage is what pg_stat_statements has counted for one role and one statement since the entry was created.
+// RoleUsage is what pg_stat_statements has counted for one role and one statement, across resets. Its times are
+// those of the sampler's readings. The sampler stores it, so the field names are part of a format.
 type RoleUsage struct {
 	Role, Fingerprint string
 	Calls, Ms, Rows   float64
 	Text              string    // sanitized, or series.OwnStatement; empty if unknown
 	LastCall          time.Time // the last reading at which the entry was new or had more calls
+	FirstCall         time.Time
+	PredatesAgent     bool        // it had calls at the agent's first reading, whose times are unknown
+	Readings          int         // later readings that found new calls
+	Runs              []time.Time // when the latest series of calls without a pause began
+
+	// The time since the last call, and the longest between two calls. Neither includes time in which the application
+	// was much quieter than it usually is during this statement's calls.
+	Silence, LongestGap time.Duration
 }
 
 // SchemaChange is an expected schema change with its probability within a time span and its dates. A zero date is

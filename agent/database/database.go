@@ -171,7 +171,7 @@ func (ds *Set) openCapture(d *Database, o capture.Options) error {
 func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	f, data := ds.o.Settings.Forecast, ds.o.Settings.Server.DataDir
 	d.Sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.Shadow, Interval: f.SampleInterval, DiskPath: data,
-		Exclusions: d.Exclusions, Log: ds.o.Log})
+		CallsFile: filepath.Join(dir, "statements.json"), Exclusions: d.Exclusions, Log: ds.o.Log})
 	if err != nil {
 		return err
 	}

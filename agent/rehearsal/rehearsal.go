@@ -58,6 +58,8 @@ type Source struct {
 	Usage func() []forecast.RoleUsage
 	// Lineages holds the earlier names of tables and columns.
 	Lineages []change.Lineage
+	// SchemaChanges returns the changes of tables and columns since capture began, oldest first. It may be nil.
+	SchemaChanges func(ctx context.Context) (from time.Time, events []forecast.SchemaEvent, err error)
 	// Cluster reads the properties of the primary that matter for an upgrade.
 	Cluster func(ctx context.Context) (catalog.Cluster, error)
 }

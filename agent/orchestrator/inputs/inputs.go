@@ -82,7 +82,7 @@ func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 	}
 	state, err := d.Shadow.State(context.Background())
 	return rehearsal.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
-		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, Readings: d.Shadow.Readings,
+		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, SchemaChanges: d.Shadow.ShapeChanges, Readings: d.Shadow.Readings,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
 		Lineages: d.Shadow.Lineages(),
 		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err

@@ -43,6 +43,7 @@ type Options struct {
 	Clock    func() time.Time
 	Log      *slog.Logger
 
+	CallsFile  string             // stores when each statement was called; default none
 	Exclusions *exclusion.Tracker // keys whose values are not read; default none
 }
 
@@ -107,7 +108,13 @@ func New(o Options) (*Sampler, error) {
 	if _, err := conninfo.Parse(o.DSN); err != nil {
 		return nil, err
 	}
-	return newSampler(o), nil
+
+	s := newSampler(o)
+	if err := s.statements.history.open(o.CallsFile); err != nil {
+		s.o.Log.Warn("could not read the history of statements", "error", err)
+	}
+	s.usage = s.statements.history.usage()
+	return s, nil
 }
 
 func newSampler(o Options) *Sampler {
@@ -141,6 +148,7 @@ func newSampler(o Options) *Sampler {
 // Run samples until ctx is canceled. Failed readings are logged and retried.
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
+	defer s.saveCalls()
 	defer time.AfterFunc(locateTimeout, s.endSearch).Stop()
 	s.running.Store(true)
 	defer s.running.Store(false)
@@ -154,6 +162,9 @@ func (s *Sampler) Run(ctx context.Context) error {
 		s.markSampled()
 		for _, done := range waiting {
 			close(done)
+		}
+		if h := &s.statements.history; h.ReadAt.Sub(h.savedAt) > saveInterval {
+			s.saveCalls()
 		}
 		waiting = s.awaitRound(ctx, next, earliest)
 	}
@@ -170,9 +181,10 @@ func (s *Sampler) awaitRound(ctx context.Context, next <-chan time.Time, earlies
 			return waiting
 		case done := <-s.requests:
 			waiting, next = append(waiting, done), time.After(time.Until(earliest))
-			s.statements.allTextsAt = time.Time{}
+			s.statements.requested = true
 			for _, c := range s.collectors {
-				if !c.delayed && c.every <= perRound*s.o.Interval {
+				isNeeded := c.name == "statements" && c.fails == 0 // a test must not miss a new statement
+				if isNeeded || !c.delayed && c.every <= perRound*s.o.Interval {
 					c.due = time.Time{}
 				}
 			}
@@ -181,7 +193,7 @@ func (s *Sampler) awaitRound(ctx context.Context, next <-chan time.Time, earlies
 }
 
 // SampleNow makes Run take a round early, and waits for it for at most requestTimeout. Postponed readings stay
-// postponed. It does nothing if the sampler is not running.
+// postponed, except for a slow reading of statements. It does nothing if the sampler is not running.
 func (s *Sampler) SampleNow(ctx context.Context) {
 	if !s.running.Load() {
 		return

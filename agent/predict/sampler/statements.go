@@ -57,15 +57,20 @@ type statements struct {
 	textsAt    time.Time        // earliest time to read texts again
 	textsErr   error            // why texts are not read until then
 	allTextsAt time.Time        // when to read the texts of rare statements again
-	lastCalls  map[entry]time.Time
 	textFails  int
+	history    callHistory
+
+	requested bool      // a caller of SampleNow waits for this round
+	requestAt time.Time // earliest time at which a request overrides textsAt
 }
 
-// A text file larger than maxTexts would make the reading slow, so it is not read. Consecutive slow readings
-// lengthen the pause up to maxTextsPause.
+// A text file larger than maxTexts makes the reading slow, so it is read only on request. Consecutive slow readings
+// lengthen the pause up to maxTextsPause, but a request waits only for requestPause times the last one's duration.
 const (
-	maxTexts      = 16 << 20
-	maxTextsPause = 24 * time.Hour
+	maxTexts          = 16 << 20
+	maxRequestedTexts = 128 << 20
+	requestPause      = 5
+	maxTextsPause     = 24 * time.Hour
 )
 
 const rareTextsInterval = 5 * time.Minute
@@ -105,22 +110,28 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 		return fmt.Errorf("read pg_stat_statements: %w", err)
 	}
 
-	st.recordCalls(now, b.at)
 	growth, elapsed := st.advance(now, b.at)
-	if elapsed <= 0 {
-		return nil
+	top := map[int64]bool{}
+	if elapsed > 0 {
+		top = st.rank(growth, elapsed)
 	}
-	top := st.rank(growth, elapsed)
-	err = st.learnTexts(ctx, s.conn, schema, st.wantedTexts(top, b.at), b.at)
-	s.recordOutcome("statement texts", err, st.textsAt)
-	if err != nil {
-		st.allTextsAt = time.Time{}
+	if elapsed > 0 || st.requested {
+		err = st.learnTexts(ctx, s.conn, schema, st.wantedTexts(top, b.at), b.at)
+		s.recordOutcome("statement texts", err, st.textsAt)
+		if err != nil {
+			st.allTextsAt = time.Time{}
+		}
 	}
-	st.emit(b, growth, top, elapsed)
+	st.requested = false
+	st.history.record(now, roles, st.texts, b.at)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.usage, s.shares = st.usage(roles), st.recentShares(top)
+	s.usage = st.history.usage()
+	if elapsed > 0 {
+		st.emit(b, growth, top, elapsed)
+		s.shares = st.recentShares(top)
+	}
 	return nil
 }
 
@@ -196,9 +207,9 @@ func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64
 	return top
 }
 
-// wantedTexts returns the top statements, and once in rareTextsInterval all statements.
+// wantedTexts returns the top statements, and on request or once in rareTextsInterval all statements.
 func (st *statements) wantedTexts(top map[int64]bool, at time.Time) map[int64]bool {
-	if at.Before(st.allTextsAt) {
+	if at.Before(st.allTextsAt) && !st.requested {
 		return top
 	}
 
@@ -214,7 +225,7 @@ func (st *statements) wantedTexts(top map[int64]bool, at time.Time) map[int64]bo
 
 // learnTexts reads the wanted texts that are new. To return one text, PostgreSQL copies all of them. No timeout
 // interrupts the copy, and it blocks statements that are new to pg_stat_statements. Large text files are therefore
-// never read, and a slow or failed reading postpones the next. An error means that texts are missing.
+// read only on request, and a slow or failed reading postpones the next. An error means that texts are missing.
 func (st *statements) learnTexts(ctx context.Context, conn *pgx.Conn, schema string, wanted map[int64]bool,
 	at time.Time) error {
 	var unknown []int64
@@ -226,7 +237,8 @@ func (st *statements) learnTexts(ctx context.Context, conn *pgx.Conn, schema str
 	if len(unknown) == 0 {
 		return nil
 	}
-	if at.Before(st.textsAt) {
+	isUrgent := st.requested && !at.Before(st.requestAt)
+	if at.Before(st.textsAt) && !isUrgent {
 		return st.textsErr
 	}
 
@@ -240,6 +252,7 @@ func (st *statements) scheduleTexts(at time.Time, took time.Duration, err error)
 	st.textFails++
 	switch {
 	case took > slow:
+		st.requestAt = at.Add(requestPause * took)
 		backoff := pace.Backoff{First: max(minBackoff, 20*took), Max: maxTextsPause}
 		st.textsErr, st.textsAt = errSlow, at.Add(backoff.Pause(st.textFails))
 	case err != nil:
@@ -254,7 +267,10 @@ func (st *statements) readTexts(ctx context.Context, conn *pgx.Conn, schema stri
 	if err != nil && !conninfo.Withheld(err) {
 		return err
 	}
-	if size > maxTexts {
+	if size > maxRequestedTexts {
+		return errHugeTexts
+	}
+	if size > maxTexts && !st.requested {
 		return errLargeTexts
 	}
 

@@ -128,6 +128,12 @@ func TestLoadIsMeasuredWhenTextsAreTooLarge(t *testing.T) {
 	if total := store.find("load.total_calls", ""); total == nil || len(s.statements.texts) > 0 {
 		t.Errorf("total calls: %+v, texts: %v, want a total and no texts", total, s.statements.texts)
 	}
+
+	s.statements.requested = true
+	round(t, s, clock, time.Minute)
+	if len(s.statements.texts) == 0 {
+		t.Errorf("a requested round read no texts: %s", log)
+	}
 }
 
 // TestNightlyJobKeepsItsSeries runs a job for an hour, then for a day more busy statements than can have series, and

@@ -38,7 +38,8 @@ const (
 	errSlow        reasonError = "it takes too long"
 	errNoExtension reasonError = "pg_stat_statements is not installed"
 	errNoMonitor   reasonError = "the role lacks pg_monitor"
-	errLargeTexts  reasonError = "the texts exceed 16 MB"
+	errLargeTexts  reasonError = "the texts exceed 16 MB, so they are read only on demand"
+	errHugeTexts   reasonError = "the texts exceed 128 MB; call pg_stat_statements_reset()"
 	errNoSession   reasonError = "could not connect"
 )
 

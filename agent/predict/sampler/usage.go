@@ -1,10 +1,7 @@
 package sampler
 
 import (
-	"cmp"
-	"slices"
 	"strconv"
-	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -17,29 +14,10 @@ func (s *Sampler) Usage() []forecast.RoleUsage {
 	return s.usage
 }
 
-func (st *statements) usage(roles map[uint32]string) (all []forecast.RoleUsage) {
-	for e, c := range st.before {
-		if e.top {
-			all = append(all, forecast.RoleUsage{Role: roles[e.user], Fingerprint: strconv.FormatInt(e.query, 10),
-				Calls: c.calls, Ms: c.timeMs, Rows: c.rows, Text: st.texts[e.query], LastCall: st.lastCalls[e]})
-		}
+func (s *Sampler) saveCalls() {
+	if err := s.statements.history.save(); err != nil {
+		s.o.Log.Warn("could not store the history of statements", "error", err)
 	}
-	slices.SortFunc(all, func(a, b forecast.RoleUsage) int {
-		return cmp.Or(cmp.Compare(a.Fingerprint, b.Fingerprint), cmp.Compare(a.Role, b.Role))
-	})
-	return all
-}
-
-// recordCalls notes which entries were called since the previous reading. It must precede advance.
-func (st *statements) recordCalls(now map[entry]counters, at time.Time) {
-	lastCalls := make(map[entry]time.Time, len(now))
-	for e, c := range now {
-		lastCalls[e] = at
-		if before, known := st.before[e]; known && c.calls == before.calls {
-			lastCalls[e] = st.lastCalls[e]
-		}
-	}
-	st.lastCalls = lastCalls
 }
 
 // Shares returns each statement's fraction of the recent load, by fingerprint. It covers the application's statements

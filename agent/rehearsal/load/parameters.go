@@ -18,10 +18,13 @@ type Options struct {
 	Projected   bool                 // whether the forecast statements run
 	own         []workload.Statement // statements given by the user
 	Roles       []string             // replay only these roles; empty for all
-	Omitted     map[string]bool      // fingerprints that are not replayed
+	dismissed   []string             // identifiers of statements that are left out
 	headroom    bool
 	goal        workload.Goal
 	connections int
+
+	CalledWithin   time.Duration // statements that were last called earlier are left out; 0 means none is
+	CatalogChanges bool          // the test changes the system catalogs, so frequent queries on them are load
 }
 
 var loadParameters = parameter.List[Options]{
@@ -36,6 +39,10 @@ var loadParameters = parameter.List[Options]{
 	{Name: "statements", Read: ReadStatements},
 	{Name: "only_statements", Read: ReadOnlyStatements},
 	{Name: "roles", Read: ReadRoles},
+	{Name: "dismiss", Read: func(o *Options, v string) (err error) {
+		o.dismissed, err = ParseDismissed(v)
+		return err
+	}},
 	{Name: "connections", Read: func(o *Options, v string) error {
 		return parameter.Int(v, "connections", 1, 1000, &o.connections)
 	}},

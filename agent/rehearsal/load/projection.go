@@ -30,14 +30,23 @@ type Projection struct {
 	forecast      map[string]bool // fingerprints that have a forecast rate and a text
 	Textless      int             // number of statements without a text; set by addRare
 	TextlessShare float64         // their share of the time in pg_stat_statements
+	Unread        int             // those of them that are not hidden from the agent, and were called since it started
+
+	selected selection
+	origins  map[int]*origin // by index in Statements
 }
 
 // Project returns the forecast load and the user's statements. If optional is set, a missing forecast is not an error.
 func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time, o Options,
 	optional bool) (*Projection, error) {
-	load := &Projection{high: 1}
+	selected, err := readSelection(ctx, r, s, o)
+	if err != nil {
+		return nil, err
+	}
+
+	load := &Projection{high: 1, selected: selected, origins: map[int]*origin{}}
 	if o.Projected && (s.Predictor != nil || !optional) {
-		p, err := projectHour(ctx, r, s, horizon, o)
+		p, err := projectHour(ctx, r, s, horizon, o, selected)
 		if err == nil {
 			load = p
 		} else if !optional || sqlerr.Code(err) != sqlerr.ObjectNotInState {
@@ -51,7 +60,7 @@ func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horiz
 // projectHour returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
 // If the horizon has passed, it uses the next 24 hours.
 func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time,
-	o Options) (*Projection, error) {
+	o Options, selected selection) (*Projection, error) {
 	now := r.Now()
 	switch {
 	case !o.hour.IsZero():
@@ -67,7 +76,7 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		return nil, err
 	}
 	load := slices.DeleteFunc(slices.Clone(state.AnticipatedQueryLoad), func(q forecast.QueryLoad) bool {
-		return q.Query == series.OwnStatement || !o.hour.IsZero() && !q.At.Equal(o.hour)
+		return !o.hour.IsZero() && !q.At.Equal(o.hour)
 	})
 	if len(o.Roles) > 0 {
 		if err := restrict(load, s, o.Roles); err != nil {
@@ -75,7 +84,15 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		}
 	}
 
-	p := &Projection{hour: busiest(load), forecast: map[string]bool{}}
+	// AddRare must know which omitted statements have a series, because their time is not part of the others' time.
+	p := &Projection{forecast: map[string]bool{}, selected: selected, origins: map[int]*origin{}}
+	load = slices.DeleteFunc(load, func(q forecast.QueryLoad) bool {
+		isOmitted := selected.originOf(q, o).class != current
+		p.forecast[q.Fingerprint] = isOmitted
+		return isOmitted
+	})
+	p.hour = busiest(load)
+
 	median, total := 0.0, 0.0
 	for _, q := range load {
 		rate := math.Max(0, q.CallsPerSec.At(o.Quantile))
@@ -83,14 +100,14 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		switch {
 		case !q.At.Equal(p.hour) || rate == 0:
 			continue
-		case isTransactionControl(q.Query) || ForeignKeyCheck.MatchString(q.Query) || o.Omitted[q.Fingerprint]:
+		case isTransactionControl(q.Query):
 			p.forecast[q.Fingerprint] = true
 			continue
 		case q.Query == "" || q.Fingerprint == series.Others:
 			p.unknown, p.UnknownTime = p.unknown+rate, p.UnknownTime+ms
 		default:
 			p.forecast[q.Fingerprint] = true
-			p.Statements = append(p.Statements, workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
+			p.add(selected[q.Fingerprint], workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
 				Rows: q.RowsPerCall, Measured: true, Time: ms})
 		}
 		median, total = median+q.CallsPerSec.P50, total+rate
@@ -115,6 +132,12 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		p.groups = transactionGroups(p.Statements, written)
 	}
 	return p, nil
+}
+
+func (p *Projection) add(from *origin, s workload.Statement) {
+	s.Roles = from.roles
+	p.origins[len(p.Statements)] = from
+	p.Statements = append(p.Statements, s)
 }
 
 // restrict scales the load of each statement to the given roles' share in pg_stat_statements.

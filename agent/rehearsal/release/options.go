@@ -64,7 +64,7 @@ func readReleaseOptions(kind string, params map[string]string) (o releaseOptions
 	o.MaxBlock = time.Second
 	list := slices.Concat(changeParameters[kind], releaseParameters)
 	loadParams := map[string]string{}
-	for _, name := range strings.Fields("statements only_statements roles hour load quantile connections") {
+	for _, name := range strings.Fields("statements only_statements roles dismiss hour load quantile connections") {
 		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {
 			loadParams[name] = v
 			return nil

@@ -46,6 +46,9 @@ func (t *measurement) probeAfter(ctx context.Context) error {
 		t.Compared[i] = &judge.Comparison{Before: t.Before[i], After: p}
 	}
 	for _, s := range t.Skipped {
+		if t.Projection.OmitIfObsolete(s) {
+			continue
+		}
 		if needsJudging(s) || !t.Projection.Statements[s.Index].Measured {
 			t.Compared[s.Index] = &judge.Comparison{Kind: judge.NotRun, Skipped: s}
 		}

@@ -19,9 +19,21 @@ type judgedStatement struct {
 	finding
 	text    string
 	primary *rehearsal.Baseline // nil if the user supplied the statement
+
+	id, calls string // see load.Projection.Identify
 }
 
-func (s judgedStatement) String() string { return rehearsal.OneLine(s.text) + " " + s.finding.String() }
+func (s judgedStatement) String() string {
+	return rehearsal.OneLine(s.text) + " " + s.finding.String() + s.calls
+}
+
+// dismissal returns a sentence to append to an action, or "" if the statement cannot be dismissed.
+func (s judgedStatement) dismissal() string {
+	if s.id == "" {
+		return ""
+	}
+	return fmt.Sprintf(" If the statement is no longer used, add %s to %s or to the parameter dismiss.", s.id, load.DismissFile)
+}
 
 // coverage summarizes the findings on all statements. Its lists begin with those that take the most time.
 type coverage struct {
@@ -91,7 +103,8 @@ func (j *judgment) judgeStatements() {
 		line := j.lineAfter(c, f)
 		j.report.Statements = append(j.report.Statements, line)
 
-		s := judgedStatement{f, line.Text, line.Primary}
+		s := judgedStatement{finding: f, text: line.Text, primary: line.Primary}
+		s.id, s.calls = j.Projection.Identify(i)
 		allTime += timeOf(i)
 		if f.verdict == rehearsal.Unknown && j.unaffected[i] {
 			unaffected = append(unaffected, s)
@@ -122,6 +135,7 @@ func (j *judgment) judgeStatements() {
 	sum.unaffectedShare = unaffectedTime / allTime
 	sum.unjudged = append(sum.unjudged, unaffected...)
 	j.covered = sum
+	j.details = append(j.details, j.Projection.Omissions()...)
 }
 
 func (j *judgment) lineAfter(c *Comparison, f finding) rehearsal.Statement {
@@ -147,7 +161,10 @@ func (j *judgment) judgeCoverage() {
 	switch {
 	case decisive >= 0:
 		o.cause = covered.unjudged[decisive].String()
-		o.action = cmp.Or(covered.unjudged[decisive].advice, o.action)
+		o.action = cmp.Or(covered.unjudged[decisive].advice, o.action) + covered.unjudged[decisive].dismissal()
+	case j.Projection.Unread > 0:
+		o.cause = fmt.Sprintf("the agent could not read the texts of new statements (%d)", j.Projection.Unread)
+		o.action = "See foreshadow status for the reason, and run the test again."
 	case covered.total == 0 || len(j.Projection.Statements) == 0:
 		o.cause = "there was no load to judge it by"
 		o.action = "Run the application with pg_stat_statements enabled, or set the parameter statements."
@@ -155,6 +172,7 @@ func (j *judgment) judgeCoverage() {
 		o.cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
 		if len(covered.unjudged) > 0 {
 			o.cause += ", but " + covered.unjudged[0].String()
+			o.action += covered.unjudged[0].dismissal()
 		}
 	default:
 		o.cause = j.replayDoubt
@@ -171,12 +189,9 @@ func (j *judgment) listStatements(all []judgedStatement) {
 		text := rehearsal.OneLine(s.text)
 		if j.ByTester && s.primary != nil {
 			parsed, _ := statement.Parse(s.text)
-			text = cmp.Or(parsed.Command, "a statement")
-			if len(parsed.Relations) > 0 {
-				text += " on " + parsed.Relations[0].Name
-			}
+			text = load.Subject(parsed)
 		}
-		j.addCheck(PhaseStatement, text, s.verdict, s.finding.String())
+		j.addCheck(PhaseStatement, text, s.verdict, s.finding.String()+s.calls)
 	}
 	if more := len(all) - listedStatements; more > 0 {
 		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), all[0].verdict, "see foreshadow.rehearsal_statements")

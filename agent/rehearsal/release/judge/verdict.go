@@ -112,5 +112,5 @@ func objectToStatements(j *judgment) objection {
 		j.addCheck(PhaseAdvice, "", "", advice)
 	}
 	return objection{rehearsal.Fail, subjects[j.Kind] + " breaks or slows down the application", cause.String(),
-		cmp.Or(advice, "Compare the statement's plans and results in foreshadow.rehearsal_statements.")}
+		cmp.Or(advice, "Compare the statement's plans and results in foreshadow.rehearsal_statements.") + failed[0].dismissal()}
 }

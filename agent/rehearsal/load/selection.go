@@ -1,0 +1,184 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/statement"
+)
+
+// DismissFile is the file from which foreshadow test reads the parameter dismiss by default.
+const DismissFile = ".foreshadow-dismiss"
+
+// origin is a statement of the primary, summed over the roles for which it is load.
+type origin struct {
+	candidate
+	roles []string // the most frequent caller first
+}
+
+// selection holds the statements of the selected roles by fingerprint, including those that are not load.
+type selection map[string]*origin
+
+// readSelection classifies the statements that the primary has executed until now.
+func readSelection(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, o Options) (_ selection, err error) {
+	if !o.Projected || s.Usage == nil {
+		return selection{}, nil
+	}
+	if s.Sample != nil {
+		s.Sample(ctx)
+	}
+
+	var changes []forecast.SchemaEvent
+	if s.SchemaChanges != nil {
+		if _, changes, err = s.SchemaChanges(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return newSelection(classify(s.Usage(), changes, r.Now()), o, r.Now()), nil
+}
+
+// newSelection applies the user's options. A statement is load if it is load for any selected role.
+func newSelection(all []*candidate, o Options, now time.Time) selection {
+	slices.SortStableFunc(all, func(a, b *candidate) int { return cmp.Compare(b.Calls, a.Calls) })
+	selected := selection{}
+	for _, c := range all {
+		if len(o.Roles) > 0 && !slices.Contains(o.Roles, c.Role) {
+			continue
+		}
+		if o.CatalogChanges && c.class == catalogQuery && c.Readings >= frequentReadings {
+			c.class = current
+		}
+		switch {
+		case !c.isLoad():
+		case c.Text != "" && slices.Contains(o.dismissed, c.id()):
+			c.class = dismissed
+		case o.CalledWithin > 0 && now.Sub(c.LastCall) > o.CalledWithin:
+			c.class = notRecent
+		}
+
+		if sum := selected[c.Fingerprint]; sum == nil || !sum.isLoad() {
+			selected[c.Fingerprint] = &origin{*c, []string{c.Role}}
+		} else if c.isLoad() {
+			sum.add(c)
+		}
+	}
+	return selected
+}
+
+func (o *origin) add(c *candidate) {
+	o.class = current
+	o.roles = append(o.roles, c.Role)
+	o.Calls += c.Calls
+	o.Ms += c.Ms
+	o.Rows += c.Rows
+	o.Readings += c.Readings
+	if c.LastCall.After(o.LastCall) {
+		o.LastCall = c.LastCall
+	}
+}
+
+func (s selection) sorted() []*origin {
+	return slices.SortedFunc(maps.Values(s), func(a, b *origin) int { return cmp.Compare(a.Fingerprint, b.Fingerprint) })
+}
+
+// originOf also classifies a forecast statement whose calls are not recorded, by its text.
+func (s selection) originOf(q forecast.QueryLoad, o Options) *origin {
+	if s[q.Fingerprint] == nil {
+		unrecorded := classify([]forecast.RoleUsage{{Fingerprint: q.Fingerprint, Text: q.Query}}, nil, q.At)
+		s[q.Fingerprint] = newSelection(unrecorded, Options{dismissed: o.dismissed}, q.At)[q.Fingerprint]
+		s[q.Fingerprint].roles = nil
+	}
+	return s[q.Fingerprint]
+}
+
+func (c *candidate) isLoad() bool { return c.class == current || c.class == occasional }
+
+// id identifies a statement by its text. PostgreSQL's query ID changes with a restore or a major upgrade.
+func (c *candidate) id() string {
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(cmp.Or(c.parsed.Text, c.Text))))
+}
+
+// Subject returns a statement's command and first table, which a tester may see.
+func Subject(s statement.Statement) string {
+	if len(s.Relations) == 0 {
+		return cmp.Or(s.Command, "a statement")
+	}
+	return s.Command + " on " + s.Relations[0].Name
+}
+
+// Identify returns the identifier of a statement, and a remark with its calls. Both are empty for a user's statement.
+func (p *Projection) Identify(index int) (id, remark string) {
+	o := p.origins[index]
+	if o == nil {
+		return "", ""
+	}
+
+	calls := fmt.Sprintf("calls: %.0f, last call: ", o.Calls)
+	if o.Readings == 0 {
+		calls += "before "
+	}
+	calls += o.LastCall.UTC().Format("2006-01-02 15:04 MST")
+	if o.Calls == 0 {
+		calls = "calls: unknown"
+	}
+	return o.id(), fmt.Sprintf(" (statement %s, %s)", o.id(), calls)
+}
+
+// OmitIfObsolete leaves out a statement that names an undefined table or column even before the change, unless
+// it was called since the schema changed. It reports whether it did.
+func (p *Projection) OmitIfObsolete(s workload.Skipped) bool {
+	o := p.origins[s.Index]
+	isInvalid := s.Rejected != nil && slices.Contains([]string{"42P01", "42703"}, s.Rejected.Code)
+	if o == nil || !isInvalid || !o.predatesSchema() {
+		return false
+	}
+	o.class = obsolete
+	p.Statements[s.Index].Time = negligibleTime
+	return true
+}
+
+// Omissions describes what was left out of the load, with one remark for each reason.
+func (p *Projection) Omissions() (remarks rehearsal.Notes) {
+	const examples = 3
+	omitted := map[class][]string{}
+	for _, o := range p.selected.sorted() {
+		if !o.isLoad() && o.class != internal {
+			omitted[o.class] = append(omitted[o.class], Subject(o.parsed))
+		}
+	}
+
+	for _, reason := range slices.Sorted(maps.Keys(omitted)) {
+		subjects := slices.Compact(slices.Sorted(slices.Values(omitted[reason])))
+		remarks = append(remarks, fmt.Sprintf("left out %s (%d), such as %s", reason, len(omitted[reason]),
+			strings.Join(subjects[:min(len(subjects), examples)], ", ")))
+	}
+	return remarks
+}
+
+var statementID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// ParseDismissed returns the statement identifiers in a text. Whitespace separates them, and # begins a comment.
+func ParseDismissed(text string) (ids []string, err error) {
+	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		for _, id := range strings.Fields(line) {
+			if !statementID.MatchString(id) {
+				return nil, parameter.Invalid("dismiss", id, fmt.Sprintf(
+					"In line %d, give a statement's 12-digit identifier from a report. Begin comments with #.", i+1))
+			}
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
