@@ -35,6 +35,7 @@ type testCommand struct {
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
 	Wait              time.Duration     `help:"How long to wait for an instance that is being built, or updated after a deployment." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
+	AllowLoss         []string          `help:"Tables or columns whose data the migration may destroy; may be repeated." placeholder:"NAMES" sep:"none"`
 	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
 	Keep              []string          `help:"Variable that the command gets unchanged, because it names another service; may be repeated." placeholder:"NAME"`
 	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
@@ -258,6 +259,14 @@ func (c testCommand) statement(files []migrations.File) (string, error) {
 }
 
 func (c testCommand) clauses(with map[string]string) string {
+	if names := c.AllowLoss; len(names) > 0 {
+		with = maps.Collect(maps.All(with))
+		if given := with["allow_loss"]; given != "" {
+			names = append([]string{given}, names...)
+		}
+		with["allow_loss"] = strings.Join(names, ", ")
+	}
+
 	if len(with) == 0 {
 		return " ON " + quote.Ident(c.Instance)
 	}

@@ -13,7 +13,7 @@ var (
 	section = regexp.MustCompile(`(?im)^--\s*(?:\+(?:goose|migrate)\s+|migrate:)(up|down)\b`)
 	// substituted matches goose's directive for variable substitution.
 	substituted = regexp.MustCompile(`(?im)^--\s*\+goose\s+envsub(st)?\s+on\b`)
-	sqlComment  = regexp.MustCompile(`(?m)^\s*--.*$`)
+	sqlComment  = regexp.MustCompile(`(?m)^\s*--.*$|(?s)/\*.*?\*/`)
 
 	formattedSQL = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s+formatted\s+sql\b`)
 	changeset    = regexp.MustCompile(`(?im)^[ \t]*--[ \t]*changeset\b(.*)$`)

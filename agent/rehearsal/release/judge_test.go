@@ -55,7 +55,8 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 			CREATE INDEX ON posts (slug, id); DROP INDEX by_slug; UPDATE posts SET slug = slug`,
 			"retries", "0", rehearsal.Pass, []string{"judged 5 of 5 statements, 100 % of the primary's time", "set lock_timeout",
 				"prepare their statements again"}},
-		{"lost rows", "TRUNCATE posts", "retries", "0", rehearsal.Unknown, []string{"slug = $1 finds no rows"}},
+		{"lost rows", "TRUNCATE posts", "retries", "0", rehearsal.Fail,
+			[]string{"rows are deleted in public.posts", "slug = $1|unknown|finds no rows"}},
 		{"no commit", "BEGIN; DROP INDEX by_slug", "retries", "0", rehearsal.Unknown, []string{"without committing"}},
 		{"rollback", "BEGIN; DROP INDEX by_slug; ROLLBACK", "retries", "0", rehearsal.Unknown, []string{"without committing"}},
 		{"lost privileges", `REVOKE ALL ON posts FROM web; DROP VIEW open_orders;

@@ -26,6 +26,8 @@ type releaseOptions struct {
 	jobs        int
 	after       []workload.Statement // additional statements of the new version
 
+	allowedLosses []string
+
 	calledWithin time.Duration // statements that were last called earlier are left out; 0 means none is
 }
 
@@ -39,6 +41,7 @@ var changeParameters = map[string]parameter.List[releaseOptions]{rehearsal.Relea
 		return nil
 	}},
 	{Name: "transaction", Read: readTransaction},
+	{Name: "allow_loss", Read: readAllowLoss},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {
 		return parameter.Int(v, "retries", 0, 100, &o.retries)
 	}},

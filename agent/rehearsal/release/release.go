@@ -59,6 +59,7 @@ type measurement struct {
 	source    rehearsal.Source
 	candidate *host.Lease
 	replay    *workload.Replay
+	losses    lossWatch
 	stopped   bool            // the change failed, so that no load can follow
 	timed     []risk.Measured // this host's measured speeds
 	removals  []string        // have deleted rows of the candidate before the test; see constraintChecker
@@ -104,6 +105,7 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 		return nil, optionsErr
 	}
 	t.options = options
+	t.AllowedLosses = append(allowedLosses(q.Script), options.allowedLosses...)
 	t.UntypedParameters = options.untyped
 	return t, err
 }
@@ -154,6 +156,8 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		if err := t.checkInstance(ctx); err != nil {
 			return err
 		}
+	} else if err := t.losses.readInstance(ctx, t); err != nil {
+		return err
 	}
 
 	t.step("copy", 0, 1, "copies")
@@ -209,7 +213,14 @@ func (t *measurement) testMigration(ctx context.Context) (err error) {
 	if err := measureBefore(ctx, t); err != nil {
 		return err
 	}
+
+	if t.losses.before, err = readTableStates(ctx, t.candidate); err != nil {
+		return err
+	}
 	if err := t.migrateUnderLoad(ctx); err != nil || t.stopped {
+		return err
+	}
+	if err := t.losses.record(ctx, t); err != nil {
 		return err
 	}
 	return t.probeAfter(ctx)

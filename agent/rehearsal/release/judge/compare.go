@@ -111,7 +111,7 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 			detail: fmt.Sprintf("it takes %s instead of %s", units.Duration(now.P50), units.Duration(old.P50))}
 	case now.Failed() == now.Calls:
 		return finding{verdict: rehearsal.Unknown, problem: "did not complete" + after, suspect: true}
-	case old.Rows >= old.Calls && now.Rows == 0:
+	case old.Rows >= old.Calls && now.Rows == 0 && !r.readsAllowedLoss(c):
 		return finding{verdict: rehearsal.Unknown, problem: "finds no rows" + after, suspect: true}
 	}
 	return finding{verdict: rehearsal.Pass}

@@ -71,6 +71,7 @@ func Decide(record Record, limits Limits) Result {
 	}
 	judgeConstraints(&j)
 	j.judgePrivileges()
+	judgeLosses(&j)
 	j.judgeLocks()
 	j.reportRuns()
 	j.judgeStatements()

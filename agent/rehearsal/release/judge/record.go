@@ -65,6 +65,8 @@ type Record struct {
 	Err            *pgconn.PgError // ended the script, or is the command's latest error without a successful retry
 	ErrStep        int             // the step that raised Err
 	LostPrivileges []string
+	Changed        []TableChange // without the migration tool's own tables
+	AllowedLosses  []string      // acknowledged tables and columns, quoted where necessary
 	Needs          *rehearsal.Needs
 	Safer          []string // replacements for Result.UnsafeStatement
 

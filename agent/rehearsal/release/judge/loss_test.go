@@ -1,0 +1,47 @@
+package judge
+
+import (
+	"errors"
+	"testing"
+
+	"foreshadow/agent/rehearsal/workload"
+)
+
+func TestLossFailsIfReadAndNotAcknowledged(t *testing.T) {
+	change := func(c TableChange, allowed ...string) edit {
+		c.Schema = "public"
+		c.Name = "orders"
+		c.OIDs = []uint32{ordersOID}
+		c.Rows = 100
+		return func(r *Record) {
+			r.Changed = []TableChange{c}
+			r.AllowedLosses = allowed
+			r.Compared[0].Uses = []workload.Use{{OID: ordersOID, Column: "id", Read: true}, {OID: ordersOID, Column: "total"}}
+		}
+	}
+	deleted := TableChange{Losses: []Loss{{Deleted, "", 43}}}
+	emptied := func(column string) TableChange { return TableChange{Losses: []Loss{{Emptied, column, 5}}} }
+	uncompared := TableChange{Err: errors.New("it changed"), Losses: deleted.Losses}
+	unused := func(r *Record) { r.Compared[0].Uses = nil }
+	queried := func(r *Record) { r.Compared[0].Before.Locks[0].Mode = "AccessShareLock" }
+	noRows := func(r *Record) { r.Compared[0].After.Calls = make([]workload.Outcome, 4) }
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"rows", change(deleted), fail, "43 of 100 rows are deleted in public.orders"},
+		{"unread rows", all(change(deleted), unused), pass, "which no statement of the load reads"},
+		{"acknowledged rows", change(deleted, "orders"), pass, "as acknowledged"},
+		{"no rows are left", all(change(deleted, "orders"), noRows), pass, "as acknowledged"},
+		{"no rows for another reason", all(change(emptied("total"), "orders"), noRows), unknown, "finds no rows"},
+		{"other names", change(deleted, "orders.id", "old.orders", "public"), fail, "--allow-loss 'public.orders'"},
+		{"values", change(emptied("id")), fail, "/* foreshadow: allow-loss public.orders.id */"},
+		{"acknowledged column", change(emptied("id"), "public.orders.id"), pass, "as acknowledged"},
+		{"acknowledged table", change(emptied("id"), "orders"), pass, "as acknowledged"},
+		{"only assigned", change(emptied("total")), pass, "5 of 100 values are emptied in public.orders.total"},
+		{"read by a function", all(change(emptied("total")), unused, queried), fail, "public.orders.total"},
+		{"dropped column", change(TableChange{DroppedColumns: []string{"Old"}}), pass, `drops column public.orders."Old"`},
+		{"dropped table", all(change(TableChange{Dropped: true}), unused), pass, "drops table public.orders"},
+		{"not compared", change(uncompared), unknown, "could not be compared: it changed"},
+		{"not compared or read", all(change(uncompared), unused), pass, "could not be compared"},
+		{"no key", change(TableChange{Unpaired: 3}), pass, "only counted"},
+	})
+}

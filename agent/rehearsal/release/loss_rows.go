@@ -1,0 +1,205 @@
+package release
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/sql/quote"
+)
+
+// tableComparison compares a table before and after the migration.
+type tableComparison struct {
+	judge.TableChange
+	before, after      tableState
+	updated, rewritten bool
+	key, compared      []*columnComparison
+}
+
+// newTableComparison pairs the table's columns, and chooses those whose values can have changed.
+func newTableComparison(before tableState, tables []tableState) *tableComparison {
+	after := before.findIn(tables)
+	c := &tableComparison{before: before, after: after, TableChange: judge.TableChange{
+		Schema: before.Schema, Name: before.Name, OIDs: slices.Concat(before.Members, after.Members), Dropped: after.OID == 0}}
+	c.updated = after.OID != before.OID || after.Writes != before.Writes
+	c.rewritten = slices.ContainsFunc(before.Files, func(file uint32) bool { return !slices.Contains(after.Files, file) })
+
+	var unaltered []*columnComparison
+	keepsKey := true
+	for _, old := range before.Columns {
+		column := c.pairColumn(old)
+		if column.readded && old.Key {
+			keepsKey = false
+		}
+		if column.altered {
+			c.Altered = append(c.Altered, old.Name)
+		} else {
+			unaltered = append(unaltered, column)
+		}
+		if old.Key {
+			c.key = append(c.key, column)
+		}
+
+		if column.after.Name == "" {
+			c.DroppedColumns = append(c.DroppedColumns, old.Name)
+		} else if (c.updated || column.altered) && !column.after.Generated {
+			c.compared = append(c.compared, column)
+		}
+	}
+
+	if !keepsKey || c.key == nil {
+		c.key = unaltered
+	}
+	return c
+}
+
+// pairColumn finds the column of the same name, or else the renamed column.
+func (c *tableComparison) pairColumn(before columnState) *columnComparison {
+	sameTable := c.before.OID == c.after.OID
+	var after columnState
+	for _, other := range c.after.Columns {
+		isRenamed := sameTable && other.Number == before.Number && after.Name == ""
+		if other.Name == before.Name || isRenamed {
+			after = other
+		}
+	}
+
+	readded := after.Name == "" || sameTable && after.Number != before.Number
+	retyped := sameTable && c.rewritten && after.Version != before.Version
+	// A column that takes over the name may have been filled by an earlier release.
+	existed := slices.ContainsFunc(c.before.Columns, func(old columnState) bool { return old.Number == after.Number })
+	return &columnComparison{before: before, after: after, readded: readded, altered: readded || retyped,
+		neverFilled: !existed && !c.updated}
+}
+
+func (c *tableComparison) needsScan() bool { return !c.Dropped && (c.rewritten || c.compared != nil) }
+
+// scan merges the rows of both servers in the order of their keys, and counts the losses.
+func (c *tableComparison) scan(ctx context.Context, instance, candidate *host.Lease) error {
+	before, err := c.openRows(ctx, instance, c.before, func(c *columnComparison) string { return quote.Ident(c.before.Name) })
+	if err != nil {
+		return err
+	}
+	defer before.conn.Close(ctx)
+	after, err := c.openRows(ctx, candidate, c.after, func(c *columnComparison) string { return quote.Ident(c.after.Name) })
+	if err != nil {
+		return err
+	}
+	defer after.conn.Close(ctx)
+
+	var missing, added int64
+	oldRow := before.next()
+	newRow := after.next()
+	for oldRow != nil || newRow != nil {
+		switch {
+		case newRow == nil || oldRow != nil && bytes.Compare(oldRow[0], newRow[0]) < 0:
+			missing++
+			for i, column := range c.compared {
+				column.old.addUnpaired(oldRow[i+1])
+			}
+			oldRow = before.next()
+		case oldRow == nil || !bytes.Equal(oldRow[0], newRow[0]):
+			added++
+			for i, column := range c.compared {
+				column.new.addUnpaired(newRow[i+1])
+			}
+			newRow = after.next()
+		default:
+			c.Rows++
+			for i, column := range c.compared {
+				column.addPair(oldRow[i+1], newRow[i+1])
+			}
+			oldRow = before.next()
+			newRow = after.next()
+		}
+	}
+
+	c.countLosses(missing, added)
+	return cmp.Or(before.results.Close(), after.results.Close())
+}
+
+// countLosses takes the numbers of keys that exist only before and only after the migration.
+func (c *tableComparison) countLosses(missing, added int64) {
+	c.Rows += missing
+
+	// Changing a row's key takes one write, whereas replacing the row takes two.
+	replaced := min(c.after.Deletes-c.before.Deletes, (c.after.Writes-c.before.Writes)/2)
+	if replaced < min(missing, added) {
+		c.Unpaired = min(missing, added)
+	}
+	deleted := missing - c.Unpaired
+	if deleted > 0 {
+		c.Losses = append(c.Losses, judge.Loss{Kind: judge.Deleted, Count: deleted})
+	}
+
+	for _, column := range c.compared {
+		if kind, count := column.loss(deleted); count > 0 {
+			c.Losses = append(c.Losses, judge.Loss{Kind: kind, Column: column.before.Name, Count: count})
+		}
+	}
+}
+
+// The transaction of a scan is never committed. Keys arrive in the encoding in which the server has sorted them.
+// Rows with equal keys are paired in the order of their values.
+const (
+	scanSettingsSQL = `BEGIN READ WRITE; SET search_path = pg_catalog, pg_temp; SET role = none; SET row_security = off;
+		SET statement_timeout = 0; SET lock_timeout = '1min'; SET jit = off; SET work_mem = '16MB';
+		SET DateStyle = ISO; SET extra_float_digits = 1; SET client_encoding = SQL_ASCII;`
+	scanSQL = `SELECT ROW({key})::text COLLATE "C" {values} FROM {table} ORDER BY 1 {ties}`
+)
+
+// rowStream returns the key and the compared values of each row, as text.
+type rowStream struct {
+	conn    *pgconn.PgConn
+	results *pgconn.MultiResultReader
+	rows    *pgconn.ResultReader
+}
+
+// openRows starts a scan without waiting for it, so that both servers sort at once. It connects as the table's owner,
+// because even planning a query can call the functions of an index.
+func (c *tableComparison) openRows(ctx context.Context, server *host.Lease, table tableState,
+	name func(*columnComparison) string) (*rowStream, error) {
+	conn, err := server.ConnectAs(ctx, load.Unprivileged(table.Owner), server.Name)
+	if err != nil {
+		return nil, err
+	}
+
+	relation := quote.Qualified(table.Schema, table.Name)
+	if !table.Partitioned {
+		relation = "ONLY " + relation
+	}
+	sql := scanSettingsSQL
+	if table.ForcesRowSecurity {
+		sql += "ALTER TABLE " + relation + " NO FORCE ROW LEVEL SECURITY;"
+	}
+
+	var values, ties string
+	for _, column := range c.compared {
+		values += ", " + name(column)
+		if column.altered {
+			ties += ", concat(" + name(column) + `) COLLATE "C"`
+		}
+	}
+	sql += quote.Fill(scanSQL, quote.Fields{"key": quote.List(c.key, name), "values": values, "table": relation, "ties": ties})
+	return &rowStream{conn: conn.PgConn(), results: conn.PgConn().Exec(ctx, sql)}, nil
+}
+
+// next returns a row that is valid until the next call. It returns nil at the end, and after an error.
+func (s *rowStream) next() [][]byte {
+	for s.rows == nil || !s.rows.NextRow() {
+		if s.rows != nil {
+			_, _ = s.rows.Close() // closing the results returns the error
+		}
+		if !s.results.NextResult() {
+			return nil
+		}
+		s.rows = s.results.ResultReader()
+	}
+	return s.rows.Values()
+}
