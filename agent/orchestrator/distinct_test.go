@@ -4,7 +4,7 @@ import "testing"
 
 const ratingsSQL = `SELECT setseed(0.5);
 CREATE TABLE members (id int PRIMARY KEY, email text, card_no int, settings text, born text);
-INSERT INTO members SELECT n, md5(n::text) || '@example.org', 7 * n + 5000, json_build_object('a', n), date '1980-01-01' + n
+INSERT INTO members SELECT n, md5(n::text) || '@example.org', 7 * n + 5000, json_build_array(n + 900), date '1980-01-01' + n
   FROM generate_series(1, 300) n;
 CREATE TABLE films (id int PRIMARY KEY, title text);
 INSERT INTO films SELECT n, md5(n::text) FROM generate_series(1, 50) n;
