@@ -42,11 +42,11 @@ type update struct {
 	masker        *masking.Masker // nil masks nothing; its key is not that of the build
 	admin, filler *pgx.Conn
 
-	target   []catalog.Object                 // the primary's schema
-	current  map[objects.ID]catalog.Object    // its tables, columns and sequences
-	previous map[objects.ID]catalog.Signature // those of Built
-	reloaded map[uint32]bool                  // tables that are created anew with the primary's rows
-	expected map[string]string                // the final hash of each object by title; empty if it must not exist
+	target   []catalog.Object                     // the primary's schema
+	current  map[objects.DataID]catalog.Object    // its tables, columns and sequences
+	previous map[objects.DataID]catalog.Signature // those of Built
+	reloaded map[uint32]bool                      // tables that are created anew with the primary's rows
+	expected map[string]string                    // the final hash of each object by title; empty if it must not exist
 
 	restrictsCode bool // only a build may create views and functions, or grant access to them
 }
@@ -63,7 +63,7 @@ func (builder Builder) Update(ctx context.Context, job Update) (Updated, error) 
 	}
 
 	u := &update{Update: job, primary: p, reloaded: map[uint32]bool{}, expected: map[string]string{},
-		current: map[objects.ID]catalog.Object{}, previous: map[objects.ID]catalog.Signature{}}
+		current: map[objects.DataID]catalog.Object{}, previous: map[objects.DataID]catalog.Signature{}}
 	if err := u.readPrimary(ctx, builder); err != nil {
 		return Updated{}, err
 	}

@@ -53,7 +53,7 @@ func (u *update) findChangedRows(ctx context.Context) error {
 			u.reloaded[o.OID] = true
 		}
 	}
-	u.Schema.Added = slices.DeleteFunc(u.Schema.Added, func(id objects.ID) bool { return u.reloaded[id.OID] })
+	u.Schema.Added = slices.DeleteFunc(u.Schema.Added, func(id objects.DataID) bool { return u.reloaded[id.OID] })
 	return nil
 }
 

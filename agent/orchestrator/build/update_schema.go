@@ -128,7 +128,7 @@ func (u *update) isSampled(o catalog.Object) bool {
 
 // obstacle returns why only a build can create an object, or "".
 func (u *update) obstacle(o catalog.Object, exists bool) string {
-	_, hadData := u.previous[objects.ID{OID: o.OID, Number: o.Number}]
+	_, hadData := u.previous[objects.DataID{OID: o.OID, Number: o.Number}]
 	isNewColumn := o.Kind == "column" && !exists && !u.reloaded[o.OID]
 	switch {
 	case o.Drop == "":

@@ -18,18 +18,18 @@ type Snapshot struct {
 	Properties string              `json:"properties"`        // hash of the database's settings and privileges
 	Ledgers    map[string]string   `json:"ledgers,omitempty"` // hash of the rows of each migration history table
 	LSN        history.LSN         `json:"lsn"`               // the instance has the deployments up to here
-	Added      []ID                `json:"added,omitempty"`   // columns that updates have filled with a single value
+	Added      []DataID            `json:"added,omitempty"`   // columns that updates have filled with a single value
 }
 
-// ID identifies a table, a sequence or a column on the primary, regardless of its name.
-type ID struct {
+// DataID identifies a table, a sequence or a column on the primary, regardless of its name.
+type DataID struct {
 	OID    uint32 `json:"oid"`
 	Number int16  `json:"number"`
 }
 
 // IDOf returns the identity of an object that holds data. ok is false for all other objects.
-func IDOf(s catalog.Signature) (id ID, ok bool) {
-	return ID{s.OID, s.Number}, s.Kind == "table" || s.Kind == "column" || s.Kind == "sequence"
+func IDOf(s catalog.Signature) (id DataID, ok bool) {
+	return DataID{s.OID, s.Number}, s.Kind == "table" || s.Kind == "column" || s.Kind == "sequence"
 }
 
 // ByTitle indexes objects or signatures.
@@ -45,6 +45,10 @@ func ByTitle[T interface{ Title() string }](list []T) map[string]T {
 // column are listed only if they refer to other tables. Roles and whole partitions are not listed, because they come and
 // go without a deployment.
 func (s *Snapshot) Compare(current []catalog.Object) difference.Record {
+	if slices.EqualFunc(s.Objects, current, func(old catalog.Signature, o catalog.Object) bool { return old == o.Signature }) {
+		return nil
+	}
+
 	before := ByTitle(s.Objects)
 	after := ByTitle(current)
 
@@ -54,11 +58,12 @@ func (s *Snapshot) Compare(current []catalog.Object) difference.Record {
 	}
 
 	var record difference.Record
-	covered := map[ID]bool{}
+	covered := map[DataID]bool{}
 	add := func(o catalog.Signature, verb, definition string) {
 		id, holdsData := IDOf(o)
 		related := relatedTables(o, definition, relations)
-		isPart := covered[id] || covered[ID{OID: o.OID}]
+		followsItsObject := o.Kind == "access to" && verb != "changed"
+		isPart := covered[id] || covered[DataID{OID: o.OID}] || followsItsObject
 		if o.Kind == "global" || isPart && (related == nil || o.Partition) {
 			return
 		}
