@@ -47,15 +47,22 @@ func markCatalogSteps(ctx context.Context, t *measurement) {
 		}
 	}
 
-	classified, err := t.classify(ctx, strings.Join(texts, "\n;\n"))
+	classified, checks, err := t.classify(ctx, strings.Join(texts, "\n;\n"))
 	if err != nil {
 		return
 	}
-	usesRows := func(e risk.Effect) bool { return e.Work() != risk.MetadataOnly }
+	var usingRows []string
+	for _, c := range classified {
+		readsTable := slices.ContainsFunc(c.Effects, func(e risk.Effect) bool { return e.Work() != risk.MetadataOnly })
+		if readsTable || slices.Contains([]string{"UPDATE", "DELETE", "MERGE"}, c.Command) {
+			usingRows = append(usingRows, c.Text)
+		}
+	}
+	for _, c := range checks {
+		usingRows = append(usingRows, c.Statement)
+	}
+
 	for _, s := range definitions {
-		s.IgnoresRows = !slices.ContainsFunc(classified, func(c risk.Step) bool {
-			changesRows := slices.Contains([]string{"UPDATE", "DELETE", "MERGE"}, c.Command)
-			return (changesRows || slices.ContainsFunc(c.Effects, usesRows)) && strings.Contains(s.Text, strings.TrimSpace(c.Text))
-		})
+		s.IgnoresRows = !slices.ContainsFunc(usingRows, func(text string) bool { return strings.Contains(s.Text, text) })
 	}
 }

@@ -287,29 +287,30 @@ func readCatalog(ctx context.Context, script *risk.Script, conn *pgx.Conn) (*ris
 
 // saferStatements returns what EXPLAIN RISK suggests for a statement on the unchanged instance.
 func (t *measurement) saferStatements(ctx context.Context, text string) ([]string, error) {
-	steps, err := t.classify(ctx, text)
+	steps, _, err := t.classify(ctx, text)
 	if err != nil || len(steps) != 1 {
 		return nil, err
 	}
 	return steps[0].Safer, nil
 }
 
-// classify returns the effects that a script has on the unchanged instance.
-func (t *measurement) classify(ctx context.Context, text string) ([]risk.Step, error) {
+// classify returns the effects that a script has on the unchanged instance, and the constraints that it validates.
+func (t *measurement) classify(ctx context.Context, text string) (steps []risk.Step, checks []risk.RowCheck, err error) {
 	script, err := risk.Parse(text)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
-	var c *risk.Catalog
-	var steps []risk.Step
 	err = t.withInstance(ctx, func(conn *pgx.Conn) error {
-		if c, err = readCatalog(ctx, script, conn); err == nil {
-			steps, err = script.Classify(c)
+		c, err := readCatalog(ctx, script, conn)
+		if err != nil {
+			return err
 		}
+		checks = script.RowChecks(c)
+		steps, err = script.Classify(c)
 		return err
 	})
-	return steps, err
+	return steps, checks, err
 }
 
 // withInstance calls do with a session of the migration's role on the unchanged instance.

@@ -111,6 +111,22 @@ func judgeDifferences(j *judgment) {
 	}
 	judgeLocksAtFullSize(j, touched)
 	judgeIndexesAtFullSize(j, touched)
+	judgeHiddenLosses(j)
+}
+
+// judgeHiddenLosses objects if the migration replaces a column that the load reads, and whose values the instance lacks.
+func judgeHiddenLosses(j *judgment) {
+	for _, table := range j.Changed {
+		for _, column := range table.Altered {
+			missing := j.Differences.On(table.Schema + "." + table.Name).Filter(func(d difference.Difference) bool {
+				return (d.LacksRows() && d.Rows == 0) || (d.Kind == difference.Excluded && d.Column == column)
+			})
+			if len(missing) > 0 && j.loadReads(table, column) && !j.allowsLoss(table, column) {
+				j.object(phaseDifference, doubtAbout(missing, "the values of "+table.qualify(column)+" may be lost"))
+				return
+			}
+		}
+	}
 }
 
 var (
@@ -168,7 +184,7 @@ func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
 			remaining -= work
 		}
 
-		if len(causes) > 0 && h.Held > j.MaxBlock && j.blockedBy(h) != "" {
+		if len(causes) > 0 && h.Held-h.knownDelay() > j.MaxBlock && j.blockedBy(h) != "" {
 			j.object(phaseDifference, doubtAbout(causes[:1], fmt.Sprintf("at full size, %s would hold %s on %s for about %s",
 				rehearsal.OneLine(j.Steps[h.Step].Text), h.Mode, h.Relation, units.Duration(h.Held))))
 			return

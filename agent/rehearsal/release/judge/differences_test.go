@@ -63,6 +63,10 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 	unique := onlyStep("CREATE UNIQUE INDEX CONCURRENTLY ON orders (code)")
 	sample := instanceHas(difference.Partial(difference.Sample, "public.orders", 1000, 2000))
 	verified := func(r *Record) { r.Steps[0].Verified = true }
+	replacesCode := func(r *Record) {
+		r.Changed = []TableChange{{Schema: "public", Name: "orders", OIDs: []uint32{ordersOID}, Altered: []string{"code"}}}
+		r.Compared[0].Uses = []workload.Use{{OID: ordersOID, Relation: "public.orders", Column: "code", Read: true}}
+	}
 	dropsIndex := func(r *Record) { r.Compared[0].After.Locks = nil }
 
 	checkVerdicts(t, Script, []verdictCase{
@@ -71,6 +75,8 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 		{"its index", all(on(difference.Excluded, ""), ignoresRows, dropsIndex), unknown, "may need the index"},
 		{"excluded column", all(on(difference.Excluded, "code"), unique), unknown, "orders.code"},
 		{"other excluded column", all(on(difference.Excluded, "pan"), unique), pass, ""},
+		{"replaced excluded column", all(on(difference.Excluded, "code"), replacesCode), unknown, "may be lost"},
+		{"replaced other column", all(on(difference.Excluded, "pan"), replacesCode), pass, ""},
 		{"masked column", all(on(difference.Masked, "code"), unique), unknown, "without this mask"},
 		{"verified masked column", all(on(difference.Masked, "code"), unique, verified), pass, ""},
 		{"plain index", all(on(difference.Masked, "code"), onlyStep("CREATE INDEX ON orders (code)")), pass, ""},
