@@ -76,6 +76,16 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 		})
 	}
 
+	t.Run("removed rows are not lost data", func(t *testing.T) {
+		got, err := Run(t.Context(), r, Request{Instance: "next", User: "ci",
+			Script: "ALTER TABLE members ALTER age TYPE numeric;" + byEmail,
+			Params: map[string]string{"duration": "100ms", "max_block": "1min", "only_statements": "on",
+				"statements": "20/s: SELECT email FROM members WHERE id = $1"}})
+		if err != nil || got.Verdict != rehearsal.Pass {
+			t.Errorf("got %+v, %v; want pass", got, err)
+		}
+	})
+
 	t.Run("command is repeated", func(t *testing.T) {
 		run := func(expected string, status int, reason string) *rehearsal.Report {
 			request := Request{Instance: "next", User: "ci", Params: map[string]string{"expected_ddl": expected}}

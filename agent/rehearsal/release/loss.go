@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/forecast/risk"
@@ -110,9 +111,22 @@ func (w *lossWatch) compare(ctx context.Context, t *measurement, scanned []*tabl
 	}
 	defer instance.Release()
 
+	original := instance
+	if len(t.removals) > 0 { // the migration is not to blame for these rows
+		if original, err = t.runner.Instances.Copy(ctx, t.Instance); err != nil {
+			return err
+		}
+		defer original.Release()
+	}
+	for _, removal := range t.removals {
+		if _, _, err := (constraintChecker{t}).remove(ctx, original, removal); err != nil {
+			return restore.Explain(err)
+		}
+	}
+
 	for i, c := range scanned {
 		t.step("lost data", int64(i), int64(len(scanned)), "tables")
-		c.Err = c.scan(ctx, instance, t.candidate)
+		c.Err = c.scan(ctx, original, t.candidate)
 	}
 
 	tables, err := readTableStates(ctx, instance)
