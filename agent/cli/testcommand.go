@@ -39,6 +39,7 @@ type testCommand struct {
 	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
 	Keep              []string          `help:"Variable that the command gets unchanged, because it names another service; may be repeated." placeholder:"NAME"`
 	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
+	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
 	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
 	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
 
@@ -213,6 +214,12 @@ func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
 
 // change builds the statement that tests the change.
 func (c testCommand) change(ctx context.Context) (string, error) {
+	with, err := c.withDismissed()
+	if err != nil {
+		return "", err
+	}
+	c.With = with
+
 	switch {
 	case len(c.program) > 0 || c.Fix != "":
 		return "START TEST RELEASE" + c.clauses(c.With), nil

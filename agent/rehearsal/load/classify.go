@@ -8,7 +8,6 @@ import (
 
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/forecast"
-	"foreshadow/forecast/hazard"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/statement"
 )
@@ -196,7 +195,7 @@ func (c *candidate) belongsToMigration(migrations []time.Time) bool {
 	isRecorded := func(at time.Time) bool { return !at.Before(c.LastCall) && at.Sub(c.LastCall) < ledgerLag }
 	fills := func(e forecast.SchemaEvent) bool {
 		age := c.FirstCall.Sub(e.At)
-		if e.Kind == hazard.CreateTable {
+		if e.Kind == "create_table" {
 			return c.parsed.Command == "INSERT" && age.Abs() < readingLag
 		}
 		return e.Kind == "add_column" && age > -readingLag && age < established && c.assigns(e.Object)
@@ -213,6 +212,6 @@ func (c *candidate) assigns(column string) bool {
 // the agent has seen no call, that may have happened before it started.
 func (c *candidate) predatesSchema() bool {
 	return c.PredatesAgent && c.Readings == 0 || slices.ContainsFunc(c.changes, func(e forecast.SchemaEvent) bool {
-		return e.Kind != hazard.CreateTable && e.Kind != "add_column" && c.LastCall.Sub(e.At) < readingLag
+		return e.Kind != "create_table" && e.Kind != "add_column" && c.LastCall.Sub(e.At) < readingLag
 	})
 }
