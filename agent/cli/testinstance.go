@@ -78,7 +78,7 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 // awaitUpdate waits until an instance that follows deployments has the primary's schema. After the deadline the test
 // runs anyway, because its verdict takes an outdated schema into account.
 func (c testCommand) awaitUpdate(ctx context.Context, t terminal, conn *pgx.Conn, deadline time.Time) error {
-	const pendingSQL = `SELECT coalesce(message, 'the schema of the primary has changed')
+	const pendingSQL = `SELECT coalesce(message, 'it is outdated')
 		FROM foreshadow.instance_updates WHERE name = $1 AND state <> 'current'`
 	var reason, printed string
 	for range pace.Every(ctx, time.Second) {

@@ -13,7 +13,7 @@ func TestRecordsOfEachVersionNameTheirServers(t *testing.T) {
 	}
 	all, err := files.load()
 	for name, server := range map[string]string{"version1": "version1", "version2": "version2-1.baseline",
-		"version3": "version3-1", "version4": "version4-1"} {
+		"version3": "version3-1", "version4": "version4.ud4xbbke"} {
 		if r := all[name]; err != nil || r.State != Ready || !r.OwnsServer(server) {
 			t.Errorf("record %s = %+v (%v), want a ready one with server %s", name, r, err, server)
 		}
