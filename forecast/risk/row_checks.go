@@ -45,13 +45,14 @@ func (c RowCheck) Search(ctx context.Context, read RowReader) (violated, known b
 // Removal returns a query that deletes the violating rows. Its result is their number and the table's previous row count.
 // Of the rows with one key, it keeps the first.
 func (c RowCheck) Removal() string {
-	fields := quote.Fields{"table": c.Table.quoted(), "where": c.where, "key": c.key}
+	where := c.where
 	if c.key != "" {
-		fields["where"] = quote.Fill(` WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM (SELECT tableoid, ctid,
-			row_number() OVER (PARTITION BY {key} ORDER BY tableoid, ctid) AS n FROM {table}{where}) s WHERE n > 1)`, fields)
+		where = quote.Fill(` WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM (SELECT tableoid, ctid,
+			row_number() OVER (PARTITION BY {key} ORDER BY tableoid, ctid) AS n FROM {table}{where}) s WHERE n > 1)`,
+			quote.Fields{"table": c.Table.quoted(), "where": where, "key": c.key})
 	}
 	return quote.Fill(`WITH removed AS (DELETE FROM {table}{where} RETURNING 1)
-		SELECT count(*), (SELECT count(*) FROM {table}) FROM removed`, fields)
+		SELECT count(*), (SELECT count(*) FROM {table}) FROM removed`, quote.Fields{"table": c.Table.quoted(), "where": where})
 }
 
 // checkFinder follows a script's statements in order.
