@@ -23,6 +23,10 @@ class Release:
     repeat: bool = False
 
 
+def read_releases(application: str, path: Path) -> list[Release]:
+    return [Release(f"{application}/{name}", **fields) for name, fields in tomllib.loads(path.read_text()).items()]
+
+
 class Application:
     """A writable installation of an application. Its commands run in the directory `root`."""
 
@@ -34,8 +38,8 @@ class Application:
         self.directory = state / self.name
         self.root = self.directory / "application"
 
-        entries = tomllib.loads((self.source / "releases.toml").read_text())
-        self.releases = [Release(f"{self.name}/{name}", **fields) for name, fields in entries.items()]
+        path = self.source / "releases.toml"
+        self.releases = read_releases(self.name, path) if path.exists() else []
 
     def install(self) -> list[list[str]]:
         """Fills `root`, and returns the commands that create the schema without the releases' own migrations."""

@@ -14,9 +14,16 @@ from applications import Application
 # `foreshadow dev` maps its reader login to the role of this name, so the login can act as the schema's owner.
 OWNER = "analyst"
 INSTANCE = "weekly"
+# directus/rows.sql repeats this token.
+API_TOKEN = "release-suite"
 TIMEOUT_SECONDS = 900
 # The agent observes this many visits before the first test. Every tenth visit makes the rare requests.
 OBSERVED_VISITS = 30
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return int(probe.getsockname()[1])
 
 
 class Deployment(ExitStack):
@@ -29,12 +36,11 @@ class Deployment(ExitStack):
         self.directory = application.directory
         self.primary = self.directory / "primary"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
 
         # The caller's connection settings must never reach a migration.
         self.environment = {key: os.environ[key] for key in ("PATH", "HOME", "FORESHADOW_PG_BIN")} | {
+            "API_TOKEN": API_TOKEN,
             "LANG": "C.UTF-8",
             "PYTHONPATH": str(application.root),
             "PYTHONDONTWRITEBYTECODE": "1",
@@ -58,6 +64,7 @@ class Deployment(ExitStack):
             self.run(["initdb", "--username=postgres", "--auth=trust", "--no-sync", self.primary], user=account)
 
         settings = ["--listen_addresses=", "--wal_level=logical", "--shared_preload_libraries=pg_stat_statements"]
+        settings += ["--log_lock_waits=on", "--log_line_prefix=%m [%p] %u "]
         self.spawn("primary", ["postgres", "-F", "-D", self.primary, "-k", self.primary, *settings], user=account)
         self.wait_for_output("primary", "ready to accept connections")
 
@@ -80,12 +87,15 @@ class Deployment(ExitStack):
         # The installation's statements are not part of the load.
         self.query("user=postgres", "SELECT pg_stat_statements_reset()")
 
-    def start_agent_and_traffic(self) -> None:
-        """Returns when the instance is approved, and the agent has observed the application's load."""
+    def start_agent(self) -> None:
         source = f"host={self.primary} user=postgres dbname={self.application.name}"
         options = ["--source", source, "--data-dir", self.directory / "dev", "--listen", f"127.0.0.1:{self.port}"]
         self.spawn("agent", [self.program, "dev", *options])
         self.wait_for_output("agent", "\nready\n")
+
+    def start_agent_and_traffic(self) -> None:
+        """Returns when the instance is approved, and the agent has observed the application's load."""
+        self.start_agent()
         self.spawn("traffic", self.application.traffic, cwd=self.application.root)
 
         alice = self.agent_dsn("alice")
@@ -122,6 +132,17 @@ class Deployment(ExitStack):
     def run(self, command: list, cwd: Path = Path("/"), user: str | None = None) -> str:
         return subprocess.check_output(command, cwd=cwd, user=user, env=self.environment, text=True).strip()
 
+    def capture(self, command: list[str]) -> subprocess.CompletedProcess[str]:
+        """Runs a command that may fail in the application's directory."""
+        return subprocess.run(
+            command,
+            cwd=self.application.root,
+            env=self.environment,
+            capture_output=True,
+            text=True,
+            timeout=TIMEOUT_SECONDS,
+        )
+
     def spawn(self, name: str, command: list, cwd: Path = Path("/"), user: str | None = None) -> None:
         with open(self.directory / f"{name}.log", "w") as log:
             process = subprocess.Popen(command, cwd=cwd, user=user, env=self.environment, stdout=log, stderr=log)
@@ -129,6 +150,11 @@ class Deployment(ExitStack):
         self.processes[name] = process
         self.callback(process.wait)
         self.callback(process.send_signal, signal.SIGINT if name == "primary" else signal.SIGTERM)
+
+    def stop(self, name: str) -> None:
+        process = self.processes.pop(name)
+        process.terminate()
+        process.wait()
 
     def check_processes(self) -> None:
         for name, process in self.processes.items():

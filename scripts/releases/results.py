@@ -25,6 +25,10 @@ class Result:
     migration_seconds: float
     load_average: float
 
+    @property
+    def overhead(self) -> float:
+        return self.seconds - self.migration_seconds
+
     def save(self, path: Path) -> None:
         path.write_text(json.dumps(asdict(self), indent=2))
 
@@ -60,11 +64,7 @@ def print_summary(state: Path, releases: list[Release]) -> bool:
     undecided = len(harmless) - harmless.count("pass") - harmless.count("fail")
     pairs = [{normal[release].verdict, result.verdict} for release, result in busy.items() if release in normal]
     reversals = pairs.count({"pass", "fail"})
-    overhead = [
-        result.seconds - result.migration_seconds
-        for release, result in normal.items()
-        if release.name.startswith("redmine/")
-    ]
+    overhead = [result.overhead for release, result in normal.items() if release.name.startswith("redmine/")]
     finished = sum(result.verdict != "error" for result in [*normal.values(), *busy.values()])
     total = len(releases) + sum(release.repeat for release in releases)
 
@@ -81,6 +81,11 @@ def print_summary(state: Path, releases: list[Release]) -> bool:
         measured = f"median {median(overhead):.0f} s, maximum {max(overhead):.0f} s"
         rows.append(("time beyond the migration, a million rows", measured, "30 s", max(overhead) <= 30))
 
+    return print_table(rows)
+
+
+def print_table(rows: list[tuple[str, str, str, bool]]) -> bool:
+    """Returns whether all goals are met."""
     print("\n| | measured | goal | met |\n|---|---|---|---|")
     for title, measured, goal, met in rows:
         print(f"| {title} | {measured} | {goal} | {'yes' if met else 'no'} |")

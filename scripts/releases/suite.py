@@ -14,7 +14,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from applications import HyperKitty, Redmine, Release
-from deployment import INSTANCE, OWNER, TIMEOUT_SECONDS, Deployment
+from deployment import INSTANCE, OWNER, Deployment
 from results import Result, print_summary, result_path
 
 TIMER = ["bash", "-c", 'TIMEFORMAT="migration took %R s"; time "$@"', "timer"]
@@ -32,25 +32,21 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def test_release(deployment: Deployment, release: Release, busy: bool, directory: Path) -> Result:
-    """Tests a release, and keeps the report and the tool's output in the directory."""
-    command = [deployment.program, "test", deployment.agent_dsn(OWNER), f"--instance={INSTANCE}", "--format=json"]
-    command += ["--", *TIMER, *deployment.application.stage(release)]
-
     with ExitStack() as burners:
         for _ in os.sched_getaffinity(0) if busy else ():
             burner = burners.enter_context(subprocess.Popen(["sha256sum", "/dev/zero"]))
             burners.callback(burner.kill)
 
-        start = time.monotonic()
-        test = subprocess.run(
-            command,
-            cwd=deployment.application.root,
-            env=deployment.environment,
-            capture_output=True,
-            text=True,
-            timeout=TIMEOUT_SECONDS,
-        )
-        seconds = time.monotonic() - start
+        return test_command(deployment, deployment.application.stage(release), directory)
+
+
+def test_command(deployment: Deployment, tool: list[str], directory: Path) -> Result:
+    """Tests a migration tool's command, and keeps the report and the tool's output in the directory."""
+    options = [f"--instance={INSTANCE}", "--wait=10m", "--format=json"]
+    command = [str(deployment.program), "test", deployment.agent_dsn(OWNER), *options, "--", *TIMER, *tool]
+    start = time.monotonic()
+    test = deployment.capture(command)
+    seconds = time.monotonic() - start
 
     directory.mkdir(parents=True, exist_ok=True)
     (directory / "report.json").write_text(test.stdout)
@@ -58,19 +54,24 @@ def test_release(deployment: Deployment, release: Release, busy: bool, directory
     deployment.check_processes()
 
     report = json.loads(test.stdout) if test.stdout else {"verdict": "error", "reason": test.stderr[-500:]}
-    timer = re.search(r"migration took ([\d.]+) s", test.stderr)
-    return Result(report["verdict"], report["reason"], seconds, float(timer[1]) if timer else 0, os.getloadavg()[0])
+    migration_seconds = sum(map(float, re.findall(r"migration took ([\d.]+) s", test.stderr)))
+    return Result(report["verdict"], report["reason"], seconds, migration_seconds, os.getloadavg()[0])
+
+
+def state_directory(chosen: Path | None) -> Path:
+    state = Path(chosen or tempfile.mkdtemp(prefix="foreshadow-releases.")).resolve()
+    if os.getuid() == 0 and not chosen:
+        state.chmod(0o755)  # the servers run as postgres
+
+    print(f"the databases and results are kept in {state}")
+    return state
 
 
 def main() -> int:
     arguments = parse_arguments()
     deadline = time.monotonic() + arguments.seconds
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-
-    state = Path(arguments.state or tempfile.mkdtemp(prefix="foreshadow-releases.")).resolve()
-    if os.getuid() == 0 and not arguments.state:
-        state.chmod(0o755)  # the servers run as postgres
-    print(f"the databases and results are kept in {state}")
+    state = state_directory(arguments.state)
 
     selected: list[Release] = []
     for application in (HyperKitty(state), Redmine(state)):
