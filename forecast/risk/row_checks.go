@@ -16,10 +16,11 @@ import (
 type RowCheck struct {
 	Statement string
 	Table     *Relation
+	IsCast    bool // a change of type, which may not read the rows at all
 
-	where  string // a WHERE clause for the violating rows, or for those whose key must be unique; "" if it is unknown
-	isCast bool   // a change of type, which may not read the rows at all
-	key    string // the expressions of a unique key
+	where     string // a WHERE clause for the violating rows, or for those whose key must be unique; "" if it is unknown
+	key       string // the expressions of a unique key
+	onlyNulls bool   // the result does not depend on the types of the columns
 }
 
 const allRows = " WHERE true"
@@ -59,6 +60,7 @@ func (c RowCheck) Removal() string {
 type checkFinder struct {
 	filling
 	changed     map[*Relation][]string    // quoted columns that have new values; the table's own name stands for all
+	cast        map[*Relation][]string    // quoted columns that only have a new type
 	unvalidated map[string]*pg.Constraint // by table and name
 	checks      []RowCheck
 }
@@ -66,7 +68,7 @@ type checkFinder struct {
 // RowChecks returns the checks that the script makes on the tables in c, which is the catalog before it runs.
 func (s *Script) RowChecks(c *Catalog) []RowCheck {
 	f := checkFinder{filling: filling{catalog: c}, changed: map[*Relation][]string{},
-		unvalidated: map[string]*pg.Constraint{}}
+		cast: map[*Relation][]string{}, unvalidated: map[string]*pg.Constraint{}}
 	for _, st := range s.statements {
 		f.recordChanges(st)
 
@@ -125,7 +127,7 @@ func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTab
 			conditions = []string{allRows}
 		}
 	case pg.AlterTableType_AT_AlterColumnType:
-		f.addCheck(st, r, RowCheck{isCast: true})
+		f.addCheck(st, r, RowCheck{IsCast: true})
 		return
 	case pg.AlterTableType_AT_SetNotNull, pg.AlterTableType_AT_ValidateConstraint, pg.AlterTableType_AT_AddConstraint:
 		conditions = f.subcommandConditions(r, cmd)
@@ -143,7 +145,7 @@ func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTab
 	case con != nil:
 		conditions = f.constraintConditions(r, con)
 	}
-	f.addCheck(st, r, RowCheck{where: cmp.Or(conditions...)})
+	f.addCheck(st, r, RowCheck{where: cmp.Or(conditions...), onlyNulls: cmd.Subtype == pg.AlterTableType_AT_SetNotNull})
 }
 
 // addCheck adds a check, whose result is unknown if the script has changed something that it names.
@@ -153,11 +155,13 @@ func (f *checkFinder) addCheck(st *statement, r *Relation, check RowCheck) {
 	}
 
 	names := words(r.quoted()+check.where+" "+check.key, 1)
-	for table, columns := range f.changed {
-		if !slices.Contains(names, table.quoted()) {
-			continue
+	for _, table := range f.catalog.Relations {
+		columns := f.changed[table]
+		if !check.onlyNulls {
+			columns = slices.Concat(columns, f.cast[table])
 		}
-		if slices.ContainsFunc(columns, func(c string) bool { return slices.Contains(names, c) }) {
+		namesColumn := slices.ContainsFunc(columns, func(c string) bool { return slices.Contains(names, c) })
+		if namesColumn && slices.Contains(names, table.quoted()) {
 			check.where = ""
 		}
 	}
@@ -188,8 +192,11 @@ func (f *checkFinder) recordChanges(st *statement) {
 		case *pg.RenameStmt:
 			mark(n.Relation, n.Subname)
 		case *pg.AlterTableCmd:
-			if def := n.GetDef().GetColumnDef(); def != nil {
-				mark(st.node.GetAlterTableStmt().GetRelation(), cmp.Or(n.Name, def.Colname))
+			table := st.node.GetAlterTableStmt().GetRelation()
+			if r := f.catalog.named(table); isPlainCast(n) {
+				f.cast[r] = append(f.cast[r], quote.Ident(n.Name))
+			} else if def := n.GetDef().GetColumnDef(); def != nil {
+				mark(table, cmp.Or(n.Name, def.Colname))
 			}
 		case *pg.InsertStmt, *pg.DeleteStmt, *pg.MergeStmt, *pg.CopyStmt, *pg.CreateStmt:
 			mark(n.(interface{ GetRelation() *pg.RangeVar }).GetRelation(), "")
@@ -199,4 +206,11 @@ func (f *checkFinder) recordChanges(st *statement) {
 			}
 		}
 	})
+}
+
+// isPlainCast reports whether a subcommand converts a column's own values. Knex does so before every SET NOT NULL.
+func isPlainCast(cmd *pg.AlterTableCmd) bool {
+	using := cmd.GetDef().GetColumnDef().GetRawDefault()
+	operand := pgquery.Strings(using.GetTypeCast().GetArg().GetColumnRef().GetFields())
+	return cmd.Subtype == pg.AlterTableType_AT_AlterColumnType && (using == nil || slices.Equal(operand, []string{cmd.Name}))
 }

@@ -69,7 +69,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	c.unverified = map[string]bool{}
 	if slices.ContainsFunc(f.tables, func(t *filled) bool { return t.Unread != "" }) {
 		for _, check := range s.RowChecks(c) {
-			if violated, known := check.Search(ctx, ask); violated || !known && !check.isCast {
+			if violated, known := check.Search(ctx, ask); violated || !known && !check.IsCast {
 				c.unverified[check.Statement] = true
 			}
 		}

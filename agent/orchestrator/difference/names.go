@@ -23,7 +23,7 @@ func (n Names) add(text string, depth int) {
 	const maxDepth = 2 // code, and the statements that it passes to EXECUTE
 	for token := range lexer.Tokens(text) {
 		isCode := token.Kind == lexer.Literal && (depth > 0 || text[token.From] == '$')
-		if token.Name() {
+		if token.Name() && token.Value != "" {
 			n[token.Value] = true
 		} else if isCode && depth < maxDepth {
 			n.add(token.Value, depth+1)

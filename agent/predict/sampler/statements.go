@@ -69,7 +69,7 @@ type statements struct {
 const (
 	maxTexts          = 16 << 20
 	maxRequestedTexts = 128 << 20
-	requestPause      = 5
+	requestPause      = 50
 	maxTextsPause     = 24 * time.Hour
 )
 

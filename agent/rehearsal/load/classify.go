@@ -174,9 +174,12 @@ func (c *candidate) classOfSingleRun(migrations []time.Time, now time.Time) clas
 	isRowByRow := s.Command == "UPDATE" && c.Rows >= importRows && c.hasStopped()
 	coversTable := rows >= bulkRows || isRowByRow || !hasKey && !insertsValues
 	generatesRows := rows >= bulkRows && c.Readings < frequentReadings && strings.Contains(c.Text, "generate_series")
+	isInitial := c.PredatesAgent || slices.ContainsFunc(c.changes, func(e forecast.SchemaEvent) bool {
+		return e.Kind == "create_table" && c.FirstCall.Sub(e.At) < 24*time.Hour
+	})
 
 	switch {
-	case insertsValues && (generatesRows || isFinished && rows >= importRows):
+	case insertsValues && (generatesRows || (isFinished && isInitial && rows >= importRows)):
 		return bulkImport
 	case isFinished && coversTable && !insertsValues && c.belongsToMigration(migrations):
 		return backfill

@@ -87,6 +87,7 @@ func TestClassify(t *testing.T) {
 		"backfill in batches":     {usage{batches}, added, backfill},
 		"recurring batches":       {usage{recurring}, added, current},
 		"data migration":          {usage{calledOnce(purgePosts, 900, 5), calledOnce(setVersion, 1, 5)}, nil, backfill},
+		"first monthly insert":    {usage{calledOnce("INSERT INTO posts (id) SELECT unnest($1)", 5000, 4)}, nil, occasional},
 		"first run of a purge":    {usage{calledOnce(purgePosts, 900, 4), calledOnce(setVersion, 1, 5)}, added, occasional},
 		"purge before the agent":  {usage{beforeAgent(calledOnce(purgePosts, 900, 5))}, added, occasional},
 		"new update by key":       {usage{calledOnce("UPDATE posts SET heading = $1 WHERE id = $2", 1, 5)}, added, current},

@@ -62,6 +62,8 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 			ALTER TABLE members VALIDATE CONSTRAINT known; SELECT fill(); ALTER TABLE members ALTER note SET NOT NULL;
 			UPDATE members SET city = city || '-' || id;` + byCity, rehearsal.Unknown, applied, "4 rows were removed"},
 		{"only the primary violates", byCity, rehearsal.Fail, "captured rows of public.members", ""},
+		{"cast before the constraint", "ALTER TABLE members ALTER note TYPE text USING (note::text), ALTER note SET NOT NULL",
+			rehearsal.Fail, "captured rows of public.members", ""},
 		{"any row violates", "ALTER TABLE members ADD rank int NOT NULL", rehearsal.Fail, "today's rows", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -28,6 +28,12 @@ func readContention(ctx context.Context, owner *pgx.Conn, source rehearsal.Sourc
 		return c, err
 	}
 
+	if source.SchemaChanges != nil {
+		if _, c.Changes, err = source.SchemaChanges(ctx); err != nil {
+			return c, err
+		}
+	}
+
 	ids := []string{series.LockSchema.Name}
 	severalTables := false
 	for i, r := range c.Requests {

@@ -59,7 +59,9 @@ func markCatalogSteps(ctx context.Context, t *measurement) {
 		}
 	}
 	for _, c := range checks {
-		usingRows = append(usingRows, c.Statement)
+		if !c.IsCast { // its effects tell whether it reads the rows
+			usingRows = append(usingRows, c.Statement)
+		}
 	}
 
 	for _, s := range definitions {

@@ -55,7 +55,7 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 		}
 	}
 
-	check("ALTER TABLE customers ADD x int NOT NULL DEFAULT 0; ALTER TABLE orders DROP state", rehearsal.Pass, false)
+	check("ALTER TABLE customers ADD x int NOT NULL DEFAULT 0, ALTER id TYPE int USING id::int", rehearsal.Pass, false)
 	check("ALTER TABLE orders DROP CONSTRAINT orders_pkey", rehearsal.Fail, true)
 	instance.Run("next", "DELETE FROM public.orders WHERE id > 10")
 	check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)

@@ -19,7 +19,7 @@ type remembered struct {
 const rememberedSets = 128
 
 // readsClock matches statements whose rows can change with time alone.
-var readsClock = regexp.MustCompile(`(?i)\b(now|age|current_date|localtimestamp|\w+_timestamp)\b`)
+var readsClock = regexp.MustCompile(`(?i)\b(now|age|\w+_timestamp)\s*\(|\b(current_(date|time)|localtime)`)
 
 // Memo returns the replay's parameters together with their probes on the unchanged instance.
 func (r *Replay) Memo(probes map[int]*Probe) Memo {

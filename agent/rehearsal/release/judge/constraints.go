@@ -1,7 +1,7 @@
 package judge
 
 import (
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,7 +30,7 @@ func (r *Record) ConstraintsOf(s Step) []Constraint {
 
 // violation objects to the first step that would fail on today's rows.
 func (r *Record) violation() (objection, bool) {
-	for _, s := range r.Steps {
+	for i, s := range r.Steps {
 		for _, c := range r.ConstraintsOf(s) {
 			isRepaired := c.ViolatedOnInstance && s.Err == nil // for example, by a function that the migration calls
 			if c.Violated && !isRepaired {
@@ -38,11 +38,22 @@ func (r *Record) violation() (objection, bool) {
 				if s.Err != nil {
 					cause += "; " + Refusal(s.Err)
 				}
+				if s.Err == nil && r.queriesBefore(i, c.Table.Name) {
+					return objection{rehearsal.Unknown, "the migration may fail on today's rows",
+						cause + ", unless the command corrects them; the instance lacks these rows",
+						"Run ALTER PREDICTIVE INSTANCE ... REFRESH."}, true
+				}
 				return objectToRows(cause), true
 			}
 		}
 	}
 	return objection{}, false
+}
+
+// queriesBefore reports whether a command has read a table before a step, as code that looks for rows to correct does.
+func (r *Record) queriesBefore(step int, table string) bool {
+	_, name, _ := strings.Cut(table, ".")
+	return slices.ContainsFunc(r.Steps[:step], func(s Step) bool { return s.IsQuery && difference.NamesIn(s.Text)[name] })
 }
 
 func objectToRows(cause string) objection {
@@ -87,18 +98,14 @@ func (r *Record) ErrorDoubt() string {
 	}
 
 	// The values can come from anything that the migration has named, also in procedural code.
-	texts := strings.ToLower(r.Err.TableName + " " + r.Err.Where + " " +
-		quote.List(r.Steps, func(s Step) string { return s.Text }))
-	isNamed := func(name string) bool {
-		return regexp.MustCompile(`(^|\W)` + regexp.QuoteMeta(strings.ToLower(name)) + `(\W|$)`).MatchString(texts)
-	}
-	return r.Differences.Filter(func(d difference.Difference) bool {
-		_, table, _ := strings.Cut(d.Table, ".")
+	names := r.touchedNames()
+	maps.Copy(names, difference.NamesIn(quote.Ident(r.Err.TableName), strings.ReplaceAll(r.Err.Where, `"`, " ")))
+	return r.Differences.NamedIn(names).Filter(func(d difference.Difference) bool {
 		switch d.Kind {
 		case difference.Sample: // its rows are real, but those that they look up may be missing
-			return isNamed(table) && (r.Err.Code == "23503" || r.Err.Code == "23502")
+			return r.Err.Code == foreignKeyViolation || r.Err.Code == notNullViolation
 		case difference.Generated, difference.Masked, difference.Excluded:
-			return isNamed(table) && (d.Column == "" || isNamed(d.Column))
+			return d.Column == "" || names[d.Column]
 		}
 		return false
 	}).String()

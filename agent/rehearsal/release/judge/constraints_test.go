@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
 	"foreshadow/forecast/risk"
 )
 
@@ -41,6 +42,9 @@ func TestDataErrorsAreJudgedWithDifferences(t *testing.T) {
 		{"reproduced", all(duplicate, generated, func(r *Record) { r.FailsOnCaptured = true }), fail, "today's rows"},
 		{"both violate", all(duplicate, generated, violated(true)), fail, "today's rows"},
 		{"only the primary violates", violated(false), fail, "today's rows"},
+		{"code may correct the rows", all(violated(false), func(r *Record) {
+			r.Steps = append([]Step{{Step: rehearsal.Step{Text: "TABLE orders"}, IsQuery: true}}, r.Steps...)
+		}), unknown, "unless the command corrects them"},
 		{"blocks at full size", reducedTo(5000), unknown, "CONCURRENTLY"},
 		{"brief at full size", reducedTo(9000), pass, "1000 rows were removed"},
 		{"repaired by the migration", violated(true), pass, ""},

@@ -56,7 +56,10 @@ func TestRecurringLongTransactionsRequireALockTimeout(t *testing.T) {
 		{"SHARE and readers", all(export, mode("ShareLock")), pass, ""},
 		{"SHARE and writers", all(export, mode("ShareLock"), sampledAges("lock.writers:orders", ages...)), fail, "SHARE"},
 		{"unused table", all(export, func(r *Record) { r.Before[0].Locks = nil }), pass, ""},
-		{"deployments", all(export, sampledAges("lock.schema", ages...)), pass, ""},
+		{"deployments", all(export, sampledAges("lock.schema", ages...), func(r *Record) {
+			r.Contention.Changes = []forecast.SchemaEvent{{At: time.Unix(3600, 0)}}
+		}), pass, ""},
+		{"job with TRUNCATE", all(export, sampledAges("lock.schema", ages...)), fail, "queue"},
 		{"short transactions", readers(0.9, 0.9, 0.9, 0.9), pass, ""},
 		{"one incident", readers(5, 15, 25, 35, 45, 55, 65, 0), pass, "held for up to"},
 		{"still open", readers(5, 15, 25, 35, 45, 55, 65), fail, "queue"},

@@ -97,6 +97,11 @@ func judgeDifferences(j *judgment) {
 			j.addDetail("measured on an instance in which %s", some)
 		}
 	}
+	for _, d := range j.Differences.Of(difference.Omitted).On("") {
+		if d.Object == "" { // concerns the whole instance
+			j.addDetail("%s", d)
+		}
+	}
 	if len(touched) == 0 || j.refused {
 		return
 	}
@@ -114,25 +119,53 @@ func judgeDifferences(j *judgment) {
 	judgeHiddenLosses(j)
 }
 
-// judgeHiddenLosses objects if the migration replaces a column that the load reads, and whose values the instance lacks.
+// judgeHiddenLosses objects if the migration may destroy data that the load reads, and that the instance lacks.
 func judgeHiddenLosses(j *judgment) {
 	for _, table := range j.Changed {
-		for _, column := range table.Altered {
-			missing := j.Differences.On(table.Schema + "." + table.Name).Filter(func(d difference.Difference) bool {
-				return (d.LacksRows() && d.Rows == 0) || (d.Kind == difference.Excluded && d.Column == column)
-			})
-			if len(missing) > 0 && j.loadReads(table, column) && !j.allowsLoss(table, column) {
-				j.object(phaseDifference, doubtAbout(missing, "the values of "+table.qualify(column)+" may be lost"))
-				return
+		for _, d := range j.Differences.On(table.Schema + "." + table.Name) {
+			for _, column := range hiddenLosses(d, table, j.Steps) {
+				if j.loadReads(table, column) && !j.allowsLoss(table, column) {
+					o := doubtAbout(difference.Record{d}, "data of "+table.qualify(column)+" may be lost")
+					o.action += " If a loss is intended, acknowledge it with allow-loss."
+					j.object(phaseDifference, o)
+					return
+				}
 			}
 		}
 	}
 }
 
+var deletesRows = regexp.MustCompile(`(?i)\bDELETE\s+FROM\b`)
+
+// hiddenLosses returns the columns whose loss a difference could hide. "" stands for whole rows.
+func hiddenLosses(d difference.Difference, table TableChange, steps []Step) (columns []string) {
+	if d.LacksRows() && d.Rows == 0 {
+		columns = slices.Clone(table.Altered)
+	}
+	if d.Kind == difference.Excluded && slices.Contains(table.Altered, d.Column) {
+		columns = append(columns, d.Column)
+	}
+	if !table.Written {
+		return columns
+	}
+
+	for _, s := range steps {
+		names := difference.NamesIn(s.Text)
+		switch {
+		case !names[table.Name]:
+		case deletesRows.MatchString(s.Text) && (d.LacksRows() || names[d.Column]):
+			columns = append(columns, "")
+		case d.Kind == difference.Excluded && names["update"] && names[d.Column]:
+			columns = append(columns, d.Column)
+		}
+	}
+	return columns
+}
+
 var (
 	checksValues = regexp.MustCompile(`(?is)^\s*(ALTER|CREATE)\b.*\b(UNIQUE|PRIMARY KEY|CHECK|NOT NULL|REFERENCES|EXCLUDE|` +
 		`VALIDATE|ATTACH|TYPE\s+\S)`)
-	onlyWidens = regexp.MustCompile(`(?i)^[^,]*\bTYPE\s+(bigint|int8|text)\s*;?$`)
+	onlyWidens = regexp.MustCompile(`(?i)^[^,]*\bTYPE\s+(bigint|int8|text)(\s+USING\s+\(?"?\w+"?::(bigint|int8|text)\)?)?\s*;?$`)
 )
 
 // mayHideFault reports whether a step that has succeeded could fail on the primary because of a difference.

@@ -67,6 +67,13 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 		r.Changed = []TableChange{{Schema: "public", Name: "orders", OIDs: []uint32{ordersOID}, Altered: []string{"code"}}}
 		r.Compared[0].Uses = []workload.Use{{OID: ordersOID, Relation: "public.orders", Column: "code", Read: true}}
 	}
+	writes := func(text string) edit {
+		return all(replacesCode, onlyStep(text), func(r *Record) {
+			r.Changed[0].Altered = nil
+			r.Changed[0].Written = true
+		})
+	}
+	deletes := writes("DELETE FROM orders WHERE code = 'x'")
 	dropsIndex := func(r *Record) { r.Compared[0].After.Locks = nil }
 
 	checkVerdicts(t, Script, []verdictCase{
@@ -77,6 +84,13 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 		{"other excluded column", all(on(difference.Excluded, "pan"), unique), pass, ""},
 		{"replaced excluded column", all(on(difference.Excluded, "code"), replacesCode), unknown, "may be lost"},
 		{"replaced other column", all(on(difference.Excluded, "pan"), replacesCode), pass, ""},
+		{"delete by a masked value", all(on(difference.Masked, "code"), deletes), unknown, "may be lost"},
+		{"delete by a real value", all(on(difference.Masked, "pan"), deletes), pass, ""},
+		{"delete from a sample", all(sample, deletes), unknown, "may be lost"},
+		{"update of a sample", all(sample, writes(updateSQL)), pass, ""},
+		{"update of an excluded column", all(on(difference.Excluded, "total"), writes(updateSQL), func(r *Record) {
+			r.Compared[0].Uses[0].Column = "total"
+		}), unknown, "may be lost"},
 		{"masked column", all(on(difference.Masked, "code"), unique), unknown, "without this mask"},
 		{"verified masked column", all(on(difference.Masked, "code"), unique, verified), pass, ""},
 		{"plain index", all(on(difference.Masked, "code"), onlyStep("CREATE INDEX ON orders (code)")), pass, ""},

@@ -17,6 +17,7 @@ import (
 type Contention struct {
 	Requests []LockRequest                             // in order of time
 	Ages     map[string][]forecast.Reading             // the sampler's lock series of the last day, by ID
+	Changes  []forecast.SchemaEvent                    // of the primary
 	Written  map[time.Duration][]forecast.Transactions // by the length of a period that ends now
 }
 
@@ -111,7 +112,7 @@ func (c Contention) longTransactions(table string, mode risk.Lock, limit time.Du
 		var seen []time.Duration // how long ago each long transaction was first sampled
 		for _, round := range rounds {
 			ago := rounds[len(rounds)-1].At.Sub(round.At)
-			if ago > period || round.Value > 0 {
+			if ago > period || c.isDeployment(round) {
 				continue
 			}
 			samples++
@@ -133,4 +134,13 @@ func (c Contention) longTransactions(table string, mode risk.Lock, limit time.Du
 		}
 	}
 	return share, longest
+}
+
+// isDeployment reports whether a sample has seen the locks of a schema change that was then committed. Jobs take such
+// locks too, for example with TRUNCATE.
+func (c Contention) isDeployment(round forecast.Reading) bool {
+	const longestDeployment = 10 * time.Minute
+	return round.Value > 0 && slices.ContainsFunc(c.Changes, func(e forecast.SchemaEvent) bool {
+		return e.At.Sub(round.At).Abs() < longestDeployment
+	})
 }

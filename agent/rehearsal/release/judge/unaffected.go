@@ -1,9 +1,12 @@
 package judge
 
 import (
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/lexer"
 )
@@ -29,9 +32,8 @@ func (r *Record) unaffectedStatements() map[int]bool {
 
 	touched := r.touchedNames()
 	isTouched := func(u workload.Use) bool {
-		tokens := lexer.Scan(u.Relation)
-		name := tokens[len(tokens)-1].Value
-		return touched[name] || touched.HasAny(r.Owners[name]...)
+		_, table, _ := strings.Cut(u.Relation, ".")
+		return touched.HasAny(slices.Collect(maps.Keys(r.withTables(difference.NamesIn(table))))...)
 	}
 	unaffected := map[int]bool{}
 	for i, c := range r.Compared {
