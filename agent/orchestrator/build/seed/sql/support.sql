@@ -15,15 +15,22 @@ CREATE FUNCTION dither(running float8, seed bigint) RETURNS float8 LANGUAGE sql 
 $$ SELECT floor(running + ((hashint8extended(floor(running / 8)::bigint, seed) & 63)::float8 + 0.41421356) / 64) $$;
 
 -- The part of a unique text that carries its number: before the @ of an address, otherwise all of it.
-CREATE FUNCTION numbered(v text) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
+CREATE FUNCTION numbered(v text) RETURNS text LANGUAGE sql IMMUTABLE AS
 $$ SELECT CASE WHEN strpos(v, '@') > 1 THEN left(v, strpos(v, '@') - 1) ELSE v END $$;
 
--- The last run of digits in that part, or NULL if there is none or it is not a counter.
+-- A text up to its last digit. Neither this nor numbered is STRICT, so that they are inlined.
+CREATE FUNCTION to_last_digit(v text) RETURNS text LANGUAGE sql IMMUTABLE AS
+$$ SELECT rtrim(v, translate(v, '0123456789', '')) $$;
+
+-- The last run of digits in the numbered part, or NULL if there is none or it is not a counter.
 CREATE FUNCTION number_in(v text) RETURNS bigint LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
-DECLARE digits text := (regexp_match(foreshadow_seed.numbered(v), '(\d+)\D*$'))[1];
+DECLARE
+  head text := foreshadow_seed.numbered(v);
+  stem text := foreshadow_seed.to_last_digit(head);
+  digits text := substr(stem, length(rtrim(stem, '0123456789')) + 1);
 BEGIN
-  RETURN CASE WHEN length(digits) <= 15 THEN digits::bigint END;
+  RETURN CASE WHEN length(digits) BETWEEN 1 AND 15 THEN digits::bigint END;
 END
 $$;
 
@@ -33,17 +40,16 @@ $$
 DECLARE
   head text := foreshadow_seed.numbered(v);
   tail text := substr(v, length(head) + 1);
-  m text[] := regexp_match(head, '^(.*\D|)(\d+)(\D*)$');
+  stem text := foreshadow_seed.to_last_digit(head);
+  width integer := length(stem) - length(rtrim(stem, '0123456789'));
   digits text := n::text;
 BEGIN
-  IF m IS NULL THEN
-    NULL;
-  ELSIF length(m[2]) > 15 THEN
+  IF width > 15 THEN
     head := head || '-';
-  ELSE
-    digits := lpad(digits, greatest(length(digits), length(m[2])), '0');
-    head := m[1];
-    tail := m[3] || tail;
+  ELSIF width > 0 THEN
+    digits := lpad(digits, greatest(length(digits), width), '0');
+    head := left(stem, -width);
+    tail := substr(v, length(stem) + 1);
   END IF;
   IF room > 0 AND length(head) + length(digits) + length(tail) > room THEN
     digits := n::text;
