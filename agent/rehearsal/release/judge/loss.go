@@ -47,8 +47,8 @@ const (
 	Overwritten LossKind = "values are overwritten"
 )
 
-const actionAllowLoss = "If the loss is intended, add the comment /* foreshadow: allow-loss %[1]s */ to the migration, " +
-	"or give --allow-loss %[2]s (in SQL, allow_loss = %[2]s)."
+const actionLoss = "Change the migration to keep the data. If the loss is intended, add the comment " +
+	"/* foreshadow: allow-loss {names} */ to the migration, or give --allow-loss {literal} (in SQL, allow_loss = {literal})."
 
 // judgeLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
 // statements that need it fail by themselves.
@@ -78,7 +78,7 @@ func judgeLosses(j *judgment) {
 
 	if list := strings.Join(names, ", "); list != "" {
 		j.object("lost data", objection{rehearsal.Fail, "the migration loses data that the application reads",
-			causes.String(), fmt.Sprintf("Change the migration to keep the data. "+actionAllowLoss, list, quote.Standard(list))})
+			causes.String(), quote.Fill(actionLoss, quote.Fields{"names": list, "literal": quote.Standard(list)})})
 	}
 }
 
