@@ -49,8 +49,9 @@ var catalogTable = regexp.MustCompile("^pg_(am|attr|auth|available|cast|class|co
 	"largeobject|locks|matviews|namespace|op|partitioned|polic|prepared|proc|publication|range|replication|rewrite|" +
 	"roles|seclabel|sequence|settings|sh|stat|subscription|tables|timezone|transform|trigger|ts_|type|user|views)")
 
-// catalogText recognizes catalog queries that name no table or cannot be parsed.
-var catalogText = regexp.MustCompile("(?i)^select pg_catalog[.](pg_|set_config|count|version)|from pg_catalog[.]")
+// catalogText recognizes catalog queries that name no table or cannot be parsed, and administration functions.
+var catalogText = regexp.MustCompile("(?i)^select pg_catalog[.](pg_|set_config|count|version)|from pg_catalog[.]|" +
+	"^select (public[.]|[*] from )?pg_(stat_|reload_|switch_|terminate_|cancel_|backup_|ls_|create_|drop_|[a-z_]*size)")
 
 // candidate is one role's use of a statement.
 type candidate struct {

@@ -78,6 +78,8 @@ func TestClassify(t *testing.T) {
 		"pg_dump":                {usage{calledOnce("SELECT pg_catalog.pg_get_viewdef($1)", 1, 5)}, nil, catalogQuery},
 		"catalog and table":      {usage{calledOnce("SELECT 1 FROM pg_catalog.pg_locks, posts", 1, 5)}, nil, current},
 		"table with prefix pg_":  {usage{calledOnce("SELECT * FROM pg_search_documents", 1, 5)}, nil, current},
+		"administration":         {usage{calledOnce("select pg_stat_statements_reset()", 1, 5)}, nil, catalogQuery},
+		"notification":           {usage{calledOnce("SELECT pg_notify($1, $2)", 1, 5)}, nil, current},
 		"function":               {usage{calledOnce("SELECT checkout($1)", 1, 5)}, nil, current},
 		"unknown text":           {usage{calledOnce("", 1, 5)}, nil, current},
 
