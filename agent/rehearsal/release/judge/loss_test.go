@@ -16,7 +16,9 @@ func TestLossFailsIfReadAndNotAcknowledged(t *testing.T) {
 		return func(r *Record) {
 			r.Changed = []TableChange{c}
 			r.AllowedLosses = allowed
-			r.Compared[0].Uses = []workload.Use{{OID: ordersOID, Column: "id", Read: true}, {OID: ordersOID, Column: "total"}}
+			r.Compared[0].Uses = []workload.Use{
+				{OID: ordersOID, Relation: "public.orders", Column: "id", Read: true},
+				{OID: ordersOID, Relation: "public.orders", Column: "total"}}
 		}
 	}
 	deleted := TableChange{Losses: []Loss{{Deleted, "", 43}}}
