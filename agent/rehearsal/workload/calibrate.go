@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -36,6 +37,9 @@ type candidate struct {
 const (
 	firstTrials = 32 // calls with the most likely sources
 	maxTrials   = 500
+
+	quickMilliseconds = 200  // per call on the primary; a timeout of such a statement is due to its parameters
+	excessRows        = 1000 // per row that a call returns on the primary
 )
 
 func (r *recipe) values(d draw) [][]byte {
@@ -101,6 +105,9 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 			s.want = 1
 		}
 		r.pool = s.run(ctx)
+		if primary := l.o.Statements[i]; primary.Measured && primary.Time <= quickMilliseconds*primary.Rate {
+			r.pool = s.avoidExcess(ctx, r.pool)
+		}
 		c.pools[i] = r.pool
 	}
 	query(ctx, conn, "RESET statement_timeout")
@@ -111,16 +118,17 @@ func adjustable(choices []source) bool { return len(choices) > 1 }
 // search looks for parameters with which one statement returns a given number of rows on average.
 type search struct {
 	*recipe
-	conn     *pgconn.PgConn
-	types    []uint32
-	random   *rand.Rand
-	deadline time.Time
-	poolSize int
-	want     float64
-	anyRows  bool // the row count is unknown, so any non-empty result counts as one row
-	trials   int
-	found    []candidate // successful candidates
-	failures []candidate
+	conn      *pgconn.PgConn
+	types     []uint32
+	random    *rand.Rand
+	deadline  time.Time
+	poolSize  int
+	want      float64
+	anyRows   bool // the row count is unknown, so any non-empty result counts as one row
+	trials    int
+	found     []candidate // successful candidates
+	failures  []candidate
+	excessive []candidate // timed out, or found far too many rows
 }
 
 // run returns nil if the most likely sources fit or nothing better was found. Otherwise it mutates the closest
@@ -128,7 +136,7 @@ type search struct {
 func (s *search) run(ctx context.Context) pool {
 	going := func() bool { return s.trials < maxTrials && time.Now().Before(s.deadline) && ctx.Err() == nil }
 	likely := make([]int, len(s.choices))
-	for s.trials < firstTrials && going() {
+	for s.trials == 0 || (s.trials < firstTrials && going()) {
 		s.try(ctx, likely, draw(s.random.Uint64()))
 		if s.trials >= firstTrials/2 && s.fits() {
 			return nil
@@ -158,6 +166,33 @@ func (s *search) run(ctx context.Context) pool {
 		return nil
 	}
 	return s.unpinValues(chosen)
+}
+
+// avoidExcess tries a few constants if the search has used up its time on values that select far too many rows. That
+// happens with a queue, whose statement asks for the one state that hardly any row has.
+func (s *search) avoidExcess(ctx context.Context, chosen pool) pool {
+	if s.trials == 0 || len(s.excessive) < s.trials {
+		return chosen
+	}
+
+	const attempts = 3
+	first := s.excessive[0]
+	last := s.trials + attempts
+	for i, sources := range s.choices {
+		for pick := len(sources) - 1; pick > 0 && s.trials < last; pick-- {
+			if bytes.Equal(sources[pick](first.draw), first.values[i]) {
+				continue
+			}
+			picks := slices.Clone(first.picks)
+			picks[i] = pick
+			rejected := len(s.excessive) + len(s.failures)
+			s.try(ctx, picks, first.draw)
+			if len(s.excessive)+len(s.failures) == rejected {
+				return pool{{picks: picks, until: 1}}
+			}
+		}
+	}
+	return chosen
 }
 
 // vary tries a candidate with other rows, other sources for some parameters, or both.
@@ -200,7 +235,11 @@ func (s *search) try(ctx context.Context, picks []int, d draw) {
 		}
 	}
 
-	if results.Close() != nil {
+	err := results.Close()
+	if code(err) == timedOut || c.rows > excessRows*(s.want+1) {
+		s.excessive = append(s.excessive, c)
+	}
+	if err != nil {
 		query(ctx, s.conn, "ROLLBACK")
 		s.failures = append(s.failures, c)
 		return

@@ -81,6 +81,24 @@ func TestCalibratedValuesMatchRowsPerCall(t *testing.T) {
 	}
 }
 
+func TestQueueStatementAvoidsTheCommonStateEvenWithoutTimeToSearch(t *testing.T) {
+	t.Parallel()
+	server, o := plain(t)
+	server.Exec(t, "postgres", "CREATE TABLE outbox AS SELECT g AS id, true AS sent FROM generate_series(1, 5000) g")
+	o.Statements = []Statement{{Text: "UPDATE outbox SET sent = $1 WHERE sent = $2", Rate: 1, Rows: 1, Measured: true}}
+	o.Duration = time.Second
+	o.Calibration = &Calibration{Limit: time.Nanosecond}
+	l, err := open(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.close()
+
+	if rows, err := rowsPerCall(t, l, 0, 3); rows != 0 || err != nil {
+		t.Errorf("rows per call = %v, %v; want 0", rows, err)
+	}
+}
+
 func normalized(t *testing.T, text string) string {
 	t.Helper()
 	s, err := statement.Parse(text)
