@@ -44,6 +44,9 @@ class Traffic(ExitStack):
         self.callback(self.deployment.stop, name)
 
         requests = self.application.settings["requests"]
+        for old, new in self.application.settings.get("moved", {}).get(version, {}).items():
+            requests = [request.replace(old, new) for request in requests]
+
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while "ConnectionRefusedError" in self.send(requests[0]).error and time.monotonic() < deadline:
             self.deployment.check_processes()
@@ -54,16 +57,21 @@ class Traffic(ExitStack):
             raise SystemExit(f"{self.application.name} {version} fails on its own schema: {failures}")
 
         stopped = threading.Event()
+        self.calls = {request: [] for request in requests}
         for request in requests:
-            self.calls[request] = []
             client = threading.Thread(target=self.repeat, args=(request, stopped))
             client.start()
             self.callback(client.join)
             self.callback(stopped.set)
 
     def repeat(self, request: str, stopped: threading.Event) -> None:
-        while not stopped.wait(self.pause * random.uniform(0.5, 1.5)):
-            self.calls[request].append(self.send(request))
+        pause = self.pause
+        while not stopped.wait(pause * random.uniform(0.5, 1.5)):
+            call = self.send(request)
+            self.calls[request].append(call)
+
+            # Slow answers reduce the rate, so that the traffic does not starve the migration.
+            pause = min(self.pause + 4 * call.seconds, PAUSE_SECONDS)
 
     def send(self, request: str) -> Call:
         number = str(random.randint(1, 1000))

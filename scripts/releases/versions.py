@@ -2,9 +2,9 @@
 
 import os
 import subprocess
-import tomllib
 from pathlib import Path
 
+import tomllib
 from applications import SOURCE, Application, Release
 
 CACHE = Path(os.environ["RELEASES_CACHE"])
