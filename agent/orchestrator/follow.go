@@ -36,7 +36,7 @@ type follower struct {
 }
 
 func (o *Orchestrator) followerOf(name string) *follower {
-	stored, _ := o.followers.LoadOrStore(name, &follower{growth: growth{addedAt: map[string]time.Time{}}})
+	stored, _ := o.followers.LoadOrStore(name, &follower{growth: growth{handledAt: map[string]time.Time{}}})
 	f, _ := stored.(*follower)
 	return f
 }
@@ -51,6 +51,7 @@ func (o *Orchestrator) suspendUpdates(name string) (resume func()) {
 	f := o.followerOf(name)
 	f.mu.Lock()
 	f.schedule = updateSchedule{}
+	f.growth.reset()
 	f.growthFailure = nil
 	return f.mu.Unlock
 }
@@ -94,10 +95,6 @@ func (o *Orchestrator) followOne(ctx context.Context, g Governance, i *registry.
 		return err
 	}
 
-	outgrown := outdated.Of(difference.NotGrown)
-	if len(outgrown) > 0 {
-		s.rebuildReason = "tables have outgrown the instance"
-	}
 	method := plan.InPlace
 	status := "updating to the primary's schema"
 	if s.rebuildReason != "" {
@@ -111,7 +108,7 @@ func (o *Orchestrator) followOne(ctx context.Context, g Governance, i *registry.
 		return s.failure
 	}
 
-	err = o.update(ctx, g, i, method)
+	err = o.update(ctx, g, i, method, outdated.Of(difference.NotGrown))
 	o.opts.Log.Info("an update of an instance has ended", "instance", c.Name, "method", method, "error", err)
 	if errors.Is(err, build.ErrNeedsRebuild) {
 		s.rebuildReason = err.Error()
@@ -119,9 +116,8 @@ func (o *Orchestrator) followOne(ctx context.Context, g Governance, i *registry.
 	}
 	s.attempted(err, time.Now())
 
-	// A failed rebuild for growth must not prevent updates in place.
-	if len(outgrown) > 0 {
-		f.growth.clear()
+	// An update in place is retried, but a failed rebuild for growth must not prevent later updates in place.
+	if (err == nil || method == plan.Rebuild) && f.growth.finish(time.Now()) {
 		f.growthFailure = err
 		s.rebuildReason = ""
 	}

@@ -7,31 +7,50 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 )
 
-// growthInterval is how often the tables are counted unless a test asks, and how often one table may cause a rebuild.
+// growthInterval is how often the tables are counted unless a test asks, and how often one table may cause an update.
 const growthInterval = time.Hour
 
-// growth collects the tables that have outgrown an instance. A queue can do so again after each rebuild, so it is
-// ignored for a while. growth is safe for concurrent use.
+// growth collects the tables and columns that have outgrown an instance. A queue can do so again after each update, so
+// it is ignored for a while. growth is safe for concurrent use.
 type growth struct {
-	mu      sync.Mutex
-	pending difference.Record
-	addedAt map[string]time.Time
+	mu        sync.Mutex
+	pending   difference.Record
+	handledAt map[string]time.Time // by growthKey
 }
 
-// add returns all tables that now await a rebuild.
+// growthKey ignores row counts, but distinguishes the end of a backfill from its beginning.
+func growthKey(d difference.Difference) string {
+	if d.Column != "" {
+		return d.String()
+	}
+	return d.Table
+}
+
+// add returns the differences that await an update. While there are some, further ones are left to a later comparison.
 func (g *growth) add(outgrown difference.Record, now time.Time) difference.Record {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, d := range outgrown {
-		if now.Sub(g.addedAt[d.Table]) >= growthInterval {
-			g.addedAt[d.Table] = now
-			g.pending = append(g.pending, d)
-		}
+	if g.pending == nil {
+		g.pending = outgrown.Filter(func(d difference.Difference) bool {
+			return now.Sub(g.handledAt[growthKey(d)]) >= growthInterval
+		})
 	}
 	return g.pending
 }
 
-func (g *growth) clear() {
+// finish records the end of an update, and reports whether any growth awaited it.
+func (g *growth) finish(now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	handled := g.pending
+	g.pending = nil
+	for _, d := range handled {
+		g.handledAt[growthKey(d)] = now
+	}
+	return handled != nil
+}
+
+func (g *growth) reset() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.pending = nil

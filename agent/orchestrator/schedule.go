@@ -1,7 +1,7 @@
 package orchestrator
 
 import (
-	"reflect"
+	"slices"
 	"time"
 
 	"foreshadow/agent/orchestrator/difference"
@@ -17,7 +17,10 @@ const (
 	maxQuietTimes         = 10 // the longest wait for a schema that keeps changing
 )
 
-var updateBackoff = pace.Backoff{First: 5 * time.Second, Max: 5 * time.Minute}
+// Only a rebuild for unchanged differences waits longer than maxRetryPause.
+const maxRetryPause = 5 * time.Minute
+
+var updateBackoff = pace.Backoff{First: 5 * time.Second, Max: 6 * time.Hour}
 
 // updateSchedule decides when an outdated instance is updated. The zero value is that of a current instance.
 type updateSchedule struct {
@@ -26,9 +29,9 @@ type updateSchedule struct {
 	changedAt     time.Time
 	rebuildReason string // why an update in place is impossible, if that is known
 
-	attempts  int // since the instance was last current
-	notBefore time.Time
-	failure   error // of the last attempt
+	attempts    int // since the instance was last current
+	attemptedAt time.Time
+	failure     error // of the last attempt
 }
 
 // observe records the result of a comparison with the primary.
@@ -40,7 +43,10 @@ func (s *updateSchedule) observe(outdated difference.Record, now time.Time) {
 	if s.outdated == nil {
 		s.waitingSince = now
 	}
-	if !reflect.DeepEqual(s.outdated, outdated) {
+
+	// Only an exact comparison has all related tables.
+	isSame := func(a, b difference.Difference) bool { return a.String() == b.String() }
+	if !slices.EqualFunc(s.outdated, outdated, isSame) {
 		s.outdated = outdated
 		s.changedAt = now
 	}
@@ -52,13 +58,18 @@ func (s *updateSchedule) isDue(now time.Time, buildTime time.Duration) bool {
 		quiet = min(max(buildTime, minQuietBeforeRebuild), maxQuietBeforeRebuild)
 	}
 	settled := now.Sub(s.changedAt) >= quiet || now.Sub(s.waitingSince) >= maxQuietTimes*quiet
-	return s.outdated != nil && settled && !now.Before(s.notBefore)
+
+	pause := updateBackoff.Pause(s.attempts)
+	if s.rebuildReason == "" || s.changedAt.After(s.attemptedAt) {
+		pause = min(pause, maxRetryPause)
+	}
+	return s.outdated != nil && settled && now.Sub(s.attemptedAt) >= pause
 }
 
 // attempted delays the next attempt. A success counts too, in case the schema has changed again meanwhile.
 func (s *updateSchedule) attempted(failure error, now time.Time) {
 	s.attempts++
-	s.notBefore = now.Add(updateBackoff.Pause(s.attempts))
+	s.attemptedAt = now
 	s.failure = failure
 	if failure == nil {
 		s.outdated = nil

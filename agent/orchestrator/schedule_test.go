@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/orchestrator/registry"
 )
 
 func TestRebuildsWaitForQuietAndBackOff(t *testing.T) {
@@ -47,14 +48,41 @@ func TestRebuildsWaitForQuietAndBackOff(t *testing.T) {
 	}
 }
 
-func TestGrowingTableCausesOneRebuildAnHour(t *testing.T) {
+func TestGrowingTableCausesOneUpdateAnHour(t *testing.T) {
 	t.Parallel()
-	g := growth{addedAt: map[string]time.Time{}}
+	g := growth{handledAt: map[string]time.Time{}}
 	for halfHours, want := range []int{1, 0, 1} {
 		got := g.add(difference.Record{{Table: "public.jobs"}}, time.Unix(int64(halfHours)*1800, 0))
 		if len(got) != want {
-			t.Errorf("after %d minutes, %d tables await a rebuild, want %d", 30*halfHours, len(got), want)
+			t.Errorf("after %d minutes, %d tables await an update, want %d", 30*halfHours, len(got), want)
 		}
-		g.clear()
+		g.finish(time.Unix(int64(halfHours)*1800, 0))
+	}
+}
+
+func TestFailingRebuildWaitsForHoursUnlessTheDifferencesChange(t *testing.T) {
+	t.Parallel()
+	now := time.Unix(0, 0)
+	s := updateSchedule{rebuildReason: "a backfill", attempts: 20}
+	s.observe(difference.Record{{Table: "s.a"}}, now)
+	s.attempted(errors.New("full"), now)
+
+	now = now.Add(5 * time.Hour)
+	for _, table := range []string{"s.a", "s.b"} {
+		s.observe(difference.Record{{Table: table, Related: []string{"c"}}}, now)
+		if got, want := s.isDue(now, 0), table == "s.b"; got != want {
+			t.Errorf("due for %s = %v, want %v", table, got, want)
+		}
+	}
+}
+
+func TestApprovedChangeDiscardsPendingGrowth(t *testing.T) {
+	t.Parallel()
+	o := &Orchestrator{Registry: &registry.Registry{}}
+	g := &o.followerOf("gate").growth
+	g.add(difference.Record{{Table: "public.jobs"}}, time.Now())
+	o.suspendUpdates("gate")()
+	if got := g.add(nil, time.Now()); got != nil {
+		t.Errorf("pending growth = %v, want none", got)
 	}
 }

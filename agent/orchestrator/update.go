@@ -5,13 +5,15 @@ import (
 	"fmt"
 
 	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/state"
 )
 
 // update replaces an instance's server with one that has the primary's schema. After an error, the instance is unchanged.
-func (o *Orchestrator) update(ctx context.Context, g Governance, old *registry.Entry, method plan.Method) error {
+func (o *Orchestrator) update(ctx context.Context, g Governance, old *registry.Entry, method plan.Method,
+	outgrown difference.Record) error {
 	r := old.Record()
 	prepare := o.buildOrDiscard
 	if method == plan.Rebuild {
@@ -26,7 +28,9 @@ func (o *Orchestrator) update(ctx context.Context, g Governance, old *registry.E
 		}
 		r.Server = r.Config.NewServerID()
 		r.BaselineBytes = 0
-		prepare = func(ctx context.Context, staged *registry.Entry) error { return o.updateCopy(ctx, old, staged) }
+		prepare = func(ctx context.Context, staged *registry.Entry) error {
+			return o.updateCopy(ctx, old, staged, outgrown)
+		}
 	}
 
 	record := func(action string) error { return g.RecordUpdate(ctx, action, r.Config.Name, string(method)) }
@@ -48,7 +52,7 @@ func (o *Orchestrator) update(ctx context.Context, g Governance, old *registry.E
 }
 
 // updateCopy gives staged a copy of old's server, and applies the primary's changes to it.
-func (o *Orchestrator) updateCopy(ctx context.Context, old, staged *registry.Entry) error {
+func (o *Orchestrator) updateCopy(ctx context.Context, old, staged *registry.Entry, outgrown difference.Record) error {
 	if _, err := o.Servers.EnsureRunning(ctx, old); err != nil {
 		return err
 	}
@@ -59,7 +63,7 @@ func (o *Orchestrator) updateCopy(ctx context.Context, old, staged *registry.Ent
 
 	return o.Servers.WithSizeGuard(ctx, staged, func(ctx context.Context) error {
 		server := staged.CurrentServer()
-		updated, err := o.builder.Update(ctx, build.Update{Config: r.Config, Built: r.Schema, Server: server})
+		updated, err := o.builder.Update(ctx, build.Update{Config: r.Config, Built: r.Schema, Server: server, Outgrown: outgrown})
 		if err != nil {
 			return err
 		}
@@ -67,6 +71,9 @@ func (o *Orchestrator) updateCopy(ctx context.Context, old, staged *registry.Ent
 			r.Schema = updated.Schema
 			r.Config.Masking = updated.Masking
 			r.Rename(updated.Renamed)
+			for table, rows := range updated.Loaded {
+				r.SetLoaded(table, rows)
+			}
 		})
 		if err := server.Sync(ctx); err != nil {
 			return err

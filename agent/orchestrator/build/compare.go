@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -34,10 +35,10 @@ type ChangeLog interface {
 	WaitCurrent(ctx context.Context) bool
 	// Migrated returns the tables whose rows deployments have probably changed after an LSN.
 	Migrated(ctx context.Context, since history.LSN, ledgers []string) ([]string, error)
+	Lineages() []change.Lineage
+	// FilledShare returns the share of rows in which a column differs from its initial value, or -1 without rows.
+	FilledShare(ctx context.Context, oid uint32, asOf history.LSN, column string, initial *string) (float64, error)
 }
-
-// NewMigrations is the detail of a changed migration history table. The rows of any table may then differ.
-const NewMigrations = "lists other migrations on the primary"
 
 // ErrUnconfirmed means that the primary may have changes that the agent has not seen.
 var ErrUnconfirmed = sqlerr.New(sqlerr.ObjectNotInState, "could not confirm the primary's current schema").
@@ -82,10 +83,10 @@ func (builder Builder) Compare(ctx context.Context, c plan.InstanceConfig, built
 	if built == nil {
 		record, err = p.alteredTables(c)
 	} else {
-		if exact && confirmed && len(built.Ledgers) > 0 {
+		if exact && confirmed && len(built.Ledgers)+len(built.Filled) > 0 {
 			confirmed = p.store.WaitCurrent(ctx)
 		}
-		record, err = p.compare(ctx, built)
+		record, err = p.compare(ctx, built, exact)
 	}
 	if err == nil && !confirmed {
 		return record, ErrUnconfirmed
@@ -93,7 +94,7 @@ func (builder Builder) Compare(ctx context.Context, c plan.InstanceConfig, built
 	return record, err
 }
 
-func (p *primary) compare(ctx context.Context, built *objects.Snapshot) (difference.Record, error) {
+func (p *primary) compare(ctx context.Context, built *objects.Snapshot, exact bool) (difference.Record, error) {
 	current, err := p.catalog.Objects(ctx, p.name)
 	if err != nil {
 		return nil, err
@@ -101,9 +102,19 @@ func (p *primary) compare(ctx context.Context, built *objects.Snapshot) (differe
 	record := built.Compare(current)
 
 	ledgers, err := p.hashLedgers(ctx, 0)
-	for _, table := range slices.Sorted(maps.Keys(ledgers)) {
+	tables := slices.Sorted(maps.Keys(ledgers))
+	var written []string
+	if exact && err == nil && !maps.Equal(ledgers, built.Ledgers) { // reads the change log
+		written, err = p.store.Migrated(ctx, built.LSN, tables)
+	}
+	for i, table := range written {
+		_, written[i], _ = strings.Cut(table, ".")
+	}
+
+	for _, table := range tables {
 		if ledgers[table] != built.Ledgers[table] {
-			record = append(record, difference.Difference{Kind: difference.OutdatedSchema, Table: table, Detail: NewMigrations})
+			record = append(record, difference.Difference{Kind: difference.OutdatedSchema, Table: table,
+				Detail: "lists other migrations on the primary", Related: written})
 		}
 	}
 	return record, err
@@ -156,6 +167,7 @@ func (builder Builder) snapshot(ctx context.Context, p *primary, current []catal
 	for _, o := range current {
 		s.Objects = append(s.Objects, o.Signature)
 	}
+	s.Filled = p.filledShares(ctx, current, lsn, nil)
 	s.Ledgers, err = p.hashLedgers(ctx, lsn)
 	return s, err
 }

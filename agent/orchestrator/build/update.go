@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/build/objects"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/catalog"
@@ -24,6 +25,8 @@ type Update struct {
 	Config plan.InstanceConfig
 	Built  *objects.Snapshot
 	Server *host.Server // a running copy of the instance, without clients
+
+	Outgrown difference.Record // tables to load again
 }
 
 // Updated holds what an update changes in the instance's record.
@@ -31,6 +34,7 @@ type Updated struct {
 	Schema  *objects.Snapshot
 	Masking *masking.Plan
 	Renamed map[string]string // new names by "schema.table" and "schema.table.column"; empty for dropped ones
+	Loaded  map[string]int64  // row counts of the tables that were loaded, by their new names
 }
 
 // update is the state of a running Update.
@@ -169,6 +173,7 @@ func (u *update) matchIdentities() error {
 	oldMethods := u.Config.MaskingMethods()
 	newMethods := plan.InstanceConfig{Masking: u.Masking}.MaskingMethods()
 	u.Renamed = map[string]string{}
+	u.Loaded = map[string]int64{}
 	for _, old := range u.Built.Objects {
 		id, ok := objects.IDOf(old)
 		if !ok {

@@ -16,12 +16,7 @@ import (
 	"foreshadow/sql/quote"
 )
 
-const (
-	maxReloadedRows = 10_000
-	// A new column counts as filled if more than maxFilledShare of about probedRows rows have their own value.
-	probedRows     = 2000
-	maxFilledShare = 0.01
-)
+const maxReloadedRows = 10_000
 
 // findChangedRows finds the tables that deployments have created or written. It fails if one cannot be loaded again.
 func (u *update) findChangedRows(ctx context.Context) error {
@@ -38,12 +33,12 @@ func (u *update) findChangedRows(ctx context.Context) error {
 		case u.reloaded[o.OID]:
 		case o.Kind == "table":
 			wasWritten := slices.Contains(migrated, o.Table) || slices.Contains(migrated, old.Table)
-			changed = !existed || wasWritten || u.Schema.Ledgers[o.Table] != u.Built.Ledgers[o.Table]
-		case o.Kind == "column" && (!existed || slices.Contains(u.Built.Added, id)): // a backfill may come much later
-			if changed, err = u.isFilled(ctx, o); err != nil {
-				return err
-			}
-			u.Schema.Added = append(u.Schema.Added, id)
+			hasGrown := u.Outgrown.On(old.Table) != nil
+			changed = !existed || wasWritten || hasGrown || u.Schema.Ledgers[o.Table] != u.Built.Ledgers[o.Table]
+		case o.Kind == "column":
+			key := columnKey(o)
+			share, isMeasured := u.Schema.Filled[key]
+			changed = !existed && !isMeasured || backfill(u.Built.Filled[key], share) != ""
 		}
 
 		if changed {
@@ -53,34 +48,14 @@ func (u *update) findChangedRows(ctx context.Context) error {
 			u.reloaded[o.OID] = true
 		}
 	}
-	u.Schema.Added = slices.DeleteFunc(u.Schema.Added, func(id objects.DataID) bool { return u.reloaded[id.OID] })
-	return nil
-}
 
-// isFilled reports whether the primary's rows have other values in a column than ADD COLUMN gave them.
-func (u *update) isFilled(ctx context.Context, column catalog.Object) (bool, error) {
-	count, err := u.primary.store.Count(ctx, column.OID, u.Schema.LSN)
-	if err != nil {
-		return false, err
-	}
-	sample := subset{u.primary.store, history.Subset{Share: probedRows / float64(max(count, probedRows))}}
-	columns, lines, err := readTable(ctx, sample, column.OID, u.Schema.LSN)
-	position := slices.Index(columns, column.Column)
-	if position < 0 {
-		return true, err
-	}
-
-	initial := `\N`
-	if column.Missing != nil {
-		initial = *column.Missing
-	}
-	filled := 0.0
-	for _, line := range lines {
-		if strings.Split(strings.TrimSuffix(line, "\n"), "\t")[position] != initial {
-			filled++
+	// The other tables keep their rows, so a slow backfill adds up over several updates.
+	for _, o := range u.target {
+		if key := columnKey(o); !u.reloaded[o.OID] && u.Schema.Filled[key] > 0 {
+			u.Schema.Filled[key] = u.Built.Filled[key]
 		}
 	}
-	return filled > maxFilledShare*float64(len(lines)), err
+	return nil
 }
 
 // checkReload returns why the primary's rows cannot replace those of an object's table.
@@ -98,6 +73,8 @@ func (u *update) checkReload(ctx context.Context, o catalog.Object) error {
 		return errors.New("the instance's times are shifted")
 	case u.Config.Horizon.IsZero():
 		return nil
+	case count > seed.SmallTable && u.Outgrown.On(o.Table) != nil:
+		return errors.New("the table must grow until the horizon")
 	}
 
 	for _, old := range u.previous {
@@ -120,6 +97,7 @@ func (u *update) load(ctx context.Context, o catalog.Object) error {
 	relation := change.Relation{OID: o.OID, Schema: strings.TrimSuffix(o.Table, "."+o.RelationName), Name: o.RelationName}
 	store := maskStore(u.masker, u.primary.store, []change.Relation{relation})
 	columns, lines, err := readTable(ctx, store, o.OID, u.Schema.LSN)
+	u.Loaded[o.Table] = int64(len(lines))
 	if err != nil || len(lines) == 0 {
 		return err
 	}

@@ -130,7 +130,10 @@ func (u *update) isSampled(o catalog.Object) bool {
 func (u *update) obstacle(o catalog.Object, exists bool) string {
 	_, hadData := u.previous[objects.DataID{OID: o.OID, Number: o.Number}]
 	isNewColumn := o.Kind == "column" && !exists && !u.reloaded[o.OID]
+	usesObject := func(d catalog.Object) bool { return d.Kind == "default" && strings.Contains(d.Definition, o.Name) }
 	switch {
+	case strings.HasSuffix(o.Definition, "OWNED BY NONE") && slices.ContainsFunc(u.target, usesObject):
+		return "needs the primary's value"
 	case o.Drop == "":
 		return "cannot be changed in place"
 	case isNewColumn && hadData:

@@ -45,7 +45,7 @@ func requireNoError(t *testing.T, err error) {
 	}
 }
 
-func newDeployed(t *testing.T, schema string) *deployed {
+func newDeployed(t *testing.T, schema string, exclude ...string) *deployed {
 	d := &deployed{primary: pgtest.Start(t, "wal_level=logical")}
 	d.primary.CreateDatabase(t, "shop")
 	d.primary.Exec(t, "shop", schema)
@@ -53,6 +53,7 @@ func newDeployed(t *testing.T, schema string) *deployed {
 	settings, err := config.Default()
 	requireNoError(t, err)
 	settings.Source.DSN = d.primary.DSN("postgres", "shop")
+	settings.Source.Exclude = exclude
 	settings.Server.DataDir = pgtest.Dir(t)
 	log := slog.New(slog.DiscardHandler)
 	m, err := mirror.New(mirror.Options{Dir: pgtest.Dir(t), SourceDSN: settings.Source.DSN, CatalogSQL: sqlcatalog.SQL})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/build"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
@@ -22,7 +23,16 @@ var migratedSQL string
 
 // WaitCurrent implements build.ChangeLog.
 func (s seedStore) WaitCurrent(ctx context.Context) bool {
-	return s.ingest == nil || s.ingest.Reached(ctx, time.Now()) == nil
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	now := time.Now()
+	for s.ingest != nil && s.ingest.Reached(ctx, now) != nil { // gives up after a few seconds
+		if !pace.Sleep(ctx, time.Second) {
+			return false
+		}
+	}
+	return true
 }
 
 // Migrated implements build.ChangeLog.

@@ -87,3 +87,15 @@ func (r *Record) Outgrown(primary map[string]int64) (outgrown difference.Record)
 	}
 	return outgrown
 }
+
+// SetLoaded records that an update has replaced a table's rows with all those of the primary.
+func (r *Record) SetLoaded(table string, rows int64) {
+	r.Differences = r.Differences.Filter(func(d difference.Difference) bool {
+		return d.Table != table || d.Kind == difference.Omitted
+	})
+	r.Report = slices.DeleteFunc(slices.Clone(r.Report), func(row fidelity.Row) bool {
+		return row.Relation == table && row.CheckName != fidelity.CheckNote
+	})
+	r.Report = append(r.Report, fidelity.Row{Name: r.Config.Name, Relation: table, SourceRows: rows, ProjectedRows: -1,
+		ActualRows: rows, SizeBytes: -1, CheckName: fidelity.CheckRows, Result: "loaded by an update"})
+}

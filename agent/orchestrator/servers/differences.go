@@ -25,12 +25,17 @@ func (s *Servers) Differences(ctx context.Context, r registry.Record, exact bool
 	return slices.Concat(outdated, outgrown, r.BuiltDifferences()), err
 }
 
-// Outgrown returns the tables that have far more rows on the primary than when the instance was built.
+// Outgrown returns the tables that have far more rows on the primary than when the instance was built, and the columns
+// that have been filled since then.
 func (s *Servers) Outgrown(ctx context.Context, r registry.Record) (difference.Record, error) {
 	source, err := s.Builder.Sources(r.Config.Source)
 	if err != nil || source.RowCounts == nil || r.Config.PlanOnly() {
 		return nil, err
 	}
+	filled, err := s.Builder.Backfilled(ctx, r.Config.Source, r.Schema)
+	if err != nil {
+		return nil, err
+	}
 	counts, err := source.RowCounts(ctx)
-	return r.Outgrown(counts), err
+	return append(filled, r.Outgrown(counts)...), err
 }

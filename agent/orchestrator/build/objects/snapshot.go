@@ -18,13 +18,13 @@ type Snapshot struct {
 	Properties string              `json:"properties"`        // hash of the database's settings and privileges
 	Ledgers    map[string]string   `json:"ledgers,omitempty"` // hash of the rows of each migration history table
 	LSN        history.LSN         `json:"lsn"`               // the instance has the deployments up to here
-	Added      []DataID            `json:"added,omitempty"`   // columns that updates have filled with a single value
+	Filled     map[string]float64  `json:"filled,omitempty"`  // share of rows with a value in each added column
 }
 
 // DataID identifies a table, a sequence or a column on the primary, regardless of its name.
 type DataID struct {
-	OID    uint32 `json:"oid"`
-	Number int16  `json:"number"`
+	OID    uint32
+	Number int16
 }
 
 // IDOf returns the identity of an object that holds data. ok is false for all other objects.

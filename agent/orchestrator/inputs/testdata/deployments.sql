@@ -90,6 +90,9 @@ INSERT INTO knex_migrations (name) VALUES ('4.js');
 -- = script: constraint that would notice a superuser
 CREATE FUNCTION is_ordinary() RETURNS boolean LANGUAGE sql AS 'SELECT NOT rolsuper FROM pg_roles WHERE rolname = current_user';
 ALTER TABLE plans ADD CHECK (is_ordinary());
+-- = script: default with escapes, and a sequence without a column
+ALTER TABLE purchases ADD path text DEFAULT E'a\\b\tc', ADD labels text[] DEFAULT '{}', ADD term interval DEFAULT '1 mon';
+CREATE SEQUENCE tickets;
 -- = Rails: late backfill in a batch => the rows of public.purchases have changed
 UPDATE purchases SET old = 'y' WHERE id < 900;
 -- commit

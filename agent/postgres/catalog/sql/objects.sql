@@ -58,8 +58,10 @@ WITH members AS (
   SELECT 6, 'sequence', s.relation, s.rel, 0,
     CASE deptype WHEN 'i' THEN format('%sADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', alter_column,
         CASE attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.relation, options)
-      ELSE format('CREATE SEQUENCE %s AS %s %s OWNED BY %s', s.relation, seqtypid::regtype, options, full_name) END
-    || format('; SELECT setval(%L, max(%s)) FROM %s HAVING max(%2$s) > 0', s.relation, full_name, c.relation),
+      ELSE format('CREATE SEQUENCE %s AS %s %s OWNED BY %s', s.relation, seqtypid::regtype, options,
+        coalesce(full_name, 'NONE')) END
+    || CASE WHEN full_name IS NULL THEN ''
+      ELSE format('; SELECT setval(%L, max(%s)) FROM %s HAVING max(%2$s) > 0', s.relation, full_name, c.relation) END,
     format('DROP SEQUENCE IF EXISTS %s CASCADE', s.relation), ''
   FROM relations s JOIN pg_sequence ON seqrelid = s.rel
   LEFT JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = s.rel AND refobjsubid > 0
