@@ -1,3 +1,5 @@
+//go:build long
+
 package inputs
 
 import (
@@ -59,7 +61,6 @@ func (d *deployed) follow(t *testing.T) (methods []string) {
 	return methods
 }
 
-//suite:long
 func TestInstanceFollowsBackfillsAndGrowth(t *testing.T) {
 	t.Parallel()
 	d := newDeployed(t, `CREATE TABLE jobs (id int PRIMARY KEY); CREATE TABLE schema_migrations (version int PRIMARY KEY);
