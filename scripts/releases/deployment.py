@@ -90,7 +90,7 @@ class Deployment(ExitStack):
     def start_agent(self) -> None:
         source = f"host={self.primary} user=postgres dbname={self.application.name}"
         options = ["--source", source, "--data-dir", self.directory / "dev", "--listen", f"127.0.0.1:{self.port}"]
-        self.spawn("agent", [self.program, "dev", *options])
+        self.spawn("agent", [self.program, "dev", "--log-level=debug", *options])
         self.wait_for_output("agent", "\nready\n")
 
     def start_agent_and_traffic(self) -> None:

@@ -113,10 +113,12 @@ func (t *measurement) probeAgain(ctx context.Context, include func(index int) bo
 	return err
 }
 
+// confirmations is the number of times that slow calls are repeated.
+const confirmations = 3
+
 // confirmSlowCalls repeats the statements that seem slower by the clock alone. Cold caches and interference pass,
 // whereas a real slowdown persists.
 func (t *measurement) confirmSlowCalls(ctx context.Context) error {
-	const confirmations = 3
 	before, err := t.candidate.Usage(ctx)
 	if err != nil {
 		return err
@@ -135,17 +137,17 @@ func (t *measurement) confirmSlowCalls(ctx context.Context) error {
 // copied from other rows unless a key forbids that, so the old values would violate any new unique index.
 func (t *measurement) redrawKeys(ctx context.Context) error {
 	for i, c := range t.Compared {
-		if !c.FailsOnKey() {
-			continue
-		}
-		p, err := t.probeAnew(ctx, t.Projection.Statements[i])
-		if err != nil {
-			return err
-		}
-		if r := p.Result(); r.Failed() < r.Calls && (!p.Deferred || c.Before.Deferred) {
-			p.Index = i
-			p.Calls = slices.DeleteFunc(p.Calls, judge.ViolatesKey)
-			c.After = p
+		for round, repeat := 0, c.FailsOnKey(); repeat && round <= confirmations; round++ {
+			p, err := t.probeAnew(ctx, t.Projection.Statements[i])
+			if err != nil {
+				return err
+			}
+			if r := p.Result(); r.Failed() < r.Calls && (!p.Deferred || c.Before.Deferred) {
+				p.Index = i
+				p.Calls = slices.DeleteFunc(p.Calls, judge.ViolatesKey)
+				c.After = p
+			}
+			repeat = t.SeemsSlower(c)
 		}
 	}
 	return nil

@@ -120,9 +120,9 @@ func TestSettingsAreValidatedAppliedAndJudged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Kind != rehearsal.Settings || p.Verdict != rehearsal.Fail || !strings.HasPrefix(p.Reason,
-		"SELECT int8send(id) FROM") ||
-		!strings.Contains(p.Reason, "changed plan: 2; with compared results: 3 of 4") ||
+	if p.Kind != rehearsal.Settings || p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason,
+		"Cause: SELECT int8send(id) FROM") ||
+		!strings.Contains(p.Details().String(), "changed plan: 2; with compared results: 3 of 4") ||
 		!hasStep(p, "setting|shared_buffers = '32MB'||was 16MB; needs a restart") || !hasStep(p, "ALTER DATABASE SET") {
 		t.Errorf("got %s: %s\n%+v\nwant fail for the changed result, with notes on the settings",
 			p.Verdict, p.Reason, p.Steps)

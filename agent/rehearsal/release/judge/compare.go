@@ -105,7 +105,7 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 	case !catalogQuery && (moreCPU || c.takesLonger(elapsedTime, timeMargin)):
 		if r.Saturated && !moreCPU {
 			return finding{verdict: rehearsal.Unknown, problem: "has an unknown latency, because the host was saturated",
-				timed: true, suspect: true}
+				advice: actionIdleHost, timed: true, suspect: true}
 		}
 		return finding{verdict: rehearsal.Fail, problem: "is slower" + after, timed: true,
 			detail: fmt.Sprintf("it takes %s instead of %s", units.Duration(now.P50), units.Duration(old.P50))}
