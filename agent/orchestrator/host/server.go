@@ -79,7 +79,7 @@ type Details struct {
 	Memory       int64         // in bytes
 	Release      func()
 
-	// Cache holds what tests have learned about the instance, until it is replaced or dropped. It may be nil.
+	// Cache holds what tests have learned about the instance, until it is rebuilt or dropped. It may be nil.
 	Cache *sync.Map
 	// Compare implements Differences. It is nil if the server is not an instance or a copy of one.
 	Compare func(context.Context) (difference.Record, error)

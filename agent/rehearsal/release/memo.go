@@ -33,9 +33,23 @@ func measureBefore(ctx context.Context, t *measurement) error {
 	if usesCache {
 		cached, _ := t.candidate.Cache.Load(t.Tester.Role)
 		old, _ := cached.(storedMemo)
-		if old.nextXID == stored.nextXID && stored.createdAt.Sub(old.createdAt) < memoLifetime {
+		if stored.createdAt.Sub(old.createdAt) < memoLifetime {
 			stored = old
 		}
+	}
+
+	// Most parameters survive a change of the instance, and trying them is faster than choosing new ones.
+	isUnchanged := stored.nextXID == state[0].NextXID
+	if !isUnchanged {
+		if err := t.prepareReplay(ctx, stored.Memo); err != nil {
+			return err
+		}
+		probes, err := t.probeAll(ctx, "before", t.candidate)
+		if err != nil {
+			return err
+		}
+		stored.Memo = t.replay.Renewed(probes)
+		stored.nextXID = state[0].NextXID
 	}
 
 	if err := t.prepareReplay(ctx, stored.Memo); err != nil {
@@ -49,7 +63,9 @@ func measureBefore(ctx context.Context, t *measurement) error {
 		return err
 	}
 	maps.Copy(t.Before, remembered)
-	t.Remembered = len(remembered)
+	if isUnchanged {
+		t.Remembered = len(remembered)
+	}
 
 	if usesCache {
 		stored.Memo = t.replay.Memo(t.Before)

@@ -59,4 +59,5 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 	check("ALTER TABLE orders DROP CONSTRAINT orders_pkey", rehearsal.Fail, true)
 	instance.Run("next", "DELETE FROM public.orders WHERE id > 10")
 	check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)
+	check("UPDATE orders SET id = -id", rehearsal.Unknown, true) // only new keys can show that it finds no rows
 }

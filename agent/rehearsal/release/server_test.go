@@ -220,8 +220,8 @@ func TestUpgradeReportsStepsAndObstacles(t *testing.T) {
 			t.Errorf("note of %s = %q, want a changed result only for version()", s.Text, s.Note)
 		}
 	}
-	if p.Kind != rehearsal.Upgrade || !strings.Contains(p.Reason, "pg_upgrade --link --jobs=1 took ") ||
-		!strings.Contains(p.Reason, "results: 3 of 3") || !hasStep(p, "pg_upgrade|Linking user relation files") ||
+	if p.Kind != rehearsal.Upgrade || !strings.Contains(p.Details().String(), "pg_upgrade --link --jobs=1 took ") ||
+		!strings.Contains(p.Details().String(), "results: 3 of 3") || !hasStep(p, "pg_upgrade|Linking user relation files") ||
 		!hasStep(p, "analyze|") || !hasStep(p, "ALTER EXTENSION citext UPDATE") ||
 		pgtest.Major(t) < 17 && (!hasStep(p, "old_snapshot_threshold") || !hasStep(p, "extension|adminpack|fail|")) ||
 		pgtest.Major(t) < 17 && !hasStep(p, "setting|trace_recovery_messages|fail|") {

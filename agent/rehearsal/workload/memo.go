@@ -3,6 +3,7 @@ package workload
 import (
 	"math"
 	"regexp"
+	"slices"
 )
 
 // Memo holds the parameters and probes of an earlier Replay, by SQL text. It is valid only for the same rows and the same
@@ -42,6 +43,34 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 		memo[used.SQL] = &remembered{fixed, r.calls[i], *p}
 	}
 	return memo
+}
+
+// Renewed is like Memo for an instance that has changed since Options.Memo was made. It takes new probes of all
+// statements, and omits those whose old parameters now have other outcomes.
+func (r *Replay) Renewed(probes map[int]*Probe) Memo {
+	sameOutcome := func(a, b Outcome) bool { return a.Rows == b.Rows && (a.Err == nil) == (b.Err == nil) }
+	memo := r.Memo(probes)
+	for i, old := range r.Remembered() {
+		now := probes[i]
+		n := min(len(old.Calls), len(now.Calls))
+		sql := r.l.parsed[i].SQL
+		if slices.EqualFunc(old.Calls[:n], now.Calls[:n], sameOutcome) && emptyTables(old) == emptyTables(now) {
+			memo[sql] = &remembered{memo[sql].recipe, memo[sql].calls, *now}
+		} else {
+			delete(memo, sql)
+		}
+	}
+	return memo
+}
+
+// emptyTables counts the tables from which no parameters could be drawn.
+func emptyTables(p *Probe) (count int) {
+	for _, l := range p.Locks {
+		if l.Index == "" && l.Rows <= 0 {
+			count++
+		}
+	}
+	return count
 }
 
 // Remembered returns the probes that Options.Memo has for the replay's statements, by index.

@@ -15,7 +15,7 @@ import (
 
 const phaseDifference = "difference"
 
-// withTables adds the tables of the indexes and partitions among some names.
+// withTables adds the tables of the indexes, partitions and trigger functions among some names.
 func (r *Record) withTables(names difference.Names) difference.Names {
 	for name := range names {
 		for _, table := range r.Owners[name] {

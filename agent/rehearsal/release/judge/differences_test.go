@@ -128,13 +128,20 @@ func TestPoorReplayMattersOnlyOnTheTablesOfTheMigration(t *testing.T) {
 		return func(r *Record) { r.Compared[len(r.Compared)-1].Uses = []workload.Use{{Relation: table}} }
 	}
 	skipped := skips(workload.Statement{Measured: true, Time: 200})
+	replacesFunction := onlyStep("CREATE OR REPLACE FUNCTION f() RETURNS trigger AS $$ $$")
+	addsCheck := onlyStep("ALTER TABLE orders ADD CHECK (total > 0)")
 	findsFewRows := func(r *Record) { r.Projection.Statements[0].Rows = 11 }
 
 	checkVerdicts(t, Script, []verdictCase{
 		{"skipped on the same table", all(skipped, uses("public.orders")), unknown, "was not run"},
 		{"skipped on another table", all(skipped, uses("public.users")), pass, "judged 1 of 2"},
 		{"a function changes", all(skipped, uses("public.users"), onlyStep("DROP FUNCTION f")), unknown, "was not run"},
-		{"few rows of the same table", all(findsFewRows, uses("public.orders")), unknown, "hardly any"},
-		{"few rows of another table", all(findsFewRows, uses("public.users")), pass, ""},
+		{"a new function", all(skipped, uses("public.users"), replacesFunction), pass, ""},
+		{"its trigger's function", all(skipped, uses("public.users"), replacesFunction, func(r *Record) {
+			r.Owners = map[string][]string{"f": {"users"}}
+		}), unknown, "was not run"},
+		{"few rows and a new check", all(findsFewRows, uses("public.orders"), addsCheck), unknown, "hardly any"},
+		{"few rows and a new column", all(findsFewRows, uses("public.orders")), pass, ""},
+		{"few rows of another table", all(findsFewRows, uses("public.users"), addsCheck), pass, ""},
 	})
 }

@@ -44,7 +44,7 @@ type Record struct {
 	ByTester bool // the test's login may not be allowed to read the primary's statements
 
 	Differences difference.Record   // between the instance and the primary
-	Owners      map[string][]string // the tables of each index and partition, by unqualified names
+	Owners      map[string][]string // the tables of each index, partition and function, by unqualified names
 
 	UntypedParameters bool // the application leaves the types of parameters to the server
 
