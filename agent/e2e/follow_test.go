@@ -84,6 +84,14 @@ func TestInstanceFollowsDeployments(t *testing.T) {
 	g.deploy("ALTER TABLE orders ADD note text; GRANT SELECT ON salaries TO analyst")
 	g.awaitMessage("frozen")
 	g.expect(instance, version, "1")
+	g.expect(g.url(t, "analyst", "shop"), "SELECT state FROM foreshadow.instance_updates", "outdated")
+	g.expect(g.url(t, "analyst", "shop"), `SELECT string_agg(kind || ': ' || object, ', ' ORDER BY kind)
+		FROM foreshadow.instance_differences WHERE object LIKE 'column%'`,
+		"masked: column public.salaries.amount, outdated schema: column public.orders.note")
+	status, err := exec.CommandContext(t.Context(), "foreshadow", "status", g.url(t, "alice", "shop")).CombinedOutput()
+	if !strings.Contains(string(status), "outdated schema") {
+		t.Errorf("status = %s (%v), want the outdated schema in it", status, err)
+	}
 	g.decide(t, "UNFREEZE")
 	g.wait()
 	g.expect(instance, "SELECT count(note) FROM orders", "0")

@@ -35,8 +35,11 @@ type follower struct {
 	growthFailure error // of the last rebuild for growth
 }
 
-func (o *Orchestrator) followerOf(name string) *follower {
-	stored, _ := o.followers.LoadOrStore(name, &follower{growth: growth{handledAt: map[string]time.Time{}}})
+// followers holds a follower for each instance name.
+type followers struct{ sync.Map }
+
+func (all *followers) of(name string) *follower {
+	stored, _ := all.LoadOrStore(name, &follower{growth: growth{handledAt: map[string]time.Time{}}})
 	f, _ := stored.(*follower)
 	return f
 }
@@ -48,7 +51,7 @@ func (o *Orchestrator) suspendUpdates(name string) (resume func()) {
 			i.Cancel(registry.ErrSuperseded)
 		}
 	}
-	f := o.followerOf(name)
+	f := o.followers.of(name)
 	f.mu.Lock()
 	f.schedule = updateSchedule{}
 	f.growth.reset()
@@ -73,7 +76,7 @@ func (o *Orchestrator) Follow(ctx context.Context, g Governance) error {
 // followOne updates an instance if that is due. It returns what prevents the update.
 func (o *Orchestrator) followOne(ctx context.Context, g Governance, i *registry.Entry) error {
 	c := i.Config
-	f := o.followerOf(c.Name)
+	f := o.followers.of(c.Name)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.schedule
@@ -135,7 +138,7 @@ func (o *Orchestrator) findOutdated(ctx context.Context, i *registry.Entry, exac
 	if exact && err == nil && len(outdated) == 0 {
 		outgrown, err = o.Servers.Outgrown(ctx, r)
 	}
-	return append(outdated, o.followerOf(r.Config.Name).growth.add(outgrown, time.Now())...), err
+	return append(outdated, o.followers.of(r.Config.Name).growth.add(outgrown, time.Now())...), err
 }
 
 // UpdateState compares an instance with the primary itself, and so sees a deployment that has only just ended. It

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
-	"sync"
 	"time"
 
 	"foreshadow/agent/orchestrator/build"
@@ -66,7 +65,7 @@ type Orchestrator struct {
 
 	builder   build.Builder
 	agentHost *local.Host
-	followers sync.Map // by instance name; see followerOf
+	followers followers
 	opts      Options
 	open      context.Context // ends with Close
 	close     context.CancelFunc

@@ -79,7 +79,7 @@ func TestFailingRebuildWaitsForHoursUnlessTheDifferencesChange(t *testing.T) {
 func TestApprovedChangeDiscardsPendingGrowth(t *testing.T) {
 	t.Parallel()
 	o := &Orchestrator{Registry: &registry.Registry{}}
-	g := &o.followerOf("gate").growth
+	g := &o.followers.of("gate").growth
 	g.add(difference.Record{{Table: "public.jobs"}}, time.Now())
 	o.suspendUpdates("gate")()
 	if got := g.add(nil, time.Now()); got != nil {

@@ -49,7 +49,7 @@ type update struct {
 	target   []catalog.Object                     // the primary's schema
 	current  map[objects.DataID]catalog.Object    // its tables, columns and sequences
 	previous map[objects.DataID]catalog.Signature // those of Built
-	reloaded map[uint32]bool                      // tables that are created anew with the primary's rows
+	reloaded map[uint32]bool                      // tables that are created again with the primary's rows
 	expected map[string]string                    // the final hash of each object by title; empty if it must not exist
 
 	restrictsCode bool // only a build may create views and functions, or grant access to them

@@ -22,7 +22,7 @@ type Signature struct {
 // Title names the object. It is unique in a database.
 func (s Signature) Title() string { return s.Kind + " " + s.Name }
 
-// Object is a part of a schema that can change by itself, such as a column, a default or an index.
+// Object is a part of a schema that can change independently, such as a column, a default or an index.
 type Object struct {
 	Signature
 

@@ -62,7 +62,7 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 	return nil, err
 }
 
-// declareColumnTypes reads the types anew, because a migration may have changed them.
+// declareColumnTypes reads the types again, because a migration may have changed them.
 func (l *load) declareColumnTypes(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, declared []uint32) {
 	for _, p := range s.Parameters {
 		isColumnValue := p.InArray || p.Place != statement.Part && p.Expression == ""

@@ -38,7 +38,7 @@ func (r *Record) violation() (objection, bool) {
 				if s.Err != nil {
 					cause += "; " + Refusal(s.Err)
 				}
-				if s.Err == nil && r.queriesBefore(i, c.Table.Name) {
+				if s.Err == nil && queriesTable(r.Steps[:i], c.Table.Name) {
 					return objection{rehearsal.Unknown, "the migration may fail on today's rows",
 						cause + ", unless the command corrects them; the instance lacks these rows",
 						"Run ALTER PREDICTIVE INSTANCE ... REFRESH."}, true
@@ -50,10 +50,10 @@ func (r *Record) violation() (objection, bool) {
 	return objection{}, false
 }
 
-// queriesBefore reports whether a command has read a table before a step, as code that looks for rows to correct does.
-func (r *Record) queriesBefore(step int, table string) bool {
+// queriesTable reports whether a command's steps read a table, as code that looks for rows to correct does.
+func queriesTable(steps []Step, table string) bool {
 	_, name, _ := strings.Cut(table, ".")
-	return slices.ContainsFunc(r.Steps[:step], func(s Step) bool { return s.IsQuery && difference.NamesIn(s.Text)[name] })
+	return slices.ContainsFunc(steps, func(s Step) bool { return s.IsQuery && difference.NamesIn(s.Text)[name] })
 }
 
 func objectToRows(cause string) objection {

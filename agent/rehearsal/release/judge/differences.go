@@ -15,10 +15,13 @@ import (
 
 const phaseDifference = "difference"
 
+// Owners holds the tables of each index, partition and function, by unqualified names.
+type Owners map[string][]string
+
 // withTables adds the tables of the indexes, partitions and trigger functions among some names.
-func (r *Record) withTables(names difference.Names) difference.Names {
+func (o Owners) withTables(names difference.Names) difference.Names {
 	for name := range names {
-		for _, table := range r.Owners[name] {
+		for _, table := range o[name] {
 			names[table] = true
 		}
 	}
@@ -33,7 +36,7 @@ func (r *Record) namesOfStep(step int) difference.Names {
 			texts = append(texts, h.Relation)
 		}
 	}
-	return r.withTables(difference.NamesIn(texts...))
+	return r.Owners.withTables(difference.NamesIn(texts...))
 }
 
 // touchedNames returns what the change touches. A change of the server touches all that the load uses.
@@ -50,7 +53,7 @@ func (r *Record) touchedNames() difference.Names {
 			maps.Copy(names, difference.NamesIn(p.Plan))
 		}
 	}
-	return r.withTables(names)
+	return r.Owners.withTables(names)
 }
 
 // TouchesIncompleteRows reports whether the verdict can depend on Step.IgnoresRows.
@@ -240,7 +243,7 @@ func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
 			lost[index] = true
 		}
 	}
-	if causes := tooSmall.NamedIn(j.withTables(lost)); len(causes) > 0 {
+	if causes := tooSmall.NamedIn(j.Owners.withTables(lost)); len(causes) > 0 {
 		j.object(phaseDifference, doubtAbout(causes, "the application may need the index that the migration drops"))
 	}
 }

@@ -51,7 +51,7 @@ const actionLoss = "Change the migration to keep the data. If the loss is intend
 	"/* foreshadow: allow-loss {names} */ to the migration, or give --allow-loss {literal} (in SQL, allow_loss = {literal})."
 
 // judgeLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
-// statements that need it fail by themselves.
+// statements that need it fail anyway.
 func judgeLosses(j *judgment) {
 	var causes rehearsal.Notes
 	var names []string

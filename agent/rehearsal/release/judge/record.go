@@ -43,8 +43,8 @@ type Record struct {
 	Sample   bool // the instance has only a sample of the rows
 	ByTester bool // the test's login may not be allowed to read the primary's statements
 
-	Differences difference.Record   // between the instance and the primary
-	Owners      map[string][]string // the tables of each index, partition and function, by unqualified names
+	Differences difference.Record // between the instance and the primary
+	Owners      Owners
 
 	UntypedParameters bool // the application leaves the types of parameters to the server
 
