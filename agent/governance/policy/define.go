@@ -143,7 +143,7 @@ func (d *Definition) fitTTL(in Intent, shortGap, longGap time.Duration) error {
 		d.TTLSeconds = int64((longGap + min(longGap, day)) / time.Second) // includes time for the next build
 	case ttl >= shortGap:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
-			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl. Without ttl, each run replaces it.")
+			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl.")
 	}
 	return nil
 }

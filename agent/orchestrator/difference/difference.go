@@ -57,7 +57,7 @@ func (d Difference) LacksRows() bool { return d.LacksAllRows() || d.Rows < d.Ful
 func (d Difference) Remedy() string { return remedies[d.Kind] }
 
 var remedies = map[Kind]string{
-	OutdatedSchema: "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set follow = on and test with --wait.",
+	OutdatedSchema: "With follow = on, test with --wait. Otherwise, run ALTER PREDICTIVE INSTANCE ... REFRESH.",
 	Sample:         "Use an instance with fidelity = full.",
 	Excluded:       "Check this on a restored backup, or mask the data instead of excluding it.",
 	Masked:         "Check the real values with a query, or use an instance without this mask.",

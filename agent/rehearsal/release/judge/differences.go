@@ -10,6 +10,8 @@ import (
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/statement"
 	"foreshadow/sql/units"
 )
 
@@ -138,7 +140,22 @@ func judgeHiddenLosses(j *judgment) {
 	}
 }
 
-var deletesRows = regexp.MustCompile(`(?i)\bDELETE\s+FROM\b`)
+var (
+	deletesRows = regexp.MustCompile(`(?i)\bDELETE\s+FROM\b`)
+	whereClause = regexp.MustCompile(`(?is)\bWHERE\b.*`)
+)
+
+func assignedColumns(sql string) (columns []string) {
+	for _, text := range lexer.Statements(sql) {
+		parsed, _ := statement.Parse(text) // procedural code has no references
+		for _, reference := range parsed.References {
+			if reference.Assigned {
+				columns = append(columns, reference.Column)
+			}
+		}
+	}
+	return columns
+}
 
 // hiddenLosses returns the columns whose loss a difference could hide. "" stands for whole rows.
 func hiddenLosses(d difference.Difference, table TableChange, steps []Step) (columns []string) {
@@ -158,8 +175,11 @@ func hiddenLosses(d difference.Difference, table TableChange, steps []Step) (col
 		case !names[table.Name]:
 		case deletesRows.MatchString(s.Text) && (d.LacksRows() || names[d.Column]):
 			columns = append(columns, "")
-		case d.Kind == difference.Excluded && names["update"] && names[d.Column]:
-			columns = append(columns, d.Column)
+		case !names["update"] || !names[d.Column]:
+		case d.Kind == difference.Excluded:
+			columns = append(append(columns, d.Column), assignedColumns(s.Text)...)
+		case difference.NamesIn(whereClause.FindString(s.Text))[d.Column]: // real values may select other rows
+			columns = append(columns, assignedColumns(s.Text)...)
 		}
 	}
 	return columns

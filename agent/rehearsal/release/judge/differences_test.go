@@ -86,6 +86,10 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 		{"replaced other column", all(on(difference.Excluded, "pan"), replacesCode), pass, ""},
 		{"delete by a masked value", all(on(difference.Masked, "code"), deletes), unknown, "may be lost"},
 		{"delete by a real value", all(on(difference.Masked, "pan"), deletes), pass, ""},
+		{"update by a masked value", all(on(difference.Masked, "pan"), writes("UPDATE orders SET code = '' WHERE pan = 'x'")),
+			unknown, "orders.code may be lost"},
+		{"backfill by a masked value", all(on(difference.Masked, "pan"), writes("UPDATE orders SET n = 1 WHERE pan = 'x'")),
+			pass, ""},
 		{"delete from a sample", all(sample, deletes), unknown, "may be lost"},
 		{"update of a sample", all(sample, writes(updateSQL)), pass, ""},
 		{"update of an excluded column", all(on(difference.Excluded, "total"), writes(updateSQL), func(r *Record) {
