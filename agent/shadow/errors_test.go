@@ -15,7 +15,11 @@ import (
 
 func TestQueryErrorsAreTranslatedAndAffectNobodyElse(t *testing.T) {
 	t.Parallel()
-	d := start(t, t.TempDir())
+	// DuckDB may report the error of another thread without its text. Package duckdb tests that case.
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer d.Close()
 	for sql, want := range map[string]string{
 		"SELECT error('FS22012:division by zero')":  "22012 division by zero",
