@@ -109,7 +109,7 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (report fidelity.Report) {
 	t.Helper()
 	_, pre, post, err := p.SchemaDump(within(t), "")
-	if err == nil {
+	if err == nil && o.Relations == nil {
 		o.Relations, err = p.Relations(within(t), 0)
 	}
 	p.CreateDatabase(t, database)

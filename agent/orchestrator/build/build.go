@@ -8,7 +8,9 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"time"
 
+	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/masking"
 	"foreshadow/agent/orchestrator/difference"
@@ -57,6 +59,7 @@ type build struct {
 	deniedPolicies []string          // policies changed to deny all rows because of masking
 
 	timedPolicies bool // a row security policy reads the clock
+	timing        dataset.Timing
 
 	measurements func() (measurements, error) // waits for startMeasurements
 }
@@ -64,6 +67,7 @@ type build struct {
 // Run creates and loads the server of a job.
 func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report, err error) {
 	b := &build{Builder: builder, Job: job}
+	defer b.logTiming(time.Now())
 	c := b.Config
 	if !c.PlanOnly() {
 		stop := b.startMeasurements(ctx)
@@ -135,6 +139,12 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 		}
 	}
 	return report, b.server.Finish(ctx, c.Name, properties, c.Approvers())
+}
+
+// logTiming logs the duration of all work, and how long it would take with any number of cores.
+func (b *build) logTiming(began time.Time) {
+	serial := time.Since(began) - b.timing.Elapsed
+	b.Log.Debug("build ended", "instance", b.Config.Name, "work", serial+b.timing.Work, "longest_chain", serial+b.timing.Chain)
 }
 
 // createServer creates the server for a plan. Except for plan-only instances, it is configured for bulk loading.

@@ -29,6 +29,30 @@ type maskedSampler struct {
 	relations []change.Relation
 }
 
+// Sorted stops at the first masked column, because the order would tell something about its original values.
+func (s maskedSampler) Sorted(ctx context.Context, oid uint32, asOf history.LSN, columns []string) (result.Rows, error) {
+	for _, r := range s.relations {
+		isMasked := func(column string) bool { return r.OID == oid && s.masker.Masked(r.Schema+"."+r.Name, column) }
+		if i := slices.IndexFunc(columns, isMasked); i >= 0 {
+			columns = columns[:i]
+		}
+	}
+	sorter, ok := s.source.(seed.Sorter)
+	if !ok || len(columns) == 0 {
+		return s.Rows(ctx, oid, asOf)
+	}
+	return s.masker.Store(sorted{sorter, columns}, s.relations).Rows(ctx, oid, asOf)
+}
+
+type sorted struct {
+	source  seed.Sorter
+	columns []string
+}
+
+func (s sorted) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
+	return s.source.Sorted(ctx, oid, asOf, s.columns)
+}
+
 func (s maskedSampler) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error) {
 	return s.source.Count(ctx, oid, asOf)
 }

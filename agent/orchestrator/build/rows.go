@@ -7,6 +7,7 @@ import (
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/history"
 )
@@ -40,12 +41,14 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 
 	projection := dataset.Projection{From: c.PlannedAt, To: c.Horizon, LoadedAt: c.PlannedAt, Backdate: c.Backdating(),
 		ExactTargets: c.Volume != "", LastWeek: plan.LastWeekRows(c.DataSeed.Growth), CreationTimes: source.CreationTimes}
-	expected := map[string]int64{}
+	targets := map[string]int64{}
+	expected := map[string]dataset.Estimate{}
 	for _, g := range c.DataSeed.Growth {
-		expected[g.Relation] = g.Rows
+		targets[g.Relation] = g.Rows
+		expected[g.Relation] = dataset.Estimate{Loaded: g.RowsNow, Final: g.Rows, Bytes: g.Bytes}
 	}
 	if !c.Horizon.IsZero() {
-		projection.Targets = expected
+		projection.Targets = targets
 	}
 	if c.Backtest != nil {
 		projection.From = c.Backtest.Cut
@@ -62,6 +65,7 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
 		Projection: projection, Expected: expected, Deleted: measured.deleted, Storage: measured.storage,
 		RandomSeed: c.DataSeed.RandomSeed, TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, Excluded: source.Excluded,
+		Jobs: inside.BuildJobs(c.InstanceSize.Settings, c.InstanceSize.Memory), Timing: &b.timing,
 		Progress: func(phase, object string, done, total int64) { b.Progress.Step(phase, done, total, "rows", object) },
 	})
 	if err != nil {

@@ -100,6 +100,14 @@ func (c *Column) NameContains(words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(c.Name), w) })
 }
 
+// Hashable returns SQL for the column's value in a row, in a type that can be hashed.
+func (c *Column) Hashable(row string) string {
+	if c.IsInteger() || c.Is(types.UUID) {
+		return row + "." + c.Ident()
+	}
+	return row + "." + c.Ident() + "::text"
+}
+
 // ColumnList returns the named columns of a row, separated by commas.
 func ColumnList(row string, names []string) string {
 	return quote.List(names, func(name string) string { return row + "." + quote.Ident(name) })

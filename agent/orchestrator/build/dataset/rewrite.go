@@ -35,10 +35,11 @@ func (s *Session) Rewrite(ctx context.Context, t *Table, values map[*Column]stri
 func (s *Session) StageRewrite(ctx context.Context, t *Table, values map[*Column]string, clauses string) error {
 	list := t.StoredList()
 	expressions := quote.List(t.Stored(), func(c *Column) string { return "(" + ValueOf(values, c) + ")::" + c.TypeName })
-	return s.Run(ctx, quote.Fill(`CREATE UNLOGGED TABLE foreshadow_seed.rewritten
+	return s.Run(ctx, quote.Fill(`CREATE UNLOGGED TABLE {staged}
 			(LIKE {definition} INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
-		INSERT INTO foreshadow_seed.rewritten ({columns}, "fs$new") SELECT {values}, {is_new} FROM {table} t{clauses}`,
+		INSERT INTO {staged} ({columns}, "fs$new") SELECT {values}, {is_new} FROM {table} t{clauses}`,
 		quote.Fields{
+			"staged":     t.Support("rewritten"),
 			"definition": t.Ident(),
 			"columns":    list,
 			"values":     expressions,
@@ -50,8 +51,9 @@ func (s *Session) StageRewrite(ctx context.Context, t *Table, values map[*Column
 
 // FinishRewrite replaces the table's rows with the staged ones. New rows remain recognizable by IsNew.
 func (s *Session) FinishRewrite(ctx context.Context, t *Table) (err error) {
-	insert := quote.Fill(`INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE SELECT {columns}
-		FROM foreshadow_seed.rewritten WHERE`, quote.Fields{"table": t.Ident(), "columns": t.StoredList()})
+	staged := t.Support("rewritten")
+	insert := quote.Fill(`INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE SELECT {columns} FROM {staged} WHERE`,
+		quote.Fields{"table": t.Ident(), "columns": t.StoredList(), "staged": staged})
 	// The first TRUNCATE frees the old file immediately. The second lets the INSERT skip WAL.
 	for _, sql := range []string{"TRUNCATE " + t.From(), fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t, insert)} {
 		if err := s.Run(ctx, sql); err != nil {
@@ -61,5 +63,5 @@ func (s *Session) FinishRewrite(ctx context.Context, t *Table) (err error) {
 	if t.FirstXID, err = s.NextXID(ctx); err != nil {
 		return err
 	}
-	return s.Run(ctx, insert+` "fs$new"; DROP TABLE foreshadow_seed.rewritten`)
+	return s.Run(ctx, insert+` "fs$new"; DROP TABLE `+staged)
 }

@@ -59,7 +59,7 @@ func NewSchema(all []catalog.Table, post []restore.Entry, randomSeed int64) *Sch
 		sh.Secured = sh.Secured || c.RowSecurity
 		if c.OID == c.Root {
 			roots[c.OID] = &Table{Schema: c.Schema, Name: c.Name, Partitioned: c.Kind == "p", PartitionKey: c.PartitionKey,
-				Configuration: c.Configuration, RandomSeed: randomSeed}
+				Configuration: c.Configuration, RandomSeed: randomSeed, number: len(sh.Tables)}
 			sh.Tables = append(sh.Tables, roots[c.OID])
 		}
 	}
@@ -79,11 +79,7 @@ func NewSchema(all []catalog.Table, post []restore.Entry, randomSeed int64) *Sch
 		}
 
 		for _, x := range c.Indexes {
-			head := place.Head(x)
-			sh.Owners[head] = t
-			if !x.Dependent {
-				t.Indexes = append(t.Indexes, head)
-			}
+			sh.Owners[place.Head(x)] = t
 		}
 		if c.OID == c.Root {
 			t.define(c, place, roots)
@@ -102,6 +98,7 @@ func (t *Table) define(c catalog.Table, place Relation, roots map[uint32]*Table)
 		})
 	}
 
+	t.Indexes = len(c.Indexes)
 	for _, x := range c.Indexes {
 		k := &Key{Name: x.Name, primary: x.Primary, Expression: slices.Contains(x.KeyColumns, ""),
 			Predicate: x.Predicate, Columns: x.Columns, NullsEqual: x.NullsEqual, Terms: x.Terms}

@@ -23,13 +23,16 @@ type Server interface {
 type Session struct {
 	*pgx.Conn           // unprivileged; loads tables
 	Admin     *pgx.Conn // superuser; runs DDL and must not run user-defined code
-	Partner   *Session  // shares the work of RunParallel; set only in the main session
+
+	// Only the main session has these. Pool includes that session.
+	Pool   []*Session
+	Timing *Timing
 
 	Report   *fidelity.Report
 	Progress *Progress
 }
 
-// Connect opens a session without a partner, report or progress.
+// Connect opens a session without a pool, report or progress.
 func Connect(ctx context.Context, s Server, database string) (*Session, error) {
 	admin, err := s.Connect(ctx, database)
 	if err != nil {
@@ -79,6 +82,17 @@ func (s *Session) EachRow(ctx context.Context, sql string, into []any, visit fun
 	rows, _ := s.Query(ctx, sql) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, into, func() error { visit(); return nil })
 	return err
+}
+
+// DropSupport drops the tables whose names begin with one that Table.Support returns. It scans the catalog.
+func (s *Session) DropSupport(ctx context.Context, t *Table) error {
+	var names *string
+	err := s.Scanf(ctx, &names, `SELECT string_agg(oid::regclass::text, ', ') FROM pg_class
+		WHERE relnamespace = 'foreshadow_seed'::regnamespace AND relkind = 'r' AND relname ~ '^[a-z]+_%d(_|$)'`, t.number)
+	if err != nil || names == nil {
+		return err
+	}
+	return s.Run(ctx, "DROP TABLE "+*names)
 }
 
 // Labeled is a Table, or a type that extends it.

@@ -12,6 +12,7 @@ import (
 // Table is a table with all its partitions. It holds only what several steps of a build need.
 type Table struct {
 	Schema, Name string
+	number       int // in Schema.Tables
 	Partitioned  bool
 	PartitionKey string
 	bounds       []string // partition bounds, as PostgreSQL prints them
@@ -20,11 +21,12 @@ type Table struct {
 	ForeignKeys  []*ForeignKey
 	Exclusions   []*Key
 	Lookups      []string // columns with a single-column index
-	Indexes      []string // dump entry heads of the indexes without dependencies
+	Indexes      int      // their number
 
 	Configuration bool // an extension's configuration table, which is never sampled
 	HasExcluded   bool // some columns are hidden until their placeholders are written
 	RandomSeed    int64
+	Estimate      Estimate
 
 	// Set by loading.
 	SourceRows int64 // rows that were loaded
@@ -42,7 +44,8 @@ type Table struct {
 	Target       int64  // projected rows; -1 keeps the row count
 	FullRows     int64  // for a sample: rows that a full instance would have
 	CountFollows *Table // the parent to whose new rows the number of new rows was fitted
-	FirstXID     int64  // rows from this transaction onward are new
+	FirstXID     int64  // rows from this transaction onward are new; 0 before growth
+	updatedXID   int64  // an exception: the transaction in which Update changed existing rows
 	Shrunk       bool   // rows were deleted
 	Moved        bool   // all rows were shifted in time, because few of today's would remain
 	Grown        bool   // new rows were inserted
@@ -63,6 +66,11 @@ func (t *Table) Label() string { return t.Schema + "." + t.Name }
 
 // Ident returns the quoted name.
 func (t *Table) Ident() string { return quote.Qualified(t.Schema, t.Name) }
+
+// Support returns the qualified name of a support object that belongs to the table.
+func (t *Table) Support(purpose string) string {
+	return fmt.Sprintf("foreshadow_seed.%s_%d", purpose, t.number)
+}
 
 // From returns the table's FROM item, which excludes inheritance children.
 func (t *Table) From() string {
@@ -167,7 +175,10 @@ func (t *Table) IsAggregate(c *Column) bool {
 
 // IsNew returns the SQL condition that a row was generated.
 func (t *Table) IsNew(row string) string {
-	return fmt.Sprintf("%s.xmin::text::bigint >= %d", row, t.FirstXID)
+	if t.FirstXID == 0 {
+		return "false"
+	}
+	return fmt.Sprintf("(age(%[1]s.xmin) <= age('%[2]d'::xid) AND %[1]s.xmin <> '%[3]d'::xid)", row, t.FirstXID, t.updatedXID)
 }
 
 // KeyOrder returns an ORDER BY list for the rows t: the first key, and then the physical position.
@@ -181,14 +192,29 @@ func (t *Table) KeyOrder(direction string) string {
 	return strings.Join(append(by, "t.tableoid"+direction, "t.ctid"+direction), ", ")
 }
 
-// SampleRows is the approximate number of rows that Table.Sample reads from a large table.
-const SampleRows = 100_000
+// The approximate numbers of rows that are read from a large table.
+const (
+	SampleRows      = 100_000 // to find rare values and duplicates
+	SmallSampleRows = 20_000  // to estimate a share
+)
 
 // Sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
-func (t *Table) Sample() string {
-	if t.Rows <= 2*SampleRows {
+func (t *Table) Sample() string { return t.sample(SampleRows) }
+
+// SmallSample is like Sample, with fewer rows.
+func (t *Table) SmallSample() string { return t.sample(SmallSampleRows) }
+
+// SampleOf returns a sample in which enough rows have a reference.
+func (t *Table) SampleOf(f *ForeignKey) string {
+	if f.Tag == "" && t.Column(f.Columns[0]).NotNull {
+		return t.SmallSample()
+	}
+	return t.Sample()
+}
+
+func (t *Table) sample(rows int64) string {
+	if t.Rows <= 2*rows {
 		return t.From() + " t"
 	}
-	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%.3f) REPEATABLE (%d)", t, 100*float64(SampleRows)/float64(t.Rows),
-		t.RandomSeed)
+	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%g) REPEATABLE (%d)", t, 100*float64(rows)/float64(t.Rows), t.RandomSeed)
 }

@@ -20,6 +20,11 @@ import (
 // which nothing happens to it.
 const maxFollowedPeriods = 4
 
+// followsUnchanged reports whether a row may change in a later period, although nothing happens to it in the first.
+func (t *table) followsUnchanged() bool {
+	return len(t.shifts) > 1 && len(t.shifts) <= maxFollowedPeriods
+}
+
 // canAge reports whether a table's rows have ages and keys.
 func (t *table) canAge() bool {
 	return t.HasCreationTime() && t.shifts != nil && t.PrimaryKey() != nil && t.Rows >= inspect.MinRows
@@ -43,7 +48,7 @@ func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
 			}
 		}
 
-		keepsUnchanged := i < len(t.shifts)-1 && len(t.shifts) <= maxFollowedPeriods
+		keepsUnchanged := i < len(t.shifts)-1 && t.followsUnchanged()
 		query := quote.Fill(sqlFile("heirs"), quote.Fields{
 			"shift":           dataset.Interval(shift),
 			"since":           dataset.Timestamp(t.end.Add(-step)),
@@ -78,10 +83,14 @@ func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
 // same kind, with the same events and kinds of children. It should have had a similar activity and age.
 func (p *planner) writeModels(ctx context.Context, t *table, l life, name string, step time.Duration) error {
 	since := t.end.Add(-step)
-	d := description{activity: "0", changed: "false", progress: "0"}
+	d := description{activity: "0::float8", changed: "false", unsettled: "false", progress: "0"}
 	d.addOwnColumns(t, l, since)
 	for i, child := range t.lateChildren {
-		d.addChildren(child, fmt.Sprintf("c%d", i), since, t.end)
+		alias := fmt.Sprintf("c%d", i)
+		query := d.addChildren(child, name+"_"+alias, alias, since, t.end)
+		if err := p.db.Runf(ctx, "CREATE UNLOGGED TABLE %s_%s AS %s", name, alias, query); err != nil {
+			return err
+		}
 	}
 	if l.state != nil {
 		if err := p.addPastStates(ctx, t, l.state, &d, name+"_past", since); err != nil {
@@ -94,39 +103,43 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 	cohort := fmt.Sprintf("floor(3 * ln(1 + least(%s, %.0f) / %.0f))", age, max(0, 0.8*since.Sub(t.oldest).Seconds()),
 		step.Seconds()/8)
 	described := quote.Fill(sqlFile("describe_rows"), quote.Fields{
-		"key":      t.PrimaryKey(),
-		"phase":    strings.Join(d.phase, ", "),
-		"tenant":   dataset.ColumnList("t", t.tenantColumns()),
-		"activity": d.activity,
-		"cohort":   cohort,
-		"age":      age,
-		"progress": d.progress,
-		"changed":  d.changed,
-		"table":    t,
-		"joins":    d.joins,
-		"since":    dataset.Timestamp(since),
-		"end":      dataset.Timestamp(t.end),
-		"created":  t.Time.At("t"),
+		"key":       t.PrimaryKey(),
+		"phase":     strings.Join(d.phase, ", "),
+		"tenant":    quote.List(t.tenantColumns(), func(c *dataset.Column) string { return c.Hashable("t") }),
+		"activity":  d.activity,
+		"cohort":    cohort,
+		"age":       age,
+		"progress":  d.progress,
+		"changed":   d.changed,
+		"unsettled": d.unsettled,
+		"table":     t,
+		"joins":     d.joins,
+		"since":     dataset.Timestamp(since),
+		"end":       dataset.Timestamp(t.end),
+		"created":   t.Time.At("t"),
 	})
-	return p.db.Run(ctx, quote.Fill(sqlFile("models"), quote.Fields{
-		"models":    name,
-		"described": described,
-		"seed":      t.RandomSeed,
-	}))
+	strata := quote.Fill(sqlFile("strata"),
+		quote.Fields{"models": name, "described": described, "keeps_all": t.followsUnchanged()})
+	if err := p.db.Run(ctx, strata); err != nil {
+		return err
+	}
+	return p.db.Run(ctx,
+		quote.Fill(sqlFile("models"), quote.Fields{"models": name, "described": described, "seed": t.RandomSeed}))
 }
 
 // description holds SQL about the row t at the time v.at.
 type description struct {
-	joins    string
-	phase    []string
-	activity string // the number of children, of which older ones count less
-	progress string // the position of today's state among the states
-	changed  string // something has happened to the row in the step
+	joins     string
+	phase     []string
+	activity  string // the number of children, of which older ones count less
+	progress  string // the position of today's state among the states
+	changed   string // something has happened to the row in the step
+	unsettled string // rows leave its state, or it has left another state in the step
 }
 
 func (d *description) addOwnColumns(t *table, l life, since time.Time) {
 	for _, c := range dataset.Filter(t.Columns, holdsKind) {
-		d.phase = append(d.phase, "t."+c.Ident())
+		d.phase = append(d.phase, c.Hashable("t"))
 	}
 	for _, c := range l.events {
 		d.phase = append(d.phase, quote.Fill("({time} <= v.at OR NOT v.is_model AND {time} IS NOT NULL) IS TRUE",
@@ -138,18 +151,22 @@ func (d *description) addOwnColumns(t *table, l life, since time.Time) {
 	if l.state != nil {
 		d.progress = fmt.Sprintf("coalesce(array_position(ARRAY[%s], t.%s::text), 0)", quote.List(l.states, quote.Literal),
 			l.state)
+		d.unsettled = fmt.Sprintf("t.%s::text IN (%s)", l.state, quote.List(l.transient, quote.Literal))
 	}
 }
 
-func (d *description) addChildren(child *table, alias string, since, end time.Time) {
+// addChildren joins the support table name, and returns the query that must fill it.
+func (d *description) addChildren(child *table, name, alias string, since, end time.Time) string {
 	s := child.subject
 	created := child.Time.At("t")
 	aggregates := fmt.Sprintf(`max(%s) AS "fs$last"`, created)
+	matters := created + " > " + dataset.Timestamp(since)
 	d.changed += fmt.Sprintf(` OR %s."fs$last" > %s`, alias, dataset.Timestamp(since))
 
 	if !child.expiresByAge { // today's rows do not show what such a table held earlier
 		step := end.Sub(since)
 		lookback := min(4*step, since.Sub(child.oldest))
+		matters = created + " > " + dataset.Timestamp(since.Add(-max(0, lookback)))
 		for i, until := range []time.Time{since, end} {
 			// A child counts half after half a step. Whole numbers keep the sum independent of the order of the rows.
 			weight := fmt.Sprintf("floor(64 / (1 + date_part('epoch', %s - %s) / %.0f))", dataset.Timestamp(until), created,
@@ -169,24 +186,25 @@ func (d *description) addChildren(child *table, alias string, since, end time.Ti
 		for i, kind := range s.common {
 			aggregates += fmt.Sprintf(`, min(%s) FILTER (WHERE %s = %s) AS "fs$first%d"`, created, s.kind,
 				quote.Literal(kind), i)
+			matters += fmt.Sprintf(" OR %s = %s", s.kind, quote.Literal(kind))
 			d.phase = append(d.phase, fmt.Sprintf(`(%s."fs$first%d" <= v.at) IS TRUE`, alias, i))
 		}
 	}
-	d.joins += fmt.Sprintf(" LEFT JOIN (SELECT %s, %s FROM %s t GROUP BY 1) %s ON %s",
-		dataset.ColumnList("t", s.Columns), aggregates, child, alias, s.Untagged().On("t", alias))
+
+	d.joins += fmt.Sprintf(" LEFT JOIN %s %s ON %s", name, alias, s.Untagged().On("t", alias))
+	return fmt.Sprintf("SELECT %s, %s FROM %s t WHERE %s GROUP BY 1", dataset.ColumnList("t", s.Columns), aggregates, child,
+		matters)
 }
 
 // tenantColumns returns the columns in which an heir must equal its model in order to get copies of its children.
-func (t *table) tenantColumns() (names []string) {
-	for _, c := range t.Columns {
-		f := t.reference(c.Name)
-		inChild := slices.ContainsFunc(t.lateChildren, func(child *table) bool { return child.Column(c.Name) != nil })
-		refersToTenant := f != nil && f.parent.tenant
-		if refersToTenant || f == nil && inChild && namesTenant(c) {
-			names = append(names, c.Name)
+func (t *table) tenantColumns() []*dataset.Column {
+	return dataset.Filter(t.Columns, func(c *dataset.Column) bool {
+		if f := t.reference(c.Name); f != nil {
+			return f.parent.tenant
 		}
-	}
-	return names
+		inChild := slices.ContainsFunc(t.lateChildren, func(child *table) bool { return child.Column(c.Name) != nil })
+		return inChild && namesTenant(c)
+	})
 }
 
 func namesTenant(c *dataset.Column) bool {
@@ -215,7 +233,8 @@ func (p *planner) addPastStates(ctx context.Context, t *table, state *dataset.Co
 
 	k := t.PrimaryKey()
 	d.joins += fmt.Sprintf(" LEFT JOIN %s past ON past.%s = t.%s", name, k, k)
-	d.phase = append(d.phase, fmt.Sprintf("CASE WHEN v.is_model THEN past.%s ELSE t.%s END", state, state))
+	d.phase = append(d.phase, fmt.Sprintf("CASE WHEN v.is_model THEN past.%s ELSE t.%s END::text", state, state))
+	d.unsettled += fmt.Sprintf(" OR v.is_model AND past.%s IS DISTINCT FROM t.%s", state, state)
 	t.knowsPast = true
 	p.db.Notef(t, "%s ages as in the change history since %s; once that expires, the same seed gives other rows",
 		state.Name, sourceTime.UTC().Format(time.DateOnly))

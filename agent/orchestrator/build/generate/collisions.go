@@ -95,7 +95,7 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 		return false, nil
 	}
 	c := k.spare.column.Ident()
-	statement := quote.Fill(`UPDATE {stage} n SET {column} = {value} FROM foreshadow_seed.collisions c
+	statement := quote.Fill(`UPDATE {stage} n SET {column} = {value} FROM {stage}_collisions c
 		WHERE n."fs$j" = c.j`,
 		quote.Fields{"stage": r.t.stageName, "column": c, "value": k.spare.value("n."+c, `n."fs$j"`)})
 	return succeeded(r.db.Run(ctx, statement))
@@ -114,13 +114,13 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 		isTerm := slices.Contains(k.Terms, name) || slices.Contains(k.Terms, quote.Ident(name))
 		if mayBeNull && isTerm && k.Predicate == "" && !k.NullsEqual {
 			r.db.Notef(r.t, "%d new rows have no %s: no free combination for %s", n, name, k.Name)
-			return r.db.Run(ctx, quote.Fill(`UPDATE {stage} n SET {column} = NULL FROM foreshadow_seed.collisions c
+			return r.db.Run(ctx, quote.Fill(`UPDATE {stage} n SET {column} = NULL FROM {stage}_collisions c
 				WHERE n."fs$j" = c.j`, quote.Fields{"stage": r.t.stageName, "column": quote.Ident(name)}))
 		}
 	}
 	r.t.lost += n
 	r.db.Notef(r.t, "%d rows left out: no free combination for %s", n, k.Name)
-	return r.db.Runf(ctx, `DELETE FROM %s n USING foreshadow_seed.collisions c WHERE n."fs$j" = c.j`, r.t.stageName)
+	return r.db.Runf(ctx, `DELETE FROM %s n USING %[1]s_collisions c WHERE n."fs$j" = c.j`, r.t.stageName)
 }
 
 func (r *repairer) dropOrphans(ctx context.Context) error {
@@ -155,8 +155,8 @@ func movables(t *table, k *key) []*foreignKey {
 	return out
 }
 
-// collisions stores the new rows whose key duplicates an existing or earlier new row in foreshadow_seed.collisions.
-// It returns their number.
+// collisions stores the new rows whose key duplicates an existing or earlier new row in a support table. It
+// returns their number.
 func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 	var terms, names, known []string
 	for i, term := range k.Terms {
@@ -188,7 +188,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 	}
 
 	var n int64
-	err := r.db.Scan(ctx, "SELECT count(*) FROM foreshadow_seed.collisions", &n)
+	err := r.db.Scanf(ctx, &n, "SELECT count(*) FROM %s_collisions", r.t.stageName)
 	return n, err
 }
 

@@ -11,12 +11,31 @@ import (
 	"foreshadow/sql/quote"
 )
 
-// fanOutLimit is the largest table whose references are measured, because measuring is expensive.
-const fanOutLimit = 500_000
+// minChosenParents is the size of the smallest sample of parents.
+const minChosenParents = 200
+
+// parentStep returns n if the children of every nth parent are enough to examine a reference.
+func (t *table) parentStep(f *foreignKey) int64 {
+	rows := max(t.Rows, f.parent.Rows)
+	if rows <= dataset.SampleRows {
+		return 1
+	}
+	return max(1, min(rows/dataset.SmallSampleRows, f.parent.Rows/minChosenParents))
+}
+
+// isChosen returns the SQL condition that chooses every nth value of some columns of a row.
+func (t *table) isChosen(row string, names []string, n int64) string {
+	if c := t.Column(names[0]); len(names) == 1 && c.IsInteger() { // three times faster
+		return fmt.Sprintf("hashint8(%s.%s) %% %d = 0", row, c, n)
+	}
+	values := quote.List(names, func(name string) string { return t.Column(name).Hashable(row) })
+	return fmt.Sprintf("hash_record(ROW(%s)) %% %d = 0", values, n)
+}
 
 // fanOut describes how the rows of a foreign key are distributed over the parents; see fan_out.sql.
 type fanOut struct {
 	ref                                *foreignKey
+	step                               int64 // see parentStep; the other fields count only the chosen rows
 	parents, families, children, older int64
 	single, repeats                    int64
 }
@@ -24,23 +43,27 @@ type fanOut struct {
 func ratio(a, b int64) float64 { return float64(a) / float64(max(1, b)) }
 
 func measureFanOut(ctx context.Context, db *dataset.Session, t *table, ref *foreignKey) (fanOut, error) {
-	older := "false"
+	created := "NULL::timestamptz"
+	parentCreated := "NULL::timestamptz"
 	kind := "NULL::text"
 	if t.HasCreationTime() && ref.parent.HasCreationTime() {
-		older = fmt.Sprintf("%s + interval '24 hours' < %s", t.Time.At("t"), ref.parent.Time.At("p"))
+		created = t.Time.At("t")
+		parentCreated = ref.parent.Time.At("p") + " - interval '24 hours'"
 	}
 	if s := t.subject; s != nil && s.foreignKey == ref && len(s.once) > 0 {
 		kind = fmt.Sprintf("CASE WHEN %s THEN %s END", s.isOnce(), s.kind)
 	}
 
-	m := fanOut{ref: ref}
+	m := fanOut{ref: ref, step: t.parentStep(ref)}
 	query := quote.Fill(sqlFile("fan_out"), quote.Fields{
-		"parent":      ref.parent,
-		"child":       t,
-		"refers":      ref.On("p", "t"),
-		"reference":   ref.ColumnIdent(),
-		"is_older":    older,
-		"single_kind": kind,
+		"parent":         ref.parent,
+		"child":          t,
+		"refers":         ref.On("p", "t"),
+		"key":            dataset.ColumnList("p", ref.RefColumns),
+		"is_chosen":      ref.parent.isChosen("p", ref.RefColumns, m.step),
+		"created":        created,
+		"parent_created": parentCreated,
+		"single_kind":    kind,
 	})
 	if err := db.Scan(ctx, query, &m.parents, &m.families, &m.children, &m.older, &m.single, &m.repeats); err != nil {
 		return m, fmt.Errorf("measure fan-out of %s: %w", ref.Name, err)
@@ -56,12 +79,6 @@ func (g *Generator) MeasureFanOuts(ctx context.Context) error {
 			if t.Rows == 0 || ref.parent.NewRows == 0 {
 				continue
 			}
-			if len(ref.Columns) > 1 || max(t.Rows+t.NewRows, ref.parent.Rows+ref.parent.NewRows) > fanOutLimit {
-				db.Reportf(t, fidelity.CheckFanOut, "%s: not examined, because it has several columns or over %d rows",
-					ref.Name, fanOutLimit)
-				continue
-			}
-
 			m, err := measureFanOut(ctx, db, t, ref)
 			if err != nil {
 				return err
@@ -81,26 +98,31 @@ func (g *Generator) ReportFanOuts(ctx context.Context, db *dataset.Session, base
 			return err
 		}
 		parent := was.ref.parent.Label()
-		db.Reportf(t, fidelity.CheckFanOut, "%s: %.1f %% of %s have rows, %.2f each; on the source %.1f %%, %.2f each",
+		estimated := ""
+		if was.step > 1 {
+			estimated = fmt.Sprintf(" (estimated from 1 in %d parents)", was.step)
+		}
+		db.Reportf(t, fidelity.CheckFanOut, "%s: %.1f %% of %s have rows, %.2f each; on the source %.1f %%, %.2f each%s",
 			was.ref.Name,
 			100*ratio(is.families, is.parents), parent, ratio(is.children, is.families),
-			100*ratio(was.families, was.parents), ratio(was.children, was.families))
+			100*ratio(was.families, was.parents), ratio(was.children, was.families), estimated)
 
 		for _, rule := range []struct {
 			violation                  string
 			before, rows, after, added int64
 		}{
-			{"rows are older than their row of %s", was.older, was.children, is.older, t.NewRows},
+			{"rows are older than their row of %s", was.older, was.children, is.older, t.NewRows / was.step},
 			{"rows repeat what a row of %s has only once", was.repeats, was.single, is.repeats, is.single - was.single},
 			{"rows of %s have no row in this table", was.parents - was.families, was.parents, is.parents - is.families,
-				was.ref.parent.NewRows},
+				was.ref.parent.NewRows / was.step},
 		} {
 			usual := ratio(rule.before, rule.rows)
 			broken := rule.after - rule.before
 			holds := rule.rows >= inspect.MinRows && usual <= 1-inspect.MatchThreshold
 			expected := usual * float64(rule.added)
 			if holds && float64(broken) > expected+3*math.Sqrt(expected)+(1-inspect.MatchThreshold)*float64(rule.added) {
-				db.Reportf(t, fidelity.CheckRule, "%d "+rule.violation+"; on the source %d", rule.after, parent, rule.before)
+				db.Reportf(t, fidelity.CheckRule, "%d "+rule.violation+"; on the source %d%s",
+					rule.after*was.step, parent, rule.before*was.step, estimated)
 			}
 		}
 	}

@@ -25,8 +25,6 @@ type Options struct {
 	// change history does not have them.
 	LoadPast func(ctx context.Context, db *dataset.Session, t *dataset.Table, c *dataset.Column, name string,
 		at time.Time) (bool, error)
-	// Completed receives each table as soon as Grow has finished it.
-	Completed func(*dataset.Table)
 }
 
 // now returns SQL for the current time of a table's rows, plus a margin for clock skew.
@@ -53,6 +51,9 @@ func New(db *dataset.Session, schema *dataset.Schema, opts Options) *Generator {
 	return &Generator{db, opts, newPlannedSchema(schema)}
 }
 
+// using returns the generator for a job's session.
+func (g *Generator) using(db *dataset.Session) *Generator { return &Generator{db, g.opts, g.schema} }
+
 // Plan decides how many rows each table gets and how their keys stay valid. It runs after Shrink, when the counts are
 // final.
 func (g *Generator) Plan(ctx context.Context) error {
@@ -60,7 +61,7 @@ func (g *Generator) Plan(ctx context.Context) error {
 	return p.plan(ctx)
 }
 
-// TurnOver shifts expiring rows to the horizon, or marks them for replacement by Shrink and Grow.
+// TurnOver shifts expiring rows to the horizon, or marks them for replacement by Shrink and growth.
 func (g *Generator) TurnOver(ctx context.Context) error {
 	p := turnoverPlanner{g.db, g.opts, g.schema}
 	return p.turnOver(ctx)

@@ -10,36 +10,49 @@ import (
 	"foreshadow/sql/quote"
 )
 
-func (g *Generator) Grow(ctx context.Context) error {
+// GrowthJobs returns the jobs that add the new rows, and then give all rows their values at the horizon.
+func (g *Generator) GrowthJobs() (jobs []dataset.Job) {
 	ordered := g.schema.parentsFirst()
-	for _, t := range ordered {
-		if t.NewRows > 0 {
-			g.db.Progress.Step("grow", t.Label())
-			if err := g.growTable(ctx, t); err != nil {
-				return fmt.Errorf("grow %s: %w", t.Label(), err)
-			}
-			if err := g.dropMissingHeirs(ctx, t); err != nil {
-				return err
-			}
-			t.Grown = !t.failed
-			g.db.Progress.Done.Add(t.NewRows)
-			g.db.Progress.Step("grow", t.Label())
-		}
-		if !t.updated() {
-			g.opts.Completed(t.Table)
-		}
+	for _, t := range dataset.Filter(ordered, func(t *table) bool { return t.NewRows > 0 }) {
+		jobs = append(jobs, dataset.TableJob(t.Table, func(ctx context.Context, db *dataset.Session) error {
+			return g.using(db).grow(ctx, t)
+		}))
 	}
 
-	for _, t := range slices.Backward(ordered) { // children first, because summaries can be nested
-		if t.updated() {
-			g.db.Progress.Step("grow", t.Label())
-			if err := g.update(ctx, t); err != nil {
+	for _, t := range slices.Backward(dataset.Filter(ordered, (*table).updated)) { // summaries can be nested
+		job := dataset.Job{Writes: []any{t.Table}, Run: func(ctx context.Context, db *dataset.Session) error {
+			db.Progress.Step("grow", t.Label())
+			if err := g.using(db).update(ctx, t); err != nil {
 				return fmt.Errorf("update %s: %w", t.Label(), err)
 			}
-			g.opts.Completed(t.Table)
+			return nil
+		}}
+		for _, d := range t.Derived {
+			job.Reads = append(job.Reads, d.Child)
+			if d.Via != nil {
+				job.Reads = append(job.Reads, d.Via.Parent)
+			}
 		}
+		jobs = append(jobs, job)
 	}
-	return nil
+
+	// The indexes can then reuse the space.
+	for _, t := range dataset.Filter(ordered, func(t *table) bool { return t.Rows+t.NewRows > dataset.SampleRows }) {
+		jobs = append(jobs, dataset.Job{Writes: []any{t.Table}, Run: func(ctx context.Context, db *dataset.Session) error {
+			return db.DropSupport(ctx, t.Table)
+		}})
+	}
+	return jobs
+}
+
+func (g *Generator) grow(ctx context.Context, t *table) error {
+	g.db.Progress.Step("grow", t.Label())
+	if err := g.growTable(ctx, t); err != nil {
+		return fmt.Errorf("grow %s: %w", t.Label(), err)
+	}
+	t.Grown = !t.failed
+	g.db.Progress.Advance("grow", t.Label(), t.Work(dataset.Growing))
+	return g.dropMissingHeirs(ctx, t)
 }
 
 // growTable adds a table's new rows. If they violate a check, it retries with rows that are closer to their donors.

@@ -31,7 +31,7 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 		query := quote.Fill(sqlFile("members"), quote.Fields{
 			"document":  c,
 			"columns":   texts,
-			"table":     t,
+			"sample":    t.SmallSample(),
 			"threshold": inspect.MatchThreshold,
 		})
 		var path []string

@@ -90,7 +90,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 				"tenant":        own.ColumnIdent(),
 				"parent_tenant": f.parent.fks[i].ColumnIdent(),
 				"threshold":     inspect.MatchThreshold,
-				"sample":        t.Sample(),
+				"sample":        t.SmallSample(),
 				"parent":        f.parent,
 				"refers":        f.On("p", "t"),
 			})

@@ -36,7 +36,7 @@ func (p *planner) eachInAnyOrder(ctx context.Context, tables []*table, step plan
 	return p.db.RunParallel(ctx, len(tables), p.jobFor(tables, step))
 }
 
-func (p *planner) jobFor(tables []*table, step planningStep) dataset.Job {
+func (p *planner) jobFor(tables []*table, step planningStep) dataset.NumberedJob {
 	return func(ctx context.Context, db *dataset.Session, i int) error {
 		own := *p
 		own.db = db
@@ -81,6 +81,7 @@ func (p *planner) plan(ctx context.Context) error {
 	}
 
 	return p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
+		defer p.db.Progress.Advance("plan", t.Label(), t.Work(dataset.Planning))
 		if t.NewRows == 0 {
 			return p.planAging(ctx, t)
 		}

@@ -245,7 +245,7 @@ func (g *Generator) rewindValues(ctx context.Context, t *table) error {
 			earlier, c)
 	}
 
-	joins := t.recompute(values)
+	joins := t.recompute(values, func(*dataset.Derived) bool { return true })
 	if c := g.stateColumn(t); c != nil { // replace a state that requires a later event with the usual earlier state
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+

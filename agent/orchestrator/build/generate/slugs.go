@@ -33,7 +33,7 @@ func (p *planner) readSlugs(ctx context.Context, t *table) error {
 			query := quote.Fill(sqlFile("slug"), quote.Fields{
 				"path":      url,
 				"slug":      slug,
-				"sample":    t.Sample(),
+				"sample":    t.SmallSample(),
 				"threshold": inspect.MatchThreshold,
 			})
 			var found bool

@@ -104,12 +104,14 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 
 // readKinds finds the common kinds of children. All are of one kind, unless parents have several.
 func (p *planner) readKinds(ctx context.Context, t *table, s *subject) error {
+	step := t.parentStep(s.foreignKey)
 	read := func() error {
 		return p.db.Scan(ctx, quote.Fill(sqlFile("kinds"), quote.Fields{
 			"kind":      s.kind,
 			"reference": s.ColumnIdent(),
 			"child":     t,
-			"one_in":    1 + t.Rows/dataset.SampleRows,
+			"one_in":    step,
+			"is_chosen": t.isChosen("t", s.Columns, step),
 			"parents":   s.parent.Rows,
 			"threshold": inspect.MatchThreshold,
 		}), &s.common, &s.once)

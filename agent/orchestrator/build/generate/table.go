@@ -1,7 +1,6 @@
 package generate
 
 import (
-	"fmt"
 	"iter"
 
 	"foreshadow/agent/orchestrator/build/dataset"
@@ -64,16 +63,16 @@ type plannedSchema struct {
 
 func newPlannedSchema(schema *dataset.Schema) *plannedSchema {
 	sh := &plannedSchema{Schema: schema, plans: map[*dataset.Table]*table{}}
-	for i, base := range schema.Tables {
+	for _, base := range schema.Tables {
 		t := &table{
 			Table:     base,
 			unique:    map[string]*uniqueValues{},
 			spans:     map[string]*span{},
 			lineages:  map[string]*lineage{},
-			planName:  fmt.Sprintf("foreshadow_seed.plan_%d", i),
-			stageName: fmt.Sprintf("foreshadow_seed.new_%d", i),
-			moveName:  fmt.Sprintf("foreshadow_seed.move_%d", i),
-			heirsName: fmt.Sprintf("foreshadow_seed.heirs_%d", i),
+			planName:  base.Support("plan"),
+			stageName: base.Support("new"),
+			moveName:  base.Support("move"),
+			heirsName: base.Support("heirs"),
 		}
 		t.updates = map[*dataset.Column]string{}
 		sh.tables = append(sh.tables, t)

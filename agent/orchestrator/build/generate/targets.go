@@ -25,8 +25,10 @@ func (g *Generator) SetTargets(context.Context) error {
 			g.db.Notef(t, "not shrunk to %d rows, because under row security a row can hide others", t.Target)
 			t.Target = t.Rows
 		}
+		t.Estimate.Loaded = t.Rows
+		t.Estimate.Final = max(t.Rows, t.Target)
 	}
-	g.db.Progress.Estimate(func(t *dataset.Table) int64 { return max(t.Rows, t.Target) })
+	g.db.Progress.Estimate()
 	return nil
 }
 

@@ -46,12 +46,12 @@ func (p keyPlanner) makeUnique(ctx context.Context, t *table, c *dataset.Column)
 // readTextForm finds how to continue the values of a type other than a number, date or UUID.
 func (p keyPlanner) readTextForm(ctx context.Context, t *table, f *uniqueValues) error {
 	c := f.column
-	err := p.db.Scanf(ctx, &f.base, "SELECT coalesce(max(foreshadow_seed.number_in(%s::text)), 0) FROM %s", c, t)
+	err := p.db.Scan(ctx, quote.Fill(sqlFile("highest_number"), quote.Fields{"column": c, "table": t}), &f.base)
 	if err != nil {
 		return err
 	}
 
-	query := quote.Fill(sqlFile("tokens"), quote.Fields{"column": c, "sample": t.Sample()})
+	query := quote.Fill(sqlFile("tokens"), quote.Fields{"column": c, "sample": t.SmallSample()})
 	if err := p.db.Scan(ctx, query, &f.random); err != nil {
 		return err
 	}

@@ -17,31 +17,33 @@ func (t *table) updated() bool { return len(t.Derived) > 0 || len(t.updates) > 0
 // states, because the schema may tie them to other columns.
 func (g *Generator) update(ctx context.Context, t *table) error {
 	values := maps.Clone(t.updates)
-	joins := t.recompute(values) + t.ageJoin + dataset.InPlace
+	timesChange := func(d *dataset.Derived) bool { return d.Via != nil || g.schema.plans[d.Child].updated() }
+	joins := t.recompute(values, timesChange) + t.ageJoin
 	if len(t.aged) > 0 {
 		all := maps.Clone(t.aged)
 		maps.Copy(all, values)
-		if done, err := g.db.Rewrite(ctx, t.Table, all, joins, "pending rows keep their state"); done || err != nil {
+		if done, err := g.db.Update(ctx, t.Table, all, joins, "pending rows keep their state"); done || err != nil {
 			return err
 		}
 	}
-	_, err := g.db.Rewrite(ctx, t.Table, values, joins, "derived columns and times of the last change are not updated")
+	_, err := g.db.Update(ctx, t.Table, values, joins, "derived columns and times of the last change are not updated")
 	return err
 }
 
 // recompute adds the expressions for the derived columns to values, and returns the joins that they need. A row is
-// recomputed only if it is new or its children changed, so rows that are inconsistent today stay unchanged.
-func (t *table) recompute(values map[*dataset.Column]string) string {
+// recomputed only if it is new or its children changed, so rows that are inconsistent today stay unchanged. A time
+// that its children bound is an exception, if timesChange reports that existing rows may have other times now.
+func (t *table) recompute(values map[*dataset.Column]string, timesChange func(*dataset.Derived) bool) string {
 	var joins strings.Builder
 	latest := map[*dataset.Column][]string{}
 	for i, d := range t.Derived {
 		first := slices.IndexFunc(t.Derived, func(other *dataset.Derived) bool { return sharesRows(d, other) })
 		alias := fmt.Sprintf("a%d", first)
 		if first == i {
-			joins.WriteString(t.aggregate(d, alias))
+			joins.WriteString(t.aggregate(d, alias, timesChange))
 		}
 		affected := fmt.Sprintf(`%s OR %s."fs$new"`, t.IsNew("t"), alias)
-		if (d.Child.Shrunk && !d.Child.Sampled) || d.Child.Moved {
+		if hasLostRows(d.Child) {
 			affected = "true"
 		}
 
@@ -81,20 +83,31 @@ func (t *table) recompute(values map[*dataset.Column]string) string {
 	return joins.String()
 }
 
+// hasLostRows reports whether a table no longer has all of today's rows.
+func hasLostRows(t *dataset.Table) bool { return (t.Shrunk && !t.Sampled) || t.Moved }
+
 // sharesRows reports whether two derived columns are aggregates over the same rows.
 func sharesRows(d, other *dataset.Derived) bool { return d.Ref == other.Ref && d.Via == other.Via }
 
-// aggregate returns a join of the rows t with all summaries over the same rows as d.
-func (t *table) aggregate(d *dataset.Derived, alias string) string {
+// aggregate returns a join of the rows t with all summaries over the same rows as d. It leaves out the parents
+// without new children, unless existing children can change a summary.
+func (t *table) aggregate(d *dataset.Derived, alias string, timesChange func(*dataset.Derived) bool) string {
+	reference := dataset.ColumnList("c", d.Ref.Columns)
+	affected := fmt.Sprintf("(%s) IN (SELECT %s FROM %s c WHERE %s)", reference, reference, d.Child, d.Child.IsNew("c"))
+
 	var sums []string
 	for i, other := range t.Derived {
 		if sharesRows(d, other) {
 			sums = append(sums, fmt.Sprintf(`%s AS "fs$%d"`, other.SQL, i))
+			if hasLostRows(d.Child) || (other.Bound && timesChange(d)) {
+				affected = "true"
+			}
 		}
 	}
 	return quote.Fill(` LEFT JOIN (SELECT {reference}, bool_or({is_new}) AS "fs$new", {aggregates} FROM {children}
-		WHERE true{and_tagged} GROUP BY {reference}) {alias} ON {refers}`, quote.Fields{
-		"reference":  dataset.ColumnList("c", d.Ref.Columns),
+		WHERE {affected}{and_tagged} GROUP BY {reference}) {alias} ON {refers}`, quote.Fields{
+		"reference":  reference,
+		"affected":   affected,
 		"is_new":     d.Child.IsNew("c"),
 		"aggregates": strings.Join(sums, ", "),
 		"children":   d.From(d.Child),

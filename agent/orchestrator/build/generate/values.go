@@ -187,14 +187,21 @@ func (r copies) donors() string {
 		shift = quote.Fill("CASE WHEN isfinite({created}) THEN p.at - {created} ELSE p.shift END",
 			quote.Fields{"created": t.Time.At("t")})
 	}
+
+	// The planner hashes t, so these conditions keep most other rows out of the hash table.
+	mayBeDonor := fmt.Sprintf("t.ctid >= (SELECT min(tid) FROM %s)", t.planName)
+	if t.shifts != nil {
+		mayBeDonor += " AND " + t.inWindow()
+	}
 	return quote.Fill(`SELECT t.*, p.period AS "fs$period", {shift} AS "fs$shift", p.at AS "fs$at", p.copies AS
 		"fs$copies", p.before AS "fs$before"{columns} FROM {table} t JOIN {plan} p ON {is_donor}
-		AND p.copies > 0{joins} ORDER BY p.r OFFSET 0`, quote.Fields{
-		"shift":    shift,
-		"columns":  columns.String(),
-		"table":    t,
-		"plan":     t.planName,
-		"is_donor": isDonor("p"),
-		"joins":    joins.String(),
+		AND p.copies > 0{joins} WHERE {may_be_donor} ORDER BY p.r OFFSET 0`, quote.Fields{
+		"may_be_donor": mayBeDonor,
+		"shift":        shift,
+		"columns":      columns.String(),
+		"table":        t,
+		"plan":         t.planName,
+		"is_donor":     isDonor("p"),
+		"joins":        joins.String(),
 	})
 }

@@ -45,7 +45,12 @@ func (p *planner) readAges(ctx context.Context, t *table) error {
 	}
 	t.oldest = *low
 	t.newest = *high
-	return nil
+	if p.opts.From.Sub(t.newest) <= week {
+		return nil
+	}
+
+	// The table seems idle, but the sample may have missed its last pages.
+	return p.db.Scanf(ctx, &t.newest, "SELECT max(%[1]s) FROM %[2]s t WHERE %[1]s <= %[3]s", t.Time.At("t"), t, p.opts.now(t))
 }
 
 func (p *planner) planWindows(ctx context.Context, tables []*table) error {

@@ -54,7 +54,7 @@ func (in Inspector) findDatePart(ctx context.Context, t *dataset.Table,
 		for _, source := range dataset.Filter(t.Stored(), (*dataset.Column).IsTime) {
 			query := quote.Fill(`SELECT coalesce(avg(({column} = date_part('{field}', {time}))::integer), 0)::float8,
 				(min({column}) < max({column})) IS TRUE FROM {sample}`,
-				quote.Fields{"column": c, "field": field, "time": source, "sample": t.Sample()})
+				quote.Fields{"column": c, "field": field, "time": source, "sample": t.SmallSample()})
 			var share float64
 			var varies bool
 			if err := in.DB.Scan(ctx, query, &share, &varies); err != nil {
@@ -75,7 +75,7 @@ func (in Inspector) reportMonthStarts(ctx context.Context, t *dataset.Table) err
 		query := quote.Fill(`SELECT CASE
 			WHEN EXISTS (SELECT FROM {sample} WHERE date_part('day', {column} + interval '14 hours') <> 1) THEN false
 			ELSE (SELECT max({column}) > min({column}) + interval '1 day' FROM {sample}) IS TRUE END`,
-			quote.Fields{"sample": t.Sample(), "column": c})
+			quote.Fields{"sample": t.SmallSample(), "column": c})
 		var monthly bool // a local midnight is up to 14 hours before that of UTC
 		if err := in.DB.Scan(ctx, query, &monthly); err != nil {
 			return err

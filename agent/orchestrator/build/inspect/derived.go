@@ -37,6 +37,7 @@ const (
 // findDerived finds the columns of a child's parents that appear to summarize the child. It tests each candidate against
 // a sample of today's rows.
 func (in Inspector) findDerived(ctx context.Context, child *dataset.Table) error {
+	defer in.DB.Progress.Advance("plan", child.Label(), child.Work(dataset.Inspecting))
 	var all *summaries
 	for _, f := range child.ForeignKeys {
 		columns := dataset.Filter(f.Parent.Columns, func(c *dataset.Column) bool { return mayBeDerived(f.Parent, c) })
@@ -120,51 +121,71 @@ func (t tally) count(value string) string {
 	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, quote.Literal(value))
 }
 
-// testSummaries compares the columns of a parent with the summaries of one child.
+// testSummaries compares the columns of a parent with the summaries of one child. Each query reads both tables.
 func (in Inspector) testSummaries(ctx context.Context, child *dataset.Table, f *dataset.ForeignKey,
 	columns []*dataset.Column, all *summaries) error {
-	found := in.candidates[child]
-	numbers := dataset.Filter(columns, (*dataset.Column).IsQuantity)
-	times := slices.DeleteFunc(slices.Clone(columns), (*dataset.Column).IsQuantity)
 	var aggregates []string
-	for _, s := range all.numbers {
-		aggregates = append(aggregates, s.SQL)
+	if slices.ContainsFunc(columns, (*dataset.Column).IsQuantity) {
+		aggregates = all.numberAggregates()
+	}
+	numbers := len(aggregates)
+
+	var ownTimes, joinedTimes []dataset.Summary
+	if slices.ContainsFunc(columns, func(c *dataset.Column) bool { return !c.IsQuantity() }) {
+		ownTimes = dataset.Filter(all.times, func(s dataset.Summary) bool { return s.Via == nil })
+		joinedTimes = dataset.Filter(all.times, func(s dataset.Summary) bool { return s.Via != nil && s.Via != f })
+	}
+	for _, s := range ownTimes {
+		aggregates = append(aggregates, inSeconds(s))
 	}
 
-	for _, t := range all.tallies {
-		for _, v := range t.values {
-			aggregates = append(aggregates, t.count(v))
-		}
-	}
-
-	stored, computed, err := in.sampleParents(ctx, child, f, numbers, dataset.Summary{}, aggregates)
+	stored, computed, err := in.sampleParents(ctx, child, f, columns, dataset.Summary{}, aggregates)
 	if err != nil {
 		return err
 	}
-
-	for i, c := range numbers {
-		if s, ok := all.explain(stored[i], computed); ok {
+	found := in.candidates[child]
+	for i, c := range columns {
+		if !c.IsQuantity() {
+			continue
+		}
+		if s, ok := all.explain(stored[i], computed[:numbers]); ok {
 			*found = append(*found, &dataset.Derived{Column: c, Child: child, Ref: f, Summary: s})
 		}
 	}
 
-	for _, s := range all.times {
-		if s.Via == f {
-			continue
-		}
-		if stored, computed, err = in.sampleParents(ctx, child, f, times, s,
-			[]string{"extract(epoch FROM " + s.SQL + ")"}); err != nil {
-			return err
-		}
-		for i, c := range times {
-			exact, bound := followsTime(stored[i], computed[0], resolution(c))
-			if exact || (bound && c.LastModified) {
-				*found = append(*found,
-					&dataset.Derived{Column: c, Child: child, Ref: f, Summary: s, Bound: !exact})
+	testTimes := func(s dataset.Summary, stored [][]float64, latest []float64) {
+		for i, c := range columns {
+			exact, bound := followsTime(stored[i], latest, resolution(c))
+			if !c.IsQuantity() && (exact || (bound && c.LastModified)) {
+				*found = append(*found, &dataset.Derived{Column: c, Child: child, Ref: f, Summary: s, Bound: !exact})
 			}
 		}
 	}
+	for i, s := range ownTimes {
+		testTimes(s, stored, computed[numbers+i])
+	}
+	for _, s := range joinedTimes {
+		if stored, computed, err = in.sampleParents(ctx, child, f, columns, s, []string{inSeconds(s)}); err != nil {
+			return err
+		}
+		testTimes(s, stored, computed[0])
+	}
 	return nil
+}
+
+func inSeconds(s dataset.Summary) string { return "extract(epoch FROM " + s.SQL + ")" }
+
+// numberAggregates returns the SQL of the values that explain needs.
+func (s *summaries) numberAggregates() (aggregates []string) {
+	for _, number := range s.numbers {
+		aggregates = append(aggregates, number.SQL)
+	}
+	for _, t := range s.tallies {
+		for _, v := range t.values {
+			aggregates = append(aggregates, t.count(v))
+		}
+	}
+	return aggregates
 }
 
 // addDerived accepts a candidate that matches the parents with children, unless the childless parents contradict it.
@@ -182,10 +203,11 @@ func (in Inspector) addDerived(ctx context.Context, d *dataset.Derived) error {
 	}
 
 	query := quote.Fill(`SELECT count({value}) > (1 - {threshold}) * count(*) FROM {sample}
-		WHERE NOT EXISTS (SELECT FROM {child} c WHERE {refers})`, quote.Fields{
+		WHERE NOT EXISTS (SELECT FROM (SELECT * FROM {child} c WHERE EXISTS (SELECT FROM {sample} WHERE {refers}) OFFSET 0) c
+			WHERE {refers})`, quote.Fields{
 		"value":     value,
 		"threshold": MatchThreshold,
-		"sample":    t.Sample(),
+		"sample":    t.SmallSample(),
 		"child":     d.Child,
 		"refers":    d.Ref.On("t", "c"),
 	})
@@ -210,7 +232,7 @@ func (in Inspector) sampleParents(ctx context.Context, child *dataset.Table, f *
 	aggregates []string) (stored, computed [][]float64, err error) {
 	stored = make([][]float64, len(columns))
 	computed = make([][]float64, len(aggregates))
-	if len(columns) == 0 {
+	if len(aggregates) == 0 {
 		return stored, computed, nil
 	}
 
@@ -227,7 +249,7 @@ func (in Inspector) sampleParents(ctx context.Context, child *dataset.Table, f *
 	all := slices.Concat(stored, computed)
 	query := quote.Fill(sqlFile("summaries"), quote.Fields{
 		"reference":  dataset.ColumnList("t", f.Columns),
-		"sample":     child.Sample(),
+		"sample":     child.SampleOf(f),
 		"and_tagged": f.Tagged("t"),
 		"parent":     f.Parent,
 		"has_key":    f.Untagged().On("p", "k"),

@@ -6,7 +6,6 @@ import (
 	"context"
 	"embed"
 	"fmt"
-	"math"
 
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/postgres/catalog"
@@ -46,7 +45,7 @@ func (in Inspector) Inspect(ctx context.Context) error {
 	in.DB.Progress.Step("plan", "")
 	for _, t := range in.Schema.Tables {
 		t.Rows = t.SourceRows
-		t.FirstXID = math.MaxInt64
+		t.FirstXID = 0
 	}
 
 	for name, place := range in.Schema.Relations {
@@ -82,7 +81,7 @@ func (in Inspector) Inspect(ctx context.Context) error {
 
 // job returns a job that runs steps for one of the tables. An error that is tolerated ends only its own step.
 func (in Inspector) job(tables []*dataset.Table,
-	steps ...func(Inspector, context.Context, *dataset.Table) error) dataset.Job {
+	steps ...func(Inspector, context.Context, *dataset.Table) error) dataset.NumberedJob {
 	return func(ctx context.Context, db *dataset.Session, i int) error {
 		own := in
 		own.DB = db

@@ -21,7 +21,7 @@ func (in Inspector) readKindColumns(ctx context.Context, t *dataset.Table) error
 	for _, c := range dataset.Filter(t.Columns, namesKind) {
 		query := quote.Fill(`SELECT count(*) <= {max_kinds} OR avg(n) >= {min_rows}
 			FROM (SELECT count(*) AS n FROM {sample} WHERE t.{column}::text <> '' GROUP BY t.{column}) kinds`,
-			quote.Fields{"max_kinds": MaxKinds, "min_rows": MinRows, "sample": t.Sample(), "column": c})
+			quote.Fields{"max_kinds": MaxKinds, "min_rows": MinRows, "sample": t.SmallSample(), "column": c})
 		if err := in.DB.Scan(ctx, query, &c.IsKind); err != nil {
 			return err
 		}

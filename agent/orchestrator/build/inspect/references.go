@@ -128,7 +128,7 @@ func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Co
 		LEFT JOIN {parent} p ON {refers}`, quote.Fields{
 		"key":        k,
 		"column":     c,
-		"sample":     t.Sample(),
+		"sample":     t.SampleOf(f),
 		"and_tagged": f.Tagged("t"),
 		"parent":     f.Parent,
 		"refers":     f.Untagged().On("p", "s"),

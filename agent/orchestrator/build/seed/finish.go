@@ -67,7 +67,7 @@ func (f *finisher) analyze(ctx context.Context) error {
 		return err
 	}
 
-	for _, db := range []*dataset.Session{f.db, f.db.Partner} {
+	for _, db := range f.db.Pool {
 		if _, err := db.Admin.Exec(ctx, "SELECT pg_catalog.set_config('search_path', $1, false)", path); err != nil {
 			return err
 		}

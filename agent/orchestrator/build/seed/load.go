@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"foreshadow/agent/orchestrator/build/dataset"
 	"foreshadow/agent/postgres/restore"
@@ -29,12 +33,13 @@ type loader struct {
 	db      *dataset.Session
 	opts    Options
 	schema  *dataset.Schema
+	storage *storage
 	samples map[*dataset.Table]*tableSample // empty unless a sample is loaded
 	begun   map[string]bool                 // relations that already have rows, by schema.name
 }
 
 func (l *loader) load(ctx context.Context) error {
-	l.db.Progress.Estimate(l.expected)
+	l.estimate()
 	var err error
 	if l.sampling() {
 		err = l.loadSample(ctx)
@@ -48,35 +53,83 @@ func (l *loader) load(ctx context.Context) error {
 	return l.noteLargeObjects(ctx)
 }
 
-// bulkRows is the size from which a table repays the extra statements that make bulk loading faster. Smaller tables are
-// instead loaded in parallel.
+// bulkRows is the size from which a table repays the extra statements that make bulk loading faster.
 const bulkRows = 10_000
 
-func (l *loader) isSmall(t *dataset.Table) bool {
-	_, known := l.opts.Expected[t.Label()]
-	return known && l.expected(t) < bulkRows
+func (r relation) label() string { return r.Schema + "." + r.Name }
+
+func (l *loader) isSmall(r relation) bool {
+	_, known := l.opts.Expected[r.label()]
+	return known && l.expected(r.label()).Loaded < bulkRows
 }
 
-// loadAll loads all rows of all tables. Large tables are read one at a time, to limit the agent's memory.
+// maxLargeReads is the number of large tables that are read at once. It limits the agent's memory.
+const maxLargeReads = 4
+
+// loadAll loads all rows of all tables, the largest first. A table for which the store lacks memory or temporary space
+// is loaded afterward, alone and unsorted.
 func (l *loader) loadAll(ctx context.Context) error {
-	var small []relation
-	err := l.eachRelation(ctx, func(r relation) error {
-		if l.isSmall(r.place.Root) && !r.place.Root.Partitioned {
-			small = append(small, r)
-			return nil
-		}
-		return loadError(r.Schema+"."+r.Name, l.loadOne(ctx, r))
-	})
-	if err != nil {
+	var all []relation
+	if err := l.eachRelation(ctx, func(r relation) error { all = append(all, r); return nil }); err != nil {
 		return err
 	}
+	slices.SortStableFunc(all, func(a, b relation) int {
+		return cmp.Compare(l.expected(b.label()).Bytes, l.expected(a.label()).Bytes)
+	})
 
-	return l.db.RunParallel(ctx, len(small), func(ctx context.Context, db *dataset.Session, i int) error {
+	postponed := make([]bool, len(all))
+	largeReads := semaphore.NewWeighted(maxLargeReads)
+	err := l.db.RunParallel(ctx, len(all), func(ctx context.Context, db *dataset.Session, i int) error {
+		if !l.isSmall(all[i]) {
+			if err := largeReads.Acquire(ctx, 1); err != nil {
+				return err
+			}
+			defer largeReads.Release(1)
+		}
+
 		own := *l
 		own.db = db
 		own.begun = map[string]bool{}
-		return loadError(small[i].place.Root.Label(), own.loadOne(ctx, small[i]))
+		err := own.loadSorted(ctx, all[i])
+		if postponed[i] = lacksResources(err); postponed[i] {
+			return db.Run(ctx, "ROLLBACK")
+		}
+		return loadError(all[i].label(), err)
 	})
+
+	for i, r := range all {
+		if err == nil && postponed[i] {
+			err = loadError(r.label(), l.loadOne(ctx, r))
+		}
+	}
+	return err
+}
+
+func lacksResources(err error) bool {
+	e, ok := errors.AsType[*sqlerr.Error](err)
+	return ok && strings.HasPrefix(string(e.Code), "53")
+}
+
+// loadSorted loads a relation in its final order, if it has one and the store can sort.
+func (l *loader) loadSorted(ctx context.Context, r relation) error {
+	order := l.storage.orderColumns(r.place.Root)
+	for i, name := range order {
+		isCaptured := slices.ContainsFunc(r.Columns, func(c change.Column) bool { return c.Name == name })
+		if !isCaptured || r.place.IsExcluded(name) {
+			order = order[:i]
+			break
+		}
+	}
+	sorter, ok := l.opts.Store.(Sorter)
+	if !ok || len(order) == 0 {
+		return l.loadOne(ctx, r)
+	}
+
+	rows, err := sorter.Sorted(ctx, r.OID, l.opts.LSN, order)
+	if err != nil {
+		return err
+	}
+	return l.copyRows(ctx, r, rows)
 }
 
 // loadError adds the table name to a load error, which may be nil. The name goes into the message, because users see
@@ -132,15 +185,26 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 
 func (l *loader) sampling() bool { return l.opts.Share > 0 && l.opts.Share < 1 }
 
-func (l *loader) expected(t *dataset.Table) int64 {
-	rows, ok := l.opts.Targets[t.Label()]
-	if !ok {
-		rows = l.opts.Expected[t.Label()]
+// expected returns the size of the named relation in this instance.
+func (l *loader) expected(name string) dataset.Estimate {
+	e := l.opts.Expected[name]
+	if !l.sampling() || e.Loaded <= SmallTable {
+		return e
 	}
-	if l.sampling() && rows > SmallTable {
-		rows = int64(float64(rows) * l.opts.Share)
+	part := func(n int64) int64 { return int64(float64(n) * l.opts.Share) }
+	return dataset.Estimate{Loaded: part(e.Loaded), Final: part(e.Final), Bytes: part(e.Bytes)}
+}
+
+// estimate sums up the expected sizes of each table's partitions.
+func (l *loader) estimate() {
+	for name, place := range l.schema.Relations {
+		e := l.expected(name)
+		place.Root.Estimate.Loaded += e.Loaded
+		place.Root.Estimate.Final += e.Final
+		place.Root.Estimate.Bytes += e.Bytes
+		place.Root.Estimate.Ages = len(l.opts.Targets) > 0
 	}
-	return rows
+	l.db.Progress.Estimate()
 }
 
 // eachRelation visits the relations that store rows. Tables that are no longer in the schema are skipped with a note.
@@ -228,7 +292,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	defer rows.Close()
 	place := r.place
 	enc, columns := newEncoder(ctx, rows, place)
-	label := r.Schema + "." + r.Name
+	label := r.label()
 	if !l.begun[label] {
 		l.noteDefaults(label, place, columns)
 	}
@@ -236,11 +300,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 		return nil
 	}
 
-	enc.progress = func(n int) {
-		l.db.Progress.Done.Add(int64(n))
-		l.db.Progress.Step("load", label)
-	}
-
+	enc.progress = func(n int) { l.db.Progress.Advance("load", label, int64(n)*place.Root.RowWork()) }
 	enc.start()
 	ident := place.Name.Sanitize()
 	options := "FORMAT text"
@@ -251,7 +311,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	begin := "BEGIN"
 	switch {
 	case place.Whole || l.begun[label]:
-	case l.isSmall(place.Root): // CREATE EXTENSION may have filled it
+	case l.isSmall(r): // CREATE EXTENSION may have filled it
 		begin = "BEGIN; DELETE FROM ONLY " + ident
 	default:
 		begin = "BEGIN; TRUNCATE ONLY " + ident
@@ -269,7 +329,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	if err != nil {
 		return restore.Explain(err)
 	}
-	place.Root.SourceRows += tag.RowsAffected()
+	atomic.AddInt64(&place.Root.SourceRows, tag.RowsAffected()) // partitions are loaded in parallel
 	l.begun[label] = true
 	return l.db.Run(ctx, "COMMIT")
 }

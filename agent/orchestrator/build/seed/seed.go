@@ -4,6 +4,7 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -33,6 +34,11 @@ type Store interface {
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }
 
+// Sorter is a Store that can sort rows. The order need not be exactly PostgreSQL's.
+type Sorter interface {
+	Sorted(ctx context.Context, oid uint32, asOf history.LSN, columns []string) (result.Rows, error)
+}
+
 // Options specifies a build.
 type Options struct {
 	dataset.Projection
@@ -51,10 +57,12 @@ type Options struct {
 	TimedPolicies bool
 	Storage       map[string]Storage // by "schema.table"; if unset, tables and indexes have no bloat
 	RandomSeed    int64
-	Counters      map[string]int64   // last values by "schema.sequence", for sequences that no column uses
-	Expected      map[string]int64   // row counts of tables without a target, for progress reporting
-	Deleted       map[string]float64 // the share of inserted rows that are eventually deleted
+	Counters      map[string]int64            // last values by "schema.sequence", for sequences that no column uses
+	Expected      map[string]dataset.Estimate // by "schema.table", for the progress and the order of jobs
+	Deleted       map[string]float64          // the share of inserted rows that are eventually deleted
 	Progress      func(phase, object string, done, total int64)
+	Jobs          int             // the number of jobs that run at once; 0 means 2
+	Timing        *dataset.Timing // receives the jobs' durations; may be nil
 }
 
 // Build loads, grows, indexes and checks the database. After an error the database must be removed.
@@ -81,22 +89,20 @@ func Build(ctx context.Context, o Options) (report fidelity.Report, err error) {
 	dropping.Go(func() error { return dropShapeDatabase(ctx, o.Server) })
 	defer func() { _ = dropping.Wait() }()
 
-	db, err := dataset.Connect(ctx, o.Server, o.Database)
+	pool, err := openPool(ctx, o, sh)
+	defer func() {
+		for _, db := range pool {
+			db.Close(ctx)
+		}
+	}()
 	if err != nil {
 		return report, err
 	}
-	defer db.Close(ctx)
-	if db.Partner, err = dataset.Connect(ctx, o.Server, o.Database); err != nil {
-		return report, err
-	}
-	defer db.Partner.Close(ctx)
-	if err := prepare(ctx, db, o.SearchPath); err != nil {
-		return report, err
-	}
 
+	db := pool[0]
+	db.Pool = pool
 	db.Report = &report
-	db.Progress = &dataset.Progress{Report: o.Progress, Tables: sh.Tables}
-	db.Partner.Progress = db.Progress
+	db.Timing = cmp.Or(o.Timing, &dataset.Timing{})
 	if err := populate(ctx, db, sh, o); err != nil {
 		return report, err
 	}
@@ -108,10 +114,10 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 	// Each of these changes the schema that the next one reads.
 	placeholders := placeholder.NewWriter(db, sh)
 	space := newStorage(db, o.Storage, sh)
-	indexes := newIndexer(o.SearchPath, sh)
-	defer indexes.stop()
+	indexes := &indexer{searchPath: o.SearchPath, schema: sh, made: map[restore.Entry]bool{}}
 
-	load := &loader{db: db, opts: o, schema: sh, begun: map[string]bool{}, samples: map[*dataset.Table]*tableSample{}}
+	load := &loader{db: db, opts: o, schema: sh, storage: space, begun: map[string]bool{},
+		samples: map[*dataset.Table]*tableSample{}}
 	constraints := &validator{db: db, searchPath: o.SearchPath, schema: sh, indexer: indexes}
 	backdater := &generate.Backdater{DB: db, Schema: sh, By: o.Backdate}
 	facts := inspect.Inspector{DB: db, Schema: sh, Options: inspect.Options{
@@ -124,13 +130,17 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		return err
 	}
 
-	rows := generate.New(db, sh, generate.Options{Projection: o.Projection, LoadPast: load.loadPast, Completed: indexes.add})
+	rows := generate.New(db, sh, generate.Options{Projection: o.Projection, LoadPast: load.loadPast})
+	grow := func(ctx context.Context) error { // tables with excluded columns get their indexes with their placeholders
+		isComplete := func(t *dataset.Table) bool { return !t.HasExcluded }
+		return db.RunJobs(ctx, append(rows.GrowthJobs(), indexes.indexJobs(isComplete)...))
+	}
 	end := &finisher{db: db, schema: sh, counters: o.Counters, samples: load.samples, storage: space, generator: rows}
 	return runInOrder(ctx,
 		// Prepare the existing rows.
 		rows.Rewind, rows.SetTargets, space.sort, space.spread, rows.TurnOver, rows.Shrink,
 		// Add the new rows.
-		rows.Plan, rows.MeasureFanOuts, constraints.start, rows.Grow, placeholders.Fill, space.spreadFilled,
+		rows.Plan, rows.MeasureFanOuts, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
 		constraints.validate, rows.LinkRevisions, rows.NumberNested, rows.CountChildren,
 		constraints.refresh, end.finish)
@@ -145,18 +155,29 @@ func runInOrder(ctx context.Context, steps ...func(context.Context) error) error
 	return nil
 }
 
-// prepare creates the support schema, and configures the session and its partner.
-func prepare(ctx context.Context, s *dataset.Session, searchPath string) error {
-	if err := s.Run(ctx, sqlFile("support")); err != nil {
-		return fmt.Errorf("create support schema: %w", err)
-	}
-	for _, db := range []*dataset.Session{s, s.Partner} {
+// openPool opens a session for each job, and creates the support schema. The caller must close the sessions, also after
+// an error.
+func openPool(ctx context.Context, o Options, sh *dataset.Schema) (pool []*dataset.Session, err error) {
+	progress := &dataset.Progress{Report: o.Progress, Tables: sh.Tables}
+	for i := range cmp.Or(o.Jobs, 2) {
+		db, err := dataset.Connect(ctx, o.Server, o.Database)
+		if err != nil {
+			return pool, err
+		}
+		db.Progress = progress
+		pool = append(pool, db)
+
+		if i == 0 {
+			if err := db.Run(ctx, sqlFile("support")); err != nil {
+				return pool, fmt.Errorf("create support schema: %w", err)
+			}
+		}
 		if err := db.Run(ctx, sqlFile("session")); err != nil {
-			return fmt.Errorf("configure session: %w", err)
+			return pool, fmt.Errorf("configure session: %w", err)
 		}
-		if err := restore.SetSearchPath(ctx, db.PgConn(), searchPath); err != nil {
-			return err
+		if err := restore.SetSearchPath(ctx, db.PgConn(), o.SearchPath); err != nil {
+			return pool, err
 		}
 	}
-	return nil
+	return pool, nil
 }

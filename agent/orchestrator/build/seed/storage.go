@@ -30,12 +30,13 @@ type storage struct {
 	db      *dataset.Session
 	primary map[string]Storage // see Options.Storage
 	schema  *dataset.Schema
-	resets  []string // statements that restore the fillfactors
+	orders  map[*dataset.Table]Storage // of each table's best-ordered partition
+	resets  []string                   // statements that restore the fillfactors
 }
 
 // newStorage adds fillfactors to the entries of the dump that create B-tree indexes.
 func newStorage(db *dataset.Session, primary map[string]Storage, sh *dataset.Schema) *storage {
-	s := &storage{db: db, primary: primary, schema: sh}
+	s := &storage{db: db, primary: primary, schema: sh, orders: map[*dataset.Table]Storage{}}
 	entries := map[string]int{}
 	for i, e := range sh.Post {
 		entries[e.Head()] = i
@@ -43,6 +44,9 @@ func newStorage(db *dataset.Session, primary map[string]Storage, sh *dataset.Sch
 
 	for _, name := range slices.Sorted(maps.Keys(primary)) {
 		place := sh.Relations[name]
+		if primary[name].Correlation > s.orders[place.Root].Correlation {
+			s.orders[place.Root] = primary[name]
+		}
 		for _, x := range place.Indexes {
 			if slices.ContainsFunc(x.Columns, place.IsExcluded) { // without statistics, its bloat is unknown
 				continue
@@ -84,26 +88,36 @@ func withFillfactor(entry string, x catalog.Index, percent int) string {
 	return entry
 }
 
-// sort restores the primary's physical row order, which the shadow does not keep. Planner costs and the pages read by a
-// range scan depend on it. Without statistics, rows are sorted by an integer primary key.
-func (s *storage) sort(ctx context.Context) error {
-	orders := map[*dataset.Table]Storage{}
-	for _, name := range slices.Sorted(maps.Keys(s.primary)) {
-		t := s.schema.Relations[name].Root
-		if stored := s.primary[name]; t != nil && stored.Correlation > orders[t].Correlation {
-			orders[t] = stored
-		}
+// order returns the column by which the primary's rows are physically ordered, or nil, and its correlation. Without
+// statistics, that is an integer primary key.
+func (s *storage) order(t *dataset.Table) (*dataset.Column, float64) {
+	if k := t.PrimaryKey(); s.primary == nil && k != nil && k.IsInteger() {
+		return k, 1
 	}
+	return t.Column(s.orders[t].Order), s.orders[t].Correlation
+}
 
-	for _, t := range s.schema.Tables {
-		c := t.Column(orders[t].Order)
-		wanted := orders[t].Correlation
-		if k := t.PrimaryKey(); s.primary == nil && k != nil && k.IsInteger() {
-			c = k
-			wanted = 1
-		}
+// orderColumns returns the columns by which a table's rows should be loaded, if any.
+func (s *storage) orderColumns(t *dataset.Table) []string {
+	c, _ := s.order(t)
+	if c == nil {
+		return nil
+	}
+	names := []string{c.Name}
+	if len(t.Keys) > 0 {
+		names = append(names, dataset.Filter(t.Keys[0].Columns, func(name string) bool { return name != c.Name })...)
+	}
+	return names
+}
+
+// sort restores the primary's physical row order, where the store could not provide it. Planner costs and the pages
+// read by a range scan depend on it.
+func (s *storage) sort(ctx context.Context) error {
+	return s.db.RunParallel(ctx, len(s.schema.Tables), func(ctx context.Context, db *dataset.Session, i int) error {
+		t := s.schema.Tables[i]
+		c, wanted := s.order(t)
 		if c == nil || t.Rows < SmallTable {
-			continue
+			return nil
 		}
 
 		query := quote.Fill(sqlFile("correlation"), quote.Fields{
@@ -112,19 +126,20 @@ func (s *storage) sort(ctx context.Context) error {
 			"percent": fmt.Sprintf("%f", min(100, 100*5000/float64(t.Rows))),
 		})
 		var found float64
-		if err := s.db.Scan(ctx, query, &found); err != nil {
+		if err := db.Scan(ctx, query, &found); err != nil {
 			return fmt.Errorf("read the order of %s: %w", t.Label(), err)
 		}
 		if found >= wanted-0.01 {
-			continue
+			return nil
 		}
-		s.db.Progress.Step("load", t.Label())
-		if _, err := s.db.Rewrite(ctx, t, nil, " ORDER BY t."+c.Ident()+", "+t.KeyOrder(""),
+
+		db.Progress.Step("load", t.Label())
+		if _, err := db.Rewrite(ctx, t, nil, " ORDER BY t."+c.Ident()+", "+t.KeyOrder(""),
 			"its rows are not sorted"); err != nil {
 			return fmt.Errorf("sort %s: %w", t.Label(), err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // spread leaves as much free space in each table's pages as on the primary. The same fillfactor applies to new rows.

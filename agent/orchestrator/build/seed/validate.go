@@ -41,7 +41,6 @@ func (p *validator) deferChecks(ctx context.Context) error {
 
 // start must be called before the first new row is inserted.
 func (p *validator) start(ctx context.Context) error {
-	p.indexer.start(ctx, p.db.Partner)
 	first, err := p.db.NextXID(ctx)
 	for _, t := range p.schema.Tables {
 		t.FirstXID = first
@@ -50,49 +49,25 @@ func (p *validator) start(ctx context.Context) error {
 }
 
 func (p *validator) restore(ctx context.Context, phase string, entries []restore.Entry) ([]restore.Failure, error) {
-	rows := map[string]int64{}   // to validate, by foreign key
-	ordered := map[string]bool{} // the foreign key is indexed
-	for _, t := range p.schema.Tables {
-		for _, f := range t.ForeignKeys {
-			head := t.Name + " " + f.Name + "; Type: FK CONSTRAINT; Schema: " + t.Schema
-			rows[head] = t.Rows + t.NewRows
-			ordered[head] = f.Indexed
-		}
-	}
-
-	before := ""
-	merging := false
-	each := func(e restore.Entry) {
-		p.db.Progress.Done.Add(rows[before])
-		p.db.Progress.Step(phase, e.Title())
-		before = e.Head()
-		if merging != ordered[before] { // a merge join of two indexes is five times faster than a hash join
-			merging = !merging
-			_ = p.db.Runf(ctx, "SET enable_mergejoin = %t; SET enable_hashjoin = %t", merging, !merging)
-		}
-	}
-
+	each := func(e restore.Entry) { p.db.Progress.Step(phase, e.Title()) }
 	r := restore.Run{Conn: p.db.Admin.PgConn(), Ordinary: p.db.PgConn(), SearchPath: p.searchPath, Each: each}
-	failed, err := r.Do(ctx, entries)
-	if merging && err == nil {
-		err = p.db.Run(ctx, "SET enable_mergejoin = off; SET enable_hashjoin = on")
-	}
-	return failed, err
+	return r.Do(ctx, entries)
 }
 
 // validate creates indexes and constraints. If a table's new rows violate one, they are deleted.
 func (p *validator) validate(ctx context.Context) error {
-	p.db.Progress.Step("indexes and constraints", "")
+	p.db.Progress.Step(indexPhase, "")
 	if err := p.db.Run(ctx, "DROP SCHEMA foreshadow_seed CASCADE"); err != nil {
 		return err
 	}
-	if err := p.indexer.finish(ctx, p.db); err != nil {
+	hasExcluded := func(t *dataset.Table) bool { return t.HasExcluded }
+	if err := p.db.RunJobs(ctx, append(p.indexer.indexJobs(hasExcluded), p.indexer.foreignKeyJobs()...)); err != nil {
 		return err
 	}
 
 	entries := slices.DeleteFunc(p.schema.Post, func(e restore.Entry) bool { return p.indexer.made[e] })
 	for {
-		failed, err := p.restore(ctx, "indexes and constraints", entries)
+		failed, err := p.restore(ctx, indexPhase, entries)
 		if err != nil {
 			return fmt.Errorf("create indexes and constraints: %w", err)
 		}
@@ -193,7 +168,7 @@ func (p *validator) accept(ctx context.Context, failed []restore.Failure) error 
 		rest = append(rest, f.Entry)
 	}
 
-	failed, err := p.restore(ctx, "indexes and constraints", rest)
+	failed, err := p.restore(ctx, indexPhase, rest)
 	for _, f := range failed {
 		missing := difference.Difference{Kind: difference.Omitted, Object: f.Title(), Detail: "could not be created"}
 		if t := p.owner(f.Entry); t != nil {

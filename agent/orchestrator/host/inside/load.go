@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -194,21 +195,35 @@ func (s *Server) loadRoles(ctx context.Context, path string) error {
 	return nil
 }
 
+// BuildJobs returns how many jobs a build runs at once on a server: one for each core, as far as its memory and
+// connections allow, and at least two, because the agent and the server take turns while rows are loaded.
+func BuildJobs(settings map[string]string, memory int64) int {
+	const (
+		memoryPerJob      = 128 << 20
+		connectionsPerJob = 2
+		spareConnections  = 6 // reserved for superusers, or used by other steps
+	)
+	cores, _ := strconv.Atoi(settings["max_parallel_workers"])
+	connections, _ := strconv.Atoi(settings["max_connections"])
+	return max(2, min(cores, int(memory/memoryPerJob), (connections-spareConnections)/connectionsPerJob))
+}
+
 // BulkLoadSettings returns settings with additions for bulk loading. An instance needs no durability before it is ready.
 // Parallel query is disabled because workers return rows in arbitrary order and the same seed must produce the same
-// rows; index builds remain parallel. The memory limits allow for two sessions and for shared buffers, which take a
+// rows; index builds remain parallel. The memory limits allow for all jobs and for shared buffers, which take a
 // quarter. WAL and temporary files count toward max_size.
 func BulkLoadSettings(settings map[string]string, memory int64) map[string]string {
 	most := func(mb, part int64) string { return fmt.Sprintf("%dMB", min(mb, max(part>>20, 4))) }
+	perJob := memory / int64(BuildJobs(settings, memory))
 	out := map[string]string{}
 	maps.Copy(out, settings)
 	maps.Copy(out, map[string]string{
 		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "wal_level": "minimal",
-		"max_wal_senders": "0", "autovacuum": "off", "max_wal_size": "256MB", "checkpoint_timeout": "1h", "jit": "off",
-		"max_parallel_workers_per_gather": "0", "work_mem": most(256, memory/8), "maintenance_work_mem": most(512, memory/4),
+		"max_wal_senders": "0", "autovacuum": "off", "checkpoint_timeout": "1h", "jit": "off",
+		"max_parallel_workers_per_gather": "0", "work_mem": most(256, perJob/4), "maintenance_work_mem": most(512, perJob/2),
 		"hash_mem_multiplier": "1", "temp_file_limit": "-1", "checkpoint_warning": "0",
 		// The load's WAL is then written once, and removed before the files are flushed to disk.
-		"wal_init_zero": "off", "wal_recycle": "off",
+		"wal_init_zero": "off", "wal_recycle": "off", "max_wal_size": "32MB", "checkpoint_completion_target": "0",
 	})
 	return out
 }

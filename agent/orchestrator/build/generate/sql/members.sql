@@ -1,7 +1,8 @@
--- Finds, in a sample, the JSON members that duplicate a column of their row. Returns the path and the column number.
--- Members that are constant across rows are ignored.
+-- Finds the JSON members that duplicate a column of their row. Returns the path and the column number. Members that are
+-- constant across rows are ignored. The sample comes from the last rows, because small keys can match by chance.
 WITH RECURSIVE s AS (
-  SELECT row_number() OVER () AS r, {document}::text AS v, ARRAY[{columns}]::text[] AS own FROM (SELECT * FROM {table} WHERE {document} IS NOT NULL LIMIT 200) t
+  SELECT row_number() OVER () AS r, {document}::text AS v, ARRAY[{columns}]::text[] AS own
+  FROM (SELECT * FROM {sample} WHERE {document} IS NOT NULL ORDER BY t.tableoid DESC, t.ctid DESC LIMIT 200) t
 ), m(r, path, value) AS (
   SELECT r, '{}'::text[], v::jsonb FROM s WHERE strpos(v, '\u0000') = 0
   UNION ALL

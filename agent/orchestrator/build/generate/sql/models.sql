@@ -1,30 +1,18 @@
--- Gives each row a model. The input comes from describe_rows.sql.
+-- Gives a model to each row that may change. The input comes from describe_rows.sql and strata.sql.
 --
--- Within a stratum, heirs and models are paired by rank, so that all models are used equally often. A stratum without
--- models borrows those of the nearest one in the same phase. Heirs in the same state are shuffled, or all that change
--- their state would lie in adjacent pages.
+-- Within a stratum, heirs are paired by rank with the models of its pool, so that all models are used equally often.
+-- Heirs in the same state are shuffled, or all that change their state would lie in adjacent pages.
 CREATE UNLOGGED TABLE {models} AS
-WITH numbered AS MATERIALIZED (
-  SELECT *, row_number() OVER (ORDER BY is_model, phase, tenant, level, cohort, progress, activity,
-    CASE WHEN NOT is_model AND progress > 0 THEN hashtextextended(key::text, {seed}) END, age, key) AS n
-  FROM ({described}) described
-), strata AS MATERIALIZED (
-  SELECT phase, tenant, level, cohort,
-    min(n) FILTER (WHERE is_model) AS first_model, count(*) FILTER (WHERE is_model) AS models,
-    min(n) FILTER (WHERE NOT is_model) AS first_heir, count(*) FILTER (WHERE NOT is_model) AS heirs
-  FROM numbered GROUP BY phase, tenant, level, cohort
-), nearest AS (
-  SELECT first_heir, heirs, coalesce(
-    max(first_model) OVER (PARTITION BY phase, tenant, level ORDER BY cohort),
-    min(first_model) OVER (PARTITION BY phase, tenant, level),
-    max(first_model) OVER (PARTITION BY phase, tenant ORDER BY level, cohort),
-    min(first_model) OVER (PARTITION BY phase, tenant),
-    max(first_model) OVER (PARTITION BY phase ORDER BY tenant, level, cohort),
-    min(first_model) OVER (PARTITION BY phase)) AS first_model
-  FROM strata
-), pairs AS MATERIALIZED (
-  SELECT first_heir + i AS heir, first_model + (2 * i + 1) * models / (2 * heirs) AS model
-  FROM (SELECT h.*, m.models, generate_series(0, h.heirs - 1) AS i FROM nearest h JOIN strata m USING (first_model)) s
+WITH ranked AS MATERIALIZED (
+  SELECT key, is_model, pool, tenant, progress, changed, row_number() OVER w - 1 AS i,
+    count(*) OVER (w ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING) AS size
+  FROM ({described} OFFSET 0) described JOIN {models}_strata USING (phase, tenant, level, cohort)
+  WHERE share >= 1 OR is_active OR hashtextextended(key::text, {seed} + 1) & 1073741823 < share * 1073741824
+  WINDOW w AS (PARTITION BY pool, is_model, tenant, level, cohort ORDER BY progress, activity,
+    CASE WHEN NOT is_model AND progress > 0 THEN hashtextextended(key::text, {seed}) END, age, key)
+), heirs AS MATERIALIZED (
+  SELECT h.*, (2 * h.i + 1) * m.size / (2 * h.size) AS model
+  FROM ranked h JOIN ranked m ON m.pool = h.pool AND m.is_model AND m.i = 0 WHERE NOT h.is_model
 )
 SELECT h.key, m.key AS model, h.tenant = m.tenant AS related, m.changed OR h.progress <> m.progress AS changed
-FROM pairs JOIN numbered h ON h.n = heir JOIN numbered m ON m.n = model
+FROM heirs h JOIN ranked m ON m.pool = h.pool AND m.i = h.model AND m.is_model

@@ -4,5 +4,5 @@ WITH p AS MATERIALIZED (
   FROM {parent} p WHERE {key} IS NOT NULL),
 c AS MATERIALIZED (
   SELECT j, (hashint8extended(j, {seed}) & 9223372036854775807) % greatest(1, (SELECT count(*) FROM p)) AS i
-  FROM foreshadow_seed.collisions)
+  FROM {stage}_collisions)
 UPDATE {stage} n SET {reference} = p.key FROM c JOIN p ON p.i = c.i WHERE n."fs$j" = c.j AND (p.created > {row_created}) IS NOT TRUE

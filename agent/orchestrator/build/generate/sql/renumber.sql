@@ -5,6 +5,6 @@ FROM (
     count("fs$j") OVER (PARTITION BY {other_columns} ORDER BY "fs$j") AS nth
   FROM (
     SELECT c.j AS "fs$j", n.* FROM (SELECT "fs$j" AS "fs$new", {number}, {other_columns} FROM {stage}) n
-    LEFT JOIN foreshadow_seed.collisions c ON c.j = n."fs$new"
+    LEFT JOIN {stage}_collisions c ON c.j = n."fs$new"
     UNION ALL SELECT NULL, NULL, {number}, {other_columns} FROM {table}) u) s
 WHERE n."fs$j" = s.j

@@ -5,6 +5,7 @@ WITH p AS MATERIALIZED (
   FROM (SELECT * FROM (SELECT DISTINCT {reference} FROM {sample} WHERE ROW({reference}) IS NOT NULL{and_tagged}) k
     ORDER BY hashtextextended(k.*::text, 0), k.*::text LIMIT 200) k
   JOIN {parent} p ON {has_key}
+  LIMIT 200 -- tells the planner how few rows these are
 )
 SELECT ARRAY[{values}]::float8[] FROM p JOIN {children} ON {refers} GROUP BY p."fs$rel", p."fs$tid"
 HAVING bool_or((c.tableoid, c.ctid) <> (p."fs$rel", p."fs$tid")) ORDER BY p."fs$tid"

@@ -22,18 +22,6 @@ $$ SELECT CASE WHEN strpos(v, '@') > 1 THEN left(v, strpos(v, '@') - 1) ELSE v E
 CREATE FUNCTION to_last_digit(v text) RETURNS text LANGUAGE sql IMMUTABLE AS
 $$ SELECT rtrim(v, translate(v, '0123456789', '')) $$;
 
--- The last run of digits in the numbered part, or NULL if there is none or it is not a counter.
-CREATE FUNCTION number_in(v text) RETURNS bigint LANGUAGE plpgsql IMMUTABLE STRICT AS
-$$
-DECLARE
-  head text := foreshadow_seed.numbered(v);
-  stem text := foreshadow_seed.to_last_digit(head);
-  digits text := substr(stem, length(rtrim(stem, '0123456789')) + 1);
-BEGIN
-  RETURN CASE WHEN length(digits) BETWEEN 1 AND 15 THEN digits::bigint END;
-END
-$$;
-
 -- Replaces the number in a text, within room characters (0 means unlimited). Different numbers give different texts.
 CREATE FUNCTION renumber(v text, n bigint, room integer) RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
