@@ -151,11 +151,6 @@ func (a *Agent) runPolicies(ctx context.Context) error {
 
 func (a *Agent) openInstances() (err error) {
 	s := a.settings
-	size, err := config.ParseSize(s.Instances.MaxSize)
-	if err != nil {
-		return err
-	}
-
 	limit, _ := config.ParseSize(s.Server.Memory) // 0 for auto, which leaves the choice to the orchestrator
 	cluster := sync.OnceValues(func() (*kubernetes.Cluster, error) { return openKubernetes(s, a.dir("instances"), a.log) })
 	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
@@ -173,7 +168,7 @@ func (a *Agent) openInstances() (err error) {
 		CopyEnded: func(ctx context.Context, c registry.NamedCopy) error {
 			return a.cluster.RecordCopy(ctx, "", state.EndCopy, c.Instance, c.Name)
 		},
-		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
+		TTL: s.Instances.TTL, MaxSize: s.Instances.SizeLimit(), Nice: s.Instances.Nice, Log: a.log,
 		Backend: s.Instances.Backend, Kubernetes: cluster, Memory: min(limit/4, 2<<30),
 		LocalMemory: config.LocalInstanceMemory(),
 		KeepOrphans: func() bool { return s.Source.Paused || a.databases.MayBeCopy() },

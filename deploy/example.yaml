@@ -51,7 +51,7 @@ cluster:                          # one agent decides alone; three survive the l
   key-file: /etc/foreshadow/agent.key
 
 instances:
-  max-size: 20GB
+  max-size: auto                  # any size for which the disk has room
   ttl: 168h
 
 log:

@@ -145,7 +145,7 @@ func preflight(ctx context.Context, o capture.Options, out io.Writer) error {
 
 // checkStorage tests the data directory and the object storage.
 func checkStorage(ctx context.Context, s *config.Settings, out io.Writer) error {
-	fmt.Fprintln(out, copyCost(filepath.Join(s.Server.DataDir, "instances"), s.Instances.MaxSize))
+	fmt.Fprintln(out, copyCost(filepath.Join(s.Server.DataDir, "instances"), s.Instances.SizeLimit()))
 	if s.Storage.URL == "" && s.Storage.Iceberg == "" {
 		return nil
 	}
@@ -162,7 +162,7 @@ func checkStorage(ctx context.Context, s *config.Settings, out io.Writer) error 
 }
 
 // copyCost describes what copies of an instance cost in a directory, or in its nearest ancestor if it does not exist yet.
-func copyCost(dir, maxSize string) string {
+func copyCost(dir string, maxSize int64) string {
 	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
 		dir = filepath.Dir(dir)
 	}
@@ -176,11 +176,11 @@ func copyCost(dir, maxSize string) string {
 		_, err = f.Write(make([]byte, sample))
 		err = errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
 	}
-	size, invalid := config.ParseSize(maxSize)
-	if err = errors.Join(err, invalid); err != nil {
+	if err != nil {
 		return "note: could not measure the cost of copying an instance: " + err.Error()
 	}
+	size := cmp.Or(maxSize, 100<<30)
 	return fmt.Sprintf("note: %s does not support reflinks, so each drill or test copies all files of an instance.\n"+
-		"  At instances.max-size, each copy takes %s of disk and roughly %s. To avoid this, use XFS or Btrfs.",
+		"  A copy of %s takes as much disk space and roughly %s. To avoid this, use XFS or Btrfs.",
 		dir, units.Size(size), units.Seconds(time.Since(began).Seconds()*float64(size)/sample))
 }

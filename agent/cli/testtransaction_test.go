@@ -111,7 +111,7 @@ func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
 func TestCopyCostProbesTheNearestDirectoryAndLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	got, want := copyCost(filepath.Join(dir, "not", "yet"), "20GB"), "each copy takes 20 GB of disk"
+	got, want := copyCost(filepath.Join(dir, "not", "yet"), 20<<30), "A copy of 20 GB takes"
 	if kernel.Reflinks(dir) {
 		want = "ok: "
 	}

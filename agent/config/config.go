@@ -141,7 +141,7 @@ type Audit struct {
 
 // Instances configures predictive instances.
 type Instances struct {
-	MaxSize           string        `help:"Maximum size of an instance. A request may set a lower one." default:"20GB" placeholder:"SIZE"`
+	MaxSize           string        `help:"Maximum size of an instance. A request may set a lower one. auto allows any size for which the disk has room." default:"auto" placeholder:"SIZE"`
 	TTL               time.Duration `name:"ttl" help:"Default lifetime of an instance." default:"168h"`
 	Masking           string        `help:"Default masking mode. rules masks the columns that have a rule; strict also masks all others that can hold text or look personal." enum:"rules,strict" default:"rules"`
 	Nice              int           `help:"Nice value of instance builds, from 0 (normal priority) to 19." env:"FORESHADOW_INSTANCES_NICE" default:"10"`
@@ -272,7 +272,8 @@ func (s *Settings) checkNumbers() (all error) {
 		{"instances.max-size", s.Instances.MaxSize, 1e6}, {"successor.wal-keep", s.Successor.WALKeep, 16e6},
 		{"successor.rate", s.Successor.Rate, 1e4}, {"shadow.budget", s.Shadow.Budget, 1e6},
 	} {
-		if strings.HasSuffix(size.key, "memory") && strings.EqualFold(size.value, "auto") {
+		allowsAuto := strings.HasSuffix(size.key, "memory") || size.key == "instances.max-size"
+		if allowsAuto && strings.EqualFold(size.value, "auto") {
 			continue
 		}
 		if err := checkSize(size.value, size.least); err != nil && (size.key != "storage.cache" || s.Storage.URL != "") {

@@ -21,6 +21,12 @@ func ParseSize(text string) (int64, error) {
 	return n, nil
 }
 
+// SizeLimit returns instances.max-size in bytes, or 0 for auto.
+func (i Instances) SizeLimit() int64 {
+	size, _ := ParseSize(i.MaxSize) // Check allows only sizes and auto
+	return size
+}
+
 // withoutUnit returns the value of a size that is only a number.
 func withoutUnit(text string) (n float64, ok bool) {
 	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)

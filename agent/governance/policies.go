@@ -1,18 +1,19 @@
 package governance
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"slices"
 	"time"
 
-	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/governance/policy/condition"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
@@ -206,10 +207,7 @@ func (p Planner) alterPolicy(
 func (p Planner) definePolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
-	size, err := config.ParseSize(p.o.Limits.MaxSize)
-	if err != nil {
-		return d, err
-	}
+	size := cmp.Or(p.o.Limits.SizeLimit(), plan.LargestMaxSize)
 	now := time.Now()
 	d, err = policy.Define(policy.Intent{Statement: st, Source: in.Source, Within: in.Horizon, MaxSize: size,
 		TTL: p.o.Limits.TTL, Now: now})
@@ -218,8 +216,17 @@ func (p Planner) definePolicy(
 	}
 
 	if in.Action != nil && d.Action != "" {
-		if d.Masked, err = p.planAction(ctx, *in.Action, d, now); err != nil {
+		planned, err := p.planAction(ctx, *in.Action, d, now)
+		if err != nil {
 			return d, err
+		}
+		d.Masked = state.Masked(planned)
+		if d.MaxSize == plan.LargestMaxSize { // no limit was given, so allow the database to double
+			c, err := plan.ParseConfig(planned)
+			if err != nil {
+				return d, err
+			}
+			d.MaxSize = max(2*c.StorageCapacity.Max, plan.FormerMaxSize)
 		}
 	}
 	q.Args = d.Args()
@@ -239,10 +246,8 @@ func (p Planner) definePolicy(
 	return d, err
 }
 
-// planAction plans a policy's action as if it ran now, and returns how its instance would be masked.
-func (p Planner) planAction(
-	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
-) (map[string]string, error) {
+// planAction returns the plan that a policy's action would have if it ran now.
+func (p Planner) planAction(ctx context.Context, action engine.Intent, d policy.Definition, now time.Time) (string, error) {
 	relative := policy.Relative(asOfClause(action.Statement))
 	action.Statement, p.dryRun = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
@@ -255,10 +260,7 @@ func (p Planner) planAction(
 		action.Statement, p.later = st, true
 		made, err = p.Plan(ctx, action)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return state.Masked(made.Plan), nil
+	return made.Plan, err
 }
 
 // changePolicy plans DROP POLICY and RESUME POLICY.

@@ -39,7 +39,7 @@ type Options struct {
 	Kubernetes     func() (*kubernetes.Cluster, error)
 	KeepOrphans    func() bool   // reports that unknown pods may be those of the agent that this one was copied from
 	TTL            time.Duration // default 7 days
-	MaxSize        int64         // upper limit of max_size; default 100 GB
+	MaxSize        int64         // upper limit of max_size; 0 leaves it to the disk
 	Memory         int64         // limit per instance; default is the lesser of 2 GB and a quarter of the agent's memory
 	LocalMemory    int64         // total memory of the local instances; 0 means no limit
 	CPU            int
@@ -135,7 +135,7 @@ func (o *Orchestrator) openParts(opts Options) (err error) {
 func (o *Options) setDefaults() {
 	o.TTL = cmp.Or(o.TTL, 7*24*time.Hour)
 	o.CheckEvery = cmp.Or(o.CheckEvery, 15*time.Second)
-	o.MaxSize = cmp.Or(o.MaxSize, 100<<30)
+	o.MaxSize = cmp.Or(o.MaxSize, plan.LargestMaxSize)
 	o.CPU = cmp.Or(o.CPU, runtime.GOMAXPROCS(0))
 	o.MaxConnections = cmp.Or(o.MaxConnections, 20)
 	if o.Memory == 0 {

@@ -159,7 +159,7 @@ func (d *Definition) limitInstances(in Intent, l limits) error {
 		return contradiction("max_size")
 	case d.MaxSize > in.MaxSize:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %d MB", in.MaxSize>>20).
-			WithHint("Give a smaller max_size. The limit is the agent's setting instances.max-size.")
+			WithHint("Give a smaller max_size, or raise the agent's setting instances.max-size to %dMB.", (d.MaxSize-1)>>20+1)
 	case named && d.Instances > 1:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "instances = %d contradicts a statement that always builds \"%s\"",
 			d.Instances, create.Name).WithHint("Omit instances.")

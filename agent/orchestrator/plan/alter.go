@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -138,7 +139,7 @@ func paramsOf(r Existing) requestParams {
 		load: c.Load, volume: c.Volume, quantile: c.DataSeed.Quantile, maxSize: r.MaxSize, memory: c.InstanceSize.Memory,
 		cpu: c.InstanceSize.CPU, connections: c.NetworkConfiguration.MaxConnections, seed: c.DataSeed.RandomSeed,
 		masking: masking.Options{Mode: masks.Mode, Reason: masks.Reason},
-		copies:  c.Copies, copyTTL: time.Duration(c.CopyTTLSeconds) * time.Second, follow: c.Follow}
+		copies:  c.Copies, copyTTL: time.Duration(c.CopyTTLSeconds) * time.Second, follow: c.Follow, rebuild: true}
 	if c.Clock != clockHorizon && c.ClockReason == "" {
 		w.clock = c.Clock
 	}
@@ -185,7 +186,7 @@ func (p *Planner) CheckNewLimits(old, next Existing) error {
 		return err
 	}
 	if c.Copies > old.Config.Copies {
-		if err := checkCopiesFit(c, old.SizeBytes); err != nil {
+		if err := p.checkCopiesFit(c, old.SizeBytes); err != nil {
 			return err
 		}
 	}
@@ -228,7 +229,7 @@ func (p *Planner) planRebuild(ctx context.Context, q AlterRequest, old, r Existi
 	oldTTLSeconds := int64(old.ExpiresAt.Sub(p.Now()).Seconds())
 	if min(c.TTLSeconds, oldTTLSeconds) < c.Cost.BuildSeconds {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q expires before it can be rebuilt", c.Name).
-			WithHint("Increase its ttl first.")
+			WithHint("First set ttl = '%.0f hours' or more.", math.Ceil(c.BuildDeadline().Hours()))
 	}
 
 	backend := p.Backend(c.Backend)
@@ -259,7 +260,7 @@ func (p *Planner) replanOriginal(ctx context.Context, c *InstanceConfig, w reque
 	if err := p.Backend(c.Backend).Place(ctx, c, Adjustable{}); err != nil {
 		return err
 	}
-	return p.checkCapacity(*c)
+	return p.checkCapacity(*c, usage{})
 }
 
 // checkRowsAvailable returns an error if the rows of a plan have left the history or no longer fit the schema.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/kubernetes"
 )
 
@@ -24,8 +25,8 @@ type Backend interface {
 	KeepCPU(rebuilt, old *InstanceConfig)
 	CanShiftClock() bool
 
-	// CheckDiskSpace checks that there is room for a build.
-	CheckDiskSpace(c InstanceConfig) error
+	// Disk describes the space for a new instance.
+	Disk() (host.Disk, error)
 	// CheckMemory checks that an instance fits beside the others.
 	CheckMemory(c InstanceConfig) error
 	// CheckMemoryIncrease checks the memory that an alteration asks for against that of the machine.

@@ -85,10 +85,20 @@ func (p *Planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 		return c, err
 	}
 
+	var u usage
+	if !w.rebuild {
+		u = plannedUsage(&c)
+		if err := planLifetime(&c); err != nil {
+			return c, err
+		}
+	}
 	if r.Later || r.Replace { // the resources of the old instance may be needed
 		return c, nil
 	}
-	return c, p.CheckResources(c)
+	if err := p.checkCapacity(c, u); err != nil {
+		return c, p.suggestAlternatives(ctx, err, source, w, c)
+	}
+	return c, backend.CheckMemory(c)
 }
 
 // newConfig returns the part of a plan that follows from the request alone.

@@ -47,6 +47,7 @@ type requestParams struct {
 	cpu, connections  int
 	seed              int64
 	follow            bool
+	rebuild           bool // the instance exists, and keeps its expiry time
 	copies            int
 	copyTTL           time.Duration
 	masking           masking.Options
@@ -122,7 +123,8 @@ func readParameters(params map[string]string, largest int64) (requestParams, err
 func (w requestParams) check(largest int64) error {
 	switch {
 	case w.maxSize > largest:
-		return sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", units.Size(largest))
+		return sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", units.Size(largest)).
+			WithHint("Give a smaller max_size, or raise the agent's setting instances.max-size to %s.", SizeSetting(w.maxSize))
 	case w.fidelity != FidelitySample && w.share != 0:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"share\" needs fidelity = sample").
 			WithHint("Add fidelity = sample, or omit share.")

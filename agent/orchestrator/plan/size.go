@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"strconv"
+	"time"
 
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -14,7 +16,6 @@ import (
 // Constants for cost estimates. The build report compares actual values with the estimates.
 const (
 	emptyServer     = 64 << 20 // data directory without user rows, including WAL
-	minMaxSize      = 1 << 30
 	rowsPerSecond   = 120_000  // conservative; includes indexes and constraints
 	maxPlanOnlySize = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
 )
@@ -48,14 +49,15 @@ func (p *Planner) planSize(w requestParams, c *InstanceConfig) error {
 		estimate = max(estimate, emptyServer+c.Backtest.TodayBytes)
 	}
 
-	c.StorageCapacity = StorageCapacity{Estimate: estimate,
-		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate*int64(1+w.copies)), p.MaxSize))}
+	c.StorageCapacity.Estimate = estimate
+	c.StorageCapacity.Max = cmp.Or(w.maxSize, p.defaultMaxSize(c))
 
 	cpu, memory := p.Backend(c.Backend).DefaultSize(estimate)
 	cpu = cmp.Or(w.cpu, cpu)
 	memory = cmp.Or(w.memory, memory) >> 20 << 20
 	connections := cmp.Or(w.connections, p.MaxConnections)
 	c.InstanceSize = InstanceSize{CPU: cpu, Memory: memory, Settings: settings(cpu, memory, connections)}
+	c.InstanceSize.Settings["temp_file_limit"] = tempFileLimit(estimate)
 	if c.DataSeed.Fidelity == FidelitySample { // ANALYZE would replace the full-size statistics
 		c.InstanceSize.Settings["autovacuum"] = "off"
 	}
@@ -76,8 +78,17 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 		"max_parallel_workers":             strconv.Itoa(cpu),
 		"max_parallel_workers_per_gather":  strconv.Itoa(max(1, cpu/2)),
 		"max_parallel_maintenance_workers": strconv.Itoa(max(1, cpu/2)),
-		"temp_file_limit":                  "20GB",
 	}
+}
+
+// tempFileLimit lets one process sort all data of an instance, also by keys that are wider than its rows.
+func tempFileLimit(size int64) string {
+	const highest = math.MaxInt32 << 10 // PostgreSQL stores kilobytes in an integer
+	limit := max(2*size, 20<<30)
+	if limit > highest-1<<30 {
+		return "-1"
+	}
+	return SizeSetting(limit)
 }
 
 // Resize derives new server settings. The lock table does not shrink with the number of connections.
@@ -113,45 +124,26 @@ func sizeLockTable(ctx context.Context, source Source, c *InstanceConfig) error 
 	return nil
 }
 
-// CheckResources returns an error unless there is disk space and memory for building a plan now.
-func (p *Planner) CheckResources(c InstanceConfig) error {
-	if err := p.checkCapacity(c); err != nil {
-		return err
-	}
-	return p.Backend(c.Backend).CheckMemory(c)
+// buildTimeMargin is the factor by which a build may exceed its estimated time without reaching a deadline.
+const buildTimeMargin = 4
+
+// BuildDeadline returns the time in which the build is expected to finish even on a busy host.
+func (c *InstanceConfig) BuildDeadline() time.Duration {
+	return buildTimeMargin * time.Duration(c.Cost.BuildSeconds) * time.Second
 }
 
-// checkCapacity returns an error if the estimated size exceeds max_size or the available disk space.
-func (p *Planner) checkCapacity(c InstanceConfig) error {
-	need := c.StorageCapacity.Estimate
-	limit := c.StorageCapacity.Max
-	if need > limit {
-		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
-			WithDetail("The instance needs about %s, and the limit is %s.", units.Size(need), units.Size(limit)).
-			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
+// planLifetime ensures that an instance does not expire during a long build. The temporary instance of a test gets the
+// time that it needs.
+func planLifetime(c *InstanceConfig) error {
+	const longBuild = 60 // seconds
+	deadline := c.BuildDeadline()
+	if c.Apply != nil && c.Apply.Drop {
+		c.TTLSeconds = max(c.TTLSeconds, int64(deadline.Seconds()))
 	}
-	if err := checkCopiesFit(c, need); err != nil {
-		return err
+	if c.Cost.BuildSeconds <= max(c.TTLSeconds, longBuild) {
+		return nil
 	}
-	return p.Backend(c.Backend).CheckDiskSpace(c)
-}
-
-// checkCopiesFit returns an error unless an instance of the given size can have all its approved copies.
-func checkCopiesFit(c InstanceConfig, size int64) error {
-	switch need := int64(c.Copies+1) * size; {
-	case c.Copies == 0:
-	case !c.Hosted() || c.PlanOnly():
-		return sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q cannot have copies", c.Name).
-			WithDetail("Copies need an instance with rows, on the agent's host or in a pod that runs the agent's program.")
-	case need > c.StorageCapacity.Max:
-		return ErrCopiesTooLarge(c.Name, need, c.StorageCapacity.Max)
-	}
-	return nil
-}
-
-// ErrCopiesTooLarge is the error for an instance whose copies do not fit into max_size.
-func ErrCopiesTooLarge(name string, need, limit int64) error {
-	return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q and its copies would exceed max_size", name).
-		WithDetail("They need about %s, and the limit is %s.", units.Size(need), units.Size(limit)).
-		WithHint("Increase max_size, or use fewer copies.")
+	return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance %q would expire before it is built", c.Name).
+		WithDetail("The build takes about %s, which counts toward the ttl.", units.Seconds(float64(c.Cost.BuildSeconds))).
+		WithHint("Set ttl = '%.0f hours' or more.", math.Ceil(deadline.Hours()))
 }

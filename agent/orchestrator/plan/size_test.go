@@ -3,11 +3,13 @@ package plan
 import (
 	"context"
 	"math"
+	"strings"
 	"testing"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
 )
 
 func TestQuantilesAreInterpolatedAndRounded(t *testing.T) {
@@ -43,6 +45,39 @@ func TestLockTableGrowsOnlyForManyTables(t *testing.T) {
 		if got := c.InstanceSize.Settings["max_locks_per_transaction"]; err != nil || got != want {
 			t.Errorf("max_locks_per_transaction for %d tables = %q, %v; want %q", n, got, err, want)
 		}
+	}
+}
+
+func TestDefaultLimitsFollowTheSize(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		estimate, agentLimit, maxSize int64
+		tempFileLimit                 string
+	}{
+		{emptyServer, LargestMaxSize, 1 << 30, "20GB"},
+		{11 << 30, LargestMaxSize, FormerMaxSize, "22GB"}, // within the limit of an earlier policy
+		{11 << 30, 100 << 30, 22 << 30, "22GB"},
+		{500 << 30, LargestMaxSize, 1000 << 30, "1000GB"},
+		{500 << 30, 20 << 30, 20 << 30, "1000GB"},
+		{1 << 40, LargestMaxSize, 2 << 40, "-1"},
+	} {
+		p := Planner{MaxSize: c.agentLimit}
+		maxSize := p.defaultMaxSize(&InstanceConfig{StorageCapacity: StorageCapacity{Estimate: c.estimate}})
+		if limit := tempFileLimit(c.estimate); maxSize != c.maxSize || limit != c.tempFileLimit {
+			t.Errorf("max_size = %d, temp_file_limit = %s; want %+v", maxSize, limit, c)
+		}
+	}
+}
+
+func TestInstanceOutlivesItsBuild(t *testing.T) {
+	t.Parallel()
+	c := InstanceConfig{TTLSeconds: 24 * 3600, Cost: Cost{BuildSeconds: 30 * 3600}}
+	if err := planLifetime(&c); err == nil || !strings.Contains(sqlerr.From(err).Hint, "ttl = '120 hours'") {
+		t.Errorf("error = %+v, want a hint with the ttl needed", err)
+	}
+	c.Apply = &Apply{Drop: true}
+	if err := planLifetime(&c); err != nil || c.TTLSeconds != 120*3600 {
+		t.Errorf("ttl of a test's instance = %d s, %v; want 120 hours", c.TTLSeconds, err)
 	}
 }
 

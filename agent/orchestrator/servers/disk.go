@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/backend"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
@@ -29,9 +30,11 @@ func requireRoomForCopy(ctx context.Context, original *host.Server, name string)
 
 // RequireRoom returns an error unless a disk has room for a copy of an instance.
 func RequireRoom(disk host.Disk, size int64, name string) error {
-	if need := size + size/4; need > disk.Available() {
+	if need := plan.RoomForCopy(size); need > disk.Available() {
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q", name).
-			WithDetail("The copy needs about %s, and %s is available.", units.Size(need), units.Size(disk.Available()))
+			WithDetail("The copy needs about %s, and %s is available.", units.Size(need), units.Size(disk.Available())).
+			WithHint("Free %s on the instance's disk, or use an instance with fidelity = sample and a smaller share.",
+				plan.SizeSetting(need-disk.Available()))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/host/backend"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
@@ -30,7 +31,7 @@ func (s *Servers) CheckSize(ctx context.Context, i *registry.Entry) error {
 	if size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
 			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
-			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
+			WithHint("Set max_size = '%s' or more, within instances.max-size.", plan.SizeSetting(2*size))
 	}
 	return backend.RequireDiskSpace(ctx, running.Host, 0)
 }

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -21,9 +20,6 @@ import (
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/quote"
 )
-
-// capturedTimeout limits each search of the captured rows. Its result is unknown afterward.
-const capturedTimeout = time.Minute
 
 // mayValidate matches all scripts that validate a constraint. The others need no queries.
 var mayValidate = regexp.MustCompile(`(?is)\bunique\b|\balter\b.*\b(null|check|references|primary|validate)\b`)
@@ -118,8 +114,6 @@ func (c constraintChecker) check(ctx context.Context, sql string) error {
 }
 
 func (c constraintChecker) readCaptured(ctx context.Context, sql string, bytes int) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, capturedTimeout)
-	defer cancel()
 	return c.t.runner.Captured().ReadRows(ctx, c.t.User, c.t.candidate.Source, sql, bytes)
 }
 

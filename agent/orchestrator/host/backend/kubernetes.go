@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -97,8 +98,8 @@ func (*Kubernetes) KeepCPU(rebuilt, old *plan.InstanceConfig) {
 // CanShiftClock is true, because the agent's image has the library.
 func (*Kubernetes) CanShiftClock() bool { return true }
 
-// CheckDiskSpace does nothing, because Kubernetes provisions the volume or reports an error.
-func (*Kubernetes) CheckDiskSpace(plan.InstanceConfig) error { return nil }
+// Disk reports no limit, because Kubernetes provisions the volume or reports an error.
+func (*Kubernetes) Disk() (host.Disk, error) { return host.Disk{Free: math.MaxInt64}, nil }
 
 // CheckMemory leaves the decision to the scheduler.
 func (*Kubernetes) CheckMemory(plan.InstanceConfig) error { return nil }
@@ -113,7 +114,8 @@ func (*Kubernetes) CheckMaxSize(c plan.InstanceConfig) error {
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "max_size exceeds the volume of predictive instance %q", c.Name).
 		WithDetail("It has %s.", units.Size(c.Kubernetes.Volume)).
-		WithHint("REFRESH WITH (max_size = ...) rebuilds the instance on a larger volume.")
+		WithHint("REFRESH WITH (max_size = '%s') rebuilds the instance on a larger volume.",
+			plan.SizeSetting(c.StorageCapacity.Max))
 }
 
 // Create creates the instance's objects, and waits for its pod.
@@ -126,7 +128,7 @@ func (k *Kubernetes) Create(ctx context.Context, c *plan.InstanceConfig, onWait 
 	k.changing.Lock()
 	made, err := in.Create(ctx, kubernetes.Instance{Name: c.HostName(), Place: *c.Kubernetes, CPU: size.CPU,
 		Memory: size.Memory, Settings: size.Settings, Locales: k.Schema.Properties(c.Source).Locales,
-		TTL: time.Duration(c.TTLSeconds) * time.Second, OnWait: onWait})
+		TTL: max(time.Duration(c.TTLSeconds)*time.Second, c.BuildDeadline()), OnWait: onWait})
 	k.changing.Unlock()
 	if err != nil {
 		return nil, err

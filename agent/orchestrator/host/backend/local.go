@@ -57,22 +57,8 @@ func (*Local) KeepCPU(_, _ *plan.InstanceConfig) {}
 // CanShiftClock reports whether the library for that is installed.
 func (l *Local) CanShiftClock() bool { return l.ClockLibrary() != "" }
 
-// CheckDiskSpace implements plan.Backend.
-func (l *Local) CheckDiskSpace(c plan.InstanceConfig) error {
-	disk, err := l.Host.Disk(context.Background())
-	if err != nil {
-		return err
-	}
-
-	need := c.StorageCapacity.Estimate
-	peak := need + need/4 // index builds sort on disk
-	if room := disk.Available(); peak > room {
-		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
-			WithDetail("The build needs about %s, and %s is available.", units.Size(peak), units.Size(room)).
-			WithHint("Free disk space, drop another instance, or choose a nearer horizon or a lower quantile.")
-	}
-	return nil
-}
+// Disk implements plan.Backend.
+func (l *Local) Disk() (host.Disk, error) { return l.Host.Disk(context.Background()) }
 
 // CheckMemory returns an error if a local instance does not fit into the container beside the other ones.
 func (l *Local) CheckMemory(c plan.InstanceConfig) error {
