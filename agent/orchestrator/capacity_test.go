@@ -1,6 +1,7 @@
 package orchestrator_test
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,11 +12,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// large is a source whose forecast has a table of the given size.
+// large is a source whose forecast has ten tables of the given total size.
 func large(t *testing.T, bytes float64) *primary {
-	p := newPrimary(t, "CREATE TABLE visits AS SELECT i AS id, i AS page FROM generate_series(1, 20000) i; ANALYZE")
-	p.growth = map[string]float64{"public.visits": 30000}
-	p.bytes = bytes
+	p := newPrimary(t, "")
+	for i := range 10 {
+		table := fmt.Sprint("public.visits_", i)
+		p.Exec(t, p.db, "CREATE TABLE "+table+" AS SELECT generate_series(1, 2000) AS id")
+		p.growth[table] = 3000
+	}
+	p.bytes = bytes / 10
 	return p
 }
 

@@ -15,6 +15,9 @@ import (
 const (
 	// buildPeakFactor is the ratio of a build's peak disk usage to the size of the finished tables and indexes.
 	buildPeakFactor = 1.5
+	// tablePeakFactor is the same ratio for one table, whose old rows, sorted rows and new file exist at once. It decides
+	// if one table holds much of the data.
+	tablePeakFactor = 3
 	// buildWAL is the max_wal_size of a build. It matters only for small instances.
 	buildWAL = 256 << 20
 
@@ -25,10 +28,17 @@ const (
 	LargestMaxSize = 64 << 40
 )
 
-// BuildPeak returns the most disk space that the build uses, including temporary files and WAL.
-func (s StorageCapacity) BuildPeak() int64 {
-	data := max(s.Estimate-emptyServer, 0)
-	return s.Estimate - data + int64(buildPeakFactor*float64(data)) + min(data, buildWAL)
+// buildPeak returns the most disk space that the build uses, including temporary files and WAL.
+func (c *InstanceConfig) buildPeak() int64 {
+	data := max(c.StorageCapacity.Estimate-emptyServer, 0)
+	var largest float64
+	for _, g := range c.DataSeed.Growth {
+		largest = max(largest, cmp.Or(g.Share, 1)*float64(g.Bytes))
+	}
+	largest = min(largest, float64(data)) // a plan instance has no rows
+
+	temporary := max((buildPeakFactor-1)*float64(data), (tablePeakFactor-1)*largest)
+	return c.StorageCapacity.Estimate + int64(temporary) + min(data, buildWAL)
 }
 
 // RoomForCopy returns the free space that a copy of an instance needs without reflinks.
@@ -44,13 +54,13 @@ func SizeSetting(bytes int64) string {
 
 // neededMaxSize returns the lowest max_size under which the instance can be built and have all its copies.
 func (c *InstanceConfig) neededMaxSize() int64 {
-	return max(c.StorageCapacity.BuildPeak(), int64(1+c.Copies)*c.StorageCapacity.Estimate)
+	return max(c.buildPeak(), int64(1+c.Copies)*c.StorageCapacity.Estimate)
 }
 
-// defaultMaxSize lets an instance and its copies double in size.
+// defaultMaxSize lets an instance and its copies double in size, and leaves a margin above the peak of its build.
 func (p *Planner) defaultMaxSize(c *InstanceConfig) int64 {
 	needed := c.neededMaxSize()
-	size := max(minMaxSize, needed, 2*c.StorageCapacity.Estimate*int64(1+c.Copies))
+	size := max(minMaxSize, needed+needed/4, 2*c.StorageCapacity.Estimate*int64(1+c.Copies))
 	if p.MaxSize == LargestMaxSize && needed <= FormerMaxSize {
 		return min(size, FormerMaxSize)
 	}
@@ -78,10 +88,11 @@ func plannedUsage(c *InstanceConfig) usage {
 }
 
 // diskNeeded returns the free space that an instance needs, and the work that needs the most.
-func (u usage) diskNeeded(s StorageCapacity, disk host.Disk) (bytes int64, work string) {
-	bytes, work = s.BuildPeak(), "The build"
+func (u usage) diskNeeded(c *InstanceConfig, disk host.Disk) (bytes int64, work string) {
+	s := c.StorageCapacity
+	bytes, work = c.buildPeak(), "The build"
 	if u.rebuilds {
-		bytes, work = s.Estimate+s.BuildPeak(), "The instance with a second server for follow = on"
+		bytes, work = s.Estimate+c.buildPeak(), "The instance with a second server for follow = on"
 	}
 
 	tested := s.Estimate
@@ -108,10 +119,10 @@ func (p *Planner) CheckResources(c InstanceConfig) error {
 // checkCapacity returns an error if the peak size exceeds max_size or the available disk space.
 func (p *Planner) checkCapacity(c InstanceConfig, u usage) error {
 	size := c.StorageCapacity
-	if size.BuildPeak() > size.Max {
+	if c.buildPeak() > size.Max {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
 			WithDetail("The instance needs about %s, and %s during its build. The limit is %s.",
-				units.Size(size.Estimate), units.Size(size.BuildPeak()), units.Size(size.Max)).
+				units.Size(size.Estimate), units.Size(c.buildPeak()), units.Size(size.Max)).
 			WithHint("%s", p.raiseLimitHint(c.neededMaxSize()))
 	}
 	if err := p.checkCopiesFit(c, size.Estimate); err != nil {
@@ -122,7 +133,7 @@ func (p *Planner) checkCapacity(c InstanceConfig, u usage) error {
 	if err != nil {
 		return err
 	}
-	if needed, work := u.diskNeeded(size, disk); needed > disk.Available() {
+	if needed, work := u.diskNeeded(&c, disk); needed > disk.Available() {
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
 			WithDetail("%s needs about %s, and %s is available.", work, units.Size(needed), units.Size(disk.Available())).
 			WithHint("Free %s on the disk of data-dir, for example by dropping an instance.",

@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,6 +66,18 @@ func TestDefaultLimitsFollowTheSize(t *testing.T) {
 		maxSize := p.defaultMaxSize(&InstanceConfig{StorageCapacity: StorageCapacity{Estimate: c.estimate}})
 		if limit := tempFileLimit(c.estimate); maxSize != c.maxSize || limit != c.tempFileLimit {
 			t.Errorf("max_size = %d, temp_file_limit = %s; want %+v", maxSize, limit, c)
+		}
+	}
+}
+
+func TestBuildPeakFollowsTheLargestTable(t *testing.T) {
+	t.Parallel()
+	const size = 100 << 30
+	for tables, factor := range map[int]float64{1: tablePeakFactor, 100: buildPeakFactor} {
+		c := InstanceConfig{StorageCapacity: StorageCapacity{Estimate: emptyServer + size}}
+		c.DataSeed.Growth = slices.Repeat([]TableGrowth{{Bytes: size / int64(tables)}}, tables)
+		if got := float64(c.buildPeak()) / size; math.Abs(got-factor) > 0.01 {
+			t.Errorf("peak with %d tables = %.2f times the size, want %v", tables, got, factor)
 		}
 	}
 }
