@@ -36,6 +36,7 @@ shadow:
 
 verify:                           # the shadow is compared with the primary by checksums
   interval: 24h                   # 0: never by itself; VERIFY SHADOW and foreshadow verify always work
+  budget: 30m                     # per day on the primary; a large database takes several days
   snapshot: 2m                    # how long the primary may have to keep a snapshot for it
 
 forecast:

@@ -105,7 +105,8 @@ type Storage struct {
 
 // Verify configures the comparison of the shadow with the primary.
 type Verify struct {
-	Interval time.Duration `help:"Time between comparisons of all tables with the primary; 0 turns them off." default:"24h" off:"0"`
+	Interval time.Duration `help:"Time from the end of one comparison of all tables with the primary to the next; 0 turns them off." default:"24h" off:"0"`
+	Budget   time.Duration `help:"Time per day for which scheduled comparisons may hold snapshots on the primary, for all databases together. 0 means no limit." default:"30m" off:"0"`
 	Snapshot time.Duration `help:"Maximum time that a comparison holds one snapshot on the primary." default:"2m"`
 }
 

@@ -124,7 +124,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 	}
 
 	source.Exclusions = d.Exclusions
-	if err := ds.openCapture(d, source); err != nil {
+	if err := ds.openCapture(d, source, dir); err != nil {
 		return nil, err
 	}
 	if err := ds.openForecasts(d, source.DSN, dir); err != nil {
@@ -134,7 +134,7 @@ func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
 }
 
 // openCapture creates the ingest loop and the verifier.
-func (ds *Set) openCapture(d *Database, o capture.Options) error {
+func (ds *Set) openCapture(d *Database, o capture.Options, dir string) error {
 	s := ds.o.Settings
 	source, err := capture.New(o)
 	if err != nil {
@@ -164,7 +164,8 @@ func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	}
 	d.Verifier, err = verify.New(verify.Options{Source: source, Store: d.Shadow,
 		Reached: func() history.LSN { return d.Ingest.Status().Received },
-		Ready:   d.Ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.o.Log})
+		Ready:   d.Ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.o.Log,
+		Budget: &ds.verifyBudget, File: filepath.Join(dir, "verification.json")})
 	return err
 }
 

@@ -22,6 +22,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/agent/shadow/verify"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
@@ -59,6 +60,8 @@ type Set struct {
 	admission   *admission
 	budgetError atomic.Pointer[error]
 
+	verifyBudget verify.Budget
+
 	mu  sync.RWMutex
 	all []*Database
 }
@@ -69,6 +72,7 @@ func New(o Options) *Set {
 	}
 	ds := &Set{o: o, slots: orphanSlots{o.Settings, o.Log, unlisted(o.Settings)}, present: make(chan mirror.Found, 1),
 		copying: make(chan struct{}, cmp.Or(o.Settings.Source.Copies, ingest.DefaultCopies()))}
+	ds.verifyBudget.Daily = o.Settings.Verify.Budget
 	ds.admission = &admission{o: &ds.o, databases: ds.List, replies: map[string]time.Time{}}
 	return ds
 }

@@ -45,6 +45,11 @@ func comparisons(t *testing.T, d *dev) {
 	if got := d.value(t, "analyst", "shop", "SELECT message FROM foreshadow.capture_status"); !strings.Contains(got, "public.orders differs from the primary in 1 rows") {
 		t.Errorf("capture_status: %s, want one differing row of public.orders", got)
 	}
+	const coverage = `SELECT string_agg(concat_ws(' ', relation, state, differing_rows, progress), ', ')
+		FROM foreshadow.verification WHERE differing_rows > 0`
+	if got := d.value(t, "analyst", "shop", coverage); got != "public.orders different 1 1" {
+		t.Errorf("verification: %s, want only the differing table that the login may read", got)
+	}
 
 	if _, err := d.psql(t, "analyst", "shop", "-c", "VERIFY SHADOW TABLE guarded"); err == nil {
 		t.Error("a table that does not exist was verified")

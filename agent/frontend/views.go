@@ -62,6 +62,9 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 			return v.operations(d, login.Account != ""), nil
 		},
 		"findings": func(ctx context.Context, login engine.Login) ([][]any, error) { return findingRows(ctx, d, login) },
+		"verification": func(ctx context.Context, login engine.Login) ([][]any, error) {
+			return verificationRows(ctx, d, login)
+		},
 		"requests": v.requests,
 		"approvals": lines(v.o.Cluster.Local.Approvals, func(p cluster.Approval) []any {
 			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
@@ -185,6 +188,19 @@ func nullIfNegative[T int64 | float64](v T) any {
 		return nil
 	}
 	return v
+}
+
+func verificationRows(ctx context.Context, d *database.Database, login engine.Login) (rows [][]any, err error) {
+	maySee, err := login.MaySeeLimits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range d.Verifier.Coverage() {
+		if maySee(c.OID) {
+			rows = append(rows, []any{c.Relation, c.State, timeOrNull(c.At), c.Differing, c.Done, nullIfZero(c.Reason)})
+		}
+	}
+	return rows, nil
 }
 
 // captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is

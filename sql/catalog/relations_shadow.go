@@ -64,11 +64,23 @@ var shadowRelations = []Relation{
 			bigint("transactions"),
 			bigint("retained_bytes"),
 			text("message"),
-			timestamptz("verified_at").comment("When all tables were last compared with the primary since the agent " +
-				"started; message names the tables that differ"),
+			timestamptz("verified_at").comment("When all tables were last compared with the primary; message names " +
+				"the tables that differ"),
 			lsn("verified_lsn").comment("The primary's LSN at the start of that comparison"),
 			lsn("stored_lsn").comment("LSN up to which the history has been copied to object storage"),
 			timestamptz("stored_at").comment("When the segment with stored_lsn was sealed"),
+		},
+	},
+	{
+		Name:    "verification",
+		Comment: "The tables that you may read, with the results and the progress of their comparison with the primary",
+		Columns: []Column{
+			text("relation"),
+			text("state").comment("The latest result: equal, different, excluded, not verified, or pending before the first"),
+			timestamptz("checked_at").comment("When the table's last comparison ended"),
+			bigint("differing_rows"),
+			double("progress").comment("The share of the table, from 0 to 1, that the current scheduled comparison has passed"),
+			text("reason").comment("Why the table is excluded or not verified"),
 		},
 	},
 	{

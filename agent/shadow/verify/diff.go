@@ -34,7 +34,8 @@ type rowCount struct {
 // differences counts the rows of a table that differ, and describes the first of them.
 type differences struct {
 	count    int64
-	partial  bool // some buckets were not fetched
+	logged   int64 // the count that the log has
+	partial  bool  // some buckets were not fetched
 	examples []string
 }
 

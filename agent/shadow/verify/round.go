@@ -83,6 +83,8 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 		case memory:
 			j.fail("the agent has too little memory to read it")
 			j.out.Hint = "Try again when fewer queries are running, or raise the agent's memory limit."
+		case j.piece.Key != "" && j.timeouts < maxTimeouts:
+			j.timeouts++
 		default:
 			j.fail("reading it takes longer than verify.snapshot allows (%s)", v.o.Hold)
 		}
@@ -149,6 +151,13 @@ func (v *Verifier) sumPrimary(ctx context.Context, l *capture.TableSnapshot, j *
 	if j.piece, err = v.nextPiece(ctx, l, j); err != nil {
 		return err
 	}
+	if j.piece.After == "" { // the table starts again if another column divides it now
+		j.out.Rows = 0
+		j.out.Chunks = 0
+		j.cursor = cursor{}
+		j.diff = differences{}
+	}
+
 	sql := fmt.Sprintf("SELECT h & %d, count(*), sum(h) FROM (SELECT %s AS h FROM ONLY %s%s OFFSET 0) t GROUP BY 1",
 		buckets-1,
 		rowSQL(columnNames(j.table.Relation.Columns), l.Encoding), j.table.SQLName(), j.piece.onPrimary(&j.table))
@@ -235,8 +244,10 @@ func (j *job) finishPiece(at history.LSN, sums []sum, unknown int64) {
 			j.out.Chunks++
 		}
 	}
-	j.out.LSN, j.tries, j.comparedTo = at, 0, j.piece.upTo
-	if j.comparedTo != "" {
+	j.out.LSN = at
+	j.tries = 0
+	j.cursor = cursor{Key: j.piece.Key, After: j.piece.upTo}
+	if j.cursor.After != "" {
 		return
 	}
 	j.done, j.out.State, j.primary = true, Equal, nil

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -25,6 +26,22 @@ func TestInterruptedComparisonsAreRetriedAFewTimes(t *testing.T) {
 	}
 	if j := jobs[0]; !j.done || j.out.State != NotVerified {
 		t.Errorf("job after the last try = %+v, want it done and not verified", j)
+	}
+}
+
+func TestPiecesShrinkAfterTimeouts(t *testing.T) {
+	t.Parallel()
+	j := &job{alone: true, piece: piece{cursor: cursor{Key: "id uuid"}}}
+	for n := range maxTimeouts + 1 {
+		if j.done || j.timeouts != n {
+			t.Fatalf("job after %d timeouts = %+v, want smaller pieces", n, j)
+		}
+		if err := (&Verifier{}).handleError(t.Context(), context.DeadlineExceeded, []*job{j}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if j.out.State != NotVerified {
+		t.Errorf("state = %q, want %q", j.out.State, NotVerified)
 	}
 }
 

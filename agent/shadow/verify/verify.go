@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +32,9 @@ type Options struct {
 	Delay    time.Duration      // from Ready to the first run; 0 is five minutes
 	Hold     time.Duration      // how long a snapshot may last on the primary; 0 is two minutes
 	Piece    int64              // rows of a large table that are compared in one snapshot; 0 is two million
+	Budget   *Budget            // for scheduled runs; nil means no limit
+	File     string             // keeps the progress across restarts; may be empty
+	Now      func() time.Time   // default time.Now
 	Log      *slog.Logger
 }
 
@@ -42,6 +44,7 @@ const (
 	Different   = "different"
 	Excluded    = "excluded"
 	NotVerified = "not verified"
+	Pending     = "pending" // only in Coverage
 )
 
 const remedy = "To have every table copied again, stop the agent, drop its replication slot on the primary with " +
@@ -54,8 +57,9 @@ type Verifier struct {
 	o    Options
 	turn chan struct{}
 
-	mu     sync.Mutex
-	status Status
+	mu       sync.Mutex
+	progress progress
+	delays   []pace.Delay
 }
 
 // New returns a verifier without connecting to the primary.
@@ -67,7 +71,14 @@ func New(o Options) (*Verifier, error) {
 	o.Hold = cmp.Or(max(o.Hold, 0), 2*time.Minute)
 	o.Piece = cmp.Or(max(o.Piece, 0), 2_000_000)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Verifier{o: o, turn: make(chan struct{}, 1), status: Status{different: map[uint32]history.Comparison{}}}, nil
+	o.Budget = cmp.Or(o.Budget, &Budget{})
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+
+	v := &Verifier{o: o, turn: make(chan struct{}, 1)}
+	v.loadProgress()
+	return v, nil
 }
 
 // Small tables share a snapshot within these limits, because each snapshot has to wait for the stream.
@@ -89,24 +100,23 @@ func (v *Verifier) Verify(ctx context.Context, oids []uint32, each func(history.
 	return v.verify(ctx, oids, false, each)
 }
 
-// verify implements Verify. If unhurried is set, it pauses after each snapshot for as long as the snapshot lasted.
-func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, each func(history.Comparison) error) error {
-	began := time.Now()
+// verify implements Verify. A scheduled run continues the unfinished one, keeps to the budget, and pauses after each
+// snapshot for as long as the snapshot lasted.
+func (v *Verifier) verify(ctx context.Context, oids []uint32, scheduled bool, each func(history.Comparison) error) error {
 	jobs, err := v.jobs(ctx, oids)
 	if err != nil {
 		return explain(ctx, err)
 	}
+	r := run{Began: v.o.Now()}
+	if oids == nil {
+		jobs = v.beginRun(&r, jobs, scheduled)
+	}
 
-	var all []history.Comparison
 	for len(jobs) > 0 {
 		n := countTogether(jobs)
-		took, err := v.inTurn(ctx, jobs[:n])
+		rest, err := v.compareNext(ctx, &r, jobs[:n], scheduled)
 		if err != nil {
 			return explain(ctx, err)
-		}
-		rest := time.Duration(0)
-		if unhurried {
-			rest = took
 		}
 
 		var again []*job
@@ -121,8 +131,6 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 			if note := v.o.Store.Erasing().Note(j.out.OID); note != "" {
 				j.out.Detail = strings.TrimPrefix(j.out.Detail+"; "+note, "; ")
 			}
-			v.recordTable(j.out)
-			all = append(all, j.out)
 			if err := each(j.out); err != nil {
 				return err
 			}
@@ -133,9 +141,75 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 	}
 
 	if oids == nil {
-		v.recordRun(all, time.Since(began))
+		v.endRun(r, scheduled)
 	}
 	return nil
+}
+
+// beginRun records the start of a comparison of all tables, and returns the jobs that it needs.
+func (v *Verifier) beginRun(r *run, jobs []*job, scheduled bool) []*job {
+	v.updateProgress(func(p *progress) {
+		p.listTables(jobs)
+		if !scheduled {
+			return
+		}
+		if p.Current.Began.IsZero() {
+			p.Current = *r
+		}
+		*r = p.Current
+		jobs = p.resume(jobs)
+	})
+	return jobs
+}
+
+func (v *Verifier) endRun(r run, scheduled bool) {
+	r.Ended = v.o.Now()
+	states := map[string]int{}
+	tables := 0
+	v.updateProgress(func(p *progress) {
+		p.Last = r
+		if scheduled {
+			p.Current = run{}
+		}
+		tables = len(p.Tables)
+		for _, t := range p.Tables {
+			states[t.State]++
+		}
+	})
+	v.o.Log.Info("compared the shadow with the primary", "tables", tables, "equal", states[Equal],
+		"different", states[Different], "took", r.Ended.Sub(r.Began))
+}
+
+// compareNext compares some tables in one snapshot, and records the progress. It returns the pause that must follow.
+func (v *Verifier) compareNext(ctx context.Context, r *run, jobs []*job, scheduled bool) (rest time.Duration, err error) {
+	if scheduled {
+		if err := v.awaitBudget(ctx); err != nil {
+			return 0, err
+		}
+	}
+	took, err := v.inTurn(ctx, jobs)
+	if scheduled {
+		rest = took
+	}
+
+	v.updateProgress(func(p *progress) {
+		p.Budget = v.o.Budget.spend(v.o.Now(), rest)
+		for _, j := range jobs {
+			r.LSN = cmp.Or(r.LSN, j.out.LSN)
+			p.record(j, scheduled, v.o.Now())
+		}
+		if scheduled {
+			p.Current = *r
+		}
+	})
+	for _, j := range jobs {
+		if j.diff.count > j.diff.logged {
+			j.diff.logged = j.diff.count
+			v.o.Log.Error("table in the shadow differs from the primary", "table", j.out.Relation, "rows", j.diff.count,
+				"lsn", j.out.LSN.String(), "hint", remedy)
+		}
+	}
+	return rest, err
 }
 
 // inTurn compares some tables while no other comparison reads the primary, and returns how long that took.
@@ -152,15 +226,16 @@ func (v *Verifier) inTurn(ctx context.Context, jobs []*job) (took time.Duration,
 }
 
 type job struct {
-	table      capture.Table
-	out        history.Comparison
-	done       bool
-	alone      bool // compared in a separate snapshot, in pieces if possible
-	tries      int
-	comparedTo string // the key up to which the table has been compared
-	primary    []sum
-	piece      piece
-	diff       differences
+	table    capture.Table
+	out      history.Comparison
+	done     bool
+	alone    bool // compared in a separate snapshot, in pieces if possible
+	tries    int
+	timeouts int // each makes the pieces smaller
+	cursor   cursor
+	primary  []sum
+	piece    piece
+	diff     differences
 }
 
 func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
@@ -244,96 +319,4 @@ func explain(ctx context.Context, err error) error {
 	return sqlerr.New(sqlerr.ConnectionFailure, "could not verify the shadow because the primary cannot be reached").
 		WithDetail("%s", err.Error()).
 		WithHint("Check foreshadow.capture_status, and retry when the primary can be reached.")
-}
-
-// Status summarizes the comparisons since the agent started.
-type Status struct {
-	At        time.Time     // end of the last comparison of all tables; zero if there was none
-	LSN       history.LSN   // LSN of its first snapshot; all earlier commits were compared
-	Took      time.Duration // its duration
-	Differing int64         // differing rows in the last comparison of each table
-	Message   string        // the tables that differ; empty if none does
-	Delays    []pace.Delay  // set after a periodic comparison has failed
-
-	different map[uint32]history.Comparison
-}
-
-// Status returns the current status, which contains no table data.
-func (v *Verifier) Status() Status {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	s := v.status
-	var words []string
-	byName := func(a, b history.Comparison) int { return cmp.Compare(a.Relation, b.Relation) }
-	for _, r := range slices.SortedFunc(maps.Values(s.different), byName) {
-		s.Differing += r.Differing
-		words = append(words, fmt.Sprintf("%s differs from the primary in %d rows", r.Relation, r.Differing))
-	}
-	s.Message, s.different = strings.Join(words, "; "), nil
-	return s
-}
-
-// recordTable keeps the result of a table's last comparison, and logs a difference.
-func (v *Verifier) recordTable(r history.Comparison) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	switch r.State {
-	case Different:
-		v.status.different[r.OID] = r
-		v.o.Log.Error("table in the shadow differs from the primary", "table", r.Relation, "rows", r.Differing, "lsn",
-			r.LSN.String(), "hint", r.Hint)
-	case Equal:
-		delete(v.status.different, r.OID)
-	}
-}
-
-// Run compares all tables at the configured interval, until ctx ends.
-func (v *Verifier) Run(ctx context.Context) error {
-	if v.o.Interval <= 0 {
-		return nil
-	}
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-v.o.Ready:
-	}
-
-	for wait, failures := v.o.Delay, 0; pace.Sleep(ctx, wait); {
-		began := time.Now()
-		err := v.verify(ctx, nil, true, func(history.Comparison) error { return nil })
-		if err == nil || ctx.Err() != nil {
-			wait, failures = v.o.Interval, 0
-			continue
-		}
-
-		failures++
-		wait = pace.Backoff{First: max(5*time.Second, time.Since(began)), Max: v.o.Interval}.Pause(failures)
-		v.o.Log.Warn("shadow could not be compared with the primary", "error", err, "again_in", wait)
-		v.mu.Lock()
-		v.status.Delays = []pace.Delay{{Task: "verifying the shadow", Reason: "see the log", Until: time.Now().Add(wait)}}
-		v.mu.Unlock()
-	}
-	return nil
-}
-
-func (v *Verifier) recordRun(all []history.Comparison, took time.Duration) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	s := &v.status
-	s.At, s.LSN, s.Took = time.Now(), 0, took
-	s.Delays = nil
-	there := map[uint32]bool{}
-	equal := 0
-	for _, r := range all {
-		there[r.OID] = true
-		if r.State == Equal {
-			equal++
-		}
-		if r.LSN > 0 && (s.LSN == 0 || r.LSN < s.LSN) {
-			s.LSN = r.LSN
-		}
-	}
-	maps.DeleteFunc(s.different, func(oid uint32, _ history.Comparison) bool { return !there[oid] })
-	v.o.Log.Info("compared the shadow with the primary", "tables", len(all), "equal", equal, "different",
-		len(s.different), "took", took)
 }
