@@ -3,6 +3,7 @@ package orchestrator_test
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -147,9 +148,17 @@ func (p *primary) Subset(ctx context.Context, oid uint32, _ history.LSN, part hi
 		key = "ARRAY[" + strings.Join(columns, ", ") + "]"
 	}
 	where := fmt.Sprintf(" WHERE hashtextextended((%s)::text, %d) & 1048575 < %f", key, part.Seed, part.Share*1048576)
-	if part.Keys != "" {
+	if part.Keys != nil {
+		var all [][]string
+		for keys, err := range part.Keys {
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, keys...)
+		}
+		list, _ := json.Marshal(all)
 		where = fmt.Sprintf(" WHERE to_jsonb(%s) IN (SELECT jsonb_array_elements('%s'))", key,
-			strings.ReplaceAll(part.Keys, "'", "''"))
+			strings.ReplaceAll(string(list), "'", "''"))
 	}
 	for i, c := range part.Null {
 		where += []string{" AND (", " OR "}[min(i, 1)] + pgx.Identifier{c}.Sanitize() + " IS NULL"

@@ -71,8 +71,26 @@ func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 	}
 }
 
+func TestSampleReadsEachTableOnceForAnyNumberOfKeys(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, `CREATE TABLE parents (id uuid PRIMARY KEY); CREATE TABLE children (parent uuid NOT NULL);
+		INSERT INTO parents SELECT md5(i::text)::uuid FROM generate_series(1, 50000) i;
+		INSERT INTO children TABLE parents; ALTER TABLE children ADD FOREIGN KEY (parent) REFERENCES parents`)
+	p.growth = map[string]float64{"public.parents": 50000, "public.children": 50000}
+	reads := 0
+	p.before = func(context.Context) { reads++ }
+	o := newOrchestrator(t, p, nil)
+	build(t, o, "half", map[string]string{"fidelity": "sample", "share": "0.5"})
+
+	got := query(t, enter(t, o, "half", "postgres"),
+		"SELECT count(*) > 20000, count(*) = (SELECT count(*) FROM parents) FROM children")
+	if reads != 2 || got[0] != "t|t" {
+		t.Errorf("reads = %d, complete = %v; want 2 reads, and the child of each parent", reads, got)
+	}
+}
+
 // capturing is a shadow that has all rows of a primary.
-func capturing(t *testing.T, p *primary) *shadow.DB {
+func capturing(t testing.TB, p *primary) *shadow.DB {
 	t.Helper()
 	dir, log := pgtest.Dir(t), slog.New(slog.DiscardHandler)
 	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})

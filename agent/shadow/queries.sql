@@ -15,7 +15,7 @@ such as that of a referencing column. UBIGINT is pg_lsn. Without keys or columns
   {{else if eq $type "VARCHAR" "UBIGINT" ""}}{{$k}}
   {{else if eq $type "BLOB"}}TRY(unhex(substr({{$k}}, 3)))
   {{else}}TRY_CAST(replace({{$k}}, ' BC', ' (BC)') AS {{$type}}){{end}}
-{{end}}) FROM (SELECT unnest($1::JSON::VARCHAR[][]) AS k))
+{{end}}) FROM subset_keys)
 {{else}}
 hash({{if .p.Columns}}[{{range $n, $name := .p.Columns}}{{if $n}}, {{end}}t.{{column $name}}::VARCHAR{{end}}]{{else}}t{{end}},
   {{.p.Seed}}) % 1000000 < {{.millionths}}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -81,13 +82,13 @@ func (qs *queries) InSnapshot(ctx context.Context, do func(query func(history.Qu
 
 // Rows streams all rows and columns of a table as of an LSN; 0 means now.
 func (qs *queries) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
-	return qs.rowsWhere(ctx, oid, asOf, "true")
+	return qs.rowsWhere(ctx, oid, asOf, "true", history.Query{})
 }
 
 // rowsWhere streams the rows, aliased t, that satisfy a condition.
 func (qs *queries) rowsWhere(ctx context.Context, oid uint32, asOf history.LSN, where string,
-	params ...*string) (result.Rows, error) {
-	q := history.Query{Params: params, Fields: qs.reader.fields(oid)}
+	q history.Query) (result.Rows, error) {
+	q.Fields = qs.reader.fields(oid)
 	rows, err := qs.queryOf(ctx, oid, asOf, "FROM (", ") t WHERE "+where, q)
 	if err == nil && q.Fields == nil {
 		for i := range rows.Fields() {
@@ -148,7 +149,7 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 		}
 	}
 
-	if err := qs.runSetup(ctx, c, q.Setup); err != nil {
+	if err := qs.setUp(ctx, c, q); err != nil {
 		return nil, err
 	}
 	args := make([]any, len(q.Params))
@@ -170,6 +171,22 @@ func (qs *queries) startQuery(ctx context.Context, c *duckdb.Conn, q history.Que
 		out.large = qs.file.archive.Values()
 	}
 	return out, nil
+}
+
+// setUp runs a query's Setup, and then its Load.
+func (qs *queries) setUp(ctx context.Context, c *duckdb.Conn, q history.Query) error {
+	if err := qs.runSetup(ctx, c, q.Setup); err != nil || q.Load == nil {
+		return err
+	}
+	for sql, err := range q.Load {
+		if err != nil {
+			return err
+		}
+		if err := qs.runSetup(ctx, c, []string{sql}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runSetup runs the statements that precede a query, under the query's limits.
@@ -263,16 +280,27 @@ func (qs *queries) Count(ctx context.Context, oid uint32, asOf history.LSN) (int
 	return batch.Columns[0].Ints[0], nil
 }
 
-// Subset is like Rows, for some of the rows.
+// Subset is like Rows, for some of the rows. It reads the table once. The keys go into a temporary table, which DuckDB
+// can move to the disk.
 func (qs *queries) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
-	if p.Keys == "" {
-		return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "millionths", int64(p.Share*1e6)))
+	if p.Keys == nil {
+		return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "millionths", int64(p.Share*1e6)), history.Query{})
 	}
 	held, err := qs.storageTypes(ctx, oid, asOf)
 	if err != nil {
 		return nil, err
 	}
-	return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "held", held), &p.Keys)
+
+	q := history.Query{Setup: []string{"CREATE TEMP TABLE subset_keys (k VARCHAR[])"}}
+	q.Load = func(yield func(string, error) bool) {
+		for keys, err := range p.Keys {
+			list, _ := json.Marshal(keys) // cannot fail for strings
+			if !yield("INSERT INTO subset_keys SELECT unnest("+quote.Standard(string(list))+"::JSON::VARCHAR[][])", err) {
+				return
+			}
+		}
+	}
+	return qs.rowsWhere(ctx, oid, asOf, statement("subset", "p", p, "held", held), q)
 }
 
 // storageTypes returns the DuckDB type of each column. For a column stored as text whose equal values can have different

@@ -10,6 +10,17 @@ import (
 	"foreshadow/sql/history"
 )
 
+// keys yields each key as a batch.
+func keys(all ...[]string) history.Keys {
+	return func(yield func([][]string, error) bool) {
+		for _, key := range all {
+			if !yield([][]string{key}, nil) {
+				return
+			}
+		}
+	}
+}
+
 func TestSubsetSelectsByKeysShareAndNulls(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
@@ -38,9 +49,10 @@ func TestSubsetSelectsByKeysShareAndNulls(t *testing.T) {
 		{history.Subset{Columns: []string{"id"}, Share: 0.2, Seed: 1}, 150, 250},
 		{history.Subset{Share: 0.2}, 150, 250},
 		{history.Subset{Columns: []string{"id"}, Share: 1, Null: []string{"u", "a b"}}, 10, 10},
-		{history.Subset{Columns: []string{"id"}, Keys: `[["5"], ["7"], ["x"]]`}, 2, 2},
-		{history.Subset{Columns: []string{"u"}, Keys: `[["00000000-0000-0000-0000-000000000005"]]`}, 1, 1},
-		{history.Subset{Columns: []string{"a b", "id"}, Keys: `[["x\"5,", "5"], ["x\"5,", "6"], ["x\"5,", "15"]]`}, 2, 2},
+		{history.Subset{Columns: []string{"id"}, Keys: keys([]string{"5"}, []string{"7"}, []string{"x"}, []string{"5"})}, 2, 2},
+		{history.Subset{Columns: []string{"u"}, Keys: keys([]string{"00000000-0000-0000-0000-000000000005"})}, 1, 1},
+		{history.Subset{Columns: []string{"a b", "id"},
+			Keys: keys([]string{`x"5,`, "5"}, []string{`x"5,`, "6"}, []string{`x"5,`, "15"}, []string{`'\`, "5"})}, 2, 2},
 	} {
 		got, err := d.Subset(t.Context(), 1, 0, c.s)
 		if err != nil {

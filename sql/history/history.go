@@ -5,6 +5,7 @@ package history
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -150,4 +151,6 @@ type Query struct {
 	TimeZone string
 	// ReadAhead computes many rows before the first is returned, so that the caller can still retry after an error.
 	ReadAhead bool
+	// Load yields further statements like those of Setup, if they are too large to be in memory together.
+	Load iter.Seq2[string, error]
 }

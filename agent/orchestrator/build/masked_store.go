@@ -2,8 +2,6 @@ package build
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"foreshadow/agent/orchestrator/build/masking"
@@ -36,28 +34,31 @@ func (s maskedSampler) Count(ctx context.Context, oid uint32, asOf history.LSN) 
 // Subset receives masked keys from the instance and unmasks them before it queries the source.
 func (s maskedSampler) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
 	i := slices.IndexFunc(s.relations, func(r change.Relation) bool { return r.OID == oid })
-	if p.Keys != "" && i >= 0 {
-		var err error
-		if p.Keys, err = s.originals(s.relations[i].Schema+"."+s.relations[i].Name, p); err != nil {
-			return nil, err
+	if masked := p.Keys; masked != nil && i >= 0 {
+		relation := s.relations[i].Schema + "." + s.relations[i].Name
+		p.Keys = func(yield func([][]string, error) bool) {
+			for keys, err := range masked {
+				if err == nil {
+					err = s.unmask(relation, p.Columns, keys)
+				}
+				if !yield(keys, err) {
+					return
+				}
+			}
 		}
 	}
 	return s.masker.Store(subset{s.source, p}, s.relations).Rows(ctx, oid, asOf)
 }
 
-func (s maskedSampler) originals(relation string, p history.Subset) (string, error) {
-	if !slices.ContainsFunc(p.Columns, func(column string) bool { return s.masker.Masked(relation, column) }) {
-		return p.Keys, nil
-	}
-	var keys [][]string
-	if err := json.Unmarshal([]byte(p.Keys), &keys); err != nil {
-		return "", fmt.Errorf("read keys of a sample: %w", err)
+func (s maskedSampler) unmask(relation string, columns []string, keys [][]string) error {
+	if !slices.ContainsFunc(columns, func(column string) bool { return s.masker.Masked(relation, column) }) {
+		return nil
 	}
 	for _, key := range keys {
-		for i, column := range p.Columns {
+		for i, column := range columns {
 			original, ok := s.masker.Unmask(relation, column, key[i])
 			if !ok {
-				return "", sqlerr.New(sqlerr.FeatureNotSupported,
+				return sqlerr.New(sqlerr.FeatureNotSupported,
 					"cannot take a sample by column \"%s\" of relation \"%s\"", column, relation).
 					WithDetail("Other tables reference the column, and its masking method is not reversible.").
 					WithHint("Use fidelity = full, or another method for the column.")
@@ -65,8 +66,7 @@ func (s maskedSampler) originals(relation string, p history.Subset) (string, err
 			key[i] = original
 		}
 	}
-	text, err := json.Marshal(keys)
-	return string(text), err
+	return nil
 }
 
 type subset struct {

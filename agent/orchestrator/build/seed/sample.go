@@ -2,7 +2,6 @@ package seed
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -24,8 +23,8 @@ type Sampler interface {
 // SmallTable is the row count up to which a sample includes the whole table.
 const SmallTable = 1000
 
-// keyBatchSize limits the keys per store request, to bound memory use.
-const keyBatchSize = 100_000
+// keyBatchSize limits the keys that the agent has in memory.
+const keyBatchSize = 10_000
 
 // loadSample loads a referentially consistent sample of the source. A table without a sampled parent is sampled at the
 // requested share; other tables get the children of the sampled parents. Any other referenced rows are then loaded
@@ -110,7 +109,7 @@ type tableSample struct {
 
 type sample struct {
 	*loader
-	keys      *pgx.Conn // reads keys while rows are copied on another connection
+	keys      *pgx.Conn // has the temporary table of keys, and the settings for their text
 	store     Sampler
 	relations map[*dataset.Table][]relation
 }
@@ -165,34 +164,50 @@ func (s sample) owner(t *dataset.Table) *dataset.ForeignKey {
 	return best
 }
 
+// loadKeys loads the rows with the keys that a query returns. The store reads each relation once, however many keys
+// there are.
 func (s sample) loadKeys(ctx context.Context, t *dataset.Table, columns []string, query string) error {
-	var keys [][]string
-	flush := func() error {
-		list, err := json.Marshal(keys)
-		if err != nil || len(keys) == 0 {
-			return err
-		}
-		for _, r := range s.relations[t] {
-			if err := s.loadPart(ctx, r, history.Subset{Columns: columns, Keys: string(list)}); err != nil {
-				return err
-			}
-		}
-		keys = keys[:0]
-		return nil
-	}
-
-	var key []string
-	rows, _ := s.keys.Query(ctx, query) // ForEachRow returns the error
-	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error {
-		keys = append(keys, slices.Clone(key))
-		if len(keys) < keyBatchSize {
-			return nil
-		}
-		return flush()
-	}); err != nil {
+	found, err := s.keys.Exec(ctx, "CREATE TEMP TABLE sample_keys AS "+query)
+	if err != nil {
 		return err
 	}
-	return flush()
+	for _, r := range s.relations[t] {
+		if found.RowsAffected() == 0 {
+			break
+		}
+		if err := s.loadPart(ctx, r, history.Subset{Columns: columns, Keys: s.readKeys(ctx)}); err != nil {
+			return err
+		}
+	}
+	_, err = s.keys.Exec(ctx, "DROP TABLE pg_temp.sample_keys")
+	return err
+}
+
+// readKeys reads the keys that loadKeys has stored.
+func (s sample) readKeys(ctx context.Context) history.Keys {
+	return func(yield func([][]string, error) bool) {
+		rows, _ := s.keys.Query(ctx, "TABLE pg_temp.sample_keys") // rows.Err returns the error
+		defer rows.Close()
+
+		var batch [][]string
+		for rows.Next() {
+			var key []string
+			if rows.Scan(&key) != nil { // rows.Err returns it too
+				break
+			}
+			batch = append(batch, key)
+			if len(batch) < keyBatchSize {
+				continue
+			}
+			if !yield(batch, nil) {
+				return
+			}
+			batch = nil
+		}
+		if rows.Err() != nil || len(batch) > 0 {
+			yield(batch, rows.Err())
+		}
+	}
 }
 
 func (s sample) loadPart(ctx context.Context, r relation, p history.Subset) error {
