@@ -79,7 +79,7 @@ type Needs struct {
 
 // String formats the needs for the reason of a verdict.
 func (n *Needs) String() string {
-	text := "it takes " + units.Size(float64(n.DiskPeak)) + " of disk at most"
+	text := "it takes " + units.Size(float64(n.DiskPeak)) + " of disk at its peak"
 	if n.DiskGrowth > 0 {
 		text += ", " + units.Size(float64(n.DiskGrowth)) + " permanently"
 	}

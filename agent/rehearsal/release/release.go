@@ -201,6 +201,9 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		return err
 	}
 	markCatalogSteps(ctx, t)
+	if err := markFewRows(ctx, t); err != nil {
+		return err
+	}
 	return t.probeNewVersion(ctx)
 }
 
@@ -220,11 +223,22 @@ func (t *measurement) prepareReplay(ctx context.Context, memo workload.Memo) err
 }
 
 func (t *measurement) testMigration(ctx context.Context) (err error) {
-	if len(t.Projection.Statements) == 0 {
-		return t.migrate(ctx, 0)
+	hasLoad := len(t.Projection.Statements) > 0
+	if hasLoad {
+		if err := measureBefore(ctx, t); err != nil {
+			return err
+		}
 	}
-	if err := measureBefore(ctx, t); err != nil {
+
+	var sample sampleFiles
+	if err := sample.shrink(ctx, t); err != nil {
 		return err
+	}
+	if !hasLoad {
+		if err := t.migrate(ctx, 0); err != nil {
+			return err
+		}
+		return sample.restore(ctx, t)
 	}
 
 	if t.losses.before, err = readTableStates(ctx, t.candidate); err != nil {
@@ -234,6 +248,9 @@ func (t *measurement) testMigration(ctx context.Context) (err error) {
 		return err
 	}
 	if err := t.losses.record(ctx, t); err != nil {
+		return err
+	}
+	if err := sample.restore(ctx, t); err != nil {
 		return err
 	}
 	return t.probeAfter(ctx)

@@ -22,13 +22,7 @@ const lockedShare = 0.1
 // judgeLocks sets the verdicts of the migration's steps. A lock is judged by how long it was held against a known
 // statement, whether or not a call of that statement happened to be due.
 func (j *judgment) judgeLocks() {
-	// The strongest lock of a step explains it best, and a table's better than its index's.
-	holds := slices.Clone(j.Holds)
-	slices.SortStableFunc(holds, func(a, b LockHold) int {
-		return cmp.Or(cmp.Compare(b.Mode, a.Mode), strings.Count(a.Relation, " ")-strings.Count(b.Relation, " "),
-			cmp.Compare(a.OID, b.OID))
-	})
-
+	holds := j.holdsByStrength()
 	delays := map[int]time.Duration{}
 	possibleDelays := map[int]time.Duration{}
 	for _, h := range holds {
@@ -69,6 +63,17 @@ func (j *judgment) judgeLocks() {
 
 	judgeQueues(j)
 	judgeDeadlocks(j)
+}
+
+// holdsByStrength returns the holds with the best explanation of a step first: its strongest lock, and a table's before
+// its index's.
+func (r *Record) holdsByStrength() []LockHold {
+	holds := slices.Clone(r.Holds)
+	slices.SortStableFunc(holds, func(a, b LockHold) int {
+		return cmp.Or(cmp.Compare(b.Mode, a.Mode), strings.Count(a.Relation, " ")-strings.Count(b.Relation, " "),
+			cmp.Compare(a.OID, b.OID))
+	})
+	return holds
 }
 
 // knownDelay is the measured time by which the test has prolonged the hold.

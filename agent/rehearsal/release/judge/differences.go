@@ -1,18 +1,14 @@
 package judge
 
 import (
-	"fmt"
 	"maps"
-	"math"
 	"regexp"
 	"slices"
-	"time"
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/statement"
-	"foreshadow/sql/units"
 )
 
 const phaseDifference = "difference"
@@ -20,8 +16,8 @@ const phaseDifference = "difference"
 // Owners holds the tables of each index, partition and function, by unqualified names.
 type Owners map[string][]string
 
-// withTables adds the tables of the indexes, partitions and trigger functions among some names.
-func (o Owners) withTables(names difference.Names) difference.Names {
+// WithTables adds the tables of the indexes, partitions and trigger functions among some names.
+func (o Owners) WithTables(names difference.Names) difference.Names {
 	for name := range names {
 		for _, table := range o[name] {
 			names[table] = true
@@ -38,7 +34,7 @@ func (r *Record) namesOfStep(step int) difference.Names {
 			texts = append(texts, h.Relation)
 		}
 	}
-	return r.Owners.withTables(difference.NamesIn(texts...))
+	return r.Owners.WithTables(difference.NamesIn(texts...))
 }
 
 // touchedNames returns what the change touches. A change of the server touches all that the load uses.
@@ -55,12 +51,12 @@ func (r *Record) touchedNames() difference.Names {
 			maps.Copy(names, difference.NamesIn(p.Plan))
 		}
 	}
-	return r.Owners.withTables(names)
+	return r.Owners.WithTables(names)
 }
 
 // differencesFor returns the differences of the tables that a replayed statement uses.
 func (r *Record) differencesFor(c *Comparison) difference.Record {
-	return r.Differences.NamedIn(r.Owners.withTables(difference.NamesIn(c.Before.Text, c.Before.Plan)))
+	return r.Differences.NamedIn(r.Owners.WithTables(difference.NamesIn(c.Before.Text, c.Before.Plan)))
 }
 
 // TouchesIncompleteRows reports whether the verdict can depend on Step.IgnoresRows.
@@ -133,6 +129,7 @@ func judgeDifferences(j *judgment) {
 			break
 		}
 	}
+	estimateFullSize(j, touched)
 	judgeLocksAtFullSize(j, touched)
 	judgeIndexesAtFullSize(j, touched)
 	judgeHiddenLosses(j)
@@ -219,49 +216,6 @@ func mayHideFault(d difference.Difference, s Step, names difference.Names) bool 
 	return mayRejectRows && d.LacksRows()
 }
 
-// minTimedRows is the number of rows below which a step's duration is mostly overhead.
-const minTimedRows = 100
-
-// growthOfWork returns how many times longer work on a table takes at its full size. It assumes a sort.
-func growthOfWork(d difference.Difference) float64 {
-	rows := float64(max(d.Rows, minTimedRows))
-	full := max(float64(d.FullRows), rows)
-	return full * math.Log(full) / (rows * math.Log(rows))
-}
-
-// judgeLocksAtFullSize extends each lock by the additional time that the steps under it would take on complete tables.
-func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
-	smallest := make([]difference.Difference, len(j.Steps)) // by step, the table with the smallest share of its rows
-	for i, s := range j.Steps {
-		for _, d := range touched.NamedIn(j.namesOfStep(i)) {
-			if !s.IgnoresRows && growthOfWork(d) > growthOfWork(smallest[i]) {
-				smallest[i] = d
-			}
-		}
-	}
-
-	for _, h := range j.Holds {
-		var causes difference.Record
-		remaining := rehearsal.Milliseconds(h.Held)
-		rows := float64(h.Rows)
-		for i := h.Step; i < len(j.Steps) && remaining > 0; i++ {
-			work := j.Steps[i].Duration - j.Steps[i].Waited
-			if d := smallest[i]; d.LacksRows() {
-				causes = append(causes, d)
-				h.Held += time.Duration(min(work, remaining) * (growthOfWork(d) - 1) * float64(time.Millisecond))
-				h.Rows = int64(max(1, rows) * float64(d.FullRows) / float64(max(1, d.Rows)))
-			}
-			remaining -= work
-		}
-
-		if len(causes) > 0 && h.Held-h.knownDelay() > j.MaxBlock && j.blockedBy(h) != "" {
-			j.object(phaseDifference, doubtAbout(causes[:1], fmt.Sprintf("at full size, %s would hold %s on %s for about %s",
-				rehearsal.OneLine(j.Steps[h.Step].Text), h.Mode, h.Relation, units.Duration(h.Held))))
-			return
-		}
-	}
-}
-
 // judgeIndexesAtFullSize objects if a statement's table loses an index, and is too small here to show the effect. A sample
 // shows it, because it has the plans of the full table.
 func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
@@ -277,7 +231,7 @@ func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
 			lost[index] = true
 		}
 	}
-	if causes := tooSmall.NamedIn(j.Owners.withTables(lost)); len(causes) > 0 {
+	if causes := tooSmall.NamedIn(j.Owners.WithTables(lost)); len(causes) > 0 {
 		j.object(phaseDifference, doubtAbout(causes, "the application may need the index that the migration drops"))
 	}
 }

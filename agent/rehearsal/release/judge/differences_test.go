@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -115,22 +116,62 @@ func TestLocksAreJudgedAtFullSize(t *testing.T) {
 	t.Parallel()
 	has := func(kind difference.Kind, rows, full int64) edit {
 		return all(instanceHas(difference.Partial(kind, "public.orders", rows, full)), holds(risk.AccessExclusive, 50*ms),
-			func(r *Record) { r.Steps[0].Duration = 20 })
+			func(r *Record) {
+				r.Steps[0].Duration = 20
+				r.Steps[0].Rewritten = 1 << 20
+			})
 	}
 	small := has(difference.Sample, 10_000, 1_000_000)
 	backfill := func(r *Record) { r.Steps = append(r.Steps, Step{Step: rehearsal.Step{Text: updateSQL, Duration: 30}}) }
 	commits := func(r *Record) { r.Holds[0].Held = 20 * ms }
+	starved := func(r *Record) { r.Holds[0].Used.Waiting = 50 * ms }
+	slow := func(r *Record) {
+		r.Holds[0].Held = 100 * ms
+		r.Steps[0].Duration = 100
+	}
 
 	checkVerdicts(t, Script, []verdictCase{
-		{"small sample", small, unknown, "for about 3"},
+		{"range includes the limit", small, unknown, "for about 2.6 s (557 ms to 8.7 s)"},
+		{"range exceeds the limit", all(small, slow), fail, "for an estimated 15 s (4.7 s to 44 s)"},
+		{"only the top of the range", has(difference.Sample, 10_000, 300_000), unknown, "at full size"},
+		{"starved step", all(small, slow, starved), unknown, "at full size"},
+		{"empty pages were read", all(small, slow, func(r *Record) { r.SparseSample = true }), unknown, "at full size"},
+		{"batch", all(small, slow, onlyStep("DELETE FROM orders WHERE id IN (TABLE old LIMIT 99)")), unknown, "at full size"},
+		{"change by key", all(small, slow, func(r *Record) { r.Steps[0].FewRows = true }), pass, ""},
 		{"large sample", has(difference.Sample, 10_000, 100_000), pass, "only 10000 of 100000 rows"},
 		{"catalog change", all(small, ignoresRows), pass, ""},
-		{"backfill under its lock", all(small, ignoresRows, backfill), unknown, "at full size"},
+		{"backfill under its lock", all(small, ignoresRows, backfill), fail, "at full size"},
 		{"backfill after the commit", all(small, ignoresRows, backfill, commits), pass, ""},
 		{"too long on the sample", all(small, holds(risk.Share, 2000*ms)), fail, "blocks writes"},
 		{"filled since the build", has(difference.NotGrown, 0, 1_000_000), unknown, "REFRESH"},
 		{"few rows since the build", has(difference.NotGrown, 0, 200), pass, ""},
 	})
+}
+
+func TestSampleEstimatesOnlyTheStepsThatDependOnRows(t *testing.T) {
+	t.Parallel()
+	record := healthyRecord(Script)
+	instanceHas(difference.Partial(difference.Sample, "public.orders", 50_000, 1_000_000))(&record)
+	record.Needs = &rehearsal.Needs{DiskPeak: 4 << 20, DiskGrowth: 2 << 20, ReplicaLag: 10}
+	record.Steps[0].Duration = 100
+	record.Steps[0].WAL = 1 << 20
+
+	got := Decide(record, limits)
+	const want = "Full size, estimated from a sample of 5%: 1.9 s (910 ms to 4 s), 80 MB (40 MB to 160 MB) of disk, " +
+		"20 MB (10 MB to 40 MB) of WAL."
+	if !strings.HasSuffix(got.Reason, want) || *got.Needs != (rehearsal.Needs{DiskPeak: 80 << 20, DiskGrowth: 40 << 20, ReplicaLag: 200}) {
+		t.Errorf("reason = %q, needs = %+v; want %q and 20 times the needs", got.Reason, *got.Needs, want)
+	}
+
+	record.Steps = append(record.Steps, Step{Step: rehearsal.Step{Text: "CREATE TABLE t AS TABLE users", WAL: 100 << 20}})
+	if got := Decide(record, limits); got.FindStep(PhaseFullSize).WAL != 120<<20 {
+		t.Errorf("WAL with a step on a complete table = %d, want 120 MB", got.FindStep(PhaseFullSize).WAL)
+	}
+
+	ignoresRows(&record)
+	if got := Decide(record, limits); strings.Contains(got.Reason, "estimated") || got.Needs != record.Needs {
+		t.Errorf("catalog change: reason = %q, needs = %+v; want no estimate", got.Reason, *got.Needs)
+	}
 }
 
 func TestSampleCannotProveWhatDependsOnVolume(t *testing.T) {

@@ -5,6 +5,7 @@ package judge
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"foreshadow/agent/rehearsal"
@@ -50,6 +51,7 @@ type judgment struct {
 
 	objections []objection // other than blocking steps and failed statements
 	details    []string
+	fullSize   string // the sentence with the estimates from a sample, which ends the reason
 }
 
 // Decide judges a record, which it does not modify.
@@ -83,7 +85,7 @@ func Decide(record Record, limits Limits) Result {
 
 	decisive := questionResult(&j, j.decisiveObjection())
 	p.Verdict = decisive.verdict
-	p.Reason = decisive.String()
+	p.Reason = strings.TrimSpace(decisive.String() + " " + j.fullSize)
 
 	for i, problem := range j.blocks {
 		p.Steps[i].Detail = rehearsal.Notes{p.Steps[i].Detail, problem}.String()
@@ -123,7 +125,10 @@ func (j *judgment) reportDetails() {
 	}
 	n.AddIf(j.Kind.ChangesServer() && compared, "statements with a changed plan: %d; with compared results: %d of %d",
 		covered.replanned, covered.results, covered.total)
-	n.AddIf(j.Needs != nil && (j.Needs.DiskPeak >= notableDisk || j.Needs.ReplicaLag >= 1), "%s", j.Needs)
+	if needs := j.report.Needs; needs != nil && (needs.DiskPeak >= notableDisk || needs.ReplicaLag >= 1) {
+		n.AddIf(j.fullSize == "", "%s", needs)
+		n.AddIf(j.fullSize != "", "by the estimate for the full size, %s", needs)
+	}
 
 	for _, detail := range append(n, j.details...) {
 		j.addCheck(rehearsal.PhaseDetail, "", "", detail)

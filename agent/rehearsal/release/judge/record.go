@@ -46,6 +46,8 @@ type Record struct {
 	Owners      Owners
 	BuiltAt     time.Time // when the instance got its rows; zero if unknown
 
+	SparseSample bool // the migration has read the empty pages of a sample, so its durations are too long
+
 	UntypedParameters bool // the application leaves the types of parameters to the server
 	SetsSearchPath    bool // sessions of the primary choose their schemas, which pg_stat_statements does not record
 
@@ -98,6 +100,7 @@ type Step struct {
 	Mode           risk.Lock       // of the strongest lock
 	Err            *pgconn.PgError // the latest error
 	IgnoresRows    bool            // its outcome and duration do not depend on the rows; see TouchesIncompleteRows
+	FewRows        bool            // it changes few rows even on complete tables
 	Verified       bool            // the captured rows satisfy all constraints that it validates
 
 	// Only the steps of a command have these.

@@ -61,5 +61,5 @@ func (r *Record) objectsOf(statement int) []string {
 		_, table, _ := strings.Cut(u.Relation, ".")
 		maps.Copy(names, difference.NamesIn(table))
 	}
-	return slices.Collect(maps.Keys(r.Owners.withTables(names)))
+	return slices.Collect(maps.Keys(r.Owners.WithTables(names)))
 }

@@ -1,0 +1,233 @@
+package judge
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/sql/units"
+)
+
+// PhaseFullSize is the phase of the step that has a migration's estimated duration and bytes on complete tables.
+const PhaseFullSize = "full size"
+
+const (
+	// minTimedRows is the number of rows below which a step's duration is mostly overhead.
+	minTimedRows = 100
+	// A step takes usualOverhead milliseconds without any rows, and at most maxOverhead.
+	usualOverhead = 3
+	maxOverhead   = 10
+	// sortSpace is the ratio of an index build's peak disk usage to the index. It lies between 1 for a sort in memory, as
+	// a sample's usually is, and 2 for a sort on the disk.
+	sortSpace = 1.5
+)
+
+// estimate is a quantity at full size, with its range.
+type estimate struct{ low, expected, high float64 }
+
+func (e estimate) plus(other estimate) estimate {
+	return estimate{e.low + other.low, e.expected + other.expected, e.high + other.high}
+}
+
+func (e estimate) times(x float64) estimate { return estimate{e.low * x, e.expected * x, e.high * x} }
+
+func (e estimate) format(unit func(float64) string) string {
+	return fmt.Sprintf("%s (%s to %s)", unit(e.expected), unit(e.low), unit(e.high))
+}
+
+// scaling says how a step's work grows on complete tables. The zero value means that it does not.
+type scaling struct {
+	table        difference.Difference // of the tables that the step uses, the one with the smallest share of its rows
+	proportional bool                  // the work is known to grow with that table
+	linear       bool                  // it neither sorts nor fills indexes
+	delayed      float64               // the share of the step's duration in which it waited for a CPU or for the test
+}
+
+// growthOfWork returns how many times longer work on a table takes at its full size. It assumes a sort.
+func growthOfWork(d difference.Difference) float64 {
+	rows := float64(max(d.Rows, minTimedRows))
+	full := max(float64(d.FullRows), rows)
+	return full * math.Log(full) / (rows * math.Log(rows))
+}
+
+// scalings returns the scaling of each step.
+func scalings(j *judgment, touched difference.Record) []scaling {
+	all := make([]scaling, len(j.Steps))
+	for i, s := range j.Steps {
+		if s.IgnoresRows || s.FewRows {
+			continue
+		}
+		for _, d := range touched.NamedIn(j.namesOfStep(i)) {
+			if growthOfWork(d) > growthOfWork(all[i].table) {
+				all[i].table = d
+			}
+		}
+
+		names := difference.NamesIn(s.Text)
+		isBatch := s.Calls > 1 || runsCode.MatchString(s.Text) || names.HasAny("limit", "fetch")
+		fillsIndexes := buildsIndex.MatchString(s.Text) || s.Rewritten > 0 || names.HasAny("update", "insert", "merge")
+		all[i].proportional = !isBatch && !j.SparseSample
+		all[i].linear = all[i].isSample() && !fillsIndexes && !runsCode.MatchString(s.Text)
+	}
+
+	for _, h := range j.Holds {
+		if s := &all[h.Step]; s.isSample() && h.Held > 0 {
+			s.delayed = max(s.delayed, min(1, h.knownDelay().Seconds()/h.Held.Seconds()))
+		}
+	}
+	return all
+}
+
+func (s scaling) isSample() bool { return s.table.Kind == difference.Sample }
+
+func (s scaling) rowFactor() float64 {
+	return max(1, float64(s.table.FullRows)/float64(max(s.table.Rows, 1)))
+}
+
+// factor returns the range around an expected factor. It extends to twice and half the factor for a sample of 5%, and
+// doubles again each time that the share falls to a twentieth. Other missing rows only give an order of magnitude.
+func (s scaling) factor(expected float64) estimate {
+	if !s.isSample() {
+		return estimate{1, expected, expected}
+	}
+	spread := max(2, math.Pow(2, math.Log(s.rowFactor())/math.Log(20)))
+	e := estimate{1, expected, expected * spread}
+	if s.proportional {
+		e.low = max(1, expected/spread)
+	}
+	return e
+}
+
+// extraTime returns the milliseconds that work takes longer at full size. idle of them may not be due to the rows.
+func (s scaling) extraTime(work, idle float64) estimate {
+	f := s.factor(growthOfWork(s.table))
+	if s.linear {
+		f = s.factor(s.rowFactor())
+	}
+	busy := work * (1 - s.delayed)
+	return estimate{
+		low:      max(0, min(busy, work-idle)-maxOverhead) * (f.low - 1),
+		expected: max(busy-usualOverhead, busy/2) * (f.expected - 1),
+		high:     work * (f.high - 1),
+	}
+}
+
+func (s scaling) bytes(measured int64) estimate {
+	return s.factor(s.rowFactor()).times(float64(measured))
+}
+
+// holdAtFullSize extends a lock by the additional time of the steps under it. It returns the milliseconds, without the
+// test's own delays, and the scaling of the first of these steps that grows.
+func holdAtFullSize(j *judgment, h LockHold, steps []scaling) (held estimate, first *scaling) {
+	remaining := rehearsal.Milliseconds(h.Held)
+	known := rehearsal.Milliseconds(h.knownDelay())
+	possible := rehearsal.Milliseconds(h.possibleDelay())
+	held = estimate{max(0, remaining-possible), remaining - known, remaining - known}
+
+	for i := h.Step; i < len(j.Steps) && remaining > 0; i++ {
+		work := j.Steps[i].Duration - j.Steps[i].Waited
+		if steps[i].table.LacksRows() {
+			held = held.plus(steps[i].extraTime(min(work, remaining), possible))
+			if first == nil {
+				first = &steps[i]
+			}
+		}
+		remaining -= work
+	}
+	return held, first
+}
+
+// judgeLocksAtFullSize fails a lock whose whole range exceeds the limit, and doubts one whose range includes the limit.
+func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
+	steps := scalings(j, touched)
+	limit := rehearsal.Milliseconds(j.MaxBlock)
+	var doubts []objection
+	for _, h := range j.holdsByStrength() {
+		held, cause := holdAtFullSize(j, h, steps)
+		if cause == nil || held.high <= limit {
+			continue
+		}
+
+		rows := cause.bytes(max(1, h.Rows))
+		h.Rows = int64(rows.low)
+		if what := j.blockedBy(h); what != "" && held.low > limit && cause.isSample() {
+			j.recordBlock(h.Step, rehearsal.Fail, fmt.Sprintf("blocks %s at full size, holding %s on %s for an estimated %s",
+				what, h.Mode, h.Relation, held.format(units.Milliseconds)))
+			continue
+		}
+
+		h.Rows = int64(rows.expected)
+		if j.blockedBy(h) == "" {
+			continue
+		}
+		duration := units.Milliseconds(held.high)
+		if cause.isSample() {
+			duration = held.format(units.Milliseconds)
+		}
+		doubts = append(doubts, doubtAbout(difference.Record{cause.table}, fmt.Sprintf(
+			"at full size, %s would hold %s on %s for about %s", rehearsal.OneLine(j.Steps[h.Step].Text), h.Mode,
+			h.Relation, duration)))
+	}
+
+	if len(doubts) > 0 && j.blockingStep(rehearsal.Fail) < 0 {
+		j.object(phaseDifference, doubts[0])
+	}
+}
+
+var buildsIndex = regexp.MustCompile(`(?is)^\s*(CREATE\s+(UNIQUE\s+)?INDEX|REINDEX|ALTER\b.*\b(UNIQUE|PRIMARY\s+KEY))\b`)
+
+// estimateFullSize reports what a migration that was measured on a sample takes on complete tables.
+func estimateFullSize(j *judgment, touched difference.Record) {
+	steps := scalings(j, touched.Of(difference.Sample))
+	if !slices.ContainsFunc(steps, scaling.isSample) || j.Needs == nil {
+		return
+	}
+
+	var duration, wal, rewritten, written, peak estimate
+	var weights int64
+	var measuredWAL, share float64 = 0, 1
+	for i, s := range j.Steps {
+		own := estimate{s.Duration, s.Duration, s.Duration}.plus(steps[i].extraTime(s.Duration-s.Waited, 0))
+		duration = duration.plus(own)
+		wal = wal.plus(steps[i].bytes(s.WAL))
+		rewritten = rewritten.plus(steps[i].bytes(s.Rewritten))
+		measuredWAL += float64(s.WAL)
+		share = min(share, 1/steps[i].rowFactor())
+		if steps[i].isSample() {
+			line := &j.report.Steps[i]
+			line.Detail = rehearsal.Notes{line.Detail, "an estimated " + own.format(units.Milliseconds) + " at full size"}.String()
+		}
+
+		// Disk usage is measured for the whole migration, so each step's factor counts by what the step has written.
+		weight := 1 + s.WAL + s.Rewritten
+		weights += weight
+		bytes := steps[i].bytes(weight)
+		written = written.plus(bytes)
+		if steps[i].isSample() && buildsIndex.MatchString(s.Text) {
+			bytes.expected *= sortSpace
+			bytes.high *= sortSpace
+		}
+		peak = peak.plus(bytes)
+	}
+
+	peak = peak.times(float64(j.Needs.DiskPeak) / float64(weights))
+	needs := rehearsal.Needs{DiskPeak: int64(peak.expected), ReplicaLag: j.Needs.ReplicaLag,
+		DiskGrowth: int64(written.expected * float64(j.Needs.DiskGrowth) / float64(weights))}
+	if needs.ReplicaLag > 0 {
+		needs.ReplicaLag *= wal.expected / measuredWAL
+	}
+	j.report.Needs = &needs
+
+	total := rehearsal.NewStep(PhaseFullSize, time.Duration(duration.expected*float64(time.Millisecond)))
+	total.WAL = int64(wal.expected)
+	total.Rewritten = int64(rewritten.expected)
+	total.Detail = fmt.Sprintf("estimated from a sample of %.3g%%: %s, %s of disk, %s of WAL", 100*share,
+		duration.format(units.Milliseconds), peak.format(units.Size), wal.format(units.Size))
+	j.checks = append(j.checks, total)
+	j.fullSize = strings.Replace(total.Detail, "estimated", "Full size, estimated", 1) + "."
+}

@@ -1,0 +1,117 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/sql/statement"
+)
+
+// sampledRelation is a row of sql/sample_sizes.sql.
+type sampledRelation struct {
+	OID     uint32  `json:"oid"`
+	Node    uint32  `json:"node"`
+	Name    string  `json:"-"`
+	IsTable bool    `json:"-"`
+	Pages   int32   `json:"pages"`
+	Visible int32   `json:"visible"`
+	Rows    float32 `json:"rows"`
+}
+
+// sampleFiles removes the empty pages of a sample's tables during the migration. These pages show the planner the full
+// size, but reading them takes time that must not be multiplied like the time for the rows.
+type sampleFiles struct{ extended []sampledRelation }
+
+// shrink truncates the sampled tables that a script names, or all of them for a command.
+func (f *sampleFiles) shrink(ctx context.Context, t *measurement) error {
+	sampled := t.Differences.Of(difference.Sample)
+	if t.Kind == judge.Script {
+		sampled = sampled.NamedIn(t.Owners.WithTables(difference.NamesIn(t.Script)))
+	}
+	if len(sampled) == 0 {
+		return nil
+	}
+	var tables []string
+	for _, d := range sampled {
+		tables = append(tables, d.Table)
+	}
+
+	owner, err := t.candidate.Connect(ctx, t.candidate.Name)
+	if err != nil {
+		return err
+	}
+	defer owner.Close(context.WithoutCancel(ctx))
+	if f.extended, err = catalog.Rows[sampledRelation](ctx, owner, sqlFile("sample_sizes"), tables); err != nil {
+		return fmt.Errorf("read the sizes of a sample: %w", err)
+	}
+
+	for i, r := range f.extended {
+		if !r.IsTable {
+			continue
+		}
+		t.step("sample", int64(i), int64(len(f.extended)), "relations")
+		// Without the cleanup of indexes, rows that the load has rolled back would keep the last page.
+		if _, err := owner.Exec(ctx, "VACUUM (INDEX_CLEANUP on, TRUNCATE on) "+r.Name); err != nil {
+			return fmt.Errorf("truncate a table of a sample: %w", err)
+		}
+	}
+
+	shrunk, err := catalog.Rows[sampledRelation](ctx, owner, sqlFile("sample_sizes"), tables)
+	for _, r := range shrunk { // a row that a user has added behind the empty pages keeps them
+		t.SparseSample = t.SparseSample || r.IsTable && r.Visible < r.Pages/2
+	}
+	return err
+}
+
+// restore shows the planner the full size again, except for the relations that the migration has rewritten.
+func (f *sampleFiles) restore(ctx context.Context, t *measurement) error {
+	if len(f.extended) == 0 || t.stopped {
+		return nil
+	}
+	if _, err := rehearsal.OwnerRows[struct{}](ctx, t.candidate, sqlFile("sample_restore"), f.extended); err != nil {
+		return fmt.Errorf("restore the sizes of a sample: %w", err)
+	}
+	return t.candidate.ExtendFiles(ctx, t.candidate.Name)
+}
+
+// fewRowsCost is the planner's cost up to which a statement takes milliseconds on complete tables.
+const fewRowsCost = 1000
+
+// markFewRows finds the updates and inserts that touch few rows, such as those by key. It asks the planner of the
+// unchanged sample, whose estimates no longer hold after a step that changes many rows.
+func markFewRows(ctx context.Context, t *measurement) error {
+	if !t.candidate.Sample || !t.TouchesIncompleteRows() {
+		return nil
+	}
+	return t.withInstance(ctx, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, "SET default_transaction_read_only = on"); err != nil {
+			return err
+		}
+		for i, s := range t.Steps {
+			if kind, _ := classifyStatement(s.Text); kind != rowChange || s.IgnoresRows {
+				continue
+			}
+			if s.Calls > 1 || difference.NamesIn(s.Text)["delete"] { // the plan lacks the cost of cascades
+				return nil
+			}
+
+			explained := conn.PgConn().ExecParams(ctx, "EXPLAIN (FORMAT JSON) "+cmp.Or(s.SQL, s.Text), nil, nil, nil, nil).Read()
+			if explained.Err != nil { // for example, it names a new column
+				return ctx.Err()
+			}
+			plans, err := statement.ParsePlans(explained.Rows[0][0])
+			if err != nil || len(plans) != 1 || plans[0].Cost > fewRowsCost {
+				return err
+			}
+			t.Steps[i].FewRows = true
+		}
+		return nil
+	})
+}
