@@ -27,9 +27,13 @@ func (b *Backdater) Backdate(ctx context.Context) error {
 		return nil
 	}
 
-	for _, t := range dataset.Filter(b.Schema.ParentsFirst(), func(t *dataset.Table) bool { return t.SourceRows > 0 }) {
-		b.DB.Progress.Step("load", t.Label())
-		err := dataset.RunSteps(ctx, t, b.backdateTable, b.reportEmbeddedTimes)
+	filled := dataset.Filter(b.Schema.ParentsFirst(), func(t *dataset.Table) bool { return t.SourceRows > 0 })
+	return b.DB.EachTable(ctx, filled, func(ctx context.Context, db *dataset.Session, i int) error {
+		own := *b
+		own.DB = db
+		t := filled[i]
+		db.Progress.Step("load", t.Label())
+		err := dataset.RunSteps(ctx, t, own.backdateTable, own.reportEmbeddedTimes)
 		if dataset.CausedByRow(err) {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "cannot move the times of %s for clock = application: %s",
 				t.Label(), dataset.Reason(err)).WithHint("Use clock = horizon.")
@@ -37,8 +41,8 @@ func (b *Backdater) Backdate(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("move the times of %s: %w", t.Label(), err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func (b *Backdater) backdateTable(ctx context.Context, t *dataset.Table) error {

@@ -153,39 +153,47 @@ func (s *storage) spreadFilled(ctx context.Context) error {
 }
 
 func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) bool) error {
-	for _, name := range slices.Sorted(maps.Keys(s.primary)) {
+	names := dataset.Filter(slices.Sorted(maps.Keys(s.primary)), func(name string) bool {
 		place := s.schema.Relations[name]
-		wanted := s.primary[name].RowsPerPage
 		hasFillfactor := slices.ContainsFunc(place.Options, func(o string) bool {
 			return strings.HasPrefix(o, "fillfactor=")
 		})
-		if place.Root == nil || !chosen(place.Root) || place.Whole || wanted <= 0 || hasFillfactor {
-			continue
-		}
+		return place.Root != nil && chosen(place.Root) && !place.Whole && s.primary[name].RowsPerPage > 0 && !hasFillfactor
+	})
 
-		var density float64 // 0 for small tables, where the last page would skew it
-		ident := place.Name.Sanitize()
-		query := quote.Fill(`SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY {table}) / (pages - 0.5)
-			ELSE 0 END FROM (SELECT pg_relation_size({name}) / current_setting('block_size')::float8 AS pages) s`,
-			quote.Fields{"table": ident, "name": quote.Literal(ident)})
-		if err := s.db.Scan(ctx, query, &density); err != nil {
-			return fmt.Errorf("read the density of %s: %w", name, err)
+	changed := make([]bool, len(names))
+	err := s.db.RunParallel(ctx, len(names), func(ctx context.Context, db *dataset.Session, i int) (err error) {
+		changed[i], err = spreadRows(ctx, db, s.schema.Relations[names[i]].Name.Sanitize(), s.primary[names[i]].RowsPerPage)
+		if err != nil {
+			return fmt.Errorf("spread the rows of %s: %w", names[i], err)
 		}
-		if density < 1.1*wanted {
-			continue
+		return nil
+	})
+	for i, name := range names {
+		if changed[i] {
+			s.resets = append(s.resets, "ALTER TABLE "+s.schema.Relations[name].Name.Sanitize())
 		}
-
-		// Pages hold whole rows, so on average they stay half a row below the fillfactor.
-		percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
-		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent),
-			"VACUUM FULL " + ident} {
-			if _, err := s.db.Admin.Exec(ctx, sql); err != nil {
-				return fmt.Errorf("spread the rows of %s: %w", name, err)
-			}
-		}
-		s.resets = append(s.resets, "ALTER TABLE "+ident)
 	}
-	return nil
+	return err
+}
+
+// spreadRows rewrites a relation with a lower fillfactor if it has too many rows per page, and reports whether it did.
+func spreadRows(ctx context.Context, db *dataset.Session, ident string, wanted float64) (bool, error) {
+	var density float64 // 0 for small tables, where the last page would skew it
+	query := quote.Fill(`SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY {table}) / (pages - 0.5)
+		ELSE 0 END FROM (SELECT pg_relation_size({name}) / current_setting('block_size')::float8 AS pages) s`,
+		quote.Fields{"table": ident, "name": quote.Literal(ident)})
+	if err := db.Scan(ctx, query, &density); err != nil || density < 1.1*wanted {
+		return false, err
+	}
+
+	// Pages hold whole rows, so on average they stay half a row below the fillfactor.
+	percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
+	if _, err := db.Admin.Exec(ctx, fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent)); err != nil {
+		return false, err
+	}
+	_, err := db.Admin.Exec(ctx, "VACUUM FULL "+ident)
+	return true, err
 }
 
 // finish resets the fillfactors and creates dead rows with an UPDATE that is rolled back. It must run after the last
