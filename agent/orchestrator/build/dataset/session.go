@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -84,15 +85,25 @@ func (s *Session) EachRow(ctx context.Context, sql string, into []any, visit fun
 	return err
 }
 
-// DropSupport drops the tables whose names begin with one that Table.Support returns. It scans the catalog.
+// DropSupport drops the tables whose names begin with one that t.Support returns, or all support tables if t is nil. It
+// scans the catalog.
 func (s *Session) DropSupport(ctx context.Context, t *Table) error {
-	var names *string
-	err := s.Scanf(ctx, &names, `SELECT string_agg(oid::regclass::text, ', ') FROM pg_class
-		WHERE relnamespace = 'foreshadow_seed'::regnamespace AND relkind = 'r' AND relname ~ '^[a-z]+_%d(_|$)'`, t.number)
-	if err != nil || names == nil {
+	pattern := ""
+	if t != nil {
+		pattern = fmt.Sprintf("^[a-z]+_%d(_|$)", t.number)
+	}
+	var names []string
+	if err := s.Scanf(ctx, &names, `SELECT ARRAY(SELECT oid::regclass::text FROM pg_class
+		WHERE relnamespace = 'foreshadow_seed'::regnamespace AND relkind = 'r' AND relname ~ '%s')`, pattern); err != nil {
 		return err
 	}
-	return s.Run(ctx, "DROP TABLE "+*names)
+
+	for batch := range slices.Chunk(names, 200) { // more could overflow the lock table
+		if err := s.Run(ctx, "DROP TABLE "+strings.Join(batch, ", ")+" CASCADE"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Labeled is a Table, or a type that extends it.

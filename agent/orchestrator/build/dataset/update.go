@@ -22,7 +22,7 @@ func (s *Session) Update(ctx context.Context, t *Table, values map[*Column]strin
 	}
 
 	columns := Filter(t.Columns, func(c *Column) bool { return values[c] != "" })
-	limit := int64(maxUpdatedShare * float64(rows))
+	limit := int64(maxUpdatedShare*float64(rows)) / int64(1+len(t.bounds)/100) // each row is sought in every partition
 	changed, err := s.stageChanges(ctx, t, columns, values, joins, limit)
 	if err == nil && changed == limit {
 		return s.Rewrite(ctx, t, values, joins+InPlace, consequence)

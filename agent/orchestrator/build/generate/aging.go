@@ -155,7 +155,8 @@ func (p *planner) inheritChanges(ctx context.Context, t *table, l life) error {
 
 	key := t.PrimaryKey().Ident()
 	statement := quote.Fill(`CREATE UNLOGGED TABLE {heirs}_values AS SELECT h.key, {values} FROM {heirs} h
-		JOIN {table} m ON m.{key} = h.model JOIN {table} o ON o.{key} = h.origin GROUP BY h.key`,
+		JOIN (SELECT * FROM {table} WHERE {key} IN (SELECT model FROM {heirs}) OFFSET 0) m ON m.{key} = h.model
+		JOIN (SELECT * FROM {table} WHERE {key} IN (SELECT origin FROM {heirs}) OFFSET 0) o ON o.{key} = h.origin GROUP BY h.key`,
 		quote.Fields{"heirs": t.heirsName, "values": strings.Join(values, ", "), "table": t, "key": key})
 	if err := p.db.Run(ctx, statement); err != nil {
 		return err

@@ -3,6 +3,7 @@ package generate
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -98,26 +99,16 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 		}
 	}
 
-	// Cohorts widen with age. No model is as old as the oldest rows, which therefore share the last cohort.
-	age := fmt.Sprintf("greatest(0, date_part('epoch', v.at - %s))", t.Time.At("t"))
-	cohort := fmt.Sprintf("floor(3 * ln(1 + least(%s, %.0f) / %.0f))", age, max(0, 0.8*since.Sub(t.oldest).Seconds()),
-		step.Seconds()/8)
-	described := quote.Fill(sqlFile("describe_rows"), quote.Fields{
-		"key":       t.PrimaryKey(),
-		"phase":     strings.Join(d.phase, ", "),
-		"tenant":    quote.List(t.tenantColumns(), func(c *dataset.Column) string { return c.Hashable("t") }),
-		"activity":  d.activity,
-		"cohort":    cohort,
-		"age":       age,
-		"progress":  d.progress,
-		"changed":   d.changed,
-		"unsettled": d.unsettled,
-		"table":     t,
-		"joins":     d.joins,
-		"since":     dataset.Timestamp(since),
-		"end":       dataset.Timestamp(t.end),
-		"created":   t.Time.At("t"),
-	})
+	d.cohorts = cohortLimits(step, since.Sub(t.oldest))
+	described := d.query(t, since, len(d.cohorts))
+	if t.Rows > dataset.SampleRows && !t.followsUnchanged() { // in most tables, only young rows change
+		var oldest int
+		if err := p.db.Scanf(ctx, &oldest, "SELECT coalesce(max(cohort), 0) FROM (%s) s WHERE is_active", described); err != nil {
+			return err
+		}
+		described = d.query(t, since, oldest)
+	}
+
 	strata := quote.Fill(sqlFile("strata"),
 		quote.Fields{"models": name, "described": described, "keeps_all": t.followsUnchanged()})
 	if err := p.db.Run(ctx, strata); err != nil {
@@ -127,14 +118,62 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 		quote.Fill(sqlFile("models"), quote.Fields{"models": name, "described": described, "seed": t.RandomSeed}))
 }
 
+// cohortLimits returns the age at which each cohort ends, except for the last. Cohorts widen with age. No model is as old
+// as the oldest rows, which therefore share the last cohort.
+func cohortLimits(step, history time.Duration) (limits []time.Duration) {
+	for i := 1.0; ; i++ {
+		age := step.Seconds() / 8 * math.Expm1(i/3)
+		if age > 0.8*history.Seconds() || age <= 0 {
+			return limits
+		}
+		limits = append(limits, time.Duration(age)*time.Second)
+	}
+}
+
 // description holds SQL about the row t at the time v.at.
 type description struct {
 	joins     string
 	phase     []string
-	activity  string // the number of children, of which older ones count less
-	progress  string // the position of today's state among the states
-	changed   string // something has happened to the row in the step
-	unsettled string // rows leave its state, or it has left another state in the step
+	activity  string          // the number of children, of which older ones count less
+	progress  string          // the position of today's state among the states
+	changed   string          // something has happened to the row in the step
+	unsettled string          // rows leave its state, or it has left another state in the step
+	cohorts   []time.Duration // see cohortLimits
+}
+
+// query returns the SQL that describes the rows up to a cohort, at the start of a step and at the end of the window.
+func (d *description) query(t *table, since time.Time, oldestCohort int) string {
+	births := func(at time.Time) string { // ascending
+		var times []string
+		for _, age := range slices.Backward(d.cohorts) {
+			times = append(times, dataset.Timestamp(at.Add(-age)))
+		}
+		return "ARRAY[" + strings.Join(times, ", ") + "]::timestamptz[]"
+	}
+	earliest := "'-infinity'"
+	if oldestCohort < len(d.cohorts) {
+		earliest = dataset.Timestamp(since.Add(-d.cohorts[oldestCohort]))
+	}
+
+	return quote.Fill(sqlFile("describe_rows"), quote.Fields{
+		"key":           t.PrimaryKey(),
+		"phase":         strings.Join(d.phase, ", "),
+		"tenant":        quote.List(t.tenantColumns(), func(c *dataset.Column) string { return c.Hashable("t") }),
+		"activity":      d.activity,
+		"cohorts":       len(d.cohorts),
+		"oldest_cohort": oldestCohort,
+		"earliest":      earliest,
+		"progress":      d.progress,
+		"changed":       d.changed,
+		"unsettled":     d.unsettled,
+		"table":         t,
+		"joins":         d.joins,
+		"since":         dataset.Timestamp(since),
+		"model_births":  births(since),
+		"end":           dataset.Timestamp(t.end),
+		"heir_births":   births(t.end),
+		"created":       t.Time.At("t"),
+	})
 }
 
 func (d *description) addOwnColumns(t *table, l life, since time.Time) {

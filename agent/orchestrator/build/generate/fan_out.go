@@ -89,14 +89,26 @@ func (g *Generator) MeasureFanOuts(ctx context.Context) error {
 	})
 }
 
-// ReportFanOuts compares each reference with the source, and reports the rules that only the source's rows obey.
-func (g *Generator) ReportFanOuts(ctx context.Context, db *dataset.Session, base *dataset.Table) error {
-	t := g.schema.plans[base]
-	for _, was := range t.fanOuts {
-		is, err := measureFanOut(ctx, db, t, was.ref)
-		if err != nil {
-			return err
+// MeasureFinalFanOuts repeats the measurements. With statistics, the planner would hash all children for this.
+func (g *Generator) MeasureFinalFanOuts(ctx context.Context) error {
+	return g.db.RunParallel(ctx, len(g.schema.tables), func(ctx context.Context, db *dataset.Session, i int) error {
+		t := g.schema.tables[i]
+		for _, was := range t.fanOuts {
+			is, err := measureFanOut(ctx, db, t, was.ref)
+			if err != nil {
+				return err
+			}
+			t.finalFanOuts = append(t.finalFanOuts, is)
 		}
+		return nil
+	})
+}
+
+// ReportFanOuts compares each reference with the source, and reports the rules that only the source's rows obey.
+func (g *Generator) ReportFanOuts(db *dataset.Session, base *dataset.Table) {
+	t := g.schema.plans[base]
+	for i, was := range t.fanOuts {
+		is := t.finalFanOuts[i]
 		parent := was.ref.parent.Label()
 		estimated := ""
 		if was.step > 1 {
@@ -126,5 +138,4 @@ func (g *Generator) ReportFanOuts(ctx context.Context, db *dataset.Session, base
 			}
 		}
 	}
-	return nil
 }

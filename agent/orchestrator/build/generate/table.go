@@ -30,9 +30,9 @@ type table struct {
 
 	planName, stageName, moveName, heirsName string // support objects
 
-	failed  bool // new rows could not be generated
-	fanOuts []fanOut
-	lost    int64 // new rows dropped because of key collisions
+	failed                bool // new rows could not be generated
+	fanOuts, finalFanOuts []fanOut
+	lost                  int64 // new rows dropped because of key collisions
 }
 
 // key is a unique key with the plan for resolving its collisions.

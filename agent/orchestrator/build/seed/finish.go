@@ -176,7 +176,8 @@ func (f *finisher) check(ctx context.Context) error {
 
 		f.reportTable(db.Report, t, rows, sizes[oid], proven[oid])
 		reportDifferences(db.Report, t, rows)
-		return f.generator.ReportFanOuts(ctx, db, t)
+		f.generator.ReportFanOuts(db, t)
+		return nil
 	})
 }
 

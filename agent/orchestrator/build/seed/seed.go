@@ -143,7 +143,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		rows.Plan, rows.MeasureFanOuts, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
 		constraints.validate, rows.LinkRevisions, rows.NumberNested, rows.CountChildren,
-		constraints.refresh, end.finish)
+		rows.MeasureFinalFanOuts, constraints.refresh, end.finish)
 }
 
 func runInOrder(ctx context.Context, steps ...func(context.Context) error) error {

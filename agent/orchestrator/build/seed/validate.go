@@ -57,6 +57,9 @@ func (p *validator) restore(ctx context.Context, phase string, entries []restore
 // validate creates indexes and constraints. If a table's new rows violate one, they are deleted.
 func (p *validator) validate(ctx context.Context) error {
 	p.db.Progress.Step(indexPhase, "")
+	if err := p.db.DropSupport(ctx, nil); err != nil {
+		return err
+	}
 	if err := p.db.Run(ctx, "DROP SCHEMA foreshadow_seed CASCADE"); err != nil {
 		return err
 	}

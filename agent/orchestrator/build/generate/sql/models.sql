@@ -9,7 +9,7 @@ WITH ranked AS MATERIALIZED (
   FROM ({described} OFFSET 0) described JOIN {models}_strata USING (phase, tenant, level, cohort)
   WHERE share >= 1 OR is_active OR hashtextextended(key::text, {seed} + 1) & 1073741823 < share * 1073741824
   WINDOW w AS (PARTITION BY pool, is_model, tenant, level, cohort ORDER BY progress, activity,
-    CASE WHEN NOT is_model AND progress > 0 THEN hashtextextended(key::text, {seed}) END, age, key)
+    CASE WHEN NOT is_model AND progress > 0 THEN hashtextextended(key::text, {seed}) END, created DESC, key)
 ), heirs AS MATERIALIZED (
   SELECT h.*, (2 * h.i + 1) * m.size / (2 * h.size) AS model
   FROM ranked h JOIN ranked m ON m.pool = h.pool AND m.is_model AND m.i = 0 WHERE NOT h.is_model
