@@ -20,6 +20,10 @@ func TestPolicyBuildsInstanceWhenConditionHolds(t *testing.T) {
 	const keysPolicy, keysRuns = "foreshadow.policies WHERE name = 'keys'", "foreshadow.policy_runs WHERE policy = 'keys'"
 	policy := d.propose(t, "alice", "CREATE PREDICTIVE POLICY keys WHEN LIMIT 'integer_key' OF 'public.events.id' REACHED WITHIN '1 year' "+
 		"DO CREATE PREDICTIVE INSTANCE before_the_end AT HORIZON '30 days' WITH (fidelity = plan)")
+	const limit = "SELECT plan::text LIKE '%21474836480%' FROM foreshadow.requests WHERE request_id = "
+	if got := d.value(t, "alice", "shop", limit+policy); got != "t" {
+		t.Error("the policy of a small database does not limit its instances to 20 GB")
+	}
 	d.approve(t, "alice", policy)
 	if got := d.value(t, "bob", "shop", "SELECT count(*) FROM "+keysPolicy); got != "0" {
 		t.Errorf("one account was enough for %s policies", got)
