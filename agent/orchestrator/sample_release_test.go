@@ -69,6 +69,13 @@ func TestReleaseOnSampleScalesOnlyWorkOnRows(t *testing.T) {
 		t.Errorf("constant work: %s: %s, want a pass without an estimate", report.Verdict, report.Reason)
 	}
 
+	report = b.test(t, "sample", `CREATE FUNCTION reopen() RETURNS trigger LANGUAGE plpgsql AS
+		'BEGIN UPDATE invoices SET state = ''open''; RETURN NULL; END';
+		CREATE TRIGGER reopen AFTER UPDATE ON accounts EXECUTE FUNCTION reopen(); UPDATE accounts SET email = '' WHERE id = 7`)
+	if !strings.Contains(report.Reason, "estimated from a sample") {
+		t.Errorf("one row with a trigger: %s: %s, want an estimate", report.Verdict, report.Reason)
+	}
+
 	// The full table has 180,000 rows, and an index entry with its share of the free space takes 22.5 bytes.
 	const index = 180_000 * 22.5
 	report = b.test(t, "sample", "CREATE INDEX ON invoices (issued)")

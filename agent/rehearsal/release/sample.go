@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -11,6 +12,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/statement"
 )
 
@@ -72,6 +74,9 @@ func (f *sampleFiles) shrink(ctx context.Context, t *measurement) error {
 
 // restore shows the planner the full size again, except for the relations that the migration has rewritten.
 func (f *sampleFiles) restore(ctx context.Context, t *measurement) error {
+	for i := range t.Steps {
+		t.SparseSample = t.SparseSample || t.Kind == judge.Script && writesUnnamedSample(t, i, t.Script)
+	}
 	if len(f.extended) == 0 || t.stopped {
 		return nil
 	}
@@ -79,6 +84,18 @@ func (f *sampleFiles) restore(ctx context.Context, t *measurement) error {
 		return fmt.Errorf("restore the sizes of a sample: %w", err)
 	}
 	return t.candidate.ExtendFiles(ctx, t.candidate.Name)
+}
+
+// writesUnnamedSample reports whether a step has written a sampled table that a text does not name, as cascades and
+// triggers do.
+func writesUnnamedSample(t *measurement, step int, text string) bool {
+	sampled := t.Differences.Of(difference.Sample)
+	named := sampled.NamedIn(t.Owners.WithTables(difference.NamesIn(text)))
+	return slices.ContainsFunc(t.Holds, func(h judge.LockHold) bool {
+		locked := sampled.NamedIn(t.Owners.WithTables(difference.NamesIn(h.Relation)))
+		isUnnamed := func(d difference.Difference) bool { return len(named.On(d.Table)) == 0 }
+		return h.Step == step && h.Mode == risk.RowExclusive && slices.ContainsFunc(locked, isUnnamed)
+	})
 }
 
 // fewRowsCost is the planner's cost up to which a statement takes milliseconds on complete tables.
@@ -98,7 +115,8 @@ func markFewRows(ctx context.Context, t *measurement) error {
 			if kind, _ := classifyStatement(s.Text); kind != rowChange || s.IgnoresRows {
 				continue
 			}
-			if s.Calls > 1 || difference.NamesIn(s.Text)["delete"] { // the plan lacks the cost of cascades
+			// The plan lacks the cost of cascades and triggers.
+			if s.Calls > 1 || difference.NamesIn(s.Text)["delete"] || writesUnnamedSample(t, i, s.Text) {
 				return nil
 			}
 
