@@ -115,6 +115,14 @@ func (p *progress) isCovered(t tableProgress) bool {
 func (p *progress) record(j *job, scheduled bool, now time.Time) {
 	t := p.Tables[j.out.OID]
 	t.Relation = j.out.Relation
+	wasOvertaken := scheduled && j.piece.After != "" && t.Cursor.After == "" && t.Differing > 0 && j.diff.count == 0
+	if wasOvertaken { // another comparison has found a difference, possibly in the rows that this job has passed
+		j.cursor = cursor{}
+		j.done = false
+		j.out.State = ""
+		return
+	}
+
 	if j.done {
 		t = tableProgress{Relation: t.Relation, State: j.out.State, At: now, Differing: t.Differing}
 	} else if scheduled {
@@ -131,6 +139,9 @@ func (p *progress) record(j *job, scheduled bool, now time.Time) {
 		t.Cursor = cursor{} // the differences cannot be restored
 	case j.out.State == Equal:
 		t.Differing = 0
+	case j.out.State == Excluded: // it could never be found equal
+		t.Differing = 0
+		t.Reason = j.out.Detail
 	case j.done:
 		t.Reason = j.out.Detail
 	}

@@ -118,3 +118,24 @@ func TestProgressOfFormat1IsRead(t *testing.T) {
 		t.Errorf("progress = %+v, want a spent budget, an earlier run and a quarter of the large table", v.progress)
 	}
 }
+
+func TestScheduledComparisonKeepsDifferenceInRowsThatItHasPassed(t *testing.T) {
+	t.Parallel()
+	middle := cursor{Key: "id bigint", After: "300"}
+	p := progress{Tables: map[uint32]tableProgress{0: {Cursor: middle}}}
+	p.record(&job{done: true, diff: differences{count: 1}}, false, firstDay)
+
+	scheduled := &job{done: true, piece: piece{cursor: middle}}
+	scheduled.out.State = Equal
+	p.record(scheduled, true, firstDay)
+	if got := p.Tables[0]; got.Differing != 1 || scheduled.done {
+		t.Errorf("progress = %+v, done = %t; want the difference kept and the job started again", got, scheduled.done)
+	}
+
+	excluded := &job{done: true}
+	excluded.out.State = Excluded
+	p.record(excluded, true, firstDay)
+	if got := p.Tables[0].Differing; got != 0 {
+		t.Errorf("differing rows of an excluded table = %d, want 0", got)
+	}
+}
