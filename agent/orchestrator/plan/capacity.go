@@ -14,12 +14,12 @@ import (
 
 const (
 	// buildPeakFactor is the ratio of a build's peak disk usage to the size of the finished tables and indexes.
-	buildPeakFactor = 1.5
+	buildPeakFactor = 1.2
 	// tablePeakFactor is the same ratio for one table, whose old rows, sorted rows and new file exist at once. It decides
 	// if one table holds much of the data.
 	tablePeakFactor = 3
-	// buildWAL is the max_wal_size of a build. It matters only for small instances.
-	buildWAL = 256 << 20
+	// buildWAL allows for the WAL of a build, which can exceed its max_wal_size. It matters only for small instances.
+	buildWAL = 128 << 20
 
 	minMaxSize = 1 << 30
 	// FormerMaxSize was the default of instances.max-size, and is the limit of the policies approved under it.

@@ -16,7 +16,6 @@ import (
 // Constants for cost estimates. The build report compares actual values with the estimates.
 const (
 	emptyServer     = 64 << 20 // data directory without user rows, including WAL
-	rowsPerSecond   = 120_000  // conservative; includes indexes and constraints
 	maxPlanOnlySize = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
 )
 
@@ -63,8 +62,36 @@ func (p *Planner) planSize(w requestParams, c *InstanceConfig) error {
 	}
 	c.NetworkConfiguration = NetworkConfiguration{Listen: "unix socket", Database: c.Name,
 		MaxConnections: connections, ApproversRead: true, ApproversOwn: true}
-	c.Cost = Cost{Rows: rows, DiskBytes: estimate, MemoryBytes: memory, BuildSeconds: 4 + rows/rowsPerSecond}
+	c.Cost = Cost{Rows: rows, DiskBytes: estimate, MemoryBytes: memory, BuildSeconds: buildSeconds(c)}
 	return nil
+}
+
+// buildSeconds estimates the time of a build on an idle host. The rates come from BenchmarkBuildInstance.
+func buildSeconds(c *InstanceConfig) int64 {
+	const (
+		startSeconds      = 4
+		secondsPerTable   = 0.02
+		secondsPerRow     = 4e-6
+		secondsPerNewRow  = 15e-6 // in addition
+		secondsPerByte    = 15e-9
+		secondsPerSkipped = 0.5e-6 // for a row that a sample leaves out
+		serialShareOfWork = 0.35
+	)
+	if c.PlanOnly() {
+		return startSeconds
+	}
+
+	var work float64
+	for _, g := range c.DataSeed.Growth {
+		share := cmp.Or(g.Share, 1)
+		work += secondsPerTable + (1-share)*float64(g.RowsNow)*secondsPerSkipped
+		work += share * (float64(g.Rows)*secondsPerRow + float64(max(0, g.Rows-g.RowsNow))*secondsPerNewRow +
+			float64(g.Bytes)*secondsPerByte)
+	}
+	if c.Backtest != nil {
+		work *= 3
+	}
+	return startSeconds + int64(work*(serialShareOfWork+(1-serialShareOfWork)/float64(max(1, c.InstanceSize.CPU))))
 }
 
 func settings(cpu int, memory int64, connections int) map[string]string {

@@ -5,9 +5,28 @@ import (
 	"context"
 	"fmt"
 
+	"golang.org/x/sync/semaphore"
+
 	"foreshadow/agent/orchestrator/build/fidelity"
 	"foreshadow/sql/quote"
 )
+
+// RewriteSpace limits the tables that are rewritten at once to the size of the largest. A plan's peak size assumes that.
+type RewriteSpace struct{ free *semaphore.Weighted }
+
+// NewRewriteSpace needs the tables' estimates.
+func NewRewriteSpace(tables []*Table) RewriteSpace {
+	var largest int64
+	for _, t := range tables {
+		largest = max(largest, t.Estimate.Bytes)
+	}
+	return RewriteSpace{semaphore.NewWeighted(largest)}
+}
+
+// Reserve waits until a table may be rewritten.
+func (s RewriteSpace) Reserve(ctx context.Context, t *Table) (release func(), err error) {
+	return func() { s.free.Release(t.Estimate.Bytes) }, s.free.Acquire(ctx, t.Estimate.Bytes)
+}
 
 // InPlace preserves the physical order of the rows t.
 const InPlace = " ORDER BY t.tableoid, t.ctid"
@@ -20,7 +39,13 @@ func ValueOf(values map[*Column]string, c *Column) string { return cmp.Or(values
 // constraint, Rewrite changes nothing, reports the consequence and returns false.
 func (s *Session) Rewrite(ctx context.Context, t *Table, values map[*Column]string, clauses,
 	consequence string) (bool, error) {
-	err := s.StageRewrite(ctx, t, values, clauses)
+	release, err := s.Space.Reserve(ctx, t)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+
+	err = s.StageRewrite(ctx, t, values, clauses)
 	if CausedByRow(err) {
 		s.Reportf(t, fidelity.CheckRule, "%s: %s", consequence, Reason(err))
 		return false, nil

@@ -31,6 +31,7 @@ type Session struct {
 
 	Report   *fidelity.Report
 	Progress *Progress
+	Space    RewriteSpace
 }
 
 // Connect opens a session without a pool, report or progress.

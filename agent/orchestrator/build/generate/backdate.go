@@ -76,6 +76,12 @@ func (b *Backdater) backdateTable(ctx context.Context, t *dataset.Table) error {
 			return err
 		}
 	}
+
+	release, err := b.DB.Space.Reserve(ctx, t)
+	if err != nil {
+		return err
+	}
+	defer release()
 	if err := b.DB.StageRewrite(ctx, t, values, dataset.InPlace); err != nil {
 		return err
 	}

@@ -195,7 +195,7 @@ func (l *loader) expected(name string) dataset.Estimate {
 	return dataset.Estimate{Loaded: part(e.Loaded), Final: part(e.Final), Bytes: part(e.Bytes)}
 }
 
-// estimate sums up the expected sizes of each table's partitions.
+// estimate sums up the expected sizes of each table's partitions, and derives the total work and space.
 func (l *loader) estimate() {
 	for name, place := range l.schema.Relations {
 		e := l.expected(name)
@@ -205,6 +205,11 @@ func (l *loader) estimate() {
 		place.Root.Estimate.Ages = len(l.opts.Targets) > 0
 	}
 	l.db.Progress.Estimate()
+
+	space := dataset.NewRewriteSpace(l.schema.Tables)
+	for _, db := range l.db.Pool {
+		db.Space = space
+	}
 }
 
 // eachRelation visits the relations that store rows. Tables that are no longer in the schema are skipped with a note.

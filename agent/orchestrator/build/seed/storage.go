@@ -163,7 +163,7 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) 
 
 	changed := make([]bool, len(names))
 	err := s.db.RunParallel(ctx, len(names), func(ctx context.Context, db *dataset.Session, i int) (err error) {
-		changed[i], err = spreadRows(ctx, db, s.schema.Relations[names[i]].Name.Sanitize(), s.primary[names[i]].RowsPerPage)
+		changed[i], err = spreadRows(ctx, db, s.schema.Relations[names[i]], s.primary[names[i]].RowsPerPage)
 		if err != nil {
 			return fmt.Errorf("spread the rows of %s: %w", names[i], err)
 		}
@@ -178,7 +178,8 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) 
 }
 
 // spreadRows rewrites a relation with a lower fillfactor if it has too many rows per page, and reports whether it did.
-func spreadRows(ctx context.Context, db *dataset.Session, ident string, wanted float64) (bool, error) {
+func spreadRows(ctx context.Context, db *dataset.Session, place dataset.Relation, wanted float64) (bool, error) {
+	ident := place.Name.Sanitize()
 	var density float64 // 0 for small tables, where the last page would skew it
 	query := quote.Fill(`SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY {table}) / (pages - 0.5)
 		ELSE 0 END FROM (SELECT pg_relation_size({name}) / current_setting('block_size')::float8 AS pages) s`,
@@ -192,7 +193,12 @@ func spreadRows(ctx context.Context, db *dataset.Session, ident string, wanted f
 	if _, err := db.Admin.Exec(ctx, fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent)); err != nil {
 		return false, err
 	}
-	_, err := db.Admin.Exec(ctx, "VACUUM FULL "+ident)
+	release, err := db.Space.Reserve(ctx, place.Root)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	_, err = db.Admin.Exec(ctx, "VACUUM FULL "+ident)
 	return true, err
 }
 
