@@ -190,14 +190,26 @@ func (c *Conn) run(s *prepared) error {
 	}
 	var res duck.Result
 	defer duck.DestroyResult(&res)
-	return c.execute(s, duck.PendingPrepared, &res)
+	return c.execute(s, false, &res)
 }
 
 // execute starts a statement, and waits until res has its result or, for a stream, its first rows.
-func (c *Conn) execute(s *prepared, start func(duck.PreparedStatement, *duck.PendingResult) duck.State, res *duck.Result) error {
+func (c *Conn) execute(s *prepared, streams bool, res *duck.Result) error {
+	start := duck.PendingPrepared
+	if streams {
+		start = duck.PendingPreparedStreaming
+	}
+
 	var pending duck.PendingResult
 	defer duck.DestroyPending(&pending)
-	if start(s.p, &pending) != duck.StateSuccess || !work(pending) {
+	state := duck.PendingStateError
+	if start(s.p, &pending) == duck.StateSuccess {
+		state = work(pending, streams)
+	}
+	switch state {
+	case duck.PendingStateNoTasksAvailable:
+		return errDeadlock
+	case duck.PendingStateError:
 		return c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
 	}
 	if duck.ExecutePending(pending, res) != duck.StateSuccess {

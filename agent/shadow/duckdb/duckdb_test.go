@@ -383,3 +383,19 @@ func TestTemporaryTableKeepsTheOrderOfManyRows(t *testing.T) {
 		t.Errorf("rows in their order = %d, %v; want %d", got, err, rows)
 	}
 }
+
+func TestDeadlockedStreamIsRunAgain(t *testing.T) {
+	t.Parallel()
+	_, c := start(t)
+	if err := c.ExecAlone("SET preserve_insertion_order = false; CREATE TABLE a AS FROM range(1000000); " +
+		"CREATE TABLE b AS FROM range(10)"); err != nil {
+		t.Fatal(err)
+	}
+
+	rows := 0
+	const sql = "FROM a ANTI JOIN b USING (range) UNION ALL SELECT max(range) FROM a"
+	err := c.Each(t.Context(), sql, nil, func([]result.Column, int) error { rows++; return nil })
+	if err != nil || rows != 999_991 {
+		t.Errorf("rows = %d, error = %v; want 999991 rows", rows, err)
+	}
+}

@@ -87,7 +87,10 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		err = refusal
 	}
 	if err == nil {
-		err = c.execute(r.s, duck.PendingPreparedStreaming, &r.res)
+		err = c.execute(r.s, !r.writes, &r.res)
+	}
+	if errors.Is(err, errDeadlock) {
+		err = c.execute(r.s, false, &r.res)
 	}
 	if err == nil {
 		err = r.describe()
@@ -121,21 +124,40 @@ func (r *Rows) describe() error {
 	return nil
 }
 
-// work runs a statement's tasks until it has rows or ends, and returns false on failure. ExecutePending alone would
-// spin while other threads finish the last tasks.
-func work(pending duck.PendingResult) bool {
+// errDeadlock means that a stream will not deliver its first rows. DuckDB 1.5.6 can make a later branch of a UNION ALL
+// wait for an earlier one, which waits for the reader, who is not admitted until that later branch has been computed.
+var errDeadlock = errors.New("the stream is blocked")
+
+// deadlockTime is how long a stream may have blocked tasks and nothing to run before it counts as deadlocked.
+const deadlockTime = 5 * time.Second
+
+// work runs a statement's tasks until it has rows, ends or fails. It returns PendingStateNoTasksAvailable if a stream is
+// deadlocked. ExecutePending alone would spin while other threads finish the last tasks.
+func work(pending duck.PendingResult, streams bool) duck.PendingState {
 	const shortest, longest = 20 * time.Microsecond, time.Millisecond
+	blocked := time.Duration(0)
 	for pause := shortest; ; {
-		switch duck.PendingExecuteTask(pending) {
+		switch state := duck.PendingExecuteTask(pending); state {
 		case duck.PendingStateResultNotReady:
-			pause = shortest
+			pause, blocked = shortest, 0
 		case duck.PendingStateNoTasksAvailable:
+			blocked += pause
+			if streams && pause == longest {
+				switch duck.PendingExecuteCheckState(pending) {
+				case duck.PendingStateError:
+					return duck.PendingStateError
+				case duck.PendingStateResultReady: // here this also means that tasks are blocked
+				default:
+					blocked = 0
+				}
+			}
+			if streams && blocked > deadlockTime {
+				return state
+			}
 			pace.Nap(pause)
 			pause = min(2*pause, longest)
-		case duck.PendingStateError:
-			return false
 		default:
-			return true
+			return state
 		}
 	}
 }
