@@ -278,10 +278,11 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 	rel := message
 	t := st.tables.all[rel.OID]
 	if t != nil && t.Version > 0 && !st.file.replaying { // segments record the version
-		rel = table.Numbered(rel, t.Shape())
+		rel = t.Infer(rel)
 		if now := t.Shape(); st.tables.adopted[message.OID] == message && table.SchemaRenamed(rel, now) {
 			renamed := *now // the stream does not report schema renames
-			renamed.Trace, rel = rel.Trace, &renamed
+			renamed.Trace, renamed.Later, renamed.KeyConstraint = rel.Trace, rel.Later, rel.KeyConstraint
+			rel = &renamed
 		}
 	}
 
@@ -322,6 +323,9 @@ func (st *stream) adapt(t *table.Table, rel *change.Relation, v int32, tx *chang
 	}
 	t.Shaped = &table.Xact{LSN: tx.CommitLSN, XID: tx.XID}
 	t.Changed = true
+	if err := t.Writer(st.file.w).CheckKeyConstraint(rel); err != nil {
+		return err
+	}
 	if err := st.catalog.reshape(t, v, rel, table.Mark{LSN: tx.CommitLSN, Time: tx.CommitTime}); err != nil {
 		return err
 	}

@@ -166,7 +166,7 @@ func (cat *catalog) Partitioned(_ context.Context, all []change.Relation, now, s
 }
 
 // Reshape alters a table to a definition from the catalog, for a column change that no row change has followed yet.
-// seen is the snapshot of the catalog poll. Reshape does nothing if the stream has delivered a newer definition.
+// seen is the snapshot of the catalog poll. Reshape keeps the definition if the stream has delivered a newer one.
 func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table.Filter, at table.Mark) error {
 	cat.mu.Lock()
 	defer cat.mu.Unlock()
@@ -174,13 +174,25 @@ func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table
 	if cat.journal.open || t == nil || !t.Synced || t.Dropped != 0 {
 		return nil
 	}
-	if t.Shaped != nil && !seen.Holds(t.Shaped.LSN, t.Shaped.XID) {
+	if t.IsCurrentIn(seen) {
+		if err := cat.applyDefinition(t, rel, at); err != nil {
+			return err
+		}
+	}
+
+	constraint := t.ProvenKeyConstraint(rel, seen)
+	if constraint == t.KeyConstraint {
 		return nil
 	}
-	if table.SameShape(t.Shape(), rel) && reflect.DeepEqual(t.Trace, rel.Trace) {
+	return cat.merger.transactMerged(func() error { return t.Writer(cat.file.w).SetKeyConstraint(constraint) })
+}
+
+func (cat *catalog) applyDefinition(t *table.Table, rel *change.Relation, at table.Mark) error {
+	if t.Has(rel) && reflect.DeepEqual(t.Trace, rel.Trace) {
 		return cat.tx.compute(t, rel.Generated, at)
 	}
 
+	rel = t.Infer(rel)
 	return cat.tx.run(func() error {
 		v, err := cat.tables.version(rel)
 		if err != nil {
@@ -197,24 +209,36 @@ func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table
 // marks the table for a new copy instead if the new rows cannot be derived from the old ones. It also does so if a column
 // was dropped and added again: streamed rows may already have the new column, because a commit reaches the WAL before
 // it becomes visible.
-func (cat *catalog) reshape(t *table.Table, v int32, rel *change.Relation, in table.Mark) error {
+func (cat *catalog) reshape(t *table.Table, v int32, rel *change.Relation, in table.Mark) (err error) {
 	if t.Version == v && table.RowsKept(t.Trace, rel.Trace, nil, rel) {
 		return nil
 	}
-	lost := table.Twins(t.Shape(), rel) || !t.Carries(v, rel.Trace)
-	if err := cat.journal.addEvent(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
+	if err := cat.pending.mergeAll(); err != nil {
 		return err
 	}
-	return cat.carryOver(t, v, lost, in)
+
+	r := table.Reshaping{OID: t.OID, Version: v, Lost: table.Twins(t.Shape(), rel) || !t.Carries(v, rel), In: in}
+	if !r.Lost {
+		if r.Shared, err = t.Writer(cat.file.w).Shareable(v, cat.file.options.Direct/copyShare); err != nil {
+			return err
+		}
+	}
+	if err := cat.journal.addEvent(event{Reshape: &r}); err != nil {
+		return err
+	}
+	return cat.carryOver(r)
 }
 
-// carryOver performs reshape once it is known whether the rows are lost.
-func (cat *catalog) carryOver(t *table.Table, v int32, lost bool, in table.Mark) error {
+// copyShare limits the rows that a column change copies from a generation to 1/copyShare of Options.Direct.
+const copyShare = 10
+
+// carryOver performs reshape once it is decided what happens to the rows.
+func (cat *catalog) carryOver(r table.Reshaping) error {
 	if err := cat.pending.mergeAll(); err != nil {
 		return err
 	}
 	cat.tables.invalidateRelations()
-	return t.Writer(cat.file.w).Reshape(v, lost, cat.journal.last(), cat.journal.polled, in)
+	return cat.tables.all[r.OID].Writer(cat.file.w).Reshape(r, cat.journal.last(), cat.journal.polled)
 }
 
 // Place records the parents of each table as of now. same is the last time at which the catalog showed the previous

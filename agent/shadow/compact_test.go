@@ -188,7 +188,7 @@ func execLocked(d *DB, sqls ...string) error {
 	return d.file.w.ExecAlone(strings.Join(sqls, "; "))
 }
 
-func compactItems(t *testing.T, d *DB) {
+func compactItems(t testing.TB, d *DB) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()

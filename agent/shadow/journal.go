@@ -47,7 +47,7 @@ type event struct {
 	Gap     *Gap              `json:",omitempty"`
 	Follow  *history.LSN      `json:",omitempty"` // a new slot's first LSN
 	Lose    *uint32           `json:",omitempty"` // a table whose rows became unknown
-	Reshape *reshaped         `json:",omitempty"`
+	Reshape *table.Reshaping  `json:",omitempty"`
 	Drop    *dropped          `json:",omitempty"`
 	Load    *loaded           `json:",omitempty"`
 	Expire  *expired          `json:",omitempty"`
@@ -56,14 +56,6 @@ type event struct {
 	Renew   *renewed          `json:",omitempty"`
 	Relabel *table.Relabeling `json:",omitempty"`
 	Values  []archive.File    `json:",omitempty"` // files of large values
-}
-
-// reshaped records that a table's definition changed, after which its rows may be unknown.
-type reshaped struct {
-	OID     uint32
-	Version int32
-	Lost    bool       `json:",omitempty"`
-	In      table.Mark // when the new definition was first certain
 }
 
 type dropped struct {

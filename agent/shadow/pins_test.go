@@ -50,7 +50,7 @@ func TestSnapshotPinKeepsOnlyItsRows(t *testing.T) {
 			narrow := items()
 			narrow.Columns = narrow.Columns[:2]
 			put(t, d, 50, change.Change{Op: change.Insert, Relation: narrow, After: row("3", "c")})
-		}, "2"},
+		}, "1"}, // the unchanged row is stored once, and is still current
 		"later partition dropped": {func(t *testing.T, d *DB) {
 			other := items()
 			other.OID, other.Name = 11, "other"

@@ -95,7 +95,7 @@ func TestRebuildKeepsVersionsOfUnnumberedColumns(t *testing.T) {
 	rel := items()
 	load(t, d, rel, 10, row("1", "one", "1"))
 	moved := *rel
-	moved.Columns, moved.Later = slices.Clone(rel.Columns), []int16{rel.Columns[0].AttNum}
+	moved.Columns, moved.Later = slices.Clone(rel.Columns), &change.Relation{Columns: rel.Columns[:1]}
 	for i := range moved.Columns {
 		moved.Columns[i].AttNum = 0
 	}

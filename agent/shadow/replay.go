@@ -262,8 +262,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 			d.tables.lose(d.tables.all[*e.Lose])
 			return nil
 		case e.Reshape != nil:
-			t := d.tables.all[e.Reshape.OID]
-			return d.catalog.carryOver(t, e.Reshape.Version, e.Reshape.Lost, e.Reshape.In)
+			return d.catalog.carryOver(*e.Reshape)
 		}
 		return errors.New("the journal contains an event that this version does not support")
 	})
@@ -326,7 +325,8 @@ func (r *replay) conclude() error {
 			return fmt.Errorf("the replayed storage of table %d differs from the recorded state: the segments are inconsistent", t.OID)
 		}
 		// Merge and compaction progress is not part of the history.
-		t.Delta, t.Merges, t.MergedN = now.Delta, now.Merges, now.MergedN
+		t.Delta, t.DeltaGen, t.Merges, t.MergedN = now.Delta, now.DeltaGen, now.Merges, now.MergedN
+		t.KeyConstraint = 0
 		t.Shapes = d.tables.shapesOf(t.OID)
 		d.tables.register(t)
 	}

@@ -188,9 +188,9 @@ func (u *updates) update(b *testing.B, d *DB, n int) {
 			id, v := u.rnd.IntN(u.rows), u.rnd.IntN(1000)
 			u.sum += v - u.got[id]
 			u.got[id] = v
-			tx.Changes = append(tx.Changes, change.Change{Op: change.Update, Relation: u.rel, Seq: int64(i),
-				After: row(fmt.Sprint(id), fmt.Sprint(v), fmt.Sprintf("account of customer %d", id),
-					"2026-02-01 00:00:00+00")})
+			after := row(fmt.Sprint(id), fmt.Sprint(v), fmt.Sprintf("account of customer %d", id), "2026-02-01 00:00:00+00")
+			after = append(after, make([]change.Value, len(u.rel.Columns)-len(after))...) // added columns are NULL
+			tx.Changes = append(tx.Changes, change.Change{Op: change.Update, Relation: u.rel, Seq: int64(i), After: after})
 		}
 		txs = append(txs, tx)
 	}

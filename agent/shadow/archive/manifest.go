@@ -20,7 +20,7 @@ import (
 )
 
 // format is the directory format that this release writes; see docs/formats.md. Later formats are rejected.
-const format = 7
+const format = 8
 
 const ManifestName = "manifest.json"
 

@@ -162,7 +162,7 @@ func scanTables(rows pgx.Rows) (all []Table, err error) {
 		if err := rows.Scan(&rel.OID, &trace.File, &trace.Width, &rel.Schema, &rel.Name, &t.sqlName, &identity,
 			&col.AttNum, &changed, &col.Name, &raw, &col.TypeOID, &col.TypMod, &col.TypeName, &col.Key, &t.partialKey,
 			&t.hasIdentity, &col.Missing, &col.Rewrite, &t.Rows, &t.Readable, &t.Parents, &t.Logged, &t.view,
-			&t.Populated, &rel.Generated, &t.Withheld); err != nil {
+			&t.Populated, &rel.Generated, &t.Withheld, &rel.KeyConstraint); err != nil {
 			return nil, fmt.Errorf("read catalog: %w", err)
 		}
 

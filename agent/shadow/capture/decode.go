@@ -183,13 +183,15 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 		}
 		o := &now.Columns[j]
 		same = same && j == i && (c.TypMod == o.TypMod || c.TypeOID != o.TypeOID) && (full || c.Key == o.Key)
-		c.TypeOID, c.TypMod, c.TypeName, c.Key = o.TypeOID, o.TypMod, o.TypeName, c.Key || full && o.Key
-	}
-	for _, c := range now.Columns {
-		rel.Later = append(rel.Later, c.AttNum)
+		if c.TypeOID != o.TypeOID { // a domain
+			c.TypeOID, c.TypMod = o.TypeOID, o.TypMod
+		}
+		c.TypeName, c.Key = o.TypeName, c.Key || full && o.Key
 	}
 	if !exact {
-		rel.Later = []int16{} // keeps the shadow from inferring the attribute numbers
+		rel.Later = &change.Relation{} // keeps the shadow from inferring the attribute numbers
+	} else if t != nil {
+		rel.Later = now
 	}
 	d.relations[rel.OID] = rel
 	if same {

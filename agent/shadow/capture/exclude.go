@@ -77,6 +77,7 @@ func (s *Source) applyExclusions(tables []Table) {
 				losesKey = losesKey || c.Key
 			} else if s.o.Exclusions.WasExcluded(rel.OID, c.AttNum) {
 				rel.Columns[j].Rewrite = true // its earlier values are unknown, not NULL
+				rel.Columns[j].WasExcluded = true
 			}
 		}
 
@@ -92,6 +93,7 @@ func (s *Source) applyExclusions(tables []Table) {
 }
 
 func clearKey(rel *change.Relation) {
+	rel.KeyConstraint = 0
 	for i := range rel.Columns {
 		rel.Columns[i].Key = false
 	}

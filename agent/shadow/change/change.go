@@ -24,14 +24,15 @@ const (
 // Column is a column of a relation. Key columns identify a row in the stream. Under IdentityFull, all columns do. Key
 // then marks the primary key only if the catalog was read in time, so treat it as a hint.
 type Column struct {
-	Name     string
-	TypeOID  uint32
-	TypMod   int32
-	TypeName string // from format_type, for types that only the primary knows
-	Key      bool
-	AttNum   int16   // attribute number, which survives a rename; 0 if unknown
-	Missing  *string // value in rows that predate ADD COLUMN ... DEFAULT; nil is NULL
-	Rewrite  bool    // the values of older rows cannot be derived from the stream or the catalog
+	Name        string
+	TypeOID     uint32
+	TypMod      int32
+	TypeName    string // from format_type, for types that only the primary knows
+	Key         bool
+	AttNum      int16   // attribute number, which survives a rename; 0 if unknown
+	Missing     *string // value in rows that predate ADD COLUMN ... DEFAULT; nil is NULL
+	Rewrite     bool    // the values of older rows cannot be derived from the stream or the catalog
+	WasExcluded bool    `json:"-"` // source.exclude has kept some of its values from being captured
 }
 
 // Relation is one version of a table's definition, also called its shape. Version counts from 1 for each OID.
@@ -42,8 +43,12 @@ type Relation struct {
 	Identity Identity
 	Columns  []Column
 	Version  int32
-	Trace    *Trace  // nil if the catalog could not be read in time
-	Later    []int16 // attribute numbers from a later read of the catalog; set if the columns' AttNum is unknown
+	Trace    *Trace // nil if the catalog could not be read in time
+	// KeyConstraint is the OID of the primary key's constraint under IdentityFull, if that is certain to keep keys unique
+	// after each row change. It comes only from the catalog.
+	KeyConstraint uint32 `json:"-"`
+	// Later is a later read of the catalog. It is set if the columns' AttNum is unknown and the table still existed.
+	Later *Relation `json:"-"`
 	// Generated lists the generated columns. They come only from the catalog, not from the stream.
 	Generated []Generated `json:"-"`
 }

@@ -38,6 +38,7 @@ var values = map[string][]string{
 	"text":                     {"'t%d'", "repeat(md5('%d'), 80)", "''", "NULL", `E'\\\n\t"é\x01'`},
 	"numeric":                  {"%d + 0.50", "'NaN'", "'Infinity'", "1e70 + %d", "1e-60", "NULL"},
 	"numeric(12,3)":            {"%d + 0.125", "'NaN'", "-999999999.999", "NULL"},
+	"character varying(20)":    {"'v%d'", "NULL"},
 	"timestamp with time zone": {"'2026-01-01 UTC'::timestamptz + %d * interval '1.000001 s'", "'infinity'", "'4713-01-01 BC'", "'294276-12-31'", "NULL"},
 	"date":                     {"'2026-01-01'::date + %d", "'-infinity'", "'5874897-12-31'", "'0044-03-15 BC'", "NULL"},
 	"double precision":         {"%d / 3.0", "'NaN'", "'-Infinity'", "1e300", "5e-324", "NULL"},
@@ -54,7 +55,15 @@ var values = map[string][]string{
 }
 
 var kinds = []string{"integer", "bigint", "text", "numeric", "numeric(12,3)", "timestamp with time zone", "date", "double precision", "jsonb", "integer[]",
-	"boolean", "bytea", "interval", "uuid", "time without time zone", "numrange", "mood", "mood[]"}
+	"boolean", "bytea", "interval", "uuid", "time without time zone", "numrange", "mood", "mood[]", "character varying(20)"}
+
+// widenings gives the types to which PostgreSQL changes a column without a rewrite.
+var widenings = map[string][]string{
+	"character varying(20)":    {"varchar(30)", "text"},
+	"text":                     {"varchar"},
+	"numeric(12,3)":            {"numeric(15,3)", "numeric(30,3)", "numeric"},
+	"timestamp with time zone": {"timestamp", "timestamptz(6)"},
+}
 
 func newProgram(t testing.TB, pg *pgtest.Server, seed uint64) *program {
 	p := &program{t: t, pg: pg, r: rand.New(rand.NewPCG(seed, 7)), next: 1, sessions: make([]*pgx.Conn, 3), within: make([]bool, 3)}
@@ -315,7 +324,10 @@ func (p *program) define(i int, table string, cols [][]string) string {
 	fixed := c[0] == "id" || c[0] == "k" || strings.HasPrefix(table, "parts")
 	typ := kinds[p.r.IntN(len(kinds))]
 	p.next++
-	switch n := p.r.IntN(18); {
+	switch n := p.r.IntN(22); {
+	case n > 17 && !fixed && widenings[c[1]] != nil:
+		wider := widenings[c[1]]
+		return fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s TYPE %s", table, c[0], wider[p.r.IntN(len(wider))])
 	case n == 17:
 		labels := p.list(i, "SELECT quote_literal(enumlabel) FROM pg_enum ORDER BY oid")
 		texts := []string{fmt.Sprint("so ", p.next), fmt.Sprint(`q" `, p.next), "calm", "so so", "glad"} // which it or another value may have had

@@ -53,7 +53,7 @@ func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]strin
 		"run_limits": "ALL", "schema_events": "ALL", "expectations": "ALL", "shapes": "oid, version", "meta": "key"} {
 		out[name] = text(t, store, "SELECT * FROM "+name+" ORDER BY "+by)
 	}
-	out["tables"] = text(t, store, `SELECT oid, regexp_replace(state, ',"(Pending|Merges|FoldedN)":\d+', '', 'g') FROM tables ORDER BY oid`)
+	out["tables"] = text(t, store, `SELECT oid, regexp_replace(state, ',"(Pending|DeltaGen|KeyConstraint|Merges|FoldedN)":\d+', '', 'g') FROM tables ORDER BY oid`)
 	return out
 }
 

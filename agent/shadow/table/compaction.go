@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"foreshadow/agent/shadow/duckdb"
@@ -18,9 +20,10 @@ import (
 // call EndCompaction first.
 type Compaction struct {
 	OID     uint32
-	stored  Stored
-	columns string      // columns of row b, up to lo
-	victims [2]victims  // for the first two stages
+	base    string   // a FROM item for the compacted rows
+	deltas  []string // the delta tables; the first is Ended
+	sources []string // the FROM items that read them
+	stages  []stage
 	upTo    int64       // the last merge to compact
 	most    int64       // row limit if only the first merges are compacted, else 0
 	expired history.LSN // Table.Expired as the steps last saw it
@@ -34,14 +37,16 @@ type Compaction struct {
 	c      *duckdb.Conn
 }
 
-// The stages of a compaction. They process the merges up to upTo; the first two may include later ends.
-const (
-	endBase  = iota // move ended rows of Base to the history
-	endNewer        // move ended rows of Newer to the history
-	forget          // delete the entries of Ended
-	renew           // move the remaining rows of Newer to Base
-	finished
-)
+// stage deletes rows from one table, and may insert them into another. The stages process the merges up to upTo:
+//
+//  1. They move the ended rows of each Base and Newer to the history. This may include later ends.
+//  2. They delete the entries of Ended.
+//  3. They move the remaining rows of each Newer to its Base.
+type stage struct {
+	from, into string
+	columns    string   // of a row b, up to lo
+	victims    *victims // only for ended rows
+}
 
 type progress struct {
 	stage int
@@ -50,14 +55,13 @@ type progress struct {
 
 // victims describes the ended rows of a table.
 type victims struct {
-	of    string
 	find  string // SELECT of their row ID r, their identifying columns and hi
 	same  string // joins a row b with its victim v
 	found int64
 }
 
 // list returns the name of the temporary table of victims, which are numbered by n.
-func (v *victims) list() string { return "victims_" + v.of }
+func (s *stage) list() string { return "victims_" + s.from }
 
 // ErrRenumbered means that a checkpoint changed the row IDs. Another compaction must finish the work.
 var ErrRenumbered = errors.New("a checkpoint changed the row IDs")
@@ -65,18 +69,32 @@ var ErrRenumbered = errors.New("a checkpoint changed the row IDs")
 // Compaction starts a compaction, which takes ownership of c. To bound memory, it covers only the first merges, up to
 // about most delta rows.
 func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Compaction {
-	s, keys := t.Stored(), Keys(t.Shape())
-	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().columnIndexes()) + "b.lo", upTo: t.Merges,
-		expired: t.Expired, c: c}
-	newer, ended := s.Newer, s.Ended
+	l := t.Layout()
+	m := &Compaction{OID: t.OID, base: l.base(), deltas: l.deltaTables(), upTo: t.Merges, expired: t.Expired, c: c}
+	m.sources = append([]string{l.ended()}, m.deltas[1:]...)
+	prefix, ended := "", l.ended()
 	if t.Delta > most {
-		m.most, newer, ended = most, "first_newer", "first_ended"
+		m.most, prefix, ended = most, firstMerges, firstMerges+l.endedTable()
 	}
-	rows, same := "SELECT b.rowid AS r, "+list("b.c%d, ", keys), "b.rowid = v.r AND "+t.Layout().match("b", "v", keys)
-	m.victims[endBase] = victims{of: s.Base, same: same + " AND b.lo = v.lo", find: fmt.Sprintf("%sb.lo, min(e.hi) AS hi FROM "+
-		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended, t.Layout().sameKey())}
-	m.victims[endNewer] = victims{of: s.Newer, same: same + " AND b.m = v.m", find: fmt.Sprintf("%sb.m, e.hi FROM %s b JOIN %s",
-		rows, s.Newer, t.Layout().withDeltasIn("newerEnds", newer, ended))}
+
+	last := []stage{{from: l.endedTable()}}
+	for _, store := range l.liveStores() {
+		s, columns := store.Stored(t.OID), list("b.c%d, ", store.columnIndexes())+"b.lo"
+		rows, same := "SELECT b.rowid AS r, "+l.keyColumns(store, "b"), "b.rowid = v.r AND "+l.sameKey(store, "v")
+		find := fmt.Sprintf("%s, b.lo, min(e.hi) AS hi FROM %s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended,
+			l.sameKey(store, "e"))
+		m.stages = append(m.stages, stage{s.Base, s.Past, columns, &victims{find: find, same: same + " AND b.lo = v.lo"}})
+		if l.newer(store) == "" {
+			continue
+		}
+
+		find = fmt.Sprintf("%s, b.m, e.hi FROM %s b JOIN %s", rows, s.Newer,
+			l.withDeltasIn("newerEnds", store, s.Base, prefix+s.Newer, ended))
+		m.stages = append(m.stages, stage{s.Newer, s.Past, columns, &victims{find: find, same: same + " AND b.m = v.m"}})
+		last = append(last, stage{from: s.Newer, into: s.Base, columns: columns})
+	}
+	m.stages = append(m.stages, last...)
+
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	t.compaction = m
 	return m
@@ -123,31 +141,41 @@ func (m *Compaction) Find() error {
 				return err
 			}
 		}
-		for i := range m.victims {
-			v := &m.victims[i]
-			if v.found, _, err = duckdb.One[int64](m.c, fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT *, row_number() OVER "+
-				"(ORDER BY r DESC) AS n FROM (%s)", v.list(), v.find)); err != nil {
+		for _, s := range m.stages {
+			if s.victims == nil {
+				break
+			}
+			if s.victims.found, _, err = duckdb.One[int64](m.c, fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT *, "+
+				"row_number() OVER (ORDER BY r DESC) AS n FROM (%s)", s.list(), s.victims.find)); err != nil {
 				return err
 			}
 		}
-		m.rows, _, err = duckdb.One[int64](m.c, "SELECT count(*) FROM "+m.stored.Base)
+		m.stages = slices.DeleteFunc(m.stages, func(s stage) bool { return s.victims != nil && s.victims.found == 0 })
+		m.rows, _, err = duckdb.One[int64](m.c, "SELECT count(*) FROM "+m.base)
 		return err
 	})
 }
 
+// firstMerges is the prefix of the views that show the first merges in a delta table.
+const firstMerges = "first_"
+
 // limit leaves later merges to another compaction.
 func (m *Compaction) limit() error {
-	s := m.stored
 	last, found, err := duckdb.One[int64](m.c, fmt.Sprintf("SELECT min(m) FROM (SELECT m, sum(count(*)) OVER (ORDER BY m) AS n "+
-		"FROM (SELECT m FROM %s UNION ALL SELECT m FROM %s) GROUP BY m) WHERE n >= %d", s.Newer, s.Ended, m.most))
+		"FROM (SELECT m FROM %s) GROUP BY m) WHERE n >= %d", strings.Join(m.deltas, " UNION ALL SELECT m FROM "), m.most))
 	if err != nil {
 		return err
 	}
 	if found {
 		m.upTo = min(m.upTo, last)
 	}
-	const view = "CREATE TEMP VIEW %s AS FROM %s WHERE m <= %d"
-	return m.c.ExecAll(fmt.Sprintf(view, "first_newer", s.Newer, m.upTo), fmt.Sprintf(view, "first_ended", s.Ended, m.upTo))
+
+	for i, name := range m.deltas {
+		if err := m.c.Exec(fmt.Sprintf("CREATE TEMP VIEW %s AS FROM %s WHERE m <= %d", firstMerges+name, m.sources[i], m.upTo)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Step processes about the given number of rows, in a transaction that Commit ends.
@@ -157,18 +185,15 @@ func (m *Compaction) Step(rows int64) error {
 			return err
 		}
 		// An UPDATE blocks checkpoints until the commit. They would renumber rows, and can deadlock with a DELETE.
-		if err := m.c.Exec("UPDATE " + m.stored.Ended + " SET hi = 0 WHERE false"); err != nil {
+		if err := m.c.Exec("UPDATE " + m.deltas[0] + " SET hi = 0 WHERE false"); err != nil {
 			return err
 		}
 
 		at, more := m.committed, false
-		switch at.stage {
-		case endBase, endNewer:
-			more, err = m.end(&m.victims[at.stage], at.moved, rows)
-		case forget:
-			more, err = m.drain(m.stored.Ended, "", rows)
-		case renew:
-			more, err = m.drain(m.stored.Newer, m.stored.Base, rows)
+		if s := &m.stages[at.stage]; s.victims != nil {
+			more, err = m.end(s, at.moved, rows)
+		} else {
+			more, err = m.drain(s, rows)
 		}
 		m.stepped = progress{at.stage, at.moved + rows}
 		if !more {
@@ -189,36 +214,35 @@ func (m *Compaction) Commit(t *Table) (staged bool, err error) {
 }
 
 // Finished reports whether all steps are done. Call Writer.Finish next.
-func (m *Compaction) Finished() bool { return m.committed.stage == finished }
+func (m *Compaction) Finished() bool { return m.committed.stage == len(m.stages) }
 
 // end moves ended rows to the history. It compares their keys to detect changed row IDs.
-func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
-	if rows = min(rows, v.found-moved); rows == 0 {
-		return false, nil
-	}
+func (m *Compaction) end(s *stage, moved, rows int64) (more bool, err error) {
+	v := s.victims
+	rows = min(rows, v.found-moved)
 	some := fmt.Sprintf("v.n > %d AND v.n <= %d", moved, moved+rows)
-	if err := m.c.Exec(duckdb.InsertSQL(m.stored.Past, fmt.Sprintf("SELECT %s, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
-		m.columns, v.of, v.list(), v.same, some, kept("b.lo", "v.hi", m.expired)), rows)); err != nil {
+	if err := m.c.Exec(duckdb.InsertSQL(s.into, fmt.Sprintf("SELECT %s, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
+		s.columns, s.from, s.list(), v.same, some, kept("b.lo", "v.hi", m.expired)), rows)); err != nil {
 		return false, err
 	}
-	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", v.of, v.list(), v.same, some))
+	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", s.from, s.list(), v.same, some))
 	if err == nil && n != rows {
 		err = ErrRenumbered
 	}
 	return moved+rows < v.found, err
 }
 
-// drain deletes the first compacted rows from a delta table, and inserts them into the table into, if given.
-func (m *Compaction) drain(from, into string, rows int64) (more bool, err error) {
-	due := fmt.Sprintf("FROM %s b WHERE m <= %d", from, m.upTo)
+// drain deletes the first compacted rows from a delta table, and inserts them into the stage's target, if any.
+func (m *Compaction) drain(s *stage, rows int64) (more bool, err error) {
+	due := fmt.Sprintf("FROM %s b WHERE m <= %d", s.from, m.upTo)
 	bounds, err := m.c.Rows("SELECT min(rowid), max(rowid) " + due)
 	if err != nil || bounds[0][0] == nil {
 		return false, err
 	}
 	first, last := bounds[0][0].(int64), bounds[0][1].(int64)
 	due += fmt.Sprintf(" AND rowid < %d", first+rows)
-	if into != "" {
-		if err := m.c.Exec(duckdb.InsertSQL(into, "SELECT "+m.columns+" "+due, rows)); err != nil {
+	if s.into != "" {
+		if err := m.c.Exec(duckdb.InsertSQL(s.into, "SELECT "+s.columns+" "+due, rows)); err != nil {
 			return false, err
 		}
 	}
@@ -227,16 +251,15 @@ func (m *Compaction) drain(from, into string, rows int64) (more bool, err error)
 
 // Finish records, in the open transaction, the delta rows that arrived during the compaction.
 func (w Writer) Finish() error {
-	s := w.t.Stored()
-	left, _, err := duckdb.One[int64](w.conn, fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s)",
-		s.Newer, s.Ended))
+	l := w.t.Layout()
+	left, _, err := duckdb.One[int64](w.conn,
+		"SELECT count(*) FROM (SELECT m FROM "+strings.Join(l.deltaTables(), " UNION ALL SELECT m FROM ")+")")
 	if err != nil {
 		return err
 	}
 	w.t.Delta, w.t.rows, w.t.Changed = left, w.t.compaction.rows, true
 	if left > 0 {
-		return rewriteSmall(w.conn, s.Newer, s.Ended) // deleted rows use memory until the next checkpoint
+		return rewriteSmall(w.conn, l.deltaTables()...) // deleted rows use memory until the next checkpoint
 	}
-	return w.conn.ExecAll(append(w.t.Current().createDeltas(w.t.OID, Keys(w.t.Shape())),
-		w.t.Layout().createViewSQL("FROM "+s.Base))...)
+	return w.conn.ExecAll(l.clearDeltasSQL()...)
 }

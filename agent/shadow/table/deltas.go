@@ -1,12 +1,14 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
-	"strings"
 )
 
 // Direct is the largest row count at which a table is changed in place. A larger table is compacted once it has
@@ -23,15 +25,15 @@ func (f *merger) choose() error {
 	if f.keys == nil {
 		return nil
 	}
-	if f.t.Delta == 0 && f.t.rows <= f.direct {
+	if f.t.Delta == 0 && f.t.rows <= f.direct && len(f.t.Current().Shared) == 0 {
 		if err := f.w.count(); err != nil || f.t.rows <= f.direct {
 			return err
 		}
 	}
 	var prepare []string
 	if f.t.Delta == 0 { // so no compaction is running
-		prepare = append(f.t.Current().createDeltas(f.t.OID, f.keys),
-			f.t.Layout().createViewSQL(f.t.Layout().withDeltas("current")))
+		f.t.DeltaGen = 0
+		prepare = append(f.t.Current().createDeltas(f.t.OID, f.keys), f.t.Layout().createViewSQL(f.t.Layout().currentWithDeltas()))
 	}
 	f.useDeltas, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
 	return f.w.conn.ExecAll(prepare...)
@@ -39,7 +41,7 @@ func (f *merger) choose() error {
 
 // count counts a table's rows. This is slow with many deleted rows, so compactions supply the count of a large table.
 func (w Writer) count() (err error) {
-	w.t.rows, _, err = duckdb.One[int64](w.conn, "SELECT count(*) FROM "+w.t.Stored().Base)
+	w.t.rows, _, err = duckdb.One[int64](w.conn, "SELECT count(*) FROM "+w.t.Layout().base())
 	return err
 }
 
@@ -49,21 +51,43 @@ func (w Writer) Compact() error {
 		return nil
 	}
 	w.t.EndCompaction()
-	s, k, most := w.t.Stored(), Keys(w.t.Shape()), w.t.Delta
+	l, most := w.t.Layout(), w.t.Delta
+	var statements []string
+	for _, store := range l.liveStores() {
+		statements = append(statements, w.t.endBaseSQL(store)...)
+		if s := store.Stored(l.oid); l.newer(store) != "" {
+			statements = append(statements,
+				duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Newer,
+					l.withDeltas("newerEnds", store), kept("b.lo", "e.hi", w.t.Expired)), most),
+				duckdb.InsertSQL(s.Base, l.withDeltas("newerCurrent", store), most))
+		}
+	}
+
 	w.t.Delta, w.t.Changed = 0, true
-	return w.conn.ExecAll(append([]string{
+	return w.conn.ExecAll(append(statements, l.clearDeltasSQL()...)...)
+}
+
+// endBaseSQL returns the statements that move the ended rows of a generation's Base to its history.
+func (t *Table) endBaseSQL(store *Generation) []string {
+	l, s := t.Layout(), store.Stored(t.OID)
+	return []string{
 		fmt.Sprintf("CREATE OR REPLACE TEMP TABLE victims AS SELECT b.rowid AS r, min(e.hi) AS hi FROM %s b JOIN %s e "+
-			"ON %s GROUP BY b.rowid", s.Base, s.Ended, w.t.Layout().sameKey()),
+			"ON %s GROUP BY b.rowid", s.Base, l.ended(), l.sameKey(store, "e")),
 		duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, v.hi FROM %s b JOIN victims v ON b.rowid = v.r WHERE %s", s.Base,
-			kept("b.lo", "v.hi", w.t.Expired)), most),
+			kept("b.lo", "v.hi", t.Expired)), t.Delta),
 		"DELETE FROM " + s.Base + " WHERE rowid IN (SELECT r FROM victims)",
-		duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Newer,
-			w.t.Layout().withDeltas("newerEnds"), kept("b.lo", "e.hi", w.t.Expired)), most),
-		duckdb.InsertSQL(s.Base, w.t.Layout().withDeltas("newerCurrent"), most),
 		"DROP TABLE victims",
-		w.t.Layout().createViewSQL("FROM " + s.Base),
-		// Recreate the delta tables, because deleted rows use memory until the next checkpoint.
-	}, w.t.Current().createDeltas(w.t.OID, k)...)...)
+	}
+}
+
+// clearDeltasSQL returns the statements that end a compaction. They recreate the delta tables, because deleted rows use
+// memory until the next checkpoint.
+func (l Layout) clearDeltasSQL() []string {
+	statements := []string{l.createViewSQL("FROM " + l.base())}
+	for _, name := range l.deltaTables() {
+		statements = append(statements, fmt.Sprintf("CREATE OR REPLACE TABLE %s AS FROM %[1]s WHERE false", name))
+	}
+	return statements
 }
 
 // kept returns the SQL condition for a version to enter the history: it was once visible and has not expired.
@@ -76,8 +100,8 @@ func (w Writer) CompactEnded(upTo history.LSN) error {
 	if w.t.Delta == 0 {
 		return nil
 	}
-	waits, _, err := duckdb.One[bool](w.conn, fmt.Sprintf("SELECT count(*) > 0 FROM %s WHERE hi <= %d", w.t.Stored().Ended,
-		uint64(upTo)))
+	waits, _, err := duckdb.One[bool](w.conn, fmt.Sprintf("SELECT count(*) > 0 FROM %s WHERE hi <= %d",
+		w.t.Layout().endedTable(), uint64(upTo)))
 	if err != nil || !waits {
 		return err
 	}
@@ -100,19 +124,22 @@ func (w Writer) CompactDue() (bool, error) {
 // Ending a row in place scans all keys of its table, and reads whole rows for the history. For a large table, a merge
 // therefore only appends to two delta tables, tagged with its merge number m: ended keys go to Ended, and new versions
 // to Newer. A row of Base ends at the first entry for its key in Ended, and a row of Newer at the first entry from a
-// later merge.
+// later merge. Deltas outlast a column change: each new generation gets its own Newer, and all use the same Ended.
 
 // createDeltas returns the statements that create the delta tables of a table with a key.
 func (g *Generation) createDeltas(oid uint32, keys []int) []string {
-	s := g.Stored(oid)
-	return []string{"CREATE OR REPLACE TABLE " + s.Newer + " (" + g.Define(nil) + "lo UBIGINT, m UBIGINT)",
-		"CREATE OR REPLACE TABLE " + s.Ended + " (" + g.Define(keys) + "hi UBIGINT, m UBIGINT)"}
+	return []string{g.createNewer(oid),
+		"CREATE OR REPLACE TABLE " + g.Stored(oid).Ended + " (" + g.Define(keys) + "hi UBIGINT, m UBIGINT)"}
+}
+
+func (g *Generation) createNewer(oid uint32) string {
+	return "CREATE OR REPLACE TABLE " + g.Stored(oid).Newer + " (" + g.Define(nil) + "lo UBIGINT, m UBIGINT)"
 }
 
 // Number adds merge number 0 to delta rows from releases before format 6, which deleted replaced versions from Newer
 // immediately.
 func (w Writer) Number() error {
-	if w.t.Delta == 0 || w.t.Merges > 0 {
+	if w.t.Delta == 0 || w.t.Merges > 0 || w.t.DeltaGen > 0 {
 		return nil
 	}
 	s, column := w.t.Stored(), " ADD COLUMN IF NOT EXISTS m UBIGINT DEFAULT 0"
@@ -127,50 +154,125 @@ type Layout struct {
 	version      int32
 	largeColumns []string
 	deltaRows    int64
+	deltaGen     int
+	constraint   uint32
 }
 
 // Layout returns the current layout of the table's storage.
-func (t *Table) Layout() Layout { return Layout{t.OID, t.Gens, t.Shapes, t.Version, t.Large, t.Delta} }
+func (t *Table) Layout() Layout {
+	return Layout{t.OID, t.Gens, t.Shapes, t.Version, t.Large, t.Delta, t.DeltaGen, t.KeyConstraint}
+}
 
 func (l Layout) generation() *Generation { return &l.gens[len(l.gens)-1] }
 func (l Layout) stored() Stored          { return l.generation().Stored(l.oid) }
 func (l Layout) shape() *change.Relation { return &(*l.shapes)[l.version-1] }
 
+func (l Layout) keys() []int { return mergeKeys(l.shape(), l.constraint) }
+
+// deltaStart returns the first generation with delta tables. It owns the table Ended.
+func (l Layout) deltaStart() int { return cmp.Or(l.deltaGen, len(l.gens)) }
+
+// hasDeltas reports whether the delta tables may have ended or added rows of a generation's storage.
+func (l Layout) hasDeltas(store *Generation) bool {
+	return l.deltaRows > 0 && l.generation().reads(store.N)
+}
+
+// newer returns a generation's table Newer, or "" if it is not in use. The table must have deltas.
+func (l Layout) newer(store *Generation) string {
+	if store.N < l.deltaStart() || !l.generation().reads(store.N) {
+		return ""
+	}
+	return store.Stored(l.oid).Newer
+}
+
+func (l Layout) endedTable() string { return l.gens[l.deltaStart()-1].Stored(l.oid).Ended }
+
+// ended returns a FROM item for the table Ended, with the current names of the key columns.
+func (l Layout) ended() string {
+	if l.deltaStart() == len(l.gens) {
+		return l.endedTable()
+	}
+	return fmt.Sprintf("(FROM %s AS e(%shi, m))", l.endedTable(), list("c%d, ", l.keys()))
+}
+
+func (l Layout) deltaTables() []string {
+	tables := []string{l.endedTable()}
+	for _, store := range l.liveStores() {
+		if newer := l.newer(store); newer != "" {
+			tables = append(tables, newer)
+		}
+	}
+	return tables
+}
+
 // current returns a SELECT of the current rows, compacted or not.
 func (l Layout) current() string {
 	if l.deltaRows == 0 {
-		return "FROM " + l.stored().Base
+		return "FROM " + l.base()
 	}
-	return l.withDeltas("current")
+	return l.currentWithDeltas()
 }
 
-// withDeltas renders a fragment of deltas.sql.
-func (l Layout) withDeltas(name string) string {
-	return l.withDeltasIn(name, l.stored().Newer, l.stored().Ended)
+func (l Layout) currentWithDeltas() string {
+	g := l.generation()
+	return l.withDeltasIn("current", g, l.base(), l.gather(g, "lo, m", l.newer), l.ended())
 }
 
-// withDeltasIn is like withDeltas for other relations, such as views of the first merges.
-func (l Layout) withDeltasIn(name, newer, ended string) string {
-	return deltaFragment(name, "base", l.stored().Base, "newer", newer, "ended", ended, "key", Keys(l.shape()),
-		"keyOfK", l.keyColumns("k"), "sameKey", l.sameKey())
+// withDeltas renders a fragment of deltas.sql for the rows in one generation's storage.
+func (l Layout) withDeltas(name string, store *Generation) string {
+	return l.withDeltasIn(name, store, store.Stored(l.oid).Base, l.newer(store), l.ended())
 }
 
-// uncompacted returns a SELECT of a generation's versions outside its history table. hi is NULL for current versions.
+// withDeltasIn is like withDeltas for other relations with the columns of store, such as views of the first merges.
+func (l Layout) withDeltasIn(name string, store *Generation, base, newer, ended string) string {
+	return deltaFragment(name, "base", base, "newer", newer, "ended", ended, "key", l.keys(), "shared", len(store.Shared) > 0,
+		"endedKey", l.keyColumns(l.generation(), "k"), "newerKey", l.keyColumns(store, "k"), "sameKey", l.sameKey(store, "e"))
+}
+
+// uncompactedIn returns a FROM item for the versions in a generation's storage that are outside its history table. hi is
+// NULL for current versions.
+func (l Layout) uncompactedIn(store *Generation) string {
+	if !l.hasDeltas(store) {
+		return "(SELECT *, NULL::UBIGINT AS hi FROM " + store.Stored(l.oid).Base + ")"
+	}
+	return "(" + l.withDeltas("uncompacted", store) + ")"
+}
+
+// uncompacted is like uncompactedIn for all versions of a generation, including those in shared storage.
 func (l Layout) uncompacted(g *Generation) string {
-	s := g.Stored(l.oid)
-	if g.N != l.generation().N || l.deltaRows == 0 {
-		return "SELECT *, NULL::UBIGINT AS hi FROM " + s.Base
+	if !slices.ContainsFunc(l.stores(g), l.hasDeltas) {
+		return "(SELECT *, NULL::UBIGINT AS hi FROM " + l.baseOf(g) + ")"
 	}
-	return l.withDeltas("uncompacted")
+	// The deltas may also end rows that a later generation has copied, but only after the time of g.
+	return "(" + l.withDeltasIn("uncompacted", g, l.baseOf(g), l.gather(g, "lo, m", l.newer), l.ended()) + ")"
 }
 
-func (l Layout) sameKey() string { return l.match("b", "e", Keys(l.shape())) }
+// keyValues returns the key of a row of store in comparable form.
+func (l Layout) keyValues(store *Generation, alias string) (values []string) {
+	g := l.generation()
+	for _, k := range l.keys() {
+		value := l.value(store, g, alias+".", k)
+		if slices.Contains(l.large(g), k) {
+			value = compared(value, g.Types[k])
+		}
+		values = append(values, value)
+	}
+	return values
+}
 
-// keyColumns lists a relation's key columns in comparable form.
-func (l Layout) keyColumns(alias string) string {
-	g, keys := l.generation(), Keys(l.shape())
-	columns := g.keyed(alias, keys, l.large(g))
-	for i, k := range keys {
+// sameKey compares the key of a row b of store with that of another row, which has the current key columns.
+func (l Layout) sameKey(store *Generation, other string) string {
+	conditions := l.keyValues(store, "b")
+	for i, value := range l.keyValues(l.generation(), other) {
+		conditions[i] += " = " + value
+	}
+	return strings.Join(conditions, " AND ")
+}
+
+// keyColumns is a select list of keyValues, under the current names of the key columns.
+func (l Layout) keyColumns(store *Generation, alias string) string {
+	columns := l.keyValues(store, alias)
+	for i, k := range l.keys() {
 		columns[i] += fmt.Sprintf(" AS c%d", k)
 	}
 	return strings.Join(columns, ", ")

@@ -73,7 +73,8 @@ func sameKey(a, b *change.Relation, replaced bool) bool {
 		})
 	}
 	return slices.EqualFunc(Keys(a), Keys(b), func(j, k int) bool {
-		return origin(a, &b.Columns[k]) == j && a.Columns[j].TypeOID == b.Columns[k].TypeOID
+		old, c := &a.Columns[j], &b.Columns[k]
+		return origin(a, c) == j && (old.TypeOID == c.TypeOID || isString(old) && isString(c))
 	})
 }
 

@@ -11,6 +11,7 @@ type Epoch struct {
 	Version  int32
 	N        int // the generation
 	In, Last Mark
+	Retyped  bool `json:",omitempty"` // it began with a change of column types that kept all values
 }
 
 // Epochs lists a table's epochs, oldest first.
@@ -33,6 +34,15 @@ func (all Epochs) indexAt(lsn history.LSN) int {
 	return i
 }
 
+// lastIn returns the index of the last epoch of generation n.
+func (all Epochs) lastIn(n int) int {
+	i := len(all) - 1
+	for i > 0 && all[i].N > n {
+		i--
+	}
+	return i
+}
+
 // generationStart returns the first LSN of generation n or a later one, or the maximum LSN if there is none.
 func (all Epochs) generationStart(n int) history.LSN {
 	for _, e := range all {
@@ -45,6 +55,12 @@ func (all Epochs) generationStart(n int) history.LSN {
 
 // generationEnd returns the LSN at which generation n was replaced, or the maximum LSN if it is current.
 func (all Epochs) generationEnd(n int) history.LSN { return all.generationStart(n + 1) }
+
+// lastCommitIn returns the last LSN at which a commit began its changes in generation n. That is the commit that
+// replaced the generation only if it changed rows before it changed the columns.
+func (all Epochs) lastCommitIn(n int) history.LSN {
+	return max(all.generationEnd(n)-1, min(all.generationEnd(n), all[all.lastIn(n)].Last.LSN))
+}
 
 // lastSeen returns the last LSN and time at which the table certainly had its current definition.
 func (t *Table) lastSeen(looked Mark) Mark {

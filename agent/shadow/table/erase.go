@@ -126,6 +126,7 @@ type place struct {
 
 	table   string // the table to modify; "" if the rows are current or offloaded
 	replace string // the REPLACE list that blanks a row; "" deletes it
+	keep    bool   // a deleted row is still current, and moves to the current generation
 	gen     *Generation
 	file    *OffloadedFile
 }
@@ -169,39 +170,81 @@ func (e *Eraser) describeRow(rel *change.Relation, text func(column int) string)
 
 func comparableText(c *change.Column, text string) string {
 	return eraseFragment("comparable", "c", text, "stored", FieldType(c).DuckDB, "type", FieldType(c).Name,
-		"caseless", strings.HasSuffix(c.TypeName, "citext"))
+		"caseless", isCaseless(c))
 }
 
 func (g *Generation) text(column int) string {
 	return pgText(fmt.Sprintf("c%d", column), g.Types[column])
 }
 
-// versionPlaces lists the places of a generation's row versions.
-func (e *Eraser) versionPlaces(g *Generation) (all []place) {
-	t, stored := e.Table, g.Stored(e.Table.OID)
-	rel, replace := t.ShapeVersion(g.Version), ""
+// versionPlace describes rows that have the columns of a generation.
+func (e *Eraser) versionPlace(g *Generation, table, rows string) place {
+	rel := e.Table.ShapeVersion(g.Version)
+	rows = eraseFragment("versions", "rows", rows, "row", e.describeRow(rel, g.text))
+	p := place{Rows: eraseFragment("selected", "rows", rows), table: table, gen: g}
 	if e.Keys == nil {
-		replace = quote.List(t.columnsFor(rel, e.Columns[0]), func(i int) string {
-			return fmt.Sprintf("NULL::%s AS c%d", g.Types[i], i)
-		})
+		p.replace = g.blank(e.Table.columnsFor(rel, e.Columns[0]))
 	}
-	add := func(table, rows string, file *OffloadedFile) {
-		rows = eraseFragment("versions", "rows", rows, "row", e.describeRow(rel, g.text))
-		all = append(all, place{Rows: eraseFragment("selected", "rows", rows), table: table, replace: replace, gen: g, file: file})
+	return p
+}
+
+// blank returns the REPLACE list that sets columns to NULL.
+func (g *Generation) blank(columns []int) string {
+	return quote.List(columns, func(i int) string { return fmt.Sprintf("NULL::%s AS c%d", g.Types[i], i) })
+}
+
+// versionPlaces lists the places of the row versions in a generation's storage.
+func (e *Eraser) versionPlaces(g *Generation) []place {
+	t, stored := e.Table, g.Stored(e.Table.OID)
+	all := []place{e.versionPlace(g, stored.Past, "SELECT *, rowid AS r FROM "+stored.Past)}
+	switch isLive := t.Current().reads(g.N) && (t.Synced || t.Delta > 0); {
+	case !isLive: // the last rows before a column change, or before capture of the table ended
+		rows := fmt.Sprintf("SELECT *, rowid AS r, %d::UBIGINT AS hi FROM %s", uint64(t.storageEnd(g.N)), stored.Base)
+		all = append(all, e.versionPlace(g, stored.Base, rows))
+	case g.N == t.Current().N:
+		l := t.Layout()
+		ended := "FROM " + l.uncompactedIn(g) + " WHERE hi IS NOT NULL"
+		all = append(all, e.versionPlace(g, "", ended+" UNION ALL SELECT *, NULL FROM ("+l.current()+")"))
+	default:
+		all = append(all, e.sharedPlaces(g)...)
 	}
 
-	add(stored.Past, "SELECT *, rowid AS r FROM "+stored.Past, nil)
-	if g.N == t.Current().N && (t.Synced || t.Delta > 0) {
-		add("", t.Layout().uncompacted(g), nil)
-	} else { // the last rows before a column change, or before capture of the table ended
-		add(stored.Base, fmt.Sprintf("SELECT *, rowid AS r, %d::UBIGINT AS hi FROM %s", uint64(t.Epochs.generationEnd(g.N)), stored.Base), nil)
-	}
 	for _, f := range t.Away {
 		if f.N == g.N && e.Fetch != nil {
-			add("", statement("offloaded", "types", g.Types, "columns", g.ImportColumns("lo", "hi"), "file", e.Fetch(&f)), &f)
+			rows := statement("offloaded", "types", g.Types, "columns", g.ImportColumns("lo", "hi"), "file", e.Fetch(&f))
+			p := e.versionPlace(g, "", rows)
+			p.file = &f
+			all = append(all, p)
 		}
 	}
 	return all
+}
+
+// sharedPlaces lists the places outside the history of a generation that the current one shares. Its current rows are
+// also the past before the column change, and have the values of dropped columns. That past is erased, as if the rows
+// had been copied.
+func (e *Eraser) sharedPlaces(g *Generation) (all []place) {
+	t, l, base := e.Table, e.Table.Layout(), g.Stored(e.Table.OID).Base
+	current := "SELECT *, rowid AS r FROM " + base
+	if l.hasDeltas(g) { // Erase does not see deltas
+		all = append(all, e.versionPlace(g, "", "FROM "+l.uncompactedIn(g)+" WHERE hi IS NOT NULL"))
+		current = l.withDeltas("current", g)
+	}
+	current = fmt.Sprintf("SELECT *, %d::UBIGINT AS hi FROM (%s)", uint64(t.Epochs.generationStart(t.Current().N)), current)
+	if e.Keys != nil {
+		p := e.versionPlace(g, base, current)
+		p.keep = true
+		return append(all, p)
+	}
+
+	named := t.columnsFor(t.ShapeVersion(g.Version), e.Columns[0])
+	dropped := slices.DeleteFunc(l.droppedColumns(g, t.Current()), func(i int) bool { return !slices.Contains(named, i) })
+	if len(dropped) == 0 {
+		return all
+	}
+	p := e.versionPlace(g, base, current+" WHERE false"+list(" OR c%d IS NOT NULL", dropped))
+	p.replace = g.blank(dropped)
+	return append(all, p)
 }
 
 // changePlaces lists the places of a definition's changes. An erased change loses only its values, because the change log
@@ -289,14 +332,44 @@ func (e *Eraser) Find() (m Matches, err error) {
 		if e.Keys == nil {
 			break
 		}
-		if e.lifetimes, err = e.Conn.Rows(eraseFragment("follow", "places", places)); err != nil {
+		if e.lifetimes, err = e.follow(places); err != nil {
 			return m, err
 		}
 	}
 
-	err = duckdb.First(e.Conn.Rows(eraseFragment("count", "places", places))).Scan(&m.Versions, &m.Changes, &m.Kept, &m.First, &m.Last)
+	for _, p := range places {
+		found, err := e.count(p)
+		if err != nil {
+			return m, err
+		}
+		m.Add(found)
+	}
+	return m, nil
+}
+
+// follow returns the lifetimes that the selected rows belong to.
+func (e *Eraser) follow(places []place) (lifetimes [][]any, err error) {
+	selected, assigned := []string{eraseFragment("beginFollowing")}, []string{}
+	for _, p := range places {
+		selected = append(selected, eraseFragment("addSelected", "rows", p.Rows))
+		if p.Logged {
+			assigned = append(assigned, eraseFragment("addAssigned", "rows", p.Rows))
+		}
+	}
+
+	for _, sql := range append(selected, assigned...) {
+		if err := e.Conn.Exec(sql); err != nil {
+			return nil, err
+		}
+	}
+	return e.Conn.Rows(eraseFragment("follow"))
+}
+
+func (e *Eraser) count(p place) (m Matches, err error) {
+	counts := eraseFragment("count", "rows", p.Rows, "logged", p.Logged)
+	err = duckdb.First(e.Conn.Rows(counts)).Scan(&m.Versions, &m.Changes, &m.Kept, &m.First, &m.Last)
 	if err == nil && m.Versions > 0 {
-		m.Pins, err = duckdb.Collect[string](e.Conn.Rows(eraseFragment("pins", "places", places)))
+		m.Pins, err = duckdb.Collect[string](e.Conn.Rows(eraseFragment("pins", "rows", p.Rows)))
 	}
 	return m, err
 }
@@ -366,6 +439,11 @@ func (e *Eraser) Erase(record Erased) error {
 		victims := " FROM " + p.table + " WHERE rowid IN (FROM victims)"
 		if err == nil && n > 0 && p.replace != "" { // an UPDATE would hold all new values in memory
 			err = e.Conn.Exec(duckdb.InsertSQL(p.table, "SELECT * REPLACE ("+p.replace+")"+victims, n))
+		}
+		if err == nil && n > 0 && p.keep {
+			l := e.Table.Layout()
+			rows := "SELECT " + l.columnsAs(p.gen, l.generation()) + "lo FROM (SELECT *" + victims + ") b"
+			err = e.Conn.Exec(duckdb.InsertSQL(l.stored().Base, rows, n))
 		}
 		if err == nil && n > 0 {
 			err = e.Conn.Exec("DELETE" + victims)

@@ -40,28 +40,32 @@ LEFT JOIN lifetimes a ON a.key = new_key AND pos >= a.since AND pos < a.until
 LEFT JOIN lifetimes b ON b.key = old_key AND pos >= b.since AND pos < b.until
 {{end}}
 
-{{define "all"}}
-{{range $n, $p := .places}}{{if $n}}UNION ALL{{end}}
-SELECT lo, hi, pos, new_key, old_key, assigns, selected, {{$p.Logged}} AS logged FROM ({{$p.Rows}})
+{{/* Each of the next statements reads the .rows of one place. Reading all places at once would need too much memory after
+some twenty column changes. */}}
+{{define "beginFollowing"}}
+CREATE OR REPLACE TEMP TABLE selected_keys (key VARCHAR, pos HUGEINT);
+CREATE OR REPLACE TEMP TABLE assigned_keys (key VARCHAR, pos HUGEINT)
 {{end}}
+{{define "addSelected"}}INSERT INTO selected_keys SELECT unnest([new_key, old_key]), pos FROM ({{.rows}}) WHERE selected{{end}}
+{{define "addAssigned"}}
+INSERT INTO assigned_keys SELECT new_key, pos FROM ({{.rows}}) WHERE assigns AND new_key IN (SELECT key FROM selected_keys)
+{{end}}
+
+{{define "count"}}
+SELECT count(hi) FILTER (NOT {{.logged}}), count(hi) FILTER ({{.logged}}), count(*) - count(hi), min(lo), max(coalesce(hi, lo))
+FROM ({{.rows}}) WHERE selected
+{{end}}
+
+{{define "pins"}}
+SELECT DISTINCT p.name FROM pins p JOIN ({{.rows}}) x ON x.lo <= p.lsn AND p.lsn < x.hi WHERE selected
 {{end}}
 
 {{/* The lifetimes that the selected versions and changes belong to. */}}
 {{define "follow"}}
 SELECT DISTINCT s.key, coalesce(max(a.pos) FILTER (a.pos <= s.pos), 0)::VARCHAR,
   coalesce(min(a.pos) FILTER (a.pos > s.pos), 1::HUGEINT << 100)::VARCHAR
-FROM (SELECT unnest([new_key, old_key]) AS key, pos FROM ({{template "all" .}}) WHERE selected) s
-LEFT JOIN (SELECT new_key, pos FROM ({{template "all" .}}) WHERE assigns) a ON a.new_key = s.key
+FROM selected_keys s LEFT JOIN assigned_keys a ON a.key = s.key
 WHERE s.key IS NOT NULL GROUP BY s.key, s.pos
-{{end}}
-
-{{define "count"}}
-SELECT count(hi) FILTER (NOT logged), count(hi) FILTER (logged), count(*) - count(hi), min(lo), max(coalesce(hi, lo))
-FROM ({{template "all" .}}) WHERE selected
-{{end}}
-
-{{define "pins"}}
-SELECT DISTINCT p.name FROM pins p JOIN ({{template "all" .}}) ON lo <= p.lsn AND p.lsn < hi WHERE selected
 {{end}}
 
 {{/* The rest is for transitions. These are the row changes of table .oid after .from and up to .to. */}}

@@ -18,10 +18,7 @@ func (w Writer) newGen(version int32) error {
 	g.Version = version
 	w.t.Gens, w.t.Version = append(w.t.Gens, g), version
 	w.t.Changed = true
-	if err := w.conn.ExecAll(g.Create(w.t.OID)...); err != nil {
-		return err
-	}
-	return w.ShowLarge()
+	return w.conn.ExecAll(g.Create(w.t.OID)...)
 }
 
 func (g *Generation) columnIndexes() []int {
@@ -97,106 +94,6 @@ func (g *Generation) converted(interval string, more []string) string {
 	return strings.Join(append(cols, more...), ", ")
 }
 
-// refill fills the current generation from the previous one.
-func (w Writer) refill(old string, plan []int, to *change.Relation) error {
-	row, cols := make([]change.Value, len(plan)), ""
-	for i, j := range plan {
-		if j >= 0 {
-			cols += fmt.Sprintf("o.c%d, ", j)
-			continue
-		}
-		cols += fmt.Sprintf("x.c%d, ", i)
-		if m := to.Columns[i].Missing; m != nil {
-			row[i] = change.Value{State: change.Set, Text: []byte(*m)}
-		}
-	}
-	// One row with the values that older rows have in the added columns.
-	added, err := sqlValues(w.conn, w.t.Current(), w.t.Current().columnIndexes(), [][]change.Value{row}, nil)
-	if err != nil {
-		return err
-	}
-	defer added.Close()
-	return w.conn.Exec(fmt.Sprintf("INSERT INTO %s SELECT %so.lo FROM %s o, %s", w.t.Stored().Base, cols, old, added.SQL("x")))
-}
-
-// Widen starts a new generation in which a column is stored as text, from the commit in. last is the previous commit.
-func (w Writer) Widen(col int, last, in Mark) error {
-	if err := w.Compact(); err != nil {
-		return err
-	}
-	w.t.AsText = append(w.t.AsText, w.t.Shape().Columns[col].Name)
-	old, types := w.t.Stored().Base, w.t.Current().Types
-	if err := w.newGen(w.t.Version); err != nil {
-		return err
-	}
-	w.beginEpoch(last, in)
-	replaced := fmt.Sprintf("* REPLACE (%s AS c%d)", asText(fmt.Sprintf("c%d", col), types[col]), col)
-	return w.conn.Exec("INSERT INTO " + w.t.Stored().Base + " SELECT " + replaced + " FROM " + old)
-}
-
-// Carries reports whether the rows for another version of the table can be derived from its current rows.
-func (t *Table) Carries(version int32, trace *change.Trace) bool {
-	from, to := t.Shape(), t.ShapeVersion(version)
-	plan, ok := columnMapping(from, to)
-	// Without a replica identity, updates were not sent.
-	if !ok || len(to.Columns) == 0 || identified(to) && !identified(from) {
-		return false
-	}
-	return RowsKept(t.Trace, trace, plan, to)
-}
-
-// Reshape moves the table's rows to storage for another version or, if lost is set, marks the table for a new copy.
-// stored is the last commit, looked is the last catalog poll with the old definition, and in is the first sight of the
-// new one.
-func (w Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error {
-	w.t.Changed = true
-	from, to := w.t.Shape(), w.t.ShapeVersion(version)
-	still := followRenames(w.t.AsText, from, to)
-	w.t.Large = union(w.t.Large, followRenames(w.t.Large, from, to))
-	last := w.t.lastSeen(looked)
-	if lost {
-		w.t.AsText = union(w.t.AsText, still) // the old definition stays until the copy
-		w.t.Lose(stored, looked)
-		// Only the catalog's trace showed the change, so it may have happened at any time since the last poll.
-		if version == w.t.Version {
-			w.t.Lost.Stored = w.t.Lost.Looked
-		}
-		w.t.Lost.Looked = last // nothing was missed, so a poll after the last commit counts too
-		w.t.Note = "the table is copied again after a change of its columns"
-		return nil
-	}
-
-	plan, _ := columnMapping(from, to)
-	sameKeys := slices.Equal(Keys(from), Keys(to))
-	if plan != nil || !sameKeys {
-		if err := w.Compact(); err != nil {
-			return err
-		}
-	}
-
-	w.t.AsText = still
-	if plan == nil {
-		w.t.Version, w.t.Current().Version = version, version
-		w.beginEpoch(last, in)
-		if sameKeys {
-			return nil
-		}
-		return w.conn.Exec(w.t.Layout().viewSQL()) // the view may still join on the old key
-	}
-	for i, j := range plan {
-		if c := &to.Columns[i]; j < 0 && c.Missing != nil && !duckdb.Fits(FieldType(c).DuckDB, []byte(*c.Missing)) {
-			w.t.AsText = append(w.t.AsText, c.Name)
-		}
-	}
-
-	old := w.t.Stored().Base
-	if err := w.newGen(version); err != nil {
-		return err
-	}
-	w.beginEpoch(last, in)
-	return w.refill(old, plan, to)
-}
-
 // AddTextColumns adds the current and former columns that are or were stored as text instead of their DuckDB type.
 func (t *Table) AddTextColumns(names map[string]bool) {
 	for i, e := range t.Epochs {
@@ -217,6 +114,7 @@ func (w Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	last, closed := w.knownUntil(g.Version, looked, at)
 	w.t.Gens, w.t.Version, w.t.Synced, w.t.Filter, w.t.Await, w.t.Note = append(w.t.Gens, g), g.Version, true, f, nil, ""
 	w.t.Shaped, w.t.Unlogged, w.t.Unfilled, w.t.Merges, w.t.Changed = nil, false, false, 0, true
+	w.t.KeyConstraint = 0
 	w.beginEpoch(last, at)
 	return closed, w.ShowLarge()
 }
@@ -248,12 +146,13 @@ func (w Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err 
 	}
 	w.beginEpoch(last, at)
 	w.t.Synced, w.t.Unlogged, w.t.Note = true, true, unlogged
-	return closed, nil
+	w.t.KeyConstraint = 0
+	return closed, w.ShowLarge()
 }
 
 // fullyExpired reports whether all of an earlier generation has expired.
 func (t *Table) fullyExpired(g *Generation) bool {
-	return t.Epochs.generationEnd(g.N) <= t.Expired && len(t.heldIn(g.N, t.Held)) == 0
+	return t.storageEnd(g.N) <= t.Expired && len(t.heldIn(g.N, t.Held)) == 0
 }
 
 // LostBefore reports whether the table's rows have been unknown since before a commit.
@@ -272,7 +171,7 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 
 	var ended []string
 	if t.LostBefore(upTo) && len(t.Held) == 0 {
-		ended = append(ended, "("+t.Layout().uncompacted(t.Current())+")")
+		ended = append(ended, t.Layout().uncompacted(t.Current()))
 	}
 	if t.Renewed.LSN > 0 {
 		for _, g := range t.Gens {
@@ -292,6 +191,9 @@ func (t *Table) Expires(conn *duckdb.Conn, upTo history.LSN) (bool, error) {
 // Expire removes the versions that ended by upTo and, if lost is set, the last known rows. The versions of the held
 // states remain.
 func (w Writer) Expire(upTo Mark, lost bool, held []HeldState) error {
+	if err := w.clearExpiredColumns(upTo.LSN, held); err != nil {
+		return err
+	}
 	if len(held) > 0 { // a later compaction would drop all expired versions
 		if err := w.CompactEnded(upTo.LSN); err != nil {
 			return err
@@ -376,15 +278,22 @@ func (w Writer) Drop(looked, at Mark) error {
 // DropLeftovers drops the views and delta tables of earlier generations, which were kept for running statements.
 func (w Writer) DropLeftovers() error {
 	for _, g := range w.t.Gens[:max(len(w.t.Gens)-1, 0)] {
-		if err := w.conn.ExecAll(g.Stored(w.t.OID).dropDeltas()...); err != nil {
+		s := g.Stored(w.t.OID)
+		statements := s.dropDeltas()
+		if w.t.Delta > 0 && g.N >= w.t.Layout().deltaStart() {
+			statements = []string{s.dropView()}
+		}
+		if err := w.conn.ExecAll(statements...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (s Stored) dropView() string { return "DROP VIEW IF EXISTS " + s.View }
+
 func (s Stored) dropDeltas() []string {
-	return []string{"DROP VIEW IF EXISTS " + s.View, "DROP TABLE IF EXISTS " + s.Newer, "DROP TABLE IF EXISTS " + s.Ended}
+	return []string{s.dropView(), "DROP TABLE IF EXISTS " + s.Newer, "DROP TABLE IF EXISTS " + s.Ended}
 }
 
 // Export is a DuckDB table and the SELECT that exports it to Parquet.
@@ -399,9 +308,9 @@ func (t *Table) Exports() (all []Export) {
 		}
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.ExportColumns("lo")+" FROM "+s.Base, "SELECT "+g.ExportColumns("lo", "hi")+" FROM "+s.Past
-		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
-			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.Layout().withDeltas("current") + ")"
-			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM (" + t.Layout().uncompacted(g) + ") WHERE " +
+		if l := t.Layout(); l.hasDeltas(g) { // export the deltas as if they were compacted
+			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + l.withDeltas("current", g) + ")"
+			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM " + l.uncompactedIn(g) + " WHERE " +
 				kept("lo", "hi", t.Expired)
 		}
 		all = append(all, Export{s.Base, now}, Export{s.Past, past})
@@ -411,7 +320,7 @@ func (t *Table) Exports() (all []Export) {
 
 // Restore creates the generations' tables, and calls fill with each table and the select list that reads its export.
 func (w Writer) Restore(fill func(name, columns string) error) error {
-	w.t.Delta, w.t.Changed = 0, true
+	w.t.Delta, w.t.KeyConstraint, w.t.Changed = 0, 0, true
 	for i := range w.t.Gens {
 		g, s := &w.t.Gens[i], w.t.Gens[i].Stored(w.t.OID)
 		err := w.conn.ExecAll(g.Create(w.t.OID)...)
@@ -424,7 +333,10 @@ func (w Writer) Restore(fill func(name, columns string) error) error {
 			return err
 		}
 	}
-	return nil
+	if len(w.t.Gens) == 0 {
+		return nil
+	}
+	return w.conn.Exec(w.t.Layout().viewSQL())
 }
 
 // texts returns the indexes of the columns that can hold references.

@@ -50,10 +50,10 @@ func (t *Table) StatesToHold(read Read, pinned []history.LSN, upTo Mark) ([]Held
 	return held, nil
 }
 
-// heldIn returns the LSNs of those states that are read from generation n.
+// heldIn returns the LSNs of those states that are read from the storage of generation n.
 func (t *Table) heldIn(n int, states []HeldState) (held []history.LSN) {
 	for _, s := range states {
-		if t.Epochs[t.Epochs.indexAt(s.LSN)].N == n {
+		if t.Gens[t.Epochs[t.Epochs.indexAt(s.LSN)].N-1].reads(n) {
 			held = append(held, s.LSN)
 		}
 	}
@@ -69,7 +69,7 @@ func (t *Table) expireSQL(g *Generation, upTo history.LSN, lost bool, held []Hel
 		base += fmt.Sprintf(" AND lo > %d", at)
 	}
 
-	if lost || t.Epochs.generationEnd(g.N) <= upTo { // also rows that were current at a column change
+	if lost || t.storageEnd(g.N) <= upTo { // also rows that were current at a column change
 		return []string{past, base}
 	}
 	return []string{past}

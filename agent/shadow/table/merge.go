@@ -150,10 +150,15 @@ func (w Writer) endAll(lsn history.LSN) error {
 	if err := w.count(); err != nil {
 		return err
 	}
-	s, rows := w.t.Stored(), w.t.rows
+
+	var statements []string
+	for _, store := range w.t.Layout().liveStores() {
+		s := store.Stored(w.t.OID)
+		ended := fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base)
+		statements = append(statements, duckdb.InsertSQL(s.Past, ended, w.t.rows), "DELETE FROM "+s.Base)
+	}
 	w.t.rows = 0
-	return w.conn.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base),
-		rows), "DELETE FROM "+s.Base)
+	return w.conn.ExecAll(statements...)
 }
 
 func (f *merger) write() error {
@@ -195,16 +200,17 @@ func (f *merger) endOlderRows() error {
 
 	s, g, n := f.t.Stored(), f.t.Current(), int64(len(f.ended))
 	if f.useDeltas {
-		f.adds(s.Ended)
+		keys := f.t.Layout().endedTable()
+		f.adds(keys)
 		f.t.Delta += n
-		return f.w.conn.Exec(duckdb.InsertSQL(s.Ended, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
+		return f.w.conn.Exec(duckdb.InsertSQL(keys, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
 	}
 	f.adds(s.Past)
 	if f.keys == nil {
 		return f.w.endEqual(ended.SQL("w"), n, f.t.Layout().large(g))
 	}
 	return f.w.conn.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Base,
-		ended.SQL("w"), f.t.Layout().match("b", "w", cols)), n), g.deleteSQL(s.Base, ended, cols, f.t.Layout().large(g)))
+		ended.SQL("w"), f.t.Layout().sameKey(g, "w")), n), g.deleteSQL(s.Base, ended, cols, f.t.Layout().large(g)))
 }
 
 // deleteSQL returns a DELETE of the rows with the given keys. It avoids DELETE ... USING, for which DuckDB builds a
@@ -217,12 +223,20 @@ func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []i
 // endEqual ends one equal row of a keyless table for each row of ended, at the commit in its column n. ended has at
 // most most rows. Columns in large may hold references.
 func (w Writer) endEqual(ended string, most int64, large []int) error {
-	s, g := w.t.Stored(), w.t.Current()
-	find := statement("findEqual", "base", s.Base, "ended", ended, "types", g.Types,
-		"b", g.keyed("b", g.columnIndexes(), large), "w", g.keyed("w", g.columnIndexes(), large))
-	return w.conn.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+find,
-		duckdb.InsertSQL(s.Past, "SELECT b.*, v.n FROM "+s.Base+" b JOIN victims v ON b.rowid = v.r WHERE b.lo < v.n", most),
-		"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM victims)", "DROP TABLE victims")
+	l, g := w.t.Layout(), w.t.Current()
+	rows := l.gather(g, "lo, r, store", func(store *Generation) string {
+		return fmt.Sprintf("(SELECT *, rowid AS r, %d AS store FROM %s)", store.N, store.Stored(l.oid).Base)
+	})
+	statements := []string{"CREATE OR REPLACE TEMP TABLE victims AS " + statement("findEqual", "base", rows, "ended", ended,
+		"types", g.Types, "b", g.keyed("b", g.columnIndexes(), large), "w", g.keyed("w", g.columnIndexes(), large))}
+
+	for _, store := range l.liveStores() {
+		s, victims := store.Stored(l.oid), fmt.Sprintf("(FROM victims WHERE store = %d)", store.N)
+		statements = append(statements,
+			duckdb.InsertSQL(s.Past, "SELECT b.*, v.n FROM "+s.Base+" b JOIN "+victims+" v ON b.rowid = v.r WHERE b.lo < v.n", most),
+			"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM "+victims+")")
+	}
+	return w.conn.ExecAll(append(statements, "DROP TABLE victims")...)
 }
 
 // load appends the wanted new versions to a table, with lo and the optional column last, and returns their number.
@@ -336,7 +350,7 @@ func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 // Merge applies pending changes in the open transaction. If the table has more than direct rows, they go to its deltas.
 // If spareMemory is set, small deltas are not rewritten, which halves the time; see rewriteSmall.
 func (w Writer) Merge(p *Pending, direct int64, spareMemory bool) error {
-	f := &merger{t: w.t, w: w, direct: direct, keys: Keys(p.Shape)}
+	f := &merger{t: w.t, w: w, direct: direct, keys: mergeKeys(p.Shape, w.t.KeyConstraint)}
 	if err := f.choose(); err != nil {
 		return err
 	}
@@ -356,6 +370,10 @@ func (w Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	if len(rows) == 0 {
 		return nil
 	}
+	if err := w.SetKeyConstraint(0); err != nil { // the table may just have lost its replica identity
+		return err
+	}
+
 	g := w.t.Current()
 	texts, values := &Generation{Types: make([]string, len(g.Types))}, ""
 	for i, typ := range g.Types {

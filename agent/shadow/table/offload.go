@@ -39,6 +39,11 @@ func (w Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
 
 // historySource returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
 func (h History) historySource(g *Generation, from, to history.LSN) string {
+	return h.t.Layout().gather(g, "lo, hi", func(store *Generation) string { return h.historyIn(store, from, to) })
+}
+
+// historyIn is like historySource for the versions in one generation's storage.
+func (h History) historyIn(g *Generation, from, to history.LSN) string {
 	here := g.Stored(h.t.OID).Past
 	parts := []string{"FROM " + here}
 	for i := range h.t.Away {

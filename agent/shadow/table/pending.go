@@ -222,7 +222,7 @@ func (tl *Pending) fetch(w Writer, txs []change.Tx, from int) error {
 	size := 1
 	l := w.t.Layout()
 	sql := statement("fetch", "types", w.t.Current().Types, "wanted", wanted.SQL("w"), "rows", l.Referring(),
-		"on", l.match("b", "w", cols))
+		"on", l.sameKey(l.generation(), "w"))
 	err = w.conn.Each(context.Background(), sql, nil, func(cols []result.Column, i int) error {
 		row := make([]change.Value, len(cols)-1)
 		for j := range row {

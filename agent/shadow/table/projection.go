@@ -60,7 +60,8 @@ func (h History) project(tr *Transition, epochs [2]int, s Span) (projection, err
 					return p, err
 				}
 			case k < 0, s.Forward && now.Columns[k].Name != c.Name,
-				!sameType(&p.relation.Columns[k], &c) && !h.wasWidenedInPlace(&c, &p.relation.Columns[k]):
+				!sameType(&p.relation.Columns[k], &c) && !h.t.wasAlteredInPlace(&c, epoch, len(h.t.Epochs)-1) &&
+					!h.wasWidenedInPlace(&c, &p.relation.Columns[k]):
 				return p, sqlerr.New(sqlerr.FeatureNotSupported, "column %q of table %q has been altered or dropped since",
 					c.Name, now.Name)
 			case namesake != nil && p.relation.Columns[k].Name != c.Name:

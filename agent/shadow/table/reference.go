@@ -116,16 +116,6 @@ func (g *Generation) keyed(alias string, cols, large []int) []string {
 	return parts
 }
 
-// match returns SQL that compares two relations on non-null columns of the current generation.
-func (l Layout) match(a, b string, cols []int) string {
-	g := l.generation()
-	parts := g.keyed(a, cols, l.large(g))
-	for i, other := range g.keyed(b, cols, l.large(g)) {
-		parts[i] += " = " + other
-	}
-	return strings.Join(parts, " AND ")
-}
-
 var sizeFunctions = map[string]string{"VARCHAR": "strlen", "BLOB": "octet_length"}
 
 // ValueFunctions maps column types to the SQL functions that resolve references.
@@ -209,7 +199,7 @@ func (l Layout) References() (all []string) {
 		g := &l.gens[n]
 		s := g.Stored(l.oid)
 		tables := []string{s.Base, s.Past}
-		if n == len(l.gens)-1 && l.deltaRows > 0 {
+		if l.hasDeltas(g) && l.newer(g) != "" {
 			tables = append(tables, s.Newer)
 		}
 		for _, i := range l.large(g) {

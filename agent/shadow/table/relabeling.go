@@ -215,9 +215,23 @@ func (w Writer) Relabel(r *Relabeling) error {
 					return fmt.Errorf("relabel column %q of table %d: %w", c.Name, w.t.OID, err)
 				}
 			}
+			if err := w.relabelDefault(g, k, c.TypeOID, r); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// relabelDefault changes the value that an added column has in the rows of shared generations.
+func (w Writer) relabelDefault(g *Generation, k int, typ uint32, r *Relabeling) error {
+	if g.Sources == nil || g.Sources[k].Default == nil {
+		return nil
+	}
+	g.Sources = slices.Clone(g.Sources) // copies of the table share the slice
+	g.Sources[k].Default = new(r.Value(typ, *g.Sources[k].Default))
+	w.t.Changed = true
+	return w.conn.Exec(w.t.Layout().viewSQL())
 }
 
 func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabeling) (err error) {
@@ -254,8 +268,8 @@ func (w Writer) Has(r *Relabeling, after history.LSN, wanted func(typ uint32, te
 		if w.t.Current().Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {
 			continue
 		}
-		sql := fmt.Sprintf("SELECT DISTINCT c%d FROM (%s UNION ALL FROM %s WHERE lo > %d) WHERE "+
-			"c%[1]d IS NOT NULL", k, w.t.Layout().uncompacted(w.t.Current()), w.t.Stored().Past, uint64(after))
+		sql := fmt.Sprintf("SELECT DISTINCT c%d FROM (FROM %s UNION ALL FROM %s WHERE lo > %d) WHERE "+
+			"c%[1]d IS NOT NULL", k, w.t.Layout().uncompacted(w.t.Current()), w.t.Layout().past(), uint64(after))
 		err := w.conn.Each(context.Background(), sql, nil, func(cols []result.Column, i int) error {
 			if r.Has(c.TypeOID, string(cols[0].Bytes[i]), wanted) {
 				return errFound

@@ -98,8 +98,12 @@ func (h History) wasCopied(dropped, c *change.Column) (bool, error) {
 	}
 
 	// A generation keeps its last rows, unless the table was copied again. Without rows, nothing is proven.
-	rows, err := h.log.Read(fmt.Sprintf("SELECT count(*) > 0 AND bool_and((%[1]s) IS NOT DISTINCT FROM (%[2]s)) FROM %[3]s",
-		value(dropped), value(c), g.Stored(h.t.OID).Base))
+	end := h.t.Epochs.lastCommitIn(g.N)
+	if slices.ContainsFunc(h.t.Away, func(f OffloadedFile) bool { return g.reads(f.N) && f.Last > end }) {
+		return false, nil // some of them were offloaded
+	}
+	rows, err := h.log.Read(fmt.Sprintf("SELECT count(*) > 0 AND bool_and((%s) IS NOT DISTINCT FROM (%s)) FROM %s "+
+		"WHERE hi IS NULL OR hi > %d", value(dropped), value(c), h.storedVersions(i, end, end), uint64(end)))
 	return err == nil && rows[0][0] == true, err
 }
 

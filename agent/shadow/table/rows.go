@@ -149,7 +149,7 @@ func (h History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 		}
 		cols[k] = c + " AS " + quote.Ident(types.Column(name))
 	}
-	r.SQL = fmt.Sprintf("SELECT %[1]s FROM (%[2]s) WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
+	r.SQL = fmt.Sprintf("SELECT %[1]s FROM %[2]s WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
 		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), h.t.Layout().uncompacted(g),
 		h.historySource(g, at, at), uint64(at))
 	return r, nil
@@ -171,13 +171,8 @@ func (l Layout) historic(from, to *change.Relation, g, now *Generation, k int) (
 		return "CAST(" + quote.Standard(beforeChrist(*c.Missing, now.Types[k])) + " AS " + now.Types[k] + ")", nil
 	case j < 0:
 		return "NULL::" + now.Types[k], nil
-	case g.Types[j] == now.Types[k]:
-		return l.column(g, j), nil
-	case now.Types[k] == "VARCHAR":
-		return pgText(l.column(g, j), g.Types[j]), nil
 	}
-	// A value that does not fit must fail, not become NULL.
-	return fmt.Sprintf("CAST(%s AS %s)", l.column(g, j), now.Types[k]), nil
+	return convert(l.column(g, j), g.Types[j], now.Types[k]), nil
 }
 
 // beforeChrist converts the BC suffix of PostgreSQL's date or timestamp text to DuckDB's "(BC)" after the date.
@@ -209,8 +204,13 @@ func (v Snapshot) Contains(column string) string {
 func (l Layout) counted(v Snapshot) string {
 	cols := list("c%d, ", l.generation().columnIndexes())
 	return l.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
-		"(%[4]s) WHERE lo <= %[5]d UNION ALL SELECT %[1]s%[2]s - %[3]s AS times FROM %[6]s WHERE lo <= %[5]d) WHERE times <> 0",
-		cols, v.Contains("lo"), v.Contains("hi"), l.uncompacted(l.generation()), uint64(v.UpTo), l.stored().Past))
+		"%[4]s WHERE lo <= %[5]d UNION ALL SELECT %[1]s%[2]s - %[3]s AS times FROM %[6]s WHERE lo <= %[5]d) WHERE times <> 0",
+		cols, v.Contains("lo"), v.Contains("hi"), l.uncompacted(l.generation()), uint64(v.UpTo), l.past()))
+}
+
+// past returns a FROM item for the current generation's local history.
+func (l Layout) past() string {
+	return l.gather(l.generation(), "lo, hi", func(store *Generation) string { return store.Stored(l.oid).Past })
 }
 
 // unite returns the union of tables' rows with the first table's columns. A column that any table stores as text is
@@ -257,8 +257,9 @@ var ErrMoved = errors.New("the table's rows in this snapshot can no longer be de
 
 // Summary returns the SELECT of the table's row in foreshadow.tables.
 func (t *Table) Summary(merged history.LSN) string {
-	rel := t.Shape()
+	rel, l := t.Shape(), t.Layout()
 	return statement("summary", "t", t, "name", QualifiedName(rel), "identity", identityNames[rel.Identity],
+		"base", l.base(), "newer", l.gather(l.generation(), "lo", l.newer),
 		"merged", merged, "asText", strings.Join(t.AsText, ", "))
 }
 

@@ -55,33 +55,6 @@ func QualifiedName(rel *change.Relation) string { return rel.Schema + "." + rel.
 // FieldType returns a column's type.
 func FieldType(c *change.Column) types.Type { return types.Of(c.TypeOID, c.TypMod) }
 
-// Numbered infers the attribute numbers of a streamed definition when the catalog changed before they could be read.
-// Numbers are never reused, so columns that existed both before and later also existed in between. If their count
-// matches, they are the same columns in the same order. For a dropped table, columns are matched by name and type.
-func Numbered(rel, before *change.Relation) *change.Relation {
-	var kept []change.Column
-	gone := rel.Later == nil && slices.ContainsFunc(rel.Columns, unnumbered)
-	if gone && slices.EqualFunc(rel.Columns, before.Columns, func(x, y change.Column) bool {
-		return x.Name == y.Name && x.TypeOID == y.TypeOID && x.TypMod == y.TypMod
-	}) {
-		kept = before.Columns
-	}
-	for _, c := range before.Columns {
-		if c.AttNum != 0 && slices.Contains(rel.Later, c.AttNum) {
-			kept = append(kept, c)
-		}
-	}
-	if !gone && rel.Later == nil || len(kept) != len(rel.Columns) {
-		return rel
-	}
-	r := *rel
-	r.Columns, r.Later = slices.Clone(rel.Columns), nil
-	for i := range r.Columns {
-		r.Columns[i].AttNum, r.Columns[i].Missing, r.Columns[i].Rewrite = kept[i].AttNum, kept[i].Missing, kept[i].Rewrite
-	}
-	return &r
-}
-
 // Risky lists the columns in which a value may not fit its DuckDB type.
 func Risky(g *Generation) []int {
 	var cols []int
@@ -114,26 +87,52 @@ func union(a, b []string) []string {
 }
 
 // columnMapping returns, for each new column, the index of its old column, or -1 if it was added. plan is nil if the columns
-// are the same. ok is false if the values of older rows cannot be derived.
+// are stored alike. ok is false if the values of older rows cannot be derived, even if the table was not rewritten.
 func columnMapping(from, to *change.Relation) (plan []int, ok bool) {
 	plan = make([]int, len(to.Columns))
 	same := len(from.Columns) == len(to.Columns)
 	for i := range to.Columns {
 		c := &to.Columns[i]
 		j := origin(from, c)
-		if j >= 0 && (from.Columns[j].TypeOID != c.TypeOID || from.Columns[j].TypMod != c.TypMod) {
+		if j >= 0 && !keepsValues(&from.Columns[j], c) {
 			return nil, false
 		}
 		if j < 0 && c.Rewrite || unnumbered(*c) != slices.ContainsFunc(from.Columns, unnumbered) {
 			return nil, false
 		}
 		plan[i] = j
-		same = same && j == i
+		same = same && j == i && FieldType(&from.Columns[j]).DuckDB == FieldType(c).DuckDB
 	}
 	if same {
 		return nil, true
 	}
 	return plan, true
+}
+
+// keepsValues reports whether a change of a column's type keeps the meaning of its values, if PostgreSQL makes it
+// without a rewrite. It does so between the two timestamp types only in UTC.
+func keepsValues(old, c *change.Column) bool {
+	return old.TypeOID == c.TypeOID || isString(old) && isString(c) || isTimestamp(old) && isTimestamp(c)
+}
+
+func isString(c *change.Column) bool {
+	return c.TypeOID == types.Text || c.TypeOID == types.Varchar || isCaseless(c)
+}
+
+func isCaseless(c *change.Column) bool { return strings.HasSuffix(c.TypeName, "citext") }
+
+func isTimestamp(c *change.Column) bool {
+	return c.TypeOID == types.Timestamp || c.TypeOID == types.TimestampTZ
+}
+
+// retyped returns the old columns that have another type in the next definition.
+func retyped(from, to *change.Relation) (columns []*change.Column) {
+	for k := range to.Columns {
+		if j := origin(from, &to.Columns[k]); j >= 0 && !sameType(&from.Columns[j], &to.Columns[k]) {
+			columns = append(columns, &from.Columns[j])
+		}
+	}
+	return columns
 }
 
 // RowsKept reports whether older rows still have their known values, given two catalog traces and a columnMapping.

@@ -11,15 +11,15 @@ func (t *Table) VersionSizes() (selects []string) {
 			continue
 		}
 
-		s, size, current := g.Stored(t.OID), g.rowSizeSQL(), i == len(t.Gens)-1
+		s, size, current := g.Stored(t.OID), g.rowSizeSQL(), t.Current().reads(g.N)
 		add := func(ended, from string) {
 			selects = append(selects, fmt.Sprintf("SELECT %d, %s::UBIGINT, %s FROM %s", t.OID, ended, size, from))
 		}
 		add("hi", s.Past)
 		if !current {
-			add(fmt.Sprint(uint64(t.Epochs.generationEnd(g.N))), s.Base)
+			add(fmt.Sprint(uint64(t.storageEnd(g.N))), s.Base)
 		} else if t.Delta > 0 {
-			add("hi", "("+t.Layout().uncompacted(g)+") WHERE "+kept("lo", "hi", t.Expired))
+			add("hi", t.Layout().uncompactedIn(g)+" WHERE "+kept("lo", "hi", t.Expired))
 		}
 	}
 	return selects

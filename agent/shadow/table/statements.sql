@@ -100,11 +100,11 @@ and intervals are then compared as text, because a window function may substitut
 WITH wanted AS (FROM {{.ended}}),
   w AS (SELECT *, row_number() OVER (PARTITION BY {{template "exactNames" .types}} ORDER BY n) AS k
     FROM (SELECT n{{range $i, $w := .w}}, {{$w}}{{template "exact" index $.types $i}} AS e{{$i}}{{end}} FROM wanted w)),
-  b AS (SELECT *, row_number() OVER (PARTITION BY {{template "exactNames" .types}} ORDER BY lo, r) AS k
-    FROM (SELECT rowid AS r, lo{{range $i, $b := .b}}, {{$b}}{{template "exact" index $.types $i}} AS e{{$i}}{{end}}
-      FROM (SELECT b.rowid, b.* FROM {{.base}} b SEMI JOIN wanted w
+  b AS (SELECT *, row_number() OVER (PARTITION BY {{template "exactNames" .types}} ORDER BY lo, store, r) AS k
+    FROM (SELECT store, r, lo{{range $i, $b := .b}}, {{$b}}{{template "exact" index $.types $i}} AS e{{$i}}{{end}}
+      FROM (SELECT b.* FROM {{.base}} b SEMI JOIN wanted w
         ON true{{range $i, $b := .b}} AND {{$b}} IS NOT DISTINCT FROM {{index $.w $i}}{{end}}) b))
-SELECT b.r, w.n FROM b JOIN w ON b.k = w.k{{range len .types}} AND b.e{{.}} IS NOT DISTINCT FROM w.e{{.}}{{end}}
+SELECT b.store, b.r, w.n FROM b JOIN w ON b.k = w.k{{range len .types}} AND b.e{{.}} IS NOT DISTINCT FROM w.e{{.}}{{end}}
 {{end}}
 {{define "exact"}}{{if eq . "FLOAT" "DOUBLE" "INTERVAL"}}::VARCHAR{{end}}{{end}}
 {{define "exactNames"}}{{range len .}}{{if .}}, {{end}}e{{.}}{{end}}{{end}}
@@ -122,9 +122,9 @@ FROM {{.wanted}} JOIN {{.rows}} b ON {{.on}}
 {{define "summary"}}
 SELECT {{literal .name}}, {{.t.OID}}::UINTEGER, {{.t.Version}}::INTEGER, {{literal .identity}},
   (SELECT count(*) FROM {{.t.Stored.View}}),
-  (SELECT count(*) FROM {{.t.Stored.Base}}){{range .t.Away}} + {{.Rows}}{{end}}
+  (SELECT count(*) FROM {{.base}}){{range .t.Away}} + {{.Rows}}{{end}}
     {{range .t.Gens}} + (SELECT count(*) FROM {{(.Stored $.t.OID).Past}}){{end}}
-    {{if .t.Delta}} + (SELECT count(*) FROM {{.t.Stored.Newer}}){{end}},
+    {{if .t.Delta}} + (SELECT count(*) FROM {{.newer}}){{end}},
   {{printf "%d" .merged}}::UBIGINT,
   nullif(concat_ws('; ',
     {{if .t.Note}}{{literal .t.Note}}{{else if not (or .t.Synced .t.Dropped)}}'being copied'{{else}}NULL{{end}}

@@ -31,6 +31,10 @@ type Table struct {
 	Unknown     int64  `json:",omitempty"`        // values that were not sent and could not be found
 	Delta       int64  `json:"Pending,omitempty"` // rows in the delta tables
 	Merges      int64  `json:",omitempty"`        // merges into the delta tables since the last copy
+	// DeltaGen is the generation in which the delta rows began to accumulate; 0 means the current one.
+	DeltaGen int `json:",omitempty"`
+	// KeyConstraint is set while merges use the primary key of a table with REPLICA IDENTITY FULL.
+	KeyConstraint uint32 `json:",omitempty"`
 	// MergedN is the last merged journal record, if this table is ahead of others.
 	MergedN  int64           `json:"FoldedN,omitempty"`
 	Parts    Memberships     `json:",omitempty"`
@@ -67,6 +71,8 @@ type Table struct {
 	rows       int64       // last counted rows of Base, in this process
 	compaction *Compaction // last started compaction, in this process
 	fetchRows  int         // row limit of the next fetch; 0 = firstFetch
+
+	streamedConstraint uint32 // the KeyConstraint of the last relation message, in this process
 }
 
 // storage holds the state on which the SELECT of the current rows of a table or its parents depends.
@@ -98,6 +104,9 @@ type Generation struct {
 	N       int
 	Version int32
 	Types   []string // DuckDB type of each column
+	// Shared lists the earlier generations that store some of its rows, oldest first. Sources is set if there are any.
+	Shared  []int          `json:",omitempty"`
+	Sources []ColumnSource `json:",omitempty"`
 }
 
 // Stored names a generation's DuckDB tables. Base holds the current rows and Past their history. Tables with a key also

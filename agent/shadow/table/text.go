@@ -21,17 +21,25 @@ var (
 )
 
 var (
-	expression, deltaFragment = duckdb.Templates(valuesSQL, nil), duckdb.Templates(deltasSQL, nil)
-	statement                 = duckdb.Templates(statementsSQL, template.FuncMap{
-		"pgText": pgText, "outText": conversion("outText"), "compared": compared,
+	expression    = duckdb.Templates(valuesSQL, template.FuncMap{"isFraction": isFraction})
+	deltaFragment = duckdb.Templates(deltasSQL, nil)
+	statement     = duckdb.Templates(statementsSQL, template.FuncMap{
+		"pgText": pgText, "outText": outText, "compared": compared,
 		"literal": quote.Standard, "time": formatTime, "hasPrefix": strings.HasPrefix,
 		"column":  func(name string) string { return quote.Ident(types.Column(name)) },
 		"element": func(name string) string { return quote.Standard(`"` + inElement.Replace(name) + `"`) },
 	})
-	asText, pgText, inText = conversion("asText"), conversion("pgText"), conversion("inText")
+	asText, pgText  = conversion("asText"), conversion("pgText")
+	outText, inText = conversion("outText"), conversion("inText")
 )
 
 var inElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// isFraction reports whether a type is a DECIMAL without integer digits, which DuckDB prints without a leading zero.
+func isFraction(typ string) bool {
+	precision, scale, _ := strings.Cut(strings.TrimPrefix(typ, "DECIMAL("), ",")
+	return precision+")" == scale
+}
 
 // conversion returns a function that renders an expression of values.sql for a value of a DuckDB type.
 func conversion(name string) func(value, typ string) string {

@@ -242,5 +242,5 @@ func (h History) storedVersions(epoch int, from, to history.LSN) string {
 	l := h.t.Layout()
 	l.largeColumns = nil
 	g := &h.t.Gens[h.t.Epochs[epoch].N-1]
-	return fmt.Sprintf("(FROM (%s) UNION ALL BY NAME FROM %s)", l.uncompacted(g), h.historySource(g, from, to))
+	return fmt.Sprintf("(FROM %s UNION ALL BY NAME FROM %s)", l.uncompacted(g), h.historySource(g, from, to))
 }

@@ -102,7 +102,7 @@ func (h History) backdateErasedRows(tr *Transition, at [2]history.LSN, p project
 			return err
 		}
 
-		begun := fmt.Sprintf("lo <= %d", uint64(at[1]))
+		begun := fmt.Sprintf("lo <= %d AND (hi IS NULL OR hi > %d)", uint64(at[1]), uint64(at[0]))
 		if i == first { // versions keep their lo when they move to a later generation
 			begun += fmt.Sprintf(" AND lo > %d", uint64(at[0]))
 		}

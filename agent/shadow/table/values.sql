@@ -1,6 +1,6 @@
 {{/* Expressions that convert a value .c of the DuckDB type .type. */}}
 
-{{/* A cast to text, with timestamps in PostgreSQL's format. */}}
+{{/* A cast to text, with timestamps and fractions in PostgreSQL's format. */}}
 {{define "asText"}}
 {{if eq .type "TIMESTAMP" "TIMESTAMPTZ"}}
   {{$c := .c}}{{$zone := ""}}
@@ -8,6 +8,8 @@
   CASE WHEN isinf({{$c}}) THEN {{$c}}::VARCHAR
     WHEN {{$c}}::VARCHAR LIKE '%(BC)%' THEN replace({{$c}}::VARCHAR, ' (BC)', '') || '{{$zone}} BC'
     ELSE {{$c}}::VARCHAR || '{{$zone}}' END
+{{else if isFraction .type}}
+  regexp_replace({{.c}}::VARCHAR, '^(-?)\.', '\10.')
 {{else}}
   {{.c}}::VARCHAR
 {{end}}
@@ -36,6 +38,11 @@
 {{else}}
   {{template "asText" .}}
 {{end}}
+{{end}}
+
+{{/* A value of one timestamp type as the other one, .type, in UTC. */}}
+{{define "inUTC"}}
+CASE WHEN isinf({{.c}}) THEN ({{.c}})::VARCHAR::{{.type}} ELSE make_{{.type}}(epoch_us({{.c}})) END
 {{end}}
 
 {{/* The three parts of an interval. */}}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -26,19 +25,16 @@ func (h History) versions(p history.Ref) (Rows, error) {
 		return Rows{}, err
 	}
 
-	shape := h.t.shapeOf(i)
 	last, ended := h.through(i)
 	now := &h.t.Gens[last-1]
-	r := named(shape, now)
-	parts := []string{fmt.Sprintf("SELECT %slo, coalesce(hi, %s)::UBIGINT AS hi FROM (%s) WHERE lo <= %d AND (hi IS "+
-		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.columnIndexes()), ended,
-		h.t.Layout().uncompacted(now), uint64(to), uint64(from))}
+	r := named(h.t.shapeOf(i), now)
+	var parts []string
 	for n := range last {
-		g := &h.t.Gens[n]
-		if h.t.Epochs.generationEnd(g.N) <= from {
+		store := &h.t.Gens[n]
+		if h.t.storageEnd(store.N) <= from && !now.reads(store.N) {
 			continue
 		}
-		cols, err := h.carried(g, shape, &r)
+		cols, err := h.versionColumns(store, now, i, from)
 		if err != nil && p.Incomplete != nil {
 			p.Incomplete(sqlerr.From(err).WithDetail("The versions with the other type are not shown."))
 			continue
@@ -46,8 +42,15 @@ func (h History) versions(p history.Ref) (Rows, error) {
 		if err != nil {
 			return r, err
 		}
-		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, h.historySource(g, from, to),
-			uint64(to), uint64(from)))
+
+		sources := []string{h.historyIn(store, from, to)}
+		if now.reads(store.N) {
+			sources = append(sources, h.t.Layout().uncompactedIn(store))
+		}
+		for _, rows := range sources {
+			parts = append(parts, fmt.Sprintf("SELECT %slo, least(hi, %s)::UBIGINT AS hi FROM %s b WHERE lo <= %d AND "+
+				"(b.hi IS NULL OR b.hi > %d AND b.hi > lo)", cols, ended, rows, uint64(to), uint64(from)))
+		}
 	}
 
 	cols := ""
@@ -127,7 +130,8 @@ func (h History) through(i int) (n int, ended string) {
 	n = h.t.Epochs[i].N
 	for k := i + 1; k < len(h.t.Epochs); k++ {
 		e := &h.t.Epochs[k]
-		if plan, ok := columnMapping(h.t.shapeOf(k-1), h.t.shapeOf(k)); e.N != n && (!ok || plan != nil) {
+		before, after := h.t.shapeOf(k-1), h.t.shapeOf(k)
+		if plan, ok := columnMapping(before, after); e.N != n && (!ok || plan != nil || retyped(before, after) != nil) {
 			return n, fmt.Sprint(uint64(e.In.LSN))
 		}
 		n = e.N
@@ -135,25 +139,58 @@ func (h History) through(i int) (n int, ended string) {
 	return n, "NULL"
 }
 
-// carried lists a definition's columns as read from another generation. Columns added later are NULL.
-func (h History) carried(g *Generation, to *change.Relation, r *Rows) (cols string, err error) {
-	stored := h.t.ShapeVersion(g.Version)
+// versionColumns returns the select list that reads the versions in a generation's storage with the columns of an epoch,
+// in the types of now. A version has the values that it had in the generation in which it ended. Those that ended by
+// from do not matter.
+func (h History) versionColumns(store, now *Generation, epoch int, from history.LSN) (string, error) {
+	last := min(h.t.Layout().lastReader(store.N), now.N)
+	values, err := h.carried(store, &h.t.Gens[last-1], now, epoch)
+	if err != nil {
+		return "", err
+	}
+
+	later, cases := values, make([]string, len(values))
+	for n := last - 1; n >= store.N && h.t.Epochs.generationEnd(n) > from; n-- {
+		earlier, err := h.carried(store, &h.t.Gens[n-1], now, epoch)
+		if err != nil {
+			return "", err
+		}
+		for k := range earlier {
+			if earlier[k] != later[k] {
+				cases[k] = fmt.Sprintf("WHEN b.hi <= %d THEN %s %s", uint64(h.t.Epochs.lastCommitIn(n)), earlier[k], cases[k])
+			}
+		}
+		later = earlier
+	}
+
+	return quote.Join(now.columnIndexes(), "", func(k int) string {
+		if cases[k] == "" {
+			return fmt.Sprintf("%s AS c%d, ", values[k], k)
+		}
+		return fmt.Sprintf("CASE %sELSE %s END AS c%d, ", cases[k], values[k], k)
+	}), nil
+}
+
+// carried returns an epoch's columns, in the types of now, for a row of store as generation g shows it. Columns added
+// after g are NULL.
+func (h History) carried(store, g, now *Generation, epoch int) (values []string, err error) {
+	stored, to := h.t.ShapeVersion(g.Version), h.t.shapeOf(epoch)
 	from := renumber(stored, h.t.successors(stored, to))
 	for k := range to.Columns {
 		c := &to.Columns[k]
 		j := origin(from, c)
-		value := fmt.Sprintf("c%d", j)
-		switch {
-		case j < 0:
-			value = "NULL"
-		case from.Columns[j].TypeOID != c.TypeOID && from.Columns[j].AttNum == stored.Columns[j].AttNum:
-			return "", sqlerr.New(sqlerr.FeatureNotSupported,
+		if j < 0 {
+			values = append(values, "NULL::"+now.Types[k])
+			continue
+		}
+
+		hadOtherType := from.Columns[j].TypeOID != c.TypeOID && from.Columns[j].AttNum == stored.Columns[j].AttNum
+		if hadOtherType && !h.t.wasAlteredInPlace(c, h.t.Epochs.lastIn(g.N), epoch) {
+			return nil, sqlerr.New(sqlerr.FeatureNotSupported,
 				"column %q of table %q had another type within the interval", c.Name, to.Name).
 				WithHint("Query the time before position %s and the time after it separately.", h.t.Epochs.generationEnd(g.N))
-		case g.Types[j] != r.Types[k] && r.Types[k] == "VARCHAR":
-			value = asText(value, g.Types[j])
 		}
-		cols += fmt.Sprintf("%s::%s AS c%d, ", value, r.Types[k], k)
+		values = append(values, convert(h.t.Layout().value(store, g, "b.", j), g.Types[j], now.Types[k]))
 	}
-	return cols, nil
+	return values, nil
 }
