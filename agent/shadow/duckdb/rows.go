@@ -135,23 +135,18 @@ const deadlockTime = 5 * time.Second
 // deadlocked. ExecutePending alone would spin while other threads finish the last tasks.
 func work(pending duck.PendingResult, streams bool) duck.PendingState {
 	const shortest, longest = 20 * time.Microsecond, time.Millisecond
-	blocked := time.Duration(0)
+	waited := time.Duration(0)
 	for pause := shortest; ; {
 		switch state := duck.PendingExecuteTask(pending); state {
 		case duck.PendingStateResultNotReady:
-			pause, blocked = shortest, 0
+			pause, waited = shortest, 0
 		case duck.PendingStateNoTasksAvailable:
-			blocked += pause
-			if streams && pause == longest {
-				switch duck.PendingExecuteCheckState(pending) {
-				case duck.PendingStateError:
-					return duck.PendingStateError
-				case duck.PendingStateResultReady: // here this also means that tasks are blocked
-				default:
-					blocked = 0
-				}
+			waited += pause
+			// The check reports blocked tasks as ready. Its other results are unreliable: success can look like an error.
+			if streams && waited > time.Second && duck.PendingExecuteCheckState(pending) != duck.PendingStateResultReady {
+				waited = 0
 			}
-			if streams && blocked > deadlockTime {
+			if streams && waited > deadlockTime {
 				return state
 			}
 			pace.Nap(pause)
