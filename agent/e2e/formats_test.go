@@ -61,6 +61,12 @@ var formats = map[string][]question{
 			"public.few|erased|1|request 2 erased data from its 2 rows, so the rest cannot be verified"},
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
 	},
+	"format-8": { // commit 30724375, after a clean end, with three generations of a table with REPLICA IDENTITY FULL
+		{"analyst", "SELECT count(*), sum(n), count(*) FILTER (WHERE note = 'old') FROM many", "11997|10.0|11988"},
+		{"analyst", "SELECT count(*), sum(n), count(note) FROM many VERSIONS BETWEEN MINVALUE AND MAXVALUE", "12021|17.0|12011"},
+		{"analyst", "SELECT count(*), sum(gone), sum(n) FROM many AS OF '2026-12-30 23:58:45.561937+00'", "12000|12000|10.0"},
+		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
+	},
 }
 
 // mergedTwice is of folders, after a clean end, with two merges beside a large table, the second of rows of the first.
