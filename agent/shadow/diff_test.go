@@ -141,3 +141,25 @@ updated|~|null, 1|NULL, 1|{"NAME"}`, "NAME", name), `"N"`, `"`+n+`"`)
 		t.Errorf("the log names the rows %s", got)
 	}
 }
+
+func TestDiffIgnoresTimeZoneThatColumnGainsInPlace(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+
+	withType := func(oid uint32) *change.Relation {
+		return &change.Relation{OID: 5, Schema: "public", Name: "t", Identity: change.IdentityDefault,
+			Trace: &change.Trace{File: 1, Width: 2}, Columns: []change.Column{
+				{Name: "id", TypeOID: types.Int4, TypMod: -1, AttNum: 1, Key: true},
+				{Name: "at", TypeOID: oid, TypMod: -1, AttNum: 2}}}
+	}
+	load(t, d, withType(types.Timestamp), 10, row("1", "2026-01-02 03:04:05"), row("2", "2026-01-02 03:04:05"))
+	put(t, d, 20, change.Change{Op: change.Update, Relation: withType(types.TimestampTZ),
+		After: row("2", "2026-01-02 04:04:05+00")})
+
+	sql, err := d.Diff(t.Context(), 5, history.AsOf{LSN: 10}, history.AsOf{LSN: 20})
+	noErrors(t, err)
+	if got := ask(t, d, "SELECT count(*) FROM ("+sql+")"); got != "1" {
+		t.Errorf("differing rows = %s, want 1", got)
+	}
+}

@@ -339,3 +339,24 @@ func TestPinKeepsDroppedColumnOfSharedGeneration(t *testing.T) {
 		t.Errorf("stored values of the dropped column = %s, want 0", got)
 	}
 }
+
+func TestErasureMatchesDefaultOfAddedColumnInSharedGeneration(t *testing.T) {
+	t.Parallel()
+	d := openWithoutBackground(t, Options{Dir: t.TempDir(), Direct: -1})
+	load(t, d, items(), 10, row("1", "a", "1"), row("2", "b", "2"), row("3", "c", "3"))
+	put(t, d, 20, change.Change{Op: change.Delete, Relation: items(), Before: row("3", "-", "-")})
+
+	added := items()
+	added.Columns = append(added.Columns, change.Column{Name: "tenant", TypeOID: types.Int4, TypMod: -1, AttNum: 4,
+		Missing: new("7")})
+	put(t, d, 30, change.Change{Op: change.Update, Relation: added, After: row("2", "b", "2", "8")})
+	put(t, d, 40, change.Change{Op: change.Delete, Relation: added, Before: row("1", "-", "-", "-")})
+	if got := d.tables.all[10].Current().Shared; len(got) == 0 {
+		t.Fatal("no generation is shared")
+	}
+
+	erased := table.Selection{Columns: []string{"tenant"}, Keys: [][]string{{"7"}}}
+	noErrors(t, eraseItems(t.Context(), d, erased, func(string) {}))
+	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 10}, Historic: true}, "3|c|3") // it never had a tenant
+	shows(t, d, history.Ref{OID: 10}, "2|b|2|8")
+}

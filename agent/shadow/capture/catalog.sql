@@ -39,10 +39,11 @@ SELECT c.oid::int8, c.relfilenode::int8, c.relnatts::int8,
   CASE WHEN c.reltuples BETWEEN 0 AND 1e13 THEN c.reltuples ELSE 0 END::int8,
   coalesce(has_table_privilege(c.oid, 'SELECT'), true), -- NULL if it was dropped since the snapshot
   h.parents, i.oid IS NOT NULL, c.relkind = 'm', c.relispopulated, g.list, c.oid IN ({withheld}),
-  -- A constraint with an xmax may be dropped by a transaction that is already in the stream, but not yet visible.
+  -- A constraint with a recent xmax may be dropped by a transaction that is already in the stream, but not yet visible.
   CASE WHEN c.relreplident = 'f' AND i.usable AND NOT i.partial THEN coalesce((
     SELECT k.oid::int8 FROM pg_constraint k
-    WHERE k.conrelid = c.oid AND k.contype = 'p' AND NOT k.condeferrable AND k.xmax = 0), 0) ELSE 0 END
+    WHERE k.conrelid = c.oid AND k.contype = 'p' AND NOT k.condeferrable
+      AND age(k.xmax) > age(pg_snapshot_xmin(pg_current_snapshot())::xid)), 0) ELSE 0 END
 FROM pg_class c LEFT JOIN identity i ON i.oid = c.oid JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
 LEFT JOIN base ON base.oid = a.atttypid AND NOT EXISTS (SELECT FROM base d WHERE d.oid = base.base)

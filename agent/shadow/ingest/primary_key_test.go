@@ -67,6 +67,7 @@ func TestFullIdentityUsesPrimaryKeyOnlyWhileItHolds(t *testing.T) {
 	if _, err := dropping.Exec(t.Context(), "ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}
+	check("ALTER TABLE t ADD after_rollback int", true)
 	a.stop()
 	rebuild(t, dir)
 }

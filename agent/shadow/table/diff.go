@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
@@ -94,5 +95,8 @@ func (s *side) Value(prefix string, i int, other string) string {
 
 // Differs returns the condition that column k differs from column j of the earlier side a.
 func (s *side) Differs(k int, a *side, j int) string {
+	if strings.HasPrefix(a.Types[j], "TIMESTAMP") && strings.HasPrefix(s.Types[k], "TIMESTAMP") { // compared in UTC
+		return fmt.Sprintf("(%s) IS DISTINCT FROM b.c%d", convert(fmt.Sprint("a.c", j), a.Types[j], s.Types[k]), k)
+	}
 	return a.Value("a.", j, s.Types[k]) + " IS DISTINCT FROM " + s.Value("b.", k, a.Types[j])
 }

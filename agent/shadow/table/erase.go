@@ -177,10 +177,50 @@ func (g *Generation) text(column int) string {
 	return pgText(fmt.Sprintf("c%d", column), g.Types[column])
 }
 
+// laterShape is how a generation shows the versions in a storage that it shares.
+type laterShape struct {
+	rel     *change.Relation
+	text    func(column int) string
+	applies string // the condition that a version had not ended before that generation
+}
+
+func (e *Eraser) laterShapes(store *Generation) (all []laterShape) {
+	t := e.Table
+	l := t.Layout()
+	for n := store.N + 1; n <= l.lastReader(store.N); n++ {
+		g := &t.Gens[n-1]
+		all = append(all, laterShape{
+			rel:     t.ShapeVersion(g.Version),
+			text:    func(k int) string { return pgText("("+l.value(store, g, "", k)+")", g.Types[k]) },
+			applies: fmt.Sprintf("(hi IS NULL OR hi >= %d)", uint64(t.Epochs.generationStart(n))),
+		})
+	}
+	return all
+}
+
+// matchesInAnyShape returns the condition that a version in a storage has one of the keys, also through the default of
+// a column that was added later, or in a later type.
+func (e *Eraser) matchesInAnyShape(store *Generation) string {
+	last := e.describeRow(e.Table.ShapeVersion(store.Version), store.text).Matches
+	matches := last
+	for _, s := range e.laterShapes(store) {
+		if next := e.describeRow(s.rel, s.text).Matches; next != last {
+			matches += fmt.Sprintf(" OR (%s AND %s)", s.applies, next)
+			last = next
+		}
+	}
+	return "(" + matches + ")"
+}
+
 // versionPlace describes rows that have the columns of a generation.
 func (e *Eraser) versionPlace(g *Generation, table, rows string) place {
 	rel := e.Table.ShapeVersion(g.Version)
-	rows = eraseFragment("versions", "rows", rows, "row", e.describeRow(rel, g.text))
+	row := e.describeRow(rel, g.text)
+	if e.Keys != nil {
+		row.Matches = e.matchesInAnyShape(g)
+	}
+
+	rows = eraseFragment("versions", "rows", rows, "row", row)
 	p := place{Rows: eraseFragment("selected", "rows", rows), table: table, gen: g}
 	if e.Keys == nil {
 		p.replace = g.blank(e.Table.columnsFor(rel, e.Columns[0]))
@@ -383,6 +423,11 @@ func (e *Eraser) Values(columns []string) (values [][]string, err error) {
 		list := quote.List(columns, func(name string) string {
 			if found := e.Table.columnsFor(e.Table.ShapeVersion(p.gen.Version), name); found != nil {
 				return p.gen.text(found[0])
+			}
+			for _, s := range e.laterShapes(p.gen) {
+				if found := e.Table.columnsFor(s.rel, name); found != nil {
+					return fmt.Sprintf("CASE WHEN %s THEN %s END", s.applies, s.text(found[0]))
+				}
 			}
 			return "NULL::VARCHAR"
 		})
