@@ -26,8 +26,8 @@ var deployments = []func(rel *change.Relation, added change.Column){
 	func(rel *change.Relation, _ change.Column) { rel.Columns = slices.Delete(rel.Columns, 4, 5) },
 }
 
-// BenchmarkColumnChanges makes twenty column changes, each after 20,000 updates. It reports the slowest one, their share
-// of the time that one copy of the rows takes, and how much slower they make a scan and a lookup.
+// BenchmarkColumnChanges makes twenty column changes, each after 20,000 updates. It compares the slowest one with
+// one copy of the rows, and reports how much slower they all make a scan and a lookup.
 func BenchmarkColumnChanges(b *testing.B) {
 	for _, rows := range []int{1_500_000, 15_000_000} {
 		b.Run(fmt.Sprint(rows, " rows"), func(b *testing.B) {
@@ -36,11 +36,11 @@ func BenchmarkColumnChanges(b *testing.B) {
 			d.tables.all[10].Trace = &change.Trace{File: 1, Width: 4}
 			read := func() (scan, lookup time.Duration) {
 				compactItems(b, d)
-				return fastest(b, d, "SELECT sum(balance)::BIGINT FROM (%s)"), fastest(b, d, "FROM (%s) WHERE id = 777")
+				return fastest(b, d, "SELECT max(strlen(filler)) FROM (%s)"), fastest(b, d, "FROM (%s) WHERE id = 777")
 			}
 			scanBefore, lookupBefore := read()
 
-			var slowest time.Duration
+			var times []time.Duration
 			for i := range 20 {
 				u.update(b, d, 20_000)
 				source(b, d, history.Ref{OID: 10})
@@ -52,14 +52,17 @@ func BenchmarkColumnChanges(b *testing.B) {
 
 				began, seen := time.Now(), &table.Filter{LSN: u.lsn, Xmin: uint32(u.lsn + 1), Xmax: uint32(u.lsn + 1)}
 				noErrors(b, d.Reshape(b.Context(), &rel, seen, table.Mark{LSN: u.lsn + 50, Time: time.Now()}))
-				slowest = max(slowest, time.Since(began))
+				times = append(times, time.Since(began))
 			}
 
+			slices.Sort(times)
+			slowest := times[len(times)-1]
 			scan, lookup := read()
 			began := time.Now()
 			noErrors(b, execLocked(d, "CREATE TABLE copied_rows AS FROM b10_1"))
 			b.ReportMetric(float64(slowest)/float64(time.Since(began)), "slowest/copy")
 			b.ReportMetric(slowest.Seconds()*1000, "slowest-ms")
+			b.ReportMetric(times[len(times)/2].Seconds()*1000, "median-ms")
 			b.ReportMetric(float64(scan)/float64(scanBefore), "scan-after/before")
 			b.ReportMetric(lookupBefore.Seconds()*1000, "lookup-before-ms")
 			b.ReportMetric(lookup.Seconds()*1000, "lookup-after-ms")

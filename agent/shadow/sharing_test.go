@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -291,8 +292,15 @@ func TestDroppedColumnLeavesSharedGeneration(t *testing.T) {
 			steps := &steps{d: d}
 			steps.take(t, 1)
 
-			noErrors(t, d.Expire(t.Context(), stamp(100)))
-			put(t, d, 110, change.Change{Op: change.Update, Relation: withoutBody(), After: row("1", "1")})
+			// With a pin, the transaction that clears the column also compacts the table.
+			noErrors(t, d.PinFor(t.Context(), "snapshot", 30, []uint32{10}), d.Expire(t.Context(), stamp(160)))
+			put(t, d, 170, change.Change{Op: change.Update, Relation: withoutBody(), After: row("1", "1")})
+
+			crashed := t.TempDir()
+			noErrors(t, os.CopyFS(crashed, os.DirFS(d.options.Dir)))
+			recovered := openWithoutBackground(t, Options{Dir: crashed})
+			shows(t, recovered, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 170}}, "1|1", "2|20", "3|30", "4|4")
+
 			compactItems(t, d)
 			rows, err := reader.Rows("SELECT c1 FROM b10_1 WHERE c0 = 1")
 			if got := fmt.Sprint(rows, err); got != "[[SECRET]] <nil>" {

@@ -171,7 +171,8 @@ func (m *Compaction) limit() error {
 	}
 
 	for i, name := range m.deltas {
-		if err := m.c.Exec(fmt.Sprintf("CREATE TEMP VIEW %s AS FROM %s WHERE m <= %d", firstMerges+name, m.sources[i], m.upTo)); err != nil {
+		view := fmt.Sprintf("CREATE TEMP VIEW %s AS FROM %s WHERE m <= %d", firstMerges+name, m.sources[i], m.upTo)
+		if err := m.c.Exec(view); err != nil {
 			return err
 		}
 	}
@@ -225,7 +226,8 @@ func (m *Compaction) end(s *stage, moved, rows int64) (more bool, err error) {
 		s.columns, s.from, s.list(), v.same, some, kept("b.lo", "v.hi", m.expired)), rows)); err != nil {
 		return false, err
 	}
-	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", s.from, s.list(), v.same, some))
+	n, _, err := duckdb.One[int64](m.c,
+		fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", s.from, s.list(), v.same, some))
 	if err == nil && n != rows {
 		err = ErrRenumbered
 	}

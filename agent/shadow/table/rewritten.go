@@ -3,7 +3,7 @@ package table
 import "foreshadow/sql/history"
 
 // RewrittenSince lists the tables that were copied after an LSN. It omits those that were copied again for a change of
-// columns that left the primary's file in place, such as a longer varchar.
+// columns that left the primary's file in place.
 func (s Set) RewrittenSince(at history.LSN) []string {
 	return s.Names(func(t *Table) bool {
 		if t.Dropped != 0 {
