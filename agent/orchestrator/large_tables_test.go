@@ -127,7 +127,7 @@ func TestRowsGetTheirOrderWithAndWithoutTheStore(t *testing.T) {
 	}
 }
 
-// Each partition has indexes of its own, but only a part of the rows.
+// Each partition has separate indexes, but only a part of the rows.
 func TestProgressOfPartitionedTableCountsEachRowOnce(t *testing.T) {
 	t.Parallel()
 	sql := "CREATE TABLE events (id int PRIMARY KEY) PARTITION BY HASH (id);"

@@ -184,7 +184,7 @@ func (p *Planner) suggestAlternatives(ctx context.Context, refusal error, source
 		options = append(options, fmt.Sprintf("WITH (fidelity = sample, share = %g) for release tests", share))
 	}
 	if c.Backend != BackendKubernetes && p.fitsKubernetes(ctx, w, c) {
-		options = append(options, "WITH (backend = kubernetes) for a volume of its own")
+		options = append(options, "WITH (backend = kubernetes) for a dedicated volume")
 	}
 	c.DataSeed.Fidelity = FidelityPlan
 	if c.Apply == nil && p.fits(w, c, usage{}) {
