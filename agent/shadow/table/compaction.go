@@ -190,7 +190,8 @@ func (m *Compaction) Step(rows int64) error {
 			return err
 		}
 
-		at, more := m.committed, false
+		at := m.committed
+		var more bool
 		if s := &m.stages[at.stage]; s.victims != nil {
 			more, err = m.end(s, at.moved, rows)
 		} else {
