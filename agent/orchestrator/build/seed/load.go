@@ -107,7 +107,7 @@ func (l *loader) loadAll(ctx context.Context) error {
 
 func lacksResources(err error) bool {
 	e, ok := errors.AsType[*sqlerr.Error](err)
-	return ok && strings.HasPrefix(string(e.Code), "53")
+	return ok && strings.HasPrefix(e.Code, "53")
 }
 
 // loadSorted loads a relation in its final order, if it has one and the store can sort.
