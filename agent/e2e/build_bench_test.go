@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -74,7 +75,8 @@ func measureParallelRestore(b *testing.B, pg *pgtest.Server) (took time.Duration
 	pg.CreateDatabase(b, "restored")
 	defer pg.Exec(b, "postgres", "DROP DATABASE restored WITH (FORCE)")
 	pg.Exec(b, "postgres", "CHECKPOINT")
-	dump := filepath.Join(pgtest.Dir(b), "dump")
+	dump := filepath.Join(pg.Dir(), "dump") // the server's account may write there
+	defer os.RemoveAll(dump)
 
 	began := time.Now()
 	cpu = -cpuSeconds(pg.PID())
