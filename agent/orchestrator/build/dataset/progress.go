@@ -30,7 +30,7 @@ const (
 const analyzedRows = 30_000
 
 // RowWork returns the work of storing one row. The unit is roughly a nanosecond of CPU time, but only ratios matter.
-func (t *Table) RowWork() int64 { return 1000 + 8*t.Estimate.Bytes/max(1, t.Estimate.Final) }
+func (t *Table) RowWork() int64 { return 700 + 6*t.Estimate.Bytes/max(1, t.Estimate.Final) }
 
 // Work returns the expected work of a stage, in the unit of RowWork.
 func (t *Table) Work(stage Stage) int64 {
@@ -46,9 +46,9 @@ func (t *Table) Work(stage Stage) int64 {
 	case Inspecting:
 		return e.Loaded*400 + min(e.Loaded, SampleRows)*3000
 	case Planning:
-		return e.Loaded*800 + added*6000
+		return e.Loaded*1600 + added*12000 // it counts double, because related tables are planned one after another
 	case Growing:
-		return e.Loaded*200 + added*(4000+t.RowWork())
+		return e.Loaded*200 + added*(6000+t.RowWork())
 	case Indexing:
 		return e.Final * 500
 	case Validating:

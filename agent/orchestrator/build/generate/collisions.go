@@ -71,11 +71,17 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 // constraint prevents that.
 func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 	others := dataset.Filter(k.Columns, func(name string) bool { return name != k.number.Name })
+	hasNewRows := "" // keeps the other existing rows out of the sort
+	if !k.NullsEqual && len(others) > 0 {
+		hasNewRows = fmt.Sprintf(" WHERE (%[1]s) IN (SELECT %[1]s FROM %s)", quote.List(others, quote.Ident), r.t.stageName)
+	}
+
 	statement := quote.Fill(sqlFile("renumber"), quote.Fields{
-		"stage":         r.t.stageName,
-		"table":         r.t,
-		"number":        k.number,
-		"other_columns": quote.List(others, quote.Ident),
+		"where_has_new_rows": hasNewRows,
+		"stage":              r.t.stageName,
+		"table":              r.t,
+		"number":             k.number,
+		"other_columns":      quote.List(others, quote.Ident),
 	})
 	return succeeded(r.db.Run(ctx, statement))
 }
@@ -94,10 +100,15 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	if k.spare == nil || (r.secured && k.words) {
 		return false, nil
 	}
-	c := k.spare.column.Ident()
+	values, err := keyPlanner{r.db}.readUniqueValues(ctx, r.t, k.spare)
+	if err != nil {
+		return false, err
+	}
+
+	c := k.spare.Ident()
 	statement := quote.Fill(`UPDATE {stage} n SET {column} = {value} FROM {stage}_collisions c
 		WHERE n."fs$j" = c.j`,
-		quote.Fields{"stage": r.t.stageName, "column": c, "value": k.spare.value("n."+c, `n."fs$j"`)})
+		quote.Fields{"stage": r.t.stageName, "column": c, "value": values.value("n."+c, `n."fs$j"`)})
 	return succeeded(r.db.Run(ctx, statement))
 }
 
@@ -168,20 +179,23 @@ func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 
 	where := ""
 	notNull := ""
+	isNewKey := "" // keeps the other existing rows out of the sort
 	if k.Predicate != "" {
 		where = " WHERE " + k.Predicate
 	}
 	if !k.NullsEqual {
 		notNull = " WHERE " + strings.Join(known, " AND ")
+		isNewKey = fmt.Sprintf(" WHERE (%[1]s) IN (SELECT %[1]s FROM new_keys)", strings.Join(names, ", "))
 	}
 
 	statement := quote.Fill(sqlFile("collisions"), quote.Fields{
-		"names":           strings.Join(names, ", "),
-		"terms":           strings.Join(terms, ", "),
-		"stage":           r.t.stageName,
-		"where_predicate": where,
-		"table":           r.t,
-		"where_not_null":  notNull,
+		"names":            strings.Join(names, ", "),
+		"terms":            strings.Join(terms, ", "),
+		"stage":            r.t.stageName,
+		"where_predicate":  where,
+		"table":            r.t,
+		"where_not_null":   notNull,
+		"where_is_new_key": isNewKey,
 	})
 	if err := r.db.Run(ctx, statement); err != nil {
 		return 0, err

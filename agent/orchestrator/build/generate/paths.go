@@ -59,7 +59,7 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 // likelyPaths selects candidates by name, or because sampled rows end in their own key.
 func (p *planner) likelyPaths(ctx context.Context, t *table) (likely []*dataset.Column, err error) {
 	columns := dataset.Filter(t.Stored(), func(c *dataset.Column) bool {
-		return c != t.pathKey && t.reference(c.Name) == nil && pathLike(c)
+		return c != t.pathKey && t.reference(c.Name) == nil && !t.IsAggregate(c) && pathLike(c)
 	})
 	if len(columns) == 0 {
 		return nil, nil

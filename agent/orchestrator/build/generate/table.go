@@ -39,7 +39,7 @@ type table struct {
 type key struct {
 	*dataset.Key
 	inferred bool            // no constraint enforces it
-	spare    *uniqueValues   // a text that may be changed if no free parent exists
+	spare    *dataset.Column // a text that may be changed if no free parent exists
 	words    bool            // that text has few distinct values, such as names of settings
 	number   *dataset.Column // a counter within each parent, such as an order's line number
 }

@@ -144,18 +144,14 @@ func (p keyPlanner) planText(ctx context.Context, t *table, c *dataset.Column, r
 		places *= float64(f.parent.Rows)
 		stay = stay && !f.renews(k)
 	}
-	if err := p.makeUnique(ctx, t, c); err != nil {
-		return err
-	}
 
 	tooFewCombinations := stay && places < float64(t.Rows+t.NewRows)
 	if distinct == rows || tooFewCombinations {
-		return nil
+		return p.makeUnique(ctx, t, c)
 	}
 
-	k.spare = t.unique[c.Name]
+	k.spare = c
 	k.words = distinct*10 < rows
-	delete(t.unique, c.Name)
 	t.repairKeys = append(t.repairKeys, k)
 	return nil
 }

@@ -24,7 +24,13 @@ type uniqueValues struct {
 	step   int    // step length of a fixed-width path, whose last step is replaced
 }
 
-func (p keyPlanner) makeUnique(ctx context.Context, t *table, c *dataset.Column) error {
+func (p keyPlanner) makeUnique(ctx context.Context, t *table, c *dataset.Column) (err error) {
+	t.unique[c.Name], err = p.readUniqueValues(ctx, t, c)
+	return err
+}
+
+// readUniqueValues scans the column, unless it is a UUID.
+func (p keyPlanner) readUniqueValues(ctx context.Context, t *table, c *dataset.Column) (*uniqueValues, error) {
 	f := &uniqueValues{column: c, seed: quote.Literal(fmt.Sprintf("%d:%s.%s:", t.RandomSeed, t.Label(), c.Name))}
 	var err error
 	switch c.Base {
@@ -39,8 +45,7 @@ func (p keyPlanner) makeUnique(ctx context.Context, t *table, c *dataset.Column)
 	default:
 		err = p.readTextForm(ctx, t, f)
 	}
-	t.unique[c.Name] = f
-	return err
+	return f, err
 }
 
 // readTextForm finds how to continue the values of a type other than a number, date or UUID.

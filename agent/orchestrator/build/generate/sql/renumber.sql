@@ -6,5 +6,5 @@ FROM (
   FROM (
     SELECT c.j AS "fs$j", n.* FROM (SELECT "fs$j" AS "fs$new", {number}, {other_columns} FROM {stage}) n
     LEFT JOIN {stage}_collisions c ON c.j = n."fs$new"
-    UNION ALL SELECT NULL, NULL, {number}, {other_columns} FROM {table}) u) s
+    UNION ALL SELECT NULL, NULL, {number}, {other_columns} FROM {table}{where_has_new_rows}) u) s
 WHERE n."fs$j" = s.j
