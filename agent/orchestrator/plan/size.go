@@ -75,7 +75,7 @@ func buildSeconds(c *InstanceConfig) int64 {
 		secondsPerNewRow  = 15e-6 // in addition
 		secondsPerByte    = 15e-9
 		secondsPerSkipped = 0.5e-6 // for a row that a sample leaves out
-		serialShareOfWork = 0.35
+		serialShareOfWork = 0.6
 	)
 	if c.PlanOnly() {
 		return startSeconds
