@@ -178,7 +178,8 @@ func (t *Table) IsNew(row string) string {
 	if t.FirstXID == 0 {
 		return "false"
 	}
-	return fmt.Sprintf("(age(%[1]s.xmin) <= age('%[2]d'::xid) AND %[1]s.xmin <> '%[3]d'::xid)", row, t.FirstXID, t.updatedXID)
+	return quote.Fill("(age({row}.xmin) <= age('{first}'::xid) AND {row}.xmin <> '{updated}'::xid)",
+		quote.Fields{"row": row, "first": t.FirstXID, "updated": t.updatedXID})
 }
 
 // KeyOrder returns an ORDER BY list for the rows t: the first key, and then the physical position.

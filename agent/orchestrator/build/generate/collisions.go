@@ -73,7 +73,7 @@ func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 	others := dataset.Filter(k.Columns, func(name string) bool { return name != k.number.Name })
 	hasNewRows := "" // keeps the other existing rows out of the sort
 	if !k.NullsEqual && len(others) > 0 {
-		hasNewRows = fmt.Sprintf(" WHERE (%[1]s) IN (SELECT %[1]s FROM %s)", quote.List(others, quote.Ident), r.t.stageName)
+		hasNewRows = whereIn(quote.List(others, quote.Ident), r.t.stageName)
 	}
 
 	statement := quote.Fill(sqlFile("renumber"), quote.Fields{
@@ -84,6 +84,11 @@ func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 		"other_columns":      quote.List(others, quote.Ident),
 	})
 	return succeeded(r.db.Run(ctx, statement))
+}
+
+// whereIn returns a WHERE clause for the rows whose values in some columns also occur in another table.
+func whereIn(columns, table string) string {
+	return quote.Fill(" WHERE ({columns}) IN (SELECT {columns} FROM {table})", quote.Fields{"columns": columns, "table": table})
 }
 
 // succeeded reports whether an update succeeded. Overflows and check violations return false without an error.
@@ -131,7 +136,8 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 	}
 	r.t.lost += n
 	r.db.Notef(r.t, "%d rows left out: no free combination for %s", n, k.Name)
-	return r.db.Runf(ctx, `DELETE FROM %s n USING %[1]s_collisions c WHERE n."fs$j" = c.j`, r.t.stageName)
+	return r.db.Run(ctx, quote.Fill(`DELETE FROM {stage} n USING {stage}_collisions c WHERE n."fs$j" = c.j`,
+		quote.Fields{"stage": r.t.stageName}))
 }
 
 func (r *repairer) dropOrphans(ctx context.Context) error {
@@ -185,7 +191,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 	}
 	if !k.NullsEqual {
 		notNull = " WHERE " + strings.Join(known, " AND ")
-		isNewKey = fmt.Sprintf(" WHERE (%[1]s) IN (SELECT %[1]s FROM new_keys)", strings.Join(names, ", "))
+		isNewKey = whereIn(strings.Join(names, ", "), "new_keys")
 	}
 
 	statement := quote.Fill(sqlFile("collisions"), quote.Fields{

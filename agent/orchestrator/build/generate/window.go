@@ -50,7 +50,9 @@ func (p *planner) readAges(ctx context.Context, t *table) error {
 	}
 
 	// The table seems idle, but the sample may have missed its last pages.
-	return p.db.Scanf(ctx, &t.newest, "SELECT max(%[1]s) FROM %[2]s t WHERE %[1]s <= %[3]s", t.Time.At("t"), t, p.opts.now(t))
+	query = quote.Fill("SELECT max({created}) FROM {table} t WHERE {created} <= {now}",
+		quote.Fields{"created": t.Time.At("t"), "table": t, "now": p.opts.now(t)})
+	return p.db.Scan(ctx, query, &t.newest)
 }
 
 func (p *planner) planWindows(ctx context.Context, tables []*table) error {
