@@ -144,3 +144,20 @@ func TestProgressOfPartitionedTableCountsEachRowOnce(t *testing.T) {
 		t.Errorf("progress by phase = %v, want at least 0.15 after loading and 0.6 before the statistics", shares)
 	}
 }
+
+// The likes grow faster than their posts, so copies collide. They move to a sample of the posts, where some collide again.
+func TestCollisionsMoveToSampledParents(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, `CREATE TABLE posts (id int PRIMARY KEY); INSERT INTO posts SELECT generate_series(1, 45000);
+		CREATE TABLE readers (id int PRIMARY KEY); INSERT INTO readers VALUES (1), (2);
+		CREATE TABLE likes AS SELECT id AS post_id, 1 + id % 2 AS reader_id FROM posts WHERE id % 5 = 0;
+		ALTER TABLE likes ADD PRIMARY KEY (post_id, reader_id), ADD FOREIGN KEY (post_id) REFERENCES posts,
+			ADD FOREIGN KEY (reader_id) REFERENCES readers`)
+	buildSeed(t, p, "liked", seed.Options{Projection: dataset.Projection{From: now, To: now.Add(91 * day),
+		ExactTargets: true, Targets: map[string]int64{"public.likes": 10_000}}})
+
+	got := p.Query(t, "liked", "SELECT count(*), count(DISTINCT (post_id, reader_id)) FROM likes")[0]
+	if want := []string{"10000", "10000"}; !slices.Equal(got, want) {
+		t.Errorf("likes and distinct pairs = %v, want %v", got, want)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/build/dataset"
@@ -84,8 +83,19 @@ func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
 // same kind, with the same events and kinds of children. It should have had a similar activity and age.
 func (p *planner) writeModels(ctx context.Context, t *table, l life, name string, step time.Duration) error {
 	since := t.end.Add(-step)
-	d := description{activity: "0::float8", changed: "false", unsettled: "false", progress: "0"}
+	d := description{activity: "0::float8", changed: "false", leftState: "false", unsettled: "false", progress: "0",
+		cohorts: cohortLimits(step, since.Sub(t.oldest))}
 	d.addOwnColumns(t, l, since)
+	if l.state != nil {
+		if err := p.addPastStates(ctx, t, l.state, &d, name+"_past", since); err != nil {
+			return fmt.Errorf("read the history of %s: %w", l.state.Name, err)
+		}
+	}
+
+	var err error
+	if d.oldestCohort, err = p.oldestActiveCohort(ctx, t, d, since); err != nil {
+		return err
+	}
 	for i, child := range t.lateChildren {
 		alias := fmt.Sprintf("c%d", i)
 		query := d.addChildren(child, name+"_"+alias, alias, since, t.end)
@@ -93,22 +103,8 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 			return err
 		}
 	}
-	if l.state != nil {
-		if err := p.addPastStates(ctx, t, l.state, &d, name+"_past", since); err != nil {
-			return fmt.Errorf("read the history of %s: %w", l.state.Name, err)
-		}
-	}
 
-	d.cohorts = cohortLimits(step, since.Sub(t.oldest))
-	described := d.query(t, since, len(d.cohorts))
-	if t.Rows > dataset.SampleRows && !t.followsUnchanged() { // in most tables, only young rows change
-		var oldest int
-		if err := p.db.Scanf(ctx, &oldest, "SELECT coalesce(max(cohort), 0) FROM (%s) s WHERE is_active", described); err != nil {
-			return err
-		}
-		described = d.query(t, since, oldest)
-	}
-
+	described := d.query(t, since)
 	strata := quote.Fill(sqlFile("strata"),
 		quote.Fields{"models": name, "described": described, "keeps_all": t.followsUnchanged()})
 	if err := p.db.Run(ctx, strata); err != nil {
@@ -116,6 +112,40 @@ func (p *planner) writeModels(ctx context.Context, t *table, l life, name string
 	}
 	return p.db.Run(ctx,
 		quote.Fill(sqlFile("models"), quote.Fields{"models": name, "described": described, "seed": t.RandomSeed}))
+}
+
+// oldestActiveCohort returns the last cohort that needs models. In most tables, only young rows change. d must not include
+// the children yet.
+func (p *planner) oldestActiveCohort(ctx context.Context, t *table, d description, since time.Time) (int, error) {
+	if t.Rows <= dataset.SampleRows || t.followsUnchanged() {
+		return len(d.cohorts), nil
+	}
+
+	for i, child := range t.lateChildren {
+		d.joins += quote.Fill(` LEFT JOIN (SELECT DISTINCT {reference} AS key FROM {child} t WHERE {created} > {since}) c{i}
+			ON c{i}.key = t.{key}`, quote.Fields{
+			"reference": child.subject.ColumnIdent(),
+			"child":     child,
+			"created":   child.Time.At("t"),
+			"since":     dataset.Timestamp(since),
+			"key":       t.PrimaryKey(),
+			"i":         i,
+		})
+		d.changed += fmt.Sprintf(" OR c%d.key IS NOT NULL", i)
+	}
+	query := quote.Fill(sqlFile("oldest_active"), quote.Fields{
+		"table":      t,
+		"joins":      d.joins,
+		"created":    t.Time.At("t"),
+		"changed":    d.changed,
+		"left_state": d.leftState,
+		"unsettled":  d.unsettled,
+		"since":      dataset.Timestamp(since),
+		"end":        dataset.Timestamp(t.end),
+	})
+	var age float64
+	err := p.db.Scan(ctx, query, &age)
+	return len(dataset.Filter(d.cohorts, func(limit time.Duration) bool { return age > limit.Seconds() })), err
 }
 
 // cohortLimits returns the age at which each cohort ends, except for the last. Cohorts widen with age. No model is as old
@@ -128,111 +158,6 @@ func cohortLimits(step, history time.Duration) (limits []time.Duration) {
 		}
 		limits = append(limits, time.Duration(age)*time.Second)
 	}
-}
-
-// description holds SQL about the row t at the time v.at.
-type description struct {
-	joins     string
-	phase     []string
-	activity  string          // the number of children, of which older ones count less
-	progress  string          // the position of today's state among the states
-	changed   string          // something has happened to the row in the step
-	unsettled string          // rows leave its state, or it has left another state in the step
-	cohorts   []time.Duration // see cohortLimits
-}
-
-// query returns the SQL that describes the rows up to a cohort, at the start of a step and at the end of the window.
-func (d *description) query(t *table, since time.Time, oldestCohort int) string {
-	births := func(at time.Time) string { // ascending
-		var times []string
-		for _, age := range slices.Backward(d.cohorts) {
-			times = append(times, dataset.Timestamp(at.Add(-age)))
-		}
-		return "ARRAY[" + strings.Join(times, ", ") + "]::timestamptz[]"
-	}
-	earliest := "'-infinity'"
-	if oldestCohort < len(d.cohorts) {
-		earliest = dataset.Timestamp(since.Add(-d.cohorts[oldestCohort]))
-	}
-
-	return quote.Fill(sqlFile("describe_rows"), quote.Fields{
-		"key":           t.PrimaryKey(),
-		"phase":         strings.Join(d.phase, ", "),
-		"tenant":        quote.List(t.tenantColumns(), func(c *dataset.Column) string { return c.Hashable("t") }),
-		"activity":      d.activity,
-		"cohorts":       len(d.cohorts),
-		"oldest_cohort": oldestCohort,
-		"earliest":      earliest,
-		"progress":      d.progress,
-		"changed":       d.changed,
-		"unsettled":     d.unsettled,
-		"table":         t,
-		"joins":         d.joins,
-		"since":         dataset.Timestamp(since),
-		"model_births":  births(since),
-		"end":           dataset.Timestamp(t.end),
-		"heir_births":   births(t.end),
-		"created":       t.Time.At("t"),
-	})
-}
-
-func (d *description) addOwnColumns(t *table, l life, since time.Time) {
-	for _, c := range dataset.Filter(t.Columns, holdsKind) {
-		d.phase = append(d.phase, c.Hashable("t"))
-	}
-	for _, c := range l.events {
-		d.phase = append(d.phase, quote.Fill("({time} <= v.at OR NOT v.is_model AND {time} IS NOT NULL) IS TRUE",
-			quote.Fields{"time": c.At("t")}))
-	}
-	for _, c := range slices.Concat(l.events, l.touches) {
-		d.changed += fmt.Sprintf(" OR %s > %s", c.At("t"), dataset.Timestamp(since))
-	}
-	if l.state != nil {
-		d.progress = fmt.Sprintf("coalesce(array_position(ARRAY[%s], t.%s::text), 0)", quote.List(l.states, quote.Literal),
-			l.state)
-		d.unsettled = fmt.Sprintf("t.%s::text IN (%s)", l.state, quote.List(l.transient, quote.Literal))
-	}
-}
-
-// addChildren joins the support table name, and returns the query that must fill it.
-func (d *description) addChildren(child *table, name, alias string, since, end time.Time) string {
-	s := child.subject
-	created := child.Time.At("t")
-	aggregates := fmt.Sprintf(`max(%s) AS "fs$last"`, created)
-	matters := created + " > " + dataset.Timestamp(since)
-	d.changed += fmt.Sprintf(` OR %s."fs$last" > %s`, alias, dataset.Timestamp(since))
-
-	if !child.expiresByAge { // today's rows do not show what such a table held earlier
-		step := end.Sub(since)
-		lookback := min(4*step, since.Sub(child.oldest))
-		matters = created + " > " + dataset.Timestamp(since.Add(-max(0, lookback)))
-		for i, until := range []time.Time{since, end} {
-			// A child counts half after half a step. Whole numbers keep the sum independent of the order of the rows.
-			weight := fmt.Sprintf("floor(64 / (1 + date_part('epoch', %s - %s) / %.0f))", dataset.Timestamp(until), created,
-				step.Seconds()/2)
-			aggregates += quote.Fill(`, sum({weight}) FILTER (WHERE {created} > {since}
-				AND {created} <= {until}) / 64 AS "fs$recent{i}"`, quote.Fields{
-				"weight":  weight,
-				"created": created,
-				"since":   dataset.Timestamp(until.Add(-lookback)),
-				"until":   dataset.Timestamp(until),
-				"i":       i,
-			})
-		}
-		d.activity += fmt.Sprintf(` + coalesce(CASE WHEN v.is_model THEN %s."fs$recent0" ELSE %s."fs$recent1" END, 0)`,
-			alias, alias)
-
-		for i, kind := range s.common {
-			aggregates += fmt.Sprintf(`, min(%s) FILTER (WHERE %s = %s) AS "fs$first%d"`, created, s.kind,
-				quote.Literal(kind), i)
-			matters += fmt.Sprintf(" OR %s = %s", s.kind, quote.Literal(kind))
-			d.phase = append(d.phase, fmt.Sprintf(`(%s."fs$first%d" <= v.at) IS TRUE`, alias, i))
-		}
-	}
-
-	d.joins += fmt.Sprintf(" LEFT JOIN %s %s ON %s", name, alias, s.Untagged().On("t", alias))
-	return fmt.Sprintf("SELECT %s, %s FROM %s t WHERE %s GROUP BY 1", dataset.ColumnList("t", s.Columns), aggregates, child,
-		matters)
 }
 
 // tenantColumns returns the columns in which an heir must equal its model in order to get copies of its children.
@@ -273,7 +198,7 @@ func (p *planner) addPastStates(ctx context.Context, t *table, state *dataset.Co
 	k := t.PrimaryKey()
 	d.joins += fmt.Sprintf(" LEFT JOIN %s past ON past.%s = t.%s", name, k, k)
 	d.phase = append(d.phase, fmt.Sprintf("CASE WHEN v.is_model THEN past.%s ELSE t.%s END::text", state, state))
-	d.unsettled += fmt.Sprintf(" OR v.is_model AND past.%s IS DISTINCT FROM t.%s", state, state)
+	d.leftState = fmt.Sprintf("past.%s IS DISTINCT FROM t.%s", state, state)
 	t.knowsPast = true
 	p.db.Notef(t, "%s ages as in the change history since %s; once that expires, the same seed gives other rows",
 		state.Name, sourceTime.UTC().Format(time.DateOnly))

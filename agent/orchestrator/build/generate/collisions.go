@@ -43,8 +43,9 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 		movable = nil
 	}
 
+	var moved int64
 	for round := range repairRounds {
-		n, err := r.collisions(ctx, k)
+		n, err := r.collisions(ctx, k, moved)
 		if err != nil || n == 0 {
 			return err
 		}
@@ -60,9 +61,10 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 			}
 			return r.giveUp(ctx, k, n)
 		}
-		if err := r.move(ctx, k, movable[round%len(movable)], round); err != nil {
+		if err := r.move(ctx, k, movable[round%len(movable)], round, n); err != nil {
 			return err
 		}
+		moved = n
 	}
 	return nil
 }
@@ -172,36 +174,35 @@ func movables(t *table, k *key) []*foreignKey {
 	return out
 }
 
-// collisions stores the new rows whose key duplicates an existing or earlier new row in a support table. It
-// returns their number.
-func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
-	var terms, names, known []string
+// collisions stores the new rows whose key duplicates an existing or earlier new row in a support table. It returns their
+// number. moved is the number of rows that the previous round for this key has moved; only those can cause a collision.
+func (r *repairer) collisions(ctx context.Context, k *key, moved int64) (int64, error) {
+	var terms, names []string
 	for i, term := range k.Terms {
 		name := fmt.Sprintf("e%d", i)
 		terms = append(terms, "("+term+") AS "+name)
 		names = append(names, name)
-		known = append(known, name+" IS NOT NULL")
 	}
 
-	where := ""
-	notNull := ""
-	isNewKey := "" // keeps the other existing rows out of the sort
+	var predicate, isSuspect, hasSuspectKey string
 	if k.Predicate != "" {
-		where = " WHERE " + k.Predicate
+		predicate = " WHERE " + k.Predicate
 	}
-	if !k.NullsEqual {
-		notNull = " WHERE " + strings.Join(known, " AND ")
-		isNewKey = whereIn(strings.Join(names, ", "), "new_keys")
+	if moved > 0 { // LIMIT tells the planner how few rows these are
+		isSuspect = whereIn("j", r.t.stageName+"_collisions") + fmt.Sprint(" LIMIT ", moved)
+	}
+	if !k.NullsEqual { // this also excludes keys with a NULL
+		hasSuspectKey = whereIn(strings.Join(names, ", "), "suspects")
 	}
 
 	statement := quote.Fill(sqlFile("collisions"), quote.Fields{
-		"names":            strings.Join(names, ", "),
-		"terms":            strings.Join(terms, ", "),
-		"stage":            r.t.stageName,
-		"where_predicate":  where,
-		"table":            r.t,
-		"where_not_null":   notNull,
-		"where_is_new_key": isNewKey,
+		"names":                 strings.Join(names, ", "),
+		"terms":                 strings.Join(terms, ", "),
+		"stage":                 r.t.stageName,
+		"table":                 r.t,
+		"where_predicate":       predicate,
+		"where_is_suspect":      isSuspect,
+		"where_has_suspect_key": hasSuspectKey,
 	})
 	if err := r.db.Run(ctx, statement); err != nil {
 		return 0, err
@@ -214,7 +215,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) (int64, error) {
 
 // move gives each colliding row another parent. A single-column key takes the newest unused parents. A wider key takes
 // random parents, because most combinations are free.
-func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) error {
+func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int, rows int64) error {
 	fk := f.ColumnIdent()
 	ref := f.KeyIdent()
 	if len(k.Columns) == 1 {
@@ -233,7 +234,15 @@ func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) e
 		parentTime = f.parent.Time.At("p")
 		rowTime = r.t.Time.At("n")
 	}
+
+	// A sample of a large table offers enough parents. Each round takes another one.
+	const parentsPerRow = 20
+	isOffered := "true"
+	if step := f.parent.Rows / max(dataset.SmallSampleRows, parentsPerRow*rows); step > 1 {
+		isOffered = f.parent.isChosen("p", f.RefColumns, step+int64(round))
+	}
 	return r.db.Run(ctx, quote.Fill(sqlFile("random_parents"), quote.Fields{
+		"is_offered":     isOffered,
 		"stage":          r.t.stageName,
 		"reference":      fk,
 		"key":            ref,

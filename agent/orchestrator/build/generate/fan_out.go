@@ -71,22 +71,20 @@ func measureFanOut(ctx context.Context, db *dataset.Session, t *table, ref *fore
 	return m, nil
 }
 
-// MeasureFanOuts records the distribution of children over parents before the tables grow.
-func (g *Generator) MeasureFanOuts(ctx context.Context) error {
-	return g.db.RunParallel(ctx, len(g.schema.tables), func(ctx context.Context, db *dataset.Session, i int) error {
-		t := g.schema.tables[i]
-		for _, ref := range t.fks {
-			if t.Rows == 0 || ref.parent.NewRows == 0 {
-				continue
-			}
-			m, err := measureFanOut(ctx, db, t, ref)
-			if err != nil {
+// fanOutJobs returns the jobs that record the distribution of children over parents before the tables grow. They can run
+// beside the planning of new rows.
+func fanOutJobs(tables []*table) (jobs []dataset.Job) {
+	for _, t := range tables {
+		refs := dataset.Filter(t.fks, func(f *foreignKey) bool { return t.Rows > 0 && f.parent.NewRows > 0 })
+		t.fanOuts = make([]fanOut, len(refs))
+		for i, ref := range refs {
+			jobs = append(jobs, dataset.Job{Run: func(ctx context.Context, db *dataset.Session) (err error) {
+				t.fanOuts[i], err = measureFanOut(ctx, db, t, ref)
 				return err
-			}
-			t.fanOuts = append(t.fanOuts, m)
+			}})
 		}
-		return nil
-	})
+	}
+	return jobs
 }
 
 // MeasureFinalFanOuts repeats the measurements. With statistics, the planner would hash all children for this.

@@ -23,12 +23,12 @@ type planner struct {
 type planningStep func(context.Context, *planner, *table) error
 
 // eachInParallel runs a step for each table, under the rules of EachTable.
-func (p *planner) eachInParallel(ctx context.Context, tables []*table, step planningStep) error {
+func (p *planner) eachInParallel(ctx context.Context, tables []*table, step planningStep, others ...dataset.Job) error {
 	var bases []*dataset.Table
 	for _, t := range tables {
 		bases = append(bases, t.Table)
 	}
-	return p.db.EachTable(ctx, bases, p.jobFor(tables, step))
+	return p.db.EachTable(ctx, bases, p.jobFor(tables, step), others...)
 }
 
 // eachInAnyOrder is like eachInParallel, for a step that does not depend on its own results for other tables.
@@ -86,7 +86,7 @@ func (p *planner) plan(ctx context.Context) error {
 			return p.planAging(ctx, t)
 		}
 		return dataset.RunSteps(ctx, t, p.planReplay, p.readSpans, p.planAging)
-	})
+	}, fanOutJobs(ordered)...)
 }
 
 // freeze marks the references that cannot point to new parents. A column shared by two references, such as a tenant ID,

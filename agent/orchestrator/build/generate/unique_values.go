@@ -29,7 +29,7 @@ func (p keyPlanner) makeUnique(ctx context.Context, t *table, c *dataset.Column)
 	return err
 }
 
-// readUniqueValues scans the column, unless it is a UUID.
+// readUniqueValues scans the column, unless it holds UUIDs or tokens.
 func (p keyPlanner) readUniqueValues(ctx context.Context, t *table, c *dataset.Column) (*uniqueValues, error) {
 	f := &uniqueValues{column: c, seed: quote.Literal(fmt.Sprintf("%d:%s.%s:", t.RandomSeed, t.Label(), c.Name))}
 	var err error
@@ -51,14 +51,16 @@ func (p keyPlanner) readUniqueValues(ctx context.Context, t *table, c *dataset.C
 // readTextForm finds how to continue the values of a type other than a number, date or UUID.
 func (p keyPlanner) readTextForm(ctx context.Context, t *table, f *uniqueValues) error {
 	c := f.column
-	err := p.db.Scan(ctx, quote.Fill(sqlFile("highest_number"), quote.Fields{"column": c, "table": t}), &f.base)
+	err := p.db.Scan(ctx, quote.Fill(sqlFile("tokens"), quote.Fields{"column": c, "sample": t.SmallSample()}), &f.random)
 	if err != nil {
 		return err
 	}
 
-	query := quote.Fill(sqlFile("tokens"), quote.Fields{"column": c, "sample": t.SmallSample()})
-	if err := p.db.Scan(ctx, query, &f.random); err != nil {
-		return err
+	if isToken := f.random && c.IsText(); !isToken { // tokens have no counter
+		query := quote.Fill(sqlFile("highest_number"), quote.Fields{"column": c, "table": t})
+		if err := p.db.Scan(ctx, query, &f.base); err != nil {
+			return err
+		}
 	}
 	if f.last, err = p.last(ctx, t, c); err != nil {
 		return err

@@ -140,7 +140,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		// Prepare the existing rows.
 		rows.Rewind, rows.SetTargets, space.sort, space.spread, rows.TurnOver, rows.Shrink,
 		// Add the new rows.
-		rows.Plan, rows.MeasureFanOuts, constraints.start, grow, placeholders.Fill, space.spreadFilled,
+		rows.Plan, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
 		constraints.validate, rows.LinkRevisions, rows.NumberNested, rows.CountChildren,
 		rows.MeasureFinalFanOuts, constraints.refresh, end.finish)
