@@ -25,7 +25,7 @@ const (
 // decoder turns pgoutput messages into transactions.
 type decoder struct {
 	shift         history.LSN // offset added to the primary's LSNs
-	lookup        func(context.Context, uint32) (*Table, error)
+	lookup        func(ctx context.Context, oid, xid uint32) (t *Table, isLater bool, err error)
 	relations     map[uint32]*change.Relation
 	filter        streamFilter
 	emit          func(change.Tx) error
@@ -162,7 +162,7 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	if err := d.translate.names(ctx, rel); err != nil {
 		return err
 	}
-	t, err := d.lookup(ctx, rel.OID)
+	t, isLater, err := d.lookup(ctx, rel.OID, d.tx.XID)
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 		}
 		c.TypeName, c.Key = o.TypeName, c.Key || full && o.Key
 	}
-	if !exact {
+	if !exact || !isLater {
 		rel.Later = &change.Relation{} // keeps the shadow from inferring the attribute numbers
 	} else if t != nil {
 		rel.Later = now

@@ -60,7 +60,8 @@ func decoding(t testing.TB, out *[]string) *streamed {
 		t.Fatal(err)
 	}
 	t.Cleanup(sp.close)
-	d := &decoder{relations: map[uint32]*change.Relation{}, lookup: func(context.Context, uint32) (*Table, error) { return nil, nil },
+	d := &decoder{relations: map[uint32]*change.Relation{},
+		lookup:     func(context.Context, uint32, uint32) (*Table, bool, error) { return nil, true, nil },
 		timeBefore: func(history.LSN) time.Time { return time.Time{} }}
 	d.emit = func(tx change.Tx) error {
 		for _, c := range tx.Changes {

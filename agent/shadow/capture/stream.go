@@ -101,10 +101,11 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	if slot.Confirmed <= at.Commit {
 		st.out = checkFirst(at, out)
 	}
+	tables := &tableLookup{source: s}
 	st.d = &decoder{shift: history.LSN(s.positions.offset.Load()), relations: map[uint32]*change.Relation{},
 		emit:      func(tx change.Tx) error { return st.out(Event{Tx: &tx}) },
 		idle:      func(at history.LSN) error { return st.out(Event{Idle: at}) },
-		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: s.lookUp,
+		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: tables.read,
 		stale: keepsStaleCatalog(serverRelease(c)), filter: newStreamFilter(s.o.Exclusions, at)}
 
 	st.streamed = &streamed{d: st.d, spool: spool}
@@ -117,11 +118,6 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	}
 	s.rawText.Store(isEncodingError(err))
 	return err
-}
-
-func (s *Source) lookUp(ctx context.Context, oid uint32) (t *Table, err error) {
-	err = s.sessions.with(ctx, func(c *pgx.Conn) error { t, err = s.readTable(ctx, c, oid); return err })
-	return t, err
 }
 
 // start begins replication. Unless plain is set, large transactions are streamed before their commit. It rereads the

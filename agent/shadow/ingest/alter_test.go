@@ -3,9 +3,11 @@ package ingest
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/sql/history"
 )
 
@@ -34,7 +36,7 @@ func TestChangesWithoutRewriteLeaveNoGap(t *testing.T) {
 		t.Helper()
 		at := a.catchUp()
 		a.awaitEqual("t")
-		a.checkNoGaps()
+		a.checkNothingWasCopiedAgain()
 		past[at] = a.primary("t")
 		pg.Exec(t, "postgres", "UPDATE t SET n = n + 1 WHERE id = 59") // proves that the columns were still the same
 	}
@@ -89,5 +91,43 @@ func TestWideningWithUsingIsCopiedAgain(t *testing.T) {
 		pg.Exec(t, "postgres", sql)
 		a.catchUp()
 		a.awaitEqual("t")
+	}
+}
+
+// A commit that waits for a synchronous standby is streamed while the catalog still shows the table's old file.
+func TestRewriteInInvisibleCommitIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "synchronous_standby_names=absent", "synchronous_commit=local")
+	pg.Exec(t, "postgres", alteredTable)
+	a := run(t, pg, t.TempDir())
+	a.ready()
+	a.catchUp()
+
+	var migration sync.WaitGroup
+	migration.Go(func() {
+		pg.Exec(t, "postgres", "SET synchronous_commit = on; "+deployment(1, "ALTER p TYPE numeric(9,3) USING p * 100"))
+	})
+	pacetest.Eventually(t, "the waiting commit is stored", func() bool {
+		return a.text("SELECT count(*)::text FROM log WHERE contains(after, '\"v1\"')") == "1"
+	})
+	at, _, err := a.store.Position(t.Context())
+	if err != nil {
+		t.Error(err)
+	}
+	a.query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+	migration.Wait()
+
+	a.catchUp()
+	a.awaitEqual("t")
+	if got, err := a.then(a.oid("t"), at); err == nil && !slices.Equal(got, a.primary("t")) {
+		t.Errorf("as of the rewrite: %s; want the new values or an error", differ(got, a.primary("t")))
+	}
+}
+
+// checkNothingWasCopiedAgain is like checkNoGaps, and includes the gaps of single tables.
+func (a *agent) checkNothingWasCopiedAgain() {
+	a.t.Helper()
+	if reasons := a.text("SELECT coalesce(string_agg(reason, '; '), '') FROM gaps"); reasons != "" {
+		a.t.Fatalf("gaps = %s, want none", reasons)
 	}
 }

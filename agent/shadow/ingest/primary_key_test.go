@@ -28,7 +28,7 @@ func TestFullIdentityUsesPrimaryKeyOnlyWhileItHolds(t *testing.T) {
 		a.catchUp()
 		a.awaitEqual("t")
 		a.awaitEqual("deferred")
-		a.checkNoGaps()
+		a.checkNothingWasCopiedAgain()
 		if a.usesKey("t") != wantKey || a.usesKey("deferred") {
 			t.Fatalf("after %s: keys in use = %t, %t; want %t, false", sql, a.usesKey("t"), a.usesKey("deferred"), wantKey)
 		}
