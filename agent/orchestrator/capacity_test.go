@@ -118,3 +118,22 @@ func TestProposalNeedsRoomForItsTestAndItsUpdates(t *testing.T) {
 		t.Errorf("hint = %q, want only a share of 0.5", hint)
 	}
 }
+
+func TestLimitOfEarlierReleaseStillAllowsBuilds(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, "CREATE TABLE visits AS SELECT generate_series(1, 2000) AS id")
+	p.growth["public.visits"] = 3000
+	p.bytes = 2 << 30
+	o := newOrchestrator(t, p, withFreeDisk(1<<40))
+	c, err := o.Planner.Plan(within(t), plan.Request{Name: "earlier", Source: "shop", Horizon: 90 * day})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c.StorageCapacity.Max = 2 * c.StorageCapacity.Estimate
+	if err := o.Planner.CheckResources(c); err != nil {
+		t.Errorf("an approved plan with twice its size: %v, want it accepted", err)
+	}
+	refusalHint(t, o, plan.Request{Params: map[string]string{"max_size": plan.SizeSetting(c.StorageCapacity.Max)}},
+		sqlerr.ConfigurationLimit)
+}

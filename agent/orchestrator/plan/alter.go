@@ -260,7 +260,7 @@ func (p *Planner) replanOriginal(ctx context.Context, c *InstanceConfig, w reque
 	if err := p.Backend(c.Backend).Place(ctx, c, Adjustable{}); err != nil {
 		return err
 	}
-	return p.checkCapacity(*c, usage{})
+	return p.checkCapacity(*c, usage{keepsLimit: true})
 }
 
 // checkRowsAvailable returns an error if the rows of a plan have left the history or no longer fit the schema.

@@ -28,16 +28,26 @@ const (
 	LargestMaxSize = 64 << 40
 )
 
-// buildPeak returns the most disk space that the build uses, including temporary files and WAL.
+// usualPeak returns the disk space of a build that rewrites no large table, including temporary files and WAL.
+func (c *InstanceConfig) usualPeak() int64 { return c.peakWithRewrite(0) }
+
+// buildPeak returns the most disk space that the build can use. A partitioned table is rewritten as a whole.
 func (c *InstanceConfig) buildPeak() int64 {
-	data := max(c.StorageCapacity.Estimate-emptyServer, 0)
+	root := roots(c.partitions)
+	sizes := map[string]float64{}
 	var largest float64
 	for _, g := range c.DataSeed.Growth {
-		largest = max(largest, cmp.Or(g.Share, 1)*float64(g.Bytes))
+		table := root(g.Relation)
+		sizes[table] += cmp.Or(g.Share, 1) * float64(g.Bytes)
+		largest = max(largest, sizes[table])
 	}
-	largest = min(largest, float64(data)) // a plan instance has no rows
+	return c.peakWithRewrite(largest)
+}
 
-	temporary := max((buildPeakFactor-1)*float64(data), (tablePeakFactor-1)*largest)
+func (c *InstanceConfig) peakWithRewrite(tableBytes float64) int64 {
+	data := max(c.StorageCapacity.Estimate-emptyServer, 0)
+	tableBytes = min(tableBytes, float64(data)) // a plan instance has no rows
+	temporary := max((buildPeakFactor-1)*float64(data), (tablePeakFactor-1)*tableBytes)
 	return c.StorageCapacity.Estimate + int64(temporary) + min(data, buildWAL)
 }
 
@@ -72,6 +82,8 @@ type usage struct {
 	testCopies int  // that a test runs at once
 	rewrites   bool // a tested migration may rewrite all tables
 	rebuilds   bool // a second server is built while the first one serves
+	// keepsLimit means that max_size was approved earlier. It then need not allow for rewriting the largest table.
+	keepsLimit bool
 }
 
 // plannedUsage returns the work that is approved together with a new instance.
@@ -110,7 +122,7 @@ func (u usage) diskNeeded(c *InstanceConfig, disk host.Disk) (bytes int64, work 
 
 // CheckResources returns an error unless there is disk space and memory for building a plan now.
 func (p *Planner) CheckResources(c InstanceConfig) error {
-	if err := p.checkCapacity(c, usage{}); err != nil {
+	if err := p.checkCapacity(c, usage{keepsLimit: true}); err != nil {
 		return err
 	}
 	return p.Backend(c.Backend).CheckMemory(c)
@@ -119,10 +131,14 @@ func (p *Planner) CheckResources(c InstanceConfig) error {
 // checkCapacity returns an error if the peak size exceeds max_size or the available disk space.
 func (p *Planner) checkCapacity(c InstanceConfig, u usage) error {
 	size := c.StorageCapacity
-	if c.buildPeak() > size.Max {
+	peak := c.buildPeak()
+	if u.keepsLimit {
+		peak = c.usualPeak()
+	}
+	if peak > size.Max {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
 			WithDetail("The instance needs about %s, and %s during its build. The limit is %s.",
-				units.Size(size.Estimate), units.Size(c.buildPeak()), units.Size(size.Max)).
+				units.Size(size.Estimate), units.Size(peak), units.Size(size.Max)).
 			WithHint("%s", p.raiseLimitHint(c.neededMaxSize()))
 	}
 	if err := p.checkCopiesFit(c, size.Estimate); err != nil {

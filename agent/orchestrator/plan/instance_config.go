@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/cluster/state"
+	"foreshadow/forecast"
 )
 
 // InstanceConfig is the plan of an instance, which is approved and then built. It is hashed, so its JSON is canonical:
@@ -54,6 +55,8 @@ type InstanceConfig struct {
 
 	Follow  bool `json:"follow,omitempty"`            // the agent keeps the instance at the primary's schema
 	Replace bool `json:"replaces_instance,omitempty"` // takes the place of the instance of a policy's last run
+
+	partitions []forecast.Reference // of the source; known only during planning
 }
 
 // Apply is a migration that is tested on copies of the instance when it is ready. The orchestrator only plans it.

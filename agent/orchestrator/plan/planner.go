@@ -64,6 +64,7 @@ func (p *Planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 	}
 	c = p.newConfig(r, w)
 	c.Excluded = source.Excluded.Names()
+	c.partitions = source.Partitions
 
 	if err := p.planRows(ctx, source, r, w, &c); err != nil {
 		return c, err
@@ -85,7 +86,7 @@ func (p *Planner) planWith(ctx context.Context, r Request, w requestParams) (c I
 		return c, err
 	}
 
-	var u usage
+	u := usage{keepsLimit: true}
 	if !w.rebuild {
 		u = plannedUsage(&c)
 		if err := planLifetime(&c); err != nil {

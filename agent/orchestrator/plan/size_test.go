@@ -3,7 +3,7 @@ package plan
 import (
 	"context"
 	"math"
-	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -73,11 +73,16 @@ func TestDefaultLimitsFollowTheSize(t *testing.T) {
 func TestBuildPeakFollowsTheLargestTable(t *testing.T) {
 	t.Parallel()
 	const size = 100 << 30
-	for tables, factor := range map[int]float64{1: tablePeakFactor, 100: buildPeakFactor} {
+	for partitions, factor := range map[int]float64{100: tablePeakFactor, 0: buildPeakFactor} {
 		c := InstanceConfig{StorageCapacity: StorageCapacity{Estimate: emptyServer + size}}
-		c.DataSeed.Growth = slices.Repeat([]TableGrowth{{Bytes: size / int64(tables)}}, tables)
+		for i := range 100 {
+			c.DataSeed.Growth = append(c.DataSeed.Growth, TableGrowth{Relation: strconv.Itoa(i), Bytes: size / 100})
+		}
+		for i := range partitions {
+			c.partitions = append(c.partitions, forecast.Reference{Child: strconv.Itoa(i), Parent: "events"})
+		}
 		if got := float64(c.buildPeak()) / size; math.Abs(got-factor) > 0.01 {
-			t.Errorf("peak with %d tables = %.2f times the size, want %v", tables, got, factor)
+			t.Errorf("peak with %d partitions among 100 tables = %.2f times the size, want %v", partitions, got, factor)
 		}
 	}
 }
