@@ -84,6 +84,26 @@ func TestReleaseOnSampleScalesOnlyWorkOnRows(t *testing.T) {
 		t.Errorf("index: %s: %s, %+v; want a pass that estimates about %.0f bytes", report.Verdict, report.Reason,
 			report.Needs, index)
 	}
+
+	report = b.test(t, "sample", `ALTER TABLE accounts RENAME TO customers; CREATE INDEX ON customers (email);
+		CREATE TABLE public."Archive" (number text); INSERT INTO "Archive" SELECT number FROM invoices;
+		CREATE INDEX ON public."Archive" (number); CREATE TABLE saved AS TABLE invoices`)
+	for i, want := range []bool{false, true, false, true, true, true} {
+		if s := report.Steps[i]; strings.Contains(s.Detail, "at full size") != want {
+			t.Errorf("%s: %q; want an estimate: %t", s.Text, s.Detail, want)
+		}
+	}
+
+	// The numbers of the sample fit into a hash table, but not those of the full table.
+	for condition, want := range map[string]string{
+		"email NOT IN (SELECT number FROM invoices)":                 "may scan a table for each row",
+		"email NOT IN (SELECT number FROM invoices WHERE cents = 1)": "estimated from a sample",
+	} {
+		report = b.test(t, "sample", "ALTER TABLE accounts ADD idle bool; UPDATE accounts SET idle = true WHERE "+condition)
+		if !strings.Contains(report.Reason, want) {
+			t.Errorf("%s: %s: %s, want %q", condition, report.Verdict, report.Reason, want)
+		}
+	}
 }
 
 // BenchmarkSampleEstimates reports the ratios of the estimates from a sample of 5% to the measurements on the full

@@ -10,6 +10,7 @@ import (
 type Plan struct {
 	Type         string  `json:"Node Type"`
 	Relationship string  `json:"Parent Relationship"`
+	Subplan      string  `json:"Subplan Name"`
 	Parallel     bool    `json:"Parallel Aware"`
 	Relation     string  `json:"Relation Name"`
 	Alias        string  `json:"Alias"`

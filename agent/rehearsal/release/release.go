@@ -201,7 +201,11 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		return err
 	}
 	markCatalogSteps(ctx, t)
+	followMovedRows(t)
 	if err := markFewRows(ctx, t); err != nil {
+		return err
+	}
+	if err := markQuadraticSteps(ctx, t); err != nil {
 		return err
 	}
 	return t.probeNewVersion(ctx)

@@ -1,19 +1,15 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/forecast/risk"
-	"foreshadow/sql/statement"
 )
 
 // sampledRelation is a row of sql/sample_sizes.sql.
@@ -95,41 +91,5 @@ func writesUnnamedSample(t *measurement, step int, text string) bool {
 		locked := sampled.NamedIn(t.Owners.WithTables(difference.NamesIn(h.Relation)))
 		isUnnamed := func(d difference.Difference) bool { return len(named.On(d.Table)) == 0 }
 		return h.Step == step && h.Mode == risk.RowExclusive && slices.ContainsFunc(locked, isUnnamed)
-	})
-}
-
-// fewRowsCost is the planner's cost up to which a statement takes milliseconds on complete tables.
-const fewRowsCost = 1000
-
-// markFewRows finds the updates and inserts that touch few rows, such as those by key. It asks the planner of the
-// unchanged sample, whose estimates no longer hold after a step that changes many rows.
-func markFewRows(ctx context.Context, t *measurement) error {
-	if !t.candidate.Sample || !t.TouchesIncompleteRows() {
-		return nil
-	}
-	return t.withInstance(ctx, func(conn *pgx.Conn) error {
-		if _, err := conn.Exec(ctx, "SET default_transaction_read_only = on"); err != nil {
-			return err
-		}
-		for i, s := range t.Steps {
-			if kind, _ := classifyStatement(s.Text); kind != rowChange || s.IgnoresRows {
-				continue
-			}
-			// The plan lacks the cost of cascades and triggers.
-			if s.Calls > 1 || difference.NamesIn(s.Text)["delete"] || writesUnnamedSample(t, i, s.Text) {
-				return nil
-			}
-
-			explained := conn.PgConn().ExecParams(ctx, "EXPLAIN (FORMAT JSON) "+cmp.Or(s.SQL, s.Text), nil, nil, nil, nil).Read()
-			if explained.Err != nil { // for example, it names a new column
-				return ctx.Err()
-			}
-			plans, err := statement.ParsePlans(explained.Rows[0][0])
-			if err != nil || len(plans) != 1 || plans[0].Cost > fewRowsCost {
-				return err
-			}
-			t.Steps[i].FewRows = true
-		}
-		return nil
 	})
 }

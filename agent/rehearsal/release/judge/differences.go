@@ -13,7 +13,8 @@ import (
 
 const phaseDifference = "difference"
 
-// Owners holds the tables of each index, partition and function, by unqualified names.
+// Owners holds the tables of each index, partition and function, by unqualified names. It also has the tables whose
+// rows the migration has moved to a new name.
 type Owners map[string][]string
 
 // WithTables adds the tables of the indexes, partitions and trigger functions among some names.

@@ -188,6 +188,16 @@ func estimateFullSize(j *judgment, touched difference.Record) {
 		return
 	}
 
+	for i, s := range j.Steps {
+		if s.Quadratic && steps[i].isSample() {
+			o := doubtAbout(difference.Record{steps[i].table}, "at full size, "+rehearsal.OneLine(s.Text)+
+				" may scan a table for each row, so its duration cannot be estimated")
+			o.action = "Rewrite the subquery as a join or with NOT EXISTS, or index its condition. " + o.action
+			j.object(phaseDifference, o)
+			return
+		}
+	}
+
 	var duration, wal, rewritten, written, peak estimate
 	var weights int64
 	var measuredWAL, share float64 = 0, 1

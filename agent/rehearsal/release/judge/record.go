@@ -101,6 +101,7 @@ type Step struct {
 	Err            *pgconn.PgError // the latest error
 	IgnoresRows    bool            // its outcome and duration do not depend on the rows; see TouchesIncompleteRows
 	FewRows        bool            // it changes few rows even on complete tables
+	Quadratic      bool            // on complete tables, it may scan one of them for each row
 	Verified       bool            // the captured rows satisfy all constraints that it validates
 
 	// Only the steps of a command have these.
