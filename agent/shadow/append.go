@@ -251,6 +251,9 @@ func (st *stream) applies(k *relationCache, tx *change.Tx, after []change.Value,
 	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // an unlogged or dropped table has reappeared in the stream
 		k.t.AwaitTx(tx)
 		k.t.Changed = true
+		if !sure {
+			return false, forgetCopies(st.file.w, k.t.OID)
+		}
 		return false, nil
 	}
 	if k.t.Filter.Holds(tx.CommitLSN, tx.XID) {

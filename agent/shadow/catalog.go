@@ -139,6 +139,9 @@ func (cat *catalog) Note(_ context.Context, oid uint32, note string) error {
 	return cat.tx.run(func() error {
 		t.Note = note
 		t.Changed = true
+		if !t.Synced && !t.AwaitsCopy() { // the change log may miss its changes from now on
+			return forgetCopies(cat.file.w, oid)
+		}
 		return nil
 	})
 }

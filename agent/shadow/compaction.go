@@ -76,7 +76,8 @@ func (cp *compactor) nextToCompact() (*table.Table, error) {
 			continue
 		}
 		cp.noDeltasAt = 0
-		if read := !cp.merger.idle() && time.Since(cp.merger.asked[oid]) < recentReadWindow; cheap && (read || !stays) {
+		read := !cp.merger.idle() && time.Since(cp.merger.asked[oid]) < recentReadWindow
+		if cheap && (read || !stays) || t.AwaitsCopy() { // the copy's commit would compact it under the lock
 			due = t
 		} else if many, err := t.Writer(cp.file.w).CompactDue(); err != nil {
 			return nil, err

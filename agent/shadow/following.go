@@ -153,6 +153,10 @@ func (st *stream) Promoted(_ context.Context, id Identity, left history.LSN) err
 	st.file.archive.Lower(left, false)
 	err := st.tx.run(func() error {
 		st.journal.lower(left)
+		// Their snapshots may show commits that the new timeline lacks.
+		if err := st.file.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
+			return err
+		}
 		return st.identify(id)
 	})
 	if err == nil {

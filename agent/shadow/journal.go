@@ -73,6 +73,7 @@ type loaded struct {
 	Filter  *table.Filter `json:",omitempty"`
 	AsText  []string      `json:",omitempty"`
 	Large   []string      `json:",omitempty"`
+	Since   history.LSN   `json:",omitempty"` // see Load; 0 = no backlog
 	File    archive.File
 	Rows    []byte `json:",omitempty"` // concatenated packed rows
 }

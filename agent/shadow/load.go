@@ -1,7 +1,6 @@
 package shadow
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -36,8 +35,11 @@ var ErrUnseen = errors.New("the snapshot does not yet see a transaction that was
 // ErrAsText means that a column must be stored as text. Loading the table again does so.
 var ErrAsText = errors.New("a value does not fit its column's type")
 
-// Load is a table copy in progress. It blocks neither readers nor the stream. It is valid only while nothing is
-// appended to the change log, because it would miss changes of the table.
+// ErrOutdated means that the change log cannot bring a copy up to date, so the table must be loaded again.
+var ErrOutdated = errors.New("the table's definition, labels or publication changed during the copy")
+
+// Load is a table copy in progress. It blocks neither readers nor the stream: Commit applies the changes that were
+// logged meanwhile. It is valid while it has a row in the table copies, which keeps these changes from expiring.
 type Load struct {
 	Relation change.Relation
 	LSN      history.LSN
@@ -48,47 +50,71 @@ type Load struct {
 	Lapsed   bool            `json:"-"` // the table was not continuously published since the copy began
 	Member   string          // its publication membership
 	Gen      table.Generation
-	Stood    StreamPosition // the stream's position when the copy began
-	loads    *loads
+	Since    history.LSN     // the copy includes all commits up to this one
+	Stood    *StreamPosition `json:",omitempty"` // replaces Since before format 8
+
+	loads      *loads
+	awaited    []table.Xact  // Table.Await as of Since
+	file       *archive.File // see Export
+	exportedBy *duckdb.DB
 }
 
 // StreamPosition is a stream position: the last commit, and the LSN up to which no other commit follows.
 type StreamPosition struct{ Commit, End history.LSN }
 
-// Load starts copying a table as of an LSN, and discards any copy in progress. filter identifies the transactions that
-// the copy includes; nil means exactly the commits up to lsn. distinct names columns with few repeated values.
-func (ld *loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
-	filter *table.Filter, distinct ...string) (*Load, error) {
-	ld.mu.Lock()
-	defer ld.mu.Unlock()
-	if ld.journal.open {
-		return nil, errors.New("load a table: a transaction is open")
-	}
-	if err := ld.file.admit(rel); err != nil {
+// Load combines Reserve and Begin, for a snapshot since which nothing was appended.
+func (ld *loads) Load(ctx context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
+	filter *table.Filter) (*Load, error) {
+	l, err := ld.Reserve(ctx, rel.OID)
+	if err != nil {
 		return nil, err
 	}
+	return l, l.Begin(ctx, rel, lsn, at, filter)
+}
 
-	t := ld.tables.tableOf(rel.OID)
-	l := &Load{Relation: *rel, LSN: lsn, At: at, Filter: filter, Gen: t.NextGen(rel),
-		Stood: StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}, Member: ld.tables.members[rel.OID], loads: ld}
-	if l.missesCommit(t) {
-		return nil, ErrUnseen
+// Reserve prepares a table's copy before its snapshot is taken, and discards any copy in progress.
+func (ld *loads) Reserve(ctx context.Context, oid uint32) (*Load, error) {
+	if err := ld.tx.lockBetweenTransactions(ctx); err != nil {
+		return nil, err
 	}
+	defer ld.mu.Unlock()
 
-	err := ld.tx.run(func() error {
+	t := ld.tables.tableOf(oid)
+	l := &Load{Relation: change.Relation{OID: oid}, Since: ld.journal.pos.Last(), Member: ld.tables.members[oid],
+		loads: ld, awaited: slices.Clone(t.Await)}
+	return l, ld.tx.run(func() error {
 		ld.tables.register(t)
-		if err := forgetCopies(ld.file.w, rel.OID); err != nil {
-			return err
-		}
-		if err := ld.file.w.ExecAll(append(l.Gen.Create(rel.OID), l.Gen.CreateBase(rel, distinct))...); err != nil {
+		if err := forgetCopies(ld.file.w, oid); err != nil {
 			return err
 		}
 		return l.saveProgress(ld.file.w)
 	})
-	if err != nil {
-		return nil, l.wrapError(err)
+}
+
+// Begin starts the copy as of an LSN. filter identifies the transactions that the copy includes; nil means exactly the
+// commits up to lsn. distinct names columns with few repeated values.
+func (l *Load) Begin(ctx context.Context, rel *change.Relation, lsn history.LSN, at time.Time, filter *table.Filter,
+	distinct ...string) error {
+	ld := l.loads
+	if err := ld.tx.lockBetweenTransactions(ctx); err != nil {
+		return err
 	}
-	return l, nil
+	defer ld.mu.Unlock()
+	if err := ld.file.admit(rel); err != nil {
+		return err
+	}
+
+	l.Relation, l.LSN, l.At, l.Filter = *rel, lsn, at, filter
+	l.Gen = ld.tables.tableOf(rel.OID).NextGen(rel)
+	if l.missesCommit(l.awaited) {
+		return ErrUnseen
+	}
+	return l.wrapError(ld.tx.run(func() error {
+		if err := l.replaceProgress(ld.file.w); err != nil {
+			return err
+		}
+		return ld.file.w.ExecAll(append(l.Gen.Create(rel.OID), l.Gen.CreateBase(rel, distinct))...)
+	}))
 }
 
 // InterruptedCopies lists the tables that have an interrupted copy.
@@ -98,7 +124,7 @@ func (ld *loads) InterruptedCopies() (oids []uint32, err error) {
 	return duckdb.Collect[uint32](ld.file.w.Rows("SELECT oid FROM copies"))
 }
 
-// Unfinished returns a table's interrupted copy, or nil if there is none or the stream has advanced since it began.
+// Unfinished returns a table's interrupted copy, or nil if there is none that can be resumed.
 func (ld *loads) Unfinished(oid uint32) (*Load, error) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
@@ -110,7 +136,10 @@ func (ld *loads) Unfinished(oid uint32) (*Load, error) {
 	if err := json.Unmarshal([]byte(state), l); err != nil {
 		return nil, fmt.Errorf("read the state of a copy: %w", err)
 	}
-	if l.Stood != (StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}) {
+	if l.Stood != nil && *l.Stood == (StreamPosition{ld.journal.pos.Commit, ld.journal.pos.End}) {
+		l.Since, l.Stood = ld.journal.pos.Last(), nil
+	}
+	if l.Stood != nil || l.Gen.N == 0 {
 		return nil, nil
 	}
 	l.Lapsed = !stayedPublished(l.Member, ld.tables.members[oid])
@@ -137,11 +166,33 @@ func (l *Load) saveProgress(c *duckdb.Conn) error {
 	return c.Exec("INSERT INTO copies VALUES ($1, $2)", l.Relation.OID, string(b))
 }
 
+func (l *Load) replaceProgress(c *duckdb.Conn) error {
+	if err := l.checkValid(c); err != nil {
+		return err
+	}
+	if err := c.Exec("DELETE FROM copies WHERE oid = $1", l.Relation.OID); err != nil {
+		return err
+	}
+	return l.saveProgress(c)
+}
+
+func hasCopy(c *duckdb.Conn, oid uint32) (bool, error) {
+	found, _, err := duckdb.One[bool](c, "SELECT count(*) > 0 FROM copies WHERE oid = $1", oid)
+	return found, err
+}
+
+func (l *Load) checkValid(c *duckdb.Conn) error {
+	if valid, err := hasCopy(c, l.Relation.OID); err != nil || valid {
+		return err
+	}
+	return ErrOutdated
+}
+
 func (l *Load) base() string { return l.Gen.Stored(l.Relation.OID).Base }
 
 // missesCommit reports whether the copy's snapshot misses a transaction that was logged but not applied to the table.
-func (l *Load) missesCommit(t *table.Table) bool {
-	return slices.ContainsFunc(t.Await, func(x table.Xact) bool { return !l.Shows(x.LSN, x.XID) })
+func (l *Load) missesCommit(awaited []table.Xact) bool {
+	return slices.ContainsFunc(awaited, func(x table.Xact) bool { return !l.Shows(x.LSN, x.XID) })
 }
 
 // Shows reports whether the copy includes a transaction's changes.
@@ -161,183 +212,6 @@ func (l *Load) Binary() []bool {
 	return out
 }
 
-// Part loads a part of a table's rows. One goroutine uses a Part, but several parts may be filled concurrently.
-type Part struct {
-	l     *Load
-	next  *Load // the copy after this part refreshes its snapshot
-	c     *duckdb.Conn
-	w     *duckdb.Appender
-	risky []int
-	// The large values and their columns.
-	values *archive.ValueWriter
-	large  []int
-	octal  bool // some large values are not valid UTF-8
-}
-
-// Part begins a part.
-func (l *Load) Part() (p *Part, err error) {
-	l.loads.options.throttle()
-	p = &Part{l: l, risky: table.Risky(&l.Gen), values: l.loads.file.archive.Values().Writer()}
-	if p.c, err = l.loads.file.connect(); err != nil {
-		return nil, err
-	}
-	// By default, DuckDB buffers five row groups and compresses them during the commit, which blocks other
-	// transactions.
-	if err = errors.Join(p.c.ExecAlone("SET SESSION write_buffer_row_group_count = 1"), p.c.Begin()); err == nil {
-		p.w, err = p.c.Appender(l.base(), len(l.Gen.Types)+1)
-	}
-	if err != nil {
-		p.Abort()
-		return nil, l.wrapError(err)
-	}
-	return p, nil
-}
-
-// Refresh advances the copy to a later snapshot. It deletes the rows with these keys, and the caller adds their new
-// versions to the returned part. Committing the part applies all of this atomically. Only the key columns of keys are
-// read.
-func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, filter *table.Filter) (*Part, error) {
-	next := *l
-	next.LSN, next.At, next.Filter = lsn, at, filter
-	l.loads.mu.Lock()
-	unseen := next.missesCommit(l.loads.tables.all[l.Relation.OID])
-	l.loads.mu.Unlock()
-	if unseen {
-		return nil, ErrUnseen
-	}
-	p, err := l.Part()
-	if err != nil {
-		return nil, err
-	}
-	p.next = &next
-	if err := p.remove(keys); err != nil {
-		p.Abort()
-		return nil, err
-	}
-	return p, nil
-}
-
-func (p *Part) remove(rows [][]change.Value) error {
-	if len(rows) == 0 {
-		return nil // always the case for a table without a key
-	}
-	key := table.Keys(&p.l.Relation)
-	for _, row := range rows {
-		if err := p.externalize(row); err != nil {
-			return err
-		}
-		for _, j := range key {
-			if !duckdb.Fits(p.l.Gen.Types[j], row[j].Text) {
-				return p.asText(j)
-			}
-		}
-	}
-	return p.l.wrapError(p.l.Gen.Remove(p.c, p.l.Relation.OID, key, p.large, rows))
-}
-
-// asText marks a column to be stored as text in the next copy.
-func (p *Part) asText(col int) error {
-	ld, oid := p.l.loads, p.l.Relation.OID
-	ld.mu.Lock()
-	defer ld.mu.Unlock()
-	if t, name := ld.tables.all[oid], p.l.Relation.Columns[col].Name; !slices.Contains(t.AsText, name) {
-		t.AsText = append(t.AsText, name)
-		t.Changed = true
-	}
-	return ErrAsText
-}
-
-func (p *Part) externalize(row []change.Value) error {
-	cols, octal, err := p.l.loads.file.externalize(p.values, &p.l.Relation, row, true)
-	for _, i := range cols {
-		if !slices.Contains(p.large, i) {
-			p.large = append(p.large, i)
-		}
-	}
-	p.octal = p.octal || octal
-	return err
-}
-
-// keep makes the large values durable, in the open transaction.
-func (p *Part) keep() error {
-	ld := p.l.loads
-	t := ld.tables.all[p.l.Relation.OID]
-	t.NoteOctal(p.octal || p.w != nil && p.w.Octal())
-	if p.large == nil {
-		return nil
-	}
-	if err := t.Writer(ld.file.w).Refer(&p.l.Relation, p.large); err != nil {
-		return err
-	}
-	return ld.journal.keepValues(p.values)
-}
-
-// Row adds one row.
-func (p *Part) Row(row []change.Value) error {
-	if err := p.externalize(row); err != nil {
-		return err
-	}
-	for _, i := range p.risky {
-		v := &row[i]
-		if v.State == change.Set && !duckdb.Fits(p.l.Gen.Types[i], v.Text) || v.State == change.Binary &&
-			!duckdb.FitsBinary(p.l.Gen.Types[i], v.Text) {
-			return p.asText(i)
-		}
-	}
-	if err := table.SetRow(p.w, row); err != nil {
-		return p.l.wrapError(err)
-	}
-	duckdb.Set(p.w, len(row), uint64(cmp.Or(p.next, p.l).LSN))
-	return p.w.Next()
-}
-
-// Commit makes the part durable, together with its page range or, for a refresh, the new snapshot.
-func (p *Part) Commit(at change.Extent) error {
-	defer p.Abort()
-	err := errors.Join(p.w.Flush(), p.values.Sync())
-	if err != nil {
-		return err
-	}
-
-	oid := p.l.Relation.OID
-	if p.large != nil || p.octal || p.w.Octal() {
-		p.l.loads.mu.Lock()
-		err = p.l.loads.tx.run(p.keep)
-		p.l.loads.mu.Unlock()
-	}
-	if err != nil {
-		return err
-	}
-
-	p.w.Close()
-	p.w = nil
-	if p.next == nil {
-		err = p.c.Exec("INSERT INTO copied VALUES ($1, $2, $3, $4)", oid, at.File, at.From, at.To)
-	} else if err = p.c.Exec("DELETE FROM copies WHERE oid = $1", oid); err == nil {
-		err = p.next.saveProgress(p.c)
-	}
-	if err == nil {
-		err = p.c.Commit()
-	}
-	if err != nil || p.next == nil {
-		return err
-	}
-	p.l.LSN, p.l.At, p.l.Filter = p.next.LSN, p.next.At, p.next.Filter
-	return nil
-}
-
-// Abort discards the part. After Commit, it does nothing.
-func (p *Part) Abort() {
-	p.values.Abort()
-	p.w.Close()
-	p.w = nil
-	if p.c != nil {
-		_ = p.c.Rollback()
-		p.c.Close()
-		p.c = nil
-	}
-}
-
 // wrapError adds the table's name to an error, if there is one.
 func (l *Load) wrapError(err error) error {
 	if err == nil {
@@ -346,7 +220,25 @@ func (l *Load) wrapError(err error) error {
 	return fmt.Errorf("load %s: %w", table.QualifiedName(&l.Relation), err)
 }
 
-// Commit makes the copied rows the table's current rows, and moves the previous rows to its history.
+// Export writes the finished copy to a file ahead of Commit, whose time then does not depend on the table's size. Call
+// Commit or Discard next.
+func (l *Load) Export(ctx context.Context) error {
+	c, err := l.loads.file.connect()
+	if err != nil {
+		return l.wrapError(err)
+	}
+	defer c.Close()
+	defer c.Within(ctx)()
+
+	l.Gen.Replaced = l.LSN
+	return l.wrapError(l.export(c))
+}
+
+// Discard removes the exported file. The copy can still be resumed.
+func (l *Load) Discard() { l.loads.file.archive.Discard(l.file) }
+
+// Commit makes the copied rows the table's current rows, and ends the previous ones. No transaction may be open. If the
+// stream has advanced, a catalog that was read after it stopped must still have the copy's definition.
 func (l *Load) Commit() error {
 	ld, oid := l.loads, l.Relation.OID
 	c, err := ld.file.connect()
@@ -355,18 +247,26 @@ func (l *Load) Commit() error {
 	}
 	defer c.Close() // until then the file is not reopened, which would remove the export as unreferenced
 
-	file, err := l.export(c)
-	if err != nil {
-		return l.wrapError(err)
+	if l.exportedBy != ld.file.db.Load() {
+		if err := l.export(c); err != nil {
+			return l.wrapError(err)
+		}
 	}
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
-	if l.missesCommit(ld.tables.all[oid]) {
-		ld.file.archive.Discard(file)
-		return ErrUnseen
+
+	err = l.checkValid(ld.file.w)
+	if !stayedPublished(l.Member, ld.tables.members[oid]) {
+		err = ErrOutdated
 	}
-	// Even after an error the file may be needed. If not, the next startup removes it.
-	return l.adopt(ld.tables.all[oid], file)
+	if err == nil {
+		err = l.adopt(ld.tables.all[oid], l.file)
+	}
+	if !errors.Is(err, ErrOutdated) {
+		return err // even after an error the file may be needed; if not, the next startup removes it
+	}
+	l.Discard()
+	return errors.Join(err, ld.tx.run(func() error { return forgetCopies(ld.file.w, oid) }))
 }
 
 // adopt replaces the table's rows with the copy. file is the export of the copy in the segment directory.
@@ -374,7 +274,10 @@ func (l *Load) adopt(t *table.Table, file *archive.File) error {
 	ld := l.loads
 	return ld.merger.transactMerged(func() error {
 		ld.tables.register(t)
-		if err := l.install(t, loaded{File: *file}); err != nil {
+		if err := l.install(t, loaded{File: *file, Since: l.Since}); err != nil {
+			return err
+		}
+		if err := l.applyBacklog(t); err != nil {
 			return err
 		}
 		return forgetCopies(ld.file.w, t.OID)
@@ -425,7 +328,14 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 }
 
 // export writes the rows of a finished copy to a file before any change is applied to them.
-func (l *Load) export(c *duckdb.Conn) (*archive.File, error) {
-	return l.loads.file.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
+func (l *Load) export(c *duckdb.Conn) (err error) {
+	if err := l.checkValid(c); err != nil {
+		return err
+	}
+	l.file, err = l.loads.file.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
 		"SELECT "+l.Gen.ExportColumns("lo")+" FROM "+l.base())
+	if err == nil {
+		l.exportedBy = l.loads.file.db.Load()
+	}
+	return err
 }

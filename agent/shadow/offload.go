@@ -169,7 +169,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	upTo history.LSN) ([]table.OffloadedFile, error) {
 	defer c.Within(ctx)()
 	name := fmt.Sprintf("past-%d_%d-%d", t.OID, g.N, uint64(upTo))
-	whole, err := ol.exportFile(c, name, g, g.OffloadSQL(t.OID, 0, upTo))
+	whole, err := ol.exportFile(c, name, g, t.OffloadSQL(g, 0, upTo))
 	if err != nil || whole == nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	ol.discard(*whole)
 	pieces := whole.Bytes/ol.options.Piece + 1
 	ends, err := c.Rows(fmt.Sprintf("SELECT max(hi) FROM (SELECT hi, ntile(%d) OVER (ORDER BY hi) AS piece FROM (%s)) "+
-		"GROUP BY piece ORDER BY 1", pieces, g.OffloadSQL(t.OID, 0, upTo)))
+		"GROUP BY piece ORDER BY 1", pieces, t.OffloadSQL(g, 0, upTo)))
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (ol *offloader) exportHistory(ctx context.Context, c *duckdb.Conn, t *table
 	var files []table.OffloadedFile
 	after := history.LSN(0)
 	for i, end := range ends {
-		a, err := ol.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, g.OffloadSQL(t.OID, after, lsn(end[0])))
+		a, err := ol.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, t.OffloadSQL(g, after, lsn(end[0])))
 		if err != nil {
 			return files, err
 		}

@@ -33,3 +33,13 @@ SELECT {{range $i, $name := .names}}{{if $i}}, {{end}}
 FROM ({{.query}}
 ) AS r({{range len .names}}{{if .}}, {{end}}c{{.}}{{end}})
 {{end}}
+
+{{/* The last change of each batch of about .bytes, among the changes of table .oid after the commit .since. */}}
+{{define "backlogBatches"}}
+SELECT lsn, seq FROM (
+  SELECT lsn, seq, sum({{.overhead}} + coalesce(octet_length(row_before), 0) + coalesce(octet_length(row_after), 0))
+    OVER (ORDER BY lsn, seq) // {{.bytes}} AS batch
+  FROM changes WHERE oid = {{.oid}} AND lsn > {{.since}})
+QUALIFY row_number() OVER (PARTITION BY batch ORDER BY lsn DESC, seq DESC) = 1
+ORDER BY lsn, seq
+{{end}}

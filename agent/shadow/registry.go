@@ -31,6 +31,7 @@ type registry struct {
 	adopted   map[uint32]*change.Relation // the last relation message applied to each table
 	parents   table.Parents               // the partitioned tables
 	placed    table.Mark                  // when the parents of all tables were last known
+	unplaced  bool                        // the last poll changed the parents of a table that is not loaded
 	members   map[uint32]string           // each table's last observed Member.Key
 	relabels  int                         // number of relabelings since startup
 

@@ -33,10 +33,11 @@ func (reg *registry) storeParents(parents table.Parents) error {
 
 // placePartitions records the parents of each table in the open transaction; see catalog.Place.
 func (reg *registry) placePartitions(parents map[uint32][]uint32, now, same table.Mark) error {
-	if same.LSN > reg.placed.LSN {
+	if same.LSN > reg.placed.LSN && !reg.unplaced {
 		reg.placed = same
 	}
 	allLoaded := true
+	reg.unplaced = false
 	for oid, of := range parents {
 		t := reg.all[oid]
 		if t != nil && t.Unlogged { // an unlogged table can leave parents but not join any
@@ -44,6 +45,8 @@ func (reg *registry) placePartitions(parents map[uint32][]uint32, now, same tabl
 		}
 		if t == nil || !t.Synced && !t.Unlogged {
 			allLoaded = false
+			parts := slices.Clone(reg.tableOf(oid).Parts)
+			reg.unplaced = reg.unplaced || parts.Place(of, now, reg.placed)
 		} else if t.Parts.Place(of, now, reg.placed) {
 			t.Changed = true
 		}

@@ -90,7 +90,29 @@ func (lb *labels) apply(e *table.Relabeling) error {
 		func() error { return lb.journal.addEvent(event{Relabel: e}) },
 		func() error { return lb.keepFormer(e) },
 		func() error { return lb.tables.relabel(e) },
-		func() error { return lb.file.w.Exec("DELETE FROM copies; DELETE FROM copied") }) // their rows have the old texts
+		func() error { return lb.forgetAffectedCopies(e) })
+}
+
+// forgetAffectedCopies invalidates the unfinished copies whose rows or backlog may have outdated texts.
+func (lb *labels) forgetAffectedCopies(e *table.Relabeling) error {
+	states, err := duckdb.Collect[string](lb.file.w.Rows("SELECT state FROM copies"))
+	if err != nil || len(e.Texts)+len(e.Was) == 0 {
+		return err
+	}
+
+	isAffected := func(c change.Column) bool { return e.Affects(c.TypeOID) }
+	for _, state := range states {
+		var l Load
+		if err := json.Unmarshal([]byte(state), &l); err != nil {
+			return err
+		}
+		if columns := l.Relation.Columns; columns == nil || slices.ContainsFunc(columns, isAffected) {
+			if err := forgetCopies(lb.file.w, l.Relation.OID); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Former reverses one relabeling. N is its journal record number.

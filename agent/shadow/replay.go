@@ -299,7 +299,8 @@ func (r *replay) renew() error {
 func (ld *loads) replayLoad(e *loaded) (err error) {
 	t := ld.tables.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
-	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}
+	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen,
+		Since: e.Since}
 	if _, err = l.fill(ld.file.w, e.Rows); err == nil && e.File.Name != "" {
 		err = ld.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
 			ld.file.archive.Parquet(e.File)))

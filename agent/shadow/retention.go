@@ -222,7 +222,7 @@ func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err err
 }
 
 // expireUpTo expires the history of a table, or of messages, up to a commit. It does nothing while a large transaction
-// is open, or while that history is being read or is not sealed.
+// is open or the table is being copied, or while that history is being read or is not sealed.
 func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
 	if upTo.LSN > rt.file.archive.Manifest().Place.Commit { // changes must be sealed before they expire
 		if err := rt.file.archive.Seal(); err != nil {
@@ -235,6 +235,12 @@ func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
 	if rt.journal.open || oid != noTable && t == nil {
 		return nil
 	}
+	if t != nil && (t.AwaitsCopy() || t.Dropped != 0) { // a dropped table can return
+		if copying, err := hasCopy(rt.file.w, oid); err != nil || copying {
+			return err
+		}
+	}
+
 	pinned, err := readPins(rt.file.w.Rows) // they may have changed since the cutoff was computed
 	if err != nil {
 		return err

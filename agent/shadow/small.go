@@ -65,7 +65,7 @@ func (ld *loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *
 	return ld.merger.transactMerged(func() error {
 		for i, l := range copies {
 			t := ld.tables.tableOf(l.Relation.OID)
-			if l.missesCommit(t) {
+			if l.missesCommit(t.Await) {
 				return ErrUnseen
 			}
 			t.NoteOctal(all[i].octal)

@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -220,7 +221,7 @@ func (lb *labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doub
 			return err
 		}
 	}
-	return nil
+	return errors.Join(lb.forgetAffectedCopies(known), lb.forgetAffectedCopies(doubted))
 }
 
 // receivedAmbiguous reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"foreshadow/agent/postgres/pgtest"
@@ -16,13 +17,16 @@ import (
 // gate is a log that holds up who copies a table, until it is open.
 type gate struct {
 	slog.Handler
-	open chan struct{}
+	message string
+	reached *atomic.Bool
+	open    chan struct{}
 }
 
 func (gate) Enabled(context.Context, slog.Level) bool { return true }
 
 func (g gate) Handle(ctx context.Context, r slog.Record) error {
-	if r.Message == "copied a part of a table" {
+	if r.Message == g.message {
+		g.reached.Store(true)
 		<-g.open
 	}
 	if r.Level < slog.LevelInfo {
@@ -31,7 +35,10 @@ func (g gate) Handle(ctx context.Context, r slog.Record) error {
 	return g.Handler.Handle(ctx, r)
 }
 
-func (g gate) WithAttrs(a []slog.Attr) slog.Handler { return gate{g.Handler.WithAttrs(a), g.open} }
+func (g gate) WithAttrs(a []slog.Attr) slog.Handler {
+	g.Handler = g.Handler.WithAttrs(a)
+	return g
+}
 
 // held is a first copy that stands still within its first table; release lets it go on.
 func held(t *testing.T, budget int64) (pg *pgtest.Server, a *agent, dir string, release func()) {
@@ -40,7 +47,7 @@ func held(t *testing.T, budget int64) (pg *pgtest.Server, a *agent, dir string, 
 	pg.Exec(t, "postgres", `CREATE TABLE first (id int PRIMARY KEY, t text); INSERT INTO first SELECT g, md5(g::text) FROM generate_series(1, 30000) g;
 		CREATE TABLE second (id int PRIMARY KEY); INSERT INTO second SELECT generate_series(1, 1000);
 		CREATE TABLE third (id int PRIMARY KEY, v int); INSERT INTO third SELECT g, 0 FROM generate_series(1, 1000) g; CHECKPOINT`)
-	g := gate{slog.NewTextHandler(t.Output(), nil), make(chan struct{})}
+	g := gate{slog.NewTextHandler(t.Output(), nil), partCopied, &atomic.Bool{}, make(chan struct{})}
 	release = sync.OnceFunc(func() { close(g.open) })
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Budget: budget, Copies: 1, Part: smallParts, Log: slog.New(g)})
 	t.Cleanup(release) // before the agent is stopped

@@ -18,8 +18,8 @@ import (
 	"foreshadow/cluster/pace"
 )
 
-// copyTables copies the tables that are not loaded. whole is false if some were deferred. Durable parts of a copy
-// survive an interruption.
+// copyTables copies the tables that are not loaded. whole is false if some were deferred or are copied in the
+// background. Durable parts of a copy survive an interruption.
 func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capture.SlotSnapshot) (whole bool,
 	err error) {
 	st, err := g.o.Store.State(ctx)
@@ -33,12 +33,16 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 	}
 
 	var todo []*capture.Table
-	later := false // some tables wait for transactions that predate their publication
+	later := false // some tables are not copied by this call
 	skip := g.tables.skipped()
 	for i := range cat.Tables {
 		t := &cat.Tables[i]
 		oid := t.Relation.OID
 		if skip[oid] || st.Tables[oid].Synced && !st.Tables[oid].Dropped {
+			continue
+		}
+		if g.background.has(oid) {
+			later = true
 			continue
 		}
 		if !g.tables.writersEnded(oid) {
@@ -66,7 +70,13 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 		})
 	}
 
-	left, err := g.copyAll(ctx, todo, snap)
+	if snap == nil && st.Whole {
+		if todo, err = g.copyBesideStream(ctx, todo); err != nil {
+			return false, err
+		}
+		later = later || len(g.lacking(cat.Tables)) > len(todo)
+	}
+	left, err := g.copyAll(ctx, todo, snap, nil)
 	for _, t := range left {
 		g.progress.updateCopy(t, func(o *Operation) {
 			o.Message = "waits until the primary retains less WAL than half of source.wal-budget"
@@ -92,11 +102,10 @@ const (
 // copyAll copies tables and returns those deferred by the WAL budget. A copy that blocks the application is canceled
 // and resumes after the others. Each attempt without progress doubles the allowed wait and halves the part size.
 func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
-	snap *capture.SlotSnapshot) (left []*capture.Table, err error) {
+	snap *capture.SlotSnapshot, b *background) (left []*capture.Table, err error) {
 	for futile := 0; len(todo) > 0; {
-		c := &copier{o: &g.o, progress: g.progress, tables: g.tables, limits: g.limits, snap: snap,
-			maxWait: capture.FirstWait << min(futile, 4), bytes: max(1, g.o.Part>>futile), unseen: map[uint32]time.Time{}}
-		c.cond.L = &c.mu
+		c := g.newCopier(futile)
+		c.snap, c.background = snap, b
 		err = c.run(ctx, todo)
 		left = slices.Concat(append(c.small, left, c.todo)...)
 		if todo = c.yielded; err != nil || len(todo) == 0 {
@@ -118,15 +127,23 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 	return left, err
 }
 
+func (g *Ingest) newCopier(futile int) *copier {
+	c := &copier{o: &g.o, progress: g.progress, tables: g.tables, limits: g.limits,
+		maxWait: capture.FirstWait << min(futile, 4), bytes: max(1, g.o.Part>>futile), unseen: map[uint32]time.Time{}}
+	c.cond.L = &c.mu
+	return c
+}
+
 // copier distributes table parts among workers. A new table starts only when all earlier parts are taken.
 type copier struct {
-	o        *Options
-	progress *progress
-	tables   *tables
-	limits   *limits
-	snap     *capture.SlotSnapshot
-	maxWait  time.Duration // how long a copy may block the application
-	bytes    int64         // size of a part when a copy is resumed
+	o          *Options
+	progress   *progress
+	tables     *tables
+	limits     *limits
+	snap       *capture.SlotSnapshot
+	background *background   // nil while the stream is stopped
+	maxWait    time.Duration // how long a copy may block the application
+	bytes      int64         // size of a part when a copy is resumed
 
 	mu        sync.Mutex
 	cond      sync.Cond          // signals changes of the fields below
@@ -159,7 +176,9 @@ func (c *copier) run(ctx context.Context, todo []*capture.Table) error {
 	if err := c.resumeInterrupted(ctx, todo); err != nil {
 		return err
 	}
-	c.todo = c.divide(c.todo)
+	if c.background == nil {
+		c.todo = c.divide(c.todo)
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, func() { c.update(func() {}) })()
 	for range c.o.Copies {
@@ -220,7 +239,7 @@ func (c *copier) next(ctx context.Context) func(context.Context) error {
 			return func(ctx context.Context) error { return c.copySmall(ctx, group) }
 		}
 
-		if len(c.todo) > 0 && c.limits.hasBudget() {
+		if len(c.todo) > 0 && (c.background != nil || c.limits.hasBudget()) {
 			t := c.todo[0]
 			c.todo = c.todo[1:]
 			c.busy++
@@ -235,8 +254,19 @@ func (c *copier) next(ctx context.Context) func(context.Context) error {
 }
 
 func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
+	load, err := c.o.Store.Reserve(ctx, t.Relation.OID)
+	if err != nil {
+		return err
+	}
+	if c.background != nil && !c.tables.isSettledAs(t.Relation.OID, load.Member) {
+		return c.handleError(t, shadow.ErrOutdated)
+	}
+
 	r, err := c.o.Source.Open(ctx, t.Relation.OID, c.snap, c.maxWait)
 	if errors.Is(err, capture.ErrDropped) {
+		if c.background != nil {
+			return nil // the next catalog shows the drop
+		}
 		c.progress.updateCopy(t, func(o *Operation) { o.Phase = PhaseDone })
 		slot, err := c.o.Source.SlotState(ctx) // for the primary's clock
 		if err != nil {
@@ -249,7 +279,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 		return c.handleError(t, err)
 	}
 
-	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds), r.Distinct...)
+	err = load.Begin(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds), r.Distinct...)
 	if errors.Is(err, shadow.ErrUnseen) {
 		r.Close()
 		if c.visibilityTimedOut(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
@@ -389,11 +419,23 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 		c.update(func() { c.todo = append(c.todo, j.t) })
 		return nil
 	}
-	err := j.err
-	if err == nil {
-		err = j.load.Commit()
+	if j.err != nil {
+		return c.handleError(j.t, j.err)
 	}
-	if err != nil {
+	if c.background == nil {
+		return c.commit(ctx, j)
+	}
+
+	if err := j.load.Export(ctx); err != nil {
+		return c.handleError(j.t, err)
+	}
+	c.o.Log.Debug("exported the copy of a table", "table", j.t.Relation.Name)
+	c.background.add(exported{j, c})
+	return nil
+}
+
+func (c *copier) commit(ctx context.Context, j *job) error {
+	if err := j.load.Commit(); err != nil {
 		return c.handleError(j.t, err)
 	}
 	c.progress.updateCopy(j.t, func(o *Operation) { o.Phase, o.Total = PhaseDone, o.Done })
@@ -406,6 +448,11 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 
 // handleError ends a failed copy. A table that is unreadable or too wide is skipped for a while; other tables continue.
 func (c *copier) handleError(t *capture.Table, err error) error {
+	if c.background != nil && errors.Is(err, shadow.ErrOutdated) {
+		c.o.Log.Info("the copy of a table starts over", "table", fullName(&t.Relation), "reason", err)
+		c.background.startOver(t)
+		return nil
+	}
 	if errors.Is(err, yield.ErrWaitedFor) {
 		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = PhaseWaiting, "interrupted: "+err.Error() })
 		c.update(func() { c.yielded = append(c.yielded, t) })

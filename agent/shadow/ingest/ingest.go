@@ -76,6 +76,7 @@ type Ingest struct {
 	unstreamed *unstreamed
 	limits     *limits
 	continuity *continuity
+	background *background
 
 	catalog atomic.Pointer[capture.Catalog] // the latest catalog, until it is applied
 	current atomic.Int64                    // how often the applied catalog was found to be current
@@ -133,6 +134,7 @@ func New(o Options) (*Ingest, error) {
 	g.unstreamed = &unstreamed{o: &g.o, progress: g.progress, reading: make(chan struct{}, 1)}
 	g.limits = &limits{o: &g.o, progress: g.progress, soon: make(chan struct{}, 1)}
 	g.continuity = &continuity{o: &g.o, progress: g.progress}
+	g.background = &background{running: map[uint32]*capture.Table{}, outdated: map[uint32]int{}}
 	if st.Whole && len(o.Store.Unsynced()) == 0 {
 		g.markReady()
 	}
@@ -151,7 +153,7 @@ func (g *Ingest) isReady() bool {
 	}
 }
 
-// errRestart ends a session so that the next one copies a table.
+// errRestart ends a session so that the next one begins or commits the copy of a table.
 var errRestart = errors.New("a table has to be copied")
 
 // Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
@@ -159,6 +161,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Starting, "", "", 0 })
 	defer g.progress.update(func(s *Status) { s.State = Stopped })
 	defer g.o.Source.Close(context.WithoutCancel(ctx))
+	defer g.background.stop()
 
 	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second, Jitter: 0.3}
 	failures := 0
@@ -171,10 +174,17 @@ func (g *Ingest) Run(ctx context.Context) error {
 			return nil
 		}
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
+			g.background.stop()
 			g.stayPaused(ctx, refused.Reason)
 			return nil
 		}
-		if errors.Is(err, errRestart) || errors.Is(err, errDiskFull) {
+		if errors.Is(err, errRestart) {
+			continue
+		}
+		if errors.Is(err, errDiskFull) || errors.Is(err, errOverBudget) || failures >= maxStreamFailures {
+			g.background.stop()
+		}
+		if errors.Is(err, errDiskFull) {
 			continue
 		}
 		if broken := (*capture.BrokenStreamError)(nil); errors.As(err, &broken) {
@@ -220,7 +230,7 @@ func (g *Ingest) stayPaused(ctx context.Context, reason string) {
 	<-ctx.Done()
 }
 
-// session makes sure that there is a valid slot and that every table is copied, then streams.
+// session makes sure that there is a valid slot and that every table is copied or being copied, then streams.
 func (g *Ingest) session(ctx context.Context) error {
 	if err := g.o.Admit(ctx); err != nil {
 		return err
@@ -251,6 +261,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	}
 	var snap *capture.SlotSnapshot
 	if why != "" {
+		g.background.stop()
 		if snap, err = g.continuity.replaceSlot(ctx, cat, sys, st, why); err != nil {
 			return err
 		}
@@ -270,6 +281,9 @@ func (g *Ingest) session(ctx context.Context) error {
 		return err
 	}
 
+	if err := g.background.commit(ctx, cat); err != nil {
+		return err
+	}
 	whole, err := g.copyTables(ctx, cat, snap)
 	if err != nil {
 		return err

@@ -177,7 +177,7 @@ func (g *Ingest) WaitForTable(ctx context.Context, oid uint32) bool {
 	}
 	looked := g.awaitPoll()
 	for asked := time.Now(); time.Since(asked) < partitionWait; {
-		skip, current := g.tables.skipped()[oid], looked()
+		skip, current := g.tables.skipped()[oid], looked() && !g.background.has(oid)
 		st, err := g.o.Store.State(ctx)
 		t := st.Tables[oid]
 		switch {

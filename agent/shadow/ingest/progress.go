@@ -2,12 +2,14 @@ package ingest
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -82,6 +84,15 @@ func (p *progress) update(f func(*Status)) {
 func (p *progress) now() (s Status) {
 	p.update(func(now *Status) { s = *now })
 	return s
+}
+
+func (p *progress) waitForStream(ctx context.Context, lsn history.LSN) error {
+	for p.now().Received < lsn {
+		if !pace.Sleep(ctx, 5*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 func (p *progress) updateCopy(t *capture.Table, f func(*Operation)) {

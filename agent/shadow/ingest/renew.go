@@ -275,16 +275,7 @@ func (u *unstreamed) readAgain(ctx context.Context, l *capture.TableSnapshot, r 
 // hold calls waitForStream and records the time waited.
 func (u *unstreamed) hold(ctx context.Context, lsn history.LSN) error {
 	defer func(began time.Time) { u.waited.Add(int64(time.Since(began))) }(time.Now())
-	return u.waitForStream(ctx, lsn)
-}
-
-func (u *unstreamed) waitForStream(ctx context.Context, lsn history.LSN) error {
-	for u.progress.now().Received < lsn {
-		if !pace.Sleep(ctx, 5*time.Millisecond) {
-			return ctx.Err()
-		}
-	}
-	return nil
+	return u.progress.waitForStream(ctx, lsn)
 }
 
 // Outdated is a table whose rows are, or may be, older than those of other tables.

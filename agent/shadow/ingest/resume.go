@@ -26,8 +26,7 @@ type interrupted struct {
 	unusable string // why the durable parts cannot be used
 }
 
-// resumeInterrupted resumes interrupted copies and adds all other tables to c.todo. It reads the stream up to the new
-// snapshots only to collect the changed keys. The same changes are streamed again after the copies.
+// resumeInterrupted resumes interrupted copies and adds all other tables to c.todo.
 func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (err error) {
 	cut := map[uint32]*interrupted{}
 	defer func() {
@@ -95,13 +94,17 @@ func (c *copier) openInterrupted(ctx context.Context, t *capture.Table) (*interr
 		x.unusable = "it has no replica identity"
 	case r.Whole.File != load.Done[0].File:
 		x.unusable = "it has been rewritten or truncated"
-	case !table.SameShape(&load.Relation, &r.Relation) || !reflect.DeepEqual(load.Relation.Trace, r.Relation.Trace):
+	case !isUnaltered(&load.Relation, &r.Relation):
 		x.unusable = "its columns have changed"
 	default:
 		return x, nil
 	}
 	c.discard(x)
 	return nil, nil
+}
+
+func isUnaltered(was, now *change.Relation) bool {
+	return table.SameShape(was, now) && reflect.DeepEqual(was.Trace, now.Trace)
 }
 
 func (c *copier) discard(x *interrupted) {
@@ -113,14 +116,42 @@ func (c *copier) discard(x *interrupted) {
 
 var errReached = errors.New("reached the snapshots")
 
-func (c *copier) readChangedKeys(ctx context.Context, cut map[uint32]*interrupted) error {
-	st, err := c.o.Store.State(ctx)
-	if err != nil {
-		return err
-	}
+// readChangedKeys collects the keys that have changed up to the new snapshots.
+func (c *copier) readChangedKeys(ctx context.Context, cut map[uint32]*interrupted) (err error) {
 	until := history.LSN(0)
 	for _, x := range cut {
 		until = max(until, x.r.Reach())
+	}
+	if c.background != nil {
+		defer c.o.flushSoon(ctx).Stop()
+		err = c.progress.waitForStream(ctx, until)
+	} else {
+		err = c.readAhead(ctx, cut, until)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, x := range cut {
+		err := x.load.Backlog(ctx, func(ch *change.Change) {
+			if x.unusable == "" {
+				x.addChange(ch)
+			}
+		})
+		if errors.Is(err, shadow.ErrOutdated) {
+			x.unusable = "its columns have changed"
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readAhead collects keys from the stream without storing it. The same changes are streamed again after the copies.
+func (c *copier) readAhead(ctx context.Context, cut map[uint32]*interrupted, until history.LSN) error {
+	st, err := c.o.Store.State(ctx)
+	if err != nil {
+		return err
 	}
 
 	err = c.o.Source.Stream(ctx, stored(c.o.Store, st), func(e capture.Event) error {
@@ -190,7 +221,7 @@ func (x *interrupted) addKey(row, before []change.Value, places []int) {
 		if v.State != change.Set && before != nil {
 			v = before[places[n]]
 		}
-		if v.State != change.Set {
+		if v.State != change.Set || table.Marked(v.Text, false) || table.Marked(v.Text, true) {
 			x.unusable = "a change lacks its key"
 			return
 		}

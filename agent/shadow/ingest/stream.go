@@ -307,7 +307,8 @@ func (g *Ingest) catalogUnchanged(ctx context.Context, lsn history.LSN, at time.
 // copyDue reports whether a table can be copied now. Those that wait for older transactions, or for the slot to
 // retain less WAL, do not interrupt the stream.
 func (g *Ingest) copyDue() bool {
-	return g.limits.hasBudget() && (g.deferred || g.tables.copyDue(slices.Concat(g.o.Store.Unsynced(), g.unsynced)))
+	waiting := slices.DeleteFunc(slices.Concat(g.o.Store.Unsynced(), g.unsynced), g.background.has)
+	return g.background.isDue() || g.limits.hasBudget() && (g.deferred || g.tables.copyDue(waiting))
 }
 
 // applyCatalog applies the latest catalog to the shadow once the stream has passed it.
@@ -331,7 +332,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 		rel := &cat.Tables[i].Relation
 		t, known := st.Tables[rel.OID]
 		switch {
-		case skip[rel.OID]:
+		case skip[rel.OID], g.background.has(rel.OID):
 		case !known || !t.Synced || t.Dropped:
 			again = again || g.tables.writersEnded(rel.OID)
 		default:

@@ -133,6 +133,13 @@ func (t *tables) writersEnded(oid uint32) bool {
 	return t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
 }
 
+// isSettledAs reports whether a table is captured, and has no writers from before it was published under key.
+func (t *tables) isSettledAs(oid uint32, key string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !t.skip[oid] && key != "" && t.settled[oid] == key
+}
+
 // copyDue reports whether one of these tables can be copied now, for the first time or again.
 func (t *tables) copyDue(oids []uint32) bool {
 	t.mu.Lock()

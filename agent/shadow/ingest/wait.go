@@ -45,8 +45,8 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	if g.Status().State == Streaming { // on timeout, the status shows the lag
 		within, cancel := context.WithTimeout(ctx, partitionWait)
 		defer cancel()
-		defer g.flushSoon(within).Stop()
-		_ = g.unstreamed.waitForStream(within, max(cat.LSN, at, g.o.Store.Copied()))
+		defer g.o.flushSoon(within).Stop()
+		_ = g.progress.waitForStream(within, max(cat.LSN, at, g.o.Store.Copied()))
 	}
 	return g.lacking(slices.Concat(cat.Tables, cat.Unlogged)), ctx.Err()
 }
@@ -120,7 +120,7 @@ func (g *Ingest) WaitConsistent(ctx context.Context, tables []uint32, from histo
 	if name == "" {
 		return false, nil
 	}
-	defer g.flushSoon(ctx).Stop()
+	defer g.o.flushSoon(ctx).Stop()
 	for began := time.Now(); g.Received() < until; {
 		switch waited := time.Since(began); {
 		case g.Status().State == Stopped:
@@ -142,7 +142,7 @@ const reachWait = 5 * time.Second
 // repeated query could return different rows. Future times are rejected elsewhere.
 func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 	began := time.Now()
-	defer g.flushSoon(ctx).Stop()
+	defer g.o.flushSoon(ctx).Stop()
 	backoff := pace.Backoff{First: 20 * time.Millisecond, Max: 250 * time.Millisecond}
 	for range backoff.Attempts(ctx) {
 		s, stored := g.Status(), g.o.Store.Stored()
@@ -164,10 +164,10 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 }
 
 // flushSoon makes the primary send the end of its WAL after a second, because it may otherwise hold that back for longer.
-func (g *Ingest) flushSoon(ctx context.Context) *time.Timer {
+func (o *Options) flushSoon(ctx context.Context) *time.Timer {
 	return time.AfterFunc(time.Second, func() {
-		if err := g.o.Source.Flush(ctx); err != nil {
-			g.o.Log.Debug("could not flush the primary's WAL", "error", err)
+		if err := o.Source.Flush(ctx); err != nil {
+			o.Log.Debug("could not flush the primary's WAL", "error", err)
 		}
 	})
 }

@@ -346,7 +346,7 @@ func (e *Eraser) load() error {
 // check fails if the selection cannot be erased from the table.
 func (e *Eraser) check() error {
 	t := e.Table
-	if !t.Synced && t.Dropped == 0 && !t.Unlogged && reason(t.Note) == "" {
+	if t.AwaitsCopy() {
 		return sqlerr.New(sqlerr.ObjectInUse, "table %q is being copied from the primary", t.Latest().Name).
 			WithHint("Try again when foreshadow.operations shows the copy as done.")
 	}

@@ -108,7 +108,13 @@ func (t *Table) AddTextColumns(names map[string]bool) {
 // Adopt makes a newly copied generation current and ends all previous rows. It returns the gap that this closes, if
 // any.
 func (w Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, err error) {
-	if err := w.endAll(at.LSN); err != nil {
+	if g.Replaced == 0 {
+		err = w.endAll(at.LSN)
+	} else {
+		w.t.rows = 0
+		err = w.Compact()
+	}
+	if err != nil {
 		return nil, err
 	}
 	last, closed := w.knownUntil(g.Version, looked, at)
@@ -117,6 +123,23 @@ func (w Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	w.t.KeyConstraint = 0
 	w.beginEpoch(last, at)
 	return closed, w.ShowLarge()
+}
+
+// endedByCopy returns the LSN at which a copy ended the rows that remain in a generation's Base, or 0.
+func (t *Table) endedByCopy(n int) history.LSN {
+	if last := t.Layout().lastReader(n); last < len(t.Gens) {
+		return t.Gens[last].Replaced
+	}
+	return 0
+}
+
+// EndedVersions returns a FROM item for the local history in a generation's storage, including the rows that a copy ended.
+func (t *Table) EndedVersions(n int) string {
+	s, at := t.Gens[n-1].Stored(t.OID), t.endedByCopy(n)
+	if at == 0 {
+		return s.Past
+	}
+	return fmt.Sprintf("(FROM %s UNION ALL SELECT *, %d::UBIGINT FROM %s WHERE lo < %[2]d)", s.Past, uint64(at), s.Base)
 }
 
 // knownUntil returns until when the stored rows were certain, now that they are replaced, and any gap that this closes.

@@ -17,8 +17,8 @@ type OffloadedFile struct {
 }
 
 // OffloadSQL returns a SELECT of the versions that ended between two commits, in export format.
-func (g *Generation) OffloadSQL(oid uint32, after, upTo history.LSN) string {
-	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.ExportColumns("lo", "hi"), g.Stored(oid).Past,
+func (t *Table) OffloadSQL(g *Generation, after, upTo history.LSN) string {
+	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.ExportColumns("lo", "hi"), t.EndedVersions(g.N),
 		uint64(after), uint64(upTo))
 }
 
@@ -27,9 +27,13 @@ func (w Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
 	if err := w.CompactEnded(upTo); err != nil {
 		return err
 	}
-	for i := range w.t.Gens {
-		if err := w.conn.Exec(fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", w.t.Gens[i].Stored(w.t.OID).Past,
-			uint64(upTo))); err != nil {
+	for _, g := range w.t.Gens {
+		s := g.Stored(w.t.OID)
+		statements := []string{fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", s.Past, uint64(upTo))}
+		if at := w.t.endedByCopy(g.N); at != 0 && at <= upTo {
+			statements = append(statements, "DELETE FROM "+s.Base)
+		}
+		if err := w.conn.ExecAll(statements...); err != nil {
 			return err
 		}
 	}
@@ -39,12 +43,13 @@ func (w Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
 
 // historySource returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
 func (h History) historySource(g *Generation, from, to history.LSN) string {
-	return h.t.Layout().gather(g, "lo, hi", func(store *Generation) string { return h.historyIn(store, from, to) })
+	return h.t.Layout().gather(g, "lo, hi", func(store *Generation) string {
+		return h.historyIn(store, store.Stored(h.t.OID).Past, from, to)
+	})
 }
 
-// historyIn is like historySource for the versions in one generation's storage.
-func (h History) historyIn(g *Generation, from, to history.LSN) string {
-	here := g.Stored(h.t.OID).Past
+// historyIn is like historySource for the versions in one generation's storage. here has the local ones.
+func (h History) historyIn(g *Generation, here string, from, to history.LSN) string {
 	parts := []string{"FROM " + here}
 	for i := range h.t.Away {
 		if a := &h.t.Away[i]; a.N == g.N && a.First <= to && a.Last > from {

@@ -145,6 +145,20 @@ func (w Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Valu
 	return row, nil
 }
 
+// CompleteLogged is Complete for the first change of txs, which was logged while the table's rows were unknown.
+func (w Writer) CompleteLogged(tl *Pending, txs []change.Tx) ([]change.Value, error) {
+	row := txs[0].Changes[0].After
+	if !HasUnchanged(row) {
+		return row, nil
+	}
+	for _, v := range row {
+		if v.State == change.Unchanged {
+			w.t.Unknown-- // it was counted then
+		}
+	}
+	return w.Complete(tl, txs, 0)
+}
+
 // sent reports whether a value was sent. NULL does not count, because in a key tuple it means not sent.
 func sent(v change.Value) bool { return v.State == change.Set }
 

@@ -123,7 +123,7 @@ FROM {{.wanted}} JOIN {{.rows}} b ON {{.on}}
 SELECT {{literal .name}}, {{.t.OID}}::UINTEGER, {{.t.Version}}::INTEGER, {{literal .identity}},
   (SELECT count(*) FROM {{.t.Stored.View}}),
   (SELECT count(*) FROM {{.base}}){{range .t.Away}} + {{.Rows}}{{end}}
-    {{range .t.Gens}} + (SELECT count(*) FROM {{(.Stored $.t.OID).Past}}){{end}}
+    {{range .t.Gens}} + (SELECT count(*) FROM {{$.t.EndedVersions .N}}){{end}}
     {{if .t.Delta}} + (SELECT count(*) FROM {{.newer}}){{end}},
   {{printf "%d" .merged}}::UBIGINT,
   nullif(concat_ws('; ',

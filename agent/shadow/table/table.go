@@ -107,6 +107,8 @@ type Generation struct {
 	// Shared lists the earlier generations that store some of its rows, oldest first. Sources is set if there are any.
 	Shared  []int          `json:",omitempty"`
 	Sources []ColumnSource `json:",omitempty"`
+	// Replaced is the LSN of the copy that began the generation, if the rows that it ended were not moved to the history.
+	Replaced history.LSN `json:",omitempty"`
 }
 
 // Stored names a generation's DuckDB tables. Base holds the current rows and Past their history. Tables with a key also
@@ -199,6 +201,11 @@ func (t *Table) Lose(stored, looked Mark) {
 		t.Lost = &lost{Stored: stored, Looked: since}
 	}
 	t.Synced, t.Changed = false, true
+}
+
+// AwaitsCopy reports whether the table is captured, but its rows are not loaded.
+func (t *Table) AwaitsCopy() bool {
+	return !t.Synced && t.Dropped == 0 && !t.Unlogged && reason(t.Note) == ""
 }
 
 // BackdateLoss moves the start of a loss back to a catalog poll.

@@ -43,8 +43,8 @@ func (h History) versions(p history.Ref) (Rows, error) {
 			return r, err
 		}
 
-		sources := []string{h.historyIn(store, from, to)}
-		if now.reads(store.N) {
+		sources := []string{h.historyIn(store, h.t.EndedVersions(store.N), from, to)}
+		if now.reads(store.N) && h.t.endedByCopy(store.N) == 0 {
 			sources = append(sources, h.t.Layout().uncompactedIn(store))
 		}
 		for _, rows := range sources {
