@@ -113,7 +113,7 @@ func (s *steps) take(t *testing.T, rows int64) {
 		if s.begun++; s.begun%2 == 0 { // it is enough for the first merges only
 			s.d.file.memory = float64(s.begun * rowMemory)
 		}
-		s.m, err = s.d.compactor.beginCompaction(t.Context())
+		s.m, err = s.d.compactor.beginCompaction(t.Context(), s.d.compactor.nextToCompact)
 		s.d.file.memory = memory
 		if err != nil {
 			t.Fatal(err)
@@ -219,7 +219,7 @@ func compactAlong(ctx context.Context, d *DB, onStep func(string)) error {
 
 // compactOnce takes all steps of a compaction, if one is due.
 func compactOnce(ctx context.Context, d *DB, onStep func(string)) error {
-	m, err := d.compactor.beginCompaction(ctx)
+	m, err := d.compactor.beginCompaction(ctx, d.compactor.nextToCompact)
 	if m == nil || err != nil {
 		return err
 	}

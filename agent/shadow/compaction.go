@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"foreshadow/agent/shadow/duckdb"
@@ -21,6 +22,8 @@ type compactor struct {
 	tables  *registry
 	tx      *transactor
 	merger  *merger
+
+	running sync.Mutex // held during a compaction; taken before mu
 
 	compactedAt       time.Time
 	took              time.Duration // duration of the last compaction
@@ -88,9 +91,24 @@ func (cp *compactor) nextToCompact() (*table.Table, error) {
 	return due, nil
 }
 
-// compactDue compacts a table if one is due. Each step holds the lock only to commit.
-func (cp *compactor) compactDue(ctx context.Context) error {
-	m, err := cp.beginCompaction(ctx)
+// compactDue compacts a table if one is due.
+func (cp *compactor) compactDue(ctx context.Context) error { return cp.compact(ctx, cp.nextToCompact) }
+
+// compactTable compacts a table's changes so far. It may leave some, like any compaction.
+func (cp *compactor) compactTable(ctx context.Context, oid uint32) error {
+	return cp.compact(ctx, func() (*table.Table, error) {
+		if err := cp.merger.mergeAll(); err != nil || cp.tables.tableOf(oid).Delta == 0 {
+			return nil, err
+		}
+		return cp.tables.all[oid], nil
+	})
+}
+
+// compact compacts the table that choose returns, if any. Each step holds the lock only to commit.
+func (cp *compactor) compact(ctx context.Context, choose func() (*table.Table, error)) error {
+	cp.running.Lock()
+	defer cp.running.Unlock()
+	m, err := cp.beginCompaction(ctx, choose)
 	if m == nil {
 		return err
 	}
@@ -120,13 +138,13 @@ func (cp *compactor) compactDue(ctx context.Context) error {
 	return nil
 }
 
-func (cp *compactor) beginCompaction(ctx context.Context) (*table.Compaction, error) {
+func (cp *compactor) beginCompaction(ctx context.Context, choose func() (*table.Table, error)) (*table.Compaction, error) {
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	if cp.journal.open || cp.file.db.Load().Invalid() {
 		return nil, nil
 	}
-	t, err := cp.nextToCompact()
+	t, err := choose()
 	if t == nil {
 		return nil, err
 	}

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -158,6 +155,9 @@ func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Sele
 		retry("deleting", func(ctx context.Context) error {
 			d.offloader.moving.Lock()
 			defer d.offloader.moving.Unlock()
+			if err := d.compactor.compactTable(ctx, t.OID); err != nil {
+				d.log.Debug("could not compact a table before an erasure", "error", err) // deleteLocal does it
+			}
 			err := er.Find(ctx, t.OID, s, func(e *table.Eraser, m table.Matches) error {
 				record.Matches = m
 				return er.eraseFound(ctx, e, record)
@@ -171,9 +171,11 @@ func (er Erasing) Erase(ctx context.Context, tables []*table.Table, s table.Sele
 	}
 
 	// The files are rewritten even if nothing was found, because they can contain expired data.
+	next := newReplacement(d)
+	defer next.close()
 	retry("rewriting the segments", d.archive.FullCheckpoint)
 	retry("updating object storage", er.updateOffsite)
-	retry("rewriting the database file", er.rewriteDatabase)
+	retry("rewriting the database file", next.replace)
 	if lost := d.archive.Values().Lost(); len(lost) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("the damaged file %s could not be rewritten", lost[0].Name))
 	}
@@ -187,6 +189,10 @@ func (er Erasing) eraseFound(ctx context.Context, e *table.Eraser, record table.
 	d := er.d
 	if record.Versions+record.Changes+record.Kept == 0 {
 		return nil
+	}
+
+	if err := e.Locate(); err != nil {
+		return err
 	}
 
 	var added []table.OffloadedFile
@@ -226,11 +232,10 @@ func (er Erasing) deleteLocal(ctx context.Context, e table.Eraser, away []table.
 		return errHistoryInUse
 	}
 
-	w := t.Writer(d.file.w)
-	if err := d.merger.transactMerged(w.Compact); err != nil {
+	if err := d.merger.transactMerged(func() error { return e.Attach(t, d.file.w) }); err != nil {
 		return err
 	}
-	e.Table, e.Conn, e.Fetch, record.At = t, d.file.w, nil, d.tables.reach()
+	record.At = d.tables.reach()
 	if e.Keys == nil {
 		record.Column = e.Columns[0]
 	}
@@ -254,54 +259,4 @@ func (er Erasing) updateOffsite(ctx context.Context) error {
 		return err
 	}
 	return o.offloadCache.Retain(away)
-}
-
-// drainTime is how long new statements are held back to let the running ones end.
-const drainTime = 2 * time.Second
-
-// rewriteDatabase copies the DuckDB file, because deleted data remains in its WAL, its free blocks, its partly deleted
-// row groups and its statistics. It cancels no statement, but nothing can be read or stored during the copy.
-func (er Erasing) rewriteDatabase(ctx context.Context) error {
-	d := er.d
-	need := d.file.size("") + d.file.size(".wal") + d.archive.Reserve()
-	if free, err := d.file.free(); err != nil || free < need {
-		return errors.Join(err, fmt.Errorf("%d MB of free disk space are needed", need>>20))
-	}
-	if err := d.tx.lockBetweenTransactions(ctx); err != nil {
-		return err
-	}
-	defer d.mu.Unlock()
-
-	err := d.merger.transactMerged(func() error {
-		for _, t := range d.tables.all {
-			if err := t.Writer(d.file.w).DropLeftovers(); err != nil {
-				return err
-			}
-		}
-		return d.file.w.Exec("DELETE FROM journal WHERE n <= $1", d.archive.Manifest().Place.N) // it has rows of small tables
-	})
-	if err != nil {
-		return err
-	}
-
-	admitStatements := d.file.holdStatements()
-	defer admitStatements()
-	for began := time.Now(); !d.file.db.Load().InvalidateIfAlone(); {
-		if time.Since(began) > drainTime || !pace.Sleep(ctx, 5*time.Millisecond) {
-			return errHistoryInUse
-		}
-	}
-
-	d.shut()
-	d.ForgetScans()
-	return errors.Join(rewriteFile(ctx, *d.options, d.file.block), removeOldFiles(d.options.Dir), d.reopen())
-}
-
-// removeOldFiles removes the database files that rebuilds have kept, and the temporary files that a crash has left.
-func removeOldFiles(dir string) error {
-	names, err := fs.Glob(os.DirFS(dir), fileName+".damaged-*")
-	for _, name := range append(names, "tmp") {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
-	}
-	return err
 }

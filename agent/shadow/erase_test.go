@@ -193,7 +193,7 @@ func eraseUntilKilled(dir, step string) error {
 func TestEraseCompletesAfterKill(t *testing.T) {
 	t.Parallel()
 	for step, loseFile := range map[string]bool{"exported": false, "checkpoint": true, "checkpointed": false,
-		"rewriting the database file": false} {
+		"rewriting the database file": false, "replayed": false} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -216,6 +216,82 @@ func TestEraseCompletesAfterKill(t *testing.T) {
 				t.Errorf("records = %+v, want one with 4 changes", got)
 			}
 		})
+	}
+}
+
+func TestCaptureContinuesWhileErasureRewritesFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := openWithoutBackground(t, Options{Dir: dir})
+	other := items()
+	other.OID, other.Name = 11, "other"
+	load(t, d, other, 10)
+	storeSecrets(t, d, 0)
+
+	var want []string
+	insert := func() history.LSN {
+		at := history.LSN(100 + 10*len(want))
+		put(t, d, at, change.Change{Op: change.Insert, Relation: other, After: row(fmt.Sprint(uint64(at)), "x", "0")})
+		want = append(want, fmt.Sprintf("%d|x|0", uint64(at)))
+		shows(t, d, history.Ref{OID: 11}, want...)
+		return at
+	}
+	d.archive.OnStep = func(step string) {
+		if step != "replayed" {
+			return
+		}
+		at := insert()
+		mustSucceed(t, d.Seal())
+		if sealed, _ := d.Sealed(); sealed < at {
+			t.Errorf("sealed = %s, want at least %s", sealed, at)
+		}
+		insert() // left for the swap to seal
+	}
+
+	mustSucceed(t, eraseItems(t.Context(), d, secretRow, func(phase string) { t.Log(phase) }))
+	if left := filesWithSecret(t, dir, nil); left != nil || want == nil {
+		t.Errorf("files with the secret = %q after %d inserts, want none after some", left, len(want))
+	}
+	insert()
+	mustSucceed(t, d.Close(), removeFile(dir, fileName))
+	rebuilt := start(t, dir)
+	defer rebuilt.Close()
+	shows(t, rebuilt, history.Ref{OID: 11}, want...)
+	checkPast(t, rebuilt, withoutSecretRow)
+}
+
+// BenchmarkErasurePause measures the longest append while one of two million streamed rows is erased.
+func BenchmarkErasurePause(b *testing.B) {
+	d, rel, at := start(b, b.TempDir()), items(), history.LSN(10)
+	defer d.Close()
+	load(b, d, rel, at, row("9", "SECRET", "1"))
+	insert := func(rows int) {
+		at += 2
+		changes := make([]change.Change, rows)
+		for i := range changes {
+			id := fmt.Sprint(int(at)*10_000 + i)
+			changes[i] = change.Change{Op: change.Insert, Relation: rel, After: row(id, strings.Repeat(id, 16), "1")}
+		}
+		put(b, d, at, changes...)
+	}
+	for range 200 {
+		insert(10_000)
+	}
+
+	for b.Loop() {
+		at += 2
+		put(b, d, at, change.Change{Op: change.Update, Relation: rel, After: row("9", "other", "1")})
+		done, longest := make(chan error, 1), time.Duration(0)
+		go func() { done <- eraseItems(b.Context(), d, secretRow, func(string) {}) }()
+		for tick := time.Tick(50 * time.Millisecond); len(done) == 0; <-tick {
+			began := time.Now()
+			insert(10)
+			longest = max(longest, time.Since(began))
+		}
+		if err := <-done; err != nil {
+			b.Fatal(err)
+		}
+		b.ReportMetric(longest.Seconds(), "s-longest-pause")
 	}
 }
 

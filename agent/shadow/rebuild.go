@@ -156,7 +156,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 	if err := durable.Remove(filepath.Join(o.Dir, scansName)); err != nil { // the rows may be of an earlier position
 		return 0, err
 	}
-	return m.Place.End, replace(o.Dir)
+	return m.Place.End, replace(o.Dir, rebuildName)
 }
 
 // TryRebuild is like Rebuild, but discards the new file.
@@ -236,29 +236,43 @@ func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n 
 }
 
 func build(ctx context.Context, o Options, m *archive.Manifest, report func(string, int64)) error {
-	if err := removeFile(o.Dir, rebuildName); err != nil {
-		return err
-	}
-	d, err := openAt(o, rebuildName)
+	r, err := newReplay(o, rebuildName)
 	if err != nil {
 		return err
 	}
-	defer d.shut()
+	defer r.d.shut()
+	return r.advance(ctx, m, report)
+}
+
+// newReplay creates an empty file to replay into.
+func newReplay(o Options, name string) (*replay, error) {
+	if err := removeFile(o.Dir, name); err != nil {
+		return nil, err
+	}
+	d, err := openAt(o, name)
+	if err != nil {
+		return nil, err
+	}
+	return &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}, nil
+}
+
+// advance brings the file to the state of a manifest. The manifest of a later call may only have more segments.
+func (r *replay) advance(ctx context.Context, m *archive.Manifest, report func(string, int64)) error {
+	d := r.d
 	defer d.file.w.Within(ctx)()
 
+	isEmpty := !d.file.replaying
 	d.file.beginReplay(m)
-	r := &replay{d: d, relations: map[shapeKey]*change.Relation{}, states: map[uint32]*table.Table{}}
-	var from archive.Place
-	if m.Checkpoint != nil {
-		from = m.Checkpoint.Place
+	if isEmpty && m.Checkpoint != nil {
+		r.from = m.Checkpoint.Place
 		if err := r.restore(ctx, m.Checkpoint, report); err != nil {
 			return fmt.Errorf("restore the checkpoint: %w", err)
 		}
 	}
 
-	for i := range m.Segments {
-		s := &m.Segments[i]
-		if err := r.segment(ctx, s, from); err != nil {
+	for ; r.segments < len(m.Segments); r.segments++ {
+		s := &m.Segments[r.segments]
+		if err := r.segment(ctx, s, r.from); err != nil {
 			return fmt.Errorf("replay segment %s: %w", s.Name, err)
 		}
 		report("rebuild", s.Bytes+archive.Size(s.Copies))
@@ -325,7 +339,7 @@ func (d *DB) setPlace(p archive.Place) error {
 }
 
 // replace swaps in the rebuilt file and keeps the old one.
-func replace(dir string) error {
+func replace(dir, rebuilt string) error {
 	now := time.Now().UTC().Format("20060102T150405")
 	// Move the WAL first. After a crash, the old file is then either missing or opened without it.
 	for _, suffix := range fileSuffixes {
@@ -335,7 +349,7 @@ func replace(dir string) error {
 			return err
 		}
 	}
-	return durable.Rename(filepath.Join(dir, rebuildName), filepath.Join(dir, fileName))
+	return durable.Rename(filepath.Join(dir, rebuilt), filepath.Join(dir, fileName))
 }
 
 func removeFile(dir, name string) error {

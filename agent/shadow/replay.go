@@ -22,6 +22,8 @@ var replaySQL string
 // replay applies the records of segments through the same code that first stored them.
 type replay struct {
 	d         *DB
+	from      archive.Place // of the restored checkpoint
+	segments  int           // number of replayed segments
 	relations map[shapeKey]*change.Relation
 	txs       []change.Tx             // the last one may be incomplete
 	changes   int                     // number of changes in txs

@@ -50,6 +50,7 @@ type Options struct {
 	Log        *slog.Logger
 
 	offloadCache  *offsite.Cache // nil without object storage
+	spill         string         // subdirectory of tmp, for a second open file
 	small         bool           // use small blocks
 	keepBlockSize bool           // keep the block size, because rewriting the file failed
 }
@@ -68,6 +69,9 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 		if o.offloadCache, err = o.Offsite.Cache(filepath.Join(o.Dir, fetchedName), o.Cache); err != nil {
 			return nil, fmt.Errorf("open shadow: %w", err)
 		}
+	}
+	if err := removeFile(o.Dir, replacementName); err != nil {
+		return nil, fmt.Errorf("open shadow: %w", err)
 	}
 	d, err := openOrRebuild(ctx, o)
 	if err != nil {
@@ -142,7 +146,7 @@ func (d *DB) shut() {
 
 func (o *Options) settings() map[string]string {
 	settings := map[string]string{
-		"temp_directory": filepath.Join(o.Dir, "tmp"), "checkpoint_threshold": "512MB",
+		"temp_directory": filepath.Join(o.Dir, "tmp", o.spill), "checkpoint_threshold": "512MB",
 		"preserve_insertion_order":     "false",
 		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false",
 	}

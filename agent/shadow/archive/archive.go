@@ -202,6 +202,19 @@ func (a *Archive) SealError() error {
 // Seal writes the new journal records to a segment. When it returns, they are durable outside the DuckDB file.
 func (a *Archive) Seal() error { return a.seal(false) }
 
+// AppendOnly postpones checkpoints and merges until release is called, so that the manifest only gains segments.
+func (a *Archive) AppendOnly() (release func()) {
+	a.exporting.Lock()
+	return a.exporting.Unlock
+}
+
+// Exclusively runs f while nothing else changes the manifest. Unlike Seal, seal does not need the source's lock.
+func (a *Archive) Exclusively(f func(seal func() error) error) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return f(func() error { return a.sealOnce(false) })
+}
+
 // measurementSeals is the number of periodic seals that measurements wait for if nothing else is new. The primary
 // retains no WAL for them, and sealing would be the largest cost of an idle agent.
 const measurementSeals = 6

@@ -64,7 +64,8 @@ type Copy struct {
 	rival      rival
 	system     string // the primary's system identifier in the stored manifest
 
-	status atomic.Pointer[Status]
+	keeping atomic.Int32 // active calls of KeepLocal
+	status  atomic.Pointer[Status]
 }
 
 // rival is another writer's manifest tag, and when it was first seen.
@@ -133,6 +134,12 @@ func (c *Copy) Leave(ctx context.Context, a *archive.Archive) error {
 	return c.write(ctx, m, true)
 }
 
+// KeepLocal suspends Thin until release is called.
+func (c *Copy) KeepLocal() (release func()) {
+	c.keeping.Add(1)
+	return func() { c.keeping.Add(-1) }
+}
+
 // Update uploads the sealed history.
 func (c *Copy) Update(ctx context.Context, a *archive.Archive) error {
 	c.mu.Lock()
@@ -186,7 +193,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 		return err
 	}
 	c.OnStep("named")
-	if c.Thin && m.Checkpoint != nil {
+	if c.Thin && c.keeping.Load() == 0 && m.Checkpoint != nil {
 		for _, f := range m.Checkpoint.Files() {
 			if err := os.Remove(filepath.Join(a.Dir, f.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("remove a checkpoint that is stored: %w", err)

@@ -117,6 +117,10 @@ type Eraser struct {
 	Conn   *duckdb.Conn
 	Sealed int64                       // the last sealed record; later changes are still needed for a segment
 	Fetch  func(*OffloadedFile) string // as in Log; nil skips the offloaded files
+
+	counted         map[string]Matches  // by place.Rows
+	located         map[string]location // by place.Rows; see Locate
+	needsCompaction bool
 }
 
 // place is a set of row versions or changes that have the same definition.
@@ -127,6 +131,7 @@ type place struct {
 	table   string // the table to modify; "" if the rows are current or offloaded
 	replace string // the REPLACE list that blanks a row; "" deletes it
 	keep    bool   // a deleted row is still current, and moves to the current generation
+	shared  bool   // table holds current rows
 	gen     *Generation
 	file    *OffloadedFile
 }
@@ -266,14 +271,14 @@ func (e *Eraser) versionPlaces(g *Generation) []place {
 func (e *Eraser) sharedPlaces(g *Generation) (all []place) {
 	t, l, base := e.Table, e.Table.Layout(), g.Stored(e.Table.OID).Base
 	current := "SELECT *, rowid AS r FROM " + base
-	if l.hasDeltas(g) { // Erase does not see deltas
+	if l.hasDeltas(g) { // Erase skips such a table
 		all = append(all, e.versionPlace(g, "", "FROM "+l.uncompactedIn(g)+" WHERE hi IS NOT NULL"))
 		current = l.withDeltas("current", g)
 	}
 	current = fmt.Sprintf("SELECT *, %d::UBIGINT AS hi FROM (%s)", uint64(t.Epochs.generationStart(t.Current().N)), current)
 	if e.Keys != nil {
 		p := e.versionPlace(g, base, current)
-		p.keep = true
+		p.keep, p.shared = true, true
 		return append(all, p)
 	}
 
@@ -283,7 +288,7 @@ func (e *Eraser) sharedPlaces(g *Generation) (all []place) {
 		return all
 	}
 	p := e.versionPlace(g, base, current+" WHERE false"+list(" OR c%d IS NOT NULL", dropped))
-	p.replace = g.blank(dropped)
+	p.replace, p.shared = g.blank(dropped), true
 	return append(all, p)
 }
 
@@ -377,11 +382,13 @@ func (e *Eraser) Find() (m Matches, err error) {
 		}
 	}
 
+	e.counted = map[string]Matches{}
 	for _, p := range places {
 		found, err := e.count(p)
 		if err != nil {
 			return m, err
 		}
+		e.counted[p.Rows] = found
 		m.Add(found)
 	}
 	return m, nil
@@ -469,18 +476,17 @@ func (e *Eraser) RewriteOffloaded(write func(old *OffloadedFile, g *Generation, 
 	return nil
 }
 
-// Erase removes the selected local data of a compacted table in the open transaction, and adds the record to the table.
+// Erase removes the selected local data in the open transaction, and adds the record to the table. Call Attach first.
 func (e *Eraser) Erase(record Erased) error {
 	if err := e.load(); err != nil {
 		return err
 	}
 
 	for _, p := range e.places() {
-		if p.table == "" {
+		if p.table == "" || p.shared && !e.needsCompaction {
 			continue
 		}
-		n, _, err := duckdb.One[int64](e.Conn,
-			"CREATE OR REPLACE TEMP TABLE victims AS SELECT r FROM ("+p.Rows+") WHERE selected AND hi IS NOT NULL")
+		n, err := e.listVictims(p)
 		victims := " FROM " + p.table + " WHERE rowid IN (FROM victims)"
 		if err == nil && n > 0 && p.replace != "" { // an UPDATE would hold all new values in memory
 			err = e.Conn.Exec(duckdb.InsertSQL(p.table, "SELECT * REPLACE ("+p.replace+")"+victims, n))
@@ -503,5 +509,5 @@ func (e *Eraser) Erase(record Erased) error {
 		t.Erased = append(t.Erased, record)
 	}
 	t.Changed = true
-	return e.Conn.Exec("DROP TABLE victims; DROP TABLE erased_keys; DROP TABLE lifetimes")
+	return e.Conn.Exec("DROP TABLE IF EXISTS victims; DROP TABLE erased_keys; DROP TABLE lifetimes")
 }
