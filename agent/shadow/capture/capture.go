@@ -75,6 +75,9 @@ func (s *Source) Close(ctx context.Context) { s.sessions.close(ctx) }
 
 func (s *Source) Slot() string { return s.o.Slot }
 
+// HasExclusions reports whether streams are filtered. Such a stream must restart when Stored.Columns gains a table.
+func (s *Source) HasExclusions() bool { return s.o.Exclusions.Active() }
+
 // positions converts the primary's LSNs by adding an offset, which is subtracted from LSNs sent back. The offset keeps
 // LSNs increasing after the primary's WAL was rewound, as when a lagging standby was promoted.
 type positions struct{ offset atomic.Uint64 }

@@ -13,12 +13,14 @@ import (
 const (
 	// maxOutdated is how often a copy may start over before the stream waits for it, which guarantees that it ends.
 	maxOutdated = 3
+	// maxCopies is how often one session copies a table. The cause may be a definition that its stream has cached.
+	maxCopies = 2
 	// maxStreamFailures is how many failed sessions in a row the copies outlive. They hold snapshots on the primary.
 	maxStreamFailures = 2
 )
 
-// background tracks the copies that run beside the stream. They outlive sessions. A session commits the finished ones
-// before it streams, when its catalog is newer than every stored change.
+// background tracks the copies that run beside the stream. They outlive sessions. loadTables commits the finished
+// ones, because its catalog is newer than every stored change.
 type background struct {
 	// Only Run uses these fields.
 	workers sync.WaitGroup
@@ -42,6 +44,15 @@ type exported struct {
 // copyBesideStream copies the small tables at once and starts the other copies. It returns the tables for which the
 // stream has to wait.
 func (g *Ingest) copyBesideStream(ctx context.Context, todo []*capture.Table) (blocking []*capture.Table, err error) {
+	b := g.background
+	for _, t := range todo {
+		oid := t.Relation.OID
+		g.copied[oid]++
+		if g.connected && (g.copied[oid] > maxCopies || b.mustBlock(oid)) {
+			return nil, errRestart
+		}
+	}
+
 	c := g.newCopier(0)
 	c.todo = c.divide(todo)
 	for _, group := range c.small {
@@ -50,7 +61,6 @@ func (g *Ingest) copyBesideStream(ctx context.Context, todo []*capture.Table) (b
 		}
 	}
 
-	b := g.background
 	return b.start(ctx, c.todo, func(ctx context.Context, tables []*capture.Table) error {
 		_, err := g.copyAll(ctx, tables, nil, b)
 		return err
@@ -81,7 +91,7 @@ func (b *background) start(ctx context.Context, tables []*capture.Table,
 	return left
 }
 
-// end hands the tables that were not finished back to the next session.
+// end hands the tables that were not finished back to loadTables.
 func (b *background) end(tables []*capture.Table, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,6 +123,12 @@ func (b *background) has(oid uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.running[oid] != nil
+}
+
+func (b *background) mustBlock(oid uint32) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.outdated[oid] >= maxOutdated
 }
 
 func (b *background) isDue() bool {

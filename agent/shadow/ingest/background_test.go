@@ -40,6 +40,7 @@ func heldReread(t *testing.T, dir, message string) (a *agent, release func()) {
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir, Seal: frequentSeals},
 		Options{Copies: 1, Part: smallParts, Log: slog.New(g)})
 	t.Cleanup(release)
+	a.catchUp()
 	pg.Exec(t, "postgres", rewriteLarge)
 	pacetest.Eventually(t, "the copy is held", g.reached.Load)
 	return a, release
@@ -67,6 +68,8 @@ func TestCaptureContinuesWhileTableIsCopiedAgain(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			a, release := heldReread(t, dir, c.heldAt)
+			const senderSQL = "SELECT active_pid FROM pg_replication_slots"
+			sender := a.sorted(senderSQL)
 			a.writeAndConfirm()
 			during, want := a.catchUp(), a.primary("large")
 			a.pg.Exec(t, "postgres", c.ddl)
@@ -79,6 +82,9 @@ func TestCaptureContinuesWhileTableIsCopiedAgain(t *testing.T) {
 			a.awaitEqual("large")
 			if got, err := a.shadowed(a.oid("large"), during); c.ddl == "" && !slices.Equal(got, want) {
 				t.Errorf("as of a commit during the copy: %v, %s", err, differ(got, want))
+			}
+			if now := a.sorted(senderSQL); c.ddl == "" && !slices.Equal(now, sender) {
+				t.Errorf("WAL sender = %v, want still %v", now, sender)
 			}
 			a.stop()
 			rebuild(t, dir, during)
@@ -107,12 +113,13 @@ func TestKilledRereadResumesFromChangeLog(t *testing.T) {
 	rebuild(t, dir)
 }
 
-// BenchmarkReread measures the longest delay of another table's commit while three million rows are copied again.
+// BenchmarkReread measures the longest delay of another table's commit while a million rows are copied again.
 func BenchmarkReread(b *testing.B) {
 	pg := pgtest.Start(b)
 	pg.Exec(b, "postgres", `CREATE TABLE large AS SELECT g AS id, g AS v, repeat(md5(g::text), 4) AS pad
-		FROM generate_series(1, 3000000) g; ALTER TABLE large ADD PRIMARY KEY (id)`)
+		FROM generate_series(1, 1000000) g; ALTER TABLE large ADD PRIMARY KEY (id)`)
 	a := run(b, pg, b.TempDir())
+	a.catchUp()
 	for b.Loop() {
 		pg.Exec(b, "postgres", rewriteLarge+" USING v + 1; DELETE FROM large WHERE id = (SELECT max(id) FROM large); CHECKPOINT")
 		pacetest.Eventually(b, "the rewrite is noticed", func() bool { return len(a.store.Unsynced()) > 0 })

@@ -82,8 +82,10 @@ type Ingest struct {
 	current atomic.Int64                    // how often the applied catalog was found to be current
 
 	// Only Run uses these fields.
-	unsynced []uint32 // tables that are to be copied
-	deferred bool     // the WAL budget deferred some tables
+	unsynced  []uint32       // tables that are to be copied
+	deferred  bool           // the WAL budget deferred some tables
+	connected bool           // the session has opened its stream
+	copied    map[uint32]int // how many copies of each table the session has begun
 }
 
 // DefaultCopies returns the default number of copy sessions: one per CPU, at most 4.
@@ -153,7 +155,7 @@ func (g *Ingest) isReady() bool {
 	}
 }
 
-// errRestart ends a session so that the next one begins or commits the copy of a table.
+// errRestart stops the storing of changes, or the whole session, so that loadTables can run.
 var errRestart = errors.New("a table has to be copied")
 
 // Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
@@ -236,8 +238,7 @@ func (g *Ingest) session(ctx context.Context) error {
 		return err
 	}
 
-	g.catalog.Store(nil) // the coming copies outdate it
-	g.unsynced = nil
+	g.connected, g.copied = false, map[uint32]int{}
 	g.tables.forgetWriters()
 	sys, st, why, err := g.continuity.identify(ctx)
 	if err != nil {
@@ -268,6 +269,36 @@ func (g *Ingest) session(ctx context.Context) error {
 		defer snap.Close()
 	}
 
+	if err := g.loadTables(ctx, cat, published, snap); err != nil {
+		return err
+	}
+	return g.stream(ctx)
+}
+
+// reloadTables is loadTables while the stream stays connected, but is not stored.
+func (g *Ingest) reloadTables(ctx context.Context) error {
+	if err := g.o.Admit(ctx); err != nil {
+		return err
+	}
+	cat, err := g.o.Source.Catalog(ctx)
+	if err != nil {
+		return err
+	}
+	if err := g.o.Store.ExpectSmallTables(ctx, countSmall(cat.Tables)); err != nil {
+		return err
+	}
+	published, err := g.fillPublications(ctx, cat)
+	if err != nil {
+		return err
+	}
+	return g.loadTables(ctx, cat, published, nil)
+}
+
+// loadTables commits the finished copies, and makes or begins the missing ones.
+func (g *Ingest) loadTables(ctx context.Context, cat capture.Catalog, published capture.Published,
+	snap *capture.SlotSnapshot) error {
+	g.catalog.Store(nil) // the copies outdate it
+	g.unsynced = nil
 	if err := g.notePublished(ctx, cat, published); err != nil {
 		return err
 	}
@@ -299,7 +330,7 @@ func (g *Ingest) session(ctx context.Context) error {
 		g.markReady()
 		g.limits.overruns = 0
 	}
-	return g.stream(ctx)
+	return nil
 }
 
 // insertsOnly is the note on a table without a replica identity.

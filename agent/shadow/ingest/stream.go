@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -108,25 +109,40 @@ func (q *queue) take() (txs []change.Tx, idle history.LSN, asked bool) {
 	return txs, idle, asked
 }
 
-// stream runs until receiving, storing or watching the catalog fails, or a table has to be copied.
+// stream runs until receiving, storing or watching the catalog fails, or a copy needs a new session. It avoids that,
+// because the primary would decode its retained WAL again, which after a rewrite is as large as the table.
 func (g *Ingest) stream(ctx context.Context) error {
 	st, err := g.o.Store.State(ctx)
 	if err != nil {
 		return err
 	}
-	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Streaming, "", "", 0 })
+	g.connected = true
 	q := newQueue()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		return g.o.Source.Stream(ctx, stored(g.o.Store, st), func(e capture.Event) error { q.put(e); return ctx.Err() })
 	})
 	group.Go(func() error { return g.confirm(ctx) })
-	group.Go(func() error { return g.unstreamed.run(ctx) })
 	group.Go(func() error {
 		defer q.close()
-		return g.storeBatches(ctx, q)
+		for {
+			if err := g.storeAndWatch(ctx, q); !errors.Is(err, errRestart) || !st.Whole || g.o.Source.HasExclusions() {
+				return err
+			}
+			if err := g.reloadTables(ctx); err != nil {
+				return err
+			}
+		}
 	})
+	return group.Wait()
+}
 
+// storeAndWatch stores the queue's changes and watches the catalog, until a copy has to begin or to be committed.
+func (g *Ingest) storeAndWatch(ctx context.Context, q *queue) error {
+	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Streaming, "", "", 0 })
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return g.unstreamed.run(ctx) })
+	group.Go(func() error { return g.storeBatches(ctx, q) })
 	group.Go(func() error {
 		unchanged := func(lsn history.LSN, at time.Time) { g.catalogUnchanged(ctx, lsn, at) }
 		err := g.o.Source.Watch(ctx, g.o.Watch, unchanged,
@@ -363,7 +379,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 	return nil
 }
 
-// restart ends the stream so that a table can be copied. It first confirms the stored commits if the agent is a
+// restart stops storing so that a table can be copied. It first confirms the stored commits if the agent is a
 // synchronous standby, because they would otherwise wait forever and stay invisible to the copy.
 func (g *Ingest) restart(ctx context.Context) error {
 	st, err := g.o.Store.State(ctx)
