@@ -22,6 +22,8 @@ var replaySQL string
 // replay applies the records of segments through the same code that first stored them.
 type replay struct {
 	d         *DB
+	from      archive.Place // of the restored checkpoint
+	segments  int           // number of replayed segments
 	relations map[shapeKey]*change.Relation
 	txs       []change.Tx             // the last one may be incomplete
 	changes   int                     // number of changes in txs
@@ -299,7 +301,8 @@ func (r *replay) renew() error {
 func (ld *loads) replayLoad(e *loaded) (err error) {
 	t := ld.tables.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
-	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}
+	l := &Load{loads: ld, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen,
+		Since: e.Since}
 	if _, err = l.fill(ld.file.w, e.Rows); err == nil && e.File.Name != "" {
 		err = ld.file.w.Exec(fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
 			ld.file.archive.Parquet(e.File)))

@@ -76,13 +76,16 @@ type Ingest struct {
 	unstreamed *unstreamed
 	limits     *limits
 	continuity *continuity
+	background *background
 
 	catalog atomic.Pointer[capture.Catalog] // the latest catalog, until it is applied
 	current atomic.Int64                    // how often the applied catalog was found to be current
 
 	// Only Run uses these fields.
-	unsynced []uint32 // tables that are to be copied
-	deferred bool     // the WAL budget deferred some tables
+	unsynced  []uint32       // tables that are to be copied
+	deferred  bool           // the WAL budget deferred some tables
+	connected bool           // the session has opened its stream
+	copied    map[uint32]int // how many copies of each table the session has begun
 }
 
 // DefaultCopies returns the default number of copy sessions: one per CPU, at most 4.
@@ -133,6 +136,7 @@ func New(o Options) (*Ingest, error) {
 	g.unstreamed = &unstreamed{o: &g.o, progress: g.progress, reading: make(chan struct{}, 1)}
 	g.limits = &limits{o: &g.o, progress: g.progress, soon: make(chan struct{}, 1)}
 	g.continuity = &continuity{o: &g.o, progress: g.progress}
+	g.background = &background{running: map[uint32]*capture.Table{}, outdated: map[uint32]int{}}
 	if st.Whole && len(o.Store.Unsynced()) == 0 {
 		g.markReady()
 	}
@@ -151,7 +155,7 @@ func (g *Ingest) isReady() bool {
 	}
 }
 
-// errRestart ends a session so that the next one copies a table.
+// errRestart stops the storing of changes, or the whole session, so that loadTables can run.
 var errRestart = errors.New("a table has to be copied")
 
 // Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
@@ -159,6 +163,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = Starting, "", "", 0 })
 	defer g.progress.update(func(s *Status) { s.State = Stopped })
 	defer g.o.Source.Close(context.WithoutCancel(ctx))
+	defer g.background.stop()
 
 	backoff := pace.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second, Jitter: 0.3}
 	failures := 0
@@ -171,10 +176,17 @@ func (g *Ingest) Run(ctx context.Context) error {
 			return nil
 		}
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
+			g.background.stop()
 			g.stayPaused(ctx, refused.Reason)
 			return nil
 		}
-		if errors.Is(err, errRestart) || errors.Is(err, errDiskFull) {
+		if errors.Is(err, errRestart) {
+			continue
+		}
+		if errors.Is(err, errDiskFull) || errors.Is(err, errOverBudget) || failures >= maxStreamFailures {
+			g.background.stop()
+		}
+		if errors.Is(err, errDiskFull) {
 			continue
 		}
 		if broken := (*capture.BrokenStreamError)(nil); errors.As(err, &broken) {
@@ -220,14 +232,13 @@ func (g *Ingest) stayPaused(ctx context.Context, reason string) {
 	<-ctx.Done()
 }
 
-// session makes sure that there is a valid slot and that every table is copied, then streams.
+// session makes sure that there is a valid slot and that every table is copied or being copied, then streams.
 func (g *Ingest) session(ctx context.Context) error {
 	if err := g.o.Admit(ctx); err != nil {
 		return err
 	}
 
-	g.catalog.Store(nil) // the coming copies outdate it
-	g.unsynced = nil
+	g.connected, g.copied = false, map[uint32]int{}
 	g.tables.forgetWriters()
 	sys, st, why, err := g.continuity.identify(ctx)
 	if err != nil {
@@ -251,12 +262,43 @@ func (g *Ingest) session(ctx context.Context) error {
 	}
 	var snap *capture.SlotSnapshot
 	if why != "" {
+		g.background.stop()
 		if snap, err = g.continuity.replaceSlot(ctx, cat, sys, st, why); err != nil {
 			return err
 		}
 		defer snap.Close()
 	}
 
+	if err := g.loadTables(ctx, cat, published, snap); err != nil {
+		return err
+	}
+	return g.stream(ctx)
+}
+
+// reloadTables is loadTables while the stream stays connected, but is not stored.
+func (g *Ingest) reloadTables(ctx context.Context) error {
+	if err := g.o.Admit(ctx); err != nil {
+		return err
+	}
+	cat, err := g.o.Source.Catalog(ctx)
+	if err != nil {
+		return err
+	}
+	if err := g.o.Store.ExpectSmallTables(ctx, countSmall(cat.Tables)); err != nil {
+		return err
+	}
+	published, err := g.fillPublications(ctx, cat)
+	if err != nil {
+		return err
+	}
+	return g.loadTables(ctx, cat, published, nil)
+}
+
+// loadTables commits the finished copies, and makes or begins the missing ones.
+func (g *Ingest) loadTables(ctx context.Context, cat capture.Catalog, published capture.Published,
+	snap *capture.SlotSnapshot) error {
+	g.catalog.Store(nil) // the copies outdate it
+	g.unsynced = nil
 	if err := g.notePublished(ctx, cat, published); err != nil {
 		return err
 	}
@@ -270,6 +312,9 @@ func (g *Ingest) session(ctx context.Context) error {
 		return err
 	}
 
+	if err := g.background.commit(ctx, cat); err != nil {
+		return err
+	}
 	whole, err := g.copyTables(ctx, cat, snap)
 	if err != nil {
 		return err
@@ -285,7 +330,7 @@ func (g *Ingest) session(ctx context.Context) error {
 		g.markReady()
 		g.limits.overruns = 0
 	}
-	return g.stream(ctx)
+	return nil
 }
 
 // insertsOnly is the note on a table without a replica identity.
