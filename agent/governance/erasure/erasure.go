@@ -97,10 +97,16 @@ func (s *Service) Execute(ctx context.Context, r state.Request) (receipt string,
 		return "", err
 	}
 
+	// A new partition has no parent until it is copied, and a running copy keeps the files from being rewritten.
+	progress := func(phase string) { step(phase, 0, 0, "") }
+	progress("waiting for table copies")
+	if err := s.Databases.WaitCopied(ctx, d.Name); err != nil {
+		return "", err
+	}
+
 	behind := !catchUp(ctx, d, o.OID)
 	history := d.Shadow.Erasing()
 	before := history.Tables(o.OID, o.Schema, o.Name)
-	progress := func(phase string) { step(phase, 0, 0, "") }
 
 	progress("hashing snapshots")
 	erasure := snapshots.Erasure{Request: r, Tables: before, Columns: o.erasedColumns(before), Requests: s.Requests}

@@ -61,7 +61,7 @@ func (s *Service) Plan(ctx context.Context, q *state.Propose, in engine.Intent, 
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Notes: []string{"This cannot be undone. Capture and queries pause while the database file is rewritten.",
+	p := &Plan{Notes: []string{"This cannot be undone. Capture and queries pause during the deletion.",
 		"Not examined: " + notExamined + "."}}
 	if !catchUp(ctx, d, in.Tables[0]) {
 		p.Notes = append(p.Notes, "Capture is behind the primary, so the counts lack the newest changes.")

@@ -35,8 +35,9 @@ type Source struct {
 	Shadow *shadow.DB
 	// Reached, if set, waits for the transactions committed by a time.
 	Reached func(ctx context.Context, at time.Time) error
-	// Complete, if set, waits for the primary's current tables, and returns those whose rows the shadow lacks.
-	Complete func(ctx context.Context) ([]change.Relation, error)
+	// Complete, if set, waits for the primary's current tables, and returns those whose rows the shadow lacks. It fails
+	// if one of them is a partition of a named table.
+	Complete func(ctx context.Context, named []uint32) ([]change.Relation, error)
 	// Schema returns the database's schema as SQL.
 	Schema func(ctx context.Context) (string, error)
 	// Types returns the type names of columns.
@@ -108,7 +109,7 @@ func (k *Keeper) Plan(
 	if err != nil {
 		return p, err
 	}
-	lacking, err := s.catchUp(ctx, at.Time)
+	lacking, err := s.catchUp(ctx, at.Time, tables)
 	if err != nil {
 		return p, err
 	}
@@ -229,9 +230,9 @@ func (s Source) withheldData(tables []evidence.Planned, named bool, at history.L
 }
 
 // catchUp waits for the primary's tables and, unless at is zero, for the transactions committed by then.
-func (s Source) catchUp(ctx context.Context, at time.Time) (lacking []change.Relation, err error) {
+func (s Source) catchUp(ctx context.Context, at time.Time, named []uint32) (lacking []change.Relation, err error) {
 	if s.Complete != nil {
-		lacking, err = s.Complete(ctx)
+		lacking, err = s.Complete(ctx, named)
 	}
 	if err == nil && s.Reached != nil && !at.IsZero() {
 		err = s.Reached(ctx, at)

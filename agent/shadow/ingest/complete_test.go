@@ -90,3 +90,20 @@ func TestReadyOnceLastMissingTableIsDropped(t *testing.T) {
 	}
 	a.ready()
 }
+
+func TestParentIsIncompleteWhileItsPartitionIsCopied(t *testing.T) {
+	t.Parallel()
+	a, release := heldReread(t, t.TempDir(), partCopied)
+	a.in.copyWait = 100 * time.Millisecond
+	a.pg.Exec(t, "postgres", "CREATE TABLE parent (id int); ALTER TABLE large INHERIT parent")
+	named := []uint32{a.oid("parent")}
+	if _, err := a.in.WaitForAllTables(t.Context(), named); err == nil || sqlerr.Code(err) != sqlerr.ObjectNotInState {
+		t.Errorf("during the copy: %v, want SQLSTATE %s", err, sqlerr.ObjectNotInState)
+	}
+
+	release()
+	a.awaitEqual("large")
+	if _, err := a.in.WaitForAllTables(t.Context(), named); err != nil {
+		t.Errorf("after the copy: %v, want no error", err)
+	}
+}

@@ -13,10 +13,14 @@ import (
 )
 
 // WaitForAllTables waits until the shadow has all of the primary's current tables. After a timeout, it returns the captured
-// tables that are still missing. It does not wait if capture is not running.
-func (g *Ingest) WaitForAllTables(ctx context.Context) (lacking []change.Relation, err error) {
+// tables that are still missing. It does not wait if capture is not running. It fails if a partition or child of
+// one of the parents is missing, because the shadow learns a table's parents only after its first copy.
+func (g *Ingest) WaitForAllTables(ctx context.Context, parents []uint32) (lacking []change.Relation, err error) {
 	tables, err := g.complete(ctx)
 	for _, t := range tables {
+		if t.Logged && slices.ContainsFunc(t.Parents, func(oid uint32) bool { return slices.Contains(parents, oid) }) {
+			return nil, errBeingCopied("table " + fullName(&t.Relation))
+		}
 		lacking = append(lacking, t.Relation)
 	}
 	return lacking, err
@@ -57,15 +61,18 @@ func (g *Ingest) Copied(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	const hint = "Try again when foreshadow.operations shows the copy as done."
 	if len(lacking) > 0 && lacking[0].Logged {
-		return sqlerr.New(sqlerr.ObjectNotInState, "table %s is being copied from the primary", fullName(&lacking[0].Relation)).
-			WithHint(hint)
+		return errBeingCopied("table " + fullName(&lacking[0].Relation))
 	}
 	if !g.isReady() {
-		return sqlerr.New(sqlerr.ObjectNotInState, "the database is being copied from the primary").WithHint(hint)
+		return errBeingCopied("the database")
 	}
 	return nil
+}
+
+func errBeingCopied(object string) error {
+	return sqlerr.New(sqlerr.ObjectNotInState, "%s is being copied from the primary", object).
+		WithHint("Try again when foreshadow.operations shows the copy as done.")
 }
 
 // awaitCopies waits until the shadow has applied the primary's current catalog and copied its tables. It returns that

@@ -238,7 +238,8 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 		if s.Redo {
 			t.Expected, t.Wanted = t.Wanted, t.Expected
 		}
-		captured[rel.OID], s.sources = true, append(s.sources, t)
+		s.sources = append(s.sources, t)
+		captured[rel.OID] = s.selects(append(tr.Parents, rel.OID)...) // a new partition has no parents until it is copied
 		if tr.Unlogged && s.catalog[rel.OID] == nil {
 			t.Note = ""
 			continue // a materialized view, or an unlogged table that was dropped
@@ -249,7 +250,7 @@ func (s *script) addSources(transitions []table.Transition, tables []catalog.Tab
 				return err
 			}
 		}
-		available = available || t.Now != "" && !t.Omitted && s.selects(append(tr.Parents, rel.OID)...)
+		available = available || t.Now != "" && !t.Omitted && captured[rel.OID]
 	}
 
 	for _, c := range tables {
