@@ -94,12 +94,13 @@ func TestReleaseOnSampleScalesOnlyWorkOnRows(t *testing.T) {
 		}
 	}
 
-	// The numbers of the sample fit into a hash table, but not those of the full table.
+	// The numbers of the sample fit into a hash table, but not those of the full table, also after a rewrite.
 	for condition, want := range map[string]string{
 		"email NOT IN (SELECT number FROM invoices)":                 "may scan a table for each row",
 		"email NOT IN (SELECT number FROM invoices WHERE cents = 1)": "estimated from a sample",
 	} {
-		report = b.test(t, "sample", "ALTER TABLE accounts ADD idle bool; UPDATE accounts SET idle = true WHERE "+condition)
+		report = b.test(t, "sample", `ALTER TABLE invoices ALTER id TYPE bigint; ALTER TABLE accounts ADD idle bool;
+			UPDATE accounts SET idle = true WHERE `+condition)
 		if !strings.Contains(report.Reason, want) {
 			t.Errorf("%s: %s: %s, want %q", condition, report.Verdict, report.Reason, want)
 		}

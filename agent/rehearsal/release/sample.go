@@ -16,7 +16,7 @@ import (
 type sampledRelation struct {
 	OID     uint32  `json:"oid"`
 	Node    uint32  `json:"node"`
-	Name    string  `json:"-"`
+	Name    string  `json:"name"`
 	IsTable bool    `json:"-"`
 	Pages   int32   `json:"pages"`
 	Visible int32   `json:"visible"`
@@ -68,7 +68,7 @@ func (f *sampleFiles) shrink(ctx context.Context, t *measurement) error {
 	return err
 }
 
-// restore shows the planner the full size again, except for the relations that the migration has rewritten.
+// restore shows the planner the full size again, so that statements get the plans of complete tables.
 func (f *sampleFiles) restore(ctx context.Context, t *measurement) error {
 	for i := range t.Steps {
 		t.SparseSample = t.SparseSample || t.Kind == judge.Script && writesUnnamedSample(t, i, t.Script)
