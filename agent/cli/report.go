@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,7 @@ type reportCommand struct {
 	Cleanup       bool     `help:"With --fix, print the SQL that takes back an unfinished fix instead."`
 	FailWithin    string   `help:"Exit with status 1 if a finding's early date is within this time." placeholder:"30d"`
 	DiskSize      string   `help:"Size of the server's data disk. Without it, only the disk of a local server is checked." placeholder:"500GB"`
+	Previous      string   `help:"JSON output of an earlier report, from which trends are measured." placeholder:"FILE"`
 	MinStatistics string   `default:"30d" help:"Time that statistics must cover before indexes or old rows are called unused."`
 	Acknowledge   []string `sep:"none" help:"Accept a finding, as 'KIND OBJECT until YYYY-MM-DD because REASON'. May be repeated." placeholder:"TEXT"`
 }
@@ -102,6 +104,11 @@ func (c reportCommand) options() (o report.Options, within time.Duration, err er
 	if o.Acknowledgments, err = forecast.ParseAcknowledgments(c.Acknowledge); err != nil {
 		return o, 0, fmt.Errorf("--acknowledge: %w", err)
 	}
+	if c.Previous != "" {
+		if o.Previous, err = report.Load(c.Previous); err != nil {
+			return o, 0, fmt.Errorf("--previous: %w", err)
+		}
+	}
 	return o, within, nil
 }
 
@@ -124,7 +131,8 @@ func (c reportCommand) print(r *report.Report, t terminal) error {
 func findingsOf(all []findings.Finding, object string) (found []findings.Finding, err error) {
 	err = fmt.Errorf("--fix: no finding has the object %q", object)
 	for _, f := range all {
-		if f.Object == object || online.OneLine(f.Object) == object { // as the text format prints it
+		printed := online.OneLine(f.Object) // as in the text format
+		if f.Object == object || printed == object || slices.Contains(f.Processes, object) {
 			found, err = append(found, f), nil
 		} else if err != nil && strings.HasSuffix(f.Object, "."+object) {
 			err = fmt.Errorf("%w; did you mean %q?", err, f.Object)

@@ -41,6 +41,7 @@ func TestReportExitStatusFollowsFindingsAndFlags(t *testing.T) {
 		{[]string{"--fix", "nothing"}, 2, "no finding"},
 		{[]string{"--fail-within", "soon"}, 2, "not a time"},
 		{[]string{"--disk-size", "large"}, 2, "not a size"},
+		{[]string{"--previous", "report.go"}, 2, "not the output of report"},
 		{[]string{"--replica", dsn}, 2, "not a standby"},
 		{[]string{"--source", pg.DSN("postgres", "missing")}, 2, "does not exist"},
 	} {

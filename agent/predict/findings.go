@@ -77,6 +77,7 @@ type Survey struct {
 	Series  map[string]forecast.Series
 	Rows    Rows
 	Sampler *sampler.Sampler
+	History Readings // of earlier surveys; Findings adds this one
 }
 
 // SizeChart is the key of the chart of all tables' sizes in the result of Survey.Findings.
@@ -117,7 +118,11 @@ func fastestGrowing(tables []table) (all []TableGrowth) {
 
 // Findings forecasts limits with the same models as a run, and checks the database.
 func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Options) (result SurveyResult, err error) {
-	in := &inputs{samples: samples{at: s.At, series: s.Series}}
+	in := &inputs{samples: samples{at: s.At, series: s.Series, readings: s.History}}
+	s.History.expire(s.At)
+	if at, crashed := in.samples.last(series.LimitRecovery.Name); crashed {
+		s.History.add(series.LimitRecovery.Name, s.At, at)
+	}
 	if in.p, err = readParams(nil); err != nil {
 		return result, err
 	}
@@ -180,7 +185,8 @@ func (r *reader) findingsInput(ctx context.Context, b *bounds, found []forecast.
 	}
 	_, hourly, _ := paces(b.samples.series[series.LimitXIDAge.Name].Values)
 	return findings.Input{Options: o, At: b.samples.at, Limits: found, Reach: reach, TransactionRate: hourly / 3600,
-		Growth: b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
+		Recoveries: b.samples.readings[series.LimitRecovery.Name],
+		Growth:     b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
 }
 
 func (t *table) bytes() float64 { return t.heap.now + t.index.now + t.toast.now }

@@ -37,7 +37,8 @@ func (s *samples) readReadings(ctx context.Context, store Store) (err error) {
 	used := map[string]float64{}
 	for _, id := range s.ids() {
 		switch m, object, _ := series.Parse(id); {
-		case isGauge(m), m == series.LimitPeak, m == series.HostDiskTotal, m == series.HostDiskTotal.OfAgent():
+		case isGauge(m), m == series.LimitPeak, m == series.LimitRecovery,
+			m == series.HostDiskTotal, m == series.HostDiskTotal.OfAgent():
 			ids = append(ids, id)
 		case isFileSize(m) && s.series[id].Source != "sum":
 			files = append(files, id)

@@ -112,5 +112,6 @@ var (
 	LimitXIDFreeze  = limit("limit.xid_freeze", "xid_freeze", "transactions", "age at which autovacuum always freezes")
 	LimitMXIDFreeze = limit("limit.mxid_freeze", "mxid_freeze", "multixacts", "age at which autovacuum always freezes")
 	LimitTableBytes = limit("limit.table_bytes", "table_bytes", "bytes", "largest size of a table's heap")
+	LimitRecovery   = age("limit.recovery", "recovery", "s", "time of the last crash recovery, in seconds since 1970")
 	LimitXIDAge     = age("limit.xid_age", "xid_age", "transactions", "age of the oldest unfrozen transaction ID")
 )

@@ -36,6 +36,9 @@ var checks = []check{
 	{"future plans", checkCliffs, false},
 	{"settings", checkSettings, false},
 	{"end of support", checkVersion, false},
+	{"the server's certificate", checkCertificate, false},
+	{"expiry of passwords", checkPasswords, false},
+	{"crash recoveries", checkRecoveries, true},
 	{"indexes", checkIndexes, false},
 	{"autovacuum", checkAutovacuum, true},
 	{"old rows", checkOldRows, false},
@@ -91,6 +94,10 @@ func (f *finder) add(name string, data interface{ setSubject(subject) }, s subje
 
 	found.Kind, found.Object, found.Early, found.Median = s.Limit.Kind, s.Limit.Object, s.Limit.P10, s.Limit.P50
 	found.Severity, found.Limit = f.severity(s.Limit, s.severity), s.Limit
+	if s.urgent && found.Severity == Info {
+		found.Severity = Warning
+	}
+	found.Processes = s.processes
 	found.Private, found.Table, found.Sampled = !s.public, s.table, s.sampled
 	f.list.Findings = append(f.list.Findings, found)
 }

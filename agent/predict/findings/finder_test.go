@@ -95,3 +95,14 @@ func TestSlotBehindATransactionIsReportedWithoutAPace(t *testing.T) {
 		t.Errorf("got %v, want one finding", f.list)
 	}
 }
+
+func TestNearlyExhaustedKeyWarnsWhateverItsDate(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for used, want := range map[float64]string{0.9e9: Info, 0.99e9: Warning} {
+		l := forecast.Limit{Kind: "integer_key", Current: used, Max: 1e9, P10: now.Add(300 * day)}
+		if got := Find(t.Context(), nil, Input{At: now, Limits: []forecast.Limit{l}}).Findings[0].Severity; got != want {
+			t.Errorf("severity at %g = %s, want %s", used, got, want)
+		}
+	}
+}

@@ -42,7 +42,8 @@ type Finding struct {
 	Fix      string    `json:"fix"`               // an SQL script; only comments if no statement can solve the problem
 	Cleanup  string    `json:"cleanup,omitempty"` // takes back an unfinished Fix
 
-	Acknowledged bool `json:"acknowledged,omitempty"`
+	Acknowledged bool     `json:"acknowledged,omitempty"`
+	Processes    []string `json:"processes,omitempty"` // the sessions that it covers, if there are several
 
 	Limit   forecast.Limit `json:"-"`
 	Private bool           `json:"-"` // only approvers and the readers of Table may see it
@@ -113,6 +114,7 @@ type Options struct {
 	Replicas      []*conninfo.Reader
 	// Observation is how long a backlog or snapshot is watched for progress. Standbys report every 10 seconds.
 	Observation     time.Duration
+	IdleTransaction time.Duration // the age from which an idle transaction counts as forgotten; default one hour
 	Acknowledgments []forecast.Acknowledgment
 }
 
@@ -133,6 +135,8 @@ type Input struct {
 	Standbys []Standby
 	// Growth holds the bytes per day by which tables grow while a disk fills, by disk and table.
 	Growth map[string]map[string]float64
+	// Recoveries holds readings of the time of the last crash recovery, in seconds since 1970.
+	Recoveries []forecast.Reading
 	// Reach forecasts when the series of a key or of a table's rows reaches a value.
 	Reach func(m series.Measure, object string, value float64) forecast.Limit
 }

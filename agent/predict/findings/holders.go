@@ -12,6 +12,8 @@ import (
 // holder is something that keeps vacuum from removing or freezing rows.
 type holder struct {
 	Name, Database, Application string
+	Role                        string // of a session, as SQL
+	IdleSince                   string // in seconds since 1970; identifies a transaction if XID is empty
 	XID                         string
 	Age, Seconds                float64 // in transactions, and in time if that is known
 
@@ -45,6 +47,9 @@ func readHolders(ctx context.Context, f *finder) (all []holder) {
 	slices.SortStableFunc(all, func(a, b holder) int { return cmp.Compare(b.Age, a.Age) })
 	return all
 }
+
+// Alone returns a list with only this holder.
+func (h holder) Alone() []holder { return []holder{h} }
 
 // String names the holder in a sentence.
 func (h holder) String() string {

@@ -65,7 +65,7 @@ func checkKeys(ctx context.Context, f *finder, keys []forecast.Limit) {
 			f.explain(ctx, explainKey, l)
 		default:
 			f.list.Record("keys", errors.New("there are too many to write all fixes; fix the first ones and check again"))
-			if f.within(l.P10, horizon) {
+			if f.within(l.P10, horizon) || isNearlyExhausted(l) {
 				f.addLimit(ctx, l)
 			}
 		}
@@ -90,7 +90,7 @@ func explainKey(ctx context.Context, f *finder, l forecast.Limit) error {
 }
 
 func addKey(ctx context.Context, f *finder, k *key, l forecast.Limit) {
-	k.subject = subject{Limit: l, table: k.Table, sampled: k.sampled}
+	k.subject = subject{Limit: l, table: k.Table, sampled: k.sampled, urgent: isNearlyExhausted(l)}
 	if l.P10.IsZero() {
 		k.severity = undatedKey(l)
 	}
@@ -134,6 +134,11 @@ func (k *key) OutgrowsReferences() bool { return k.Limit.Kind == "key_reference"
 
 // SequenceCanGrow reports whether there is a sequence that ends before the range of bigint does.
 func (k *key) SequenceCanGrow() bool { return k.Sequence != nil && k.Sequence.Bound < 9e18 }
+
+// isNearlyExhausted reports whether one bulk load could use up a key, however slowly it grows. The share is rounded.
+func isNearlyExhausted(l forecast.Limit) bool {
+	return slices.Contains([]string{"integer_key", "sequence", "key_reference"}, l.Kind) && share(l) >= 0.985
+}
 
 // undatedKey returns the severity of a key without a date. It is critical if it is nearly used up and may be growing.
 func undatedKey(l forecast.Limit) string {

@@ -63,7 +63,7 @@ func (f *finder) explain(ctx context.Context, run explainer, l forecast.Limit) {
 	if f.db != nil && f.list.Record(l.Kind+" for "+l.Object, run(ctx, f, l)) {
 		return
 	}
-	if f.within(l.P10, horizon) {
+	if f.within(l.P10, horizon) || isNearlyExhausted(l) {
 		f.addLimit(ctx, l)
 	}
 }
@@ -109,7 +109,7 @@ func (f *finder) addLimit(ctx context.Context, l forecast.Limit) {
 	if name == "disk" && data.DataDisk && f.db != nil {
 		data.Largest = largestTables(ctx, f, l)
 	}
-	f.add(cmp.Or(name, "limit"), data, subject{Limit: l, public: public})
+	f.add(cmp.Or(name, "limit"), data, subject{Limit: l, public: public, urgent: isNearlyExhausted(l)})
 }
 
 // postponed returns a limit's median date if it had more room and were approached at the same pace. It returns zero

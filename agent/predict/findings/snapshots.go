@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"foreshadow/cluster/pace"
+	"foreshadow/forecast"
 )
 
 // oldSnapshot is a holder and the tables in which it keeps dead rows.
 type oldSnapshot struct {
 	subject
 	Holder holder
+	Others []holder // further sessions of the same client
 	Tables []*deadRows
 }
 
@@ -52,16 +55,70 @@ func checkSnapshots(ctx context.Context, f *finder) error {
 		}
 		holders = readHolders(ctx, f)
 	}
-	for _, s := range found {
-		if !slices.ContainsFunc(holders, func(h holder) bool { return h.Name == s.Holder.Name && h.XID == s.Holder.XID }) {
-			continue
+	found = slices.DeleteFunc(found, func(s *oldSnapshot) bool {
+		return !slices.ContainsFunc(holders, func(h holder) bool { return h.Name == s.Holder.Name && h.XID == s.Holder.XID })
+	})
+
+	forgotten := cmp.Or(f.IdleTransaction, time.Hour)
+	for _, s := range f.groupByClient(appendIdle(ctx, f, found, min(forgotten, 5*time.Minute))) {
+		if s.Holder.XID != "" {
+			s.report(f, "old_snapshot")
+		} else if s.Holder.Seconds > forgotten.Seconds() {
+			s.report(f, "idle_transaction")
 		}
-		for _, t := range s.Tables {
-			f.held[t.Object] = true
-		}
-		f.add("old_snapshot", s, privateSubject("old_snapshot", s.Holder.Name, Warning, 0))
 	}
 	return nil
+}
+
+// appendIdle adds the other transactions that have been idle for a time. They need not have a snapshot.
+func appendIdle(ctx context.Context, f *finder, found []*oldSnapshot, least time.Duration) []*oldSnapshot {
+	idle, err := queryOne[struct{ Holders []holder }](ctx, f.db, script("idle_transactions"), least.Seconds())
+	if !f.list.Record("idle transactions", err) {
+		return found
+	}
+	for _, h := range idle.Holders {
+		if !slices.ContainsFunc(found, func(s *oldSnapshot) bool { return s.Holder.Name == h.Name }) {
+			found = append(found, &oldSnapshot{Holder: h})
+		}
+	}
+	return found
+}
+
+// groupByClient merges the sessions of one role and application into the first of them. An acknowledged session stays
+// separate, so that it does not hide the others, and their fix does not end it.
+func (f *finder) groupByClient(all []*oldSnapshot) (groups []*oldSnapshot) {
+	first := map[[3]string]*oldSnapshot{}
+	for _, s := range all {
+		h := s.Holder
+		client := [3]string{h.Database, h.Role, h.Application}
+		acknowledged := slices.ContainsFunc(f.Acknowledgments, func(a forecast.Acknowledgment) bool { return a.Object == h.Name })
+		switch {
+		case h.Role == "" || h.Database == "" || acknowledged:
+			groups = append(groups, s)
+		case first[client] == nil:
+			first[client] = s
+			groups = append(groups, s)
+		default:
+			first[client].Others = append(first[client].Others, h)
+		}
+	}
+	return groups
+}
+
+// Sessions returns the holder and the others.
+func (s *oldSnapshot) Sessions() []holder { return append([]holder{s.Holder}, s.Others...) }
+
+func (s *oldSnapshot) report(f *finder, kind string) {
+	for _, t := range s.Tables {
+		f.held[t.Object] = true
+	}
+	about := privateSubject(kind, s.Holder.Name, Warning, 0)
+	if len(s.Others) > 0 {
+		for _, h := range s.Sessions() {
+			about.processes = append(about.processes, h.Name)
+		}
+	}
+	f.add(kind, s, about)
 }
 
 func (s *oldSnapshot) isHarmful() bool {

@@ -13,10 +13,12 @@ type subject struct {
 	At       time.Time      `json:"-"`
 	DiskFree float64        `json:"-"` // 0 if unknown
 
-	severity string   // the severity of a finding without a date, and otherwise the highest one
-	public   bool     // every role can read the same facts on the primary
-	table    uint32   // readers of this table may see the finding even if it is not public
-	sampled  []uint32 // see Finding.Sampled
+	severity  string   // the severity of a finding without a date, and otherwise the highest one
+	urgent    bool     // it is at least a warning, whatever its date
+	public    bool     // every role can read the same facts on the primary
+	table     uint32   // readers of this table may see the finding even if it is not public
+	sampled   []uint32 // see Finding.Sampled
+	processes []string // see Finding.Processes
 }
 
 // privateSubject returns an undated subject for approvers and, unless table is 0, for the readers of a table.

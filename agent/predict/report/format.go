@@ -52,9 +52,9 @@ func (r *Report) Headline() string {
 	return "No findings."
 }
 
-// When says in how many days a finding's early date is.
+// When says in how many days a finding's early date is. It rounds down.
 func (r *Report) When(f findings.Finding) string {
-	switch days := math.Ceil(f.Early.Sub(r.At).Hours() / 24); {
+	switch days := f.Early.Sub(r.At).Hours() / 24; {
 	case f.Acknowledged:
 		return "acknowledged"
 	case f.Early.IsZero() && !f.Median.IsZero():
@@ -65,10 +65,12 @@ func (r *Report) When(f findings.Finding) string {
 		return "at any time"
 	case days <= 0:
 		return "now"
-	case days == 1:
+	case days < 1:
 		return "within a day"
+	case days < 2:
+		return "in 1 day"
 	default:
-		return fmt.Sprintf("in %.0f days", days)
+		return fmt.Sprintf("in %.0f days", math.Floor(days))
 	}
 }
 

@@ -38,7 +38,7 @@ type outage struct {
 }
 
 func allOutages() []outage {
-	return slices.Concat(walOutages(), vacuumOutages(), statementOutages(), otherOutages())
+	return slices.Concat(walOutages(), vacuumOutages(), statementOutages(), serverOutages(), otherOutages())
 }
 
 func TestCheapOutagesAreFoundAndFixed(t *testing.T) {

@@ -20,3 +20,13 @@ func TestNearestLimitsShowAFillingDiskWithoutADistantDate(t *testing.T) {
 		t.Errorf("after the dated limits: got %v, want %v", got, want)
 	}
 }
+
+func TestTimeLeftIsRoundedDown(t *testing.T) {
+	t.Parallel()
+	r := &Report{}
+	for hours, want := range map[time.Duration]string{23: "within a day", 25: "in 1 day", 71: "in 2 days"} {
+		if got := r.When(findings.Finding{Early: r.At.Add(hours * time.Hour)}); got != want {
+			t.Errorf("%d hours = %q, want %q", hours, got, want)
+		}
+	}
+}

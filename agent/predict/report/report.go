@@ -35,6 +35,7 @@ type Options struct {
 	DSN         string
 	ReplicaDSNs []string
 	DiskSize    float64 // 0 if unknown
+	Previous    *Report // nil if there is none
 }
 
 // Report holds the findings of one database.
@@ -45,6 +46,7 @@ type Report struct {
 	Bytes    int64  `json:"bytes"`
 	findings.List
 	Overview
+	History History `json:"history"`
 
 	charts     map[string]chart.Lines
 	unreadable bool // the role may not read some tables or sequences
@@ -62,6 +64,9 @@ func Read(ctx context.Context, o Options) (*Report, error) {
 	const sql = "SELECT current_database(), split_part(current_setting('server_version'), ' ', 1), now()"
 	if err := db.QueryRow(ctx, sql).Scan(&r.Database, &r.Version, &r.At); err != nil {
 		return nil, fmt.Errorf("read the server's state: %w", err)
+	}
+	if err := r.startHistory(ctx, db, o); err != nil {
+		return nil, err
 	}
 	for i, dsn := range o.ReplicaDSNs {
 		replica, err := findings.Connect(ctx, dsn)
@@ -93,7 +98,8 @@ func Read(ctx context.Context, o Options) (*Report, error) {
 	for _, t := range s.tables {
 		r.Bytes += int64(t.bytes)
 	}
-	result, err := predict.Survey{At: s.at, Series: s.series, Rows: s, Sampler: read}.Findings(ctx, db, o.Options)
+	visit := predict.Survey{At: s.at, Series: s.series, Rows: s, Sampler: read, History: r.History.Readings}
+	result, err := visit.Findings(ctx, db, o.Options)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}

@@ -32,6 +32,7 @@ func (s *Sampler) newCollectors() []*collector {
 		{name: "the database's counters", every: often, read: s.readDatabase},
 		{name: "the WAL position", every: often, read: s.readWAL},
 		{name: "checkpoints", every: often, read: s.readCheckpoints},
+		{name: "the last crash recovery", every: often, limits: true, read: s.readRecovery},
 		{name: "connections", every: often, limits: true,
 			read: s.gauges(sqlFile("connections"), series.DBConnections, series.DBMaxConnections)},
 		{name: "the age of transaction IDs", every: often, limits: true,

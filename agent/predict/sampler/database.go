@@ -66,6 +66,23 @@ func (s *Sampler) readCheckpoints(ctx context.Context, b *batch) error {
 	return s.readCounter(ctx, b, series.DBCheckpoints, query)
 }
 
+// readRecovery runs once for each connection, because a crash ends all sessions.
+func (s *Sampler) readRecovery(ctx context.Context, b *batch) error {
+	if s.recoveryOn == s.db {
+		return nil
+	}
+	var at float64
+	if err := s.db.QueryRow(ctx, sqlFile("recovery")).Scan(&at); err != nil {
+		return err
+	}
+
+	s.recoveryOn = s.db
+	if at > 0 {
+		b.add(series.LimitRecovery, "", at)
+	}
+	return nil
+}
+
 func (s *Sampler) readCounter(ctx context.Context, b *batch, m series.Measure, query string) error {
 	var value float64
 	if err := s.db.QueryRow(ctx, query).Scan(&value); err != nil {

@@ -77,6 +77,7 @@ type Sampler struct {
 	requests    chan chan struct{} // from SampleNow; each is closed after a round
 	counted     *pgx.Conn          // connection of the last counters, which are not comparable across servers
 	locatedOn   querier            // the connection for which locate has succeeded
+	recoveryOn  querier            // the connection for which readRecovery has succeeded
 	collectors  []*collector
 	connectAt   time.Time // earliest time to reconnect
 	connectErr  int
