@@ -9,6 +9,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/online"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -28,7 +29,7 @@ func (s *Script) places() []place {
 	separates := func(st *statement) bool { return begins(st.node) || alone(st.node) }
 	apart := s.psql || slices.ContainsFunc(s.statements, separates)
 	working := where(s.statements, func(st *statement) bool {
-		return st.node.GetVariableSetStmt() == nil && st.node.GetVariableShowStmt() == nil
+		return st.node.GetVariableSetStmt() == nil && st.node.GetVariableShowStmt() == nil && !online.IsSessionSetup(st.text)
 	})
 	group, inside := 0, !apart && len(working) > 1
 	if inside {

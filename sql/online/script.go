@@ -35,7 +35,7 @@ func ParseTemplates(from fs.FS, pattern string, functions template.FuncMap) Temp
 		"array": func(names []string) string { return "ARRAY[" + quote.List(names, quote.Literal) + "]" },
 		"space": func(needed string, free float64) space { return space{needed, free} },
 
-		"noTransactionTimeout": func() string { return noTransactionTimeout },
+		"noTransactionTimeout": noTransactionTimeout,
 	})
 	template.Must(template.Must(t.set.ParseFS(files, "steps.tmpl")).ParseFS(from, pattern))
 	return t
@@ -48,13 +48,20 @@ func (t Templates) Text(name string, data any) (string, error) {
 	return strings.TrimSpace(out.String()), err
 }
 
-// noTransactionTimeout begins each DO statement, and lasts for the session. SET would fail before PostgreSQL 17.
-const noTransactionTimeout = "PERFORM set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout';"
+// noTransactionTimeout returns PL/pgSQL that disables the timeout. SET would fail before PostgreSQL 17.
+func noTransactionTimeout(local bool) string {
+	return fmt.Sprintf("PERFORM set_config(name, '0', %t) FROM pg_settings WHERE name = 'transaction_timeout';", local)
+}
+
+// IsSessionSetup reports whether a statement is the check that begins a script. Like SET, it changes only the session.
+func IsSessionSetup(sql string) bool {
+	return strings.Contains(sql, "current_setting('foreshadow_script.direct'")
+}
 
 // do renders a template of PL/pgSQL statements as a DO statement.
 func (t Templates) do(name string, data any) (string, error) {
 	code, err := t.Text(name, data)
-	return "DO " + dollarQuote("#variable_conflict use_column\nBEGIN\n"+noTransactionTimeout+"\n"+code+"\nEND") + ";", err
+	return "DO " + dollarQuote("#variable_conflict use_column\nBEGIN\n"+noTransactionTimeout(true)+"\n"+code+"\nEND") + ";", err
 }
 
 // space is the argument of the step "require_space".

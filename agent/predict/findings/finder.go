@@ -97,7 +97,7 @@ func (f *finder) add(name string, data interface{ setSubject(subject) }, s subje
 	if s.urgent && found.Severity == Info {
 		found.Severity = Warning
 	}
-	found.Processes = s.processes
+	found.Processes, found.Minor = s.processes, s.minor
 	found.Private, found.Table, found.Sampled = !s.public, s.table, s.sampled
 	f.list.Findings = append(f.list.Findings, found)
 }

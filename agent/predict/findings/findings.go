@@ -46,6 +46,7 @@ type Finding struct {
 	Processes    []string `json:"processes,omitempty"` // the sessions that it covers, if there are several
 
 	Limit   forecast.Limit `json:"-"`
+	Minor   bool           `json:"-"` // a small unused index, which the text report only counts
 	Private bool           `json:"-"` // only approvers and the readers of Table may see it
 	Table   uint32         `json:"-"` // 0 if unknown
 	Sampled []uint32       `json:"-"` // the tables whose values decided which columns Evidence and Fix name

@@ -194,7 +194,7 @@ func (r *fixRun) run(t *testing.T, script string) error {
 func (r *fixRun) kill(t *testing.T, random *rand.Rand) {
 	statements, conn := statementsOf(r.Fix), r.scriptSession(t)
 	last := random.IntN(len(statements))
-	for strings.HasPrefix(statements[last], "SET") {
+	for strings.HasPrefix(statements[last], "SET") || strings.HasPrefix(statements[last], "RESET") {
 		last = random.IntN(len(statements))
 	}
 	for _, sql := range statements[:last] {

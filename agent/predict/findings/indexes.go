@@ -12,6 +12,9 @@ import (
 	"foreshadow/sql/units"
 )
 
+// SmallIndex is the size below which an unused index is a minor finding.
+const SmallIndex = 100 << 20
+
 // index is an index that is invalid, has a twin or was never scanned.
 type index struct {
 	subject
@@ -75,7 +78,9 @@ func checkIndexes(ctx context.Context, f *finder) error {
 		case len(f.Standbys) > 0 && replicas.Unread() > 0:
 			unknown = append(unknown, x.Object)
 		case x.isObserved(f.MinStatistics):
-			f.add("unused_index", x, publicSubject("unused_index", x.Object, Info))
+			s := publicSubject("unused_index", x.Object, Info)
+			s.minor = x.Bytes < SmallIndex
+			f.add("unused_index", x, s)
 		default:
 			unjudged, unjudgedBytes = append(unjudged, x.Object), unjudgedBytes+x.Bytes
 		}

@@ -15,6 +15,7 @@ type subject struct {
 
 	severity  string   // the severity of a finding without a date, and otherwise the highest one
 	urgent    bool     // it is at least a warning, whatever its date
+	minor     bool     // see Finding.Minor
 	public    bool     // every role can read the same facts on the primary
 	table     uint32   // readers of this table may see the finding even if it is not public
 	sampled   []uint32 // see Finding.Sampled

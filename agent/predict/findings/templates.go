@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/online"
 	"foreshadow/sql/units"
 )
@@ -35,12 +37,26 @@ func renderFinding(name string, data any) (Finding, error) {
 	}
 
 	cleanup := strings.TrimSpace(strings.Join(parts[3:], ""))
-	fix := online.WithCleanup(strings.TrimSpace(parts[2]), cleanup)
+	fix := online.WithCleanup(withResets(strings.TrimSpace(parts[2])), cleanup)
 	if strings.ContainsFunc(fix, controlsTerminal) {
 		cleanup = ""
 		fix = online.Comment("No script is shown, because a name or definition in it contains terminal control characters.")
 	}
 	return Finding{Summary: online.OneLine(parts[0]), Evidence: online.OneLine(parts[1]), Fix: fix, Cleanup: cleanup}, nil
+}
+
+var setStatement = regexp.MustCompile(`^SET (\w+) =`)
+
+// withResets ends a script by resetting what it has set, in case a pooler was not detected or the error was ignored.
+func withResets(script string) string {
+	var resets []string
+	for _, sql := range lexer.Statements(script) {
+		if match := setStatement.FindStringSubmatch(sql); match != nil {
+			resets = append(resets, "\nRESET "+match[1]+";")
+		}
+	}
+	slices.Sort(resets)
+	return script + strings.Join(slices.Compact(resets), "")
 }
 
 func controlsTerminal(r rune) bool { return r == '\b' || r == 0x1b || r >= 0x80 && r <= 0x9f }

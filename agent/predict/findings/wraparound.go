@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"foreshadow/forecast"
@@ -16,11 +17,19 @@ type wraparound struct {
 
 	Healthy, Multi bool     `json:"-"`
 	Holders        []holder `json:"-"`
-	Running        int      `json:"-"`
+	Running        []string `json:"-"`
 }
 
 // HasMoreTables reports whether overdue tables are not listed.
 func (w *wraparound) HasMoreTables() bool { return int(w.Count) > len(w.Tables)+len(w.Temporary) }
+
+// Overdue returns the condition for the rows of pg_class that the fix must freeze.
+func (w *wraparound) Overdue() string {
+	if w.Multi {
+		return fmt.Sprintf("mxid_age(relminmxid) > %.0f", w.Freeze)
+	}
+	return fmt.Sprintf("age(relfrozenxid) > %.0f", w.Freeze)
+}
 
 func explainWraparound(ctx context.Context, f *finder, l forecast.Limit) error {
 	healthy, multi := strings.HasPrefix(l.Note, limits.NoneInSight), l.Kind == "multixacts"
@@ -41,7 +50,8 @@ func explainWraparound(ctx context.Context, f *finder, l forecast.Limit) error {
 	if healthy && len(w.Holders) == 0 {
 		return nil
 	}
-	f.list.Record("running vacuums", f.db.QueryRow(ctx, "SELECT count(*) FROM pg_stat_progress_vacuum").Scan(&w.Running))
+	const running = "SELECT ARRAY(SELECT 'process ' || pid FROM pg_stat_progress_vacuum)"
+	f.list.Record("running vacuums", f.db.QueryRow(ctx, running).Scan(&w.Running))
 
 	s := subject{Limit: l, public: true, severity: Warning}
 	if l.Current > 1e9 || !l.P10.IsZero() {

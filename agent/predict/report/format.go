@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
@@ -50,6 +51,21 @@ func (r *Report) Headline() string {
 		return "No findings, but not everything could be checked."
 	}
 	return "No findings."
+}
+
+// MajorFindings returns the findings that the text format prints in full.
+func (r *Report) MajorFindings() []findings.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f findings.Finding) bool { return f.Minor })
+}
+
+// MinorFindings summarizes the other findings in a line, or returns "".
+func (r *Report) MinorFindings() string {
+	n := len(r.Findings) - len(r.MajorFindings())
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("INFO: unused indexes under %s: %d. To list them, add: --format markdown",
+		units.Size[int64](findings.SmallIndex), n)
 }
 
 // When says in how many days a finding's early date is. It rounds down.

@@ -87,6 +87,16 @@ func vacuumOutages() []outage {
 		},
 		broken: run(burn(40_000)), want: "warning freeze_vacuum public.jobs", fails: migrationMeetsVacuum,
 	}, {
+		name: "throttled autovacuum delays freezing", settings: []string{"autovacuum_freeze_max_age=100000", "autovacuum_naptime=1"},
+		healthy: run(`CREATE TABLE t WITH (autovacuum_vacuum_cost_limit = 1, autovacuum_vacuum_cost_delay = 100, fillfactor = 10,
+			autovacuum_enabled = off) AS SELECT generate_series(1, 20000)`),
+		broken: func(t *testing.T, d *database) {
+			d.psql(t, burn(130_000))
+			d.await(t, "SELECT count(*) = 1 FROM pg_stat_progress_vacuum WHERE relid = 't'::regclass")
+		},
+		want:  "transaction_ids server .* running in process",
+		fails: holds("SELECT age(relfrozenxid) > 100000 FROM pg_class WHERE relname = 't'"),
+	}, {
 		name: "multixact members", settings: []string{"autovacuum_vacuum_cost_delay=100", "autovacuum_vacuum_cost_limit=1"},
 		healthy: func(t *testing.T, d *database) { d.plantMultixacts(t, 2) },
 		broken:  func(t *testing.T, d *database) { d.plantMultixacts(t, 1900) },

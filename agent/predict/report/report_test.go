@@ -257,6 +257,9 @@ func formats(t *testing.T, r *Report) {
 		if err := r.Write(&out, format); err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: %v; no %s in:\n%s", format, err, want, &out)
 		}
+		if listed := strings.Contains(out.String(), "products_unused"); listed == (format == "text") {
+			t.Errorf("%s: the small unused index is listed = %v", format, listed)
+		}
 		for line := range strings.Lines(out.String()) {
 			if format == "text" && len(line) > 101 || format == "html" && (strings.Contains(line, "<b>") || strings.Contains(line, "Zgotmpl")) {
 				t.Errorf("the %s report has an overlong or badly escaped line: %s", format, line)
@@ -399,7 +402,11 @@ func wraparound(t *testing.T, d *database) {
 				t.Errorf("no %q in %s", want, f.Evidence)
 			}
 		}
-		d.psql(t, f.Fix)
+		_, vacuums, _ := strings.Cut(f.Fix, "run it again.") // without the release of the holders
+		d.stops(t, vacuums, "may have to wait for a prepared transaction")
+		d.stops(t, vacuums, "is still not frozen")
+		d.stops(t, "SET application_name = psql;"+vacuums, "a pooler would") // as PgBouncer does
+		d.psql(t, f.Fix+"\nDO $$BEGIN ASSERT current_setting('lock_timeout') = '0'; END$$")
 	}
 	d.psql(t, "\\c postgres\nVACUUM;\n\\c template1\nVACUUM;") // as the fix's comment says
 	d.expect(t)
