@@ -116,6 +116,7 @@ type Forecast struct {
 	Interval       time.Duration `help:"Time between forecast runs." default:"15m"`
 	Horizon        time.Duration `help:"Has no effect. Use the model parameter horizon instead." default:"9600h"`
 	EventsFile     string        `help:"CSV file of past and future events that change the load: name,start,end[,every]. An empty end marks a deployment. Read at every run." placeholder:"FILE"`
+	DiskSize       string        `help:"Size of the primary's disk, for a managed or remote server. The agent then measures its use with SQL. With 0, only a local disk is forecast." default:"0" placeholder:"SIZE"`
 	ThinEarlier    bool          `help:"Also thin the samples and forecast runs that releases up to 0.2.0 stored to one per day."`
 	Acknowledge    []string      `help:"Accepted findings, each as 'KIND OBJECT until YYYY-MM-DD because REASON'." placeholder:"TEXT"`
 	CreationTimes  []string      `help:"Columns that hold the time at which a row was created, as schema.table.column. For other tables, the agent chooses a column by its name and values." placeholder:"NAME"`
@@ -272,6 +273,7 @@ func (s *Settings) checkNumbers() (all error) {
 		{"shadow.min-free", s.Shadow.MinFree, 1e6}, {"storage.cache", s.Storage.Cache, 1e6},
 		{"instances.max-size", s.Instances.MaxSize, 1e6}, {"successor.wal-keep", s.Successor.WALKeep, 16e6},
 		{"successor.rate", s.Successor.Rate, 1e4}, {"shadow.budget", s.Shadow.Budget, 1e6},
+		{"forecast.disk-size", s.Forecast.DiskSize, 16e6},
 	} {
 		allowsAuto := strings.HasSuffix(size.key, "memory") || size.key == "instances.max-size"
 		if allowsAuto && strings.EqualFold(size.value, "auto") {

@@ -171,8 +171,9 @@ func (ds *Set) openCapture(d *Database, o capture.Options, dir string) error {
 
 func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	f, data := ds.o.Settings.Forecast, ds.o.Settings.Server.DataDir
+	diskSize, _ := config.ParseSize(f.DiskSize) // validated with the settings
 	d.Sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.Shadow, Interval: f.SampleInterval, DiskPath: data,
-		CallsFile: filepath.Join(dir, "statements.json"), Exclusions: d.Exclusions, Log: ds.o.Log})
+		CallsFile: filepath.Join(dir, "statements.json"), DiskSize: float64(diskSize), Exclusions: d.Exclusions, Log: ds.o.Log})
 	if err != nil {
 		return err
 	}

@@ -88,6 +88,8 @@ type SurveyResult struct {
 	List   findings.List
 	Limits []forecast.Limit
 	Growth []TableGrowth // fastest first
+	// UnknownGrowth is the share of the data disk's used space whose growth is unknown.
+	UnknownGrowth float64
 	// Charts has relative values, by object: the last value of a history corresponds to the limit's current value.
 	Charts map[string]chart.Lines
 }
@@ -140,6 +142,8 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 		return result, err
 	}
 
+	s.History.applyTrends(b, found)
+
 	var bytes float64
 	for i := range in.volumes.tables {
 		bytes += in.volumes.tables[i].bytes()
@@ -149,8 +153,9 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 			b.charts[SizeChart] = lines(sizes, fan, s.At.Add(365*day))
 		}
 	}
-	list := findings.Find(ctx, db, r.findingsInput(ctx, b, found, o))
-	return SurveyResult{List: list, Limits: found, Growth: fastestGrowing(in.volumes.tables), Charts: b.charts}, nil
+	input := r.findingsInput(ctx, b, found, o)
+	return SurveyResult{List: findings.Find(ctx, db, input), Limits: found, UnknownGrowth: input.UnknownGrowth,
+		Growth: fastestGrowing(in.volumes.tables), Charts: b.charts}, nil
 }
 
 // lines returns a chart of the last year, and of the forecast until a month after a date.
@@ -169,8 +174,13 @@ func lines(s forecast.Series, fan forecast.Fan, date time.Time) (l chart.Lines) 
 
 func (r *reader) findingsInput(ctx context.Context, b *bounds, found []forecast.Limit, o findings.Options) findings.Input {
 	least := o.LargeTable
+	var unknown float64
 	for _, l := range found {
-		if l.Kind == "disk" && l.Object == "host" && !l.P50.IsZero() { // smaller tables matter if the disk fills
+		if l.Kind != "disk" || l.Object != "host" {
+			continue
+		}
+		unknown = b.unknownGrowth(l)
+		if !l.P50.IsZero() { // smaller tables matter if the disk fills
 			least = min(least, l.Current/20)
 		}
 	}
@@ -185,8 +195,16 @@ func (r *reader) findingsInput(ctx context.Context, b *bounds, found []forecast.
 	}
 	_, hourly, _ := paces(b.samples.series[series.LimitXIDAge.Name].Values)
 	return findings.Input{Options: o, At: b.samples.at, Limits: found, Reach: reach, TransactionRate: hourly / 3600,
-		Recoveries: b.samples.readings[series.LimitRecovery.Name],
-		Growth:     b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
+		Recoveries: b.samples.readings[series.LimitRecovery.Name], UnknownGrowth: unknown, DiskContents: describeDisk,
+		Growth: b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
+}
+
+func describeDisk(ctx context.Context, db *conninfo.Reader, used float64) (string, error) {
+	contents, err := sampler.ReadDiskContents(ctx, db)
+	if err != nil {
+		return "", err
+	}
+	return contents.Describe(used), nil
 }
 
 func (t *table) bytes() float64 { return t.heap.now + t.index.now + t.toast.now }

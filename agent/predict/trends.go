@@ -1,11 +1,14 @@
 package predict
 
 import (
+	"math"
 	"slices"
 	"time"
 
+	"foreshadow/agent/predict/findings"
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
+	"foreshadow/forecast/series"
 )
 
 // trendDays is the length of the history from which findings measure trends.
@@ -32,4 +35,50 @@ func (h Readings) expire(now time.Time) {
 			delete(h, id)
 		}
 	}
+}
+
+// DiskHistory is the series of the data disk's used bytes in Readings.
+const DiskHistory = "disk:host"
+
+// applyTrends records the use of disks and keys, and corrects their estimated dates. A short history can only
+// make a date earlier, because it may cover just a quiet weekend.
+func (h Readings) applyTrends(b *bounds, found []forecast.Limit) {
+	for i, l := range found {
+		isKey := l.Kind == "integer_key" || l.Kind == "sequence"
+		if l.Kind != "disk" && (!isKey || math.Abs(l.Current/l.Max) < 0.001) {
+			continue
+		}
+
+		toward := math.Copysign(1, l.Max-l.Current)
+		u := h.add(l.Kind+":"+l.Object, b.samples.at, toward*l.Current)
+		trend, known := findings.Extrapolate(l, u, math.Abs(l.Max-l.Current))
+		isLong := b.samples.at.Sub(u[0].At) >= minDays*day && l.Note != limits.Reached
+		switch {
+		case !known:
+		case isLong || forecast.CompareDates(trend.P50, l.P50) < 0:
+			found[i] = trend
+			delete(b.charts, l.Object) // it shows the estimate
+		case forecast.CompareDates(trend.P10, l.P10) < 0:
+			found[i].P10, found[i].Basis = trend.P10, trend.Basis
+		}
+	}
+	slices.SortStableFunc(found, func(a, b forecast.Limit) int { return forecast.CompareDates(a.P50, b.P50) })
+}
+
+// unknownGrowth returns the share of the data disk's used space that its forecast assumes to be constant. That is
+// everything but the tables with a history, until the disk itself has been measured.
+func (b *bounds) unknownGrowth(disk forecast.Limit) float64 {
+	surveyed := limits.Usage(b.samples.readings[DiskHistory]).Between(time.Time{}, b.samples.at.Add(-weekDays*day))
+	sampled := count(b.samples.series[series.HostDiskFree.Name].Values) >= (minDays+weekDays)*24
+	if len(surveyed) > 0 || sampled || disk.Basis.Model == limits.ModelTrend || disk.Basis.Model == findings.ModelMeasured {
+		return 0
+	}
+
+	unknown := disk.Current
+	for i := range b.volumes.tables {
+		if t := &b.volumes.tables[i]; t.hasHistory() || t.parent != nil {
+			unknown -= t.bytes()
+		}
+	}
+	return max(0, unknown) / max(1, disk.Current)
 }

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"time"
 
 	"foreshadow/forecast"
 )
@@ -17,6 +18,36 @@ func largestTables(ctx context.Context, f *finder, disk forecast.Limit) []*table
 	tables, err := query[tableSize](ctx, f.db, script("disk_tables"), LockedTables(ctx, f.db, &f.list), disk.Current/20)
 	f.list.Record("the largest tables", err)
 	return tables
+}
+
+// mayFillUnnoticed reports whether the data disk is 80% full, and has more bytes of unknown growth than free ones.
+func (f *finder) mayFillUnnoticed(l forecast.Limit) bool {
+	return l.Kind == "disk" && l.Object == "host" && share(l) >= 0.8 && f.UnknownGrowth*l.Current > l.Max-l.Current
+}
+
+// explainDataDisk adds the disk's contents, and withdraws a distant date that ignores much of them.
+func (p *plainLimit) explainDataDisk(ctx context.Context, f *finder, s *subject) {
+	l := &s.Limit
+	p.UnknownGrowth = f.UnknownGrowth
+	if f.db != nil && f.DiskContents != nil {
+		var err error
+		p.Largest = largestTables(ctx, f, *l)
+		p.Contents, err = f.DiskContents(ctx, f.db, l.Current)
+		f.list.Record("the contents of the disk", err)
+	}
+	if !f.mayFillUnnoticed(*l) || f.within(l.P10, 30*day) && !l.P50.IsZero() {
+		return
+	}
+
+	s.urgent = true
+	p.KnownDate, p.Postponed = l.P50, time.Time{}
+	l.P50, l.P90 = time.Time{}, time.Time{}
+	if share(*l) >= 0.9 {
+		l.P10 = f.At
+	}
+	if share(*l) < 0.95 {
+		s.severity = Warning
+	}
 }
 
 // logFiles is the output of the logging collector.

@@ -136,6 +136,10 @@ type Input struct {
 	Standbys []Standby
 	// Growth holds the bytes per day by which tables grow while a disk fills, by disk and table.
 	Growth map[string]map[string]float64
+	// UnknownGrowth is the share of the data disk's used space that its forecast assumes to be constant.
+	UnknownGrowth float64
+	// DiskContents describes what takes that disk's used space.
+	DiskContents func(ctx context.Context, db *conninfo.Reader, used float64) (string, error)
 	// Recoveries holds readings of the time of the last crash recovery, in seconds since 1970.
 	Recoveries []forecast.Reading
 	// Reach forecasts when the series of a key or of a table's rows reaches a value.

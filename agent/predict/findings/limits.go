@@ -47,7 +47,8 @@ func checkLimits(ctx context.Context, f *finder) {
 			}
 		// With little history, the interval is so wide that an early date without a median means little.
 		case f.within(l.P10, horizon) && !l.P50.IsZero(), l.Kind != "disk" && f.within(l.P10, 14*day),
-			l.Kind == "disk" && share(l) >= 0.95, l.Basis.Model == limits.ModelPeaks:
+			l.Kind == "disk" && share(l) >= 0.95, l.Basis.Model == limits.ModelPeaks, f.mayFillUnnoticed(l),
+			l.Basis.Model == ModelMeasured && f.within(l.P10, 14*day):
 			f.addLimit(ctx, l)
 		}
 	}
@@ -75,6 +76,9 @@ type plainLimit struct {
 	Extra, Enlarged float64   // the proposed addition, and the maximum with it
 	Postponed       time.Time // the median date with that addition; zero if unknown
 	DataDisk, Bytes bool
+	Contents        string
+	UnknownGrowth   float64   // see Input
+	KnownDate       time.Time // the median date by the known growth alone, if the finding has none
 	Largest         []*tableSize
 	Growing         map[string]float64 // bytes per day of the tables that explain a tenth of a disk's growth
 	Unexplained     bool               // all tables explain less than half of it
@@ -106,10 +110,11 @@ func (f *finder) addLimit(ctx context.Context, l forecast.Limit) {
 	if l.Basis.Model == limits.ModelPeaks {
 		name = "peaks"
 	}
-	if name == "disk" && data.DataDisk && f.db != nil {
-		data.Largest = largestTables(ctx, f, l)
+	s := subject{Limit: l, public: public, urgent: isNearlyExhausted(l)}
+	if name == "disk" && data.DataDisk {
+		data.explainDataDisk(ctx, f, &s)
 	}
-	f.add(cmp.Or(name, "limit"), data, subject{Limit: l, public: public, urgent: isNearlyExhausted(l)})
+	f.add(cmp.Or(name, "limit"), data, s)
 }
 
 // postponed returns a limit's median date if it had more room and were approached at the same pace. It returns zero

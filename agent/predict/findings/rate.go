@@ -27,14 +27,8 @@ func (s *subject) project(now time.Time, room float64, rates ...float64) {
 	if len(rates) == 0 {
 		return
 	}
-	reached := func(rate float64) time.Time {
-		if rate <= 0 || room/rate > 180*day.Seconds() {
-			return time.Time{}
-		}
-		return now.Add(time.Duration(max(room, 0) / rate * float64(time.Second)))
-	}
-
-	s.Limit.P10, s.Limit.P50 = reached(rates[len(rates)-1]), reached(rates[len(rates)/2])
+	s.Limit.P10 = reachedAt(now, room, rates[len(rates)-1], 180*day)
+	s.Limit.P50 = reachedAt(now, room, rates[len(rates)/2], 180*day)
 	if !s.Limit.P10.IsZero() {
 		s.severity = Critical
 	}

@@ -54,7 +54,7 @@ func (s *subject) When() string {
 		return ""
 	case !l.P50.After(s.At):
 		return " now"
-	case l.P10.Equal(l.P90):
+	case l.P10.Equal(l.P90) && l.Basis.Model != ModelMeasured:
 		return " on " + date(l.P50)
 	default:
 		return " around " + s.moment(l.P50)
@@ -64,6 +64,8 @@ func (s *subject) When() string {
 // Uncertainty describes what the limit's date depends on, or returns "" if it is certain or missing.
 func (s *subject) Uncertainty() string {
 	switch l := s.Limit; {
+	case l.Basis.Model == ModelMeasured:
+		return "The growth was measured since " + date(l.Basis.From) + "."
 	case l.Basis.Model == limits.ModelTrend:
 		return "Usage has risen steadily since about " + s.moment(l.Basis.From) + ". If that continues, the limit is " +
 			"reached between " + s.moment(l.P10) + " and " + s.moment(l.P90) + "."

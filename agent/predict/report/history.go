@@ -64,5 +64,8 @@ func (r *Report) startHistory(ctx context.Context, db *conninfo.Reader, o Option
 		return errors.New("the previous report is dated in the future")
 	}
 	maps.Copy(h.Readings, before.Readings)
+	if was := o.Previous.Disk; was.Size > 0 && was.Declared != (o.DiskSize > 0) {
+		delete(h.Readings, predict.DiskHistory) // the two methods count different files
+	}
 	return nil
 }

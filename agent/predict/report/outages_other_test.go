@@ -79,13 +79,6 @@ func otherOutages() []outage {
 		broken: run("COPY (SELECT) TO PROGRAM 'cat; truncate -s 9G log/old'"), want: "warning log_files server",
 		repair: run("COPY (SELECT) TO PROGRAM 'cat; rm log/old'"),
 	}, {
-		name: "large objects fill the disk", healthy: run("SELECT lo_create(1)"),
-		broken: func(t *testing.T, d *database) {
-			d.psql(t, "SELECT lo_put(1, 0, string_agg(sha512(int4send(i)), '')) FROM generate_series(1, 200000) i")
-			d.DiskSize = 30 << 20
-		},
-		want: "disk host .*pg_largeobject takes", repair: func(_ *testing.T, d *database) { d.DiskSize = 1 << 40 },
-	}, {
 		name: "foreign key without index",
 		healthy: run(`CREATE TABLE users (id int PRIMARY KEY); INSERT INTO users SELECT generate_series(0, 300);
 			CREATE TABLE posts (author int REFERENCES users, n int) PARTITION BY LIST (n);

@@ -38,7 +38,8 @@ type outage struct {
 }
 
 func allOutages() []outage {
-	return slices.Concat(walOutages(), vacuumOutages(), statementOutages(), serverOutages(), otherOutages())
+	return slices.Concat(walOutages(), vacuumOutages(), statementOutages(), serverOutages(), diskOutages(),
+		otherOutages())
 }
 
 func TestCheapOutagesAreFoundAndFixed(t *testing.T) {

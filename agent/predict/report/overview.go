@@ -28,6 +28,7 @@ type Overview struct {
 	Limits       []NearLimit              `json:"nearest_limits"`
 	Growth       []predict.TableGrowth    `json:"growing_tables"`
 	Statements   []sampler.HeavyStatement `json:"heaviest_statements"`
+	Disk         Disk                     `json:"disk,omitzero"`
 	SupportEnds  time.Time                `json:"end_of_support,omitzero"`
 	NeverChecked []string                 `json:"never_checked"`
 }
@@ -41,14 +42,15 @@ type NearLimit struct {
 }
 
 // nearestLimits orders limits by date, and those without one by use. A disk has no date while WAL is retained, because
-// its forecast covers only the tables.
+// its forecast covers only the tables, or if its finding has none.
 func nearestLimits(all []forecast.Limit, found []findings.Finding) (near []NearLimit) {
-	retainsWAL := slices.ContainsFunc(found, func(f findings.Finding) bool {
-		return f.Kind == "wal_archive" || f.Kind == "inactive_slot" || f.Kind == "stalled_slot"
+	undated := slices.ContainsFunc(found, func(f findings.Finding) bool {
+		return f.Kind == "wal_archive" || f.Kind == "inactive_slot" || f.Kind == "stalled_slot" ||
+			f.Kind == "disk" && f.Median.IsZero()
 	})
 	for _, l := range all {
 		n := NearLimit{Kind: l.Kind, Object: l.Object, Median: l.P50}
-		if l.Kind == "disk" && retainsWAL {
+		if l.Kind == "disk" && undated {
 			n.Median = time.Time{}
 		}
 		if share := l.Current / l.Max; l.Kind != "partition_range" && forecast.Finite(share) {
@@ -70,6 +72,7 @@ func nearestLimits(all []forecast.Limit, found []findings.Finding) (near []NearL
 
 func (r *Report) readOverview(ctx context.Context, db *conninfo.Reader, result predict.SurveyResult, major int) {
 	r.Limits, r.Growth = nearestLimits(result.Limits, r.Findings), result.Growth[:min(len(result.Growth), overviewLength)]
+	r.Disk.UnknownGrowth = result.UnknownGrowth
 	r.NeverChecked = neverChecked
 	if major < 15 {
 		r.NeverChecked = append(slices.Clone(neverChecked), "the version of the default collation")
@@ -92,7 +95,7 @@ type Section struct {
 
 // Sections returns the overview, the notes and the failures, for all formats but JSON.
 func (r *Report) Sections() []Section {
-	var limits, growth, statements []string
+	var limits, disk, growth, statements []string
 	for _, l := range r.Limits {
 		text := l.Kind + " " + l.Object
 		if l.Share > 0 {
@@ -106,6 +109,12 @@ func (r *Report) Sections() []Section {
 	if !r.SupportEnds.IsZero() {
 		limits = append(limits, "end of support of this major version, "+r.SupportEnds.Format(time.DateOnly))
 	}
+	if d := r.Disk; d.Size > 0 {
+		disk = []string{d.Describe(d.Used), fmt.Sprintf("The growth of %.0f%% of this is unknown.", 100*d.UnknownGrowth)}
+	}
+	if r.Disk.Declared {
+		disk = append(disk, "All parts are assumed to be on one disk. Files that SQL does not show are not counted.")
+	}
 	for _, g := range r.Growth {
 		growth = append(growth, fmt.Sprintf("%s, %s, gains %s a month", g.Table, units.Size(g.Bytes), units.Size(g.Monthly)))
 	}
@@ -115,6 +124,7 @@ func (r *Report) Sections() []Section {
 
 	return slices.DeleteFunc([]Section{
 		{"Nearest limits", limits},
+		{"Disk", disk},
 		{"Fastest-growing tables", growth},
 		{"Heaviest statements", statements},
 		{"Scope", []string{"Checked, as far as the role may see: limits, " + strings.Join(r.Checked, ", ") + ".",

@@ -92,7 +92,7 @@ func Read(ctx context.Context, o Options) (*Report, error) {
 	for _, sample := range samples {
 		s.set(sample.Series, sample.Value)
 	}
-	failed = append(failed, s.readTables(ctx), s.readDisk(ctx, o.DiskSize), s.readPace(ctx))
+	failed = append(failed, s.readTables(ctx), s.readDisk(ctx, o.DiskSize, &r.Disk), s.readPace(ctx))
 
 	r.Tables = len(s.tables)
 	for _, t := range s.tables {
@@ -125,25 +125,35 @@ func (r *Report) Due(within time.Duration) bool {
 // Incomplete reports whether a check failed or the role may not read everything, so that a finding may be missing.
 func (r *Report) Incomplete() bool { return r.unreadable || len(r.Failed) > 0 }
 
+// Disk describes the data disk.
+type Disk struct {
+	Size          float64 `json:"size"`
+	Used          float64 `json:"used"`
+	Declared      bool    `json:"declared"` // the size was given, so Used is the sum of the contents
+	UnknownGrowth float64 `json:"share_of_unknown_growth"`
+	sampler.DiskContents
+}
+
 // readDisk derives the free space from the disk's size, if that was given. Otherwise the sampler has measured the disk
 // of a local server.
-func (s *survey) readDisk(ctx context.Context, size float64) error {
-	if size == 0 {
-		if s.value(series.HostDiskTotal.Name) == 0 {
-			s.notes = append(s.notes, "The disk was not checked, because SQL does not show its size. Give --disk-size.")
-		}
+func (s *survey) readDisk(ctx context.Context, size float64, d *Disk) (err error) {
+	if size == 0 && s.value(series.HostDiskTotal.Name) == 0 {
+		s.notes = append(s.notes, "The disk was not checked, because SQL does not show its size. Give --disk-size.")
 		return nil
 	}
-	var used, wal float64
-	if err := s.db.QueryRow(ctx, "SELECT sum(pg_database_size(oid))::float8 FROM pg_database "+
-		"WHERE has_database_privilege(oid, 'CONNECT') OR pg_has_role('pg_read_all_stats', 'USAGE')").Scan(&used); err != nil {
-		return fmt.Errorf("read the sizes of databases: %w", err)
+	if d.DiskContents, err = sampler.ReadDiskContents(ctx, s.db); err != nil {
+		return err
 	}
-	if s.db.QueryRow(ctx, "SELECT sum(size)::float8 FROM pg_ls_waldir()").Scan(&wal) != nil {
-		s.notes = append(s.notes, "The space in use does not include the WAL. Measuring it needs the role pg_monitor.")
+
+	if d.Declared = size > 0; d.Declared {
+		s.set(series.HostDiskTotal.Series(""), size)
+		s.set(series.HostDiskFree.Series(""), max(0, size-d.Total()))
 	}
-	s.set(series.HostDiskTotal.Series(""), size)
-	s.set(series.HostDiskFree.Series(""), max(0, size-used-wal))
+	if d.Declared && len(d.Withheld) > 0 {
+		s.notes = append(s.notes, "The disk is fuller than reported, because the role cannot measure all of its contents.")
+	}
+	d.Size = s.value(series.HostDiskTotal.Name)
+	d.Used = d.Size - s.value(series.HostDiskFree.Name)
 	return nil
 }
 

@@ -41,6 +41,7 @@ func (s *Sampler) newCollectors() []*collector {
 		{name: "the server's limits", every: seldom, limits: true,
 			read: s.gauges(sqlFile("gauges"), series.LimitXIDFreeze, series.LimitMXIDFreeze, series.LimitTableBytes)},
 		{name: "the host's resources", every: often, local: true, limits: true, read: s.readHost},
+		{name: "the contents of the disk", every: max(contentsInterval, often), read: s.readDeclaredDisk},
 		{name: "tablespaces", every: seldom, read: s.readDisks},
 		{name: "the activity of other roles", every: seldom, read: s.checkMonitor},
 		{name: "sessions", every: often, read: s.readActivity},

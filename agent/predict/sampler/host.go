@@ -38,11 +38,13 @@ func (s *Sampler) readHost(_ context.Context, b *batch) error {
 	if err := errors.Join(h.cpu(b), h.memory(b), h.traffic(b)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	disk, free, total := h.disk, series.HostDiskFree.OfAgent(), series.HostDiskTotal.OfAgent()
-	if h.data != "" {
-		disk, free, total = h.data, series.HostDiskFree, series.HostDiskTotal
+	switch {
+	case h.data != "" && s.o.DiskSize == 0:
+		return b.addDisk(h.data, series.HostDiskFree, series.HostDiskTotal, "")
+	case s.once: // a report has no agent
+		return nil
 	}
-	return b.addDisk(disk, free, total, "")
+	return b.addDisk(h.disk, series.HostDiskFree.OfAgent(), series.HostDiskTotal.OfAgent(), "")
 }
 
 // add appends a host sample, under agent.* if the primary is remote.

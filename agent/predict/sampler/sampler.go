@@ -39,7 +39,8 @@ type Options struct {
 	DSN      string
 	Store    Store
 	Interval time.Duration
-	DiskPath string // a path on the disk that holds the agent's data
+	DiskPath string  // a path on the disk that holds the agent's data
+	DiskSize float64 // of the primary's disk; if it is 0, only a local disk is measured
 	Clock    func() time.Time
 	Log      *slog.Logger
 

@@ -91,3 +91,23 @@ func TestPauseAfterSlowTextsStartsAtSeconds(t *testing.T) {
 		st.scheduleTexts(now, time.Millisecond, nil)
 	}
 }
+
+func TestRemoteDiskIsMeasuredOnlyWithADeclaredSize(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE ROLE watcher LOGIN IN ROLE pg_monitor")
+	pg.Withhold(t, "inet_server_addr()") // so that it counts as remote
+	s, store, clock, _ := start(t, pg.DSN("watcher", "postgres"))
+	s.o.DiskSize = 1 << 30
+	round(t, s, clock, 0)
+	if store.find("host.disk_free", "") == nil || store.find("agent.disk_free", "") == nil {
+		t.Errorf("want the disks of the server and of the agent; delays = %v", s.Delays())
+	}
+
+	_, samples, _ := Once(t.Context(), s.conn, time.Now())
+	for _, sample := range samples {
+		if strings.HasSuffix(sample.Series.ID, "disk_free") {
+			t.Errorf("a report has the series %s, want no disk", sample.Series.ID)
+		}
+	}
+}
