@@ -154,6 +154,7 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 		}
 	}
 	input := r.findingsInput(ctx, b, found, o)
+	input.Track = s.History.add
 	return SurveyResult{List: findings.Find(ctx, db, input), Limits: found, UnknownGrowth: input.UnknownGrowth,
 		Growth: fastestGrowing(in.volumes.tables), Charts: b.charts}, nil
 }
@@ -196,7 +197,7 @@ func (r *reader) findingsInput(ctx context.Context, b *bounds, found []forecast.
 	_, hourly, _ := paces(b.samples.series[series.LimitXIDAge.Name].Values)
 	return findings.Input{Options: o, At: b.samples.at, Limits: found, Reach: reach, TransactionRate: hourly / 3600,
 		Recoveries: b.samples.readings[series.LimitRecovery.Name], UnknownGrowth: unknown, DiskContents: describeDisk,
-		Growth: b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
+		Track: b.samples.track, Growth: b.growthByDisk(found), Tables: r.aging(ctx, b.volumes, least)}
 }
 
 func describeDisk(ctx context.Context, db *conninfo.Reader, used float64) (string, error) {

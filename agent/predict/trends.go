@@ -37,6 +37,24 @@ func (h Readings) expire(now time.Time) {
 	}
 }
 
+// track is the agent's counterpart of Readings.add. It derives a counter's earlier values from its hourly rates, and
+// needs a day of them.
+func (s samples) track(id string, at time.Time, value float64) limits.Usage {
+	u, rates := limits.Usage{{At: at, Value: value}}, s.series[id]
+	end := at.Truncate(time.Hour).Add(time.Hour)
+	for len(u) <= trendDays && len(rates.Values) > 0 && end.Sub(rates.Start) >= day {
+		for range 24 {
+			if rate := valueBefore(rates, end); measured(rate) {
+				value -= rate * min(time.Hour, at.Sub(end)+time.Hour).Seconds() // the current hour is incomplete
+			}
+			end = end.Add(-time.Hour)
+		}
+		u = append(u, forecast.Reading{At: end, Value: value})
+	}
+	slices.Reverse(u)
+	return u
+}
+
 // DiskHistory is the series of the data disk's used bytes in Readings.
 const DiskHistory = "disk:host"
 

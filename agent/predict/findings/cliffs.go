@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"foreshadow/sql/statement"
@@ -48,7 +49,7 @@ func (c *cliff) judge(f *finder) {
 	found := &c.Found
 	kind, table := string(found.Kind), found.Schema+"."+found.Table
 	about := privateSubject(kind, statementObject(table, found.QueryID), Warning, 0)
-	if f.list.has(kind, about.Limit.Object) || found.Kind == statement.GenericPlan && c.CustomPlans {
+	if found.Kind == statement.GenericPlan && c.CustomPlans {
 		return
 	}
 
@@ -59,7 +60,7 @@ func (c *cliff) judge(f *finder) {
 		} else if found.Chance = math.Pow(found.Chance, c.Target/defaultTarget); found.Chance < 0.005 {
 			return
 		}
-		f.dateByGrowth(&about, table, analyzeGrowth)
+		f.dateAs(&about, f.tableGrowth(table, analyzeGrowth))
 	}
 	if !found.By.IsZero() {
 		about.Limit.P10, about.Limit.P50 = found.After, found.After.Add(found.By.Sub(found.After)/2)
@@ -68,5 +69,12 @@ func (c *cliff) judge(f *finder) {
 			about.severity, about.Limit.P10 = Info, time.Time{}
 		}
 	}
-	f.add(kind, c, about)
+
+	// The instance knows more than the counters, unless these gave a warning or an index.
+	f.list.Findings = slices.DeleteFunc(f.list.Findings, func(o Finding) bool {
+		return o.Kind == kind && o.Object == about.Limit.Object && o.Severity == Info && o.Cleanup == ""
+	})
+	if !f.list.has(kind, about.Limit.Object) {
+		f.add(kind, c, about)
+	}
 }

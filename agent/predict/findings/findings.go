@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
+	"foreshadow/forecast/limits"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/online"
 )
@@ -142,6 +143,8 @@ type Input struct {
 	DiskContents func(ctx context.Context, db *conninfo.Reader, used float64) (string, error)
 	// Recoveries holds readings of the time of the last crash recovery, in seconds since 1970.
 	Recoveries []forecast.Reading
+	// Track returns about one reading a day of a counter, ending with its present value.
+	Track func(id string, at time.Time, value float64) limits.Usage
 	// Reach forecasts when the series of a key or of a table's rows reaches a value.
 	Reach func(m series.Measure, object string, value float64) forecast.Limit
 }

@@ -20,7 +20,7 @@ type partitionLocks struct {
 func checkPartitionLocks(ctx context.Context, f *finder, s *busyStatement, relation int) error {
 	const kind = "partition_locks"
 	r := s.parsed.Relations[relation]
-	if s.Rate < 1 || r.Written && s.parsed.Command == "INSERT" {
+	if s.Rate < 1 || s.Calls < 50 || r.Written && s.parsed.Command == "INSERT" {
 		return nil
 	}
 

@@ -20,6 +20,9 @@ type busyStatement struct {
 	Text                   string
 	Calls, Rate, TimeShare float64
 	Blocks, Rows, Seconds  float64 // per call
+	Timeout, Slowest       float64 // seconds, for the role that is nearest to its timeout; 0 without one
+
+	Days []dailyCost `json:"-"` // oldest first; the last one has replaced Rate and the values per call
 
 	parsed statement.Statement
 }
@@ -27,11 +30,16 @@ type busyStatement struct {
 // statementObject names the use of a table by a statement.
 func statementObject(table string, queryID int64) string { return fmt.Sprintf("%s:%d", table, queryID) }
 
+// searches reports whether a B-tree on a relation could serve the condition of a parameter.
+func searches(p statement.Parameter, relation int) bool {
+	compares := p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Range
+	return compares && !p.Negated && slices.Contains(p.Relations, relation)
+}
+
 // searchedColumns returns the columns of a relation that the statement compares with values, or else joins by.
 func (s *busyStatement) searchedColumns(relation int) (columns []string) {
 	for _, p := range s.parsed.Parameters {
-		searches := p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Range
-		if searches && !p.Negated && p.Expression == "" && slices.Contains(p.Relations, relation) {
+		if searches(p, relation) && p.Expression == "" {
 			columns = append(columns, p.Column)
 		}
 	}
@@ -68,8 +76,12 @@ func checkStatements(ctx context.Context, f *finder) error {
 	}
 	for _, s := range busy {
 		s.parsed, _ = statement.Parse(s.Text) // an invalid text has no relations
+		s.readTrend(f)
+		if err := checkCost(ctx, f, s); err != nil {
+			return err
+		}
 		for i := range s.parsed.Relations {
-			if err := errors.Join(checkScan(ctx, f, s, i), checkPartitionLocks(ctx, f, s, i)); err != nil {
+			if err := checkPartitionLocks(ctx, f, s, i); err != nil {
 				return err
 			}
 		}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -10,14 +11,36 @@ func calls(times int, sql string) string {
 	return fmt.Sprintf("SELECT pg_stat_statements_reset(); SELECT $$%s$$ FROM generate_series(1, %d) \\gexec\n", sql, times)
 }
 
-func statementOutages() []outage {
-	settings := []string{"shared_preload_libraries=pg_stat_statements"}
-	return []outage{{
-		name: "busy statement scans a growing table", settings: settings,
-		healthy: run(`CREATE EXTENSION pg_stat_statements;
+const visits = `CREATE EXTENSION pg_stat_statements;
 			CREATE TABLE visits AS SELECT i AS id, i % 5000 AS page, md5(i::text),
 				now() - (100000 - i) * interval '1 minute' AS created_at FROM generate_series(1, 100000) i;
-			ALTER TABLE visits ADD PRIMARY KEY (id); VACUUM ANALYZE visits;` +
+			ALTER TABLE visits ADD PRIMARY KEY (id); VACUUM ANALYZE visits;`
+
+// nightly runs a report as the role app, and then sets that role's timeout to a multiple of the slowest call.
+func nightly(spare float64) string {
+	return "SELECT pg_stat_statements_reset(); GRANT SELECT ON visits TO app; SET ROLE app;" +
+		strings.Repeat("SELECT sum(page), pg_sleep(0.1) FROM visits;", 3) + fmt.Sprintf(`RESET ROLE;
+		SELECT ceil(%g * max(max_exec_time)) || 'ms' AS timeout FROM pg_stat_statements WHERE calls = 3 \gset
+		ALTER ROLE app SET statement_timeout = :'timeout'`, spare)
+}
+
+// dailyPages returns a step that reads a number of rows 30 times on each day.
+func dailyPages(rows ...int) step {
+	return func(t *testing.T, d *database) {
+		for _, n := range rows {
+			d.passDays(t, 1)
+			d.psql(t, strings.Repeat(fmt.Sprintf("SELECT id FROM visits ORDER BY md5 LIMIT %d;", n), 30))
+		}
+	}
+}
+
+func statementOutages() []outage {
+	settings := []string{"shared_preload_libraries=pg_stat_statements"}
+	const poll = "SELECT id FROM visits WHERE id > 0 AND page >= 0 ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED"
+	const join = "SELECT md5 FROM visits JOIN pages ON visits.page = pages.page"
+	return []outage{{
+		name: "busy statement scans a growing table", settings: settings,
+		healthy: run(visits +
 			calls(100, "SELECT * FROM visits ORDER BY id DESC LIMIT 20") + "SELECT sum(page) FROM visits -- a nightly report"),
 		broken: run(calls(100, "SELECT count(*) FROM visits WHERE page = 7")),
 		want:   "warning growing_statement public.visits:.* doubles (around|on) 2",
@@ -25,6 +48,35 @@ func statementOutages() []outage {
 			d.psql(t, "INSERT INTO visits SELECT -id, page, md5, now() FROM visits;"+calls(1, "SELECT FROM visits WHERE page = 7"))
 			return d.isTrue(t, "SELECT max(shared_blks_hit + shared_blks_read) > 2000 FROM pg_stat_statements")
 		},
+	}, {
+		name: "search by an expression", cheap: true,
+		healthy: run(visits + "CREATE INDEX ON visits (md5);" + calls(20, "SELECT * FROM visits WHERE md5 = 'x'")),
+		broken:  run(calls(20, "SELECT * FROM visits WHERE lower(md5) = lower('x')")),
+		want:    `growing_statement public.visits:.* missing index on \(lower\(md5\)\)`,
+	}, {
+		name: "poll passes stuck rows", healthy: run(visits + calls(100, poll)),
+		broken: run("UPDATE visits SET page = -1 WHERE id < 60000; VACUUM visits;" + calls(100, poll)),
+		want:   "warning growing_statement public.visits:.* stuck",
+		repair: run("DELETE FROM visits WHERE page < 0; VACUUM visits;" + calls(100, poll)),
+	}, {
+		name: "join with wrong statistics",
+		healthy: run(visits + "CREATE INDEX ON visits (page); CREATE TABLE pages AS SELECT generate_series(1, 4999, 600) page;" +
+			"ANALYZE;" + calls(100, join)),
+		broken: run("UPDATE visits SET page = 0 WHERE id <= 5000;" + // no estimate exceeds the most common value
+			"ALTER TABLE visits ALTER page SET (n_distinct = 25); ANALYZE;" + calls(100, join)),
+		want:   "warning growing_statement public.visits:.* wrong statistics",
+		repair: run("ALTER TABLE visits ALTER page RESET (n_distinct); ANALYZE;" + calls(100, join)),
+	}, {
+		name: "result grows from day to day",
+		healthy: func(t *testing.T, d *database) {
+			d.psql(t, visits+"CREATE INDEX ON visits (md5); SELECT pg_stat_statements_reset()")
+			dailyPages(400, 400, 400)(t, d)
+		},
+		broken: dailyPages(1500),
+		want:   "growing_statement public.visits:.* rows 1,500. On .* rows 400", repair: dailyPages(400),
+	}, {
+		name: "nightly job approaches its timeout", healthy: run(visits + nightly(8)), broken: run(nightly(1.03)),
+		want: "critical statement_timeout public.visits:.* reaches it", repair: run(nightly(8)),
 	}, {
 		name: "statement locks every partition", settings: settings,
 		healthy: run(`CREATE EXTENSION pg_stat_statements;
