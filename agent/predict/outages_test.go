@@ -3,6 +3,8 @@
 package predict
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -72,6 +74,54 @@ func TestOutagesOfADisk(t *testing.T) {
 	t.Logf("%s %s Predicted in %.1f hours, failed after %.0f: %v", f.Summary, f.Evidence, got, want, err)
 	if math.Abs(got/want-1) > 0.25 || !strings.Contains(f.Evidence, "public.lines") {
 		t.Error("want a date within 25%, and the table's name")
+	}
+}
+
+// Logs fill a disk whose size is a setting, and then the server crashes twice.
+func TestOutagesOfAManagedServer(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "logging_collector=on", "log_directory=log")
+	now, store := time.Now().Add(-2*day), startCapture(t, pgtest.Start(t)) // it only stores the samples
+	clock, dsn := func() time.Time { return now }, pg.DSN("postgres", "postgres")
+	s, err := sampler.New(sampler.Options{DSN: dsn, Store: store, Clock: clock, DiskSize: 48 << 30})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := New(Options{Store: store, DSN: dsn, Clock: clock})
+	if err != nil {
+		t.Fatal(err)
+	}
+	logHourly := func(hours int, size string) {
+		for range hours {
+			now = now.Add(time.Hour)
+			pg.Exec(t, "postgres", "COPY (SELECT WHERE false) TO PROGRAM 'truncate -s +"+size+" log/old'")
+			if err := s.Sample(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+
+	logHourly(12, "1K")
+	if f := findingOf(t, r, "host"); f.Kind == "disk" {
+		t.Errorf("false alarm: %s", f.Summary)
+	}
+	logHourly(24, "1G")
+	if f := findingOf(t, r, "host"); math.Abs(f.Median.Sub(now).Hours()-24) > 2 || !strings.Contains(f.Evidence, "logs 24") {
+		t.Errorf("got %v, want a disk that logs fill in 24 hours", f)
+	}
+
+	if pg.Version() < 15 {
+		t.Skip("SKIPPED: PostgreSQL 14 does not show a crash of the whole server")
+	}
+	for range 2 {
+		if err := errors.Join(pg.Quit(t.Context()), pg.Start(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		logHourly(2, "0")
+	}
+	findingOf(t, r, "server")
+	if got := fmt.Sprint(r.Findings()); !strings.Contains(got, "at least 2 crashes") {
+		t.Errorf("got %s, want two crashes", got)
 	}
 }
 
