@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
+	"foreshadow/forecast/limits"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/online"
 )
@@ -42,9 +43,11 @@ type Finding struct {
 	Fix      string    `json:"fix"`               // an SQL script; only comments if no statement can solve the problem
 	Cleanup  string    `json:"cleanup,omitempty"` // takes back an unfinished Fix
 
-	Acknowledged bool `json:"acknowledged,omitempty"`
+	Acknowledged bool     `json:"acknowledged,omitempty"`
+	Processes    []string `json:"processes,omitempty"` // the sessions that it covers, if there are several
 
 	Limit   forecast.Limit `json:"-"`
+	Minor   bool           `json:"-"` // a small unused index, which the text report only counts
 	Private bool           `json:"-"` // only approvers and the readers of Table may see it
 	Table   uint32         `json:"-"` // 0 if unknown
 	Sampled []uint32       `json:"-"` // the tables whose values decided which columns Evidence and Fix name
@@ -113,6 +116,7 @@ type Options struct {
 	Replicas      []*conninfo.Reader
 	// Observation is how long a backlog or snapshot is watched for progress. Standbys report every 10 seconds.
 	Observation     time.Duration
+	IdleTransaction time.Duration // the age from which an idle transaction counts as forgotten; default one hour
 	Acknowledgments []forecast.Acknowledgment
 }
 
@@ -133,6 +137,14 @@ type Input struct {
 	Standbys []Standby
 	// Growth holds the bytes per day by which tables grow while a disk fills, by disk and table.
 	Growth map[string]map[string]float64
+	// UnknownGrowth is the share of the data disk's used space that its forecast assumes to be constant.
+	UnknownGrowth float64
+	// DiskContents describes what takes that disk's used space.
+	DiskContents func(ctx context.Context, db *conninfo.Reader, used float64) (string, error)
+	// Recoveries holds readings of the time of the last crash recovery, in seconds since 1970.
+	Recoveries []forecast.Reading
+	// Track returns about one reading a day of a counter, ending with its present value.
+	Track func(id string, at time.Time, value float64) limits.Usage
 	// Reach forecasts when the series of a key or of a table's rows reaches a value.
 	Reach func(m series.Measure, object string, value float64) forecast.Limit
 }

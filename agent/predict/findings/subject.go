@@ -13,10 +13,13 @@ type subject struct {
 	At       time.Time      `json:"-"`
 	DiskFree float64        `json:"-"` // 0 if unknown
 
-	severity string   // the severity of a finding without a date, and otherwise the highest one
-	public   bool     // every role can read the same facts on the primary
-	table    uint32   // readers of this table may see the finding even if it is not public
-	sampled  []uint32 // see Finding.Sampled
+	severity  string   // the severity of a finding without a date, and otherwise the highest one
+	urgent    bool     // it is at least a warning, whatever its date
+	minor     bool     // see Finding.Minor
+	public    bool     // every role can read the same facts on the primary
+	table     uint32   // readers of this table may see the finding even if it is not public
+	sampled   []uint32 // see Finding.Sampled
+	processes []string // see Finding.Processes
 }
 
 // privateSubject returns an undated subject for approvers and, unless table is 0, for the readers of a table.
@@ -51,7 +54,7 @@ func (s *subject) When() string {
 		return ""
 	case !l.P50.After(s.At):
 		return " now"
-	case l.P10.Equal(l.P90):
+	case l.P10.Equal(l.P90) && l.Basis.Model != ModelMeasured:
 		return " on " + date(l.P50)
 	default:
 		return " around " + s.moment(l.P50)
@@ -61,6 +64,8 @@ func (s *subject) When() string {
 // Uncertainty describes what the limit's date depends on, or returns "" if it is certain or missing.
 func (s *subject) Uncertainty() string {
 	switch l := s.Limit; {
+	case l.Basis.Model == ModelMeasured:
+		return "The growth was measured since " + date(l.Basis.From) + "."
 	case l.Basis.Model == limits.ModelTrend:
 		return "Usage has risen steadily since about " + s.moment(l.Basis.From) + ". If that continues, the limit is " +
 			"reached between " + s.moment(l.P10) + " and " + s.moment(l.P90) + "."

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
@@ -52,9 +53,24 @@ func (r *Report) Headline() string {
 	return "No findings."
 }
 
-// When says in how many days a finding's early date is.
+// MajorFindings returns the findings that the text format prints in full.
+func (r *Report) MajorFindings() []findings.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f findings.Finding) bool { return f.Minor })
+}
+
+// MinorFindings summarizes the other findings in a line, or returns "".
+func (r *Report) MinorFindings() string {
+	n := len(r.Findings) - len(r.MajorFindings())
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("INFO: unused indexes under %s: %d. To list them, add: --format markdown",
+		units.Size[int64](findings.SmallIndex), n)
+}
+
+// When says in how many days a finding's early date is. It rounds down.
 func (r *Report) When(f findings.Finding) string {
-	switch days := math.Ceil(f.Early.Sub(r.At).Hours() / 24); {
+	switch days := f.Early.Sub(r.At).Hours() / 24; {
 	case f.Acknowledged:
 		return "acknowledged"
 	case f.Early.IsZero() && !f.Median.IsZero():
@@ -65,10 +81,12 @@ func (r *Report) When(f findings.Finding) string {
 		return "at any time"
 	case days <= 0:
 		return "now"
-	case days == 1:
+	case days < 1:
 		return "within a day"
+	case days < 2:
+		return "in 1 day"
 	default:
-		return fmt.Sprintf("in %.0f days", days)
+		return fmt.Sprintf("in %.0f days", math.Floor(days))
 	}
 }
 

@@ -39,7 +39,8 @@ type Options struct {
 	DSN      string
 	Store    Store
 	Interval time.Duration
-	DiskPath string // a path on the disk that holds the agent's data
+	DiskPath string  // a path on the disk that holds the agent's data
+	DiskSize float64 // of the primary's disk; if it is 0, only a local disk is measured
 	Clock    func() time.Time
 	Log      *slog.Logger
 
@@ -77,6 +78,7 @@ type Sampler struct {
 	requests    chan chan struct{} // from SampleNow; each is closed after a round
 	counted     *pgx.Conn          // connection of the last counters, which are not comparable across servers
 	locatedOn   querier            // the connection for which locate has succeeded
+	recoveryOn  querier            // the connection for which readRecovery has succeeded
 	collectors  []*collector
 	connectAt   time.Time // earliest time to reconnect
 	connectErr  int
