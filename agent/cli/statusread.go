@@ -305,7 +305,7 @@ func (r *agentStatus) attention(all metricSet) []string {
 	reportIf(low && !full, "the agent's disk is nearly full")
 	reportIf(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
-	reportIf(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
+	reportIf(left < warnBefore.Seconds(), "a certificate expires in %d days, or cannot be read", int(left/86400))
 	reportIf(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
 	reportIf(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit log is behind")
 	reportIf(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")

@@ -59,7 +59,7 @@ func (s samples) track(id string, at time.Time, value float64) limits.Usage {
 const DiskHistory = "disk:host"
 
 // applyTrends records the use of disks and keys, and corrects their estimated dates. A short history can only
-// make a date earlier, because it may cover just a quiet weekend.
+// make a date earlier, because it may cover just a quiet weekend. So can one in which a cleanup hides the growth.
 func (h Readings) applyTrends(b *bounds, found []forecast.Limit) {
 	for i, l := range found {
 		isKey := l.Kind == "integer_key" || l.Kind == "sequence"
@@ -71,9 +71,10 @@ func (h Readings) applyTrends(b *bounds, found []forecast.Limit) {
 		u := h.add(l.Kind+":"+l.Object, b.samples.at, toward*l.Current)
 		trend, known := findings.Extrapolate(l, u, math.Abs(l.Max-l.Current))
 		isLong := b.samples.at.Sub(u[0].At) >= minDays*day && l.Note != limits.Reached
+		hasFallen := slices.ContainsFunc(u, func(r forecast.Reading) bool { return r.Value > toward*l.Current+math.Abs(l.Max)/100 })
 		switch {
 		case !known:
-		case isLong || forecast.CompareDates(trend.P50, l.P50) < 0:
+		case isLong && !hasFallen || forecast.CompareDates(trend.P50, l.P50) < 0:
 			found[i] = trend
 			delete(b.charts, l.Object) // it shows the estimate
 		case forecast.CompareDates(trend.P10, l.P10) < 0:
@@ -88,7 +89,7 @@ func (h Readings) applyTrends(b *bounds, found []forecast.Limit) {
 func (b *bounds) unknownGrowth(disk forecast.Limit) float64 {
 	surveyed := limits.Usage(b.samples.readings[DiskHistory]).Between(time.Time{}, b.samples.at.Add(-weekDays*day))
 	sampled := count(b.samples.series[series.HostDiskFree.Name].Values) >= (minDays+weekDays)*24
-	if len(surveyed) > 0 || sampled || disk.Basis.Model == limits.ModelTrend || disk.Basis.Model == findings.ModelMeasured {
+	if len(surveyed) > 0 || sampled || disk.Basis.Model == limits.ModelTrend {
 		return 0
 	}
 

@@ -34,6 +34,7 @@ func (p *plainLimit) explainDataDisk(ctx context.Context, f *finder, s *subject)
 		p.Largest = largestTables(ctx, f, *l)
 		p.Contents, err = f.DiskContents(ctx, f.db, l.Current)
 		f.list.Record("the contents of the disk", err)
+		s.privateEvidence = p.Contents
 	}
 	if !f.mayFillUnnoticed(*l) || f.within(l.P10, 30*day) && !l.P50.IsZero() {
 		return

@@ -98,6 +98,7 @@ func (f *finder) add(name string, data interface{ setSubject(subject) }, s subje
 		found.Severity = Warning
 	}
 	found.Processes, found.Minor = s.processes, s.minor
+	found.privateEvidence = s.privateEvidence
 	found.Private, found.Table, found.Sampled = !s.public, s.table, s.sampled
 	f.list.Findings = append(f.list.Findings, found)
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -51,10 +52,16 @@ type Finding struct {
 	Private bool           `json:"-"` // only approvers and the readers of Table may see it
 	Table   uint32         `json:"-"` // 0 if unknown
 	Sampled []uint32       `json:"-"` // the tables whose values decided which columns Evidence and Fix name
+
+	privateEvidence string // a part of Evidence that the primary shows only to privileged roles
 }
 
-// Redacted returns the finding without its details, unless the reader may see all the tables in Sampled.
+// Redacted returns the finding without its details, unless the reader may see all the tables in Sampled. Table 0
+// stands for the whole server.
 func (f Finding) Redacted(maySee func(table uint32) bool) Finding {
+	if f.privateEvidence != "" && !maySee(0) {
+		f.Evidence = strings.Replace(f.Evidence, " "+f.privateEvidence, "", 1)
+	}
 	if slices.ContainsFunc(f.Sampled, func(table uint32) bool { return !maySee(table) }) {
 		f.Evidence = "The details depend on the values of tables that you may not read. Approvers can see them."
 		f.Fix, f.Cleanup = online.Comment(f.Evidence), ""

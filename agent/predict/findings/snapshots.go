@@ -60,10 +60,10 @@ func checkSnapshots(ctx context.Context, f *finder) error {
 	})
 
 	forgotten := cmp.Or(f.IdleTransaction, time.Hour)
-	for _, s := range f.groupByClient(appendIdle(ctx, f, found, min(forgotten, 5*time.Minute))) {
+	for _, s := range f.groupByClient(appendIdle(ctx, f, found, forgotten)) {
 		if s.Holder.XID != "" {
 			s.report(f, "old_snapshot")
-		} else if s.Holder.Seconds > forgotten.Seconds() {
+		} else {
 			s.report(f, "idle_transaction")
 		}
 	}

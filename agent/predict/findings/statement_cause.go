@@ -36,6 +36,8 @@ func (t usedTable) NewIndex() online.Build {
 	return newIndex(t.Name, "("+t.Column+")", false)
 }
 
+func (t usedTable) hasProposedIndex() bool { return strings.HasSuffix(t.Index, t.NewIndex().Index) }
+
 // Any client can put a text into pg_stat_statements, and an index runs its expression as the table's owner. A fix
 // therefore repeats only these functions.
 var indexableFunction = regexp.MustCompile(`(?i)^(lower|upper|md5|btrim)\(([\w"]+\.)*(\w+|"[^"]+")(::text)?\)$`)
@@ -126,7 +128,7 @@ func likelyCause(s *busyStatement, t usedTable) cause {
 		return missingExpression
 	case t.Index == "":
 		return missingIndex
-	case len(s.Days) == 0 && (isLookup || strings.HasSuffix(t.Index, t.NewIndex().Index)): // the planner would use it
+	case t.hasProposedIndex(), len(s.Days) == 0 && isLookup: // the planner would use it
 		return oldCounters
 	}
 	return wrongStatistics

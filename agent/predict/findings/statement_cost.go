@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"foreshadow/forecast"
@@ -32,17 +33,23 @@ func (s *busyStatement) isHeavy() bool {
 	return isQuery && isFrequent && s.Blocks >= manyBlocks && (s.TimeShare >= 0.1 || s.load() >= 0.1)
 }
 
-// Peak returns the duration of a slow call. It ignores a maximum that stems from a lock wait or an earlier plan.
+// Peak returns the duration of a slow call.
 func (s *busyStatement) Peak() float64 {
-	if s.Slowest > 4*s.Seconds || s.Slowest > s.Timeout {
-		return min(s.Seconds, s.Timeout)
+	switch {
+	case s.Seconds > s.Timeout: // the mean includes a role with a longer timeout
+		return min(s.Slowest, s.Timeout)
+	case s.Slowest > s.Timeout: // the maximum predates the timeout
+		return s.Seconds
+	case s.Slowest > 4*s.Seconds: // a single lock wait counts little, unlike a large tenant's regular calls
+		return min(s.Slowest, s.Seconds+4*s.Deviation)
 	}
-	return min(max(s.Slowest, s.Seconds), s.Timeout)
+	return max(s.Slowest, s.Seconds)
 }
 
 // checkCost adds at most one finding for a statement.
 func checkCost(ctx context.Context, f *finder, s *busyStatement) error {
-	mayTimeOut := s.Timeout > 0 && s.Peak() >= s.Timeout/10
+	isDump := strings.HasPrefix(s.Text, "COPY ") && strings.Contains(s.Text, " TO stdout") // pg_dump disables its timeout
+	mayTimeOut := s.Timeout > 0 && s.Peak() >= s.Timeout/10 && !isDump
 	if !mayTimeOut && !s.isHeavy() {
 		return nil
 	}
@@ -109,7 +116,7 @@ func (c *costlyStatement) judgeWork(f *finder) {
 	if !isWasteful && !s.hasDoubled() && !f.within(c.growth(f, 2).P50, 90*day) {
 		return
 	}
-	if c.Cause == oldCounters {
+	if c.Cause == oldCounters && t.hasProposedIndex() {
 		f.list.Note("Statement %s was not judged, because its counters may predate index %s. Reset them.", c.object(), t.Index)
 		return
 	}
@@ -120,7 +127,8 @@ func (c *costlyStatement) judgeWork(f *finder) {
 	}
 	reached := c.growth(f, factor)
 	about := privateSubject(string(statement.GrowingWork), c.object(), Info, 0)
-	if s.load() >= 0.01 || s.Seconds >= 1 && f.within(reached.P50, horizon) || s.Seconds >= 0.1 && s.hasDoubled() {
+	getsSlow := s.Seconds >= 1 && f.within(reached.P50, horizon) || s.Seconds >= 0.1 && s.hasDoubled()
+	if c.Cause != oldCounters && (s.load() >= 0.01 || getsSlow) {
 		about.severity = Warning
 	}
 	f.dateAs(&about, reached)

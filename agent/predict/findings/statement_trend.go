@@ -30,8 +30,11 @@ func (s *busyStatement) readTrend(f *finder) {
 		return
 	}
 
+	// After a daily reset, the counters can be higher than before. The agent's series have no resets.
+	resets := f.Track("statement_reset:"+strconv.FormatInt(s.QueryID, 10), f.At, s.ResetAt)
 	for i := 1; i < len(calls); i++ {
 		wasReset := calls[i].Value < calls[i-1].Value || blocks[i].Value < blocks[i-1].Value || ms[i].Value < ms[i-1].Value
+		wasReset = wasReset || len(resets) == len(calls) && resets[i].Value > resets[i-1].Value
 		gain := func(u limits.Usage) float64 {
 			if wasReset {
 				return u[i].Value

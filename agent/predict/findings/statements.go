@@ -21,6 +21,8 @@ type busyStatement struct {
 	Calls, Rate, TimeShare float64
 	Blocks, Rows, Seconds  float64 // per call
 	Timeout, Slowest       float64 // seconds, for the role that is nearest to its timeout; 0 without one
+	Deviation              float64 // the standard deviation of that role's seconds per call
+	ResetAt                float64 // of the counters, in seconds since 1970
 
 	Days []dailyCost `json:"-"` // oldest first; the last one has replaced Rate and the values per call
 

@@ -20,6 +20,8 @@ type subject struct {
 	table     uint32   // readers of this table may see the finding even if it is not public
 	sampled   []uint32 // see Finding.Sampled
 	processes []string // see Finding.Processes
+
+	privateEvidence string // see Finding
 }
 
 // privateSubject returns an undated subject for approvers and, unless table is 0, for the readers of a table.

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 )
 
@@ -46,7 +47,15 @@ func TestPreviousReportsDateDisksAndKeys(t *testing.T) {
 	d := outage{settings: logging}.start(t)
 	d.DiskSize = 100 << 30
 	d.psql(t, writeLog(85)+"CREATE SEQUENCE s MAXVALUE 1000000; SELECT setval('s', 100000)")
-	d.expect(t, "disk host", "log_files server")
+	for _, f := range d.expect(t, "disk host", "log_files server").Findings {
+		if shown := f.Redacted(func(uint32) bool { return false }).Evidence; strings.Contains(shown, "In use") {
+			t.Errorf("a reader login sees %q, want no contents of the disk", shown)
+		}
+	}
+	d.passDays(t, 1)
+	d.psql(t, "COPY (SELECT) TO PROGRAM 'cat; truncate -s 20M log/quiet_day'")
+	d.expect(t, "disk host", "log_files server") // one quiet day proves nothing
+	d.Previous = nil
 	d.passDays(t, 15)
 	d.expect(t, "log_files server") // the disk is now known not to grow
 

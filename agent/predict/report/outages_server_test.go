@@ -68,9 +68,10 @@ func serverOutages() []outage {
 		name: "idle transactions leak", cheap: true,
 		healthy: func(t *testing.T, d *database) {
 			d.psql(t, "CREATE TABLE t ()")
-			for range 6 {
+			for range 5 {
 				d.session(t, "BEGIN; TABLE t")
 			}
+			d.session(t, "BEGIN; INSERT INTO t DEFAULT VALUES")
 		},
 		broken: func(t *testing.T, d *database) {
 			d.IdleTransaction = time.Microsecond

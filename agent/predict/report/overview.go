@@ -110,7 +110,7 @@ func (r *Report) Sections() []Section {
 		limits = append(limits, "end of support of this major version, "+r.SupportEnds.Format(time.DateOnly))
 	}
 	if d := r.Disk; d.Size > 0 {
-		disk = []string{d.Describe(d.Used), fmt.Sprintf("The growth of %.0f%% of this is unknown.", 100*d.UnknownGrowth)}
+		disk = []string{d.Describe(d.Used), fmt.Sprintf("The growth of %d%% of this is unknown.", int(100*d.UnknownGrowth))}
 	}
 	if r.Disk.Declared {
 		disk = append(disk, "All parts are assumed to be on one disk. Files that SQL does not show are not counted.")

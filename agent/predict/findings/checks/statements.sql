@@ -17,10 +17,12 @@
     sum(shared_blks_hit + shared_blks_read) AS blocks, sum(sum(total_exec_time) FILTER (WHERE toplevel)) OVER () AS all_ms,
     extract(epoch FROM now() - min({since})) AS seconds,
     -- A role whose mean exceeds its timeout must override that in its sessions.
-    max(ARRAY[mean_exec_time / timeout, timeout, max_exec_time]) FILTER (WHERE mean_exec_time < timeout) AS nearest
+    max(ARRAY[mean_exec_time / timeout, timeout, max_exec_time, stddev_exec_time])
+      FILTER (WHERE mean_exec_time < timeout) AS nearest
   FROM timed GROUP BY queryid
 )
 SELECT json_build_object('QueryID', queryid, 'Text', query, 'Calls', calls, 'Rate', calls / greatest(seconds, 1),
   'TimeShare', ms / greatest(all_ms, ms, 1), 'Blocks', blocks / calls, 'Rows', rows / calls, 'Seconds', ms / calls / 1000,
-  'Timeout', nearest[2] / 1000, 'Slowest', nearest[3] / 1000)
+  'Timeout', nearest[2] / 1000, 'Slowest', nearest[3] / 1000, 'Deviation', nearest[4] / 1000,
+  'ResetAt', floor(extract(epoch FROM now()) - seconds))
 FROM entries WHERE queryid IS NOT NULL AND calls >= 3 ORDER BY (nearest[1] >= 0.5) IS TRUE DESC, ms DESC LIMIT 100
