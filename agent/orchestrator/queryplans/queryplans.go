@@ -102,6 +102,9 @@ func examinePlans[T any](ctx context.Context, e *Examiner, of, name string,
 	}
 
 	server := planonly.Server{Conn: conn, Files: lease, SearchPath: e.Schema.Properties(c.Source).SearchPath()}
+	if c.Volume == "" {
+		c.DataSeed.Growth = nil // an older forecast, which would make the dates depend on the instance
+	}
 	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := examine(&server, ctx,
 		planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})

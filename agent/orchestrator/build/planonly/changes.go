@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"foreshadow/agent/postgres/restore"
@@ -27,7 +27,7 @@ type Change struct {
 	Statement         string
 	PlanNow, PlanThen string // one node per line; equal if the plans have the same shape
 	CostNow, CostThen float64
-	FlipsAt           time.Time // the day on which the plan's shape changes; zero if it does not
+	FlipsAt           time.Time // the first day on which the plan's shape changes; zero if it does not
 	What              string    // such as "Index Scan on orders_pkey -> Seq Scan on orders", or how much the cost grows
 	Skipped           string    // why the statement has no plan; then only Statement is set
 	Utility           bool      // a utility statement, which never has a plan
@@ -48,8 +48,7 @@ type Outlook struct {
 
 // Changes reports how and when the plans of statements change until o.Until. The result is ordered by added cost per
 // second, highest first, with unplannable statements last. Statements are planned as a role that may read and write all
-// rows. A plan that changes and then changes back is not detected. The server's statistics and other sessions are not
-// affected.
+// rows. The server's statistics and other sessions are not affected.
 func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	c := newComparison(s, o)
 	if err := c.run(ctx); err != nil {
@@ -63,33 +62,59 @@ func (c *comparison) run(ctx context.Context) error {
 	if err := c.server.Prepare(ctx); err != nil {
 		return err
 	}
-	now, err := c.plans(ctx, c.From.At, c.parseStatements())
+
+	variants := make([][]*variant, len(c.Statements))
+	err := c.planEach(ctx, c.From.At, c.parseStatements(), func(p planner, i int, plan statement.Plan) error {
+		text := c.Statements[i].Text
+		variants[i] = []*variant{{index: i, values: c.bindings[i], now: plan, then: plan}}
+		for _, v := range p.alternatives(text, c.bindings[i]) {
+			// The application cannot be using a value that the statement rejects.
+			if plan, err := p.plan(ctx, text, v.values); err == nil {
+				v.index, v.now = i, plan
+				variants[i] = append(variants[i], v)
+			}
+		}
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	then, err := c.plans(ctx, c.Until, slices.Sorted(maps.Keys(now)))
-	if err != nil {
+	if err := c.dateChanges(ctx, slices.Concat(variants...)); err != nil {
 		return err
 	}
 
-	var flips []int
-	for _, i := range slices.Sorted(maps.Keys(then)) {
-		a, b := now[i], then[i]
-		for _, n := range append(a.Nodes(), b.Nodes()...) {
-			if n.Relation != "" {
-				c.used[n.Relation] = true
-			}
-		}
-		c.changes[i].added = c.Statements[i].Rate * (b.Cost - a.Cost)
-		c.changes[i].PlanNow, c.changes[i].PlanThen = a.Text(describe), b.Text(describe)
-		c.changes[i].CostNow, c.changes[i].CostThen = a.Cost, b.Cost
-		if c.changes[i].What = difference(a, b); c.changes[i].What != "" {
-			flips = append(flips, i)
-		} else if factor := b.Cost / math.Max(a.Cost, 0.01); factor > notableFactor || factor < 1/notableFactor {
-			c.changes[i].What = fmt.Sprintf("%.3g times the cost", factor)
+	for i, s := range c.Statements {
+		if c.changes[i].Skipped == "" {
+			c.changes[i] = newChange(s, variants[i])
 		}
 	}
-	return c.bisect(ctx, c.From.At, c.Until, flips)
+	return nil
+}
+
+// newChange shows the variant that changes first, or else variants[0], the typical one. What also lists the others, so
+// that a harmless change does not hide a later one.
+func newChange(s Statement, variants []*variant) Change {
+	shown := slices.DeleteFunc(slices.Clone(variants), func(v *variant) bool { return !v.changed })
+	slices.SortStableFunc(shown, func(a, b *variant) int { return a.flipsAt.Compare(b.flipsAt) })
+	shown = append(shown, variants[0])
+
+	var summaries []string
+	seen, added := map[string]bool{}, math.Inf(-1)
+	for _, v := range shown {
+		added = max(added, s.Rate*(v.then.Cost-v.now.Cost))
+		if summary := v.summary(); summary != "" && !seen[summary] {
+			seen[summary] = true
+			summaries = append(summaries, summary+v.label)
+		}
+	}
+
+	first := shown[0]
+	return Change{
+		Statement: s.Text, Share: s.Share, added: added,
+		PlanNow: first.now.Text(describe), PlanThen: first.then.Text(describe),
+		CostNow: first.now.Cost, CostThen: first.then.Cost,
+		FlipsAt: first.flipsAt, What: strings.Join(summaries, "; "),
+	}
 }
 
 // Coverage describes how much of the load a plan comparison covered.
@@ -110,13 +135,11 @@ type comparison struct {
 	Outlook
 	server   *Server
 	changes  []Change
-	used     map[string]bool // tables that occur in plans; empty until all are known
 	bindings map[int]binding
 }
 
 func newComparison(s *Server, o Outlook) *comparison {
-	return &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)), used: map[string]bool{},
-		bindings: map[int]binding{}}
+	return &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)), bindings: map[int]binding{}}
 }
 
 // parseStatements returns the indexes of the statements that can be planned.
@@ -137,45 +160,8 @@ func (c *comparison) parseStatements() []int {
 	return all
 }
 
-func (c *comparison) bisect(ctx context.Context, from, until time.Time, statements []int) error {
-	const day = 24 * time.Hour
-	if len(statements) == 0 {
-		return nil
-	}
-	if until.Sub(from) <= day {
-		for _, i := range statements {
-			c.changes[i].FlipsAt = until
-		}
-		return nil
-	}
-
-	middle := from.Add((until.Sub(from) / 2).Round(day))
-	plans, err := c.plans(ctx, middle, statements)
-	if err != nil {
-		return err
-	}
-
-	var early, late []int
-	for _, i := range statements {
-		if plan, ok := plans[i]; ok && plan.Text(describe) != c.changes[i].PlanNow {
-			early = append(early, i)
-		} else {
-			late = append(late, i)
-		}
-	}
-	if err := c.bisect(ctx, from, middle, early); err != nil {
-		return err
-	}
-	return c.bisect(ctx, middle, until, late)
-}
-
-// plans returns the plans of statements at a time.
-func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) (map[int]statement.Plan, error) {
-	out := map[int]statement.Plan{}
-	return out, c.planEach(ctx, at, statements, func(_ planner, i int, plan statement.Plan) error {
-		out[i] = plan
-		return nil
-	})
+func (c *comparison) skip(i int, err error) {
+	c.changes[i].Skipped = restore.Failure{Err: err}.Reason()
 }
 
 // planEach explains statements with the statistics and now() of a time. The first call, which must be for today,
@@ -183,13 +169,35 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 func (c *comparison) planEach(
 	ctx context.Context, at time.Time, statements []int, visit func(planner, int, statement.Plan) error,
 ) error {
+	return c.withPlanner(ctx, at, nil, func(p planner) error {
+		for _, i := range statements {
+			s := c.Statements[i]
+			if c.bindings[i] == nil {
+				c.bindings[i] = p.calibrate(ctx, s.Text, s.Rows)
+			}
+			plan, err := p.plan(ctx, s.Text, c.bindings[i])
+			if err != nil && p.Tx.Conn().IsClosed() {
+				return err
+			}
+			if err != nil {
+				c.skip(i, err)
+			} else if err := visit(p, i, plan); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withPlanner calls do while the named tables, or all if tables is nil, have the statistics of a time.
+func (c *comparison) withPlanner(ctx context.Context, at time.Time, tables map[string]bool, do func(planner) error) error {
 	all := c.From
 	if at.After(c.From.At) {
 		all = c.From.Project(Projection{At: at, Rows: c.Rows(at)})
 	}
 	needed := all
-	if len(c.used) > 0 {
-		needed.Tables = all.only(c.used)
+	if tables != nil {
+		needed.Tables = all.only(tables)
 	}
 
 	return c.server.Try(ctx, c.From.Settings, func(t *Trial) error {
@@ -201,21 +209,8 @@ func (c *comparison) planEach(
 			return err
 		}
 
-		p := planner{t, all, all.byName(), at.Sub(clock)}
-		for _, i := range statements {
-			s := c.Statements[i]
-			if c.bindings[i] == nil {
-				c.bindings[i] = p.calibrate(ctx, s.Text, s.Rows)
-			}
-			plan, err := p.plan(ctx, s.Text, c.bindings[i])
-			if err != nil && t.Tx.Conn().IsClosed() {
-				return err
-			}
-			if err != nil {
-				c.changes[i].Skipped, c.changes[i].added = restore.Failure{Err: err}.Reason(), math.Inf(-1)
-			} else if err := visit(p, i, plan); err != nil {
-				return err
-			}
+		if err := do(planner{t, all, all.byName(), at.Sub(clock)}); err != nil {
+			return err
 		}
 		return ctx.Err()
 	})

@@ -1,6 +1,7 @@
 package planonly_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,46 @@ func TestChangesFindTheDayOnWhichAPlanFlips(t *testing.T) {
 	if got := pg.Query(t, "plan", "EXPLAIN SELECT * FROM orders")[0][0]; !strings.Contains(got, "Seq Scan on orders") ||
 		pg.Query(t, "plan", "SELECT pg_relation_size('orders')")[0][0] != "0" {
 		t.Errorf("the server was changed: %s", got)
+	}
+}
+
+// The typical call finds a few rows through an index. The table is large from day 10 to 19, and again from day 60.
+func TestChangesTryBusyKeysAndStatesWithoutShowingThem(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", `CREATE TABLE jobs AS SELECT i AS id, 'secret' || i * (i % 2) AS owner,
+		'secret' || CASE WHEN i <= 4 THEN 1 WHEN i <= 8 THEN 2 ELSE 3 END AS state FROM generate_series(1, 10000) i;
+		CREATE INDEX ON jobs (owner); CREATE INDEX ON jobs (state); ANALYZE jobs`)
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+	o := planonly.Outlook{From: from,
+		Rows: func(at time.Time) map[string]float64 {
+			if days := at.Sub(from.At).Hours() / 24; days >= 10 && days < 20 || days >= 60 {
+				return map[string]float64{"public.jobs": 1e6}
+			}
+			return nil
+		},
+		Statements: []planonly.Statement{
+			{Text: "SELECT sum(id) FROM jobs WHERE owner = $1"}, {Text: "SELECT sum(id) FROM jobs WHERE state = $1"},
+		}}
+
+	for days, temporary := range map[int]bool{12: false, 40: true, 90: false} {
+		o.Until = from.At.AddDate(0, 0, days)
+		changes, err := s.Changes(within(t), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range changes {
+			if want := from.At.AddDate(0, 0, 10); !c.FlipsAt.Equal(want) {
+				t.Errorf("%d days, %s: flips at %v, want %v at every horizon", days, c.Statement, c.FlipsAt, want)
+			}
+			if !strings.Contains(c.What, "for the most common value") || strings.Contains(c.What, "temporarily") != temporary {
+				t.Errorf("%d days: %q, want a change for the most common value, temporary: %v", days, c.What, temporary)
+			}
+			if strings.Contains(fmt.Sprint(c), "secret") {
+				t.Errorf("%+v contains a parameter value", c)
+			}
+		}
 	}
 }
 

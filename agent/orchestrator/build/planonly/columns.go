@@ -197,7 +197,9 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 		out.addDays(m)
 	}
 
-	if estimated := out.estimate(c, m, distinct, then); estimated < distinct {
+	// Today's count already has the bias of sampling, so only the increase of that bias applies.
+	bias := c.estimate(c, &columnTrend{old: 1, parents: m.parents}, c.count(now), now) / max(c.count(now), 1)
+	if estimated := out.estimate(c, m, distinct, then) / min(bias, 1); estimated < distinct {
 		distinct = estimated
 		out.setDistinct(distinct, then)
 	}

@@ -135,7 +135,7 @@ func (p planner) choices(s statement.Statement, param statement.Parameter, rows 
 			all = append(all, tail(column, share, isLowerBound(param), table.unique(column.Name)))
 		}
 	case param.Place == statement.Equal || param.Place == statement.In:
-		all = append(all, ordinaryValue(param.Element))
+		all = append(all, ordinaryKey(column, param.Element))
 		for _, rank := range []int{mcvLength, 30, 10, 3, 2, 1, 0} {
 			all = append(all, commonValue(rank+param.Element))
 		}
@@ -167,6 +167,16 @@ func ordinaryValue(offset int) choice {
 		}
 		return commonValue(len(c.Common)/2+offset)(c, at)
 	}
+}
+
+// ordinaryKey keeps today's ordinary value unless it is a time. A key that moved to another hash partition would look
+// like a plan change.
+func ordinaryKey(today *Column, offset int) choice {
+	choose := ordinaryValue(offset)
+	if value, ok := choose(today, time.Time{}); ok && scales[today.Type].layout == "" {
+		return constant(value)
+	}
+	return choose
 }
 
 // tail chooses the bound of the highest or lowest share of today's rows. A range of keys keeps its width over time, and

@@ -196,7 +196,10 @@ func indexSize(t *Table, x *Index, then *Table, xThen *Index) Size {
 		}
 		return out
 	}
-	out.Pages = int64(math.Ceil(t.Bloat(x) * btreePages(then, xThen, out.Rows)))
+
+	// Only the growth is modeled. Otherwise the model's error for a small index would change plans on the first day.
+	added := math.Ceil(btreePages(then, xThen, out.Rows)) - math.Ceil(btreePages(t, x, x.Size.Rows))
+	out.Pages = max(x.Size.Pages+int64(math.Round(t.Bloat(x)*added)), min(x.Size.Pages, 2))
 	return out
 }
 
@@ -216,6 +219,9 @@ func btreePages(t *Table, x *Index, rows float64) float64 {
 	}
 	width := t.keyWidth(x)
 	leaves := math.Ceil(rows * t.rowBytes(x, rows, width) / (0.9*pageSize - headerSize - specialSize))
+	if leaves == 1 { // the leaf is the root
+		return 2
+	}
 	return 1 + leaves*(1+(align(8+width)+linePointerLen)/(0.7*pageSize))
 }
 
