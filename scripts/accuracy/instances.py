@@ -7,7 +7,7 @@ from pathlib import Path
 from statistics import fmean
 
 from history import History
-from servers import execute, run_agent, select
+from servers import execute, run_agent, run_agent_with_traffic, select
 
 SEEDS = (1, 2, 3)
 MEASURES = ("rows", "buffers")
@@ -72,13 +72,6 @@ def run_backtest(program: Path, history: History, cut: datetime, days: int) -> l
     """Installs an agent at the horizon, shows it the queries, and lets it predict that day from the cut."""
     today = cut + timedelta(days)
     primary = history.restore("app", today, datetime.now(timezone.utc) - today)
-    calls = history.bind_queries(primary, "now()")
-    traffic = "\\o /dev/null\n" + "".join(f"{text};\n" for texts in calls.values() for text in texts)
-    execute(primary, "CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")
-
-    with run_agent(program, primary) as agent:
-        agent.forecast_rows(days)  # Waits for the first sample, after which calls are counted.
-        execute(f"{primary} user=analyst", traffic)
-
+    with run_agent_with_traffic(program, primary, history.bind_queries(primary, "now()")) as agent:
         agent.approve(f"CREATE PREDICTIVE INSTANCE trial AT HORIZON '{days} days' WITH (backtest = on)")
         return select(agent.dsn("analyst"), "SELECT * FROM foreshadow.instance_backtests")

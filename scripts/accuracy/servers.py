@@ -114,3 +114,14 @@ def run_agent(program: Path, primary: str) -> Iterator[Agent]:
         command = [program, "dev", "--source", primary, f"--data-dir={directory}/dev", f"--listen=127.0.0.1:{port}"]
         with run_service(command, Path(directory, "log"), "\nready\n"):
             yield Agent(f"host=127.0.0.1 port={port} sslmode=require passfile={directory}/dev/pgpass")
+
+
+@contextmanager
+def run_agent_with_traffic(program: Path, primary: str, calls: dict[str, list[str]]) -> Iterator[Agent]:
+    traffic = "\\o /dev/null\n" + "".join(f"{text};\n" for texts in calls.values() for text in texts)
+    execute(primary, "CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")
+
+    with run_agent(program, primary) as agent:
+        agent.forecast_rows(1)  # Waits for the first sample, after which calls are counted.
+        execute(f"{primary} user=analyst", traffic)
+        yield agent

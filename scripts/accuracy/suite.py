@@ -1,4 +1,4 @@
-"""Scores forecasts of load, growth and key dates, instances and backtests against what really happened."""
+"""Scores forecasts of load, growth and key dates, instances, plans and backtests against what really happened."""
 
 import argparse
 import gzip
@@ -17,11 +17,14 @@ import tables
 from forecasts import measure_growth, measure_load
 from history import History
 from instances import MEASURES, NOISE_PERIOD, measure_instances, run_backtest
+from plans import measure_plans
 from servers import run_postgres
 from sources import REPOSITORIES, STATUSES, Sources, read_commit_log
 
 PUBLIC = ["m4", *STATUSES, *REPOSITORIES]
 DEFAULT_CUTS = (0.5, 0.7)  # shares of the rows
+PLAN_CUTS = (0.15, 0.3, 0.5)  # earlier, because few plans change without much growth
+PLAN_DAYS = 180
 
 # The rows of each table, by name.
 Rows = dict[str, list[list[str]]]
@@ -79,7 +82,7 @@ def score_history(options: argparse.Namespace, history: History, cuts: list[date
     if cuts[0] <= first or cuts[-1] > last:
         raise SystemExit(f"the cuts of {name} must lie between {first:%F} and {last:%F}; see SET=CUT and --days")
 
-    def run_step(measure: Callable, cut: datetime) -> Any:
+    def run_step(measure: Callable, cut: datetime, days: int = days) -> Any:
         path = results / f"{cut:%F}-{days}-{measure.__name__}.json"
         return measure_once(path, measure, options.program, history, cut, days)
 
@@ -89,9 +92,14 @@ def score_history(options: argparse.Namespace, history: History, cuts: list[date
         verdict = "not run" if options.no_backtest else tables.shorten_verdict(run_step(run_backtest, cut))
         verdicts.append([name, f"{cut:%F}", str(days), verdict])
 
+    last_plan_cut = history.date_at(1) - timedelta(PLAN_DAYS)
+    plan_cuts = sorted({cut for cut in map(history.date_at, PLAN_CUTS) if first < cut <= last_plan_cut})
+    plans = [outcome for cut in plan_cuts for outcome in run_step(measure_plans, cut, PLAN_DAYS)]
+
     outcomes = run_step(measure_growth, cuts[-1])
     return {
         "instances": [[name, measure, *tables.score_instances(measured, measure)] for measure in MEASURES],
+        "plans": [[name, *tables.score_plans(plans)]],
         "cuts": verdicts,
         "growth": [[name, *tables.score_growth(outcomes)]] if outcomes else [],
     }

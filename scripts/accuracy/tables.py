@@ -6,12 +6,14 @@ from itertools import combinations
 from statistics import fmean, geometric_mean, median
 
 from instances import Work
+from plans import Outcome
 
 HEADERS = {
     "load": ["forecast", "sMAPE", "MASE", "OWA", "inside the 95% interval"],
     "growth": ["history", "forecasts", "error", "error of the line", "above p90", "key: median date / truth",
                "key: early date too late"],
     "instances": ["history", "measure", "instance", "plain copy", "scaled copy", "seed against seed", "a week later"],
+    "plans": ["history", "statements", "real changes", "found", "false alarms", "found by `EXPLAIN`", "its false alarms"],
     "cuts": ["history", "cut", "days", "backtest"],
 }
 # The published scores of the M4 competition's baseline, Naive2, on the hourly series.
@@ -31,6 +33,14 @@ def score_instances(cuts: list[dict], measure: str) -> list[str]:
         [pair for cut in cuts for pair in combinations(cut["seeds"], 2)],
         [(cut["later"], cut["real"]) for cut in cuts],
     )]
+
+
+def score_plans(outcomes: list[Outcome]) -> list[str]:
+    counts = [len(outcomes), sum(o["changed"] for o in outcomes)]
+    for alarms in ([o for o in outcomes if o["flips_at"]], [o for o in outcomes if o["explained"]]):
+        found = sum(o["changed"] for o in alarms)
+        counts += [found, len(alarms) - found]
+    return list(map(str, counts))
 
 
 def shorten_verdict(lines: list[dict]) -> str:
