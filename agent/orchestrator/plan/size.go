@@ -66,14 +66,15 @@ func (p *Planner) planSize(w requestParams, c *InstanceConfig) error {
 	return nil
 }
 
-// buildSeconds estimates the time of a build on an idle host. The rates come from BenchmarkBuildInstance.
+// buildSeconds estimates the time of a build on an idle host. The rates come from BenchmarkBuildInstance, and lie
+// between those of two processors.
 func buildSeconds(c *InstanceConfig) int64 {
 	const (
 		startSeconds      = 4
 		secondsPerTable   = 0.02
-		secondsPerRow     = 4e-6
-		secondsPerNewRow  = 15e-6 // in addition
-		secondsPerByte    = 15e-9
+		secondsPerRow     = 6e-6
+		secondsPerNewRow  = 20e-6 // in addition
+		secondsPerByte    = 20e-9
 		secondsPerSkipped = 0.5e-6 // for a row that a sample leaves out
 		serialShareOfWork = 0.6
 	)
