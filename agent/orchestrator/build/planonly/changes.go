@@ -92,23 +92,26 @@ func (c *comparison) run(ctx context.Context) error {
 }
 
 // newChange shows the variant that changes first, or else variants[0], the typical one. What also lists the others, so
-// that a harmless change does not hide a later one.
+// that a harmless change does not hide a later one. Other states are only listed, so they trigger no policy.
 func newChange(s Statement, variants []*variant) Change {
 	shown := slices.DeleteFunc(slices.Clone(variants), func(v *variant) bool { return !v.changed })
 	slices.SortStableFunc(shown, func(a, b *variant) int { return a.flipsAt.Compare(b.flipsAt) })
 	shown = append(shown, variants[0])
+	first := shown[slices.IndexFunc(shown, func(v *variant) bool { return !v.otherState })]
 
 	var summaries []string
 	seen, added := map[string]bool{}, math.Inf(-1)
-	for _, v := range shown {
+	for _, v := range slices.Insert(shown, 0, first) {
 		added = max(added, s.Rate*(v.then.Cost-v.now.Cost))
 		if summary := v.summary(); summary != "" && !seen[summary] {
 			seen[summary] = true
+			if v != first && v.changed {
+				summary += " from " + v.flipsAt.UTC().Format(time.DateOnly)
+			}
 			summaries = append(summaries, summary+v.label)
 		}
 	}
 
-	first := shown[0]
 	return Change{
 		Statement: s.Text, Share: s.Share, added: added,
 		PlanNow: first.now.Text(describe), PlanThen: first.then.Text(describe),

@@ -106,7 +106,12 @@ func TestChangesTryBusyKeysAndStatesWithoutShowingThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, c := range changes {
-			if want := from.At.AddDate(0, 0, 10); !c.FlipsAt.Equal(want) {
+			want := from.At.AddDate(0, 0, 10)
+			if strings.Contains(c.Statement, "state") {
+				if date := want.UTC().Format(time.DateOnly); !strings.Contains(c.What, date+" (for the most common value") {
+					t.Errorf("%d days: %q, want the date %s for another state", days, c.What, date)
+				}
+			} else if !c.FlipsAt.Equal(want) {
 				t.Errorf("%d days, %s: flips at %v, want %v at every horizon", days, c.Statement, c.FlipsAt, want)
 			}
 			if !strings.Contains(c.What, "for the most common value") || strings.Contains(c.What, "temporarily") != temporary {

@@ -18,6 +18,8 @@ type variant struct {
 	index  int // in Outlook.Statements
 	values binding
 	label  string // describes the values, and must not contain them; empty for the typical ones
+	// otherState means that the statement may never use these values, because many queries name a fixed state.
+	otherState bool
 
 	now, then statement.Plan
 	flipsAt   time.Time
@@ -37,15 +39,16 @@ func (p planner) alternatives(text string, typical binding) (all []*variant) {
 		}
 
 		usual, _ := typical[param.Number](column, p.At)
+		isState := len(column.Common)+len(column.Histogram) <= maxStates
 		add := func(choose choice, kind string) {
 			if value, _ := choose(column, p.At); value != usual && len(all) < maxVariants {
 				label := fmt.Sprintf(" (for %s of %s)", kind, column.Name)
-				all = append(all, &variant{values: typical.with(param.Number, choose), label: label})
+				all = append(all, &variant{values: typical.with(param.Number, choose), label: label, otherState: isState})
 			}
 		}
 
 		add(commonValue(0), "the most common value")
-		if len(column.Common)+len(column.Histogram) > maxStates {
+		if !isState {
 			add(ordinaryKey(column, 0), "an ordinary value")
 			continue
 		}
