@@ -56,3 +56,26 @@ func TestExclusionsApplyToColumnsOfInvisibleCommit(t *testing.T) {
 	}
 	a.awaitEqual("users")
 }
+
+func TestFilteredStreamStaysConnectedWhileTableIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", rereadSchema+"; CREATE TABLE users (id int PRIMARY KEY, secret text)")
+	rules, err := exclusion.Open(exclusion.Options{Entries: []string{"*.*.secret"}, Path: filepath.Join(t.TempDir(), "matches")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := launchFrom(t, pg, capture.Options{DSN: pg.DSN("postgres", "postgres"), Exclusions: rules},
+		shadow.Options{Dir: t.TempDir()}, Options{})
+	a.ready()
+	a.catchUp()
+
+	sender := func() string { return pg.Query(t, "postgres", "SELECT active_pid FROM pg_replication_slots")[0][0] }
+	before := sender()
+	pg.Exec(t, "postgres", rewriteLarge+"; "+writeLarge)
+	a.awaitEqual("large")
+	a.catchUp()
+	if got := sender(); got != before {
+		t.Errorf("WAL sender = %s, want still %s", got, before)
+	}
+}

@@ -126,11 +126,15 @@ func (g *Ingest) stream(ctx context.Context) error {
 	group.Go(func() error {
 		defer q.close()
 		for {
-			if err := g.storeAndWatch(ctx, q); !errors.Is(err, errRestart) || !st.Whole || g.o.Source.HasExclusions() {
+			if err := g.storeAndWatch(ctx, q); !errors.Is(err, errRestart) || !st.Whole {
 				return err
 			}
 			if err := g.reloadTables(ctx); err != nil {
 				return err
+			}
+			isNew := func(r change.Relation) bool { return st.Tables[r.OID].Relation.Columns == nil }
+			if g.o.Source.HasExclusions() && slices.ContainsFunc(g.o.Store.Readable(), isNew) {
+				return errRestart
 			}
 		}
 	})
