@@ -67,7 +67,7 @@ func (p *Planner) planSize(w requestParams, c *InstanceConfig) error {
 }
 
 // buildSeconds estimates the time of a build on an idle host. The rates come from BenchmarkBuildInstance, and lie
-// between those of two processors.
+// between those of two CPU models.
 func buildSeconds(c *InstanceConfig) int64 {
 	const (
 		startSeconds      = 4
