@@ -27,6 +27,7 @@ type decoder struct {
 	shift         history.LSN // offset added to the primary's LSNs
 	lookup        func(ctx context.Context, oid, xid uint32) (t *Table, isLater bool, err error)
 	relations     map[uint32]*change.Relation
+	provisional   map[uint32]relationMessage // messages whose transaction the catalog did not show yet
 	filter        streamFilter
 	emit          func(change.Tx) error
 	idle          func(history.LSN) error     // called for a transaction without changes
@@ -162,10 +163,24 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 	if err := d.translate.names(ctx, rel); err != nil {
 		return err
 	}
-	t, isLater, err := d.lookup(ctx, rel.OID, d.tx.XID)
+	return d.complete(ctx, relationMessage{*rel, d.tx.XID})
+}
+
+// relationMessage is a definition as it was streamed, and its transaction.
+type relationMessage struct {
+	change.Relation
+	xid uint32
+}
+
+// complete compares a message with the catalog, and makes the result the table's definition.
+func (d *decoder) complete(ctx context.Context, m relationMessage) error {
+	t, isLater, err := d.lookup(ctx, m.OID, m.xid)
 	if err != nil {
 		return err
 	}
+
+	rel := new(m.Relation)
+	rel.Columns = slices.Clone(m.Columns)
 	exact := d.filter.apply(rel, t)
 	known := cmp.Or(t, &Table{})
 	now, full := &known.Relation, rel.Identity == change.IdentityFull
@@ -194,8 +209,11 @@ func (d *decoder) relation(ctx context.Context, rel *change.Relation) error {
 		rel.Later = now
 	}
 	d.relations[rel.OID] = rel
+	delete(d.provisional, rel.OID)
 	if same {
 		d.relations[rel.OID] = now
+	} else if !isLater {
+		d.provisional[rel.OID] = m
 	}
 	return nil
 }
@@ -205,6 +223,12 @@ func (d *decoder) change(ctx context.Context, kind byte, r *reader) error {
 	oid := r.uint32()
 	if len(r.b) == 0 {
 		return errTruncated
+	}
+	if m, ok := d.provisional[oid]; ok && m.xid != d.tx.XID { // the primary does not send the definition again
+		if err := d.complete(ctx, m); err != nil {
+			return err
+		}
+		delete(d.provisional, oid)
 	}
 	if d.filter.tables[oid] {
 		return nil

@@ -22,7 +22,7 @@ type tableLookup struct {
 // read returns a table's current definition, or nil. isLater is false if it may be older than the transaction xid.
 func (l *tableLookup) read(ctx context.Context, oid, xid uint32) (t *Table, isLater bool, err error) {
 	err = l.source.sessions.with(ctx, func(c *pgx.Conn) error {
-		if xid != l.xid {
+		if xid != l.xid || !l.visible {
 			if l.visible, err = l.awaitCommit(ctx, c, xid); err != nil {
 				return err
 			}
@@ -42,6 +42,9 @@ func (l *tableLookup) awaitCommit(ctx context.Context, c *pgx.Conn, xid uint32) 
 		}
 		if int32(xid-b.Xmax) < 0 && !slices.Contains(b.Xip, xid) {
 			return true, nil
+		}
+		if xid == l.xid { // each transaction is awaited only once
+			break
 		}
 
 		select {

@@ -103,9 +103,10 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	}
 	tables := &tableLookup{source: s}
 	st.d = &decoder{shift: history.LSN(s.positions.offset.Load()), relations: map[uint32]*change.Relation{},
-		emit:      func(tx change.Tx) error { return st.out(Event{Tx: &tx}) },
-		idle:      func(at history.LSN) error { return st.out(Event{Idle: at}) },
-		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: tables.read,
+		provisional: map[uint32]relationMessage{},
+		emit:        func(tx change.Tx) error { return st.out(Event{Tx: &tx}) },
+		idle:        func(at history.LSN) error { return st.out(Event{Idle: at}) },
+		translate:   translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: tables.read,
 		stale: keepsStaleCatalog(serverRelease(c)), filter: newStreamFilter(s.o.Exclusions, at)}
 
 	st.streamed = &streamed{d: st.d, spool: spool}

@@ -3,6 +3,7 @@ package ingest
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -107,20 +108,25 @@ func TestRewriteInInvisibleCommitIsCopiedAgain(t *testing.T) {
 	migration.Go(func() {
 		pg.Exec(t, "postgres", "SET synchronous_commit = on; "+deployment(1, "ALTER p TYPE numeric(9,3) USING p * 100"))
 	})
+	var at history.LSN
 	pacetest.Eventually(t, "the waiting commit is stored", func() bool {
-		return a.text("SELECT count(*)::text FROM log WHERE contains(after, '\"v1\"')") == "1"
+		lsn, _ := strconv.ParseUint(a.text(`SELECT coalesce(max(lsn), 0)::text FROM log WHERE contains(after, '"v1"')`), 10, 64)
+		at = history.LSN(lsn)
+		return at != 0 && len(a.query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0
 	})
-	at, _, err := a.store.Position(t.Context())
-	if err != nil {
-		t.Error(err)
-	}
-	a.query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
 	migration.Wait()
 
 	a.catchUp()
 	a.awaitEqual("t")
 	if got, err := a.then(a.oid("t"), at); err == nil && !slices.Equal(got, a.primary("t")) {
 		t.Errorf("as of the rewrite: %s; want the new values or an error", differ(got, a.primary("t")))
+	}
+
+	pg.Exec(t, "postgres", "UPDATE t SET n = 7")
+	a.catchUp()
+	a.awaitEqual("t")
+	if got := a.text("SELECT count(*)::text FROM gaps"); got != "1" {
+		t.Errorf("gaps after a later change = %s, want 1", got)
 	}
 }
 

@@ -50,6 +50,9 @@ func (w Writer) Reshape(r Reshaping, stored, looked Mark) error {
 	from, to := w.t.Shape(), w.t.ShapeVersion(r.Version)
 	still := followRenames(w.t.AsText, from, to)
 	w.t.Large = union(w.t.Large, followRenames(w.t.Large, from, to))
+	if looked.LSN >= r.In.LSN && stored.LSN < r.In.LSN { // the poll ran while the change's commit was not yet visible
+		looked = stored
+	}
 	last := w.t.lastSeen(looked)
 	if r.Lost {
 		w.t.AsText = union(w.t.AsText, still) // the old definition stays until the copy
