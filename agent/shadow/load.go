@@ -104,7 +104,10 @@ func (l *Load) Begin(ctx context.Context, rel *change.Relation, lsn history.LSN,
 		return err
 	}
 
-	l.Relation, l.LSN, l.At, l.Filter = *rel, lsn, at, filter
+	l.Relation = *rel
+	l.LSN = lsn
+	l.At = at
+	l.Filter = filter
 	l.Gen = ld.tables.tableOf(rel.OID).NextGen(rel)
 	if l.missesCommit(l.awaited) {
 		return ErrUnseen
@@ -322,8 +325,14 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 			return err
 		}
 	}
-	rows.OID, rows.Version, rows.Gen, rows.LSN, rows.At = t.OID, t.Version, l.Gen, l.LSN, l.At
-	rows.Filter, rows.AsText, rows.Large = l.Filter, t.AsText, t.Large
+	rows.OID = t.OID
+	rows.Version = t.Version
+	rows.Gen = l.Gen
+	rows.LSN = l.LSN
+	rows.At = l.At
+	rows.Filter = l.Filter
+	rows.AsText = t.AsText
+	rows.Large = t.Large
 	return ld.journal.addEvent(event{Load: &rows})
 }
 

@@ -52,7 +52,9 @@ func (l *Load) Part() (p *Part, err error) {
 // read.
 func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, filter *table.Filter) (*Part, error) {
 	next := *l
-	next.LSN, next.At, next.Filter = lsn, at, filter
+	next.LSN = lsn
+	next.At = at
+	next.Filter = filter
 	p, err := l.Part()
 	if err != nil {
 		return nil, err
@@ -172,7 +174,9 @@ func (p *Part) Commit(at change.Extent) error {
 	if err != nil || p.next == nil {
 		return err
 	}
-	p.l.LSN, p.l.At, p.l.Filter = p.next.LSN, p.next.At, p.next.Filter
+	p.l.LSN = p.next.LSN
+	p.l.At = p.next.At
+	p.l.Filter = p.next.Filter
 	return nil
 }
 

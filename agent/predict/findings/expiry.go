@@ -24,7 +24,9 @@ func (f *finder) addExpiry(e *expiry, s subject) {
 		s.severity = Critical
 	}
 	if f.within(e.Until, expiryWarning) {
-		s.Limit.P10, s.Limit.P50, s.Limit.P90 = e.Until, e.Until, e.Until
+		s.Limit.P10 = e.Until
+		s.Limit.P50 = e.Until
+		s.Limit.P90 = e.Until
 		f.add(s.Limit.Kind, e, s)
 	}
 }

@@ -42,7 +42,9 @@ func (s *busyStatement) readTrend(f *finder) {
 			return u[i].Value - u[i-1].Value
 		}
 		if n := gain(calls); n >= 0.5 {
-			s.Blocks, s.Rows, s.Seconds = gain(blocks)/n, gain(rows)/n, gain(ms)/n/1000
+			s.Blocks = gain(blocks) / n
+			s.Rows = gain(rows) / n
+			s.Seconds = gain(ms) / n / 1000
 			s.Rate = n / max(1, f.At.Sub(calls[i-1].At).Seconds())
 			s.Days = append(s.Days, dailyCost{calls[i].At, s.Blocks, s.Rows, s.Seconds})
 		}
@@ -83,7 +85,9 @@ func (f *finder) tableGrowth(table string, factor float64) forecast.Limit {
 // dateAs gives a subject the dates of a limit. A distant early date is left out, because it would make a present
 // problem look harmless. Mere information is never due.
 func (f *finder) dateAs(s *subject, reached forecast.Limit) {
-	s.Limit.P50, s.Limit.P90, s.Limit.Basis = reached.P50, reached.P90, reached.Basis
+	s.Limit.P50 = reached.P50
+	s.Limit.P90 = reached.P90
+	s.Limit.Basis = reached.Basis
 	if s.severity != Info && f.within(reached.P10, 180*day) {
 		s.Limit.P10 = reached.P10
 	}

@@ -180,5 +180,7 @@ func (b *background) stop() {
 		x.load.Discard()
 	}
 	clear(b.running)
-	b.finished, b.due, b.err = nil, false, nil
+	b.finished = nil
+	b.due = false
+	b.err = nil
 }

@@ -44,7 +44,9 @@ func (e *Eraser) Locate() error {
 // elsewhere than they were located, it compacts the table in conn's transaction.
 func (e *Eraser) Attach(t *Table, conn *duckdb.Conn) error {
 	e.needsCompaction = e.needsCompaction || !e.Table.Synced || !t.Synced || len(t.Gens) != len(e.Table.Gens)
-	e.Table, e.Conn, e.Fetch = t, conn, nil
+	e.Table = t
+	e.Conn = conn
+	e.Fetch = nil
 	w := t.Writer(conn) // begins a new revision
 	if !e.needsCompaction {
 		return nil
