@@ -3,6 +3,7 @@ UPDATE users SET must_change_passwd = false;
 
 INSERT INTO users (id, type, login, firstname, lastname, mail_notification, created_on, updated_on)
 SELECT n, 'User', 'user' || n, 'User', n, 'none', now(), now() FROM generate_series(100, 299) n;
+SELECT setval('users_id_seq', 299);
 
 INSERT INTO projects (name, identifier, lft, rgt, created_on, updated_on)
 SELECT 'Project ' || n, 'p' || n, 2 * n - 1, 2 * n, now(), now() FROM generate_series(1, 200) n;
