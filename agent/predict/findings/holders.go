@@ -51,6 +51,9 @@ func readHolders(ctx context.Context, f *finder) (all []holder) {
 // Alone returns a list with only this holder.
 func (h holder) Alone() []holder { return []holder{h} }
 
+// IsSession reports whether the holder is a client's session on this server.
+func (h holder) IsSession() bool { return !h.Slot && !h.Prepared && h.Database != "" }
+
 // String names the holder in a sentence.
 func (h holder) String() string {
 	switch {

@@ -92,12 +92,18 @@ func (r *Report) When(f findings.Finding) string {
 
 // fits reports whether a script is short enough for a terminal, and free of characters that would control one.
 func fits(script string) bool {
-	for line := range strings.SplitSeq(script, "\n") {
-		if len(line) > 95 || strings.ContainsFunc(line, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	lines := strings.Split(script, "\n")
+	width := 95
+	if len(lines) <= 5 { // a few lines remain readable if the terminal wraps them
+		width *= 2
+	}
+
+	for _, line := range lines {
+		if len(line) > width || strings.ContainsFunc(line, func(r rune) bool { return !unicode.IsPrint(r) }) {
 			return false
 		}
 	}
-	return strings.Count(script, "\n") < 20
+	return len(lines) <= 20
 }
 
 var markup = regexp.MustCompile("[\\\\`*_\\[\\]<>|&#~!$@]")

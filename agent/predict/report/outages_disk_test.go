@@ -22,11 +22,20 @@ func writeLog(gigabytes int) string {
 
 var logging = []string{"logging_collector=on", "log_directory=log"}
 
+// addLargeObjects writes objects of 1 MB that cannot be compressed.
+func addLargeObjects(count int) string {
+	return strings.Repeat(`SELECT lo_from_bytea(0, string_agg(sha512(int4send(i)), '')) FROM generate_series(1, 16384) i;
+		CHECKPOINT;`, count)
+}
+
 func diskOutages() []outage {
+	const diskFull = "53100"
 	return []outage{{
-		name: "large objects fill the disk", healthy: fillTo(0.7, "SELECT lo_create(1)"),
-		broken: fillTo(0.85, "SELECT lo_put(1, 0, string_agg(sha512(int4send(i)), '')) FROM generate_series(1, 200000) i"),
-		want:   "warning disk host .* is unknown.*pg_largeobject takes", repair: fillTo(0.5, ""),
+		name: "large objects fill the disk", diskMB: 160, settings: []string{"max_wal_size=32MB", "min_wal_size=32MB"},
+		healthy: run(addLargeObjects(20)), broken: run(addLargeObjects(42)),
+		want:   "warning disk host .* is unknown.*pg_largeobject takes",
+		repair: run("SELECT lo_unlink(oid) FROM pg_largeobject_metadata; VACUUM pg_largeobject"),
+		fails:  raises(diskFull, "postgres", addLargeObjects(25)),
 	}, {
 		name: "logs fill the disk", settings: logging, healthy: fillTo(0.5, ""), broken: fillTo(0.965, writeLog(9)),
 		want: "critical disk host .* 96% full.* logs 9", repair: run(writeLog(0)),

@@ -94,5 +94,15 @@ func otherOutages() []outage {
 		name: "risky setting", healthy: run("ALTER SYSTEM SET synchronous_commit = off; SELECT pg_reload_conf()"),
 		broken: run("ALTER SYSTEM SET zero_damaged_pages = on; SELECT pg_reload_conf()"),
 		want:   "warning setting zero_damaged_pages",
+	}, {
+		name: "risky setting of a database", healthy: run(""), broken: run("ALTER DATABASE postgres SET zero_damaged_pages = on"),
+		want: "warning setting zero_damaged_pages",
+		repair: func(t *testing.T, d *database) {
+			d.stops(t, fixOf(t, d.read(t), "zero_damaged_pages"), "ALTER SYSTEM would not change")
+			d.psql(t, "ALTER DATABASE postgres RESET ALL")
+		},
+	}, {
+		name: "autovacuum is off", healthy: run("ALTER DATABASE postgres SET track_counts = on"),
+		broken: run("ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf()"), want: "autovacuum .* does not run",
 	}}
 }

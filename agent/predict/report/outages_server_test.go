@@ -44,6 +44,19 @@ func crash(t *testing.T, d *database) {
 	d.await(t, "SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'walwriter'")
 }
 
+// refusesPasswordTomorrow gives the role app the expiry that reader will have in a day, and logs in with its password.
+func refusesPasswordTomorrow(t *testing.T, d *database) bool {
+	d.psql(t, `SELECT rolvaliduntil - interval '1 day' AS until, current_setting('hba_file') AS hba
+		FROM pg_roles WHERE rolname = 'reader' \gset
+		ALTER ROLE app PASSWORD 'secret' VALID UNTIL :'until';
+		COPY (VALUES ('local all app password'), ('local all all trust')) TO :'hba'; SELECT pg_reload_conf()`)
+	isRefused := func(password string) bool {
+		return d.Command(t.Context(), "psql", "-Xwc", "", d.Server.DSN("app", d.name)+" password="+password).Run() != nil
+	}
+	pacetest.Eventually(t, "the server checks passwords", func() bool { return isRefused("wrong") })
+	return isRefused("secret")
+}
+
 func serverOutages() []outage {
 	return []outage{{
 		name: "password expires", cheap: true,
@@ -51,6 +64,7 @@ func serverOutages() []outage {
 		broken: run(`SELECT now() + '1 day' AS until \gset
 			ALTER ROLE reader VALID UNTIL :'until'`),
 		want: "critical password reader", repair: run("ALTER ROLE reader VALID UNTIL '2999-01-01'"),
+		fails: refusesPasswordTomorrow,
 	}, {
 		name: "repeated crashes", cheap: true,
 		healthy: func(t *testing.T, d *database) {
@@ -82,7 +96,7 @@ func serverOutages() []outage {
 				t.Errorf("findings = %q, want one", got)
 			}
 		},
-		want:  "warning idle_transaction .* 6 old transactions",
+		want: "warning idle_transaction .* 6 old transactions", again: "no listed transaction",
 		fails: holds("SELECT count(*) > 0 FROM pg_locks WHERE relation = 't'::regclass"),
 	}}
 }

@@ -34,6 +34,14 @@ func dailyPages(rows ...int) step {
 	}
 }
 
+// readsManyBlocks returns a test of whether one call of a statement on visits reads about half of that table.
+func readsManyBlocks(sql string) func(*testing.T, *database) bool {
+	return func(t *testing.T, d *database) bool {
+		d.psql(t, calls(1, sql))
+		return d.isTrue(t, "SELECT max(shared_blks_hit + shared_blks_read) > 500 FROM pg_stat_statements")
+	}
+}
+
 func statementOutages() []outage {
 	settings := []string{"shared_preload_libraries=pg_stat_statements"}
 	const poll = "SELECT id FROM visits WHERE id > 0 AND page >= 0 ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED"
@@ -53,10 +61,11 @@ func statementOutages() []outage {
 		healthy: run(visits + "CREATE INDEX ON visits (md5);" + calls(20, "SELECT * FROM visits WHERE md5 = 'x'")),
 		broken:  run(calls(20, "SELECT * FROM visits WHERE lower(md5) = lower('x')")),
 		want:    `growing_statement public.visits:.* missing index on \(lower\(md5\)\)`,
+		fails:   readsManyBlocks("SELECT * FROM visits WHERE lower(md5) = lower('x')"),
 	}, {
 		name: "poll passes stuck rows", healthy: run(visits + calls(100, poll)),
 		broken: run("UPDATE visits SET page = -1 WHERE id < 60000; VACUUM visits;" + calls(100, poll)),
-		want:   "warning growing_statement public.visits:.* stuck",
+		want:   "warning growing_statement public.visits:.* stuck", fails: readsManyBlocks(poll),
 		repair: run("DELETE FROM visits WHERE page < 0; VACUUM visits;" + calls(100, poll)),
 	}, {
 		name: "join with wrong statistics",
@@ -64,7 +73,8 @@ func statementOutages() []outage {
 			"ANALYZE;" + calls(100, join)),
 		broken: run("UPDATE visits SET page = 0 WHERE id <= 5000;" + // no estimate exceeds the most common value
 			"ALTER TABLE visits ALTER page SET (n_distinct = 25); ANALYZE;" + calls(100, join)),
-		want:   "warning growing_statement public.visits:.* wrong statistics",
+		want: "warning growing_statement public.visits:.* wrong statistics", again: "the sample is already large",
+		fails:  readsManyBlocks(join),
 		repair: run("ALTER TABLE visits ALTER page RESET (n_distinct); ANALYZE;" + calls(100, join)),
 	}, {
 		name: "result grows from day to day",
@@ -76,7 +86,8 @@ func statementOutages() []outage {
 		want:   "growing_statement public.visits:.* rows 1,500. On .* rows 400", repair: dailyPages(400),
 	}, {
 		name: "nightly job approaches its timeout", healthy: run(visits + nightly(8)), broken: run(nightly(1.03)),
-		want: "critical statement_timeout public.visits:.* reaches it", repair: run(nightly(8)),
+		want: "critical statement_timeout public.visits:.* reaches it", repair: run(nightly(30)),
+		fails: raises("57014", "app", "SELECT pg_sleep(1.1 * max(max_exec_time) / 1000) FROM pg_stat_statements WHERE calls = 3"),
 	}, {
 		name: "statement locks every partition", settings: settings,
 		healthy: run(`CREATE EXTENSION pg_stat_statements;

@@ -1,12 +1,16 @@
 package report
 
 import (
+	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
@@ -31,6 +35,7 @@ type outage struct {
 	broken  step   // continues from there
 	want    string // a pattern for the severity, kind, object and texts of the finding
 	repair  step   // what the fix asks for in comments; runs before its statements
+	again   string // the error of a second run of the fix, if that could change nothing
 
 	// fails continues the workload, and reports whether the failure happened. It is nil if that is not feasible.
 	fails func(*testing.T, *database) bool
@@ -56,11 +61,15 @@ func (o outage) runFixed(t *testing.T) {
 	if o.repair != nil {
 		o.repair(t, d)
 	}
-	d.psql(t, strings.ReplaceAll(found.Fix, "'10 minutes'", "'0'")) // sessions are not idle for that long here
+	fix := strings.ReplaceAll(found.Fix, "'10 minutes'", "'0'") // sessions are not idle for that long here
+	d.psql(t, fix)
 
 	pacetest.Eventually(t, "the finding is gone", func() bool {
 		return !slices.Contains(kinds(d.read(t)), found.Kind+" "+found.Object)
 	})
+	if o.again != "" {
+		d.stops(t, fix, o.again)
+	}
 	if o.fails != nil && o.fails(t, d) {
 		t.Error("the failure happened in spite of the fix")
 	}
@@ -121,6 +130,25 @@ func (d *database) await(t *testing.T, sql string) {
 // holds returns a test of a failure that a query can show.
 func holds(sql string) func(*testing.T, *database) bool {
 	return func(t *testing.T, d *database) bool { return d.isTrue(t, sql) }
+}
+
+// raises returns a test of a failure in which a role's statement ends with a SQLSTATE.
+func raises(code, role, sql string) func(*testing.T, *database) bool {
+	return func(t *testing.T, d *database) bool {
+		conn, err := pgx.Connect(t.Context(), d.Server.DSN(role, d.name))
+		if err == nil {
+			defer conn.Close(t.Context())
+			_, err = conn.Exec(t.Context(), sql)
+		}
+		if err == nil {
+			return false
+		}
+
+		if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != code {
+			t.Fatalf("got %v, want success or SQLSTATE %s", err, code)
+		}
+		return true
+	}
 }
 
 // session runs SQL in a session that stays open.

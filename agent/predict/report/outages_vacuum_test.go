@@ -44,6 +44,11 @@ func vacuumOutages() []outage {
 		name: "prepared transaction", settings: []string{"max_prepared_transactions=1"},
 		healthy: run(queue + churn), broken: run("BEGIN; PREPARE TRANSACTION 'payment';" + churn),
 		want: "warning old_snapshot payment", fails: keepsDeadRows,
+		repair: func(t *testing.T, d *database) {
+			fix := fixOf(t, d.read(t), "payment")
+			d.stops(t, "SET application_name = psql;"+fix, "a pooler would")
+			d.stops(t, strings.Replace(fix, "ROLLBACK PREPARED", "SELECT", 1), "snapshot is still held")
+		},
 	}, {
 		name:    "index bloat",
 		healthy: run(wide + "CREATE INDEX sparse ON t (lower(s)); ANALYZE t"),

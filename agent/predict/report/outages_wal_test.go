@@ -76,7 +76,7 @@ func walOutages() []outage {
 			d.await(t, "SELECT active FROM pg_replication_slots")
 		},
 		broken: run("SELECT pg_logical_emit_message(true, '', repeat('x', 100000));" + strings.Repeat(nextSegment, 6)),
-		want:   "stalled_slot feed",
+		want:   "stalled_slot feed", again: "the consumer was not disconnected",
 	}, {
 		name: "wal_keep_size exceeds the disk", settings: small("restart_after_crash=off"), diskMB: 240,
 		healthy: run("ALTER SYSTEM SET wal_keep_size = '64MB'; SELECT pg_reload_conf()"),

@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,15 @@ func TestTimeLeftIsRoundedDown(t *testing.T) {
 	for hours, want := range map[time.Duration]string{23: "within a day", 25: "in 1 day", 71: "in 2 days"} {
 		if got := r.When(findings.Finding{Early: r.At.Add(hours * time.Hour)}); got != want {
 			t.Errorf("%d hours = %q, want %q", hours, got, want)
+		}
+	}
+}
+
+func TestShortFixIsShownInSpiteOfALongLine(t *testing.T) {
+	t.Parallel()
+	for lines, want := range map[int]bool{3: true, 10: false} {
+		if got := fits(strings.Repeat("--\n", lines-1) + strings.Repeat("x", 120)); got != want {
+			t.Errorf("a script of %d lines fits = %t, want %t", lines, got, want)
 		}
 	}
 }

@@ -402,10 +402,10 @@ func wraparound(t *testing.T, d *database) {
 				t.Errorf("no %q in %s", want, f.Evidence)
 			}
 		}
-		_, vacuums, _ := strings.Cut(f.Fix, "run it again.") // without the release of the holders
+		d.stops(t, "SET application_name = psql;"+f.Fix, "a pooler would") // as PgBouncer does
+		vacuums := strings.Replace(f.Fix, "ROLLBACK PREPARED", "SELECT", 1)
 		d.stops(t, vacuums, "may have to wait for a prepared transaction")
 		d.stops(t, vacuums, "is still not frozen")
-		d.stops(t, "SET application_name = psql;"+vacuums, "a pooler would") // as PgBouncer does
 		d.psql(t, f.Fix+"\nDO $$BEGIN ASSERT current_setting('lock_timeout') = '0'; END$$")
 	}
 	d.psql(t, "\\c postgres\nVACUUM;\n\\c template1\nVACUUM;") // as the fix's comment says

@@ -204,13 +204,23 @@ func (s *survey) extrapolate(t *table) bool {
 		}
 		s.set(one, values...)
 	}
-	line(series.VolumeRows.Series(t.label()), t.rows, max(0, inserted-deleted))
+	gain := min(max(0, inserted-deleted), t.rows) // TRUNCATE counts no deletions
+	if s.hasOnlyRecentRows(t) && deleted >= inserted/2 {
+		gain = 0
+	}
+	line(series.VolumeRows.Series(t.label()), t.rows, gain)
 	for _, c := range t.columns {
 		if key := series.KeyLast.Series(t.label() + "." + c.Name); s.value(key.ID) > 0 {
 			line(key, s.value(key.ID), inserted)
 		}
 	}
 	return true
+}
+
+// hasOnlyRecentRows reports whether all sampled times lie in the second half of the statistics' period, as after a purge.
+func (s *survey) hasOnlyRecentRows(t *table) bool {
+	middle := s.at.Add(-time.Duration(s.statisticsDays / 2 * float64(day)))
+	return len(t.times) > 0 && !slices.ContainsFunc(t.times, func(c forecast.TimeColumn) bool { return c.First.Before(middle) })
 }
 
 // Relations returns the tables with their columns.
