@@ -2,10 +2,16 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 
 	"foreshadow/forecast"
 	"foreshadow/sql/online"
 )
+
+// isAcknowledged reports whether an acknowledgment names an object. Its finding must not be merged with others.
+func (f *finder) isAcknowledged(object string) bool {
+	return slices.ContainsFunc(f.Acknowledgments, func(a forecast.Acknowledgment) bool { return a.Object == object })
+}
 
 // acknowledge lowers the findings that the user has accepted to Info. They stay in the list, with the reason.
 func (l *List) acknowledge(all []forecast.Acknowledgment) {

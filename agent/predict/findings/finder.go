@@ -54,11 +54,13 @@ type finder struct {
 	graph   references.Graph
 	widened map[string]bool // columns that an earlier fix widens
 	held    map[string]bool // tables whose dead rows an old snapshot explains
+
+	missingIndexes map[string]int // the position in the list of the finding that proposes each index
 }
 
 // Find checks a database. If db is nil, the list has only the limits, without fixes.
 func Find(ctx context.Context, db *conninfo.Reader, in Input) List {
-	f := &finder{Input: in, db: db, widened: map[string]bool{}, held: map[string]bool{},
+	f := &finder{Input: in, db: db, widened: map[string]bool{}, held: map[string]bool{}, missingIndexes: map[string]int{},
 		list: List{At: in.At, Findings: []Finding{}, Notes: []string{}, Failed: []string{}}}
 	if db != nil {
 		f.server = ReadServer(ctx, db, &f.list)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
-	"foreshadow/forecast"
 )
 
 // oldSnapshot is a holder and the tables in which it keeps dead rows.
@@ -91,9 +90,8 @@ func (f *finder) groupByClient(all []*oldSnapshot) (groups []*oldSnapshot) {
 	for _, s := range all {
 		h := s.Holder
 		client := [3]string{h.Database, h.Role, h.Application}
-		acknowledged := slices.ContainsFunc(f.Acknowledgments, func(a forecast.Acknowledgment) bool { return a.Object == h.Name })
 		switch {
-		case h.Role == "" || h.Database == "" || acknowledged:
+		case h.Role == "" || h.Database == "" || f.isAcknowledged(h.Name):
 			groups = append(groups, s)
 		case first[client] == nil:
 			first[client] = s

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -133,4 +134,28 @@ func (c *costlyStatement) judgeWork(f *finder) {
 	}
 	f.dateAs(&about, reached)
 	f.add("heavy_statement", c, about)
+	c.mergeByIndex(f)
+}
+
+// mergeByIndex folds the finding that was just added into an earlier one that proposes the same index. For example,
+// each length of an IN list is a separate statement.
+func (c *costlyStatement) mergeByIndex(f *finder) {
+	if c.Cause != missingIndex || f.isAcknowledged(c.object()) || !f.list.has(c.Limit.Kind, c.object()) {
+		return
+	}
+	all := f.list.Findings
+	last := len(all) - 1
+	index := c.Table.Name + c.Table.NewIndex().Method
+	first, isKnown := f.missingIndexes[index]
+	if !isKnown {
+		f.missingIndexes[index] = last
+		return
+	}
+
+	isMoreUrgent := all[first].Severity == Info && all[last].Severity != Info
+	if isMoreUrgent || forecast.CompareDates(all[last].Early, all[first].Early) < 0 {
+		return
+	}
+	all[first].Evidence += fmt.Sprintf(" Statement %d needs the same index.", c.Statement.QueryID)
+	f.list.Findings = all[:last]
 }

@@ -63,6 +63,15 @@ func statementOutages() []outage {
 		want:    `growing_statement public.visits:.* missing index on \(lower\(md5\)\)`,
 		fails:   readsManyBlocks("SELECT * FROM visits WHERE lower(md5) = lower('x')"),
 	}, {
+		name: "two statements lack one index", cheap: true, healthy: run(visits),
+		broken: func(t *testing.T, d *database) {
+			d.psql(t, calls(20, "SELECT id FROM visits WHERE page IN (1); SELECT id FROM visits WHERE page IN (1, 2)"))
+			if got := kinds(d.read(t)); len(got) != 1 {
+				t.Errorf("findings = %q, want one", got)
+			}
+		},
+		want: "growing_statement public.visits:.* needs the same index",
+	}, {
 		name: "poll passes stuck rows", healthy: run(visits + calls(100, poll)),
 		broken: run("UPDATE visits SET page = -1 WHERE id < 60000; VACUUM visits;" + calls(100, poll)),
 		want:   "warning growing_statement public.visits:.* stuck", fails: readsManyBlocks(poll),
