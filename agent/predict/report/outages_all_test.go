@@ -78,6 +78,7 @@ func TestOutagesOfStandby(t *testing.T) {
 	for sql := range strings.SplitSeq(queue+churn, ";") {
 		d.Exec(t, d.name, sql)
 	}
+	d.await(t, "SELECT vacuum_count > 0 FROM pg_stat_user_tables") // PostgreSQL 14 publishes statistics with a delay
 	d.expect(t, "old_snapshot standby")
 
 	standby.Exec(t, d.name, "ALTER SYSTEM SET primary_conninfo = ''")
