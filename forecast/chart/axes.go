@@ -2,6 +2,7 @@ package chart
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,23 +64,82 @@ func Label(v float64, unit string) string {
 	return number(v)
 }
 
-// Tick formats a tick like Label, but with more digits if Label would not distinguish it from its neighbors.
-func Tick(v, step float64, unit string) string {
-	if unit == "share" {
-		return Tick(100*v, 100*step, "") + " %"
+// ExactLabel is like Label, but writes a whole number in full, as a limit needs.
+func ExactLabel(v float64, unit string) string {
+	if unit == "bytes" || v != math.Trunc(v) || math.Abs(v) >= maxInFull {
+		return Label(v, unit)
 	}
-	text := Label(v, unit)
-	if text != Label(v+step, unit) && text != Label(v-step, unit) {
-		return text
+	return inFull(v, 1)
+}
+
+// maxInFull is the magnitude from which labels use scientific notation.
+const maxInFull = 1e15
+
+// axisTicks returns the values that bound a number of steps.
+func axisTicks(from, step float64, steps int) (ticks []float64) {
+	for i := range steps + 1 {
+		v := from + float64(i)*step
+		if math.Abs(v) < step/1e6 {
+			v = 0
+		}
+		ticks = append(ticks, v)
 	}
-	suffix := strings.TrimLeft(text, "-.0123456789")
-	if size, err := units.ParseSize("1" + suffix); err == nil && unit == "bytes" {
-		return strconv.FormatFloat(v/float64(size), 'g', 10, 64) + suffix
-	}
-	for _, u := range suffixes {
-		if step >= u.size {
-			return strconv.FormatFloat(v/u.size, 'f', -1, 64) + u.suffix
+	return ticks
+}
+
+// axisLabels formats the ticks of one axis. If the three digits of Label would misplace any tick, all get the digits
+// that the step needs, as in 2,147,400,000.
+func axisLabels(ticks []float64, step float64, unit string) []string {
+	needsDigits := slices.ContainsFunc(ticks, func(v float64) bool {
+		size, _ := labelUnit(v, unit)
+		isRounded := math.Abs(roundDigits(v/size, 3)*size-v) > step/20
+		return isRounded || Label(v, unit) == Label(v+step, unit)
+	})
+
+	labels := make([]string, len(ticks))
+	for i, v := range ticks {
+		size, suffix := labelUnit(v, unit)
+		switch {
+		case needsDigits:
+			labels[i] = inFull(v/size, step/size) + suffix
+		case unit == "share":
+			labels[i] = number(v/size) + suffix
+		default:
+			labels[i] = Label(v, unit)
 		}
 	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
+	return labels
+}
+
+// labelUnit returns the unit in which a value is displayed.
+func labelUnit(v float64, unit string) (size float64, suffix string) {
+	if unit == "share" {
+		return 0.01, " %"
+	}
+	if unit != "bytes" || math.Abs(v) >= 1<<60 {
+		return 1, ""
+	}
+	_, name, _ := strings.Cut(units.Size(v), " ")
+	return math.Pow(1024, math.Floor(math.Log2(max(math.Abs(v), 1))/10)), " " + name
+}
+
+// inFull formats a value with thousands separators, and with one digit beyond the first of the step.
+func inFull(v, step float64) string {
+	digits := math.Floor(math.Log10(math.Abs(v))) - math.Floor(math.Log10(step)) + 2
+	v = roundDigits(v, int(min(max(digits, 1), 17)))
+	if math.Abs(v) >= maxInFull {
+		return strconv.FormatFloat(v, 'e', -1, 64)
+	}
+
+	text := strconv.FormatFloat(v, 'f', -1, 64)
+	for i := strings.Index(text+".", ".") - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// roundDigits rounds to a number of significant digits.
+func roundDigits(v float64, digits int) float64 {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64)
+	return rounded
 }

@@ -35,11 +35,18 @@ const (
 func Draw(history forecast.Series, f forecast.Result, width, height int) string {
 	c := &canvas{width: min(max(width, minWidth), maxWidth), height: min(max(height, minHeight), maxHeight)}
 	c.unit = history.Unit
+	c.labelWidth = minLabelWidth
 	columns := c.columns(history, f)
 	if len(columns) == 0 {
 		return title(history, f) + "\n(no values to draw)\n"
 	}
 	c.frame(columns)
+
+	// The labels depend on the range of the values, and long ones leave room for fewer columns.
+	for _, label := range c.values() {
+		c.labelWidth = max(c.labelWidth, len(label)+1)
+	}
+	columns = c.columns(history, f)
 	return cut(title(history, f), c.width) + "\n" + c.render(columns, f)
 }
 
@@ -89,14 +96,14 @@ type canvas struct {
 	lo, hi        float64
 	step          float64 // distance between value labels
 	unit          string
+	labelWidth    int // width of the value labels, with the space after them
 }
 
-// labelWidth is the width of the value labels.
-const labelWidth = 9
+const minLabelWidth = 9
 
 // columns divides the history and the forecast into plot columns.
 func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
-	room, ahead := c.width-labelWidth-2, len(f.Points)
+	room, ahead := c.width-c.labelWidth-2, len(f.Points)
 	first := slices.IndexFunc(s.Values, forecast.Finite)
 	if first < 0 && ahead == 0 {
 		return nil
@@ -194,10 +201,10 @@ func (c *canvas) render(columns []column, f forecast.Result) string {
 		if labels[i] != "" {
 			axis = "┤"
 		}
-		b.WriteString(strings.TrimRight(fmt.Sprintf("%*s %s%s", labelWidth-1, labels[i], axis, string(line)), " ") + "\n")
+		b.WriteString(strings.TrimRight(fmt.Sprintf("%*s %s%s", c.labelWidth-1, labels[i], axis, string(line)), " ") + "\n")
 	}
 	ticks, dates := c.dates(columns, f)
-	return b.String() + strings.Repeat(" ", labelWidth) + "└" + ticks + "\n" + dates + "\n" + cut(legend(f), c.width) + "\n"
+	return b.String() + strings.Repeat(" ", c.labelWidth) + "└" + ticks + "\n" + dates + "\n" + cut(legend(f), c.width) + "\n"
 }
 
 func (c *canvas) mark(grid [][]rune, x int, col column) {

@@ -66,6 +66,41 @@ func TestChartsMatchGoldenFiles(t *testing.T) {
 	})
 }
 
+func TestAxisLabelsAreDistinctAndReadable(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		from, step float64
+		unit, want string
+	}{
+		{0, 2500, "rows", "0; 2.5k; 5k"},
+		{2147200000, 200000, "ids", "2,147,200,000; 2,147,400,000; 2,147,600,000"},
+		{-214740000, 20000, "ids", "-214,740,000; -214,720,000; -214,700,000"},
+		{1e6, 25000, "rows", "1,000,000; 1,025,000; 1,050,000"},
+		{9.221e18, 1e15, "ids", "9.221e+18; 9.222e+18; 9.223e+18"},
+		{1000.1, 0.1, "", "1,000.1; 1,000.2; 1,000.3"},
+		{500 << 30, 1 << 28, "bytes", "500 GB; 500.25 GB; 500.5 GB"},
+		{0, 0.25, "share", "0 %; 25 %; 50 %"},
+		{0.9991, 0.0001, "share", "99.91 %; 99.92 %; 99.93 %"},
+	} {
+		got := strings.Join(axisLabels(axisTicks(c.from, c.step, 2), c.step, c.unit), "; ")
+		if got != c.want {
+			t.Errorf("labels from %v in steps of %v = %q, want %q", c.from, c.step, got, c.want)
+		}
+	}
+
+	if got, want := ExactLabel(math.MaxInt32, "ids"), "2,147,483,647"; got != want {
+		t.Errorf("label of the limit = %q, want %q", got, want)
+	}
+}
+
+func TestTextChartMakesRoomForLongLabels(t *testing.T) {
+	t.Parallel()
+	key := forecast.Series{Start: start, Step: time.Hour, Values: []float64{2147000000, 2147400000}}
+	if got, want := Draw(key, forecast.Result{}, 80, 14), "\n2,147,400,000 ┤"; !strings.Contains(got, want) {
+		t.Errorf("chart = %s, want the label %q", got, want)
+	}
+}
+
 func TestAnyChartFitsItsSize(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

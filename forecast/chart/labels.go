@@ -58,12 +58,14 @@ func (c *canvas) values() []string {
 		out[0], out[c.rows-1] = number(c.hi), number(c.lo)
 		return out
 	}
-	for k := range int(n) + 1 {
-		v := c.lo + float64(k)*c.step
-		if math.Abs(v) < c.step/1e6 {
-			v = 0
+
+	values := axisTicks(c.lo, c.step, int(n))
+	compact := strings.NewReplacer(" bytes", "B", " ", "")
+	for i, text := range axisLabels(values, c.step, c.unit) {
+		if len(text) > c.width/2 {
+			text = Label(values[i], c.unit)
 		}
-		out[c.row(v)] = strings.NewReplacer(" bytes", "B", " ", "").Replace(Label(v, c.unit)) // at most eight characters
+		out[c.row(values[i])] = compact.Replace(text)
 	}
 	return out
 }
@@ -108,7 +110,7 @@ func (k tick) before(at time.Time) time.Time {
 func (c *canvas) dates(columns []column, f forecast.Result) (axis, dates string) {
 	line, below := []rune(strings.Repeat("─", len(columns))), []rune(strings.Repeat(" ", c.width))
 	put := func(x int, text string) {
-		if at := labelWidth + 1 + x; at+len(text) <= len(below) {
+		if at := c.labelWidth + 1 + x; at+len(text) <= len(below) {
 			line[x] = '┬'
 			copy(below[at:], []rune(text))
 		}

@@ -88,10 +88,9 @@ func (d Lines) Plot(f Size) *Plot {
 
 	var step float64
 	p.lo, p.hi, step = Scale(p.lo, p.hi, f.values, d.Unit)
-	for i := range min(int(math.Round((p.hi-p.lo)/step)), 2*f.values) + 1 {
-		v := p.lo + float64(i)*step
-		text := Tick(v, step, d.Unit)
-		p.Values = append(p.Values, Mark{Y: p.y(v), Text: text})
+	values := axisTicks(p.lo, step, min(int(math.Round((p.hi-p.lo)/step)), 2*f.values))
+	for i, text := range axisLabels(values, step, d.Unit) {
+		p.Values = append(p.Values, Mark{Y: p.y(values[i]), Text: text})
 		p.Left = max(p.Left, 14+7*utf8.RuneCountInString(text))
 	}
 

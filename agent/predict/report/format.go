@@ -142,7 +142,7 @@ func (r *Report) Chart(f findings.Finding) *chart.Plot {
 		}
 		return out
 	}
-	return chart.Lines{Unit: l.Unit, Capacity: l.Max, CapacityLabel: "limit " + chart.Label(l.Max, l.Unit), Now: r.At,
+	return chart.Lines{Unit: l.Unit, Capacity: l.Max, CapacityLabel: "limit " + chart.ExactLabel(l.Max, l.Unit), Now: r.At,
 		History: shifted(known.History), Low: shifted(known.Low), Median: shifted(known.Median),
 		High: shifted(known.High)}.Plot(chart.Wide)
 }
