@@ -118,7 +118,7 @@ var systems = []system{
 }
 
 // testOnly lists the packages that only tests may import. They may import any package.
-var testOnly = strings.Fields(`agent/e2e agent/orchestrator/host/hosttest
+var testOnly = strings.Fields(`agent/e2e agent/e2e/doctest agent/orchestrator/host/hosttest
 	agent/orchestrator/host/kubernetes/kubetest agent/postgres/pgtest cluster/kernel/kerneltest cluster/pace/pacetest
 	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
 

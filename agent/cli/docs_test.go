@@ -145,7 +145,7 @@ func TestDocsInstalled(t *testing.T) {
 	}
 }
 
-// TestDocsHeadlines checks the figures that the README emphasizes. All figures of one item must be in the tables of one
+// TestDocsHeadlines checks the figures that the README emphasizes. All figures of one line must be in the tables of one
 // section of the benchmarks, so that an unrelated number is unlikely to match.
 func TestDocsHeadlines(t *testing.T) {
 	t.Parallel()
@@ -157,7 +157,7 @@ func TestDocsHeadlines(t *testing.T) {
 	}
 
 	sections := strings.Split(read(t, "../../docs/benchmarks.md"), "\n## ")
-	for item := range strings.SplitSeq(headlines, "\n- ") {
+	for item := range strings.SplitSeq(headlines, "\n") {
 		figures := emphasis.FindAllString(item, -1)
 		if !slices.ContainsFunc(sections, func(section string) bool { return tablesContain(section, figures) }) {
 			t.Errorf("no section of docs/benchmarks.md has all of %v in its tables", figures)

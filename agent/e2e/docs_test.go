@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -13,11 +14,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/e2e/doctest"
 )
 
 // The parts of the manual that run: blocks of SQL, whose login stands behind the language's name, and rows of the table of errors.
 var (
-	sqlBlock  = regexp.MustCompile("(?ms)^ *```sql *([a-z]*)\n(.*?)^ *```")
 	errorRow  = regexp.MustCompile("(?m)^\\| `(\\w{5})` \\|.*\\| `(.+)` \\|$")
 	docTime   = regexp.MustCompile(`'20\d\d-\d\d-\d\d [^']*\+00'`)
 	docNumber = regexp.MustCompile(`REQUEST \d+`)
@@ -27,51 +29,32 @@ var (
 	tableRow  = regexp.MustCompile("(?m)^\\| (`[^|]+`) \\|([^|]*)\\|")
 )
 
-// TestDocs runs the SQL of README.md and docs/ against one agent, page by page. A point in time in them stands for one that this agent has, and the number of
-// a request for the last one. A release test is told to hurry.
+// TestDocs runs the SQL of README.md and docs/, and the commands whose output they show, against one agent, page by page.
+// The number of a request in SQL stands for the last one.
 func TestDocs(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, "", "--init", "testdata/shop.sql", "--history", loadHistory(t))
-	eventually(t, "a forecast", func() bool {
-		return d.value(t, "analyst", "shop", "SELECT count(*) > 0 FROM foreshadow.limits_forecast") == "t"
-	})
-	at := time.Now().UTC().Format("2006-01-02 15:04:05.999999-07")
-	if _, err := d.onPrimary(t).Exec(t.Context(), "UPDATE customers SET city = 'Atlantis' WHERE id = 1"); err != nil {
-		t.Fatal(err)
-	}
-	checkParameters(t, d)
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
+	d := startDocShop(t)
+	checkParameters(t, d.dev)
 
-	const first = "../../docs/instances.md" // other pages use its instance
-	pages = slices.DeleteFunc(pages, func(page string) bool { return page == first })
-	for _, page := range append([]string{"../../README.md", first}, pages...) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
+	examples := map[string][]doctest.Example{}
+	for _, e := range doctest.Examples(t) {
+		if e.Language == "sql" || e.Test == t.Name() {
+			examples[e.Page] = append(examples[e.Page], e)
 		}
-		for _, b := range sqlBlock.FindAllStringSubmatch(string(text), -1) {
-			login := b[1]
-			if login == "" {
-				login = "analyst"
-			}
-			sql := docTest.ReplaceAllString(docTime.ReplaceAllLiteralString(b[2], "'"+at+"'"), "$1 WITH (duration = '500 ms');")
-			if testing.Short() && docLong.MatchString(sql) {
-				t.Run(filepath.Base(page), func(t *testing.T) { t.Skip("SKIPPED: make long runs drills and release tests") })
-				continue
-			}
-			var err error
-			eventually(t, "a forecast of the load", func() bool {
-				err = d.example(t, login, sql)
-				return err == nil || !strings.Contains(err.Error(), "no load is forecast")
-			})
-			if err != nil {
-				t.Errorf("%s, as %s: %v", page, login, err)
-			}
+	}
+	runPage := func(page string) {
+		for _, e := range examples[page] {
+			t.Run(filepath.Base(page), func(t *testing.T) { d.run(t, e) })
 		}
 		d.rejectAll(t)
+		delete(examples, page)
+	}
+
+	runPage("docs/tutorial.md") // its requests are the agent's first
+	d.decide(t, "DROP PREDICTIVE INSTANCE next_quarter")
+	runPage("docs/instances.md") // other pages use its instance
+	for _, page := range slices.Sorted(maps.Keys(examples)) {
+		runPage(page)
 	}
 
 	text, err := os.ReadFile("../../docs/sql.md")
@@ -106,10 +89,7 @@ func (d *dev) example(t *testing.T, login, sql string) error {
 	conn := d.connect(t, login, "shop")
 	defer conn.Close(t.Context())
 	for _, statement := range strings.SplitAfter(sql, ";\n") {
-		if strings.Contains(statement, "REQUEST") {
-			last := d.value(t, login, "shop", "SELECT max(request_id) FROM foreshadow.requests")
-			statement = docNumber.ReplaceAllString(statement, "REQUEST "+last)
-		}
+		statement = d.withLastRequest(t, login, statement)
 		results, err := conn.PgConn().Exec(t.Context(), statement).ReadAll()
 		if err != nil {
 			return fmt.Errorf("%s: %w", strings.TrimSpace(statement), err)
@@ -123,7 +103,19 @@ func (d *dev) example(t *testing.T, login, sql string) error {
 			}
 		}
 	}
+	return d.awaitRequests(t, login)
+}
 
+// withLastRequest replaces the numbers of requests with that of the last one.
+func (d *dev) withLastRequest(t *testing.T, login, sql string) string {
+	return docNumber.ReplaceAllStringFunc(sql, func(string) string {
+		return "REQUEST " + d.value(t, login, "shop", "SELECT max(request_id) FROM foreshadow.requests")
+	})
+}
+
+// awaitRequests waits until the approved requests have ended, and returns an error if one has failed.
+func (d *dev) awaitRequests(t *testing.T, login string) error {
+	t.Helper()
 	eventually(t, "approved requests are carried out", func() bool {
 		return d.value(t, login, "shop", "SELECT count(*) FROM foreshadow.requests WHERE state IN ('APPROVED', 'EXECUTING')") == "0"
 	})

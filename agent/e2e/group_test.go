@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/e2e/doctest"
 	"foreshadow/agent/postgres/pgtest"
 )
 
@@ -109,6 +110,7 @@ func TestGroupReplacesLostOwner(t *testing.T) {
 		one.waitReady(t)
 	}
 	a.answers(t, "alice", groupRoles, "a standby observing b, b primary streaming b, c standby observing b")
+	doctest.Run(t, func(sql string) string { return a.psqlOutput(t, "alice", sql) })
 	b.answers(t, "alice", "SELECT count(*) || ' gaps' FROM foreshadow.capture_gaps", "0 gaps")
 	g.expectReady(t, a, http.StatusOK)
 	checkObserver(t, a, b)

@@ -36,7 +36,6 @@ func TestShopScenariosOnOneAgent(t *testing.T) {
 		{"evidence", evidence},
 		{"comparisons", comparisons},
 		{"console", browse},
-		{"README examples fit a terminal", checkReadmeWidth},
 		{"approve needs the consent of two people", checkApproveCommand},
 		{"signed approvals", signedApprovals}, // from then on every approval needs a signature
 	} {

@@ -4,42 +4,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
-	"unicode/utf8"
 )
-
-// checkReadmeWidth runs the README's SQL in psql with its default format.
-func checkReadmeWidth(t *testing.T, d *dev) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	examples := regexp.MustCompile("(?ms)^```p?sql[ a-z]*\n(.*?)^```|^shop=> (.*?)$").FindAllStringSubmatch(string(readme), -1)
-	if len(examples) < 3 {
-		t.Fatalf("the README has %d examples, want at least 3", len(examples))
-	}
-	defer d.rejectAll(t)
-
-	now := "'" + d.value(t, "analyst", "shop", "SELECT now()") + "'"
-	script := filepath.Join(t.TempDir(), "example.sql")
-	for _, example := range examples {
-		sql := docTime.ReplaceAllLiteralString(example[1]+example[2], now)
-		if err := os.WriteFile(script, []byte(sql), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		out, err := d.psql(t, "analyst", "shop", "-f", script)
-		if err != nil {
-			t.Errorf("%s: %v\n%s", sql, err, out)
-		}
-		for line := range strings.SplitSeq(regexp.MustCompile(`psql:\S+ `).ReplaceAllString(out, ""), "\n") {
-			if width := utf8.RuneCountInString(line); width > 120 {
-				t.Errorf("%s prints %d columns, want at most 120:\n%s", sql, width, line)
-			}
-		}
-	}
-}
 
 // checkApproveCommand shows that foreshadow approve needs the explicit consent of two people.
 func checkApproveCommand(t *testing.T, d *dev) {

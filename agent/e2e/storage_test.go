@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/e2e/doctest"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow/objectstore/storetest"
 )
@@ -43,6 +44,8 @@ storage: {url: "s3://%[1]s/history", iceberg: "s3://%[1]s/lake", endpoint: %[2]q
 		})
 		return found
 	})
+	a.answers(t, "alice", "SELECT 'stored' FROM foreshadow.capture_status WHERE stored_at IS NOT NULL", "stored")
+	doctest.Run(t, func(sql string) string { return a.psqlOutput(t, "alice", sql) })
 	a.stop(t)
 
 	wantDeletedRow := func() {

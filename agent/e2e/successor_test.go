@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/e2e/doctest"
 )
 
 // The history must continue without a gap, and the old primary must become a standby.
@@ -28,6 +30,8 @@ func TestSuccessorSwitchoverLosesNoWrite(t *testing.T) {
 	eventually(t, "the successor is ready", func() bool {
 		return d.value(t, "analyst", "shop", "SELECT DISTINCT state FROM foreshadow.successors WHERE name = 'next'") == "ready"
 	})
+	doctest.Run(t, func(sql string) string { return d.psqlOutput(t, "alice", sql) })
+
 	writing, stop := context.WithCancel(t.Context())
 	defer stop()
 

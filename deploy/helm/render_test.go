@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/e2e/doctest"
 	"foreshadow/agent/orchestrator/host/kubernetes/kubetest"
 	"foreshadow/agent/postgres/pgtest"
 )
@@ -59,6 +62,24 @@ func TestTemplatesRenderValidSettingsAndGoldenObjects(t *testing.T) {
 			checkSettings(t, documents(t, out))
 		})
 	}
+}
+
+// A dry run prints the same notes as an installation. The empty server keeps Helm away from any real cluster.
+//
+//suite:kubernetes
+func TestDocsTrialInstallation(t *testing.T) {
+	t.Parallel()
+	helm := binary(t)
+	if !strings.HasPrefix(run(t, helm, "version", "--short"), "v4") {
+		t.Skip("SKIPPED: a dry run without a cluster needs Helm 4; make kubernetes installs it")
+	}
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+
+	doctest.Run(t, func(command string) string {
+		args := strings.Fields(strings.ReplaceAll(command, "dist/foreshadow-chart-*.tgz", "foreshadow"))[1:]
+		return run(t, helm, append(args, "--dry-run=client", "-n", "default", "--kube-apiserver", server.URL)...)
+	})
 }
 
 //suite:kubernetes
