@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -99,7 +100,7 @@ func (r *Report) Sections() []Section {
 	for _, l := range r.Limits {
 		text := l.Kind + " " + l.Object
 		if l.Share > 0 {
-			text += fmt.Sprintf(", %.1f%% used", 100*l.Share)
+			text += fmt.Sprintf(", %.1f%% used", math.Floor(1000*l.Share)/10) // 100% means exhausted
 		}
 		if !l.Median.IsZero() {
 			text += ", reached around " + l.Median.Format(time.DateOnly)

@@ -133,7 +133,7 @@ func checkIndexes(ctx context.Context, server *host.Lease, conn *pgx.Conn) rehea
 		}
 	}
 
-	passed := fmt.Sprintf("%d have all rows of their tables", whole)
+	passed := fmt.Sprintf("%d indexes have all rows of their tables", whole)
 	if len(searched) > 0 {
 		passed += fmt.Sprintf("; %d that are not B-trees find the rows that were written last", len(searched))
 	}
