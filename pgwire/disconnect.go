@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"foreshadow/cluster/kernel"
 	"foreshadow/cluster/pace"
 )
@@ -40,8 +38,7 @@ func onDisconnect(nc net.Conn, f func()) (stop func()) {
 func hungUp(socket syscall.Conn) (gone bool) {
 	if raw, err := socket.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { // fails only if the server has closed the connection
-			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: kernel.PollPeerClosed}}, 0)
-			gone = err == nil && n > 0
+			gone = kernel.PeerClosed(fd)
 		})
 	}
 	return gone

@@ -1,3 +1,3 @@
 // Package kernel holds system calls that only Linux has. The agent runs only on Linux; the substitutes for other
-// Unix systems exist so that editors and analyzers can load the code there.
+// systems exist for the client build, and so that editors and analyzers can load the code there.
 package kernel

@@ -7,9 +7,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PollPeerClosed is the poll event of a socket whose peer has closed it, even if unread input remains.
-const PollPeerClosed = unix.POLLRDHUP
-
 // WithParentDeathSignal changes attr so that the child receives a signal when the thread that started it exits.
 func WithParentDeathSignal(attr *syscall.SysProcAttr, signal syscall.Signal) *syscall.SysProcAttr {
 	attr.Pdeathsig = signal
@@ -69,4 +66,15 @@ func Reflinks(dir string) bool {
 		files[i] = fd
 	}
 	return unix.IoctlFileClone(files[0], files[1]) == nil
+}
+
+// PeerClosed reports whether the peer of a socket has closed it, even if unread input remains.
+func PeerClosed(fd uintptr) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+	return err == nil && n > 0
+}
+
+// SetTCPUserTimeout limits how long data that was sent on a socket may remain unacknowledged.
+func SetTCPUserTimeout(fd uintptr, milliseconds int) error {
+	return unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds)
 }

@@ -1,7 +1,6 @@
 package migrator
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -106,7 +105,7 @@ var clientFlag = regexp.MustCompile(`^(--\w+|-\w)(=?)(.*)$`)
 // redirectClientFlags returns the arguments with the target's address in the flags of psql and similar programs.
 func redirectClientFlags(args []string, target Address) []string {
 	redirected := slices.Clone(args)
-	program := slices.IndexFunc(args, func(arg string) bool { return slices.Contains(clientPrograms, filepath.Base(arg)) })
+	program := slices.IndexFunc(args, func(arg string) bool { return slices.Contains(clientPrograms, programName(arg)) })
 	if program < 0 {
 		return redirected
 	}

@@ -10,7 +10,9 @@ import (
 	"io"
 	"net"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +20,9 @@ import (
 
 	"foreshadow/sql/sqlerr"
 )
+
+// IsolatedArgument is the first argument with which this program starts itself. It must then call ExecIsolated.
+const IsolatedArgument = "exec-isolated"
 
 // Route says how a command reaches the copy.
 type Route string
@@ -73,20 +78,30 @@ func (c Command) Check(ctx context.Context) error {
 
 // launcher matches the programs that run a command with another loopback interface, as an argument or in a script.
 var launcher = regexp.MustCompile(`(^|[;&|(\n]|\bsudo |\bexec )\s*(/\S*/)?` +
-	`(docker|docker-compose|podman|podman-compose|nerdctl|kubectl|ssh)(\s|$)`)
+	`(docker|docker-compose|podman|podman-compose|nerdctl|kubectl|ssh)(\.exe)?(\s|$)`)
 
 // wrapper matches programs that run their arguments as a command. For others, "docker" may name an environment.
-var wrapper = regexp.MustCompile(`(^|/)(env|sudo|time|timeout|nice|sh|bash|dash|zsh)$`)
+var wrapper = regexp.MustCompile(`^(env|sudo|time|timeout|nice|sh|bash|dash|zsh|cmd|powershell|pwsh)$`)
+
+var windowsExtension = regexp.MustCompile(`\.(exe|bat|cmd)$`)
+
+// programName returns the name of a program without its directory and extension. Windows and macOS ignore its case.
+func programName(path string) string {
+	return windowsExtension.ReplaceAllString(strings.ToLower(filepath.Base(path)), "")
+}
 
 func (c Command) runsElsewhere() bool {
-	if wrapper.MatchString(c.Args[0]) {
+	if wrapper.MatchString(programName(c.Args[0])) {
 		return slices.ContainsFunc(c.Args, launcher.MatchString)
 	}
-	return launcher.MatchString(c.Args[0])
+	return launcher.MatchString(c.Args[0]) || launcher.MatchString(programName(c.Args[0]))
 }
 
 // Run runs the command on the copy at target, and returns its exit status.
 func (c Command) Run(ctx context.Context, target Address) (int, error) {
+	if runtime.GOOS == "windows" {
+		c = c.withUppercaseNames()
+	}
 	if c.runsElsewhere() {
 		c.Dotenv = nil // Compose would recreate its database service with the changed variables
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -45,6 +46,22 @@ func (c Command) redirectEnvironment(target Address) (variables, changed []strin
 	return append(variables, libpqVariables(target)...), changed
 }
 
+// withUppercaseNames prepares a command for a system on which PgService and PGSERVICE are the same variable.
+func (c Command) withUppercaseNames() Command {
+	uppercase := func(variables []string) (changed []string) {
+		for _, variable := range variables {
+			name, _, _ := strings.Cut(variable, "=")
+			changed = append(changed, strings.ToUpper(name)+variable[len(name):])
+		}
+		return changed
+	}
+
+	c.Env = uppercase(c.Env)
+	c.Dotenv = uppercase(c.Dotenv)
+	c.Keep = append(uppercase(c.Keep), c.Keep...) // assignments in arguments keep their case
+	return c
+}
+
 func redirectVariable(name, value string, prefixes []string, target Address) string {
 	if part, ok := addressVariable(name, prefixes, target); ok {
 		return part
@@ -69,7 +86,13 @@ func libpqVariables(target Address) []string {
 
 // hasServiceFile reports whether a service file is in one of libpq's usual places. A service overrides PGHOST.
 func hasServiceFile() bool {
-	for _, dir := range []string{os.Getenv("HOME"), "/etc", "/etc/*", "/etc/sysconfig/pgsql", "/usr/local/pgsql/etc"} {
+	dirs := []string{os.Getenv("HOME"), "/etc", "/etc/*", "/etc/sysconfig/pgsql", "/usr/local/pgsql/etc",
+		"/opt/homebrew/etc/*", "/usr/local/etc/*"}
+	if runtime.GOOS == "windows" {
+		dirs = []string{os.Getenv("USERPROFILE"), filepath.Join(os.Getenv("APPDATA"), "postgresql")}
+	}
+
+	for _, dir := range dirs {
 		if files, _ := filepath.Glob(filepath.Join(dir, "*pg_service.conf")); len(files) > 0 {
 			return true
 		}

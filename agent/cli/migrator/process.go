@@ -6,10 +6,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
-
-	"foreshadow/cluster/kernel"
 )
 
 // signalStatus is what a shell adds to the number of the signal that ended a command.
@@ -42,12 +39,8 @@ func (c Command) process(ctx context.Context, target Address, variables []string
 	cmd.Stdin = c.Input
 	cmd.Stdout = c.Output
 	cmd.Stderr = c.Output
-
-	// Unlike a background process group, a new session can read from the terminal.
-	cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{Setsid: true}, syscall.SIGKILL)
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 5 * time.Second
-	return cmd, nil
+	return cmd, prepareProcess(cmd)
 }
 
 func (c Command) runToExit(cmd *exec.Cmd) (int, error) {
@@ -59,6 +52,9 @@ func (c Command) runToExit(cmd *exec.Cmd) (int, error) {
 
 // waitForExit returns a process's exit status as a shell would, and kills the processes that it leaves.
 func (c Command) waitForExit(cmd *exec.Cmd) (int, error) {
+	killDescendants := trackDescendants(cmd.Process)
+	defer killDescendants()
+
 	if c.Waited != nil {
 		running, stop := context.WithCancel(context.Background())
 		var watcher sync.WaitGroup
@@ -70,10 +66,5 @@ func (c Command) waitForExit(cmd *exec.Cmd) (int, error) {
 	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return 0, fmt.Errorf("wait for the command: %w", err)
 	}
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if no process is left
-
-	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return signalStatus + int(status.Signal()), nil
-	}
-	return cmd.ProcessState.ExitCode(), nil
+	return exitStatus(cmd.ProcessState), nil
 }

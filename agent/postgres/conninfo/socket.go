@@ -11,10 +11,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-)
 
-// tcpUserTimeout is TCP_USER_TIMEOUT on Linux.
-const tcpUserTimeout = 18
+	"foreshadow/cluster/kernel"
+)
 
 // configureSockets applies the keepalive parameters and tcp_user_timeout. Unset ones keep the system's defaults.
 func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
@@ -52,7 +51,7 @@ func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
 				return nil
 			}
 			control := c.Control(func(fd uintptr) {
-				err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, ms)
+				err = kernel.SetTCPUserTimeout(fd, ms)
 			})
 			if err = errors.Join(control, err); err != nil {
 				return fmt.Errorf("set tcp_user_timeout: %w", err)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 )
 
 // Usage is total and used memory in bytes. Memory that the kernel can reclaim immediately does not count as used.
@@ -126,15 +125,6 @@ func readCounters(path string) (map[string]int64, error) {
 		}
 	}
 	return all, err
-}
-
-// Disk returns the free and the total bytes of the file system that holds dir.
-func Disk(dir string) (free, all int64, err error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, 0, fmt.Errorf("read free disk space: %w", err)
-	}
-	return int64(st.Bavail * uint64(st.Bsize)), int64(st.Blocks * uint64(st.Bsize)), nil
 }
 
 // BootID returns the kernel's boot ID, or "" on systems without one.

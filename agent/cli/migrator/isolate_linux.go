@@ -15,9 +15,6 @@ import (
 // A socket stays in the network namespace in which it was created. So this program starts itself in a new namespace,
 // where it opens the proxy's port, passes the socket to its parent, and then becomes the command.
 
-// IsolatedArgument is the first argument with which this program starts itself. It must then call ExecIsolated.
-const IsolatedArgument = "exec-isolated"
-
 const (
 	isolatedPort = "6544" // every port is free in a new namespace
 	parentFD     = 3      // the first of exec.Cmd.ExtraFiles
