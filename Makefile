@@ -15,7 +15,7 @@ help:
 
 build: ## build bin/foreshadow; installs only a C++ compiler
 	@scripts/setup --build
-	$(GO) build -o $(BIN) ./agent/cmd/foreshadow
+	CGO_ENABLED=1 $(GO) build -o $(BIN) ./agent/cmd/foreshadow
 
 install: setup build ## install the program, its service and manual under PREFIX (default /usr/local); DESTDIR stages them
 	@PREFIX="$(PREFIX)" DESTDIR="$(DESTDIR)" scripts/install $(BIN)
@@ -48,7 +48,7 @@ golden: setup ## rewrite the golden files from the current output; read the diff
 bench: setup ## run the benchmarks, as ratios against a reference in the same run; BENCH=Capture limits them, RUNS=3 repeats each
 	@scripts/bench
 
-dist: setup ## build a release's packages, image and chart into dist/; POSTGRES="15 17" selects images, SIGN_KEY=FILE signs
+dist: setup ## build a release's packages, clients, image and chart into dist/; POSTGRES="15 17" selects images, SIGN_KEY=FILE signs
 	@scripts/dist
 
 # Installs the dependencies of the build and the tests.

@@ -79,7 +79,7 @@ var systems = []system{
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
 	{"rehearsal", "contents forecast/risk hosts postgres", []string{
-		`agent/rehearsal agent/rehearsal/migrations agent/rehearsal/workload`,
+		`agent/rehearsal agent/rehearsal/dismiss agent/rehearsal/migrations agent/rehearsal/workload`,
 		`agent/rehearsal/load`,
 		`agent/rehearsal/release/judge`,
 		`agent/rehearsal/advise agent/rehearsal/drill agent/rehearsal/release`,
@@ -113,7 +113,8 @@ var systems = []system{
 	}},
 	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres
 		contents hosts prediction rehearsal shadow sql successor`, []string{
-		`agent agent/cli/migrator agent/cli/sidecar`, `agent/cli`, `agent/cmd/foreshadow`,
+		`agent agent/cli/help agent/cli/migrator agent/cli/sidecar agent/cli/terminal`,
+		`agent/cli/client`, `agent/cli/server`, `agent/cli`, `agent/cmd/foreshadow`,
 	}},
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"foreshadow/agent/cli/client"
+	"foreshadow/agent/cli/server"
 	"foreshadow/agent/config"
 	"foreshadow/sql/catalog"
 )
@@ -45,8 +47,8 @@ func TestDocsTables(t *testing.T) {
 	}
 	block(t, "../../docs/settings.md", "settings", text.String())
 
-	connection := describeArguments(kong.Must(&clientFlags{}).Model.Node)
-	series := describeArguments(kong.Must(&seriesFlags{}).Model.Node)
+	connection := describeArguments(kong.Must(&client.ConnectionFlags{}).Model.Node)
+	series := describeArguments(kong.Must(&server.SeriesFlags{}).Model.Node)
 	shared := []struct {
 		link  string
 		items []string

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/config"
+	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/parse"
@@ -166,6 +167,10 @@ func statementSurface(t *testing.T, frozen []string) (lines []string) {
 		fields := quote.List(engine.ResultFields(st), func(f result.Field) string {
 			return f.Name + " " + types.Of(f.TypeOID, -1).Name
 		})
+		isProposal := strings.HasSuffix(fields, "missing text, summary text")
+		if got := ast.IsGoverned(st); got != isProposal {
+			t.Errorf("IsGoverned(%s) = %t, want %t for the columns %s", sql, got, isProposal, fields)
+		}
 		if kind := fmt.Sprintf("%T%s", st, fields); !covered[kind] || i < len(recorded) && fields != "" {
 			covered[kind] = true
 			lines = append(lines, strings.TrimSpace("statement "+sql+" -> "+fields))

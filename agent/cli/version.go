@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+
+	"foreshadow/agent/cli/terminal"
 )
 
 // version is the one source of the version number. scripts/dist reads it for the packages and the image, and make golden
@@ -12,7 +14,7 @@ var version = "0.2.0"
 
 type versionCommand struct{}
 
-func (versionCommand) Run(t terminal) error {
+func (versionCommand) Run(t terminal.Streams) error {
 	revision := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
@@ -21,6 +23,7 @@ func (versionCommand) Run(t terminal) error {
 			}
 		}
 	}
-	_, err := fmt.Fprintf(t.out, "foreshadow %s%s (%s, %s/%s)\n", version, revision, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	_, err := fmt.Fprintf(t.Out, "foreshadow %s%s (%s, %s/%s)%s\n", version, revision, runtime.Version(),
+		runtime.GOOS, runtime.GOARCH, buildSuffix)
 	return err
 }

@@ -147,3 +147,39 @@ func fromEnvironment(flag *kong.Flag) bool {
 	}
 	return false
 }
+
+// OpenFile is like File, for the name of a file.
+func OpenFile(name string) (kong.Resolver, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, fmt.Errorf("open settings file: %w", err)
+	}
+	defer f.Close()
+	return File(f)
+}
+
+// ReadFile reads and checks a settings file. The environment overrides it.
+func ReadFile(name string) (*Settings, error) {
+	resolver, err := OpenFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return Read(resolver)
+}
+
+// FileName finds --config in args, because the file must be loaded before kong parses them. The setup command
+// writes the file, so it loads the file itself.
+func FileName(args []string) string {
+	if len(args) > 0 && args[0] == "setup" {
+		return ""
+	}
+	for i, a := range args {
+		if a == "--config" && i+1 < len(args) {
+			return args[i+1]
+		}
+		if rest, ok := strings.CutPrefix(a, "--config="); ok {
+			return rest
+		}
+	}
+	return os.Getenv("FORESHADOW_CONFIG")
+}

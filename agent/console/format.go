@@ -12,15 +12,15 @@ import (
 	"unicode/utf8"
 
 	"foreshadow/forecast/chart"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
-	"foreshadow/sql/statement"
 	"foreshadow/sql/units"
 )
 
 // templateFuncs are the template functions. Most format the text values that queries return.
 var templateFuncs = template.FuncMap{
 	"at": pageURL, "path": url.PathEscape, "series": seriesOf, "ident": quote.IdentIfNeeded, "quote": quote.Literal,
-	"cut": truncate, "fold": statement.Fold, "pretty": pretty, "spoken": humanize, "lower": strings.ToLower, "float": float,
+	"cut": truncate, "fold": lexer.Fold, "pretty": pretty, "spoken": humanize, "lower": strings.ToLower, "float": float,
 	"measured": measured, "exact": exact, "inunit": inUnit, "count": count, "percent": percent, "used": used,
 	"time": formatTime, "days": daysUntil, "list": func(items ...string) []string { return items },
 	"plotted": func(p *chart.Plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/sql/statement"
+	"foreshadow/sql/lexer"
 )
 
 // PhaseDetail is the phase of the remarks that follow a verdict without affecting it.
@@ -54,4 +54,4 @@ func (n Notes) String() string {
 func Milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // OneLine shortens a statement for the reason of a verdict.
-func OneLine(text string) string { return statement.Fold(text, 160) }
+func OneLine(text string) string { return lexer.Fold(text, 160) }

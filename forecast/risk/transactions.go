@@ -9,6 +9,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/online"
 	"foreshadow/sql/sqlerr"
 )
@@ -26,7 +27,7 @@ type place struct {
 // scripts with a statement that cannot run in a transaction block, which must be sent one statement at a time.
 func (s *Script) places() []place {
 	out := make([]place, len(s.statements))
-	separates := func(st *statement) bool { return begins(st.node) || alone(st.node) }
+	separates := func(st *statement) bool { return begins(st.node) || lexer.RunsAlone(st.text) }
 	apart := s.psql || slices.ContainsFunc(s.statements, separates)
 	working := where(s.statements, func(st *statement) bool {
 		return st.node.GetVariableSetStmt() == nil && st.node.GetVariableShowStmt() == nil && !online.IsSessionSetup(st.text)
@@ -181,34 +182,10 @@ type Part struct {
 func (s *Script) Parts() []Part {
 	return collect(s.statements, func(st *statement) Part {
 		control := st.node.GetTransactionStmt()
-		return Part{Text: st.text, Data: st.data, Control: control != nil, Alone: alone(st.node), Code: isCode(st.node),
-			RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
+		return Part{Text: st.text, Data: st.data, Control: control != nil, Alone: lexer.RunsAlone(st.text),
+			Code: isCode(st.node), RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
 	})
 }
 
 // isCode reports whether a statement runs procedural code that may end transactions.
 func isCode(n *pg.Node) bool { return n.GetDoStmt() != nil || n.GetCallStmt() != nil }
-
-// alone reports whether a statement cannot run in a transaction block.
-func alone(n *pg.Node) bool {
-	switch n := n.Node.(type) {
-	case *pg.Node_IndexStmt:
-		return n.IndexStmt.Concurrent
-	case *pg.Node_DropStmt:
-		return n.DropStmt.Concurrent
-	case *pg.Node_ReindexStmt:
-		return n.ReindexStmt.Kind > pg.ReindexObjectType_REINDEX_OBJECT_TABLE || concurrently(n.ReindexStmt)
-	case *pg.Node_VacuumStmt:
-		return n.VacuumStmt.IsVacuumcmd
-	case *pg.Node_ClusterStmt:
-		return n.ClusterStmt.Relation == nil
-	case *pg.Node_AlterTableStmt:
-		return slices.ContainsFunc(n.AlterTableStmt.Cmds, func(c *pg.Node) bool {
-			return c.GetAlterTableCmd().GetDef().GetPartitionCmd().GetConcurrent()
-		})
-	case *pg.Node_CreatedbStmt, *pg.Node_DropdbStmt, *pg.Node_AlterSystemStmt, *pg.Node_CreateTableSpaceStmt,
-		*pg.Node_DropTableSpaceStmt:
-		return true
-	}
-	return false
-}

@@ -27,9 +27,6 @@ var requestFields = []result.Field{
 
 var proposalFields = slices.Concat(requestFields, []result.Field{column("summary", types.Text, -1)})
 
-// IsGoverned reports whether a statement creates a request.
-func IsGoverned(st ast.Statement) bool { return slices.Equal(ResultFields(st), proposalFields) }
-
 func requestRow(g Governance, r state.Request) []any {
 	return []any{int64(r.ID), string(r.Phase), r.Hash, orNull(r.Plan), g.Missing(r.ID)}
 }

@@ -1,5 +1,7 @@
 // Package parse splits query strings, parses Foreshadow's own statements, and extracts FOR SYSTEM_TIME clauses from
 // PostgreSQL's. Syntax errors have PostgreSQL's wording and positions. The package does no semantic analysis.
+//
+// The files that call PostgreSQL's parser need cgo. Statement does not, because the client build uses it.
 package parse
 
 import (

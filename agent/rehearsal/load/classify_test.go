@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
@@ -180,7 +181,7 @@ func TestStatementIsIdentifiedAndDismissed(t *testing.T) {
 	if p := projectUsage(t, 1, "# removed\r\n"+id+" # in 2.0\r\n", second); len(p.Statements) > 0 {
 		t.Errorf("load = %+v, want none", p.Statements)
 	}
-	if _, err := ParseDismissed(id + "\nSELECT 1"); err == nil || !strings.Contains(sqlerr.From(err).Hint, "line 2") {
+	if _, err := dismiss.Parse(id + "\nSELECT 1"); err == nil || !strings.Contains(sqlerr.From(err).Hint, "line 2") {
 		t.Errorf("error = %v, want a hint that names line 2", err)
 	}
 }

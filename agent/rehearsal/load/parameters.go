@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
@@ -40,7 +41,7 @@ var loadParameters = parameter.List[Options]{
 	{Name: "only_statements", Read: ReadOnlyStatements},
 	{Name: "roles", Read: ReadRoles},
 	{Name: "dismiss", Read: func(o *Options, v string) (err error) {
-		o.dismissed, err = ParseDismissed(v)
+		o.dismissed, err = dismiss.Parse(v)
 		return err
 	}},
 	{Name: "connections", Read: func(o *Options, v string) error {

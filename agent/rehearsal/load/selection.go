@@ -14,12 +14,8 @@ import (
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
-	"foreshadow/sql/parameter"
 	"foreshadow/sql/statement"
 )
-
-// DismissFile is the file from which foreshadow test reads the parameter dismiss by default.
-const DismissFile = ".foreshadow-dismiss"
 
 // origin is a statement of the primary, summed over the roles for which it is load.
 type origin struct {
@@ -176,21 +172,4 @@ func (p *Projection) Omissions() (remarks rehearsal.Notes) {
 			strings.Join(subjects[:min(len(subjects), examples)], ", ")))
 	}
 	return remarks
-}
-
-var statementID = regexp.MustCompile(`^[0-9a-f]{12}$`)
-
-// ParseDismissed returns the statement identifiers in a text. Whitespace separates them, and # begins a comment.
-func ParseDismissed(text string) (ids []string, err error) {
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
-		line, _, _ = strings.Cut(line, "#")
-		for _, id := range strings.Fields(line) {
-			if !statementID.MatchString(id) {
-				return nil, parameter.Invalid("dismiss", id, fmt.Sprintf(
-					"In line %d, give a statement's 12-digit identifier from a report. Begin comments with #.", i+1))
-			}
-			ids = append(ids, id)
-		}
-	}
-	return ids, nil
 }

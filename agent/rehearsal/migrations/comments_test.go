@@ -20,9 +20,9 @@ func TestAcknowledgmentSurvivesOnlyInPartsThatRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		script, err := Join(append(parts, File{Text: "ANALYZE"}), "")
-		if got := strings.Contains(script, "allow-loss"); err != nil || got != want {
-			t.Errorf("%q: kept = %v (%v), want %v", text, got, err, want)
+		script := Join(append(parts, File{Text: "ANALYZE"}), "")
+		if got := strings.Contains(script, "allow-loss"); got != want {
+			t.Errorf("%q: kept = %v, want %v", text, got, want)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -23,6 +22,7 @@ var (
 // events. Other files are ignored, including baselines, which do not apply to a database that has tables.
 type flyway struct {
 	callbacks map[string]string // scripts by event
+	sources   []File            // the files of the callbacks
 	settings  map[string]string
 }
 
@@ -45,9 +45,7 @@ func (t *flyway) read(path string, files []File) ([]File, error) {
 		}
 
 		if event != nil {
-			if _, err := risk.Parse(f.Text); err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-				return nil, located(f, err)
-			}
+			t.sources = append(t.sources, f)
 			t.callbacks[event[1]] += strings.TrimSpace(f.Text) + "\n;\n"
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/ledger"
-	"foreshadow/forecast/risk"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -31,6 +31,8 @@ type File struct {
 	line   int    // number of lines that precede text in the file
 	before string // SQL that the tool runs first, in the same transaction
 	after  string // SQL that the tool runs afterward
+
+	callbacks []File // in the first file, the sources of all of Flyway's callbacks
 }
 
 var (
@@ -117,7 +119,10 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if len(parts) == 0 {
 		return nil, fmt.Errorf("%s has no migration to test", path)
 	}
-	return tool.surround(parts), nil
+
+	parts = tool.surround(parts)
+	parts[0].callbacks = tool.sources
+	return parts, nil
 }
 
 // listMigrations reads the .sql files of a directory in version order, skipping down migrations. It also lists the
@@ -193,27 +198,47 @@ func versionOf(name string) (out []uint64) {
 // Join combines the files into one script. If there are several, each is wrapped in a transaction, as
 // migration tools do, unless it has transaction control or cannot run in a transaction. The transaction argument
 // overrides this.
-func Join(files []File, transaction string) (string, error) {
+func Join(files []File, transaction string) string {
 	var out strings.Builder
 	for _, f := range files {
-		script, err := risk.Parse(f.Text)
-		if err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
-			return "", located(f, err)
-		}
-		whole := transaction != "off"
-		if err == nil && transaction != "on" {
-			whole = whole && !slices.ContainsFunc(script.Parts(), func(p risk.Part) bool { return p.Control || p.Alone })
-		}
+		whole := transaction == "on" || transaction != "off" && fitsTransaction(f.Text)
 		text := strings.TrimSpace(f.before + f.Text + f.after)
 		if len(files) == 1 {
-			return text, nil
+			return text
 		}
 		if whole {
 			text = "BEGIN;\n" + text + "\n;\nCOMMIT"
 		}
 		out.WriteString(text + "\n;\n")
 	}
-	return out.String(), nil
+	return out.String()
+}
+
+// fitsTransaction reports whether a script can be wrapped in a transaction block.
+func fitsTransaction(script string) bool {
+	if plain, copyData, _ := lexer.BlankPsql(script); len(copyData) > 0 {
+		script = plain
+	}
+	for _, statement := range lexer.Statements(script) {
+		if lexer.ControlsTransaction(statement) || lexer.RunsAlone(statement) {
+			return false
+		}
+	}
+	return true
+}
+
+// CheckSyntax calls parse for each file, and returns its first error with the file's name and the line number. It
+// accepts files that are empty or unsupported, because the agent judges the whole script.
+func CheckSyntax(files []File, parse func(script string) error) error {
+	for _, f := range files {
+		if err := CheckSyntax(f.callbacks, parse); err != nil {
+			return err
+		}
+		if err := parse(f.Text); err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
+			return located(f, err)
+		}
+	}
+	return nil
 }
 
 // located adds the file name and line number to an error.
@@ -222,6 +247,10 @@ func located(f File, err error) error {
 	if !errors.As(err, &e) {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}
+	if e.Position == 0 {
+		return sqlerr.New(e.Code, "%s: %s", f.Path, e.Message).WithHint("%s", e.Hint)
+	}
+
 	before := []rune(f.Text)[:max(0, min(e.Position-1, len([]rune(f.Text))))]
 	line := f.line + 1 + strings.Count(string(before), "\n")
 	return sqlerr.New(e.Code, "%s:%d: %s", f.Path, line, e.Message).WithHint("%s", e.Hint)

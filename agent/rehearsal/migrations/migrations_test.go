@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"foreshadow/forecast/risk"
 )
 
 func TestReadOrdersFilesAndSkipsDownMigrations(t *testing.T) {
@@ -50,12 +52,17 @@ func TestJoinKeepsEachFilesTransactionModeAndLineNumbers(t *testing.T) {
 	t.Parallel()
 	files := []File{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
 		{Path: "2.sql", Text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
-	script, err := Join(files, "")
-	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; err != nil || script != want {
-		t.Errorf("Join = %q, %v; want %q", script, err, want)
+	script := Join(files, "")
+	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; script != want {
+		t.Errorf("Join = %q; want %q", script, want)
 	}
-	_, err = Join([]File{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
+	err := CheckSyntax([]File{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, parseScript)
 	if err == nil || !strings.HasPrefix(err.Error(), `3.sql:2: syntax error at or near "ALTR"`) {
 		t.Error(err)
 	}
+}
+
+func parseScript(script string) error {
+	_, err := risk.Parse(script)
+	return err
 }

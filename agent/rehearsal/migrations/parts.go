@@ -90,7 +90,7 @@ func (f File) changesets() ([]File, error) {
 			return p // Liquibase leaves unknown ones unchanged
 		})
 		if d := given["enddelimiter"]; d != "" && d != ";" {
-			text = regexp.MustCompile(`(?im)`+regexp.QuoteMeta(d)+`[ \t]*$`).ReplaceAllLiteralString(text, ";")
+			text = regexp.MustCompile(`(?im)`+regexp.QuoteMeta(d)+`[ \t\r]*$`).ReplaceAllLiteralString(text, ";")
 		}
 		out = append(out, File{Path: f.Path, Text: text, line: f.line + strings.Count(f.Text[:at[0]], "\n"),
 			reruns: strings.EqualFold(given["runonchange"], "true") || strings.EqualFold(given["runalways"], "true"),

@@ -38,6 +38,12 @@ func TestDirectoryIsReadAsItsToolWouldOrRefused(t *testing.T) {
 			"afterEachMigrate.sql": "DROP TABLE t", "flyway.toml": "[flyway.placeholders]\nWho = \"ann\"\n"}, "V1__a.sql",
 			"BEGIN; DROP TABLE ann_b ; DROP TABLE t ; ; COMMIT ; BEGIN; DROP VIEW v ; DROP TABLE t ; ; COMMIT ; " +
 				"BEGIN; ANALYZE ; ; COMMIT ;"},
+		"CRLF": {texts{"a.sql": "\ufeff--liquibase formatted sql\r\n--changeset ann:1 endDelimiter:/\r\nDROP TABLE d/\r\n"},
+			"", "DROP TABLE d;"},
+		"COPY data": {texts{"1.sql": "COPY t FROM STDIN;\nit's\n\\.\nVACUUM", "2.sql": "VACUUM"},
+			"", `COPY t FROM STDIN; it's \. VACUUM ; VACUUM ;`},
+		"an invalid callback": {texts{"V1__a.sql": "DROP TABLE a", "afterEachMigrate.sql": "\nDROP x"},
+			"", "afterEachMigrate.sql:2: syntax error"},
 		"no value":        {texts{"V1__a.sql": "DROP TABLE a;\nDROP TABLE ${b}"}, "", "V1__a.sql:2: placeholder ${b}"},
 		"twice a version": {texts{"V1.0__a.sql": "x", "V1_0__b.sql": "x"}, "", "the same version"},
 		"dbmate": {texts{"1_a.sql": "-- why\n-- migrate:up\nDROP TABLE a;\n-- migrate:down\nx;\n" +
@@ -65,7 +71,8 @@ func TestDirectoryIsReadAsItsToolWouldOrRefused(t *testing.T) {
 		}
 		script := ""
 		if err == nil {
-			script, err = Join(files, "")
+			script = Join(files, "")
+			err = CheckSyntax(files, parseScript)
 		}
 
 		lines := slices.DeleteFunc(strings.Split(script, "\n"), func(l string) bool {
@@ -102,9 +109,9 @@ func TestEachToolsDirectiveDisablesTheTransaction(t *testing.T) {
 	} {
 		f := File{Path: c.path, Text: c.before + "UPDATE orders SET total = 0;"}
 		f.Text = WithoutTransaction(f)
-		script, err := Join([]File{f, {Path: "3.sql", Text: "DROP TABLE old"}}, "")
-		if err != nil || strings.Count(script, "BEGIN") != map[bool]int{true: 1, false: 2}[c.apart] {
-			t.Errorf("%s %q: got %v\n%s\nwant no transaction = %t", c.path, c.before, err, script, c.apart)
+		script := Join([]File{f, {Path: "3.sql", Text: "DROP TABLE old"}}, "")
+		if strings.Count(script, "BEGIN") != map[bool]int{true: 1, false: 2}[c.apart] {
+			t.Errorf("%s %q: got\n%s\nwant no transaction = %t", c.path, c.before, script, c.apart)
 		}
 	}
 }

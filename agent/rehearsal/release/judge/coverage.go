@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/statement"
@@ -32,7 +33,7 @@ func (s judgedStatement) dismissal() string {
 	if s.id == "" {
 		return ""
 	}
-	return fmt.Sprintf(" If the statement is no longer used, add %s to %s or to the parameter dismiss.", s.id, load.DismissFile)
+	return fmt.Sprintf(" If the statement is no longer used, add %s to %s or to the parameter dismiss.", s.id, dismiss.File)
 }
 
 // coverage summarizes the findings on all statements. Its lists begin with those that take the most time.

@@ -1,0 +1,34 @@
+// Package client implements the commands that developers, approvers and CI jobs run against an agent. They form the
+// client build, so they must compile without cgo for Linux, macOS and Windows, and work with earlier agents.
+package client
+
+import (
+	"slices"
+
+	"foreshadow/sql/sqlerr"
+)
+
+// Commands lists the commands for kong.
+type Commands struct {
+	Status  statusCommand  `cmd:"" help:"Show the status of a running agent."`
+	Approve approveCommand `cmd:"" help:"Review and approve a request, or propose a statement and approve it."`
+	Test    testCommand    `cmd:"" help:"Test migrations on a predictive instance under its forecast load, for CI."`
+	Copy    copyCommand    `cmd:"" help:"Create, reset or drop a copy of a predictive instance, and print its URL."`
+}
+
+// TakeProgram keeps the user's command that follows "test ... --", and returns the other arguments. kong would take the
+// command's first word as the DSN.
+func (c *Commands) TakeProgram(args []string) []string {
+	i := slices.Index(args, "--")
+	if i <= 0 || args[0] != "test" {
+		return args
+	}
+	c.Test.program = args[i+1:]
+	return args[:i]
+}
+
+// NeedsFullBuild returns the error for a command or a flag that the client build lacks.
+func NeedsFullBuild(feature string) error {
+	return sqlerr.New(sqlerr.FeatureNotSupported, "%s needs the full build, and this is the client build", feature).
+		WithHint("The full build runs on Linux with glibc. Install the package foreshadow, or build it with CGO_ENABLED=1.")
+}

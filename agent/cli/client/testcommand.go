@@ -1,0 +1,345 @@
+package client
+
+import (
+	"context"
+	_ "embed" // for go:embed
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/cli/help"
+	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
+)
+
+type testCommand struct {
+	ConnectionFlags
+	Migration         string            `help:"File or directory of the migrations to test." xor:"change" placeholder:"DIR|FILE" type:"path"`
+	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" placeholder:"VERSION"`
+	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
+	Fix               string            `help:"Object of a finding whose fix to test. Needs the full build." xor:"change" placeholder:"OBJECT"`
+	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
+	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
+	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
+	Wait              time.Duration     `help:"How long to wait for an instance that is being built, or updated after a deployment." placeholder:"DURATION"`
+	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
+	AllowLoss         []string          `help:"Tables or columns whose data the migration may destroy; may be repeated." placeholder:"NAMES" sep:"none"`
+	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
+	Keep              []string          `help:"Variable that the command gets unchanged, because it names another service; may be repeated." placeholder:"NAME"`
+	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
+	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
+	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
+	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
+
+	program []string // the command after --
+}
+
+func (testCommand) Help() string { return help.Text("test") }
+
+func (c testCommand) hasChangeFlag() bool {
+	return c.Migration != "" || c.Upgrade != 0 || len(c.Set) > 0 || c.Fix != ""
+}
+
+// endsWithDSN reports whether -- is followed by the connection string instead of a command.
+func (c testCommand) endsWithDSN() bool {
+	return c.hasChangeFlag() && len(c.program) == 1 && c.DSN == ""
+}
+
+// Validate is called by kong after parsing.
+func (c testCommand) Validate() error {
+	if c.hasChangeFlag() == (len(c.program) > 0) && !c.endsWithDSN() {
+		return errors.New("give one of --migration, --upgrade, --set, --fix, or a command after --")
+	}
+	if c.Migration == "" && (c.After != "" || c.Pending || c.SingleTransaction) {
+		return errors.New("--after, --pending and --single-transaction need --migration")
+	}
+	return nil
+}
+
+// releaseReport is the command's output. Times are in milliseconds.
+type releaseReport struct {
+	Rehearsal  int64           `json:"rehearsal"`
+	Instance   string          `json:"instance"`
+	Kind       string          `json:"kind,omitempty"`
+	Verdict    string          `json:"verdict"`
+	Reason     string          `json:"reason"`
+	Steps      []releaseStep   `json:"steps"`
+	Statements []loadStatement `json:"statements"`
+}
+
+type releaseStep struct {
+	Phase        string   `json:"phase"`
+	Statement    *string  `json:"statement"`
+	Lock         *string  `json:"lock"`
+	Duration     *float64 `json:"duration_ms"`
+	Waited       *float64 `json:"waited_ms"`
+	Held         *float64 `json:"held_ms"`
+	Blocked      *int64   `json:"blocked"`
+	LongestBlock *float64 `json:"longest_block_ms"`
+	Rewritten    *int64   `json:"rewritten_bytes"`
+	WAL          *int64   `json:"wal_bytes"`
+	Verdict      *string  `json:"verdict"`
+	Detail       *string  `json:"detail"`
+}
+
+type loadStatement struct {
+	Phase     string   `json:"phase"`
+	Statement *string  `json:"statement"`
+	Calls     int64    `json:"calls"`
+	Errors    int64    `json:"errors"`
+	P50       *float64 `json:"p50_ms"`
+	P95       *float64 `json:"p95_ms"`
+	P99       *float64 `json:"p99_ms"`
+	Note      *string  `json:"note"`
+}
+
+const (
+	reportSQL = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
+	stepsSQL  = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes,
+  wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
+	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note
+  FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
+)
+
+func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
+	if err := c.checkBuild(); err != nil {
+		terminal.PrintError(err, t.Err)
+		return terminal.Failure(2)
+	}
+	if c.endsWithDSN() {
+		c.DSN, c.program = c.program[0], nil
+	}
+	if err := c.completePassword(ctx, t); err != nil {
+		return terminal.Failure(2)
+	}
+
+	r, err := c.testUntilPrepared(ctx, t)
+	if err == nil {
+		err = r.print(t.Out, c.Format)
+	}
+	if err != nil {
+		err = terminal.ServerError(err)
+		terminal.PrintError(err, t.Err)
+		if c.Format == "junit" { // CI systems expect a report in any case
+			_ = (&releaseReport{Instance: c.Instance, Verdict: verdictUnknown, Reason: err.Error()}).print(t.Out, c.Format)
+		}
+		if sqlerr.Code(err) == sqlerr.SyntaxError {
+			return terminal.Failure(1) // invalid SQL counts as a failed test
+		}
+		return terminal.Failure(2)
+	}
+	switch r.Verdict {
+	case verdictPass:
+		return nil
+	case verdictFail:
+		return terminal.Failure(1)
+	}
+	return terminal.Failure(2)
+}
+
+// testUntilPrepared repeats the test of a command that has failed on rows that only the instance has. The agent asks
+// for that only if the command got further than before.
+func (c testCommand) testUntilPrepared(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+	c.With = maps.Collect(maps.All(c.With)) // unlike maps.Clone, never nil
+	for {
+		r, err := c.testWhenReady(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(r.Steps, func(s releaseStep) bool { return s.Phase == phaseRepeat })
+		if i < 0 || value(r.Steps[i].Statement) == c.With["expected_ddl"] {
+			return r, nil
+		}
+
+		c.With["expected_ddl"] = value(r.Steps[i].Statement)
+		fmt.Fprintln(t.Err, "foreshadow: only rows of the instance violate a constraint; testing again without them")
+	}
+}
+
+func (c testCommand) test(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+	statement, err := c.change(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.Dial(ctx, "", nil) // the notice would repeat the report's verdict
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if c.Fix != "" {
+		return c.testFix(ctx, t, conn, statement)
+	}
+	if len(c.program) > 0 {
+		return c.runProgram(ctx, t, conn, statement)
+	}
+	return readTestReport(ctx, conn, statement)
+}
+
+// readTestReport runs the statement that ends a test, and reads its report.
+func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*releaseReport, error) {
+	rows, _ := conn.Query(ctx, statement) // CollectRows returns the error
+	steps, err := pgx.CollectRows(rows, pgx.RowToMap)
+	if err != nil {
+		return nil, err
+	}
+	if len(steps) == 0 {
+		return nil, errors.New("the test has no steps")
+	}
+
+	id, _ := steps[0]["rehearsal"].(int64)
+	r := &releaseReport{Rehearsal: id}
+	if err := r.read(ctx, conn); err != nil {
+		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
+	}
+	return r, nil
+}
+
+func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
+	if err := conn.QueryRow(ctx, reportSQL, r.Rehearsal).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason); err != nil {
+		return err
+	}
+	if err := readRows(ctx, conn, &r.Steps, stepsSQL, r.Rehearsal); err != nil {
+		return err
+	}
+	return readRows(ctx, conn, &r.Statements, statementsSQL, r.Rehearsal)
+}
+
+// change builds the statement that tests the change.
+func (c testCommand) change(ctx context.Context) (string, error) {
+	with, err := c.withDismissed()
+	if err != nil {
+		return "", err
+	}
+	c.With = with
+
+	switch {
+	case len(c.program) > 0 || c.Fix != "":
+		return "START TEST RELEASE" + c.clauses(c.With), nil
+	case len(c.Set) > 0:
+		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With), nil
+	case c.Migration == "":
+		return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With)), nil
+	}
+	applied, err := c.applied(ctx)
+	if err != nil {
+		return "", err
+	}
+	files, err := migrations.Read(c.Migration, c.After, applied...)
+	if err != nil {
+		return "", err
+	}
+	if err := c.checkSyntax(ctx, files); err != nil {
+		return "", err
+	}
+	return c.statement(files)
+}
+
+// statement builds the TEST RELEASE statement. With several files, each runs in its own transaction unless
+// --single-transaction is set.
+func (c testCommand) statement(files []migrations.File) (string, error) {
+	with := map[string]string{}
+	maps.Copy(with, c.With)
+	transaction := strings.ToLower(with["transaction"])
+	switch {
+	case c.SingleTransaction && transaction != "":
+		return "", sqlerr.New(sqlerr.InvalidParameterValue, "--single-transaction conflicts with parameter \"transaction\"").
+			WithHint("Give one of them.")
+	case c.SingleTransaction:
+		transaction, with["transaction"] = "off", "on" // one for the whole script instead of one per file
+	case len(files) > 1:
+		with["transaction"] = "off"
+	}
+	for i, f := range files {
+		files[i].Text = migrations.WithoutTransaction(f)
+		if c.SingleTransaction && files[i].Text != f.Text {
+			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.Path).
+				WithHint("Test it without --single-transaction.")
+		}
+	}
+	script := migrations.Join(files, transaction)
+	return "TEST RELEASE " + quote.Literal(script) + c.clauses(with), nil
+}
+
+func (c testCommand) clauses(with map[string]string) string {
+	if names := c.AllowLoss; len(names) > 0 {
+		with = maps.Collect(maps.All(with))
+		if given := with["allow_loss"]; given != "" {
+			names = append([]string{given}, names...)
+		}
+		with["allow_loss"] = strings.Join(names, ", ")
+	}
+
+	if len(with) == 0 {
+		return " ON " + quote.Ident(c.Instance)
+	}
+	return " ON " + quote.Ident(c.Instance) + " WITH " + parameterList(with)
+}
+
+func parameterList(with map[string]string) string {
+	pair := func(name string) string { return quote.Ident(name) + " = " + quote.Literal(with[name]) }
+	return "(" + quote.List(slices.Sorted(maps.Keys(with)), pair) + ")"
+}
+
+func (r *releaseReport) print(out io.Writer, format string) error {
+	if format != "json" {
+		return testFormats.ExecuteTemplate(out, format, r)
+	}
+	e := json.NewEncoder(out)
+	e.SetIndent("", "  ")
+	return e.Encode(r)
+}
+
+//go:embed testreport.tmpl
+var testFormatsText string
+
+var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
+	"text": value[string], "count": value[int64], "size": units.Size[int64],
+	"code":     func(s string) string { return markdownCode(&s) },
+	"indent":   func(s string) string { return "    " + strings.NewReplacer("\n", "\n    ", "\r", " ").Replace(s) },
+	"ms":       func(ms *float64) string { return units.Milliseconds(value(ms)) },
+	"seconds":  func(ms *float64) float64 { return value(ms) / 1000 },
+	"markdown": func(s string) string { return markdownText(&s) },
+	"xml": func(s string) (string, error) {
+		var b strings.Builder
+		err := xml.EscapeText(&b, []byte(s))
+		return b.String(), err
+	},
+}).Parse(testFormatsText))
+
+// line collapses whitespace.
+func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }
+
+// markup matches the characters that Markdown interprets, including the extensions of code hosts.
+var markup = regexp.MustCompile("[][\\\\`*_<>|&~#@$]")
+
+// markdownText escapes a text for a paragraph or a table cell.
+func markdownText(text *string) string { return markup.ReplaceAllString(line(text), `\$0`) }
+
+// markdownCode makes a code span for a table cell. A span has no escapes for a backtick or for a backslash before a bar,
+// so a text with one of these characters is written as plain text.
+func markdownCode(text *string) string {
+	if s := line(text); s != "" && !strings.ContainsAny(s, "`\\") {
+		return "`" + strings.ReplaceAll(s, "|", `\|`) + "`"
+	}
+	return markdownText(text)
+}
+
+func value[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}

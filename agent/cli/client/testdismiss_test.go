@@ -1,0 +1,33 @@
+package client
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestDismissFileBecomesAParameter(t *testing.T) {
+	t.Parallel()
+	c := testCommand{Upgrade: 18, DismissFile: filepath.Join(t.TempDir(), "list"),
+		With: map[string]string{"dismiss": "ba9876543210"}}
+	if _, err := c.change(t.Context()); err == nil {
+		t.Error("a missing file was accepted")
+	}
+
+	for content, want := range map[string]string{
+		"0123456789ab # Ann's export\n": `"dismiss" = '0123456789ab ba9876543210'`,
+		"0123":                          `list: invalid value for parameter "dismiss": "0123"`,
+	} {
+		if err := os.WriteFile(c.DismissFile, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := c.change(t.Context())
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("file %q gives %q, want %q", content, got, want)
+		}
+	}
+}

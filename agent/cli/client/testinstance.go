@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
+)
+
+// testWhenReady waits for an instance that is being rebuilt, and retries if the instance is replaced during the test.
+func (c testCommand) testWhenReady(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+	if len(c.program) > 0 {
+		if err := c.command(t).Check(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	deadline := time.Now().Add(c.Wait)
+	for {
+		request, err := c.awaitInstance(ctx, t, deadline)
+		if err != nil {
+			return nil, err
+		}
+		r, err := c.test(ctx, t)
+		if errors.Is(err, migrations.ErrAllApplied) {
+			return &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: err.Error(),
+				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
+		}
+		if err == nil || request == 0 || time.Now().After(deadline) {
+			return r, err
+		}
+		if now, failure := c.awaitInstance(ctx, t, time.Time{}); failure != nil || now == request {
+			return nil, err
+		}
+	}
+}
+
+// awaitInstance returns the ID of the request that built the instance, or 0 if the instance is not ready by the
+// deadline. Without --wait it returns 0 immediately.
+func (c testCommand) awaitInstance(ctx context.Context, t terminal.Streams, deadline time.Time) (request int64, err error) {
+	if c.Wait <= 0 {
+		return 0, nil
+	}
+	conn, err := c.Dial(ctx, "", nil)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	const readySQL = `SELECT coalesce(max(request_id), 0) FROM foreshadow.instances WHERE name = $1 AND state = 'ready'`
+	for first := true; ; first = false {
+		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request); err != nil || time.Now().After(deadline) {
+			return request, err
+		}
+		if request != 0 {
+			return request, c.awaitUpdate(ctx, t, conn, deadline)
+		}
+		if first {
+			fmt.Fprintf(t.Err, "foreshadow: waiting for predictive instance %q\n", c.Instance)
+		}
+		if !pace.Sleep(ctx, 2*time.Second) {
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// awaitUpdate waits until an instance that follows deployments has the primary's schema. After the deadline the test
+// runs anyway, because its verdict takes an outdated schema into account.
+func (c testCommand) awaitUpdate(ctx context.Context, t terminal.Streams, conn *pgx.Conn, deadline time.Time) error {
+	const pendingSQL = `SELECT coalesce(message, 'it is outdated')
+		FROM foreshadow.instance_updates WHERE name = $1 AND state <> 'current'`
+	var reason, printed string
+	for range pace.Every(ctx, time.Second) {
+		err := conn.QueryRow(ctx, pendingSQL, c.Instance).Scan(&reason)
+		isOlderAgent := sqlerr.Code(terminal.ServerError(err)) == sqlerr.UndefinedTable
+		if errors.Is(err, pgx.ErrNoRows) || isOlderAgent {
+			return nil
+		}
+		if err != nil || time.Now().After(deadline) {
+			return err
+		}
+
+		if reason != printed {
+			fmt.Fprintf(t.Err, "foreshadow: waiting for predictive instance %q: %s\n", c.Instance, reason)
+			printed = reason
+		}
+	}
+	return ctx.Err()
+}
+
+// applied reads the migration ledger of the instance if --pending is given.
+func (c testCommand) applied(ctx context.Context) (ledger.Entries, error) {
+	if !c.Pending {
+		return nil, nil
+	}
+	conn, err := c.Dial(ctx, c.Instance, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	known := slices.Sorted(maps.Keys(ledger.Queries))
+	var found []string
+	if err := conn.QueryRow(ctx, `SELECT array_agg(name) FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL`,
+		known).Scan(&found); err != nil {
+		return nil, fmt.Errorf("look for the migration ledger: %w", err)
+	}
+	if len(found) != 1 {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one migration ledger in the search path of "+
+			"predictive instance %q, and found %d", c.Instance, len(found)).
+			WithHint("Supported ledgers are %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
+	}
+	return catalog.Rows[ledger.Entry](ctx, conn, ledger.Queries[found[0]])
+}

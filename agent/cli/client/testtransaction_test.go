@@ -1,0 +1,136 @@
+package client
+
+import (
+	"encoding/xml"
+	"errors"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/rehearsal/migrations"
+)
+
+func TestSingleTransactionJoinsFilesAndRejectsConflicts(t *testing.T) {
+	t.Parallel()
+	c := testCommand{Instance: "next", SingleTransaction: true}
+	got, err := c.statement([]migrations.File{{Text: "ALTER TABLE a ADD b int"}, {Text: "UPDATE a SET b = 1"}})
+	want := "TEST RELEASE 'ALTER TABLE a ADD b int\n;\nUPDATE a SET b = 1\n;\n' ON \"next\" WITH (\"transaction\" = 'on')"
+	if err != nil || got != want {
+		t.Errorf("statement = %q, %v; want %q", got, err, want)
+	}
+	if _, err := c.statement([]migrations.File{{Text: "-- no-transaction\nVACUUM a"}}); err == nil {
+		t.Error("a file that asks for no transaction is put into one")
+	}
+	c.With = map[string]string{"transaction": "off"}
+	if _, err := c.statement([]migrations.File{{Text: "DROP TABLE a"}}); err == nil {
+		t.Error("conflicting options are accepted")
+	}
+}
+
+func TestMarkdownKeepsNamesPlain(t *testing.T) {
+	t.Parallel()
+	plain, ticks, lock := `DROP TABLE "<b> a|b"`, "DROP TABLE \"`<b>\\|\"", "SHARE on [a](b)|*c*"
+	r := releaseReport{Verdict: "fail", Reason: "<b>\n# &lt;", Steps: []releaseStep{{Statement: &plain, Lock: &lock},
+		{Statement: &ticks, Detail: &plain}}}
+	var out strings.Builder
+	if err := r.print(&out, "markdown"); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`**fail**: \<b\> \# \&lt;` + "\n", "| `DROP TABLE \"<b> a\\|b\"` |",
+		`| SHARE on \[a\](b)\|\*c\* |`, "| DROP TABLE \"\\`" + `\<b\>\\\|" |`, `| DROP TABLE "\<b\> a\|b" |`} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing in\n%s", want, &out)
+		}
+	}
+}
+
+func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]testCommand{
+		`TEST UPGRADE TO 18 ON "next" WITH ("mode" = 'copy')`:          {Upgrade: 18, With: map[string]string{"mode": "copy"}},
+		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
+	} {
+		c.Instance = "next"
+		if got, err := c.change(t.Context()); got != want || err != nil {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	}
+}
+
+func TestJUnitReportCountsVerdictsAndEscapesText(t *testing.T) {
+	t.Parallel()
+	const awkward = "<a> & \"b\"\n]]>"
+	for verdict, want := range map[string][2]int{"pass": {1, 0}, "fail": {2, 0}, "unknown": {1, 1}} {
+		r := releaseReport{Instance: awkward, Verdict: verdict, Reason: awkward + "\x00",
+			Steps: []releaseStep{{Phase: "stop", Duration: new(1500.0)},
+				{Phase: "migration", Statement: new(awkward), Verdict: new("fail"), Detail: new(awkward)}},
+			Statements: []loadStatement{{Phase: "after", Statement: new(awkward), Note: new(awkward)}}}
+		var out strings.Builder
+		var got struct {
+			Suite struct {
+				Tests    int `xml:"tests,attr"`
+				Failures int `xml:"failures,attr"`
+				Errors   int `xml:"errors,attr"`
+				Cases    []struct {
+					Name    string  `xml:"name,attr"`
+					Time    float64 `xml:"time,attr"`
+					Failure string  `xml:"failure"`
+					Error   string  `xml:"error"`
+				} `xml:"testcase"`
+			} `xml:"testsuite"`
+		}
+		if err := errors.Join(r.print(&out, "junit"), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
+			t.Fatalf("parse the JUnit report: %v\n%s", err, &out)
+		}
+
+		s := got.Suite
+		if s.Tests != 3 || len(s.Cases) != 3 || [2]int{s.Failures, s.Errors} != want || s.Cases[1].Name != "stop" ||
+			s.Cases[1].Time != 1.5 || s.Cases[2].Failure != awkward || (s.Cases[0].Failure != "") != (verdict == "fail") ||
+			(s.Cases[0].Error != "") != (verdict == "unknown") {
+			t.Errorf("%s: suite = %+v, want three cases with their texts, and failures and errors %v", verdict, s, want)
+		}
+	}
+}
+
+func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{Steps: []releaseStep{{Phase: "migration", Verdict: new("fail")}}}
+	for i := range 20 {
+		r.Steps = append(r.Steps, releaseStep{Phase: "migration", Held: new(float64(i))})
+	}
+	if got := r.MainSteps(); len(got) != 9 || got[0] != r.Steps[0] || got[8] != r.Steps[20] {
+		t.Errorf("main steps = %v, want the failed one and the eight longest", got)
+	}
+	if got, want := r.Suite().Cases[20].UniqueName, "migration (21)"; got != want {
+		t.Errorf("name = %q, want %q", got, want)
+	}
+}
+
+func TestTextReportBeginsWithVerdictAndAdvice(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{Verdict: "fail", Reason: "why", Steps: []releaseStep{{Phase: "stop", Duration: new(5.0), Detail: new("d")},
+		{Statement: new("DROP\n a"), Lock: new("SHARE"), Held: new(2000.0), Blocked: new(int64(3)), LongestBlock: new(7.0),
+			Rewritten: new(int64(0)), Verdict: new("fail"), Detail: new("e")}}}
+	r.Steps = append(r.Steps, releaseStep{Phase: "advice", Detail: new("Use:"), Statement: new("DROP b")},
+		releaseStep{Phase: "statement", Statement: new("SELECT 1"), Verdict: new("unknown"), Detail: new("was not run")})
+	var out strings.Builder
+	want := "fail: why\n\nSafer: Use:\nDROP b\n\n" +
+		"stop\n  took 5 ms\n  note: d\nDROP a\n  took 0 ms; held SHARE for 2 s; blocked 3 calls, the longest for 7 ms\n" +
+		"  fail: e\n\nSELECT 1\n  unknown: was not run\n"
+	if err := r.print(&out, "text"); err != nil || out.String() != want {
+		t.Errorf("report = %q, %v; want %q", &out, err, want)
+	}
+}
+
+func TestLongAdviceFollowsTheSteps(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{Steps: []releaseStep{{Statement: new("DROP a")},
+		{Phase: "advice", Detail: new("Use:"), Statement: new(strings.Repeat("CALL b;\n", 30))}}}
+	for _, format := range []string{"text", "markdown"} {
+		var out strings.Builder
+		err := r.print(&out, format)
+		before, after, _ := strings.Cut(out.String(), "DROP a")
+		if err != nil || strings.Contains(before, "CALL") || strings.Count(after, "CALL") != 30 {
+			t.Errorf("%s report = %q, %v; want the whole script after the step", format, &out, err)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+// Package terminal holds the input and output that the client's and the server's commands share: the standard streams,
+// prompts, error messages and exit statuses. It opens no connections.
+package terminal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"strings"
+	"unicode"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/term"
+
+	"foreshadow/sql/sqlerr"
+)
+
+// Streams are the standard streams of a command.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+}
+
+// IsTerminal reports whether a stream is a terminal.
+func IsTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// SupportsColor reports whether escape sequences may be written to a stream. Of the consoles of Windows, only Windows
+// Terminal is known to interpret them by default.
+func SupportsColor(stream any) bool {
+	if runtime.GOOS == "windows" && os.Getenv("WT_SESSION") == "" {
+		return false
+	}
+	return IsTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+}
+
+// Failure is an exit status for a command that has already printed its message.
+type Failure int
+
+func (f Failure) Error() string { return fmt.Sprintf("exit status %d", int(f)) }
+
+// PrintError prints an error and returns the exit status.
+func PrintError(err error, errOut io.Writer) int {
+	var f Failure
+	var e *sqlerr.Error
+	switch {
+	case err == nil:
+		return 0
+	case errors.As(err, &f):
+		return int(f)
+	case errors.As(err, &e):
+		fmt.Fprintln(errOut, "foreshadow:", e.Message)
+		if e.Hint != "" {
+			fmt.Fprintln(errOut, "hint:", e.Hint)
+		}
+	default:
+		fmt.Fprintln(errOut, "foreshadow:", err)
+	}
+	return 1
+}
+
+// ServerError returns the SQLSTATE, message and hint of an error that a server sent, without the driver's additions.
+func ServerError(err error) error {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint)
+	}
+	return err
+}
+
+// Sanitize puts untrusted text on one line, removes control characters and truncates it to the given length.
+func Sanitize(text string, most int) string {
+	text = strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Cf, r) {
+			return ' '
+		}
+		return r
+	}, text)
+	if letters := []rune(strings.Join(strings.Fields(text), " ")); len(letters) > most {
+		return string(letters[:most-1]) + "…"
+	}
+	return strings.Join(strings.Fields(text), " ")
+}

@@ -1,0 +1,31 @@
+// Package dismiss reads the list of statements that a team leaves out of a test's load. The agent and the client build
+// both use it, so it must not need cgo.
+package dismiss
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"foreshadow/sql/parameter"
+)
+
+// File is the file from which foreshadow test reads the parameter dismiss by default.
+const File = ".foreshadow-dismiss"
+
+var statementID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// Parse returns the statement identifiers in a text. Whitespace separates them, and # begins a comment.
+func Parse(text string) (ids []string, err error) {
+	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		for _, id := range strings.Fields(line) {
+			if !statementID.MatchString(id) {
+				return nil, parameter.Invalid("dismiss", id, fmt.Sprintf(
+					"In line %d, give a statement's 12-digit identifier from a report. Begin comments with #.", i+1))
+			}
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
