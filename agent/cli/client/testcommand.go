@@ -2,17 +2,11 @@ package client
 
 import (
 	"context"
-	_ "embed" // for go:embed
-	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -22,7 +16,6 @@ import (
 	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
-	"foreshadow/sql/units"
 )
 
 type testCommand struct {
@@ -43,6 +36,8 @@ type testCommand struct {
 	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
 	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
 	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
+	MarkdownFile      string            `help:"Also write the report to this file, as Markdown." placeholder:"FILE" type:"path"`
+	JUnitFile         string            `name:"junit-file" help:"Also write the report to this file, as JUnit XML." placeholder:"FILE" type:"path"`
 
 	program []string // the command after --
 }
@@ -131,16 +126,13 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 		err = r.print(t.Out, c.Format)
 	}
 	if err != nil {
-		err = terminal.ServerError(err)
+		r = c.reportError(t, terminal.ServerError(err))
+	}
+	if err := errors.Join(r.save(c.MarkdownFile, "markdown"), r.save(c.JUnitFile, "junit")); err != nil {
 		terminal.PrintError(err, t.Err)
-		if c.Format == "junit" { // CI systems expect a report in any case
-			_ = (&releaseReport{Instance: c.Instance, Verdict: verdictUnknown, Reason: err.Error()}).print(t.Out, c.Format)
-		}
-		if sqlerr.Code(err) == sqlerr.SyntaxError {
-			return terminal.Failure(1) // invalid SQL counts as a failed test
-		}
 		return terminal.Failure(2)
 	}
+
 	switch r.Verdict {
 	case verdictPass:
 		return nil
@@ -148,6 +140,19 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 		return terminal.Failure(1)
 	}
 	return terminal.Failure(2)
+}
+
+// reportError prints an error and converts it to a report, because CI systems expect a report in any case.
+func (c testCommand) reportError(t terminal.Streams, err error) *releaseReport {
+	terminal.PrintError(err, t.Err)
+	r := &releaseReport{Instance: c.Instance, Verdict: verdictUnknown, Reason: err.Error()}
+	if sqlerr.Code(err) == sqlerr.SyntaxError {
+		r.Verdict = verdictFail
+	}
+	if c.Format == "junit" {
+		_ = r.print(t.Out, c.Format) // the exit status already reports a failure
+	}
+	return r
 }
 
 // testUntilPrepared repeats the test of a command that has failed on rows that only the instance has. The agent asks
@@ -291,55 +296,4 @@ func (c testCommand) clauses(with map[string]string) string {
 func parameterList(with map[string]string) string {
 	pair := func(name string) string { return quote.Ident(name) + " = " + quote.Literal(with[name]) }
 	return "(" + quote.List(slices.Sorted(maps.Keys(with)), pair) + ")"
-}
-
-func (r *releaseReport) print(out io.Writer, format string) error {
-	if format != "json" {
-		return testFormats.ExecuteTemplate(out, format, r)
-	}
-	e := json.NewEncoder(out)
-	e.SetIndent("", "  ")
-	return e.Encode(r)
-}
-
-//go:embed testreport.tmpl
-var testFormatsText string
-
-var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
-	"text": value[string], "count": value[int64], "size": units.Size[int64],
-	"code":     func(s string) string { return markdownCode(&s) },
-	"indent":   func(s string) string { return "    " + strings.NewReplacer("\n", "\n    ", "\r", " ").Replace(s) },
-	"ms":       func(ms *float64) string { return units.Milliseconds(value(ms)) },
-	"seconds":  func(ms *float64) float64 { return value(ms) / 1000 },
-	"markdown": func(s string) string { return markdownText(&s) },
-	"xml": func(s string) (string, error) {
-		var b strings.Builder
-		err := xml.EscapeText(&b, []byte(s))
-		return b.String(), err
-	},
-}).Parse(testFormatsText))
-
-// line collapses whitespace.
-func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }
-
-// markup matches the characters that Markdown interprets, including the extensions of code hosts.
-var markup = regexp.MustCompile("[][\\\\`*_<>|&~#@$]")
-
-// markdownText escapes a text for a paragraph or a table cell.
-func markdownText(text *string) string { return markup.ReplaceAllString(line(text), `\$0`) }
-
-// markdownCode makes a code span for a table cell. A span has no escapes for a backtick or for a backslash before a bar,
-// so a text with one of these characters is written as plain text.
-func markdownCode(text *string) string {
-	if s := line(text); s != "" && !strings.ContainsAny(s, "`\\") {
-		return "`" + strings.ReplaceAll(s, "|", `\|`) + "`"
-	}
-	return markdownText(text)
-}
-
-func value[T any](p *T) (v T) {
-	if p != nil {
-		v = *p
-	}
-	return v
 }

@@ -53,12 +53,12 @@ func PrintError(err error, errOut io.Writer) int {
 	case errors.As(err, &f):
 		return int(f)
 	case errors.As(err, &e):
-		fmt.Fprintln(errOut, "foreshadow:", e.Message)
+		fmt.Fprintln(errOut, "foreshadow:", BlankControls(e.Message))
 		if e.Hint != "" {
-			fmt.Fprintln(errOut, "hint:", e.Hint)
+			fmt.Fprintln(errOut, "hint:", BlankControls(e.Hint))
 		}
 	default:
-		fmt.Fprintln(errOut, "foreshadow:", err)
+		fmt.Fprintln(errOut, "foreshadow:", BlankControls(err.Error()))
 	}
 	return 1
 }
@@ -83,4 +83,14 @@ func Sanitize(text string, most int) string {
 		return string(letters[:most-1]) + "…"
 	}
 	return strings.Join(strings.Fields(text), " ")
+}
+
+// BlankControls replaces the control characters that could rewrite a terminal or a CI log. It keeps newlines and tabs.
+func BlankControls(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return ' '
+		}
+		return r
+	}, text)
 }
