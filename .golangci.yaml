@@ -2,8 +2,8 @@ version: "2"
 run:
   timeout: 15m
   concurrency: 2
-  build-tags: [clients, data, generators, kubernetes, long, migrationtools, monitoring, mutants, outages, partitions,
-    patroni, regress, upgrades]
+  build-tags: [clientbuilds, clients, data, generators, kubernetes, long, migrationtools, monitoring, mutants, outages,
+    partitions, patroni, regress, upgrades]
 linters:
   default: none
   enable:

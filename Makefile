@@ -35,9 +35,10 @@ suite: $(if $(NAME),setup) ## run the longer suite NAME, or list the suites
 ci: ## run what a pull request must pass: lint, the main and extended tests, races, faults and the newest PostgreSQL
 	@.ci/run
 
-lint: setup ## check the Go code and the scripts
+lint: setup ## check the Go code, the scripts and the workflows
 	@scripts/lint
 	@scripts/lint-scripts
+	@scripts/lint-workflows
 
 fmt: ## format the Go code
 	@git ls-files '*.go' | xargs gofmt -w

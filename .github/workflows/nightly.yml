@@ -17,7 +17,7 @@ jobs:
       matrix:
         # Hosted runners cannot run releases, regress and console (Debian 12's packages), or data (not in the repository).
         name: [long, matrix, partitions, upgrades, fuzz, migration-tools, clients, monitoring, patroni, storage, soak,
-          queries, limits, fixes, outages, schedules, mutants, accuracy, kubernetes, demo-check, dist-check]
+          queries, limits, fixes, outages, schedules, mutants, accuracy, kubernetes, demo-check, client-builds, dist-check]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -12,26 +11,36 @@ import (
 // ciLoad holds the flags for a short, fixed load.
 const ciLoad = ` --with 'statements=50/s: SELECT id FROM orders WHERE id = $1' --with only_statements=on --with duration=500ms --with 'max_block=1 min'`
 
-// ciJob is the manual's CI job in a working directory with migrations.
+// ciLoadLines holds the same flags, one on each line.
+const ciLoadLines = `--with=statements=50/s: SELECT id FROM orders WHERE id = $1
+--with=only_statements=on
+--with=duration=500ms
+--with=max_block=1 min`
+
+const (
+	ciInstance = "CREATE PREDICTIVE INSTANCE weekly WITH (masking = strict, copies = 1)"
+	ciGrant    = "GRANT TEST ON PREDICTIVE INSTANCE weekly TO analyst"
+)
+
+// ciJob runs the full build in a working directory with migrations.
 type ciJob struct {
-	dir, script, grant string
+	dir, script string
 }
 
-// readCIJob takes the job and its grant from the manual. Only the address and the login are replaced.
-func readCIJob(t *testing.T, d *dev) ciJob {
+func newCIJob(t *testing.T, d *dev) ciJob {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/release-tests.md")
-	if err != nil {
+	j := ciJob{dir: t.TempDir(), script: "export " + strings.Join(ciLogin(d), " ") +
+		"\nforeshadow test --migration migrations --pending --instance weekly --wait 1h --format markdown"}
+	if err := os.Mkdir(filepath.Join(j.dir, "migrations"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	here := strings.NewReplacer("db.example.org", "127.0.0.1", "6543", d.port, "PGUSER=ci", "PGUSER=analyst", "TO ci", "TO analyst",
-		"/run/secrets/pgpass", filepath.Join(d.dir, "pgpass"))
-	j := ciJob{dir: t.TempDir(), grant: here.Replace(regexp.MustCompile(`(?m)^GRANT TEST .*`).FindString(string(page))),
-		script: here.Replace(regexp.MustCompile(`(?m)^export PGHOST.*\nforeshadow test .*`).FindString(string(page)))}
-	if err := os.Mkdir(filepath.Join(j.dir, "migrations"), 0o755); err != nil || j.grant == "" || j.script == "" {
-		t.Fatalf("the manual has no CI job: %v", err)
-	}
 	return j
+}
+
+// ciLogin returns the variables with which a job connects.
+func ciLogin(d *dev) []string {
+	return []string{"PGHOST=127.0.0.1", "PGPORT=" + d.port, "PGDATABASE=shop", "PGUSER=analyst",
+		"PGPASSFILE=" + filepath.Join(d.dir, "pgpass")}
 }
 
 func (j ciJob) write(t *testing.T, name, sql string) {
@@ -59,11 +68,10 @@ func (j ciJob) start(t *testing.T, flags string) func(exit int, want string) {
 	}
 }
 
-// TestCIJobRunsAsReaderLoginAcrossRebuild runs the manual's CI job as a login that cannot approve, before and after its
+// TestCIJobRunsAsReaderLoginAcrossRebuild runs CI jobs as a login that cannot approve, before and after their
 // instance is rebuilt with the tested migration applied.
 func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 	t.Parallel()
-	const create = "CREATE PREDICTIVE INSTANCE weekly WITH (masking = strict)"
 	d := startDev(t, "", "--init", "testdata/ci.setup.sql")
 	refused := func(statement, want string) {
 		t.Helper()
@@ -71,19 +79,25 @@ func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 			t.Errorf("%s: %v, want %q\n%s", statement, err, want, out)
 		}
 	}
-	j := readCIJob(t, d)
+	j := newCIJob(t, d)
 	j.write(t, "0001_orders.up.sql", "CREATE TABLE orders (id integer PRIMARY KEY)")
 	j.write(t, "0002_note.up.sql", "ALTER TABLE orders ADD note text")
-	d.decide(t, create)
+	d.decide(t, ciInstance)
 	j.start(t, "")(2, "permission denied to rehearse")
-	d.decide(t, j.grant)
-	j.start(t, ciLoad)(0, "**pass**")
+	d.decide(t, ciGrant)
+
+	program := buildClient(t)
+	path := filepath.Dir(program) + ":" + os.Getenv("PATH")
+	checkClientRefusals(t, clientBuild{command: []string{program}})
+	checkGitHubAction(t, newCIRunner(t, d, path))
+	checkGitLabTemplate(t, newCIRunner(t, d, path))
 
 	refused("RUN DRILL ON weekly", "Only members")
 	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a reader login")
+	next := d.value(t, "alice", "shop", "SELECT max(rehearsal) + 1 FROM foreshadow.rehearsals")
 	out, _ := d.psql(t, "analyst", "shop", "-c", "RUN LOAD ON weekly FOR '1 second' WITH (only_statements = on, "+
 		"statements = $$20/s: UPDATE salaries SET amount = 0\n20/s: SELECT count(*) FROM orders$$)")
-	if got := d.value(t, "alice", "weekly", "SELECT amount FROM salaries"); got != "1000" || !strings.Contains(out, "rehearsal 2") {
+	if got := d.value(t, "alice", "weekly", "SELECT amount FROM salaries"); got != "1000" || !strings.Contains(out, "rehearsal "+next) {
 		t.Errorf("a load on a table that the role cannot change left the amount %s:\n%s", got, out)
 	}
 
@@ -97,7 +111,7 @@ func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 		return d.value(t, "analyst", "shop", "SELECT version FROM schema_migrations") == "2"
 	})
 	waiting := j.start(t, "")
-	d.decide(t, create)
+	d.decide(t, ciInstance)
 	waiting(0, "has all migrations already")
 	j.write(t, "0003_next.up.sql", "ALTER TABLE orders ADD note text")
 	j.start(t, "")(1, `column "note" of relation "orders" already exists`)

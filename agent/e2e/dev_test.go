@@ -43,6 +43,12 @@ type dev struct {
 // and waits until it is ready.
 func startDev(t testing.TB, dir string, args ...string) *dev {
 	t.Helper()
+	return startDevOf(t, "foreshadow", dir, args...)
+}
+
+// startDevOf is like startDev, for the program of another release.
+func startDevOf(t testing.TB, program, dir string, args ...string) *dev {
+	t.Helper()
 	if dir == "" {
 		dir = openDir(t)
 	}
@@ -51,7 +57,7 @@ func startDev(t testing.TB, dir string, args ...string) *dev {
 	}
 
 	d := &dev{dir: dir, ready: make(chan struct{}), ended: make(chan struct{})}
-	d.cmd = exec.Command("foreshadow", append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, args...)...)
+	d.cmd = exec.Command(program, append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, args...)...)
 	d.cmd.SysProcAttr = kernel.WithParentDeathSignal(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {

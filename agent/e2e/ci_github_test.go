@@ -1,0 +1,121 @@
+package e2e
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func checkGitHubAction(t *testing.T, r ciRunner) {
+	t.Helper()
+	r.checkVerdicts(t, func(arguments, command string) ciResult {
+		result, _ := r.runAction(t, map[string]string{"arguments": arguments, "command": command})
+		if got := workflowCommands(t, result.log); len(got) > 0 {
+			t.Errorf("workflow commands = %q, want none", got)
+		}
+		return result
+	})
+
+	const branch = "-fix/$(echo)`echo`';\"##[error]&ü"
+	for name, wantName := range map[string]string{"": "pr-42-7", branch: branch} {
+		result, url := r.runAction(t, map[string]string{"operation": "copy", "name": name})
+		checkCopyNames(t, r.agent, wantName)
+		password := checkCopyURL(t, url)
+		isMasked := slices.Equal(workflowCommands(t, result.log), []string{"::add-mask::" + password})
+		if result.status != 0 || !isMasked || strings.Count(result.log+result.summary, password) != 1 {
+			t.Errorf("job = %+v, want success, and the password only in add-mask", result)
+		}
+
+		if result, _ := r.runAction(t, map[string]string{"operation": "drop", "name": name}); result.status != 0 {
+			t.Errorf("drop = %+v, want success", result)
+		}
+		checkCopyNames(t, r.agent, "")
+	}
+
+	for _, inputs := range []map[string]string{{"operation": "other"}, {"operation": "copy", "name": "a\n::error::b\nurl=c"}} {
+		if result, url := r.runAction(t, inputs); result.status == 0 || url != "" || workflowCommands(t, result.log) != nil {
+			t.Errorf("job with %q = %+v and URL %q, want only a failure", inputs, result, url)
+		}
+	}
+}
+
+// runAction runs the action's steps until one fails, and returns its output url. The JUnit file is the uploaded one.
+func (r ciRunner) runAction(t *testing.T, inputs map[string]string) (result ciResult, url string) {
+	t.Helper()
+	var action struct {
+		Inputs  map[string]struct{ Default string }
+		Outputs map[string]struct{ Value string }
+		Runs    struct {
+			Steps []struct {
+				ID, If, Run string
+				Env, With   map[string]string
+			}
+		}
+	}
+	decodeYAML(t, "../../deploy/github/action.yml", &action)
+
+	values := map[string]string{"github.event.pull_request.number": "7"}
+	for name, input := range action.Inputs {
+		values["inputs."+name] = cmp.Or(inputs[name], input.Default)
+	}
+	values["inputs.instance"] = "weekly"
+	evaluate := func(expression string) string { return values[strings.Trim(expression, "${} ")] }
+	isFalse := func(expression string) bool { return evaluate(expression) == "" }
+
+	for _, step := range action.Runs.Steps {
+		isSkipped := step.If != "" && slices.ContainsFunc(strings.Split(step.If, "&&"), isFalse)
+		if isSkipped || result.status != 0 {
+			continue
+		}
+		if step.Run == "" {
+			result.junit = readOptional(t, filepath.Join(evaluate(step.With["path"]), "junit.xml"))
+			continue
+		}
+		if strings.Contains(step.Run, "${{") {
+			t.Fatalf("a script contains an expression, want it in env:\n%s", step.Run)
+		}
+
+		temp := t.TempDir()
+		variables := []string{"RUNNER_TEMP=" + temp, "GITHUB_OUTPUT=" + temp + "/output",
+			"GITHUB_STEP_SUMMARY=" + temp + "/summary", "GITHUB_REPOSITORY_ID=42"}
+		for name, expression := range step.Env {
+			variables = append(variables, name+"="+evaluate(expression))
+		}
+
+		status, log := r.shell(t, step.Run, variables...)
+		result.status = status
+		result.log += log
+		result.summary += readOptional(t, temp+"/summary")
+		for line := range strings.Lines(readOptional(t, temp+"/output")) {
+			name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+			values["steps."+step.ID+".outputs."+name] = value
+		}
+	}
+	return result, evaluate(action.Outputs["url"].Value)
+}
+
+// workflowCommands returns the lines that GitHub's runner would execute, except those that stop and resume commands.
+func workflowCommands(t *testing.T, log string) (commands []string) {
+	t.Helper()
+	var resume string
+	for line := range strings.Lines(log) {
+		line = strings.TrimSpace(line)
+		token, stops := strings.CutPrefix(line, "::stop-commands::")
+		switch {
+		case line == resume:
+			resume = ""
+		case resume != "":
+		case stops && token != "":
+			resume = "::" + token + "::"
+		case strings.HasPrefix(line, "::") || strings.Contains(line, "##["):
+			commands = append(commands, line)
+		}
+	}
+
+	if resume != "" {
+		t.Errorf("log = %q, want a line %s", log, resume)
+	}
+	return commands
+}

@@ -1,0 +1,27 @@
+//go:build upgrades
+
+package e2e
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/postgres"
+)
+
+func TestClientWorksWithPreviousRelease(t *testing.T) {
+	t.Parallel()
+	c := clientBuild{command: []string{buildClient(t)}, dir: t.TempDir()}
+	d := startDevOf(t, filepath.Join(*releases, "d4dfea7a"), "", "--init", "testdata/ci.setup.sql")
+	checkClientCommands(t, c, d)
+
+	bin, err := postgres.FindBinDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.env = ciLogin(d)
+	tool := []string{"--", filepath.Join(bin, "psql"), "-Xc", "ALTER TABLE orders ADD note text"}
+	c.expect(t, 0, "pass: ", slices.Concat([]string{"test", "--instance=weekly"}, strings.Split(ciLoadLines, "\n"), tool)...)
+}

@@ -1,0 +1,71 @@
+# Tests a merge request's migrations on a predictive instance, and creates and drops the merge request's copy.
+# The program foreshadow must be in PATH, and the PG* variables must name the agent and the login. Further variables:
+#
+#   FORESHADOW_INSTANCE     name of the predictive instance
+#   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one on each line, without shell quoting
+#   RELEASE_TEST_COMMAND    shell command of a migration tool to test
+#   MERGE_REQUEST_COPY      "on" to keep a copy while the merge request is open
+
+# Define this job again to give all jobs an image, tags or a before_script.
+.foreshadow:
+  stage: test
+  needs: []
+
+foreshadow-test:
+  extends: .foreshadow
+  rules:
+    - if: $CI_MERGE_REQUEST_IID
+  script:
+    - |
+      set --
+      while read -r argument; do
+        [ -z "$argument" ] || set -- "$@" "$argument"
+      done <<END
+      ${RELEASE_TEST_ARGUMENTS:-}
+      END
+      [ -z "${RELEASE_TEST_COMMAND:-}" ] || set -- "$@" -- sh -ec "$RELEASE_TEST_COMMAND"
+
+      rm -f foreshadow-summary.md foreshadow-junit.xml
+      echo "**unknown**: the test did not run; see the log" >foreshadow-summary.md
+      foreshadow test --markdown-file=foreshadow-summary.md --junit-file=foreshadow-junit.xml "$@"
+  artifacts:
+    when: always
+    expose_as: Foreshadow verdict
+    paths: [foreshadow-summary.md]
+    reports:
+      junit: foreshadow-junit.xml
+
+# A stop job needs the same rules and resource group as the job that starts the environment.
+.foreshadow-environment:
+  extends: .foreshadow
+  rules:
+    - if: $CI_MERGE_REQUEST_IID && $MERGE_REQUEST_COPY == "on"
+  resource_group: foreshadow-$CI_MERGE_REQUEST_IID
+  environment:
+    name: foreshadow/$CI_MERGE_REQUEST_IID
+
+foreshadow-copy:
+  extends: .foreshadow-environment
+  script:
+    - |
+      foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --reset >/dev/null
+  environment:
+    on_stop: foreshadow-drop
+
+foreshadow-drop:
+  extends: .foreshadow-environment
+  when: manual
+  allow_failure: true
+  script:
+    - |
+      foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --drop
+  environment:
+    action: stop
+
+# A job that uses the copy asks the agent for the URL, because a dotenv artifact would publish its password.
+.foreshadow-url:
+  script:
+    - |
+      set +x
+      DATABASE_URL=$(foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID") || exit
+      export DATABASE_URL
