@@ -89,8 +89,8 @@ func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 	program := buildClient(t)
 	path := filepath.Dir(program) + ":" + os.Getenv("PATH")
 	checkClientRefusals(t, clientBuild{command: []string{program}})
-	checkGitHubAction(t, newCIRunner(t, d, path))
-	checkGitLabTemplate(t, newCIRunner(t, d, path))
+	t.Run("GitHub", func(t *testing.T) { checkGitHubAction(t, newCIRunner(t, d, path)) })
+	t.Run("GitLab", func(t *testing.T) { checkGitLabTemplate(t, newCIRunner(t, d, path)) })
 
 	refused("RUN DRILL ON weekly", "Only members")
 	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a reader login")

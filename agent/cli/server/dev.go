@@ -113,7 +113,8 @@ func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version
 }
 
 // serveDev writes the password file, prints the connection details, runs the agent and shows its progress.
-func serveDev(ctx context.Context, t terminal.Streams, a *agent.Agent, passwords map[string]string, pgpass string, log *slog.Logger) error {
+func serveDev(ctx context.Context, t terminal.Streams, a *agent.Agent, passwords map[string]string, pgpass string,
+	log *slog.Logger) error {
 	host, port, err := net.SplitHostPort(a.Addr())
 	if err != nil {
 		return errors.Join(err, a.Close())
