@@ -22,8 +22,10 @@ var foreignNames = []string{
 	// Files in the agent's data directory
 	"cluster/archive/page-00000001.jsonl", "evidence/snapshot-N.json", "shadow/fetched/", "shadow/scans.gob",
 	"shadow/segments/", "shadow/shadow.duckdb", "switchover/requested-REQUEST-TIMELINE",
+	// Files in a user's repository
+	".github/actions/foreshadow", ".gitlab-ci.yml",
 	// Results of builds, and placeholders
-	"*.cdx.json", "dist/*.oci.tar", "TABLE.csv.gz", "vVERSION",
+	"*.cdx.json", "dist/*.oci.tar", "dist/foreshadow-client_VERSION_SYSTEM_ARCH", "TABLE.csv.gz", "vVERSION",
 }
 
 var (
