@@ -147,15 +147,12 @@ func (c *costlyStatement) mergeByIndex(f *finder) {
 	last := len(all) - 1
 	index := c.Table.Name + c.Table.NewIndex().Method
 	first, isKnown := f.missingIndexes[index]
-	if !isKnown {
+	isMoreSevere := all[first].Severity == Info && all[last].Severity != Info
+	if !isKnown || isMoreSevere || forecast.CompareDates(all[last].Early, all[first].Early) < 0 {
 		f.missingIndexes[index] = last
 		return
 	}
 
-	isMoreUrgent := all[first].Severity == Info && all[last].Severity != Info
-	if isMoreUrgent || forecast.CompareDates(all[last].Early, all[first].Early) < 0 {
-		return
-	}
 	all[first].Evidence += fmt.Sprintf(" Statement %d needs the same index.", c.Statement.QueryID)
 	f.list.Findings = all[:last]
 }
