@@ -4,7 +4,7 @@
 #   FORESHADOW_INSTANCE     name of the predictive instance
 #   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one on each line, without shell quoting
 #   RELEASE_TEST_COMMAND    shell command of a migration tool to test
-#   MERGE_REQUEST_COPY      "on" to keep a copy while the merge request is open
+#   MERGE_REQUEST_COPY      "on" to keep a copy until the merge request is closed or the copy expires
 
 # Define this job again to give all jobs an image, tags or a before_script.
 .foreshadow:
