@@ -2,26 +2,40 @@
 
 import json
 from datetime import UTC, datetime, timedelta
+from itertools import product
 from pathlib import Path
 from statistics import mode
 from typing import Any, TypedDict
 
 from history import History
-from servers import execute, run_agent_with_traffic, select
+from servers import Agent, execute, run_agent_with_traffic, select
 
+CUTS = (0.025, 0.05, 0.1, 0.2, 0.4)  # shares of the rows; few plans change unless tables grow severalfold
+LAST_SHARE = 0.95  # ends a horizon early, because an event log thins out at its end
+MIN_AGE = timedelta(28)
+MAX_DAYS = 365
+SAMPLES = 5  # runs of ANALYZE on each real state
 SHAPE = ("Node Type", "Strategy", "Join Type", "Relation Name", "Index Name")
 
 # The usual plan of each query's calls, by name.
 Plans = dict[str, str]
 
 
+class Prediction(TypedDict):
+    """Holds what one instance shows for a statement."""
+
+    alarm: str | None  # the column "what", if flips_at has a date
+    explained: bool  # EXPLAIN with today's real values shows another plan
+
+
 class Outcome(TypedDict):
     """Describes a normalized statement, which several queries can share."""
 
     statement: str
-    changed: bool  # in the real later state
-    explained: bool  # on the instance, with today's real values
-    flips_at: str | None
+    changed: bool  # in the real later state, for most pairs of ANALYZE's samples
+    unanimous: bool  # all pairs agree
+    forecast: Prediction
+    true_counts: Prediction  # of an instance with the real later row counts; it only explains errors
 
 
 def explain(dsn: str, texts: list[str]) -> list[dict[str, Any]]:
@@ -49,28 +63,59 @@ def group_by_statement(primary: str, calls: dict[str, list[str]]) -> dict[str, l
     return groups
 
 
+def choose_periods(history: History) -> list[tuple[datetime, int]]:
+    """Returns each cut, with its horizon in days."""
+    earliest = history.date_at(0) + MIN_AGE
+    end = history.date_at(LAST_SHARE)
+    cuts = sorted({cut for cut in map(history.date_at, CUTS) if earliest <= cut < end})
+    return [(cut, min(MAX_DAYS, (end - cut).days)) for cut in cuts]
+
+
+def sample_plans(dsn: str, calls: dict[str, list[str]], now: datetime) -> dict[str, list[str]]:
+    """Returns each query's usual plan after each of several runs of ANALYZE."""
+    samples = []
+    for _ in range(SAMPLES):
+        execute(dsn, f"ANALYZE {', '.join(list_tables(dsn))}")
+        samples.append(read_plans(dsn, calls, now))
+    return {name: [sample[name] for sample in samples] for name in calls}
+
+
+def list_tables(dsn: str) -> list[str]:
+    return execute(dsn, "SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = 'public'").splitlines()
+
+
+def format_volume(dsn: str) -> str:
+    return ", ".join(f"{table}={execute(dsn, f'SELECT count(*) FROM {table}')}" for table in list_tables(dsn))
+
+
 def measure_plans(program: Path, history: History, cut: datetime, days: int) -> list[Outcome]:
-    ahead = timedelta(days)
     now = datetime.now(UTC)
+    horizon = now + timedelta(days)
+    future = history.restore("future", cut + timedelta(days), now - cut)
+    later = sample_plans(future, history.bind_queries(future, f"'{horizon}'::timestamptz"), horizon)
+
     primary = history.restore("app", cut, now - cut)
     calls = history.bind_queries(primary, "now()")
-    today = read_plans(primary, calls, now)
+    today = sample_plans(primary, calls, now)
+
+    def predict(agent: Agent, instance: str, options: str) -> dict[str, Prediction]:
+        agent.approve(f"CREATE PREDICTIVE INSTANCE {instance} AT HORIZON '{days} days' WITH ({options})")
+        changes = select(agent.dsn("analyst"), f"SELECT * FROM foreshadow.plan_changes('{instance}')")
+        alarms = {row["statement"]: row["what"] for row in changes if row["flips_at"]}
+        plans = read_plans(agent.dsn("analyst", instance), calls, horizon)
+        return {
+            text: Prediction(alarm=alarms.get(text), explained=any(plans[name] != mode(today[name]) for name in names))
+            for text, names in groups.items()
+        }
 
     with run_agent_with_traffic(program, primary, calls) as agent:
         groups = group_by_statement(primary, calls)
-        agent.approve(f"CREATE PREDICTIVE INSTANCE plans AT HORIZON '{days} days' WITH (fidelity = plan)")
-        changes = select(agent.dsn("analyst"), "SELECT * FROM foreshadow.plan_changes('plans')")
-        explained = read_plans(agent.dsn("analyst", "plans"), calls, now + ahead)
+        forecast = predict(agent, "plans", "fidelity = plan")
+        true_counts = predict(agent, "counted", f"fidelity = plan, volume = '{format_volume(future)}'")
 
-    future = history.restore("future", cut + ahead, now - cut)
-    real = read_plans(future, history.bind_queries(future, f"'{now + ahead}'::timestamptz"), now + ahead)
-    dates = {row["statement"]: row["flips_at"] for row in changes}
-    return [
-        Outcome(
-            statement=statement,
-            changed=any(real[name] != today[name] for name in names),
-            explained=any(explained[name] != today[name] for name in names),
-            flips_at=dates.get(statement),
-        )
-        for statement, names in groups.items()
-    ]
+    outcomes = []
+    for text, names in groups.items():
+        votes = [any(today[name][i] != later[name][j] for name in names) for i, j in product(range(SAMPLES), repeat=2)]
+        outcomes.append(Outcome(statement=text, changed=mode(votes), unanimous=len(set(votes)) == 1,
+                                forecast=forecast[text], true_counts=true_counts[text]))
+    return outcomes

@@ -17,14 +17,12 @@ import tables
 from forecasts import measure_growth, measure_load
 from history import History
 from instances import MEASURES, NOISE_PERIOD, measure_instances, run_backtest
-from plans import measure_plans
+from plans import choose_periods, measure_plans
 from servers import run_postgres
 from sources import REPOSITORIES, STATUSES, Sources, read_commit_log
 
 PUBLIC = ["m4", *STATUSES, *REPOSITORIES]
 DEFAULT_CUTS = (0.5, 0.7)  # shares of the rows
-PLAN_CUTS = (0.15, 0.3, 0.5)  # earlier, because few plans change without much growth
-PLAN_DAYS = 180
 
 # The rows of each table, by name.
 Rows = dict[str, list[list[str]]]
@@ -43,6 +41,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--git", type=Path, action="append", default=[], help="repository to make a history from")
     parser.add_argument("--days", type=int, default=90, help="horizon (default: %(default)s)")
     parser.add_argument("--no-backtest", action="store_true", help="skip the backtests, which take half of the time")
+    parser.add_argument("--only-plans", action="store_true", help="score only the plan changes of a history")
     parser.add_argument("--write", type=Path, metavar="FILE", help="update the tables in this document")
     parser.add_argument("--mirror", default="https://github.com", help="base URL of downloads (default: %(default)s)")
     parser.add_argument("--cache", type=Path, required=True, help="directory for downloads and results")
@@ -77,14 +76,19 @@ def score_history(options: argparse.Namespace, history: History, cuts: list[date
     name, days = history.directory.name, options.days
     results /= f"{name}-{hash_files([*history.directory.glob('*.sql'), *history.directory.glob('*.gz')])}"
 
+    def run_step(measure: Callable, cut: datetime, days: int = days) -> Any:
+        path = results / f"{cut:%F}-{days}-{measure.__name__}.json"
+        return measure_once(path, measure, options.program, history, cut, days)
+
+    plans = [outcome for period in choose_periods(history) for outcome in run_step(measure_plans, *period)]
+    plan_rows = {"plans": [[name, *tables.score_plans(plans)]], "causes": [[name, *tables.count_plan_errors(plans)]]}
+    if options.only_plans:
+        return plan_rows
+
     first, last = history.date_at(0), history.date_at(1) - timedelta(days) - NOISE_PERIOD
     cuts = sorted(set(cuts or map(history.date_at, DEFAULT_CUTS)))
     if cuts[0] <= first or cuts[-1] > last:
         raise SystemExit(f"the cuts of {name} must lie between {first:%F} and {last:%F}; see SET=CUT and --days")
-
-    def run_step(measure: Callable, cut: datetime, days: int = days) -> Any:
-        path = results / f"{cut:%F}-{days}-{measure.__name__}.json"
-        return measure_once(path, measure, options.program, history, cut, days)
 
     verdicts, measured = [], []
     for cut in cuts:
@@ -92,14 +96,10 @@ def score_history(options: argparse.Namespace, history: History, cuts: list[date
         verdict = "not run" if options.no_backtest else tables.shorten_verdict(run_step(run_backtest, cut))
         verdicts.append([name, f"{cut:%F}", str(days), verdict])
 
-    last_plan_cut = history.date_at(1) - timedelta(PLAN_DAYS)
-    plan_cuts = sorted({cut for cut in map(history.date_at, PLAN_CUTS) if first < cut <= last_plan_cut})
-    plans = [outcome for cut in plan_cuts for outcome in run_step(measure_plans, cut, PLAN_DAYS)]
-
     outcomes = run_step(measure_growth, cuts[-1])
     return {
         "instances": [[name, measure, *tables.score_instances(measured, measure)] for measure in MEASURES],
-        "plans": [[name, *tables.score_plans(plans)]],
+        **plan_rows,
         "cuts": verdicts,
         "growth": [[name, *tables.score_growth(outcomes)]] if outcomes else [],
     }

@@ -8,12 +8,14 @@ from statistics import fmean, geometric_mean, median
 from instances import Work
 from plans import Outcome
 
+CAUSES = ["sample", "row counts", "temporary", "values", "statistics"]
 HEADERS = {
     "load": ["forecast", "sMAPE", "MASE", "OWA", "inside the 95% interval"],
     "growth": ["history", "forecasts", "error", "error of the line", "above p90", "key: median date / truth",
                "key: early date too late"],
     "instances": ["history", "measure", "instance", "plain copy", "scaled copy", "seed against seed", "a week later"],
     "plans": ["history", "statements", "real changes", "found", "false alarms", "found by `EXPLAIN`", "its false alarms"],
+    "causes": ["history", *CAUSES],
     "cuts": ["history", "cut", "days", "backtest"],
 }
 # The published scores of the M4 competition's baseline, Naive2, on the hourly series.
@@ -37,10 +39,32 @@ def score_instances(cuts: list[dict], measure: str) -> list[str]:
 
 def score_plans(outcomes: list[Outcome]) -> list[str]:
     counts = [len(outcomes), sum(o["changed"] for o in outcomes)]
-    for alarms in ([o for o in outcomes if o["flips_at"]], [o for o in outcomes if o["explained"]]):
+    dated = [o for o in outcomes if o["forecast"]["alarm"]]
+    explained = [o for o in outcomes if o["forecast"]["explained"]]
+    for alarms in (dated, explained):
         found = sum(o["changed"] for o in alarms)
         counts += [found, len(alarms) - found]
     return list(map(str, counts))
+
+
+def find_cause(error: Outcome) -> str:
+    """Returns the first of CAUSES that explains a miss or a false alarm."""
+    alarm = error["true_counts"]["alarm"]
+    if not error["unanimous"]:
+        return "sample"
+    if bool(alarm) == error["changed"]:
+        return "row counts"
+    if alarm and alarm.startswith("temporarily"):
+        return "temporary"
+    if error["true_counts"]["explained"] == error["changed"]:
+        return "values"
+    return "statistics"
+
+
+def count_plan_errors(outcomes: list[Outcome]) -> list[str]:
+    misses = [find_cause(o) for o in outcomes if o["changed"] and not o["forecast"]["alarm"]]
+    false_alarms = [find_cause(o) for o in outcomes if o["forecast"]["alarm"] and not o["changed"]]
+    return [f"{misses.count(cause)} / {false_alarms.count(cause)}" for cause in CAUSES]
 
 
 def shorten_verdict(lines: list[dict]) -> str:

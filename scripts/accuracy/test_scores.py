@@ -6,6 +6,7 @@ from pathlib import Path
 
 import tables
 from instances import scale_factor
+from plans import Outcome, Prediction
 from sources import FILES, Sources
 
 
@@ -20,6 +21,19 @@ class ScoreTest(unittest.TestCase):
         factors = {"a::int = :hot_user": 2, "a < :now": 2, "a = :any_user": 1, "a > :now": 1, "a LIMIT 5": 1}
         for condition, want in factors.items():
             self.assertEqual(scale_factor(f"SELECT FROM small, large WHERE {condition}", forecast), want, condition)
+
+    def test_true_counts_explain_plan_errors_without_changing_the_score(self) -> None:
+        quiet = Prediction(alarm=None, explained=False)
+        alarm = Prediction(alarm="with Sort", explained=False)
+        outcomes = [
+            Outcome(statement="found", changed=True, unanimous=True, forecast=alarm, true_counts=quiet),
+            Outcome(statement="sample", changed=False, unanimous=False, forecast=alarm, true_counts=quiet),
+            Outcome(statement="row counts", changed=True, unanimous=True, forecast=quiet, true_counts=alarm),
+            Outcome(statement="values", changed=False, unanimous=True, forecast=alarm, true_counts=alarm),
+            Outcome(statement="statistics", changed=True, unanimous=True, forecast=quiet, true_counts=quiet),
+        ]
+        self.assertEqual(tables.score_plans(outcomes), ["5", "3", "1", "2", "0", "0"])
+        self.assertEqual(tables.count_plan_errors(outcomes), ["0 / 1", "1 / 0", "0 / 0", "0 / 1", "1 / 0"])
 
     def test_update_keeps_other_sets(self) -> None:
         old, new = (tables.format_table("load", [["a", value], ["b", ""]]) + "\ntext" for value in "12")
