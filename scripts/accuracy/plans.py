@@ -48,8 +48,13 @@ def format_shape(node: dict[str, Any]) -> str:
     return " ".join(node[key] for key in SHAPE if key in node) + f"({children})"
 
 
+def format_clock(now: datetime) -> str:
+    """Replaces now(). Unlike a constant, the second cast has the cost of that call, which can decide between plans."""
+    return f"'{now}'::timestamp::timestamptz"
+
+
 def read_plans(dsn: str, calls: dict[str, list[str]], now: datetime) -> Plans:
-    bound = [text.replace("now()", f"'{now}'::timestamptz") for texts in calls.values() for text in texts]
+    bound = [text.replace("now()", format_clock(now)) for texts in calls.values() for text in texts]
     outputs = iter(explain(dsn, bound))
     return {name: mode(format_shape(next(outputs)["Plan"]) for _ in texts) for name, texts in calls.items()}
 
@@ -92,7 +97,7 @@ def measure_plans(program: Path, history: History, cut: datetime, days: int) -> 
     now = datetime.now(UTC)
     horizon = now + timedelta(days)
     future = history.restore("future", cut + timedelta(days), now - cut)
-    later = sample_plans(future, history.bind_queries(future, f"'{horizon}'::timestamptz"), horizon)
+    later = sample_plans(future, history.bind_queries(future, format_clock(horizon)), horizon)
 
     primary = history.restore("app", cut, now - cut)
     calls = history.bind_queries(primary, "now()")
