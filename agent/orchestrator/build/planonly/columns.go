@@ -12,7 +12,7 @@ type columnTrend struct {
 	kept     float64 // fraction of today's rows that remain; the oldest are deleted first
 	from, to float64 // range of the new values; NaN if they follow today's distribution
 	parents  bool    // foreign key; new parents get as many children as existing parents have
-	lasting  bool    // old parents keep gaining children, so common values keep their frequencies
+	lasting  bool    // old parents keep gaining children, so common values stay common
 	days     bool    // the column has type date
 }
 
@@ -43,7 +43,7 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 	for _, r := range t.References {
 		i := slices.Index(r.Columns, c.Name)
 		parent := p.tables.target(&r)
-		if i < 0 || parent == nil || parent == t {
+		if i < 0 || parent == nil {
 			continue
 		}
 
@@ -68,8 +68,8 @@ func (p *projector) reference(t *Table, c *Column) *columnTrend {
 	return nil
 }
 
-// clock returns the trend of a timestamp column whose maximum is near or after the present. Rows are assumed to arrive
-// at the past rate. If the forecast row count grows more slowly than that, the oldest rows are assumed to be deleted.
+// clock returns the trend of a timestamp column whose maximum is near or after the present. If the forecast row count grows
+// at less than half of the past rate, the oldest rows are assumed to be deleted; without growth, at the whole past rate.
 // A partition by time instead keeps its rows, and receives new ones only until its range ends.
 func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if scales[c.Type].layout == "" {
@@ -88,7 +88,9 @@ func (p *projector) clock(t *Table, c *Column) *columnTrend {
 		return nil
 	}
 
-	added, to := math.Max(then-now, math.Min(now*ahead/span, then)), math.Max(high, at)+ahead
+	growth := max(then-now, 0)
+	added := max(growth, min(now*ahead/span-growth, then))
+	to := max(high, at) + ahead
 	if bounded := p.timePartition(t); bounded != nil {
 		if then <= now {
 			return &columnTrend{distinct: then / now, old: 1, kept: then / now, from: high, to: high}
@@ -193,6 +195,11 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	out.setDistinct(distinct, then)
 	all := c.values()
 	out.keepCommon(c, m)
+	if m.lasting {
+		// Only a parent's first children follow the order of the keys, so more children per parent weaken the order.
+		perParent := max(1, m.old*then/now)
+		out.Correlation = new(*c.Correlation / math.Sqrt(perParent))
+	}
 	if m.days && !math.IsNaN(m.from) {
 		out.addDays(m)
 	}

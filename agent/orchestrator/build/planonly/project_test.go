@@ -81,6 +81,50 @@ func TestProjectionExtendsKeysAndTimesButNotCategories(t *testing.T) {
 	}
 }
 
+func TestProjectionSpreadsChildrenOverNewParents(t *testing.T) {
+	t.Parallel()
+	id := planonly.Column{Name: "id", Type: "bigint", Distinct: -1, Histogram: []string{"1", "1000"}}
+	parent := planonly.Column{Name: "parent", Type: "bigint", Distinct: 400, Correlation: new(0.5),
+		Histogram: []string{"100", "1000"}}
+	for key := range 100 {
+		parent.Common = append(parent.Common, fmt.Sprint(key))
+		parent.CommonFreqs = append(parent.CommonFreqs, 0.005)
+	}
+	toPosts := []planonly.Reference{{Schema: "s", Table: "posts", Columns: []string{"parent"}, ParentColumns: []string{"id"}}}
+	posts := planonly.Table{Schema: "s", Name: "posts", Size: planonly.Size{Pages: 10, Rows: 1000},
+		Columns: []planonly.Column{id, parent}, References: toPosts}
+	votes := posts
+	votes.Name = "votes"
+
+	now := planonly.Statistics{Tables: []planonly.Table{posts, votes}}
+	then := now.Project(planonly.Projection{Rows: map[string]float64{"s.posts": 4000, "s.votes": 16000}})
+	for name, c := range map[string]struct{ got, want float64 }{
+		"distinct values of a reference to the same table": {then.Tables[0].Column("parent").Distinct, -0.4},
+		"frequency of a common parent":                     {then.Tables[1].Column("parent").CommonFreqs[0], 0.005 / 1.5},
+		"correlation with four times as many children":     {*then.Tables[1].Column("parent").Correlation, 0.25},
+	} {
+		if math.Abs(c.got-c.want) > 1e-6 {
+			t.Errorf("%s = %v, want %v", name, c.got, c.want)
+		}
+	}
+}
+
+func TestProjectionAssumesDeletionsOnlyIfGrowthIsFarSlower(t *testing.T) {
+	t.Parallel()
+	const first, today = "2026-04-01 00:00:00+00", "2026-04-11 00:00:00+00"
+	at := time.Date(2026, 4, 11, 0, 0, 0, 0, time.UTC)
+	created := planonly.Column{Name: "at", Distinct: -1, Type: "timestamp with time zone", Histogram: []string{first, today}}
+	s := planonly.Statistics{At: at, Tables: []planonly.Table{
+		{Schema: "s", Name: "log", Size: planonly.Size{Pages: 10, Rows: 1000}, Columns: []planonly.Column{created}}}}
+
+	for rows, want := range map[float64]string{1000: today, 1600: first} {
+		then := s.Project(planonly.Projection{At: at.AddDate(0, 0, 10), Rows: map[string]float64{"s.log": rows}})
+		if got := then.Tables[0].Columns[0].Histogram[0]; got != want {
+			t.Errorf("with %v rows, the oldest time is %s, want %s", rows, got, want)
+		}
+	}
+}
+
 func TestProjectionRespectsPartitionBounds(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 4, 11, 0, 0, 0, 0, time.UTC)

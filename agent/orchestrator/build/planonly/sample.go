@@ -20,6 +20,7 @@ const (
 func (c *Column) keepCommon(now *Column, m *columnTrend) {
 	if m.lasting {
 		c.Common, c.CommonFreqs = slices.Clone(now.Common), slices.Clone(now.CommonFreqs)
+		c.diluteCommon(1 / m.old)
 		return
 	}
 	size := max(mcvLength, len(now.Common))
@@ -44,6 +45,20 @@ func (c *Column) keepCommon(now *Column, m *columnTrend) {
 			c.Common = append(c.Common, s.format(m.from+step*float64(len(c.Common))))
 			c.CommonFreqs = append(c.CommonFreqs, f)
 		}
+	}
+}
+
+// diluteCommon lowers the frequencies in a full list of long-lived parents, which has no room for the new parents that
+// become popular. Otherwise the rows per unlisted parent would fall as the table grows, whereas they really rise. The
+// ratio of unlisted to listed rows follows the square root of the parents' growth, as fitted to real histories.
+func (c *Column) diluteCommon(parentGrowth float64) {
+	if len(c.Common) < mcvLength {
+		return
+	}
+
+	unlisted := c.shareBelow(0) / (1 - c.NullFraction)
+	for i := range c.CommonFreqs {
+		c.CommonFreqs[i] /= 1 - unlisted + unlisted*math.Sqrt(parentGrowth)
 	}
 }
 
